@@ -6,21 +6,19 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/wire"
 )
 
 // Handle lets f answer what other members Ask this service, each request in a goroutine of
 // its own. The context ends after DefaultLoadTimeout, or when the node is closed. For
 // an answer longer than MaxValue the other member gets an error.
 func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
-	n.handled.Store(service, &handler{f: f, slots: make(chan struct{}, maxLoaders)})
+	n.handled.Store(service, &handler{f: f, running: make(chan struct{}, maxLoaders)})
 }
 
 // handler is what Handle was given.
 type handler struct {
-	f     func(ctx context.Context, request string) ([]byte, error)
-	slots chan struct{} // limits how many run at the same time
+	f       func(ctx context.Context, request string) ([]byte, error)
+	running chan struct{} // limits how many run at the same time
 }
 
 // Ask sends a request to a service of another active member, and returns the answer. Like
@@ -32,12 +30,12 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 	if err := n.checkValue(len(request)); err != nil {
 		return nil, err
 	}
-	v := n.members.view.Load()
-	i, ok := slices.BinarySearch(v.ring.Names(), member)
-	if !ok || v.holders[i].peer == nil {
+	v := n.members.View()
+	i, ok := slices.BinarySearch(v.Ring.Names(), member)
+	if !ok || v.Holders[i].Peer == nil {
 		return nil, fmt.Errorf("%w: no other active member is called %q", ErrUnavailable, member)
 	}
-	b, err := v.holders[i].peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), n.timeout(ctx))
+	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), n.timeout(ctx))
 	if err != nil {
 		return nil, callError(err, member)
 	}
@@ -45,8 +43,8 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 }
 
 // onAsk answers a request of another member's application.
-func (n *Node) onAsk(from protocol.Member, c *wire.Conn, r wire.Request) error {
-	service, request, err := codec.DecodeAsk(r.Body)
+func (n *Node) onAsk(ctx context.Context, body []byte, done func([]byte, error)) error {
+	service, request, err := codec.DecodeAsk(body)
 	if err == nil {
 		err = n.checkValue(len(request))
 	}
@@ -58,8 +56,8 @@ func (n *Node) onAsk(from protocol.Member, c *wire.Conn, r wire.Request) error {
 		return fmt.Errorf("cluster: %s has no service %q", n.cfg.Name, service)
 	}
 	h := v.(*handler)
-	return n.spawnOneOf(h.slots, func(ctx context.Context) { // ends with the function, which has a deadline
-		ctx, cancel := context.WithTimeout(n.contextOf(ctx, c, r.ID), DefaultLoadTimeout)
+	return n.spawnOneOf(h.running, func(context.Context) { // ends with the function, which has a deadline
+		ctx, cancel := context.WithTimeout(ctx, DefaultLoadTimeout)
 		defer cancel()
 		var answer []byte
 		err := n.call("the function for "+service, func() (err error) {
@@ -69,10 +67,6 @@ func (n *Node) onAsk(from protocol.Member, c *wire.Conn, r wire.Request) error {
 		if err == nil {
 			err = n.checkValue(len(answer))
 		}
-		if err != nil {
-			n.refuse(from, c, r.ID, err)
-			return
-		}
-		n.replyWith(c, r.ID, answer)
+		done(answer, err)
 	})
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/protocol"
@@ -62,7 +64,7 @@ func invented(t *testing.T, name, peer string) identity {
 
 // dial connects to a node and claims an incarnation.
 func (a *attacker) dial(n *Node, id protocol.Member) (*wire.Conn, error) {
-	hello := append(binary.BigEndian.AppendUint64(nil, uint64(id)), n.hello()[8:]...)
+	hello := peers.Hello(id, peers.Label(n.cfg.Cluster), n.Name())
 	accept := func([]byte, ed25519.PublicKey) error { return nil }
 	return wire.Dial(context.Background(), n.PeerAddr(), wire.Config{Protocol: codec.Protocol, Credentials: a.signer, Hello: hello, Accept: accept}, func(*wire.Conn, wire.Request) {})
 }
@@ -124,19 +126,19 @@ func TestNobodySpeaksForAnother(t *testing.T) {
 	} else if !strings.Contains(err.Error(), "accept") {
 		t.Error(err)
 	}
-	forged := identity{victim.members.me(), a.signer}
+	forged := identity{victim.members.Self(), a.signer}
 	forged.rec.State = roster.Left
 	if err := a.tells(nodes[0], 0, forged); err == nil {
 		t.Error("a goodbye in another's name is believed")
 	}
 	state := forged.append(nil)
 	for _, kind := range []gossip.Kind{gossip.Updated, gossip.Left} {
-		nodes[0].onGossip(gossip.Event{Kind: kind, Member: gossip.Member{ID: gossipID(&forged.rec), Addr: forged.rec.Gossip, Meta: state}})
+		nodes[0].members.OnGossip(gossip.Event{Kind: kind, Member: gossip.Member{ID: members.GossipID(&forged.rec), Addr: forged.rec.Gossip, Meta: state}})
 	}
-	own := victim.members.me() // memberlist lets everybody say that somebody leaves
-	nodes[0].onGossip(gossip.Event{Kind: gossip.Left, Member: gossip.Member{ID: gossipID(&own), Addr: own.Gossip, Meta: own.Append(nil, victim.wire.Credentials)}})
+	own := victim.members.Self() // memberlist lets everybody say that somebody leaves
+	nodes[0].members.OnGossip(gossip.Event{Kind: gossip.Left, Member: gossip.Member{ID: members.GossipID(&own), Addr: own.Gossip, Meta: own.Append(nil, victim.peers.Credentials())}})
 	eventually(t, "it is found out that the victim lives", func() bool {
-		return !ask(nodes[0].members, func(r *roster.Roster) bool { return r.Suspects(victim.id) })
+		return !members.Query(nodes[0].members, func(r *roster.Roster) bool { return r.Suspects(victim.id) })
 	})
 	if nodes[0].peers.Get(victim.id) == nil {
 		t.Error("the victim is taken for gone")
@@ -175,7 +177,7 @@ func TestInventedMembers(t *testing.T) {
 	if err := a.tells(n, 0, list...); err != nil {
 		t.Fatal(err)
 	}
-	if got := len(ask(n.members, (*roster.Roster).Others)); got > gossip.MaxMembers || got < gossip.MaxMembers/2 { // the attacker's port refuses, so it may be gone
+	if got := len(members.Query(n.members, (*roster.Roster).Others)); got > gossip.MaxMembers || got < gossip.MaxMembers/2 { // the attacker's port refuses, so it may be gone
 		t.Errorf("it has %d members", got)
 	}
 	other := startNode(t, "other", []*Node{n}, withSecret(testSecret))
@@ -200,8 +202,8 @@ func TestLongRecords(t *testing.T) {
 			t.Error("records of 60,000 bytes are taken")
 		}
 	}
-	if size := len(n.knowledge()); size > maxFrame {
-		t.Errorf("what it knows has %d bytes, which is over the limit of %d", size, maxFrame)
+	if size := len(n.members.Knowledge()); size > peers.MaxFrame {
+		t.Errorf("what it knows has %d bytes, which is over the limit of %d", size, peers.MaxFrame)
 	}
 	waitActive(t, startNode(t, "other", []*Node{n}, withSecret(testSecret)))
 }

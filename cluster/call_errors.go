@@ -1,9 +1,12 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -18,7 +21,7 @@ func (n *Node) answerError(a *protocol.Answer) error {
 	case protocol.Partial:
 		e := &PartialError{}
 		for _, id := range a.Unconfirmed {
-			e.Members = append(e.Members, n.members.nameOf(id))
+			e.Members = append(e.Members, n.members.NameOf(id))
 		}
 		return e
 	case protocol.Overloaded:
@@ -38,11 +41,11 @@ func (n *Node) answerError(a *protocol.Answer) error {
 }
 
 // unanswered returns the error of a call that no owner answered.
-func unanswered(h *holder, why error) error {
-	if h == nil || h.peer == nil { // nobody is the owner, or this node is
+func unanswered(h *members.Holder, why error) error {
+	if h == nil || h.Peer == nil { // nobody is the owner, or this node is
 		return fmt.Errorf("%w: no owner answered for the key: %w", ErrUnavailable, why)
 	}
-	return fmt.Errorf("%w: %s, the key's owner, has not answered: %w", ErrUnavailable, h.name, why)
+	return fmt.Errorf("%w: %s, the key's owner, has not answered: %w", ErrUnavailable, h.Name, why)
 }
 
 // callError returns the error of a call that could not be sent to a member, or that it
@@ -57,3 +60,13 @@ func callError(err error, name string) error {
 	}
 	return fmt.Errorf("%w: %s: %w", ErrUnavailable, name, err)
 }
+
+var (
+	// errStopped is given while a node that was stopped asks what it has missed.
+	errStopped = fmt.Errorf("cluster: the process was stopped, and is asking the members what it missed: %w", wire.ErrNotSent)
+	errFenced  = fmt.Errorf("%w: fewer members answer than Fence", ErrUnavailable)
+)
+
+var errTimeout = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
+
+var errCrowded = fmt.Errorf("%w: more than %d calls for each processor wait", ErrOverloaded, registry.CallsPerProcessor)

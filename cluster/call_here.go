@@ -2,35 +2,34 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// localCall is a call on this node's own slots. It has room for its answer.
-type localCall chan protocol.Answer
-
 // tryHere makes a call on a slot of this node.
 func (n *Node) tryHere(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, now, deadline time.Duration) error {
-	if !n.mayAnswer() {
+	if !n.authority.MayAnswer() {
 		return errStopped
 	}
-	if o.namespace.number == unlisted {
-		*a = n.unheardOf(o.namespace.name, o.key)
-		n.guard(a)
+	if o.namespace.Number == registry.Unlisted {
+		*a = n.server.UnheardOf(o.namespace.Name, o.key)
+		n.server.Guard(a)
 		return nil
 	}
 	start := func(c slots.Caller) protocol.Call {
 		if w == nil {
 			return n.slots.Get(c, protocol.Get{
-				From: n.id, Ref: o.ref(), Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over, Deadline: deadline - margin(deadline-now),
+				From: n.id, Ref: o.ref(), Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over, Deadline: deadline - slots.Margin(deadline-now),
 			}, now)
 		}
 		call := *w
-		call.Op, call.Ref, call.Deadline = ops[o.kind], o.ref(), deadline-margin(deadline-now)
+		call.Op, call.Ref, call.Deadline = codec.OpOf(o.kind), o.ref(), deadline-slots.Margin(deadline-now)
 		return n.slots.Write(c, call, now)
 	}
 	giveUp := func(call protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(o.hash), call) }
@@ -40,7 +39,7 @@ func (n *Node) tryHere(ctx context.Context, o *op, w *protocol.WriteCall, a *pro
 // callHere starts a call and waits for its answer. giveUp returns false if the answer is
 // on its way.
 func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Duration, start func(slots.Caller) protocol.Call, giveUp func(protocol.Call) bool) error {
-	local := n.locals.Get().(localCall)
+	local := n.locals.Get().(server.LocalCall)
 	defer n.locals.Put(local)
 	call := start(slots.Caller{Waiter: local})
 	select {
@@ -48,7 +47,7 @@ func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Dur
 		return nil
 	default:
 	}
-	t := time.NewTimer(atMost + 2*tickEvery)
+	t := time.NewTimer(atMost + 2*slots.TickEvery)
 	defer t.Stop()
 	var err error
 	select {
@@ -56,7 +55,7 @@ func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Dur
 		return nil
 	case <-ctx.Done():
 		err = ctx.Err()
-	case <-n.ctx.Done():
+	case <-n.tasks.Context().Done():
 		err = ErrClosed
 	case <-t.C:
 		err = errTimeout
@@ -67,5 +66,3 @@ func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Dur
 	*a = <-local
 	return nil
 }
-
-var errTimeout = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)

@@ -104,7 +104,7 @@ func (s *churn) backedUp() bool {
 	for _, n := range s.living() {
 		st := n.Stats()
 		sum += st.SlotsBackedUp
-		if n.members.me().State != roster.Joining && st.Backups != churnBackups {
+		if n.members.Self().State != roster.Joining && st.Backups != churnBackups {
 			return false
 		}
 	}
@@ -117,7 +117,7 @@ func (s *churn) happen() bool {
 	s.churnMu.Lock()
 	stay := slices.DeleteFunc(slices.Clone(nodes), func(n *simNode) bool { return s.leaving[n] })
 	s.churnMu.Unlock()
-	serve := slices.DeleteFunc(slices.Clone(stay), func(n *simNode) bool { return n.members.me().State != roster.Active })
+	serve := slices.DeleteFunc(slices.Clone(stay), func(n *simNode) bool { return n.members.Self().State != roster.Active })
 	switch s.r.IntN(3) {
 	case 0:
 		if len(stay) == churnMost {
@@ -196,7 +196,7 @@ func (s *churn) remove(n *simNode) bool {
 // justActive waits until a node that starts has turned active, and a few milliseconds
 // more: it is taking its slots then.
 func (s *churn) justActive(n *simNode) {
-	for end := time.Now().Add(100 * time.Millisecond); n.members.me().State == roster.Joining && time.Now().Before(end); {
+	for end := time.Now().Add(100 * time.Millisecond); n.members.Self().State == roster.Joining && time.Now().Before(end); {
 		time.Sleep(100 * time.Microsecond)
 	}
 	time.Sleep(time.Duration(s.r.IntN(5000)) * time.Microsecond)
@@ -222,8 +222,8 @@ func (s *churn) write(ctx context.Context) {
 func (s *churn) settled() bool {
 	nodes := s.all()
 	for _, n := range nodes {
-		v := n.members.view.Load()
-		if n.members.me().State != roster.Active || len(v.table.Active) != len(nodes) || len(v.table.Members) != len(nodes) {
+		v := n.members.View()
+		if n.members.Self().State != roster.Active || len(v.Table.Active) != len(nodes) || len(v.Table.Members) != len(nodes) {
 			return false
 		}
 	}

@@ -86,11 +86,11 @@ func TestSimClearedCaches(t *testing.T) {
 			s.fill(entries)
 			for i := range caches {
 				for _, n := range nodes {
-					ns, err := n.caches.namespace([]byte(fmt.Sprint("a cache that was cleared ", i)))
+					ns, err := n.caches.Add([]byte(fmt.Sprint("a cache that was cleared ", i)))
 					if err != nil {
 						t.Fatal(err)
 					}
-					n.caches.Merge(protocol.Scope{Cache: ns.number}, protocol.Generation{Count: 1, Raiser: nodes[0].id})
+					n.caches.Merge(protocol.Scope{Cache: ns.Number}, protocol.Generation{Count: 1, Raiser: nodes[0].id})
 				}
 			}
 			s.backedUp(1)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -191,7 +192,7 @@ func converse(t *testing.T, nc net.Conn) []byte {
 
 // peerHello is what a node of that incarnation says first.
 func peerHello(id protocol.Member) []byte {
-	return (&Node{id: id, cfg: Config{Name: "peer"}}).hello()
+	return peers.Hello(id, peers.Label(""), "peer")
 }
 
 // A node of another major version is refused with both versions, and no harm.

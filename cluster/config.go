@@ -16,6 +16,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/peercache/peercache/cluster/internal/authority"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/roster"
@@ -34,10 +35,14 @@ const (
 	MaxNearTTL            = roster.MaxNearTTL // 30 s
 	MaxKey                = codec.MaxKey      // 4 KiB
 	maxName               = roster.MaxName
-	maxClusterName        = 64                 // every packet of gossip carries it
+	maxClusterName        = 64                 // each connection begins with it
 	maxValueLimit         = roster.MaxMaxValue // 16 MiB
 	MaxFence              = roster.MaxFence    // 1,024
 )
+
+// FenceFor is how long a member's answer counts for Config.Fence, and how long the others
+// wait before they serve the slots of a member that was taken out.
+const FenceFor = authority.FenceFor // 2 s
 
 // Config says how a node runs. The zero value works on one machine: the node
 // listens on free ports of the loopback address, and is alone.
@@ -213,6 +218,9 @@ func (c Config) sizes() (Config, error) {
 	c.MinMembers = cmp.Or(c.MinMembers, 1)
 	c.MaxValue = cmp.Or(c.MaxValue, DefaultMaxValue)
 	c.NearTTL = max(cmp.Or(c.NearTTL, DefaultNearTTL), 0)
+	if c.stall == nil {
+		c.stall = func() {}
+	}
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c, nil
 }

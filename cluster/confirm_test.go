@@ -2,14 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/hlc"
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/roster"
 )
 
@@ -28,7 +26,7 @@ func testCrashIsNoticedAtOnce(t *bubble) {
 		}
 	}
 	begin := time.Now()
-	victim.server.Close() // before its gossip, which takes its time
+	victim.listener.Close() // before its gossip, which takes its time
 	for _, n := range rest {
 		eventually(t, "it is dropped", func() bool { return n.peers.Get(victim.id) == nil })
 	}
@@ -42,32 +40,6 @@ func testCrashIsNoticedAtOnce(t *bubble) {
 	waitAgreed(t, rest...)
 }
 
-func TestRefused(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := ln.Addr().String()
-	_ = ln.Close()
-	_, err = net.Dial("tcp", addr)
-	if !refused(fmt.Errorf("wire: %w", err)) {
-		t.Errorf("%v is a refusal", err)
-	}
-	for _, err := range []error{
-		nil, context.DeadlineExceeded, errReplaced,
-		&net.OpError{Op: "dial", Err: syscall.EADDRNOTAVAIL}, // no local port is left
-		&net.OpError{Op: "dial", Err: syscall.EHOSTUNREACH},
-		&net.OpError{Op: "dial", Err: syscall.ETIMEDOUT}, // a full backlog
-		&net.OpError{Op: "dial", Err: syscall.ECONNRESET},
-		&net.OpError{Op: "read", Err: syscall.ECONNREFUSED},
-		errors.New("connection refused"),
-	} {
-		if refused(err) {
-			t.Errorf("%v is no refusal", err)
-		}
-	}
-}
-
 // A member that was taken out and is back gets no answer to its pings until it has acted upon
 // that.
 func TestAnswersAfterADrop(t *testing.T) { virtual(t, testAnswersAfterADrop) }
@@ -76,22 +48,22 @@ func testAnswersAfterADrop(t *bubble) {
 	nodes := startNodes(t, 2, func(c *Config) { c.Fence = 1 })
 	a, b := nodes[0], nodes[1]
 	upholds := func(drops uint64) bool {
-		_, ok := a.members.confirmVersion(b.id, drops, 0)
+		_, ok := a.members.ConfirmVersion(b.id, drops, 0)
 		return ok
 	}
 	if !upholds(0) || upholds(1) {
 		t.Error("a member that was never taken out is answered")
 	}
-	a.members.takeForDead(b.id)
+	a.takeForDead(b.id)
 	if upholds(0) || upholds(1) {
 		t.Error("a member that is not in the table is answered")
 	}
-	a.members.heard(roster.FromGossip, b.members.me())
+	a.members.Heard(roster.FromGossip, b.members.Self())
 	waitAgreed(t, a, b)
 	if upholds(0) || !upholds(1) {
 		t.Error("a member that is back is answered before it knows that it was dropped")
 	}
-	drops := ask(b.members, func(r *roster.Roster) uint64 { drops, _ := r.Seated(a.id); return drops })
+	drops := members.Query(b.members, func(r *roster.Roster) uint64 { drops, _ := r.Seated(a.id); return drops })
 	if drops != 1 {
 		t.Errorf("it knows of %d times", drops)
 	}
@@ -106,21 +78,21 @@ func testConfirmedVersions(t *bubble) {
 		nodes := startNodes(t, 2, func(c *Config) { c.Fence = 2 })
 		a, b := nodes[0], nodes[1]
 		far := hlc.At(time.Now()) + 1<<40
-		if got, ok := a.members.confirmVersion(b.id, 0, far); got != far || !ok {
+		if got, ok := a.members.ConfirmVersion(b.id, 0, far); got != far || !ok {
 			t.Fatalf("%d is confirmed, %v", got, ok)
 		}
 		if a.clock.Now() >= far {
 			t.Error("the clock is moved on by what is only confirmed")
 		}
 		if leaves {
-			a.members.advance(roster.Leaving)
+			a.members.Advance(roster.Leaving)
 		} else {
-			a.members.takeForDead(b.id)
+			a.takeForDead(b.id)
 		}
 		if a.clock.Now() < far {
 			t.Errorf("leaving itself: %v; the clock is not moved on", leaves)
 		}
-		if got, ok := a.members.confirmVersion(b.id, 0, far+9); got > far || ok != leaves {
+		if got, ok := a.members.ConfirmVersion(b.id, 0, far+9); got > far || ok != leaves {
 			t.Errorf("leaving itself: %v; %d is confirmed after that, %v", leaves, got, ok)
 		}
 	}

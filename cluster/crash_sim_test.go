@@ -141,7 +141,7 @@ func TestSimRefusedByOne(t *testing.T) {
 		for range 100 {
 			time.Sleep(50 * time.Millisecond)
 			for _, n := range nodes {
-				if len(n.members.view.Load().table.Members) != 4 {
+				if len(n.members.View().Table.Members) != 4 {
 					t.Fatalf("after a refusal %s has %+v", n.Name(), n.Members())
 				}
 			}
@@ -296,7 +296,7 @@ func TestSimDeleteWhileOneIsTakenOut(t *testing.T) {
 		go func() { done <- one.c.Delete(context.Background(), key) }() // ends with the Delete
 		synctest.Wait()
 		began := time.Now()
-		one.members.update(func(r *roster.Roster, now time.Duration) { r.Refused(now, victim.id) })
+		one.members.Update(func(r *roster.Roster, now time.Duration) { r.Refused(now, victim.id) })
 		if err := <-done; err != nil || time.Since(began) > 100*time.Millisecond {
 			t.Errorf("it took %v: %v", time.Since(began), err)
 		}

@@ -61,37 +61,35 @@
 // docs/guide.md shows how to use them, and docs/operations.md what to know before you go live.
 package cluster
 
-// How this package works, for contributors.
+// How this package works, for contributors. docs/architecture.md shows the packages below it.
+//
+// This package has the API and the caller's side of a call. Package server has the owner's side,
+// and package members the joins, leaves and crashes.
+//
+// # The life of a node
+//
+//   - config.go checks the Config, and node.go makes and connects the parts.
+//   - start.go opens the ports and joins. leave.go hands over and closes.
+//   - members.go, events.go and log.go tell the application about the members.
 //
 // # The way of a call
 //
-// A key's hash names one of 4,096 slots (package ring). The table (view.go) names the slot's
+// A key's hash names one of 4,096 slots (package ring). The table (members.View) names the slot's
 // owner.
 //
-// On the caller's side:
-//
-//   - get.go and cache.go have the methods that an application calls. Those for versions are in
-//     item.go, for tags in tags.go, and for numbers in counter.go. write.go checks what they are given.
-//   - read.go looks into this node's own memory first: entries that it owns, and near copies.
+//   - options.go opens a Cache. Its methods are in get.go, cache.go, item.go and counter.go.
+//   - check.go refuses keys and values that are over their limits.
+//   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.
 //   - call.go brings the call to the owner, and tries again until its deadline.
 //   - call_here.go is for slots that this node owns itself.
 //   - call_errors.go says what each outcome means to the application.
 //   - many.go sends one request to each owner for a GetMany.
 //
-// On the owner's side:
+// A node that is not the owner by its own table answers "not mine". The two nodes then swap their
+// lists of members, and the caller tries again. No node forwards a call, so calls cannot go in
+// circles.
 //
-//   - serve.go takes all frames. Package codec checks them, and has the table of their kinds.
-//   - serve_keys.go and serve_many.go hand reads and writes to the slots.
-//   - serve_batch.go does so with the messages of other members.
-//   - act.go does what the slots ask for, and answers.go answers the callers.
-//
-// Stats (stats.go, traffic.go) has counters of all that. An Observer (observe.go) is told of each
-// step of a call that leaves the node's memory.
-//
-// A write returns when no older near copy is left and all backups have the new value (package
-// protocol). A node that is not the owner by its own table answers "not mine". The two nodes
-// then tell each other which members they know (exchange.go), and the caller tries again. No
-// node forwards a call, so calls cannot go in circles.
+// stats.go, traffic.go, hotkeys.go, where.go and observe.go let the application watch all that.
 //
 // # The way of a read with a loader
 //
@@ -99,31 +97,7 @@ package cluster
 //
 //   - turn.go asks the owner for the value or the turn, and hands it the result.
 //   - loader.go calls the application's function, on the node that has the turn.
-//   - sharing.go lets the callers of a node share one request.
 //   - refresh.go loads a new value while the old one is served.
-//
-// # The life of a node
-//
-// A node that starts is joining. It finds an active member (join.go, seeds.go), and copies
-// the slots that it is going to hold while their owners go on serving (ahead.go).
-// Then it turns active. That changes everybody's table, and the new owner of each slot that
-// moves takes it: it asks every member, and serves when all have granted and its backups have
-// the slot.
-//
-// A node that leaves (leave.go) first lets all owners copy to the others what they will hold
-// without it. Then it turns leaving, waits until they serve, and says goodbye.
-//
-// Package roster decides who is a member, and membership.go does what it says. A node drops a
-// member only after it has tried that member for itself (confirm.go). Two members that cannot
-// reach each other talk through a third one (relay.go). Active nodes that meet
-// for the first time compare whether both have served (meet.go). If so, both take all their
-// slots anew.
-//
-// A node may answer from its own memory only for a limited time (authority.go): while its
-// process was not stopped (wake.go), and with Config.Fence while a quorum answers (fence.go).
-//
-// Ready (ready.go) says which members a node lacks. The log (tell.go) says so too, and names
-// each member that joins, leaves or is lost.
 //
 // # Locks and goroutines
 //
@@ -132,7 +106,7 @@ package cluster
 //
 // These goroutines run as long as the node:
 //
-//   - one for timers, and one that notices when the process was stopped,
+//   - one for timers, one for the log, and one that notices when the process was stopped,
 //   - one for each other member, which keeps the connection to it,
 //   - a reader, a writer and one that notices silence for each connection,
 //   - those of gossip.

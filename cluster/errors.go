@@ -3,7 +3,12 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
+
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/registry"
 )
 
 // The errors of this package. Test for them with errors.Is, because a call adds details to them.
@@ -29,9 +34,9 @@ var (
 	// is not refused for that.
 	ErrDeleted = errors.New("cluster: the key or one of its tags was deleted a short time ago")
 	// ErrName says that another living node has this node's name.
-	ErrName = errors.New("cluster: name is taken")
+	ErrName = members.ErrName
 	// ErrTooManyCaches says that a node has all the caches that it can.
-	ErrTooManyCaches = errors.New("cluster: too many caches")
+	ErrTooManyCaches = registry.ErrTooManyCaches
 )
 
 var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")
@@ -50,6 +55,40 @@ func (e *PartialError) Error() string {
 	return fmt.Sprintf("cluster: not yet confirmed by %s", strings.Join(e.Members, ", "))
 }
 
-func tooLarge(what string, given, limit int) error {
-	return fmt.Errorf("%w: %s of %d bytes is over the limit of %d", ErrTooLarge, what, given, limit)
+// KeysError says that a GetMany, or a Delete of several keys, failed for some of them. For an
+// InvalidateTags of several tags it has the tags that failed. Its text names no key, because the
+// keys of sessions are secrets.
+type KeysError struct {
+	byKey map[string]error
+	first error
+}
+
+// ByKey returns the keys that failed, and why. Do not change the map.
+func (e *KeysError) ByKey() map[string]error { return e.byKey }
+
+func (e *KeysError) Error() string {
+	return fmt.Sprintf("cluster: %d keys failed, the first of them: %v", len(e.byKey), e.first)
+}
+
+// Unwrap returns the errors of all keys, for errors.Is and errors.As.
+func (e *KeysError) Unwrap() []error {
+	return slices.Collect(maps.Values(e.byKey))
+}
+
+// keysError collects the errors of keys, but for those that say that there is nothing.
+func keysError(keys []string, errs []error) error {
+	var e *KeysError
+	for i, err := range errs {
+		if err == nil || errors.Is(err, ErrNotFound) {
+			continue
+		}
+		if e == nil {
+			e = &KeysError{byKey: make(map[string]error), first: err}
+		}
+		e.byKey[keys[i]] = err
+	}
+	if e == nil {
+		return nil
+	}
+	return e
 }

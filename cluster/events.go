@@ -3,6 +3,8 @@ package cluster
 import (
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/cluster/internal/roster"
 )
 
 // EventKind says what an Event is.
@@ -51,6 +53,18 @@ type events struct {
 }
 
 func newEvents() *events { return &events{listeners: make(map[chan Event]bool)} }
+
+func (e *events) joined(rec roster.Record) {
+	e.tell(Event{Kind: MemberJoined, Name: rec.Name, Peer: rec.Peer})
+}
+
+func (e *events) departed(d roster.Departure, tooMany []string) {
+	ev := Event{Kind: MemberLeft, Name: d.Name, Peer: d.Peer}
+	if !d.Left {
+		ev.Kind, ev.Why, ev.missing = MemberFailed, d.Why, and(tooMany)
+	}
+	e.tell(ev)
+}
 
 // tell does not block, so it may be called with any lock held.
 func (e *events) tell(ev Event) {

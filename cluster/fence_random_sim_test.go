@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/internal/sim"
 )
 
@@ -29,7 +30,7 @@ func newFenced(s *simulation, fence int) *fenced {
 		s.joinWith(s.host(), fmt.Sprint("n", i+1), func(c *Config) { c.Fence = fence })
 	}
 	s.agreed()
-	time.Sleep(2 * pingEvery)
+	time.Sleep(2 * members.PingEvery)
 	return f
 }
 
@@ -125,7 +126,7 @@ func (f *fenced) whole() {
 	f.net.Heal()
 	f.agreed()
 	for _, n := range f.all() {
-		eventually(f.t, "it is heard", func() bool { return !n.fencedOff() })
+		eventually(f.t, "it is heard", func() bool { return !n.authority.FencedOff() })
 	}
 }
 

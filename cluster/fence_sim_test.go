@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/internal/sim"
 )
@@ -27,7 +28,7 @@ func TestSimFenceSides(t *testing.T) {
 		s.net.Split(d.hosts(0), d.hosts(1), sim.BlackHole)
 		begin := time.Now()
 		for _, n := range two {
-			eventually(t, "it is fenced off", n.fencedOff)
+			eventually(t, "it is fenced off", n.authority.FencedOff)
 		}
 		off := time.Since(begin)
 		if off > FenceFor {
@@ -174,7 +175,7 @@ func TestSimFenceDroppedAtOnce(t *testing.T) {
 					}
 					for _, n := range two {
 						var hit cache.Hit
-						if n.local(n.c.namespace(), ring.NewHasher("c").Hash(key), key, &hit) && string(hit.Value) == "old" {
+						if n.server.Local(n.c.namespace(), ring.NewHasher("c").Hash(key), key, &hit) && string(hit.Value) == "old" {
 							t.Errorf("%v after the cut %s still has the old value of %s", time.Since(cut), n.Name(), key)
 						}
 					}
@@ -202,7 +203,7 @@ func TestSimFenceWrongClocks(t *testing.T) {
 			for _, n := range two {
 				n.host.SetClock(ahead, 0)
 			}
-			time.Sleep(2 * pingEvery)
+			time.Sleep(2 * members.PingEvery)
 			s.fill(50)
 			if err := nodes[0].keep.Delete(ctx, kept(0)); err != nil {
 				t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
 )
 
@@ -29,7 +30,7 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 // loads what is not there. *f is zero before.
 func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v V, err error) {
 	ns := c.known()
-	hash := ns.hasher.Hash(key)
+	hash := ns.Hasher.Hash(key)
 	if c.n.hit(ns, hash, key, &f.Hit) {
 		if c.plain {
 			return c.codec.Decode(f.Value)
@@ -42,28 +43,28 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v 
 
 // ask gets a key that is not in this node's memory. *f may have the rest of an attempt to find it
 // there.
-func (c *Cache[V]) ask(ctx context.Context, ns *namespace, hash uint64, key string, l *loader, f *found) error {
+func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, f *found) error {
 	*f = found{}
 	if err := c.n.check(ctx, key); err != nil {
 		return err
 	}
-	ctx, end := c.n.observe(ctx, StepCall, "get", ns.name)
+	ctx, end := c.n.observe(ctx, StepCall, "get", ns.Name)
 	var err error
 	if l == nil {
-		err = c.n.read(ctx, ns.reading(hash, key, codec.Want{Near: c.n.cfg.NearTTL}), f)
+		err = c.n.read(ctx, reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL}), f)
 	} else {
 		err = c.load(ctx, hash, key, 0, l, f)
 		ns = c.namespace()
 	}
 	end.with(err)
-	return ns.counted(f, err)
+	return counted(ns, f, err)
 }
 
 // load loads a key that has no value, or only the one of the version over.
 func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loader, f *found) error {
 	ns, err := c.register()
 	if err == nil {
-		*f, err = c.n.load(ctx, ns.reading(hash, key, codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: over}), l)
+		*f, err = c.n.load(ctx, reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: over}), l)
 	}
 	return err
 }
@@ -74,7 +75,7 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loade
 	v, err := c.value(hash, key, f)
 	if err == nil {
 		if c.o.Fresh > 0 && f.Version != 0 && c.n.clock.Age(f.Version) > spread(c.o.Fresh, f.Version) {
-			c.n.refresh(ctx, c.known().reading(hash, key, codec.Want{Load: true, Over: f.Version}), c.loader)
+			c.n.refresh(ctx, reading(c.known(), hash, key, codec.Want{Load: true, Over: f.Version}), c.loader)
 		}
 		return v, nil
 	}
@@ -98,20 +99,20 @@ func spread(d time.Duration, version uint64) time.Duration {
 // value decodes a value. If this node has its bytes in memory, it keeps the decoded form too.
 func (c *Cache[V]) value(hash uint64, key string, f *found) (V, error) {
 	if !c.raw && f.source.peer != "" {
-		f.Decoded = c.n.store.Decoded(cache.Near, hash, c.namespace().number, key, f.Value)
+		f.Decoded = c.n.store.Decoded(cache.Near, hash, c.namespace().Number, key, f.Value)
 	}
 	v, ok := f.Decoded.(V)
 	if !ok || c.raw {
 		var err error
 		if v, err = c.codec.Decode(f.Value); err != nil {
-			c.namespace().counts.undecodable.Add(1)
+			c.namespace().Counts.Undecodable.Add(1)
 			c.told.Do(func() {
 				c.n.log.Warn("cluster: a value cannot be decoded, and counts as a miss; further ones are only counted", "cache", c.Name(), "type", reflect.TypeFor[V]().String(), "err", err)
 			})
 			return v, err
 		}
 		if !c.raw {
-			c.n.store.SetDecoded(cache.Ref{Hash: hash, Cache: c.namespace().number, Key: key}, f.Version, v)
+			c.n.store.SetDecoded(cache.Ref{Hash: hash, Cache: c.namespace().Number, Key: key}, f.Version, v)
 		}
 	}
 	if c.o.Clone != nil {
@@ -140,7 +141,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 		if errs[i] != nil {
 			continue
 		}
-		v, err := c.finish(ctx, ns.hasher.Hash(key), key, c.loader, &got[i])
+		v, err := c.finish(ctx, ns.Hasher.Hash(key), key, c.loader, &got[i])
 		if errs[i] = err; err == nil {
 			values[key] = v
 		}

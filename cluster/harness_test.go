@@ -117,7 +117,7 @@ func beginNode(t testing.TB, name string, join []*Node, change func(*Config)) *N
 func begin(ctx context.Context, cfg Config) (*Node, error) {
 	n, err := listen(ctx, cfg)
 	if err == nil {
-		n.spawn(func(ctx context.Context) { _ = n.join(ctx) }) // ends with the node
+		n.tasks.Go(func(ctx context.Context) { _ = n.join(ctx) }) // ends with the node
 	}
 	return n, err
 }
@@ -190,8 +190,8 @@ func waitAgreed(t testing.TB, nodes ...*Node) {
 	eventually(t, fmt.Sprintf("%d nodes agree", len(nodes)), func() bool {
 		active := 0
 		for _, n := range nodes {
-			v := n.members.view.Load()
-			if v.table.Digest != nodes[0].members.view.Load().table.Digest || len(v.table.Active) != len(nodes) {
+			v := n.members.View()
+			if v.Table.Digest != nodes[0].members.View().Table.Digest || len(v.Table.Active) != len(nodes) {
 				return false
 			}
 			active += n.slots.Served()

@@ -33,7 +33,7 @@ const (
 // counts reads only from the first call until a minute after the last one. So the first call
 // returns nothing.
 func (n *Node) HotKeys() []HotKey {
-	now := n.clock.now()
+	now := n.clock.Uptime()
 	t := n.hot.Load()
 	if t == nil {
 		t = &tally{counts: make(map[HotKey]float64), since: now, second: now}
@@ -56,7 +56,7 @@ func (n *Node) tallyRead(t *tally, cacheName, key string) {
 	if every := t.every.Load(); every > 1 && rand.Uint32N(every) > 0 {
 		return
 	}
-	now := n.clock.now()
+	now := n.clock.Uptime()
 	if int64(now) > t.until.Load() {
 		n.hot.CompareAndSwap(t, nil)
 		return

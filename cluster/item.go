@@ -2,12 +2,14 @@ package cluster
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"math"
 	"math/rand/v2"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -34,7 +36,7 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 		// The loader has found nothing. Only the key's owner knows what a write can depend on.
 		ns := c.known()
 		f = found{}
-		if again := c.n.read(ctx, ns.reading(ns.hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL}), &f); !errors.Is(again, ErrNotFound) {
+		if again := c.n.read(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL}), &f); !errors.Is(again, ErrNotFound) {
 			f = found{} // the caller does not see a value that has come since
 		}
 	}
@@ -48,7 +50,7 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 		item.Version = Version{protocol.Basis{Entry: f.Version}}
 	}
 	if f.Expires != 0 {
-		item.Expires = time.Now().Add(f.Expires - c.n.clock.now())
+		item.Expires = time.Now().Add(f.Expires - c.n.clock.Uptime())
 	}
 	if item.Version == (Version{}) {
 		item.Version = noVersion(c.n)
@@ -91,6 +93,30 @@ func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found b
 		if !errors.Is(err, ErrChanged) {
 			return v, err
 		}
-		rest(ctx, rand.N(wait)) // so that one of several callers is first
+		tasks.Sleep(ctx, rand.N(wait)) // so that one of several callers is first
 	}
+}
+
+// Version is what a read has learnt of a key, for SetIf and DeleteIf. A key without a value has one
+// too. Versions can only be compared for equality. They are of no use once all nodes have stopped.
+//
+// The zero Version stands for a key without a value, whatever happened to it before. Only a
+// deletion within Options.KeepDeleted still counts.
+type Version struct{ on protocol.Basis }
+
+// MarshalText returns the version as letters, digits, '-' and '_', for a web form or an ETag.
+func (v Version) MarshalText() ([]byte, error) {
+	return base64.RawURLEncoding.AppendEncode(nil, codec.AppendBasis(nil, v.on)), nil
+}
+
+// UnmarshalText reads what MarshalText has returned.
+func (v *Version) UnmarshalText(text []byte) error {
+	b, err := base64.RawURLEncoding.AppendDecode(nil, text)
+	if err == nil {
+		v.on, err = codec.DecodeBasis(b)
+	}
+	if err != nil {
+		return errors.New("cluster: this is no Version that MarshalText has returned")
+	}
+	return nil
 }

@@ -158,8 +158,8 @@ func testUpdateOfAnEvictedValue(t *bubble) {
 	if _, err := caches[0].Get(ctx, key); err != nil {
 		t.Fatal(err)
 	}
-	ns := nodes[1].caches.find("c")
-	if !nodes[1].store.Drop(cache.Ref{Hash: ns.hasher.Hash(key), Cache: ns.number, Key: key}, cache.OwnedOnly) {
+	ns := nodes[1].caches.Get("c")
+	if !nodes[1].store.Drop(cache.Ref{Hash: ns.Hasher.Hash(key), Cache: ns.Number, Key: key}, cache.OwnedOnly) {
 		t.Fatal("the owner has no such entry")
 	}
 	begin := time.Now()

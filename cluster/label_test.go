@@ -8,13 +8,14 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/internal/wire"
 )
 
 // A node with another label is refused, and hears why.
 func TestOtherLabel(t *testing.T) {
 	n := startNodes(t, 1, func(c *Config) { c.Cluster = "shop" })[0]
-	mine := n.cfg.label()
+	mine := peers.Label("shop")
 	for theirs, want := range map[string]string{
 		mine: "",
 		fmt.Sprintf("%d/%d/blog", codec.Protocol.Major, cache.Slots):     `"blog", not "shop"`,
@@ -32,7 +33,7 @@ func TestOtherLabel(t *testing.T) {
 		if (err == nil) != (want == "") {
 			t.Errorf("%q: %v", theirs, err)
 		}
-		if err := n.accept(hello, nil); want != "" && (err == nil || !strings.HasPrefix(err.Error(), "cluster: r2 ") || !strings.Contains(err.Error(), want)) {
+		if err := n.peers.Accept(hello, nil); want != "" && (err == nil || !strings.HasPrefix(err.Error(), "cluster: r2 ") || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %v, want %q", theirs, err, want)
 		}
 	}

@@ -162,7 +162,7 @@ func TestSimCallsDuringCopies(t *testing.T) {
 				s.errorf("%v", err)
 			}
 		})
-		for n.members.me().State != roster.Leaving {
+		for n.members.Self().State != roster.Leaving {
 			time.Sleep(100 * time.Microsecond)
 		}
 		during, lasted := p99(), time.Since(begin)

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/cluster/internal/tasks"
 )
 
 // openLoading opens a cache with a loader on every node.
@@ -321,7 +323,7 @@ func testLoadRunsForItsCaller(t *bubble) {
 		if strings.HasPrefix(key, "broken") {
 			return "", errDB
 		}
-		rest(ctx, 3*time.Second)
+		tasks.Sleep(ctx, 3*time.Second)
 		return fmt.Sprint(ctx.Value(name{})), ctx.Err()
 	}})
 	for i := range 9 {

@@ -17,7 +17,7 @@ type loader struct {
 	ttl     time.Duration
 	recall  time.Duration // how long to remember that there is no value
 	timeout time.Duration
-	slots   chan struct{} // limits how many run at the same time
+	running chan struct{} // limits how many run at the same time
 }
 
 const maxLoaders = 1024
@@ -60,7 +60,7 @@ func (n *Node) call(name string, f func() error) (err error) {
 
 // newLoader makes a loader from the functions of the application, of which one may be nil.
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
-	l := &loader{ttl: min(c.o.TTL, maxTTL), recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, slots: c.slots}
+	l := &loader{ttl: min(c.o.TTL, maxTTL), recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
 	l.load = func(ctx context.Context, turns []*turn, done func(int)) {
 		name, get := "Load", func(key string) (v V, err error) {
 			if err = ctx.Err(); err != nil { // it has waited too long for its turn
@@ -108,8 +108,27 @@ func (c *Cache[V]) fill(t *turn, name string, get func(key string) (V, error)) {
 		}
 		t.found.Decoded = v
 		if t.found.Value, err = c.codec.Append([]byte{}, v); err == nil && c.o.Tags != nil {
-			t.tags, err = t.namespace.appendTags(nil, c.o.Tags(t.key, v))
+			t.tags, err = appendTags(t.namespace, nil, c.o.Tags(t.key, v))
 		}
 		return err
 	})
+}
+
+// spawnOneOf starts a goroutine that takes a place in a semaphore. It returns an error if there is
+// none, or if the node is closing.
+func (n *Node) spawnOneOf(running chan struct{}, f func(context.Context)) error {
+	select {
+	case running <- struct{}{}:
+	default:
+		return fmt.Errorf("%w: %d of these run already", ErrOverloaded, cap(running))
+	}
+	started := n.tasks.Go(func(ctx context.Context) {
+		defer func() { <-running }()
+		f(ctx)
+	})
+	if !started {
+		<-running
+		return ErrClosed
+	}
+	return nil
 }

@@ -10,6 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -34,7 +36,7 @@ func each(count int, f func(i int)) {
 // manyRead is a GetMany on this node. got and errs are beside keys.
 type manyRead struct {
 	n         *Node
-	namespace *namespace
+	namespace *registry.Namespace
 	want      codec.Want
 	keys      []string
 	got       []found
@@ -47,14 +49,14 @@ type manyRead struct {
 //
 // With a loader, the owners say at once which keys this node is to load. It loads them before
 // it waits for others, so two calls never wait for each other.
-func (n *Node) readMany(ctx context.Context, ns *namespace, keys []string, l *loader) ([]found, []error) {
+func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader) ([]found, []error) {
 	r := &manyRead{
 		n: n, namespace: ns, want: codec.Want{Near: n.cfg.NearTTL, Load: l != nil},
 		keys: keys, got: make([]found, len(keys)), errs: make([]error, len(keys)),
 	}
 	var missing []int // in this node's memory
 	for i, key := range keys {
-		if !n.hit(ns, ns.hasher.Hash(key), key, &r.got[i].Hit) {
+		if !n.hit(ns, ns.Hasher.Hash(key), key, &r.got[i].Hit) {
 			r.got[i] = found{}
 			missing = append(missing, i)
 		}
@@ -62,7 +64,7 @@ func (n *Node) readMany(ctx context.Context, ns *namespace, keys []string, l *lo
 	if len(missing) == 0 {
 		return r.got, r.errs
 	}
-	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindGetMany), ns.name)
+	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindGetMany), ns.Name)
 	r.ask(ctx, missing)
 	var turns []*turn
 	var wait []int // keys that others load
@@ -88,7 +90,7 @@ func (n *Node) readMany(ctx context.Context, ns *namespace, keys []string, l *lo
 		if t := r.got[i].turn; t != nil {
 			r.got[i], r.errs[i] = t.wait(ctx, n)
 		}
-		r.errs[i] = ns.counted(&r.got[i], r.errs[i])
+		r.errs[i] = counted(ns, &r.got[i], r.errs[i])
 	}
 	end.with(firstFailure(r.errs))
 	return r.got, r.errs
@@ -106,7 +108,7 @@ func firstFailure(errs []error) error {
 
 // op returns the read of a key.
 func (r *manyRead) op(i int) op {
-	return *r.namespace.reading(r.namespace.hasher.Hash(r.keys[i]), r.keys[i], r.want)
+	return *reading(r.namespace, r.namespace.Hasher.Hash(r.keys[i]), r.keys[i], r.want)
 }
 
 // ask asks the owners for keys.
@@ -126,11 +128,11 @@ func (r *manyRead) ask(ctx context.Context, keys []int) {
 			})
 		}
 	}
-	view, fenced := r.n.members.view.Load(), r.n.fencedOff()
-	byOwner := make(map[*holder][]int) // nil: those that need a request of their own
+	view, fenced := r.n.members.View(), r.n.authority.FencedOff()
+	byOwner := make(map[*members.Holder][]int) // nil: those that need a request of their own
 	for _, i := range keys {
-		h := view.owner(ring.SlotOf(r.namespace.hasher.Hash(r.keys[i])))
-		if h == nil || h.peer == nil || fenced || r.namespace.number == unlisted {
+		h := view.Owner(ring.SlotOf(r.namespace.Hasher.Hash(r.keys[i])))
+		if h == nil || h.Peer == nil || fenced || r.namespace.Number == registry.Unlisted {
 			h = nil
 		}
 		byOwner[h] = append(byOwner[h], i)
@@ -151,32 +153,32 @@ func (r *manyRead) ask(ctx context.Context, keys []int) {
 }
 
 // askOwner gets keys from one owner, and returns those that need a request of their own.
-func (r *manyRead) askOwner(ctx context.Context, h *holder, part []int) (again []int) {
+func (r *manyRead) askOwner(ctx context.Context, h *members.Holder, part []int) (again []int) {
 	n, ns := r.n, r.namespace
-	if err := ns.crowd.enter(); err != nil {
+	if !ns.Waiting.Enter() {
 		for _, i := range part {
-			r.errs[i] = err
+			r.errs[i] = errCrowded
 		}
 		return nil
 	}
-	defer ns.crowd.leave()
+	defer ns.Waiting.Leave()
 	fills := make([]protocol.Fill, len(part))
-	buf := n.buffers.take()
-	defer n.buffers.give(buf)
-	now := n.clock.now()
-	*buf = codec.AppendGetMany(*buf, ns.name, r.want, len(part))
+	buf := n.buffers.Take()
+	defer n.buffers.Give(buf)
+	now := n.clock.Uptime()
+	*buf = codec.AppendGetMany(*buf, ns.Name, r.want, len(part))
 	for j, i := range part {
-		fills[j] = n.slots.Begin(ns.ref(r.keys[i]), r.want.Near, now)
+		fills[j] = n.slots.Begin(ns.Ref(r.keys[i]), r.want.Near, now)
 		*buf = codec.AppendString(*buf, r.keys[i])
 	}
-	b, err := h.peer.Call(ctx, codec.KindGetMany, *buf, n.timeout(ctx))
+	b, err := h.Peer.Call(ctx, codec.KindGetMany, *buf, n.timeout(ctx))
 	if err != nil {
 		return part
 	}
 	d := codec.NewDecoder(b)
 	for j, i := range part {
 		var a protocol.Answer
-		err := n.decodeAnswer(d.Bytes(), &a, h.id)
+		err := n.decodeAnswer(d.Bytes(), &a, h.ID)
 		if err == nil {
 			a.Value = bytes.Clone(a.Value) // keeping it does not keep the whole reply
 			n.endRead(&fills[j], &a, r.want.Load)

@@ -115,7 +115,7 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		ns := c.known()
-		o := ns.reading(ns.hasher.Hash("a"), "a", codec.Want{Load: true})
+		o := reading(ns, ns.Hasher.Hash("a"), "a", codec.Want{Load: true})
 		if _, err := n.load(ctx, o, c.loader); !errors.Is(err, context.Canceled) {
 			t.Errorf("load: %v", err)
 		}

@@ -12,8 +12,8 @@ import (
 )
 
 // takeForDead drops a member that gossip reports dead.
-func (m *membership) takeForDead(id protocol.Member) {
-	m.update(func(r *roster.Roster, now time.Duration) {
+func (n *Node) takeForDead(id protocol.Member) {
+	n.members.Update(func(r *roster.Roster, now time.Duration) {
 		r.Suspected(id)
 		r.Tried(now, id, false)
 	})
@@ -25,7 +25,7 @@ func falseAlarm(t testing.TB, a, b *Node, round string, meanwhile func()) {
 	t.Helper()
 	ctx := context.Background()
 	caches := openAll(t, []*Node{a, b}, "c")
-	a.members.takeForDead(b.id)
+	a.takeForDead(b.id)
 	eventually(t, "a serves all", func() bool { return a.slots.Served() == cache.Slots })
 	for i := range 200 {
 		if err := caches[0].Set(ctx, fmt.Sprint("k", i), []byte(round)); err != nil {
@@ -35,7 +35,7 @@ func falseAlarm(t testing.TB, a, b *Node, round string, meanwhile func()) {
 	if meanwhile != nil {
 		meanwhile()
 	}
-	a.members.heard(roster.FromGossip, b.members.me())
+	a.members.Heard(roster.FromGossip, b.members.Self())
 	waitAgreed(t, a, b)
 	wrong := 0
 	for i := range 200 {
@@ -69,6 +69,6 @@ func TestLongFalseAlarm(t *testing.T) { virtual(t, testLongFalseAlarm) }
 func testLongFalseAlarm(t *bubble) {
 	nodes := startNodes(t, 2, func(c *Config) { c.NearTTL = -1 })
 	falseAlarm(t, nodes[0], nodes[1], "first", func() {
-		nodes[0].members.update(func(r *roster.Roster, now time.Duration) { r.Tick(now+24*time.Hour, false) })
+		nodes[0].members.Update(func(r *roster.Roster, now time.Duration) { r.Tick(now+24*time.Hour, false) })
 	})
 }

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/roster"
 )
 
@@ -22,14 +24,14 @@ var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", 
 // Members lists all members by name, this node included. A member that was lost is listed as
 // dead for a minute, unless it is back.
 func (n *Node) Members() []Member {
-	list := ask(n.members, func(r *roster.Roster) (list []Member) {
+	list := members.Query(n.members, func(r *roster.Roster) (list []Member) {
 		add := func(rec *roster.Record, state string) {
 			list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == n.id})
 		}
 		for _, rec := range append(r.Others(), r.Self()) {
 			add(&rec, stateNames[rec.State])
 		}
-		for _, rec := range r.Lost(n.clock.now()) {
+		for _, rec := range r.Lost(n.clock.Uptime()) {
 			add(&rec, "dead")
 		}
 		return list
@@ -43,13 +45,38 @@ func (n *Node) Members() []Member {
 // Holders returns the names of the members that hold a slot by the table: its owner, and then
 // its backups. Slots are numbered from 0, see Stats.Slots.
 func (n *Node) Holders(slot int) []string {
-	v := n.members.view.Load()
+	v := n.members.View()
 	if slot < 0 || slot >= cache.Slots {
 		return nil
 	}
 	var names []string
-	for _, h := range v.ring.Holders(slot) {
-		names = append(names, v.holders[h].name)
+	for _, h := range v.Ring.Holders(slot) {
+		names = append(names, v.Holders[h].Name)
 	}
 	return names
+}
+
+// Ready returns nil while the node takes its full part. Otherwise it says why not: the node
+// is joining, leaving or closed, its process was stopped a moment ago, or too few members answer for
+// Config.Fence. It may also have found fewer members than Config.MinMembers, or be alone because the
+// others refuse it.
+func (n *Node) Ready() error {
+	switch {
+	case n.shut.Load():
+		return ErrClosed
+	case n.quit.Load():
+		return errors.New("cluster: leaving")
+	}
+	if err := n.members.NameError(); err != nil {
+		return err
+	}
+	select {
+	case <-n.joined:
+		if err := n.members.Shortage(); err != nil || n.authority.MayAnswer() {
+			return err
+		}
+		return errors.New("cluster: the process was stopped, and is asking the members what it missed")
+	default:
+		return errors.New("cluster: joining")
+	}
 }

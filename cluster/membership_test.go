@@ -234,9 +234,9 @@ func testLeaveWhileTurningActive(t *bubble) {
 	waitAgreed(t, a)
 	checkAll(t, c, keys)
 	b := beginNode(t, "late", []*Node{a}, nil)
-	if b.members.quitJoining() {
-		b.members.advance(roster.Active)
-		if s := b.members.me().State; s != roster.Left {
+	if b.members.QuitJoining() {
+		b.members.Advance(roster.Active)
+		if s := b.members.Self().State; s != roster.Left {
 			t.Errorf("a node that has quit joining is in state %d", s)
 		}
 	}

@@ -4,12 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/sim"
 )
 
 func (n *simNode) missesIn(d time.Duration) bool {
-	return ask(n.members, func(r *roster.Roster) bool { return r.Misses(n.clock.now() + d) })
+	return members.Query(n.members, func(r *roster.Roster) bool { return r.Misses(n.clock.Uptime() + d) })
 }
 
 // All members miss one that was killed, also those that join later. They do so for a day, or

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"sync"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
@@ -72,52 +71,12 @@ func (n *Node) observeRequest(ctx context.Context, p *peers.Peer, kind wire.Kind
 	return ctx, s.Trace, end
 }
 
-// traced are the observed requests of other members that have no answer yet.
-type traced struct{ open sync.Map } // of *tracedStep, by tracedRequest
-
-type tracedRequest struct {
-	conn *wire.Conn
-	id   uint32
-}
-
-type tracedStep struct {
-	ctx context.Context
-	end ending
-}
-
-// unwrap returns the request that a KindTraced carries, and begins to observe it.
-func (n *Node) unwrap(from protocol.Member, c *wire.Conn, r wire.Request) (wire.Request, error) {
-	kind, trace, body, err := codec.DecodeTraced(r.Body)
-	if err != nil {
-		return r, err
-	}
-	r.Kind, r.Body = kind, body
-	if n.cfg.Observer == nil {
-		return r, nil
-	}
+// observeServe is observe for the request of another member.
+func (n *Node) observeServe(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error)) {
 	s := Step{Kind: StepServe, Name: codec.KindName(kind), Trace: trace}
 	if p := n.peers.Get(from); p != nil {
 		s.Peer = p.Name
 	}
-	ctx, end := n.cfg.Observer.Begin(n.ctx, &s)
-	n.traced.open.Store(tracedRequest{c, r.ID}, &tracedStep{ctx, end})
-	return r, nil
-}
-
-// answered ends the step of a request that is being answered.
-func (n *Node) answered(c *wire.Conn, id uint32, err error) {
-	if n.cfg.Observer == nil {
-		return
-	}
-	if s, ok := n.traced.open.LoadAndDelete(tracedRequest{c, id}); ok {
-		s.(*tracedStep).end.with(err)
-	}
-}
-
-// contextOf returns the context of an observed request, or else ctx.
-func (n *Node) contextOf(ctx context.Context, c *wire.Conn, id uint32) context.Context {
-	if s, ok := n.traced.open.Load(tracedRequest{c, id}); ok {
-		return s.(*tracedStep).ctx
-	}
-	return ctx
+	ctx, end := n.cfg.Observer.Begin(n.tasks.Context(), &s)
+	return ctx, ending(end).with
 }

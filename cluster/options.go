@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+
+	"github.com/peercache/peercache/cluster/internal/registry"
 )
 
 // DefaultLoadTimeout bounds one run of Options.Load.
@@ -97,8 +99,8 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if other, open := n.types.LoadOrStore(name, own); open && other != own {
 		return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
 	}
-	c := &Cache[V]{n: n, o: o, codec: o.Codec, opened: openedWith(&o), slots: make(chan struct{}, maxLoaders)}
-	c.found(n.caches.lookup(name))
+	c := &Cache[V]{n: n, o: o, codec: o.Codec, opened: openedWith(&o), running: make(chan struct{}, maxLoaders)}
+	c.found(n.caches.Lookup(name))
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
 		c.plain = c.raw && o.Clone == nil && o.Fresh == 0
@@ -107,4 +109,18 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
 	}
 	return c, nil
+}
+
+// maxCodecName bounds the name of a codec's type.
+const maxCodecName = 128
+
+func openedWith[V any](o *Options[V]) *registry.Opened {
+	p := &registry.Opened{TTL: (min(o.TTL, maxTTL) + time.Microsecond - 1).Truncate(time.Microsecond), Codec: "JSON"}
+	if o.Codec != nil {
+		p.Codec = fmt.Sprintf("%T", o.Codec)
+		p.Codec = p.Codec[:min(len(p.Codec), maxCodecName)]
+	} else if _, raw := defaultCodec[V](); raw {
+		p.Codec = "none"
+	}
+	return p
 }

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/internal/sim"
 )
 
@@ -103,7 +105,7 @@ func (f *flood) run(s *simulation, count int, stuck []string, names bool, call f
 			for i := w; i < count; i += workers {
 				begin := time.Now()
 				err := call(context.Background(), i)
-				if took := time.Since(begin); took > DefaultRequestTimeout+2*tickEvery {
+				if took := time.Since(begin); took > DefaultRequestTimeout+2*slots.TickEvery {
 					s.errorf("call %d took %v: %v", i, took, err)
 				}
 				f.calls.Add(1)
@@ -269,7 +271,7 @@ func TestSimTooManyCallersAreRefused(t *testing.T) {
 				switch {
 				case errors.Is(err, ErrOverloaded) && took == 0:
 					refused.Add(1)
-				case errors.Is(err, ErrUnavailable) && took <= DefaultRequestTimeout+2*tickEvery:
+				case errors.Is(err, ErrUnavailable) && took <= DefaultRequestTimeout+2*slots.TickEvery:
 					unanswered.Add(1)
 				default:
 					t.Errorf("after %v: %v", took, err)
@@ -280,7 +282,7 @@ func TestSimTooManyCallersAreRefused(t *testing.T) {
 			t.Errorf("another cache: %v", err)
 		}
 		wg.Wait()
-		most := int64(callsPerProcessor * runtime.GOMAXPROCS(0))
+		most := int64(registry.CallsPerProcessor * runtime.GOMAXPROCS(0))
 		if unanswered.Load() != most || refused.Load() != callers-most {
 			t.Errorf("%d calls waited, and %d were refused at once", unanswered.Load(), refused.Load())
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -11,7 +12,7 @@ import (
 func TestTurnsAreForLoaders(t *testing.T) {
 	for _, s := range []protocol.Status{protocol.YourTurn, protocol.Loading} {
 		var f found
-		err := new(Node).heard(new(op), &holder{name: "n2"}, &protocol.Answer{Status: s, Turn: 1}, nil, &f)
+		err := new(Node).heard(new(op), &members.Holder{Name: "n2"}, &protocol.Answer{Status: s, Turn: 1}, nil, &f)
 		if !errors.Is(err, ErrUnavailable) || f.turn != nil || f.loading {
 			t.Errorf("status %d: %+v, %v", s, f, err)
 		}

@@ -1,13 +1,18 @@
 package cluster
 
-import "context"
+import (
+	"context"
+
+	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/tasks"
+)
 
 // maxRefreshes is how many values of a cache a node refreshes at a time.
 const maxRefreshes = 256
 
 // refreshOf is the task of refreshing a value.
 type refreshOf struct {
-	namespace *namespace
+	namespace *registry.Namespace
 	key       string
 }
 
@@ -15,14 +20,14 @@ type refreshOf struct {
 // cluster's nodes, one at a time runs the loader.
 func (n *Node) refresh(ctx context.Context, o *op, l *loader) {
 	ns := o.namespace
-	started := ns.refreshes.Add(1) <= maxRefreshes && n.single(refreshOf{ns, o.key}, func(ending context.Context) { // ends with the loader
-		defer ns.refreshes.Add(-1)
+	started := ns.Refreshes.Add(1) <= maxRefreshes && n.tasks.Single(refreshOf{ns, o.key}, func(ending context.Context) { // ends with the loader
+		defer ns.Refreshes.Add(-1)
 		if f, _ := n.askOwner(context.WithoutCancel(ctx), o, l); f.turn != nil {
 			<-f.turn.done
 		}
-		rest(ending, patience) // another node may be loading, or the loader has failed
+		tasks.Sleep(ending, patience) // another node may be loading, or the loader has failed
 	})
 	if !started {
-		ns.refreshes.Add(-1)
+		ns.Refreshes.Add(-1)
 	}
 }

@@ -15,7 +15,7 @@ import (
 func TestSimReadsAddNoCacheNames(t *testing.T) {
 	simulate(t, 1, sim.LAN(), func(s *simulation) {
 		s.cluster(2)
-		before := len(*s.all()[0].caches.list.Load())
+		before := len(s.all()[0].caches.All())
 		ctx := context.Background()
 		read := func(n *simNode, from, to int) {
 			for i := from; i < to; i++ {
@@ -40,7 +40,7 @@ func TestSimReadsAddNoCacheNames(t *testing.T) {
 		<-done
 		read(s.all()[2], codec.MaxCaches, codec.MaxCaches+100)
 		for _, n := range s.all() {
-			if known := len(*n.caches.list.Load()); known > before {
+			if known := len(n.caches.All()); known > before {
 				t.Errorf("%s has taken in %d names", n.Name(), known-before)
 			}
 		}

@@ -30,7 +30,7 @@ func gossipKeys(secret string, old []string) ([][]byte, error) {
 // node the new secret, with the old one in old. When all nodes have that, give each the new
 // secret alone. The node then closes its connections to peers that know only the old one.
 func (n *Node) SetSecrets(secret string, old ...string) error {
-	if n.wire.Credentials == nil {
+	if n.peers.Credentials() == nil {
 		return errors.New("cluster: a node that was started without a Secret cannot be given one")
 	}
 	keys, err := gossipKeys(secret, old)
@@ -39,8 +39,8 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 	}
 	n.setting.Lock()
 	defer n.setting.Unlock()
-	if err := n.wire.Credentials.Change(secret, old); err != nil {
+	if err := n.peers.Credentials().Change(secret, old); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
-	return n.gossip.SetKeys(keys)
+	return n.members.Gossip.SetKeys(keys)
 }

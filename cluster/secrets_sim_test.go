@@ -48,7 +48,7 @@ func TestSimSecretIsChanged(t *testing.T) {
 				s.change = nil // it has the old secret
 				late := s.startOn(s.host(), "late", s.addrs(), nil)
 				eventually(t, "a node with the old secret hears why it is refused", func() bool {
-					return strings.Contains(late.gossip.Seeds()[0].String(), "another secret")
+					return strings.Contains(late.members.Gossip.Seeds()[0].String(), "another secret")
 				})
 				if n := len(late.Members()); n != 1 {
 					t.Errorf("it has %d members", n)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/registry"
 )
 
 // SetOption says how to store one value. See TTL and Tags.
@@ -26,7 +27,7 @@ func Tags(tags ...string) SetOption { return SetOption{tags: tags} }
 const maxTTL = 100 * 365 * 24 * time.Hour
 
 // apply returns the time to live and the tags that a value gets.
-func apply(opts []SetOption, ns *namespace, ttl time.Duration) (time.Duration, []uint64, error) {
+func apply(opts []SetOption, ns *registry.Namespace, ttl time.Duration) (time.Duration, []uint64, error) {
 	var tags []uint64
 	for i := range opts {
 		o := &opts[i]
@@ -36,7 +37,7 @@ func apply(opts []SetOption, ns *namespace, ttl time.Duration) (time.Duration, [
 			}
 		}
 		var err error
-		if tags, err = ns.appendTags(tags, o.tags); err != nil {
+		if tags, err = appendTags(ns, tags, o.tags); err != nil {
 			return 0, nil, err
 		}
 	}
@@ -44,12 +45,12 @@ func apply(opts []SetOption, ns *namespace, ttl time.Duration) (time.Duration, [
 }
 
 // appendTags appends the hashes of tags.
-func (s *namespace) appendTags(dst []uint64, tags []string) ([]uint64, error) {
+func appendTags(ns *registry.Namespace, dst []uint64, tags []string) ([]uint64, error) {
 	for _, t := range tags {
 		if t == "" {
 			return nil, errors.New("cluster: a tag is empty")
 		}
-		dst = append(dst, s.tag(t))
+		dst = append(dst, ns.Tag(t))
 	}
 	if len(dst) > codec.MaxTags {
 		return nil, fmt.Errorf("%w: %d tags are over the limit of %d", ErrTooLarge, len(dst), codec.MaxTags)

@@ -35,7 +35,7 @@ func TestSimSettingsChangeNodeByNode(t *testing.T) {
 		serving := func() {
 			s.agreed()
 			for _, n := range nodes {
-				eventually(t, "it may answer", n.mayAnswer)
+				eventually(t, "it may answer", n.authority.MayAnswer)
 			}
 		}
 		for i := range nodes {
@@ -109,7 +109,7 @@ func TestSimSettingsThatDoNotFit(t *testing.T) {
 				t.Logf("after %v: %v", time.Since(begin), err)
 				s.agreed()
 				for _, n := range s.all() {
-					eventually(t, "it may answer", n.mayAnswer)
+					eventually(t, "it may answer", n.authority.MayAnswer)
 					if err := n.c.Clear(context.Background()); err != nil {
 						t.Error(err)
 					}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/cluster/internal/slots"
 )
 
 // burst is a time in which all clients make calls.
@@ -139,7 +141,7 @@ func (s *faultSim) call(id int, b burst, num int, r *rand.Rand) {
 	if what%10 == 0 {
 		cache, name = a.loading, "fill/"
 	}
-	off := a.fencedOff()
+	off := a.authority.FencedOff()
 	var got []byte
 	switch {
 	case what < 80:
@@ -264,7 +266,7 @@ func (s *faultSim) getAfterThaw(a *nodeRun, keys []string) {
 // checkFenced checks a call on a node that had no quorum all the while: a read finds nothing, a
 // write is refused, and both return at once.
 func (s *faultSim) checkFenced(a *nodeRun, off bool, d callRecord, err error) {
-	if !off || !a.fencedOff() || errors.Is(err, ErrClosed) {
+	if !off || !a.authority.FencedOff() || errors.Is(err, ErrClosed) {
 		return
 	}
 	faultTotals.add("calls without a quorum", 1)
@@ -278,7 +280,7 @@ func (s *faultSim) checkFenced(a *nodeRun, off bool, d callRecord, err error) {
 }
 
 // slack is how late a call may return, because a node's timers are not exact.
-const slack = 4 * tickEvery
+const slack = 4 * slots.TickEvery
 
 // record adds a call to the log, and checks that it returned in time.
 func (s *faultSim) record(a *nodeRun, key string, d callRecord, limit time.Duration, err error) {

@@ -151,9 +151,7 @@ func (s *faultSim) freeze(k *fault) {
 	a.stall.resume()
 	time.Sleep(time.Second) // now the node has noticed a long stop
 	s.ending.Go(func() { s.catchUp(a) })
-	a.authority.mu.Lock()
-	stops := a.authority.stops
-	a.authority.mu.Unlock()
+	stops, _ := a.authority.Stops()
 	faultTotals.add("freezes", 1)
 	faultTotals.add("freezes that the node noticed", int(min(stops, 1)))
 }
@@ -162,9 +160,8 @@ func (s *faultSim) freeze(k *fault) {
 // its slots seem to be gone, it has dropped all its entries by then.
 func (s *faultSim) catchUp(a *nodeRun) {
 	s.await(agreeWithin, func() bool {
-		a.authority.mu.Lock()
-		defer a.authority.mu.Unlock()
-		return !a.authority.stopped || a.shut.Load()
+		_, stopped := a.authority.Stops()
+		return !stopped || a.shut.Load()
 	})
 	s.kept.wentOn(a)
 }

@@ -49,7 +49,7 @@ func (s *faultSim) mix(id int, b burst, num int, r *rand.Rand) {
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	in, name, off := a.c, "c/", a.fencedOff()
+	in, name, off := a.c, "c/", a.authority.FencedOff()
 	switch r.IntN(8) {
 	case 0, 1, 2:
 	case 3, 4:
@@ -69,7 +69,7 @@ func (s *faultSim) mix(id int, b burst, num int, r *rand.Rand) {
 // count adds to a counter, or reads it.
 func (s *faultSim) count(ctx context.Context, a *nodeRun, key string, id int, limit time.Duration, r *rand.Rand) {
 	d := callRecord{client: id, node: a.Name(), kind: callAdd, delta: s.log.nextAdd(key), call: s.log.now()}
-	off := a.fencedOff()
+	off := a.authority.FencedOff()
 	var n int64
 	var err error
 	if d.delta == 0 || oneIn(r, 3) {

@@ -154,7 +154,7 @@ const (
 // leaveRun lets a node leave.
 func (s *faultSim) leaveRun(a *nodeRun) {
 	begun := s.log.now()
-	table := a.members.view.Load().table.Members
+	table := a.members.View().Table.Members
 	// A node hands over to members that it knows. Others may have started just now, or be cut off.
 	alone := !slices.ContainsFunc(s.living(), func(b *nodeRun) bool { return b != a && slices.Contains(table, b.id) })
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)

@@ -153,7 +153,7 @@ func (s *faultSim) watchEvents(a *nodeRun, events <-chan Event) {
 
 // inTable reports whether the node owns slots or has owned some.
 func (a *nodeRun) inTable() bool {
-	me := a.members.me()
+	me := a.members.Self()
 	return me.InTable()
 }
 
@@ -180,7 +180,7 @@ func (s *faultSim) watchTables(over <-chan struct{}) {
 			activeSince[a] = now
 			for _, b := range living {
 				since, active := activeSince[b]
-				if !active || now-since <= time.Second || !b.inTable() || slices.Contains(a.members.view.Load().table.Members, b.id) {
+				if !active || now-since <= time.Second || !b.inTable() || slices.Contains(a.members.View().Table.Members, b.id) {
 					continue
 				}
 				if s.splitSince(now-watchEvery, s.wasFrozen(b, now)) {
@@ -214,11 +214,11 @@ func allAgree(living []*nodeRun) bool {
 		if !a.inTable() {
 			continue
 		}
-		v := a.members.view.Load()
-		if len(in) > 0 && v.table.Digest != digest {
+		v := a.members.View()
+		if len(in) > 0 && v.Table.Digest != digest {
 			return false
 		}
-		digest = v.table.Digest
+		digest = v.Table.Digest
 		in = append(in, a.id)
 		served += a.slots.Served()
 	}
@@ -227,7 +227,7 @@ func allAgree(living []*nodeRun) bool {
 			continue
 		}
 		for _, id := range in {
-			if !slices.Contains(a.members.view.Load().table.Members, id) {
+			if !slices.Contains(a.members.View().Table.Members, id) {
 				return false
 			}
 		}

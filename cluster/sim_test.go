@@ -187,12 +187,12 @@ func (s *faultSim) broken(promise, format string, args ...any) {
 func (s *faultSim) state() string {
 	text := ""
 	for _, a := range s.living() {
-		v := a.members.view.Load()
+		v := a.members.View()
 		var names []string
-		for _, h := range v.holders {
-			names = append(names, h.name)
+		for _, h := range v.Holders {
+			names = append(names, h.Name)
 		}
-		text += fmt.Sprintf("\n  %s (Ready: %v) has the table %x of %d members with %s, and serves %d of its %d slots", a.Name(), a.Ready(), v.table.Digest&0xffff, len(v.table.Members), strings.Join(names, ", "), a.slots.Served(), v.owned)
+		text += fmt.Sprintf("\n  %s (Ready: %v) has the table %x of %d members with %s, and serves %d of its %d slots", a.Name(), a.Ready(), v.Table.Digest&0xffff, len(v.Table.Members), strings.Join(names, ", "), a.slots.Served(), v.Owned)
 	}
 	return text
 }

@@ -100,8 +100,8 @@ func (d *splitCluster) healed(what string) {
 	for members == 0 {
 		agreed := true
 		for _, n := range d.all() {
-			agreed = agreed && len(n.members.view.Load().table.Active) == len(d.all()) &&
-				n.members.view.Load().table.Digest == d.all()[0].members.view.Load().table.Digest
+			agreed = agreed && len(n.members.View().Table.Active) == len(d.all()) &&
+				n.members.View().Table.Digest == d.all()[0].members.View().Table.Digest
 		}
 		if since := time.Since(begin); agreed || since > 2*membersWithin {
 			members = since

@@ -85,7 +85,7 @@ func startTogether(s *simulation, count, fence int) {
 	}
 	s.agreed()
 	for _, n := range s.all() {
-		eventually(s.t, n.Name()+" may answer", n.mayAnswer)
+		eventually(s.t, n.Name()+" may answer", n.authority.MayAnswer)
 	}
 	took := time.Since(s.start)
 	if took > 10*time.Second {

@@ -1,21 +1,12 @@
 package cluster
 
 import (
-	"slices"
-	"sync/atomic"
-
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
-
-// counters are what one cache counts on this node.
-type counters struct {
-	hits                                                                     hits
-	fromPeers, misses, writes, refused, loads, failures, clears, undecodable atomic.Uint64
-	failedReads, failedWrites, unconfirmed, loadsShared                      atomic.Uint64
-}
 
 // CacheStats are what this node has counted for one cache, and what it has of it now. Each read
 // of the application here is a hit of one source, a miss, or failed. So the hit ratio is
@@ -41,23 +32,18 @@ type CacheStats struct {
 	cache.Usage        // what this node has of the cache now
 }
 
-func (n *Node) cacheStats(ns *namespace) CacheStats {
-	c := &ns.counts
+func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
+	c := &ns.Counts
 	s := CacheStats{
-		HitsPeer: c.fromPeers.Load(), Misses: c.misses.Load(), Writes: c.writes.Load(), Refused: c.refused.Load(),
-		Loads: c.loads.Load(), LoadFailures: c.failures.Load(), Clears: c.clears.Load(), Undecodable: c.undecodable.Load(),
-		FailedReads: c.failedReads.Load(), FailedWrites: c.failedWrites.Load(), Unconfirmed: c.unconfirmed.Load(), LoadsShared: c.loadsShared.Load(),
+		HitsPeer: c.FromPeers.Load(), Misses: c.Misses.Load(), Writes: c.Writes.Load(), Refused: c.Refused.Load(),
+		Loads: c.Loads.Load(), LoadFailures: c.Failures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
+		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 	}
-	s.HitsOwned, s.HitsNear = c.hits.sum()
-	if ns.number != unlisted {
-		s.Usage = n.store.Usage(ns.number)
+	s.HitsOwned, s.HitsNear = c.Hits.Sum()
+	if ns.Number != registry.Unlisted {
+		s.Usage = n.store.Usage(ns.Number)
 	}
 	return s
-}
-
-// nodeCounters are what a node counts over all caches.
-type nodeCounters struct {
-	malformed atomic.Uint64
 }
 
 // Stats are what a node has counted since its start, and what it holds now.
@@ -87,13 +73,13 @@ type Stats struct {
 
 // Stats returns the node's counters.
 func (n *Node) Stats() Stats {
-	v := n.members.view.Load()
+	v := n.members.View()
 	s := Stats{
-		Name: n.cfg.Name, Members: len(v.table.Members), Backups: v.ring.Backups(), Slots: cache.Slots, SlotsOwned: v.owned,
-		SlotsBackedUp: n.backedUp(v), SlotsBacking: v.backing,
+		Name: n.cfg.Name, Members: len(v.Table.Members), Backups: v.Ring.Backups(), Slots: cache.Slots, SlotsOwned: v.Owned,
+		SlotsBackedUp: n.members.BackedUp(v), SlotsBacking: v.Backing,
 		SlotsActive: n.slots.Served(), SlotsHeld: n.slots.Held(), Leases: n.shared.Leases.Used(), Store: n.store.Stats(),
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
-		Dropped: n.peers.Dropped.Load(), Malformed: n.counts.malformed.Load(), Copied: n.contents.Ahead.Load(),
+		Dropped: n.peers.Dropped.Load(), Malformed: n.peers.Malformed.Load(), Copied: n.contents.Ahead.Load(),
 		Traffic: n.traffic(), Caches: make(map[string]CacheStats),
 	}
 	for k := range n.peers.Messages {
@@ -106,24 +92,8 @@ func (n *Node) Stats() Stats {
 			s.Requests[codec.KindName(wire.Kind(k))] = c
 		}
 	}
-	for _, ns := range *n.caches.list.Load() {
-		s.Caches[ns.name] = n.cacheStats(ns)
+	for _, ns := range n.caches.All() {
+		s.Caches[ns.Name] = n.cacheStats(ns)
 	}
 	return s
-}
-
-// backedUp counts the slots that are served here and whose backups have all of
-// them and can be reached.
-func (n *Node) backedUp(v *view) int {
-	there := make([]bool, len(v.holders))
-	for i, h := range v.holders {
-		there[i] = h.peer == nil || h.peer.Connected()
-	}
-	count := 0
-	for slot := range n.slots.Safe() {
-		if !slices.ContainsFunc(v.ring.Holders(slot), func(h uint16) bool { return !there[h] }) {
-			count++
-		}
-	}
-	return max(count-n.slots.Lost(), 0)
 }

@@ -14,11 +14,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -71,7 +73,7 @@ type desk struct {
 	t         testing.TB
 	nodes     map[protocol.Member]*Node
 	order     []*Node
-	namespace *namespace
+	namespace *registry.Namespace
 	made      int
 	bytes     int
 	used      time.Duration // of the processors, by the switches
@@ -107,14 +109,14 @@ func (d *desk) join() {
 		d.t.Fatal(err)
 	}
 	d.t.Cleanup(func() { d.close(n) })
-	n.authority.awakeUntil = math.MaxInt64 // nobody watches whether it was stopped
-	n.authority.publish()
-	if d.namespace, err = n.caches.namespace([]byte("c")); err != nil {
+	n.authority.Awake(math.MaxInt64 / 2) // nobody watches whether it was stopped
+
+	if d.namespace, err = n.caches.Add([]byte("c")); err != nil {
 		d.t.Fatal(err)
 	}
 	for _, o := range d.order {
-		o.members.heard(roster.FromItself, n.members.me())
-		n.members.heard(roster.FromItself, o.members.me())
+		o.members.Heard(roster.FromItself, n.members.Self())
+		n.members.Heard(roster.FromItself, o.members.Self())
 	}
 	d.nodes[n.id], d.order = n, append(d.order, n)
 	d.carry()
@@ -146,7 +148,7 @@ type waitingCall struct {
 	write bool
 	since time.Duration
 	next  time.Duration // when it is made, if it is not under way
-	at    localCall
+	at    server.LocalCall
 }
 
 // call lets calls come and go on.
@@ -185,22 +187,22 @@ func (d *desk) call() {
 // make makes a call at the owner of its key, by the table of the node that has
 // joined or leaves.
 func (d *desk) make(c *waitingCall) {
-	hash := d.namespace.hasher.Hash(c.key)
+	hash := d.namespace.Hasher.Hash(c.key)
 	slot := ring.SlotOf(hash)
-	h := d.order[len(d.order)-1].members.view.Load().owner(slot)
-	n := d.nodes[h.id]
-	c.at = make(localCall, 1)
-	ref, deadline := cache.Ref{Hash: hash, Cache: d.namespace.number, Key: c.key}, n.clock.now()+time.Hour
+	h := d.order[len(d.order)-1].members.View().Owner(slot)
+	n := d.nodes[h.ID]
+	c.at = make(server.LocalCall, 1)
+	ref, deadline := cache.Ref{Hash: hash, Cache: d.namespace.Number, Key: c.key}, n.clock.Uptime()+time.Hour
 	if c.write {
-		n.slots.Write(slots.Caller{Waiter: c.at}, protocol.WriteCall{Ref: ref, Value: make([]byte, 200), Deadline: deadline}, n.clock.now())
+		n.slots.Write(slots.Caller{Waiter: c.at}, protocol.WriteCall{Ref: ref, Value: make([]byte, 200), Deadline: deadline}, n.clock.Uptime())
 	} else {
-		n.slots.Get(slots.Caller{Waiter: c.at}, protocol.Get{From: n.id, Ref: ref, Deadline: deadline}, n.clock.now())
+		n.slots.Get(slots.Caller{Waiter: c.at}, protocol.Get{From: n.id, Ref: ref, Deadline: deadline}, n.clock.Uptime())
 	}
 }
 
 // advance moves a node on to a state. It has no gossip to spread that.
 func (d *desk) advance(n *Node, to roster.State) {
-	n.members.update(func(r *roster.Roster, _ time.Duration) { r.Advance(to) })
+	n.members.Update(func(r *roster.Roster, _ time.Duration) { r.Advance(to) })
 }
 
 // leave lets the node that came last leave.
@@ -216,7 +218,7 @@ func (d *desk) leave() {
 	d.order = d.order[:len(d.order)-1]
 	delete(d.nodes, n.id)
 	for _, o := range d.order {
-		o.processEnded(n.id, "goodbye")
+		o.members.ProcessEnded(n.id, "goodbye")
 	}
 	d.carry()
 	d.close(n)
@@ -224,9 +226,9 @@ func (d *desk) leave() {
 }
 
 func (d *desk) close(n *Node) {
-	if n.ctx.Err() == nil {
-		n.cancel()
-		n.running.Wait()
+	if n.tasks.Context().Err() == nil {
+		n.tasks.Stop()
+		n.tasks.Wait()
 		n.store.Close()
 		n.events.close()
 	}
@@ -245,7 +247,7 @@ func (d *desk) carry() {
 				if len(b) > 0 && d.nodes[to] != nil {
 					some = true
 					d.bytes += len(b)
-					d.use(func() { d.nodes[to].onBatch(n.id, nil, b) })
+					d.use(func() { d.nodes[to].server.OnBatch(n.id, nil, b) })
 					d.call()
 				}
 			}
@@ -263,7 +265,7 @@ func (d *desk) carry() {
 		time.Sleep(time.Millisecond) // until a message is sent again
 		d.used += time.Millisecond
 		for _, n := range d.nodes {
-			d.use(func() { n.slots.Tick(n.clock.now()) })
+			d.use(func() { n.slots.Tick(n.clock.Uptime()) })
 		}
 	}
 }
@@ -274,7 +276,7 @@ func (d *desk) settled() {
 	served, dropped := 0, uint64(0)
 	for _, n := range d.order {
 		served += n.Stats().SlotsActive
-		dropped += n.peers.Dropped.Load() + n.counts.malformed.Load()
+		dropped += n.peers.Dropped.Load() + n.peers.Malformed.Load()
 	}
 	if served != cache.Slots || dropped > 0 {
 		d.t.Fatalf("%d slots of %d are served, %d messages were dropped", served, cache.Slots, dropped)
@@ -284,42 +286,42 @@ func (d *desk) settled() {
 // put writes an entry at its owner.
 func (d *desk) put(key string) {
 	d.keys = append(d.keys, key)
-	hash := d.namespace.hasher.Hash(key)
+	hash := d.namespace.Hasher.Hash(key)
 	slot := ring.SlotOf(hash)
-	h := d.order[0].members.view.Load().owner(slot)
-	n := d.nodes[h.id]
+	h := d.order[0].members.View().Owner(slot)
+	n := d.nodes[h.ID]
 	n.slots.Write(slots.Caller{}, protocol.WriteCall{
-		Ref: cache.Ref{Hash: hash, Cache: d.namespace.number, Key: key}, Value: make([]byte, 200), Deadline: n.clock.now() + time.Hour,
-	}, n.clock.now())
+		Ref: cache.Ref{Hash: hash, Cache: d.namespace.Number, Key: key}, Value: make([]byte, 200), Deadline: n.clock.Uptime() + time.Hour,
+	}, n.clock.Uptime())
 	d.carry()
 }
 
 // copyFor copies ahead what a node needs to join.
 func (d *desk) copyFor(n *Node) {
-	v := d.order[0].members.view.Load()
-	next := n.rings.Ring(append([]string{n.cfg.Name}, v.ring.Names()...), n.cfg.Backups)
+	v := d.order[0].members.View()
+	next := n.members.Rings.Ring(append([]string{n.cfg.Name}, v.Ring.Names()...), n.cfg.Backups)
 	d.copyTo(v, next)
 }
 
 // copyWithout copies ahead what others need when a node leaves.
 func (d *desk) copyWithout(n *Node) {
-	v := n.members.view.Load()
+	v := n.members.View()
 	var names []string
 	for _, o := range d.order {
 		if o != n {
 			names = append(names, o.cfg.Name)
 		}
 	}
-	d.copyTo(v, n.rings.Ring(names, v.backups))
+	d.copyTo(v, n.members.Rings.Ring(names, v.Backups))
 }
 
-func (d *desk) copyTo(v *view, next *ring.Ring) {
+func (d *desk) copyTo(v *members.View, next *ring.Ring) {
 	byName := make(map[string]*Node)
 	for _, n := range d.order {
 		byName[n.cfg.Name] = n
 	}
 	for slot := range cache.Slots {
-		h := v.owner(slot)
+		h := v.Owner(slot)
 		if h == nil {
 			continue
 		}
@@ -327,8 +329,8 @@ func (d *desk) copyTo(v *view, next *ring.Ring) {
 			to := byName[next.Names()[i]]
 			held := false
 			to.slots.Look(slot, func(s *protocol.Slot) { held = s.Holds() })
-			if to.id != h.id && !held {
-				d.copySlot(slot, d.nodes[h.id], to)
+			if to.id != h.ID && !held {
+				d.copySlot(slot, d.nodes[h.ID], to)
 			}
 		}
 	}
@@ -345,5 +347,5 @@ func (d *desk) copySlot(slot int, from, to *Node) {
 	if err != nil || piece.Done != 1 {
 		d.t.Fatalf("%d of 1 slot is copied: %v", piece.Done, err)
 	}
-	to.slots.Look(slot, func(s *protocol.Slot) { s.Staged(piece.Items, to.clock.now()) })
+	to.slots.Look(slot, func(s *protocol.Slot) { s.Staged(piece.Items, to.clock.Uptime()) })
 }

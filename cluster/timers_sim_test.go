@@ -40,7 +40,7 @@ func TestSimNoTimerIsMissed(t *testing.T) {
 			time.Sleep(3 * time.Millisecond)
 			synctest.Wait()
 			for _, n := range nodes[:2] {
-				first, due := time.Duration(n.clock.alarm.at.Load()), n.slots.Due()
+				first, due := n.alarm.Due(), n.slots.Due()
 				if due < math.MaxInt64 {
 					busy++
 				}

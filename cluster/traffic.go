@@ -51,7 +51,7 @@ type Traffic struct {
 func (n *Node) traffic() Traffic {
 	t := Traffic{
 		Latency: make(map[string]Latency), Peers: make(map[string]PeerStats), Revocations: latencyOf(&n.revoked),
-		Waiting: int(n.caches.unlisted.waiting.Load()), WritingBytes: n.shared.Writes.Used(),
+		Waiting: n.caches.Waiting.Calls(), WritingBytes: n.shared.Writes.Used(),
 	}
 	for k := range n.peers.Took {
 		if l := latencyOf(&n.peers.Took[k]); l.Count > 0 {
@@ -63,8 +63,8 @@ func (n *Node) traffic() Traffic {
 			Connected: p.Connected(), Relayed: p.Relayed.Load(), Reads: latencyOf(&p.Reads), Failures: p.Failures.Load(), Queued: p.Queued(),
 		}
 	}
-	for _, ns := range *n.caches.list.Load() {
-		t.Waiting += int(ns.crowd.waiting.Load())
+	for _, ns := range n.caches.All() {
+		t.Waiting += ns.Waiting.Calls()
 	}
 	return t
 }

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -32,7 +34,7 @@ const (
 // stored.
 type turn struct {
 	op
-	owner  *holder
+	owner  *members.Holder
 	number uint64
 	tags   []uint64
 	done   chan struct{} // closed when found and err are set
@@ -44,12 +46,12 @@ type turn struct {
 // wait returns the result, if it comes before ctx ends.
 func (t *turn) wait(ctx context.Context, n *Node) (found, error) {
 	if t.waited.Swap(true) {
-		t.namespace.counts.loadsShared.Add(1)
+		t.namespace.Counts.LoadsShared.Add(1)
 	}
 	select {
 	case <-t.done:
 	case <-ctx.Done():
-	case <-n.ctx.Done():
+	case <-n.tasks.Context().Done():
 	}
 	if !t.over() {
 		return found{}, n.ended(ctx)
@@ -75,27 +77,27 @@ func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
 	f, err := n.askTurn(ctx, *o, l)
 	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
 		switch {
-		case ctx.Err() != nil || n.ctx.Err() != nil:
+		case ctx.Err() != nil || n.tasks.Context().Err() != nil:
 			return found{}, n.ended(ctx)
 		case f.turn != nil:
 			return f.turn.wait(ctx, n)
 		case !f.loading:
 			if f.source == sourceLoaded { // on another node
-				o.namespace.counts.loadsShared.Add(1)
+				o.namespace.Counts.LoadsShared.Add(1)
 			}
 			return f, err
 		case o.want.Over != 0: // the owner answers at once
-			rest(ctx, wait)
+			tasks.Sleep(ctx, wait)
 		}
 		waiting := *o
 		waiting.want.Wait = true
-		f, err = o.namespace.turns.do(ctx, o.key, func(ctx context.Context) (found, error) { return n.askTurn(ctx, waiting, l) })
+		f, err = tasks.Share(ctx, &o.namespace.Turns, o.key, func(ctx context.Context) (found, error) { return n.askTurn(ctx, waiting, l) })
 	}
 }
 
 // ended returns the error of a call whose context, or node, has ended.
 func (n *Node) ended(ctx context.Context) error {
-	if n.ctx.Err() != nil {
+	if n.tasks.Context().Err() != nil {
 		return ErrClosed
 	}
 	return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
@@ -104,10 +106,10 @@ func (n *Node) ended(ctx context.Context) error {
 // askTurn asks the owner for the value or the turn. If the owner is silent, it loads without a turn.
 func (n *Node) askTurn(ctx context.Context, o op, l *loader) (found, error) {
 	f, err := n.askOwner(ctx, &o, l)
-	if !errors.Is(err, ErrUnavailable) || ctx.Err() != nil || n.ctx.Err() != nil {
+	if !errors.Is(err, ErrUnavailable) || ctx.Err() != nil || n.tasks.Context().Err() != nil {
 		return f, err
 	}
-	return o.namespace.alone.do(ctx, o.key, func(ctx context.Context) (found, error) {
+	return tasks.Share(ctx, &o.namespace.Alone, o.key, func(ctx context.Context) (found, error) {
 		t := &turn{op: o, done: make(chan struct{})}
 		n.startLoading(ctx, l, t)
 		<-t.done
@@ -132,7 +134,7 @@ func (n *Node) askOwner(ctx context.Context, o *op, l *loader) (f found, err err
 // startLoading runs a loader for some turns of one cache. It sees the values of ctx, and goes on
 // when that ends.
 func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) {
-	err := n.spawnOneOf(l.slots, func(ending context.Context) { // ends with the loader, which has a deadline
+	err := n.spawnOneOf(l.running, func(ending context.Context) { // ends with the loader, which has a deadline
 		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 		defer cancel()
 		defer context.AfterFunc(ending, cancel)()
@@ -149,13 +151,13 @@ func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) {
 // loadTurns runs the loader, and gives its results to the callers here and to the owners.
 func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn) {
 	ns := turns[0].namespace
-	ns.counts.loads.Add(uint64(len(turns)))
-	ctx, end := n.observe(ctx, StepLoad, "load", ns.name)
+	ns.Counts.Loads.Add(uint64(len(turns)))
+	ctx, end := n.observe(ctx, StepLoad, "load", ns.Name)
 	running, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	ended := make(chan struct{})
 	defer close(ended)
-	n.spawn(func(context.Context) { n.keepTurns(turns, ended) })
+	n.tasks.Go(func(context.Context) { n.keepTurns(turns, ended) })
 	errs := make([]error, len(turns))
 	l.load(running, turns, func(i int) {
 		t := turns[i]
@@ -163,7 +165,7 @@ func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn) {
 			t.err = n.checkValue(len(t.found.Value))
 		}
 		if errs[i] = t.err; t.err != nil && !errors.Is(t.err, ErrNotFound) {
-			ns.counts.failures.Add(1)
+			ns.Counts.Failures.Add(1)
 		}
 		t.found.source = sourceLoaded
 		if t.number != 0 {
@@ -189,10 +191,10 @@ func (n *Node) keepTurns(turns []*turn, ended <-chan struct{}) {
 				continue
 			}
 			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.hash), Nonce: t.number, Ref: t.ref()}
-			if t.owner.peer == nil {
-				n.slots.Handle(n.id, []protocol.Message{m}, func(o *slots.Outcome) { n.act(o, nil, nil) })
+			if t.owner.Peer == nil {
+				n.slots.Handle(n.id, []protocol.Message{m}, n.server.Act)
 			} else {
-				n.peers.Send([]protocol.Envelope{{To: t.owner.id, Message: m}})
+				n.peers.Send([]protocol.Envelope{{To: t.owner.ID, Message: m}})
 			}
 		}
 	}
@@ -201,7 +203,7 @@ func (n *Node) keepTurns(turns []*turn, ended <-chan struct{}) {
 // endTurn hands a result to the key's owner. If the owner does not answer, the result is not
 // stored.
 func (n *Node) endTurn(ctx context.Context, t *turn, l *loader) {
-	now := n.clock.now()
+	now := n.clock.Uptime()
 	r := protocol.Loaded{
 		From: n.id, Ref: t.ref(), Turn: t.number,
 		Value: t.found.Value, TTL: l.lifetime(), Tags: t.tags, Err: t.err, Deadline: now + patience,
@@ -211,11 +213,11 @@ func (n *Node) endTurn(ctx context.Context, t *turn, l *loader) {
 	}
 	var a protocol.Answer
 	var err error
-	if t.owner.peer == nil {
+	if t.owner.Peer == nil {
 		start := func(c slots.Caller) protocol.Call { return n.slots.Loaded(c, r, now) }
 		err = n.callHere(ctx, &a, patience, start, func(c protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(t.hash), c) })
 	} else {
-		err = n.ask(ctx, t.owner.peer, codec.KindLoaded, codec.AppendLoaded(nil, t.namespace.name, t.key, &r), &a, patience)
+		err = n.ask(ctx, t.owner.Peer, codec.KindLoaded, codec.AppendLoaded(nil, t.namespace.Name, t.key, &r), &a, patience)
 	}
 	if err == nil && a.Status == protocol.Written {
 		t.found.Version = a.Version

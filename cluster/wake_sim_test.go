@@ -74,7 +74,7 @@ func TestSimFrozenNodeServesNothingStale(t *testing.T) {
 			}
 			s.agreed()
 			t.Logf("stopped for %v, with %d keys of its own: %d were changed meanwhile; agreed %v after it went on", lasts, owned, news, time.Since(woken))
-			eventually(t, "it serves again", func() bool { return late.mayAnswer() })
+			eventually(t, "it serves again", func() bool { return late.authority.MayAnswer() })
 			for _, n := range s.all() {
 				for _, key := range keys {
 					if v, err := n.c.Get(ctx, key); changed[key] && (err != nil || string(v) != "new") {
@@ -132,7 +132,7 @@ func TestSimFrozenNodeReportsNoMiss(t *testing.T) {
 			}
 			ask(ErrUnavailable)
 			late.stall.resume()
-			eventually(t, "it is awake", late.mayAnswer)
+			eventually(t, "it is awake", late.authority.MayAnswer)
 			ask(ErrNotFound)
 		})
 	}
@@ -189,7 +189,7 @@ func TestSimFrozenNodeSharesNoLoad(t *testing.T) {
 		close(read)
 		calls.Wait()
 		late.stall.resume()
-		eventually(t, "it is awake", late.mayAnswer)
+		eventually(t, "it is awake", late.authority.MayAnswer)
 	})
 }
 
@@ -203,7 +203,7 @@ func TestSimFrozenNodeStaysMember(t *testing.T) {
 		if err := late.c.Set(context.Background(), key, []byte("v")); err != nil {
 			t.Fatal(err)
 		}
-		before := late.members.view.Load()
+		before := late.members.View()
 		late.stall.stop()
 		time.Sleep(3 * time.Second)
 		late.stall.resume()
@@ -214,7 +214,7 @@ func TestSimFrozenNodeStaysMember(t *testing.T) {
 		if took := time.Since(begin); took > 100*time.Millisecond {
 			t.Errorf("asking took %v", took)
 		}
-		if late.members.view.Load() != before {
+		if late.members.View() != before {
 			t.Error("the table is another")
 		}
 	})

@@ -14,7 +14,7 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	if err := n.check(ctx, key); err != nil {
 		return err
 	}
-	ns := n.caches.find(cacheName)
+	ns := n.caches.Get(cacheName)
 	if ns == nil {
 		return ErrNotFound
 	}
@@ -45,21 +45,21 @@ type Held struct {
 func (n *Node) Where(cacheName, key string) Where {
 	hash := ring.NewHasher(cacheName).Hash(key)
 	w := Where{Slot: ring.SlotOf(hash), Backups: []string{}}
-	v := n.members.view.Load()
-	for i, o := range v.ring.Holders(w.Slot) {
+	v := n.members.View()
+	for i, o := range v.Ring.Holders(w.Slot) {
 		if i == 0 {
-			w.Owner = v.holders[o].name
+			w.Owner = v.Holders[o].Name
 		} else {
-			w.Backups = append(w.Backups, v.holders[o].name)
+			w.Backups = append(w.Backups, v.Holders[o].Name)
 		}
 	}
 	w.Serving = n.slots.Serving(w.Slot)&1 == 1
-	ns := n.caches.find(cacheName)
+	ns := n.caches.Get(cacheName)
 	if ns == nil {
 		return w
 	}
 	for _, kind := range []cache.Kind{cache.Owned, cache.Near, cache.Staged} {
-		e, ok := n.store.Peek(ns.ref(key), kind)
+		e, ok := n.store.Peek(ns.Ref(key), kind)
 		if !ok {
 			continue
 		}
@@ -68,10 +68,10 @@ func (n *Node) Where(cacheName, key string) Where {
 			w.Held.Kind = "backup"
 		}
 		if e.Expires != 0 {
-			w.Held.Expires = (e.Expires - n.clock.now()).Seconds()
+			w.Held.Expires = (e.Expires - n.clock.Uptime()).Seconds()
 		}
 		if kind == cache.Near {
-			w.Held.Lease = (e.LeaseEnd - n.clock.now()).Seconds()
+			w.Held.Lease = (e.LeaseEnd - n.clock.Uptime()).Seconds()
 		}
 		break
 	}

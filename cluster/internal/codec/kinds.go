@@ -37,15 +37,18 @@ type kind struct {
 	name string // in Stats. A kind without a name is refused.
 	// always: a node without authority handles it too. Otherwise it answers NotExecuted.
 	always bool
+	// writes: it is a write of one key, and op says what it does.
+	writes bool
+	op     protocol.Op
 }
 
 // kinds is the table of all kinds of frames.
 var kinds = [KindCount]kind{
 	KindGet:     {name: "get", always: true}, // but see WithoutAuthority
-	KindSet:     {name: "set"},
-	KindDelete:  {name: "delete"},
-	KindAdd:     {name: "add"},
-	KindTouch:   {name: "touch"},
+	KindSet:     {name: "set", writes: true, op: protocol.OpSet},
+	KindDelete:  {name: "delete", writes: true, op: protocol.OpDelete},
+	KindAdd:     {name: "add", writes: true, op: protocol.OpAdd},
+	KindTouch:   {name: "touch", writes: true, op: protocol.OpTouch},
 	KindLoaded:  {name: "loaded"},                 // the result of a loader
 	KindGetMany: {name: "get_many", always: true}, // but see WithoutAuthority
 	KindCopy:    {name: "copy", always: true},     // a joining node copies entries ahead
@@ -66,6 +69,12 @@ func Known(k wire.Kind) bool { return int(k) < len(kinds) && kinds[k].name != ""
 
 // KindName returns the name of a kind.
 func KindName(k wire.Kind) string { return kinds[k].name }
+
+// Writes reports whether a kind is a write of one key.
+func Writes(k wire.Kind) bool { return Known(k) && kinds[k].writes }
+
+// OpOf returns what a write does to its key.
+func OpOf(k wire.Kind) protocol.Op { return kinds[k].op }
 
 // NeedsAuthority reports whether only a node with authority may handle a kind. It is
 // true for a kind that is not in the table.

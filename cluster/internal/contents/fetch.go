@@ -104,7 +104,7 @@ func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.
 			piece.Gone = append(piece.Gone, ref)
 		}
 	}
-	for _, g := range got.Generations { // nodes of 1.0 keep nothing of what a clear has removed
+	for _, g := range got.Generations { // the giver may have cleared a cache since its grant
 		c.Caches.Merge(g.Scope, g.Generation)
 	}
 	return piece, got.Next, nil

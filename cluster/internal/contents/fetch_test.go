@@ -2,7 +2,6 @@ package contents
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
 	"testing"
@@ -10,9 +9,10 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/wire"
 )
 
 // A fetch ends if the protocol does not want the slot's entries any more, also when the
@@ -31,13 +31,10 @@ func TestUnwantedFetchesEnd(t *testing.T) {
 		running.Go(func() { f(ctx) })
 		return true
 	}
-	dial := func(context.Context, protocol.Member, string, time.Duration) (*wire.Conn, error) {
-		return nil, errors.New("no network")
-	}
-	others := peers.New(peers.Config{
-		Context: ctx, Now: now, Log: slog.New(slog.DiscardHandler), Go: func(func(context.Context)) bool { return true }, Dial: dial,
-	})
-	others.Set([]peers.Member{{ID: 2, Name: "giver"}})
+	stopped := tasks.New() // so the peer is never dialled
+	stopped.Stop()
+	others := peers.New(peers.Config{Tasks: stopped, Now: now, Log: slog.New(slog.DiscardHandler)})
+	others.Set([]roster.Contact{{ID: 2, Name: "giver"}})
 	c := New(Config{
 		Peers: others, Store: store, Now: now, Log: slog.New(slog.DiscardHandler), Go: start,
 		Slots: slots.New(slots.Config{Protocol: &protocol.Shared{Self: 1, Memory: store}, Now: now}),

@@ -17,6 +17,9 @@ type Clock struct {
 	// Wall is the time of day, which may be wrong and may jump. Set it before use.
 	Wall func() time.Time
 
+	start time.Time
+	_     [64]byte // every hit reads start, and every write changes last
+
 	// offset is where the counter starts in each millisecond. Nodes with different
 	// offsets hardly ever make the same version while they are split.
 	offset uint64
@@ -41,8 +44,11 @@ const (
 
 // New returns the clock of the node with this incarnation.
 func New(incarnation uint64) *Clock {
-	return &Clock{Wall: time.Now, offset: incarnation % (1 << offsetBits)}
+	return &Clock{Wall: time.Now, start: time.Now(), offset: incarnation % (1 << offsetBits)}
 }
+
+// Uptime is the time since New, on Go's monotonic clock. Deadlines and leases use it.
+func (c *Clock) Uptime() time.Duration { return time.Since(c.start) }
 
 // At returns the lowest version of a time.
 func At(t time.Time) uint64 {

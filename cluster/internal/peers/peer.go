@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/latency"
+	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -46,13 +48,13 @@ type Peer struct {
 }
 
 // start begins to keep up a connection, in a goroutine that ends with the peer.
-func (s *Peers) start(m Member) *Peer {
+func (s *Peers) start(m roster.Contact) *Peer {
 	p := &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, confirmed: make(chan struct{})}
 	p.queue.wake = make(chan struct{}, 1)
 	p.connect = sync.OnceFunc(func() { close(p.confirmed) })
-	ctx, end := context.WithCancel(s.cfg.Context)
+	ctx, end := context.WithCancel(s.cfg.Tasks.Context())
 	p.end = end
-	s.cfg.Go(func(context.Context) {
+	s.cfg.Tasks.Go(func(context.Context) {
 		defer end()
 		p.run(ctx)
 	})
@@ -92,7 +94,7 @@ func (p *Peer) run(ctx context.Context) {
 			p.failed.Store(&err)
 			timeout = min(2*timeout, DialFor)
 			log.Debug("cluster: cannot reach member", "member", p.Name, "addr", p.Addr, "err", err)
-			rest(ctx, &pause)
+			backOff(ctx, &pause)
 			continue
 		}
 		if !relayed && p.warned != "" {
@@ -119,7 +121,7 @@ func (p *Peer) run(ctx context.Context) {
 		if lost = cfg.Now(); lost > began+time.Second {
 			pause = firstRedial
 		}
-		rest(ctx, &pause)
+		backOff(ctx, &pause)
 	}
 }
 
@@ -131,14 +133,7 @@ func (p *Peer) warn(what string, err error) {
 	}
 }
 
-func rest(ctx context.Context, pause *time.Duration) {
-	wait(ctx, *pause)
+func backOff(ctx context.Context, pause *time.Duration) {
+	tasks.Sleep(ctx, *pause)
 	*pause = min(2**pause, lastRedial)
-}
-
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -1,37 +1,45 @@
 // Package peers keeps a connection to every other member, and queues one-way messages for
 // it. It does not know who is a member: Set tells it.
 //
-//	peers.go    the peers, and messages for several of them
-//	peer.go     one peer: its connection, which is made again whenever it ends
-//	relayed.go  a connection through another peer, while the direct way is blocked
-//	call.go     requests to a peer
-//	queue.go    messages that wait for the connection and go together in frames
+//   - peers.go has the peers, and sends messages to several of them.
+//   - peer.go keeps one peer's connection, and makes it again whenever it ends.
+//   - call.go sends requests, and poll.go asks many peers the same question.
+//   - queue.go has the messages that wait for the connection and go together in frames.
+//   - dial.go makes a connection, and hello.go refuses nodes of other clusters.
+//   - relay.go finds a third member if the direct way is blocked, and relayed.go uses it.
 package peers
 
 import (
 	"context"
 	"log/slog"
+	"net"
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/latency"
+	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
 
 // Config is what the peers need of the node around them.
 type Config struct {
-	Context context.Context // ends with the node
-	Caches  Caches
-	Now     func() time.Duration
-	Log     *slog.Logger
-	// Go runs a function in a goroutine, unless the node is closing.
-	Go func(func(context.Context)) bool
-	// Dial connects to a member. It fails if another node answers at the address.
-	Dial func(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error)
-	// DialThrough connects to a member through another one. It returns nil if that fails.
-	DialThrough func(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) *wire.Conn
+	ID          protocol.Member
+	Name        string
+	Label       string
+	Credentials *wire.Credentials // nil without a secret
+	Tasks       *tasks.Group
+	Caches      Caches
+	Now         func() time.Duration
+	Log         *slog.Logger
+	// Dial replaces the network, for simulations. Optional.
+	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Serve takes the frames of all connections.
+	Serve func(*wire.Conn, wire.Request)
 	// Connected is told when a peer has a connection, and Failed when a dial has failed.
 	// Both return soon.
 	Connected func(*Peer)
@@ -49,20 +57,45 @@ type Caches interface {
 
 // Peers are the other members. All methods may be called from any goroutine, except Set.
 type Peers struct {
-	cfg Config
-	all atomic.Pointer[map[protocol.Member]*Peer] // replaced by Set, never changed
+	cfg      Config
+	wire     wire.Config
+	reaching singleflight.Group                        // attempts to reach members for others
+	all      atomic.Pointer[map[protocol.Member]*Peer] // replaced by Set, never changed
 
-	Messages [16]atomic.Uint64              // protocol messages sent, by kind
-	Requests [codec.KindCount]atomic.Uint64 // requests sent, by kind
-	Took     [codec.KindCount]latency.Histogram
-	Dropped  atomic.Uint64 // messages and answers that could not be sent
+	Messages  [16]atomic.Uint64              // protocol messages sent, by kind
+	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind
+	Took      [codec.KindCount]latency.Histogram
+	Dropped   atomic.Uint64 // messages and answers that could not be sent
+	Malformed atomic.Uint64 // messages that were not understood
 }
+
+// MaxFrame has room for any member's values, and for all that a node knows of members and
+// caches.
+const MaxFrame = roster.MaxMaxValue + 64<<10
 
 // New returns a set of no peers.
 func New(cfg Config) *Peers {
 	s := &Peers{cfg: cfg}
+	s.wire = wire.Config{
+		Protocol: codec.Protocol, Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
+		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
+	}
 	s.all.Store(&map[protocol.Member]*Peer{})
 	return s
+}
+
+// Listen accepts the connections of other nodes.
+func (s *Peers) Listen(ln net.Listener) (*wire.Server, error) {
+	return wire.Serve(ln, s.wire, s.cfg.Serve)
+}
+
+// Credentials returns this node's keys, or nil without a secret.
+func (s *Peers) Credentials() *wire.Credentials { return s.cfg.Credentials }
+
+// Reject counts and logs a malformed message.
+func (s *Peers) Reject(from protocol.Member, err error) {
+	s.Malformed.Add(1)
+	s.cfg.Log.Warn("cluster: a message was not understood", "from", uint64(from), "err", err)
 }
 
 // Get returns a peer, or nil if there is none of that incarnation.
@@ -71,15 +104,8 @@ func (s *Peers) Get(id protocol.Member) *Peer { return s.All()[id] }
 // All returns all peers. The map does not change.
 func (s *Peers) All() map[protocol.Member]*Peer { return *s.all.Load() }
 
-// Member says who and where a peer is.
-type Member struct {
-	ID         protocol.Member
-	Name, Addr string
-	Connect    bool // false: known from others only, and not to be dialled yet
-}
-
 // Set makes these members the peers. One call must end before the next begins.
-func (s *Peers) Set(members []Member) {
+func (s *Peers) Set(members []roster.Contact) {
 	old := s.All()
 	all := make(map[protocol.Member]*Peer, len(members))
 	for _, m := range members {

@@ -1,14 +1,14 @@
 package peers
 
 import (
-	"context"
 	"log/slog"
 	"net"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -30,7 +30,7 @@ func TestGenerationsComeFirst(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, err := wire.Serve(ln, wire.Config{}, func(_ *wire.Conn, r wire.Request) {
+	server, err := wire.Serve(ln, wire.Config{Protocol: codec.Protocol, Hello: Hello(2, "", "n2")}, func(_ *wire.Conn, r wire.Request) {
 		for frame := r.Body; len(frame) > 0; {
 			var entry []byte
 			if entry, frame, err = codec.NextEntry(frame); err != nil {
@@ -44,26 +44,17 @@ func TestGenerationsComeFirst(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	var running sync.WaitGroup
+	running := tasks.New()
 	defer running.Wait()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
+	defer running.Stop()
 	begin := time.Now()
 	s := New(Config{
-		Context: ctx, Caches: cleared{}, Log: slog.New(slog.DiscardHandler),
-		Now: func() time.Duration { return time.Since(begin) },
-		Go: func(f func(context.Context)) bool {
-			running.Go(func() { f(ctx) })
-			return true
-		},
-		Dial: func(ctx context.Context, _ protocol.Member, addr string, _ time.Duration) (*wire.Conn, error) {
-			return wire.Dial(ctx, addr, wire.Config{}, nil)
-		},
-		DialThrough: func(context.Context, protocol.Member, string, time.Duration) *wire.Conn { return nil },
-		Connected:   func(*Peer) {},
-		Failed:      func(*Peer, error) {},
+		ID: 1, Name: "n1", Tasks: running, Caches: cleared{}, Log: slog.New(slog.DiscardHandler),
+		Now:       func() time.Duration { return time.Since(begin) },
+		Connected: func(*Peer) {},
+		Failed:    func(*Peer, error) {},
 	})
-	s.Set([]Member{{ID: 2, Addr: ln.Addr().String(), Connect: true}})
+	s.Set([]roster.Contact{{ID: 2, Addr: ln.Addr().String(), Connect: true}})
 	send := func(m protocol.Message, want ...byte) {
 		t.Helper()
 		s.Send([]protocol.Envelope{{To: 2, Message: m}})

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -21,12 +22,11 @@ const (
 // dial connects to the peer, or has another one relay if the direct way is blocked. The error is
 // that of the direct way.
 func (p *Peer) dial(ctx context.Context, timeout time.Duration) (c *wire.Conn, relayed bool, err error) {
-	cfg := &p.peers.cfg
-	if c, err = cfg.Dial(ctx, p.ID, p.Addr, timeout); err == nil {
+	if c, err = p.peers.dialMember(ctx, p.ID, p.Addr, timeout); err == nil {
 		return c, false, nil
 	}
-	cfg.Failed(p, err)
-	if c = cfg.DialThrough(ctx, p.ID, p.Addr, relayFor); c != nil {
+	p.peers.cfg.Failed(p, err)
+	if c = p.peers.dialThrough(ctx, p.ID, p.Addr, relayFor); c != nil {
 		return c, true, nil
 	}
 	return nil, false, err
@@ -57,8 +57,8 @@ func (p *Peer) pumpRelayed(ctx context.Context, c *wire.Conn) (direct *wire.Conn
 // dialDirectly tries the direct way until it is open. It returns nil if ctx ends first.
 func (p *Peer) dialDirectly(ctx context.Context) *wire.Conn {
 	for pause := time.Second; ; pause = min(2*pause, directEvery) {
-		wait(ctx, pause)
-		c, err := p.peers.cfg.Dial(ctx, p.ID, p.Addr, DialFor)
+		tasks.Sleep(ctx, pause)
+		c, err := p.peers.dialMember(ctx, p.ID, p.Addr, DialFor)
 		if err == nil {
 			return c
 		}

@@ -18,7 +18,6 @@ package roster
 import (
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -110,7 +109,7 @@ type Effects struct {
 	TellState bool
 	// Others are all other members, if links to them have to be opened, closed or
 	// connected; otherwise nil.
-	Others []peers.Member
+	Others []Contact
 	// Forget: drop all copies of slots. They are taken again with Table, which is not nil then.
 	Forget bool
 	// Table is the new table for the slots; nil: the last one stays.
@@ -135,9 +134,9 @@ type Effects struct {
 // has to wait.
 func (r *Roster) Effects(overdue bool) Effects {
 	if r.relink {
-		r.out.Others = make([]peers.Member, 0, len(r.others))
+		r.out.Others = make([]Contact, 0, len(r.others))
 		for _, o := range r.others {
-			r.out.Others = append(r.out.Others, peers.Member{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand})
+			r.out.Others = append(r.out.Others, Contact{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand})
 		}
 		r.relink = false
 	}
@@ -203,4 +202,11 @@ func (r *Roster) Tick(now time.Duration, seeks bool) {
 	r.seekOn(now, seeks)
 	r.setKeepDeletions(now)
 	r.checkFence(now)
+}
+
+// Contact says who and where another member is.
+type Contact struct {
+	ID         protocol.Member
+	Name, Addr string
+	Connect    bool // false: known from others only, and not to be dialled yet
 }

@@ -48,3 +48,10 @@ func (s *Slots) tickPart(i int) {
 		p.next.Store(int64(next))
 	})
 }
+
+// TickEvery is the least time between two calls of Tick. Deadlines are as exact as that.
+const TickEvery = 10 * time.Millisecond
+
+// Margin is how long before its timeout a call is answered. So the caller learns how far the
+// call came.
+func Margin(timeout time.Duration) time.Duration { return min(timeout/10, 2*TickEvery) }

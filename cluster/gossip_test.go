@@ -1,0 +1,62 @@
+package cluster
+
+import (
+	"bytes"
+	"encoding/binary"
+	"runtime"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/gossip"
+)
+
+// A node uses a bounded amount of memory for what another one gossips about its caches.
+func TestGossipedStateTakesLittleMemory(t *testing.T) {
+	virtual(t, func(t *bubble) {
+		const size = 4 << 20
+		n := startNode(t, "n1", nil, nil)
+		if err := openBytes(t, n, "c").Set(t.Context(), "k", []byte("v")); err != nil {
+			t.Fatal(err)
+		}
+		generation := append([]byte{1, 'c', 0}, make([]byte, 8)...)
+		generations := binary.AppendUvarint(nil, size/uint64(len(generation)))
+		generations = append(generations, bytes.Repeat(generation, size/len(generation))...)
+		cache := append(codec.AppendDuration([]byte{1, 'c'}, time.Hour), 1, 0) // it has a loader, and no codec
+		opened := append(codec.AppendString([]byte{0}, "n2"), bytes.Repeat(cache, size/len(cache))...)
+		for name, state := range map[string][]byte{"generations": generations, "opened": opened} {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			n.members.OnGossipState(state)
+			runtime.ReadMemStats(&after)
+			if used := after.TotalAlloc - before.TotalAlloc; used > size {
+				t.Errorf("%s: %d MiB were allocated for %d", name, used>>20, size>>20)
+			}
+		}
+	})
+}
+
+// A member stays as long as it answers. That holds even if gossip was told that it left, and has
+// no room to let it in again.
+func TestMemberStaysWithoutGossip(t *testing.T) {
+	virtual(t, func(t *bubble) {
+		nodes := startNodes(t, 3, nil)
+		own := nodes[1].members.Self()
+		goodbye := gossip.Event{Kind: gossip.Left, Member: gossip.Member{ID: members.GossipID(&own), Addr: own.Gossip, Meta: own.Append(nil, nodes[1].peers.Credentials())}}
+		nodes[0].members.OnGossip(goodbye)
+		nodes[2].members.OnGossip(goodbye)
+		for range 60 {
+			time.Sleep(time.Second)
+			for _, n := range nodes {
+				if !slices.Contains(n.members.View().Table.Active, own.ID) {
+					t.Fatalf("%s has dropped it", n.Name())
+				}
+			}
+		}
+		_ = nodes[1].Close()
+		time.Sleep(5 * time.Second)
+		waitAgreed(t, nodes[0], nodes[2])
+	})
+}

@@ -1,0 +1,104 @@
+package authority
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+const (
+	// FenceFor is how long a member's answer to a ping counts.
+	FenceFor = 2 * time.Second
+	// headroom is how far ahead of its clock a node announces versions.
+	headroom = 2 * FenceFor
+)
+
+// pong is the last answer of another member of the table; zero before there was one.
+type pong struct {
+	sent time.Duration // when this node sent the ping that it answers
+	upTo uint64        // the version up to which it lets this node count, see package hlc
+}
+
+// FencedOff reports whether fewer members answer than Config.Fence asks for.
+func (a *Authority) FencedOff() bool {
+	return a.quorum > 0 && int64(a.clock.Uptime()) >= a.quorumUntil.Load()
+}
+
+// count finds out until when a quorum has answered, and up to which version it lets this
+// node count. Members that allow less than this node has counted already are not part of
+// it. The caller holds mu.
+func (a *Authority) count() {
+	until := time.Duration(math.MaxInt64)
+	if needed := a.quorum - 1; needed > 0 {
+		pongs := make([]pong, 0, len(a.others))
+		for _, p := range a.others {
+			pongs = append(pongs, p)
+		}
+		slices.SortFunc(pongs, func(a, b pong) int { return cmp.Compare(b.upTo, a.upTo) })
+		confirmed := uint64(0)
+		if len(pongs) >= needed {
+			confirmed = pongs[needed-1].upTo
+		}
+		a.clock.Confirm(confirmed)
+		made := a.clock.Made() // after Confirm, so that no version is missed
+		pongs = slices.DeleteFunc(pongs, func(p pong) bool { return p.sent == 0 || p.upTo < made })
+		slices.SortFunc(pongs, func(a, b pong) int { return cmp.Compare(b.sent, a.sent) })
+		until = 0
+		if len(pongs) >= needed {
+			until = pongs[needed-1].sent + FenceFor
+		}
+	}
+	if a.quorum > 0 && !a.inTable {
+		until = 0
+	}
+	a.quorumUntil.Store(int64(until))
+	a.publish()
+}
+
+// SetTable notes the members of this node's table: only their answers count. The caller
+// holds the roster's lock.
+func (a *Authority) SetTable(members []protocol.Member, self protocol.Member) {
+	if a.quorum == 0 {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	old := a.others
+	a.inTable, a.others = false, make(map[protocol.Member]pong, len(members))
+	for _, m := range members {
+		if m == self {
+			a.inTable = true
+		} else {
+			a.others[m] = old[m]
+		}
+	}
+	a.count()
+}
+
+// Answered notes that a member has answered the ping of that time, and lets this node
+// count up to a version.
+func (a *Authority) Answered(m protocol.Member, sent time.Duration, upTo uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if old, ok := a.others[m]; ok && sent > old.sent {
+		a.others[m] = pong{sent, max(upTo, old.upTo)}
+		a.count()
+	}
+}
+
+// Answering counts the members that answer, as far as they are part of a quorum, and this
+// node.
+func (a *Authority) Answering(now time.Duration) int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	count, made := 1, a.clock.Made()
+	for _, p := range a.others {
+		if p.sent > 0 && now < p.sent+FenceFor && p.upTo >= made {
+			count++
+		}
+	}
+	return count
+}

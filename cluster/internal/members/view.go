@@ -1,0 +1,84 @@
+package members
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// View is one table as the node uses it: which member holds which slot, and the way to
+// it. It never changes.
+type View struct {
+	Table    *protocol.Table
+	Ring     *ring.Ring
+	Holders  []Holder      // beside Ring.Names()
+	Owned    int           // slots that this node owns
+	Backing  int           // slots that it is a backup of
+	Backups  int           // that the members want
+	MaxValue int           // the longest value that all members keep
+	Replaced chan struct{} // closed when there is a newer view
+}
+
+// Holder is a member that owns slots or backs them up.
+type Holder struct {
+	ID   protocol.Member
+	Name string
+	Peer *peers.Peer // nil: this node
+}
+
+// Owner returns the slot's owner, or nil if there is none.
+func (v *View) Owner(slot int) *Holder {
+	o := v.Ring.Holders(slot)
+	if len(o) == 0 {
+		return nil
+	}
+	return &v.Holders[o[0]]
+}
+
+// holds tells whether this node holds the slot.
+func (v *View) holds(slot int) bool {
+	return slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return v.Holders[h].Peer == nil })
+}
+
+// newView lays a table's slots out over its members. peer returns the way to a member.
+func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
+	v := &View{
+		Table: &t.Table, Backups: t.Backups, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
+		Ring: rings.Ring(slices.Collect(maps.Keys(t.Names)), t.Backups),
+	}
+	for _, name := range v.Ring.Names() {
+		h := Holder{ID: t.Names[name], Name: name}
+		if h.ID != self {
+			h.Peer = peer(h.ID)
+		}
+		v.Holders = append(v.Holders, h)
+	}
+	t.Place = ring.HoldersAs(v.Ring, func(h uint16) protocol.Member { return v.Holders[h].ID })
+	for slot := range cache.Slots {
+		switch slices.Index(t.Place(slot), self) {
+		case -1:
+		case 0:
+			v.Owned++
+		default:
+			v.Backing++
+		}
+	}
+	return v
+}
+
+// ringAhead makes the ring that is needed when a joining member turns active, which
+// wants so many backups, or when an active one is gone. Its goroutine ends then.
+func (m *Members) ringAhead(member string, backups int, leaves bool) {
+	v := m.View()
+	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
+	if !leaves {
+		names = append(names, member)
+	}
+	m.Tasks.Go(func(context.Context) { m.Rings.Ring(names, max(backups, v.Backups)) })
+}

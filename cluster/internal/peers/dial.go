@@ -1,0 +1,80 @@
+package peers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// ConfirmFor is how long a member has to answer a dial that checks whether it lives.
+const ConfirmFor = 300 * time.Millisecond
+
+// ErrReplaced says that the member's process has ended, and another one has its address.
+var ErrReplaced = errors.New("cluster: another node answers at the member's address")
+
+// Refused reports whether the other side has refused a dial. A full backlog, a lack of
+// local ports, a reset and silence are no refusals.
+func Refused(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "dial" && errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// dialMember connects to a member. It fails if another node answers at that address.
+func (s *Peers) dialMember(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error) {
+	return s.dialWith(ctx, s.wire, id, addr, timeout)
+}
+
+func (s *Peers) dialWith(ctx context.Context, set wire.Config, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c, err := wire.Dial(ctx, addr, set, s.cfg.Serve)
+	if errors.Is(err, wire.ErrForeign) {
+		return nil, fmt.Errorf("%w: %w", ErrReplaced, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if IDOf(c.Peer()) != id {
+		c.Close()
+		return nil, fmt.Errorf("%w: %s", ErrReplaced, addr)
+	}
+	return c, nil
+}
+
+// Reach returns nil if a member answers, directly or through another one.
+func (s *Peers) Reach(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var through *wire.Conn
+	var trying sync.WaitGroup
+	trying.Go(func() { through = s.dialThrough(ctx, id, addr, timeout) }) // ends with ctx
+	err := s.ReachDirectly(ctx, id, addr, timeout)
+	replaced := errors.Is(err, ErrReplaced)
+	if err == nil || replaced {
+		cancel()
+	}
+	trying.Wait()
+	if through != nil {
+		through.Close()
+		if !replaced {
+			return nil
+		}
+	}
+	return err
+}
+
+// ReachDirectly returns nil if a member answers directly.
+func (s *Peers) ReachDirectly(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) error {
+	c, err := s.dialMember(ctx, id, addr, timeout)
+	if err == nil {
+		c.Close()
+	}
+	return err
+}

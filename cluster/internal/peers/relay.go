@@ -1,0 +1,91 @@
+package peers
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// If two members cannot reach each other, a third one relays between them. Otherwise no slot could
+// change its owner until the link is back, because every member has to grant it.
+
+// pollFor is how long the others have to say that they can relay. A LAN needs a few
+// milliseconds: slower members have no say.
+const pollFor = 500 * time.Millisecond
+
+// direct reports whether there is a direct connection to a member. Only then this node can relay to it.
+func direct(p *Peer) bool { return p != nil && p.Connected() && !p.Relayed.Load() }
+
+// dialThrough connects to a member through another one, or returns nil.
+func (s *Peers) dialThrough(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) *wire.Conn {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	relay := s.askAbout(ctx, codec.KindRelay, id, min(timeout, pollFor))
+	if relay == nil {
+		return nil
+	}
+	set := s.wire
+	set.Dial = s.wire.Through(relay.Addr, binary.BigEndian.AppendUint64(nil, uint64(id)))
+	c, err := s.dialWith(ctx, set, id, addr, timeout)
+	if err != nil {
+		s.cfg.Log.Debug("cluster: cannot reach a member through another one", "addr", addr, "through", relay.Name, "err", err)
+		return nil
+	}
+	return c
+}
+
+// OthersReach reports whether any other member can connect to this one.
+func (s *Peers) OthersReach(ctx context.Context, id protocol.Member) bool {
+	return s.askAbout(ctx, codec.KindReach, id, pollFor) != nil
+}
+
+// askAbout asks all others whether they can connect to a member (KindReach) or relay to it (KindRelay). It
+// returns the first that says yes, or nil.
+func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member, timeout time.Duration) *Peer {
+	var others []*Peer
+	for other, p := range s.All() {
+		if other != id && (direct(p) || kind == codec.KindReach && p.Connected()) {
+			others = append(others, p)
+		}
+	}
+	return s.FirstToSay(ctx, true, others, kind, binary.BigEndian.AppendUint64(nil, uint64(id)), timeout)
+}
+
+// OnReach answers another member's question whether a third one lives as far as this node can tell: it does not
+// refuse a new connection.
+func (s *Peers) OnReach(_ protocol.Member, name []byte) ([]byte, error) {
+	err := s.reachAgain(name)
+	return Say(!Refused(err) && !errors.Is(err, ErrReplaced)), nil
+}
+
+// OnRelay answers another member's question whether this node can relay to a third one.
+func (s *Peers) OnRelay(_ protocol.Member, name []byte) ([]byte, error) {
+	return Say(s.relay(name) != "" && s.reachAgain(name) == nil), nil
+}
+
+// reachAgain makes a new connection to a member, as a relay does. The one that there is may be older than a
+// firewall. Members that ask at the same time share one attempt.
+func (s *Peers) reachAgain(name []byte) error {
+	d := codec.NewDecoder(name)
+	p := s.Get(d.Member())
+	if p == nil {
+		return ErrReplaced
+	}
+	_, err, _ := s.reaching.Do(string(name), func() (any, error) { return nil, s.ReachDirectly(s.cfg.Tasks.Context(), p.ID, p.Addr, ConfirmFor) })
+	return err
+}
+
+// relay returns the address of a member that another one wants to reach through this node. It
+// names only members that this node reaches directly.
+func (s *Peers) relay(name []byte) string {
+	d := codec.NewDecoder(name)
+	if p := s.Get(d.Member()); direct(p) {
+		return p.Addr
+	}
+	return ""
+}

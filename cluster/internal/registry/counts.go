@@ -1,0 +1,58 @@
+package registry
+
+import (
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// Counts are the counters of one cache on this node. cluster.CacheStats explains them.
+type Counts struct {
+	Hits                                               Hits
+	FromPeers, Misses, FailedReads, Undecodable        atomic.Uint64
+	Writes, Clears, Refused, FailedWrites, Unconfirmed atomic.Uint64
+	Loads, Failures, LoadsShared                       atomic.Uint64
+}
+
+// Hits counts the reads of one cache that find a value in this node's memory, without a lock.
+//
+// Goroutines that run at the same time should not write to the same cache line. So there are
+// several stripes of counters, and the address of a goroutine's stack chooses one. Go offers
+// nothing cheaper to tell goroutines apart. If two share a stripe, they are slower and the
+// counts still exact. The first hit allocates the stripes: there may be thousands of caches.
+type Hits struct{ stripes atomic.Pointer[stripes] }
+
+type stripes [1 << stripeBits]struct {
+	byKind [cache.Near + 1]atomic.Uint64
+	_      [128 - 16]byte // processors fetch cache lines in pairs
+}
+
+const stripeBits = 6
+
+// Add counts a hit.
+func (h *Hits) Add(kind cache.Kind) {
+	s := h.stripes.Load()
+	if s == nil {
+		h.stripes.CompareAndSwap(nil, new(stripes))
+		s = h.stripes.Load()
+	}
+	s[stripe()].byKind[kind].Add(1)
+}
+
+func stripe() uint64 {
+	var here byte
+	at := uint64(uintptr(unsafe.Pointer(&here)) >> 10) // stacks are larger than this
+	return at * 0x9e3779b97f4a7c15 >> (64 - stripeBits)
+}
+
+// Sum returns the hits of owned entries and of near copies.
+func (h *Hits) Sum() (owned, near uint64) {
+	if s := h.stripes.Load(); s != nil {
+		for i := range s {
+			owned += s[i].byKind[cache.Owned].Load()
+			near += s[i].byKind[cache.Near].Load()
+		}
+	}
+	return owned, near
+}

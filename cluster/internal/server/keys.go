@@ -1,0 +1,127 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// onGet answers a read as the key's owner.
+func (s *Server) onGet(from protocol.Member, c *wire.Conn, r wire.Request) error {
+	g, err := codec.DecodeGet(r.Body)
+	if err != nil {
+		return err
+	}
+	ns, err := s.namespaceOf(&g)
+	if err == nil {
+		s.answerGet(from, slots.Caller{Waiter: c, Number: r.ID}, ns, &g, g.Key, s.deadlineOf(r))
+	}
+	return err
+}
+
+// namespaceOf returns the cache of a read. If this node has never heard of it, it is nil, or
+// is added for the sake of its loader.
+func (s *Server) namespaceOf(g *codec.Get) (*registry.Namespace, error) {
+	if ns := s.Caches.Get(codec.Text(g.Cache)); ns != nil || !g.Load {
+		return ns, nil
+	}
+	return s.added(g.Cache)
+}
+
+// added returns the cache of that name. It adds the cache if this node has never heard of it.
+func (s *Server) added(name []byte) (*registry.Namespace, error) {
+	ns, err := s.Caches.Add(name)
+	if err != nil {
+		return nil, errors.Join(codec.ErrMalformed, err)
+	}
+	return ns, nil
+}
+
+// answerGet answers a read, without the slot's state machine if it can.
+func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Namespace, g *codec.Get, key []byte, deadline time.Duration) {
+	var a protocol.Answer
+	switch {
+	case ns == nil:
+		a = s.UnheardOf(codec.Text(g.Cache), codec.Text(key))
+	case g.Near <= 0 && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
+	case g.Load && !s.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
+		a.Status = protocol.Unavailable
+	default:
+		s.Slots.Get(c, protocol.Get{
+			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Over: g.Over, Deadline: deadline,
+		}, s.Clock.Uptime())
+		return
+	}
+	s.answer(c, &a, nil)
+}
+
+// UnheardOf answers a read of a cache that has no number here: this node has no entries of
+// it. A read does not add a name. While the slot is being taken the caller tries again:
+// entries of that cache may come with the slot.
+func (s *Server) UnheardOf(name, key string) (a protocol.Answer) {
+	s.Slots.Look(ring.SlotOf(ring.NewHasher(name).Hash(key)), func(slot *protocol.Slot) {
+		switch {
+		case slot.Owner() != s.ID:
+			a.Status = protocol.NotMine
+		case !slot.Active() || s.Caches.Get(name) != nil: // it has come with the slot
+			a.Status = protocol.NotExecuted
+		default:
+			a = slot.Missing(cache.Ref{Cache: registry.Unlisted})
+		}
+	})
+	return a
+}
+
+// onWrite executes a write as the key's owner.
+func (s *Server) onWrite(c *wire.Conn, r wire.Request) error {
+	if !codec.Writes(r.Kind) {
+		return fmt.Errorf("cluster: nothing serves requests of kind %d", r.Kind)
+	}
+	req, err := codec.DecodeWrite(r.Body)
+	if err != nil {
+		return err
+	}
+	w := req.Call
+	if w.Ref, w.Value, err = s.received(req.Cache, req.Key, w.Value); err != nil {
+		return err
+	}
+	w.Op, w.Deadline = codec.OpOf(r.Kind), s.deadlineOf(r)
+	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, w, s.Clock.Uptime())
+	return nil
+}
+
+// onLoaded takes the result of a loader as the key's owner.
+func (s *Server) onLoaded(from protocol.Member, c *wire.Conn, r wire.Request) error {
+	req, err := codec.DecodeLoaded(r.Body)
+	if err != nil {
+		return err
+	}
+	l := req.Result
+	if l.Ref, l.Value, err = s.received(req.Cache, req.Key, l.Value); err != nil {
+		return err
+	}
+	l.From, l.Deadline = from, s.deadlineOf(r)
+	s.Slots.Loaded(slots.Caller{Waiter: c, Number: r.ID}, l, s.Clock.Uptime())
+	return nil
+}
+
+// received copies a key and its value from a frame, if they can be stored.
+func (s *Server) received(cacheName, key, value []byte) (cache.Ref, []byte, error) {
+	ns, err := s.added(cacheName)
+	if err == nil {
+		err = s.CheckValue(len(value))
+	}
+	if err != nil {
+		return cache.Ref{}, nil, err
+	}
+	return ns.Ref(string(key)), append(make([]byte, 0, len(value)), value...), nil
+}

@@ -1,0 +1,67 @@
+package server
+
+import (
+	"sync"
+
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// manyBytes bounds the values in the answer to one GetMany. The caller asks again for the keys
+// that do not fit.
+const manyBytes = 2 << 20
+
+// manyCall is a GetMany of another member. It is answered when all its keys are.
+type manyCall struct {
+	conn *wire.Conn
+	id   uint32
+
+	mu      sync.Mutex        // guards what follows
+	answers []protocol.Answer // beside the keys
+	missing int               // keys without an answer
+	bytes   int               // of the values
+}
+
+// onGetMany answers a read of several keys of one cache.
+func (s *Server) onGetMany(from protocol.Member, c *wire.Conn, r wire.Request) error {
+	g, err := codec.DecodeGetMany(r.Body)
+	if err != nil {
+		return err
+	}
+	ns, err := s.namespaceOf(&g.Get)
+	if err != nil {
+		return err
+	}
+	deadline := s.deadlineOf(r)
+	deadline -= (deadline-s.Clock.Uptime())/10 + slots.TickEvery // so that a key without an answer does not cost the caller the others
+	m := &manyCall{conn: c, id: r.ID, answers: make([]protocol.Answer, g.Count), missing: g.Count}
+	for i := range uint32(g.Count) {
+		s.answerGet(from, slots.Caller{Waiter: m, Number: i}, ns, &g.Get, g.Keys.Bytes(), deadline)
+	}
+	return nil
+}
+
+// answer notes the answer for one key, and sends all after the last.
+func (m *manyCall) answer(s *Server, key uint32, a *protocol.Answer) {
+	m.mu.Lock()
+	if size := len(a.Value); size > 0 && m.bytes > 0 && m.bytes+size > manyBytes {
+		m.answers[key].Status = protocol.NotExecuted
+	} else {
+		m.answers[key], m.bytes = *a, m.bytes+size
+	}
+	m.missing--
+	last := m.missing == 0
+	m.mu.Unlock()
+	if !last {
+		return
+	}
+	buf := s.buffers.Take()
+	defer s.buffers.Give(buf)
+	for i := range m.answers { // nobody changes them any longer
+		from := len(*buf)
+		*buf = codec.InsertLength(s.appendAnswer(*buf, &m.answers[i]), from)
+	}
+	s.replyWith(m.conn, m.id, *buf)
+}

@@ -1,0 +1,73 @@
+// Package server is the owner's side of a call. It takes the frames of other members, hands them to
+// the slots or to the membership, and sends what follows. In the order of a request:
+//
+//   - serve.go takes all frames. Package codec checks them, and has the table of their kinds.
+//   - traced.go unwraps a request that belongs to a trace.
+//   - keys.go and many.go hand reads and writes to the slots.
+//   - memory.go answers simple reads without the slot's lock, for the application here too.
+//   - batch.go hands one-way messages, such as revokes, to the slots.
+//   - act.go does what the slots ask for.
+//   - answers.go answers the callers, if this node has the authority.
+package server
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/authority"
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/contents"
+	"github.com/peercache/peercache/cluster/internal/hlc"
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// Config is what the server needs of the node. cluster.Config explains the settings.
+type Config struct {
+	ID                      protocol.Member
+	NearTTL, RequestTimeout time.Duration
+
+	Log       *slog.Logger
+	Tasks     *tasks.Group
+	Clock     *hlc.Clock
+	Authority *authority.Authority
+	Store     *cache.Store
+	Caches    *registry.Registry
+	Slots     *slots.Slots
+	Peers     *peers.Peers
+	Contents  *contents.Contents
+	Members   *members.Members
+
+	// CheckValue refuses a value that is too long.
+	CheckValue func(size int) error
+	// DeleteAgain brings an unconfirmed deletion to the new owner of its key. It does not wait.
+	DeleteAgain func(cache.Ref)
+	// Ask hands a request to the application. It does not wait. If it returns nil, it calls done once.
+	Ask func(ctx context.Context, body []byte, done func([]byte, error)) error
+	// Observe is told of each traced request. It returns the request's context, and a function for its
+	// end. Optional.
+	Observe func(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error))
+}
+
+// Server is the answering side of one node. All methods may be called from any goroutine.
+type Server struct {
+	Config
+	buffers   codec.Buffers
+	batches   sync.Pool    // of *batch
+	traced    sync.Map     // by tracedRequest: the *tracedStep of a request that has no answer yet
+	slowBytes atomic.Int64 // of the slow requests that have a goroutine
+}
+
+// New returns a server.
+func New(cfg Config) *Server {
+	return &Server{Config: cfg, batches: sync.Pool{New: func() any { return new(batch) }}}
+}

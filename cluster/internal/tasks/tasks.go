@@ -1,0 +1,79 @@
+// Package tasks starts, wakes and ends the goroutines of a node. It knows nothing of caches.
+//
+//   - tasks.go starts goroutines that end with the node.
+//   - alarm.go runs a function when the earliest of many timers is due.
+//   - shared.go lets callers share the runs of a function.
+package tasks
+
+import (
+	"context"
+	"iter"
+	"sync"
+	"time"
+)
+
+// Group is the goroutines of one node. All methods may be called from any goroutine.
+type Group struct {
+	ctx     context.Context
+	singles sync.Map // the keys of Single that run
+
+	mu      sync.Mutex // guards calls of cancel, and additions to running
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+}
+
+// New returns an empty group.
+func New() *Group {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &Group{ctx: ctx, cancel: cancel}
+}
+
+// Context ends with Stop.
+func (g *Group) Context() context.Context { return g.ctx }
+
+// Go runs f in a goroutine. f must end soon after its context. After Stop, Go does nothing and
+// returns false.
+func (g *Group) Go(f func(context.Context)) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.ctx.Err() != nil {
+		return false
+	}
+	g.running.Go(func() { f(g.ctx) })
+	return true
+}
+
+// Single is like Go, but also returns false while a goroutine with the same key runs.
+func (g *Group) Single(key any, f func(context.Context)) bool {
+	_, running := g.singles.LoadOrStore(key, nil)
+	return !running && g.Go(func(ctx context.Context) {
+		defer g.singles.Delete(key)
+		f(ctx)
+	})
+}
+
+// Stop tells all goroutines to end.
+func (g *Group) Stop() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.cancel()
+}
+
+// Wait returns when all goroutines have ended. Call Stop first.
+func (g *Group) Wait() { g.running.Wait() }
+
+// Each calls f for all values at the same time, and waits for the calls.
+func Each[T any](values iter.Seq[T], f func(T)) {
+	var calls sync.WaitGroup
+	for v := range values {
+		calls.Go(func() { f(v) })
+	}
+	calls.Wait()
+}
+
+// Sleep waits for d, or until ctx ends.
+func Sleep(ctx context.Context, d time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	<-ctx.Done()
+}

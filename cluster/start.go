@@ -1,0 +1,142 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/gossip"
+)
+
+// startFor bounds Start where its context does not.
+const startFor = 30 * time.Second
+
+// Start starts a node and returns when it serves. Without Join that is at once.
+// With Join it first finds the others and takes over its share. If none of them runs, or their
+// name does not exist, it starts alone after JoinWait.
+//
+// Start returns an error if a member refuses the node and no other lets it in, if one accepts
+// connections but does not answer, or if the DNS server fails. The error has the result for each
+// entry of Join.
+//
+// ctx bounds only the start, which takes 30 s at most. After an error nothing is left
+// running.
+func Start(ctx context.Context, cfg Config) (*Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, startFor)
+	defer cancel()
+	n, err := listen(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	joining, cancel := handoverTime(ctx)
+	defer cancel()
+	if err := n.join(joining); err != nil {
+		_ = n.Leave(ctx) // the others may know it already
+		_ = n.Close()
+		return nil, err
+	}
+	return n, nil
+}
+
+// listen makes a node that listens and looks for others, and is yet to join them.
+func listen(ctx context.Context, cfg Config) (*Node, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	cfg, err := cfg.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	n, err := newNode(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.open(ctx); err != nil {
+		_ = n.Close()
+		return nil, err
+	}
+	return n, nil
+}
+
+// open binds the ports and starts the node's goroutines.
+func (n *Node) open(ctx context.Context) error {
+	listen := n.cfg.listen
+	if listen == nil {
+		listen = new(net.ListenConfig).Listen
+	}
+	ln, err := listen(ctx, "tcp", n.cfg.Peer)
+	if err != nil {
+		return fmt.Errorf("cluster: Peer %s: %w", n.cfg.Peer, err)
+	}
+	host, err := advertised(n.cfg)
+	if err != nil {
+		_ = ln.Close()
+		return err
+	}
+	_, port, _ := net.SplitHostPort(ln.Addr().String())
+	peer := net.JoinHostPort(host, port)
+	n.members.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs("", peer) })
+	if n.listener, err = n.peers.Listen(ln); err != nil {
+		_ = ln.Close()
+		return err
+	}
+	cfg := gossip.Config{
+		Bind: n.cfg.Bind, Advertise: host, Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
+		Transport: n.cfg.transport, Resolver: n.cfg.resolver,
+	}
+	if n.cfg.Secret != "" {
+		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {
+			return err
+		}
+	}
+	if err := n.members.StartGossip(cfg); err != nil {
+		return err
+	}
+	n.tasks.Go(func(ctx context.Context) { // ends with the node
+		n.alarm.Run(ctx, n.clock.Uptime, slots.TickEvery, func() {
+			n.cfg.stall()
+			n.slots.Tick(n.clock.Uptime())
+			n.members.Tick()
+		})
+	})
+	return nil
+}
+
+// join returns when the node serves.
+func (n *Node) join(ctx context.Context) error {
+	if err := n.members.Join(ctx); err != nil {
+		return err
+	}
+	n.logServing() // first: a node that leaves says so only after it
+	close(n.joined)
+	return nil
+}
+
+// advertised is the address under which the others reach this node.
+func advertised(cfg Config) (string, error) {
+	if cfg.Advertise != "" {
+		return cfg.Advertise, nil
+	}
+	host, _, _ := net.SplitHostPort(cfg.Bind)
+	if host != "" {
+		if a, err := net.ResolveIPAddr("ip", host); err == nil && !a.IP.IsUnspecified() {
+			return a.String(), nil
+		}
+	}
+	addrs, err := net.InterfaceAddrs()
+	if err != nil {
+		return "", fmt.Errorf("cluster: no address to advertise: %w", err)
+	}
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsPrivate() {
+			return p.Addr().String(), nil
+		}
+	}
+	return "", errors.New("cluster: no private address was found to advertise: set Advertise")
+}

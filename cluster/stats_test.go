@@ -1,0 +1,48 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"testing"
+)
+
+// Each read of the application counts once, by where its value came from.
+func TestCacheStats(t *testing.T) { virtual(t, testCacheStats) }
+
+func testCacheStats(t *bubble) {
+	ctx := context.Background()
+	nodes := startNodes(t, 2, func(c *Config) { c.Backups = -1 })
+	caches := openAll(t, nodes, "c")
+	here, there := ownedKey(nodes[0], "c", true), ownedKey(nodes[0], "c", false)
+	for _, key := range []string{here, there} {
+		if err := caches[0].Set(ctx, key, []byte("v")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 3 {
+		for _, key := range []string{here, there, "nothing"} {
+			_, _ = caches[0].Get(ctx, key)
+		}
+	}
+	if _, err := caches[0].GetMany(ctx, []string{here, there, "nothing", "also nothing"}); err != nil {
+		t.Fatal(err)
+	}
+	s := caches[0].Stats()
+	want := CacheStats{HitsOwned: 4, HitsNear: 3, HitsPeer: 1, Misses: 5, Writes: 2}
+	want.Usage = s.Usage
+	if s != want || s.Entries != 2 || s.Bytes == 0 {
+		t.Errorf("stats are %+v, want %+v with 2 entries", s, want)
+	}
+	if s := nodes[1].Stats().Caches["c"]; s.HitsOwned+s.HitsPeer+s.Misses != 0 || s.Entries != 1 {
+		t.Errorf("the other node has %+v", s)
+	}
+}
+
+// ownedKey returns a key that a node owns, or one that it does not.
+func ownedKey(n *Node, cacheName string, owned bool) string {
+	for i := 0; ; i++ {
+		if key := fmt.Sprint("k", i); (n.Where(cacheName, key).Owner == n.Name()) == owned {
+			return key
+		}
+	}
+}
