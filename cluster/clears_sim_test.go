@@ -152,3 +152,18 @@ func TestSimClearerCrashes(t *testing.T) {
 		}
 	})
 }
+
+// The error of a Clear names the member that has not confirmed it.
+func TestSimClearNamesSilentMember(t *testing.T) {
+	simulate(t, 1, sim.LAN(), func(s *simulation) {
+		nodes := s.cluster(3)
+		s.settled()
+		nodes[1].freeze()
+		var partial *PartialError
+		if err := nodes[0].c.Clear(context.Background()); !errors.As(err, &partial) || !slices.Equal(partial.Members, []string{"n2"}) {
+			t.Errorf("got %v, want a PartialError with n2", err)
+		}
+		nodes[1].thaw()
+		s.settled()
+	})
+}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -160,6 +161,43 @@ func TestSimSlowLoadRunsOnce(t *testing.T) {
 			if took, runs := time.Since(begun), l.runs.Load(); runs != int64(i+1) || took > takes+50*time.Millisecond {
 				t.Errorf("%d keys took %d runs of the loader, and all readers had the last one after %v", i+1, runs, took)
 			}
+		}
+	})
+}
+
+// While the owner is silent, the callers on one node share the runs of their loader. No caller gets
+// the result of a run that began before its call, and no result is stored.
+func TestSimLoadWithoutOwner(t *testing.T) {
+	simulate(t, 1, sim.LAN(), func(s *simulation) {
+		nodes := s.cluster(2)
+		s.settled()
+		owner, c := nodes[0], nodes[1].c
+		key := s.ownedBy(owner, "c", 1)[0]
+		var runs atomic.Int64
+		load := func(context.Context) ([]byte, error) {
+			run := runs.Add(1)
+			time.Sleep(2 * patience)
+			return fmt.Append(nil, "run ", run), nil
+		}
+		var calls sync.WaitGroup
+		get := func(want string) {
+			calls.Go(func() {
+				if v, err := c.GetOrLoad(context.Background(), key, load); string(v) != want {
+					t.Errorf("got %q, %v; want %q", v, err, want)
+				}
+			})
+		}
+		owner.freeze()
+		get("run 1")
+		eventually(t, "the first run has begun", func() bool { return runs.Load() == 1 })
+		for range 10 {
+			get("run 2")
+		}
+		calls.Wait()
+		owner.thaw()
+		s.settled()
+		if v, err := c.Get(context.Background(), key); !errors.Is(err, ErrNotFound) {
+			t.Errorf("got %q, %v; want a miss", v, err)
 		}
 	})
 }
