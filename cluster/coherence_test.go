@@ -80,16 +80,19 @@ func (w *workload) client(ctx context.Context, id int) {
 	}
 }
 
-// clearer clears the cache from time to time.
+// clearer clears the cache in bursts. Between them, near copies can outlive a change of owner.
 func (w *workload) clearer(ctx context.Context, id int) {
 	r := rand.New(rand.NewPCG(w.seed, uint64(id)))
 	tick := time.NewTicker(30 * time.Millisecond)
 	defer tick.Stop()
-	for {
+	for i := 0; ; i++ {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+		}
+		if i%30 >= 10 {
+			continue
 		}
 		d := callRecord{client: id, kind: callClear, call: w.history.now()}
 		w.end("", d, w.pick(r).Clear(context.Background()))

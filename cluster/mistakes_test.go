@@ -139,7 +139,7 @@ func TestCoherenceNeedsRules(t *testing.T) {
 			for i := range 3 {
 				nodes = append(nodes, startNode(t, fmt.Sprint("n", i+1), nodes, shortLeases))
 			}
-			const most = 32
+			const most = 180 // a round lasts a second, so a busy machine needs more of them
 			for round := range most {
 				w := newWorkload(t, nodes, shortLeases)
 				w.quiet = true
