@@ -6,7 +6,7 @@ type KindStats struct {
 	Bytes       int64  `json:"bytes"`       // now, as charged to the budget
 	Evictions   uint64 `json:"evictions"`   // removed to make room
 	Expirations uint64 `json:"expirations"` // removed because their time or lease was over
-	Cleared     uint64 `json:"cleared"`     // removed because their cache was cleared
+	Cleared     uint64 `json:"cleared"`     // removed because their cache was cleared or a tag invalidated
 }
 
 // Stats are a store's figures since New. The store reads one shard after another, so they are

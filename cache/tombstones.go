@@ -223,7 +223,7 @@ func (s *Store) ForgottenDeletion(slot int) uint64 {
 	return sl.deletions
 }
 
-// ForgetDeletions says that deletions of a slot up to a version may be forgotten.
+// ForgetDeletions says that deletions of a slot up to a version may have been forgotten.
 func (s *Store) ForgetDeletions(slot int, version uint64) {
 	sh, sl := s.lockSlot(slot)
 	defer sh.mu.Unlock()

@@ -51,7 +51,7 @@ func tune() *memberlist.Config {
 	// whose ID is not.
 	c.DeadNodeReclaimTime = time.Second
 
-	// This limits every stream, and so the time for which a stranger's is kept.
+	// This limits memberlist's part of a stream. A stranger's never gets that far: see greetFor.
 	c.TCPTimeout = 5 * time.Second
 
 	c.UDPBufferSize = packetSize - packetOverhead

@@ -12,7 +12,7 @@
 // A Slot is one node's view of one slot. A Table is made from the member list alone, and
 // names each slot's owner and its backups.
 //
-//   - take.go: A new owner takes the slot. It asks every member. A member grants the slot
+//   - take.go, grant.go: A new owner takes the slot. It asks every member. A member grants the slot
 //     when it has the same table and has stopped serving the slot.
 //   - count.go, collect.go, merge.go: The new owner finds out which of the granted copies
 //     count, fetches them and merges them.
@@ -20,7 +20,7 @@
 //     other members drop their copies.
 //   - get.go, lease.go, fill.go: A read may get a lease. Then the reader keeps a near copy,
 //     unless the key was revoked before the answer arrived.
-//   - write.go, version.go, backup.go: A write revokes all leases, takes its version and
+//   - write.go, revoke.go, version.go, backup.go: A write revokes all leases, takes its version and
 //     goes to every backup. Then it becomes visible. So all readers see the old value, or
 //     all see the new one, and a confirmed write survives its owner.
 //   - condition.go: A write may depend on what its caller has read, or on how long ago the key was
@@ -36,9 +36,9 @@
 //
 // # Which copies count
 //
-// Every copy has a term, which counts the takes of the slot. A copy is spent when its
-// holder grants it to a new owner (a taker). A taker merges the granted copies for which
-// both is true:
+// Every copy has a term, which rises with every sync. The owner that raised it is its raiser. A
+// copy is spent when its holder grants it to a new owner (a taker). A taker merges the granted
+// copies for which both is true:
 //
 //   - The copy is unused: no taker that got it has served since. A taker that is still a
 //     member says so itself. For one that is gone, one of its backups can tell: a taker

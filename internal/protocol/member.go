@@ -6,9 +6,9 @@ import "slices"
 // member is 0.
 type Member uint64
 
-// Term counts the takes of a slot. A copy has the term of the owner that made it. If two
-// terms have the same count and another raiser, their owners did not know each other. The
-// zero Term means that there is no copy.
+// Term counts the syncs of a slot: it rises with every new owner and every change of backups. A
+// copy has the term of the owner that made it. If two terms have the same count and another raiser,
+// their owners did not know each other. The zero Term means that there is no copy.
 type Term struct {
 	Count  uint64
 	Raiser Member

@@ -38,8 +38,8 @@ type Generations interface {
 	// (cache.Store.RaiseGeneration).
 	Merge(scope Scope, g Generation) Generation
 	// Forget says that all members have this generation or a higher one. So those
-	// tombstones are no longer needed. If a missing member may not have it, Forget does
-	// nothing and returns false.
+	// tombstones are no longer needed. For a tag, or if a missing member may not have the generation,
+	// Forget does nothing and returns false.
 	Forget(scope Scope, g Generation) bool
 	// Raise makes a generation above the given one and the scope's own, and returns it.
 	Raise(scope Scope, above Generation) Generation
@@ -102,7 +102,7 @@ type Shared struct {
 	Writes *Allowance
 	// SyncBytes is the largest content that a Sync carries. Larger ones are fetched in pieces.
 	SyncBytes int
-	// Tombstone is how long a deletion is remembered.
+	// Tombstone is the shortest time to live of a deletion's tombstone.
 	Tombstone time.Duration
 	// Fenced says that a member serves only while enough others answer it (Config.Fence).
 	// So a member that was removed from the table stops at some time, and the others wait

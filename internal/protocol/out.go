@@ -20,7 +20,7 @@ const (
 	Missing
 	// Written: the write is visible everywhere.
 	Written
-	// Partial: the members in Unconfirmed have not answered a Delete in time;
+	// Partial: the members in Unconfirmed have not answered a Delete or a clear in time;
 	// the work goes on.
 	Partial
 	// NotMine: this node is not the owner in its own table. Nothing was done.

@@ -6,7 +6,7 @@ import "time"
 // alone, so nodes with equal lists have tables with the same Digest. It never changes, and
 // all slots of a node share it.
 type Table struct {
-	// Digest stands for the names, incarnations and states of all Members.
+	// Digest stands for the names, incarnations, states and reset counts of all Members.
 	Digest uint64
 	// Members are the active and the leaving members, including this node. A take asks all
 	// of them.

@@ -29,8 +29,8 @@
 // arrives for [MaxSilence]. See limits in config.go.
 //
 // A read buffer grows only with the bytes that have arrived. A stranger costs one goroutine
-// until [HandshakeTimeout]. If there are too many, the oldest one is closed. Log lines that a
-// stranger can cause are limited.
+// until [HandshakeTimeout]. If there are too many, the address with the most loses its oldest one.
+// Log lines that a stranger can cause are limited.
 //
 // # Bytes
 //

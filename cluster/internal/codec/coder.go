@@ -141,9 +141,9 @@ func (c *coder) version(x *uint64) {
 	}
 }
 
-// counter is the number of a take, which raises it by one. A
-// number near the highest one could not be raised again, so no more is accepted than
-// one for each microsecond since 1970. alwaysAccepted is for clocks that are behind.
+// counter encodes a term count, which each sync raises by one. A count near the maximum could not
+// be raised again. So the limit is the number of microseconds since 1970. alwaysAccepted is for
+// clocks that are behind.
 func (c *coder) counter(x *uint64) {
 	number(c, x)
 	c.check(*x <= alwaysAccepted || *x-alwaysAccepted <= uint64(max(time.Now().UnixMicro(), 0)))

@@ -10,7 +10,7 @@
 //	message.go  the protocol's messages, which are entries too
 //	item.go     cache entries on their way to another node
 //	copy.go     copies of whole slots, piece by piece
-//	caches.go   names of caches, keys, and how often caches were cleared
+//	caches.go   names of caches, keys, and when caches were cleared
 //	coder.go    the fields that everything above is made of
 //	append.go   appends a part of a message, decoder.go reads it
 //

@@ -98,7 +98,7 @@ func New(self Record, seeks bool) *Roster {
 }
 
 // Effects are what the node has to do, in the order of the fields. It holds its lock
-// until the table is in place, so that tables come in the same order everywhere.
+// until the table is in place, so that all slots get the tables in the same order.
 type Effects struct {
 	// Raise is a version that the clock must pass before the next table. A member that is
 	// not in that table any more may have used it.
