@@ -89,8 +89,9 @@ func (s *Slot) describes(f Fetch) *Message {
 	return nil
 }
 
-// Fetched takes a piece of a giver's content. It returns false if the fetch is no longer
-// needed.
+// Fetched applies a piece of a giver's content. The piece carries the giver's current floor,
+// because the giver may have evicted entries since its grant. Fetched returns false if the fetch is
+// no longer needed.
 func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 	m, t := s.describes(f), s.take
 	if m == nil {

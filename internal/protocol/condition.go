@@ -46,8 +46,9 @@ func (s *Slot) newest(e *cache.Entry) uint64 {
 	return max(e.Version, s.shared.Memory.Forgotten(s.num))
 }
 
-// refusal returns why a write must not take effect, or 0. No other write of the key is in
-// flight.
+// refusal returns why a write must not take effect, or 0. No other write of the key is in flight. A
+// write that depends on a miss needs the same owner, take and generation as the miss. The slot must
+// also have forgotten nothing newer, because that may have been a value of this key.
 func (s *Slot) refusal(c *WriteCall) Status {
 	if !c.Depends && c.Keep == 0 && c.Op <= OpDelete {
 		return 0

@@ -81,7 +81,8 @@ func (s *Slot) small(now time.Duration) []Item {
 	return items
 }
 
-// onSync replaces this backup's copy with the owner's. A former backup drops its copy.
+// onSync replaces this backup's copy with the owner's. A former backup drops its copy. A repeated
+// Sync has the current term and replaces nothing, because that would undo later writes.
 func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 	if !s.answerable(from, m, out) || s.owner != from || s.owner == s.shared.Self {
 		return
@@ -157,8 +158,9 @@ func (s *Slot) onSynced(from Member, m *Message, now time.Duration, out *Out) {
 	}
 }
 
-// continueSync continues when all members have answered. In the end this node starts to serve the
-// slot, or continues the writes that waited.
+// continueSync advances a sync once all members have answered. Former backups drop their copies
+// only after the new ones have confirmed. Then this node starts to serve the slot, or resumes the
+// writes that waited.
 func (s *Slot) continueSync(now time.Duration, out *Out) {
 	y := s.sync
 	if len(y.waiting) == 0 && !y.freeing && s.active {

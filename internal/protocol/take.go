@@ -93,7 +93,8 @@ func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {
 	s.tryActivate(now, out)
 }
 
-// learn takes what a Grant or a Sync says about clears, versions and deletions.
+// learn applies the generations in a Grant or a Sync, and advances the clock past the sender's. It
+// also records up to which version the sender has forgotten deletions early.
 func (s *Slot) learn(m *Message) {
 	for _, g := range m.Generations {
 		s.shared.Generations.Merge(g.Scope, g.Generation)
@@ -102,8 +103,8 @@ func (s *Slot) learn(m *Message) {
 	s.shared.Memory.ForgetDeletions(s.num, m.Deletions)
 }
 
-// tryActivate continues a take once all members have granted and no other member can still
-// serve the slot.
+// tryActivate continues a take once all members have granted and no other member can still serve
+// the slot. If all copies are lost, it assumes that any key may have been deleted just now.
 func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	t := s.take
 	if t == nil || len(t.waiting) > 0 || t.collecting || len(s.open) > 0 || now < t.after {

@@ -7,7 +7,8 @@ import (
 )
 
 // version gives the write its version, and reports whether the clock had one. The version
-// is above the key's last one, all that the slot has forgotten, and every version in a message.
+// is above the key's last one, all that the slot has forgotten, and every version in a message. A
+// Delete sets RaisesFloor, which distinguishes its tombstone from that of a cleared entry.
 func (s *Slot) version(w *write, now time.Duration) bool {
 	sh, c := s.shared, &w.call
 	old, _ := sh.Memory.Peek(c.Ref, cache.Owned)
