@@ -2,7 +2,7 @@ package cache
 
 import "sync/atomic"
 
-// caches has what the store knows of each cache, in pages. The first use of a cache allocates its
+// caches holds the state of each cache, in pages. The first use of a cache allocates its
 // page.
 type caches [MaxCaches / pageLen]atomic.Pointer[[pageLen]cacheState]
 
@@ -13,7 +13,7 @@ const pageLen = 64
 type cacheState struct {
 	generation atomic.Uint64
 	// ahead is the highest generation of an entry. If it is above generation, another member had
-	// written the entry after a clear of which this one had not heard.
+	// written the entry after a clear that this node has missed.
 	ahead atomic.Uint64
 	// everywhere is the generation that all members have reached. A member may have missed
 	// the clears between it and generation.
@@ -48,7 +48,7 @@ func raise(count *atomic.Uint64, to uint64) bool {
 }
 
 // RaiseGeneration clears a cache: it ends all entries of a lower generation, except
-// deletions. No call that begins after it returns one of them. It is cheap, since their
+// deletions. Later calls never return these entries. It is cheap, since their
 // memory is freed later. It never lowers a generation, and ignores a number that is not
 // below MaxCaches.
 //

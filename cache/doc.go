@@ -30,8 +30,9 @@
 //
 // # Eviction
 //
-// Near copies are evicted first: one request brings them back. Then go staged copies, and
-// last owned entries, which are lost. A near or staged copy never evicts an owned entry.
+// Near copies are evicted first: one request brings them back. Staged copies are next. Owned
+// entries are evicted last, because they cannot be fetched again. A near or staged copy never
+// evicts an owned entry.
 //
 // Entries that were not read again since they came are evicted before the others. So a scan
 // over many keys evicts little else. A hit takes no lock and only marks its record; the

@@ -26,7 +26,7 @@ func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) {
 	}
 }
 
-// fits returns ErrFull if there can be no room for so many bytes of an entry. Near and staged
+// fits returns ErrFull if eviction cannot free that many bytes. Near and staged
 // entries cannot evict owned ones and tombstones.
 func (s *shard) fits(kind Kind, bytes int64) error {
 	reserved := s.kinds[Owned].Bytes + int64(s.kinds[Staged].tombstones)*tombstoneBytes

@@ -5,8 +5,8 @@ package cache
 // 8. A new ghost in a full set replaces the one that is closest to its limit, or furthest
 // past it.
 //
-// A ghost counts until as many records of its queue were evicted after it as the other queue has.
-// So records and ghosts of one queue together are as many as the shard has records.
+// A ghost expires after n more evictions from its queue, where n is the length of the other queue.
+// So a queue's records and ghosts add up to the number of records in the shard.
 type ghosts struct {
 	sets [][8]ghost
 	last [queueCount]uint32 // number of the last eviction from each queue

@@ -12,7 +12,7 @@ package cache
 // outside them. And the ghosts can be wrong, which makes a worse choice and no other harm.
 type order struct {
 	queues
-	recentTarget float64 // the length from which the recent queue gives up the next record
+	recentTarget float64 // from this length on, evictions come from the recent queue
 	ghosts       ghosts
 }
 

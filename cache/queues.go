@@ -26,7 +26,7 @@ type element struct {
 	next, prev uint32
 }
 
-// chunkLen elements take 512 bytes. Go's allocator adds to anything larger that has pointers.
+// chunkLen elements take 512 bytes. Go's allocator adds a header to larger objects with pointers.
 const chunkLen = 32
 
 func (s *queues) at(n uint32) *element { return &s.chunks[n/chunkLen][n%chunkLen] }

@@ -176,8 +176,8 @@ func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 }
 
 // Drop removes a key's entries of these kinds, and reports whether one was live. Its tombstone
-// stays: the key was deleted, whatever becomes of newer values. Only the Ref of a staged
-// tombstone, which has no key, removes that one. The slot's floor stays.
+// stays: the key was deleted, whatever becomes of newer values. The exception is a staged
+// tombstone: a Ref without a key removes it. The slot's floor stays.
 func (s *Store) Drop(ref Ref, kinds Kinds) bool {
 	sh := s.lock(ref.Hash)
 	defer sh.mu.Unlock()

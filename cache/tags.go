@@ -18,8 +18,8 @@ type tags struct {
 }
 
 type tagTable struct {
-	// all is for the tags that have no place here any more: it counts for every tag. It belongs to
-	// the table, so that a reader finds each tag in one of the two.
+	// all covers the tags that were evicted from the table, and applies to every tag. It is part of
+	// the table, so a reader always finds a tag's version in all or in places.
 	all    atomic.Uint64
 	places []tagPlace
 	used   int // guarded by mu
@@ -29,7 +29,7 @@ type tagPlace struct{ tag, version atomic.Uint64 }
 
 const (
 	// MaxTags is how many invalidated tags a store remembers. The oldest are forgotten first.
-	// Then all tagged entries end that are as old.
+	// That invalidates every tagged entry up to the newest forgotten version.
 	MaxTags = 1 << 14
 	// AllTags stands for every tag in InvalidateTag and Tags.
 	AllTags = ^uint64(0)
@@ -101,9 +101,8 @@ func rebuilt(list []Tag) *tagTable {
 	return t
 }
 
-// InvalidateTag ends all entries that have the tag, up to a version. No call that begins after
-// it returns one of them. Their memory is freed later. It reports whether it has changed
-// anything.
+// InvalidateTag ends all entries that have the tag, up to a version. Later calls never return these
+// entries. Their memory is freed later. It reports whether it has changed anything.
 func (s *Store) InvalidateTag(tag, version uint64) bool {
 	s.tags.mu.Lock()
 	defer s.tags.mu.Unlock()
@@ -133,7 +132,7 @@ func (s *Store) Invalidated(tags []uint64, version uint64) bool {
 // TagVersion returns the version up to which entries with a tag have ended.
 func (s *Store) TagVersion(tag uint64) uint64 { return s.tags.table.Load().of(tag) }
 
-// Tags returns what InvalidateTag was told, as far as the store remembers it.
+// Tags returns the invalidated tags that the store still remembers.
 func (s *Store) Tags() []Tag {
 	s.tags.mu.Lock()
 	defer s.tags.mu.Unlock()

@@ -31,9 +31,9 @@ func newIdentity(c Config) (identity, error) {
 	return identity{label: c.Label, foreign: c.Foreign, secret: byte(min(len(c.Keys), 1)), keys: ks, node: rand.Text()}, err
 }
 
-// keys are the keys that a node knows. Without a secret it is one that everybody knows, so
-// that messages look the same with and without. What is encrypted says what it belongs to: a
-// packet to a label, a MAC to a greeting, and a message to its place in a stream.
+// keys are the keys that a node knows. A node without a secret uses a well-known key, so messages
+// have only one format. Associated data binds a packet to the label, a MAC to its greeting, and a
+// message to its position in a stream.
 //
 // Nodes change their keys one after another, so for a time two members may have only some
 // keys in common. A node therefore offers all its keys when it opens a stream, and sends each
@@ -64,7 +64,7 @@ func newKeys(raw [][]byte) (keys, error) {
 }
 
 const (
-	sealedLen      = 28   // of the nonce and the tag of what is encrypted
+	sealedLen      = 28   // bytes that encryption adds: nonce and tag
 	packetStart    = 0x51 // the first byte of each packet
 	packetOverhead = 1 + sealedLen
 )
@@ -103,7 +103,7 @@ func (id *identity) open(p []byte) ([]byte, error) {
 // A greeting is: magic, whether the node has a secret, the number of keys that it offers, the
 // length of the label, the label, the node's random name, and one for the stream. A MAC of all
 // that follows for each key. The side that opened the stream offers all its keys. The other side
-// answers with the first one that it also has, or with none. All messages of the stream belong to
+// answers with the first one that it also has, or with none. All messages of the stream are bound to
 // both sides' random names. So a recorded stream cannot be replayed.
 const (
 	magic     = "pcgossip"

@@ -132,7 +132,7 @@ func (g *Gossip) ask(addr string) error {
 	if why, failed := noted.(error); failed && err != nil {
 		return why
 	}
-	return cmp.Or(errors.Unwrap(err), err) // memberlist has a list over several lines around it
+	return cmp.Or(errors.Unwrap(err), err) // memberlist wraps it in a multi-line error list
 }
 
 // askAtOnce is how many members Refresh asks: as many as memberlist gossips to at a time.
@@ -140,7 +140,7 @@ const askAtOnce = 3
 
 // Refresh exchanges state with a few members at once, in the background. Call it when the
 // process was stopped for a while. The others may have taken this node for dead, and then
-// they no longer send it anything. The channel has room for one outcome of each.
+// they no longer send it anything. The channel has room for one result per member.
 func (g *Gossip) Refresh() <-chan error {
 	all := g.Members()
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
@@ -152,8 +152,8 @@ func (g *Gossip) Refresh() <-chan error {
 	return results
 }
 
-// errLoop means that something passes the streams to an address on to this node, such as a load
-// balancer. It may lead to others too.
+// errLoop means that an address leads back to this node, for example through a load balancer. It
+// may lead to other nodes too.
 var errLoop error = &dialError{errors.New("it leads back to this node")}
 
 // owns reports whether addr is this node's own.

@@ -15,7 +15,7 @@ import (
 	"github.com/peercache/peercache/internal/crowd"
 )
 
-// The limits of what the other ends of streams can make a node hold.
+// These limit the connections and memory that peers can tie up.
 const (
 	maxStrangers   = 128      // incoming streams from which no message has begun
 	maxStreams     = 127      // other incoming ones: memberlist refuses the 128th state exchange
@@ -31,7 +31,7 @@ type stream struct {
 	t       *transport
 	id      *identity   // of this node when the stream began
 	addr    string      // as ask knows it; empty if the other end opened the stream
-	release func() bool // the end of id does not matter any more
+	release func() bool // unregisters the callback that closes the stream when id ends
 	ended   sync.Once
 
 	out, in sealer
@@ -110,8 +110,8 @@ func (s *stream) Close() error {
 	return s.Conn.Close()
 }
 
-// A message on a stream follows its length. Both are encrypted, each for itself. So a node
-// keeps nothing of a sender that has no key.
+// A message on a stream follows its length. The two are encrypted separately. So a node buffers no
+// message from a sender that has no key.
 const (
 	maxMessage = 20 << 20 // memberlist's own limit
 	firstPart  = 512      // bytes that are read at first
@@ -127,13 +127,13 @@ type sealer struct {
 	count  uint64 // of what was sent
 }
 
-// sealers returns those of a stream, first the one of the side that opened it.
+// sealers returns a sealer for each direction of a stream, the opener's first.
 func sealers(key cipher.AEAD, opener, answerer greeting) (there, back sealer) {
 	stream := slices.Concat(opener.random(), answerer.random())
 	return sealer{key, stream, 0}, sealer{key, stream, 1 << 63}
 }
 
-// next returns the place to which the next part belongs. No other one has the same.
+// next returns the associated data of the next part, which is unique to its stream and position.
 func (s *sealer) next() []byte {
 	s.count++
 	return binary.BigEndian.AppendUint64(slices.Clip(s.stream), s.count)

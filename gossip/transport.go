@@ -84,7 +84,8 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 // StreamCh gives memberlist the streams on which another member has sent a message.
 func (t *transport) StreamCh() <-chan net.Conn { return t.incoming }
 
-// pump takes what arrives. It goes on until the network is down, since that waits for it.
+// pump receives packets and streams. It must outlive the network, whose Shutdown waits until they
+// are received.
 func (t *transport) pump(ctx context.Context) {
 	for {
 		select {
@@ -167,7 +168,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (_ net.Conn,
 	return s, nil
 }
 
-// newStream makes a stream of a connection, after use.
+// newStream wraps a connection. The caller must have called t.use.
 func (t *transport) newStream(c net.Conn) *stream {
 	id := t.id.Load()
 	return &stream{Conn: c, t: t, id: id, release: context.AfterFunc(id.ctx, func() { _ = c.Close() })}

@@ -15,7 +15,7 @@ type joined struct {
 	value []byte // the number after it
 }
 
-// numberOf returns the number that an entry has. Anything else is 0.
+// numberOf returns the entry's value as a number, or 0 if it is not one.
 func numberOf(e *cache.Entry) int64 {
 	n, err := strconv.ParseInt(string(e.Value), 10, 64)
 	if err != nil {
@@ -24,7 +24,7 @@ func numberOf(e *cache.Entry) int64 {
 	return n
 }
 
-// fits reports whether the sum of an entry's number and delta has 64 bits.
+// fits reports whether the sum of an entry's number and delta fits into an int64.
 func fits(e *cache.Entry, delta int64) bool {
 	n := numberOf(e)
 	return (n+delta > n) == (delta > 0)

@@ -2,8 +2,8 @@ package protocol
 
 import "sync/atomic"
 
-// Allowance bounds how many of something, or how many bytes, all slots of a node have
-// together. A nil Allowance has no bound. It is safe for concurrent use.
+// Allowance is a quota of items or bytes that all slots of a node share. A nil Allowance has no
+// bound. It is safe for concurrent use.
 type Allowance struct {
 	most int64
 	used atomic.Int64

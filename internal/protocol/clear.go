@@ -17,8 +17,8 @@ import (
 //
 // Until then no node forgets how new the removed entries were. Otherwise a member that
 // missed the clear could write an older value again after a split (P3). When all have
-// confirmed, the node tells them that they may forget. It does not if it gave a member up
-// or one is missing.
+// confirmed, the node tells them that they may forget. It skips this if it gave up on a member or
+// one is missing.
 //
 // If Shared.Fenced is set, a member that was removed without a goodbye may still serve for
 // a while. So an answer counts only if its sender has this node's table. When the table
@@ -60,7 +60,7 @@ func NewClears(sh *Shared) *Clears {
 // Open returns how many clears are in flight.
 func (c *Clears) Open() int { return len(c.open) }
 
-// Start clears a cache, or what has a tag, on every member.
+// Start clears a cache, or all entries with a tag, on every member.
 func (c *Clears) Start(call Call, scope Scope, deadline, now time.Duration, out *Out) {
 	if len(c.open) >= c.shared.MaxQueued {
 		out.answer(Answer{Call: call, Status: Overloaded})
@@ -160,9 +160,9 @@ func (c *Clears) onCleared(from Member, m *Message, now time.Duration, out *Out)
 	c.finish(x, out)
 }
 
-// uninformed lists the members to which a Clear is sent after an answer: those that it has named,
-// and those that do not know the generation that it has raised. A member that has not answered
-// for a tag yet would make another version.
+// uninformed lists the members that need a Clear after an answer: newly named ones, and those that
+// lack the current generation. For a tag it skips members whose first answer is pending, because a
+// second Clear would make them raise the version again.
 func (x *clearing) uninformed(from Member, named []Member, raised bool) []Member {
 	tag := x.scope.Tag != 0
 	return slices.DeleteFunc(slices.Clone(x.wait), func(m Member) bool {

@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// collect makes the copies that count this node's own copy. It fetches what is missing.
+// collect builds this node's copy from the copies that count. It fetches the missing entries.
 func (s *Slot) collect(out *Out) {
 	t, mem := s.take, s.shared.Memory
 	own := t.giver(s.shared.Self)
@@ -45,7 +45,8 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 	}
 }
 
-// has reports whether this node has all entries of another copy, and makes them its own.
+// has reports whether this node has all entries of another copy, either owned or staged. It
+// promotes staged ones.
 func (s *Slot) has(want cache.Digest) bool {
 	mem := s.shared.Memory
 	if want == mem.Digest(s.num, cache.OwnedOnly) {

@@ -21,7 +21,7 @@ type Basis struct {
 const clearedFor = 5 * time.Second
 
 // missing answers a read of a key without a value. Later writes of the key have higher
-// versions than the answer. So have the writes and loads in flight, which are not visible yet.
+// versions than the answer. So do the writes and loads in flight, which are not visible yet.
 func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 	newest := max(s.shared.Clock.Now(), s.newest(e))
 	if k := s.keys[g.Ref]; k != nil {
@@ -40,8 +40,8 @@ func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 // Missing answers a read of a key in a cache that this node has never heard of.
 func (s *Slot) Missing(ref cache.Ref) Answer { return s.missing(&Get{Ref: ref}, &cache.Entry{}) }
 
-// newest returns the highest version that a key may ever have had on this node. The caller has read
-// its entry, e, before: an entry that was evicted since then counts as forgotten.
+// newest returns the highest version that a key may ever have had on this node. The caller must
+// read the entry e first, so that an entry evicted in between counts as forgotten.
 func (s *Slot) newest(e *cache.Entry) uint64 {
 	return max(e.Version, s.shared.Memory.Forgotten(s.num))
 }

@@ -12,8 +12,8 @@
 // A Slot is one node's view of one slot. A Table is made from the member list alone, and
 // names each slot's owner and its backups.
 //
-//   - take.go, grant.go: A new owner takes the slot. It asks every member. A member grants the slot
-//     when it has the same table and has stopped serving the slot.
+//   - take.go, grant.go: A new owner takes the slot. It asks every member. A member (a giver)
+//     grants the slot when it has the same table and has stopped serving the slot.
 //   - count.go, collect.go, merge.go: The new owner finds out which of the granted copies
 //     count, fetches them and merges them.
 //   - sync.go: It brings its backups up to date. Only then does it serve the slot, and the
@@ -38,7 +38,7 @@
 //
 // Every copy has a term, which rises with every sync. The owner that raised it is its raiser. A
 // copy is spent when its holder grants it to a new owner (a taker). A taker merges the granted
-// copies for which both is true:
+// copies that meet two conditions:
 //
 //   - The copy is unused: no taker that got it has served since. A taker that is still a
 //     member says so itself. For one that is gone, one of its backups can tell: a taker
@@ -46,12 +46,11 @@
 //     the copy is dropped. That is safe after any number of crashes. With at most as many
 //     crashes as backups, one of them is left.
 //   - The copy is not superseded: no other copy was made from it. A copy was made from it
-//     if it has the same raiser and a higher term, or if a taker made it that had got this
-//     one.
+//     if it has the same raiser and a higher term, or if its raiser was granted this copy.
 //
 // The remaining copies have the same term, or come from owners that did not know each
-// other, such as the two sides of a split. Then merge.go drops every entry that another
-// side may have deleted.
+// other, such as the two sides of a split. Each such history is a lineage. Then merge.go drops
+// every entry that another side may have deleted.
 //
 // # What it relies on
 //

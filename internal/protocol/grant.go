@@ -15,8 +15,9 @@ type asker struct {
 }
 
 // answerable reports whether a Take or a Sync can be answered now. It must be the sender's latest and
-// name this node's table, and no write may wait for backups. Otherwise the question is kept. If
-// there are too many, the oldest is dropped, and its sender asks again.
+// name this node's table, and no write may wait for backups. If the table differs or writes are
+// pending, the request is queued. If there are too many, the oldest is dropped, and its sender asks
+// again.
 func (s *Slot) answerable(from Member, m *Message, out *Out) bool {
 	if i := slices.IndexFunc(s.askers, func(a asker) bool { return a.member == from }); i >= 0 {
 		if s.askers[i].msg.Nonce > m.Nonce {
@@ -76,7 +77,7 @@ func (s *Slot) copy() Message {
 //
 // The owner has had this node's grant if both have the same table, so its term is above
 // this copy's. If it is not, or if the owner does not know of this copy, the Done is late:
-// the table was another one meanwhile, and this copy is newer.
+// the table changed and changed back, and this copy is newer.
 func (s *Slot) onDone(from Member, m *Message, out *Out) {
 	s.known = max(s.known, m.Term.Count)
 	if s.table == nil || s.table.Digest != m.Digest || s.owner != from || s.owner == s.shared.Self {

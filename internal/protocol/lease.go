@@ -14,7 +14,7 @@ type lease struct {
 }
 
 // lend gives the reader a lease and reports whether it did. There is none while the key is
-// being written, for a member that takes do not ask, and when too many leases are out.
+// being written, for a member that is not active, or when too many leases are out.
 func (s *Slot) lend(g Get, now time.Duration) bool {
 	if g.Near <= 0 || g.From == s.shared.Self || !slices.Contains(s.table.Active, g.From) || s.leases >= s.shared.MaxLeases {
 		return false
@@ -46,8 +46,8 @@ func (s *Slot) dropLeases(k *key, which func(lease) bool) {
 }
 
 // pruneEvery is the shortest time between two searches for ended leases. Such leases have
-// no effect; the search only frees their memory. Each second would cost more than that is
-// worth with thousands of slots.
+// no effect; the search only frees their memory. With thousands of slots, a search every second
+// would cost too much.
 const pruneEvery = 4 * time.Second
 
 // pruneLeases drops a key's ended leases.

@@ -123,7 +123,7 @@ func (s *Slot) startLoad(w *write, k *key, now time.Duration, out *Out) {
 
 // Loaded ends a reader's turn. The result is stored only if this node has served the slot all the
 // time and the key was not written. The readers that wait get it anyway. But if one of its tags was
-// invalidated, those that came after the load had begun load again, because they may have come
+// invalidated, readers that joined the running load start a new one. They may have arrived
 // after the invalidation. The result of a refresh is a write that depends on the old value.
 func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 	refused := Answer{Call: r.Call, Status: Changed}

@@ -36,6 +36,6 @@ type WriteCall struct {
 	Deadline time.Duration
 }
 
-// goesOn reports whether the owner goes on with the write when its caller no longer waits.
-// A Delete is, unless it depends on a read.
+// goesOn reports whether the write continues after its deadline even without a version. Only an
+// unconditional Delete does.
 func (c *WriteCall) goesOn() bool { return c.Op == OpDelete && !c.Depends }

@@ -51,7 +51,7 @@ func (s *Slot) begin(k *key, w *write, now time.Duration, out *Out) {
 	s.revoke(w, out)
 }
 
-// revoked tells how long a write has waited for lease holders, if it has.
+// revoked reports the time that a write waited for lease holders, if any, to Shared.Revoked.
 func (s *Slot) revoked(w *write, now time.Duration) {
 	if w.revoking != 0 && s.shared.Revoked != nil {
 		s.shared.Revoked(now - w.revoking)

@@ -9,8 +9,8 @@ import (
 
 // A member that will own a slot copies it ahead of time, while the owner still serves it.
 // It registers as a stager, fetches the entries and then receives every change. These
-// entries are staged: they are never served and never count as a copy. They only need not be
-// fetched later. So a change that is lost or late costs time and nothing else.
+// entries are staged: they are never served and never count as a copy. They only shorten the later
+// fetch. So a change that is lost or late costs time and nothing else.
 
 // AddStager records that m copies the slot ahead. It returns false if this node does not
 // serve the slot.

@@ -46,8 +46,8 @@ func (s *Slot) beginSync(now time.Duration, out *Out) {
 	s.continueSync(now, out)
 }
 
-// sendSync sends a Sync to the members that have not answered it. For those that have no copy yet,
-// it includes the entries if they are small.
+// sendSync sends a Sync to the members that have not answered it. Members without a copy also get
+// the entries, if these fit into Shared.SyncBytes.
 func (s *Slot) sendSync(now time.Duration, out *Out) {
 	if len(s.sync.waiting) == 0 {
 		return

@@ -14,7 +14,7 @@ type take struct {
 	waiting []Member // members that have not granted yet
 	grants  []grant
 	resend  repeat
-	after   time.Duration // from then on, no member serves that a giver has removed from its table
+	after   time.Duration // by then, all members that a giver has removed have stopped serving
 
 	// Once all have granted, grants has only the copies that count. This node's own comes first.
 	collecting    bool
@@ -56,11 +56,11 @@ func (s *Slot) drop() {
 }
 
 // Forget drops this node's copy because it may be out of date: others may have served the slot
-// while the process was stopped. The slot must be taken again. The floor keeps out entries that
-// are older than what was here, and that other members still have.
+// while the process was stopped. The slot must be taken again. The floor rises, so that other
+// members cannot bring back older entries.
 //
-// The owner of a backup may not have missed this node, and go on with the term that both had.
-// So the backup keeps that term, but its copy is spent: then it asks for a new one.
+// If this node is a backup, the owner may not have noticed the stop and may keep its term. So the
+// backup keeps the term too, but marks its copy as spent. That makes it ask for a Sync.
 func (s *Slot) Forget() {
 	mem, term, made := s.shared.Memory, s.term, s.made
 	if term.held() {

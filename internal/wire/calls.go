@@ -18,8 +18,8 @@ type call struct {
 
 func newCall() *call { return &call{done: make(chan struct{}, 1)} }
 
-// calls are the calls in flight. Conn.mu guards it. It is no map, because with one 64 callers made a
-// tenth fewer gets.
+// calls are the calls in flight. Conn.mu guards it. It is a ring because a map is slower with many
+// callers.
 type calls struct {
 	// ring has the call with a number at that number modulo the length, which is a power of two.
 	ring  []*call

@@ -16,7 +16,7 @@ const (
 // read handles frames until the connection ends, and returns the reason.
 func (c *Conn) read() error {
 	in := bufio.NewReaderSize(&c.ear, firstRead)
-	var long bytes.Buffer // has the last frame that was longer than in, until the next wait
+	var long bytes.Buffer // for frames that do not fit into in; kept while they keep coming
 	for {
 		b, _ := in.Peek(in.Buffered())
 		f, size, err := parseFrame(b, c.set.MaxFrame)
@@ -56,8 +56,8 @@ func (c *Conn) read() error {
 	}
 }
 
-// readLong handles a frame that does not fit into the reader's buffer. f has its head. Only a reply
-// that somebody waits for gets its memory before it has arrived.
+// readLong handles a frame that does not fit into the reader's buffer. f has its head. It allocates
+// the full size in advance only for a reply that a caller waits for.
 func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 	c.mu.Lock()
 	wanted := f.typ == typeReply && c.calls.has(f.id)

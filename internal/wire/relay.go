@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Two peers may be unable to reach each other although a third one reaches both. That one can
+// Two peers may be unable to reach each other although a third one reaches both. The third peer can
 // relay: it passes on the bytes of their connection. The two make the usual handshake through it,
 // so with a secret the relay can neither read nor change what they say.
 

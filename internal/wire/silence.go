@@ -22,19 +22,19 @@ import (
 //   - The keep-alive still waits behind other frames, and these are leaving slowly.
 //   - The quarter took longer than it should. Either this process was stopped, and the peer's
 //     bytes are waiting to be read. Or there is too little processor time, and the peer may have
-//     the same problem. But this excuse does not hold for ever, see busyFor.
+//     the same problem. busyFor limits this exception.
 
 const (
 	// quarters is the number of silent quarters that end a connection. The first one passes
 	// before the keep-alive is sent.
 	quarters = 4
-	// busyFor is how many times MaxSilence a lack of processor time may excuse.
+	// busyFor is how long late quarters are ignored, as a multiple of MaxSilence.
 	busyFor = 5
-	// lateBy is the part of a quarter by which a timer must be late to show such a lack.
+	// A quarter is late if its timer is delayed by more than quarter/lateBy.
 	lateBy = 8
 )
 
-// ear is what a connection is read through. It notes when something arrives.
+// ear wraps a connection's reader. It notes when something arrives.
 type ear struct {
 	from io.Reader
 	// turns is odd while the reader waits for bytes.
@@ -42,7 +42,7 @@ type ear struct {
 
 	// Only the reader uses what follows.
 	heard  time.Duration // when the last bytes came, or 0 if no reply was among them yet
-	filled bool          // so many bytes have come at once that there was no room for more
+	filled bool          // a read has filled the whole buffer
 }
 
 // Read implements io.Reader.

@@ -20,7 +20,7 @@ import (
 const (
 	corkBytes = 32 << 10  // more bytes than this do not wait for the reader
 	spareSize = 256 << 10 // longer buffers are not kept
-	chunkSize = 64 << 10  // so many bytes are encrypted and written at a time
+	chunkSize = 64 << 10  // bytes that are encrypted and written at a time
 )
 
 // outbox is a connection's writing side. Conn.mu guards it.
@@ -39,7 +39,8 @@ type outbox struct {
 	drained chan struct{} // closed when everything is written after Close was called
 }
 
-// room returns an error if size more bytes may not wait. A single frame may always.
+// room returns an error if size more bytes cannot be queued. maxQueue does not apply to an empty
+// queue.
 func (c *Conn) room(size int) error {
 	switch {
 	case c.err != nil:
@@ -156,7 +157,7 @@ func (c *Conn) next() bool {
 	return true
 }
 
-// progress returns how many bytes have left, of how many.
+// progress returns how many bytes were written, and how many were queued in total.
 func (c *Conn) progress() (left, added uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -38,8 +38,8 @@ func DecodeAnswer(b []byte, a *protocol.Answer) (digest uint64, err error) {
 	return digest, nil
 }
 
-// Most answers are a Found. They are 20 ns faster with two lists of the fields, this one and that
-// of found.
+// appendFound encodes a Found, the most common answer, by hand for speed. Keep its fields in the
+// same order as in coder.found.
 func appendFound(b []byte, a *protocol.Answer) []byte {
 	b = binary.AppendUvarint(b, a.Version)
 	b = binary.AppendUvarint(b, a.Count)

@@ -27,7 +27,7 @@ const (
 	MaxKey       = cache.MaxKey
 )
 
-// ref is a key. The name of its cache is left out if it is that of the key before.
+// ref encodes a key. It omits the cache's name if the previous key had the same cache.
 func (c *coder) ref(r *cache.Ref) {
 	if c.writes {
 		name := ""
@@ -52,13 +52,13 @@ func (c *coder) ref(r *cache.Ref) {
 	*r = cache.Ref{Hash: c.keys.Hash(key), Cache: c.number, Key: key}
 }
 
-// known is a key of a cache that has a number here.
+// known is like ref, but decoding fails if this node has no room for the cache.
 func (c *coder) known(r *cache.Ref) {
 	c.ref(r)
 	c.check(r.Cache != NoCache)
 }
 
-// scope is a cache's name, or an empty name and a tag. known is false if the cache has no number
+// scope encodes a cache's name, or an empty name and a tag. known is false if the cache has no number
 // here. With add, it gets one if there is room.
 func (c *coder) scope(s *protocol.Scope, add bool) (known bool) {
 	var name []byte

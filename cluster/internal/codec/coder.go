@@ -14,13 +14,14 @@ import (
 )
 
 // coder goes over the fields of a message. It appends them to b, or reads them from b. So each
-// message has one list of its fields. While it writes, it changes no field.
+// message has one list of its fields. While it writes, it changes no field. Each helper that
+// encodes a field also decodes it.
 type coder struct {
 	Decoder
 	writes bool
 	caches Caches
 
-	// The cache of the last key. It goes without saying for the next one.
+	// The cache of the last key. The next key omits the name if its cache is the same.
 	named  bool
 	number uint32 // NoCache: this node has no room for it
 	keys   ring.Hasher
@@ -51,7 +52,7 @@ func read[T any, P fielded[T]](b []byte, caches Caches) (x T, err error) {
 	return x, c.Err()
 }
 
-// check makes the decoder fail if what it has read cannot be true.
+// check makes the decoder fail unless ok is true.
 func (c *coder) check(ok bool) {
 	if !ok && !c.writes {
 		c.Fail()
@@ -66,7 +67,7 @@ func number[T ~int | ~int64 | ~uint32 | ~uint64](c *coder, x *T) {
 	}
 }
 
-// fixed is a random number, which would be longer as a varint.
+// fixed encodes 8 bytes. It is for random numbers, which would be longer as varints.
 func fixed[T ~uint64](c *coder, x *T) {
 	if c.writes {
 		c.b = binary.BigEndian.AppendUint64(c.b, uint64(*x))
@@ -83,7 +84,7 @@ func (c *coder) duration(x *time.Duration) {
 	}
 }
 
-// bytes has its length before it. Like rest, it does not copy what it reads.
+// bytes encodes a length-prefixed slice. Like rest, it does not copy what it reads.
 func (c *coder) bytes(x *[]byte) {
 	if c.writes {
 		c.b = AppendString(c.b, *x)
@@ -92,7 +93,7 @@ func (c *coder) bytes(x *[]byte) {
 	}
 }
 
-// rest is everything to the end.
+// rest encodes a slice that runs to the end of the message.
 func (c *coder) rest(x *[]byte) {
 	if c.writes {
 		c.b = append(c.b, *x...)
@@ -119,8 +120,8 @@ func (c *coder) flags(bits ...*bool) {
 	}
 }
 
-// list is the length of a list of at most most elements. It returns these, and they follow. Each
-// takes at least size bytes, so a short message cannot ask for much memory.
+// list encodes a list's length, limited to most. It returns the elements for the caller to encode.
+// Each takes at least size bytes, so a short message cannot ask for much memory.
 func list[T any](c *coder, l *[]T, size, most int) []T {
 	if c.writes {
 		c.b = binary.AppendUvarint(c.b, uint64(len(*l)))
@@ -132,7 +133,7 @@ func list[T any](c *coder, l *[]T, size, most int) []T {
 
 const unlimited = math.MaxInt // only the length of the message counts
 
-// version is one that a clock can have made.
+// version encodes a version. Decoding fails if no clock could have produced it.
 func (c *coder) version(x *uint64) {
 	if c.writes {
 		c.b = binary.AppendUvarint(c.b, *x)
@@ -188,7 +189,7 @@ func (c *coder) tags(l *[]uint64) {
 	}
 }
 
-// failure is an error, of which only the text travels.
+// failure encodes the text of an error.
 func (c *coder) failure(err *error) {
 	if !c.writes {
 		*err = remoteError(c.Rest())

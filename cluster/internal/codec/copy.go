@@ -27,8 +27,8 @@ func DecodeCopy(b []byte) (Copy, error) { return read[Copy](b, nil) }
 
 // CopyPiece answers a Copy.
 type CopyPiece struct {
-	Done  int    // so many of the slots are complete
-	Next  uint64 // the lowest hash that is left of the next one
+	Done  int    // the number of slots that are complete
+	Next  uint64 // the lowest hash still to copy in the next slot
 	Items []protocol.Item
 }
 
@@ -41,7 +41,7 @@ func (p *CopyPiece) fields(c *coder) {
 // AppendCopyPiece appends a CopyPiece.
 func AppendCopyPiece(b []byte, p CopyPiece, caches Caches) []byte { return write(b, &p, caches) }
 
-// DecodeCopyPiece reads the answer to x. It must bring the copy further.
+// DecodeCopyPiece reads the answer to x. A piece that makes no progress is malformed.
 func DecodeCopyPiece(b []byte, x Copy, caches Caches) (CopyPiece, error) {
 	p, err := read[CopyPiece](b, caches)
 	if p.Done < 0 || p.Done > len(x.Slots) || p.Done == 0 && p.Next <= x.From {
@@ -70,7 +70,7 @@ func (c *coder) ids(l *[]EntryID) {
 	}
 }
 
-// Fetch asks for the content of one slot, as far as the sender does not have it. The
+// Fetch asks for the entries of one slot that the sender lacks. The
 // answer is one piece.
 type Fetch struct {
 	Slot   int

@@ -9,8 +9,7 @@ import (
 // itemOverhead is about what an item takes besides key and value.
 const itemOverhead = 40
 
-// items are entries. When they are read, those of caches for which there is no room are left out:
-// nobody can read them here.
+// items encodes entries. Decoding skips an entry if this node has no room for its cache.
 func (c *coder) items(l *[]protocol.Item) {
 	if c.writes {
 		size := 0
@@ -31,7 +30,7 @@ func (c *coder) items(l *[]protocol.Item) {
 	}
 }
 
-// item is an entry. A deletion has neither cache nor key, only its hash.
+// item encodes an entry. A deletion has neither cache nor key, only its hash.
 func (c *coder) item(it *protocol.Item) {
 	tagged := len(it.Tags) > 0
 	c.flags(&it.Tombstone, &it.Negative, &it.RaisesFloor, &tagged)

@@ -71,7 +71,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 	return true
 }
 
-// copied is what a Grant and a Sync say about the copy of a slot.
+// copied encodes what a Grant and a Sync say about the copy of a slot.
 func (c *coder) copied(m *protocol.Message) {
 	fixed(c, &m.Digest)
 	c.term(&m.Term)
@@ -92,7 +92,7 @@ func (c *coder) spends(l *[]protocol.Spend) {
 	}
 }
 
-// clear is a message about a clear. A Forget is left out if its cache is new here.
+// clear encodes a Clear, a Cleared or a Forget. A Forget for an unknown cache is ignored.
 func (c *coder) clear(m *protocol.Message) (known bool) {
 	known = c.scope(&m.Scope, m.Kind != protocol.Forget)
 	c.check(known || m.Kind == protocol.Forget)

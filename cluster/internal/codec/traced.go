@@ -2,8 +2,8 @@ package codec
 
 import "github.com/peercache/peercache/internal/wire"
 
-// A request that belongs to a trace travels inside a KindTraced. All other requests are as long as
-// without traces.
+// A request that belongs to a trace travels inside a KindTraced. So tracing adds no bytes to other
+// requests.
 
 // MaxTrace is the length of the longest trace.
 const MaxTrace = 255

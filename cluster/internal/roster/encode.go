@@ -18,14 +18,15 @@ const (
 )
 
 const (
-	// MaxRecord is how many bytes a record may have: gossip has room for so many.
+	// MaxRecord is the size limit of a record in bytes. It must fit into gossip's metadata.
 	MaxRecord  = 512
 	recordHead = 2 // bytes: the length of the rest
 	flagSeeks  = 1
 )
 
 // Append encodes a record with its length before it, so that later versions may add to it. signer
-// signs this node's own record; nil: there is no secret. Another member's record is passed on as that member has signed it.
+// signs this node's own record, and is nil without a secret. Another member's record is forwarded
+// unchanged.
 func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.Raw != "" {
 		return append(b, r.Raw...)
@@ -55,7 +56,7 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	return b
 }
 
-// DecodeRecord reads a record. If it is of another major version, it has only that.
+// DecodeRecord reads a record. For another major version it decodes only Speaks.
 func DecodeRecord(d *codec.Decoder) Record {
 	head := d.Next(recordHead)
 	if d.Failed() {

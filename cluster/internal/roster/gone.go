@@ -29,7 +29,7 @@ type drops struct {
 	byThem uint64 // the other took this node out, as far as this node has acted upon it
 }
 
-// Departure says how a member went that was in the table.
+// Departure says why a member left the table.
 type Departure struct {
 	Name, Peer string
 	Left       bool   // in order, with a goodbye
@@ -50,7 +50,7 @@ func (g *departed) departure() Departure {
 	return d
 }
 
-// drop takes a member out; how says how it went.
+// drop removes a member; how gives the reason.
 func (r *Roster) drop(now time.Duration, o *other, how departed) {
 	delete(r.others, o.ID)
 	g := how
@@ -71,8 +71,8 @@ func (r *Roster) drop(now time.Duration, o *other, how departed) {
 	r.changed()
 }
 
-// keep remembers that a member is gone. If there are too many, the oldest is forgotten,
-// and first of all those that have ended.
+// keep remembers that a member is gone. If there are too many, it forgets the oldest, preferring
+// members whose process has ended.
 func (r *Roster) keep(now time.Duration, g *departed) {
 	if len(r.gone) >= maxGone {
 		var oldest *departed
@@ -100,8 +100,8 @@ func (r *Roster) Ended(now time.Duration, id protocol.Member, goodbye string) {
 	}
 }
 
-// end is Ended for a member that may not have said so to this node. Its leases run out, because
-// there may be many such members.
+// end drops a member as Ended does, but lets its leases expire. Other members may report many
+// goodbyes, and canceling leases costs a new table each time.
 func (r *Roster) end(now time.Duration, id protocol.Member, goodbye string) {
 	how := departed{ended: true, goodbye: goodbye != ""}
 	o, g := r.others[id], r.gone[id]
@@ -139,8 +139,7 @@ func (r *Roster) Refused(now time.Duration, id protocol.Member) {
 	}
 }
 
-// tryToReturn lets the node try a member that has refused connections, and of which
-// something was heard.
+// tryToReturn asks the node to redial a member that refused connections but is still reported alive.
 func (r *Roster) tryToReturn(g *departed, rec *Record, gossiped bool) {
 	g.gossiped = g.gossiped || gossiped
 	if !g.tried {

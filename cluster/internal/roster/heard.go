@@ -69,7 +69,7 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	}
 }
 
-// add makes room for a member and notes it; g is what is known from before it was gone.
+// add makes room for a member and notes it; g is its entry in gone, or nil.
 // It returns nil if there is no room.
 func (r *Roster) add(now time.Duration, from Source, rec *Record, g *departed) *other {
 	if !r.makeRoom(now, from) {

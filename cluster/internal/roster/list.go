@@ -24,7 +24,7 @@ func (r *Roster) Others() []Record {
 	return list
 }
 
-// maxTold bounds the list that members tell each other, unless more are here.
+// maxTold bounds the list that members tell each other, but only goodbyes are left out to meet it.
 const maxTold = 1024
 
 // Told lists the records that members tell each other: this node's own, those of all
@@ -82,7 +82,7 @@ func (r *Roster) Name(id protocol.Member) string {
 	return ""
 }
 
-// Has reports whether a record is known as it was signed.
+// Has reports whether the roster already has exactly this signed record.
 func (r *Roster) Has(rec *Record) bool {
 	if o := r.others[rec.ID]; o != nil {
 		return o.Raw == rec.Raw

@@ -9,9 +9,8 @@ import (
 // Two active members that find each other may have served the same slots, each without
 // the other's grant. They may have started alone at the same moment, or a split has kept
 // them apart. Then both must take all their slots anew, so that the entries of both become
-// one. Usually nothing of the kind is needed, because one of them joined a cluster in
-// which the other was already. So before a member comes into the table of an active node,
-// the two compare their terms:
+// one. Usually nothing of the kind is needed, because one of them joined the other's cluster. So
+// before a member comes into the table of an active node, the two compare their terms:
 //
 //   - If either was in the other's table when the other became active, the later one has
 //     taken nothing without the other's grant.
@@ -20,7 +19,7 @@ import (
 //     take all their slots anew. Each tells the other how often it has dropped it, again
 //     and again until the other has acted upon it: an answer may get lost.
 
-// Terms are what two members tell each other when they meet.
+// Terms are what two members tell each other when they meet. They are unrelated to protocol.Term.
 type Terms struct {
 	Known  bool   // the other was in my table when I became active
 	Served bool   // I have served a slot
@@ -40,7 +39,7 @@ func (r *Roster) Terms(id protocol.Member, served, behind bool) Terms {
 	return t
 }
 
-// Met lets an active member into the table that has told its terms. It returns this node's
+// Met admits an active member to the table after it has sent its terms. It returns this node's
 // terms, as they were at that moment.
 func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind bool) Terms {
 	r.heard(now, FromItself, &rec)
@@ -70,11 +69,10 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 	return mine
 }
 
-// ConfirmVersion promises a member that this node will pass a version before the member's
-// slots are served without it. It does so only for a member that is in the table, and that
-// has acted upon every time that it was not: drops says how many such times it knows. A
-// node that leaves confirms no more than before. ConfirmVersion returns the version that the
-// member may use.
+// ConfirmVersion promises to advance this node's clock past a version before others take over the
+// member's slots. The member must be in the table. It must also have retaken its slots after each
+// removal: drops is the number of removals that it has handled. A leaving node confirms no higher
+// versions than before. ConfirmVersion returns the version that the member may use.
 //
 // The roster's order makes it safe: a table without the member comes later, and Effects
 // says then which version the clock must pass.

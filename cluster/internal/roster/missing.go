@@ -34,7 +34,7 @@ type Absence struct {
 	Until time.Duration // on this node's clock
 }
 
-// missingUntil is when a member stops to be missing; 0: it is not.
+// missingUntil is when a member stops being missing; 0: it is not.
 func (g *departed) missingUntil() time.Duration {
 	if g.ended || g.replaced || g.State < Active {
 		return 0

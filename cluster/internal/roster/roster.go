@@ -70,7 +70,7 @@ type other struct {
 }
 
 const (
-	// hearsayFor is how long a member counts that gossip does not list. After that it has
+	// hearsayFor is how long the roster keeps a member that gossip does not list. After that it has
 	// to answer this node.
 	hearsayFor = 15 * time.Second
 	// rememberedFor is how long a member that left is remembered. One that was lost is

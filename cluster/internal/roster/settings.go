@@ -48,7 +48,7 @@ func (r *Roster) Disagreement() error {
 // A member that is gone may be counted for some seconds.
 const tooManyFor = 10 * time.Second
 
-// checkFence finds out, once each time, that Fence is not more than half of the members.
+// checkFence sets Effects.FenceTooLow once each time Fence stops being a majority.
 func (r *Roster) checkFence(now time.Duration) {
 	members := len(r.table.Active)
 	switch {

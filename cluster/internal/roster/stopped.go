@@ -9,14 +9,14 @@ import (
 
 // While a process was stopped, other members may have served its slots. Then its copies may hold
 // entries that were overwritten or deleted. So a process that goes on keeps its last table until all
-// members have answered or are gone. If one has dropped it or is gone, it drops its copies. The answers
-// of the others do not tell what a member did that is gone: they may have been stopped too.
+// members have answered or are gone. If one has dropped it or is gone, it drops its copies. The
+// remaining members cannot say what a departed member did, because they may have been stopped too.
 //
 // Meanwhile nobody may get an old copy from it:
 //
 //   - Members that have dropped it do not let it into their tables before it knows what it missed.
-//   - Members that have dropped their own copies count that in Record.Resets. So their table is
-//     another one, and what the process sends for its last table does not count there.
+//   - Members that have dropped their own copies count that in Record.Resets. So their table has a
+//     new digest, and they ignore messages for the old one.
 
 // droppedAfter is how long a process has to be stopped before others can serve its slots:
 // gossip takes at least that long to report a silent member dead.

@@ -16,8 +16,7 @@ import (
 type Table struct {
 	// Table has no Place and no Barred yet.
 	protocol.Table
-	// Names are the active members by their names. Of two with one name, every node takes
-	// the same.
+	// Names are the active members by their names. If two share a name, the higher incarnation wins.
 	Names    map[string]protocol.Member
 	Backups  int // the highest count that an active member wants
 	MaxValue int // the longest value that all members keep
