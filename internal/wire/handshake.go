@@ -54,10 +54,13 @@ func shake(nc net.Conn, set *Config, hasRoom func() bool) (established, error) {
 		return e, err
 	}
 	mine := opening{version: set.Protocol, maxFrame: uint32(set.MaxFrame), hello: set.Hello, relayTo: set.relayTo}
+	var err error
 	if dialing {
-		return e, e.open(&mine)
+		err = e.open(&mine)
+	} else {
+		err = e.answer(&mine, hasRoom)
 	}
-	return e, e.answer(&mine, hasRoom)
+	return e, err
 }
 
 func (e *established) encrypt(dialing bool) error {
