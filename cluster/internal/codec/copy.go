@@ -2,6 +2,7 @@ package codec
 
 import (
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/hlc"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -108,6 +109,7 @@ func (p *FetchPiece) fields(c *coder) {
 	fixed(c, &p.Next)
 	fixed(c, &p.Floor)
 	fixed(c, &p.Deletions)
+	c.check(hlc.Plausible(p.Floor) && hlc.Plausible(p.Deletions))
 	c.generations(&p.Generations)
 	c.ids(&p.Gone)
 	c.items(&p.Items)

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"errors"
+	"math"
 	"reflect"
 	"testing"
 
@@ -44,6 +45,16 @@ func TestCopiesGoOn(t *testing.T) {
 	ask := Copy{From: 7, Slots: []int{1, 2}}
 	for _, p := range []CopyPiece{{Done: 3}, {Done: 0, Next: 7}} {
 		if _, err := DecodeCopyPiece(AppendCopyPiece(nil, p, caches), ask, caches); !errors.Is(err, ErrMalformed) {
+			t.Errorf("%+v: %v", p, err)
+		}
+	}
+}
+
+// A floor never falls, and every write needs a version above it.
+func TestFetchPieceWithImplausibleVersion(t *testing.T) {
+	caches := testCaches()
+	for _, p := range []FetchPiece{{Floor: math.MaxUint64}, {Deletions: math.MaxUint64}} {
+		if _, err := DecodeFetchPiece(AppendFetchPiece(nil, &p, caches), caches); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%+v: %v", p, err)
 		}
 	}
