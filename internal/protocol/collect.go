@@ -34,7 +34,8 @@ func (s *Slot) collect(out *Out) {
 	for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
 		t.noteEntry(own, it.Ref.Hash, it.Entry.Version, it.Entry.Tombstone)
 	}
-	own.Floor = mem.Floor(s.num) // read after the contents
+	// Read the floor after the contents. The grant may have the higher floor of an equal copy.
+	own.Floor = max(own.Floor, mem.Floor(s.num))
 }
 
 // collected continues a take when this node has all entries that count.
@@ -136,7 +137,7 @@ func (s *Slot) merge(g *grant, items []Item, now time.Duration) {
 		s.take.noteEntry(g, it.Ref.Hash, it.Version, it.Tombstone)
 		if !it.Deletion() && it.Count < s.shared.Generations.Of(it.Ref.Cache).Count {
 			s.leaveTombstone(it.Ref, it.Version, now)
-		} else {
+		} else if it.Deletion() || s.admits(it) {
 			s.put(it.Ref, it.entry(cache.Owned, now))
 		}
 	}

@@ -159,7 +159,7 @@ func TestTombstoneIsEvictedWhileMerging(t *testing.T) {
 		"C: evicts what it has",
 		"B <- fetch for C",
 		"C <- fetched from B 1 v1",
-		"B <- sync 2 from C with tombstone v5",
+		"B <- sync 2 from C",
 		"C <- synced 2 from B",
 	)
 }

@@ -46,7 +46,7 @@ func (s *Slot) dropDoubted(now time.Duration) {
 				continue
 			}
 			overtaken := e.Version < x.version || e.Tombstone != x.tombstone
-			if overtaken || t.doubts(&x) {
+			if overtaken || slices.ContainsFunc(t.grants, func(g grant) bool { return t.doubts(&g, &x) }) {
 				mem.Drop(it.Ref, cache.OwnedOnly)
 				s.leaveTombstone(it.Ref, x.version, now)
 			}
@@ -58,15 +58,25 @@ func (s *Slot) dropDoubted(now time.Duration) {
 	}
 }
 
-// doubts reports whether a copy may have forgotten something newer than x.
-func (t *take) doubts(x *newestEntry) bool {
-	for i := range t.grants {
-		g := &t.grants[i]
-		lacks := x.copies&g.bit == 0
-		has := func(h grant) bool { return h.Term == g.Term && x.copies&h.bit != 0 }
-		if lacks && x.version <= g.Floor && (g.risen || !slices.ContainsFunc(t.grants, has)) {
-			return true
-		}
+// admits reports whether a fetched entry may enter this node's copy. The caller has noted the entry.
+//
+// If a new table interrupts the merge, dropDoubted does not run, and the copy keeps its term. The
+// next take then treats each of its entries as proof that this term did not delete the key. So an
+// entry stays out if it is overtaken, or if a copy of this term doubts it. The doubt ends only when
+// a copy of this term sends the same entry, and that one is admitted.
+func (s *Slot) admits(it *Item) bool {
+	t := s.take
+	own, x := t.giver(s.shared.Self), t.newestEntries[it.Ref.Hash]
+	if own == nil {
+		return true // Switch drops the whole copy
 	}
-	return false
+	return it.Version == x.version && it.Tombstone == x.tombstone &&
+		!slices.ContainsFunc(t.grants, func(g grant) bool { return g.Term == own.Term && t.doubts(&g, &x) })
+}
+
+// doubts reports whether g's copy may have forgotten something newer than x.
+func (t *take) doubts(g *grant, x *newestEntry) bool {
+	lacks := x.copies&g.bit == 0
+	has := func(h grant) bool { return h.Term == g.Term && x.copies&h.bit != 0 }
+	return lacks && x.version <= g.Floor && (g.risen || !slices.ContainsFunc(t.grants, has))
 }

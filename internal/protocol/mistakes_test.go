@@ -61,6 +61,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"trusts-next-owner", "eviction, A->C, set+clear, backup"},
 	{"forgets-late-floor", "split A from B and C, del, evict, backup"},
 	{"keeps-overtaken", "split A from B and C, del, evict, backup"},
+	{"merges-doubted", "A suspected and alive, del, evict, merge interrupted"},
 	{"drops-common", "split of two, other keys evicted on both, backup"},
 	{"depends-on-forgotten", "set-if, eviction"},
 	{"misses-writes-in-flight", "set-if, backup, eviction"},
