@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// collect makes the copies that count this node's own copy. It fetches what is missing.
+// collect builds this node's copy from the copies that count. It fetches the missing entries.
 func (s *Slot) collect(out *Out) {
 	t, mem := s.take, s.shared.Memory
 	own := t.giver(s.shared.Self)
@@ -34,7 +34,8 @@ func (s *Slot) collect(out *Out) {
 	for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
 		t.noteEntry(own, it.Ref.Hash, it.Entry.Version, it.Entry.Tombstone)
 	}
-	own.Floor = mem.Floor(s.num) // read after the contents
+	// Read the floor after the contents. The grant may have the higher floor of an equal copy.
+	own.Floor = max(own.Floor, mem.Floor(s.num))
 }
 
 // collected continues a take when this node has all entries that count.
@@ -45,7 +46,8 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 	}
 }
 
-// has reports whether this node has all entries of another copy, and makes them its own.
+// has reports whether this node has all entries of another copy, either owned or staged. It
+// promotes staged ones.
 func (s *Slot) has(want cache.Digest) bool {
 	mem := s.shared.Memory
 	if want == mem.Digest(s.num, cache.OwnedOnly) {
@@ -89,8 +91,9 @@ func (s *Slot) describes(f Fetch) *Message {
 	return nil
 }
 
-// Fetched takes a piece of a giver's content. It returns false if the fetch is no longer
-// needed.
+// Fetched applies a piece of a giver's content. The piece carries the giver's current floor,
+// because the giver may have evicted entries since its grant. Fetched returns false if the fetch is
+// no longer needed.
 func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 	m, t := s.describes(f), s.take
 	if m == nil {
@@ -134,7 +137,7 @@ func (s *Slot) merge(g *grant, items []Item, now time.Duration) {
 		s.take.noteEntry(g, it.Ref.Hash, it.Version, it.Tombstone)
 		if !it.Deletion() && it.Count < s.shared.Generations.Of(it.Ref.Cache).Count {
 			s.leaveTombstone(it.Ref, it.Version, now)
-		} else {
+		} else if it.Deletion() || s.admits(it) {
 			s.put(it.Ref, it.entry(cache.Owned, now))
 		}
 	}

@@ -14,7 +14,7 @@ type take struct {
 	waiting []Member // members that have not granted yet
 	grants  []grant
 	resend  repeat
-	after   time.Duration // from then on, no member serves that a giver has removed from its table
+	after   time.Duration // by then, all members that a giver has removed have stopped serving
 
 	// Once all have granted, grants has only the copies that count. This node's own comes first.
 	collecting    bool
@@ -56,11 +56,11 @@ func (s *Slot) drop() {
 }
 
 // Forget drops this node's copy because it may be out of date: others may have served the slot
-// while the process was stopped. The slot must be taken again. The floor keeps out entries that
-// are older than what was here, and that other members still have.
+// while the process was stopped. The slot must be taken again. The floor rises, so that other
+// members cannot bring back older entries.
 //
-// The owner of a backup may not have missed this node, and go on with the term that both had.
-// So the backup keeps that term, but its copy is spent: then it asks for a new one.
+// If this node is a backup, the owner may not have noticed the stop and may keep its term. So the
+// backup keeps the term too, but marks its copy as spent. That makes it ask for a Sync.
 func (s *Slot) Forget() {
 	mem, term, made := s.shared.Memory, s.term, s.made
 	if term.held() {
@@ -93,7 +93,8 @@ func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {
 	s.tryActivate(now, out)
 }
 
-// learn takes what a Grant or a Sync says about clears, versions and deletions.
+// learn applies the generations in a Grant or a Sync, and advances the clock past the sender's. It
+// also records up to which version the sender has forgotten deletions early.
 func (s *Slot) learn(m *Message) {
 	for _, g := range m.Generations {
 		s.shared.Generations.Merge(g.Scope, g.Generation)
@@ -102,8 +103,8 @@ func (s *Slot) learn(m *Message) {
 	s.shared.Memory.ForgetDeletions(s.num, m.Deletions)
 }
 
-// tryActivate continues a take once all members have granted and no other member can still
-// serve the slot.
+// tryActivate continues a take once all members have granted and no other member can still serve
+// the slot. If all copies are lost, it assumes that any key may have been deleted just now.
 func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	t := s.take
 	if t == nil || len(t.waiting) > 0 || t.collecting || len(s.open) > 0 || now < t.after {
