@@ -1,175 +1,137 @@
-// Package session is the session cache of a Vendure shop, shared by all its replicas. A customer
-// who signs in on one replica is known on the others. Once Delete has returned nil, a customer who
-// signed out is unknown on all of them.
-//
-//	sessions, err := session.New(node, session.Options{}) // node is from cluster.Start
-//	if err != nil {
-//		return err
-//	}
-//	doc, err := sessions.Get(ctx, token)
-//	if err != nil { // it is not in the cache
-//		if doc, err = readDatabase(ctx, token); err == nil {
-//			err = sessions.Set(ctx, doc)
-//		}
-//	}
-//	err = sessions.Delete(ctx, token) // signs out, after the session is deleted in the database
-//
-// A session is the JSON that the shop wrote. Get returns the same bytes.
-//
-// # A slow request brings nothing back
-//
-// A request may read a session from the database, and store it here after the customer has signed
-// out. So for a minute after a Delete, Set does not store a session with that token (see
-// Options.KeepDeleted). It returns nil, because nothing is wrong: the shop reads its database
-// meanwhile. The same happens if the session of an API key is deleted and made anew under the same
-// token.
-//
-// # When the cache is unavailable
-//
-// A request must not fail because the cache does. So Get and Set log a failure and act as if the
-// session were not there. Delete, DeleteUser and Clear return it, because somebody may still be
-// signed in: call them again. Every call ends with its context, or after the node's RequestTimeout.
-//
-// A token is as good as a password, so this package never logs one.
 package session
 
 import (
-	"context"
-	"errors"
-	"log/slog"
+	"slices"
 	"time"
-
-	"github.com/peercache/peercache/cluster"
 )
 
-// The defaults of Options.
-const (
-	DefaultName        = "vendure-session-cache"
-	DefaultTTL         = 24 * time.Hour
-	DefaultKeepDeleted = time.Minute
-)
+// CachedSession is one session as the shop caches it.
+//
+// A field is zero if it was absent from the JSON, or null. (An ID knows the difference.)
+// The session still writes back what it read. For a session made in Go, it writes a zero
+// field only if the shop always writes that field.
+//
+// For an unchanged session, MarshalJSON returns the bytes that UnmarshalJSON got. json.Marshal
+// then removes white space, and escapes <, > and &.
+type CachedSession struct {
+	CacheExpiry            float64 // when this copy becomes stale, in seconds since 1970
+	ID                     ID
+	Token                  string
+	Expires                time.Time // written in milliseconds; zero means never
+	ActiveOrderID          ID
+	ActiveChannelID        ID
+	AuthenticationStrategy string
+	User                   *CachedSessionUser // nil if nobody has signed in
 
-// Options configure a Cache. All but Logger must be the same on every replica.
-type Options struct {
-	// Name is the name of the cache on the node. Each shop needs its own. The default is
-	// DefaultName.
-	Name string
-	// TTL is how long a session stays after Set, unless it ends earlier. The default is
-	// DefaultTTL. A negative TTL means no limit.
-	TTL time.Duration
-	// KeepDeleted is how long Set does not store a session that was deleted. It should be longer
-	// than any request. The default is DefaultKeepDeleted, and the maximum is 10 minutes. A
-	// negative value turns it off.
-	KeepDeleted time.Duration
-	// Logger gets the failures that Get and Set do not return. The default is slog.Default.
-	Logger *slog.Logger
+	from origin
 }
 
-// Cache has the sessions of a shop. Its methods may be called from any goroutine.
-type Cache struct {
-	c   *cluster.Cache[[]byte]
-	ttl time.Duration // 0: no limit
-	log *slog.Logger
+// CachedSessionUser is the user who has signed in. It keeps its JSON as CachedSession does.
+type CachedSessionUser struct {
+	ID                 ID
+	Identifier         string
+	Verified           bool
+	ChannelPermissions []ChannelPermissions
+
+	from origin
 }
 
-// New opens the session cache on a node. The caller still has to call the node's Leave.
-func New(node *cluster.Node, o Options) (*Cache, error) {
-	if o.Name == "" {
-		o.Name = DefaultName
-	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
-	ttl := orDefault(o.TTL, DefaultTTL)
-	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{TTL: ttl, KeepDeleted: orDefault(o.KeepDeleted, DefaultKeepDeleted)})
-	if err != nil {
-		return nil, err
-	}
-	return &Cache{c: c, ttl: ttl, log: o.Logger}, nil
+// ChannelPermissions is what a user may do in one channel. It keeps its JSON as
+// CachedSession does.
+type ChannelPermissions struct {
+	ID          ID
+	Token       string
+	Code        string
+	Permissions []string
+
+	from origin
 }
 
-// orDefault returns d, or 0 if d is negative.
-func orDefault(d, byDefault time.Duration) time.Duration {
-	if d == 0 {
-		return byDefault
-	}
-	return max(d, 0)
+// Expired reports whether the session has ended at now. A session without Expires never ends.
+func (s CachedSession) Expired(now time.Time) bool {
+	return !s.Expires.IsZero() && s.Expires.Before(now)
 }
 
-// Set stores a session, and replaces one with the same token. It returns an error only if doc is
-// not a session: see ErrInvalid.
-func (c *Cache) Set(ctx context.Context, doc []byte) error {
-	err := c.Store(ctx, doc)
-	if errors.Is(err, ErrInvalid) {
-		return err
-	}
-	c.goOn(ctx, "set", err)
-	return nil
+// Stale reports whether the shop should read the session from its database again.
+func (s CachedSession) Stale(now time.Time) bool {
+	return s.CacheExpiry < float64(now.UnixMilli())/1000
 }
 
-// Store is Set, but it returns a failure of the cache too, and cluster.ErrDeleted if the session
-// was deleted a short time ago.
-func (c *Cache) Store(ctx context.Context, doc []byte) error {
-	s, err := parse(doc)
-	if err != nil {
-		return err
+// Clone returns a copy that can be changed without changing s.
+func (s CachedSession) Clone() CachedSession {
+	if s.User != nil {
+		s.User = s.User.clone()
 	}
-	var opts []cluster.SetOption
-	if s.expires != nil {
-		// A session that has ended replaces an older one, and is gone at once.
-		if left := max(time.Until(*s.expires), 1); c.ttl == 0 || left < c.ttl {
-			opts = append(opts, cluster.TTL(left))
-		}
-	}
-	if s.user != "" {
-		opts = append(opts, cluster.Tags(s.user))
-	}
-	return c.c.Set(ctx, s.token, doc, opts...)
+	return s
 }
 
-// Get returns the session with this token, or cluster.ErrNotFound. Others share the bytes, so do
-// not change them.
-func (c *Cache) Get(ctx context.Context, token string) ([]byte, error) {
-	if token == "" || len(token) > cluster.MaxKey { // a client may send anything
-		return nil, cluster.ErrNotFound
+func (u CachedSessionUser) clone() *CachedSessionUser {
+	u.ChannelPermissions = slices.Clone(u.ChannelPermissions)
+	for i, c := range u.ChannelPermissions {
+		u.ChannelPermissions[i] = *c.clone()
 	}
-	s, err := c.Lookup(ctx, token)
-	if err != nil && !errors.Is(err, cluster.ErrNotFound) {
-		c.goOn(ctx, "get", err)
-		err = cluster.ErrNotFound
-	}
-	return s.Value, err
+	return &u
 }
 
-// Lookup is Get, but it returns a failure of the cache too. It also says when the session leaves
-// the cache, and where it came from.
-func (c *Cache) Lookup(ctx context.Context, token string) (cluster.Item[[]byte], error) {
-	return c.c.Read(ctx, token)
+func (c ChannelPermissions) clone() *ChannelPermissions {
+	c.Permissions = slices.Clone(c.Permissions)
+	return &c
 }
 
-// Delete signs out: it removes the session with this token. Once it has returned nil, no replica
-// serves the session. A *cluster.PartialError names the replicas that still may.
-func (c *Cache) Delete(ctx context.Context, token string) error { return c.c.Delete(ctx, token) }
-
-// DeleteUser signs a user out everywhere: it removes all sessions with this user.id. Otherwise it
-// is like Delete. New sessions of the user are not stored either until KeepDeleted is over, and the
-// shop reads its database for them.
-func (c *Cache) DeleteUser(ctx context.Context, userID string) error {
-	return c.c.InvalidateTags(ctx, userID)
+func (s *CachedSession) fields() []field {
+	return []field{
+		{"cacheExpiry", &s.CacheExpiry, "a number", `0`},
+		{"id", &s.ID, anID, ""},
+		{"token", &s.Token, "a string", `""`},
+		{"expires", (*date)(&s.Expires), "a date like 2006-01-02T15:04:05.000Z", ""},
+		{"activeOrderId", &s.ActiveOrderID, anID, ""},
+		{"activeChannelId", &s.ActiveChannelID, anID, ""},
+		{"authenticationStrategy", &s.AuthenticationStrategy, "a string", ""},
+		{"user", &s.User, "an object", ""},
+	}
 }
 
-// Clear removes all sessions. Otherwise it is like Delete.
-func (c *Cache) Clear(ctx context.Context) error { return c.c.Clear(ctx) }
+func (u *CachedSessionUser) fields() []field {
+	return []field{
+		{"id", &u.ID, anID, ""},
+		{"identifier", &u.Identifier, "a string", `""`},
+		{"verified", &u.Verified, "a boolean", `false`},
+		{"channelPermissions", &u.ChannelPermissions, "a list of objects", `[]`},
+	}
+}
 
-// goOn logs a failure that the caller does not see. It is no warning if nothing has failed: the
-// session was deleted, or the caller canceled the call.
-func (c *Cache) goOn(ctx context.Context, call string, err error) {
-	if err == nil {
-		return
+func (c *ChannelPermissions) fields() []field {
+	return []field{
+		{"id", &c.ID, anID, ""},
+		{"token", &c.Token, "a string", `""`},
+		{"code", &c.Code, "a string", `""`},
+		{"permissions", &c.Permissions, "a list of strings", `[]`},
 	}
-	level := slog.LevelWarn
-	if errors.Is(err, cluster.ErrDeleted) || errors.Is(ctx.Err(), context.Canceled) {
-		level = slog.LevelDebug
-	}
-	c.log.Log(ctx, level, "session: the request goes on without the cache", "call", call, "err", err)
+}
+
+// MarshalJSON writes the session as the shop does.
+func (s CachedSession) MarshalJSON() ([]byte, error) { return s.from.marshal(&s) }
+
+// UnmarshalJSON replaces s with the session that the shop wrote. Its error is ErrInvalid.
+func (s *CachedSession) UnmarshalJSON(b []byte) error {
+	var read CachedSession
+	return unmarshal(b, &read, func() { *s, s.from = read.Clone(), origin{string(b), &read} })
+}
+
+// MarshalJSON writes the user as the shop does.
+func (u CachedSessionUser) MarshalJSON() ([]byte, error) { return u.from.marshal(&u) }
+
+// UnmarshalJSON replaces u with the user that the shop wrote. Its error is ErrInvalid.
+func (u *CachedSessionUser) UnmarshalJSON(b []byte) error {
+	var read CachedSessionUser
+	return unmarshal(b, &read, func() { *u, u.from = *read.clone(), origin{string(b), &read} })
+}
+
+// MarshalJSON writes the permissions as the shop does.
+func (c ChannelPermissions) MarshalJSON() ([]byte, error) { return c.from.marshal(&c) }
+
+// UnmarshalJSON replaces c with the permissions that the shop wrote. Its error is ErrInvalid.
+func (c *ChannelPermissions) UnmarshalJSON(b []byte) error {
+	var read ChannelPermissions
+	return unmarshal(b, &read, func() { *c, c.from = *read.clone(), origin{string(b), &read} })
 }

@@ -79,22 +79,25 @@ func (a *api) get(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return answerItem(w, r, "application/octet-stream", func() (cluster.Item[[]byte], error) { return c.Read(r.Context(), r.args[1]) })
+	return answerItem(w, r, "application/octet-stream", func() ([]byte, string, error) {
+		item, err := c.Read(r.Context(), r.args[1])
+		return item.Value, item.Source.String(), err
+	})
 }
 
 // answerItem answers with the value that read returns, and says where it came from.
-func answerItem(w http.ResponseWriter, r *request, contentType string, read func() (cluster.Item[[]byte], error)) error {
+func answerItem(w http.ResponseWriter, r *request, contentType string, read func() (value []byte, from string, err error)) error {
 	if err := r.take(r.Context(), cluster.DefaultMaxValue); err != nil {
 		return err
 	}
-	item, err := read()
+	value, from, err := read()
 	if err != nil {
 		return err
 	}
-	r.keep(len(item.Value))
-	w.Header().Set(fromHeader, item.Source.String())
+	r.keep(len(value))
+	w.Header().Set(fromHeader, from)
 	w.Header().Set("Content-Type", contentType)
-	_, _ = w.Write(item.Value) // to a client that may be gone
+	_, _ = w.Write(value) // to a client that may be gone
 	return nil
 }
 

@@ -26,7 +26,7 @@ import (
 // api answers HTTP requests with a node.
 type api struct {
 	node     *cluster.Node
-	sessions *session.Cache
+	sessions *session.Cluster
 	log      *slog.Logger
 	token    string              // that clients must send; empty for none
 	inFlight *semaphore.Weighted // bytes

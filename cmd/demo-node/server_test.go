@@ -177,6 +177,10 @@ func sessionCalls(t *testing.T, all []*testNode) {
 			t.Errorf("n%d: from %q, then %q; want %q, then %q", i+1, from, from2, want, again)
 		}
 	}
+	for _, foreign := range []string{"raw bytes", doc} {
+		all[0].want(204, "PUT", "/v1/caches/vendure-session-cache/foreign", foreign)
+		all[1].wantProblem(404, "not_found", "", "GET", "/v1/sessions/foreign", "")
+	}
 	all[2].want(204, "DELETE", "/v1/sessions/a%2Fb%20c", "")
 	for _, n := range all {
 		n.wantProblem(404, "not_found", "", "GET", "/v1/sessions/a%2Fb%20c", "")

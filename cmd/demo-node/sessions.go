@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/session"
 )
 
 func (a *api) putSession(w http.ResponseWriter, r *request) error {
@@ -11,11 +13,25 @@ func (a *api) putSession(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return done(w, a.sessions.Store(r.Context(), body)) // not Set, which hides failures of the cache
+	var s session.CachedSession
+	if err := s.UnmarshalJSON(body); err != nil {
+		return err
+	}
+	return done(w, a.sessions.Store(r.Context(), s)) // not Set, which hides failures of the cache
 }
 
 func (a *api) getSession(w http.ResponseWriter, r *request) error {
-	return answerItem(w, r, "application/json", func() (cluster.Item[[]byte], error) { return a.sessions.Lookup(r.Context(), r.args[0]) })
+	return answerItem(w, r, "application/json", func() ([]byte, string, error) {
+		s, from, err := a.sessions.Lookup(r.Context(), r.args[0])
+		if errors.Is(err, session.ErrInvalid) { // the entry is wrong, not the request
+			err = session.ErrNotFound
+		}
+		if err != nil {
+			return nil, "", err
+		}
+		doc, err := s.MarshalJSON()
+		return doc, from, err
+	})
 }
 
 func (a *api) deleteSession(w http.ResponseWriter, r *request) error {

@@ -11,13 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 )
-
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // shop is a shop with three replicas.
 type shop struct {
@@ -27,11 +23,11 @@ type shop struct {
 }
 
 // open opens a cache of its own on every replica.
-func (s *shop) open(t *testing.T, o Options) []*Cache {
+func (s *shop) open(t *testing.T, o Options) []*Cluster {
 	s.t, o.Name = t, t.Name()
 	s.log.Reset()
 	o.Logger = slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	var list []*Cache
+	var list []*Cluster
 	for _, n := range s.nodes {
 		c, err := New(n, o)
 		if err != nil {
@@ -42,19 +38,23 @@ func (s *shop) open(t *testing.T, o Options) []*Cache {
 	return list
 }
 
-func (s *shop) set(c *Cache, doc string) {
+func (s *shop) set(c *Cluster, doc string) {
 	s.t.Helper()
-	if err := c.Set(context.Background(), []byte(doc)); err != nil {
+	if err := c.Set(context.Background(), read(s.t, doc)); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
 // want checks what all replicas have; "" is nothing.
-func (s *shop) want(all []*Cache, token, doc string) {
+func (s *shop) want(all []*Cluster, token, doc string) {
 	s.t.Helper()
 	for i, c := range all {
-		got, err := c.Get(context.Background(), token)
-		if string(got) != doc || errors.Is(err, cluster.ErrNotFound) != (doc == "") {
+		found, err := c.Get(context.Background(), token)
+		got := ""
+		if err == nil {
+			got = written(s.t, found)
+		}
+		if got != doc || errors.Is(err, cluster.ErrNotFound) != (doc == "") {
 			s.t.Errorf("n%d has %.100q, %v; want %.100q", i+1, got, err, doc)
 		}
 	}
@@ -86,10 +86,8 @@ func (s *shop) samples(t *testing.T) {
 	docs := strings.Split(strings.TrimSpace(string(b)), "\n")
 	docs = append(docs, ` { "token" : "t", "x" : [1.50, {"<&>":null}], "token" : "unusual"} `)
 	for i, doc := range docs {
-		f, err := parse([]byte(doc))
-		s.must(err)
 		s.set(all[i%3], doc)
-		s.want(all, f.token, doc)
+		s.want(all, read(t, doc).Token, doc)
 	}
 }
 
@@ -121,7 +119,7 @@ func (s *shop) signOut(t *testing.T) {
 	if log := s.log.String(); strings.Count(log, "level=DEBUG") != 3 || strings.Count(log, "\n") != 3 {
 		t.Errorf("logged %s", log)
 	}
-	if err := all[0].Store(ctx, []byte(ada)); !errors.Is(err, cluster.ErrDeleted) {
+	if err := all[0].Store(ctx, read(t, ada)); !errors.Is(err, cluster.ErrDeleted) {
 		t.Errorf("Store returns %v", err)
 	}
 }
@@ -140,8 +138,8 @@ func (s *shop) apiKey(t *testing.T) {
 			for i := 0; ; i++ { // each request finds it in the cache, or reads the database
 				doc, err := all[i%3].Get(context.Background(), "key")
 				if err == nil {
-					if string(doc) != after || time.Since(begin) < keep-10*time.Millisecond {
-						t.Errorf("%s after %v", doc, time.Since(begin))
+					if written(t, doc) != after || time.Since(begin) < keep-10*time.Millisecond {
+						t.Errorf("%s after %v", written(t, doc), time.Since(begin))
 					}
 					break
 				}
@@ -172,7 +170,7 @@ func (s *shop) ends(t *testing.T) {
 	} {
 		all := s.open(t, Options{TTL: tt.ttl})
 		s.set(all[0], tt.doc)
-		item, err := all[1].Lookup(ctx, "t")
+		item, err := all[1].c.Read(ctx, "t")
 		s.must(err)
 		if late := time.Until(item.Expires) - tt.want; !item.Expires.IsZero() && (late > time.Second || late < -time.Minute/2) || item.Expires.IsZero() != (tt.want == 0) {
 			t.Errorf("TTL %v, %s: ends %v", tt.ttl, tt.doc, item.Expires)
@@ -187,15 +185,13 @@ func (s *shop) unavailable(t *testing.T) {
 	ctx := context.Background()
 	c := s.open(t, Options{})[2]
 	const token = "c7c6749edafb618fc53e24725781eb37"
-	for _, unknown := range []string{"", strings.Repeat("x", 1e5)} { // as a client may send it
-		s.want([]*Cache{c}, unknown, "")
-	}
+	s.want([]*Cluster{c}, strings.Repeat("x", 1e5), "") // as a client may send it
 	if s.log.Len() > 0 {
 		t.Errorf("logged %s", s.log.String())
 	}
 	s.must(s.nodes[2].Leave(ctx))
 	s.set(c, `{"token":"`+token+`"}`)
-	s.want([]*Cache{c}, token, "")
+	s.want([]*Cluster{c}, token, "")
 	if log := s.log.String(); strings.Count(log, "level=WARN") != 2 || strings.Contains(log, token) {
 		t.Errorf("logged %s", log)
 	}

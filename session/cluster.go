@@ -1,0 +1,174 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// The defaults of Options.
+const (
+	DefaultName        = "vendure-session-cache"
+	DefaultTTL         = 24 * time.Hour
+	DefaultKeepDeleted = time.Minute
+)
+
+// Options configure a Cluster. All but Logger and Now must be the same on every replica.
+type Options struct {
+	// Name is the name of the cache on the node. Each shop needs its own. The default is
+	// DefaultName.
+	Name string
+	// TTL is how long a session stays after Set, unless it ends earlier. The default is
+	// DefaultTTL. A negative TTL means no limit.
+	TTL time.Duration
+	// KeepDeleted is how long Set does not store a session that was deleted. It should be longer
+	// than any request. The default is DefaultKeepDeleted, and the maximum is 10 minutes. A
+	// negative value turns it off.
+	KeepDeleted time.Duration
+	// Logger gets the failures that Get and Set do not return. The default is slog.Default.
+	Logger *slog.Logger
+	// Now is the clock for Expires. The default is time.Now.
+	Now func() time.Time
+}
+
+// Cluster is a Strategy in the memory of all nodes. It also keeps recently read sessions in parsed
+// form, for up to 8 MiB of JSON. These do not count towards the node's memory limit.
+type Cluster struct {
+	c      *cluster.Cache[[]byte]
+	ttl    time.Duration // 0: no limit
+	log    *slog.Logger
+	now    func() time.Time
+	parsed *parsed
+}
+
+var _ Strategy = (*Cluster)(nil)
+
+var errForeign = fmt.Errorf("%w: the cache has something else under this token", ErrInvalid)
+
+// New opens the session cache on a node. The caller still has to call the node's Leave.
+func New(node *cluster.Node, o Options) (*Cluster, error) {
+	o.Name, o.Logger = cmp.Or(o.Name, DefaultName), cmp.Or(o.Logger, slog.Default())
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	ttl := orDefault(o.TTL, DefaultTTL)
+	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{TTL: ttl, KeepDeleted: orDefault(o.KeepDeleted, DefaultKeepDeleted)})
+	if err != nil {
+		return nil, wrap("new", err)
+	}
+	return &Cluster{c: c, ttl: ttl, log: o.Logger, now: o.Now, parsed: newParsed()}, nil
+}
+
+// orDefault returns the default if d is 0, and 0 if d is negative.
+func orDefault(d, byDefault time.Duration) time.Duration { return max(cmp.Or(d, byDefault), 0) }
+
+// Set stores a session, and replaces one with the same token. It returns an error only if s is
+// not valid: see ErrInvalid.
+func (c *Cluster) Set(ctx context.Context, s CachedSession) error {
+	err := c.Store(ctx, s)
+	if errors.Is(err, ErrInvalid) {
+		return err
+	}
+	c.goOn(ctx, "set", err)
+	return nil
+}
+
+// Store is Set, but it returns a failure of the cache too, and cluster.ErrDeleted if the session
+// was deleted a short time ago.
+func (c *Cluster) Store(ctx context.Context, s CachedSession) error {
+	if s.Token == "" {
+		return ErrNoToken
+	}
+	doc, err := s.MarshalJSON()
+	if err != nil {
+		return err
+	}
+	var opts []cluster.SetOption
+	if !s.Expires.IsZero() {
+		// A session that has ended replaces an older one, and is gone at once.
+		if left := max(s.Expires.Sub(c.now()), 1); c.ttl == 0 || left < c.ttl {
+			opts = append(opts, cluster.TTL(left))
+		}
+	}
+	if s.User != nil && s.User.ID.String() != "" {
+		opts = append(opts, cluster.Tags(s.User.ID.String()))
+	}
+	return wrap("set", c.c.Set(ctx, s.Token, doc, opts...))
+}
+
+// Get returns a copy of the session with this token. The error is ErrNotFound or ErrNoToken.
+func (c *Cluster) Get(ctx context.Context, token string) (CachedSession, error) {
+	if len(token) > cluster.MaxKey { // a client may send anything
+		return CachedSession{}, ErrNotFound
+	}
+	s, _, err := c.Lookup(ctx, token)
+	if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrNoToken) {
+		c.goOn(ctx, "get", err)
+		err = ErrNotFound
+	}
+	return s, err
+}
+
+// Lookup is Get, but it returns a failure of the cache too. It returns ErrInvalid if the entry is
+// not a session, or has another token. It also says where the session came from: "owned" and "near"
+// are this node's memory, and "peer NAME" is another node's.
+func (c *Cluster) Lookup(ctx context.Context, token string) (s CachedSession, from string, err error) {
+	if token == "" {
+		return s, "", ErrNoToken
+	}
+	item, err := c.c.Read(ctx, token)
+	if err == nil {
+		s, err = c.parsed.session(token, item.Value)
+	}
+	switch {
+	case errors.Is(err, ErrNotFound), s.Expired(c.now()):
+		return CachedSession{}, "", ErrNotFound
+	case err != nil:
+		return s, "", wrap("get", err)
+	}
+	return s.Clone(), item.Source.String(), nil
+}
+
+// Delete signs out: it removes the session with this token. Once it has returned nil, no replica
+// serves the session. A *cluster.PartialError names the replicas that still may.
+func (c *Cluster) Delete(ctx context.Context, token string) error {
+	if token == "" {
+		return ErrNoToken
+	}
+	return wrap("delete", c.c.Delete(ctx, token))
+}
+
+// DeleteUser signs a user out everywhere: it removes all sessions with this user.id. Otherwise it
+// is like Delete. New sessions of the user are not stored either until KeepDeleted is over, and the
+// shop reads its database for them.
+func (c *Cluster) DeleteUser(ctx context.Context, userID string) error {
+	return wrap("delete user", c.c.InvalidateTags(ctx, userID))
+}
+
+// Clear removes all sessions. Otherwise it is like Delete.
+func (c *Cluster) Clear(ctx context.Context) error { return wrap("clear", c.c.Clear(ctx)) }
+
+// goOn logs a failure that the caller does not see. It is no warning if nothing has failed: the
+// session was deleted, or the caller canceled the call.
+func (c *Cluster) goOn(ctx context.Context, call string, err error) {
+	if err == nil {
+		return
+	}
+	level := slog.LevelWarn
+	if errors.Is(err, cluster.ErrDeleted) || errors.Is(ctx.Err(), context.Canceled) {
+		level = slog.LevelDebug
+	}
+	c.log.Log(ctx, level, "session: the request goes on without the cache", "call", call, "err", err)
+}
+
+func wrap(call string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("session: %s: %w", call, err)
+}

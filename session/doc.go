@@ -1,0 +1,42 @@
+// Package session is the session cache of a Vendure shop, shared by all its replicas. A customer
+// who signs in on one replica is known on the others. Once Delete has returned nil, a customer who
+// signed out is unknown on all of them.
+//
+//	sessions, err := session.New(node, session.Options{}) // node is from cluster.Start
+//	if err != nil {
+//		return err
+//	}
+//	s, err := sessions.Get(ctx, token)
+//	if err != nil { // it is not in the cache
+//		if s, err = readDatabase(ctx, token); err == nil {
+//			err = sessions.Set(ctx, s)
+//		}
+//	}
+//	err = sessions.Delete(ctx, token) // signs out, after the session is deleted in the database
+//
+// The shop calls a [Strategy]. [Cluster] keeps sessions on all replicas, and [InMemory] keeps them
+// in one process.
+//
+// A [CachedSession] remembers the JSON that the shop wrote. An unchanged session comes back byte for
+// byte. A changed one keeps its other fields, including unknown ones. Set and Get copy the session,
+// so callers may change theirs.
+//
+// A session is a miss after its Expires. Get still returns it after its CacheExpiry: the shop sees
+// that it is stale, and sets it again.
+//
+// # A slow request brings nothing back
+//
+// A request may read a session from the database, and store it here after the customer has signed
+// out. So for a minute after a Delete, a Cluster does not store a session with that token (see
+// Options.KeepDeleted). It returns nil, because nothing is wrong: the shop reads its database
+// meanwhile. The same happens if the session of an API key is deleted and made anew under the same
+// token.
+//
+// # When the cache is unavailable
+//
+// A request must not fail because the cache does. So Get and Set log a failure and act as if the
+// session were not there. Delete, DeleteUser and Clear return it, because somebody may still be
+// signed in: call them again. Every call ends with its context, or after the node's RequestTimeout.
+//
+// A token is as good as a password, so this package never logs one.
+package session
