@@ -63,7 +63,8 @@ const maxKeepDeleted = tombstone
 // NewCache opens the cache of that name on a node. Names are 1 to 255 bytes. A cluster has at
 // most 4,096 caches. Only those count that were written to, loaded or cleared. A value that
 // was stored as another type, and that the Codec cannot decode, is a miss. On one node, a name can
-// be opened several times, but only with one type.
+// be opened several times, but only with one type. Tools may also open any cache as []byte, and
+// get the encoded values.
 func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if n == nil {
 		return nil, errors.New("cluster: NewCache needs a node")
@@ -95,9 +96,10 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if o.LoadTimeout == 0 {
 		o.LoadTimeout = DefaultLoadTimeout
 	}
-	own := reflect.TypeFor[V]()
-	if other, open := n.types.LoadOrStore(name, own); open && other != own {
-		return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
+	if own := reflect.TypeFor[V](); own != reflect.TypeFor[[]byte]() {
+		if other, open := n.types.LoadOrStore(name, own); open && other != own {
+			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
+		}
 	}
 	c := &Cache[V]{n: n, o: o, codec: o.Codec, opened: openedWith(&o), running: make(chan struct{}, maxLoaders)}
 	c.found(n.caches.Lookup(name))

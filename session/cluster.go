@@ -36,14 +36,12 @@ type Options struct {
 	Now func() time.Time
 }
 
-// Cluster is a Strategy in the memory of all nodes. It also keeps recently read sessions in parsed
-// form, for up to 8 MiB of JSON. These do not count towards the node's memory limit.
+// Cluster is a Strategy in the memory of all nodes.
 type Cluster struct {
-	c      *cluster.Cache[[]byte]
-	ttl    time.Duration // 0: no limit
-	log    *slog.Logger
-	now    func() time.Time
-	parsed *parsed
+	c   *cluster.Cache[*CachedSession]
+	ttl time.Duration // 0: no limit
+	log *slog.Logger
+	now func() time.Time
 }
 
 var _ Strategy = (*Cluster)(nil)
@@ -57,11 +55,11 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 		o.Now = time.Now
 	}
 	ttl := orDefault(o.TTL, DefaultTTL)
-	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{TTL: ttl, KeepDeleted: orDefault(o.KeepDeleted, DefaultKeepDeleted)})
+	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{Codec: codec{}, TTL: ttl, KeepDeleted: orDefault(o.KeepDeleted, DefaultKeepDeleted)})
 	if err != nil {
 		return nil, wrap("new", err)
 	}
-	return &Cluster{c: c, ttl: ttl, log: o.Logger, now: o.Now, parsed: newParsed()}, nil
+	return &Cluster{c: c, ttl: ttl, log: o.Logger, now: o.Now}, nil
 }
 
 // orDefault returns the default if d is 0, and 0 if d is negative.
@@ -84,10 +82,6 @@ func (c *Cluster) Store(ctx context.Context, s CachedSession) error {
 	if s.Token == "" {
 		return ErrNoToken
 	}
-	doc, err := s.MarshalJSON()
-	if err != nil {
-		return err
-	}
 	var opts []cluster.SetOption
 	if !s.Expires.IsZero() {
 		// A session that has ended replaces an older one, and is gone at once.
@@ -98,7 +92,11 @@ func (c *Cluster) Store(ctx context.Context, s CachedSession) error {
 	if s.User != nil && s.User.ID.String() != "" {
 		opts = append(opts, cluster.Tags(s.User.ID.String()))
 	}
-	return wrap("set", c.c.Set(ctx, s.Token, doc, opts...))
+	err := c.c.Set(ctx, s.Token, &s, opts...)
+	if errors.Is(err, ErrInvalid) {
+		return err
+	}
+	return wrap("set", err)
 }
 
 // Get returns a copy of the session with this token. The error is ErrNotFound or ErrNoToken.
@@ -114,24 +112,23 @@ func (c *Cluster) Get(ctx context.Context, token string) (CachedSession, error) 
 	return s, err
 }
 
-// Lookup is Get, but it returns a failure of the cache too. It returns ErrInvalid if the entry is
-// not a session, or has another token. It also says where the session came from: "owned" and "near"
-// are this node's memory, and "peer NAME" is another node's.
+// Lookup is Get, but it returns a failure of the cache too. It returns ErrInvalid if the entry
+// is not a session, or has another token. It also says where the session came from: "owned" and
+// "near" are this node's memory, and "peer NAME" is another node's.
 func (c *Cluster) Lookup(ctx context.Context, token string) (s CachedSession, from string, err error) {
 	if token == "" {
 		return s, "", ErrNoToken
 	}
 	item, err := c.c.Read(ctx, token)
-	if err == nil {
-		s, err = c.parsed.session(token, item.Value)
-	}
 	switch {
-	case errors.Is(err, ErrNotFound), s.Expired(c.now()):
-		return CachedSession{}, "", ErrNotFound
+	case errors.Is(err, ErrNotFound), err == nil && item.Value.Expired(c.now()):
+		return s, "", ErrNotFound
 	case err != nil:
 		return s, "", wrap("get", err)
+	case item.Value.Token != token:
+		return s, "", errForeign
 	}
-	return s.Clone(), item.Source.String(), nil
+	return item.Value.Clone(), item.Source.String(), nil
 }
 
 // Delete signs out: it removes the session with this token. Once it has returned nil, no replica
@@ -171,4 +168,21 @@ func wrap(call string, err error) error {
 		return nil
 	}
 	return fmt.Errorf("session: %s: %w", call, err)
+}
+
+// codec stores a session byte for byte. json.Marshal would remove white space.
+type codec struct{}
+
+func (codec) Append(dst []byte, s *CachedSession) ([]byte, error) {
+	doc, err := s.MarshalJSON()
+	return append(dst, doc...), err
+}
+
+// Decode turns anything else into a session without a token, which Lookup refuses.
+func (codec) Decode(doc []byte) (*CachedSession, error) {
+	s := new(CachedSession)
+	if s.UnmarshalJSON(doc) != nil {
+		*s = CachedSession{}
+	}
+	return s, nil
 }

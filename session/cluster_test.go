@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
 )
 
 func TestCanceledCallIsNoWarning(t *testing.T) {
@@ -80,11 +81,16 @@ func TestClusterLookupNamesTheSource(t *testing.T) {
 
 // An entry that another program wrote into the cache is never returned as a session.
 func TestClusterForeignEntries(t *testing.T) {
-	c := alone(t, Options{})
+	nodes := startNodes(t, 1)
+	c := open(t, nodes, Options{Logger: slog.New(slog.DiscardHandler)})[0]
+	raw, err := cluster.NewCache(nodes[0], DefaultName, cluster.Options[[]byte]{})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for token, entry := range map[string]string{"a": "raw bytes", "b": `{"token":"a"}`, "c": `null`, "d": ""} {
 		mustSet(t, c, CachedSession{Token: token})
 		mustFind(t, c, token) // its parsed form must not come back either
-		if err := c.c.Set(t.Context(), token, []byte(entry)); err != nil {
+		if err := raw.Set(t.Context(), token, []byte(entry)); err != nil {
 			t.Fatal(err)
 		}
 		mustMiss(t, c, token)
@@ -106,18 +112,5 @@ func TestHitIsNotParsedAgain(t *testing.T) {
 	mustSet(t, c, CachedSession{Token: "t"})
 	if first, second := mustFind(t, c, "t"), mustFind(t, c, "t"); first.from.read != second.from.read {
 		t.Error("the session was parsed twice")
-	}
-}
-
-func TestParsedIsBounded(t *testing.T) {
-	p := newParsed()
-	for i := range 12 { // two versions of each session
-		s := CachedSession{Token: fmt.Sprint(i / 2), AuthenticationStrategy: strings.Repeat("x", maxParsedBytes/4+i)}
-		if _, err := p.session(s.Token, []byte(written(t, s))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if p.sessions.Len() != 3 || p.bytes > maxParsedBytes {
-		t.Errorf("%d sessions, %d bytes", p.sessions.Len(), p.bytes)
 	}
 }
