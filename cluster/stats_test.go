@@ -46,3 +46,13 @@ func ownedKey(n *Node, cacheName string, owned bool) string {
 		}
 	}
 }
+
+func TestMissesOfUnwrittenCache(t *testing.T) {
+	c := openBytes(t, startNode(t, "n1", nil, nil), "c")
+	for range 5 {
+		_, _ = c.Get(t.Context(), "k")
+	}
+	if got := c.Stats().Misses; got != 5 {
+		t.Errorf("%d misses, want 5", got)
+	}
+}

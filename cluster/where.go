@@ -5,18 +5,30 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // Delete removes a key of any cache, which the application need not have opened here. It is for
-// tools. Otherwise it is like Cache.Delete.
+// tools. It may return ErrNotFound if the key's owner has no value. Otherwise it is like Cache.Delete.
 func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	if err := n.check(ctx, key); err != nil {
 		return err
 	}
-	ns := n.caches.Get(cacheName)
-	if ns == nil {
-		return ErrNotFound
+	if err := checkName(len(cacheName)); err != nil {
+		return err
+	}
+	ns := n.caches.Lookup(cacheName)
+	if ns.Number == registry.Unlisted { // a mistyped name must not take a place in the registry
+		_, err := n.do(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), nil, new(protocol.Answer))
+		if err == nil {
+			ns, err = n.caches.Add([]byte(cacheName))
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return n.deleteAll(ctx, ns, []string{key})
 }
