@@ -71,6 +71,7 @@ package cluster
 //   - config.go checks the Config, and node.go makes and connects the parts.
 //   - start.go opens the ports and joins. leave.go hands over and closes.
 //   - members.go, events.go and log.go tell the application about the members.
+//   - secrets.go changes the secret, and ask.go carries requests between applications.
 //
 // # The way of a call
 //
@@ -78,7 +79,7 @@ package cluster
 // owner.
 //
 //   - options.go opens a Cache. Its methods are in get.go, cache.go, item.go and counter.go.
-//   - check.go refuses keys and values that are over their limits.
+//   - check.go refuses keys and values that are over their limits. codec.go encodes values.
 //   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.
 //   - call.go brings the call to the owner, and tries again until its deadline.
 //   - call_here.go is for slots that this node owns itself.

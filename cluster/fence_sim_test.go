@@ -175,7 +175,7 @@ func TestSimFenceDroppedAtOnce(t *testing.T) {
 					}
 					for _, n := range two {
 						var hit cache.Hit
-						if n.server.Local(n.c.namespace(), ring.NewHasher("c").Hash(key), key, &hit) && string(hit.Value) == "old" {
+						if n.server.ReadMemory(n.c.namespace(), ring.NewHasher("c").Hash(key), key, &hit) && string(hit.Value) == "old" {
 							t.Errorf("%v after the cut %s still has the old value of %s", time.Since(cut), n.Name(), key)
 						}
 					}

@@ -102,7 +102,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		}
 	}
 	c := &Cache[V]{n: n, o: o, codec: o.Codec, opened: openedWith(&o), running: make(chan struct{}, maxLoaders)}
-	c.found(n.caches.Lookup(name))
+	c.found(n.caches.GetOrUnlisted(name))
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
 		c.plain = c.raw && o.Clone == nil && o.Fresh == 0

@@ -34,7 +34,7 @@ func (s Source) String() string {
 // hit looks into this node's memory for the application, and counts a hit.
 func (n *Node) hit(ns *registry.Namespace, hash uint64, key string, hit *cache.Hit) bool {
 	// Writes do not wait for the near copies of a node that has said goodbye.
-	if !n.server.Local(ns, hash, key, hit) || n.shut.Load() {
+	if !n.server.ReadMemory(ns, hash, key, hit) || n.shut.Load() {
 		return false
 	}
 	ns.Counts.Hits.Add(hit.Kind)

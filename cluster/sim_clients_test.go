@@ -76,7 +76,7 @@ func (s *simulation) ownedBy(n *simNode, cache string, count int) []string {
 
 // serves tells whether a node would answer a Get by itself.
 func (n *simNode) serves(key string) bool {
-	ok := n.server.Local(n.c.known(), ring.NewHasher("c").Hash(key), key, new(cache.Hit))
+	ok := n.server.ReadMemory(n.c.known(), ring.NewHasher("c").Hash(key), key, new(cache.Hit))
 	return ok
 }
 

@@ -36,7 +36,7 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 	c := &ns.Counts
 	s := CacheStats{
 		HitsPeer: c.FromPeers.Load(), Misses: c.Misses.Load(), Writes: c.Writes.Load(), Refused: c.Refused.Load(),
-		Loads: c.Loads.Load(), LoadFailures: c.Failures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
+		Loads: c.Loads.Load(), LoadFailures: c.LoadFailures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 	}
 	s.HitsOwned, s.HitsNear = c.Hits.Sum()

@@ -51,7 +51,7 @@ type Traffic struct {
 func (n *Node) traffic() Traffic {
 	t := Traffic{
 		Latency: make(map[string]Latency), Peers: make(map[string]PeerStats), Revocations: latencyOf(&n.revoked),
-		Waiting: n.caches.Waiting.Calls(), WritingBytes: n.shared.Writes.Used(),
+		Waiting: n.caches.UnlistedCalls.Calls(), WritingBytes: n.shared.Writes.Used(),
 	}
 	for k := range n.peers.Took {
 		if l := latencyOf(&n.peers.Took[k]); l.Count > 0 {

@@ -165,7 +165,7 @@ func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn) {
 			t.err = n.checkValue(len(t.found.Value))
 		}
 		if errs[i] = t.err; t.err != nil && !errors.Is(t.err, ErrNotFound) {
-			ns.Counts.Failures.Add(1)
+			ns.Counts.LoadFailures.Add(1)
 		}
 		t.found.source = sourceLoaded
 		if t.number != 0 {

@@ -5,8 +5,6 @@ import (
 	"time"
 )
 
-// The tests of single rules have one node, A, and play the others themselves.
-
 // The tests of single rules use one node, A, and send the messages of the others
 // themselves.
 //

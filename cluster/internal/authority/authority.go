@@ -2,7 +2,7 @@
 // entries that it owns, and its near copies. The authority ends
 //
 //   - AwakeFor after the process last ran for sure (stops.go);
-//   - with Config.Fence, FenceFor after a quorum last answered (quorum.go).
+//   - with cluster.Config.Fence, FenceFor after a quorum last answered (quorum.go).
 //
 // A read first reads the value, then the clock, and then checks the authority. So the answer was
 // right at some moment during the call.

@@ -22,7 +22,7 @@ type pong struct {
 	upTo uint64        // the version up to which it lets this node count, see package hlc
 }
 
-// FencedOff reports whether fewer members answer than Config.Fence asks for.
+// FencedOff reports whether fewer members answer than the fence asks for.
 func (a *Authority) FencedOff() bool {
 	return a.quorum > 0 && int64(a.clock.Uptime()) >= a.quorumUntil.Load()
 }

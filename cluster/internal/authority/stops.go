@@ -28,8 +28,8 @@ func (a *Authority) Behind() bool {
 	return a.stopped || a.clock.Uptime() > a.awakeUntil
 }
 
-// Stop suspends the node's authority, and returns the number of the stop.
-func (a *Authority) Stop() uint64 {
+// Suspend ends the node's authority until CaughtUp, and returns the number of the stop.
+func (a *Authority) Suspend() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.stopped = true

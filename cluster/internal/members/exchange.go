@@ -17,6 +17,7 @@ import (
 
 const (
 	maxRecords = 4096
+	minRecord  = 14 // no record has fewer bytes
 	// tellFor is how long a node waits for the answer to an exchange or a meeting, however
 	// little time calls have.
 	tellFor = 2 * time.Second
@@ -39,7 +40,7 @@ func (m *Members) Knowledge() []byte {
 // learn takes in what another node knows. The first record is its own.
 func (m *Members) learn(from protocol.Member, body []byte) error {
 	d := codec.NewDecoder(body)
-	count := d.Length(14)
+	count := d.Length(minRecord)
 	if count > maxRecords {
 		return codec.ErrMalformed
 	}

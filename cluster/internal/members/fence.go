@@ -13,7 +13,7 @@ import (
 )
 
 // With Config.Fence, a node that others take for dead stops to serve before anybody else
-// serves its slots. A node sends every member of its table a ping, four times in FenceFor.
+// serves its slots. A node sends every member of its table a ping, four times in authority.FenceFor.
 // It answers from its memory only while a quorum (more than half of all members that there
 // can be) has answered a ping that it sent less than FenceFor ago. A member does not answer
 //
@@ -75,7 +75,7 @@ func (m *Members) WantVersion() {
 func (m *Members) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	p, err := codec.DecodePing(b)
 	if err != nil {
-		m.Peers.Reject(from, err)
+		m.Peers.NoteMalformed(from, err)
 		return
 	}
 	if m.Fence == 0 {
@@ -101,7 +101,7 @@ func (m *Members) ConfirmVersion(id protocol.Member, drops, upTo uint64) (versio
 func (m *Members) OnPong(from protocol.Member, b []byte) {
 	p, err := codec.DecodePong(b)
 	if err != nil || p.Sent > uint64(m.Clock.Uptime()) || p.UpTo > m.Clock.Announced() {
-		m.Peers.Reject(from, codec.ErrMalformed)
+		m.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return
 	}
 	m.Authority.Answered(from, time.Duration(p.Sent), p.UpTo)

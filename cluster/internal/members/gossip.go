@@ -11,7 +11,8 @@ import (
 	"github.com/peercache/peercache/gossip"
 )
 
-// StartGossip begins to look for members. cfg has the addresses, the label and the keys.
+// StartGossip begins to look for members, and to watch for stops of the process.
+// cfg has the addresses, the label and the keys.
 func (m *Members) StartGossip(cfg gossip.Config) error {
 	self := m.Self()
 	cfg.ID, cfg.Meta, cfg.Logger = GossipID(&self), self.Append(nil, m.Peers.Credentials()), m.Log

@@ -31,7 +31,7 @@ func NewIdentity(secret string, old []string) (protocol.Member, *wire.Credential
 }
 
 // believes reports whether a record is from the member that it is about. Without a secret
-// everything is believed.
+// everything is believed. The roster ignores records of another major version.
 func (m *Members) believes(rec *roster.Record) bool {
 	return m.Peers.Credentials() == nil || rec.Speaks.Major != codec.Protocol.Major ||
 		Query(m, func(r *roster.Roster) bool { return r.Has(rec) }) || rec.Signed()

@@ -15,7 +15,7 @@ import (
 
 // Join brings the node from its start to being active. First it looks for an active member.
 // If several nodes start together and find none, one of them starts alone, and the others
-// Join it.
+// join it.
 func (m *Members) Join(ctx context.Context) error {
 	if m.Seeks && !m.findMembers(ctx) {
 		return m.notJoined(ctx)

@@ -17,7 +17,7 @@ import (
 const LeaveFor = 30 * time.Second
 
 // HandOver returns when the others have taken over all slots of this node. A node that is
-// still joining has none.
+// still joining has none. ctx must have a deadline.
 func (m *Members) HandOver(ctx context.Context) error {
 	if m.QuitJoining() {
 		return nil
@@ -57,7 +57,7 @@ const (
 	leastGoodbye = 100 * time.Millisecond // also when there is no time left
 )
 
-// SayGoodbye tells all members, and then gossip, that this node has left.
+// SayGoodbye tells all members, and then gossip, that this node has left. ctx must have a deadline.
 func (m *Members) SayGoodbye(ctx context.Context) {
 	m.Advance(roster.Left)
 	end, _ := ctx.Deadline()

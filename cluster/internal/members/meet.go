@@ -95,7 +95,7 @@ func (m *Members) OnState(from protocol.Member, b []byte) {
 	rec, theirs, err := m.saidBy(from, b)
 	switch {
 	case err != nil:
-		m.Peers.Reject(from, err)
+		m.Peers.NoteMalformed(from, err)
 	case rec.State == roster.Active && theirs.Known:
 		m.met(rec, theirs)
 	default:

@@ -1,7 +1,7 @@
 // Package members runs the state machine of package roster. It adds what that lacks: a lock, timers,
 // gossip, and requests to other members. The result is the View, which says where each slot is.
 //
-// Every event goes through Update (update.go). It tells the roster, and carries out the effects.
+// All events but pings go through Update (update.go). It tells the roster, and carries out the effects.
 //
 // # Joining and leaving
 //
@@ -55,7 +55,7 @@ type Config struct {
 	roster.Settings
 	NearTTL, JoinWait time.Duration
 	MinMembers        int
-	Seeks             bool // Config.Join names members
+	Seeks             bool // the node has seeds
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group
@@ -77,7 +77,7 @@ type Config struct {
 	Stall func()
 }
 
-// Members is one node's membership. Its methods may be called from any goroutine.
+// Members is one node's membership. Any goroutine may call its methods, except Tick and StartGossip.
 type Members struct {
 	Config
 	Gossip *gossip.Gossip // nil before StartGossip
@@ -92,8 +92,8 @@ type Members struct {
 	knowsClears  atomic.Bool           // see AwaitClears
 	wantsVersion atomic.Bool           // see WantVersion
 	nameTaken    atomic.Pointer[error] // see NameError
-	told         toldOnce
-	spreading    chan struct{} // full while spreadState runs
+	logged       loggedOnce
+	spreading    chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed      chan struct{} // see progress
 	nextTick     time.Duration // only Tick uses it
 }

@@ -11,7 +11,9 @@ import (
 	"github.com/peercache/peercache/gossip"
 )
 
-// askedSeeds reports whether a member that Join names refuses this node, and whether none of
+// A seed is an address that cluster.Config.Join leads to.
+
+// askedSeeds reports whether a seed refuses this node, and whether none of
 // them runs. A member that accepts connections and does not answer may run, in a cluster
 // that has entries. So may one whose name could not be looked up.
 func (m *Members) askedSeeds() (refused, absent bool) {
@@ -23,7 +25,7 @@ func (m *Members) askedSeeds() (refused, absent bool) {
 	return refused, absent
 }
 
-// needsBind reports whether Join names a node on another host. It could not reach this one,
+// needsBind reports whether a seed is on another host. It could not reach this one,
 // which listens on loopback.
 func (m *Members) needsBind() bool {
 	return slices.ContainsFunc(m.Gossip.Seeds(), func(s gossip.Seed) bool { return errors.Is(s.Err, gossip.ErrLoopback) })
@@ -54,7 +56,7 @@ func (m *Members) seedResults(all bool) []string {
 	return list
 }
 
-// Unfound says for each entry of Join that leads to no node how the attempt ended.
+// Unfound says for each entry of cluster.Config.Join that leads to no node how the attempt ended.
 func (m *Members) Unfound() (list []string) {
 	seeds := m.Gossip.Seeds()
 	for _, s := range seeds {

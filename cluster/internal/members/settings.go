@@ -31,8 +31,8 @@ func (m *Members) compareSettings(o *roster.Record) {
 	})
 }
 
-// toldOnce are the differences that have been logged.
-type toldOnce struct {
+// loggedOnce are the differences that have been logged.
+type loggedOnce struct {
 	list  sync.Map
 	count atomic.Int32
 }
@@ -43,13 +43,13 @@ const maxDifferences = 256
 // logDifferences logs the settings that differ, each once.
 func (m *Members) logDifferences(list []difference) {
 	for _, d := range list {
-		if d.theirs == d.own || m.told.count.Load() >= maxDifferences {
+		if d.theirs == d.own || m.logged.count.Load() >= maxDifferences {
 			continue
 		}
-		if _, told := m.told.list.LoadOrStore(d, nil); told {
+		if _, told := m.logged.list.LoadOrStore(d, nil); told {
 			continue
 		}
-		m.told.count.Add(1)
+		m.logged.count.Add(1)
 		args := []any{"setting", d.setting, "member", d.member, "there", d.theirs, "here", d.own, "counts", d.counts}
 		if d.cache != "" {
 			args = append(args, "cache", d.cache)

@@ -66,7 +66,7 @@ func (m *Members) watch(ctx context.Context) {
 // resume is called when the process was stopped. It starts to find out what the node missed,
 // in a goroutine that ends then.
 func (m *Members) resume(since, now time.Duration) {
-	stop := m.Authority.Stop()
+	stop := m.Authority.Suspend()
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.Stopped(stop, since, now) })
 	m.Tasks.Go(func(ctx context.Context) {
 		m.Gossip.Refresh()

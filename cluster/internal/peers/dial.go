@@ -41,7 +41,7 @@ func (s *Peers) dialWith(ctx context.Context, set wire.Config, id protocol.Membe
 	if err != nil {
 		return nil, err
 	}
-	if IDOf(c.Peer()) != id {
+	if SenderOf(c.Peer()) != id {
 		c.Close()
 		return nil, fmt.Errorf("%w: %s", ErrReplaced, addr)
 	}

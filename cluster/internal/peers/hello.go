@@ -43,8 +43,8 @@ func Hello(id protocol.Member, label, name string) []byte {
 	return codec.AppendString(codec.AppendString(b, label), name)
 }
 
-// IDOf reads a peer's incarnation from its hello.
-func IDOf(hello []byte) protocol.Member {
+// SenderOf reads a peer's incarnation from its hello.
+func SenderOf(hello []byte) protocol.Member {
 	d := codec.NewDecoder(hello)
 	return d.Member()
 }

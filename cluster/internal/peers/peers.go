@@ -92,8 +92,8 @@ func (s *Peers) Listen(ln net.Listener) (*wire.Server, error) {
 // Credentials returns this node's keys, or nil without a secret.
 func (s *Peers) Credentials() *wire.Credentials { return s.cfg.Credentials }
 
-// Reject counts and logs a malformed message.
-func (s *Peers) Reject(from protocol.Member, err error) {
+// NoteMalformed counts and logs a malformed message.
+func (s *Peers) NoteMalformed(from protocol.Member, err error) {
 	s.Malformed.Add(1)
 	s.cfg.Log.Warn("cluster: a message was not understood", "from", uint64(from), "err", err)
 }
@@ -126,9 +126,9 @@ func (s *Peers) Set(members []roster.Contact) {
 	s.all.Store(&all)
 }
 
-// Send queues messages, and sets To to 0 in those that it has taken. It returns how many
-// are left: they are for members that are no peers.
-func (s *Peers) Send(list []protocol.Envelope) (left int) {
+// Send queues messages, and sets To to 0 in those that it has taken. It leaves out members that
+// are no peers.
+func (s *Peers) Send(list []protocol.Envelope) {
 	all := s.All()
 	for i := range list {
 		to := list[i].To
@@ -137,7 +137,6 @@ func (s *Peers) Send(list []protocol.Envelope) (left int) {
 		}
 		p := all[to]
 		if p == nil {
-			left++
 			continue
 		}
 		p.queue.mu.Lock()
@@ -151,5 +150,4 @@ func (s *Peers) Send(list []protocol.Envelope) (left int) {
 		p.queue.mu.Unlock()
 		p.queue.poke()
 	}
-	return left
 }

@@ -7,15 +7,15 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// FirstToSay asks members the same question at the same time. It returns the first that answers
-// yes, or the first that does not. If there is none, it returns nil. No answer is no yes.
-func (s *Peers) FirstToSay(ctx context.Context, yes bool, members []*Peer, kind wire.Kind, question []byte, timeout time.Duration) *Peer {
+// FirstToSay asks members the same question at the same time. It returns the first member whose answer
+// equals want, or nil. Silence counts as no.
+func (s *Peers) FirstToSay(ctx context.Context, want bool, members []*Peer, kind wire.Kind, question []byte, timeout time.Duration) *Peer {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	said := make(chan *Peer, len(members))
 	for _, p := range members {
 		hear := func(answer bool) {
-			if answer == yes {
+			if answer == want {
 				said <- p
 			} else {
 				said <- nil

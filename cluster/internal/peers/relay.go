@@ -14,7 +14,7 @@ import (
 // If two members cannot reach each other, a third one relays between them. Otherwise no slot could
 // change its owner until the link is back, because every member has to grant it.
 
-// pollFor is how long the others have to say that they can relay. A LAN needs a few
+// pollFor is how long the others have to answer askAbout. A LAN needs a few
 // milliseconds: slower members have no say.
 const pollFor = 500 * time.Millisecond
 
@@ -39,7 +39,7 @@ func (s *Peers) dialThrough(ctx context.Context, id protocol.Member, addr string
 	return c
 }
 
-// OthersReach reports whether any other member can connect to this one.
+// OthersReach reports whether any other member can connect to the member id.
 func (s *Peers) OthersReach(ctx context.Context, id protocol.Member) bool {
 	return s.askAbout(ctx, codec.KindReach, id, pollFor) != nil
 }
@@ -58,32 +58,32 @@ func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member
 
 // OnReach answers another member's question whether a third one lives as far as this node can tell: it does not
 // refuse a new connection.
-func (s *Peers) OnReach(_ protocol.Member, name []byte) ([]byte, error) {
-	err := s.reachAgain(name)
+func (s *Peers) OnReach(_ protocol.Member, id []byte) ([]byte, error) {
+	err := s.reachAgain(id)
 	return Say(!Refused(err) && !errors.Is(err, ErrReplaced)), nil
 }
 
 // OnRelay answers another member's question whether this node can relay to a third one.
-func (s *Peers) OnRelay(_ protocol.Member, name []byte) ([]byte, error) {
-	return Say(s.relay(name) != "" && s.reachAgain(name) == nil), nil
+func (s *Peers) OnRelay(_ protocol.Member, id []byte) ([]byte, error) {
+	return Say(s.relay(id) != "" && s.reachAgain(id) == nil), nil
 }
 
 // reachAgain makes a new connection to a member, as a relay does. The one that there is may be older than a
 // firewall. Members that ask at the same time share one attempt.
-func (s *Peers) reachAgain(name []byte) error {
-	d := codec.NewDecoder(name)
+func (s *Peers) reachAgain(id []byte) error {
+	d := codec.NewDecoder(id)
 	p := s.Get(d.Member())
 	if p == nil {
 		return ErrReplaced
 	}
-	_, err, _ := s.reaching.Do(string(name), func() (any, error) { return nil, s.ReachDirectly(s.cfg.Tasks.Context(), p.ID, p.Addr, ConfirmFor) })
+	_, err, _ := s.reaching.Do(string(id), func() (any, error) { return nil, s.ReachDirectly(s.cfg.Tasks.Context(), p.ID, p.Addr, ConfirmFor) })
 	return err
 }
 
 // relay returns the address of a member that another one wants to reach through this node. It
 // names only members that this node reaches directly.
-func (s *Peers) relay(name []byte) string {
-	d := codec.NewDecoder(name)
+func (s *Peers) relay(id []byte) string {
+	d := codec.NewDecoder(id)
 	if p := s.Get(d.Member()); direct(p) {
 		return p.Addr
 	}

@@ -12,7 +12,7 @@ type Counts struct {
 	Hits                                               Hits
 	FromPeers, Misses, FailedReads, Undecodable        atomic.Uint64
 	Writes, Clears, Refused, FailedWrites, Unconfirmed atomic.Uint64
-	Loads, Failures, LoadsShared                       atomic.Uint64
+	Loads, LoadFailures, LoadsShared                   atomic.Uint64
 }
 
 // Hits counts the reads of one cache that find a value in this node's memory, without a lock.

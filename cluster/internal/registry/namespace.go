@@ -32,8 +32,8 @@ type Namespace struct {
 	Refreshes atomic.Int64 // how many values this node refreshes
 }
 
-func newNamespace(name string, number uint32, c *Waiting) *Namespace {
-	s := &Namespace{Name: name, Number: number, Hasher: ring.NewHasher(name), Waiting: c}
+func newNamespace(name string, number uint32, waiting *Waiting) *Namespace {
+	s := &Namespace{Name: name, Number: number, Hasher: ring.NewHasher(name), Waiting: waiting}
 	s.gen.Store(&protocol.Generation{})
 	return s
 }

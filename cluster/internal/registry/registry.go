@@ -31,14 +31,14 @@ type Registry struct {
 	store *cache.Store
 
 	mu    sync.Mutex // guards all changes of namespaces and generations
-	names sync.Map   // by name: the *namespace
+	names sync.Map   // by name: the *Namespace
 	// list has the namespaces by number. It only grows.
 	list atomic.Pointer[[]*Namespace]
 	// digest is the sum of the hashes of all generations.
 	digest  atomic.Uint64
 	cleared atomic.Pointer[cleared]
-	// Waiting counts the calls for all unlisted caches.
-	Waiting Waiting
+	// UnlistedCalls counts the calls for all unlisted caches.
+	UnlistedCalls Waiting
 }
 
 // New returns an empty registry.
@@ -48,13 +48,13 @@ func New(self protocol.Member, clock *hlc.Clock, store *cache.Store) *Registry {
 	return r
 }
 
-// Lookup returns the cache of that name. If the registry does not have it, the result is
+// GetOrUnlisted returns the cache of that name. If the registry does not have it, the result is
 // unlisted.
-func (r *Registry) Lookup(name string) *Namespace {
+func (r *Registry) GetOrUnlisted(name string) *Namespace {
 	if s := r.Get(name); s != nil {
 		return s
 	}
-	return newNamespace(name, Unlisted, &r.Waiting)
+	return newNamespace(name, Unlisted, &r.UnlistedCalls)
 }
 
 // Get returns the cache of that name, or nil.

@@ -31,11 +31,11 @@ func (s *Server) act(o *slots.Outcome, c *wire.Conn, x *batch) {
 
 // send sends messages to members. If they follow from a frame, c is its connection. On it the
 // sender of a lone message gets short answers at once, because there is little traffic to bundle them
-// with. A sender that is not in the roster yet gets all there. Other messages for nodes that are not
+// with. A sender that is not in the roster yet gets all its messages on c. Other messages for nodes that are not
 // in the roster are dropped.
 func (s *Server) send(list []protocol.Envelope, c *wire.Conn, lone bool) {
 	if c != nil && len(list) > 0 {
-		sender := peers.IDOf(c.Peer())
+		sender := peers.SenderOf(c.Peer())
 		known := s.Peers.Get(sender) != nil
 		for i := range list {
 			if e := &list[i]; e.To == sender && (!known || lone && len(e.Message.Content)+len(e.Message.Generations) == 0) {
@@ -58,6 +58,6 @@ func (s *Server) sendBack(c *wire.Conn, m *protocol.Message) {
 	*buf = codec.AppendMessage(*buf, m, s.Caches)
 	if err := c.Send(codec.KindBatch, *buf); err != nil {
 		s.Peers.Dropped.Add(1)
-		s.Log.Debug("cluster: message dropped", "to", uint64(peers.IDOf(c.Peer())), "err", err)
+		s.Log.Debug("cluster: message dropped", "to", uint64(peers.SenderOf(c.Peer())), "err", err)
 	}
 }

@@ -27,7 +27,7 @@ func (s *Server) answer(c slots.Caller, a *protocol.Answer, x *batch) {
 	}
 }
 
-// Guard keeps an answer back while this node has no authority over its memory. A value that
+// Guard replaces an answer by a refusal while this node has no authority. A value that
 // a loader has just returned needs none.
 func (s *Server) Guard(a *protocol.Answer) {
 	instead := codec.WithoutAuthority(a.Status)

@@ -37,7 +37,7 @@ func (s *Server) OnBatch(from protocol.Member, c *wire.Conn, frame []byte) {
 	for first := true; len(frame) > 0; first = false {
 		entry, rest, err := codec.NextEntry(frame)
 		if err != nil {
-			s.Peers.Reject(from, err)
+			s.Peers.NoteMalformed(from, err)
 			break
 		}
 		x.lone = first && len(rest) == 0
@@ -71,7 +71,7 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 func (s *Server) onMessage(x *batch, entry []byte) {
 	m, known, err := codec.DecodeMessage(entry, s.Caches)
 	if err != nil {
-		s.Peers.Reject(x.from, err)
+		s.Peers.NoteMalformed(x.from, err)
 	}
 	if err != nil || !known {
 		return
@@ -133,7 +133,7 @@ func (s *Server) onClears(from protocol.Member, b []byte) {
 	d := codec.NewDecoder(b)
 	list := codec.DecodeGenerations(&d, s.Caches)
 	if err := d.Err(); err != nil {
-		s.Peers.Reject(from, err)
+		s.Peers.NoteMalformed(from, err)
 		return
 	}
 	s.Caches.MergeAll(list)

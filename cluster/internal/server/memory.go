@@ -7,16 +7,16 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Local looks a key up in this node's own memory. An entry that it owns counts while it
+// ReadMemory looks a key up in this node's own memory. An entry that it owns counts while it
 // serves the slot, and a near copy while its lease runs. No lock of the slot is needed: Serving
 // changes whenever the node begins or stops serving it. So the same number before and after means
 // that the node served it in between.
 //
 // hit is zero before. It means nothing if the result is false.
-func (s *Server) Local(ns *registry.Namespace, hash uint64, key string, hit *cache.Hit) bool {
+func (s *Server) ReadMemory(ns *registry.Namespace, hash uint64, key string, hit *cache.Hit) bool {
 	slot := ring.SlotOf(hash)
 	before := s.Slots.Serving(slot)
-	if before&1 == 1 {
+	if before&1 == 1 { // odd: served here
 		ok := s.Store.Get(cache.Owned, hash, ns.Number, key, hit)
 		return ok && s.Slots.Serving(slot) == before && s.Authority.MayAnswerAt(hit.At)
 	}
@@ -28,7 +28,7 @@ func (s *Server) Local(ns *registry.Namespace, hash uint64, key string, hit *cac
 func (s *Server) owned(ns *registry.Namespace, key string, a *protocol.Answer) bool {
 	gen := s.Caches.Of(ns.Number) // before the entry is read, so it is not newer than that
 	var hit cache.Hit
-	if !s.Local(ns, ns.Hasher.Hash(key), key, &hit) || hit.Kind != cache.Owned {
+	if !s.ReadMemory(ns, ns.Hasher.Hash(key), key, &hit) || hit.Kind != cache.Owned {
 		return false
 	}
 	*a = protocol.Answer{

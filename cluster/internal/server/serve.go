@@ -19,10 +19,12 @@ const (
 	codeRefused
 )
 
-// Serve takes a frame of another member. It runs on the connection's reader and does not
-// block. A write of one key needs only its row in codec's table. Other kinds need a case here too.
+// Serve takes a frame of another member. It runs on the connection's reader and blocks only if
+// too many slow requests run.
+//
+// A write of one key needs only its row in codec's table. Other kinds need a case here too.
 func (s *Server) Serve(c *wire.Conn, r wire.Request) {
-	from := peers.IDOf(c.Peer())
+	from := peers.SenderOf(c.Peer())
 	var err error
 	if r.Kind == codec.KindTraced {
 		if r, err = s.unwrap(from, c, r); err != nil {
@@ -86,7 +88,7 @@ func (s *Server) refuse(from protocol.Member, c *wire.Conn, id uint32, err error
 	code := codeRefused
 	if errors.Is(err, codec.ErrMalformed) {
 		code = codeMalformed
-		s.Peers.Reject(from, err)
+		s.Peers.NoteMalformed(from, err)
 	}
 	if err := c.Fail(id, code, err.Error()); err != nil {
 		s.Log.Debug("cluster: refusal dropped", "err", err)

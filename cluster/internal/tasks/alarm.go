@@ -19,7 +19,7 @@ func NewAlarm() *Alarm { return &Alarm{wake: make(chan struct{}, 1)} }
 // Due returns when the function runs next.
 func (a *Alarm) Due() time.Duration { return time.Duration(a.at.Load()) }
 
-// By makes the function run at t or before. It does not wait, so any lock may be held.
+// By makes the alarm due at t, unless it is due earlier. It does not wait, so any lock may be held.
 func (a *Alarm) By(t time.Duration) {
 	for {
 		old := a.at.Load()

@@ -26,7 +26,8 @@ func Share[T any](ctx context.Context, s *Shared, key string, f func(context.Con
 	})
 	select {
 	case r := <-result:
-		return r.Val.(T), r.Err
+		v, _ := r.Val.(T)
+		return v, r.Err
 	case <-ctx.Done():
 		var none T
 		return none, ctx.Err()
