@@ -414,6 +414,7 @@ func (r *runner) deliver(w *world, p *packet) {
 			n.slot.Staged(p.items, now)
 		case aFetch:
 			reply := packet{from: x, to: p.from, kind: aFetched, nonce: p.nonce, all: p.all, items: n.slot.Content(now), floor: n.mem.floor, deletion: n.mem.deletions}
+			reply.replaced = n.slot.Replaced(p.term)
 			for _, have := range p.items {
 				same := func(it Item) bool { return it.Version == have.Version && it.Tombstone == have.Tombstone }
 				switch {
@@ -436,7 +437,7 @@ func (r *runner) deliver(w *world, p *packet) {
 				gone = append(gone, cache.Ref{Hash: ref.Hash})
 			}
 			n.slot.Fetched(Fetch{From: from, Nonce: p.nonce, All: p.all}, &Piece{
-				Items: p.items, Gone: gone, Floor: p.floor, Deletions: p.deletion, Last: true,
+				Items: p.items, Gone: gone, Floor: p.floor, Deletions: p.deletion, Last: true, Replaced: p.replaced,
 			}, now, &r.out)
 		}
 	})

@@ -73,7 +73,33 @@ func (s *Slot) promote(want cache.Digest) {
 
 func (s *Slot) fetch(g *grant, all bool, out *Out) {
 	s.take.fetching = append(s.take.fetching, g.from)
-	out.Fetches = append(out.Fetches, Fetch{Slot: s.num, From: g.from, Nonce: s.take.nonce, All: all})
+	out.Fetches = append(out.Fetches, Fetch{Slot: s.num, From: g.from, Nonce: s.take.nonce, Term: g.Term, All: all})
+}
+
+// partlyCollected reports whether an unfinished merge has replaced the entries of this node's copy.
+func (s *Slot) partlyCollected() bool {
+	t := s.take
+	return t != nil && len(t.fetching) > 0 && len(t.grants) > 1 && t.giver(s.shared.Self) == nil
+}
+
+// Replaced reports whether this node has dropped or replaced its copy of that term. Such a copy
+// never comes back, so a giver may ask after it has listed the entries for a Fetch.
+func (s *Slot) Replaced(term Term) bool {
+	return s.term != term || s.partlyCollected()
+}
+
+// abandonFetch ends a fetch whose copy is gone. A backup waits for the next Sync. A taker asks for
+// new grants, because its own table may never change.
+func (s *Slot) abandonFetch(now time.Duration, out *Out) {
+	if s.take == nil {
+		s.incoming = nil
+		s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
+		return
+	}
+	if s.partlyCollected() {
+		s.drop()
+	}
+	s.startTake(now, out)
 }
 
 // Wants reports whether the result of a Fetch is still needed.
@@ -97,6 +123,10 @@ func (s *Slot) describes(f Fetch) *Message {
 func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 	m, t := s.describes(f), s.take
 	if m == nil {
+		return false
+	}
+	if p.Replaced {
+		s.abandonFetch(now, out)
 		return false
 	}
 	s.shared.Memory.ForgetDeletions(s.num, p.Deletions)

@@ -169,7 +169,7 @@ func (r *runner) work(n *node, x uint8, f func(n *node)) *effect {
 		eff.sends = append(eff.sends, r.packet(p))
 	}
 	for _, f := range r.out.Fetches {
-		eff.sends = append(eff.sends, r.packet(packet{from: x, to: index(f.From), kind: aFetch, nonce: f.Nonce, all: f.All, items: staged(c)}))
+		eff.sends = append(eff.sends, r.packet(packet{from: x, to: index(f.From), kind: aFetch, nonce: f.Nonce, term: f.Term, all: f.All, items: staged(c)}))
 	}
 	for i := range r.out.Answers {
 		a := answering{Answer: r.out.Answers[i], lent: c.slot.term, known: r.sc.sides(c, x)}
@@ -217,6 +217,8 @@ func (r *runner) packet(p packet) *packet {
 	e.u8(p.drop)
 	e.num(p.nonce)
 	e.bit(p.all)
+	e.term(p.term)
+	e.bit(p.replaced)
 	e.num(p.floor)
 	e.num(p.deletion)
 	p.hash, p.values = e.sum(), e.values

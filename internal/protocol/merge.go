@@ -68,7 +68,7 @@ func (s *Slot) admits(it *Item) bool {
 	t := s.take
 	own, x := t.giver(s.shared.Self), t.newestEntries[it.Ref.Hash]
 	if own == nil {
-		return true // Switch drops the whole copy
+		return true // an interruption drops the whole copy
 	}
 	return it.Version == x.version && it.Tombstone == x.tombstone &&
 		!slices.ContainsFunc(t.grants, func(g grant) bool { return g.Term == own.Term && t.doubts(&g, &x) })

@@ -106,3 +106,18 @@ func TestInterruptedMergeSurvivesACrash(t *testing.T) {
 	retake(n, slotCopy{}, slotCopy{}, true, nil)
 	wantServed(t, n, 2)
 }
+
+// A's own copy does not count, so the merge replaces its entries before its term changes.
+func TestGiverIsReplacedWhileMerging(t *testing.T) {
+	n := holding(slotCopy{ourTerm, 1, 0})
+	n.slot.spends = []Spend{{}}
+	retake(n, slotCopy{theirTerm, 3, 0}, slotCopy{Term{2, 7}, 0, 5}, false, nil)
+	if !n.slot.Replaced(ourTerm) {
+		t.Error("the unfinished merge passes for the old copy")
+	}
+	var out Out
+	n.slot.Fetched(Fetch{From: member(1), Nonce: n.slot.take.nonce, All: true}, &Piece{Replaced: true}, now, &out)
+	if n.mem.has[cache.Owned] || len(sent(&out, Take)) != 2 {
+		t.Errorf("entry kept: %v, messages %v, want no entry and two takes", n.mem.has[cache.Owned], out.Messages)
+	}
+}

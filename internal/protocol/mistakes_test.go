@@ -62,6 +62,8 @@ var shows = []struct{ mistake, scenario string }{
 	{"forgets-late-floor", "split A from B and C, del, evict, backup"},
 	{"keeps-overtaken", "split A from B and C, del, evict, backup"},
 	{"merges-doubted", "A suspected and alive, del, evict, merge interrupted"},
+	{"load-leaves-floor", "A suspected and alive, set, evict, load, crash"},
+	{"fetches-replaced", "taker A suspected and alive, late fetch"},
 	{"drops-common", "split of two, other keys evicted on both, backup"},
 	{"depends-on-forgotten", "set-if, eviction"},
 	{"misses-writes-in-flight", "set-if, backup, eviction"},

@@ -120,6 +120,7 @@ type Fetch struct {
 	Slot  int
 	From  Member
 	Nonce uint64
+	Term  Term // of the copy that the Grant or the Sync described
 	All   bool
 }
 
@@ -134,4 +135,5 @@ type Piece struct {
 	Floor     uint64
 	Deletions uint64
 	Last      bool
+	Replaced  bool // the giver no longer has the copy of Fetch.Term, so the piece is void
 }

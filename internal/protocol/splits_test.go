@@ -88,6 +88,15 @@ func splitCases() []scenario {
 			name: "A suspected and alive, del, evict, merge interrupted", tabs: []tab{ownAB, bcBC, ownCB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2, 2}}, need: [4][]need{{wasOut}},
 			kinds: "sd", pre: true, who: inB, none: true, strange: inABC, split: inBC, evict: 2, evicts: inBC,
 		},
+		{ // B crashes before it gets the last table.
+			name: "A suspected and alive, set, evict, load, crash", tabs: []tab{ownAB, bcBC, acAC}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}},
+			need:  [4][]need{{hasCrashed}, {nothing, hasCrashed}, {nothing, hasCrashed}},
+			kinds: "ssl", pre: true, who: inB, gets: 1, getWho: inB, load: true, none: true, strange: inAC, split: inBC, evict: 1, evicts: inB, crash: 2,
+		},
+		{ // B and C go on without A, and B frees the copy that it has granted to A.
+			name: "taker A suspected and alive, late fetch", tabs: []tab{ownB, ownAC, bcC, ownCA}, seq: [4][]int{{0, 1, 3}, {0, 1, 2, 3}, {0, 1, 2, 3}},
+			kinds: "s", pre: true, none: true, strange: inABC, split: inBC, p2: true,
+		},
 		suspected("A suspected and alive, set", "ss", ownA, bcB, ownA),
 		suspected("A suspected and alive, set+del, backup", "ssd", ownAB, bcBC, ownAB),
 		suspected("A suspected and alive, set+clear, backup", "ssc", ownAB, bcCB, ownBC),

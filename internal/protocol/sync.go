@@ -114,7 +114,7 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 		if len(m.Content) > 0 || s.has(m.Have) {
 			s.adopt(out)
 		} else {
-			out.Fetches = append(out.Fetches, Fetch{Slot: s.num, From: from, Nonce: m.Nonce})
+			out.Fetches = append(out.Fetches, Fetch{Slot: s.num, From: from, Nonce: m.Nonce, Term: m.Term})
 		}
 		return
 	}

@@ -66,6 +66,8 @@ type packet struct {
 	drop     uint8  // fetched: the giver has no such staged value (1), no such staged tombstone (2)
 	nonce    uint64 // of the fetch
 	all      bool
+	term     Term   // fetch: of the wanted copy
+	replaced bool   // fetched: the giver no longer has that copy
 	floor    uint64 // fetched: the giver's floor
 	deletion uint64 // fetched: the newest deletion that the giver has forgotten early
 

@@ -78,6 +78,7 @@ type Fetch struct {
 	From   uint64 // the lowest hash that is wanted
 	Clears uint64 // digest of the generations that the sender knows
 	Have   []EntryID
+	Term   protocol.Term // of the wanted copy; older nodes send none
 }
 
 func (f *Fetch) fields(c *coder) {
@@ -85,6 +86,9 @@ func (f *Fetch) fields(c *coder) {
 	fixed(c, &f.From)
 	fixed(c, &f.Clears)
 	c.ids(&f.Have)
+	if c.writes || len(c.b) > 0 {
+		c.term(&f.Term)
+	}
 }
 
 // AppendFetch appends a Fetch.
@@ -96,6 +100,7 @@ func DecodeFetch(b []byte) (Fetch, error) { return read[Fetch](b, nil) }
 // FetchPiece answers a Fetch.
 type FetchPiece struct {
 	Last        bool
+	Replaced    bool   // the copy of Fetch.Term is gone
 	Next        uint64 // the lowest hash that is left
 	Floor       uint64 // the slot's
 	Deletions   uint64 // the slot's
@@ -105,7 +110,7 @@ type FetchPiece struct {
 }
 
 func (p *FetchPiece) fields(c *coder) {
-	c.flags(&p.Last)
+	c.flags(&p.Last, &p.Replaced)
 	fixed(c, &p.Next)
 	fixed(c, &p.Floor)
 	fixed(c, &p.Deletions)

@@ -30,6 +30,10 @@ func TestCopiesThereAndBack(t *testing.T) {
 	if got, err := DecodeFetch(AppendFetch(nil, fetch)); err != nil || !reflect.DeepEqual(got, fetch) {
 		t.Errorf("%+v, %v", got, err)
 	}
+	older := AppendFetch(nil, fetch)
+	if got, err := DecodeFetch(older[:len(older)-9]); err != nil || !reflect.DeepEqual(got, fetch) {
+		t.Errorf("without a term: %+v, %v", got, err)
+	}
 	more := FetchPiece{
 		Last: true, Next: 1, Floor: 2, Deletions: 3, Gone: fetch.Have, Items: items,
 		Generations: []protocol.ScopeGeneration{{Scope: protocol.Scope{Cache: 1}, Generation: protocol.Generation{Count: 3, Raiser: 9}}, {Scope: protocol.Scope{Tag: 77}, Generation: protocol.Generation{Count: 4}}},

@@ -51,7 +51,7 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 	if from == nil || !wanted {
 		return nil
 	}
-	ask, staged := codec.Fetch{Slot: f.Slot}, map[codec.EntryID]cache.Ref{}
+	ask, staged := codec.Fetch{Slot: f.Slot, Term: f.Term}, map[codec.EntryID]cache.Ref{}
 	if !f.All {
 		ask.Have = c.staged(f.Slot, staged)
 	}
@@ -98,7 +98,7 @@ func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.
 	if !got.Last && got.Next <= ask.From {
 		return piece, 0, codec.ErrMalformed
 	}
-	piece = protocol.Piece{Last: got.Last, Floor: got.Floor, Deletions: got.Deletions, Items: got.Items}
+	piece = protocol.Piece{Last: got.Last, Replaced: got.Replaced, Floor: got.Floor, Deletions: got.Deletions, Items: got.Items}
 	for _, id := range got.Gone {
 		if ref, ok := staged[id]; ok {
 			piece.Gone = append(piece.Gone, ref)
@@ -138,6 +138,11 @@ func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err er
 		if f.From == 0 { // the first piece says what is gone
 			piece.Gone = slices.Collect(maps.Keys(have))
 		}
+		c.Slots.Look(f.Slot, func(s *protocol.Slot) { // last, so that it covers all that was read
+			if f.Term != (protocol.Term{}) && s.Replaced(f.Term) {
+				piece = codec.FetchPiece{Last: true, Replaced: true}
+			}
+		})
 		reply = codec.AppendFetchPiece(nil, &piece, c.Caches)
 	})
 	return reply, nil

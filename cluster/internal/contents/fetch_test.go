@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/cluster/internal/slots"
@@ -54,4 +55,29 @@ func TestUnwantedFetchesEnd(t *testing.T) {
 	}
 	cancel()
 	<-ended
+}
+
+// neverCleared is enough of a node's caches for a slot without entries.
+type neverCleared struct{ peers.Caches }
+
+func (neverCleared) Digest() uint64 { return 0 }
+
+func TestFetchOfADroppedCopy(t *testing.T) {
+	now := func() time.Duration { return 0 }
+	store, err := cache.New(cache.Config{Budget: 8 << 20, Clock: now})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	c := New(Config{
+		Store: store, Caches: neverCleared{}, Now: now,
+		Slots: slots.New(slots.Config{Protocol: &protocol.Shared{Self: 1, Memory: store}, Now: now}),
+	})
+	reply, err := c.OnFetch(2, codec.AppendFetch(nil, codec.Fetch{Term: protocol.Term{Count: 1, Raiser: 1}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if piece, err := codec.DecodeFetchPiece(reply, c.Caches); err != nil || !piece.Replaced {
+		t.Errorf("got %+v, %v, want Replaced", piece, err)
+	}
 }
