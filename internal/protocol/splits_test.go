@@ -97,6 +97,14 @@ func splitCases() []scenario {
 			name: "taker A suspected and alive, late fetch", tabs: []tab{ownB, ownAC, bcC, ownCA}, seq: [4][]int{{0, 1, 3}, {0, 1, 2, 3}, {0, 1, 2, 3}},
 			kinds: "s", pre: true, none: true, strange: inABC, split: inBC, p2: true,
 		},
+		{ // B and C grant their copies to A, and lose it again.
+			name: "A suspected twice and alive, del", tabs: []tab{ownAB, bcBC, ownA, bcBC, ownAB}, seq: [4][]int{{0, 2, 4}, {0, 1, 2, 3, 4}, {0, 1, 2, 3, 4}},
+			kinds: "sd", pre: true, who: inB, none: true, strange: inABC, split: inBC,
+		},
+		{
+			name: "A suspected twice by B, del", tabs: []tab{abAB, aloneB, abA, aloneB, abB}, seq: [4][]int{{0, 2, 4}, {0, 1, 2, 3, 4}},
+			kinds: "sd", pre: true, who: inB, none: true, strange: inAB, split: inB,
+		},
 		suspected("A suspected and alive, set", "ss", ownA, bcB, ownA),
 		suspected("A suspected and alive, set+del, backup", "ssd", ownAB, bcBC, ownAB),
 		suspected("A suspected and alive, set+clear, backup", "ssc", ownAB, bcCB, ownBC),

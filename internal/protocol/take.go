@@ -126,6 +126,10 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	if len(t.grants) == 0 && s.known > 0 { // all copies are lost
 		s.shared.Memory.ForgetDeletions(s.num, s.shared.Clock.Present())
 	}
+	if len(t.grants) == 0 && slices.ContainsFunc(all, func(g grant) bool { return g.Term.held() }) {
+		// The discarded copies may have deletions that the other side of a split has missed.
+		s.shared.Memory.RaiseFloor(s.num, s.shared.Clock.Now())
+	}
 	s.collect(out)
 	s.collected(now, out)
 }

@@ -78,7 +78,7 @@ type Fetch struct {
 	From   uint64 // the lowest hash that is wanted
 	Clears uint64 // digest of the generations that the sender knows
 	Have   []EntryID
-	Term   protocol.Term // of the wanted copy; older nodes send none
+	Term   protocol.Term // of the wanted copy
 }
 
 func (f *Fetch) fields(c *coder) {
@@ -86,9 +86,7 @@ func (f *Fetch) fields(c *coder) {
 	fixed(c, &f.From)
 	fixed(c, &f.Clears)
 	c.ids(&f.Have)
-	if c.writes || len(c.b) > 0 {
-		c.term(&f.Term)
-	}
+	c.term(&f.Term)
 }
 
 // AppendFetch appends a Fetch.

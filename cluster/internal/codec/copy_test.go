@@ -26,13 +26,9 @@ func TestCopiesThereAndBack(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 
-	fetch := Fetch{Slot: 3, From: 7, Clears: 1 << 63, Have: []EntryID{IDOf(1, 2, false), IDOf(1, 2, true)}}
+	fetch := Fetch{Slot: 3, From: 7, Term: protocol.Term{Count: 4, Raiser: 5}, Clears: 1 << 63, Have: []EntryID{IDOf(1, 2, false), IDOf(1, 2, true)}}
 	if got, err := DecodeFetch(AppendFetch(nil, fetch)); err != nil || !reflect.DeepEqual(got, fetch) {
 		t.Errorf("%+v, %v", got, err)
-	}
-	older := AppendFetch(nil, fetch)
-	if got, err := DecodeFetch(older[:len(older)-9]); err != nil || !reflect.DeepEqual(got, fetch) {
-		t.Errorf("without a term: %+v, %v", got, err)
 	}
 	more := FetchPiece{
 		Last: true, Next: 1, Floor: 2, Deletions: 3, Gone: fetch.Have, Items: items,

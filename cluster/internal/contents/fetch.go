@@ -139,7 +139,7 @@ func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err er
 			piece.Gone = slices.Collect(maps.Keys(have))
 		}
 		c.Slots.Look(f.Slot, func(s *protocol.Slot) { // last, so that it covers all that was read
-			if f.Term != (protocol.Term{}) && s.Replaced(f.Term) {
+			if s.Replaced(f.Term) {
 				piece = codec.FetchPiece{Last: true, Replaced: true}
 			}
 		})
