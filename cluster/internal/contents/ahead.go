@@ -27,8 +27,8 @@ func (c *Contents) Copy(ctx context.Context, from *peers.Peer, slots []int) erro
 }
 
 func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int) error {
-	for hash := uint64(0); len(slots) > 0; {
-		ask := codec.Copy{From: hash, Slots: slots[:min(len(slots), slotsAtATime)]}
+	for hash, count := uint64(0), slotsAtATime; len(slots) > 0; {
+		ask := codec.Copy{From: hash, Slots: slots[:min(len(slots), count)]}
 		b, err := from.Call(ctx, codec.KindCopy, codec.AppendCopy(nil, ask), pieceFor)
 		if err != nil {
 			return err
@@ -44,6 +44,7 @@ func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int) e
 		}
 		c.Ahead.Add(uint64(len(piece.Items)))
 		slots, hash = slots[piece.Done:], piece.Next
+		count = min(2*piece.Done+1, slotsAtATime) // more would hardly fit into the next piece
 	}
 	return nil
 }
@@ -66,7 +67,7 @@ func (c *Contents) OnCopy(from protocol.Member, body []byte) (reply []byte, err 
 		w.piece = w.piece[:0]
 		piece, done := codec.CopyPiece{Next: ask.From}, true
 		for size := 0; done && piece.Done < len(ask.Slots) && size < pieceBytes; {
-			if piece.Next, done = w.cut(c.list(w, ask.Slots[piece.Done], from), piece.Next, &size); done {
+			if piece.Next, done = w.cut(c.list(w, ask.Slots[piece.Done], from), piece.Next, &size, copyBytes); done {
 				piece.Done++
 			}
 		}

@@ -11,7 +11,10 @@ import (
 
 const (
 	pieceBytes = 32 << 10
-	pieceFor   = 5 * time.Second // how long one may take
+	// copyBytes is how long a piece of a Copy may get to finish its last slot. A slot that is cut
+	// has to be listed and sorted again for each piece.
+	copyBytes = 128 << 10
+	pieceFor  = 5 * time.Second // how long one may take
 )
 
 // list lists a slot's entries. It holds the slot's lock only while it names them, and does
@@ -35,13 +38,13 @@ func (c *Contents) list(w *worker, slot int, copier protocol.Member) []protocol.
 // cut adds items to the worker's piece, in the order of their hashes and beginning with the
 // hash from, until the piece is full. Items of one hash stay together. If some are left, done
 // is false and next is the lowest hash of these.
-func (w *worker) cut(items []protocol.Item, from uint64, size *int) (next uint64, done bool) {
+func (w *worker) cut(items []protocol.Item, from uint64, size *int, limit int) (next uint64, done bool) {
 	items = slices.DeleteFunc(items, func(it protocol.Item) bool { return it.Ref.Hash < from })
 	slices.SortFunc(items, func(a, b protocol.Item) int { return cmp.Compare(a.Ref.Hash, b.Ref.Hash) })
 	for i := range items {
 		it := &items[i]
 		cost := len(it.Ref.Key) + len(it.Value) + 64
-		if *size > 0 && *size+cost > pieceBytes && (i == 0 || items[i-1].Ref.Hash != it.Ref.Hash) {
+		if *size > 0 && *size+cost > limit && (i == 0 || items[i-1].Ref.Hash != it.Ref.Hash) {
 			return it.Ref.Hash, false
 		}
 		*size += cost
