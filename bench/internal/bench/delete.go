@@ -15,7 +15,7 @@ import (
 // and by one of the servers.
 func deletes(ctx context.Context, r *Run) error {
 	l := layout{clients: 1, callers: 64, pin: true}
-	del := member.Work{Name: "delete", Kind: member.Delete, Keys: 20_000}
+	del := member.Work{Name: "delete", Kind: member.Delete, Keys: 60_000} // more than the warm-up deletes
 	setting := member.Work{Name: "set", Kind: member.Set, Keys: del.Keys}
 	backups := []int{0}
 	if r.canBackup(ctx) {
