@@ -5,8 +5,8 @@ import "sync"
 // Buffers is a pool of buffers to encode messages in. The zero value works.
 type Buffers struct{ pool sync.Pool }
 
-// keptBuffer is the longest buffer that is kept.
-const keptBuffer = 64 << 10
+// keptBuffer is the longest buffer that is kept. It has room for a CopyPiece.
+const keptBuffer = 256 << 10
 
 // Take returns an empty buffer.
 func (p *Buffers) Take() *[]byte {

@@ -57,8 +57,8 @@ func (c *Contents) stage(items []protocol.Item) {
 	}
 }
 
-// OnCopy answers a Copy with one piece.
-func (c *Contents) OnCopy(from protocol.Member, body []byte) (reply []byte, err error) {
+// OnCopy answers a Copy: it appends one piece to dst.
+func (c *Contents) OnCopy(dst []byte, from protocol.Member, body []byte) (reply []byte, err error) {
 	ask, err := codec.DecodeCopy(body)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (c *Contents) OnCopy(from protocol.Member, body []byte) (reply []byte, err 
 		}
 		piece.Items = w.piece
 		c.Ahead.Add(uint64(len(piece.Items)))
-		reply = codec.AppendCopyPiece(nil, piece, c.Caches)
+		reply = codec.AppendCopyPiece(dst, piece, c.Caches)
 	})
 	return reply, nil
 }

@@ -46,7 +46,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 	case codec.KindGetMany:
 		err = s.onGetMany(from, c, r)
 	case codec.KindCopy:
-		s.serveSlow(from, c, r, s.Contents.OnCopy)
+		s.onCopy(from, c, r)
 	case codec.KindFetch:
 		s.serveSlow(from, c, r, s.Contents.OnFetch)
 	case codec.KindMembers:
@@ -103,23 +103,38 @@ const (
 	besideBody = 32 << 10
 )
 
-// serveSlow answers a slow request in a goroutine, so that the frames after it need not
-// wait. If there are too many of these, they do wait.
+// serveSlow answers a slow request with what f returns.
 func (s *Server) serveSlow(from protocol.Member, c *wire.Conn, r wire.Request, f func(protocol.Member, []byte) ([]byte, error)) {
-	answer := func(body []byte) {
+	s.inBackground(r.Body, func(body []byte) {
 		reply, err := f(from, body)
 		s.finish(from, c, r.ID, reply, err)
-	}
-	size := int64(len(r.Body) + besideBody)
+	})
+}
+
+// onCopy is like serveSlow, but reuses the buffers of its answers: all entries pass through them.
+func (s *Server) onCopy(from protocol.Member, c *wire.Conn, r wire.Request) {
+	s.inBackground(r.Body, func(body []byte) {
+		buf := s.pieces.Take()
+		defer s.pieces.Give(buf)
+		var err error
+		*buf, err = s.Contents.OnCopy(*buf, from, body)
+		s.finish(from, c, r.ID, *buf, err)
+	})
+}
+
+// inBackground answers a request in a goroutine, so that the frames after it need not
+// wait. If there are too many of these, they do wait.
+func (s *Server) inBackground(body []byte, answer func(body []byte)) {
+	size := int64(len(body) + besideBody)
 	if s.slowBytes.Add(size) > maxSlowBytes {
 		s.slowBytes.Add(-size)
-		answer(r.Body)
+		answer(body)
 		return
 	}
-	body := bytes.Clone(r.Body)
+	kept := bytes.Clone(body)
 	started := s.Tasks.Go(func(context.Context) { // ends with the answer
 		defer s.slowBytes.Add(-size)
-		answer(body)
+		answer(kept)
 	})
 	if !started {
 		s.slowBytes.Add(-size)

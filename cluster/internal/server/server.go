@@ -62,9 +62,10 @@ type Config struct {
 type Server struct {
 	Config
 	buffers   codec.Buffers
-	batches   sync.Pool    // of *batch
-	traced    sync.Map     // by tracedRequest: the *tracedStep of a request that has no answer yet
-	slowBytes atomic.Int64 // of the slow requests that have a goroutine
+	pieces    codec.Buffers // for the answers to a Copy, which are long
+	batches   sync.Pool     // of *batch
+	traced    sync.Map      // by tracedRequest: the *tracedStep of a request that has no answer yet
+	slowBytes atomic.Int64  // of the slow requests that have a goroutine
 }
 
 // New returns a server.
