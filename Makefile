@@ -20,6 +20,8 @@ MISTAKES = $(GO) run ./internal/mistakes/go
 # What takes long, or depends on what else the machine does, is not in "go test ./...". TestModel
 # uses one goroutine, so the race detector finds nothing there.
 .PHONY: test
+# With fewer collections, compiling and simulating take a sixth less time.
+test: export GOGC = 400
 test: ## everything that has to be green
 	GOFLAGS="$(GOFLAGS) -vet=all" $(GO) test ./... # -vet=all: also what "go vet" finds
 	$(GO) test -race -timeout 20m -skip '^TestModel$$' ./gossip \
@@ -29,7 +31,7 @@ test: ## everything that has to be green
 	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v -p 1 -run 'TestBrowser|TestPromtool|TestDocument|Program$$|UnderLoad' \
 		./dashboard ./metrics ./cluster ./gossip # -v: they say what they skip, and why
 	cd examples/shop && PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v
-	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -p 1 ./cmd/demo-node ./internal/demo ./internal/chaos
+	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -p 1 ./cmd/demo-node ./internal/demo ./internal/chaos
 
 # These use one processor each, so two run at a time. The longest come first. With "-cpu 1" a
 # simulation runs the same in a fifth less time; make sim uses all processors.

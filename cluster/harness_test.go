@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -22,7 +23,12 @@ import (
 	"github.com/peercache/peercache/internal/sim"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	if flag.Parse(); flag.Lookup("test.bench").Value.String() == "" && !*long {
+		debug.SetGCPercent(400) // the short tests start many nodes, and keep few
+	}
+	goleak.VerifyTestMain(m)
+}
 
 var long = flag.Bool("long", false, "run the tests that take long too, and the others with more entries")
 
