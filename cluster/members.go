@@ -42,6 +42,17 @@ func (n *Node) Members() []Member {
 	return list
 }
 
+// Ring returns how many slots each member owns by the table. The keys are the members' names.
+func (n *Node) Ring() map[string]int {
+	v, counts := n.members.View(), make(map[string]int)
+	for slot := range cache.Slots {
+		if h := v.Ring.Holders(slot); len(h) > 0 {
+			counts[v.Holders[h[0]].Name]++
+		}
+	}
+	return counts
+}
+
 // Holders returns the names of the members that hold a slot by the table: its owner, and then
 // its backups. Slots are numbered from 0, see Stats.Slots.
 func (n *Node) Holders(slot int) []string {

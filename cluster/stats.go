@@ -29,6 +29,8 @@ type CacheStats struct {
 	Unconfirmed  uint64 `json:"unconfirmed"` // Deletes and Clears with a *PartialError
 	// Undecodable counts reads of values that the Codec here could not decode. They are misses.
 	Undecodable uint64 `json:"undecodable"`
+	// Generation rises with each Clear of the cache, on any node. It is not a count.
+	Generation  uint64 `json:"generation"`
 	cache.Usage        // what this node has of the cache now
 }
 
@@ -41,7 +43,7 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 	}
 	s.HitsOwned, s.HitsNear = c.Hits.Sum()
 	if ns.Number != registry.Unlisted {
-		s.Usage = n.store.Usage(ns.Number)
+		s.Usage, s.Generation = n.store.Usage(ns.Number), n.caches.Of(ns.Number).Count
 	}
 	return s
 }

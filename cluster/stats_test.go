@@ -36,6 +36,23 @@ func testCacheStats(t *bubble) {
 	if s := nodes[1].Stats().Caches["c"]; s.HitsOwned+s.HitsPeer+s.Misses != 0 || s.Entries != 1 {
 		t.Errorf("the other node has %+v", s)
 	}
+	if err := caches[1].Clear(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if a, b := caches[0].Stats().Generation, caches[1].Stats().Generation; a == 0 || a != b {
+		t.Errorf("after a Clear the generations are %d and %d", a, b)
+	}
+}
+
+func TestRing(t *testing.T) { virtual(t, testRing) }
+
+func testRing(t *bubble) {
+	nodes := startNodes(t, 2, nil)
+	for _, n := range nodes {
+		if ring, want := nodes[0].Ring(), n.Stats().SlotsOwned; len(ring) != 2 || ring[n.Name()] != want {
+			t.Errorf("the ring is %v, want %d slots for %s", ring, want, n.Name())
+		}
+	}
 }
 
 // ownedKey returns a key that a node owns, or one that it does not.
