@@ -25,13 +25,24 @@ func testEvents(t *bubble) {
 	if e := next(); e.Kind != MemberJoined || e.Name != "n2" {
 		t.Errorf("%+v", e)
 	}
+	if e := next(); e.Kind != HandedOver || e.Slots != nodes[1].Stats().SlotsActive {
+		t.Errorf("%+v; the ring is %v", e, nodes[1].Ring())
+	}
 	waitAgreed(t, nodes...)
 	n := startNode(t, "late", nodes, nil)
 	if e := next(); e.Kind != MemberJoined || e.Name != "late" || e.Peer != n.PeerAddr() {
 		t.Errorf("%+v", e)
 	}
+	owned := n.Ring()["late"]
+	if e := next(); e.Kind != HandedOver || e.Slots == 0 || e.Slots >= owned {
+		t.Errorf("%+v; the ring is %v", e, n.Ring())
+	}
+	leaving, _ := n.Events()
 	if err := n.Leave(context.Background()); err != nil {
 		t.Fatal(err)
+	}
+	if e := <-leaving; e.Kind != HandedOver || e.Slots != owned {
+		t.Errorf("the leaving node got %+v, want %d slots", e, owned)
 	}
 	if e := next(); e.Kind != MemberLeft || e.Name != "late" {
 		t.Errorf("%+v", e)

@@ -103,6 +103,7 @@ func (n *Node) open(ctx context.Context) error {
 			n.cfg.stall()
 			n.slots.Tick(n.clock.Uptime())
 			n.members.Tick()
+			n.events.handedOver(n.slots.HandedOver())
 		})
 	})
 	return nil

@@ -81,7 +81,9 @@ func (d *dashboard) record(events <-chan cluster.Event) {
 			if !open {
 				return
 			}
-			d.recorder.event(e)
+			if e.Kind != cluster.HandedOver { // the page lists only events of members
+				d.recorder.event(e)
+			}
 		case <-t.C:
 			s := d.node.Stats()
 			d.recorder.point(d.totals(&s))

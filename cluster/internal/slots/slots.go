@@ -68,6 +68,7 @@ type Slots struct {
 	serving [cache.Slots]atomic.Uint32
 	served  atomic.Int64 // slots that are served here
 	ever    atomic.Bool  // a slot was ever served here
+	moved   atomic.Int64 // slots that went to other owners, see HandedOver
 }
 
 // New returns the slots of a node that has no table yet.

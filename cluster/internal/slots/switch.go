@@ -21,6 +21,7 @@ func (s *Slots) Switch(t *protocol.Table, stranger, forget bool, gone []protocol
 		}
 		c.Switch(t, out)
 	})}
+	self, moved := s.cfg.Protocol.Self, int64(0)
 	o := s.outcomes.Get().(*Outcome)
 	for i := range s.parts {
 		p := &s.parts[i]
@@ -33,7 +34,11 @@ func (s *Slots) Switch(t *protocol.Table, stranger, forget bool, gone []protocol
 			if forget {
 				slot.Forget()
 			}
+			mine := slot.Owner() == self
 			slot.Switch(t, stranger, now, &o.Out)
+			if mine && slot.Owner() != self && slot.Owner() != 0 {
+				moved++
+			}
 			s.update(p, i+j*partCount)
 		}
 		o.findCallers(&p.calls)
@@ -46,6 +51,7 @@ func (s *Slots) Switch(t *protocol.Table, stranger, forget bool, gone []protocol
 			o = s.outcomes.Get().(*Outcome)
 		}
 	}
+	s.moved.Add(moved)
 	return func() {
 		for _, o := range append(outcomes, o) {
 			s.finish(o, s.cfg.Act)
