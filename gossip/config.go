@@ -38,8 +38,9 @@ type Config struct {
 	// Bind is the "host:port" to listen on, with TCP and UDP. Port 0 picks a port that is
 	// free for both. Default: "127.0.0.1:0".
 	Bind string
-	// Advertise is the IP address at which others reach this node. Default: the address in
-	// Bind, which must then name one host.
+	// Advertise is the "ip" or "ip:port" at which others reach this node. No port, or port 0,
+	// means the bound one. Default: the address in Bind, or the host's first private one if
+	// Bind names none.
 	Advertise string
 	// Join names nodes to find: "host", "host:port" or a DNS name with many addresses. The
 	// default port is 7946. The list may contain this node's own address, and names that do
@@ -84,7 +85,7 @@ type Resolver interface {
 // settings is a valid Config with the defaults filled in.
 type settings struct {
 	Config
-	advertise netip.Addr // invalid means the bound address
+	advertise netip.AddrPort // invalid means the bound address
 	seeds     []*seed
 	identity  identity
 }
@@ -117,8 +118,10 @@ func (c Config) check() (settings, error) {
 		s.seeds = append(s.seeds, seed)
 	}
 	if s.Advertise != "" {
-		s.advertise, err = netip.ParseAddr(s.Advertise)
-		if err != nil || s.advertise.Zone() != "" || s.advertise.IsUnspecified() {
+		if s.advertise, err = netip.ParseAddrPort(s.Advertise); err != nil {
+			s.advertise, err = netip.ParseAddrPort(net.JoinHostPort(s.Advertise, "0"))
+		}
+		if a := s.advertise.Addr(); err != nil || a.Zone() != "" || a.IsUnspecified() {
 			return s, fmt.Errorf("gossip: Advertise %q is not the IP address of one host", s.Advertise)
 		}
 	}

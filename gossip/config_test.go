@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/hashicorp/go-sockaddr"
 	"github.com/hashicorp/memberlist"
 )
 
@@ -33,8 +34,6 @@ func TestStartRefuses(t *testing.T) {
 		`99999: invalid port`:                     {ID: "a", Bind: "127.0.0.1:99999"},
 		`Advertise "host" is not the IP address`:  {ID: "a", Advertise: "host"},
 		`Advertise "0.0.0.0" is not the IP addr`:  {ID: "a", Advertise: "0.0.0.0"},
-		`Bind [::]:0: it names no single host`:    {ID: "a", Bind: "[::]:0"},
-		`Bind 0.0.0.0:0: it names no single host`: {ID: "a", Bind: "0.0.0.0:0"},
 		"Bind " + taken.Addr().String() + ": ":    {ID: "a", Bind: taken.Addr().String()},
 		udp.LocalAddr().String() + ": bind: addr": {ID: "a", Bind: udp.LocalAddr().String()},
 		"192.0.2.1":                               {ID: "a", Bind: "192.0.2.1:0"},
@@ -83,6 +82,21 @@ func TestBindByNameAndAdvertise(t *testing.T) {
 	c := start(t, Config{ID: "c", Bind: "[::1]:0", Advertise: "::1"})
 	if !strings.HasPrefix(c.Addr(), "[::1]:") {
 		t.Errorf("it is at %s", c.Addr())
+	}
+}
+
+func TestAdvertisePort(t *testing.T) {
+	if got := start(t, Config{ID: "a", Advertise: "192.0.2.1:7"}).Addr(); got != "192.0.2.1:7" {
+		t.Errorf("it is at %s", got)
+	}
+}
+
+func TestAdvertisePrivateAddress(t *testing.T) {
+	a, err := tryStart(t, Config{ID: "a", Bind: "0.0.0.0:0"})
+	if private, _ := sockaddr.GetPrivateIP(); (private == "") != (err != nil) {
+		t.Errorf("the private address is %q, and Start returns %v", private, err)
+	} else if err == nil && !strings.Contains(a.Addr(), private) {
+		t.Errorf("it is at %s, want %s", a.Addr(), private)
 	}
 }
 

@@ -19,6 +19,8 @@ const (
 	Failed  Kind = "failed"  // it stopped answering
 )
 
+func (k Kind) String() string { return string(k) }
+
 // Member is another node of the cluster.
 type Member struct {
 	ID   string

@@ -135,7 +135,7 @@ func (p *peer) of(id string) string {
 	var kinds []string
 	for _, e := range p.all() {
 		if e.Member.ID == id {
-			kinds = append(kinds, string(e.Kind))
+			kinds = append(kinds, e.Kind.String())
 		}
 	}
 	return strings.Join(kinds, " ")

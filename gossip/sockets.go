@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/go-sockaddr"
 	"github.com/hashicorp/memberlist"
 )
 
@@ -34,9 +36,8 @@ type sockets struct {
 	buf       [longestPacket]byte // for read
 }
 
-// newSockets opens sockets at a host:port. Others reach them at advertise, or if that is not valid
-// at the same address.
-func newSockets(ctx context.Context, bind string, advertise netip.Addr, warn func(error)) (*sockets, error) {
+// newSockets opens sockets at a host:port. See Config.Advertise for advertise.
+func newSockets(ctx context.Context, bind string, advertise netip.AddrPort, warn func(error)) (*sockets, error) {
 	var tcp net.Listener
 	var udp *net.UDPConn
 	for try := 1; udp == nil; try++ {
@@ -54,13 +55,15 @@ func newSockets(ctx context.Context, bind string, advertise netip.Addr, warn fun
 	}
 	_ = udp.SetReadBuffer(packetBuffer) // the system may allow less
 	bound := tcp.Addr().(*net.TCPAddr).AddrPort()
-	if !advertise.IsValid() {
-		advertise = bound.Addr()
+	host, port := cmp.Or(advertise.Addr(), bound.Addr()), cmp.Or(advertise.Port(), bound.Port())
+	if host.IsUnspecified() {
+		private, _ := sockaddr.GetPrivateIP()
+		host, _ = netip.ParseAddr(private) // invalid if there is none
 	}
-	if advertise.IsUnspecified() || advertise.Zone() != "" {
+	if !host.IsValid() || host.Zone() != "" {
 		return nil, errors.Join(errors.New("it names no single host: set Advertise"), tcp.Close(), udp.Close())
 	}
-	s := &sockets{ctx: ctx, tcp: tcp, udp: udp, advertise: netip.AddrPortFrom(advertise, bound.Port()), packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}
+	s := &sockets{ctx: ctx, tcp: tcp, udp: udp, advertise: netip.AddrPortFrom(host, port), packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}
 	s.running.Go(func() { passOn(s.streams, tcp.Accept, warn) }) // ended by Shutdown
 	s.running.Go(func() { passOn(s.packets, s.read, warn) })     // ended by Shutdown
 	return s, nil
