@@ -52,6 +52,7 @@ type message struct {
 	Port, SourcePort             uint16
 	Meta, Vsn, Payload           []byte
 	State, Nodes, UserStateLen   int
+	UserMsgLen                   int
 	Nack, Join                   bool
 	Error                        string
 }
@@ -118,6 +119,13 @@ func checkPacket(b []byte) error {
 
 // checkStream checks the message of a stream, which is a request or an answer.
 func checkStream(b []byte, request bool) error {
+	if request && len(b) > 0 && b[0] == msgUser { // in a stream, a broadcast follows its length
+		head, rest, err := readMessage(b[1:])
+		if err != nil || head.UserMsgLen != len(rest) {
+			return errMalformed
+		}
+		return checkBroadcast(rest)
+	}
 	if request {
 		return check(b, msgPushPull, msgPing)
 	}
@@ -131,7 +139,7 @@ func check(b []byte, kinds ...byte) error {
 		return fmt.Errorf("%w: it starts with %x", errMalformed, b[:min(len(b), 1)])
 	}
 	if b[0] == msgUser {
-		return nil // a broadcast, which is dropped
+		return checkBroadcast(b[1:])
 	}
 	head, rest, err := readMessage(b[1:])
 	for i := 0; i < head.Nodes && err == nil; i++ {
@@ -141,4 +149,11 @@ func check(b []byte, kinds ...byte) error {
 		err = errMalformed
 	}
 	return err
+}
+
+func checkBroadcast(b []byte) error {
+	if len(b) < castHeader || len(b) > castHeader+MaxBroadcast {
+		return errMalformed
+	}
+	return nil
 }

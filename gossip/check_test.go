@@ -20,6 +20,7 @@ func TestCheckRefuses(t *testing.T) {
 	nested := "\x00\x81\xa5SeqNo" + strings.Repeat("\x91", 1<<16)
 	for name, b := range map[string]string{
 		"empty":                     "",
+		"a short broadcast":         "\x0812345678",
 		"compressed":                "\x09\x82\xa4Algo\x00\xa3Buf\xa1x",
 		"encrypted":                 "\x0a\x00\x00\x00\x01x",
 		"compound in compound":      "\x07\x01\x00\x02\x07\x00",
@@ -38,8 +39,15 @@ func TestCheckRefuses(t *testing.T) {
 			t.Errorf("%s: it is let through", name)
 		}
 	}
-	if err := checkStream(nil, true); err == nil {
-		t.Error("an empty stream is let through")
+	for name, b := range map[string]string{
+		"empty":             "",
+		"a short broadcast": "\x08\x81\xaaUserMsgLen\x01x",
+		"a wrong length":    "\x08\x81\xaaUserMsgLen\x01123456789",
+		"a long broadcast":  "\x08\x81\xaaUserMsgLen\xce\x00\x50\x00\x00" + strings.Repeat("x", 5<<20),
+	} {
+		if err := checkStream([]byte(b), true); err == nil {
+			t.Errorf("%s: the stream is let through", name)
+		}
 	}
 }
 

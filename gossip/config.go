@@ -14,12 +14,13 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// The defaults and limits of Config.
+// The defaults and limits of Config and Broadcast.
 const (
-	DefaultBind = "127.0.0.1:0"
-	DefaultPort = 7946                   // of an entry in Config.Join that names none
-	MaxMeta     = memberlist.MetaMaxSize // 512 bytes
-	MaxMembers  = 1024                   // without the node itself; somebody with the secret could invent more
+	DefaultBind  = "127.0.0.1:0"
+	DefaultPort  = 7946                   // of an entry in Config.Join that names none
+	MaxMeta      = memberlist.MetaMaxSize // 512 bytes
+	MaxBroadcast = 4 << 20                // bytes
+	MaxMembers   = 1024                   // without the node itself; somebody with the secret could invent more
 
 	maxID  = 255 // bytes; it travels in packets with the metadata
 	keyLen = 32  // AES-256
@@ -70,6 +71,9 @@ type Config struct {
 	// OnEvent gets the events of other members, one after another. It may call any method but
 	// Close.
 	OnEvent func(Event)
+	// OnMessage gets the broadcasts of other members, one after another, and may keep msg. A
+	// duplicate is unlikely. While it is busy, up to 256 messages or 16 MiB wait. More are dropped.
+	OnMessage func(msg []byte)
 
 	// Transport listens on another network, in simulations. Its Shutdown may be called twice.
 	Transport func(bind string) (memberlist.Transport, error)

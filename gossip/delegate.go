@@ -16,12 +16,6 @@ type delegate Gossip
 // NodeMeta returns this node's metadata.
 func (d *delegate) NodeMeta(int) []byte { return d.meta }
 
-// NotifyMsg drops a broadcast. Only a foreign node sends any.
-func (d *delegate) NotifyMsg([]byte) {}
-
-// GetBroadcasts has nothing to send.
-func (d *delegate) GetBroadcasts(int, int) [][]byte { return nil }
-
 // LocalState returns this node's state for another member.
 func (d *delegate) LocalState(join bool) []byte {
 	if d.cfg.LocalState == nil || !d.use() {

@@ -1,7 +1,8 @@
 // Package gossip knows which nodes are in the cluster. It wraps memberlist in a small
 // interface: nodes find each other, and notice when a member joins, leaves or fails. They can
 // say a few bytes about themselves (Config.Meta), and exchange state from time to time
-// (Config.LocalState and MergeState). The package does not know what the cluster is for.
+// (Config.LocalState and MergeState). Broadcast sends a message to all members.
+// The package does not know what the cluster is for.
 //
 // # The way of a message
 //
@@ -17,6 +18,7 @@
 //   - delegate.go has the methods that memberlist calls.
 //   - events.go keeps the members, also those that failed, and tells OnEvent of changes. If
 //     OnEvent is slow, it gets only the newest event of each member.
+//   - broadcast.go sends broadcasts, passes small ones on, and gives them to OnMessage.
 //   - transport.go stands between memberlist and the network, and sockets.go is the network.
 //   - stream.go is a connection as memberlist sees it, with its encrypted messages.
 //   - keys.go encrypts packets, and proves at the start of a stream that both ends have the same

@@ -21,7 +21,7 @@ type victim struct {
 func victims(f *testing.F) []victim {
 	all := []victim{{identityWith(f), newNetwork(f).host(0)}, {identityWith(f, key(1)), newNetwork(f).host(0)}}
 	for _, v := range all {
-		cfg := Config{ID: "a", Transport: v.h.open, MergeState: func([]byte, bool) {}}
+		cfg := Config{ID: "a", Transport: v.h.open, MergeState: func([]byte, bool) {}, OnMessage: func([]byte) {}}
 		if v.id.secret == 1 {
 			cfg.Keys = [][]byte{key(1)}
 		}
@@ -70,7 +70,7 @@ func FuzzMember(f *testing.F) {
 		"\x07\x01\x00\x02\x08\x01",
 		"\x06\x83\xa5Nodes\x00\xacUserStateLen\x01\xa4Join\xc3x",
 		"\x06\x83\xa5Nodes\x01\xacUserStateLen\x00\xa4Join\xc3\x87\xa4Name\xa1c\xa4Addr\xa4\x0a\x00\x00\x03\xa4Port\x01\xa4Meta\xc0\xabIncarnation\x01\xa5State\x02\xa3Vsn\xa6\x01\x05\x02\x00\x00\x00",
-		"\x08\x81\xaaUserMsgLen\x01x",
+		"\x08\x81\xaaUserMsgLen\x01x", "\x08\x81\xaaUserMsgLen\x0a\xff12345678x",
 		"\x09\x82\xa4Algo\x00\xa3Buf\xa1x",
 		"\x0b\x81\xa5SeqNo\x01",
 		"\x0d\x81\xa5Error\xa1x",

@@ -18,7 +18,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // peer is a node with everything that its callbacks got.
 type peer struct {
 	*Gossip
-	logs *lines
+	logs     *lines
+	messages chan []byte // unbuffered, so OnMessage is busy until the test reads
 
 	mu     sync.Mutex // guards all below
 	events []Event
@@ -37,7 +38,13 @@ func start(t *testing.T, cfg Config) *peer {
 
 func tryStart(t *testing.T, cfg Config) (*peer, error) {
 	t.Helper()
-	p := &peer{logs: &lines{}}
+	p := &peer{logs: &lines{}, messages: make(chan []byte)}
+	cfg.OnMessage = func(msg []byte) {
+		select {
+		case p.messages <- msg:
+		case <-t.Context().Done():
+		}
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.NewTextHandler(p.logs, &slog.HandlerOptions{Level: slog.LevelInfo}))
 	}
