@@ -20,8 +20,8 @@ func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V,
 	if _, ok := c.codec.(jsonCodec[V]); !ok {
 		return 0, errors.New("cluster: Add needs a cache without a Codec")
 	}
-	o, err := c.writing(ctx, codec.KindAdd, key, opts)
-	if err != nil {
+	var o writeOp
+	if err := c.writing(ctx, codec.KindAdd, key, opts, &o); err != nil {
 		return 0, err
 	}
 	o.write.Delta = int64(delta)

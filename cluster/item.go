@@ -63,8 +63,8 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 // tell: when the value was evicted, or a key without a value has moved to another node. Then read
 // again.
 func (c *Cache[V]) SetIf(ctx context.Context, key string, v V, read Version, opts ...SetOption) error {
-	o, err := c.setting(ctx, key, v, opts)
-	if err != nil {
+	var o writeOp
+	if err := c.setting(ctx, key, v, opts, &o); err != nil {
 		return err
 	}
 	o.write.Depends, o.write.On = true, read.on

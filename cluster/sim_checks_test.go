@@ -94,7 +94,8 @@ func (s *faultSim) keepWriting(r *rand.Rand) {
 		}
 		key := fmt.Sprint("keep", i)
 		begun := s.log.now()
-		set, err := a.keep.setting(context.Background(), key, []byte(key), nil)
+		var set writeOp
+		err := a.keep.setting(context.Background(), key, []byte(key), nil, &set)
 		if err != nil {
 			continue
 		}

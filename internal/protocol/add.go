@@ -32,7 +32,7 @@ func fits(e *cache.Entry, delta int64) bool {
 
 // join adds up an Add and those that wait behind it. The number keeps its expiry and its tags.
 func (s *Slot) join(w *write, old *cache.Entry) {
-	c, sum, k := &w.call, *old, s.key(w.call.Ref)
+	c, sum, k := &w.call, *old, s.keys.add(w.call.Ref)
 	count := func(delta int64) []byte {
 		sum.Value = strconv.AppendInt(nil, numberOf(&sum)+delta, 10)
 		return sum.Value

@@ -247,7 +247,7 @@ func (r *runner) fallDue(w *world, st step) {
 // due1 does what is due at the node.
 func (r *runner) due1(n *node, st step) {
 	s := &n.slot
-	k := s.keys[ref]
+	k := s.keys.get(ref)
 	switch st.kind {
 	case lentEnds:
 		for i := range k.leases {
@@ -314,7 +314,7 @@ func (s *Slot) setDeadline(c Call) {
 			s.deferredWrites[i].call.Deadline = now
 		}
 	}
-	if k := s.keys[ref]; k != nil {
+	if k := s.keys.get(ref); k != nil {
 		if k.write != nil && k.write.call.Call == c {
 			k.write.call.Deadline = now
 		}

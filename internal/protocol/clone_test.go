@@ -5,24 +5,16 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-
-	"github.com/peercache/peercache/cache"
 )
-
-// A step of the search works on a copy of the node that it changes. What is
-// never changed once it is made (tables, contents, values) is shared.
 
 // A step of the search changes a copy of the node. The copies share everything that never
 // changes: tables, contents and values.
 func cloneSlot(s *Slot, sh *Shared) Slot {
 	c := *s
 	c.shared = sh
-	c.keys = nil
-	if len(s.keys) > 0 {
-		c.keys = make(map[cache.Ref]*key, len(s.keys))
-		for ref, k := range s.keys {
-			c.keys[ref] = cloneKey(k)
-		}
+	c.keys = keys{}
+	for k := range s.keys.all {
+		*c.keys.add(k.ref) = *cloneKey(k)
 	}
 	c.parked = slices.Clone(s.parked)
 	for i := range c.parked {
@@ -53,7 +45,7 @@ func cloneSlot(s *Slot, sh *Shared) Slot {
 }
 
 func cloneKey(k *key) *key {
-	c := &key{leases: slices.Clone(k.leases), write: cloneWrite(k.write)}
+	c := &key{ref: k.ref, leases: slices.Clone(k.leases), write: cloneWrite(k.write)}
 	for _, w := range k.queue {
 		c.queue = append(c.queue, cloneWrite(w))
 	}

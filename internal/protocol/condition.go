@@ -24,7 +24,7 @@ const clearedFor = 5 * time.Second
 // versions than the answer. So do the writes and loads in flight, which are not visible yet.
 func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 	newest := max(s.shared.Clock.Now(), s.newest(e))
-	if k := s.keys[g.Ref]; k != nil {
+	if k := s.keys.get(g.Ref); k != nil {
 		if k.write != nil && k.write.versioned() {
 			newest = min(newest, k.write.entry.Version-1)
 		}

@@ -133,8 +133,8 @@ func (e *encoder) slot(s *Slot) {
 	}
 	e.bit(s.oldLeasesEnd > now)
 	e.num(s.nonces)
-	e.num(uint64(len(s.keys)))
-	if k := s.keys[ref]; k != nil {
+	e.num(uint64(len(slices.Collect(s.keys.all))))
+	if k := s.keys.get(ref); k != nil {
 		e.key(k)
 	}
 	e.num(uint64(len(s.parked)))

@@ -19,7 +19,7 @@ func (s *Slot) lend(g Get, now time.Duration) bool {
 	if g.Near <= 0 || g.From == s.shared.Self || !slices.Contains(s.table.Active, g.From) || s.leases >= s.shared.MaxLeases {
 		return false
 	}
-	k := s.key(g.Ref)
+	k := s.keys.add(g.Ref)
 	if k.write != nil {
 		return false
 	}
@@ -28,7 +28,7 @@ func (s *Slot) lend(g Get, now time.Duration) bool {
 		return true
 	}
 	if s.shared.Leases.full() {
-		s.tidy(g.Ref, k)
+		s.keys.tidy(k)
 		return false
 	}
 	s.shared.Leases.charge(1)

@@ -119,7 +119,7 @@ func (r *runner) leadAt(w *world, x uint8) (step, bool) {
 			return step{kind: sendOn, x: x, y: uint8(id)}, true
 		}
 	}
-	k := n.slot.keys[ref]
+	k := n.slot.keys.get(ref)
 	for h := range uint8(4) {
 		if h != x && k != nil && k.waitsFor(member(h)) {
 			return step{kind: lentEnds, x: x, y: h}, true

@@ -50,7 +50,7 @@ type Loaded struct {
 // load lets g wait for the key. It joins the load in flight, unless the key was written or
 // its cache cleared since that began.
 func (s *Slot) load(g Get, now time.Duration, out *Out) {
-	k := s.key(g.Ref)
+	k := s.keys.add(g.Ref)
 	if n := len(k.loads); n > 0 {
 		l := k.loads[n-1]
 		current := l.over == 0 && !l.dirty && (l.version == 0 || l.generation == s.shared.Generations.Of(g.Ref.Cache).Count)
@@ -70,7 +70,7 @@ func (s *Slot) load(g Get, now time.Duration, out *Out) {
 	}
 	if s.shared.Writes.full() || len(k.queue) >= s.shared.MaxQueued {
 		out.answer(Answer{Call: g.Call, Status: Overloaded})
-		s.tidy(g.Ref, k)
+		s.keys.tidy(k)
 		return
 	}
 	s.nonces++
@@ -82,7 +82,7 @@ func (s *Slot) load(g Get, now time.Duration, out *Out) {
 
 // refresh gives g the turn to replace a value, unless another reader has it.
 func (s *Slot) refresh(g Get, now time.Duration, out *Out) {
-	k := s.key(g.Ref)
+	k := s.keys.add(g.Ref)
 	if slices.ContainsFunc(k.loads, func(l *load) bool { return l.over == g.Over }) {
 		out.answer(Answer{Call: g.Call, Status: Loading})
 		return
@@ -127,7 +127,7 @@ func (s *Slot) startLoad(w *write, k *key, now time.Duration, out *Out) {
 // after the invalidation. The result of a refresh is a write that depends on the old value.
 func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 	refused := Answer{Call: r.Call, Status: Changed}
-	k := s.keys[r.Ref]
+	k := s.keys.get(r.Ref)
 	l := k.findLoad(r.Turn, r.From)
 	if l == nil || l.over != 0 && r.Err != nil {
 		out.answer(refused)
@@ -165,7 +165,7 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 		}
 		out.answer(a)
 	}
-	s.tidy(r.Ref, k)
+	s.keys.tidy(k)
 }
 
 // storeLoaded writes a loader's result, if it may be kept.
@@ -182,13 +182,13 @@ func (s *Slot) storeLoaded(k *key, l *load, r *Loaded, now time.Duration, out *O
 	w := &write{call: WriteCall{Call: r.Call, Ref: r.Ref, Deadline: r.Deadline}, revokeNonce: l.turn, result: true, entry: e}
 	s.setWrite(k, w)
 	s.replicate(r.Ref, w, now, out)
-	s.step(r.Ref, k, now, out)
+	s.step(k, now, out)
 	return true
 }
 
 // onStillLoading lets a loader keep its turn.
 func (s *Slot) onStillLoading(from Member, m *Message, now time.Duration) {
-	if l := s.keys[m.Ref].findLoad(m.Nonce, from); l != nil {
+	if l := s.keys.get(m.Ref).findLoad(m.Nonce, from); l != nil {
 		l.until = now + turnFor
 	}
 }

@@ -38,7 +38,7 @@ func turn(t *testing.T, out *Out) uint64 {
 // ends reports the result of the loader that has the turn, as call 100.
 func (n *node) ends(turn uint64, r Loaded, out *Out) {
 	r.Call, r.Ref, r.Turn, r.Deadline = 100, ref, turn, never
-	if k := n.slot.keys[ref]; k != nil {
+	if k := n.slot.keys.get(ref); k != nil {
 		for _, l := range k.loads {
 			if l.turn == turn {
 				r.From = l.loader
@@ -326,7 +326,7 @@ func TestRefresh(t *testing.T) {
 				t.Errorf("the entry is %+v, want %d", e, tt.want)
 			}
 			n.slot.Tick(now+turnFor, &out)
-			if n.slot.keys[ref] != nil {
+			if n.slot.keys.get(ref) != nil {
 				t.Error("the turn has not ended")
 			}
 		})

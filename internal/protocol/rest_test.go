@@ -51,7 +51,7 @@ func (r *runner) rest(w *world) string {
 		s := &w.sides[x]
 		if s.get.open && s.load.turn == 0 {
 			busy = true
-			if t := w.nodes[s.get.target]; !t.alive || len(t.slot.keys) == 0 {
+			if t := w.nodes[s.get.target]; !t.alive || t.slot.keys.empty() {
 				return unheard
 			}
 		}

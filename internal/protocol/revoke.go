@@ -79,11 +79,11 @@ func (s *Slot) revoke(w *write, out *Out) {
 }
 
 func (s *Slot) onRevoked(from Member, m *Message, now time.Duration, out *Out) {
-	k := s.keys[m.Ref]
+	k := s.keys.get(m.Ref)
 	if k == nil || k.write == nil || k.write.revokeNonce != m.Nonce || k.write.versioned() {
 		return
 	}
 	s.dropLeases(k, func(l lease) bool { return l.holder == from })
 	k.write.confirm(from)
-	s.step(m.Ref, k, now, out)
+	s.step(k, now, out)
 }

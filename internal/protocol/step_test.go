@@ -217,7 +217,7 @@ func (r *runner) backedUp(w *world) bool {
 // due adds the steps at x that depend on time.
 func (r *runner) due(w *world, x uint8) {
 	s := &w.nodes[x].slot
-	k := s.keys[ref]
+	k := s.keys.get(ref)
 	for h := range uint8(4) {
 		if h != x && k != nil && k.waitsFor(member(h)) && (r.reduces() || !w.nodes[h].hasNear()) {
 			r.add(lentEnds, x, h, nil)
@@ -248,7 +248,7 @@ func (r *runner) repeats(w *world, x uint8) bool {
 	if !w.calm(x) {
 		return false
 	}
-	k := s.keys[ref]
+	k := s.keys.get(ref)
 	writing := k != nil && k.write != nil
 	if writing && k.write.versioned() && len(k.write.wait) > 0 {
 		return true // a backup has refused it
@@ -285,7 +285,7 @@ func (s *Slot) hasCall(c Call) bool {
 			return true
 		}
 	}
-	k := s.keys[ref]
+	k := s.keys.get(ref)
 	if k == nil {
 		return false
 	}
@@ -294,7 +294,7 @@ func (s *Slot) hasCall(c Call) bool {
 
 // loaded reports whether a reader has the turn to load the key.
 func (s *Slot) loaded() bool {
-	k := s.keys[ref]
+	k := s.keys.get(ref)
 	return k != nil && slices.ContainsFunc(k.loads, func(l *load) bool { return l.version != 0 })
 }
 

@@ -179,7 +179,7 @@ func (s *Slot) continueSync(now time.Duration, out *Out) {
 		s.activate(now, out)
 		return
 	}
-	for ref, k := range s.keys {
-		s.step(ref, k, now, out)
+	for k := range s.keys.all {
+		s.step(k, now, out)
 	}
 }

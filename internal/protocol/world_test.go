@@ -214,10 +214,10 @@ func (r *runner) moot(w *world, p *packet) bool {
 			t := n.slot.take
 			return t == nil || t.nonce != m.Nonce || !slices.Contains(t.waiting, member(p.from))
 		case Revoked:
-			k := n.slot.keys[ref]
+			k := n.slot.keys.get(ref)
 			return k == nil || k.write == nil || k.write.revokeNonce != m.Nonce || k.write.versioned()
 		case Replicated:
-			k := n.slot.keys[ref]
+			k := n.slot.keys.get(ref)
 			return k == nil || k.write == nil || k.write.replicateNonce != m.Nonce || !k.write.versioned()
 		case Synced:
 			return n.slot.sync == nil || n.slot.sync.nonce != m.Nonce
@@ -287,7 +287,7 @@ func (r *runner) check(w *world) {
 // miscounts returns what the slot has counted wrong.
 func (s *Slot) miscounts() string {
 	leases, versioned := 0, 0
-	for _, k := range s.keys {
+	for k := range s.keys.all {
 		if k.write != nil && k.write.versioned() {
 			versioned++
 		}

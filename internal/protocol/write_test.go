@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -171,8 +172,8 @@ func TestLostSlotRefusesItsWrites(t *testing.T) {
 		t.Errorf("deletes to send again: %v, want the key", out.Again)
 	}
 	wantStatus(t, &out, map[Call]Status{4: NotExecuted})
-	if n.slot.leases != 0 || len(n.slot.keys) != 0 || n.slot.Active() {
-		t.Errorf("%d leases and %d keys are left", n.slot.leases, len(n.slot.keys))
+	if n.slot.leases != 0 || len(slices.Collect(n.slot.keys.all)) != 0 || n.slot.Active() {
+		t.Errorf("%d leases and %d keys are left", n.slot.leases, len(slices.Collect(n.slot.keys.all)))
 	}
 }
 

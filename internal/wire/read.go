@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 const (
@@ -88,7 +89,7 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 func (c *Conn) handle(f *frame) {
 	switch f.typ {
 	case typeReply:
-		c.deliver(f.id, append(make([]byte, 0, len(f.body)), f.body...), nil)
+		c.deliver(f.id, slices.Clip(bytes.Clone(f.body)), nil)
 	case typeKeepAlive:
 		_ = c.put(0, typeAlive, 0, nil) // if the queue is full, the peer gets other frames, which also show that this side lives
 	case typeAlive:

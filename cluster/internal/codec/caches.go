@@ -3,6 +3,7 @@ package codec
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/ring"
@@ -44,12 +45,15 @@ func (c *coder) ref(r *cache.Ref) {
 		c.named = true
 		c.number, c.keys = c.caches.Find(name, true)
 	}
-	key := c.String()
+	key := Text(c.Bytes())
 	if !c.named || key == "" || len(key) > MaxKey {
 		c.Fail()
 		return
 	}
-	*r = cache.Ref{Hash: c.keys.Hash(key), Cache: c.number, Key: key}
+	if c.last.Cache != c.number || c.last.Key != key {
+		c.last = cache.Ref{Hash: c.keys.Hash(key), Cache: c.number, Key: strings.Clone(key)}
+	}
+	*r = c.last
 }
 
 // known is like ref, but decoding fails if this node has no room for the cache.

@@ -25,6 +25,7 @@ type coder struct {
 	named  bool
 	number uint32 // NoCache: this node has no room for it
 	keys   ring.Hasher
+	last   cache.Ref // the last key that was read. A Replicate has the same one twice.
 }
 
 func writer(b []byte, caches Caches) coder {

@@ -35,6 +35,8 @@ const (
 	offsetBits = counterBits - 1
 	// maxAhead is how far another clock may be ahead and still be followed.
 	maxAhead = time.Hour
+	// maxLead is maxAhead as a difference of versions.
+	maxLead = uint64(maxAhead/time.Millisecond) << counterBits
 	// maxVersion is above every version.
 	maxVersion = 1 << 63
 	// maxPhysical is the latest time that a clock shows, in the year 2109. The
@@ -66,9 +68,7 @@ func Plausible(version uint64) bool {
 func (c *Clock) physical() uint64 { return At(c.Wall()) }
 
 // followed is the highest version that moves the clock.
-func (c *Clock) followed() uint64 {
-	return c.physical() + uint64(maxAhead.Milliseconds())<<counterBits
-}
+func (c *Clock) followed() uint64 { return c.physical() + maxLead }
 
 // Next makes a version above floor. It never returns a version twice. It returns
 // false while no version may be made: see RequireAnnouncements.
@@ -76,15 +76,15 @@ func (c *Clock) Next(floor uint64) (uint64, bool) {
 	if c.required {
 		return c.nextAnnounced(floor)
 	}
-	counter := &c.last
-	if floor >= c.followed() {
+	counter, now := &c.last, c.physical()
+	if floor >= now+maxLead {
 		counter = &c.far
 	}
 	for {
 		last := counter.Load()
 		v := max(last, floor) + 1
 		if counter == &c.last {
-			v = max(v, c.physical()+c.offset)
+			v = max(v, now+c.offset)
 		}
 		if counter.CompareAndSwap(last, v) {
 			return v, true
@@ -102,7 +102,7 @@ func (c *Clock) Present() uint64 { return max(c.physical(), c.Now()) }
 // of the near future. A version that is too far ahead to follow counts as very old.
 func (c *Clock) Age(version uint64) time.Duration {
 	now := c.physical()
-	if version > c.followed() {
+	if version > now+maxLead {
 		version = 0
 	}
 	if version > now {

@@ -15,7 +15,8 @@ const CallsPerProcessor = 1024
 
 // Enter reports whether there is room for a call. If so, Leave must follow.
 func (w *Waiting) Enter() bool {
-	if w.calls.Add(1) <= int64(CallsPerProcessor*runtime.GOMAXPROCS(0)) {
+	// GOMAXPROCS takes the scheduler's lock, so it is asked only when it matters.
+	if n := w.calls.Add(1); n <= CallsPerProcessor || n <= int64(CallsPerProcessor*runtime.GOMAXPROCS(0)) {
 		return true
 	}
 	w.Leave()

@@ -14,6 +14,11 @@ type LocalCall chan protocol.Answer
 // answers to other members, if it is not nil.
 func (s *Server) answer(c slots.Caller, a *protocol.Answer, x *batch) {
 	s.Guard(a)
+	s.deliver(c, a, x)
+}
+
+// deliver is like answer, after the check of the authority.
+func (s *Server) deliver(c slots.Caller, a *protocol.Answer, x *batch) {
 	switch w := c.Waiter.(type) {
 	case LocalCall:
 		w <- *a

@@ -1,8 +1,10 @@
 package server
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -23,7 +25,7 @@ func (s *Server) onGet(from protocol.Member, c *wire.Conn, r wire.Request) error
 	}
 	ns, err := s.namespaceOf(&g)
 	if err == nil {
-		s.answerGet(from, slots.Caller{Waiter: c, Number: r.ID}, ns, &g, g.Key, s.deadlineOf(r))
+		s.answerGet(from, slots.Caller{Waiter: c, Number: r.ID}, ns, &g, g.Key, s.timeFor(r))
 	}
 	return err
 }
@@ -47,18 +49,21 @@ func (s *Server) added(name []byte) (*registry.Namespace, error) {
 }
 
 // answerGet answers a read, without the slot's state machine if it can.
-func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Namespace, g *codec.Get, key []byte, deadline time.Duration) {
+func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Namespace, g *codec.Get, key []byte, atMost time.Duration) {
 	var a protocol.Answer
 	switch {
 	case ns == nil:
 		a = s.UnheardOf(codec.Text(g.Cache), codec.Text(key))
 	case g.Near <= 0 && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
+		s.deliver(c, &a, nil) // ReadMemory has checked the authority
+		return
 	case g.Load && !s.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
 		a.Status = protocol.Unavailable
 	default:
+		now := s.Clock.Uptime()
 		s.Slots.Get(c, protocol.Get{
-			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Over: g.Over, Deadline: deadline,
-		}, s.Clock.Uptime())
+			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Over: g.Over, Deadline: now + atMost,
+		}, now)
 		return
 	}
 	s.answer(c, &a, nil)
@@ -90,12 +95,12 @@ func (s *Server) onWrite(c *wire.Conn, r wire.Request) error {
 	if err != nil {
 		return err
 	}
-	w := req.Call
+	w, now := &req.Call, s.Clock.Uptime()
 	if w.Ref, w.Value, err = s.received(req.Cache, req.Key, w.Value); err != nil {
 		return err
 	}
-	w.Op, w.Deadline = codec.OpOf(r.Kind), s.deadlineOf(r)
-	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, w, s.Clock.Uptime())
+	w.Op, w.Deadline = codec.OpOf(r.Kind), now+s.timeFor(r)
+	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, *w, now)
 	return nil
 }
 
@@ -105,12 +110,12 @@ func (s *Server) onLoaded(from protocol.Member, c *wire.Conn, r wire.Request) er
 	if err != nil {
 		return err
 	}
-	l := req.Result
+	l, now := req.Result, s.Clock.Uptime()
 	if l.Ref, l.Value, err = s.received(req.Cache, req.Key, l.Value); err != nil {
 		return err
 	}
-	l.From, l.Deadline = from, s.deadlineOf(r)
-	s.Slots.Loaded(slots.Caller{Waiter: c, Number: r.ID}, l, s.Clock.Uptime())
+	l.From, l.Deadline = from, now+s.timeFor(r)
+	s.Slots.Loaded(slots.Caller{Waiter: c, Number: r.ID}, l, now)
 	return nil
 }
 
@@ -123,5 +128,5 @@ func (s *Server) received(cacheName, key, value []byte) (cache.Ref, []byte, erro
 	if err != nil {
 		return cache.Ref{}, nil, err
 	}
-	return ns.Ref(string(key)), append(make([]byte, 0, len(value)), value...), nil
+	return ns.Ref(string(key)), slices.Clip(bytes.Clone(value)), nil
 }

@@ -34,11 +34,10 @@ func (s *Server) onGetMany(from protocol.Member, c *wire.Conn, r wire.Request) e
 	if err != nil {
 		return err
 	}
-	deadline := s.deadlineOf(r)
-	deadline -= (deadline-s.Clock.Uptime())/10 + slots.TickEvery // so that a key without an answer does not cost the caller the others
+	atMost := s.timeFor(r)*9/10 - slots.TickEvery // so that a key without an answer does not cost the caller the others
 	m := &manyCall{conn: c, id: r.ID, answers: make([]protocol.Answer, g.Count), missing: g.Count}
 	for i := range uint32(g.Count) {
-		s.answerGet(from, slots.Caller{Waiter: m, Number: i}, ns, &g.Get, g.Keys.Bytes(), deadline)
+		s.answerGet(from, slots.Caller{Waiter: m, Number: i}, ns, &g.Get, g.Keys.Bytes(), atMost)
 	}
 	return nil
 }

@@ -141,12 +141,12 @@ func (s *Server) inBackground(body []byte, answer func(body []byte)) {
 	}
 }
 
-// deadlineOf is when a request is answered at the latest: a little before the caller gives
-// up, so that it learns how far the call came.
-func (s *Server) deadlineOf(r wire.Request) time.Duration {
+// timeFor is how long a request may wait here. It is answered a little before the caller gives
+// up, so that the caller learns how far the call came.
+func (s *Server) timeFor(r wire.Request) time.Duration {
 	t := r.Timeout
 	if t <= 0 || t > s.RequestTimeout {
 		t = s.RequestTimeout
 	}
-	return s.Clock.Uptime() + t - slots.Margin(t)
+	return t - slots.Margin(t)
 }

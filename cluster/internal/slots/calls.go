@@ -53,27 +53,36 @@ func (s *Slots) GiveUp(num int, call protocol.Call) bool {
 	return p.calls.take(call).Waiter != nil
 }
 
-// calls are the callers that wait, by the number of their call. No number is used again, so a
-// late answer finds nobody.
+// calls are the callers that wait. The lower half of a call's number is its place in the list, from 1.
+// The upper half counts the calls at that place, so a late answer finds nobody.
 type calls struct {
-	last protocol.Call
-	open map[protocol.Call]Caller
+	places []place
+	free   []uint32
+}
+
+type place struct {
+	call   protocol.Call
+	caller Caller // zero if the place is free
 }
 
 // add returns a number for a caller.
 func (c *calls) add(caller Caller) protocol.Call {
-	if c.open == nil {
-		c.open = make(map[protocol.Call]Caller)
+	if len(c.free) == 0 {
+		c.places = append(c.places, place{call: protocol.Call(len(c.places) + 1)})
+		c.free = append(c.free, uint32(len(c.places)))
 	}
-	c.last++
-	c.open[c.last] = caller
-	return c.last
+	p := &c.places[c.free[len(c.free)-1]-1]
+	c.free = c.free[:len(c.free)-1]
+	p.caller = caller
+	return p.call
 }
 
 // take returns the caller of that number and forgets it.
-func (c *calls) take(call protocol.Call) Caller {
-	caller := c.open[call]
-	delete(c.open, call)
+func (c *calls) take(call protocol.Call) (caller Caller) {
+	if p := &c.places[uint32(call)-1]; p.call == call {
+		caller, *p = p.caller, place{call: call + 1<<32}
+		c.free = append(c.free, uint32(call))
+	}
 	return caller
 }
 

@@ -1,0 +1,71 @@
+package protocol
+
+import "github.com/peercache/peercache/cache"
+
+// key is what an owner knows of a key besides its entry.
+type key struct {
+	ref    cache.Ref
+	leases []lease
+	write  *write   // in flight
+	queue  []*write // the next ones, in order of arrival
+	loads  []*load  // in flight; the last one takes further readers
+}
+
+// keys are a slot's keys with leases, writes or loads. There are thousands of slots, so most have
+// one such key at most. That one needs no map, which would take half a kilobyte.
+type keys struct {
+	one  *key
+	more map[cache.Ref]*key // nil if empty
+}
+
+func (l *keys) empty() bool { return l.one == nil && l.more == nil }
+
+// get returns a key, or nil.
+func (l *keys) get(ref cache.Ref) *key {
+	if l.one != nil && l.one.ref == ref {
+		return l.one
+	}
+	return l.more[ref]
+}
+
+// add returns a key. It adds an empty one if there is none.
+func (l *keys) add(ref cache.Ref) *key {
+	if k := l.get(ref); k != nil {
+		return k
+	}
+	k := &key{ref: ref}
+	switch {
+	case l.one == nil:
+		l.one = k
+	case l.more == nil:
+		l.more = map[cache.Ref]*key{ref: k}
+	default:
+		l.more[ref] = k
+	}
+	return k
+}
+
+// tidy forgets a key if nothing is known of it.
+func (l *keys) tidy(k *key) {
+	switch {
+	case len(k.leases) > 0 || k.write != nil || len(k.queue) > 0 || len(k.loads) > 0:
+	case l.one == k:
+		l.one = nil
+	case l.more[k.ref] == k:
+		if delete(l.more, k.ref); len(l.more) == 0 {
+			l.more = nil
+		}
+	}
+}
+
+// all yields the keys. The loop may add and remove keys, as with a map.
+func (l *keys) all(yield func(*key) bool) {
+	if l.one != nil && !yield(l.one) {
+		return
+	}
+	for _, k := range l.more {
+		if !yield(k) {
+			return
+		}
+	}
+}
