@@ -58,23 +58,19 @@ func checkJSON(t reflect.Type) error {
 	return nil
 }
 
-// rawBytes and rawString are for values that are bytes already. A decoded value shares the bytes,
-// which never change.
-type (
-	rawBytes  struct{}
-	rawString struct{}
-)
+// rawCodec is for values that are bytes already.
+type rawCodec[V []byte | string] struct{}
 
-func (rawBytes) Append(dst, v []byte) ([]byte, error)         { return append(dst, v...), nil }
-func (rawBytes) Decode(b []byte) ([]byte, error)              { return b, nil }
-func (rawString) Append(dst []byte, v string) ([]byte, error) { return append(dst, v...), nil }
-func (rawString) Decode(b []byte) (string, error) {
-	return unsafe.String(unsafe.SliceData(b), len(b)), nil
-}
+func (rawCodec[V]) Append(dst []byte, v V) ([]byte, error) { return append(dst, v...), nil }
+func (rawCodec[V]) Decode(b []byte) (V, error)             { return rawValue[V](b), nil }
+
+// rawValue returns bytes as a V, which must be []byte or string. A slice begins with the same two
+// words as a string. The value shares the bytes, which never change.
+func rawValue[V any](b []byte) V { return *(*V)(unsafe.Pointer(&b)) }
 
 // defaultCodec returns the codec of a cache that is given none, and whether its values are bytes already.
 func defaultCodec[V any]() (c Codec[V], raw bool) {
-	for _, c := range []any{rawBytes{}, rawString{}} {
+	for _, c := range []any{rawCodec[[]byte]{}, rawCodec[string]{}} {
 		if c, ok := c.(Codec[V]); ok {
 			return c, true
 		}

@@ -29,14 +29,23 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 // get looks into this node's memory first, and then asks the key's owner. With a loader it
 // loads what is not there. *f is zero before.
 func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v V, err error) {
-	ns := c.known()
+	ns := c.namespace()
+	if ns.Number == registry.Unlisted {
+		ns = c.known()
+	}
 	hash := ns.Hasher.Hash(key)
-	if c.n.hit(ns, hash, key, &f.Hit) {
-		if c.plain {
-			return c.codec.Decode(f.Value)
+	switch {
+	case !c.n.hit(ns, hash, key, &f.Hit):
+		if err = c.ask(ctx, ns, hash, key, l, f); err != nil {
+			return v, err
 		}
-	} else if err = c.ask(ctx, ns, hash, key, l, f); err != nil {
-		return v, err
+	case c.plain && !c.raw:
+		if v, ok := f.Decoded.(V); ok {
+			return v, nil
+		}
+	}
+	if c.plain && c.raw {
+		return rawValue[V](f.Value), nil
 	}
 	return c.finish(ctx, hash, key, l, f)
 }
@@ -135,16 +144,16 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 			return nil, err
 		}
 	}
-	got, errs := c.n.readMany(ctx, ns, keys, c.loader)
+	r := c.n.readMany(ctx, ns, keys, c.loader)
 	values := make(map[string]V, len(keys))
 	for i, key := range keys {
-		if errs[i] != nil {
+		if r.errs[i] != nil {
 			continue
 		}
-		v, err := c.finish(ctx, ns.Hasher.Hash(key), key, c.loader, &got[i])
-		if errs[i] = err; err == nil {
+		v, err := c.finish(ctx, r.hashes[i], key, c.loader, &r.got[i])
+		if r.errs[i] = err; err == nil {
 			values[key] = v
 		}
 	}
-	return values, keysError(keys, errs)
+	return values, keysError(keys, r.errs)
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/registry"
@@ -33,12 +34,13 @@ func each(count int, f func(i int)) {
 	_ = g.Wait()
 }
 
-// manyRead is a GetMany on this node. got and errs are beside keys.
+// manyRead is a GetMany on this node. hashes, got and errs are beside keys.
 type manyRead struct {
 	n         *Node
 	namespace *registry.Namespace
 	want      codec.Want
 	keys      []string
+	hashes    []uint64
 	got       []found
 	errs      []error
 }
@@ -49,20 +51,20 @@ type manyRead struct {
 //
 // With a loader, the owners say at once which keys this node is to load. It loads them before
 // it waits for others, so two calls never wait for each other.
-func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader) ([]found, []error) {
+func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader) *manyRead {
 	r := &manyRead{
 		n: n, namespace: ns, want: codec.Want{Near: n.cfg.NearTTL, Load: l != nil},
-		keys: keys, got: make([]found, len(keys)), errs: make([]error, len(keys)),
+		keys: keys, hashes: make([]uint64, len(keys)), got: make([]found, len(keys)), errs: make([]error, len(keys)),
 	}
-	var missing []int // in this node's memory
+	missing := make([]int, 0, len(keys)) // in this node's memory
 	for i, key := range keys {
-		if !n.hit(ns, ns.Hasher.Hash(key), key, &r.got[i].Hit) {
+		if r.hashes[i] = ns.Hasher.Hash(key); !n.hit(ns, r.hashes[i], key, &r.got[i].Hit) {
 			r.got[i] = found{}
 			missing = append(missing, i)
 		}
 	}
 	if len(missing) == 0 {
-		return r.got, r.errs
+		return r
 	}
 	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindGetMany), ns.Name)
 	r.ask(ctx, missing)
@@ -93,7 +95,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 		r.errs[i] = counted(ns, &r.got[i], r.errs[i])
 	}
 	end.with(firstFailure(r.errs))
-	return r.got, r.errs
+	return r
 }
 
 // firstFailure returns an error that is more than a missing value, if there is one.
@@ -108,7 +110,7 @@ func firstFailure(errs []error) error {
 
 // op returns the read of a key.
 func (r *manyRead) op(i int) op {
-	return *reading(r.namespace, r.namespace.Hasher.Hash(r.keys[i]), r.keys[i], r.want)
+	return *reading(r.namespace, r.hashes[i], r.keys[i], r.want)
 }
 
 // ask asks the owners for keys.
@@ -131,7 +133,7 @@ func (r *manyRead) ask(ctx context.Context, keys []int) {
 	view, fenced := r.n.members.View(), r.n.authority.FencedOff()
 	byOwner := make(map[*members.Holder][]int) // nil: those that need a request of their own
 	for _, i := range keys {
-		h := view.Owner(ring.SlotOf(r.namespace.Hasher.Hash(r.keys[i])))
+		h := view.Owner(ring.SlotOf(r.hashes[i]))
 		if h == nil || h.Peer == nil || fenced || r.namespace.Number == registry.Unlisted {
 			h = nil
 		}
@@ -168,7 +170,7 @@ func (r *manyRead) askOwner(ctx context.Context, h *members.Holder, part []int) 
 	now := n.clock.Uptime()
 	*buf = codec.AppendGetMany(*buf, ns.Name, r.want, len(part))
 	for j, i := range part {
-		fills[j] = n.slots.Begin(ns.Ref(r.keys[i]), r.want.Near, now)
+		fills[j] = n.slots.Begin(cache.Ref{Hash: r.hashes[i], Cache: ns.Number, Key: r.keys[i]}, r.want.Near, now)
 		*buf = codec.AppendString(*buf, r.keys[i])
 	}
 	b, err := h.Peer.Call(ctx, codec.KindGetMany, *buf, n.timeout(ctx))
@@ -180,7 +182,7 @@ func (r *manyRead) askOwner(ctx context.Context, h *members.Holder, part []int) 
 		var a protocol.Answer
 		err := n.decodeAnswer(d.Bytes(), &a, h.ID)
 		if err == nil {
-			a.Value = bytes.Clone(a.Value) // keeping it does not keep the whole reply
+			a.Value = slices.Clip(bytes.Clone(a.Value)) // keeping it does not keep the whole reply
 			n.endRead(&fills[j], &a, r.want.Load)
 		}
 		if o := r.op(i); err != nil || o.again(&a, h) {

@@ -105,8 +105,8 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	c.found(n.caches.GetOrUnlisted(name))
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
-		c.plain = c.raw && o.Clone == nil && o.Fresh == 0
 	}
+	c.plain = o.Clone == nil && o.Fresh == 0
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
 	}

@@ -93,7 +93,7 @@ func copyOf[T any](p *T) *T {
 // field, look at all three.
 var known = map[string]string{
 	"Slot":          "table owner backups num epoch backup active drained take sync term made spends known backed taken askers shared copies open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking keys parked",
-	"key":           "leases write queue loads",
+	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
 	"waitFor":       "member until",

@@ -2,7 +2,6 @@
 package latency
 
 import (
-	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -24,7 +23,10 @@ type Histogram struct {
 
 // Add counts a time.
 func (h *Histogram) Add(took time.Duration) {
-	i, _ := slices.BinarySearch(bounds[:], took)
+	i := 0
+	for i < len(bounds) && took > bounds[i] { // most times are in the first bucket
+		i++
+	}
 	h.counts[i].Add(1)
 	h.total.Add(int64(took))
 }

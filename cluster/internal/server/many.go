@@ -35,7 +35,9 @@ func (s *Server) onGetMany(from protocol.Member, c *wire.Conn, r wire.Request) e
 		return err
 	}
 	atMost := s.timeFor(r)*9/10 - slots.TickEvery // so that a key without an answer does not cost the caller the others
-	m := &manyCall{conn: c, id: r.ID, answers: make([]protocol.Answer, g.Count), missing: g.Count}
+	m := s.manyCalls.Get().(*manyCall)
+	m.conn, m.id, m.missing, m.bytes = c, r.ID, g.Count, 0
+	m.answers = append(m.answers, make([]protocol.Answer, g.Count)...)
 	for i := range uint32(g.Count) {
 		s.answerGet(from, slots.Caller{Waiter: m, Number: i}, ns, &g.Get, g.Keys.Bytes(), atMost)
 	}
@@ -63,4 +65,7 @@ func (m *manyCall) answer(s *Server, key uint32, a *protocol.Answer) {
 		*buf = codec.InsertLength(s.appendAnswer(*buf, &m.answers[i]), from)
 	}
 	s.replyWith(m.conn, m.id, *buf)
+	clear(m.answers)
+	m.conn, m.answers = nil, m.answers[:0]
+	s.manyCalls.Put(m)
 }

@@ -64,11 +64,15 @@ type Server struct {
 	buffers   codec.Buffers
 	pieces    codec.Buffers // for the answers to a Copy, which are long
 	batches   sync.Pool     // of *batch
+	manyCalls sync.Pool     // of *manyCall
 	traced    sync.Map      // by tracedRequest: the *tracedStep of a request that has no answer yet
 	slowBytes atomic.Int64  // of the slow requests that have a goroutine
 }
 
 // New returns a server.
 func New(cfg Config) *Server {
-	return &Server{Config: cfg, batches: sync.Pool{New: func() any { return new(batch) }}}
+	s := &Server{Config: cfg}
+	s.batches.New = func() any { return new(batch) }
+	s.manyCalls.New = func() any { return new(manyCall) }
+	return s
 }
