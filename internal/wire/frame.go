@@ -35,42 +35,43 @@ type frame struct {
 	body    []byte
 }
 
-// parseFrame parses the first frame in b and returns its size, or 0 if it is incomplete. A
+// parse reads the first frame in b and returns its size, or 0 if it is incomplete. A
 // longer frame than limit is an error.
-func parseFrame(b []byte, limit int) (f frame, size int, err error) {
+func (f *frame) parse(b []byte, limit int) (size int, err error) {
+	*f = frame{}
 	if len(b) < lengthSize {
-		return f, 0, nil
+		return 0, nil
 	}
 	length := int64(binary.BigEndian.Uint32(b))
 	if length > int64(limit) {
-		return f, 0, tooLong(int(length), limit)
+		return 0, tooLong(int(length), limit)
 	}
 	if length < minLength {
-		return f, 0, fmt.Errorf("%w: frame of %d bytes is shorter than its header", ErrProtocol, length)
+		return 0, fmt.Errorf("%w: frame of %d bytes is shorter than its header", ErrProtocol, length)
 	}
 	f.size = lengthSize + int(length)
 	if len(b) < headSize {
-		return f, 0, nil
+		return 0, nil
 	}
 	f.id, f.typ, f.kind = binary.BigEndian.Uint32(b[4:]), b[8], b[9]
 	if f.typ < typeRequest || f.typ > typeRenewal {
-		return f, 0, fmt.Errorf("%w: frame type %d", ErrProtocol, f.typ)
+		return 0, fmt.Errorf("%w: frame type %d", ErrProtocol, f.typ)
 	}
 	if f.typ == typeRequest && length < minLength+timeoutSize {
-		return f, 0, fmt.Errorf("%w: request of %d bytes is shorter than its header", ErrProtocol, length)
+		return 0, fmt.Errorf("%w: request of %d bytes is shorter than its header", ErrProtocol, length)
 	}
 	if (f.id == 0) != (f.typ != typeRequest && f.typ != typeReply && f.typ != typeFailure) {
-		return f, 0, fmt.Errorf("%w: frame of type %d with id %d", ErrProtocol, f.typ, f.id)
+		return 0, fmt.Errorf("%w: frame of type %d with id %d", ErrProtocol, f.typ, f.id)
 	}
 	if len(b) < f.size {
-		return f, 0, nil
+		return 0, nil
 	}
 	f.body = b[headSize:f.size:f.size]
 	if f.typ == typeRequest {
 		f.timeout = time.Duration(binary.BigEndian.Uint32(f.body)) * time.Microsecond
 		f.body = f.body[timeoutSize:]
 	}
-	return f, f.size, nil
+	return f.size, nil
 }
 
 func appendHead(b []byte, length int, id uint32, typ, kind byte) []byte {

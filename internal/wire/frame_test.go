@@ -35,7 +35,7 @@ func TestParseFrame(t *testing.T) {
 		{"one-way with a number", appendFrame(nil, 1, typeOneWay, 0, nil), 0, ErrProtocol, "id 1"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			_, size, err := parseFrame(test.in, 1024)
+			size, err := new(frame).parse(test.in, 1024)
 			if size != test.size || !errors.Is(err, test.err) || (err == nil) != (test.err == nil) {
 				t.Fatalf("size %d and error %v, not %d and %v", size, err, test.size, test.err)
 			}
@@ -44,7 +44,8 @@ func TestParseFrame(t *testing.T) {
 			}
 		})
 	}
-	f, _, _ := parseFrame(request, 1024)
+	var f frame
+	_, _ = f.parse(request, 1024)
 	if f.id != 7 || f.typ != typeRequest || f.kind != 3 || f.timeout != 1500*time.Microsecond || string(f.body) != "body" {
 		t.Fatalf("got %+v", f)
 	}
@@ -117,7 +118,8 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		rest := b
 		for {
-			fr, size, err := parseFrame(rest, MinMaxFrame)
+			var fr frame
+			size, err := fr.parse(rest, MinMaxFrame)
 			if size == 0 || err != nil {
 				break
 			}

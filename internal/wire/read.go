@@ -20,8 +20,9 @@ func (c *Conn) read() error {
 	var long bytes.Buffer // for frames that do not fit into in; kept while they keep coming
 	for {
 		b, _ := in.Peek(in.Buffered())
-		f, size, err := parseFrame(b, c.set.MaxFrame)
-		for ; size > 0; f, size, err = parseFrame(b, c.set.MaxFrame) {
+		var f frame
+		size, err := f.parse(b, c.set.MaxFrame)
+		for ; size > 0; size, err = f.parse(b, c.set.MaxFrame) {
 			c.handle(&f)
 			b = b[size:]
 		}
@@ -72,8 +73,8 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 		if _, err := io.CopyN(long, in, int64(f.size)); err != nil {
 			return err
 		}
-		whole, _, _ := parseFrame(long.Bytes(), f.size) // its head was checked before
-		c.handle(&whole)
+		_, _ = f.parse(long.Bytes(), f.size) // its head was checked before
+		c.handle(f)
 		return nil
 	}
 	_, _ = in.Discard(headSize)

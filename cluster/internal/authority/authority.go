@@ -50,14 +50,11 @@ func New(quorum int, clock *hlc.Clock, wantVersion func()) *Authority {
 
 // MayAnswer reports whether this node may answer from its own memory with what it has read
 // there before this call.
-func (a *Authority) MayAnswer() bool { return a.MayAnswerAt(0) }
+func (a *Authority) MayAnswer() bool { return a.MayAnswerAt(a.clock.Uptime()) }
 
 // MayAnswerAt is MayAnswer with a reading of the clock that was taken after the answer was
-// read from memory; zero: read it now.
+// read from memory.
 func (a *Authority) MayAnswerAt(at time.Duration) bool {
-	if at == 0 {
-		at = a.clock.Uptime()
-	}
 	return int64(at) < a.until.Load()
 }
 

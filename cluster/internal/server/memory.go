@@ -17,11 +17,16 @@ func (s *Server) ReadMemory(ns *registry.Namespace, hash uint64, key string, hit
 	slot := ring.SlotOf(hash)
 	before := s.Slots.Serving(slot)
 	if before&1 == 1 { // odd: served here
-		ok := s.Store.Get(cache.Owned, hash, ns.Number, key, hit)
-		return ok && s.Slots.Serving(slot) == before && s.Authority.MayAnswerAt(hit.At)
+		if !s.Store.Get(cache.Owned, hash, ns.Number, key, hit) || s.Slots.Serving(slot) != before {
+			return false
+		}
+	} else if s.NearTTL <= 0 || !s.Store.Get(cache.Near, hash, ns.Number, key, hit) {
+		return false
 	}
-	ok := s.NearTTL > 0 && s.Store.Get(cache.Near, hash, ns.Number, key, hit)
-	return ok && s.Authority.MayAnswerAt(hit.At)
+	if hit.At == 0 { // the store did not need the time
+		hit.At = s.Clock.Uptime()
+	}
+	return s.Authority.MayAnswerAt(hit.At)
 }
 
 // owned answers a read of another member that wants no near copy, if the value is here.
@@ -35,7 +40,7 @@ func (s *Server) owned(ns *registry.Namespace, key string, a *protocol.Answer) b
 		Status: protocol.Found, Value: hit.Value, Version: hit.Version, Count: gen.Count, Generation: gen,
 	}
 	if hit.Expires != 0 {
-		a.Left = max(hit.Expires-s.Clock.Uptime(), 1)
+		a.Left = max(hit.Expires-hit.At, 1)
 	}
 	return true
 }
