@@ -83,17 +83,13 @@ func (e *events) tell(ev Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for ch := range e.listeners {
-		for told := false; !told; {
+		if len(ch) == cap(ch) {
 			select {
-			case ch <- ev:
-				told = true
-			default:
-				select {
-				case <-ch: // the oldest
-				default:
-				}
+			case <-ch: // the oldest
+			default: // the listener was faster
 			}
 		}
+		ch <- ev // only tell sends, with mu held, so there is room
 	}
 }
 

@@ -21,12 +21,6 @@ type Item[V any] struct {
 	Source  Source
 }
 
-// noVersion is the version of a miss about which nothing is known. A write that depends on it is
-// refused.
-func noVersion(n *Node) Version {
-	return Version{protocol.Basis{Owner: n.id, Taken: math.MaxUint64}}
-}
-
 // Read is like Get, and also returns the version of the key, when the value expires, and where
 // it came from. If there is no value, it returns ErrNotFound and an Item with a Version.
 func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
@@ -53,7 +47,8 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 		item.Expires = time.Now().Add(f.Expires - c.n.clock.Uptime())
 	}
 	if item.Version == (Version{}) {
-		item.Version = noVersion(c.n)
+		// Nothing is known about this miss. The owner refuses a write that depends on this version.
+		item.Version = Version{protocol.Basis{Owner: c.n.id, Taken: math.MaxUint64}}
 	}
 	return item, err
 }

@@ -46,8 +46,8 @@ func (n *Node) Members() []Member {
 func (n *Node) Ring() map[string]int {
 	v, counts := n.members.View(), make(map[string]int)
 	for slot := range cache.Slots {
-		if h := v.Ring.Holders(slot); len(h) > 0 {
-			counts[v.Holders[h[0]].Name]++
+		if owner := v.Owner(slot); owner != nil {
+			counts[owner.Name]++
 		}
 	}
 	return counts

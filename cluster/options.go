@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,9 +94,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 			return nil, err
 		}
 	}
-	if o.LoadTimeout == 0 {
-		o.LoadTimeout = DefaultLoadTimeout
-	}
+	o.LoadTimeout = cmp.Or(o.LoadTimeout, DefaultLoadTimeout)
 	if own := reflect.TypeFor[V](); own != reflect.TypeFor[[]byte]() {
 		if other, open := n.types.LoadOrStore(name, own); open && other != own {
 			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)

@@ -57,13 +57,8 @@ type Held struct {
 func (n *Node) Where(cacheName, key string) Where {
 	hash := ring.NewHasher(cacheName).Hash(key)
 	w := Where{Slot: ring.SlotOf(hash), Backups: []string{}}
-	v := n.members.View()
-	for i, o := range v.Ring.Holders(w.Slot) {
-		if i == 0 {
-			w.Owner = v.Holders[o].Name
-		} else {
-			w.Backups = append(w.Backups, v.Holders[o].Name)
-		}
+	if holders := n.Holders(w.Slot); len(holders) > 0 {
+		w.Owner, w.Backups = holders[0], holders[1:]
 	}
 	w.Serving = n.slots.Serving(w.Slot)&1 == 1
 	ns := n.caches.Get(cacheName)

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 )
@@ -95,9 +96,5 @@ func (c *collector) charted(m *member) bool {
 func (c *collector) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for name, m := range c.members {
-		if time.Since(m.answered) > kept {
-			delete(c.members, name)
-		}
-	}
+	maps.DeleteFunc(c.members, func(_ string, m *member) bool { return time.Since(m.answered) > kept })
 }

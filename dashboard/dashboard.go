@@ -25,6 +25,7 @@ package dashboard
 //   - sampler.go looks for stale reads. register.go knows which answers are stale.
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -50,9 +51,7 @@ type Options struct {
 // New returns the dashboard of a node. It works under any path that ends with a slash. All that it
 // starts ends when the node is closed.
 func New(n *cluster.Node, o Options) http.Handler {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	probes, err := cluster.NewCache(n, probeCache, cluster.Options[int]{TTL: probeTTL})
 	if err != nil { // only if there is no node
 		panic(err)

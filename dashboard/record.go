@@ -85,8 +85,7 @@ func (d *dashboard) record(events <-chan cluster.Event) {
 				d.recorder.event(e)
 			}
 		case <-t.C:
-			s := d.node.Stats()
-			d.recorder.point(d.totals(&s))
+			d.recorder.point(d.totals())
 			d.collector.forget()
 		}
 	}
@@ -120,7 +119,8 @@ func (r *recorder) point(now point) {
 }
 
 // totals returns what the node has counted since its start.
-func (d *dashboard) totals(s *cluster.Stats) point {
+func (d *dashboard) totals() point {
+	s := d.node.Stats()
 	gets := s.Latency["get"]
 	t := point{
 		at: float64(time.Now().UnixMilli()), memory: float64(s.Store.Bytes), asked: float64(gets.Count), waited: gets.Seconds * 1e3,

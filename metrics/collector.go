@@ -27,11 +27,11 @@ func NewCollector(node *cluster.Node) *Collector { return &Collector{node: node}
 
 // Describe implements prometheus.Collector.
 func (c *Collector) Describe(descs chan<- *prometheus.Desc) {
-	for i := range ofCaches {
-		descs <- ofCaches[i].desc
+	for _, f := range ofCaches {
+		descs <- f.desc
 	}
-	for i := range ofNode {
-		descs <- ofNode[i].desc
+	for _, f := range ofNode {
+		descs <- f.desc
 	}
 	for _, d := range others {
 		descs <- d
@@ -42,8 +42,8 @@ func (c *Collector) Describe(descs chan<- *prometheus.Desc) {
 func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	s := c.node.Stats()
 	c.collectCaches(s.Caches, out)
-	for i := range ofNode {
-		out <- prometheus.MustNewConstMetric(ofNode[i].desc, ofNode[i].kind, ofNode[i].value(&s))
+	for _, f := range ofNode {
+		out <- prometheus.MustNewConstMetric(f.desc, f.kind, f.value(&s))
 	}
 	c.collectNode(&s, out)
 	collectPeers(s.Peers, out)
@@ -69,17 +69,17 @@ func (c *Collector) collectCaches(all map[string]cluster.CacheStats, out chan<- 
 }
 
 func (c *Collector) collectNode(s *cluster.Stats, out chan<- prometheus.Metric) {
-	out <- prometheus.MustNewConstMetric(info, prometheus.GaugeValue, 1, valid(s.Name))
-	out <- prometheus.MustNewConstMetric(ready, prometheus.GaugeValue, number(c.node.Ready() == nil))
+	out <- prometheus.MustNewConstMetric(info, gauge, 1, valid(s.Name))
+	out <- prometheus.MustNewConstMetric(ready, gauge, number(c.node.Ready() == nil))
 	states := map[string]int{"joining": 0, "alive": 0, "leaving": 0, "dead": 0}
 	for _, m := range c.node.Members() {
 		states[m.State]++
 	}
 	for state, count := range states {
-		out <- prometheus.MustNewConstMetric(members, prometheus.GaugeValue, float64(count), state)
+		out <- prometheus.MustNewConstMetric(members, gauge, float64(count), state)
 	}
 	for kind, count := range s.Messages {
-		out <- prometheus.MustNewConstMetric(messages, prometheus.CounterValue, float64(count), kind)
+		out <- prometheus.MustNewConstMetric(messages, counter, float64(count), kind)
 	}
 	out <- histogram(revocations, &s.Revocations)
 	for kind, l := range s.Latency {
@@ -95,10 +95,10 @@ func collectPeers(peers map[string]cluster.PeerStats, out chan<- prometheus.Metr
 			continue
 		}
 		seen[label] = true
-		out <- prometheus.MustNewConstMetric(peerConnected, prometheus.GaugeValue, number(p.Connected), label)
-		out <- prometheus.MustNewConstMetric(peerRelayed, prometheus.GaugeValue, number(p.Relayed), label)
-		out <- prometheus.MustNewConstMetric(peerFailures, prometheus.CounterValue, float64(p.Failures), label)
-		out <- prometheus.MustNewConstMetric(peerQueued, prometheus.GaugeValue, float64(p.Queued), label)
+		out <- prometheus.MustNewConstMetric(peerConnected, gauge, number(p.Connected), label)
+		out <- prometheus.MustNewConstMetric(peerRelayed, gauge, number(p.Relayed), label)
+		out <- prometheus.MustNewConstMetric(peerFailures, counter, float64(p.Failures), label)
+		out <- prometheus.MustNewConstMetric(peerQueued, gauge, float64(p.Queued), label)
 		out <- histogram(peerReads, &p.Reads, label)
 	}
 }

@@ -33,9 +33,8 @@ func parseConfig(args []string, env func(string) string) (config, error) {
 	fs.SetOutput(io.Discard) // the caller prints errors, in one line
 	var c config
 	options := c.options()
-	values := make([]*string, len(options))
-	for i, o := range options {
-		values[i] = fs.String(o.flag, o.defaultValue, o.help)
+	for _, o := range options {
+		fs.String(o.flag, o.defaultValue, o.help)
 	}
 	version := fs.Bool("version", false, "")
 	switch err := fs.Parse(args); {
@@ -50,8 +49,8 @@ func parseConfig(args []string, env func(string) string) (config, error) {
 	}
 	given := make(map[string]bool)
 	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
-	for i, o := range options {
-		value, from := *values[i], "-"+o.flag
+	for _, o := range options {
+		value, from := fs.Lookup(o.flag).Value.String(), "-"+o.flag
 		if v := env(o.variable()); !given[o.flag] && v != "" {
 			value, from = v, o.variable()
 		}

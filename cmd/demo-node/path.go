@@ -3,6 +3,7 @@ package main
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -59,10 +60,8 @@ var routes = map[string]map[string]handler{
 func find(segments []string) (map[string]handler, []string, error) {
 	for path, handlers := range routes {
 		if args, ok := match(strings.Split(path, "/"), segments); ok {
-			for _, arg := range args {
-				if arg == "" { // an empty key must not mean the whole cache
-					return nil, nil, badRequest("a part of the path is empty: want /" + path)
-				}
+			if slices.Contains(args, "") { // an empty key must not mean the whole cache
+				return nil, nil, badRequest("a part of the path is empty: want /" + path)
 			}
 			return handlers, args, nil
 		}

@@ -10,7 +10,7 @@ import (
 
 // splitAt cuts the network between the first nodes and the rest. Afterwards all nodes must
 // agree. A key that only one side called must be as that side left it, also if it was
-// deleted. See sides.
+// deleted. See split.go in package fleet.
 func splitAt(at int, duration []time.Duration) func(context.Context, *lab) {
 	return func(ctx context.Context, l *lab) {
 		defer l.Stop()

@@ -34,7 +34,7 @@ func (st *story) get(ctx context.Context, n *fleet.Node, path string, value []by
 
 // find reads a session that must be as it was written.
 func (st *story) find(ctx context.Context, n *fleet.Node, s shopSession) fleet.Reply {
-	return st.get(ctx, n, sessionsPath+"/"+s.token, s.doc)
+	return st.get(ctx, n, s.path(), s.doc)
 }
 
 // miss reads a key that must not be found.

@@ -17,10 +17,10 @@ func (st *story) logout(ctx context.Context) {
 	for _, n := range st.nodes[:2] { // gives both a copy that the logout must remove
 		st.s.line(n.Name, "read it", "found", st.find(ctx, n, gone).Took)
 	}
-	st.s.line("n3", "delete it", "done", st.remove(ctx, st.nodes[2], sessionsPath+"/"+gone.token))
+	st.s.line("n3", "delete it", "done", st.remove(ctx, st.nodes[2], gone.path()))
 	st.when = "after a logout on n3: "
 	for _, n := range st.nodes {
-		st.s.line(n.Name, "read it", "not found", st.miss(ctx, n, sessionsPath+"/"+gone.token))
+		st.s.line(n.Name, "read it", "not found", st.miss(ctx, n, gone.path()))
 	}
 	for _, s := range st.sessions {
 		if s.token != gone.token {
@@ -89,7 +89,7 @@ func (st *story) clear(ctx context.Context) {
 		begin := time.Now()
 		st.when = "after a clear on n2: "
 		for _, s := range st.sessions {
-			st.miss(ctx, n, sessionsPath+"/"+s.token)
+			st.miss(ctx, n, s.path())
 		}
 		took := time.Since(begin)
 		st.when = "after the clear of another cache: "

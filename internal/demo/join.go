@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/fleet"
@@ -81,7 +82,7 @@ func (st *story) join(ctx context.Context, name, did string) *fleet.Node {
 	begin := time.Now()
 	n, err := st.p.Start(ctx, name, st.nodes)
 	st.must(err)
-	st.nodes = append(st.nodes[:len(st.nodes):len(st.nodes)], n)
+	st.nodes = append(slices.Clip(st.nodes), n)
 	st.c.AwaitReady(ctx, st.nodes)
 	s, err := st.c.Slots(ctx, n)
 	st.must(err)

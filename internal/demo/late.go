@@ -17,7 +17,7 @@ func (st *story) bringBack(ctx context.Context) {
 	}
 	begin := time.Now()
 	for _, n := range st.nodes {
-		st.miss(ctx, n, sessionsPath+"/"+gone.token)
+		st.miss(ctx, n, gone.path())
 	}
 	st.s.line("", "read it on all nodes", "not found", time.Since(begin))
 }

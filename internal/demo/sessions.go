@@ -18,6 +18,8 @@ type shopSession struct {
 	doc   []byte // the JSON
 }
 
+func (s shopSession) path() string { return sessionsPath + "/" + s.token }
+
 // readSessions reads the sessions of a shop. They end on fixed dates, so it moves the dates
 // of all by the same number of days, so that none ends before tomorrow. Everything else
 // stays as it is.

@@ -26,12 +26,10 @@ func keepUp(ctx context.Context, s *screen, f *fleet.Fleet) {
 	s.text(fmt.Sprintf("Crash a node:   kill -9 %d", st.nodes[2].Process.Pid))
 	s.text("In a browser:   " + s.in(bold, st.nodes[0].URL+"/"))
 	parent := os.Getppid()
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
 	for ctx.Err() == nil && os.Getppid() == parent && len(st.nodes) > 0 {
 		select {
 		case <-ctx.Done():
-		case <-tick.C:
+		case <-time.After(200 * time.Millisecond):
 		}
 		st.nodes = slices.DeleteFunc(st.nodes, func(n *fleet.Node) bool {
 			select {

@@ -66,16 +66,12 @@ func New(ctx context.Context, goTool string) (*Fleet, error) {
 		return nil, err
 	}
 	f := &Fleet{dir: dir, Program: filepath.Join(dir, "demo-node"), SecretFile: filepath.Join(dir, "secret"), secret: wire.NewSecret()}
-	err = os.WriteFile(f.SecretFile, []byte(f.secret), 0o600)
-	if err == nil {
-		var out []byte
-		out, err = exec.CommandContext(ctx, goTool, "build", "-o", f.Program, "github.com/peercache/peercache/cmd/demo-node").CombinedOutput()
-		if err != nil {
-			err = fmt.Errorf("building cmd/demo-node: %w\n%s", err, bytes.TrimSpace(out))
-		}
-	}
-	if err != nil {
+	if err := os.WriteFile(f.SecretFile, []byte(f.secret), 0o600); err != nil {
 		return nil, errors.Join(err, f.Close())
+	}
+	out, err := exec.CommandContext(ctx, goTool, "build", "-o", f.Program, "github.com/peercache/peercache/cmd/demo-node").CombinedOutput()
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("building cmd/demo-node: %w\n%s", err, bytes.TrimSpace(out)), f.Close())
 	}
 	return f, nil
 }

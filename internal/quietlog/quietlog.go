@@ -5,6 +5,7 @@ package quietlog
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 )
@@ -80,7 +81,7 @@ type limits struct {
 
 	mu     sync.Mutex // guards all below
 	kinds  map[string]*kind
-	forgot time.Time // when forget last ran
+	forgot time.Time // when admit last dropped the old kinds
 }
 
 type kind struct {
@@ -94,7 +95,8 @@ func (l *limits) admit(name string, now time.Time) (skipped int, ok bool) {
 	defer l.mu.Unlock()
 	if l.kinds[name] == nil && len(l.kinds) >= maxKinds {
 		if now.Sub(l.forgot) >= l.every {
-			l.forget(now)
+			l.forgot = now
+			maps.DeleteFunc(l.kinds, func(_ string, k *kind) bool { return now.Sub(k.since) >= l.every })
 		}
 		if len(l.kinds) >= maxKinds {
 			name = ""
@@ -115,14 +117,4 @@ func (l *limits) admit(name string, now time.Time) (skipped int, ok bool) {
 	}
 	k.written++
 	return skipped, true
-}
-
-// forget drops the kinds that have had no line for a while.
-func (l *limits) forget(now time.Time) {
-	l.forgot = now
-	for name, k := range l.kinds {
-		if now.Sub(k.since) >= l.every {
-			delete(l.kinds, name)
-		}
-	}
 }

@@ -112,7 +112,7 @@ func (c *conn) Write(b []byte) (int, error) {
 			return done, nil
 		default:
 			if k := min(len(b)-done, c.room(), maxSegment); k > 0 {
-				c.send(segment{data: append([]byte(nil), b[done:done+k]...)})
+				c.send(segment{data: slices.Clone(b[done : done+k])})
 				done += k
 				continue
 			}
@@ -258,8 +258,7 @@ func (c *conn) setDeadline(by *time.Time, t time.Time) error {
 }
 
 func (c *conn) opError(op string, err error) error {
-	var no syscall.Errno
-	if errors.As(err, &no) {
+	if errors.As(err, new(syscall.Errno)) {
 		err = os.NewSyscallError(op, err)
 	}
 	return &net.OpError{Op: op, Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: err}

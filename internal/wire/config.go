@@ -98,9 +98,7 @@ func (c Config) withDefaults() (*Config, error) {
 	if c.Dial == nil {
 		c.Dial = new(net.Dialer).DialContext
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	c.Logger = quietlog.New(c.Logger, 10, quietlog.Message)
 	return &c, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -36,10 +37,7 @@ func (c *Contents) Fetch(f protocol.Fetch) {
 				return
 			}
 			c.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-			}
+			tasks.Sleep(ctx, pause)
 		}
 	})
 }

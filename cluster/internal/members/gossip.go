@@ -60,18 +60,12 @@ func (m *Members) hear(e gossip.Event) {
 		return
 	}
 	rec.Gossip = e.Member.Addr
-	switch e.Kind {
-	case gossip.Joined, gossip.Updated:
-		m.Heard(roster.FromGossip, rec)
-	case gossip.Left: // anybody can say so: only the record is signed
-		if rec.State == roster.Left {
-			m.Heard(roster.FromGossip, rec)
-			return
-		}
+	// Anybody can say that a member has left: only the record is signed.
+	if e.Kind == gossip.Failed || e.Kind == gossip.Left && rec.State != roster.Left {
 		m.confirmDead(rec.ID)
-	case gossip.Failed:
-		m.confirmDead(rec.ID)
+		return
 	}
+	m.Heard(roster.FromGossip, rec)
 }
 
 // OnGossipState takes in what a neighbour tells by gossip: how often caches were cleared, and

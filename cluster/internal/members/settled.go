@@ -38,13 +38,9 @@ func (m *Members) othersSettled(ctx context.Context) bool {
 func (m *Members) OnSettled(_ protocol.Member, body []byte) ([]byte, error) {
 	d := codec.NewDecoder(body)
 	digest := d.Uint64()
-	return peers.Say(m.settled(digest)), d.Err()
-}
-
-func (m *Members) settled(digest uint64) bool {
 	m.mu.Lock() // no slot is between two tables
 	defer m.mu.Unlock()
-	return m.View().Table.Digest == digest && m.complete()
+	return peers.Say(m.View().Table.Digest == digest && m.complete()), d.Err()
 }
 
 // complete reports whether this node serves and backs up all that its table gives it. The caller

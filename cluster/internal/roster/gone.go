@@ -50,10 +50,9 @@ func (g *departed) departure() Departure {
 	return d
 }
 
-// drop removes a member; how gives the reason.
-func (r *Roster) drop(now time.Duration, o *other, how departed) {
+// drop removes a member; g gives the reason.
+func (r *Roster) drop(now time.Duration, o *other, g departed) {
 	delete(r.others, o.ID)
-	g := how
 	g.Record, g.drops, g.replaced = o.Record, o.drops, r.runsAgain(&o.Record)
 	if o.InTable() {
 		if !g.ended {

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // A member that was lost may be alive, and come back without having heard what was
@@ -72,11 +74,7 @@ func (r *Roster) setKeepDeletions(now time.Duration) {
 // OthersMiss takes in the members that another node misses, except those that this node
 // knows more about.
 func (r *Roster) OthersMiss(now time.Duration, list []Absence) {
-	for id, a := range r.missing {
-		if now >= a.Until {
-			delete(r.missing, id)
-		}
-	}
+	maps.DeleteFunc(r.missing, func(_ protocol.Member, a Absence) bool { return now >= a.Until })
 	for _, a := range list {
 		known := a.ID == r.self.ID || r.others[a.ID] != nil || r.gone[a.ID] != nil || r.runsAgain(&a.Record)
 		if known || len(r.missing) >= MaxMissing {
@@ -94,11 +92,7 @@ func (r *Roster) found(rec *Record) {
 	for _, g := range r.gone {
 		g.replaced = g.replaced || rec.replaces(&g.Record)
 	}
-	for id, a := range r.missing {
-		if id == rec.ID || rec.replaces(&a.Record) {
-			delete(r.missing, id)
-		}
-	}
+	maps.DeleteFunc(r.missing, func(id protocol.Member, a Absence) bool { return id == rec.ID || rec.replaces(&a.Record) })
 }
 
 // runsAgain reports whether another process of a member's name runs at its address.
