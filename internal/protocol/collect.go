@@ -31,7 +31,9 @@ func (s *Slot) collect(out *Out) {
 		mem.DropSlot(s.num, cache.OwnedOnly)
 		return
 	}
-	for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
+	items := mem.AppendSlot(nil, s.num, cache.OwnedOnly)
+	own.shrunk = len(items) < int(own.Have.Count)
+	for _, it := range items {
 		t.noteEntry(own, it.Ref.Hash, it.Entry.Version, it.Entry.Tombstone)
 	}
 	// Read the floor after the contents. The grant may have the higher floor of an equal copy.
@@ -134,7 +136,7 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 	m.Floor = max(m.Floor, p.Floor)
 	if f.All {
 		g := t.giver(f.From)
-		g.risen = g.risen || risen
+		g.shrunk = g.tally(p) || risen || g.shrunk
 		s.merge(g, p.Items, now)
 	} else {
 		// Old versions of changed entries go first, because the new ones may not fit.

@@ -18,6 +18,7 @@
 //     count, fetches them and merges them.
 //   - sync.go: It brings its backups up to date. Only then does it serve the slot, and the
 //     other members drop their copies.
+//   - keys.go: The owner keeps a record of each key with leases, writes or loads.
 //   - get.go, lease.go, fill.go: A read may get a lease. Then the reader keeps a near copy,
 //     unless the key was revoked before the answer arrived.
 //   - write.go, revoke.go, version.go, backup.go: A write revokes all leases, takes its version and

@@ -34,6 +34,21 @@ func (t *take) noteEntry(g *grant, hash, version uint64, tombstone bool) {
 	t.newestEntries[hash] = x
 }
 
+// tally counts the entries of a piece, and reports whether the whole copy has fewer than its grant.
+// The floor need not show such a loss: another key may have raised it higher before.
+//
+// Pieces come in the order of the hashes, but a fetch that fails starts again.
+func (g *grant) tally(p *Piece) (fewer bool) {
+	first, counted := g.fetched == 0, g.highest
+	for i := range p.Items {
+		if hash := p.Items[i].Ref.Hash; first || hash > counted {
+			g.fetched++
+			g.highest = max(g.highest, hash)
+		}
+	}
+	return p.Last && g.fetched < uint64(g.Have.Count)
+}
+
 // dropDoubted drops the entries that another lineage may have deleted. It also drops an
 // entry if a newer one of its key was evicted during the merge. A tombstone replaces it,
 // and keeps out older entries of a third copy.
@@ -78,5 +93,5 @@ func (s *Slot) admits(it *Item) bool {
 func (t *take) doubts(g *grant, x *newestEntry) bool {
 	lacks := x.copies&g.bit == 0
 	has := func(h grant) bool { return h.Term == g.Term && x.copies&h.bit != 0 }
-	return lacks && x.version <= g.Floor && (g.risen || !slices.ContainsFunc(t.grants, has))
+	return lacks && x.version <= g.Floor && (g.shrunk || !slices.ContainsFunc(t.grants, has))
 }

@@ -25,9 +25,12 @@ type take struct {
 // grant is what a member, or this node itself, had of the slot when it granted it.
 type grant struct {
 	Message
-	from  Member
-	bit   uint64 // stands for this copy in newestEntry.copies
-	risen bool   // its floor is higher now: it may have lost something that the grant had
+	from   Member
+	bit    uint64 // stands for this copy in newestEntry.copies
+	shrunk bool   // the copy may have lost an entry since the grant
+
+	fetched uint64 // entries so far
+	highest uint64 // of their hashes
 }
 
 // startTake asks every member of the table for the slot.

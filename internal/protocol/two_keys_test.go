@@ -1,0 +1,115 @@
+package protocol
+
+import (
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// storeCluster is three slots on real stores. It is for cases with two keys, which the search lacks.
+type storeCluster struct {
+	now               time.Duration
+	nodes             map[Member]*node
+	messages, fetches []func()
+	answers           map[Call]Answer
+}
+
+func newStoreCluster(t *testing.T) *storeCluster {
+	c := &storeCluster{now: time.Second, nodes: make(map[Member]*node), answers: make(map[Call]Answer)}
+	for m := Member(1); m <= 3; m++ {
+		store, err := cache.New(cache.Config{Clock: func() time.Duration { return c.now }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		store.Close() // its sweeper would read c.now
+		c.nodes[m] = newNode(m, new(scenario).limits(), false)
+		c.nodes[m].shared.Memory = store
+	}
+	return c
+}
+
+// do gives a member an event, and queues what follows.
+func (c *storeCluster) do(m Member, event func(*Slot, *Out)) {
+	var out Out
+	event(&c.nodes[m].slot, &out)
+	for _, a := range out.Answers {
+		c.answers[a.Call] = a
+	}
+	for _, e := range out.Messages {
+		c.messages = append(c.messages, func() {
+			c.do(e.To, func(s *Slot, out *Out) { s.Handle(m, &e.Message, c.now, out) })
+		})
+	}
+	for _, f := range out.Fetches {
+		c.fetches = append(c.fetches, func() {
+			giver := c.nodes[f.From]
+			p := &Piece{Items: giver.slot.Content(c.now), Floor: giver.shared.Memory.Floor(0), Last: true}
+			c.do(m, func(s *Slot, out *Out) { s.Fetched(f, p, c.now, out) })
+		})
+	}
+}
+
+func (c *storeCluster) deliverMessages() {
+	for ; len(c.messages) > 0; c.messages = c.messages[1:] {
+		c.messages[0]()
+	}
+}
+
+func (c *storeCluster) settle() {
+	for c.deliverMessages(); len(c.fetches) > 0; c.deliverMessages() {
+		c.messages, c.fetches = c.fetches, nil
+	}
+}
+
+func (c *storeCluster) place(owner, backup Member) {
+	all := []Member{1, 2, 3}
+	table := &Table{
+		Digest: uint64(owner), Members: all, Active: all, Reach: all, Lost: -1,
+		Place: func(int) []Member { return []Member{owner, backup} },
+	}
+	for _, m := range all {
+		c.do(m, func(s *Slot, out *Out) { s.Switch(table, false, c.now, out) })
+	}
+}
+
+// A deferred write expires between the grant and the fetch. Another key has raised the floor above
+// it before, so the floor does not show the loss. The backup's older value must not take its place.
+func TestEntryLostUnderAHighFloor(t *testing.T) {
+	const deferred, read = 1, 2
+	c := newStoreCluster(t)
+	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
+	set := func(call Call, ref cache.Ref, value string, ttl time.Duration) {
+		w := WriteCall{Call: call, Ref: ref, Value: []byte(value), TTL: ttl, Deadline: never}
+		c.do(1, func(s *Slot, out *Out) { s.Write(w, c.now, out) })
+	}
+	c.place(1, 2)
+	c.settle()
+	set(0, key, "old", 0)
+	set(0, other, "old", 0)
+	c.settle()
+
+	set(deferred, key, "new", 50*time.Millisecond)
+	set(0, other, "new", time.Nanosecond)
+	c.now += time.Millisecond
+	c.place(3, 1)
+	c.deliverMessages()
+	c.now += 60 * time.Millisecond
+	c.settle()
+
+	c.do(3, func(s *Slot, out *Out) { s.Get(Get{Call: read, From: 3, Ref: key, Deadline: never}, c.now, out) })
+	if wrote, got := c.answers[deferred].Status, c.answers[read]; wrote != Written || got.Status != Missing {
+		t.Errorf("the Set ends with %v, and the Get with %v %q; want written and missing", wrote, got.Status, got.Value)
+	}
+}
+
+func TestRepeatedPieceHidesNoLoss(t *testing.T) {
+	one, two := Item{Ref: cache.Ref{Hash: 1}}, Item{Ref: cache.Ref{Hash: 2}}
+	for _, again := range [][]Item{{one}, {one, two}} {
+		var g grant
+		g.Have.Count = 2
+		if g.tally(&Piece{Items: []Item{one}}) || g.tally(&Piece{Items: again, Last: true}) != (len(again) < 2) {
+			t.Errorf("%d of 2 entries have come, and %d are counted", len(again), g.fetched)
+		}
+	}
+}
