@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -23,27 +24,30 @@ const (
 	castHeader = 1 + 8                           // the hops that are left, and a random ID
 	maxSmall   = packetSize - packetOverhead - 5 // memberlist adds 5 bytes to a broadcast in a packet
 	maxHops    = 16                              // ends a broadcast even if members forget its ID
+	repeats    = 12                              // packets in which each member sends a broadcast
 	maxSeen    = 4096                            // IDs
 	maxQueued  = 256                             // small broadcasts to send; also broadcasts in the inbox
 	maxLarge   = 64                              // large broadcasts in flight
 	maxSending = 8                               // streams that carry them
-	maxHeld    = 16 << 20                        // bytes of a budget
+	maxHeld    = 16 << 20                        // bytes of large broadcasts in flight; also bytes in the inbox
 )
 
 // broadcasts has the messages that this node still has to send or to deliver.
 type broadcasts struct {
-	small   memberlist.TransmitLimitedQueue
-	sending turn // held by each stream
+	sending chan struct{} // has an element for each stream
 	seen    *lru.Cache[string, struct{}]
 	inbox   chan []byte // for OnMessage
 
 	largeBytes, inboxBytes budget
+
+	mu    sync.Mutex // guards small
+	small []queued   // the oldest first. memberlist's own queue may replace a message by another of its length.
 }
 
-func (g *Gossip) initBroadcasts(retransmitMult int) {
+func (g *Gossip) initBroadcasts() {
 	c := &g.casts
-	c.small.RetransmitMult, c.small.NumNodes = retransmitMult, func() int { return len(g.Members()) + 1 }
-	c.sending, c.inbox = make(turn, maxSending), make(chan []byte, maxQueued)
+
+	c.sending, c.inbox = make(chan struct{}, maxSending), make(chan []byte, maxQueued)
 	c.seen, _ = lru.New[string, struct{}](maxSeen) // the size is valid
 }
 
@@ -67,7 +71,7 @@ func (g *Gossip) Broadcast(msg []byte) error {
 		g.casts.spread(b)
 		return nil
 	}
-	cost := max(len(msg), maxHeld/maxLarge)
+	cost := max(len(msg), maxHeld/maxLarge) // so the bytes limit their number too
 	if !g.casts.largeBytes.take(cost) {
 		return ErrOverloaded
 	}
@@ -82,9 +86,9 @@ func (g *Gossip) sendToEach(b []byte) {
 	var streams sync.WaitGroup
 	for _, m := range g.Members() {
 		at, _ := netip.ParseAddrPort(m.Addr) // NotifyAlive has checked it
-		g.casts.sending.Lock()
+		g.casts.sending <- struct{}{}
 		streams.Go(func() { // ends with the stream
-			defer g.casts.sending.Unlock()
+			defer func() { <-g.casts.sending }()
 			_ = g.list.Load().SendReliable(&memberlist.Node{Name: m.ID, Addr: at.Addr().AsSlice(), Port: at.Port()}, b)
 		})
 	}
@@ -95,8 +99,12 @@ func (g *Gossip) sendToEach(b []byte) {
 func (c *broadcasts) spread(b []byte) bool {
 	known, _ := c.seen.ContainsOrAdd(string(b[1:castHeader]), struct{}{})
 	if hops := min(b[0], maxHops); !known && hops > 0 && len(b) <= maxSmall {
-		c.small.QueueBroadcast(append(queued{hops - 1}, b[1:]...))
-		c.small.Prune(maxQueued)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if len(c.small) == maxQueued {
+			c.small = slices.Delete(c.small, 0, 1)
+		}
+		c.small = append(c.small, queued{b: append([]byte{hops - 1}, b[1:]...)})
 	}
 	return !known
 }
@@ -114,8 +122,19 @@ func (d *delegate) NotifyMsg(b []byte) {
 }
 
 // GetBroadcasts returns small broadcasts for a packet.
-func (d *delegate) GetBroadcasts(overhead, limit int) [][]byte {
-	return d.casts.small.GetBroadcasts(overhead, limit)
+func (d *delegate) GetBroadcasts(overhead, limit int) (list [][]byte) {
+	c := &d.casts
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range c.small {
+		if q := &c.small[i]; overhead+len(q.b) <= limit {
+			limit -= overhead + len(q.b)
+			list = append(list, q.b)
+			q.sent++
+		}
+	}
+	c.small = slices.DeleteFunc(c.small, func(q queued) bool { return q.sent == repeats })
+	return list
 }
 
 func (g *Gossip) deliverMessages() {
@@ -129,12 +148,11 @@ func (g *Gossip) deliverMessages() {
 	}
 }
 
-// queued is a broadcast in memberlist's queue.
-type queued []byte
-
-func (b queued) Message() []byte                     { return b }
-func (queued) Invalidates(memberlist.Broadcast) bool { return false }
-func (queued) Finished()                             {}
+// queued is a small broadcast that waits for packets.
+type queued struct {
+	b    []byte
+	sent int
+}
 
 // budget counts bytes up to maxHeld.
 type budget struct{ held atomic.Int64 }

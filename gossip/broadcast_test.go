@@ -63,8 +63,10 @@ func TestBroadcastLimits(t *testing.T) {
 		for range 2 * maxQueued {
 			a.broadcast(t, nil, nil)
 		}
-		if n := a.casts.small.NumQueued(); n > maxQueued {
-			t.Errorf("%d messages are queued", n)
+		a.broadcast(t, []byte("newest"), nil)
+		got := (*delegate)(a.Gossip).GetBroadcasts(0, MaxBroadcast)
+		if len(got) != maxQueued || string(got[maxQueued-1][castHeader:]) != "newest" {
+			t.Errorf("%d messages are queued, want the newest %d", len(got), maxQueued)
 		}
 		for range maxHeld / MaxBroadcast {
 			a.broadcast(t, large, nil)
