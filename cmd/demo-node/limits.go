@@ -38,6 +38,13 @@ func admitted(r *http.Request) {
 	}
 }
 
+// changed is the server's ConnState. The server calls a connection active before its request is admitted.
+func (c *conns) changed(nc net.Conn, s http.ConnState) {
+	if s != http.StateActive {
+		c.state(nc, s)
+	}
+}
+
 // state notes what happens to a connection.
 func (c *conns) state(nc net.Conn, s http.ConnState) {
 	c.mu.Lock()

@@ -56,8 +56,10 @@ func TestSlowStrangers(t *testing.T) {
 				log := slog.New(slog.DiscardHandler)
 				srv := newServer(&api{token: wire.NewSecret(), log: log, inFlight: semaphore.NewWeighted(1)}, log)
 				go func() { _ = srv.Serve(ln) }() // ends with srv
+				var strangers []net.Conn
 				for range maxIdle {
 					c := ln.dial()
+					strangers = append(strangers, c)
 					defer c.Close()
 					if _, err := io.WriteString(c, begin); err != nil {
 						t.Fatal(err)
@@ -67,6 +69,9 @@ func TestSlowStrangers(t *testing.T) {
 				c := ln.dial()
 				defer c.Close()
 				synctest.Wait()
+				if strangers[0].SetDeadline(time.Time{}) == nil {
+					t.Error("the oldest stranger is still connected")
+				}
 				_ = c.SetDeadline(time.Now().Add(time.Second))
 				if _, err := io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
 					t.Error(err)

@@ -70,7 +70,7 @@ func newServer(h http.Handler, log *slog.Logger) *http.Server {
 	c := &conns{places: make(map[net.Conn]*crowd.Place)}
 	s := &http.Server{
 		Handler:           h,
-		ConnState:         c.state,
+		ConnState:         c.changed,
 		ConnContext:       c.context,
 		ReadHeaderTimeout: 5 * time.Second,
 		ReadTimeout:       30 * time.Second,
