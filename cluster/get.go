@@ -30,16 +30,15 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 // loads what is not there. *f is zero before.
 func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v V, err error) {
 	ns := c.namespace()
-	if ns.Number == registry.Unlisted {
+	if ns.Number == registry.Unlisted { // saves a hit one call
 		ns = c.known()
 	}
 	hash := ns.Hasher.Hash(key)
-	switch {
-	case !c.n.hit(ns, hash, key, &f.Hit):
+	if !c.n.hit(ns, hash, key, &f.Hit) {
 		if err = c.ask(ctx, ns, hash, key, l, f); err != nil {
 			return v, err
 		}
-	case c.plain && !c.raw:
+	} else if c.plain && !c.raw {
 		if v, ok := f.Decoded.(V); ok {
 			return v, nil
 		}

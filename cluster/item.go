@@ -82,10 +82,10 @@ func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found b
 			return item.Value, err
 		}
 		v, err := f(item.Value, err == nil)
-		if err == nil {
-			err = c.SetIf(ctx, key, v, item.Version, opts...)
+		if err != nil {
+			return v, err
 		}
-		if !errors.Is(err, ErrChanged) {
+		if err := c.SetIf(ctx, key, v, item.Version, opts...); !errors.Is(err, ErrChanged) {
 			return v, err
 		}
 		tasks.Sleep(ctx, rand.N(wait)) // so that one of several callers is first

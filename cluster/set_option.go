@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
@@ -44,7 +45,7 @@ func apply(opts []SetOption, ns *registry.Namespace, ttl time.Duration) (time.Du
 	return min(ttl, maxTTL), tags, nil
 }
 
-// appendTags appends the hashes of tags.
+// appendTags appends the hashes of tags. The result has each one once.
 func appendTags(ns *registry.Namespace, dst []uint64, tags []string) ([]uint64, error) {
 	for _, t := range tags {
 		if t == "" {
@@ -52,6 +53,8 @@ func appendTags(ns *registry.Namespace, dst []uint64, tags []string) ([]uint64, 
 		}
 		dst = append(dst, ns.Tag(t))
 	}
+	slices.Sort(dst)
+	dst = slices.Compact(dst)
 	if len(dst) > codec.MaxTags {
 		return nil, fmt.Errorf("%w: %d tags are over the limit of %d", ErrTooLarge, len(dst), codec.MaxTags)
 	}

@@ -66,7 +66,8 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 func orDefault(d, byDefault time.Duration) time.Duration { return max(cmp.Or(d, byDefault), 0) }
 
 // Set stores a session, and replaces one with the same token. It returns an error only if s is
-// not valid: see ErrInvalid.
+// not valid: see ErrInvalid. If the cache fails or refuses s, or ctx has ended, the older session may
+// stay. So use Delete to take a permission away, or Store to learn of a failure.
 func (c *Cluster) Set(ctx context.Context, s CachedSession) error {
 	err := c.Store(ctx, s)
 	if errors.Is(err, ErrInvalid) {
@@ -142,12 +143,13 @@ func (c *Cluster) Delete(ctx context.Context, token string) error {
 
 // DeleteUser signs a user out everywhere: it removes all sessions with this user.id. Otherwise it
 // is like Delete. New sessions of the user are not stored either until KeepDeleted is over, and the
-// shop reads its database for them.
+// shop reads its database for them. A cached session without a user stays, so sign in with a new token.
 func (c *Cluster) DeleteUser(ctx context.Context, userID string) error {
 	return wrap("delete user", c.c.InvalidateTags(ctx, userID))
 }
 
-// Clear removes all sessions. Otherwise it is like Delete.
+// Clear removes all sessions. It is like Delete, but keeps slow requests out for 5 seconds at most:
+// no session at all is stored meanwhile.
 func (c *Cluster) Clear(ctx context.Context) error { return wrap("clear", c.c.Clear(ctx)) }
 
 // goOn logs a failure that the caller does not see. It is no warning if nothing has failed: the

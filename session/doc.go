@@ -34,8 +34,10 @@
 //
 // # When the cache is unavailable
 //
-// A request must not fail because the cache does. So Get and Set log a failure and act as if the
-// session were not there. Delete, DeleteUser and Clear return it, because somebody may still be
+// A request must not fail because the cache does. So Get and Set only log a failure. Get then misses,
+// and Set may leave the older session.
+//
+// Delete, DeleteUser and Clear return a failure, because somebody may still be
 // signed in: call them again. Every call ends with its context, or after the node's RequestTimeout.
 //
 // A token is as good as a password, so this package never logs one.

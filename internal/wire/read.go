@@ -90,7 +90,7 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 func (c *Conn) handle(f *frame) {
 	switch f.typ {
 	case typeReply:
-		c.deliver(f.id, slices.Clip(bytes.Clone(f.body)), nil)
+		c.deliver(f.id, slices.Clip(bytes.Clone(f.body)), nil) // readers may share it, and append to it
 	case typeKeepAlive:
 		_ = c.put(0, typeAlive, 0, nil) // if the queue is full, the peer gets other frames, which also show that this side lives
 	case typeAlive:

@@ -28,8 +28,8 @@ func Refused(err error) bool {
 
 // slow reports whether the other host has accepted a connection, and the handshake took too long.
 func slow(err error) bool {
-	op, ok := errors.AsType[*net.OpError](err)
-	return errors.Is(err, context.DeadlineExceeded) && (!ok || op.Op != "dial")
+	var op *net.OpError
+	return errors.Is(err, context.DeadlineExceeded) && (!errors.As(err, &op) || op.Op != "dial")
 }
 
 // dialMember connects to a member. It fails if another node answers at that address.

@@ -13,7 +13,8 @@ import (
 // that do not fit.
 const manyBytes = 2 << 20
 
-// manyCall is a GetMany of another member. It is answered when all its keys are.
+// manyCall is a GetMany of another member. It is answered when all its keys are. Each key gets
+// exactly one answer, so nothing refers to it after the last one.
 type manyCall struct {
 	conn *wire.Conn
 	id   uint32

@@ -57,7 +57,7 @@ func (s *Slots) GiveUp(num int, call protocol.Call) bool {
 // The upper half counts the calls at that place, so a late answer finds nobody.
 type calls struct {
 	places []place
-	free   []uint32
+	free   []uint32 // numbers of places, from 1
 }
 
 type place struct {
@@ -77,10 +77,11 @@ func (c *calls) add(caller Caller) protocol.Call {
 	return p.call
 }
 
-// take returns the caller of that number and forgets it.
+// take returns the caller of a number from add, and forgets it.
 func (c *calls) take(call protocol.Call) (caller Caller) {
 	if p := &c.places[uint32(call)-1]; p.call == call {
-		caller, *p = p.caller, place{call: call + 1<<32}
+		caller = p.caller
+		*p = place{call: call + 1<<32} // for the next caller
 		c.free = append(c.free, uint32(call))
 	}
 	return caller
