@@ -21,7 +21,7 @@ func TestBrowser(t *testing.T) {
 		b.Open("http://" + r.server.Addr)
 		b.Await(10*time.Second, `document.querySelector("`+form+`")`)
 	}
-	open(all[0], "#login")
+	open(all[0], "#login input:focus") // the browser sets the focus a moment after it has the form
 	for _, key := range []string{"a", "d", "a", "Tab", "l", "o", "v", "e", "l", "a", "c", "e", "Enter"} {
 		b.Key(key)
 	}
