@@ -114,28 +114,6 @@ func TestSimOneLinkLeft(t *testing.T) {
 	}
 }
 
-// A member that accepts connections and answers late is only slow. If each node asked all others to
-// try it, they would make it slower.
-func TestSimSlowMemberIsNotRelayed(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		nodes := s.cluster(4)
-		s.linked()
-		slow, others := nodes[0], nodes[1:]
-		slow.freeze()
-		for _, n := range others {
-			s.net.ResetStreams(slow.host.Name(), n.host.Name())
-		}
-		eventually(t, "a dial has timed out", func() bool { return others[0].peers.Get(slow.id).Err() != nil })
-		slow.thaw()
-		s.linked()
-		for _, n := range others {
-			if asked := n.Stats().Requests["relay"]; asked > 0 {
-				t.Errorf("%s has asked for a relay %d times", n.Name(), asked)
-			}
-		}
-	})
-}
-
 // Joins and leaves end in time and lose nothing while connections between members break, or
 // their packets are dropped for a moment.
 func TestSimBrokenConnections(t *testing.T) {

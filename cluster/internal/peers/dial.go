@@ -26,12 +26,6 @@ func Refused(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial" && errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// slow reports whether the other host has accepted a connection, and the handshake took too long.
-func slow(err error) bool {
-	var op *net.OpError
-	return errors.Is(err, context.DeadlineExceeded) && (!errors.As(err, &op) || op.Op != "dial")
-}
-
 // dialMember connects to a member. It fails if another node answers at that address.
 func (s *Peers) dialMember(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error) {
 	return s.dialWith(ctx, s.wire, id, addr, timeout)

@@ -26,9 +26,6 @@ func (p *Peer) dial(ctx context.Context, timeout time.Duration) (c *wire.Conn, r
 		return c, false, nil
 	}
 	p.peers.cfg.Failed(p, err)
-	if slow(err) && timeout < DialFor { // to find a relay, all members would dial the slow peer too
-		return nil, false, err
-	}
 	if c = p.peers.dialThrough(ctx, p.ID, p.Addr, relayFor); c != nil {
 		return c, true, nil
 	}
