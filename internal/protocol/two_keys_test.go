@@ -62,11 +62,11 @@ func (c *storeCluster) settle() {
 	}
 }
 
-func (c *storeCluster) place(owner, backup Member) {
+func (c *storeCluster) place(holders ...Member) {
 	all := []Member{1, 2, 3}
 	table := &Table{
-		Digest: uint64(owner), Members: all, Active: all, Reach: all, Lost: -1,
-		Place: func(int) []Member { return []Member{owner, backup} },
+		Digest: uint64(holders[0]), Members: all, Active: all, Reach: all, Lost: -1,
+		Place: func(int) []Member { return holders },
 	}
 	for _, m := range all {
 		c.do(m, func(s *Slot, out *Out) { s.Switch(table, false, c.now, out) })
@@ -76,6 +76,22 @@ func (c *storeCluster) place(owner, backup Member) {
 // A deferred write expires between the grant and the fetch. Another key has raised the floor above
 // it before, so the floor does not show the loss. The backup's older value must not take its place.
 func TestEntryLostUnderAHighFloor(t *testing.T) {
+	t.Run("a fetched copy", func(t *testing.T) { loseUnderHighFloor(t, false) })
+	t.Run("the taker's own copy", func(t *testing.T) { loseUnderHighFloor(t, true) })
+}
+
+// slowList is a Memory in which time passes before a slot is listed.
+type slowList struct {
+	Memory
+	now *time.Duration
+}
+
+func (m slowList) AppendSlot(dst []cache.Item, slot int, kinds cache.Kinds) []cache.Item {
+	*m.now += 60 * time.Millisecond
+	return m.Memory.AppendSlot(dst, slot, kinds)
+}
+
+func loseUnderHighFloor(t *testing.T, own bool) {
 	const deferred, read = 1, 2
 	c := newStoreCluster(t)
 	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
@@ -83,7 +99,11 @@ func TestEntryLostUnderAHighFloor(t *testing.T) {
 		w := WriteCall{Call: call, Ref: ref, Value: []byte(value), TTL: ttl, Deadline: never}
 		c.do(1, func(s *Slot, out *Out) { s.Write(w, c.now, out) })
 	}
-	c.place(1, 2)
+	if own {
+		c.place(1, 2, 3)
+	} else {
+		c.place(1, 2)
+	}
 	c.settle()
 	set(0, key, "old", 0)
 	set(0, other, "old", 0)
@@ -91,6 +111,11 @@ func TestEntryLostUnderAHighFloor(t *testing.T) {
 
 	set(deferred, key, "new", 50*time.Millisecond)
 	set(0, other, "new", time.Nanosecond)
+	if own { // 3 gets both writes in time, and 2 does not
+		c.messages[1]()
+		c.messages[3]()
+		c.nodes[3].shared.Memory = slowList{c.nodes[3].shared.Memory, &c.now}
+	}
 	c.now += time.Millisecond
 	c.place(3, 1)
 	c.deliverMessages()
