@@ -118,7 +118,8 @@ const (
 func (s *faultSim) checkCluster() {
 	s.say("the faults are over")
 	begun := s.log.now()
-	if !s.await(agreeWithin, func() bool { return s.allActive() && allAgree(s.living()) }) {
+	// watchTables must have noted the end of the last split: it decides which entries may be lost.
+	if !s.await(agreeWithin, func() bool { return s.allActive() && allAgree(s.living()) && !s.splits.open() }) {
 		s.broken("P3", "the nodes do not agree within %v: %s", agreeWithin, s.state())
 		return
 	}
