@@ -14,7 +14,6 @@ import (
 func TestModulesOfApplications(t *testing.T) {
 	want := []string{
 		"github.com/cespare/xxhash/v2",
-		"github.com/golang/groupcache",
 		"github.com/google/btree",
 		"github.com/hashicorp/errwrap",
 		"github.com/hashicorp/go-immutable-radix",

@@ -1,13 +1,11 @@
 package ring
 
 import (
-	"encoding/binary"
 	"math/bits"
 	"slices"
 	"strconv"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/golang/groupcache/consistenthash"
 
 	"github.com/peercache/peercache/cache"
 )
@@ -31,9 +29,9 @@ func place(names []string, width int) []uint16 {
 		return holders
 	}
 	points := pointsOf(names)
-	next := make([]uint32, cache.Slots) // by slot: the place on the hash ring from which it walks on
+	next := make([]int, cache.Slots) // by slot: the point from which it walks on
 	for slot := range next {
-		next[slot] = startOf(slot)
+		next[slot] = firstFrom(points, startOf(slot))
 	}
 	load := make([]int, len(names)) // by member: how often it is a holder so far
 	for level := range width {
@@ -41,9 +39,8 @@ func place(names []string, width int) []uint16 {
 		for slot := range cache.Slots {
 			has := holders[slot*width:][:level+1]
 			for tries := 0; ; tries++ {
-				p := point(points.Get(string(pointAt(0, next[slot]))))
-				m := p.member()
-				next[slot] = p.place() + 1
+				m := points[next[slot]%len(points)].member()
+				next[slot]++
 				// After a whole round, a member that is full is better than none.
 				if (load[m] < limit || tries > virtualNodes*len(names)) && !slices.Contains(has[:level], m) {
 					has[level] = m
@@ -56,35 +53,37 @@ func place(names []string, width int) []uint16 {
 	return holders
 }
 
-// point is a member's point, as groupcache's hash ring knows it: the member and then the place.
-// The hash ring returns a point and not its hash, which the walk needs to go on.
-type point string
+// point is a member's point on the hash ring. Points sort by their place. At the same place,
+// the last member comes first: it gets the place, as in groupcache.
+type point uint64
 
-func pointAt(member uint16, place uint32) point {
-	b := binary.BigEndian.AppendUint16(make([]byte, 0, 6), member)
-	return point(binary.BigEndian.AppendUint32(b, place))
-}
+func pointAt(place uint32, member uint16) point { return point(place)<<16 | point(^member) }
 
-func (p point) member() uint16 { return binary.BigEndian.Uint16([]byte(p)) }
-func (p point) place() uint32  { return placeOf([]byte(p)) }
+func (p point) member() uint16 { return ^uint16(p) }
+func (p point) place() uint32  { return uint32(p >> 16) }
 
-// placeOf is the hash ring's hash function.
-func placeOf(point []byte) uint32 { return binary.BigEndian.Uint32(point[len(point)-4:]) }
-
-// pointsOf returns groupcache's hash ring with the points of all members.
-func pointsOf(names []string) *consistenthash.Map {
-	points := make([]string, 0, len(names)*virtualNodes)
+// pointsOf returns the points of all members, sorted, and one for each place.
+//
+// groupcache's consistenthash makes the same ring, and a test compares the two. We do not
+// use it here because it slows joins down: see docs/decisions.md.
+func pointsOf(names []string) []point {
+	points := make([]point, 0, len(names)*virtualNodes)
 	var buf []byte
 	for i, name := range names {
 		for v := range virtualNodes {
-			buf = append(strconv.AppendInt(buf[:0], int64(v), 10), '/')
-			h := xxhash.Sum64(append(buf, name...))
-			points = append(points, string(pointAt(uint16(i), uint32(h^h>>32))))
+			buf = append(append(strconv.AppendInt(buf[:0], int64(v), 10), '/'), name...)
+			h := xxhash.Sum64(buf)
+			points = append(points, pointAt(uint32(h^h>>32), uint16(i)))
 		}
 	}
-	ring := consistenthash.New(1, placeOf)
-	ring.Add(points...)
-	return ring
+	slices.Sort(points)
+	return slices.CompactFunc(points, func(a, b point) bool { return a.place() == b.place() })
+}
+
+// firstFrom returns the index of the first point at a place or after it.
+func firstFrom(points []point, place uint32) int {
+	i, _ := slices.BinarySearch(points, point(place)<<16)
+	return i % len(points)
 }
 
 // startOf returns where a slot starts on the hash ring. These places are no hashes:

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
+	"github.com/golang/groupcache/consistenthash"
+
 	"github.com/peercache/peercache/cache"
 )
 
@@ -153,6 +156,36 @@ func TestRingIsTheSameInEveryBuild(t *testing.T) {
 	}
 	if got := NewHasher("sessions").Hash("key"); got != 0x85cdc2a3808687d7 {
 		t.Errorf("the key's hash is %#x", got)
+	}
+}
+
+func TestPointsAreThoseOfGroupcache(t *testing.T) {
+	for _, nodes := range []int{2, 10, 300} {
+		names := namesOf(nodes)
+		theirs := consistenthash.New(virtualNodes, func(b []byte) uint32 {
+			if b[0] == '@' { // a place that is looked up
+				return binary.BigEndian.Uint32(b[1:])
+			}
+			h := xxhash.Sum64(b)
+			return uint32(h ^ h>>32)
+		})
+		var keys []string
+		for _, name := range names {
+			keys = append(keys, "/"+name)
+		}
+		theirs.Add(keys...)
+		points := pointsOf(names)
+		if nodes == 300 && len(points) == nodes*virtualNodes {
+			t.Error("no two points have the same place, so that case is not tested")
+		}
+		for _, p := range points {
+			for _, place := range []uint32{p.place(), p.place() + 1} {
+				want := theirs.Get(string(binary.BigEndian.AppendUint32([]byte("@"), place)))
+				if got := keys[points[firstFrom(points, place)].member()]; got != want {
+					t.Fatalf("%d nodes: place %d belongs to %s, and in groupcache to %s", nodes, place, got, want)
+				}
+			}
+		}
 	}
 }
 
