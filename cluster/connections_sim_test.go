@@ -114,6 +114,24 @@ func TestSimOneLinkLeft(t *testing.T) {
 	}
 }
 
+// The first dials to a slow newcomer time out. Nobody searches for a relay: in a large
+// cluster these searches made the nodes slower still, until it fell apart.
+func TestSimSlowNewcomer(t *testing.T) {
+	simulate(t, 1, sim.LAN(), func(s *simulation) {
+		nodes, h := s.cluster(3), s.host()
+		for _, other := range hostsOf(nodes) {
+			s.net.SetLink(h.Name(), other, sim.Link{Latency: 150 * time.Millisecond})
+		}
+		late := s.joinOn(h, "late")
+		s.linked()
+		for _, n := range append(nodes, late) {
+			if asked := n.Stats().Requests["relay"]; asked > 0 {
+				t.Errorf("%s has asked for a relay %d times", n.Name(), asked)
+			}
+		}
+	})
+}
+
 // Joins and leaves end in time and lose nothing while connections between members break, or
 // their packets are dropped for a moment.
 func TestSimBrokenConnections(t *testing.T) {
