@@ -3,10 +3,12 @@ package gossip
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -77,7 +79,7 @@ type Config struct {
 
 	// Transport listens on another network, in simulations. Its Shutdown may be called twice.
 	Transport func(bind string) (memberlist.Transport, error)
-	// Resolver looks up the names in Join. Default: net.DefaultResolver.
+	// Resolver looks up the names in Join and Bind. Default: net.DefaultResolver.
 	Resolver Resolver
 }
 
@@ -130,6 +132,22 @@ func (c Config) check() (settings, error) {
 		}
 	}
 	return s, nil
+}
+
+// bindAddr returns Bind with an address instead of a name. Like net.Listen, it prefers IPv4.
+func (s *settings) bindAddr(ctx context.Context) (string, error) {
+	host, port, err := net.SplitHostPort(s.Bind)
+	if _, notAddr := netip.ParseAddr(host); host == "" || notAddr == nil {
+		return s.Bind, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolveFor)
+	defer cancel()
+	found, err := s.Resolver.LookupNetIP(ctx, "ip", host)
+	if len(found) == 0 {
+		return "", cmp.Or(err, errors.New("the name has no address"))
+	}
+	first := max(slices.IndexFunc(found, func(a netip.Addr) bool { return a.Unmap().Is4() }), 0)
+	return net.JoinHostPort(found[first].Unmap().String(), port), nil
 }
 
 func errMeta(n int) error {

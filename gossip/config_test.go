@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -82,6 +83,16 @@ func TestBindByNameAndAdvertise(t *testing.T) {
 	c := start(t, Config{ID: "c", Bind: "[::1]:0", Advertise: "::1"})
 	if !strings.HasPrefix(c.Addr(), "[::1]:") {
 		t.Errorf("it is at %s", c.Addr())
+	}
+}
+
+func TestBindAsksTheResolver(t *testing.T) {
+	dns := &names{known: map[string][]netip.Addr{"here.invalid": {netip.IPv6Loopback(), netip.MustParseAddr("127.0.0.1")}}}
+	if got := start(t, Config{ID: "a", Bind: "here.invalid:0", Resolver: dns}).Addr(); !strings.HasPrefix(got, "127.0.0.1:") {
+		t.Errorf("it is at %s", got)
+	}
+	if _, err := tryStart(t, Config{ID: "b", Bind: "localhost:0", Resolver: dns}); err == nil {
+		t.Error("it has started with a name that its Resolver does not know")
 	}
 }
 
