@@ -44,7 +44,7 @@ func TestChaos(t *testing.T) {
 }
 
 func TestBadFlags(t *testing.T) {
-	for _, args := range [][]string{{"-x"}, {"y"}, {"-only", "("}} {
+	for _, args := range [][]string{{"-x"}, {"y"}, {"-only", "("}, {"-only", "no such trial"}} {
 		var out, stderr bytes.Buffer
 		if status := run(t.Context(), args, &out, &stderr); status != 2 || stderr.Len() == 0 {
 			t.Errorf("%v: exit status %d, %s", args, status, stderr.String())

@@ -72,6 +72,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return 2
 	}
 	selected := slices.DeleteFunc(trials(*short), func(t trial) bool { return !matching.MatchString(t.name) })
+	if len(selected) == 0 {
+		fmt.Fprintf(stderr, "chaos: -only %q matches no trial\n", *only)
+		return 2
+	}
 	f, err := fleet.New(ctx, *goTool)
 	if err == nil {
 		defer f.Close() // also after a panic
