@@ -114,7 +114,21 @@ func TestSimOneLinkLeft(t *testing.T) {
 	}
 }
 
-// The first dials to a slow newcomer time out. Nobody searches for a relay: in a large
+// A member's dials to a newcomer get no answer. A relay is there before a call times out.
+func TestSimBlockedNewcomer(t *testing.T) {
+	simulate(t, 1, sim.LAN(), func(s *simulation) {
+		nodes, h := s.cluster(3), s.host()
+		s.net.Split(hostsOf(nodes[2:]), []string{h.Name()}, sim.BlackHole)
+		begin := time.Now()
+		s.joinOn(h, "late")
+		s.linked()
+		if took := time.Since(begin); took > time.Second {
+			t.Errorf("all are connected after %v", took)
+		}
+	})
+}
+
+// The first handshakes with a slow newcomer time out. Nobody searches for a relay: in a large
 // cluster these searches made the nodes slower still, until it fell apart.
 func TestSimSlowNewcomer(t *testing.T) {
 	simulate(t, 1, sim.LAN(), func(s *simulation) {

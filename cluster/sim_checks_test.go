@@ -118,7 +118,7 @@ const (
 func (s *faultSim) checkCluster() {
 	s.say("the faults are over")
 	begun := s.log.now()
-	// watchTables must have noted the end of the last split: it decides which entries may be lost.
+	// watchTables must have noted the end of the last split. No entry from after that time may be lost.
 	if !s.await(agreeWithin, func() bool { return s.allActive() && allAgree(s.living()) && !s.splits.open() }) {
 		s.broken("P3", "the nodes do not agree within %v: %s", agreeWithin, s.state())
 		return

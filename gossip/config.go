@@ -137,8 +137,11 @@ func (c Config) check() (settings, error) {
 // bindAddr returns Bind with an address instead of a name. Like net.Listen, it prefers IPv4.
 func (s *settings) bindAddr(ctx context.Context) (string, error) {
 	host, port, err := net.SplitHostPort(s.Bind)
-	if _, notAddr := netip.ParseAddr(host); host == "" || notAddr == nil {
-		return s.Bind, err
+	if err != nil {
+		return "", err
+	}
+	if _, err := netip.ParseAddr(host); err == nil || host == "" {
+		return s.Bind, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, resolveFor)
 	defer cancel()

@@ -37,7 +37,8 @@ func (t *take) noteEntry(g *grant, hash, version uint64, tombstone bool) {
 // tally counts the entries of a piece, and reports whether the whole copy has fewer than its grant.
 // The floor need not show such a loss: another key may have raised it higher before.
 //
-// Pieces come in the order of the hashes, but a fetch that fails starts again.
+// Pieces come in the order of the hashes, and entries with the same hash share a piece. A fetch that
+// fails starts again. The count would miss a loss if the copy gained another entry meanwhile.
 func (g *grant) tally(p *Piece) (fewer bool) {
 	first, counted := g.fetched == 0, g.highest
 	for i := range p.Items {

@@ -21,9 +21,16 @@ var ErrReplaced = errors.New("cluster: another node answers at the member's addr
 
 // Refused reports whether the other side has refused a dial. A full backlog, a lack of
 // local ports, a reset and silence are no refusals.
-func Refused(err error) bool {
+func Refused(err error) bool { return unconnected(err) && errors.Is(err, syscall.ECONNREFUSED) }
+
+// slowHandshake reports whether a dial timed out after TCP had connected.
+func slowHandshake(err error) bool {
+	return !unconnected(err) && errors.Is(err, context.DeadlineExceeded)
+}
+
+func unconnected(err error) bool {
 	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "dial" && errors.Is(err, syscall.ECONNREFUSED)
+	return errors.As(err, &op) && op.Op == "dial"
 }
 
 // dialMember connects to a member. It fails if another node answers at that address.

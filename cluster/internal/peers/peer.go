@@ -80,12 +80,12 @@ func (p *Peer) run(ctx context.Context) {
 	cfg := &p.peers.cfg
 	log := cfg.Log
 	pause, timeout := firstRedial, firstDialFor
-	lost, wasConnected := cfg.Now(), false
+	lost := cfg.Now()
 	var direct *wire.Conn // takes the place of a relayed connection. If ctx has ended, it must still be closed.
 	for direct != nil || ctx.Err() == nil {
 		c, relayed, err := direct, false, error(nil)
 		if c == nil {
-			c, relayed, err = p.dial(ctx, timeout, wasConnected || timeout >= blockedAfter)
+			c, relayed, err = p.dial(ctx, timeout)
 		}
 		if err != nil {
 			if cfg.Now() >= lost+unreachableAfter {
@@ -101,7 +101,7 @@ func (p *Peer) run(ctx context.Context) {
 			p.warned = ""
 			log.Info("cluster: connected again", "member", p.Name)
 		}
-		timeout, wasConnected = firstDialFor, true
+		timeout = firstDialFor
 		p.failed.Store(nil)
 		p.Relayed.Store(relayed)
 		p.conn.Store(c)

@@ -12,10 +12,6 @@ import (
 const (
 	// relayFor bounds the attempt to connect through another peer. It takes more round trips.
 	relayFor = time.Second
-	// blockedAfter is the shortest dial whose failure shows that the way to a new member is blocked.
-	// Shorter ones also fail when a join keeps the nodes busy. A search for a relay would then
-	// multiply the load, because every member that is asked dials too.
-	blockedAfter = time.Second
 	// directEvery is the longest pause before the direct way is tried again.
 	directEvery = 5 * time.Second
 	// finishFor is how long a relayed connection stays open after it was replaced, for the calls that
@@ -25,12 +21,14 @@ const (
 
 // dial connects to the peer, or has another one relay if the direct way is blocked. The error is
 // that of the direct way.
-func (p *Peer) dial(ctx context.Context, timeout time.Duration, mayRelay bool) (c *wire.Conn, relayed bool, err error) {
+func (p *Peer) dial(ctx context.Context, timeout time.Duration) (c *wire.Conn, relayed bool, err error) {
 	if c, err = p.peers.dialMember(ctx, p.ID, p.Addr, timeout); err == nil {
 		return c, false, nil
 	}
 	p.peers.cfg.Failed(p, err)
-	if !mayRelay {
+	if slowHandshake(err) && timeout < DialFor {
+		// The way is open, and one of the nodes is busy. A search for a relay would multiply the load,
+		// because every member that is asked dials too.
 		return nil, false, err
 	}
 	if c = p.peers.dialThrough(ctx, p.ID, p.Addr, relayFor); c != nil {

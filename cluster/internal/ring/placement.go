@@ -53,8 +53,8 @@ func place(names []string, width int) []uint16 {
 	return holders
 }
 
-// point is a member's point on the hash ring. Points sort by their place. At the same place,
-// the last member comes first: it gets the place, as in groupcache.
+// point is a member's point on the hash ring. Points sort by their place. If two have the same place, the
+// higher member sorts first and wins, as in groupcache.
 type point uint64
 
 func pointAt(place uint32, member uint16) point { return point(place)<<16 | point(^member) }
@@ -62,7 +62,7 @@ func pointAt(place uint32, member uint16) point { return point(place)<<16 | poin
 func (p point) member() uint16 { return ^uint16(p) }
 func (p point) place() uint32  { return uint32(p >> 16) }
 
-// pointsOf returns the points of all members, sorted, and one for each place.
+// pointsOf returns the points of all members, sorted and without duplicate places.
 //
 // groupcache's consistenthash makes the same ring, and a test compares the two. We do not
 // use it here because it slows joins down: see docs/decisions.md.
@@ -80,7 +80,7 @@ func pointsOf(names []string) []point {
 	return slices.CompactFunc(points, func(a, b point) bool { return a.place() == b.place() })
 }
 
-// firstFrom returns the index of the first point at a place or after it.
+// firstFrom returns the index of the first point at a place or after it. It wraps around.
 func firstFrom(points []point, place uint32) int {
 	i, _ := slices.BinarySearch(points, point(place)<<16)
 	return i % len(points)
