@@ -19,7 +19,7 @@ func (r *request) body(limit int) ([]byte, error) {
 	if r.ContentLength >= 0 {
 		n = min(n, r.ContentLength)
 	}
-	if err := r.take(r.Context(), int(n)); err != nil {
+	if err := r.in.take(r.Context(), int(n)); err != nil {
 		return nil, err
 	}
 	var b []byte

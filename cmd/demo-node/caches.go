@@ -87,14 +87,14 @@ func (a *api) get(w http.ResponseWriter, r *request) error {
 
 // answerItem answers with the value that read returns, and says where it came from.
 func answerItem(w http.ResponseWriter, r *request, contentType string, read func() (value []byte, from string, err error)) error {
-	if err := r.take(r.Context(), cluster.DefaultMaxValue); err != nil {
+	if err := r.out.take(r.Context(), cluster.DefaultMaxValue); err != nil {
 		return err
 	}
 	value, from, err := read()
 	if err != nil {
 		return err
 	}
-	r.keep(len(value))
+	r.out.keep(len(value))
 	w.Header().Set(fromHeader, from)
 	w.Header().Set("Content-Type", contentType)
 	_, _ = w.Write(value) // to a client that may be gone

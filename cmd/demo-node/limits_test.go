@@ -54,7 +54,7 @@ func TestSlowStrangers(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ln := &pipes{conns: make(chan net.Conn)}
 				log := slog.New(slog.DiscardHandler)
-				srv := newServer(&api{token: wire.NewSecret(), log: log, inFlight: semaphore.NewWeighted(1)}, log)
+				srv := newServer(&api{token: wire.NewSecret(), log: log, bodies: semaphore.NewWeighted(1), answers: semaphore.NewWeighted(1)}, log)
 				go func() { _ = srv.Serve(ln) }() // ends with srv
 				var strangers []net.Conn
 				for range maxIdle {

@@ -38,7 +38,7 @@ func (a *api) getMany(w http.ResponseWriter, r *request) error {
 	out := &object{to: bufio.NewWriterSize(w, 16<<10), before: '{'}
 	for some := range slices.Chunk(slices.Compact(keys), batch) {
 		var found map[string][]byte
-		if err = r.take(r.Context(), len(some)*cluster.DefaultMaxValue); err == nil {
+		if err = r.out.take(r.Context(), len(some)*cluster.DefaultMaxValue); err == nil {
 			found, err = c.GetMany(r.Context(), some)
 		}
 		switch {
@@ -47,15 +47,15 @@ func (a *api) getMany(w http.ResponseWriter, r *request) error {
 		case err != nil:
 			panic(http.ErrAbortHandler) // cuts the connection, so that a part does not look like the whole
 		}
-		size := len(body)
+		size := 0
 		for _, value := range found {
 			size += len(value)
 		}
-		r.keep(size)
+		r.out.keep(size)
 		for key, value := range found {
 			out.add(key, value)
 		}
-		r.keep(len(body))
+		r.out.keep(0)
 	}
 	if out.before == '{' {
 		_ = out.to.WriteByte('{')

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"strings"
 	"sync"
@@ -60,5 +62,18 @@ func TestLargeListsTakeLittleMemory(t *testing.T) {
 	runtime.ReadMemStats(&after)
 	if used := after.TotalAlloc - before.TotalAlloc; used > values*cluster.DefaultMaxValue {
 		t.Errorf("%d MiB were allocated, want less than 32", used>>20)
+	}
+}
+
+// Lists that fill all memory for bodies still get memory for their answers.
+func TestLongListsDoNotWaitForEachOther(t *testing.T) {
+	a := startTestNode(t, "n1").srv.Config.Handler.(*api)
+	if !a.bodies.TryAcquire(maxInFlight/2 - 5) {
+		t.Fatal("the memory is not free")
+	}
+	w := httptest.NewRecorder()
+	a.ServeHTTP(w, httptest.NewRequest("POST", "http://127.0.0.1/v1/caches/c", strings.NewReader(`["k"]`)))
+	if w.Code != http.StatusOK {
+		t.Errorf("status %d: %s", w.Code, w.Body)
 	}
 }

@@ -29,7 +29,8 @@ type api struct {
 	sessions *session.Cluster
 	log      *slog.Logger
 	token    string              // that clients must send; empty for none
-	inFlight *semaphore.Weighted // bytes
+	bodies   *semaphore.Weighted // bytes; see maxInFlight
+	answers  *semaphore.Weighted
 	names    names
 	figures  http.Handler // for Prometheus
 	page     http.Handler
@@ -43,7 +44,8 @@ func newAPI(node *cluster.Node, token string, sampler bool, log *slog.Logger) (*
 	r := prometheus.NewRegistry()
 	r.MustRegister(metrics.NewCollector(node), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return &api{
-		node: node, sessions: sessions, log: log, token: token, inFlight: semaphore.NewWeighted(maxInFlight),
+		node: node, sessions: sessions, log: log, token: token,
+		bodies: semaphore.NewWeighted(maxInFlight / 2), answers: semaphore.NewWeighted(maxInFlight / 2),
 		figures: promhttp.HandlerFor(r, promhttp.HandlerOpts{}),
 		// It may delete keys, as every client may.
 		page: dashboard.New(node, dashboard.Options{Sampler: sampler, AllowDelete: true, Logger: log}),
@@ -86,14 +88,15 @@ func newServer(h http.Handler, log *slog.Logger) *http.Server {
 // request is a request to an api, with the memory that it has taken.
 type request struct {
 	*http.Request
-	share
-	args []string // the variable parts of the path
+	in, out share    // for its body and for its answer
+	args    []string // the variable parts of the path
 }
 
 func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff") // a browser must not guess the type of a value
-	q := &request{Request: r, share: share{of: a.inFlight}}
-	defer q.keep(0)
+	q := &request{Request: r, in: share{of: a.bodies}, out: share{of: a.answers}}
+	defer q.in.keep(0)
+	defer q.out.keep(0)
 	if err := a.serve(w, q); err != nil {
 		a.fail(w, r, err)
 	}
