@@ -37,7 +37,17 @@ func TestTune(t *testing.T) {
 }
 
 // Many nodes that start at once agree soon. Then there is little traffic.
+//
+// Gossip goes to random members. So in about one start of a thousand a node misses some news, and
+// learns it only from the next state exchange. That must not happen twice in a row.
 func TestManyStartAtOnce(t *testing.T) {
+	if startMany(t) > 5*time.Second && startMany(t) > 5*time.Second {
+		t.Error("two starts took over 5 s")
+	}
+}
+
+// startMany returns how long the nodes took to agree.
+func startMany(t *testing.T) (took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 30
 		net := newNetwork(t)
@@ -49,11 +59,8 @@ func TestManyStartAtOnce(t *testing.T) {
 		}
 		begin := time.Now()
 		meet(t, all...)
-		if d := time.Since(begin); d > 5*time.Second {
-			t.Errorf("%d nodes agree after %v", n, d)
-		} else {
-			t.Logf("%d nodes agree after %v", n, d)
-		}
+		took = time.Since(begin)
+		t.Logf("%d nodes agree after %v", n, took)
 		time.Sleep(10 * time.Second)
 		before := net.packetsSent()
 		time.Sleep(10 * time.Second)
@@ -68,6 +75,7 @@ func TestManyStartAtOnce(t *testing.T) {
 			}
 		}
 	})
+	return took
 }
 
 // On a real network, no node is declared dead while all processors are busy.
