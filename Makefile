@@ -17,21 +17,22 @@ FEWSLOTS = -overlay testdata/fewslots.json
 # The go command, with the deliberate mistakes of testdata/mistakes built in.
 MISTAKES = $(GO) run ./internal/mistakes/go
 
-# What takes long, or depends on what else the machine does, is not in "go test ./...". TestModel
-# uses one goroutine, so the race detector finds nothing there.
+# What takes long, or depends on what else the machine does, is not in "go test ./...".
+# "-run ." adds the slow tests (internal/slow).
+# TestModel uses one goroutine, so the race detector finds nothing there.
 .PHONY: test
 # With fewer collections, compiling and simulating take a sixth less time.
 test: export GOGC = 400
 test: ## everything that has to be green
-	GOFLAGS="$(GOFLAGS) -vet=all" $(GO) test ./... # -vet=all: also what "go vet" finds
-	$(GO) test -race -timeout 20m -skip '^TestModel$$' ./gossip \
+	GOFLAGS="$(GOFLAGS) -vet=all" $(GO) test -run . ./... # -vet=all: also what "go vet" finds
+	$(GO) test -race -timeout 20m -run . -skip '^TestModel$$' ./gossip \
 		$$($(GO) list ./... | grep -v -e /cluster$$ -e /ring$$ -e /protocol$$ -e /gossip$$) # gossip waits most, so it begins first
 	$(MAKE) -j2 alone
 	$(MISTAKES) test -timeout 20m -run TestSamplerFindsMistake ./dashboard
 	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v -p 1 -run 'TestBrowser|TestPromtool|TestDocument|Program$$|UnderLoad' \
 		./dashboard ./metrics ./cluster ./gossip # -v: they say what they skip, and why
 	cd examples/shop && PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v
-	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -p 1 ./cmd/demo-node ./internal/demo ./internal/chaos
+	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -run . -p 1 ./cmd/demo-node ./internal/demo ./internal/chaos
 
 # These use one processor each, so two run at a time. The longest come first. With "-cpu 1" a
 # simulation runs the same in a fifth less time; make sim uses all processors.
@@ -39,7 +40,7 @@ ALONE = race sim-long sim-seeds sim-mistakes sim-race search-short shop
 .PHONY: alone $(ALONE)
 alone: $(ALONE)
 race:
-	$(GO) test -race $(FEWSLOTS) -timeout 20m -skip '^TestSim|^TestCosts|^TestIdleNode' ./cluster -coherence.for 1s
+	$(GO) test -race $(FEWSLOTS) -timeout 20m -run . -skip '^TestSim|^TestCosts|^TestIdleNode' ./cluster -coherence.for 1s
 sim-long:
 	$(GO) test $(FEWSLOTS) -timeout 20m -cpu 1 -run '^TestSim|^TestWrongMessages|^TestInvented' -skip '^TestSim(Stops)?$$' ./cluster -long
 sim-mistakes:

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // orderOf returns an order with n records, and the records in the order in which they came.
@@ -147,6 +149,7 @@ func TestOrderNeverEvictsTheRecordToKeep(t *testing.T) {
 // The hit ratio is at least that of an exact LRU with the same budget and the same cost of
 // an entry. A miss stores the key.
 func TestHitRatio(t *testing.T) {
+	slow.Test(t)
 	const keys, draws, budget = 20_000, 160_000, 3 << 19 // about a twelfth of all
 	for _, w := range []struct {
 		name string

@@ -7,12 +7,15 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // TestModel makes the same random calls to a store and to a model, and compares the
 // results. Some modes have enough keys for evictions, and others have many keys with the
 // same hash.
 func TestModel(t *testing.T) {
+	slow.Test(t)
 	for _, mode := range []modelMode{
 		{name: "all kinds", share: 18_500, sameOf: 1},
 		{name: "mostly owned", share: 18_500, sameOf: 1, owned: true},

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 var (
@@ -178,6 +180,7 @@ func shortLeases(c *Config) { c.NearTTL = 400 * time.Millisecond }
 // P1: while nodes join and leave in order, no read finds anything but the
 // newest value or nothing.
 func TestCoherence(t *testing.T) {
+	slow.Test(t)
 	for _, tt := range []struct{ nodes, backups int }{{3, 0}, {3, 1}, {7, 1}} {
 		nodes := tt.nodes
 		t.Run(fmt.Sprint(nodes, "/", tt.backups), func(t *testing.T) {

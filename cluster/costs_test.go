@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // traffic is what all nodes have sent each other so far, by kind.
@@ -25,6 +27,7 @@ func traffic(nodes []*Node) map[string]uint64 {
 
 // The costs that the protocol promises, in requests and messages between nodes.
 func TestCosts(t *testing.T) {
+	slow.Test(t)
 	for _, backups := range []int{0, 1, 2} {
 		t.Run(fmt.Sprint(backups, " backups"), func(t *testing.T) {
 			virtual(t, func(t *bubble) { costs(t, uint64(backups)) })

@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // A killed process is out of every table within 200 ms, and its keys are served again within
@@ -230,6 +231,7 @@ func TestSimRefusedForAWhile(t *testing.T) {
 // A node crashes and is restarted with the same name and another address, at once or a minute
 // later. It is let in and takes its slots back, and nobody talks to the old address.
 func TestSimRestartElsewhere(t *testing.T) {
+	slow.Test(t)
 	for _, later := range []time.Duration{0, time.Minute} {
 		simulate(t, 10, sim.LAN(), func(s *simulation) {
 			nodes := s.cluster(3)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/slow"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -172,6 +173,7 @@ func (l *liar) number() uint64 {
 // A member whose versions are near the highest one leaves room for others to go on once it
 // is gone.
 func TestImpossibleVersions(t *testing.T) {
+	slow.Test(t)
 	for _, fence := range []int{0, 2} {
 		for name, version := range map[string]uint64{"highest": 1<<63 - 2, "plausible": 1<<62 + 1<<59} {
 			t.Run(fmt.Sprint(name, " fence=", fence), func(t *testing.T) { virtual(t, func(t *bubble) { countAhead(t, fence, version) }) })

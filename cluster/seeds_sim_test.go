@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/internal/slow"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -269,6 +270,7 @@ func (d *detour) DialTimeout(addr string, timeout time.Duration) (net.Conn, erro
 // A node's only seed leads back to the node itself for three hours. Meanwhile a cluster runs behind it.
 // That one was never found. So both know what the other has deleted when they meet.
 func TestSimSeedLeadsBack(t *testing.T) {
+	slow.Test(t)
 	simulate(t, 42, sim.LAN(), func(s *simulation) {
 		ctx := context.Background()
 		here, there := s.host(), s.host()

@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // A node whose process was stopped serves no value that was changed meanwhile: not from its own
 // entries, not from near copies, and to no caller. There is no fence.
 func TestSimFrozenNodeServesNothingStale(t *testing.T) {
+	slow.Test(t)
 	for _, lasts := range []time.Duration{1500 * time.Millisecond, 4 * time.Second, 10 * time.Second, time.Minute} {
 		simulate(t, 31, sim.LAN(), func(s *simulation) {
 			ctx := context.Background()
@@ -519,6 +521,7 @@ func TestSimFrozenNodeIsNotMissed(t *testing.T) {
 // The first node has nobody in its table to ask, and still serves no old value when it goes on. It may
 // hear of the other before it notices that it was frozen.
 func TestSimFrozenAlone(t *testing.T) {
+	slow.Test(t)
 	for later := time.Duration(0); later < 2*time.Millisecond; later += 150 * time.Microsecond {
 		t.Run(later.String(), func(t *testing.T) { frozenAlone(t, later) })
 	}

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/slow"
 )
 
 const secretKey, secretValue = "a1b2c3d4e5f6a7b8c9d0", "the value that nobody may see"
 
 // Every node shows the whole cluster, and none shows a value or a whole key.
 func TestState(t *testing.T) {
+	slow.Test(t)
 	nodes, all := start(t, 3, Options{})
 	sessions, err := cluster.NewCache(nodes[0], "sessions", cluster.Options[string]{})
 	if err != nil {
@@ -64,6 +66,7 @@ func TestState(t *testing.T) {
 
 // A node that crashes is shown as failed, and its last minutes stay.
 func TestCrash(t *testing.T) {
+	slow.Test(t)
 	nodes, all := start(t, 3, Options{})
 	await(t, all[0], "a chart", func(s *state) bool { return len(s.Series) == 3 })
 	_ = nodes[2].Close()
@@ -95,6 +98,7 @@ func TestNodeWithoutDashboard(t *testing.T) {
 
 // While nobody looks at a page, the nodes ask each other nothing.
 func TestUnopenedPage(t *testing.T) {
+	slow.Test(t)
 	nodes, all := start(t, 2, Options{})
 	for i, n := range nodes {
 		end := time.Now().Add(20 * time.Second)

@@ -5,10 +5,13 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // The sampler finds nothing wrong, also while a node crashes.
 func TestSampler(t *testing.T) {
+	slow.Test(t)
 	nodes, all := start(t, 3, Options{Sampler: true})
 	const some = 30
 	checked := func(s *state) (n float64) {
@@ -36,6 +39,7 @@ func TestSampler(t *testing.T) {
 
 // A stale read is counted, described and logged.
 func TestStaleRead(t *testing.T) {
+	slow.Test(t)
 	_, all := start(t, 1, Options{})
 	var log bytes.Buffer
 	d := all[0]

@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // listen accepts connections on loopback until the test ends, and calls f for each.
@@ -35,6 +37,7 @@ func listen(t *testing.T, f func(net.Conn)) string {
 
 // Seeds returns the outcome for each entry of Join.
 func TestSeeds(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	gone, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // The settings limit the time of a detection, by memberlist's formulas (state.go:1206,
@@ -41,6 +43,7 @@ func TestTune(t *testing.T) {
 // Gossip goes to random members. So in about one start of a thousand a node misses some news, and
 // learns it only from the next state exchange. That must not happen twice in a row.
 func TestManyStartAtOnce(t *testing.T) {
+	slow.Test(t)
 	if startMany(t) > 5*time.Second && startMany(t) > 5*time.Second {
 		t.Error("two starts took over 5 s")
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/slow"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -23,6 +24,7 @@ func TestPageNeedsNoToken(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
+	slow.Test(t)
 	s := startTestNode(t, "n1")
 	token := wire.NewSecret()
 	s.srv.Config.Handler.(*api).token = token

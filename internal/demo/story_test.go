@@ -6,10 +6,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // A busy machine answers late. The story says how often, and does not fail.
 func TestStoryCountsLateAnswers(t *testing.T) {
+	slow.Test(t)
 	t.Parallel()
 	sessions, err := readSessions("../../testdata/vendure-sessions.jsonl", time.Now())
 	if err != nil {

@@ -5,10 +5,13 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // Before a slot is due, Tick changes nothing and sends nothing.
 func TestTickBeforeDueDoesNothing(t *testing.T) {
+	slow.Test(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	early, late := 0, 0
 	for _, sc := range scenarios() {

@@ -3,6 +3,8 @@ package protocol
 import (
 	"slices"
 	"testing"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // Packets that arrive at once have no further effect if they arrive later: every other
@@ -76,6 +78,7 @@ func checkAtOnce(t *testing.T, r *runner, w *world, p *packet, steps []step) {
 
 // The search finds no error, whether it leaves events out or not.
 func TestReductionsChangeNothing(t *testing.T) {
+	slow.Test(t)
 	if raced {
 		t.Skip("slow with the race detector, and uses one goroutine at a time")
 	}
