@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // heap returns the bytes of live heap.
@@ -19,7 +21,10 @@ func heap() int64 {
 
 // Ten times as much is written as there is room for, and read on another node:
 // no node's memory is over its budget, and the process has no more than that.
-func TestMemoryStaysInBudget(t *testing.T) { virtual(t, testMemoryStaysInBudget) }
+func TestMemoryStaysInBudget(t *testing.T) {
+	slow.Test(t)
+	virtual(t, testMemoryStaysInBudget)
+}
 
 func testMemoryStaysInBudget(t *bubble) {
 	ctx := context.Background()
@@ -71,7 +76,10 @@ func testMemoryStaysInBudget(t *bubble) {
 
 // Entries leave no memory behind when they have ended. Go lets the heap grow to twice what is
 // live, so a node takes twice as much of a process.
-func TestIdleNodeIsSmall(t *testing.T) { virtual(t, testIdleNodeIsSmall) }
+func TestIdleNodeIsSmall(t *testing.T) {
+	slow.Test(t)
+	virtual(t, testIdleNodeIsSmall)
+}
 
 func testIdleNodeIsSmall(t *bubble) {
 	ctx := context.Background()

@@ -72,6 +72,8 @@ case $command in
 	go mod init example.com/app
 	go mod edit -replace "github.com/peercache/peercache=$top"
 	export GOPROXY=off
+	printf 'package main\nimport _ "github.com/peercache/peercache/cluster"\nfunc main() {}\n' >main.go
+	command="$command && go build"
 	;;
 demo-node*)
 	go build -o "$TMPDIR" ./cmd/demo-node

@@ -338,5 +338,8 @@ func TestSearch(t *testing.T) {
 			list = append(list, sc)
 		}
 	}
+	if len(list) == 0 {
+		t.Fatalf("-search.only %q matches no scenario", *searchOnly)
+	}
 	searchAll(t, list, limit)
 }
