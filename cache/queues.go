@@ -26,8 +26,9 @@ type element struct {
 	next, prev uint32
 }
 
-// chunkLen elements take 512 bytes. Go's allocator adds a header to larger objects with pointers.
-const chunkLen = 32
+// chunkLen elements and the allocator's header fill 1 KiB. With chunks of 512 bytes or less, Go's
+// collector takes longer to mark the records.
+const chunkLen = 63
 
 func (s *queues) at(n uint32) *element { return &s.chunks[n/chunkLen][n%chunkLen] }
 
