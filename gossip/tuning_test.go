@@ -40,13 +40,16 @@ func TestTune(t *testing.T) {
 
 // Many nodes that start at once agree soon. Then there is little traffic.
 //
-// Gossip goes to random members. So in about one start of a thousand a node misses some news, and
+// Gossip goes to random members. So in a rare start a node misses some news, and
 // learns it only from the next state exchange. That must not happen twice in a row.
 func TestManyStartAtOnce(t *testing.T) {
 	slow.Test(t)
-	if startMany(t) > 5*time.Second && startMany(t) > 5*time.Second {
-		t.Error("two starts took over 5 s")
+	for range 2 {
+		if startMany(t) <= 5*time.Second {
+			return
+		}
 	}
+	t.Error("two starts took over 5 s")
 }
 
 // startMany returns how long the nodes took to agree.
