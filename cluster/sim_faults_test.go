@@ -149,6 +149,9 @@ func (s *faultSim) freeze(k *fault) {
 	a.freezes[len(a.freezes)-1].to = s.log.now()
 	s.stateMu.Unlock()
 	a.stall.resume()
+	if s.cutOffFromLost(a) {
+		s.splitSince(s.log.now(), false)
+	}
 	time.Sleep(time.Second) // now the node has noticed a long stop
 	s.ending.Go(func() { s.catchUp(a) })
 	stops, _ := a.authority.Stops()

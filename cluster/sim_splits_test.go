@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/sim"
 )
 
 // A cluster is split while living nodes disagree about its members. Without the fence, P1
@@ -125,6 +127,22 @@ func (s *faultSim) splitSince(at time.Duration, wasFrozen bool) bool {
 		s.staleAllowed.begin(at)
 	}
 	return s.splits.begin(at)
+}
+
+// cutOffFromLost reports whether a node had dropped a living member, and a fault cuts the link to
+// it. Then the node cannot ask that member after a stop, and the split goes on.
+func (s *faultSim) cutOffFromLost(a *nodeRun) bool {
+	lost := members.Query(a.members, func(r *roster.Roster) []roster.Absence { return r.Missing(a.clock.Uptime()) })
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	return a.up() && slices.ContainsFunc(s.runs, func(b *nodeRun) bool {
+		var link sim.Link
+		for _, x := range s.changes { // also those that come and go
+			x.apply(a.host.Name(), b.host.Name(), &link)
+			x.apply(b.host.Name(), a.host.Name(), &link)
+		}
+		return link.Cut != sim.Open && b.up() && slices.ContainsFunc(lost, func(o roster.Absence) bool { return o.ID == b.id })
+	})
 }
 
 // wasFrozen reports whether a node was frozen at a time.
