@@ -102,7 +102,7 @@ var known = map[string]string{
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting fetching newestEntries",
-	"grant":         "Message from bit shrunk fetched highest",
+	"grant":         "Message from bit shrunk veto fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open",

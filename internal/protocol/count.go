@@ -21,6 +21,20 @@ func (t *take) copiesThatCount() []grant {
 	return list
 }
 
+// addVetoes adds the discarded copies of other raisers, if their entries differ. A copy may only
+// seem used: its grant was lost, and the taker served without it in a split. Then nobody else knows its
+// deletions and overwrites. So it joins the merge, where it can remove values but adds none.
+func (t *take) addVetoes(all []grant) {
+	counting := t.grants
+	for _, g := range all {
+		like := func(h grant) bool { return h.Term.Raiser == g.Term.Raiser || h.Have == g.Have }
+		if len(counting) > 0 && g.Term.held() && !slices.ContainsFunc(counting, like) {
+			g.veto = true
+			t.grants = append(t.grants, g)
+		}
+	}
+}
+
 // unused reports whether no taker has served with this copy. A taker that is a giver now
 // says so itself. If a taker is gone, one of its backups must be a giver that never
 // accepted a Sync with a higher term: the taker could not serve before that Sync.

@@ -51,7 +51,8 @@
 //
 // The remaining copies have the same term, or come from owners that did not know each
 // other, such as the two sides of a split. Each such history is a lineage. Then merge.go drops
-// every entry that another side may have deleted.
+// every entry that another side may have deleted. A discarded copy of another raiser has a veto in
+// that merge: it can remove values, but adds none.
 //
 // # What it relies on
 //

@@ -261,6 +261,7 @@ func (e *encoder) take(t *take) {
 		e.num(g.Floor)
 		e.num(g.Made)
 		e.num(g.Backed)
+		e.bit(g.veto)
 		e.bit(g.shrunk) // fetched and highest matter only between pieces, and the search has one
 	}
 }

@@ -65,6 +65,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"load-leaves-floor", "A suspected and alive, set, evict, load, crash"},
 	{"fetches-replaced", "taker A suspected and alive, late fetch"},
 	{"discards-without-floor", "A suspected twice by B, del"},
+	{"no-vetoes", "B suspected twice by A, del"},
 	{"drops-common", "split of two, other keys evicted on both, backup"},
 	{"depends-on-forgotten", "set-if, eviction"},
 	{"misses-writes-in-flight", "set-if, backup, eviction"},

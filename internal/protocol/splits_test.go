@@ -105,6 +105,14 @@ func splitCases() []scenario {
 			name: "A suspected twice by B, del", tabs: []tab{abAB, aloneB, abA, aloneB, abB}, seq: [4][]int{{0, 2, 4}, {0, 1, 2, 3, 4}},
 			kinds: "sd", pre: true, who: inB, none: true, strange: inAB, split: inB,
 		},
+		{ // B grants its copy to A, and A serves without it once more.
+			name: "B suspected twice by A, del", tabs: []tab{abAB, aloneB, abA, aloneA, abAB}, seq: [4][]int{{0, 2, 3, 4}, {0, 1, 2, 4}},
+			kinds: "sd", pre: true, who: inB, none: true, strange: inAB, split: inB,
+		},
+		{
+			name: "B suspected twice by A, del, B takes", tabs: []tab{abAB, aloneB, abA, aloneA, abBA}, seq: [4][]int{{0, 2, 3, 4}, {0, 1, 2, 4}},
+			kinds: "sd", pre: true, who: inB, none: true, strange: inAB, split: inB,
+		},
 		suspected("A suspected and alive, set", "ss", ownA, bcB, ownA),
 		suspected("A suspected and alive, set+del, backup", "ssd", ownAB, bcBC, ownAB),
 		suspected("A suspected and alive, set+clear, backup", "ssc", ownAB, bcCB, ownBC),

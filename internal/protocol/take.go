@@ -16,7 +16,7 @@ type take struct {
 	resend  repeat
 	after   time.Duration // by then, all members that a giver has removed have stopped serving
 
-	// Once all have granted, grants has only the copies that count. This node's own comes first.
+	// Once all have granted, grants has only the copies that count, and vetoes. This node's own comes first.
 	collecting    bool
 	fetching      []Member               // members whose content has not arrived
 	newestEntries map[uint64]newestEntry // by hash, if several copies count
@@ -28,6 +28,7 @@ type grant struct {
 	from   Member
 	bit    uint64 // stands for this copy in newestEntry.copies
 	shrunk bool   // the copy may have lost an entry since the grant
+	veto   bool   // the copy does not count, and gives no values; see addVetoes
 
 	fetched uint64 // entries so far
 	highest uint64 // of their hashes
@@ -120,6 +121,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	}
 	all := t.grants
 	t.grants = t.copiesThatCount()
+	t.addVetoes(all)
 	s.copies = nil
 	for i := range all {
 		if len(t.grants) == 1 && all[i].Have == t.grants[0].Have {

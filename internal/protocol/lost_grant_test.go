@@ -1,0 +1,57 @@
+package protocol
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// 2 deletes a key during a split. The sides meet, but 2's grant is lost, and 1 serves alone once more.
+// So 2's copy looks used when they meet again. The deleted value must not come back.
+func TestGrantLostWhileSidesMeet(t *testing.T) {
+	const read = 1
+	c, key := newStoreCluster(t), cache.Ref{Hash: cache.Slots, Key: "key"}
+	see := func(m Member, members ...Member) {
+		table := &Table{
+			Digest: sumOf(members), Members: members, Active: members, Reach: members, Lost: -1,
+			Place: func(int) []Member { return members },
+		}
+		c.do(m, func(s *Slot, out *Out) { s.Switch(table, len(members) > 1, c.now, out) })
+	}
+	write := func(m Member, op Op) {
+		c.settle()
+		c.do(m, func(s *Slot, out *Out) {
+			s.Write(WriteCall{Op: op, Ref: key, Value: []byte("old"), Deadline: never}, c.now, out)
+		})
+		c.settle()
+	}
+	see(1, 1, 2)
+	see(2, 1, 2)
+	write(1, OpSet)
+	see(1, 1)
+	see(2, 2)
+	write(2, OpDelete)
+
+	see(2, 1, 2)
+	see(1, 1, 2)
+	for _, deliver := range c.messages { // the Take, but not its answer
+		deliver()
+	}
+	c.messages = nil
+	see(1, 1)
+	see(1, 1, 2)
+	c.settle()
+
+	c.do(1, func(s *Slot, out *Out) { s.Get(Get{Call: read, From: 1, Ref: key, Deadline: never}, c.now, out) })
+	if got := c.answers[read]; got.Status != Missing {
+		t.Errorf("the Get ends with %v %q, want missing", got.Status, got.Value)
+	}
+}
+
+// A used copy's value may have been overwritten since. It removes an older value, and is not served itself.
+func TestVetoGivesNoValue(t *testing.T) {
+	n := holding(slotCopy{ourTerm, 5, 0})
+	n.slot.spends = []Spend{{}}
+	retake(n, slotCopy{theirTerm, 3, 0}, slotCopy{}, true, nil)
+	wantServed(t, n, 0)
+}
