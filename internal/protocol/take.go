@@ -16,7 +16,8 @@ type take struct {
 	resend  repeat
 	after   time.Duration // by then, all members that a giver has removed have stopped serving
 
-	// Once all have granted, grants has only the copies that count, and vetoes. This node's own comes first.
+	// Once all have granted, grants has only the copies that count, and then the vetoes.
+	// This node's own is the first of its group.
 	collecting    bool
 	fetching      []Member               // members whose content has not arrived
 	newestEntries map[uint64]newestEntry // by hash, if several copies count
