@@ -12,7 +12,6 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/roster"
-	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/sim"
 )
 
@@ -230,15 +229,14 @@ func (s *churn) settled() bool {
 	return len(nodes) == len(s.living()) && s.backedUp()
 }
 
-// check looks for lost entries, and for copies of backups that would not count if their
-// owners were killed now.
+// check looks for lost entries, and for old copies that nobody has freed.
 func (s *churn) check() {
 	s.churnMu.Lock()
 	keys := slices.Clone(s.acked)
 	s.churnMu.Unlock()
 	for _, n := range s.all() {
-		if spent := n.spentCopies(); spent > 0 {
-			s.errorf("%s: %d copies are spent, and their owners do not know", n.Name(), spent)
+		if old := n.slots.Lost(); old > 0 {
+			s.errorf("%s: %d old copies are left", n.Name(), old)
 		}
 		got, err := n.keep.GetMany(context.Background(), keys)
 		if err != nil {
@@ -249,18 +247,4 @@ func (s *churn) check() {
 			s.errorf("%s: %d of %d entries are lost, for instance %v", n.Name(), len(lost), len(keys), lost[:min(len(lost), 5)])
 		}
 	}
-}
-
-// spentCopies counts the slots of which this node, a backup, has granted its copy to
-// somebody else than the owner.
-func (n *simNode) spentCopies() int {
-	count := 0
-	for num := range cache.Slots {
-		n.slots.Look(num, func(s *protocol.Slot) {
-			if s.Lost() && s.Term().Raiser == s.Owner() {
-				count++
-			}
-		})
-	}
-	return count
 }

@@ -23,11 +23,11 @@ import (
 
 var recordCompatibility = flag.Bool("compatibility.record", false, "write "+compatibilityFile+" anew, as this version speaks")
 
-// compatibilityFile has what a peer of protocol version 4.0 sends (>) and what a node answers
+// compatibilityFile has what a peer of protocol version 5.0 sends (>) and what a node answers
 // (<), byte by byte. The bytes ?? are random, or depend on the clock or on the node's minor
-// version. Nodes of every 4.x must understand the requests and give these answers. Write the
+// version. Nodes of every 5.x must understand the requests and give these answers. Write the
 // file anew only when the major version changes.
-const compatibilityFile = "testdata/compatibility-v4.txt"
+const compatibilityFile = "testdata/compatibility-v5.txt"
 
 // said is a line of it.
 type said struct {

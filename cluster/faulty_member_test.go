@@ -20,21 +20,16 @@ import (
 
 // lies are the ways in which a member says something wrong in its messages. n is any number.
 var lies = map[string]func(m *protocol.Message, n uint64){
-	"nonce":   func(m *protocol.Message, n uint64) { m.Nonce = n },
-	"term":    func(m *protocol.Message, n uint64) { m.Term.Count = n },
-	"taken":   func(m *protocol.Message, n uint64) { m.Taken = n },
-	"known":   func(m *protocol.Message, n uint64) { m.Known = n },
-	"made":    func(m *protocol.Message, n uint64) { m.Made = n },
-	"backed":  func(m *protocol.Message, n uint64) { m.Backed = n },
-	"prior":   func(m *protocol.Message, n uint64) { m.Prior = n },
-	"floor":   func(m *protocol.Message, n uint64) { m.Floor = n },
-	"version": func(m *protocol.Message, n uint64) { m.Version = n },
-	"digest":  func(m *protocol.Message, n uint64) { m.Have.Sum = n },
-	"wait":    func(m *protocol.Message, n uint64) { m.Wait = time.Duration(n >> 1) },
-	"members": func(m *protocol.Message, n uint64) { m.Members = append(m.Members, protocol.Member(n)) },
-	"spends": func(m *protocol.Message, n uint64) {
-		m.Spends = append(m.Spends, protocol.Spend{To: protocol.Member(n), Nonce: n, First: n})
-	},
+	"nonce":    func(m *protocol.Message, n uint64) { m.Nonce = n },
+	"term":     func(m *protocol.Message, n uint64) { m.Term.Count = n },
+	"known":    func(m *protocol.Message, n uint64) { m.Known = n },
+	"prior":    func(m *protocol.Message, n uint64) { m.Prior = n },
+	"floor":    func(m *protocol.Message, n uint64) { m.Floor = n },
+	"version":  func(m *protocol.Message, n uint64) { m.Version = n },
+	"digest":   func(m *protocol.Message, n uint64) { m.Have.Sum = n },
+	"wait":     func(m *protocol.Message, n uint64) { m.Wait = time.Duration(n >> 1) },
+	"members":  func(m *protocol.Message, n uint64) { m.Members = append(m.Members, protocol.Member(n)) },
+	"replaces": func(m *protocol.Message, n uint64) { m.Replaces.Count = n },
 	"items": func(m *protocol.Message, n uint64) {
 		for i := range m.Content {
 			m.Content[i].Version = n

@@ -23,7 +23,7 @@ func TestCopiesHoldNothingUp(t *testing.T) {
 	})
 	settled := func() { // the answer comes after all that was sent before the question
 		eventually(t, "the last message about a slot was sent", func() bool { return from.Queued() == 0 })
-		if _, err := from.Call(ctx, codec.KindSettled, make([]byte, 8), time.Minute); err != nil {
+		if _, err := from.Call(ctx, codec.KindRelay, make([]byte, 8), time.Minute); err != nil {
 			t.Error(err)
 		}
 	}

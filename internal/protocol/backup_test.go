@@ -150,7 +150,7 @@ func TestSyncReplacesTheCopy(t *testing.T) {
 	}
 	out.Reset()
 	n.slot.Handle(member(0), &Message{Kind: Sync, Nonce: 7, Digest: digest, Term: Term{3, member(0)}, Have: digestOf(1)}, now, &out)
-	if n.slot.Term().Count != 4 || len(out.Messages) != 0 {
+	if n.slot.Term().Count != 4 || out.Messages[0].Message.Term.held() {
 		t.Errorf("a late Sync was accepted: term %v, answers %v", n.slot.Term(), out.Messages)
 	}
 	n.slot.Handle(member(0), &Message{Kind: Sync, Nonce: 9, Digest: digest, Term: Term{5, member(0)}, Have: digestOf(3)}, now, &out)
@@ -190,8 +190,16 @@ func TestRefusedWriteIsDeferred(t *testing.T) {
 	if g := sent(&out, Grant); len(g) != 1 || g[0].Message.Have != digestOf(m.Version) {
 		t.Fatalf("grants %+v, want one with the write", g)
 	}
-	wantStatus(t, &out, nil)
-	n.slot.Handle(member(2), &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: Term{9, member(2)}}, now, &out)
+	done := &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: Term{9, member(2)}}
+	late := &Message{Kind: Done, Digest: done.Digest, Term: Term{8, member(2)}}
+	n.slot.Handle(member(2), late, now, &out)
+	n.slot.Handle(member(2), &Message{Kind: Sync, Digest: done.Digest, Term: done.Term, Replaces: n.slot.term}, now, &out)
+	n.slot.Handle(member(2), late, now, &out)
+	wantStatus(t, &out, nil) // B may still have a copy without the write
+	if n.slot.Holds() || !n.slot.Lost() {
+		t.Errorf("holds a copy: %v, still hands over: %v", n.slot.Holds(), n.slot.Lost())
+	}
+	n.slot.Handle(member(2), done, now, &out)
 	wantStatus(t, &out, map[Call]Status{1: Written})
 	if n.slot.Holds() || n.slot.Busy() {
 		t.Error("a deferred write is left")

@@ -28,16 +28,6 @@ func changeCases() []scenario {
 	}
 }
 
-// A leaving member that does not wait until the others have settled may be the only one to
-// know that a taker never served.
-func TestLeaverWaits(t *testing.T) {
-	sc := scenarioNamed(t, "D joins, C leaves, crash of D, backup")
-	sc.hasty = true
-	if res := search(sc, 1_000_000, 1); !strings.HasPrefix(res.why, lost) {
-		t.Errorf("%d states: %q", res.states, res.why)
-	}
-}
-
 // TestChanges searches random cases. Members join, leave and crash at the same time, and
 // each member hears of that in its own order. With one backup, one crash loses nothing. Nor
 // does a second one after all slots have their backups again.

@@ -169,7 +169,7 @@ func (s *Slot) merge(g *grant, items []Item, now time.Duration) {
 		s.take.noteEntry(g, it.Ref.Hash, it.Version, it.Tombstone)
 		if !it.Deletion() && it.Count < s.shared.Generations.Of(it.Ref.Cache).Count {
 			s.leaveTombstone(it.Ref, it.Version, now)
-		} else if it.Deletion() || !g.veto && s.admits(it) {
+		} else if it.Deletion() || s.admits(it) {
 			s.put(it.Ref, it.entry(cache.Owned, now))
 		}
 	}

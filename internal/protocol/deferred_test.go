@@ -26,6 +26,8 @@ func evictedBeforeGrant() []string {
 		"C <- fetched from B 1 v1",
 		"A <- sync 2 from C with 1 v1",
 		"C <- synced 2 from A",
+		"B <- sync 2 from C",
+		"C <- synced 2 from B",
 	}
 }
 
@@ -88,8 +90,10 @@ func TestDeferredWriteIsEvictedWhileMerging(t *testing.T) {
 		"A <- fetch for C",
 		"C <- fetched from A 1 v1",
 		"A <- sync 2 from C",
-		"B: switches to table 2 (ABC, owner B, backups C)",
 		"C <- synced 2 from A",
+		"B <- sync 2 from C",
+		"C <- synced 2 from B",
+		"B: switches to table 2 (ABC, owner B, backups C)",
 		"C: the last owner's leases end",
 		"A: starts set 2",
 		"A: switches to table 2 (ABC, owner B, backups C)",
@@ -109,7 +113,8 @@ func TestDeferredWriteIsEvictedWhileMerging(t *testing.T) {
 		"B <- fetched from A 1 v1",
 		"C <- sync 2 from B with tombstone v2",
 		"B <- synced 2 from C",
-		"A <- done 0 from B",
+		"A <- sync 2 from B",
+		"B <- synced 2 from A",
 		"C <- done 0 from B",
 	)
 }
@@ -168,35 +173,26 @@ func TestTombstoneIsEvictedWhileMerging(t *testing.T) {
 // come back from another lineage.
 func TestTombstoneIsEvictedBeforeTheFetch(t *testing.T) {
 	wantWell(t, "split A from B and C, del, evict, backup",
+		"A: starts delete 2",
 		"the two sides are cut apart",
+		"A: switches to table 1 (A, owner A)",
 		"B: switches to table 2 (BC, owner B, backups C)",
-		"the cut is over",
-		"C <- take 1 from B",
-		"B: sends again what is unanswered",
 		"C: switches to table 2 (BC, owner B, backups C)",
-		"B: starts delete 2",
-		"B <- grant 1 from C",
-		"C <- sync 2 from B with 1 v1",
-		"B <- synced 2 from C",
-		"B: what it lent to C ends",
+		"the cut is over",
+		"A: switches to table 3 (ABC, owner C, backups B)",
 		"B: switches to table 3 (ABC, owner C, backups B)",
-		"C <- replicate 4 from B with tombstone v2",
-		"B <- replicated 4 from C",
-		"C <- take 1 from B",
 		"C: switches to table 3 (ABC, owner C, backups B)",
 		"B <- take 1 from C",
-		"B: evicts what it has",
 		"C <- grant 1 from B",
-		"A: switches to table 1 (A, owner A)",
-		"A: switches to table 3 (ABC, owner C, backups B)",
 		"A <- take 1 from C",
+		"A: evicts what it has",
 		"C <- grant 1 from A",
-		"B <- fetch for C",
 		"A <- fetch for C",
-		"C <- fetched from A 1 v1",
-		"C <- fetched from B nothing",
+		"C <- fetched from A nothing",
 		"B <- sync 2 from C with tombstone v1",
 		"C <- synced 2 from B",
+		"A <- sync 2 from C",
+		"C <- synced 2 from A",
 	)
 }
 
@@ -206,7 +202,6 @@ func TestClearedBeforeTheFetch(t *testing.T) {
 	wantWell(t, "A suspected and alive, set+clear, backup, forgotten",
 		"C: switches to table 1 (BC, owner C, backups B)",
 		"B <- take 1 from C",
-		"C: sends again what is unanswered",
 		"B: switches to table 1 (BC, owner C, backups B)",
 		"B: starts set 2",
 		"C <- grant 1 from B",
@@ -215,24 +210,23 @@ func TestClearedBeforeTheFetch(t *testing.T) {
 		"B <- sync 2 from C",
 		"C <- synced 2 from B",
 		"C: what it lent to B ends",
-		"B <- replicate 4 from C with 2 v3",
-		"B <- take 1 from C",
 		"B: switches to table 2 (ABC, owner B, backups C)",
+		"B <- replicate 4 from C with 2 v3",
 		"C <- take 1 from B",
 		"A: switches to table 2 (ABC, owner B, backups C)",
 		"A <- take 1 from B",
 		"A: starts clear 3",
-		"C <- replicated 4 from B",
 		"C: switches to table 2 (ABC, owner B, backups C)",
+		"C <- replicated 4 from B",
 		"B <- grant 1 from C",
 		"C <- clear 1 from A generation 1/1",
 		"B <- grant 1 from A",
 		"C <- fetch for B",
 		"B <- fetched from C tombstone v3",
-		"A <- fetch for B",
-		"B <- fetched from A tombstone v1",
 		"C <- sync 2 from B with tombstone v3",
 		"B <- synced 2 from C",
+		"A <- sync 2 from B",
+		"B <- synced 2 from A",
 	)
 }
 
@@ -263,7 +257,7 @@ func wantWell(t *testing.T, scenario string, trace ...string) {
 	t.Helper()
 	steps, why := replay(scenarioNamed(t, scenario), trace)
 	if steps != len(trace) {
-		t.Fatalf("%d of %d steps are possible", steps, len(trace))
+		t.Fatalf("step %d is not possible: %s (%s)", steps+1, trace[steps], why)
 	}
 	if why != "" {
 		t.Error(why)

@@ -16,8 +16,8 @@
 //     grants the slot when it has the same table and has stopped serving the slot.
 //   - count.go, collect.go, merge.go: The new owner finds out which of the granted copies
 //     count, fetches them and merges them.
-//   - sync.go: It brings its backups up to date. Only then does it serve the slot, and the
-//     other members drop their copies.
+//   - sync.go: It brings its backups up to date, and makes all other members drop their copies.
+//     Only then does it serve the slot.
 //   - keys.go: The owner keeps a record of each key with leases, writes or loads.
 //   - get.go, lease.go, fill.go: A read may get a lease. Then the reader keeps a near copy,
 //     unless the key was revoked before the answer arrived.
@@ -37,22 +37,13 @@
 //
 // # Which copies count
 //
+// An owner confirms no write while another member of its table has an old copy. So any copy that a
+// new owner finds is safe to serve, however many members have crashed.
+//
 // Every copy has a term, which rises with every sync. The owner that raised it is its raiser. A
-// copy is spent when its holder grants it to a new owner (a taker). A taker merges the granted
-// copies that meet two conditions:
-//
-//   - The copy is unused: no taker that got it has served since. A taker that is still a
-//     member says so itself. For one that is gone, one of its backups can tell: a taker
-//     serves only after its backups have accepted its Sync. If no backup is left to tell,
-//     the copy is dropped. That is safe after any number of crashes. With at most as many
-//     crashes as backups, one of them is left.
-//   - The copy is not superseded: no other copy was made from it. A copy was made from it
-//     if it has the same raiser and a higher term, or if its raiser was granted this copy.
-//
-// The remaining copies have the same term, or come from owners that did not know each
-// other, such as the two sides of a split. Each such history is a lineage. Then merge.go drops
-// every entry that another side may have deleted. A discarded copy of another raiser has a veto in
-// that merge: it can remove values, but adds none.
+// new owner ignores a copy only if the same raiser has made a later one. The remaining copies have
+// the same term, or are left from an interrupted take, or come from the sides of a split. Each such
+// history is a lineage. merge.go drops every entry that another lineage may have deleted.
 //
 // # What it relies on
 //

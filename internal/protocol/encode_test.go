@@ -57,16 +57,6 @@ func (e *encoder) term(t Term) {
 	e.num(uint64(t.Raiser))
 }
 
-func (e *encoder) spends(list []Spend) {
-	e.num(uint64(len(list)))
-	for _, sp := range list {
-		e.num(uint64(sp.To))
-		e.num(sp.Nonce)
-		e.num(sp.First)
-		e.set(sp.Backups)
-	}
-}
-
 func (e *encoder) generation(g Generation) {
 	e.num(g.Count)
 	e.num(uint64(g.Raiser))
@@ -101,11 +91,8 @@ func (e *encoder) items(list []Item) {
 func (e *encoder) slot(s *Slot) {
 	e.bit(s.active)
 	e.term(s.term)
-	e.spends(s.spends)
 	e.num(s.taken)
 	e.num(s.known)
-	e.num(s.made)
-	e.num(s.backed)
 	e.set(s.copies)
 	e.bit(s.sync != nil)
 	if y := s.sync; y != nil {
@@ -248,20 +235,19 @@ func (e *encoder) take(t *take) {
 		e.set(e.members)
 	}
 	e.set(t.fetching)
-	slices.SortFunc(t.grants, func(a, b grant) int { return int(a.from) - int(b.from) })
-	e.num(uint64(len(t.grants)))
-	for i := range t.grants {
-		g := &t.grants[i]
+	e.grants(t.granted)
+	e.grants(t.grants)
+}
+
+func (e *encoder) grants(list []grant) {
+	slices.SortFunc(list, func(a, b grant) int { return int(a.from) - int(b.from) })
+	e.num(uint64(len(list)))
+	for i := range list {
+		g := &list[i]
 		e.num(uint64(g.from))
 		e.term(g.Term)
-		e.spends(g.Spends)
-		e.num(g.Taken)
 		e.digest(g.Have)
-		e.num(g.Known)
 		e.num(g.Floor)
-		e.num(g.Made)
-		e.num(g.Backed)
-		e.bit(g.veto)
 		e.bit(g.shrunk) // fetched and highest matter only between pieces, and the search has one
 	}
 }
@@ -281,11 +267,8 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Nonce)
 	e.num(m.Digest)
 	e.term(m.Term)
-	e.spends(m.Spends)
-	e.num(m.Taken)
+	e.term(m.Replaces)
 	e.num(m.Known)
-	e.num(m.Made)
-	e.num(m.Backed)
 	e.value([]byte(m.Ref.Key))
 	e.num(m.Prior)
 	e.num(m.Clears)

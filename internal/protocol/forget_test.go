@@ -2,8 +2,8 @@ package protocol
 
 import "testing"
 
-// A backup has dropped its copy after a stop, and the owner has not missed it. Then the backup gets a new
-// copy, and confirms writes.
+// A backup has dropped its copy after a stop, and the owner takes the slot again. Then the backup gets a
+// new copy, and confirms writes.
 func TestBackupForgets(t *testing.T) {
 	sc := scenario{tabs: []tab{{members: inAB, owner: 0, backups: inB}}}
 	sc.prepare()
@@ -53,6 +53,7 @@ func TestBackupForgets(t *testing.T) {
 		}
 		b.slot.Switch(sc.tables[0], true, now, out)
 	})
+	event(a, func(out *Out) { a.slot.Switch(sc.tables[0], true, now, out) })
 	if !a.slot.Safe() || b.mem.Digest(0, 1) != a.mem.Digest(0, 1) {
 		t.Errorf("the backup has no new copy: %+v, want %+v", b.mem.entries[0], a.mem.entries[0])
 	}

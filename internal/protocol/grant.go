@@ -50,19 +50,13 @@ func (s *Slot) onTake(from Member, m *Message, now time.Duration, out *Out) {
 	if m.Clears != sh.Generations.Digest() {
 		g.Generations = sh.Generations.List()
 	}
-	if s.term.held() {
-		s.noteGranted()
-		s.spend(from, m)
-	}
+	s.noteGranted()
 	out.send(from, g)
 }
 
 // copy returns a Grant that describes this node's copy.
 func (s *Slot) copy() Message {
-	m := Message{
-		Kind: Grant, Slot: s.num,
-		Term: s.term, Made: s.made, Spends: slices.Clone(s.spends), Taken: s.taken, Known: s.known, Backed: s.backed,
-	}
+	m := Message{Kind: Grant, Slot: s.num, Term: s.term, Known: s.known}
 	if mem := s.shared.Memory; s.term.held() {
 		m.Have = mem.Digest(s.num, cache.OwnedOnly)
 		// Read after the digest, so that an entry evicted meanwhile is in one of the two.
@@ -73,31 +67,16 @@ func (s *Slot) copy() Message {
 	return m
 }
 
-// onDone drops the old copy of a slot that its owner now serves.
+// onDone answers the deferred writes, because the owner now serves the slot with them.
 //
-// The owner has had this node's grant if both have the same table, so its term is above
-// this copy's. If it is not, or if the owner does not know of this copy, the Done is late:
-// the table changed and changed back, and this copy is newer.
+// The owner has dropped or replaced this node's copy before that. If it has not, or if this node
+// knows a higher term, the Done is late: the table changed and changed back.
 func (s *Slot) onDone(from Member, m *Message, out *Out) {
 	s.known = max(s.known, m.Term.Count)
 	if s.table == nil || s.table.Digest != m.Digest || s.owner != from || s.owner == s.shared.Self {
 		return
 	}
-	if s.backup && m.Term == s.term {
+	if m.Term == s.term || !s.term.held() && m.Term.Count == s.known {
 		s.answerDeferred(out)
 	}
-	if m.Term.Count > s.term.Count && !s.backup && !s.unknownTo(from) {
-		s.answerDeferred(out)
-		s.drop()
-	}
-}
-
-// sendHeld asks the owner for a Done, or for a Sync if this node is a backup whose copy is
-// spent.
-func (s *Slot) sendHeld(out *Out) {
-	m := Message{Kind: Held, Slot: s.num, Digest: s.table.Digest}
-	if s.spent() {
-		m.Term = s.term
-	}
-	out.send(s.owner, m)
 }

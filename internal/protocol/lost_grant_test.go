@@ -7,7 +7,7 @@ import (
 )
 
 // 2 deletes a key during a split. The sides meet, but 2's grant is lost, and 1 serves alone once more.
-// So 2's copy looks used when they meet again. The deleted value must not come back.
+// The deleted value must not come back when they meet again.
 func TestGrantLostWhileSidesMeet(t *testing.T) {
 	const read = 1
 	c, key := newStoreCluster(t), cache.Ref{Hash: cache.Slots, Key: "key"}
@@ -46,12 +46,4 @@ func TestGrantLostWhileSidesMeet(t *testing.T) {
 	if got := c.answers[read]; got.Status != Missing {
 		t.Errorf("the Get ends with %v %q, want missing", got.Status, got.Value)
 	}
-}
-
-// A used copy's value may have been overwritten since. It removes an older value, and is not served itself.
-func TestVetoGivesNoValue(t *testing.T) {
-	n := holding(slotCopy{ourTerm, 5, 0})
-	n.slot.spends = []Spend{{}}
-	retake(n, slotCopy{theirTerm, 3, 0}, slotCopy{}, true, nil)
-	wantServed(t, n, 0)
 }

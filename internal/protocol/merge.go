@@ -51,7 +51,7 @@ func (g *grant) tally(p *Piece) (fewer bool) {
 }
 
 // dropDoubted drops the entries that another lineage may have deleted. It also drops an
-// entry if a newer one of its key was evicted during the merge, or if only vetoes have it.
+// entry if a newer one of its key was evicted during the merge.
 // A tombstone replaces it, and keeps out older entries of a third copy.
 func (s *Slot) dropDoubted(now time.Duration) {
 	t, mem := s.take, s.shared.Memory
@@ -61,9 +61,8 @@ func (s *Slot) dropDoubted(now time.Duration) {
 			if e.Tombstone && !e.Negative {
 				continue
 			}
-			counts := slices.ContainsFunc(t.grants, func(g grant) bool { return !g.veto && x.copies&g.bit != 0 })
 			overtaken := e.Version < x.version || e.Tombstone != x.tombstone
-			if overtaken || slices.ContainsFunc(t.grants, func(g grant) bool { return t.doubts(&g, &x) }) || !counts {
+			if overtaken || slices.ContainsFunc(t.grants, func(g grant) bool { return t.doubts(&g, &x) }) {
 				mem.Drop(it.Ref, cache.OwnedOnly)
 				s.leaveTombstone(it.Ref, x.version, now)
 			}

@@ -53,6 +53,7 @@ func retake(n *node, b, c slotCopy, last bool, beforePieces func()) {
 	for _, f := range out.Fetches {
 		n.slot.Fetched(f, copies[f.From].piece(last), now, &out)
 	}
+	confirmSyncs(n, &out)
 }
 
 func wantServed(t *testing.T, n *node, want uint8) {
@@ -107,10 +108,9 @@ func TestInterruptedMergeSurvivesACrash(t *testing.T) {
 	wantServed(t, n, 2)
 }
 
-// A's own copy does not count and is no veto, so the merge replaces its entries before its term changes.
+// A's own copy does not count, so the merge replaces its entries before its term changes.
 func TestGiverIsReplacedWhileMerging(t *testing.T) {
 	n := holding(slotCopy{ourTerm, 1, 0})
-	n.slot.spends = []Spend{{}}
 	retake(n, slotCopy{theirTerm, 3, 0}, slotCopy{Term{ourTerm.Count + 1, ourTerm.Raiser}, 0, 5}, false, nil)
 	if !n.slot.Replaced(ourTerm) {
 		t.Error("the unfinished merge passes for the old copy")

@@ -43,6 +43,13 @@ func sent(out *Out, kind Kind) (list []Envelope) {
 	return list
 }
 
+// confirmSyncs answers the syncs in out.
+func confirmSyncs(n *node, out *Out) {
+	for _, e := range sent(out, Sync) {
+		n.slot.Handle(e.To, &Message{Kind: Synced, Nonce: e.Message.Nonce, Term: e.Message.Term}, now, out)
+	}
+}
+
 // statuses returns how the calls ended, and resets out.
 func statuses(out *Out) map[Call]Status {
 	m := make(map[Call]Status)

@@ -25,7 +25,6 @@ type scenario struct {
 
 	joiner    uint8 // members that join
 	leaver    uint8 // the member that leaves, + 1
-	hasty     bool  // it does not wait until the others have all their slots
 	crash     uint8 // the member that crashes, + 1
 	crash2    uint8 // another member that crashes, + 1
 	rested    bool  // the second crash comes after all slots have their backups again
@@ -86,7 +85,8 @@ const (
 	hasLeft
 	hasCut
 	hasHealed
-	wasOut // all others have removed it
+	wasOut  // all others have removed it
+	wasBack // all others have their last table
 )
 
 const (

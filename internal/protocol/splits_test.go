@@ -80,6 +80,7 @@ func splitCases() []scenario {
 		three("split A from B and C, other keys evicted on both, C owns, backup", "s", ownAB, bcBC, ownCA, full),
 		three("split A from B and C, set+clear", "ssc", ownA, bcC, ownB, nil),
 		three("split A from B and C, del, evict, backup", "sd", ownAB, bcBC, ownCB, evict(2)),
+		three("split A from B and C, del, evict, A takes, backup", "sd", ownAB, bcBC, ownAB, evict(2)),
 		{
 			name: "backup B suspected and alive, B evicts", tabs: []tab{ownAB, acAC, ownAC}, seq: [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}}, need: [4][]need{nil, {wasOut}},
 			kinds: "s", pre: true, gets: 1, getWho: inC, strange: inABC, split: inB, evict: 1, evicts: inB, p2: true,
@@ -112,6 +113,10 @@ func splitCases() []scenario {
 		{
 			name: "B suspected twice by A, del, B takes", tabs: []tab{abAB, aloneB, abA, aloneA, abBA}, seq: [4][]int{{0, 2, 3, 4}, {0, 1, 2, 4}},
 			kinds: "sd", pre: true, who: inB, none: true, strange: inAB, split: inB,
+		},
+		{ // A hears late that B had dropped it.
+			name: "B serves alone between its grant and the sync", tabs: []tab{abB, abA, aloneB}, seq: [4][]int{{0, 1, 1}, {0, 1, 2, 1}}, need: [4][]need{{nothing, wasBack}},
+			kinds: "s", who: inB, none: true, strange: inAB, split: inB, p2: true,
 		},
 		suspected("A suspected and alive, set", "ss", ownA, bcB, ownA),
 		suspected("A suspected and alive, set+del, backup", "ssd", ownAB, bcBC, ownAB),

@@ -207,11 +207,8 @@ func (r *runner) backedUp(w *world) bool {
 			return false
 		}
 	}
-	// Reading Stats takes longer than the last messages of a dead member, and a Held
-	// arrives before the sender's takes of other slots.
-	return owner != nil && !slices.ContainsFunc(w.packets, func(p *packet) bool {
-		return !w.nodes[p.from].alive || p.kind == aMessage && p.msg.Kind == Held
-	})
+	// Reading Stats takes longer than the last messages of a dead member.
+	return owner != nil && !slices.ContainsFunc(w.packets, func(p *packet) bool { return !w.nodes[p.from].alive })
 }
 
 // due adds the steps at x that depend on time.
@@ -242,9 +239,6 @@ func (r *runner) due(w *world, x uint8) {
 func (r *runner) repeats(w *world, x uint8) bool {
 	n := w.nodes[x]
 	s := &n.slot
-	if s.leftover() && len(w.packets) == 0 && !w.maySwitch(r.sc, x) {
-		return true
-	}
 	if !w.calm(x) {
 		return false
 	}
@@ -253,7 +247,7 @@ func (r *runner) repeats(w *world, x uint8) bool {
 	if writing && k.write.versioned() && len(k.write.wait) > 0 {
 		return true // a backup has refused it
 	}
-	return w.lostOne && (s.leftover() || writing && len(k.write.wait) > 0 ||
+	return w.lostOne && (writing && len(k.write.wait) > 0 ||
 		s.take != nil && len(s.take.waiting) > 0 || s.sync != nil && len(s.sync.waiting) > 0 ||
 		len(s.deferredWrites) > 0 || len(n.clears.open) > 0)
 }
@@ -365,26 +359,18 @@ func (w *world) maySwitch(sc *scenario, x uint8) bool {
 				return false
 			}
 		}
-	}
-	return true
-}
-
-// mayLeave reports whether x may leave: it is leaving and has no copy, and all others have
-// said that they have settled with its table.
-func (w *world) mayLeave(sc *scenario, x uint8) bool {
-	n := w.nodes[x]
-	t := sc.tabs[sc.seq[x][n.at]]
-	if t.leaving>>x&1 == 0 || n.slot.Holds() {
-		return false
-	}
-	for y, o := range w.nodes {
-		if t.members>>y&1 == 1 && !sc.hasty && (!o.alive || o.slot.table.Digest != n.slot.table.Digest || !o.slot.settled()) {
-			return false
+	case wasBack:
+		for y, n := range w.nodes {
+			if y != int(x) && n.alive && !sc.healed(n, uint8(y)) {
+				return false
+			}
 		}
 	}
 	return true
 }
 
-// settled reports whether this node has nothing left to do for its table: it serves the
-// slot if it owns it, and has no old copy.
-func (s *Slot) settled() bool { return !s.Lost() && (s.owner != s.shared.Self || s.Safe()) }
+// mayLeave reports whether x may leave: it is leaving, and has handed the slot over.
+func (w *world) mayLeave(sc *scenario, x uint8) bool {
+	n := w.nodes[x]
+	return sc.table(w, x).leaving>>x&1 == 1 && !n.slot.Holds() && !n.slot.Lost()
+}

@@ -9,32 +9,25 @@ import (
 
 // syncing brings the backups up to date, before the owner serves the slot and when the table
 // gives it other backups. The owner raises the term and sends a Sync to each backup, which
-// replaces its copy. Then the former backups drop theirs.
+// replaces its copy. Then a Sync goes to every other member that has a copy, and frees it.
 //
-// Until all have answered, no write gets a version. So a copy of an earlier term has
-// everything that a later one has. If the owner served the slot before, reads go on.
+// Until all have answered, no write gets a version. So no member of the table has a copy that
+// misses a later write. If the owner served the slot before, reads go on.
 type syncing struct {
 	nonce   uint64 // 0: it starts when no write waits for backups
 	waiting []Member
-	freeing bool // the backups are up to date, and the former ones drop their copies
+	freeing bool // the backups are up to date, and the other members drop their copies
 	resend  repeat
 }
 
 // restartSync starts a sync when no write waits for backups. The caller calls afterDrain.
 func (s *Slot) restartSync() { s.sync, s.drained = &syncing{}, true }
 
-// spent reports whether this backup has granted its copy to the owner of an earlier table.
-// The present owner may have missed that table and not know it. If the taker and its
-// backups died, no member could tell that the copy still counts.
-func (s *Slot) spent() bool {
-	return s.backup && s.term.Raiser == s.owner && len(s.spends) > 0
-}
-
 // beginSync raises the term and sends the slot to its backups.
 func (s *Slot) beginSync(now time.Duration, out *Out) {
 	s.nonces++
 	s.known++
-	s.term, s.made, s.spends = Term{s.known, s.shared.Self}, s.nonces, nil
+	s.term = Term{s.known, s.shared.Self}
 	s.sync = &syncing{nonce: s.nonces, waiting: slices.Clone(s.backups)}
 	s.sync.resend.start(now, s.shared.Resend)
 	s.sendSync(now, out)
@@ -55,18 +48,35 @@ func (s *Slot) sendSync(now time.Duration, out *Out) {
 	m := s.copy()
 	m.Kind, m.Nonce, m.Digest = Sync, s.sync.nonce, s.table.Digest
 	m.Version, m.Generations = s.shared.Clock.Now(), s.shared.Generations.List()
-	whole := m
+	var whole *Message
 	for _, to := range s.sync.waiting {
-		if slices.Contains(s.copies, to) || slices.Contains(s.stagers, to) {
-			out.send(to, m)
-			continue
+		next := m
+		if !s.sync.freeing && !slices.Contains(s.copies, to) && !slices.Contains(s.stagers, to) {
+			if whole == nil {
+				whole = s.withContent(m, now)
+			}
+			next = *whole
 		}
-		if whole.Content == nil {
-			whole.Content = s.small(now)
-			whole.Floor, whole.Deletions = s.shared.Memory.Floor(s.num), s.shared.Memory.ForgottenDeletion(s.num) // read after the contents
-		}
-		out.send(to, whole)
+		next.Replaces = s.take.termOf(to)
+		out.send(to, next)
 	}
+}
+
+// termOf returns the term of the copy that a member has granted for this take. t may be nil.
+func (t *take) termOf(m Member) Term {
+	if t != nil {
+		if g := grantOf(m, t.granted); g != nil {
+			return g.Term
+		}
+	}
+	return Term{}
+}
+
+// withContent adds the slot's entries to a Sync, if they fit.
+func (s *Slot) withContent(m Message, now time.Duration) *Message {
+	m.Content = s.small(now)
+	m.Floor, m.Deletions = s.shared.Memory.Floor(s.num), s.shared.Memory.ForgottenDeletion(s.num) // read after the contents
+	return &m
 }
 
 // small lists this node's entries of the slot, if they fit into a Sync.
@@ -81,7 +91,7 @@ func (s *Slot) small(now time.Duration) []Item {
 	return items
 }
 
-// onSync replaces this backup's copy with the owner's. A former backup drops its copy. A repeated
+// onSync replaces this backup's copy with the owner's. Any other member drops its copy. A repeated
 // Sync has the current term and replaces nothing, because that would undo later writes.
 func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 	if !s.answerable(from, m, out) || s.owner != from || s.owner == s.shared.Self {
@@ -91,11 +101,8 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 	switch {
 	case m.Term == s.term:
 	case m.Term.Count <= s.known:
-		if s.made >= m.Nonce && s.term.Raiser == from {
-			return // it is late
-		}
 		a.Term, a.Known = Term{}, s.known
-	case s.unknownTo(from):
+	case s.term.held() && s.term.Raiser != from && s.term != m.Replaces: // the owner has not seen this copy
 		a.Term = Term{}
 	case !s.backup:
 		s.drop()
@@ -121,22 +128,15 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 	out.send(from, a)
 }
 
-// unknownTo reports whether this node has a copy of another lineage that the owner was
-// never granted.
-func (s *Slot) unknownTo(owner Member) bool {
-	return s.term.held() && s.term.Raiser != owner &&
-		!slices.ContainsFunc(s.spends, func(sp Spend) bool { return sp.To == owner || sp.To == 0 })
-}
-
 // adopt gives this backup's copy the owner's term and confirms the Sync.
 func (s *Slot) adopt(out *Out) {
 	m := s.incoming
 	s.incoming = nil
 	s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
 	s.shared.Memory.RaiseFloor(s.num, m.Floor)
-	s.term, s.made, s.spends = m.Term, m.Nonce, nil
+	s.term = m.Term
 	s.window = window{}
-	s.known, s.backed = max(s.known, m.Term.Count), m.Term.Count
+	s.known = max(s.known, m.Term.Count)
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
 }
 
@@ -149,8 +149,11 @@ func (s *Slot) onSynced(from Member, m *Message, now time.Duration, out *Out) {
 	case m.Term.held():
 		y.waiting = without(y.waiting, from)
 		s.continueSync(now, out)
-	case m.Known == 0 && s.active: // the member has a copy that this node has not seen
-		s.deactivate(out)
+	case m.Known == 0: // the member has a copy that this node has not seen
+		if s.active {
+			s.deactivate(out)
+		}
+		s.sync = nil
 		s.startTake(now, out)
 	default:
 		s.known = max(s.known, m.Known)
@@ -158,16 +161,13 @@ func (s *Slot) onSynced(from Member, m *Message, now time.Duration, out *Out) {
 	}
 }
 
-// continueSync advances a sync once all members have answered. Former backups drop their copies
-// only after the new ones have confirmed. Then this node starts to serve the slot, or resumes the
-// writes that waited.
+// continueSync advances a sync once all members have answered. Old copies are freed only after the
+// backups have confirmed. Then this node starts to serve the slot, or resumes the writes that waited.
 func (s *Slot) continueSync(now time.Duration, out *Out) {
 	y := s.sync
-	if len(y.waiting) == 0 && !y.freeing && s.active {
-		y.freeing = true
-		y.waiting = slices.DeleteFunc(slices.Clone(s.copies), func(m Member) bool {
-			return slices.Contains(s.backups, m) || !slices.Contains(s.table.Members, m)
-		})
+	if len(y.waiting) == 0 && !y.freeing {
+		y.freeing, y.waiting = true, s.oldHolders()
+		y.resend.start(now, s.shared.Resend)
 		s.sendSync(now, out)
 	}
 	if len(y.waiting) > 0 {
@@ -182,4 +182,16 @@ func (s *Slot) continueSync(now time.Duration, out *Out) {
 	for k := range s.keys.all {
 		s.step(k, now, out)
 	}
+}
+
+// oldHolders lists the members that may have a copy and are not to keep it. After a take these are the
+// givers. Otherwise they are former backups.
+func (s *Slot) oldHolders() (list []Member) {
+	for _, m := range s.table.Members {
+		holds := s.take.termOf(m).held() || s.active && slices.Contains(s.copies, m)
+		if holds && m != s.shared.Self && !slices.Contains(s.backups, m) {
+			list = append(list, m)
+		}
+	}
+	return list
 }

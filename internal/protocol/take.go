@@ -12,13 +12,13 @@ import (
 type take struct {
 	nonce   uint64
 	waiting []Member // members that have not granted yet
-	grants  []grant
+	granted []grant  // of the members that have a copy or staged entries
 	resend  repeat
 	after   time.Duration // by then, all members that a giver has removed have stopped serving
 
-	// Once all have granted, grants has only the copies that count, and then the vetoes.
-	// This node's own is the first of its group.
+	// These are set once all have granted.
 	collecting    bool
+	grants        []grant                // the copies that count; this node's own is the first of its group
 	fetching      []Member               // members whose content has not arrived
 	newestEntries map[uint64]newestEntry // by hash, if several copies count
 }
@@ -29,26 +29,35 @@ type grant struct {
 	from   Member
 	bit    uint64 // stands for this copy in newestEntry.copies
 	shrunk bool   // the copy may have lost an entry since the grant
-	veto   bool   // the copy does not count, and gives no values; see addVetoes
 
 	fetched uint64 // entries so far
 	highest uint64 // of their hashes
 }
 
+// grantOf returns a member's grant, or nil.
+func grantOf(m Member, grants []grant) *grant {
+	for i := range grants {
+		if grants[i].from == m {
+			return &grants[i]
+		}
+	}
+	return nil
+}
+
+// giver returns a member's grant if its copy counts, or nil.
+func (t *take) giver(m Member) *grant { return grantOf(m, t.grants) }
+
 // startTake asks every member of the table for the slot.
 func (s *Slot) startTake(now time.Duration, out *Out) {
 	s.nonces++
-	s.take = &take{
-		nonce: s.nonces, after: s.table.Barred, waiting: without(slices.Clone(s.table.Members), s.shared.Self),
-		grants: make([]grant, 0, len(s.table.Members)),
-	}
+	s.take = &take{nonce: s.nonces, after: s.table.Barred, waiting: without(slices.Clone(s.table.Members), s.shared.Self)}
 	s.take.resend.start(now, s.shared.Resend)
 	s.sendTakes(out)
 	s.tryActivate(now, out)
 }
 
 func (s *Slot) sendTakes(out *Out) {
-	m := Message{Kind: Take, Slot: s.num, Nonce: s.take.nonce, Digest: s.table.Digest, Clears: s.shared.Generations.Digest(), Taken: s.taken}
+	m := Message{Kind: Take, Slot: s.num, Nonce: s.take.nonce, Digest: s.table.Digest, Clears: s.shared.Generations.Digest()}
 	for _, to := range s.take.waiting {
 		out.send(to, m)
 	}
@@ -57,18 +66,15 @@ func (s *Slot) sendTakes(out *Out) {
 // drop drops this node's copy.
 func (s *Slot) drop() {
 	s.shared.Memory.DropSlot(s.num, cache.OwnedOnly|cache.StagedOnly)
-	s.term, s.made, s.spends = Term{}, 0, nil
+	s.term = Term{}
 }
 
 // Forget drops this node's copy because it may be out of date: others may have served the slot
-// while the process was stopped. The slot must be taken again. The floor rises, so that other
-// members cannot bring back older entries.
-//
-// If this node is a backup, the owner may not have noticed the stop and may keep its term. So the
-// backup keeps the term too, but marks its copy as spent. That makes it ask for a Sync.
+// while the process was stopped. The slot's owner must take it again, so that it has its backups.
+// The floor rises, so that other members cannot bring back older entries.
 func (s *Slot) Forget() {
-	mem, term, made := s.shared.Memory, s.term, s.made
-	if term.held() {
+	mem := s.shared.Memory
+	if s.term.held() {
 		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
 			mem.RaiseFloor(s.num, it.Entry.Version)
 		}
@@ -76,9 +82,6 @@ func (s *Slot) Forget() {
 	}
 	s.drop()
 	mem.DropSlot(s.num, cache.NearOnly)
-	if s.backup && term.held() && term.Raiser == s.owner {
-		s.term, s.made, s.spends = term, made, []Spend{{}} // to nobody, so the copy never counts again
-	}
 	for i := range s.deferredWrites {
 		s.deferredWrites[i].given = false
 	}
@@ -94,7 +97,10 @@ func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {
 		t.after = max(t.after, now+m.Wait)
 	}
 	s.learn(m)
-	t.grants = append(t.grants, grant{Message: *m, from: from})
+	s.known = max(s.known, m.Term.Count, m.Known)
+	if m.Term.held() || m.Have.Count > 0 {
+		t.granted = append(t.granted, grant{Message: *m, from: from})
+	}
 	s.tryActivate(now, out)
 }
 
@@ -116,25 +122,18 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 		return
 	}
 	t.collecting = true
-	t.grants = slices.Insert(t.grants, 0, grant{Message: s.copy(), from: s.shared.Self})
-	for i := range t.grants {
-		s.known = max(s.known, t.grants[i].Term.Count, t.grants[i].Known)
+	if s.term.held() {
+		t.granted = slices.Insert(t.granted, 0, grant{Message: s.copy(), from: s.shared.Self})
 	}
-	all := t.grants
-	t.grants = t.copiesThatCount()
-	t.addVetoes(all)
+	t.grants = copiesThatCount(t.granted)
 	s.copies = nil
-	for i := range all {
-		if len(t.grants) == 1 && all[i].Have == t.grants[0].Have {
-			s.copies = append(s.copies, all[i].from)
+	for i := range t.granted {
+		if len(t.grants) == 1 && t.granted[i].Have == t.grants[0].Have {
+			s.copies = append(s.copies, t.granted[i].from)
 		}
 	}
 	if len(t.grants) == 0 && s.known > 0 { // all copies are lost
 		s.shared.Memory.ForgetDeletions(s.num, s.shared.Clock.Present())
-	}
-	if len(t.grants) == 0 && slices.ContainsFunc(all, func(g grant) bool { return g.Term.held() }) {
-		// The discarded copies may have deletions that the other side of a split has missed.
-		s.shared.Memory.RaiseFloor(s.num, s.shared.Clock.Now())
 	}
 	s.collect(out)
 	s.collected(now, out)
@@ -163,14 +162,9 @@ func (s *Slot) sendDone(to []Member, out *Out) {
 	}
 }
 
-// onHeld answers a member that still has an old copy: it may drop that copy, except while
-// the backups change. A backup whose copy is spent is brought up to date again.
-func (s *Slot) onHeld(from Member, m *Message, now time.Duration, out *Out) {
-	switch {
-	case m.Term == s.term && s.term.Raiser == s.shared.Self && (s.active || s.sync != nil):
-		s.restartSync()
-		s.afterDrain(now, out)
-	case s.Safe() && s.table.Digest == m.Digest:
+// onHeld answers a member that waits for a Done.
+func (s *Slot) onHeld(from Member, m *Message, out *Out) {
+	if s.Safe() && s.table.Digest == m.Digest {
 		s.sendDone([]Member{from}, out)
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 func TestCopiesThatCount(t *testing.T) {
 	term := func(count uint64) Term { return Term{Count: count, Raiser: 9} }
-	to := func(m Member, nonce uint64) []Spend { return []Spend{{To: m, Nonce: nonce, First: nonce}} }
 	for _, tt := range []struct {
 		name   string
 		grants []grant
@@ -17,19 +16,13 @@ func TestCopiesThatCount(t *testing.T) {
 	}{
 		{name: "nobody has a copy", grants: []grant{{from: 1}, {from: 2}}},
 		{name: "one", grants: []grant{{from: 1}, {from: 2, Message: Message{Term: term(1)}}}, want: []Member{2}},
-		{name: "two lineages", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{1, 2}},
+		{name: "two lineages", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}, Have: digestOf(1)}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{1, 2}},
+		{name: "two lineages with the same entries", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{1}},
 		{name: "two terms of one owner", grants: []grant{{from: 1, Message: Message{Term: term(1)}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{2}},
-		{name: "granted to one that never served", grants: []grant{{from: 1, Message: Message{Term: term(1), Spends: to(2, 5)}}, {from: 2, Message: Message{Taken: 4}}}, want: []Member{1}},
-		{name: "granted to one that served", grants: []grant{{from: 1, Message: Message{Term: term(1), Spends: to(2, 5)}}, {from: 2, Message: Message{Taken: 5}}}},
-		{name: "granted to one that served since", grants: []grant{{from: 1, Message: Message{Term: term(1), Spends: to(2, 5)}}, {from: 2, Message: Message{Term: term(2), Taken: 6}}}, want: []Member{2}},
-		{name: "granted to one that is gone", grants: []grant{{from: 1, Message: Message{Term: term(1), Spends: to(3, 5)}}, {from: 2}}},
-		{name: "granted to two, one of whom served", grants: []grant{{from: 1, Message: Message{Term: term(1), Spends: []Spend{{To: 2, Nonce: 5, First: 5}, {To: 3, Nonce: 1, First: 1}}}}, {from: 2, Message: Message{Taken: 4}}, {from: 3, Message: Message{Taken: 1}}}},
-		{name: "granted to two, neither of whom served", grants: []grant{{from: 1, Message: Message{Term: term(1), Spends: []Spend{{To: 2, Nonce: 5, First: 5}, {To: 3, Nonce: 1, First: 1}}}}, {from: 2, Message: Message{Taken: 4}}, {from: 3}}, want: []Member{1}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			tk := take{grants: tt.grants}
 			var got []Member
-			for _, g := range tk.copiesThatCount() {
+			for _, g := range copiesThatCount(tt.grants) {
 				got = append(got, g.from)
 			}
 			if !slices.Equal(got, tt.want) {
@@ -43,7 +36,7 @@ func item(value uint8, version uint64) []Item {
 	return []Item{{Ref: ref, Value: values[value], Version: version}}
 }
 
-// grantAll answers the takes with those grants, and then the fetches with their Content.
+// grantAll answers the takes with those grants, the fetches with their Content, and then the syncs.
 func grantAll(n *node, takes []Envelope, grants []Message, out *Out) {
 	content := make(map[Member]*Message)
 	for i, m := range grants {
@@ -58,6 +51,7 @@ func grantAll(n *node, takes []Envelope, grants []Message, out *Out) {
 		m := content[f.From]
 		n.slot.Fetched(f, &Piece{Items: m.Content, Floor: m.Floor, Last: true}, now, out)
 	}
+	confirmSyncs(n, out)
 }
 
 func TestLineagesMerge(t *testing.T) {
@@ -114,26 +108,47 @@ func TestGrantOfTheWrongTakeIsIgnored(t *testing.T) {
 	}
 }
 
-func TestLateDoneFreesNothing(t *testing.T) {
+// Only a Sync frees a copy, and only if the new owner has seen that copy.
+func TestOwnerFreesWhatItWasGranted(t *testing.T) {
 	sc := scenario{tabs: []tab{ownA, ownB}}
 	sc.prepare()
 	n := serving(t, nil)
 	var out Out
 	n.slot.Write(set(1, 1, never), now, &out)
 	n.slot.Switch(sc.tables[1], false, now, &out)
-	n.slot.Handle(member(1), &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: n.slot.term}, now, &out)
-	if !n.slot.Holds() || !n.mem.has[cache.Owned] {
-		t.Fatal("a Done with the same term has dropped the copy")
+	old := n.slot.term
+	for _, tt := range []struct {
+		name string
+		m    Message
+		kept bool
+	}{
+		{"a Sync without a grant", Message{Kind: Sync, Term: Term{9, member(1)}}, true},
+		{"a Sync for another copy", Message{Kind: Sync, Term: Term{9, member(1)}, Replaces: Term{old.Count, member(2)}}, true},
+		{"a Done", Message{Kind: Done, Term: Term{8, member(1)}}, true},
+		{"a Sync for this copy", Message{Kind: Sync, Term: Term{9, member(1)}, Replaces: old}, false},
+	} {
+		tt.m.Digest = sc.tables[1].Digest
+		n.slot.Handle(member(1), &tt.m, now, &out)
+		if n.slot.Holds() != tt.kept || n.mem.has[cache.Owned] != tt.kept {
+			t.Fatalf("after %s the copy is kept: %v, want %v", tt.name, n.slot.Holds(), tt.kept)
+		}
 	}
-	newer := Term{n.slot.term.Count + 1, member(1)}
-	n.slot.Handle(member(1), &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: newer}, now, &out)
-	if !n.slot.Holds() || !n.mem.has[cache.Owned] {
-		t.Fatal("a Done of an owner that was never granted the copy has dropped it")
+}
+
+// A new owner does not serve while a giver has its old copy. If the giver has another copy by then, the
+// owner asks for that one.
+func TestTakeWaitsUntilOldCopiesAreFreed(t *testing.T) {
+	n, takes := taking(t, nil)
+	var out Out
+	n.slot.Handle(takes[0].To, &Message{Kind: Grant, Nonce: takes[0].Message.Nonce, Term: ourTerm}, now, &out)
+	n.slot.Handle(takes[1].To, &Message{Kind: Grant, Nonce: takes[1].Message.Nonce}, now, &out)
+	syncs := sent(&out, Sync)
+	if n.slot.Active() || len(syncs) != 1 || syncs[0].To != takes[0].To || syncs[0].Message.Replaces != ourTerm {
+		t.Fatalf("active: %v, syncs %+v, want only a Sync to the giver with a copy", n.slot.Active(), syncs)
 	}
-	n.slot.Handle(member(1), &Message{Kind: Take, Nonce: 1, Digest: sc.tables[1].Digest}, now, &out)
-	n.slot.Handle(member(1), &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: newer}, now, &out)
-	if n.slot.Holds() || n.mem.has[cache.Owned] {
-		t.Error("the Done has not dropped the copy")
+	n.slot.Handle(syncs[0].To, &Message{Kind: Synced, Nonce: syncs[0].Message.Nonce}, now, &out)
+	if n.slot.Active() || len(sent(&out, Take)) != 2 {
+		t.Errorf("active: %v, messages %+v, want two takes after the refusal", n.slot.Active(), out.Messages)
 	}
 }
 
@@ -205,7 +220,10 @@ func TestFetchReplacesOlderEntries(t *testing.T) {
 	}
 	f := out.Fetches[0]
 	n.slot.Staged(item(3, 3), now) // this is late and must not count
-	if !n.slot.Fetched(f, &Piece{Items: item(2, 2), Gone: []cache.Ref{ref}, Last: true}, now, &out) || !n.slot.Active() {
+	if !n.slot.Fetched(f, &Piece{Items: item(2, 2), Gone: []cache.Ref{ref}, Last: true}, now, &out) {
+		t.Fatal("the piece is not wanted")
+	}
+	if confirmSyncs(n, &out); !n.slot.Active() {
 		t.Fatal("the slot is not active")
 	}
 	if e, _ := n.mem.Peek(ref, cache.Owned); e.Version != 2 {

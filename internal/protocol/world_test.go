@@ -230,8 +230,9 @@ func (r *runner) moot(w *world, p *packet) bool {
 		case Take:
 			return !r.toCome(n, p.to, m.Digest, 0)
 		case Done:
-			holds := n.slot.Holds() && r.toCome(n, p.to, m.Digest, 0) || r.toCome(n, p.to, m.Digest, 1)
-			return n.slot.known >= m.Term.Count && !holds && len(n.slot.deferredWrites) == 0
+			// Deferred writes wait for it, now or after a later table.
+			awaited := len(n.slot.deferredWrites) > 0 || n.slot.Holds() && r.toCome(n, p.to, m.Digest, 0) || r.toCome(n, p.to, m.Digest, 1)
+			return n.slot.known >= m.Term.Count && !awaited
 		}
 	case anAnswer:
 		switch call := p.answer.Call; call &^ 0xff {

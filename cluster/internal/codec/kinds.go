@@ -19,7 +19,6 @@ const (
 	KindBatch
 	KindTraced
 	KindPrepare
-	KindSettled
 	KindAsk
 	KindAdd
 	KindTouch
@@ -58,7 +57,6 @@ var kinds = [KindCount]kind{
 	KindReach:   {name: "reach", always: true},    // whether the receiver can connect to a third member
 	KindRelay:   {name: "relay", always: true},    // whether the receiver can relay to a third member
 	KindPrepare: {name: "prepare", always: true},  // the sender is about to leave
-	KindSettled: {name: "settled", always: true},  // whether the receiver has all that a table gives it
 	KindAsk:     {name: "ask", always: true},      // a question between applications
 	KindTraced:  {name: "traced", always: true},   // another request: its own row counts
 	KindBatch:   {name: "batch", always: true},    // messages, which have no answer

@@ -32,24 +32,22 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 	case protocol.Take:
 		fixed(c, &m.Digest)
 		fixed(c, &m.Clears)
-		number(c, &m.Taken)
 	case protocol.Grant:
-		number(c, &m.Made)
-		c.spends(&m.Spends)
-		number(c, &m.Taken)
 		c.counter(&m.Known)
-		c.counter(&m.Backed)
 		c.copied(m)
 		c.duration(&m.Wait)
 	case protocol.Sync:
+		c.term(&m.Replaces)
 		c.copied(m)
 		c.items(&m.Content)
 	case protocol.Synced:
 		c.term(&m.Term)
 		c.counter(&m.Known)
-	case protocol.Done, protocol.Held:
+	case protocol.Done:
 		fixed(c, &m.Digest)
 		c.term(&m.Term)
+	case protocol.Held:
+		fixed(c, &m.Digest)
 	case protocol.Revoke, protocol.Revoked, protocol.StillLoading:
 		c.known(&m.Ref)
 	case protocol.Stage:
@@ -79,17 +77,6 @@ func (c *coder) copied(m *protocol.Message) {
 	c.version(&m.Floor)
 	c.version(&m.Deletions)
 	c.version(&m.Version)
-}
-
-func (c *coder) spends(l *[]protocol.Spend) {
-	all := list(c, l, 11, unlimited)
-	for i := range all {
-		s := &all[i]
-		fixed(c, &s.To)
-		number(c, &s.Nonce)
-		number(c, &s.First)
-		c.members(&s.Backups)
-	}
 }
 
 // clear encodes a Clear, a Cleared or a Forget. A Forget for an unknown cache is ignored.

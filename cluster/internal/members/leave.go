@@ -26,7 +26,7 @@ func (m *Members) HandOver(ctx context.Context) error {
 	m.prepareOthers(ctx)
 	m.Advance(roster.Leaving)
 	done := func() bool {
-		return m.nobodyActive() || m.Slots.Held() == 0 && m.othersSettled(ctx)
+		return m.nobodyActive() || m.Slots.Held() == 0 && m.Slots.Lost() == 0
 	}
 	m.until(ctx, done)
 	if ctx.Err() == nil || m.nobodyActive() {

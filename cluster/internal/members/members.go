@@ -10,7 +10,7 @@
 // every member's table (view.go), and the new owners take their slots.
 //
 // A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
-// waits until the others serve everything (settled.go), and says goodbye.
+// waits until the new owners have freed all its copies, and says goodbye.
 //
 // # Learning about members
 //

@@ -84,7 +84,7 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 func (m *Members) warn(e *roster.Effects) {
 	log := m.Log
 	if e.Table != nil && e.Table.Anew {
-		log.Debug("cluster: taking all slots anew: members have served them apart")
+		log.Debug("cluster: taking all slots anew: members have served them apart, or one has dropped its entries")
 	}
 	if e.Forget {
 		log.Warn("cluster: all entries of this node are dropped: the process was stopped, and others may have overwritten them")

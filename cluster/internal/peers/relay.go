@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -44,28 +45,51 @@ func (s *Peers) OthersReach(ctx context.Context, id protocol.Member) bool {
 	return s.askAbout(ctx, codec.KindReach, id, pollFor) != nil
 }
 
-// askAbout asks all others whether they can connect to a member (KindReach) or relay to it (KindRelay). It
-// returns the first that says yes, or nil.
+// askAbout asks all others at once whether they can connect to a member (KindReach) or relay to it
+// (KindRelay). It returns the first that says yes, or nil. Silence counts as no.
 func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member, timeout time.Duration) *Peer {
-	var others []*Peer
-	for other, p := range s.All() {
-		if other != id && (direct(p) || kind == codec.KindReach && p.Connected()) {
-			others = append(others, p)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	all, question, asked := s.All(), binary.BigEndian.AppendUint64(nil, uint64(id)), 0
+	said := make(chan *Peer, len(all)) // nil is a no
+	for other, p := range all {
+		ask := func(context.Context) { // ends with the call
+			if b, err := p.Call(ctx, kind, question, timeout); err == nil && bytes.Equal(b, say(true)) {
+				said <- p
+			} else {
+				said <- nil
+			}
+		}
+		if other != id && (direct(p) || kind == codec.KindReach && p.Connected()) && s.cfg.Tasks.Go(ask) {
+			asked++
 		}
 	}
-	return s.FirstToSay(ctx, true, others, kind, binary.BigEndian.AppendUint64(nil, uint64(id)), timeout)
+	for range asked {
+		if p := <-said; p != nil {
+			return p
+		}
+	}
+	return nil
+}
+
+// say returns the answer to a question of askAbout.
+func say(yes bool) []byte {
+	if yes {
+		return []byte{1}
+	}
+	return []byte{0}
 }
 
 // OnReach answers another member's question whether a third one lives as far as this node can tell: it does not
 // refuse a new connection.
 func (s *Peers) OnReach(_ protocol.Member, id []byte) ([]byte, error) {
 	err := s.reachAgain(id)
-	return Say(!Refused(err) && !errors.Is(err, ErrReplaced)), nil
+	return say(!Refused(err) && !errors.Is(err, ErrReplaced)), nil
 }
 
 // OnRelay answers another member's question whether this node can relay to a third one.
 func (s *Peers) OnRelay(_ protocol.Member, id []byte) ([]byte, error) {
-	return Say(s.relay(id) != "" && s.reachAgain(id) == nil), nil
+	return say(s.relay(id) != "" && s.reachAgain(id) == nil), nil
 }
 
 // reachAgain makes a new connection to a member, as a relay does. The one that there is may be older than a

@@ -60,6 +60,9 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	if newer || !older && from != FromOthers {
 		o.Raw = rec.Raw
 	}
+	if rec.Resets > o.Resets && o.met { // it may have been a backup
+		r.nextTable.anew = true
+	}
 	o.State, o.Resets = max(o.State, rec.State), max(o.Resets, rec.Resets)
 	if from != FromOthers {
 		o.Gossip, o.Peer, o.Near, o.Seeks, o.Settings = rec.Gossip, rec.Peer, rec.Near, rec.Seeks, rec.Settings

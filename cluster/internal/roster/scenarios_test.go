@@ -152,7 +152,7 @@ var scenarios = []struct {
 		21   c meets known served behind       ->               # it was never lost, so it stays
 		24   b says active resets=1            ->
 		24   b meets known served resets=1     -> table a b c anew, joined b
-		30   others name c active resets=1     -> table a b c   # what was sent for the last table does not count`},
+		30   others name c active resets=1     -> table a b c anew # the slots that c backed up need a new copy`},
 	{name: "a process is stopped again just when every member has answered", script: `
 		0    gossip names b active             -> table b
 		0    gossip names c active             -> table b c

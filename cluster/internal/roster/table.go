@@ -21,7 +21,8 @@ type Table struct {
 	Backups  int // the highest count that an active member wants
 	MaxValue int // the longest value that all members keep
 
-	// Anew: all slots have to be taken again, since members have served them apart.
+	// Anew: all slots have to be taken again, since members have served them apart or
+	// have dropped their copies.
 	Anew bool
 	// Ended are members whose processes are gone. They hold no near copies and answer nothing.
 	Ended []protocol.Member

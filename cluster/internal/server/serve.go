@@ -60,8 +60,6 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.serveSlow(from, c, r, s.Peers.OnReach)
 	case codec.KindRelay:
 		s.serveSlow(from, c, r, s.Peers.OnRelay)
-	case codec.KindSettled:
-		s.serveSlow(from, c, r, s.Members.OnSettled)
 	case codec.KindAsk:
 		id := r.ID
 		err = s.Ask(s.contextOf(c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })

@@ -22,8 +22,7 @@ func (s *Slots) Held() int {
 	return s.count(func(p *part) *atomic.Uint64 { return &p.holds })
 }
 
-// Lost returns how many of the slots held here have another owner that, as far as this
-// node knows, does not serve them yet.
+// Lost returns how many slots are still being handed over to another owner, see protocol.Slot.Lost.
 func (s *Slots) Lost() int {
 	return s.count(func(p *part) *atomic.Uint64 { return &p.lost })
 }
@@ -49,7 +48,7 @@ func (s *Slots) Safe() iter.Seq[int] {
 }
 
 // HandedOver returns how many slots went to other owners, and resets that count. It returns 0
-// until the new owners serve all of them.
+// until the new owners have all of them.
 func (s *Slots) HandedOver() int {
 	if s.moved.Load() == 0 || s.Lost() > 0 {
 		return 0

@@ -25,7 +25,7 @@ type part struct {
 	due   [partSlots]time.Duration // when the next timer of each slot is due, or never
 	next  atomic.Int64             // the earliest of these, or before
 	holds atomic.Uint64            // slots of which there is a copy here
-	lost  atomic.Uint64            // of these, slots that wait for their new owner to serve
+	lost  atomic.Uint64            // slots that are being handed over
 	safe  atomic.Uint64            // slots that are served here, and complete at all backups
 }
 
