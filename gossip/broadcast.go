@@ -8,10 +8,10 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/hashicorp/memberlist"
+	"golang.org/x/sync/semaphore"
 )
 
 // The errors of Broadcast, besides ErrClosed. Test for them with errors.Is.
@@ -38,17 +38,18 @@ type broadcasts struct {
 	seen    *lru.Cache[string, struct{}]
 	inbox   chan []byte // for OnMessage
 
-	largeBytes, inboxBytes budget
+	largeBytes, inboxBytes *semaphore.Weighted
 
 	mu    sync.Mutex // guards small
 	small []queued   // the oldest first. memberlist's own queue may replace a message by another of its length.
 }
 
-func (g *Gossip) initBroadcasts() {
-	c := &g.casts
-
-	c.sending, c.inbox = make(chan struct{}, maxSending), make(chan []byte, maxQueued)
-	c.seen, _ = lru.New[string, struct{}](maxSeen) // the size is valid
+func newBroadcasts() *broadcasts {
+	seen, _ := lru.New[string, struct{}](maxSeen) // the size is valid
+	return &broadcasts{
+		sending: make(chan struct{}, maxSending), seen: seen, inbox: make(chan []byte, maxQueued),
+		largeBytes: semaphore.NewWeighted(maxHeld), inboxBytes: semaphore.NewWeighted(maxHeld),
+	}
 }
 
 // Broadcast sends msg to the OnMessage of all other members, and does not wait for them. A member
@@ -71,12 +72,12 @@ func (g *Gossip) Broadcast(msg []byte) error {
 		g.casts.spread(b)
 		return nil
 	}
-	cost := max(len(msg), maxHeld/maxLarge) // so the bytes limit their number too
-	if !g.casts.largeBytes.take(cost) {
+	cost := int64(max(len(msg), maxHeld/maxLarge)) // so the bytes limit their number too
+	if !g.casts.largeBytes.TryAcquire(cost) {
 		return ErrOverloaded
 	}
 	g.spawn(func() {
-		defer g.casts.largeBytes.free(cost)
+		defer g.casts.largeBytes.Release(cost)
 		g.sendToEach(b)
 	})
 	return nil
@@ -111,19 +112,19 @@ func (c *broadcasts) spread(b []byte) bool {
 
 // NotifyMsg takes a broadcast. check has made sure that it has a header.
 func (d *delegate) NotifyMsg(b []byte) {
-	c, msg := &d.casts, b[castHeader:]
-	if c.spread(b) && d.cfg.OnMessage != nil && c.inboxBytes.take(len(msg)) {
+	c, msg := d.casts, b[castHeader:]
+	if c.spread(b) && d.cfg.OnMessage != nil && c.inboxBytes.TryAcquire(int64(len(msg))) {
 		select {
 		case c.inbox <- bytes.Clone(msg):
 		default:
-			c.inboxBytes.free(len(msg))
+			c.inboxBytes.Release(int64(len(msg)))
 		}
 	}
 }
 
 // GetBroadcasts returns small broadcasts for a packet.
 func (d *delegate) GetBroadcasts(overhead, limit int) (list [][]byte) {
-	c := &d.casts
+	c := d.casts
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := range c.small {
@@ -142,7 +143,7 @@ func (g *Gossip) deliverMessages() {
 		select {
 		case <-g.ctx.Done():
 		case msg := <-g.casts.inbox:
-			g.casts.inboxBytes.free(len(msg))
+			g.casts.inboxBytes.Release(int64(len(msg)))
 			g.cfg.OnMessage(msg)
 		}
 	}
@@ -153,16 +154,3 @@ type queued struct {
 	b    []byte
 	sent int
 }
-
-// budget counts bytes up to maxHeld.
-type budget struct{ held atomic.Int64 }
-
-func (b *budget) take(n int) bool {
-	fits := b.held.Add(int64(n)) <= maxHeld
-	if !fits {
-		b.free(n)
-	}
-	return fits
-}
-
-func (b *budget) free(n int) { b.held.Add(-int64(n)) }
