@@ -2,12 +2,10 @@ package peers
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/latency"
-	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -41,24 +39,16 @@ type Peer struct {
 	Failures atomic.Uint64     // requests without an answer, for want of a connection too
 	Relayed  atomic.Bool       // see relayed.go
 
-	confirmed chan struct{} // closed when the peer may be dialled
-	connect   func()        // closes confirmed
-	warned    string        // the last warning; empty while the direct way is open. Only run and dialDirectly use it, in turn.
-	end       context.CancelFunc
+	warned string             // the last warning; empty while the direct way is open. Only run and dialDirectly use it, in turn.
+	end    context.CancelFunc // nil until start. Only Set uses it.
 }
 
 // start begins to keep up a connection, in a goroutine that ends with the peer.
-func (s *Peers) start(m roster.Contact) *Peer {
-	p := &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, confirmed: make(chan struct{})}
-	p.queue.wake = make(chan struct{}, 1)
-	p.connect = sync.OnceFunc(func() { close(p.confirmed) })
-	ctx, end := context.WithCancel(s.cfg.Tasks.Context())
+func (p *Peer) start() {
+	running := p.peers.cfg.Tasks
+	ctx, end := context.WithCancel(running.Context())
 	p.end = end
-	s.cfg.Tasks.Go(func(context.Context) {
-		defer end()
-		p.run(ctx)
-	})
-	return p
+	running.Go(func(context.Context) { p.run(ctx) })
 }
 
 // Connected reports whether there is a connection.
@@ -73,10 +63,6 @@ func (p *Peer) Err() error {
 }
 
 func (p *Peer) run(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-	case <-p.confirmed:
-	}
 	cfg := &p.peers.cfg
 	log := cfg.Log
 	pause, timeout := firstRedial, firstDialFor

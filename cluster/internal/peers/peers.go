@@ -111,15 +111,15 @@ func (s *Peers) Set(members []roster.Contact) {
 	for _, m := range members {
 		p := old[m.ID]
 		if p == nil || p.Addr != m.Addr {
-			p = s.start(m)
+			p = &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, queue: queue{wake: make(chan struct{}, 1)}}
 		}
-		if m.Connect {
-			p.connect()
+		if m.Connect && p.end == nil {
+			p.start()
 		}
 		all[m.ID] = p
 	}
 	for id, p := range old {
-		if all[id] != p {
+		if all[id] != p && p.end != nil {
 			p.end()
 		}
 	}
