@@ -62,53 +62,53 @@ func (p *Peer) Err() error {
 	return nil
 }
 
+// run connects, and connects again, until ctx ends.
 func (p *Peer) run(ctx context.Context) {
 	cfg := &p.peers.cfg
-	log := cfg.Log
 	pause, timeout := firstRedial, firstDialFor
 	lost := cfg.Now()
-	var direct *wire.Conn // takes the place of a relayed connection. If ctx has ended, it must still be closed.
-	for direct != nil || ctx.Err() == nil {
-		c, relayed, err := direct, false, error(nil)
-		if c == nil {
-			c, relayed, err = p.dial(ctx, timeout)
-		}
-		if err != nil {
+	for ctx.Err() == nil {
+		if c, relayed, err := p.dial(ctx, timeout); err == nil {
+			timeout = firstDialFor
+			began := p.use(ctx, c, relayed)
+			if lost = cfg.Now(); lost > began+time.Second {
+				pause = firstRedial
+			}
+		} else {
 			if cfg.Now() >= lost+unreachableAfter {
 				p.warn("cluster: no connection to a member that others hear: calls that need it fail", err)
 			}
 			p.failed.Store(&err)
 			timeout = min(2*timeout, DialFor)
-			log.Debug("cluster: cannot reach member", "member", p.Name, "addr", p.Addr, "err", err)
-			backOff(ctx, &pause)
-			continue
+			cfg.Log.Debug("cluster: cannot reach member", "member", p.Name, "addr", p.Addr, "err", err)
 		}
-		if !relayed && p.warned != "" {
-			p.warned = ""
-			log.Info("cluster: connected again", "member", p.Name)
-		}
-		timeout = firstDialFor
-		p.failed.Store(nil)
-		p.Relayed.Store(relayed)
-		p.conn.Store(c)
-		cfg.Connected(p)
-		began := cfg.Now()
-		if direct = nil; relayed {
-			direct = p.pumpRelayed(ctx, c)
-		} else {
-			p.pump(ctx, c)
-		}
-		if direct != nil {
-			continue
-		}
-		p.conn.Store(nil)
-		p.Relayed.Store(false)
-		c.Close()
-		if lost = cfg.Now(); lost > began+time.Second {
-			pause = firstRedial
-		}
-		backOff(ctx, &pause)
+		tasks.Sleep(ctx, pause)
+		pause = min(2*pause, lastRedial)
 	}
+}
+
+// use makes c the peer's connection until it ends. A direct connection may replace a relayed one
+// meanwhile. The result is the time when the last connection began.
+func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.Duration) {
+	cfg := &p.peers.cfg
+	if !relayed && p.warned != "" {
+		p.warned = ""
+		cfg.Log.Info("cluster: connected again", "member", p.Name)
+	}
+	p.failed.Store(nil)
+	p.Relayed.Store(relayed)
+	p.conn.Store(c)
+	cfg.Connected(p)
+	began = cfg.Now()
+	if !relayed {
+		p.pump(ctx, c)
+	} else if direct := p.pumpRelayed(ctx, c); direct != nil {
+		return p.use(ctx, direct, false) // even if ctx has ended, because that closes it
+	}
+	p.conn.Store(nil)
+	p.Relayed.Store(false)
+	c.Close()
+	return began
 }
 
 // warn logs why the direct way is closed, once for each outage.
@@ -117,9 +117,4 @@ func (p *Peer) warn(what string, err error) {
 		p.warned = what
 		p.peers.cfg.Log.Warn(what, "member", p.Name, "addr", p.Addr, "err", err)
 	}
-}
-
-func backOff(ctx context.Context, pause *time.Duration) {
-	tasks.Sleep(ctx, *pause)
-	*pause = min(2**pause, lastRedial)
 }
