@@ -21,13 +21,18 @@ func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 		return nil, ErrNoConnection
 	}
 	p.peers.Requests[kind].Add(1)
-	var b []byte
-	var took time.Duration
-	var err error
-	if p.peers.cfg.Observe == nil {
-		b, took, err = c.Call(ctx, kind, body, timeout)
-	} else {
-		b, took, err = p.observed(ctx, c, kind, body, timeout)
+	sent := kind
+	var end func(error)
+	if observe := p.peers.cfg.Observe; observe != nil {
+		var trace string
+		ctx, trace, end = observe(ctx, p, kind)
+		if trace != "" && len(trace) <= codec.MaxTrace {
+			sent, body = codec.KindTraced, codec.AppendTraced(nil, kind, trace, body)
+		}
+	}
+	b, took, err := c.Call(ctx, sent, body, timeout)
+	if end != nil {
+		end(err)
 	}
 	p.peers.Took[kind].Add(took)
 	if kind == codec.KindGet || kind == codec.KindGetMany {
@@ -44,17 +49,4 @@ func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 func unanswered(err error) bool {
 	var refused *wire.RemoteError
 	return !errors.As(err, &refused) && !errors.Is(err, context.Canceled)
-}
-
-// observed is a call that Config.Observe is told of.
-func (p *Peer) observed(ctx context.Context, c *wire.Conn, kind wire.Kind, body []byte, timeout time.Duration) (b []byte, took time.Duration, err error) {
-	ctx, trace, end := p.peers.cfg.Observe(ctx, p, kind)
-	if trace != "" && len(trace) <= codec.MaxTrace {
-		kind, body = codec.KindTraced, codec.AppendTraced(nil, kind, trace, body)
-	}
-	b, took, err = c.Call(ctx, kind, body, timeout)
-	if end != nil {
-		end(err)
-	}
-	return b, took, err
 }
