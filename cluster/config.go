@@ -193,15 +193,11 @@ func (c Config) withDefaults() (Config, error) {
 func notInName(r rune) bool { return r == '/' || r <= ' ' || r == 0x7f || r == '\uFFFD' }
 
 func (c Config) sizes() (Config, error) {
-	for _, f := range []struct {
-		name  string
-		value int64
-	}{
-		{"Memory", c.Memory}, {"RequestTimeout", int64(c.RequestTimeout)}, {"JoinWait", int64(c.JoinWait)}, {"MinMembers", int64(c.MinMembers)},
-	} {
-		if f.value < 0 {
-			return c, fmt.Errorf("cluster: %s is %d: it may not be negative", f.name, f.value)
-		}
+	if err := cmp.Or(
+		notNegative("Memory", c.Memory), notNegative("RequestTimeout", c.RequestTimeout),
+		notNegative("JoinWait", c.JoinWait), notNegative("MinMembers", c.MinMembers),
+	); err != nil {
+		return c, err
 	}
 	if c.Fence < 0 || c.Fence > MaxFence {
 		return c, fmt.Errorf("cluster: Fence is %d: it must be from 1 to %d, or 0 for none", c.Fence, MaxFence)
@@ -223,6 +219,13 @@ func (c Config) sizes() (Config, error) {
 	}
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c, nil
+}
+
+func notNegative[T int | int64 | time.Duration](field string, value T) error {
+	if value < 0 {
+		return fmt.Errorf("cluster: %s is %v: it may not be negative", field, value)
+	}
+	return nil
 }
 
 func (c Config) checkSecret(bindHost string) error {

@@ -70,15 +70,11 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if n == nil {
 		return nil, errors.New("cluster: NewCache needs a node")
 	}
-	for _, d := range []struct {
-		name  string
-		value time.Duration
-	}{
-		{"TTL", o.TTL}, {"NegativeTTL", o.NegativeTTL}, {"LoadTimeout", o.LoadTimeout}, {"Fresh", o.Fresh}, {"KeepDeleted", o.KeepDeleted},
-	} {
-		if d.value < 0 {
-			return nil, fmt.Errorf("cluster: %s is %v: it may not be negative", d.name, d.value)
-		}
+	if err := cmp.Or(
+		notNegative("TTL", o.TTL), notNegative("NegativeTTL", o.NegativeTTL), notNegative("LoadTimeout", o.LoadTimeout),
+		notNegative("Fresh", o.Fresh), notNegative("KeepDeleted", o.KeepDeleted),
+	); err != nil {
+		return nil, err
 	}
 	switch {
 	case o.KeepDeleted > maxKeepDeleted:
