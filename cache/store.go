@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -74,12 +75,8 @@ type Store struct {
 
 // New returns an empty store. Its sweeper runs until Close.
 func New(cfg Config) (*Store, error) {
-	if cfg.Budget == 0 {
-		cfg.Budget = DefaultBudget
-	}
-	if cfg.MaxValue == 0 {
-		cfg.MaxValue = DefaultMaxValue
-	}
+	cfg.Budget = cmp.Or(cfg.Budget, DefaultBudget)
+	cfg.MaxValue = cmp.Or(cfg.MaxValue, DefaultMaxValue)
 	if cfg.MaxValue < 0 || cfg.MaxValue > maxSize {
 		return nil, fmt.Errorf("cache: MaxValue is %d: it must be from 1 to %d", cfg.MaxValue, maxSize)
 	}
