@@ -27,7 +27,8 @@ type CacheStats struct {
 	// FailedWrites are writes and Clears with an error, other than those in Refused and Unconfirmed.
 	FailedWrites uint64 `json:"failed_writes"`
 	Unconfirmed  uint64 `json:"unconfirmed"` // Deletes and Clears with a *PartialError
-	// Undecodable counts reads of values that the Codec here could not decode. They are misses.
+	// Undecodable counts reads of values that the Codec here could not decode. The caller gets a
+	// miss. The counters above still say where the bytes were found.
 	Undecodable uint64 `json:"undecodable"`
 	// Generation rises with each Clear of the cache, on any node. It is not a count.
 	Generation  uint64 `json:"generation"`

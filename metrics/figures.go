@@ -40,7 +40,7 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.Misses) }),
 	ofCache(counter, "reads_failed_total", "Reads that returned an error. A missing value is none.",
 		func(s *cluster.CacheStats) float64 { return float64(s.FailedReads) }),
-	ofCache(counter, "undecodable_total", "Reads of values that the Codec of this node cannot decode. They count as misses.",
+	ofCache(counter, "undecodable_total", "Reads of values that the Codec of this node cannot decode. The caller gets a miss.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Undecodable) }),
 	ofCache(counter, "writes_total", "Sets, Deletes and other calls that write a key.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Writes) }),
