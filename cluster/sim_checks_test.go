@@ -16,11 +16,9 @@ import (
 // durability knows which entries must not be lost. Each is set once.
 //
 // P2 allows losses only if more processes were killed or stopped for long than there are backups,
-// counted from the moment when every slot was backed up. It says nothing of a split cluster: a backup that has
-// granted its copy to a node no longer counts, because that node may have served with it. If
-// the node is cut off then, the entries are lost. So after many kills or a split, only entries
-// that were acknowledged later must be there. Of those that only a split can have lost, most
-// must be there.
+// counted from the moment when every slot was backed up. After more kills, only entries that were
+// acknowledged later must be there. A split may lose an entry that only one side has, see P3. Nearly
+// all entries from before a split must be there.
 type durability struct {
 	mu         sync.Mutex // guards what follows
 	acked      map[string]ackedEntry
@@ -232,7 +230,7 @@ func (s *faultSim) removedBy(value string, records, clears []callRecord) *callRe
 const forgetAfter = tombstone - 30*time.Second
 
 // keptInSplit is the part of the entries from before a split that must be there after it.
-const keptInSplit = 0.75
+const keptInSplit = 0.95
 
 // checkNoneIsLost checks P2.
 func (s *faultSim) checkNoneIsLost(living []*nodeRun) {

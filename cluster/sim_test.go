@@ -80,6 +80,15 @@ func TestSim(t *testing.T) {
 	})
 }
 
+// In these plans a link breaks again while two sides meet, and all slots are moving then. That once
+// lost a third of the entries.
+func TestSimSplitWhileMeeting(t *testing.T) {
+	needLong(t)
+	for _, seed := range []uint64{166098462134, 767869998399} {
+		runWithFaults(t, seed, nil)
+	}
+}
+
 // runWithFaults runs the plan of a seed. change can alter the plan before that.
 func runWithFaults(t *testing.T, seed uint64, change func(*faultSim)) *faultSim {
 	var f *faultSim
