@@ -41,7 +41,7 @@ var mistakeSeeds = []struct {
 	{"reuses-numbers", []uint64{3}},
 	{"cuts-grant", []uint64{5, 17}},
 	{"repeats-grant", []uint64{73}},
-	{"done-early", []uint64{18, 216}},
+	{"frees-early", []uint64{18, 216}},
 	{"leaves-early", []uint64{18}},
 	{"meets-carelessly", []uint64{21, 10}},
 	{"same-incarnation", []uint64{4}},
