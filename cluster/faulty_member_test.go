@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,16 +21,18 @@ import (
 
 // lies are the ways in which a member says something wrong in its messages. n is any number.
 var lies = map[string]func(m *protocol.Message, n uint64){
-	"nonce":    func(m *protocol.Message, n uint64) { m.Nonce = n },
-	"term":     func(m *protocol.Message, n uint64) { m.Term.Count = n },
-	"known":    func(m *protocol.Message, n uint64) { m.Known = n },
-	"prior":    func(m *protocol.Message, n uint64) { m.Prior = n },
-	"floor":    func(m *protocol.Message, n uint64) { m.Floor = n },
-	"version":  func(m *protocol.Message, n uint64) { m.Version = n },
-	"digest":   func(m *protocol.Message, n uint64) { m.Have.Sum = n },
-	"wait":     func(m *protocol.Message, n uint64) { m.Wait = time.Duration(n >> 1) },
-	"members":  func(m *protocol.Message, n uint64) { m.Members = append(m.Members, protocol.Member(n)) },
-	"replaces": func(m *protocol.Message, n uint64) { m.Replaces.Count = n },
+	"nonce":   func(m *protocol.Message, n uint64) { m.Nonce = n },
+	"term":    func(m *protocol.Message, n uint64) { m.Term.Count = n },
+	"known":   func(m *protocol.Message, n uint64) { m.Known = n },
+	"prior":   func(m *protocol.Message, n uint64) { m.Prior = n },
+	"floor":   func(m *protocol.Message, n uint64) { m.Floor = n },
+	"version": func(m *protocol.Message, n uint64) { m.Version = n },
+	"digest":  func(m *protocol.Message, n uint64) { m.Have.Sum = n },
+	"wait":    func(m *protocol.Message, n uint64) { m.Wait = time.Duration(n >> 1) },
+	"members": func(m *protocol.Message, n uint64) { m.Members = append(m.Members, protocol.Member(n)) },
+	"merged": func(m *protocol.Message, n uint64) {
+		m.Merged = append(slices.Clone(m.Merged), protocol.Copy{Holder: protocol.Member(n), Term: m.Term})
+	},
 	"items": func(m *protocol.Message, n uint64) {
 		for i := range m.Content {
 			m.Content[i].Version = n

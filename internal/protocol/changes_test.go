@@ -25,6 +25,11 @@ func changeCases() []scenario {
 			tabs: []tab{abAB, ownCA, onlyB}, seq: [4][]int{{0}, {0, 1, 0, 2}, {1}}, need: [4][]need{nil, {nothing, hasCrashed, bothCrashed}},
 			kinds: "s", pre: true, who: inA, gets: 1, joiner: inC, crash: 3, crash2: 1, rested: true, p2: true,
 		},
+		{
+			name: "C joins as a backup, crash of A, B hears late that C is active",
+			tabs: []tab{knownAB, ownAC, {members: inB, owner: 1, joining: inC}, bcB}, seq: [4][]int{{0, 1}, {0, 2, 3}, {1, 3}}, need: [4][]need{nil, {hasCrashed}, {hasCrashed}},
+			kinds: "ss", pre: true, who: inB, gets: 1, joiner: inC, crash: 1, p2: true,
+		},
 	}
 }
 

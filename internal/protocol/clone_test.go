@@ -24,7 +24,6 @@ func cloneSlot(s *Slot, sh *Shared) Slot {
 	if s.take != nil {
 		t := *s.take
 		t.waiting = slices.Clone(t.waiting)
-		t.granted = slices.Clone(t.granted)
 		t.grants = slices.Clone(t.grants)
 		t.fetching = slices.Clone(t.fetching)
 		t.newestEntries = maps.Clone(t.newestEntries)
@@ -92,7 +91,7 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained take sync term known taken askers shared copies open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking keys parked",
+	"Slot":          "table owner backups num epoch backup active drained take sync term merged known taken askers shared copies open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
@@ -101,13 +100,13 @@ var known = map[string]string{
 	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
-	"take":          "nonce waiting granted resend after collecting grants fetching newestEntries",
+	"take":          "nonce waiting grants resend after collecting copies fetching newestEntries",
 	"grant":         "Message from bit shrunk fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open",
 	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp",
-	"Message":       "Kind Slot Nonce Digest Term Replaces Known Prior Clears Have Floor Deletions Version Ref Scope Generation Generations Members Content Wait",
+	"Message":       "Kind Slot Nonce Digest Term Merged Known Prior Clears Have Floor Deletions Version Ref Scope Generation Generations Members Content Wait",
 	"repeat":        "at wait",
 	"syncing":       "nonce waiting freeing resend",
 	"deferredWrite": "write given",

@@ -18,19 +18,16 @@ func copiesThatCount(granted []grant) []grant {
 			list[same].Floor = max(list[same].Floor, g.Floor)
 		}
 	}
-	if len(list) < 2 || slices.ContainsFunc(list, func(g grant) bool { return g.Have != list[0].Have }) {
-		return list
-	}
-	// The terms differ, but the entries do not. An interrupted take leaves such copies.
-	for i := range list {
-		list[0].Floor = max(list[0].Floor, list[i].Floor)
-	}
-	return list[:1]
+	return list
 }
 
-// superseded reports whether g's raiser has made a later copy. That one has all that g's copy has.
+// superseded reports whether a later copy has all that g's copy has. Either g's raiser has made it, or
+// a taker whose take was interrupted.
+//
+// That taker may be gone with its backups. Then g's copy still must not count: the taker may have freed
+// a newer copy from the other side of a split. So a member that was freed also says what was merged.
 func superseded(g *grant, granted []grant) bool {
 	return slices.ContainsFunc(granted, func(h grant) bool {
-		return h.Term.Raiser == g.Term.Raiser && h.Term.Count > g.Term.Count
+		return h.Term.Raiser == g.Term.Raiser && h.Term.Count > g.Term.Count || slices.Contains(h.Merged, Copy{g.from, g.Term})
 	})
 }

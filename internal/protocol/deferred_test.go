@@ -123,6 +123,7 @@ func TestDeferredWriteIsEvictedWhileMerging(t *testing.T) {
 func TestDeferredWriteIsCleared(t *testing.T) {
 	for _, clears := range []int{0, 1} {
 		n := backupB(t)
+		n.slot.term = ourTerm
 		n.slot.deferredWrites = []deferredWrite{{write{call: set(writeCall(1), 1, noEnd), entry: cache.Entry{Version: 5}}, true}}
 		want := Unavailable
 		for range clears {

@@ -37,13 +37,14 @@
 //
 // # Which copies count
 //
-// An owner confirms no write while another member of its table has an old copy. So any copy that a
-// new owner finds is safe to serve, however many members have crashed.
+// An owner confirms no write while another member of its table has an old copy. So only a split can
+// leave a copy that misses a confirmed write. Crashes cannot.
 //
 // Every copy has a term, which rises with every sync. The owner that raised it is its raiser. A
-// new owner ignores a copy only if the same raiser has made a later one. The remaining copies have
-// the same term, or are left from an interrupted take, or come from the sides of a split. Each such
-// history is a lineage. merge.go drops every entry that another lineage may have deleted.
+// new owner ignores a copy that is superseded: the same raiser has made a later one, or an interrupted take has
+// merged it. The remaining copies have the same term, or come from owners that did not know each
+// other, such as the two sides of a split. Each such history is a lineage. merge.go drops every entry
+// that another lineage may have deleted.
 //
 // # What it relies on
 //

@@ -57,6 +57,14 @@ func (e *encoder) term(t Term) {
 	e.num(uint64(t.Raiser))
 }
 
+func (e *encoder) copies(list []Copy) {
+	e.num(uint64(len(list)))
+	for _, c := range slices.SortedFunc(slices.Values(list), func(a, b Copy) int { return int(a.Holder) - int(b.Holder) }) {
+		e.num(uint64(c.Holder))
+		e.term(c.Term)
+	}
+}
+
 func (e *encoder) generation(g Generation) {
 	e.num(g.Count)
 	e.num(uint64(g.Raiser))
@@ -91,6 +99,7 @@ func (e *encoder) items(list []Item) {
 func (e *encoder) slot(s *Slot) {
 	e.bit(s.active)
 	e.term(s.term)
+	e.copies(s.merged)
 	e.num(s.taken)
 	e.num(s.known)
 	e.set(s.copies)
@@ -235,17 +244,14 @@ func (e *encoder) take(t *take) {
 		e.set(e.members)
 	}
 	e.set(t.fetching)
-	e.grants(t.granted)
-	e.grants(t.grants)
-}
-
-func (e *encoder) grants(list []grant) {
-	slices.SortFunc(list, func(a, b grant) int { return int(a.from) - int(b.from) })
-	e.num(uint64(len(list)))
-	for i := range list {
-		g := &list[i]
+	e.copies(t.copies)
+	slices.SortFunc(t.grants, func(a, b grant) int { return int(a.from) - int(b.from) })
+	e.num(uint64(len(t.grants)))
+	for i := range t.grants {
+		g := &t.grants[i]
 		e.num(uint64(g.from))
 		e.term(g.Term)
+		e.copies(g.Merged)
 		e.digest(g.Have)
 		e.num(g.Floor)
 		e.bit(g.shrunk) // fetched and highest matter only between pieces, and the search has one
@@ -267,7 +273,7 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Nonce)
 	e.num(m.Digest)
 	e.term(m.Term)
-	e.term(m.Replaces)
+	e.copies(m.Merged)
 	e.num(m.Known)
 	e.value([]byte(m.Ref.Key))
 	e.num(m.Prior)

@@ -56,7 +56,7 @@ func (s *Slot) onTake(from Member, m *Message, now time.Duration, out *Out) {
 
 // copy returns a Grant that describes this node's copy.
 func (s *Slot) copy() Message {
-	m := Message{Kind: Grant, Slot: s.num, Term: s.term, Known: s.known}
+	m := Message{Kind: Grant, Slot: s.num, Term: s.term, Merged: s.merged, Known: s.known}
 	if mem := s.shared.Memory; s.term.held() {
 		m.Have = mem.Digest(s.num, cache.OwnedOnly)
 		// Read after the digest, so that an entry evicted meanwhile is in one of the two.
@@ -77,6 +77,16 @@ func (s *Slot) onDone(from Member, m *Message, out *Out) {
 		return
 	}
 	if m.Term == s.term || !s.term.held() && m.Term.Count == s.known {
+		s.merged = nil
 		s.answerDeferred(out)
 	}
+}
+
+// sendHeld tells the owner that this node has an old copy, or waits for a Done.
+func (s *Slot) sendHeld(out *Out) {
+	m := Message{Kind: Held, Slot: s.num, Digest: s.table.Digest}
+	if s.hasOldCopy() {
+		m.Term = s.term
+	}
+	out.send(s.owner, m)
 }

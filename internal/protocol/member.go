@@ -17,6 +17,12 @@ type Term struct {
 // held reports whether there is a copy.
 func (t Term) held() bool { return t.Count > 0 }
 
+// Copy names one member's copy of a slot.
+type Copy struct {
+	Holder Member
+	Term   Term
+}
+
 // Generation says when a cache was last cleared, or a tag invalidated: Count is at least the
 // newest version of that moment. It rises with every clear. Entries of an older generation of
 // their cache are dead.

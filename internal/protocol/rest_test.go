@@ -43,7 +43,7 @@ func (r *runner) rest(w *world) string {
 			continue
 		}
 		if n != owner && n.slot.Holds() && !n.slot.backup {
-			return kept
+			return r.leftOver(w, uint8(x))
 		}
 		if n != owner && n.slot.backup && n.slot.term != owner.slot.term {
 			return unbacked
@@ -89,6 +89,19 @@ func (r *runner) repeat(w *world, x uint8) *world {
 		w = r.apply(w, step{kind: deliver, x: w.packets[0].to, p: w.packets[0]})
 	}
 	return w
+}
+
+// leftOver returns the error in a world at rest in which x still has an old copy: x must
+// lose it when it tells the owner.
+func (r *runner) leftOver(w *world, x uint8) string {
+	w = r.repeat(w, x)
+	if !w.nodes[x].slot.Holds() {
+		return ""
+	}
+	if r.sc.p2 && w.loses() {
+		return lost
+	}
+	return kept
 }
 
 func (r *runner) mayResend(w *world) bool {

@@ -118,6 +118,16 @@ func splitCases() []scenario {
 			name: "B serves alone between its grant and the sync", tabs: []tab{abB, abA, aloneB}, seq: [4][]int{{0, 1, 1}, {0, 1, 2, 1}}, need: [4][]need{{nothing, wasBack}},
 			kinds: "s", who: inB, none: true, strange: inAB, split: inB, p2: true,
 		},
+		{ // C may have freed B's newer copy, and not A's older one.
+			name: "A suspected and alive, set, crash of the taker", tabs: []tab{ownAB, bcB, ownC, abB}, seq: [4][]int{{0, 2, 3}, {0, 1, 2, 3}, {0, 1, 2}},
+			need:  [4][]need{{wasOut, hasCrashed}, {nothing, nothing, hasCrashed}},
+			kinds: "ss", pre: true, who: inB, none: true, strange: inAB, split: inBC, crash: 3,
+		},
+		{ // The new table removes A's backup and moves the slot.
+			name: "backup B suspected and alive, C takes, set, evict", tabs: []tab{ownAB, {members: inAC, owner: 2, backups: inA}, ownCA}, seq: [4][]int{{0, 1, 2}, {0, 2}, {0, 2}},
+			need:  [4][]need{nil, {wasOut}},
+			kinds: "ss", pre: true, who: inA, none: true, strange: inABC, split: inB, evict: 1, evicts: inA,
+		},
 		suspected("A suspected and alive, set", "ss", ownA, bcB, ownA),
 		suspected("A suspected and alive, set+del, backup", "ssd", ownAB, bcBC, ownAB),
 		suspected("A suspected and alive, set+clear, backup", "ssc", ownAB, bcCB, ownBC),

@@ -239,6 +239,9 @@ func (r *runner) due(w *world, x uint8) {
 func (r *runner) repeats(w *world, x uint8) bool {
 	n := w.nodes[x]
 	s := &n.slot
+	if s.Lost() && s.hasOldCopy() && len(w.packets) == 0 && !w.maySwitch(r.sc, x) {
+		return true
+	}
 	if !w.calm(x) {
 		return false
 	}

@@ -48,35 +48,18 @@ func (s *Slot) sendSync(now time.Duration, out *Out) {
 	m := s.copy()
 	m.Kind, m.Nonce, m.Digest = Sync, s.sync.nonce, s.table.Digest
 	m.Version, m.Generations = s.shared.Clock.Now(), s.shared.Generations.List()
-	var whole *Message
+	whole := m
 	for _, to := range s.sync.waiting {
-		next := m
-		if !s.sync.freeing && !slices.Contains(s.copies, to) && !slices.Contains(s.stagers, to) {
-			if whole == nil {
-				whole = s.withContent(m, now)
-			}
-			next = *whole
+		if s.sync.freeing || slices.Contains(s.copies, to) || slices.Contains(s.stagers, to) {
+			out.send(to, m)
+			continue
 		}
-		next.Replaces = s.take.termOf(to)
-		out.send(to, next)
-	}
-}
-
-// termOf returns the term of the copy that a member has granted for this take. t may be nil.
-func (t *take) termOf(m Member) Term {
-	if t != nil {
-		if g := grantOf(m, t.granted); g != nil {
-			return g.Term
+		if whole.Content == nil {
+			whole.Content = s.small(now)
+			whole.Floor, whole.Deletions = s.shared.Memory.Floor(s.num), s.shared.Memory.ForgottenDeletion(s.num) // read after the contents
 		}
+		out.send(to, whole)
 	}
-	return Term{}
-}
-
-// withContent adds the slot's entries to a Sync, if they fit.
-func (s *Slot) withContent(m Message, now time.Duration) *Message {
-	m.Content = s.small(now)
-	m.Floor, m.Deletions = s.shared.Memory.Floor(s.num), s.shared.Memory.ForgottenDeletion(s.num) // read after the contents
-	return &m
 }
 
 // small lists this node's entries of the slot, if they fit into a Sync.
@@ -102,11 +85,11 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 	case m.Term == s.term:
 	case m.Term.Count <= s.known:
 		a.Term, a.Known = Term{}, s.known
-	case s.term.held() && s.term.Raiser != from && s.term != m.Replaces: // the owner has not seen this copy
-		a.Term = Term{}
+	case s.term.held() && s.term.Raiser != from && !slices.Contains(m.Merged, Copy{s.shared.Self, s.term}):
+		a.Term = Term{} // the owner has not seen this copy
 	case !s.backup:
 		s.drop()
-		s.known = m.Term.Count
+		s.known, s.merged = m.Term.Count, m.Merged
 	case s.incoming != nil && s.incoming.Nonce == m.Nonce:
 		return
 	default:
@@ -134,7 +117,7 @@ func (s *Slot) adopt(out *Out) {
 	s.incoming = nil
 	s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
 	s.shared.Memory.RaiseFloor(s.num, m.Floor)
-	s.term = m.Term
+	s.term, s.merged = m.Term, m.Merged
 	s.window = window{}
 	s.known = max(s.known, m.Term.Count)
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
@@ -149,12 +132,8 @@ func (s *Slot) onSynced(from Member, m *Message, now time.Duration, out *Out) {
 	case m.Term.held():
 		y.waiting = without(y.waiting, from)
 		s.continueSync(now, out)
-	case m.Known == 0: // the member has a copy that this node has not seen
-		if s.active {
-			s.deactivate(out)
-		}
-		s.sync = nil
-		s.startTake(now, out)
+	case m.Known == 0:
+		s.retake(now, out)
 	default:
 		s.known = max(s.known, m.Known)
 		s.beginSync(now, out)
@@ -188,7 +167,7 @@ func (s *Slot) continueSync(now time.Duration, out *Out) {
 // givers. Otherwise they are former backups.
 func (s *Slot) oldHolders() (list []Member) {
 	for _, m := range s.table.Members {
-		holds := s.take.termOf(m).held() || s.active && slices.Contains(s.copies, m)
+		holds := slices.ContainsFunc(s.merged, func(c Copy) bool { return c.Holder == m }) || s.active && slices.Contains(s.copies, m)
 		if holds && m != s.shared.Self && !slices.Contains(s.backups, m) {
 			list = append(list, m)
 		}

@@ -12,13 +12,14 @@ import (
 type take struct {
 	nonce   uint64
 	waiting []Member // members that have not granted yet
-	granted []grant  // of the members that have a copy or staged entries
+	grants  []grant
 	resend  repeat
 	after   time.Duration // by then, all members that a giver has removed have stopped serving
 
-	// These are set once all have granted.
+	// Once all have granted, grants has only the copies that count. This node's own is the first
+	// of its group.
 	collecting    bool
-	grants        []grant                // the copies that count; this node's own is the first of its group
+	copies        []Copy                 // all that were granted
 	fetching      []Member               // members whose content has not arrived
 	newestEntries map[uint64]newestEntry // by hash, if several copies count
 }
@@ -34,18 +35,15 @@ type grant struct {
 	highest uint64 // of their hashes
 }
 
-// grantOf returns a member's grant, or nil.
-func grantOf(m Member, grants []grant) *grant {
-	for i := range grants {
-		if grants[i].from == m {
-			return &grants[i]
+// giver returns a member's grant, or nil.
+func (t *take) giver(m Member) *grant {
+	for i := range t.grants {
+		if t.grants[i].from == m {
+			return &t.grants[i]
 		}
 	}
 	return nil
 }
-
-// giver returns a member's grant if its copy counts, or nil.
-func (t *take) giver(m Member) *grant { return grantOf(m, t.grants) }
 
 // startTake asks every member of the table for the slot.
 func (s *Slot) startTake(now time.Duration, out *Out) {
@@ -66,7 +64,7 @@ func (s *Slot) sendTakes(out *Out) {
 // drop drops this node's copy.
 func (s *Slot) drop() {
 	s.shared.Memory.DropSlot(s.num, cache.OwnedOnly|cache.StagedOnly)
-	s.term = Term{}
+	s.term, s.merged = Term{}, nil
 }
 
 // Forget drops this node's copy because it may be out of date: others may have served the slot
@@ -98,8 +96,8 @@ func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {
 	}
 	s.learn(m)
 	s.known = max(s.known, m.Term.Count, m.Known)
-	if m.Term.held() || m.Have.Count > 0 {
-		t.granted = append(t.granted, grant{Message: *m, from: from})
+	if m.Term.held() || m.Have.Count > 0 || len(m.Merged) > 0 { // most members have nothing to tell
+		t.grants = append(t.grants, grant{Message: *m, from: from})
 	}
 	s.tryActivate(now, out)
 }
@@ -122,14 +120,15 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 		return
 	}
 	t.collecting = true
-	if s.term.held() {
-		t.granted = slices.Insert(t.granted, 0, grant{Message: s.copy(), from: s.shared.Self})
-	}
-	t.grants = copiesThatCount(t.granted)
-	s.copies = nil
-	for i := range t.granted {
-		if len(t.grants) == 1 && t.granted[i].Have == t.grants[0].Have {
-			s.copies = append(s.copies, t.granted[i].from)
+	all := slices.Insert(t.grants, 0, grant{Message: s.copy(), from: s.shared.Self})
+	t.grants, s.copies = copiesThatCount(all), nil
+	for i := range all {
+		g := &all[i]
+		if g.Term.held() {
+			t.copies = append(t.copies, Copy{g.from, g.Term})
+		}
+		if len(t.grants) == 1 && g.Have == t.grants[0].Have {
+			s.copies = append(s.copies, g.from)
 		}
 	}
 	if len(t.grants) == 0 && s.known > 0 { // all copies are lost
@@ -144,7 +143,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 func (s *Slot) activate(now time.Duration, out *Out) {
 	s.shared.Memory.DropSlot(s.num, cache.NearOnly|cache.StagedOnly)
 	s.taken = s.take.nonce
-	s.take = nil
+	s.take, s.merged = nil, nil
 	s.oldLeasesEnd = now + s.table.MaxNear
 	s.active = true
 	s.activated = now
@@ -162,9 +161,23 @@ func (s *Slot) sendDone(to []Member, out *Out) {
 	}
 }
 
-// onHeld answers a member that waits for a Done.
-func (s *Slot) onHeld(from Member, m *Message, out *Out) {
-	if s.Safe() && s.table.Digest == m.Digest {
+// onHeld answers a member that waits for the end of a take. If that member still has an old copy, it
+// was not in the table of the take. The last owner had made it a backup just before it crashed.
+func (s *Slot) onHeld(from Member, m *Message, now time.Duration, out *Out) {
+	switch {
+	case !s.Safe() || s.table.Digest != m.Digest:
+	case m.Term.held():
+		s.retake(now, out)
+	default:
 		s.sendDone([]Member{from}, out)
 	}
+}
+
+// retake starts again, because a member has a copy that this node has not seen.
+func (s *Slot) retake(now time.Duration, out *Out) {
+	if s.active {
+		s.deactivate(out)
+	}
+	s.sync = nil
+	s.startTake(now, out)
 }

@@ -16,8 +16,10 @@ func TestCopiesThatCount(t *testing.T) {
 	}{
 		{name: "nobody has a copy", grants: []grant{{from: 1}, {from: 2}}},
 		{name: "one", grants: []grant{{from: 1}, {from: 2, Message: Message{Term: term(1)}}}, want: []Member{2}},
-		{name: "two lineages", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}, Have: digestOf(1)}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{1, 2}},
-		{name: "two lineages with the same entries", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{1}},
+		{name: "two lineages", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{1, 2}},
+		{name: "merged into another", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3), Merged: []Copy{{1, Term{1, 8}}}}}}, want: []Member{2}},
+		{name: "merged into one that is lost", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Merged: []Copy{{1, Term{1, 8}}}}}}},
+		{name: "only another member's copy of that term was merged", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3), Merged: []Copy{{2, Term{1, 8}}}}}}, want: []Member{1, 2}},
 		{name: "two terms of one owner", grants: []grant{{from: 1, Message: Message{Term: term(1)}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{2}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -123,9 +125,9 @@ func TestOwnerFreesWhatItWasGranted(t *testing.T) {
 		kept bool
 	}{
 		{"a Sync without a grant", Message{Kind: Sync, Term: Term{9, member(1)}}, true},
-		{"a Sync for another copy", Message{Kind: Sync, Term: Term{9, member(1)}, Replaces: Term{old.Count, member(2)}}, true},
+		{"a Sync for another copy", Message{Kind: Sync, Term: Term{9, member(1)}, Merged: []Copy{{member(0), Term{old.Count, member(2)}}, {member(2), old}}}, true},
 		{"a Done", Message{Kind: Done, Term: Term{8, member(1)}}, true},
-		{"a Sync for this copy", Message{Kind: Sync, Term: Term{9, member(1)}, Replaces: old}, false},
+		{"a Sync for this copy", Message{Kind: Sync, Term: Term{9, member(1)}, Merged: []Copy{{member(0), old}}}, false},
 	} {
 		tt.m.Digest = sc.tables[1].Digest
 		n.slot.Handle(member(1), &tt.m, now, &out)
@@ -143,7 +145,7 @@ func TestTakeWaitsUntilOldCopiesAreFreed(t *testing.T) {
 	n.slot.Handle(takes[0].To, &Message{Kind: Grant, Nonce: takes[0].Message.Nonce, Term: ourTerm}, now, &out)
 	n.slot.Handle(takes[1].To, &Message{Kind: Grant, Nonce: takes[1].Message.Nonce}, now, &out)
 	syncs := sent(&out, Sync)
-	if n.slot.Active() || len(syncs) != 1 || syncs[0].To != takes[0].To || syncs[0].Message.Replaces != ourTerm {
+	if n.slot.Active() || len(syncs) != 1 || syncs[0].To != takes[0].To || !slices.Equal(syncs[0].Message.Merged, []Copy{{takes[0].To, ourTerm}}) {
 		t.Fatalf("active: %v, syncs %+v, want only a Sync to the giver with a copy", n.slot.Active(), syncs)
 	}
 	n.slot.Handle(syncs[0].To, &Message{Kind: Synced, Nonce: syncs[0].Message.Nonce}, now, &out)

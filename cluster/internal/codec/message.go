@@ -37,17 +37,14 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.copied(m)
 		c.duration(&m.Wait)
 	case protocol.Sync:
-		c.term(&m.Replaces)
 		c.copied(m)
 		c.items(&m.Content)
 	case protocol.Synced:
 		c.term(&m.Term)
 		c.counter(&m.Known)
-	case protocol.Done:
+	case protocol.Done, protocol.Held:
 		fixed(c, &m.Digest)
 		c.term(&m.Term)
-	case protocol.Held:
-		fixed(c, &m.Digest)
 	case protocol.Revoke, protocol.Revoked, protocol.StillLoading:
 		c.known(&m.Ref)
 	case protocol.Stage:
@@ -69,10 +66,18 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 	return true
 }
 
+// maxCopies is one for each member of the largest cluster. Slots keep such lists.
+const maxCopies = 1025
+
 // copied encodes what a Grant and a Sync say about the copy of a slot.
 func (c *coder) copied(m *protocol.Message) {
 	fixed(c, &m.Digest)
 	c.term(&m.Term)
+	merged := list(c, &m.Merged, 17, maxCopies)
+	for i := range merged {
+		fixed(c, &merged[i].Holder)
+		c.term(&merged[i].Term)
+	}
 	c.digest(&m.Have)
 	c.version(&m.Floor)
 	c.version(&m.Deletions)

@@ -37,14 +37,15 @@ func (n *names) Find(name []byte, add bool) (uint32, ring.Hasher) {
 func testMessages() []protocol.Message {
 	ref := cache.Ref{Hash: ring.NewHasher("sessions").Hash("key"), Cache: 1, Key: "key"}
 	gen := protocol.Generation{Count: 3, Raiser: 9}
+	merged := []protocol.Copy{{Holder: 4, Term: protocol.Term{Count: 10, Raiser: 4}}, {Holder: 1 << 63, Term: protocol.Term{Count: 1, Raiser: 5}}}
 	return []protocol.Message{
 		{Kind: protocol.Take, Slot: cache.Slots - 1, Nonce: 7, Digest: 1 << 63, Clears: 1 << 62},
 		{
-			Kind: protocol.Grant, Slot: 1, Nonce: 7, Digest: 8, Known: 12,
+			Kind: protocol.Grant, Slot: 1, Nonce: 7, Digest: 8, Known: 12, Merged: merged,
 			Term: protocol.Term{Count: 11, Raiser: 3}, Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Version: 1 << 60, Wait: time.Second,
 		},
 		{Kind: protocol.Done, Slot: 5, Digest: 6, Term: protocol.Term{Count: 1, Raiser: 2}},
-		{Kind: protocol.Held, Slot: 5, Digest: 6},
+		{Kind: protocol.Held, Slot: 5, Digest: 6, Term: protocol.Term{Count: 7, Raiser: 8}},
 		{Kind: protocol.Revoke, Slot: ring.SlotOf(ref.Hash), Nonce: 4, Ref: ref},
 		{Kind: protocol.Revoked, Slot: ring.SlotOf(ref.Hash), Nonce: 4, Ref: ref},
 		{
@@ -58,7 +59,7 @@ func testMessages() []protocol.Message {
 		{Kind: protocol.Clear, Nonce: 4, Digest: 1 << 63, Scope: protocol.Scope{Cache: 1}, Generation: gen},
 		{Kind: protocol.Cleared, Nonce: 4, Scope: protocol.Scope{Tag: 7}, Generation: gen, Prior: 2, Members: []protocol.Member{1, 2}},
 		{
-			Kind: protocol.Sync, Slot: 1, Nonce: 7, Digest: 8, Term: protocol.Term{Count: 11, Raiser: 3}, Replaces: protocol.Term{Count: 10, Raiser: 4},
+			Kind: protocol.Sync, Slot: 1, Nonce: 7, Digest: 8, Term: protocol.Term{Count: 11, Raiser: 3}, Merged: merged,
 			Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Deletions: 98, Version: 1 << 60,
 			Content: []protocol.Item{{Ref: ref, Value: []byte("value"), Version: 5, Count: 3, Left: time.Second, Tags: []uint64{7, 8}}},
 		},
