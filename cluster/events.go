@@ -17,7 +17,7 @@ const (
 	MemberLeft
 	// MemberFailed: a member does not answer any longer.
 	MemberFailed
-	// HandedOver: new owners serve all slots that this node has lost.
+	// HandedOver: new owners and their backups have all slots that this node has lost.
 	HandedOver
 )
 

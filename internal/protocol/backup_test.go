@@ -193,7 +193,7 @@ func TestRefusedWriteIsDeferred(t *testing.T) {
 	done := &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: Term{9, member(2)}}
 	late := &Message{Kind: Done, Digest: done.Digest, Term: Term{8, member(2)}}
 	n.slot.Handle(member(2), late, now, &out)
-	n.slot.Handle(member(2), &Message{Kind: Sync, Digest: done.Digest, Term: done.Term, Merged: []Copy{{member(0), n.slot.term}}}, now, &out)
+	n.slot.Handle(member(2), &Message{Kind: Sync, Digest: done.Digest, Term: done.Term, Merged: []Copy{{member(0), n.slot.term, 0}}}, now, &out)
 	n.slot.Handle(member(2), late, now, &out)
 	wantStatus(t, &out, nil) // B may still have a copy without the write
 	if n.slot.Holds() || !n.slot.Lost() {
@@ -219,7 +219,7 @@ func TestDeadBackupIsForgotten(t *testing.T) {
 		t.Error("the slot is not granted")
 	}
 	wantStatus(t, &out, nil) // B may come back with an older value in the same term
-	next := Message{Kind: Sync, Digest: sc.tables[1].Digest, Term: Term{9, member(2)}, Have: n.slot.copy().Have, Merged: []Copy{{member(0), n.slot.term}}}
+	next := Message{Kind: Sync, Digest: sc.tables[1].Digest, Term: Term{9, member(2)}, Have: n.slot.copy().Have, Merged: []Copy{{member(0), n.slot.term, 0}}}
 	n.slot.Handle(member(2), &next, now, &out)
 	n.slot.Handle(member(2), &Message{Kind: Done, Digest: next.Digest, Term: next.Term}, now, &out)
 	wantStatus(t, &out, map[Call]Status{1: Written})

@@ -31,7 +31,7 @@ func cloneSlot(s *Slot, sh *Shared) Slot {
 	}
 	c.askers = slices.Clone(s.askers)
 	c.stagers = slices.Clone(s.stagers)
-	c.copies = slices.Clone(s.copies)
+	c.holders = slices.Clone(s.holders)
 	c.deferredWrites = slices.Clone(s.deferredWrites)
 	c.open = slices.Clone(s.open)
 	c.window.seen = slices.Clone(s.window.seen)
@@ -91,7 +91,7 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained take sync term merged known taken askers shared copies open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking keys parked",
+	"Slot":          "table owner backups num epoch backup active drained take sync term writes merged known taken askers shared holders open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
@@ -100,13 +100,13 @@ var known = map[string]string{
 	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
-	"take":          "nonce waiting grants resend after collecting copies fetching newestEntries",
+	"take":          "nonce waiting grants resend after collecting granted fetching newestEntries",
 	"grant":         "Message from bit shrunk fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open",
 	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp",
-	"Message":       "Kind Slot Nonce Digest Term Merged Known Prior Clears Have Floor Deletions Version Ref Scope Generation Generations Members Content Wait",
+	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Deletions Version Ref Scope Generation Generations Members Content Wait",
 	"repeat":        "at wait",
 	"syncing":       "nonce waiting freeing resend",
 	"deferredWrite": "write given",

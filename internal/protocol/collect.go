@@ -44,7 +44,7 @@ func (s *Slot) collect(out *Out) {
 func (s *Slot) collected(now time.Duration, out *Out) {
 	if len(s.take.fetching) == 0 {
 		s.dropDoubted(now)
-		s.merged = s.take.copies
+		s.merged = s.take.granted
 		s.beginSync(now, out)
 	}
 }

@@ -21,13 +21,14 @@ func copiesThatCount(granted []grant) []grant {
 	return list
 }
 
-// superseded reports whether a later copy has all that g's copy has. Either g's raiser has made it, or
-// a taker whose take was interrupted.
+// superseded reports whether a later copy was made from g's. Either g's raiser has made it, or a taker
+// whose take was interrupted.
 //
 // That taker may be gone with its backups. Then g's copy still must not count: the taker may have freed
 // a newer copy from the other side of a split. So a member that was freed also says what was merged.
 func superseded(g *grant, granted []grant) bool {
 	return slices.ContainsFunc(granted, func(h grant) bool {
-		return h.Term.Raiser == g.Term.Raiser && h.Term.Count > g.Term.Count || slices.Contains(h.Merged, Copy{g.from, g.Term})
+		later := h.Term.Raiser == g.Term.Raiser && h.Term.Count > g.Term.Count
+		return later || slices.Contains(h.Merged, Copy{g.from, g.Term, g.Writes})
 	})
 }

@@ -62,6 +62,7 @@ func (e *encoder) copies(list []Copy) {
 	for _, c := range slices.SortedFunc(slices.Values(list), func(a, b Copy) int { return int(a.Holder) - int(b.Holder) }) {
 		e.num(uint64(c.Holder))
 		e.term(c.Term)
+		e.num(c.Writes)
 	}
 }
 
@@ -99,10 +100,11 @@ func (e *encoder) items(list []Item) {
 func (e *encoder) slot(s *Slot) {
 	e.bit(s.active)
 	e.term(s.term)
+	e.num(s.writes)
 	e.copies(s.merged)
 	e.num(s.taken)
 	e.num(s.known)
-	e.set(s.copies)
+	e.set(s.holders)
 	e.bit(s.sync != nil)
 	if y := s.sync; y != nil {
 		e.num(y.nonce)
@@ -244,7 +246,7 @@ func (e *encoder) take(t *take) {
 		e.set(e.members)
 	}
 	e.set(t.fetching)
-	e.copies(t.copies)
+	e.copies(t.granted)
 	slices.SortFunc(t.grants, func(a, b grant) int { return int(a.from) - int(b.from) })
 	e.num(uint64(len(t.grants)))
 	for i := range t.grants {
@@ -252,6 +254,7 @@ func (e *encoder) take(t *take) {
 		e.num(uint64(g.from))
 		e.term(g.Term)
 		e.copies(g.Merged)
+		e.num(g.Writes)
 		e.digest(g.Have)
 		e.num(g.Floor)
 		e.bit(g.shrunk) // fetched and highest matter only between pieces, and the search has one
@@ -274,6 +277,7 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Digest)
 	e.term(m.Term)
 	e.copies(m.Merged)
+	e.num(m.Writes)
 	e.num(m.Known)
 	e.value([]byte(m.Ref.Key))
 	e.num(m.Prior)

@@ -56,7 +56,7 @@ func (s *Slot) onTake(from Member, m *Message, now time.Duration, out *Out) {
 
 // copy returns a Grant that describes this node's copy.
 func (s *Slot) copy() Message {
-	m := Message{Kind: Grant, Slot: s.num, Term: s.term, Merged: s.merged, Known: s.known}
+	m := Message{Kind: Grant, Slot: s.num, Term: s.term, Merged: s.merged, Writes: s.writes, Known: s.known}
 	if mem := s.shared.Memory; s.term.held() {
 		m.Have = mem.Digest(s.num, cache.OwnedOnly)
 		// Read after the digest, so that an entry evicted meanwhile is in one of the two.
@@ -67,26 +67,23 @@ func (s *Slot) copy() Message {
 	return m
 }
 
-// onDone answers the deferred writes, because the owner now serves the slot with them.
-//
-// The owner has dropped or replaced this node's copy before that. If it has not, or if this node
-// knows a higher term, the Done is late: the table changed and changed back.
+// onDone learns that the owner serves the slot, and has replaced or freed all copies that it knows. That
+// ends the take here too. An old copy that is still here is reported.
 func (s *Slot) onDone(from Member, m *Message, out *Out) {
 	s.known = max(s.known, m.Term.Count)
 	if s.table == nil || s.table.Digest != m.Digest || s.owner != from || s.owner == s.shared.Self {
 		return
 	}
-	if m.Term == s.term || !s.term.held() && m.Term.Count == s.known {
+	synced := m.Term == s.term
+	freed := !s.term.held() && m.Term.Count == s.known // a Done of an earlier take has a lower term
+	if synced || freed {
 		s.merged = nil
 		s.answerDeferred(out)
+	} else if s.hasOldCopy() {
+		s.sendHeld(s.term, out)
 	}
 }
 
-// sendHeld tells the owner that this node has an old copy, or waits for a Done.
-func (s *Slot) sendHeld(out *Out) {
-	m := Message{Kind: Held, Slot: s.num, Digest: s.table.Digest}
-	if s.hasOldCopy() {
-		m.Term = s.term
-	}
-	out.send(s.owner, m)
+func (s *Slot) sendHeld(term Term, out *Out) {
+	out.send(s.owner, Message{Kind: Held, Slot: s.num, Digest: s.table.Digest, Term: term})
 }

@@ -11,13 +11,7 @@ import (
 func TestGrantLostWhileSidesMeet(t *testing.T) {
 	const read = 1
 	c, key := newStoreCluster(t), cache.Ref{Hash: cache.Slots, Key: "key"}
-	see := func(m Member, members ...Member) {
-		table := &Table{
-			Digest: sumOf(members), Members: members, Active: members, Reach: members, Lost: -1,
-			Place: func(int) []Member { return members },
-		}
-		c.do(m, func(s *Slot, out *Out) { s.Switch(table, len(members) > 1, c.now, out) })
-	}
+	see := func(m Member, members ...Member) { c.see(m, 1, len(members) > 1, members...) }
 	write := func(m Member, op Op) {
 		c.settle()
 		c.do(m, func(s *Slot, out *Out) {

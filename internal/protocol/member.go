@@ -21,6 +21,7 @@ func (t Term) held() bool { return t.Count > 0 }
 type Copy struct {
 	Holder Member
 	Term   Term
+	Writes uint64 // a backup's copy changes within a term
 }
 
 // Generation says when a cache was last cleared, or a tag invalidated: Count is at least the

@@ -70,6 +70,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"grants-forgotten-write", "the owner was stopped during a set, C takes"},
 	{"confirms-in-old-term", "backup B suspected and alive, C takes, set, evict"},
 	{"leaves-unseen-copy", "C joins as a backup, crash of A, B hears late that C is active"},
+	{"ignores-later-writes", "A suspected and alive, B is back with it, set, crash of A"},
 	{"drops-common", "split of two, other keys evicted on both, backup"},
 	{"depends-on-forgotten", "set-if, eviction"},
 	{"misses-writes-in-flight", "set-if, backup, eviction"},

@@ -123,6 +123,11 @@ func splitCases() []scenario {
 			need:  [4][]need{{wasOut, hasCrashed}, {nothing, nothing, hasCrashed}},
 			kinds: "ss", pre: true, who: inB, none: true, strange: inAB, split: inBC, crash: 3,
 		},
+		{ // B grants its copy to C, and then backs A up again. A does not know yet that it was dropped.
+			name: "A suspected and alive, B is back with it, set, crash of A", tabs: []tab{ownAB, bcC, bcC}, seq: [4][]int{{0, 2}, {0, 1, 0, 2}, {0, 1, 2}},
+			need:  [4][]need{{hasCrashed}, {nothing, nothing, hasCrashed}, {nothing, hasCrashed}},
+			kinds: "ss", pre: true, who: inA, none: true, strange: inBC, split: inBC, crash: 1,
+		},
 		{ // The new table removes A's backup and moves the slot.
 			name: "backup B suspected and alive, C takes, set, evict", tabs: []tab{ownAB, {members: inAC, owner: 2, backups: inA}, ownCA}, seq: [4][]int{{0, 1, 2}, {0, 2}, {0, 2}},
 			need:  [4][]need{nil, {wasOut}},

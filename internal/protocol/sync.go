@@ -23,17 +23,21 @@ type syncing struct {
 // restartSync starts a sync when no write waits for backups. The caller calls afterDrain.
 func (s *Slot) restartSync() { s.sync, s.drained = &syncing{}, true }
 
+func (s *Slot) raiseTerm() {
+	s.known++
+	s.term, s.writes = Term{s.known, s.shared.Self}, 0
+}
+
 // beginSync raises the term and sends the slot to its backups.
 func (s *Slot) beginSync(now time.Duration, out *Out) {
 	s.nonces++
-	s.known++
-	s.term = Term{s.known, s.shared.Self}
+	s.raiseTerm()
 	s.sync = &syncing{nonce: s.nonces, waiting: slices.Clone(s.backups)}
 	s.sync.resend.start(now, s.shared.Resend)
 	s.sendSync(now, out)
 	for _, m := range s.backups {
-		if !slices.Contains(s.copies, m) {
-			s.copies = append(s.copies, m)
+		if !slices.Contains(s.holders, m) {
+			s.holders = append(s.holders, m)
 		}
 	}
 	s.continueSync(now, out)
@@ -50,7 +54,7 @@ func (s *Slot) sendSync(now time.Duration, out *Out) {
 	m.Version, m.Generations = s.shared.Clock.Now(), s.shared.Generations.List()
 	whole := m
 	for _, to := range s.sync.waiting {
-		if s.sync.freeing || slices.Contains(s.copies, to) || slices.Contains(s.stagers, to) {
+		if s.sync.freeing || slices.Contains(s.holders, to) || slices.Contains(s.stagers, to) {
 			out.send(to, m)
 			continue
 		}
@@ -85,8 +89,8 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 	case m.Term == s.term:
 	case m.Term.Count <= s.known:
 		a.Term, a.Known = Term{}, s.known
-	case s.term.held() && s.term.Raiser != from && !slices.Contains(m.Merged, Copy{s.shared.Self, s.term}):
-		a.Term = Term{} // the owner has not seen this copy
+	case s.term.held() && s.term.Raiser != from && !slices.Contains(m.Merged, Copy{s.shared.Self, s.term, s.writes}):
+		a.Term = Term{} // the owner has neither made this copy nor merged it
 	case !s.backup:
 		s.drop()
 		s.known, s.merged = m.Term.Count, m.Merged
@@ -117,7 +121,7 @@ func (s *Slot) adopt(out *Out) {
 	s.incoming = nil
 	s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
 	s.shared.Memory.RaiseFloor(s.num, m.Floor)
-	s.term, s.merged = m.Term, m.Merged
+	s.term, s.writes, s.merged = m.Term, 0, m.Merged
 	s.window = window{}
 	s.known = max(s.known, m.Term.Count)
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
@@ -132,7 +136,7 @@ func (s *Slot) onSynced(from Member, m *Message, now time.Duration, out *Out) {
 	case m.Term.held():
 		y.waiting = without(y.waiting, from)
 		s.continueSync(now, out)
-	case m.Known == 0:
+	case m.Known == 0: // it is not about the term: the member has a copy that this node has not seen
 		s.retake(now, out)
 	default:
 		s.known = max(s.known, m.Known)
@@ -152,7 +156,7 @@ func (s *Slot) continueSync(now time.Duration, out *Out) {
 	if len(y.waiting) > 0 {
 		return
 	}
-	s.sync, s.copies = nil, slices.Clone(s.backups)
+	s.sync, s.holders = nil, slices.Clone(s.backups)
 	s.stagers = slices.DeleteFunc(s.stagers, func(m Member) bool { return slices.Contains(s.backups, m) })
 	if s.take != nil {
 		s.activate(now, out)
@@ -167,7 +171,7 @@ func (s *Slot) continueSync(now time.Duration, out *Out) {
 // givers. Otherwise they are former backups.
 func (s *Slot) oldHolders() (list []Member) {
 	for _, m := range s.table.Members {
-		holds := slices.ContainsFunc(s.merged, func(c Copy) bool { return c.Holder == m }) || s.active && slices.Contains(s.copies, m)
+		holds := slices.ContainsFunc(s.merged, func(c Copy) bool { return c.Holder == m }) || s.active && slices.Contains(s.holders, m)
 		if holds && m != s.shared.Self && !slices.Contains(s.backups, m) {
 			list = append(list, m)
 		}

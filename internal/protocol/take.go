@@ -19,7 +19,7 @@ type take struct {
 	// Once all have granted, grants has only the copies that count. This node's own is the first
 	// of its group.
 	collecting    bool
-	copies        []Copy                 // all that were granted
+	granted       []Copy                 // all copies, also those that do not count
 	fetching      []Member               // members whose content has not arrived
 	newestEntries map[uint64]newestEntry // by hash, if several copies count
 }
@@ -64,7 +64,9 @@ func (s *Slot) sendTakes(out *Out) {
 // drop drops this node's copy.
 func (s *Slot) drop() {
 	s.shared.Memory.DropSlot(s.num, cache.OwnedOnly|cache.StagedOnly)
-	s.term, s.merged = Term{}, nil
+	if s.term.held() {
+		s.term, s.writes, s.merged = Term{}, 0, nil
+	}
 }
 
 // Forget drops this node's copy because it may be out of date: others may have served the slot
@@ -121,14 +123,14 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	}
 	t.collecting = true
 	all := slices.Insert(t.grants, 0, grant{Message: s.copy(), from: s.shared.Self})
-	t.grants, s.copies = copiesThatCount(all), nil
+	t.grants, s.holders = copiesThatCount(all), nil
 	for i := range all {
 		g := &all[i]
 		if g.Term.held() {
-			t.copies = append(t.copies, Copy{g.from, g.Term})
+			t.granted = append(t.granted, Copy{g.from, g.Term, g.Writes})
 		}
 		if len(t.grants) == 1 && g.Have == t.grants[0].Have {
-			s.copies = append(s.copies, g.from)
+			s.holders = append(s.holders, g.from)
 		}
 	}
 	if len(t.grants) == 0 && s.known > 0 { // all copies are lost
@@ -161,16 +163,17 @@ func (s *Slot) sendDone(to []Member, out *Out) {
 	}
 }
 
-// onHeld answers a member that waits for the end of a take. If that member still has an old copy, it
-// was not in the table of the take. The last owner had made it a backup just before it crashed.
+// onHeld answers a member that waits for the end of a take. A member may still have an old copy after
+// that. For example, the last owner made it a backup and crashed, and this node heard of it only later.
 func (s *Slot) onHeld(from Member, m *Message, now time.Duration, out *Out) {
-	switch {
-	case !s.Safe() || s.table.Digest != m.Digest:
-	case m.Term.held():
-		s.retake(now, out)
-	default:
-		s.sendDone([]Member{from}, out)
+	if !s.Safe() || s.table.Digest != m.Digest || !slices.Contains(s.table.Members, from) {
+		return
 	}
+	if m.Term.held() {
+		s.retake(now, out)
+		return
+	}
+	s.sendDone([]Member{from}, out)
 }
 
 // retake starts again, because a member has a copy that this node has not seen.

@@ -3,6 +3,7 @@ package protocol
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cache"
 )
@@ -17,9 +18,9 @@ func TestCopiesThatCount(t *testing.T) {
 		{name: "nobody has a copy", grants: []grant{{from: 1}, {from: 2}}},
 		{name: "one", grants: []grant{{from: 1}, {from: 2, Message: Message{Term: term(1)}}}, want: []Member{2}},
 		{name: "two lineages", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{1, 2}},
-		{name: "merged into another", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3), Merged: []Copy{{1, Term{1, 8}}}}}}, want: []Member{2}},
-		{name: "merged into one that is lost", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Merged: []Copy{{1, Term{1, 8}}}}}}},
-		{name: "only another member's copy of that term was merged", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3), Merged: []Copy{{2, Term{1, 8}}}}}}, want: []Member{1, 2}},
+		{name: "merged into another", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3), Merged: []Copy{{1, Term{1, 8}, 0}}}}}, want: []Member{2}},
+		{name: "merged into one that is lost", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Merged: []Copy{{1, Term{1, 8}, 0}}}}}},
+		{name: "only another member's copy of that term was merged", grants: []grant{{from: 1, Message: Message{Term: Term{1, 8}}}, {from: 2, Message: Message{Term: term(3), Merged: []Copy{{2, Term{1, 8}, 0}}}}}, want: []Member{1, 2}},
 		{name: "two terms of one owner", grants: []grant{{from: 1, Message: Message{Term: term(1)}}, {from: 2, Message: Message{Term: term(3)}}}, want: []Member{2}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -125,9 +126,9 @@ func TestOwnerFreesWhatItWasGranted(t *testing.T) {
 		kept bool
 	}{
 		{"a Sync without a grant", Message{Kind: Sync, Term: Term{9, member(1)}}, true},
-		{"a Sync for another copy", Message{Kind: Sync, Term: Term{9, member(1)}, Merged: []Copy{{member(0), Term{old.Count, member(2)}}, {member(2), old}}}, true},
+		{"a Sync for another copy", Message{Kind: Sync, Term: Term{9, member(1)}, Merged: []Copy{{member(0), Term{old.Count, member(2)}, 0}, {member(2), old, 0}}}, true},
 		{"a Done", Message{Kind: Done, Term: Term{8, member(1)}}, true},
-		{"a Sync for this copy", Message{Kind: Sync, Term: Term{9, member(1)}, Merged: []Copy{{member(0), old}}}, false},
+		{"a Sync for this copy", Message{Kind: Sync, Term: Term{9, member(1)}, Merged: []Copy{{member(0), old, 0}}}, false},
 	} {
 		tt.m.Digest = sc.tables[1].Digest
 		n.slot.Handle(member(1), &tt.m, now, &out)
@@ -145,12 +146,44 @@ func TestTakeWaitsUntilOldCopiesAreFreed(t *testing.T) {
 	n.slot.Handle(takes[0].To, &Message{Kind: Grant, Nonce: takes[0].Message.Nonce, Term: ourTerm}, now, &out)
 	n.slot.Handle(takes[1].To, &Message{Kind: Grant, Nonce: takes[1].Message.Nonce}, now, &out)
 	syncs := sent(&out, Sync)
-	if n.slot.Active() || len(syncs) != 1 || syncs[0].To != takes[0].To || !slices.Equal(syncs[0].Message.Merged, []Copy{{takes[0].To, ourTerm}}) {
+	if n.slot.Active() || len(syncs) != 1 || syncs[0].To != takes[0].To || !slices.Equal(syncs[0].Message.Merged, []Copy{{takes[0].To, ourTerm, 0}}) {
 		t.Fatalf("active: %v, syncs %+v, want only a Sync to the giver with a copy", n.slot.Active(), syncs)
 	}
 	n.slot.Handle(syncs[0].To, &Message{Kind: Synced, Nonce: syncs[0].Message.Nonce}, now, &out)
 	if n.slot.Active() || len(sent(&out, Take)) != 2 {
 		t.Errorf("active: %v, messages %+v, want two takes after the refusal", n.slot.Active(), out.Messages)
+	}
+}
+
+// A Held may be late, or come from a node that has left. Only a member that still has an old copy after
+// a Done makes the owner take the slot again.
+func TestOnlyAnUnseenCopyMeansAnotherTake(t *testing.T) {
+	sc := scenario{tabs: []tab{ownA, ownB}}
+	sc.prepare()
+	giver := serving(t, nil)
+	var out Out
+	giver.slot.Switch(sc.tables[1], false, now, &out)
+	giver.slot.Tick(now+time.Hour, &out)
+	giver.slot.Handle(member(1), &Message{Kind: Done, Digest: sc.tables[1].Digest, Term: Term{9, member(1)}}, now, &out)
+	held := sent(&out, Held)
+	if len(held) != 2 {
+		t.Fatalf("messages %+v, want a Held before the Done and one after it", held)
+	}
+	owner := serving(t, nil)
+	for _, tt := range []struct {
+		name   string
+		from   Member
+		m      Message
+		active bool
+	}{
+		{"before the Done", member(1), held[0].Message, true},
+		{"from outside the table", member(3), held[1].Message, true},
+		{"after the Done", member(1), held[1].Message, false},
+	} {
+		tt.m.Digest = owner.slot.table.Digest
+		if owner.slot.Handle(tt.from, &tt.m, now, &out); owner.slot.Active() != tt.active {
+			t.Fatalf("a Held %s: the owner serves: %v, want %v", tt.name, owner.slot.Active(), tt.active)
+		}
 	}
 }
 

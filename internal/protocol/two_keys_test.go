@@ -7,7 +7,7 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// storeCluster is three slots on real stores. It is for cases with two keys, which the search lacks.
+// storeCluster is four slots on real stores. It is for cases with two keys, which the search lacks.
 type storeCluster struct {
 	now               time.Duration
 	nodes             map[Member]*node
@@ -17,7 +17,7 @@ type storeCluster struct {
 
 func newStoreCluster(t *testing.T) *storeCluster {
 	c := &storeCluster{now: time.Second, nodes: make(map[Member]*node), answers: make(map[Call]Answer)}
-	for m := Member(1); m <= 3; m++ {
+	for m := Member(1); m <= 4; m++ {
 		store, err := cache.New(cache.Config{Clock: func() time.Duration { return c.now }})
 		if err != nil {
 			t.Fatal(err)
@@ -70,6 +70,55 @@ func (c *storeCluster) place(holders ...Member) {
 	}
 	for _, m := range all {
 		c.do(m, func(s *Slot, out *Out) { s.Switch(table, false, c.now, out) })
+	}
+}
+
+// see gives one member a table. The first of its members owns the slot, and the next ones back it up.
+func (c *storeCluster) see(m Member, backups int, stranger bool, members ...Member) {
+	table := &Table{
+		Digest: sumOf(members), Members: members, Active: members, Reach: members, Lost: -1,
+		Place: func(int) []Member { return members[:min(backups+1, len(members))] },
+	}
+	c.do(m, func(s *Slot, out *Out) { s.Switch(table, stranger, c.now, out) })
+}
+
+// 2 confirms a write without its backup 4. Another write delays the next term, and then 2 loses the
+// slot. 4's older value must not count, although 2 and 3 have evicted the newer one.
+func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
+	const write, read = 1, 2
+	c := newStoreCluster(t)
+	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
+	set := func(call Call, ref cache.Ref, value string) {
+		w := WriteCall{Call: call, Ref: ref, Value: []byte(value), Deadline: never}
+		c.do(2, func(s *Slot, out *Out) { s.Write(w, c.now, out) })
+	}
+	for m := Member(2); m <= 4; m++ {
+		c.see(m, 2, false, 2, 3, 4)
+	}
+	c.settle()
+	c.nodes[2].slot.oldLeasesEnd = 0
+	set(0, key, "old")
+	c.settle()
+
+	set(write, key, "new")
+	c.messages = c.messages[:1] // to 3
+	c.settle()
+	set(0, other, "other")
+	c.see(2, 2, false, 2, 3)
+	c.messages = nil
+	for m := Member(2); m <= 3; m++ {
+		mem := c.nodes[m].shared.Memory
+		mem.Drop(key, cache.OwnedOnly)
+		mem.RaiseFloor(0, c.answers[write].Version)
+	}
+	for m := Member(1); m <= 4; m++ {
+		c.see(m, 2, true, 1, 2, 3, 4)
+	}
+	c.settle()
+
+	c.do(1, func(s *Slot, out *Out) { s.Get(Get{Call: read, From: 1, Ref: key, Deadline: never}, c.now, out) })
+	if wrote, got := c.answers[write].Status, c.answers[read]; wrote != Written || got.Status != Missing {
+		t.Errorf("the Set ends with %v, and the Get with %v %q; want written and missing", wrote, got.Status, got.Value)
 	}
 }
 

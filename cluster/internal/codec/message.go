@@ -33,6 +33,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		fixed(c, &m.Digest)
 		fixed(c, &m.Clears)
 	case protocol.Grant:
+		number(c, &m.Writes)
 		c.counter(&m.Known)
 		c.copied(m)
 		c.duration(&m.Wait)
@@ -73,10 +74,11 @@ const maxCopies = 1025
 func (c *coder) copied(m *protocol.Message) {
 	fixed(c, &m.Digest)
 	c.term(&m.Term)
-	merged := list(c, &m.Merged, 17, maxCopies)
+	merged := list(c, &m.Merged, 18, maxCopies)
 	for i := range merged {
 		fixed(c, &merged[i].Holder)
 		c.term(&merged[i].Term)
+		number(c, &merged[i].Writes)
 	}
 	c.digest(&m.Have)
 	c.version(&m.Floor)

@@ -37,11 +37,11 @@ func (n *names) Find(name []byte, add bool) (uint32, ring.Hasher) {
 func testMessages() []protocol.Message {
 	ref := cache.Ref{Hash: ring.NewHasher("sessions").Hash("key"), Cache: 1, Key: "key"}
 	gen := protocol.Generation{Count: 3, Raiser: 9}
-	merged := []protocol.Copy{{Holder: 4, Term: protocol.Term{Count: 10, Raiser: 4}}, {Holder: 1 << 63, Term: protocol.Term{Count: 1, Raiser: 5}}}
+	merged := []protocol.Copy{{Holder: 4, Term: protocol.Term{Count: 10, Raiser: 4}, Writes: 300}, {Holder: 1 << 63, Term: protocol.Term{Count: 1, Raiser: 5}}}
 	return []protocol.Message{
 		{Kind: protocol.Take, Slot: cache.Slots - 1, Nonce: 7, Digest: 1 << 63, Clears: 1 << 62},
 		{
-			Kind: protocol.Grant, Slot: 1, Nonce: 7, Digest: 8, Known: 12, Merged: merged,
+			Kind: protocol.Grant, Slot: 1, Nonce: 7, Digest: 8, Known: 12, Writes: 13, Merged: merged,
 			Term: protocol.Term{Count: 11, Raiser: 3}, Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Version: 1 << 60, Wait: time.Second,
 		},
 		{Kind: protocol.Done, Slot: 5, Digest: 6, Term: protocol.Term{Count: 1, Raiser: 2}},

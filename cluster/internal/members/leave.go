@@ -16,8 +16,8 @@ import (
 // LeaveFor bounds all of leaving.
 const LeaveFor = 30 * time.Second
 
-// HandOver returns when the others have taken over all slots of this node. A node that is
-// still joining has none. ctx must have a deadline.
+// HandOver returns when the others have all entries of this node, and have freed its copies. A
+// node that is still joining has none. ctx must have a deadline.
 func (m *Members) HandOver(ctx context.Context) error {
 	if m.QuitJoining() {
 		return nil
@@ -32,7 +32,7 @@ func (m *Members) HandOver(ctx context.Context) error {
 	if ctx.Err() == nil || m.nobodyActive() {
 		return nil
 	}
-	return fmt.Errorf("cluster: left while others were still taking over slots, %d of them from this node: %w", m.Slots.Held(), context.Cause(ctx))
+	return fmt.Errorf("cluster: left while others were still taking over slots, %d of them from this node: %w", max(m.Slots.Held(), m.Slots.Lost()), context.Cause(ctx))
 }
 
 // joinerFor is how long the last active node waits, before it leaves, until a joining node

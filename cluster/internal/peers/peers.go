@@ -3,7 +3,7 @@
 //
 //   - peers.go has the peers, and sends messages to several of them.
 //   - peer.go keeps one peer's connection, and makes it again whenever it ends.
-//   - call.go sends requests, and poll.go asks many peers the same question.
+//   - call.go sends requests.
 //   - queue.go has the messages that wait for the connection and go together in frames.
 //   - dial.go makes a connection, and hello.go refuses nodes of other clusters.
 //   - relay.go finds a third member if the direct way is blocked, and relayed.go uses it.

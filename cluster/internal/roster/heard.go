@@ -60,7 +60,7 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	if newer || !older && from != FromOthers {
 		o.Raw = rec.Raw
 	}
-	if rec.Resets > o.Resets && o.met { // it may have been a backup
+	if rec.Resets > o.Resets && o.met { // the slots that it backed up need new copies, and a take makes them
 		r.nextTable.anew = true
 	}
 	o.State, o.Resets = max(o.State, rec.State), max(o.Resets, rec.Resets)
