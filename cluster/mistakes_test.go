@@ -40,7 +40,7 @@ var mistakeSeeds = []struct {
 	{"serves-staged", []uint64{19, 165, 206}},
 	{"reuses-numbers", []uint64{3}},
 	{"cuts-grant", []uint64{5, 17}},
-	{"repeats-grant", []uint64{73}},
+	{"repeats-grant", []uint64{13}},
 	{"frees-early", []uint64{18, 216}},
 	{"leaves-early", []uint64{18}},
 	{"meets-carelessly", []uint64{21, 10}},
