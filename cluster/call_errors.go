@@ -31,6 +31,9 @@ func (n *Node) answerError(a *protocol.Answer) error {
 	case protocol.Changed:
 		return ErrChanged
 	case protocol.Deleted:
+		if !a.Certain {
+			return ErrMaybeDeleted
+		}
 		return ErrDeleted
 	case protocol.OutOfRange:
 		return errOutOfRange

@@ -33,11 +33,24 @@ var (
 	// Options.KeepDeleted. Nothing was stored. A SetIf with a version that was read since then
 	// is not refused for that.
 	ErrDeleted = errors.New("cluster: the key or one of its tags was deleted a short time ago")
+	// ErrMaybeDeleted is an ErrDeleted without proof. The key's owner cannot rule out a recent
+	// deletion: the cache was cleared, the owner has lost or forgotten deletions, or it runs an older
+	// version. The key may well be new. Nothing was stored. To store a key that is new for certain,
+	// use Update.
+	ErrMaybeDeleted error = maybeDeleted{}
 	// ErrName says that another living node has this node's name.
 	ErrName = members.ErrName
 	// ErrTooManyCaches says that a node has all the caches that it can.
 	ErrTooManyCaches = registry.ErrTooManyCaches
 )
+
+type maybeDeleted struct{}
+
+func (maybeDeleted) Error() string {
+	return "cluster: a recent deletion of the key cannot be ruled out: the cache was cleared, or deletions were lost or forgotten"
+}
+
+func (maybeDeleted) Unwrap() error { return ErrDeleted }
 
 var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")
 

@@ -19,6 +19,9 @@ type Item[V any] struct {
 	Version Version
 	Expires time.Time // zero: it has no end
 	Source  Source
+	// Deleted comes with ErrNotFound, and says that the key's owner remembers a Delete of the key.
+	// It usually does for 10 minutes. If it is false, the key may still have been deleted.
+	Deleted bool
 }
 
 // Read is like Get, and also returns the version of the key, when the value expires, and where
@@ -34,7 +37,7 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 			f = found{} // the caller does not see a value that has come since
 		}
 	}
-	item := Item[V]{Value: v, Version: Version{f.basis}}
+	item := Item[V]{Value: v, Version: Version{f.basis}, Deleted: f.deleted}
 	if err == nil {
 		if item.Source = f.source; f.source == (Source{}) {
 			item.Source.kind = f.Kind.String()

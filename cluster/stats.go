@@ -30,6 +30,18 @@ type CacheStats struct {
 	// Undecodable counts reads of values that the Codec here could not decode. The caller gets a
 	// miss. The counters above still say where the bytes were found.
 	Undecodable uint64 `json:"undecodable"`
+	// RefusedDeleted and RefusedInDoubt are the parts of Refused with ErrDeleted: the key was deleted
+	// for certain, or the error is ErrMaybeDeleted too.
+	RefusedDeleted uint64 `json:"refused_deleted"`
+	RefusedInDoubt uint64 `json:"refused_in_doubt"`
+	// Mismatched counts reads of JSON that was written for another version of the type.
+	Mismatched uint64 `json:"mismatched"`
+	// NotStored counts values that the cache could not take: they cannot be encoded, are too large,
+	// or have too many tags.
+	NotStored uint64 `json:"not_stored"`
+	// TagsForgotten counts invalidated tags that did not fit into this node's memory. The cache's
+	// older tagged entries are removed with them.
+	TagsForgotten uint64 `json:"tags_forgotten"`
 	// Generation rises with each Clear of the cache, on any node. It is not a count.
 	Generation  uint64 `json:"generation"`
 	cache.Usage        // what this node has of the cache now
@@ -41,6 +53,8 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 		HitsPeer: c.FromPeers.Load(), Misses: c.Misses.Load(), Writes: c.Writes.Load(), Refused: c.Refused.Load(),
 		Loads: c.Loads.Load(), LoadFailures: c.LoadFailures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
+		RefusedDeleted: c.RefusedDeleted.Load(), RefusedInDoubt: c.RefusedInDoubt.Load(),
+		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(),
 	}
 	s.HitsOwned, s.HitsNear = c.Hits.Sum()
 	if ns.Number != registry.Unlisted {

@@ -34,7 +34,10 @@ func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 			}
 		}
 	}
-	return Answer{Call: g.Call, Status: Missing, Version: newest, Taken: s.taken, Generation: s.shared.Generations.Of(g.Ref.Cache)}
+	return Answer{
+		Call: g.Call, Status: Missing, Version: newest, Taken: s.taken, Generation: s.shared.Generations.Of(g.Ref.Cache),
+		Certain: e.Tombstone && !e.Negative && e.RaisesFloor,
+	}
 }
 
 // Missing answers a read of a key in a cache that this node has never heard of.

@@ -13,6 +13,8 @@ type Counts struct {
 	FromPeers, Misses, FailedReads, Undecodable        atomic.Uint64
 	Writes, Clears, Refused, FailedWrites, Unconfirmed atomic.Uint64
 	Loads, LoadFailures, LoadsShared                   atomic.Uint64
+	RefusedDeleted, RefusedInDoubt                     atomic.Uint64
+	Mismatched, NotStored, TagsForgotten               atomic.Uint64
 }
 
 // Hits counts the reads of one cache that find a value in this node's memory, without a lock.
