@@ -11,6 +11,8 @@ SEEDS ?= 100
 # minutes of make chaos (0: every trial once).
 MINUTES ?= 0
 FUZZTIME ?= 30s
+# The commit that counts as released. Its programs keep working, and its clusters can be upgraded.
+RELEASED ?= 2a4b806
 
 # Simulations of whole clusters see more with fewer slots (testdata/fewslots).
 FEWSLOTS = -overlay testdata/fewslots.json
@@ -29,7 +31,7 @@ test: ## everything that has to be green
 		$$($(GO) list ./... | grep -v -e /cluster$$ -e /ring$$ -e /protocol$$ -e /gossip$$) # gossip waits most, so it begins first
 	$(MAKE) -j2 alone
 	$(MISTAKES) test -timeout 20m -run TestSamplerFindsMistake ./dashboard
-	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v -p 1 -run 'TestBrowser|TestPromtool|TestDocument|Program$$|UnderLoad' \
+	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v -p 1 -run 'TestBrowser|TestPromtool|TestDocument|TestNamespaces|Program$$|UnderLoad' \
 		./dashboard ./metrics ./cluster ./gossip # -v: they say what they skip, and why
 	cd examples/shop && PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v
 	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -run . -p 1 ./cmd/demo-node ./internal/demo ./internal/chaos
@@ -62,6 +64,10 @@ sim: ## whole clusters in simulation, SEEDS scenarios of each kind
 .PHONY: chaos
 chaos: ## real processes are killed, stopped, restarted and cut apart for MINUTES
 	$(GO) run ./internal/chaos -go "$(GO)" -minutes $(MINUTES) $(ARGS)
+
+.PHONY: upgrade
+upgrade: ## three processes change from RELEASED to this version and back, one by one, under calls
+	$(GO) run ./internal/chaos -go "$(GO)" -from $(RELEASED) $(ARGS)
 
 .PHONY: demo
 demo: ## three nodes as three processes play a story and check it; in a terminal, make up follows

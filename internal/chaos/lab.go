@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"time"
 
 	"github.com/peercache/peercache/internal/fleet"
 )
@@ -18,6 +19,8 @@ type trial struct {
 	rate  int // calls a second
 	split bool
 	play  func(ctx context.Context, l *lab)
+
+	program string // the package that an upgrade runs; its nodes begin with the release
 }
 
 // lab runs a trial: it has the cluster, the load on it, and the result. Only one goroutine
@@ -31,18 +34,29 @@ type lab struct {
 	trial trial
 	nodes []*fleet.Node
 	row   row
+
+	measure        func() (seen fleet.Results, longest time.Duration) // for the row
+	released, next build                                              // of an upgrade
 }
 
 func newLab(f *fleet.Fleet, tab *table, rng *rand.Rand, t trial) *lab {
 	f.Args, f.Wrap = t.args, nil
 	c := fleet.NewClient()
-	return &lab{Load: fleet.NewLoad(c, t.keys), c: c, f: f, tab: tab, rng: rng, trial: t, row: row{name: t.name}}
+	l := &lab{Load: fleet.NewLoad(c, t.keys), c: c, f: f, tab: tab, rng: rng, trial: t, row: row{name: t.name}}
+	l.measure = keys{l}.results
+	return l
 }
 
 // run runs the trial, and leaves no process and no network behind.
-func (l *lab) run(ctx context.Context, needSplit bool) (err error) {
+func (l *lab) run(ctx context.Context, from *release, needSplit bool) (err error) {
 	defer l.c.Close()
 	defer l.f.KillAll()
+	if l.trial.program != "" {
+		if l.released, l.next, err = from.build(ctx, l.trial.program); err != nil {
+			return err
+		}
+		l.f.Program = l.released.program
+	}
 	if l.trial.split {
 		switch err := createNetworks(ctx, l.trial.nodes); {
 		case errors.Is(err, errNoNetworks) && !needSplit:
@@ -63,7 +77,7 @@ func (l *lab) run(ctx context.Context, needSplit bool) (err error) {
 		l.Fill(ctx, l.rng)
 		l.trial.play(ctx, l)
 	})
-	l.row.Results, l.row.longest = l.Results(), l.Quantile(1)
+	l.row.Results, l.row.longest = l.measure()
 	l.tab.add(l.row)
 	if err != nil {
 		for _, line := range l.f.Logs() {

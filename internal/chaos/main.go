@@ -6,6 +6,7 @@
 //	go run ./internal/chaos -minutes 60     # repeat for an hour
 //	go run ./internal/chaos -short          # small clusters, about two minutes
 //	go run ./internal/chaos -only split     # the trials whose name matches
+//	go run ./internal/chaos -from COMMIT    # upgrades from that commit to this version and back
 //
 // It prints a table. The exit status is 1 if an entry was lost, a read was wrong, or a call
 // failed that must not fail. It prints times but does not judge them, since they depend on
@@ -19,6 +20,8 @@
 //   - trials.go lists the trials, and lab.go runs one.
 //   - crash.go, restart.go and split.go are what happens to the nodes.
 //   - networks.go cuts the network, and table.go prints the results.
+//   - upgrade.go replaces the nodes with another version, which release.go builds.
+//   - ledgers.go calls the program replica during an upgrade, and ledger.go judges its answers.
 //
 // Package fleet starts the nodes, calls them and judges the answers.
 package main
@@ -32,6 +35,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"syscall"
@@ -57,6 +61,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	minutes := fs.Float64("minutes", 0, "repeat all trials for this long; 0 runs them once")
 	seed := fs.Uint64("seed", rand.Uint64(), "seed of all random choices: which nodes are hit, and which keys are called")
 	only := fs.String("only", "", "run only trials whose name matches this regular expression")
+	commit := fs.String("from", "", "run only the upgrades, from this commit to the working tree and back")
 	switch err := fs.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
@@ -71,7 +76,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "chaos: -only:", err)
 		return 2
 	}
-	selected := slices.DeleteFunc(trials(*short), func(t trial) bool { return !matching.MatchString(t.name) })
+	all := trials(*short)
+	if *commit != "" {
+		all = upgradeTrials()
+	}
+	selected := slices.DeleteFunc(all, func(t trial) bool { return !matching.MatchString(t.name) })
 	if len(selected) == 0 {
 		fmt.Fprintf(stderr, "chaos: -only %q matches no trial\n", *only)
 		return 2
@@ -79,11 +88,15 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f, err := fleet.New(ctx, *goTool)
 	if err == nil {
 		defer f.Close() // also after a panic
+		var from *release
+		if *commit != "" {
+			from, err = checkOut(ctx, *goTool, *commit, filepath.Dir(f.Program))
+		}
 		fmt.Fprintln(stdout, "seed", *seed)
 		tab := newTable(stdout)
 		end := time.Now().Add(time.Duration(*minutes * float64(time.Minute)))
 		for round := uint64(0); err == nil && (round == 0 || time.Now().Before(end)); round++ {
-			err = playAll(ctx, f, tab, rand.New(rand.NewPCG(*seed, round)), selected, *needSplit)
+			err = playAll(ctx, f, tab, rand.New(rand.NewPCG(*seed, round)), selected, from, *needSplit)
 		}
 		tab.finish()
 		err = errors.Join(err, f.Close())
@@ -95,9 +108,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-func playAll(ctx context.Context, f *fleet.Fleet, tab *table, rng *rand.Rand, list []trial, needSplit bool) error {
+func playAll(ctx context.Context, f *fleet.Fleet, tab *table, rng *rand.Rand, list []trial, from *release, needSplit bool) error {
 	for _, t := range list {
-		if err := newLab(f, tab, rng, t).run(ctx, needSplit); err != nil {
+		if err := newLab(f, tab, rng, t).run(ctx, from, needSplit); err != nil {
 			return fmt.Errorf("%s: %w", t.name, err)
 		}
 	}

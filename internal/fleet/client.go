@@ -112,6 +112,15 @@ func (c *Client) Slots(ctx context.Context, n *Node) (s Slots, err error) {
 	return s, err
 }
 
+// Malformed returns how many messages of other nodes a node has not understood.
+func (c *Client) Malformed(ctx context.Context, n *Node) (int, error) {
+	var s struct {
+		Malformed int `json:"malformed"`
+	}
+	err := c.read(ctx, n, http.MethodGet, "/v1/stats", nil, &s)
+	return s.Malformed, err
+}
+
 // AwaitReady waits until all nodes serve and see each other.
 func (c *Client) AwaitReady(ctx context.Context, all []*Node) {
 	Await(ctx, 30*time.Second, "not all nodes see each other", func() (bool, error) {

@@ -1,0 +1,57 @@
+// Package call has the messages between the upgrade trials and the program replica.
+package call
+
+import "time"
+
+// Path is where a replica takes a list of Calls with POST. It answers with their Results.
+const Path = "/calls"
+
+// Op is a method of a cache or of a session store.
+type Op string
+
+// The methods of a cache.
+const (
+	Read       Op = "Read"
+	Set        Op = "Set"
+	Update     Op = "Update"
+	Load       Op = "GetOrLoad"
+	Delete     Op = "Delete"
+	Clear      Op = "Clear"
+	Invalidate Op = "InvalidateTags"
+	Add        Op = "Add" // adds 1 in a second cache, which has only numbers
+)
+
+// TTL is how long every value lives.
+const TTL = time.Hour
+
+// Call is one call of a cache.
+type Call struct {
+	Op    Op
+	Cache string
+	Keep  bool // the cache has KeepDeleted
+	Key   string
+	Value Value    // to store
+	Tags  []string // of the value, or to invalidate
+}
+
+// Value is what the caches hold. It has the kinds of fields that applications often store.
+type Value struct {
+	Key    string
+	Change int            `json:"change"`
+	ID     int64          `json:"id,omitempty"`
+	Text   string         `json:"text,omitempty"`
+	Bytes  []byte         `json:"bytes,omitempty"`
+	At     time.Time      `json:"at,omitzero"`
+	Extra  map[string]any `json:"extra,omitempty"`
+}
+
+// Result is what a Call returned.
+type Result struct {
+	Err     string // any error but ErrNotFound and ErrDeleted
+	Refused bool   // ErrDeleted
+	// Found is the value that the caller got, as JSON. After an Update it is the old value.
+	Found []byte
+	// These two are set only by Read.
+	Stored  []byte // the bytes in the cache
+	Expires time.Time
+}
