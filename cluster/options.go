@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"time"
 
@@ -96,6 +97,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
 		}
 	}
+	o.warnOfUnits(n.log, name)
 	c := &Cache[V]{n: n, o: o, codec: o.Codec, opened: openedWith(&o), running: make(chan struct{}, maxLoaders)}
 	c.found(n.caches.GetOrUnlisted(name))
 	if c.codec == nil {
@@ -106,6 +108,15 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
 	}
 	return c, nil
+}
+
+// warnOfUnits logs the durations that seem to lack their unit.
+func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
+	warnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
+	warnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
+	warnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
+	warnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
+	warnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
 }
 
 // maxCodecName bounds the name of a codec's type.
