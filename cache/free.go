@@ -1,0 +1,14 @@
+package cache
+
+// Free removes all entries and tombstones, and frees the indexes and queues. The counters of
+// evictions and expirations stay. It is for the end of a store's life, after Close: the store still
+// works, but it has forgotten its deletions.
+func (s *Store) Free() {
+	for slot := range Slots {
+		s.DropSlot(slot, AllKinds)
+		s.sweepSlot(slot)
+	}
+	for kind := range Kind(kindCount) {
+		s.freeIndex(kind)
+	}
+}
