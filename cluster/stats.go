@@ -37,7 +37,7 @@ type CacheStats struct {
 	// Mismatched counts reads of JSON that was written for another version of the type.
 	Mismatched uint64 `json:"mismatched"`
 	// NotStored counts values that the cache could not take: they cannot be encoded, are too large,
-	// or have too many tags.
+	// or have too many tags. The value of a Set is in FailedWrites too.
 	NotStored uint64 `json:"not_stored"`
 	// TagsForgotten counts invalidated tags that did not fit into this node's memory. The cache's
 	// older tagged entries are removed with them.
@@ -48,7 +48,7 @@ type CacheStats struct {
 }
 
 func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
-	c := &ns.Counts
+	c := ns.Counts
 	s := CacheStats{
 		HitsPeer: c.FromPeers.Load(), Misses: c.Misses.Load(), Writes: c.Writes.Load(), Refused: c.Refused.Load(),
 		Loads: c.Loads.Load(), LoadFailures: c.LoadFailures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
@@ -73,7 +73,8 @@ type Stats struct {
 	SlotsActive int    `json:"slots_active"` // of these, served
 	// SlotsBackedUp are the served slots of which every backup has a full copy and is connected.
 	// Slots that this node has lost to an owner that does not serve them yet are subtracted. If
-	// this adds up to Slots over all nodes, Backups nodes may be killed at once.
+	// this adds up to Slots over all nodes, Backups nodes may be killed at once. That holds for a
+	// single node too, whose Backups are 0: see SlotsWithoutBackup.
 	SlotsBackedUp int                   `json:"slots_backed_up"`
 	SlotsBacking  int                   `json:"slots_backing"` // kept a copy of for other owners, by the table
 	SlotsHeld     int                   `json:"slots_held"`    // with a copy here: served, a backup's, or not yet freed
@@ -85,6 +86,18 @@ type Stats struct {
 	Malformed     uint64                `json:"malformed"` // messages that were not understood
 	Copied        uint64                `json:"copied"`    // entries copied ahead of a join or a leave, to this node and from it
 	Caches        map[string]CacheStats `json:"caches"`
+	// Unwritten has the counters of caches that are open here, and that this node knows no write to.
+	// They do not count towards the limit of 4,096 caches. With its first write a cache moves to
+	// Caches, and keeps its counters. Beyond 4,096 such names, all further ones share the empty name.
+	Unwritten map[string]CacheStats `json:"unwritten"`
+	// BackupsWanted is how many backups a slot has if there are enough members. See Config.Backups.
+	BackupsWanted int `json:"backups_wanted"`
+	// SlotsWithoutBackup are the owned slots that no connected member is known to have a full copy
+	// of. If this node crashes now, their entries may be lost. On a single node these are all slots.
+	SlotsWithoutBackup int `json:"slots_without_backup"`
+	// SlotsLost counts the slots that this node has taken over while no member had a copy. Their
+	// entries were lost: more nodes failed than there are backups, or the network was partitioned.
+	SlotsLost uint64 `json:"slots_lost"`
 	Traffic
 }
 
@@ -97,7 +110,8 @@ func (n *Node) Stats() Stats {
 		SlotsActive: n.slots.Served(), SlotsHeld: n.slots.Held(), Leases: n.shared.Leases.Used(), Store: n.store.Stats(),
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
 		Dropped: n.peers.Dropped.Load(), Malformed: n.peers.Malformed.Load(), Copied: n.contents.Ahead.Load(),
-		Traffic: n.traffic(), Caches: make(map[string]CacheStats),
+		Traffic: n.traffic(), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
+		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v),
 	}
 	for k := range n.peers.Messages {
 		if c := n.peers.Messages[k].Load(); c > 0 {
@@ -109,8 +123,12 @@ func (n *Node) Stats() Stats {
 			s.Requests[codec.KindName(wire.Kind(k))] = c
 		}
 	}
+	for _, ns := range n.caches.AllUnlisted() { // first, so that a cache that is added meanwhile is not missed
+		s.Unwritten[ns.Name] = n.cacheStats(ns)
+	}
 	for _, ns := range n.caches.All() {
 		s.Caches[ns.Name] = n.cacheStats(ns)
+		delete(s.Unwritten, ns.Name)
 	}
 	return s
 }

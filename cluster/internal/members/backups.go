@@ -15,10 +15,7 @@ func (m *Members) complete() bool {
 // BackedUp counts the slots that are served here and whose backups have all of
 // them and can be reached.
 func (m *Members) BackedUp(v *View) int {
-	there := make([]bool, len(v.Holders))
-	for i, h := range v.Holders {
-		there[i] = h.Peer == nil || h.Peer.Connected()
-	}
+	there := v.connected()
 	count := 0
 	for slot := range m.Slots.Safe() {
 		if !slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return !there[h] }) {
@@ -26,4 +23,25 @@ func (m *Members) BackedUp(v *View) int {
 		}
 	}
 	return max(count-m.Slots.Lost(), 0)
+}
+
+// WithoutBackup counts the owned slots that no connected member is known to have all of.
+func (m *Members) WithoutBackup(v *View) int {
+	there := v.connected()
+	count := v.Owned
+	for slot := range m.Slots.Safe() {
+		if slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return there[h] && v.Holders[h].Peer != nil }) {
+			count--
+		}
+	}
+	return max(count, 0)
+}
+
+// connected tells for each holder whether it is this node, or has a connection to it.
+func (v *View) connected() []bool {
+	there := make([]bool, len(v.Holders))
+	for i, h := range v.Holders {
+		there[i] = h.Peer == nil || h.Peer.Connected()
+	}
+	return there
 }

@@ -7,8 +7,13 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// Counts are the counters of one cache on this node. cluster.CacheStats explains them.
-type Counts struct {
+// Counts are the counters of one cache on this node. cluster.CacheStats explains them. A copy
+// counts in the same counters, so the unlisted and the listed Namespace of a cache can share them.
+type Counts struct{ *counters }
+
+func newCounts() Counts { return Counts{new(counters)} }
+
+type counters struct {
 	Hits                                               Hits
 	FromPeers, Misses, FailedReads, Undecodable        atomic.Uint64
 	Writes, Clears, Refused, FailedWrites, Unconfirmed atomic.Uint64

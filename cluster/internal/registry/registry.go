@@ -2,6 +2,7 @@
 // store and in the protocol it has a number, which this package gives it.
 //
 //   - registry.go finds a cache by its name or its number.
+//   - unlisted.go keeps the counters of caches that nobody has written to yet.
 //   - namespace.go is what the node knows of one cache.
 //   - generations.go notes the clears of each cache, and tags.go the invalidations of tags.
 //   - counts.go counts the calls of each cache, and waiting.go limits those in flight.
@@ -39,22 +40,16 @@ type Registry struct {
 	cleared atomic.Pointer[cleared]
 	// UnlistedCalls counts the calls for all unlisted caches.
 	UnlistedCalls Waiting
+
+	unlistedMu sync.Mutex            // guards unlisted; taken after mu
+	unlisted   map[string]*Namespace // by name
 }
 
 // New returns an empty registry.
 func New(self protocol.Member, clock *hlc.Clock, store *cache.Store) *Registry {
-	r := &Registry{self: self, clock: clock, store: store}
+	r := &Registry{self: self, clock: clock, store: store, unlisted: make(map[string]*Namespace)}
 	r.list.Store(&[]*Namespace{})
 	return r
-}
-
-// GetOrUnlisted returns the cache of that name. If the registry does not have it, the result is
-// unlisted.
-func (r *Registry) GetOrUnlisted(name string) *Namespace {
-	if s := r.Get(name); s != nil {
-		return s
-	}
-	return newNamespace(name, Unlisted, &r.UnlistedCalls)
 }
 
 // fewCaches is how many caches most programs have. Comparing their names is faster than the map.
@@ -91,9 +86,7 @@ func (r *Registry) Add(name []byte) (*Namespace, error) {
 		return nil, fmt.Errorf("%w: %d, which is the limit", ErrTooManyCaches, len(list))
 	}
 	s := newNamespace(string(name), uint32(len(list)), new(Waiting))
-	list = append(list, s) // readers of the old list do not look beyond its length
-	r.list.Store(&list)
-	r.names.Store(s.Name, s)
+	r.publish(s)
 	return s, nil
 }
 
