@@ -13,7 +13,9 @@ import (
 
 // The errors of this package. Test for them with errors.Is, because a call adds details to them.
 var (
-	// ErrNotFound says that the cache has no such entry. It may have forgotten it.
+	// ErrNotFound says that the cache has no such entry. It may have forgotten it. A node below
+	// Config.Fence cannot know, so there the error of a read is an ErrUnavailable too. If a miss
+	// means "nothing to do", as in a logout, test for ErrUnavailable first.
 	ErrNotFound = errors.New("cluster: not found")
 	// ErrClosed says that the node has left or was closed.
 	ErrClosed = errors.New("cluster: node is closed")
@@ -51,6 +53,12 @@ func (maybeDeleted) Error() string {
 }
 
 func (maybeDeleted) Unwrap() error { return ErrDeleted }
+
+// errFencedMiss is the result of a read on a node without its quorum.
+var errFencedMiss = fmt.Errorf("%w, but other nodes may have it: %w", ErrNotFound, errFenced)
+
+// isMiss reports whether an error says for certain that a key has no value.
+func isMiss(err error) bool { return errors.Is(err, ErrNotFound) && !errors.Is(err, ErrUnavailable) }
 
 var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")
 
@@ -92,7 +100,7 @@ func (e *KeysError) Unwrap() []error {
 func keysError(keys []string, errs []error) error {
 	var e *KeysError
 	for i, err := range errs {
-		if err == nil || errors.Is(err, ErrNotFound) {
+		if err == nil || isMiss(err) {
 			continue
 		}
 		if e == nil {

@@ -58,7 +58,7 @@ func TestSimFenceSides(t *testing.T) {
 			}
 			asked := time.Now()
 			many, err := n.keep.GetMany(ctx, []string{kept(1), kept(2)})
-			if took := time.Since(asked); len(many) > 0 || err != nil || took > 0 {
+			if took := time.Since(asked); len(many) > 0 || !errors.Is(err, ErrUnavailable) || took > 0 {
 				t.Errorf("a GetMany on the smaller side after %v: %v, %v", took, many, err)
 			}
 		}

@@ -101,7 +101,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 // firstFailure returns an error that is more than a missing value, if there is one.
 func firstFailure(errs []error) error {
 	for _, err := range errs {
-		if err != nil && !errors.Is(err, ErrNotFound) {
+		if err != nil && !isMiss(err) {
 			return err
 		}
 	}

@@ -45,7 +45,7 @@ func (n *Node) hit(ns *registry.Namespace, hash uint64, key string, hit *cache.H
 // counted counts a read of the application that asked others, and returns its error.
 func counted(ns *registry.Namespace, f *found, err error) error {
 	switch {
-	case errors.Is(err, ErrNotFound), err == nil && f.source == sourceLoaded:
+	case isMiss(err), err == nil && f.source == sourceLoaded:
 		ns.Counts.Misses.Add(1)
 	case err == nil && f.source == sourceOwned:
 		ns.Counts.Hits.Add(cache.Owned)
@@ -78,7 +78,7 @@ func (n *Node) read(ctx context.Context, o *op, f *found) error {
 func (n *Node) heard(o *op, h *members.Holder, a *protocol.Answer, err error, f *found) error {
 	switch {
 	case errors.Is(err, errFenced) && !o.want.Load:
-		return ErrNotFound
+		return errFencedMiss
 	case a.Status == protocol.Missing && a.Taken != 0:
 		f.basis = protocol.Basis{Newest: a.Version, Count: a.Generation.Count, Owner: h.ID, Taken: a.Taken}
 		f.deleted = a.Certain
