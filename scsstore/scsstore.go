@@ -25,7 +25,13 @@
 //
 // With other stores a request that began before a logout, and saves its session afterwards, logs
 // the user in again. Here the session is not stored, and the request gets no error. This holds for
-// a minute after the logout: see Options.KeepDeleted.
+// a minute after the logout: see Options.KeepDeleted. CacheStats.RefusedDeleted counts these writes.
+// A slow request that calls RenewToken makes a new session, and no store can tell that from a login.
+//
+// Sometimes the cache cannot tell whether a session was deleted: see cluster.ErrMaybeDeleted. Then a
+// new session is stored, and so is one that still exists. For a session that is gone, Commit returns
+// that error. To tell new sessions, a Store remembers in 2 MiB which tokens it has seen. So commit a
+// session to the Store that has found it.
 //
 // # Ending all sessions of a user
 //
@@ -34,11 +40,12 @@
 // # When the cache is unavailable
 //
 // Then scs gets an error, and its middleware answers 500 (SessionManager.ErrorFunc). After an error
-// of Destroy the user may still be logged in: call it again.
+// of Destroy the user may still be logged in: call it again. A replica below cluster.Config.Fence
+// returns an error for every request with a session, because the others may still have it.
 //
 // A session lives until its expiry, if the nodes have enough memory (cluster.Config.Memory). All
 // sessions are gone when all replicas stop. If more replicas crash at once than there are backups,
-// some sessions are lost, and for a minute some new ones are not stored.
+// some sessions are lost.
 //
 // SessionManager.Iterate panics, because a node cannot list the sessions of all replicas.
 package scsstore
@@ -46,6 +53,7 @@ package scsstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/alexedwards/scs/v2"
@@ -64,7 +72,10 @@ type Options struct {
 }
 
 // Store keeps sessions in the caches of all replicas.
-type Store struct{ c *cluster.Cache[[]byte] }
+type Store struct {
+	c    *cluster.Cache[[]byte]
+	seen *seen
+}
 
 var _ scs.CtxStore = (*Store)(nil)
 
@@ -80,7 +91,7 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Store{c}, nil
+	return &Store{c, newSeen(time.Now())}, nil
 }
 
 // FindCtx returns the data of a session.
@@ -89,26 +100,44 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 		return nil, false, nil
 	}
 	b, err = s.c.Get(ctx, token)
-	if errors.Is(err, cluster.ErrNotFound) {
+	switch {
+	case errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable):
 		return nil, false, nil
+	case err != nil:
+		return nil, false, err
 	}
-	return b, err == nil, err
+	s.seen.add(token, time.Now())
+	return b, true, nil
 }
 
-// CommitCtx stores a session until expiry, unless it was deleted.
+// CommitCtx stores a session until expiry. If the session was deleted for certain, it stores nothing
+// and returns nil. If the session is gone and may have been deleted, it returns cluster.ErrMaybeDeleted.
 func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
-	err := s.c.Set(ctx, token, b, cluster.TTL(max(time.Until(expiry), 1))) // 1: it has ended
-	if errors.Is(err, cluster.ErrDeleted) {
+	known := s.seen.add(token, time.Now())
+	lives := cluster.TTL(max(time.Until(expiry), 1)) // 1: it has ended
+	err := s.c.Set(ctx, token, b, lives)
+	switch {
+	case errors.Is(err, cluster.ErrMaybeDeleted):
+		_, err = s.c.Update(ctx, token, func(_ []byte, found bool) ([]byte, error) {
+			if known && !found { // only a token that scs has just made cannot have been deleted
+				return nil, errGone
+			}
+			return b, nil
+		}, lives)
+	case errors.Is(err, cluster.ErrDeleted):
 		return nil
 	}
 	return err
 }
+
+var errGone = fmt.Errorf("scsstore: the session is gone, and was not stored again: %w", cluster.ErrMaybeDeleted)
 
 // DeleteCtx removes a session from all replicas, also if the client does not wait for it.
 func (s *Store) DeleteCtx(ctx context.Context, token string) error {
 	if !possible(token) { // a new session has no token yet
 		return nil
 	}
+	s.seen.add(token, time.Now())
 	return s.c.Delete(context.WithoutCancel(ctx), token)
 }
 
