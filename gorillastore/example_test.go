@@ -30,6 +30,11 @@ func Example() {
 			return
 		}
 		if user := r.FormValue("user"); user != "" {
+			if err := store.Renew(r, session); err != nil { // somebody else may know the cookie from before
+				http.Error(w, "try again", http.StatusServiceUnavailable)
+				return
+			}
+			gorillastore.EndWithBrowser(session, r.FormValue("remember") == "")
 			session.Values["user"] = user
 			err = session.Save(r, w)
 		}

@@ -16,6 +16,9 @@
 //	http.HandleFunc("/login", func(w http.ResponseWriter, r *http.Request) {
 //		session, err := store.Get(r, "login")
 //		if err == nil {
+//			err = store.Renew(r, session) // somebody else may know the cookie from before
+//		}
+//		if err == nil {
 //			session.Values["user"] = "Ada"
 //			err = session.Save(r, w)
 //		}
@@ -29,17 +32,27 @@
 // session.Options to -1 and save. Once that has returned nil, no replica knows the session. If
 // several requests change a session, the last write wins.
 //
+// # Remember me
+//
+// With a MaxAge of 0 in Store.Options, cookies end with the browser, and sessions after
+// Store.BrowserTTL. To remember one user for longer, give that session a MaxAge. In a store with
+// another MaxAge, call [EndWithBrowser] for a user who does not want to be remembered. Do not change
+// the MaxAge of a session to 0 for that: it logs out, as in gorilla's FilesystemStore.
+//
 // # A slow request brings nothing back
 //
 // With other stores a request that began before a logout, and saves its session afterwards, logs
 // the user in again. Here Save stores a session only if it is new or still exists, however slow the
-// request is. Otherwise Save does nothing and returns nil.
+// request is. If the session was deleted for certain, Save does nothing and returns nil, and
+// CacheStats.RefusedDeleted counts that. Otherwise it returns [ErrGone]. A slow request that calls Renew
+// makes a new session, and no store can tell that from a login.
 //
 // # When the cache is unavailable
 //
-// Get and Save return an error. With the error Get returns a new session, as every store does. Do
-// not save it: its cookie would replace that of the living session. After an error of a logout the
-// user may still be logged in: save again.
+// Get and Save return an error, also on a replica below cluster.Config.Fence. With the error Get
+// returns a new session, as every store does. Save it only to log out: otherwise its cookie would
+// replace that of the living session. After an error of a logout the user may still be logged in: save
+// again.
 //
 // A session lives for its MaxAge, if the nodes have enough memory (cluster.Config.Memory). All
 // sessions are gone when all replicas stop. If more replicas crash at once than there are backups,
@@ -48,7 +61,6 @@ package gorillastore
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -63,6 +75,9 @@ import (
 // Store keeps sessions in the caches of all replicas. A cookie has only the session's ID.
 type Store struct {
 	Options *sessions.Options // of new sessions; change them before the first request
+	// BrowserTTL is how long a session lives after its last Save, at most, if its cookie ends with the
+	// browser. The default is DefaultBrowserTTL. Change it before the first request.
+	BrowserTTL time.Duration
 
 	c      *cluster.Cache[[]byte]
 	codecs []securecookie.Codec // of the cookies
@@ -97,84 +112,71 @@ func (s *Store) Get(r *http.Request, name string) (*sessions.Session, error) {
 }
 
 // New is Get, but reads the session again. If there is none, or with an error, it returns a new one.
+// A session that cannot be decoded counts as none, and shows in CacheStats.Undecodable.
 func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 	session := sessions.NewSession(s, name)
 	options := *s.Options
 	session.Options, session.IsNew = &options, true
-	cookie, err := r.Cookie(name)
-	var id string
-	if err != nil || securecookie.DecodeMulti(name, cookie.Value, &id, s.codecs...) != nil {
-		return session, nil // a cookie that was not made with the keys is none
-	}
-	b, err := s.c.Get(r.Context(), id)
-	if errors.Is(err, cluster.ErrNotFound) {
+	id := s.idInCookie(r, name)
+	if id == "" {
 		return session, nil
 	}
-	if err == nil {
-		err = securecookie.GobEncoder{}.Deserialize(b, &session.Values)
+	item, err := s.c.Read(r.Context(), id)
+	switch {
+	case isMiss(err):
+		return session, nil
+	case err != nil:
+		return session, err
 	}
-	if err == nil {
-		session.ID, session.IsNew = id, false
+	values, err := decode(item.Value)
+	if err != nil {
+		s.c.CountUndecodable(err)
+		return session, nil
 	}
-	return session, err
+	session.ID, session.IsNew, session.Values = id, false, values
+	s.restoreLifetime(session, item.Expires)
+	return session, nil
 }
 
-// Save stores a session and sets its cookie. If its MaxAge is not above 0, it deletes both.
-func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.Session) error {
-	if session.Options.MaxAge <= 0 {
-		return s.delete(r.Context(), w, session)
+// idInCookie returns the session's ID that a request has brought, or nothing. A cookie that was not
+// made with the keys is none.
+func (s *Store) idInCookie(r *http.Request, name string) (id string) {
+	cookie, err := r.Cookie(name)
+	if err != nil || securecookie.DecodeMulti(name, cookie.Value, &id, s.codecs...) != nil {
+		return ""
 	}
+	return id
+}
+
+// isMiss reports whether an error says for certain that the cache has no such session.
+func isMiss(err error) bool {
+	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
+}
+
+// errUndecodable replaces the error of gob, which may have a part of a value.
+var errUndecodable = errors.New("gorillastore: gob cannot decode a session: was a type in it renamed, changed or not registered?")
+
+func decode(b []byte) (map[any]any, error) {
+	values := make(map[any]any)
+	if (securecookie.GobEncoder{}).Deserialize(b, &values) != nil {
+		return nil, errUndecodable
+	}
+	return values, nil
+}
+
+// Renew deletes a session on all replicas and keeps its values, so that the next Save stores them
+// under a new ID. Call it at every login: somebody else may know the cookie from before (session
+// fixation). It goes on if the client does not wait for it.
+func (s *Store) Renew(r *http.Request, session *sessions.Session) error {
 	id := session.ID
-	if id == "" {
-		id = rand.Text()
+	if id == "" { // the session may exist although Get could not read it
+		id = s.idInCookie(r, session.Name())
 	}
-	cookie, err := securecookie.EncodeMulti(session.Name(), id, s.codecs...)
-	if err != nil {
-		return err
-	}
-	b, err := securecookie.GobEncoder{}.Serialize(session.Values)
-	if err != nil {
-		return err
-	}
-	lives := cluster.TTL(time.Duration(session.Options.MaxAge) * time.Second)
-	if session.ID == "" {
-		err = s.c.Set(r.Context(), id, b, lives)
-	} else {
-		err = s.replace(r.Context(), id, b, lives)
-	}
-	if errors.Is(err, errGone) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	session.ID = id
-	http.SetCookie(w, sessions.NewCookie(session.Name(), cookie, session.Options))
-	return nil
-}
-
-var errGone = errors.New("gorillastore: the session was deleted")
-
-// replace stores a session that exists, or returns errGone.
-func (s *Store) replace(ctx context.Context, id string, b []byte, lives cluster.SetOption) error {
-	_, err := s.c.Update(ctx, id, func(_ []byte, found bool) ([]byte, error) {
-		if !found {
-			return nil, errGone
-		}
-		return b, nil
-	}, lives)
-	return err
-}
-
-// delete logs out, also if the client does not wait for it.
-func (s *Store) delete(ctx context.Context, w http.ResponseWriter, session *sessions.Session) error {
-	if session.ID != "" {
-		if err := s.c.Delete(context.WithoutCancel(ctx), session.ID); err != nil {
+	if id != "" {
+		if err := s.c.Delete(context.WithoutCancel(r.Context()), id); err != nil {
 			return err
 		}
 	}
-	o := *session.Options
-	o.MaxAge = -1 // 0 would leave an empty cookie
-	http.SetCookie(w, sessions.NewCookie(session.Name(), "", &o))
+	session.ID, session.IsNew = "", true
 	return nil
 }

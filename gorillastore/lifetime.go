@@ -1,0 +1,84 @@
+package gorillastore
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/gorilla/sessions"
+)
+
+// DefaultBrowserTTL is the default of Store.BrowserTTL. gorilla's CookieStore accepts a cookie as long.
+const DefaultBrowserTTL = 30 * 24 * time.Hour
+
+// browserKey is in the values of a session whose cookie ends with the browser. There it needs no new
+// format, so replicas of older versions read such a session too.
+const browserKey = "_ends_with_browser"
+
+// maxAgeLimit is 68 years in seconds. More could overflow a time.Duration.
+const maxAgeLimit = 1<<31 - 1
+
+// EndWithBrowser says whether the cookie of a session ends when the browser is closed, in spite of its
+// MaxAge. It is for a login without "remember me". The choice holds from the next Save on, also for
+// later requests. It is kept in session.Values, as flashes are.
+func EndWithBrowser(session *sessions.Session, ends bool) {
+	if ends {
+		session.Values[browserKey] = true
+	} else {
+		delete(session.Values, browserKey)
+	}
+}
+
+// lifetime returns the values to store, the options of the cookie, and how long the entry lives.
+func (s *Store) lifetime(session *sessions.Session) (values map[any]any, cookie sessions.Options, ttl time.Duration) {
+	values, cookie = session.Values, *session.Options
+	ttl = time.Duration(min(cookie.MaxAge, maxAgeLimit)) * time.Second
+	if cookie.MaxAge > 0 && values[browserKey] == nil {
+		return values, cookie, ttl
+	}
+	browserTTL := s.BrowserTTL
+	if browserTTL <= 0 {
+		browserTTL = DefaultBrowserTTL
+	}
+	if ttl == 0 || ttl > browserTTL {
+		ttl = browserTTL
+	}
+	cookie.MaxAge = 0
+	values = map[any]any{browserKey: true}
+	maps.Copy(values, session.Values)
+	return values, cookie, ttl
+}
+
+// restoreLifetime is for a store whose cookies end with the browser. If a session was saved with a
+// MaxAge of its own, it gets the time that is left as its MaxAge. So the next Save keeps "remember me".
+func (s *Store) restoreLifetime(session *sessions.Session, expires time.Time) {
+	switch {
+	case s.Options.MaxAge != 0:
+	case session.Values[browserKey] != nil:
+		delete(session.Values, browserKey) // its MaxAge of 0 says the same
+	default:
+		session.Options.MaxAge = max(int(time.Until(expires).Round(time.Second).Seconds()), 1)
+	}
+}
+
+// isLogout reports whether the MaxAge of a session is below 0, or was changed to 0.
+func (s *Store) isLogout(ctx context.Context, session *sessions.Session) (bool, error) {
+	switch {
+	case session.Options.MaxAge != 0:
+		return session.Options.MaxAge < 0, nil
+	case s.Options.MaxAge != 0:
+		return true, nil
+	case session.ID == "":
+		return false, nil
+	}
+	// 0 is the store's default, so only the stored session tells whether it had another MaxAge.
+	b, err := s.c.Get(context.WithoutCancel(ctx), session.ID)
+	switch {
+	case isMiss(err):
+		return false, nil // Save finds out why it is gone
+	case err != nil:
+		return false, err
+	}
+	values, err := decode(b)
+	return err == nil && values[browserKey] == nil, err
+}

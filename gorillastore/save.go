@@ -1,0 +1,96 @@
+package gorillastore
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/http"
+
+	"github.com/gorilla/securecookie"
+	"github.com/gorilla/sessions"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// ErrGone says that Save has stored nothing, because the session has gone since the request read it.
+// It has expired, or was evicted, lost or deleted. To go on with its values, call Renew and save again.
+var ErrGone = errors.New("gorillastore: the session is gone, and was not stored again")
+
+// Save stores a session and sets its cookie. If its MaxAge is below 0, or was changed to 0, Save
+// deletes both. A Save after that makes a new session with a new ID.
+//
+// If another request has deleted the session for certain, Save does nothing and returns nil. If the
+// session is gone without that proof, Save returns ErrGone.
+func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.Session) error {
+	logout, err := s.isLogout(r.Context(), session)
+	switch {
+	case err != nil:
+		return err
+	case logout:
+		return s.logout(r, w, session)
+	}
+	id := session.ID
+	if id == "" {
+		id = rand.Text()
+	}
+	cookie, err := securecookie.EncodeMulti(session.Name(), id, s.codecs...)
+	if err != nil {
+		return err
+	}
+	values, options, ttl := s.lifetime(session)
+	b, err := securecookie.GobEncoder{}.Serialize(values)
+	if err != nil {
+		return err
+	}
+	if session.ID == "" {
+		err = s.c.Set(r.Context(), id, b, cluster.TTL(ttl))
+	} else {
+		err = s.replace(r.Context(), id, b, cluster.TTL(ttl))
+	}
+	switch {
+	case errors.Is(err, cluster.ErrDeleted):
+		return nil
+	case err != nil:
+		return err
+	}
+	session.ID = id
+	http.SetCookie(w, sessions.NewCookie(session.Name(), cookie, &options))
+	return nil
+}
+
+// replace stores a session that exists. Otherwise it counts a refusal, and returns ErrGone, or
+// cluster.ErrDeleted if the deletion is certain.
+func (s *Store) replace(ctx context.Context, id string, b []byte, lives cluster.SetOption) error {
+	_, err := s.c.Update(ctx, id, func(_ []byte, found bool) ([]byte, error) {
+		if !found {
+			return nil, ErrGone
+		}
+		return b, nil
+	}, lives)
+	if !errors.Is(err, ErrGone) {
+		return err
+	}
+	switch item, err := s.c.Read(ctx, id); {
+	case err != nil && !isMiss(err):
+		return err
+	case item.Deleted:
+		s.c.CountRefused(cluster.ErrDeleted)
+		return cluster.ErrDeleted
+	}
+	s.c.CountRefused(cluster.ErrMaybeDeleted)
+	return ErrGone
+}
+
+// logout deletes a session, and then its cookie.
+func (s *Store) logout(r *http.Request, w http.ResponseWriter, session *sessions.Session) error {
+	if err := s.Renew(r, session); err != nil {
+		return err
+	}
+	options := *session.Options
+	options.MaxAge = -1 // 0 would leave an empty cookie
+	if session.Options.MaxAge == 0 && s.Options.MaxAge == 0 {
+		session.Options = &options // otherwise another Save would store the session again
+	}
+	http.SetCookie(w, sessions.NewCookie(session.Name(), "", &options))
+	return nil
+}
