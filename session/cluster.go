@@ -78,7 +78,7 @@ func (c *Cluster) Set(ctx context.Context, s CachedSession) error {
 }
 
 // Store is Set, but it returns a failure of the cache too, and cluster.ErrDeleted if the session
-// was deleted a short time ago.
+// was deleted a short time ago. That is a cluster.ErrMaybeDeleted too if the cache is in doubt.
 func (c *Cluster) Store(ctx context.Context, s CachedSession) error {
 	if s.Token == "" {
 		return ErrNoToken
@@ -106,7 +106,7 @@ func (c *Cluster) Get(ctx context.Context, token string) (CachedSession, error) 
 		return CachedSession{}, ErrNotFound
 	}
 	s, _, err := c.Lookup(ctx, token)
-	if err != nil && !errors.Is(err, ErrNotFound) && !errors.Is(err, ErrNoToken) {
+	if err != nil && !isMiss(err) && !errors.Is(err, ErrNoToken) {
 		c.goOn(ctx, "get", err)
 		err = ErrNotFound
 	}
@@ -116,20 +116,29 @@ func (c *Cluster) Get(ctx context.Context, token string) (CachedSession, error) 
 // Lookup is Get, but it returns a failure of the cache too. It returns ErrInvalid if the entry
 // is not a session, or has another token. It also says where the session came from: "owned" and
 // "near" are this node's memory, and "peer NAME" is another node's.
+//
+// Below cluster.Config.Fence the error is both ErrNotFound and cluster.ErrUnavailable: other
+// replicas may have the session.
 func (c *Cluster) Lookup(ctx context.Context, token string) (s CachedSession, from string, err error) {
 	if token == "" {
 		return s, "", ErrNoToken
 	}
 	item, err := c.c.Read(ctx, token)
 	switch {
-	case errors.Is(err, ErrNotFound), err == nil && item.Value.Expired(c.now()):
+	case isMiss(err), err == nil && item.Value.Expired(c.now()):
 		return s, "", ErrNotFound
 	case err != nil:
 		return s, "", wrap("get", err)
 	case item.Value.Token != token:
+		c.c.CountUndecodable(errForeign)
 		return s, "", errForeign
 	}
 	return item.Value.Clone(), item.Source.String(), nil
+}
+
+// isMiss reports whether an error says for certain that the cache has no such session.
+func isMiss(err error) bool {
+	return errors.Is(err, ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
 }
 
 // Delete signs out: it removes the session with this token. Once it has returned nil, no replica
@@ -180,7 +189,7 @@ func (codec) Append(dst []byte, s *CachedSession) ([]byte, error) {
 	return append(dst, doc...), err
 }
 
-// Decode turns anything else into a session without a token, which Lookup refuses.
+// Decode turns anything else into a session without a token, which Lookup refuses and counts.
 func (codec) Decode(doc []byte) (*CachedSession, error) {
 	s := new(CachedSession)
 	if s.UnmarshalJSON(doc) != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/logintest"
 )
 
 func TestCanceledCallIsNoWarning(t *testing.T) {
@@ -93,10 +94,37 @@ func TestClusterForeignEntries(t *testing.T) {
 		if err := raw.Set(t.Context(), token, []byte(entry)); err != nil {
 			t.Fatal(err)
 		}
+		before := raw.Stats().Undecodable
 		mustMiss(t, c, token)
 		if _, _, err := c.Lookup(context.Background(), token); err == nil || errors.Is(err, ErrNotFound) {
 			t.Errorf("%s: error %v", token, err)
 		}
+		if counted := raw.Stats().Undecodable - before; counted != 2 {
+			t.Errorf("%s: %d of 2 reads were counted as undecodable", token, counted)
+		}
+	}
+}
+
+func TestClusterBelowFence(t *testing.T) {
+	node, loseQuorum := logintest.Fenced(t)
+	var log bytes.Buffer
+	c, err := New(node, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustSet(t, c, CachedSession{Token: "t"})
+	loseQuorum()
+	if _, _, err := c.Lookup(t.Context(), "t"); !errors.Is(err, cluster.ErrUnavailable) || !errors.Is(err, ErrNotFound) {
+		t.Errorf("Lookup: error %v", err)
+	}
+	if _, err := c.Get(t.Context(), "t"); !isMiss(err) || !strings.Contains(log.String(), "Fence") {
+		t.Errorf("Get: error %v, logged %q", err, &log)
+	}
+	if err := c.Delete(t.Context(), "t"); !errors.Is(err, cluster.ErrUnavailable) {
+		t.Errorf("Delete: error %v", err)
+	}
+	if failed := c.c.Stats().FailedReads; failed != 2 {
+		t.Errorf("%d of 2 reads were counted as failed", failed)
 	}
 }
 

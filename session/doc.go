@@ -7,7 +7,7 @@
 //		return err
 //	}
 //	s, err := sessions.Get(ctx, token)
-//	if err != nil { // it is not in the cache
+//	if err != nil || s.Stale(time.Now()) { // not in the cache, or its permissions may be out of date
 //		if s, err = readDatabase(ctx, token); err == nil {
 //			err = sessions.Set(ctx, s)
 //		}
@@ -21,8 +21,9 @@
 // byte. A changed one keeps its other fields, including unknown ones. Set and Get copy the session,
 // so callers may change theirs.
 //
-// A session is a miss after its Expires. Get still returns it after its CacheExpiry: the shop sees
-// that it is stale, and sets it again.
+// A session is a miss after its Expires. Get still returns it after its CacheExpiry, so the caller
+// must ask [CachedSession.Stale], and then read and set the session again. Otherwise a revoked
+// permission stays for Options.TTL, which is a day by default.
 //
 // # A slow request brings nothing back
 //
@@ -34,8 +35,8 @@
 //
 // # When the cache is unavailable
 //
-// A request must not fail because the cache does. So Get and Set only log a failure. Get then misses,
-// and Set may leave the older session.
+// A request must not fail because the cache does. So Get and Set only log a failure, and the
+// cache counts it. Get then misses, and Set may leave the older session. Lookup and Store return the failure.
 //
 // Delete, DeleteUser and Clear return a failure, because somebody may still be
 // signed in: call them again. Every call ends with its context, or after the node's RequestTimeout.

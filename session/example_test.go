@@ -51,20 +51,41 @@ func ExampleNew() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := sessions.Set(ctx, session.CachedSession{ID: session.StringID("353"), Token: "c7c6749e"}); err != nil {
-		log.Fatal(err)
-	}
-	s, err := sessions.Get(ctx, "c7c6749e")
-	fmt.Println(s.ID, err)
 
-	if err := sessions.Clear(ctx); err != nil { // a role has changed
+	now, granted := time.Now(), []string{"ReadOrder", "DeleteOrder"}
+	readDatabase := func(token string) session.CachedSession {
+		return session.CachedSession{
+			Token: token, APIType: "admin", CacheExpiry: float64(now.Add(5 * time.Minute).Unix()),
+			User: &session.CachedSessionUser{ChannelPermissions: []session.ChannelPermissions{{Permissions: granted}}},
+		}
+	}
+	request := func(token string) {
+		s, err := sessions.Get(ctx, token)
+		if err != nil || s.Stale(now) { // without Stale, a revoked permission would stay for a day
+			s = readDatabase(token)
+			if err := sessions.Set(ctx, s); err != nil {
+				log.Fatal(err)
+			}
+		}
+		fmt.Println(s.User.ChannelPermissions[0].Permissions)
+	}
+
+	request("c7c6749e")
+	granted = []string{"ReadOrder"}
+	request("c7c6749e") // from the cache
+	now = now.Add(6 * time.Minute)
+	request("c7c6749e")
+
+	granted = nil
+	if err := sessions.Clear(ctx); err != nil { // takes effect at once
 		log.Fatal(err)
 	}
-	_, err = sessions.Get(ctx, "c7c6749e")
-	fmt.Println(errors.Is(err, session.ErrNotFound))
+	request("c7c6749e")
 	// Output:
-	// 353 <nil>
-	// true
+	// [ReadOrder DeleteOrder]
+	// [ReadOrder DeleteOrder]
+	// [ReadOrder]
+	// []
 }
 
 // A session keeps fields that this package does not know, in their place.

@@ -285,3 +285,20 @@ func generic(t *testing.T, doc []byte) (v any) {
 	}
 	return v
 }
+
+func TestAPIType(t *testing.T) {
+	const doc = `{"cacheExpiry":1,"apiType":"shop","token":"t"}`
+	s := read(t, doc)
+	if s.APIType != "shop" || written(t, s) != doc {
+		t.Errorf("read %q, wrote %s", s.APIType, written(t, s))
+	}
+	s.APIType = "admin"
+	if got, want := written(t, s), strings.Replace(doc, "shop", "admin", 1); got != want {
+		t.Errorf("wrote %s, want %s", got, want)
+	}
+	for apiType, want := range map[string]string{"": `{"cacheExpiry":0,"token":"t"}`, "shop": `{"cacheExpiry":0,"token":"t","apiType":"shop"}`} {
+		if got := written(t, CachedSession{Token: "t", APIType: apiType}); got != want {
+			t.Errorf("wrote %s, want %s", got, want)
+		}
+	}
+}

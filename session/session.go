@@ -22,6 +22,9 @@ type CachedSession struct {
 	ActiveChannelID        ID
 	AuthenticationStrategy string
 	User                   *CachedSessionUser // nil if nobody has signed in
+	// APIType names the API for which the session was made, such as "shop" or "admin". The shop writes
+	// it since Vendure 3.8, and its Admin API refuses a session of the Shop API.
+	APIType string
 
 	from origin
 }
@@ -88,6 +91,7 @@ func (s *CachedSession) fields() []field {
 		{"activeChannelId", &s.ActiveChannelID, anID, ""},
 		{"authenticationStrategy", &s.AuthenticationStrategy, "a string", ""},
 		{"user", &s.User, "an object", ""},
+		{"apiType", &s.APIType, "a string", ""},
 	}
 }
 
