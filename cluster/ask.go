@@ -4,21 +4,23 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 )
 
 // Handle lets f answer what other members Ask this service, each request in a goroutine of
-// its own. The context ends after DefaultLoadTimeout, or when the node is closed. For
-// an answer longer than MaxValue the other member gets an error.
+// its own. The context ends after DefaultLoadTimeout, or when the node is closed. Close waits
+// for f until that deadline. For an answer longer than MaxValue the other member gets an error.
 func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
 	n.handled.Store(service, &handler{f: f, running: make(chan struct{}, maxLoaders)})
 }
 
 // handler is what Handle was given.
 type handler struct {
-	f       func(ctx context.Context, request string) ([]byte, error)
-	running chan struct{} // limits how many run at the same time
+	f         func(ctx context.Context, request string) ([]byte, error)
+	running   chan struct{} // limits how many run at the same time
+	abandoned atomic.Int64  // how many still run after their deadline
 }
 
 // Ask sends a request to a service of another active member, and returns the answer. Like
@@ -56,14 +58,24 @@ func (n *Node) onAsk(ctx context.Context, body []byte, done func([]byte, error))
 		return fmt.Errorf("cluster: %s has no service %q", n.cfg.Name, service)
 	}
 	h := v.(*handler)
-	return n.spawnOneOf(h.running, func(context.Context) { // ends with the function, which has a deadline
+	return n.spawnOneOf(h.running, &h.abandoned, func(_ context.Context, r *run) {
 		ctx, cancel := context.WithTimeout(ctx, DefaultLoadTimeout)
 		defer cancel()
 		var answer []byte
-		err := n.call("the function for "+service, func() (err error) {
-			answer, err = h.f(ctx, request)
-			return err
+		var err error
+		r.start(DefaultLoadTimeout, func() {
+			err = n.call("the function for "+service, func() (err error) {
+				answer, err = h.f(ctx, request)
+				return err
+			})
 		})
+		select {
+		case <-r.returned:
+		case <-r.overdue.C:
+			n.log.Warn("cluster: a function of Handle ignores the end of its context, and is abandoned", "service", service)
+			done(nil, fmt.Errorf("cluster: the function for %s has not returned in time: %w", service, context.DeadlineExceeded))
+			return
+		}
 		if err == nil {
 			err = n.checkValue(len(answer))
 		}

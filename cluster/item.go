@@ -27,14 +27,22 @@ type Item[V any] struct {
 // Read is like Get, and also returns the version of the key, when the value expires, and where
 // it came from. If there is no value, it returns ErrNotFound and an Item with a Version.
 func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
-	var f found
-	v, err := c.get(ctx, key, c.loader, &f)
-	if c.loader != nil && errors.Is(err, ErrNotFound) {
+	return c.read(ctx, key, new(found))
+}
+
+// read is Read. *f is zero before, and gets the encoded value.
+func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], error) {
+	v, err := c.get(ctx, key, c.loader, f)
+	switch {
+	case c.loader != nil && absent(err):
 		// The loader has found nothing. Only the key's owner knows what a write can depend on.
-		ns := c.known()
-		f = found{}
-		if again := c.n.read(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL}), &f); !errors.Is(again, ErrNotFound) {
-			f = found{} // the caller does not see a value that has come since
+		*f = c.miss(ctx, key)
+	case err == nil && f.basis == unfitBasis:
+		// A write must depend on a miss from before the load, or it could undo a Delete.
+		before := c.miss(ctx, key)
+		*f = found{}
+		if v, err = c.get(ctx, key, c.loader, f); err == nil && f.basis == unfitBasis {
+			f.basis = before.basis
 		}
 	}
 	item := Item[V]{Value: v, Version: Version{f.basis}, Deleted: f.deleted}
@@ -55,6 +63,19 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 	}
 	return item, err
 }
+
+// miss asks a key's owner about a key without a value. The result is zero if there is a value by
+// now, because the caller has not seen that.
+func (c *Cache[V]) miss(ctx context.Context, key string) (f found) {
+	ns := c.known()
+	if err := c.n.read(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL}), &f); !absent(err) {
+		return found{}
+	}
+	return f
+}
+
+// absent reports whether err says that there is no value, and not that the cache cannot tell.
+func absent(err error) bool { return errors.Is(err, ErrNotFound) && !errors.Is(err, ErrUnavailable) }
 
 // SetIf is like Set, but only if nothing has changed since a read. If the key was written, deleted
 // or cleared since, it stores nothing and returns ErrChanged. It does the same if the cache cannot
@@ -81,7 +102,7 @@ func (c *Cache[V]) SetIf(ctx context.Context, key string, v V, read Version, opt
 func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found bool) (V, error), opts ...SetOption) (V, error) {
 	for wait := time.Millisecond; ; wait = min(2*wait, 16*time.Millisecond) {
 		item, err := c.Read(ctx, key)
-		if err != nil && !errors.Is(err, ErrNotFound) {
+		if err != nil && !absent(err) {
 			return item.Value, err
 		}
 		v, err := f(item.Value, err == nil)

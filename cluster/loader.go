@@ -11,13 +11,20 @@ import (
 
 // loader is how an application gets the values that no node has.
 type loader struct {
-	// load sets found, tags and err of turns, and calls done once for each, with its index, before it
-	// returns.
-	load    func(ctx context.Context, turns []*turn, done func(i int))
+	// load calls done once for each of turns, with its index, before it returns.
+	load    func(ctx context.Context, turns []*turn, done func(i int, r loaded))
 	ttl     time.Duration
 	recall  time.Duration // how long to remember that there is no value
 	timeout time.Duration
 	running chan struct{} // limits how many run at the same time
+}
+
+// loaded is what a loader has for one key.
+type loaded struct {
+	found
+	tags  []uint64
+	err   error
+	unfit error // why the cache cannot take the value
 }
 
 const maxLoaders = 1024
@@ -61,7 +68,7 @@ func (n *Node) call(name string, f func() error) (err error) {
 // newLoader makes a loader from the functions of the application, of which one may be nil.
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
 	l := &loader{ttl: min(c.o.TTL, maxTTL), recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
-	l.load = func(ctx context.Context, turns []*turn, done func(int)) {
+	l.load = func(ctx context.Context, turns []*turn, done func(int, loaded)) {
 		name, get := "Load", func(key string) (v V, err error) {
 			if err = ctx.Err(); err != nil { // it has waited too long for its turn
 				return v, err
@@ -71,10 +78,7 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 		if many != nil && (one == nil || len(turns) > 1) {
 			name, get = "a Codec or Tags", c.loadMany(ctx, turns, many)
 		}
-		each(len(turns), func(i int) {
-			c.fill(turns[i], name, get)
-			done(i)
-		})
+		each(len(turns), func(i int) { done(i, c.fill(turns[i], name, get)) })
 	}
 	return l
 }
@@ -99,36 +103,34 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(contex
 	}
 }
 
-// fill gives a turn its result. It calls functions of the application, which may panic.
-func (c *Cache[V]) fill(t *turn, name string, get func(key string) (V, error)) {
-	t.err = c.n.call(name, func() error {
+// fill returns the result of a turn. It calls functions of the application, which may panic.
+func (c *Cache[V]) fill(t *turn, name string, get func(key string) (V, error)) (r loaded) {
+	r.err = c.n.call(name, func() error {
 		v, err := get(t.key)
-		if err != nil {
-			return err
-		}
-		t.found.Decoded = v
-		if t.found.Value, err = c.codec.Append([]byte{}, v); err == nil && c.o.Tags != nil {
-			t.tags, err = appendTags(t.namespace, nil, c.o.Tags(t.key, v))
+		if err == nil {
+			r.unfit = c.encodeLoaded(t, v, &r)
 		}
 		return err
 	})
+	return r
 }
 
-// spawnOneOf starts a goroutine that takes a place in a semaphore. It returns an error if there is
-// none, or if the node is closing.
-func (n *Node) spawnOneOf(running chan struct{}, f func(context.Context)) error {
-	select {
-	case running <- struct{}{}:
-	default:
-		return fmt.Errorf("%w: %d of these run already", ErrOverloaded, cap(running))
+// encodeLoaded puts a loader's value into r, and returns an error if the cache cannot take it. The
+// callers get the value as later readers decode it. If that is impossible, they get v itself.
+func (c *Cache[V]) encodeLoaded(t *turn, v V, r *loaded) (err error) {
+	r.Decoded = v
+	if r.Value, err = c.codec.Append([]byte{}, v); err != nil {
+		return err
 	}
-	started := n.tasks.Go(func(ctx context.Context) {
-		defer func() { <-running }()
-		f(ctx)
-	})
-	if !started {
-		<-running
-		return ErrClosed
+	decoded, err := c.codec.Decode(r.Value)
+	if err != nil {
+		return err
 	}
-	return nil
+	r.Decoded = decoded
+	if c.o.Tags != nil {
+		if r.tags, err = appendTags(t.namespace, nil, c.o.Tags(t.key, v)); err != nil {
+			return err
+		}
+	}
+	return c.n.checkValue(len(r.Value))
 }

@@ -7,19 +7,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/ring"
-	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/cluster/internal/tasks"
-	"github.com/peercache/peercache/internal/protocol"
 )
 
 // When no node has a value, the key's owner gives one reader the turn to load it. That one runs
 // the loader in its own process and hands the result to the owner, which answers the others.
 //
 // A reader that does not hear from the owner runs its loader without a turn. Then the result is
-// not stored.
+// not stored. It does the same if another reader has loaded a value that the cache cannot take.
 
 const (
 	// A reader waits for the owner for patience, or for one partOfTime-th of its own time if that is
@@ -28,7 +24,22 @@ const (
 	partOfTime = 4
 	// stillLoadingEvery is how often a loader says that it still runs.
 	stillLoadingEvery = 250 * time.Millisecond
+	// maxHung is how many hung loaders a reader waits for before it gives up.
+	maxHung = 2
 )
+
+// These errors end a turn without a value for the readers that wait. The owner passes on only the
+// text, so the texts are part of the protocol.
+var (
+	errHung  = fmt.Errorf("cluster: the loader has not returned within LoadTimeout: %w", context.DeadlineExceeded)
+	errUnfit = errors.New("cluster: the loader has returned a value that the cache cannot take")
+)
+
+// endedWith reports whether err says that another reader's turn has ended with that error.
+func endedWith(err, reason error) bool {
+	var other *LoadError
+	return errors.As(err, &other) && other.text == reason.Error()
+}
 
 // turn is a run of a loader for a key. Its number is from the owner. Without one, the result is not
 // stored.
@@ -36,16 +47,17 @@ type turn struct {
 	op
 	owner  *members.Holder
 	number uint64
-	tags   []uint64
 	done   chan struct{} // closed when found and err are set
 	found  found
 	err    error
 	waited atomic.Bool // a read waits for it, or did
+	ending atomic.Bool // it has its result, or was abandoned
 }
 
 // wait returns the result, if it comes before ctx ends.
 func (t *turn) wait(ctx context.Context, n *Node) (found, error) {
-	if t.waited.Swap(true) {
+	shared := t.waited.Swap(true)
+	if shared {
 		t.namespace.Counts.LoadsShared.Add(1)
 	}
 	select {
@@ -55,6 +67,9 @@ func (t *turn) wait(ctx context.Context, n *Node) (found, error) {
 	}
 	if !t.over() {
 		return found{}, n.ended(ctx)
+	}
+	if shared && errors.Is(t.err, errHung) {
+		return found{}, &LoadError{errHung.Error()}
 	}
 	return t.found, t.err
 }
@@ -70,7 +85,19 @@ func (t *turn) over() bool {
 
 // load returns the value of a key. If there is none, or only the one that o wants to replace, it
 // loads the value, or waits for another reader that does.
-func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
+//
+// If the loader of another reader hangs, it starts over.
+func (n *Node) load(ctx context.Context, o *op, l *loader) (f found, err error) {
+	for range maxHung {
+		if f, err = n.loadOnce(ctx, o, l); !endedWith(err, errHung) {
+			break
+		}
+	}
+	return f, err
+}
+
+// loadOnce is load until one run of a loader has ended.
+func (n *Node) loadOnce(ctx context.Context, o *op, l *loader) (found, error) {
 	if ctx.Err() != nil { // it may have waited too long for its turn
 		return found{}, n.ended(ctx)
 	}
@@ -103,10 +130,12 @@ func (n *Node) ended(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
 }
 
-// askTurn asks the owner for the value or the turn. If the owner is silent, it loads without a turn.
+// askTurn asks the owner for the value or the turn. If the owner is silent, or cannot pass on
+// the value, it loads without a turn.
 func (n *Node) askTurn(ctx context.Context, o op, l *loader) (found, error) {
 	f, err := n.askOwner(ctx, &o, l)
-	if !errors.Is(err, ErrUnavailable) || ctx.Err() != nil || n.tasks.Context().Err() != nil {
+	alone := errors.Is(err, ErrUnavailable) || endedWith(err, errUnfit)
+	if !alone || ctx.Err() != nil || n.tasks.Context().Err() != nil {
 		return f, err
 	}
 	return tasks.Share(ctx, &o.namespace.Alone, o.key, func(ctx context.Context) (found, error) {
@@ -129,98 +158,4 @@ func (n *Node) askOwner(ctx context.Context, o *op, l *loader) (f found, err err
 		n.startLoading(ctx, l, f.turn)
 	}
 	return f, err
-}
-
-// startLoading runs a loader for some turns of one cache. It sees the values of ctx, and goes on
-// when that ends.
-func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) {
-	err := n.spawnOneOf(l.running, func(ending context.Context) { // ends with the loader, which has a deadline
-		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-		defer cancel()
-		defer context.AfterFunc(ending, cancel)()
-		n.loadTurns(ctx, l, turns)
-	})
-	if err != nil {
-		for _, t := range turns {
-			t.err = err
-			close(t.done)
-		}
-	}
-}
-
-// loadTurns runs the loader, and gives its results to the callers here and to the owners.
-func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn) {
-	ns := turns[0].namespace
-	ns.Counts.Loads.Add(uint64(len(turns)))
-	ctx, end := n.observe(ctx, StepLoad, "load", ns.Name)
-	running, cancel := context.WithTimeout(ctx, l.timeout)
-	defer cancel()
-	ended := make(chan struct{})
-	defer close(ended)
-	n.tasks.Go(func(context.Context) { n.keepTurns(turns, ended) })
-	errs := make([]error, len(turns))
-	l.load(running, turns, func(i int) {
-		t := turns[i]
-		if t.err == nil {
-			t.err = n.checkValue(len(t.found.Value))
-		}
-		if errs[i] = t.err; t.err != nil && !errors.Is(t.err, ErrNotFound) {
-			ns.Counts.LoadFailures.Add(1)
-		}
-		t.found.source = sourceLoaded
-		if t.number != 0 {
-			n.endTurn(ctx, t, l)
-		}
-		close(t.done)
-	})
-	end.with(firstFailure(errs))
-}
-
-// keepTurns tells the owners that the loader still runs, until it has ended.
-func (n *Node) keepTurns(turns []*turn, ended <-chan struct{}) {
-	tick := time.NewTicker(stillLoadingEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ended:
-			return
-		case <-tick.C:
-		}
-		for _, t := range turns {
-			if t.number == 0 || t.over() {
-				continue
-			}
-			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.hash), Nonce: t.number, Ref: t.ref()}
-			if t.owner.Peer == nil {
-				n.slots.Handle(n.id, []protocol.Message{m}, n.server.Act)
-			} else {
-				n.peers.Send([]protocol.Envelope{{To: t.owner.ID, Message: m}})
-			}
-		}
-	}
-}
-
-// endTurn hands a result to the key's owner. If the owner does not answer, the result is not
-// stored.
-func (n *Node) endTurn(ctx context.Context, t *turn, l *loader) {
-	now := n.clock.Uptime()
-	r := protocol.Loaded{
-		From: n.id, Ref: t.ref(), Turn: t.number,
-		Value: t.found.Value, TTL: l.lifetime(), Tags: t.tags, Err: t.err, Deadline: now + patience,
-	}
-	if errors.Is(t.err, ErrNotFound) {
-		r.Missing, r.Recall, r.Err = true, l.recall, nil
-	}
-	var a protocol.Answer
-	var err error
-	if t.owner.Peer == nil {
-		start := func(c slots.Caller) protocol.Call { return n.slots.Loaded(c, r, now) }
-		err = n.callHere(ctx, &a, patience, start, func(c protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(t.hash), c) })
-	} else {
-		err = n.ask(ctx, t.owner.Peer, codec.KindLoaded, codec.AppendLoaded(nil, t.namespace.Name, t.key, &r), &a, patience)
-	}
-	if err == nil && a.Status == protocol.Written {
-		t.found.Version = a.Version
-		n.clock.Observe(a.Version)
-	}
 }

@@ -30,6 +30,7 @@ type Namespace struct {
 	Turns     tasks.Shared // requests for the turn to load a key
 	Alone     tasks.Shared // loaders without a turn
 	Refreshes atomic.Int64 // how many values this node refreshes
+	Abandoned atomic.Int64 // how many loaders still run after their deadline
 }
 
 func newNamespace(name string, number uint32, waiting *Waiting) *Namespace {

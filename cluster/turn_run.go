@@ -1,0 +1,142 @@
+package cluster
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// unfitBasis marks a loaded value that the cache cannot take. No owner accepts a write that depends on it.
+var unfitBasis = protocol.Basis{Taken: math.MaxUint64}
+
+// startLoading runs a loader for some turns of one cache. It sees the values of ctx, and goes on
+// when that ends.
+func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) {
+	err := n.spawnOneOf(l.running, &turns[0].namespace.Abandoned, func(ending context.Context, r *run) {
+		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		defer cancel()
+		defer context.AfterFunc(ending, cancel)()
+		n.loadTurns(ctx, l, turns, r)
+	})
+	if err != nil {
+		for _, t := range turns {
+			t.err = err
+			close(t.done)
+		}
+	}
+}
+
+// loadTurns runs the loader, and gives its results to the callers here and to the owners. If the
+// loader is overdue, its turns end without it.
+func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn, r *run) {
+	ns := turns[0].namespace
+	ns.Counts.Loads.Add(uint64(len(turns)))
+	ctx, end := n.observe(ctx, StepLoad, "load", ns.Name)
+	running, cancel := context.WithTimeout(ctx, l.timeout)
+	defer cancel()
+	done := func(i int, result loaded) { n.settle(ctx, turns[i], l, &result) }
+	r.start(l.timeout, func() { l.load(running, turns, done) })
+	if !n.keepTurns(turns, r) && slices.ContainsFunc(turns, func(t *turn) bool { return !t.ending.Load() }) {
+		n.log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.timeout)
+		each(len(turns), func(i int) { done(i, loaded{err: errHung}) })
+	}
+	errs := make([]error, len(turns))
+	for i, t := range turns {
+		<-t.done // the loader's goroutine may still hand a result to its owner
+		errs[i] = t.err
+	}
+	end.with(firstFailure(errs))
+}
+
+// keepTurns tells the owners that the loader still runs, until it has returned or is overdue. It
+// reports whether it has returned.
+func (n *Node) keepTurns(turns []*turn, r *run) bool {
+	tick := time.NewTicker(stillLoadingEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-r.returned:
+			return true
+		case <-r.overdue.C:
+			return false
+		case <-tick.C:
+		}
+		for _, t := range turns {
+			if t.number == 0 || t.over() {
+				continue
+			}
+			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.hash), Nonce: t.number, Ref: t.ref()}
+			if t.owner.Peer == nil {
+				n.slots.Handle(n.id, []protocol.Message{m}, n.server.Act)
+			} else {
+				n.peers.Send([]protocol.Envelope{{To: t.owner.ID, Message: m}})
+			}
+		}
+	}
+}
+
+// settle ends a turn with the first result that it gets.
+func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
+	if t.ending.Swap(true) {
+		return
+	}
+	defer close(t.done)
+	t.found, t.err = r.found, r.err
+	t.found.source = sourceLoaded
+	ns := t.namespace
+	result := protocol.Loaded{TTL: l.lifetime()}
+	switch {
+	case absent(r.err):
+		result.Missing, result.Recall = true, l.recall
+	case r.err != nil:
+		ns.Counts.LoadFailures.Add(1)
+		result.Err = r.err
+	case r.unfit != nil:
+		ns.Counts.NotStored.Add(1)
+		n.log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", ns.Name, "err", r.unfit)
+		t.found.basis, result.Err = unfitBasis, errUnfit
+		n.expireOlder(ctx, t)
+	default:
+		result.Value, result.Tags = r.Value, r.tags
+	}
+	if t.number != 0 {
+		n.endTurn(ctx, t, result)
+	}
+}
+
+// expireOlder ends the value that a turn was to replace, if it is still there. A deletion would make
+// Options.KeepDeleted refuse later writes. If this fails, the next refresh does it again.
+func (n *Node) expireOlder(ctx context.Context, t *turn) {
+	if t.want.Over == 0 || t.number == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	touch := op{kind: codec.KindTouch, namespace: t.namespace, key: t.key, hash: t.hash}
+	_, _ = n.do(ctx, &touch, &protocol.WriteCall{TTL: 1, Depends: true, On: protocol.Basis{Entry: t.want.Over}}, new(protocol.Answer))
+}
+
+// endTurn hands a result to the key's owner. If the owner does not answer, the result is not
+// stored.
+func (n *Node) endTurn(ctx context.Context, t *turn, r protocol.Loaded) {
+	now := n.clock.Uptime()
+	r.From, r.Ref, r.Turn, r.Deadline = n.id, t.ref(), t.number, now+patience
+	var a protocol.Answer
+	var err error
+	if t.owner.Peer == nil {
+		start := func(c slots.Caller) protocol.Call { return n.slots.Loaded(c, r, now) }
+		err = n.callHere(ctx, &a, patience, start, func(c protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(t.hash), c) })
+	} else {
+		err = n.ask(ctx, t.owner.Peer, codec.KindLoaded, codec.AppendLoaded(nil, t.namespace.Name, t.key, &r), &a, patience)
+	}
+	if err == nil && a.Status == protocol.Written {
+		t.found.Version = a.Version
+		n.clock.Observe(a.Version)
+	}
+}
