@@ -1,12 +1,12 @@
 package cluster
 
 import (
-	"encoding"
-	"encoding/json"
 	"fmt"
 	"reflect"
-	"slices"
+	"sync"
 	"unsafe"
+
+	"github.com/peercache/peercache/cluster/internal/jsonvalue"
 )
 
 // Codec turns values into bytes and back. Its methods are called from many
@@ -17,45 +17,34 @@ type Codec[V any] interface {
 	Decode(b []byte) (V, error)
 }
 
-// jsonCodec names the type of an error of encoding/json and not its text, which may have
-// a part of the value.
-type jsonCodec[V any] struct{}
+// jsonCodec is the default codec. Package jsonvalue says how it differs from encoding/json. It names
+// the type of an error of encoding/json and not its text, which may have a part of the value.
+type jsonCodec[V any] struct {
+	known *jsonvalue.Type // nil: every call examines V
+	told  *sync.Once      // that a value was written for another version of V
+}
 
-func (jsonCodec[V]) Append(dst []byte, v V) ([]byte, error) {
-	b, err := json.Marshal(v)
+func (c jsonCodec[V]) typ() *jsonvalue.Type {
+	if c.known != nil {
+		return c.known
+	}
+	return jsonvalue.For(reflect.TypeFor[V]())
+}
+
+func (c jsonCodec[V]) Append(dst []byte, v V) ([]byte, error) {
+	b, err := c.typ().Marshal(v)
 	if err != nil {
-		return dst, fmt.Errorf("cluster: a value of type %T cannot be written as JSON (%T)", v, err)
+		return dst, fmt.Errorf("cluster: a value of type %v cannot be written as JSON: %w", reflect.TypeFor[V](), err)
 	}
 	return append(dst, b...), nil
 }
 
-func (jsonCodec[V]) Decode(b []byte) (V, error) {
+func (c jsonCodec[V]) Decode(b []byte) (V, error) {
 	var v V
-	if err := json.Unmarshal(b, &v); err != nil {
-		return v, fmt.Errorf("cluster: what is in the cache is no JSON of a %T (%T)", v, err)
+	if err := c.typ().Unmarshal(b, &v); err != nil {
+		return v, fmt.Errorf("cluster: what is in the cache is no JSON of a %v (%T)", reflect.TypeFor[V](), err)
 	}
 	return v, nil
-}
-
-// checkJSON returns an error if encoding/json cannot write values of a type, or writes nothing
-// of them. It does not look at the types of fields and elements.
-func checkJSON(t reflect.Type) error {
-	if t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
-		return nil
-	}
-	given := t
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	switch t.Kind() {
-	case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
-		return fmt.Errorf("cluster: values of type %v cannot be written as JSON: set Options.Codec", given)
-	case reflect.Struct:
-		if t.NumField() > 0 && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
-			return fmt.Errorf("cluster: JSON has nothing of a %v, because none of its fields is exported: set Options.Codec", given)
-		}
-	}
-	return nil
 }
 
 // rawCodec is for values that are bytes already.
@@ -75,5 +64,5 @@ func defaultCodec[V any]() (c Codec[V], raw bool) {
 			return c, true
 		}
 	}
-	return jsonCodec[V]{}, false
+	return jsonCodec[V]{known: jsonvalue.For(reflect.TypeFor[V]()), told: new(sync.Once)}, false
 }

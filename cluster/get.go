@@ -2,10 +2,8 @@ package cluster
 
 import (
 	"context"
-	"reflect"
 	"time"
 
-	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
@@ -77,56 +75,32 @@ func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint6
 	return err
 }
 
-// finish returns the value that was found. If it cannot be decoded, it counts as a miss. If it is
-// too old, another one is loaded in the background.
+// finish returns the value that was found. If the caller cannot use that, it counts as a miss.
 func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
-	v, err := c.value(hash, key, f)
-	if err == nil {
-		if c.o.Fresh > 0 && f.Version != 0 && c.n.clock.Age(f.Version) > spread(c.o.Fresh, f.Version) {
-			c.n.refresh(ctx, reading(c.known(), hash, key, codec.Want{Load: true, Over: f.Version}), c.loader)
-		}
+	v, err := c.serve(ctx, hash, key, l, f)
+	switch {
+	case err == nil:
 		return v, nil
+	case l == nil:
+		return v, ErrNotFound
 	}
-	err = ErrNotFound
-	if l != nil {
-		err = c.load(ctx, hash, key, f.Version, l, f)
+	err = c.load(ctx, hash, key, f.Version, l, f)
+	return c.reloaded(ctx, hash, key, l, f, err)
+}
+
+// serve returns the value that was found. If it is too old, another one is loaded in the background.
+func (c *Cache[V]) serve(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
+	v, err := c.value(hash, key, l, f)
+	if err == nil && c.o.Fresh > 0 && f.Version != 0 && c.n.clock.Age(f.Version) > spread(c.o.Fresh, f.Version) {
+		c.n.refresh(ctx, reading(c.known(), hash, key, codec.Want{Load: true, Over: f.Version}), c.loader)
 	}
-	if err != nil {
-		var none V // v may have a part of the value
-		return none, err
-	}
-	return c.value(hash, key, f)
+	return v, err
 }
 
 // spread shortens a time by up to a tenth, by the entry's version. So values that came together
 // are not refreshed together.
 func spread(d time.Duration, version uint64) time.Duration {
 	return d - d/10*time.Duration(ring.Mix(version)%64)/64
-}
-
-// value decodes a value. If this node has its bytes in memory, it keeps the decoded form too.
-func (c *Cache[V]) value(hash uint64, key string, f *found) (V, error) {
-	if !c.raw && f.source.peer != "" {
-		f.Decoded = c.n.store.Decoded(cache.Near, hash, c.namespace().Number, key, f.Value)
-	}
-	v, ok := f.Decoded.(V)
-	if !ok || c.raw {
-		var err error
-		if v, err = c.codec.Decode(f.Value); err != nil {
-			c.namespace().Counts.Undecodable.Add(1)
-			c.told.Do(func() {
-				c.n.log.Warn("cluster: a value cannot be decoded, and counts as a miss; further ones are only counted", "cache", c.Name(), "type", reflect.TypeFor[V]().String(), "err", err)
-			})
-			return v, err
-		}
-		if !c.raw {
-			c.n.store.SetDecoded(cache.Ref{Hash: hash, Cache: c.namespace().Number, Key: key}, f.Version, v)
-		}
-	}
-	if c.o.Clone != nil {
-		v = c.o.Clone(v)
-	}
-	return v, nil
 }
 
 // GetMany returns the values of the keys that the cache has, with one request to each owner, and
@@ -145,14 +119,19 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 	}
 	r := c.n.readMany(ctx, ns, keys, c.loader)
 	values := make(map[string]V, len(keys))
+	var unusable []int
 	for i, key := range keys {
 		if r.errs[i] != nil {
 			continue
 		}
-		v, err := c.finish(ctx, r.hashes[i], key, c.loader, &r.got[i])
-		if r.errs[i] = err; err == nil {
+		if v, err := c.serve(ctx, r.hashes[i], key, c.loader, &r.got[i]); err == nil {
 			values[key] = v
+		} else {
+			unusable = append(unusable, i)
 		}
+	}
+	if c.loader != nil && len(unusable) > 0 {
+		c.reloadMany(ctx, r, unusable, values)
 	}
 	return values, keysError(keys, r.errs)
 }

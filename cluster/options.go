@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/jsonvalue"
 	"github.com/peercache/peercache/cluster/internal/registry"
 )
 
@@ -22,7 +23,19 @@ type Options[V any] struct {
 	TTL time.Duration
 	// Codec encodes values. The default is encoding/json, and no encoding for []byte
 	// and string.
+	//
+	// With the default, every reader gets what a round trip through JSON gives. Unexported fields
+	// are lost, and invalid UTF-8 becomes U+FFFD. An interface comes back with maps, slices, strings
+	// and float64s. A number in it that no float64 holds comes back as an int64, a uint64 or a
+	// json.Number. If a value would come back as another number, or never, Set stores nothing and
+	// returns an error that names the field.
 	Codec Codec[V]
+	// MissOnMismatch makes a value a miss if it was written for another version of V, as after a
+	// field was renamed. Such a value has an object with a field that its struct lacks, and without
+	// one that the struct always writes. By default the reader gets it, with that field zero. A call
+	// with a loader always treats it as a miss. CacheStats.Mismatched counts it in either case.
+	// Values with a Codec, and types with their own unmarshaler, are not checked.
+	MissOnMismatch bool
 	// KeepDeleted refuses a Set for this time after a Delete of its key: it returns ErrDeleted,
 	// on every node. So a slow request cannot bring back what was deleted while it ran. To store a
 	// new value sooner, as a login must, use Update, or SetIf with a version read after the Delete.
@@ -87,8 +100,8 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		return nil, err
 	}
 	if o.Codec == nil {
-		if err := checkJSON(reflect.TypeFor[V]()); err != nil {
-			return nil, err
+		if err := jsonvalue.Check(reflect.TypeFor[V]()); err != nil {
+			return nil, fmt.Errorf("cluster: %w: set Options.Codec", err)
 		}
 	}
 	o.LoadTimeout = cmp.Or(o.LoadTimeout, DefaultLoadTimeout)
@@ -98,11 +111,12 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		}
 	}
 	o.warnOfUnits(n.log, name)
-	c := &Cache[V]{n: n, o: o, codec: o.Codec, opened: openedWith(&o), running: make(chan struct{}, maxLoaders)}
-	c.found(n.caches.GetOrUnlisted(name))
+	c := &Cache[V]{n: n, o: o, codec: o.Codec, running: make(chan struct{}, maxLoaders)}
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
 	}
+	c.opened = openedWith(&o, c.raw)
+	c.found(n.caches.GetOrUnlisted(name))
 	c.plain = o.Clone == nil && o.Fresh == 0
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
@@ -122,12 +136,12 @@ func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
 // maxCodecName bounds the name of a codec's type.
 const maxCodecName = 128
 
-func openedWith[V any](o *Options[V]) *registry.Opened {
+func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
 	p := &registry.Opened{TTL: (min(o.TTL, maxTTL) + time.Microsecond - 1).Truncate(time.Microsecond), Codec: "JSON"}
 	if o.Codec != nil {
 		p.Codec = fmt.Sprintf("%T", o.Codec)
 		p.Codec = p.Codec[:min(len(p.Codec), maxCodecName)]
-	} else if _, raw := defaultCodec[V](); raw {
+	} else if raw {
 		p.Codec = "none"
 	}
 	return p

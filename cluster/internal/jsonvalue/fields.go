@@ -1,0 +1,163 @@
+package jsonvalue
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// field is a field of a struct that encoding/json writes. It may belong to an embedded struct.
+type field struct {
+	declared reflect.StructField // Index leads to it from the outer struct
+	name     string              // in JSON
+	shape    *shape
+
+	tagged, omitEmpty, omitZero, quoted bool
+
+	indirect bool // behind an embedded pointer
+	sealed   bool // behind an embedded pointer to an unexported type, which the decoder cannot set
+}
+
+// fieldsOf lists the fields of a struct by the rules of encoding/json, in the order in which it
+// writes them.
+func fieldsOf(t reflect.Type) []field {
+	var all []field
+	visited := make(map[reflect.Type]bool)
+	for level := []field{{declared: reflect.StructField{Type: t}}}; len(level) > 0; {
+		count := make(map[reflect.Type]int)
+		for _, outer := range level {
+			count[pointee(outer.declared.Type)]++
+		}
+		var next []field
+		for _, outer := range level {
+			t := pointee(outer.declared.Type)
+			if visited[t] {
+				continue
+			}
+			visited[t] = true
+			named, embedded := outer.members(t)
+			all, next = append(all, named...), append(next, embedded...)
+			if count[t] > 1 { // its fields hide each other
+				all = append(all, named...)
+			}
+		}
+		level = next
+	}
+	return visible(all)
+}
+
+// members returns the fields of t, which is the type of outer, and the structs that it embeds.
+func (outer *field) members(t reflect.Type) (named, embedded []field) {
+	for i := range t.NumField() {
+		d := t.Field(i)
+		tag, kind := d.Tag.Get("json"), pointee(d.Type).Kind()
+		embeds := d.Anonymous && kind == reflect.Struct
+		if tag == "-" || !d.IsExported() && !embeds {
+			continue
+		}
+		d.Index = append(slices.Clone(outer.declared.Index), i)
+		parts := strings.Split(tag, ",")
+		options, pointer := parts[1:], d.Type.Kind() == reflect.Pointer
+		f := field{
+			declared: d, name: d.Name, tagged: validName(parts[0]),
+			omitEmpty: slices.Contains(options, "omitempty"), omitZero: slices.Contains(options, "omitzero"),
+			quoted:   slices.Contains(options, "string") && (kind >= reflect.Bool && kind <= reflect.Float64 || kind == reflect.String),
+			indirect: outer.indirect, sealed: outer.sealed || pointer && !d.IsExported(),
+		}
+		switch {
+		case f.tagged:
+			f.name = parts[0]
+		case embeds:
+			f.indirect = f.indirect || pointer
+			embedded = append(embedded, f)
+			continue
+		}
+		named = append(named, f)
+	}
+	return named, embedded
+}
+
+// visible drops the fields that others of the same name hide. The least nested one wins, and among
+// these the one with a tag. A tie hides both.
+func visible(all []field) []field {
+	rank := func(f *field) int {
+		if f.tagged {
+			return 2 * len(f.declared.Index)
+		}
+		return 2*len(f.declared.Index) + 1
+	}
+	slices.SortFunc(all, func(a, b field) int { return cmp.Or(cmp.Compare(a.name, b.name), rank(&a)-rank(&b)) })
+	var fields []field
+	for i, f := range all {
+		hidden := i > 0 && all[i-1].name == f.name
+		tied := i+1 < len(all) && all[i+1].name == f.name && rank(&all[i+1]) == rank(&f)
+		if !hidden && !tied {
+			fields = append(fields, f)
+		}
+	}
+	slices.SortFunc(fields, func(a, b field) int { return slices.Compare(a.declared.Index, b.declared.Index) })
+	return fields
+}
+
+func pointee(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer && t.Name() == "" {
+		return t.Elem()
+	}
+	return t
+}
+
+func validName(name string) bool {
+	return name != "" && !strings.ContainsFunc(name, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", r)
+	})
+}
+
+// always reports whether every value of the struct has the field in its JSON.
+func (f *field) always() bool {
+	t := f.declared.Type
+	neverEmpty := t.Kind() == reflect.Struct || t.Kind() == reflect.Array && t.Len() > 0
+	return !f.indirect && !f.omitZero && (!f.omitEmpty || neverEmpty)
+}
+
+// of returns the field's value in a struct, and whether encoding/json writes it.
+func (f *field) of(outer reflect.Value) (reflect.Value, bool) {
+	v, err := outer.FieldByIndexErr(f.declared.Index)
+	return v, err == nil && !(f.omitEmpty && isEmpty(v)) && !(f.omitZero && isZero(v))
+}
+
+func isEmpty(v reflect.Value) bool {
+	switch k := v.Kind(); k {
+	case reflect.Array, reflect.Map, reflect.Slice, reflect.String:
+		return v.Len() == 0
+	default:
+		return (k <= reflect.Float64 || k == reflect.Interface || k == reflect.Pointer) && v.IsZero()
+	}
+}
+
+type zeroer interface{ IsZero() bool }
+
+func isZero(v reflect.Value) bool {
+	switch {
+	case !v.CanInterface():
+	case is[zeroer](v.Type()):
+		if v.Kind() == reflect.Interface {
+			v = v.Elem()
+		}
+		return !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() || v.Interface().(zeroer).IsZero()
+	case is[zeroer](reflect.PointerTo(v.Type())):
+		return addressable(v).Addr().Interface().(zeroer).IsZero()
+	}
+	return v.IsZero()
+}
+
+// addressable returns v, or a copy if v has no address.
+func addressable(v reflect.Value) reflect.Value {
+	if v.CanAddr() {
+		return v
+	}
+	c := reflect.New(v.Type()).Elem()
+	c.Set(v)
+	return c
+}

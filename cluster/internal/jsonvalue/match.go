@@ -1,0 +1,97 @@
+package jsonvalue
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// Mismatch looks for an object in b that was written for another version of its struct: it has a
+// field that the struct lacks, and lacks one that the struct always writes. It returns the path of
+// that last field, or "" if there is no such object. Unmarshal must have accepted b.
+//
+// It does not look into types that write or read themselves.
+func (t *Type) Mismatch(b []byte) string {
+	if t.root.has&structs == 0 {
+		return ""
+	}
+	s := scanner{text: b}
+	if r := s.match(t.root, false); r != nil {
+		return strings.TrimPrefix(r.path, ".")
+	}
+	return ""
+}
+
+// match moves past a value, unless it finds a mismatch. addressable is as when the value is written.
+func (s *scanner) match(of *shape, addressable bool) *refusal {
+	switch c, kind := s.peek(), of.t.Kind(); {
+	case of.has&structs == 0 || of.unmarshals || of.marshalsAt(addressable):
+	case kind == reflect.Pointer:
+		return s.match(of.elem, true)
+	case kind == reflect.Struct && c == '{':
+		return s.matchObject(of, addressable)
+	case kind == reflect.Map && c == '{', (kind == reflect.Slice || kind == reflect.Array) && c == '[':
+		for s.at++; s.more(); {
+			if kind == reflect.Map {
+				s.str()
+			}
+			if r := s.match(of.elem, kind == reflect.Slice || kind == reflect.Array && addressable); r != nil {
+				return r.in("[]")
+			}
+		}
+		return nil
+	}
+	s.skip()
+	return nil
+}
+
+func (s *scanner) matchObject(of *shape, addressable bool) *refusal {
+	var few [64]bool
+	seen := few[:]
+	if len(of.fields) > len(few) {
+		seen = make([]bool, len(of.fields))
+	}
+	unknown, next := false, 0
+	for s.at++; s.more(); {
+		i := of.fieldNamed(s.str(), next)
+		if i < 0 {
+			unknown = true
+			s.skip()
+			continue
+		}
+		f := &of.fields[i]
+		seen[i], next = true, i+1
+		if r := s.match(f.shape, addressable || f.indirect); r != nil {
+			return r.in("." + f.declared.Name)
+		}
+	}
+	for i := 0; unknown && i < len(of.fields); i++ {
+		if f := &of.fields[i]; !seen[i] && f.always() {
+			return &refusal{path: "." + f.declared.Name}
+		}
+	}
+	return nil
+}
+
+// fieldNamed returns the index of the field that encoding/json fills for a name in quotes, or -1.
+// It tries the field at likely first.
+func (s *shape) fieldNamed(text []byte, likely int) int {
+	if len(text) < 2 {
+		return -1
+	}
+	bare := text[1 : len(text)-1]
+	if likely < len(s.fields) && s.fields[likely].name == string(bare) {
+		return likely
+	}
+	if i, ok := s.byName[string(bare)]; ok {
+		return i
+	}
+	name := string(bare)
+	if slices.Contains(bare, '\\') && json.Unmarshal(text, &name) == nil {
+		if i, ok := s.byName[name]; ok {
+			return i
+		}
+	}
+	return slices.IndexFunc(s.fields, func(f field) bool { return strings.EqualFold(f.name, name) })
+}

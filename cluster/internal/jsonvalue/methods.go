@@ -1,0 +1,184 @@
+package jsonvalue
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"math/big"
+	"reflect"
+	"slices"
+)
+
+// withMethods visits a value that has a marshaler or an unmarshaler. Only a trial can tell whether
+// such a value comes back.
+func (w walker) withMethods(v reflect.Value, s *shape, at place) (any, *refusal) {
+	// A marshaler that encoding/json would skip is called, unless nothing could read its result.
+	if s.pointerMarshals && !v.CanAddr() && (s.unmarshals || at.reader == byInterface && s.blank()) {
+		_, text, r := try(same(addressable(v)), v, s, at)
+		if r == nil {
+			return json.RawMessage(text), nil
+		}
+		if !r.unreadable || s.blank() && at.reader == byType {
+			return nil, r
+		}
+		// The unmarshaler may expect what is written without the marshaler.
+	}
+	var standIn any
+	if !s.marshalsAt(v.CanAddr()) {
+		inside := at
+		if s.unmarshals && at.reader == byType {
+			inside.reader = byUnmarshaler
+		}
+		var r *refusal
+		if standIn, r = w.byKind(v, s, inside); r != nil || !s.unmarshals || at.reader == byInterface {
+			return standIn, r
+		}
+	}
+	form := standIn
+	if form == nil {
+		if form = same(v); at.quoted {
+			form = quoted{v}
+		}
+	}
+	before, text, r := try(form, v, s, at)
+	switch {
+	case r == nil && !bytes.Equal(before, text):
+		return json.RawMessage(text), nil
+	case r == nil, r.unreadable && at.reader == byUnmarshaler: // the trial of that unmarshaler decides
+		return standIn, nil
+	}
+	return nil, r
+}
+
+// try writes form, which stands for v, and reads it back. It returns what encoding/json has written,
+// and the text to store.
+func try(form any, v reflect.Value, s *shape, at place) (before, text []byte, r *refusal) {
+	before, err := json.Marshal(form)
+	if err != nil {
+		if m := (*json.MarshalerError)(nil); errors.As(err, &m) {
+			err = m.Err
+		}
+		return nil, nil, refuse("is a %v that fails to be written, with a %T", s.t, err)
+	}
+	if at.reader == byInterface {
+		return before, markIntegers(before), nil
+	}
+	back, r := readBack(before, s, at)
+	switch {
+	case r != nil || !back.IsValid():
+		return before, before, r
+	case !s.unmarshals && (v.CanInt() || v.CanUint()) && !v.Equal(back), isRounded(before, back):
+		return nil, nil, anotherNumber(s)
+	}
+	text, r = keepBigFloat(before, v, back, s, at)
+	return before, text, r
+}
+
+func anotherNumber(s *shape) *refusal {
+	return refuse("is a %v that would come back with another number", s.t)
+}
+
+// readBack decodes the text of a part as a reader of the whole value will. The result is invalid if
+// it is a nil pointer.
+func readBack(text []byte, s *shape, at place) (back reflect.Value, r *refusal) {
+	defer func() {
+		if p := recover(); p != nil {
+			r = refuse("is a %v whose unmarshaler panics with a %T", s.t, p)
+		}
+		if r != nil {
+			r.unreadable = true
+		}
+	}()
+	into := reflect.New(at.declared).Elem()
+	back = into
+	if at.quoted || at.declared.Kind() == reflect.Struct && at.declared.Name() == "" { // these differ as fields
+		into, text = newBox(at.declared, at.quoted), slices.Concat([]byte(boxStart), text, []byte("}"))
+		back = into.Field(0)
+	}
+	exactly := s.has&interfaces != 0 && hasExactNumber(text)
+	if err := unmarshal(text, into.Addr().Interface(), exactly); err != nil {
+		return back, refuse("is a %v that cannot read what it writes (%T)", s.t, err)
+	}
+	for back.Kind() == reflect.Pointer {
+		back = back.Elem()
+	}
+	return back, nil
+}
+
+// isRounded reports whether an unmarshaler has read an integer of text as a float64 that cannot
+// hold it.
+func isRounded(text []byte, back reflect.Value) bool {
+	var again map[string]bool // the numbers of back
+	for start, end := range longNumbersIn(text) {
+		number := string(text[start:end])
+		if !isInteger(number) || isFloat(number) {
+			continue
+		}
+		if again == nil {
+			again = make(map[string]bool)
+			b, _ := json.Marshal(same(back))
+			for start, end := range longNumbersIn(b) {
+				again[string(b[start:end])] = true
+			}
+		}
+		f, _ := json.Number(number).Float64()
+		if rounded, _ := json.Marshal(f); !again[number] && again[string(rounded)] {
+			return true
+		}
+	}
+	return false
+}
+
+// bigFloat is a big.Float, or a type that embeds one.
+type bigFloat interface {
+	MinPrec() uint
+	Text(format byte, digits int) string
+}
+
+// keepBigFloat returns the text to store for v. A big.Float writes the digits that its own precision
+// needs, but is read with a precision of 64 bits. So it has to be written with that precision.
+func keepBigFloat(text []byte, v, back reflect.Value, s *shape, at place) ([]byte, *refusal) {
+	if !s.bigFloat {
+		return text, nil
+	}
+	exact := func(v reflect.Value) string { return same(addressable(v)).(bigFloat).Text('p', 0) }
+	want := exact(v)
+	if exact(back) == want {
+		return text, nil
+	}
+	if f, _, err := big.ParseFloat(want, 0, 64, big.ToNearestEven); err == nil {
+		text, _ = json.Marshal(f)
+		if back, r := readBack(text, s, at); r == nil && back.IsValid() && exact(back) == want {
+			return text, nil
+		}
+	}
+	return nil, anotherNumber(s)
+}
+
+// checkKeys refuses a map whose keys cannot be written, or read if read is true.
+func checkKeys(m reflect.Value, read bool) *refusal {
+	t := reflect.MapOf(m.Type().Key(), reflect.TypeFor[bool]())
+	keys, back := reflect.Zero(t), reflect.New(t)
+	if !m.IsNil() {
+		keys = reflect.MakeMapWithSize(t, m.Len())
+	}
+	for key := range m.Seq() {
+		keys.SetMapIndex(key, reflect.ValueOf(true))
+	}
+	text, err := json.Marshal(keys.Interface())
+	if err != nil {
+		return refuse("has keys of type %v, which cannot be written", t.Key())
+	}
+	if !read {
+		return nil
+	}
+	if json.Unmarshal(text, back.Interface()) != nil {
+		return refuse("has keys of type %v, which cannot be read back", t.Key())
+	}
+	for key := range m.Seq() {
+		if (key.CanInt() || key.CanUint()) && !back.Elem().MapIndex(key).IsValid() {
+			return refuse("has a key of type %v that would come back as another number", t.Key())
+		}
+	}
+	return nil
+}

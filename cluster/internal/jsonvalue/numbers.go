@@ -1,0 +1,91 @@
+package jsonvalue
+
+import (
+	"encoding/json"
+	"reflect"
+	"strconv"
+	"strings"
+)
+
+// In an interface, encoding/json reads every number as a float64. Here it does so only if the number
+// is a float64, or is how encoding/json writes one. Other numbers get a type that holds them.
+//
+// That leaves one doubt. The float64 2^60 = 1152921504606846976 is written as 1152921504606847000,
+// which is also an int64 of its own. So such an integer is written with a mark, which encoding/json
+// never gives a float64, and which does not change the number for any other reader.
+const mark = ".0"
+
+// safeDigits is how many decimal digits every float64 keeps.
+const safeDigits = 15
+
+// isSmall reports whether v is an integer that a float64 holds, like all smaller ones.
+func isSmall(v reflect.Value) bool {
+	const limit = 1 << 53
+	return v.CanInt() && -limit <= v.Int() && v.Int() <= limit || v.CanUint() && v.Uint() <= limit
+}
+
+func isInteger(number string) bool { return !strings.ContainsAny(number, ".eE") }
+
+// isFloat reports whether a JSON number is read as a float64.
+func isFloat(number string) bool {
+	f, err := strconv.ParseFloat(number, 64)
+	if err != nil {
+		return false
+	}
+	// f is the float64 next to the number. So if the digits are equal, the exponents are too.
+	want := digits(number)
+	if !strings.HasSuffix(number, mark) && want == digits(strconv.FormatFloat(f, 'e', -1, 64)) {
+		return true
+	}
+	const all = 767 // no float64 has more digits
+	return want == digits(strconv.FormatFloat(f, 'e', all, 64))
+}
+
+// digits returns the significant digits of a number.
+func digits(number string) string {
+	if i := strings.IndexAny(number, "eE"); i >= 0 {
+		number = number[:i]
+	}
+	return strings.Replace(strings.Trim(number, "-0."), ".", "", 1)
+}
+
+// markIntegers returns JSON in which no integer is mistaken for a float64 next to it.
+func markIntegers(text []byte) []byte {
+	var marked []byte
+	done := 0
+	for start, end := range longNumbersIn(text) {
+		if number := string(text[start:end]); isInteger(number) && isFloat(number) && !isFloat(number+mark) {
+			marked, done = append(append(marked, text[done:end]...), mark...), end
+		}
+	}
+	if marked == nil {
+		return text
+	}
+	return append(marked, text[done:]...)
+}
+
+// hasExactNumber reports whether JSON has a number that is not read as a float64.
+func hasExactNumber(text []byte) bool {
+	for start, end := range longNumbersIn(text) {
+		if !isFloat(string(text[start:end])) {
+			return true
+		}
+	}
+	return false
+}
+
+// numberOf returns a number as a float64, an int64, a uint64 or a json.Number: the first that holds it.
+func numberOf(n json.Number) any {
+	if isFloat(string(n)) {
+		f, _ := n.Float64()
+		return f
+	}
+	n = json.Number(strings.TrimSuffix(string(n), mark))
+	if i, err := n.Int64(); err == nil {
+		return i
+	}
+	if u, err := strconv.ParseUint(string(n), 10, 64); err == nil {
+		return u
+	}
+	return n
+}

@@ -1,0 +1,80 @@
+package jsonvalue
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+)
+
+// Unmarshal decodes b into p, which points to a zero value of the Type's type. Its error is that of
+// encoding/json, and may have a part of the value in its text.
+func (t *Type) Unmarshal(b []byte, p any) error {
+	exactly := t.root.has&interfaces != 0 && hasExactNumber(b)
+	err := unmarshal(b, p, exactly)
+	if err == nil && exactly {
+		settle(reflect.ValueOf(p).Elem(), t.root, true)
+	}
+	return err
+}
+
+// unmarshal is json.Unmarshal. If exactly is true, numbers in interfaces become json.Numbers.
+func unmarshal(b []byte, p any, exactly bool) error {
+	if !exactly || !json.Valid(b) { // a Decoder accepts more text after the value
+		return json.Unmarshal(b, p)
+	}
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.UseNumber()
+	return d.Decode(p)
+}
+
+// settle gives the json.Numbers in the interfaces of v their types. It leaves alone what an
+// unmarshaler has made. v is addressable. The unmarshaler of an unnamed struct runs only if the decoder
+// has a pointer to that.
+func settle(v reflect.Value, s *shape, pointedTo bool) {
+	if s.has&interfaces == 0 || s.unmarshals && (pointedTo || s.t.Name() != "") {
+		return
+	}
+	switch v.Kind() {
+	case reflect.Interface:
+		if !v.IsNil() {
+			v.Set(reflect.ValueOf(settled(v.Interface())))
+		}
+	case reflect.Pointer:
+		if !v.IsNil() {
+			settle(v.Elem(), s.elem, true)
+		}
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			settle(v.Index(i), s.elem, false)
+		}
+	case reflect.Map:
+		for key, value := range v.Seq2() {
+			value = addressable(value)
+			settle(value, s.elem, false)
+			v.SetMapIndex(key, value)
+		}
+	case reflect.Struct:
+		for i := range s.fields {
+			if value, err := v.FieldByIndexErr(s.fields[i].declared.Index); err == nil {
+				settle(value, s.fields[i].shape, false)
+			}
+		}
+	}
+}
+
+// settled is settle for what encoding/json has put into an interface.
+func settled(v any) any {
+	switch v := v.(type) {
+	case json.Number:
+		return numberOf(v)
+	case []any:
+		for i := range v {
+			v[i] = settled(v[i])
+		}
+	case map[string]any:
+		for key := range v {
+			v[key] = settled(v[key])
+		}
+	}
+	return v
+}

@@ -1,0 +1,92 @@
+package jsonvalue
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	"strconv"
+)
+
+// same returns a stand-in that encoding/json writes like v.
+func same(v reflect.Value) any {
+	switch {
+	case v.CanAddr():
+		return v.Addr().Interface()
+	case v.Kind() == reflect.Interface && v.IsNil():
+		return json.RawMessage("null")
+	}
+	return v.Interface()
+}
+
+// ifChanged returns a stand-in for a part that has to be written as text, and not as before.
+func ifChanged(before, text []byte) any {
+	if bytes.Equal(before, text) {
+		return nil
+	}
+	return json.RawMessage(text)
+}
+
+// rebuild returns a stand-in for a struct. standIns has those of its fields, or nil.
+func rebuild(v reflect.Value, s *shape, standIns []any) any {
+	out := reflect.New(s.standIn()).Elem()
+	for i := range s.fields {
+		f, standIn := &s.fields[i], standIns[i]
+		value, written := f.of(v)
+		switch {
+		case !written:
+			continue
+		case standIn != nil:
+		case f.quoted:
+			standIn = quoted{value}
+		case value.CanInterface():
+			standIn = same(value)
+		case value.Kind() == reflect.Pointer && value.IsNil():
+			standIn = json.RawMessage("null")
+		default: // an embedded struct with a tag, of an unexported type: only its fields can be read
+			inner := f.shape
+			if inner.elem != nil {
+				inner = inner.elem
+			}
+			standIn = rebuild(reflect.Indirect(value), inner, make([]any, len(inner.fields)))
+		}
+		out.Field(i).Set(reflect.ValueOf(standIn))
+	}
+	return out.Interface()
+}
+
+// standInFor returns a struct type with an interface for each field. Those that are nil are not written.
+func standInFor(fields []field) reflect.Type {
+	list := make([]reflect.StructField, len(fields))
+	for i := range fields {
+		list[i] = reflect.StructField{Name: "F" + strconv.Itoa(i), Type: reflect.TypeFor[any](), Tag: reflect.StructTag(`json:"` + fields[i].name + `,omitempty"`)}
+	}
+	return reflect.StructOf(list)
+}
+
+// quoted stands in for a field with the option "string".
+type quoted struct{ v reflect.Value }
+
+// MarshalJSON implements json.Marshaler.
+func (q quoted) MarshalJSON() ([]byte, error) {
+	box := newBox(q.v.Type(), true)
+	if box.Field(0).Set(q.v); !q.v.CanAddr() {
+		box = reflect.ValueOf(box.Interface())
+	}
+	b, err := json.Marshal(same(box))
+	if err != nil {
+		return nil, err
+	}
+	return b[len(boxStart) : len(b)-1], nil
+}
+
+// boxStart is the JSON of a box before its field's value.
+const boxStart = `{"V":`
+
+// newBox returns a struct with one field of type t. So encoding/json treats a value as a field.
+func newBox(t reflect.Type, quoted bool) reflect.Value {
+	f := reflect.StructField{Name: "V", Type: t}
+	if quoted {
+		f.Tag = `json:",string"`
+	}
+	return reflect.New(reflect.StructOf([]reflect.StructField{f})).Elem()
+}

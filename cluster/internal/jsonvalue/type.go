@@ -1,0 +1,191 @@
+// Package jsonvalue is the default codec of a cache: encoding/json, except where a value would come
+// back as another number, or never. Such a value is kept exactly or refused. The bytes are always
+// plain JSON, so a node that only uses encoding/json reads them too.
+//
+//   - type.go and fields.go learn once how encoding/json treats a type.
+//   - write.go visits the parts of a value that need a look, and replaces what would be written wrongly
+//     with a stand-in (standin.go). methods.go does that for types with marshalers and unmarshalers.
+//   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
+//   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
+//
+// Errors name types and fields. They have no value and no key of a map.
+package jsonvalue
+
+import (
+	"encoding"
+	"encoding/json"
+	"fmt"
+	"math/big"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Type encodes and decodes the values of one Go type. Any goroutine may use it.
+type Type struct {
+	root *shape
+	held sync.Map // reflect.Type to *shape, for the types that were found in interfaces
+}
+
+// For returns the Type of t.
+func For(t reflect.Type) *Type { return &Type{root: shapeOf(t)} }
+
+// shape says how encoding/json treats a type. It does not change once shapeOf has returned.
+type shape struct {
+	t       reflect.Type
+	elem    *shape // of a pointer, slice, array or map
+	fields  []field
+	byName  map[string]int      // indexes of fields
+	standIn func() reflect.Type // see standInFor
+
+	marshals        bool // the value has a marshaler
+	pointerMarshals bool // the pointer has another one, which encoding/json calls only if the value is addressable
+	unmarshals      bool
+	keyMethods      bool // a map whose keys have a marshaler or an unmarshaler
+	bigFloat        bool // see keepBigFloat
+	lostNumber      bool // defined as a number of math/big, which leaves its methods behind
+
+	has traits // of the type, and of all types in it
+}
+
+type traits uint8
+
+const (
+	// doubts: a value may not come back, or not as it was.
+	doubts traits = 1 << iota
+	// longNumbers: a value may have a number that no float64 holds.
+	longNumbers
+	// interfaces: the decoder chooses the type of some part.
+	interfaces
+	// structs: the decoder fills the fields of some struct.
+	structs
+)
+
+// shapeOf returns the shape of a type, which may be recursive.
+func shapeOf(t reflect.Type) *shape {
+	all := make(shapes)
+	root := all.add(t)
+	for changed := true; changed; {
+		changed = false
+		for _, s := range all {
+			before := s.has
+			if s.elem != nil {
+				s.has |= s.elem.has
+			}
+			for i := range s.fields {
+				s.has |= s.fields[i].shape.has
+			}
+			changed = changed || s.has != before
+		}
+	}
+	return root
+}
+
+type shapes map[reflect.Type]*shape
+
+func (all shapes) add(t reflect.Type) *shape {
+	if s := all[t]; s != nil {
+		return s
+	}
+	s := &shape{t: t}
+	all[t] = s
+	if t == reflect.TypeFor[time.Time]() { // common, and reads all that it writes
+		return s
+	}
+	if s.findMethods(); t == reflect.TypeFor[json.RawMessage]() { // so does this
+		s.has = longNumbers
+		return s
+	}
+	switch t.Kind() {
+	case reflect.Int, reflect.Int64, reflect.Uint, reflect.Uint64, reflect.Uintptr:
+		s.has |= longNumbers
+	case reflect.String:
+		if t == reflect.TypeFor[json.Number]() {
+			s.has |= longNumbers
+		}
+	case reflect.Interface:
+		s.has |= doubts | interfaces
+	case reflect.Map:
+		key := reflect.PointerTo(t.Key())
+		s.keyMethods = is[encoding.TextMarshaler](t.Key()) || is[encoding.TextUnmarshaler](key)
+		fallthrough
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		s.elem = all.add(t.Elem())
+	case reflect.Struct:
+		all.addFields(s)
+	}
+	if s.hasMethods() || s.keyMethods || s.lostNumber {
+		s.has |= doubts
+	}
+	return s
+}
+
+func (all shapes) addFields(s *shape) {
+	s.fields = fieldsOf(s.t)
+	s.standIn = sync.OnceValue(func() reflect.Type { return standInFor(s.fields) })
+	s.bigFloat = is[bigFloat](reflect.PointerTo(s.t))
+	s.byName = make(map[string]int, len(s.fields))
+	for i := range s.fields {
+		f := &s.fields[i]
+		f.shape, s.byName[f.name] = all.add(f.declared.Type), i
+		s.has |= structs
+		if f.sealed {
+			s.has |= doubts
+		}
+	}
+	s.lostNumber = slices.ContainsFunc([]reflect.Type{reflect.TypeFor[big.Int](), reflect.TypeFor[big.Float](), reflect.TypeFor[big.Rat]()}, s.t.ConvertibleTo)
+}
+
+// findMethods notes the marshalers and unmarshalers. Those of a pointer are noted at its element.
+func (s *shape) findMethods() {
+	if k := s.t.Kind(); k == reflect.Pointer || k == reflect.Interface {
+		return
+	}
+	p := reflect.PointerTo(s.t)
+	s.marshals = is[json.Marshaler](s.t) || is[encoding.TextMarshaler](s.t)
+	s.pointerMarshals = is[json.Marshaler](p) && !is[json.Marshaler](s.t) || is[encoding.TextMarshaler](p) && !s.marshals
+	s.unmarshals = is[json.Unmarshaler](p) || is[encoding.TextUnmarshaler](p)
+}
+
+func (s *shape) hasMethods() bool { return s.marshals || s.pointerMarshals || s.unmarshals }
+
+// marshalsAt reports whether encoding/json calls a marshaler for a value.
+func (s *shape) marshalsAt(addressable bool) bool {
+	return s.marshals || s.pointerMarshals && addressable
+}
+
+// blank reports whether encoding/json writes nothing of the type without a marshaler.
+func (s *shape) blank() bool { return s.t.Kind() == reflect.Struct && len(s.fields) == 0 }
+
+func is[I any](t reflect.Type) bool { return t.Implements(reflect.TypeFor[I]()) }
+
+// shapeIn returns the shape of a type that was found in an interface.
+func (t *Type) shapeIn(held reflect.Type) *shape {
+	s, ok := t.held.Load(held)
+	if !ok {
+		s, _ = t.held.LoadOrStore(held, shapeOf(held))
+	}
+	return s.(*shape)
+}
+
+// Check returns an error if encoding/json cannot write values of a type, or writes nothing of them.
+// It does not look at the types of fields and elements: these may always be nil or left out.
+func Check(t reflect.Type) error {
+	s := shape{t: t}
+	if s.findMethods(); is[json.Marshaler](t) || is[encoding.TextMarshaler](t) || s.pointerMarshals && s.unmarshals {
+		return nil
+	}
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	switch t.Kind() {
+	case reflect.Chan, reflect.Func, reflect.Complex64, reflect.Complex128, reflect.UnsafePointer:
+		return fmt.Errorf("values of type %v cannot be written as JSON", s.t)
+	case reflect.Struct:
+		if t.NumField() > 0 && !slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
+			return fmt.Errorf("JSON has nothing of a %v, because none of its fields is exported", s.t)
+		}
+	}
+	return nil
+}

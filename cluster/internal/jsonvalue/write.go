@@ -1,0 +1,248 @@
+package jsonvalue
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+)
+
+// maxNesting is how deep encoding/json lets arrays and objects be nested when it reads. It writes
+// deeper ones.
+const maxNesting = 10000
+
+// Marshal returns the JSON of v, which has the Type's type. It returns an error if Unmarshal could
+// not read that, or would return another number.
+func (t *Type) Marshal(v any) ([]byte, error) {
+	out := v
+	if t.root.has&doubts != 0 {
+		standIn, r := t.walk(v, false)
+		if r != nil {
+			return nil, r
+		}
+		if standIn != nil {
+			out = standIn
+		}
+	}
+	b, err := json.Marshal(out)
+	if err != nil {
+		if _, r := t.walk(v, true); r != nil {
+			return nil, r
+		}
+		return nil, refuse("makes encoding/json fail with a %T", err)
+	}
+	if len(b) > 2*maxNesting && bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) > maxNesting && !json.Valid(b) {
+		return nil, tooDeep()
+	}
+	return b, nil
+}
+
+// reader is what will decode a part of a value.
+type reader uint8
+
+const (
+	byType        reader = iota // encoding/json, into the part's type
+	byInterface                 // encoding/json, into an empty interface around the part
+	byUnmarshaler               // the unmarshaler of a type around the part
+)
+
+// place is where a part of a value is.
+type place struct {
+	declared reflect.Type // the type of the field or element, which may point to the part
+	quoted   bool         // the field has the option "string"
+	reader   reader
+	depth    int
+}
+
+// inner returns the place of a field or an element.
+func (p place) inner(t reflect.Type) place {
+	return place{declared: t, reader: p.reader, depth: p.depth}
+}
+
+// walker visits the parts of a value. Its methods return a stand-in that encoding/json is to write
+// for the part, or nil if it writes the part correctly.
+type walker struct {
+	*Type
+	everything bool // encoding/json has failed, and any part may be the cause
+}
+
+func (t *Type) walk(v any, everything bool) (any, *refusal) {
+	value, at := reflect.ValueOf(v), place{declared: t.root.t}
+	switch at.declared.Kind() {
+	case reflect.Interface:
+		return walker{t, everything}.held(value, t.root, at)
+	case reflect.Struct:
+		at.declared = reflect.PointerTo(at.declared) // the decoder calls the methods of an unnamed struct here
+	}
+	return walker{t, everything}.visit(value, t.root, at)
+}
+
+// skips reports whether values of a type need no look.
+func (w walker) skips(s *shape, at place) bool {
+	return !w.everything && s.has&doubts == 0 && (s.has&longNumbers == 0 || at.reader != byInterface)
+}
+
+func (w walker) visit(v reflect.Value, s *shape, at place) (any, *refusal) {
+	switch at.depth++; {
+	case w.skips(s, at):
+		return nil, nil
+	case at.depth > 3*maxNesting: // a level may also have a pointer and an interface
+		return nil, tooDeep()
+	case s.hasMethods() && v.CanInterface():
+		return w.withMethods(v, s, at)
+	}
+	return w.byKind(v, s, at)
+}
+
+// byKind visits a value for which encoding/json calls no marshaler.
+func (w walker) byKind(v reflect.Value, s *shape, at place) (any, *refusal) {
+	switch v.Kind() {
+	case reflect.Interface:
+		return w.held(v.Elem(), s, at)
+	case reflect.Pointer:
+		if v.IsNil() {
+			return nil, nil
+		}
+		return w.visit(v.Elem(), s.elem, at)
+	case reflect.Slice, reflect.Array:
+		return w.list(v, s, at)
+	case reflect.Map:
+		return w.entries(v, s, at)
+	case reflect.Struct:
+		if s.lostNumber && !v.IsZero() {
+			return nil, refuse("is a %v, which lacks the methods of math/big and would come back as 0", s.t)
+		}
+		if !s.blank() {
+			return w.object(v, s, at)
+		}
+	}
+	return w.scalar(v, s, at)
+}
+
+func (w walker) scalar(v reflect.Value, s *shape, at place) (any, *refusal) {
+	long := at.reader == byInterface && !at.quoted && s.has&longNumbers != 0 && !isSmall(v)
+	if !long && !w.everything || !v.CanInterface() {
+		return nil, nil
+	}
+	text, err := json.Marshal(v.Interface())
+	switch {
+	case err == nil && long:
+		return ifChanged(text, markIntegers(text)), nil
+	case err == nil:
+		return nil, nil
+	case v.CanFloat():
+		return nil, refuse("is not a finite number")
+	}
+	return nil, refuse("is a %v that JSON has no form for", s.t)
+}
+
+// held visits the content of an interface with the shape s.
+func (w walker) held(v reflect.Value, s *shape, at place) (any, *refusal) {
+	if !v.IsValid() {
+		return nil, nil
+	}
+	if at.reader == byType {
+		if at.reader = byInterface; s.t.NumMethod() > 0 {
+			if text, _ := json.Marshal(v.Interface()); string(text) == "null" {
+				return nil, nil
+			}
+			return nil, refuse("is of the interface type %v, and JSON does not say which type to decode", s.t)
+		}
+	}
+	if t := v.Type(); !w.everything && (t == reflect.TypeFor[string]() || t == reflect.TypeFor[float64]() || t == reflect.TypeFor[bool]()) {
+		return nil, nil // saves the look-up
+	}
+	return w.visit(v, w.shapeIn(v.Type()), at.inner(v.Type()))
+}
+
+func (w walker) list(v reflect.Value, s *shape, at place) (any, *refusal) {
+	at = at.inner(s.elem.t)
+	if w.skips(s.elem, at) || v.Kind() == reflect.Slice && s.elem.t.Kind() == reflect.Uint8 && !s.elem.marshalsAt(true) { // base64
+		return nil, nil
+	}
+	var list []any
+	for i := range v.Len() {
+		standIn, r := w.visit(v.Index(i), s.elem, at)
+		if r != nil {
+			return nil, r.in("[]")
+		}
+		if standIn != nil {
+			if list == nil {
+				list = make([]any, v.Len())
+			}
+			list[i] = standIn
+		}
+	}
+	if list == nil {
+		return nil, nil
+	}
+	for i := range list {
+		if list[i] == nil {
+			list[i] = same(v.Index(i))
+		}
+	}
+	return list, nil
+}
+
+func (w walker) entries(v reflect.Value, s *shape, at place) (any, *refusal) {
+	if s.keyMethods && at.reader == byType || w.everything {
+		if r := checkKeys(v, at.reader == byType); r != nil {
+			return nil, r
+		}
+	}
+	if at = at.inner(s.elem.t); w.skips(s.elem, at) {
+		return nil, nil
+	}
+	var m reflect.Value
+	for entry := v.MapRange(); entry.Next(); {
+		standIn, r := w.visit(entry.Value(), s.elem, at)
+		if r != nil {
+			return nil, r.in("[]")
+		}
+		if standIn == nil {
+			continue
+		}
+		if !m.IsValid() {
+			m = reflect.MakeMapWithSize(reflect.MapOf(s.t.Key(), reflect.TypeFor[any]()), v.Len())
+			for key, value := range v.Seq2() {
+				m.SetMapIndex(key, value)
+			}
+		}
+		m.SetMapIndex(entry.Key(), reflect.ValueOf(standIn))
+	}
+	if !m.IsValid() {
+		return nil, nil
+	}
+	return m.Interface(), nil
+}
+
+func (w walker) object(v reflect.Value, s *shape, at place) (any, *refusal) {
+	var standIns []any
+	for i := range s.fields {
+		f := &s.fields[i]
+		in := at.inner(f.declared.Type)
+		if in.quoted = f.quoted; !f.sealed && w.skips(f.shape, in) {
+			continue
+		}
+		value, written := f.of(v)
+		if !written {
+			continue
+		}
+		if f.sealed && at.reader == byType {
+			return nil, refuse("is behind an embedded pointer to an unexported type, which encoding/json cannot set").in("." + f.declared.Name)
+		}
+		standIn, r := w.visit(value, f.shape, in)
+		if r != nil {
+			return nil, r.in("." + f.declared.Name)
+		}
+		if standIn != nil {
+			if standIns == nil {
+				standIns = make([]any, len(s.fields))
+			}
+			standIns[i] = standIn
+		}
+	}
+	if standIns == nil {
+		return nil, nil
+	}
+	return rebuild(v, s, standIns), nil
+}

@@ -1,0 +1,190 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+)
+
+// priceV1 and priceV2 are one type before and after a deploy that renames a field.
+type (
+	priceV1 struct{ Name, Price string }
+	priceV2 struct{ Name, PriceCents string }
+)
+
+func openTyped[V any](t testing.TB, n *Node, name string, o Options[V]) *Cache[V] {
+	t.Helper()
+	c, err := NewCache(n, name, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// oldPrices lets the first of two nodes store prices of version 1. It returns the second node, its
+// log, and the keys. Both nodes own some of these.
+func oldPrices(t *bubble) (*Cache[priceV1], *Node, *nodeLog, []string) {
+	log := new(nodeLog)
+	nodes := startNodes(t, 2, func(c *Config) { c.Logger = log.logger() })
+	old := openTyped(t, nodes[0], "prices", Options[priceV1]{})
+	var keys []string
+	for i := range 20 {
+		keys = append(keys, fmt.Sprint("secret", i))
+		if err := old.Set(t.Context(), keys[i], priceV1{"secret", "1001"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return old, nodes[1], log, keys
+}
+
+func TestMismatchIsCountedAndLogged(t *testing.T) { virtual(t, testMismatchIsCountedAndLogged) }
+
+func testMismatchIsCountedAndLogged(t *bubble) {
+	_, n, log, keys := oldPrices(t)
+	c := openTyped(t, n, "prices", Options[priceV2]{})
+	for _, key := range keys {
+		for range 3 {
+			if v, err := c.Get(t.Context(), key); err != nil || v != (priceV2{Name: "secret"}) {
+				t.Fatalf("got %v, %v, want the fields that match", v, err)
+			}
+		}
+	}
+	if s := c.Stats(); s.Mismatched != 60 || s.Undecodable != 0 {
+		t.Errorf("%d mismatched and %d undecodable, want 60 and 0", s.Mismatched, s.Undecodable)
+	}
+	if log.count("WARN", "another version", "cache=prices", "field=PriceCents") != 1 || log.count("secret") != 0 {
+		t.Errorf("want one warning without keys and values:\n%s", log)
+	}
+	// The node has decoded the values. A caller with a loader must not get these.
+	for _, key := range keys {
+		v, err := c.GetOrLoad(t.Context(), key, func(context.Context) (priceV2, error) { return priceV2{PriceCents: "5"}, nil })
+		if again, _ := c.Get(t.Context(), key); err != nil || v.PriceCents != "5" || again != v {
+			t.Fatalf("GetOrLoad: %v, %v, and then %v", v, err, again)
+		}
+	}
+}
+
+func TestMissOnMismatch(t *testing.T) { virtual(t, testMissOnMismatch) }
+
+func testMissOnMismatch(t *bubble) {
+	_, n, _, keys := oldPrices(t)
+	c := openTyped(t, n, "prices", Options[priceV2]{MissOnMismatch: true})
+	if got, err := c.GetMany(t.Context(), keys); len(got) != 0 || err != nil {
+		t.Errorf("GetMany: %v, %v", got, err)
+	}
+	for _, key := range keys {
+		if v, err := c.Get(t.Context(), key); !errors.Is(err, ErrNotFound) || v != (priceV2{}) {
+			t.Fatalf("Get: %v, %v", v, err)
+		}
+		calls := 0
+		_, err := c.Update(t.Context(), key, func(old priceV2, found bool) (priceV2, error) {
+			if calls++; found || old != (priceV2{}) || calls > 1 {
+				return old, fmt.Errorf("call %d gets %v, %v", calls, old, found)
+			}
+			return priceV2{PriceCents: "7"}, nil
+		})
+		if v, _ := c.Get(t.Context(), key); err != nil || v.PriceCents != "7" {
+			t.Fatalf("Update: %v, and then %v", err, v)
+		}
+	}
+}
+
+func TestMismatchIsLoadedAnew(t *testing.T) { virtual(t, testMismatchIsLoadedAnew) }
+
+func testMismatchIsLoadedAnew(t *bubble) {
+	_, n, _, keys := oldPrices(t)
+	var runs atomic.Int64
+	c := openTyped(t, n, "prices", Options[priceV2]{LoadMany: func(_ context.Context, keys []string) (map[string]priceV2, error) {
+		runs.Add(1)
+		values := make(map[string]priceV2)
+		for _, key := range keys {
+			values[key] = priceV2{key, "5"}
+		}
+		delete(values, "secret19")
+		return values, nil
+	}})
+	if v, err := c.Get(t.Context(), keys[0]); err != nil || v.PriceCents != "5" {
+		t.Errorf("Get: %v, %v", v, err)
+	}
+	v, err := c.Update(t.Context(), keys[1], func(old priceV2, _ bool) (priceV2, error) { return priceV2{old.Name, old.PriceCents + "0"}, nil })
+	if err != nil || v.PriceCents != "50" {
+		t.Errorf("Update: %v, %v", v, err)
+	}
+	for _, keys := range [][]string{keys[2:], keys[2:19]} {
+		got, err := c.GetMany(t.Context(), keys)
+		if err != nil || len(got) != 17 || runs.Load() != 3 {
+			t.Fatalf("GetMany: %d values, %v, after %d runs of the loader, want 17 after 3", len(got), err, runs.Load())
+		}
+		for key, v := range got {
+			if v != (priceV2{key, "5"}) {
+				t.Errorf("GetMany: %v", v)
+			}
+		}
+	}
+}
+
+// A replica of the old version wins the race to replace a value. The caller still gets a value of
+// its own version, with one run of its loader.
+func TestReloadLosesToOldVersion(t *testing.T) { virtual(t, testReloadLosesToOldVersion) }
+
+func testReloadLosesToOldVersion(t *bubble) {
+	old, n, _, keys := oldPrices(t)
+	if err := openBytes(t, n, "prices").Set(t.Context(), keys[0], []byte(`{"Cost":1}`)); err != nil {
+		t.Fatal(err)
+	}
+	finish := make(chan struct{})
+	go old.GetOrLoad(t.Context(), keys[0], func(context.Context) (priceV1, error) {
+		<-finish
+		return priceV1{Price: "1"}, nil
+	})
+	eventually(t, "the old version loads", func() bool { return old.Stats().Loads == 1 })
+	c := openTyped(t, n, "prices", Options[priceV2]{Load: func(context.Context, string) (priceV2, error) { return priceV2{PriceCents: "5"}, nil }})
+	go func() {
+		defer close(finish)
+		eventually(t, "the new version reads", func() bool { return c.Stats().Mismatched == 1 })
+		synctest.Wait()
+	}()
+	v, err := c.Get(t.Context(), keys[0])
+	if s := c.Stats(); err != nil || v.PriceCents != "5" || s.Loads != 1 || s.Mismatched != 2 {
+		t.Errorf("got %v, %v after %d loads and %d mismatches, want 1 and 2", v, err, s.Loads, s.Mismatched)
+	}
+}
+
+// readsAlike stores v by Set and by a loader. Every reader on both nodes must get want.
+func readsAlike[V any](t *bubble, nodes []*Node, v, want V) {
+	t.Helper()
+	name := reflect.TypeFor[V]().String()
+	load := Options[V]{Load: func(context.Context, string) (V, error) { return v, nil }}
+	caches := []*Cache[V]{openTyped(t, nodes[0], name, load), openTyped(t, nodes[1], name, Options[V]{})}
+	if err := caches[0].Set(t.Context(), "set", v); err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range []string{"set"} {
+		for i := range 4 {
+			if got, err := caches[i%2].Get(t.Context(), key); err != nil || !reflect.DeepEqual(got, want) {
+				t.Errorf("read %d of %s: %#v, %v, want %#v", i, key, got, err, want)
+			}
+		}
+	}
+}
+
+func TestValuesComeBack(t *testing.T) { virtual(t, testValuesComeBack) }
+
+func testValuesComeBack(t *bubble) {
+	nodes := startNodes(t, 2, nil)
+	type money struct{ Cents big.Int }
+	readsAlike(t, nodes, money{*big.NewInt(1001)}, money{*big.NewInt(1001)})
+	readsAlike(t, nodes, *big.NewInt(7), *big.NewInt(7))
+	readsAlike(t, nodes, map[string]any{"id": int64(9007199254740993), "stock": 3}, map[string]any{"id": int64(9007199254740993), "stock": 3.0})
+
+	c := openTyped(t, nodes[0], "stringers", Options[fmt.Stringer]{})
+	if err := c.Set(t.Context(), "k", big.NewInt(1001)); err == nil || !strings.Contains(err.Error(), "interface type fmt.Stringer") {
+		t.Errorf("Set of a fmt.Stringer: %v", err)
+	}
+}
