@@ -34,8 +34,44 @@ groups:
           summary: "{{ $labels.instance }} has entries without a backup"
           description: >-
             If this node crashes now, entries are lost. Do not stop or restart any node until this alert
-            ends. It ends by itself if the nodes reach each other. If it does not, look for a node
-            with peercache_peer_connected 0, or for one that hangs, and restart that one only.
+            ends. If this is the only node left, start another. Otherwise it ends by itself if the nodes reach
+            each other. If it does not, look for a node with peercache_peer_connected 0, or for one that hangs,
+            and restart that one only. For a node that is meant to run alone, set Config.Backups to -1.
+
+      - alert: PeercacheNodesDown
+        expr: |
+          avg by (job) (up) <= 0.5
+          and on (job) count by (job) (last_over_time(peercache_ready[1d]))
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Half or more of the nodes of {{ $labels.job }} are down"
+          description: >-
+            Prometheus cannot reach them. The others hold all entries that are left, and below Config.Fence they
+            answer no call. Find the nodes with up 0, and start them again. Stop no other node.
+
+      - alert: PeercacheEntriesLost
+        expr: sum by (job) (increase(peercache_slots_lost_total[15m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }} has lost entries"
+          description: >-
+            More nodes failed at once than there are backups, or the network was partitioned. Users may have
+            been logged out. The logs name the nodes that failed. Run them on different machines, or raise
+            Config.Backups.
+
+      - alert: PeercacheManyRefusalsInDoubt
+        expr: |
+          sum by (job, cache) (rate(peercache_writes_refused_in_doubt_total[5m]))
+          / sum by (job, cache) (rate(peercache_writes_total[5m])) > 0.05
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the writes to {{ $labels.cache }} are refused in doubt"
+          description: >-
+            The keys may be new, so logins may fail. Their owners cannot rule out a recent deletion. Look for
+            lost entries, a network partition, frequent Clears, or more deletions than Config.Memory has room
+            for. It ends by itself Options.KeepDeleted after its cause.
 
       - alert: PeercacheDeletesUnconfirmed
         expr: sum by (job, cache) (increase(peercache_deletes_unconfirmed_total[5m])) > 0
@@ -98,6 +134,51 @@ groups:
           description: >-
             The cache works, but the loader of the application returns errors or takes longer than
             Options.LoadTimeout. Look at the database that it asks.
+
+      - alert: PeercacheRefusalsInDoubt
+        expr: sum by (job, cache) (increase(peercache_writes_refused_in_doubt_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Writes to {{ $labels.cache }} were refused in doubt"
+          description: >-
+            They returned ErrMaybeDeleted, and stored nothing. That is expected for a few seconds after a Clear.
+            Check that the application handles the error: Update stores a key that is new for certain.
+
+      - alert: PeercacheValuesNotStored
+        expr: sum by (job, cache) (increase(peercache_not_stored_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Values were not stored in {{ $labels.cache }}"
+          description: >-
+            They cannot be encoded, are larger than Config.MaxValue, or have more than 16 tags. The error of Set
+            says which, and for a loader the log does. Such a value is loaded again at every read.
+
+      - alert: PeercacheValuesNotDecoded
+        expr: sum by (job, cache) (increase(peercache_undecodable_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Values in {{ $labels.cache }} cannot be decoded"
+          description: >-
+            They count as misses. A deployment has probably changed the type or the Codec. The log names the
+            type. Give the new type a cache of its own, or clear this one.
+
+      - alert: PeercacheValuesMismatched
+        expr: sum by (job, cache) (increase(peercache_mismatched_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Values in {{ $labels.cache }} were written for another version of their type"
+          description: >-
+            A deployment has probably renamed a field, and readers may get a zero for it. The log names the
+            type. Give the new type a cache of its own, or clear this one when the deployment is over.
+
+      - alert: PeercacheTagsForgotten
+        expr: sum by (job, cache) (increase(peercache_tags_forgotten_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.cache }} has more invalidated tags than fit into memory"
+          description: >-
+            Its older tagged entries were removed, and are misses now. Raise Config.Memory, or invalidate fewer
+            tags: after an import, one Clear is cheaper.
 
       - alert: PeercacheWritesWait
         expr: peercache_writes_waiting_bytes > 0.1 * peercache_memory_limit_bytes

@@ -170,3 +170,110 @@ tests:
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="PeercacheMalformedMessages", job="shop", instance="a"}', value: 1 }]
       - { expr: *firing, eval_time: 25m, exp_samples: [] }
+
+  - name: PeercacheRefusalsInDoubt
+    interval: 1m
+    input_series:
+      - { series: 'peercache_writes_refused_in_doubt_total{job="shop", instance="a", cache="users"}', values: "3x9 4x19" }
+      - { series: 'peercache_writes_refused_in_doubt_total{job="shop", instance="a", cache="carts"}', values: "3x29" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="PeercacheRefusalsInDoubt", job="shop", cache="users"}', value: 1 }]
+      - { expr: *firing, eval_time: 26m, exp_samples: [] }
+
+  - name: PeercacheValuesNotStored
+    interval: 1m
+    input_series:
+      - { series: 'peercache_not_stored_total{job="shop", instance="a", cache="users"}', values: "3x9 4x19" }
+      - { series: 'peercache_not_stored_total{job="shop", instance="a", cache="carts"}', values: "3x29" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="PeercacheValuesNotStored", job="shop", cache="users"}', value: 1 }]
+      - { expr: *firing, eval_time: 26m, exp_samples: [] }
+
+  - name: PeercacheValuesNotDecoded
+    interval: 1m
+    input_series:
+      - { series: 'peercache_undecodable_total{job="shop", instance="a", cache="users"}', values: "3x9 4x19" }
+      - { series: 'peercache_undecodable_total{job="shop", instance="a", cache="carts"}', values: "3x29" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="PeercacheValuesNotDecoded", job="shop", cache="users"}', value: 1 }]
+      - { expr: *firing, eval_time: 26m, exp_samples: [] }
+
+  - name: PeercacheValuesMismatched
+    interval: 1m
+    input_series:
+      - { series: 'peercache_mismatched_total{job="shop", instance="a", cache="users"}', values: "3x9 4x19" }
+      - { series: 'peercache_mismatched_total{job="shop", instance="a", cache="carts"}', values: "3x29" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="PeercacheValuesMismatched", job="shop", cache="users"}', value: 1 }]
+      - { expr: *firing, eval_time: 26m, exp_samples: [] }
+
+  - name: PeercacheTagsForgotten
+    interval: 1m
+    input_series:
+      - { series: 'peercache_tags_forgotten_total{job="shop", instance="a", cache="users"}', values: "3x9 4x19" }
+      - { series: 'peercache_tags_forgotten_total{job="shop", instance="a", cache="carts"}', values: "3x29" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: [{ labels: '{alertname="PeercacheTagsForgotten", job="shop", cache="users"}', value: 1 }]
+      - { expr: *firing, eval_time: 26m, exp_samples: [] }
+
+  - name: PeercacheManyRefusalsInDoubt, for a third of the writes, and not for 1 in 100
+    interval: 1m
+    input_series:
+      - { series: 'peercache_writes_total{job="shop", instance="a", cache="users"}', values: "0+600x29" }
+      - { series: 'peercache_writes_total{job="shop", instance="a", cache="carts"}', values: "0+600x29" }
+      - { series: 'peercache_writes_refused_in_doubt_total{job="shop", instance="a", cache="users"}', values: "0x9 211x19" }
+      - { series: 'peercache_writes_refused_in_doubt_total{job="shop", instance="a", cache="carts"}', values: "0+6x29" }
+    promql_expr_test:
+      - expr: count by (alertname, job, cache) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 11m
+        exp_samples: [{ labels: '{alertname="PeercacheManyRefusalsInDoubt", job="shop", cache="users"}', value: 1 }]
+
+  - name: two of three nodes crash; one of three in another job, and a job without peercache, set off none
+    interval: 1m
+    input_series:
+      - { series: 'up{job="shop", instance="a"}', values: "1x39" }
+      - { series: 'up{job="shop", instance="b"}', values: "1x9 0x9 1x19" }
+      - { series: 'up{job="shop", instance="c"}', values: "1x9 0x9 1x19" }
+      - { series: 'peercache_ready{job="shop", instance="a"}', values: "1x39" }
+      - { series: 'peercache_slots_owned{job="shop", instance="a"}', values: "1365x9 4096x9 1365x19" }
+      - { series: 'peercache_slots_backed_up{job="shop", instance="a"}', values: "1365x9 0x9 1365x19" }
+      - { series: 'peercache_slots_lost_total{job="shop", instance="a"}', values: "0x9 1365x29" }
+      - { series: 'up{job="blog", instance="d"}', values: "1x39" }
+      - { series: 'up{job="blog", instance="e"}', values: "1x39" }
+      - { series: 'up{job="blog", instance="f"}', values: "0x39" }
+      - { series: 'peercache_ready{job="blog", instance="d"}', values: "1x39" }
+      - { series: 'up{job="mail", instance="g"}', values: "0x39" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{alertname="PeercacheNodesDown", job="shop"}', value: 1 }
+          - { labels: '{alertname="PeercacheEntriesLost", job="shop"}', value: 1 }
+          - { labels: '{alertname="PeercacheEntriesWithoutBackup", job="shop", instance="a"}', value: 1 }
+      - { expr: *firing, eval_time: 26m, exp_samples: [] }
+
+  - name: PeercacheNodesDown, when no node is left to report
+    interval: 1m
+    input_series:
+      - { series: 'up{job="shop", instance="a"}', values: "1x9 0x29" }
+      - { series: 'peercache_ready{job="shop", instance="a"}', values: "1x9 stale" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: [{ labels: '{alertname="PeercacheNodesDown", job="shop"}', value: 1 }]

@@ -40,32 +40,17 @@ func (c *Collector) Describe(descs chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c *Collector) Collect(out chan<- prometheus.Metric) {
-	s := c.node.Stats()
-	c.collectCaches(s.Caches, out)
-	for _, f := range ofNode {
-		out <- prometheus.MustNewConstMetric(f.desc, f.kind, f.value(&s))
-	}
-	c.collectNode(&s, out)
-	collectPeers(s.Peers, out)
-}
-
-// collectCaches adds up the figures of all caches with the same label.
-func (c *Collector) collectCaches(all map[string]cluster.CacheStats, out chan<- prometheus.Metric) {
-	sums := make(map[string][]float64)
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		s, label := all[name], c.caches.of(name)
-		if sums[label] == nil {
-			sums[label] = make([]float64, len(ofCaches))
-		}
-		for i := range ofCaches {
-			sums[label][i] += ofCaches[i].value(&s)
-		}
-	}
+	s, sums := c.caches.read(c.node)
 	for label, values := range sums {
 		for i, v := range values {
 			out <- prometheus.MustNewConstMetric(ofCaches[i].desc, ofCaches[i].kind, v, label)
 		}
 	}
+	for _, f := range ofNode {
+		out <- prometheus.MustNewConstMetric(f.desc, f.kind, f.value(&s))
+	}
+	c.collectNode(&s, out)
+	collectPeers(s.Peers, out)
 }
 
 func (c *Collector) collectNode(s *cluster.Stats, out chan<- prometheus.Metric) {

@@ -42,12 +42,22 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.FailedReads) }),
 	ofCache(counter, "undecodable_total", "Reads of values that the Codec of this node cannot decode. The caller gets a miss.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Undecodable) }),
+	ofCache(counter, "mismatched_total", "Reads of JSON that was written for another version of the type.",
+		func(s *cluster.CacheStats) float64 { return float64(s.Mismatched) }),
 	ofCache(counter, "writes_total", "Sets, Deletes and other calls that write a key.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Writes) }),
 	ofCache(counter, "writes_refused_total", "Writes that returned ErrChanged or ErrDeleted.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Refused) }),
+	ofCache(counter, "writes_refused_deleted_total", "Refused writes whose key was deleted for certain.",
+		func(s *cluster.CacheStats) float64 { return float64(s.RefusedDeleted) }),
+	ofCache(counter, "writes_refused_in_doubt_total", "Refused writes that returned ErrMaybeDeleted: the key may be new.",
+		func(s *cluster.CacheStats) float64 { return float64(s.RefusedInDoubt) }),
 	ofCache(counter, "writes_failed_total", "Writes and Clears that returned another error.",
 		func(s *cluster.CacheStats) float64 { return float64(s.FailedWrites) }),
+	ofCache(counter, "not_stored_total", "Values that the cache could not take: they cannot be encoded, are too large, or have too many tags.",
+		func(s *cluster.CacheStats) float64 { return float64(s.NotStored) }),
+	ofCache(counter, "tags_forgotten_total", "Invalidated tags that did not fit into memory. Older tagged entries of the cache are removed with them.",
+		func(s *cluster.CacheStats) float64 { return float64(s.TagsForgotten) }),
 	ofCache(counter, "deletes_unconfirmed_total", "Deletes and Clears that returned a PartialError: a member may still serve the old value.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Unconfirmed) }),
 	ofCache(counter, "clears_total", "Clears.",
@@ -84,8 +94,12 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.SlotsOwned) }),
 	node(gauge, "slots_moving", "Owned slots that this node does not serve yet. Calls for their keys wait.",
 		func(s *cluster.Stats) float64 { return float64(max(s.SlotsOwned-s.SlotsActive, 0)) }),
-	node(gauge, "slots_backed_up", "Owned slots of which every backup has a full copy.",
-		func(s *cluster.Stats) float64 { return float64(s.SlotsBackedUp) }),
+	node(gauge, "slots_backed_up", "Owned slots of which every backup has a full copy. 0 if Config.Backups asks for a backup and no other node is left.",
+		slotsBackedUp),
+	node(gauge, "slots_without_backup", "Owned slots that no connected node is known to have a full copy of.",
+		func(s *cluster.Stats) float64 { return float64(s.SlotsWithoutBackup) }),
+	node(counter, "slots_lost_total", "Slots that this node has taken over while no node had a copy. Their entries were lost.",
+		func(s *cluster.Stats) float64 { return float64(s.SlotsLost) }),
 	node(gauge, "slots_backing", "Slots of other nodes of which this node is a backup.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsBacking) }),
 	node(counter, "copied_entries_total", "Entries copied to or from this node for a join or a leave.",
@@ -100,6 +114,15 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.Dropped) }),
 	node(counter, "messages_malformed_total", "Messages that this node did not understand.",
 		func(s *cluster.Stats) float64 { return float64(s.Malformed) }),
+}
+
+// slotsBackedUp differs from Stats.SlotsBackedUp on a single node. That has all the backups that it
+// can have, but an alert must see that it has none.
+func slotsBackedUp(s *cluster.Stats) float64 {
+	if s.Backups == 0 && s.BackupsWanted > 0 {
+		return 0
+	}
+	return float64(s.SlotsBackedUp)
 }
 
 var (
