@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
+	"crypto/sha512"
 	"encoding/base64"
 	"encoding/hex"
 	"strings"
@@ -55,6 +56,52 @@ func TestSecretsAreChecked(t *testing.T) {
 	}
 	if _, err := NewCredentials(secretA, []string{secretB, "z"}); err == nil || !strings.HasPrefix(err.Error(), "wire: old secret 2 ") {
 		t.Errorf("error %v", err)
+	}
+}
+
+// Every form of a secret gives the same key.
+func TestSecretsAsPeopleWriteThem(t *testing.T) {
+	key := sha256.Sum256([]byte("4"))
+	key[0], key[1], key[2] = 0xfb, 0xff, 0xff // where the alphabets of base64 differ
+	std, digits := base64.StdEncoding.EncodeToString(key[:]), hex.EncodeToString(key[:])
+	for what, s := range map[string]string{
+		"base64":              std,
+		"base64 for URLs":     base64.URLEncoding.EncodeToString(key[:]),
+		"a byte order mark":   "\uFEFF" + std + "\r\n",
+		"quotes":              ` "` + std + `" `,
+		"UTF-16":              "\xff\xfe" + strings.Join(strings.Split(std+"\r\n", ""), "\x00") + "\x00",
+		"base64 on two lines": std[:20] + "\n" + std[20:],
+		"hex as xxd wraps it": digits[:60] + "\n" + digits[60:],
+		"hex with 0x":         "0x" + digits,
+	} {
+		if got, err := parseSecret(s); err != nil || !bytes.Equal(got, key[:]) {
+			t.Errorf("%s: another key, or the error %v", what, err)
+		}
+	}
+}
+
+func TestSecretErrorsNameTheCause(t *testing.T) {
+	key, b64 := sha512.Sum512([]byte("1")), base64.StdEncoding.EncodeToString
+	good := b64(key[:32])
+	for s, want := range map[string]string{
+		b64(key[:48]):                        "has 48 bytes in base64",
+		b64(key[:48]) + "\n" + b64(key[48:]): "has 64 bytes in base64",
+		hex.EncodeToString(key[:16]):         "has 16 bytes in hex",
+		hex.EncodeToString(key[:48]):         "has 48 bytes in hex",
+		hex.EncodeToString(key[:32])[1:]:     "has 63 hex digits, not 64",
+		string(key[:32]):                     "binary",
+		b64([]byte(good + "\n")):             "encoded twice",
+		good[:43]:                            "lacks the '='",
+		good + "\n" + secretA:                "more text after",
+		"export SECRET='" + good + "'":       "a name and '='",
+		"$(openssl rand 32)":                 "not expanded",
+		" \n":                                "is empty",
+		"hunter2!hunter2!":                   "of 16 characters is neither",
+	} {
+		err := CheckSecret(s)
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "want 32 random bytes") || strings.Contains(err.Error(), s[:min(len(s), 8)]) {
+			t.Errorf("error %v, want one with %q and without the secret", err, want)
+		}
 	}
 }
 
