@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"time"
+	"strings"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/typed"
 )
 
 // fromHeader is a header in answers to GET. It says where the value came from.
@@ -55,18 +56,23 @@ func ttlOf(u *url.URL) ([]cluster.SetOption, error) {
 	if err != nil || !given {
 		return nil, err
 	}
-	ttl, err := time.ParseDuration(value)
-	if err != nil || ttl <= 0 {
-		return nil, badRequest(fmt.Sprintf("ttl is %.40q: want a duration above zero, like 30s", value))
+	ttl, fault := parseDuration(typed.Trim(value))
+	if ttl <= 0 {
+		return nil, badRequest(fmt.Sprintf("ttl is %.40q: %swant a duration above zero, like 30s", value, fault))
 	}
 	return []cluster.SetOption{cluster.TTL(ttl)}, nil
 }
 
-// parameter returns a parameter of the query. It may be given only once.
+// parameter returns a parameter of the query. It may be given only once, in upper or lower case.
 func parameter(u *url.URL, name string) (value string, given bool, err error) {
 	query, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
 		return "", false, badRequest("the query is not escaped correctly: " + err.Error())
+	}
+	for other, values := range query {
+		if other != name && strings.EqualFold(other, name) {
+			query[name] = append(query[name], values...)
+		}
 	}
 	if len(query[name]) > 1 {
 		return "", false, badRequest(name + " is given more than once")

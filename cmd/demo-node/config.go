@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/typed"
 )
 
 // config has the values of the flags and environment variables.
@@ -41,7 +42,7 @@ func parseConfig(args []string, env func(string) string) (config, error) {
 	case errors.Is(err, flag.ErrHelp):
 		return config{}, err
 	case err != nil:
-		return config{}, fmt.Errorf("%w: -h lists the flags", err)
+		return config{}, fmt.Errorf("%w: %s-h lists the flags", err, flagHint(err))
 	case fs.NArg() > 0:
 		return config{}, fmt.Errorf("argument %q is not a flag: -h lists the flags", fs.Arg(0))
 	case *version:
@@ -51,7 +52,7 @@ func parseConfig(args []string, env func(string) string) (config, error) {
 	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	for _, o := range options {
 		value, from := fs.Lookup(o.flag).Value.String(), "-"+o.flag
-		if v := env(o.variable()); !given[o.flag] && v != "" {
+		if v := env(o.variable()); !given[o.flag] && v != "" && (typed.Trim(v) != "" || o.defaultValue == "") {
 			value, from = v, o.variable()
 		}
 		if err := o.set(value); err != nil {
@@ -59,7 +60,8 @@ func parseConfig(args []string, env func(string) string) (config, error) {
 		}
 	}
 	c.token = env(tokenVariable)
-	if c.secret = env(secretVariable); c.secret == "" {
+	if c.secret = env(secretVariable); typed.Trim(c.secret) == "" {
+		c.secret = ""
 		return c, nil
 	}
 	if given[secretFlag] {

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/peercache/peercache/internal/typed"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -24,6 +25,9 @@ func (c config) readToken() (string, error) {
 		return "", err
 	}
 	if err := wire.CheckSecret(lines[0]); err != nil {
+		if c.tokenFile == "" {
+			return "", fmt.Errorf("%s: the token %w", tokenVariable, err)
+		}
 		return "", fmt.Errorf("-%s: the token %w", tokenFlag, err)
 	}
 	return lines[0], nil
@@ -51,8 +55,9 @@ func (a *api) admit(r *http.Request) error {
 		}
 		return nil
 	}
-	shown, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-	a1, a2 := sha256.Sum256([]byte(shown)), sha256.Sum256([]byte(a.token))
+	scheme, shown, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	ok := strings.EqualFold(scheme, "Bearer")
+	a1, a2 := sha256.Sum256([]byte(typed.Trim(shown))), sha256.Sum256([]byte(a.token))
 	if !ok || subtle.ConstantTimeCompare(a1[:], a2[:]) != 1 {
 		return &problem{status: http.StatusUnauthorized, Code: "unauthorized", Message: "want the node's token in the header Authorization: Bearer …"}
 	}

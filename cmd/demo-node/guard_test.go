@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -54,6 +55,11 @@ func TestToken(t *testing.T) {
 		if got := ask(t, s, "/v1/members", "node.example", given); got != want {
 			t.Errorf("with a token of %d bytes: %d, want %d", len(given), got, want)
 		}
+	}
+	r := httptest.NewRequest(http.MethodGet, "/v1/members", nil)
+	r.Header.Set("Authorization", "bearer  \uFEFF"+token) // from a file with a byte order mark
+	if err := s.srv.Config.Handler.(*api).admit(r); err != nil {
+		t.Errorf("as a script may send it: %v", err)
 	}
 	for _, path := range []string{"/healthz", "/readyz"} {
 		if got := ask(t, s, path, "node.example", ""); got != 200 {

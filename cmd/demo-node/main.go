@@ -34,7 +34,8 @@
 // # The process
 //
 //   - run.go starts and ends it, and node.go starts the node.
-//   - options.go lists the flags, and config.go reads them.
+//   - options.go lists the flags, config.go reads them, and values.go and units.go parse their values.
+//   - typos.go warns of settings that are probably mistyped.
 //   - watch.go is "demo-node status".
 //   - secrets.go reads the cluster's secrets.
 package main

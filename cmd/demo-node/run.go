@@ -46,6 +46,8 @@ func run(args []string, env func(string) string, stdout, stderr io.Writer, signa
 		return exitUsage
 	}
 	log := cfg.logger(stderr)
+	warnOfVariables(log, os.Environ(), env)
+	cfg.warnOfNames(log)
 	p, err := start(stop, cfg, log)
 	if err != nil {
 		if stop.Err() != nil {
@@ -85,6 +87,7 @@ func untilSignals(signals <-chan os.Signal) (first, second context.Context, end 
 type process struct {
 	node     *cluster.Node
 	secrets  []string // as they were last read
+	unread   string   // why they could not be read the last time; empty if they could
 	server   *http.Server
 	listener net.Listener
 	served   chan error // gets the error with which the server ended
@@ -93,6 +96,9 @@ type process struct {
 
 func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) {
 	secrets, err := cfg.readSecrets()
+	if err == nil {
+		err = cfg.checkSecrets(secrets)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -120,6 +126,9 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 		err = errors.Join(err, p.node.Close())
 	}
 	p.stopHTTP(ctx)
+	if 0 < cfg.Memory && cfg.Memory < 1<<20 {
+		err = fmt.Errorf("%w (-memory counts bytes unless it has a unit, like 512MiB)", err)
+	}
 	return nil, err
 }
 

@@ -24,6 +24,12 @@ func TestReadSecrets(t *testing.T) {
 		"old":     {"new\n old\n\nolder", []string{"new", "old", "older"}, ""},
 		"empty":   {"", nil, "is empty"},
 		"newline": {"\n", nil, "is empty"},
+		"marked":  {"\uFEFFnew\r\n\uFEFFold\r\n", []string{"new", "old"}, ""},
+		"utf-16":  {"\xff\xfen\x00e\x00w\x00\r\x00\n\x00", []string{"new"}, ""},
+		"quoted":  {"\"new\", 'old'", []string{"new", "old"}, ""},
+		"comment": {"# since May\rnew\rold # until June", []string{"new", "old"}, ""},
+		"no text": {"\x81\x00 \x02", nil, "binary data"},
+		"long":    {strings.Repeat("a", maxSecretFile+1), nil, "over the limit of 65536"},
 	} {
 		path := filepath.Join(dir, name)
 		if err := os.WriteFile(path, []byte(c.content), 0o600); err != nil {
@@ -39,6 +45,39 @@ func TestReadSecrets(t *testing.T) {
 	}
 	if got, err := (config{secret: "new old"}).readSecrets(); err != nil || !slices.Equal(got, []string{"new", "old"}) {
 		t.Errorf("from the environment: %q, error %v", got, err)
+	}
+}
+
+// A refused secret gets a message that names the setting and the cause, and not the secret.
+func TestRefusedSecrets(t *testing.T) {
+	good, file := wire.NewSecret(), filepath.Join(t.TempDir(), "secret")
+	long := good[:40] + good[:24]
+	if err := os.WriteFile(file, []byte(good+"\n"+long+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for want, cfg := range map[string]config{
+		file + ": secret 2 of 2 has 48 bytes":          {secretFile: file},
+		"PEERCACHE_SECRET: the secret has 48 bytes":    {secret: long},
+		"PEERCACHE_HTTP_TOKEN: the token has 48 bytes": {token: long},
+		"PEERCACHE_SECRET is the name of a file":       {secret: file},
+		"-secret-file is a secret":                     {secretFile: good},
+	} {
+		cfg.http = "127.0.0.1:0"
+		_, err := start(context.Background(), cfg, slog.New(slog.DiscardHandler))
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), good[:8]) {
+			t.Errorf("error %v, want %q", err, want)
+		}
+	}
+}
+
+func TestUnreadableSecretsAreLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	p := &process{log: slog.New(slog.NewTextHandler(&log, nil))}
+	cfg := config{secretFile: filepath.Join(t.TempDir(), "none")}
+	p.renewSecrets(cfg)
+	p.renewSecrets(cfg)
+	if strings.Count(log.String(), "no such file") != 1 {
+		t.Errorf("log: %s", log.String())
 	}
 }
 

@@ -82,7 +82,10 @@ func readStatus(ctx context.Context, at, token string) (string, error) {
 		return "", err
 	}
 	defer res.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(res.Body, maxStatus))
+	b, err := io.ReadAll(io.LimitReader(res.Body, maxStatus+1))
+	if len(b) > maxStatus {
+		return "", fmt.Errorf("the answer of %s is over the limit of %d bytes", at, maxStatus)
+	}
 	if err == nil && res.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s answered %s: %.200s", at, res.Status, b)
 	}
