@@ -21,6 +21,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/address"
 )
 
 // The defaults and limits of Config.
@@ -62,13 +63,17 @@ type Config struct {
 	// Peer is the host:port for requests of other nodes, TCP. Default: Bind's host and a
 	// free port.
 	Peer string
-	// Advertise is the IP address that other nodes use to reach this one, if it is not the
-	// address that the node listens on. Default: Bind's address, or the host's first
-	// private one if Bind names none.
+	// Advertise is where other nodes reach this one, if that is not where it listens: "ip", or
+	// with ports that are published under other numbers "ip:gossipPort" or
+	// "ip:gossipPort,peerPort", like "10.0.0.7:17946,17947". Ready says if they cannot.
+	//
+	// Default: the address in Bind or Peer. If they name none, it is the address from which the
+	// host reaches the nodes in Join. Without such a node it is that of the default route, but a
+	// private address comes before a public one. A bridge like docker0 comes last.
 	Advertise string
 	// Join names members to join: "host", "host:port", or a DNS name with any number of
 	// addresses. The default port is 7946. The node goes on looking for them as long as it
-	// runs.
+	// runs. Commas and white space separate entries too, and empty ones are ignored.
 	//
 	// An entry that was never found may be a cluster that has missed a Clear. So for the first
 	// 24 hours, or until it is found, every cleared entry leaves 16 bytes in memory for 10 minutes.
@@ -166,18 +171,19 @@ func (c Config) withDefaults() (Config, error) {
 	if len(c.Cluster) > maxClusterName || strings.ContainsFunc(c.Cluster, func(r rune) bool { return !unicode.IsPrint(r) || r == '\uFFFD' }) {
 		return c, fmt.Errorf("cluster: Cluster is %q: it must be printable and have %d bytes at most", c.Cluster, maxClusterName)
 	}
-	c.Bind = cmp.Or(c.Bind, "127.0.0.1:0")
+	c.Join, c.Advertise = address.Split(c.Join), strings.TrimSpace(c.Advertise)
+	c.Bind = cmp.Or(strings.TrimSpace(c.Bind), "127.0.0.1:0")
 	if err := checkAddr("Bind", c.Bind); err != nil {
 		return c, err
 	}
 	host, _, _ := net.SplitHostPort(c.Bind)
-	c.Peer = cmp.Or(c.Peer, net.JoinHostPort(host, "0"))
+	c.Peer = cmp.Or(strings.TrimSpace(c.Peer), net.JoinHostPort(host, "0"))
 	if err := checkAddr("Peer", c.Peer); err != nil {
 		return c, err
 	}
 	if c.Advertise != "" {
-		if _, err := netip.ParseAddr(c.Advertise); err != nil {
-			return c, fmt.Errorf("cluster: Advertise %q is not an IP address", c.Advertise)
+		if _, err := parseAdvertise(c.Advertise); err != nil {
+			return c, err
 		}
 	}
 	if err := c.checkSecret(host); err != nil {
@@ -234,8 +240,9 @@ func (c Config) checkSecret(bindHost string) error {
 			return errors.New("cluster: OldSecrets are given, but no Secret")
 		}
 		peerHost, _, _ := net.SplitHostPort(c.Peer)
+		at, _ := parseAdvertise(c.Advertise)
 		for _, f := range []struct{ name, value, host string }{
-			{"Bind", c.Bind, bindHost}, {"Peer", c.Peer, peerHost}, {"Advertise", c.Advertise, c.Advertise},
+			{"Bind", c.Bind, bindHost}, {"Peer", c.Peer, peerHost}, {"Advertise", c.Advertise, at.gossip.Addr().String()},
 		} {
 			if f.value != "" && !loopback(f.host) {
 				return fmt.Errorf("cluster: %s %q needs a Secret: without one a node may only use loopback, like 127.0.0.1", f.name, f.value)

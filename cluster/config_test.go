@@ -48,7 +48,6 @@ func TestConfigMistakes(t *testing.T) {
 		{"negative join wait", Config{JoinWait: -1}, []string{"JoinWait"}},
 		{"join with a bad port", Config{Join: []string{"10.0.0.1:http!"}}, []string{"Join", "10.0.0.1:http!"}},
 		{"join a URL", Config{Join: []string{"http://10.0.0.1:7946"}}, []string{"Join", `"http://10.0.0.1:7946"`, "want host or host:port"}},
-		{"empty join", Config{Join: []string{""}}, []string{"Join"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			n, err := Start(context.Background(), c.cfg)

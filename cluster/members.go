@@ -70,7 +70,8 @@ func (n *Node) Holders(slot int) []string {
 // Ready returns nil while the node takes its full part. Otherwise it says why not: the node
 // is joining, leaving or closed, its process was stopped a moment ago, or too few members answer for
 // Config.Fence. It may also have found fewer members than Config.MinMembers, or be alone because the
-// others refuse it.
+// others refuse it. Or other nodes cannot reach it at the addresses that it advertises, see
+// Config.Advertise. It takes some seconds to find that out.
 func (n *Node) Ready() error {
 	switch {
 	case n.shut.Load():
@@ -78,7 +79,7 @@ func (n *Node) Ready() error {
 	case n.quit.Load():
 		return errors.New("cluster: leaving")
 	}
-	if err := n.members.NameError(); err != nil {
+	if err := cmp.Or(n.members.NameError(), n.members.AddressError()); err != nil {
 		return err
 	}
 	select {

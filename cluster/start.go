@@ -2,10 +2,8 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
-	"net/netip"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/peers"
@@ -74,20 +72,19 @@ func (n *Node) open(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cluster: Peer %s: %w", n.cfg.Peer, err)
 	}
-	host, err := advertised(n.cfg)
+	at, err := n.cfg.advertised(ctx)
 	if err != nil {
 		_ = ln.Close()
 		return err
 	}
-	_, port, _ := net.SplitHostPort(ln.Addr().String())
-	peer := net.JoinHostPort(host, port)
+	peer := at.peerAddr(ln)
 	n.members.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs("", peer) })
-	if n.listener, err = n.peers.Listen(ln); err != nil {
+	if n.listener, err = n.peers.Listen(ln, n.members.OnAccepted); err != nil {
 		_ = ln.Close()
 		return err
 	}
 	cfg := gossip.Config{
-		Bind: n.cfg.Bind, Advertise: host, Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
+		Bind: n.cfg.Bind, Advertise: at.gossip.String(), Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
 		Transport: n.cfg.transport, Resolver: n.cfg.resolver,
 	}
 	if n.cfg.Secret != "" {
@@ -117,27 +114,4 @@ func (n *Node) join(ctx context.Context) error {
 	n.logServing() // first: a node that leaves says so only after it
 	close(n.joined)
 	return nil
-}
-
-// advertised is the address under which the others reach this node.
-func advertised(cfg Config) (string, error) {
-	if cfg.Advertise != "" {
-		return cfg.Advertise, nil
-	}
-	host, _, _ := net.SplitHostPort(cfg.Bind)
-	if host != "" {
-		if a, err := net.ResolveIPAddr("ip", host); err == nil && !a.IP.IsUnspecified() {
-			return a.String(), nil
-		}
-	}
-	addrs, err := net.InterfaceAddrs()
-	if err != nil {
-		return "", fmt.Errorf("cluster: no address to advertise: %w", err)
-	}
-	for _, a := range addrs {
-		if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().IsPrivate() {
-			return p.Addr().String(), nil
-		}
-	}
-	return "", errors.New("cluster: no private address was found to advertise: set Advertise")
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/peercache/peercache/internal/address"
 )
 
 // The defaults and limits of Config and Broadcast.
@@ -42,12 +44,12 @@ type Config struct {
 	// free for both. Default: "127.0.0.1:0".
 	Bind string
 	// Advertise is the "ip" or "ip:port" at which others reach this node. No port, or port 0,
-	// means the bound one. Default: the address in Bind, or the host's first private one if
-	// Bind names none.
+	// means the bound one. Default: the address in Bind. If Bind names none, it is the address
+	// from which the host reaches the nodes in Join, or else that of its default route.
 	Advertise string
 	// Join names nodes to find: "host", "host:port" or a DNS name with many addresses. The
 	// default port is 7946. The list may contain this node's own address, and names that do
-	// not resolve yet.
+	// not resolve yet. Commas and white space separate entries too, and empty ones are ignored.
 	Join []string
 	// Keys encrypt all traffic. Each has 32 bytes. Two nodes can talk if they have a key in
 	// common. See SetKeys. Default: a key that everybody knows.
@@ -106,7 +108,8 @@ func (c Config) check() (settings, error) {
 	case len(c.Label) > memberlist.LabelMaxSize:
 		return s, fmt.Errorf("gossip: Label of %d bytes is over the limit of %d", len(c.Label), memberlist.LabelMaxSize)
 	}
-	s.Bind = cmp.Or(s.Bind, DefaultBind)
+	s.Bind, s.Advertise = cmp.Or(strings.TrimSpace(s.Bind), DefaultBind), strings.TrimSpace(s.Advertise)
+	s.Join = address.Split(s.Join)
 	s.Logger = cmp.Or(s.Logger, slog.New(slog.DiscardHandler))
 	s.Resolver = cmp.Or[Resolver](s.Resolver, net.DefaultResolver)
 	if s.Foreign == nil {
@@ -116,7 +119,7 @@ func (c Config) check() (settings, error) {
 	if s.identity, err = newIdentity(s.Config); err != nil {
 		return s, err
 	}
-	for _, j := range c.Join {
+	for _, j := range s.Join {
 		seed, err := parseEntry(j)
 		if err != nil {
 			return s, err

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/hashicorp/go-sockaddr"
 	"github.com/hashicorp/memberlist"
+
+	"github.com/peercache/peercache/internal/address"
 )
 
 func TestStartRefuses(t *testing.T) {
@@ -30,7 +31,6 @@ func TestStartRefuses(t *testing.T) {
 		"Label of 256 bytes":                      {ID: "a", Label: strings.Repeat("x", 256)},
 		"key 2 has 16 bytes":                      {ID: "a", Keys: [][]byte{key(1), key(2)[:16]}},
 		`Join entry "x:y"`:                        {ID: "a", Join: []string{"ok", "x:y"}},
-		`Join entry ""`:                           {ID: "a", Join: []string{""}},
 		`Bind nonsense: `:                         {ID: "a", Bind: "nonsense"},
 		`99999: invalid port`:                     {ID: "a", Bind: "127.0.0.1:99999"},
 		`Advertise "host" is not the IP address`:  {ID: "a", Advertise: "host"},
@@ -102,13 +102,19 @@ func TestAdvertisePort(t *testing.T) {
 	}
 }
 
-func TestAdvertisePrivateAddress(t *testing.T) {
+func TestAdvertiseChosenAddress(t *testing.T) {
 	a, err := tryStart(t, Config{ID: "a", Bind: "0.0.0.0:0"})
-	if private, _ := sockaddr.GetPrivateIP(); (private == "") != (err != nil) {
-		t.Errorf("the private address is %q, and Start returns %v", private, err)
-	} else if err == nil && !strings.Contains(a.Addr(), private) {
-		t.Errorf("it is at %s, want %s", a.Addr(), private)
+	if chosen, none := address.Choose(t.Context(), nil, nil); (none != nil) != (err != nil) {
+		t.Errorf("the host's address is %v, and Start returns %v", chosen, err)
+	} else if err == nil && netip.MustParseAddrPort(a.Addr()).Addr() != chosen {
+		t.Errorf("it is at %s, want %s", a.Addr(), chosen)
 	}
+}
+
+func TestSettingsAsPeopleWriteThem(t *testing.T) {
+	a, b := start(t, Config{ID: "a"}), start(t, Config{ID: "b"})
+	c := start(t, Config{ID: "c", Bind: " 127.0.0.1:0\n", Advertise: "127.0.0.1 ", Join: []string{"", " " + a.Addr() + ", " + b.Addr() + ","}})
+	meet(t, a, b, c)
 }
 
 func TestParseEntry(t *testing.T) {

@@ -24,6 +24,7 @@
 //   - keys.go encrypts packets, and proves at the start of a stream that both ends have the same
 //     key.
 //   - check.go refuses what memberlist would not have written.
+//   - reach.go notices whether members reach this node, and whether UDP is blocked.
 //   - log.go passes on memberlist's log lines, and limits those that strangers can cause.
 //
 // # Strangers

@@ -12,16 +12,29 @@ import (
 // logWriter passes the lines of memberlist's *log.Logger, such as "[WARN] memberlist: …", to
 // a slog.Logger. A stranger can cause a line with each packet, so only one line of each kind is
 // logged in ten seconds.
-type logWriter struct{ log, hourly *slog.Logger }
+type logWriter struct {
+	log, hourly *slog.Logger
+	udp         udpWatch
+}
 
 func newLogWriter(log *slog.Logger) *logWriter {
-	return &logWriter{log: quietlog.New(log, 1, kindOf), hourly: quietlog.Hourly(log)}
+	w := &logWriter{log: quietlog.New(log, 1, kindOf), hourly: quietlog.Hourly(log)}
+	w.udp.warn = func(member string) {
+		log.Warn("gossip: a member answers by TCP but not by UDP, so failures are noticed late: "+
+			"open the port of Bind for UDP on both nodes, and check their Advertise", "member", member)
+	}
+	return w
 }
+
+// noEncryption is memberlist's warning of a public address. It is false: keys.go encrypts all traffic.
+const noEncryption = "gossip: Binding to public address without encryption!"
 
 // Write takes one line.
 func (w *logWriter) Write(line []byte) (int, error) {
-	level, msg := parseLine(string(line))
-	w.log.Log(context.Background(), level, msg)
+	if level, msg := parseLine(string(line)); msg != noEncryption {
+		w.udp.read(msg)
+		w.log.Log(context.Background(), level, msg)
+	}
 	return len(line), nil
 }
 

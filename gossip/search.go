@@ -10,9 +10,12 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/peercache/peercache/internal/address"
 )
 
 // The search pauses between two rounds. Each pause is twice as long as the one before, and is
@@ -98,7 +101,7 @@ func (g *Gossip) try(addr string) {
 	var err error
 	switch {
 	case addr == g.addr:
-		err = errSelf
+		err = g.tryOwn()
 	case slices.ContainsFunc(g.Members(), func(m Member) bool { return m.Addr == addr }):
 	case onLoopback(g.addr) && !onLoopback(addr):
 		err = ErrLoopback
@@ -156,15 +159,25 @@ func (g *Gossip) Refresh() <-chan error {
 // may lead to other nodes too.
 var errLoop error = &dialError{errors.New("it leads back to this node")}
 
-// owns reports whether addr is this node's own.
+// owns reports whether addr is this node's own. Its port may be the advertised or the bound one.
 func (g *Gossip) owns(addr string) bool {
 	a, err := netip.ParseAddrPort(addr)
-	ifs, _ := net.InterfaceAddrs()
-	_, port, _ := net.SplitHostPort(g.addr)
-	return err == nil && strconv.Itoa(int(a.Port())) == port && slices.ContainsFunc(ifs, func(i net.Addr) bool {
-		p, err := netip.ParsePrefix(i.String())
-		return err == nil && p.Addr() == a.Addr()
-	})
+	port := ":" + strconv.Itoa(int(a.Port()))
+	return err == nil && (strings.HasSuffix(g.addr, port) || strings.HasSuffix(g.cfg.Bind, port)) && address.IsOwn(a.Addr())
+}
+
+// tryOwn returns errSelf for the address that this node advertises, unless another node answers
+// there. That happens if Advertise was copied from the settings of a seed. An address that this
+// host does not have is therefore dialed. Many NATs do not lead back, so silence proves nothing.
+func (g *Gossip) tryOwn() error {
+	host := g.cfg.advertise.Addr()
+	if !host.IsValid() || address.IsOwn(host) || strings.HasPrefix(g.cfg.Bind, net.JoinHostPort(host.String(), "")) {
+		return errSelf
+	}
+	if err := g.ask(g.addr); err == nil || isStranger(err) {
+		return err
+	}
+	return errSelf
 }
 
 func onLoopback(addr string) bool {

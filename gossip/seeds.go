@@ -7,6 +7,8 @@ import (
 	"net"
 	"slices"
 	"syscall"
+
+	"github.com/peercache/peercache/internal/address"
 )
 
 // Seed is the outcome of the last attempt to reach one address of an entry of Config.Join.
@@ -139,7 +141,7 @@ func inWords(err error) error {
 		return errors.New("it did not accept the connection in time")
 	case late:
 		return errors.New("it accepted the connection but did not answer in time" + whichPort)
-	case !dialing && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)):
+	case !dialing && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || address.IsErrno(err, syscall.ECONNRESET) || address.IsErrno(err, syscall.EPIPE)):
 		return errors.New("it accepted the connection and closed it without an answer" + whichPort)
 	case errors.As(err, &number):
 		return number

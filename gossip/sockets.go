@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/go-sockaddr"
 	"github.com/hashicorp/memberlist"
 )
 
@@ -36,8 +35,9 @@ type sockets struct {
 	buf       [longestPacket]byte // for read
 }
 
-// newSockets opens sockets at a host:port. See Config.Advertise for advertise.
-func newSockets(ctx context.Context, bind string, advertise netip.AddrPort, warn func(error)) (*sockets, error) {
+// newSockets opens sockets at a host:port. See Config.Advertise for advertise. choose returns
+// the host to advertise if neither names one.
+func newSockets(ctx context.Context, bind string, advertise netip.AddrPort, choose func() (netip.Addr, error), warn func(error)) (*sockets, error) {
 	var tcp net.Listener
 	var udp *net.UDPConn
 	for try := 1; udp == nil; try++ {
@@ -57,10 +57,12 @@ func newSockets(ctx context.Context, bind string, advertise netip.AddrPort, warn
 	bound := tcp.Addr().(*net.TCPAddr).AddrPort()
 	host, port := cmp.Or(advertise.Addr(), bound.Addr()), cmp.Or(advertise.Port(), bound.Port())
 	if host.IsUnspecified() {
-		private, _ := sockaddr.GetPrivateIP()
-		host, _ = netip.ParseAddr(private) // invalid if there is none
+		var err error
+		if host, err = choose(); err != nil {
+			return nil, errors.Join(err, tcp.Close(), udp.Close())
+		}
 	}
-	if !host.IsValid() || host.Zone() != "" {
+	if host.Zone() != "" {
 		return nil, errors.Join(errors.New("it names no single host: set Advertise"), tcp.Close(), udp.Close())
 	}
 	s := &sockets{ctx: ctx, tcp: tcp, udp: udp, advertise: netip.AddrPortFrom(host, port), packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}

@@ -167,7 +167,7 @@ func TestForeignMember(t *testing.T) {
 	c := tune()
 	c.Name, c.BindAddr, c.BindPort, c.AdvertisePort = "foreign", "127.0.0.1", 0, 0
 	c.LogOutput, c.Delegate = io.Discard, talkative{}
-	below, err := newSockets(t.Context(), DefaultBind, netip.AddrPort{}, func(error) {})
+	below, err := newSockets(t.Context(), DefaultBind, netip.AddrPort{}, nil, func(error) {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,6 +52,9 @@ func (s *stream) receive() error {
 	}
 	if err == nil {
 		s.msg = bytes.NewReader(msg)
+		if msg[0] == msgPing { // probes go to the advertised address
+			s.t.reached.Store(true)
+		}
 	}
 	return err
 }

@@ -30,7 +30,8 @@ type transport struct {
 	memberlist.Transport // the network
 	warn                 func(error)
 	id                   atomic.Pointer[identity]
-	asks                 sync.Map // address -> error, see ask
+	asks                 sync.Map    // address -> error, see ask
+	reached              atomic.Bool // see Gossip.Reached
 
 	*life    // each stream is a use, also while it is dialed
 	packets  chan *memberlist.Packet
@@ -114,6 +115,7 @@ func (t *transport) takePacket(p *memberlist.Packet) {
 	}
 	switch {
 	case err == nil:
+		t.reached.Store(true)
 		select {
 		case t.packets <- p:
 		case <-t.ctx.Done():

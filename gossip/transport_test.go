@@ -216,7 +216,7 @@ func TestAnnouncementsCostNothing(t *testing.T) {
 // A stranger's packet takes little more memory than its own length.
 func TestPacketsOfStrangersCostLittle(t *testing.T) {
 	const packets = 5000
-	below, err := newSockets(t.Context(), DefaultBind, netip.AddrPort{}, func(err error) { t.Error(err) })
+	below, err := newSockets(t.Context(), DefaultBind, netip.AddrPort{}, nil, func(err error) { t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,6 +28,7 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
 	m.spreadState()
 	m.Tasks.Go(m.watch)
+	m.Tasks.Go(m.watchReach)
 	return nil
 }
 
@@ -60,6 +61,7 @@ func (m *Members) hear(e gossip.Event) {
 		return
 	}
 	rec.Gossip = e.Member.Addr
+	m.noteRecord(&rec)
 	// Anybody can say that a member has left: only the record is signed.
 	if e.Kind == gossip.Failed || e.Kind == gossip.Left && rec.State != roster.Left {
 		m.confirmDead(rec.ID)
@@ -78,7 +80,9 @@ func (m *Members) OnGossipState(b []byte) {
 		return
 	}
 	m.Caches.MergeAll(gens)
-	m.compareOpened(&d)
+	member := d.String()
+	m.noteExchange(member)
+	m.compareOpened(member, &d)
 }
 
 // spreadState puts this node's record into its gossip metadata. One caller does so at a time,

@@ -18,6 +18,7 @@
 //   - exchange.go swaps lists of members with a node whose table differs.
 //   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
 //   - confirm.go dials a member that seems dead, before the roster drops it.
+//   - reach.go finds out whether the others reach this node at the addresses that it advertises.
 //   - settings.go and opened.go log the settings that differ between members.
 //
 // # Keeping the authority
@@ -93,6 +94,7 @@ type Members struct {
 	wantsVersion atomic.Bool           // see WantVersion
 	nameTaken    atomic.Pointer[error] // see NameError
 	logged       loggedOnce
+	reach        reach
 	spreading    chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed      chan struct{} // see progress
 	nextTick     time.Duration // only Tick uses it
@@ -102,6 +104,7 @@ type Members struct {
 func New(cfg Config) *Members {
 	self := roster.Record{Speaks: codec.Protocol, ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Near: cfg.NearTTL, Settings: cfg.Settings}
 	m := &Members{Config: cfg, roster: roster.New(self, cfg.Seeks), changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
+	m.reach.witnesses = make(map[string]*witness)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))
 	return m
 }

@@ -27,8 +27,7 @@ func (m *Members) gossipState() []byte {
 }
 
 // compareOpened reads how a neighbour has opened its caches.
-func (m *Members) compareOpened(d *codec.Decoder) {
-	member := d.String()
+func (m *Members) compareOpened(member string, d *codec.Decoder) {
 	for range codec.MaxCaches { // nobody has more
 		if !d.More() {
 			break

@@ -88,6 +88,9 @@ func (m *Members) notJoined(ctx context.Context) error {
 			why = append(why, fmt.Sprintf("%s (%s): %v", p.Name, p.Addr, err))
 		}
 	}
+	if err := m.AddressError(); err != nil {
+		why = []string{strings.TrimPrefix(err.Error(), "cluster: ")}
+	}
 	text := "cluster: the node cannot join: " + strings.Join(why, "; ")
 	if err := context.Cause(ctx); err != nil {
 		return fmt.Errorf("%s: %w", text, err)

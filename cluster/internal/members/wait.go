@@ -37,6 +37,7 @@ func (m *Members) progress() {
 
 // OnConnected is told when a member has a connection.
 func (m *Members) OnConnected(p *peers.Peer) {
+	m.witness(p.Name, func(w *witness, _ time.Duration) { w.weReached = true })
 	m.progress()
 	m.pings(p)
 }

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/peercache/peercache/internal/address"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -21,7 +22,7 @@ var ErrReplaced = errors.New("cluster: another node answers at the member's addr
 
 // Refused reports whether the other side has refused a dial. A full backlog, a lack of
 // local ports, a reset and silence are no refusals.
-func Refused(err error) bool { return unconnected(err) && errors.Is(err, syscall.ECONNREFUSED) }
+func Refused(err error) bool { return unconnected(err) && address.IsErrno(err, syscall.ECONNREFUSED) }
 
 // slowHandshake reports whether a dial timed out after TCP had connected.
 func slowHandshake(err error) bool {

@@ -49,6 +49,13 @@ func SenderOf(hello []byte) protocol.Member {
 	return d.Member()
 }
 
+// nameOf reads a peer's name from its hello.
+func nameOf(hello []byte) string {
+	d := codec.NewDecoder(hello)
+	_, _, name := d.Member(), d.String(), d.String()
+	return name
+}
+
 // Accept returns an error for the hello of a peer that is not of this cluster.
 func (s *Peers) Accept(hello []byte, identity ed25519.PublicKey) error {
 	d := codec.NewDecoder(hello)

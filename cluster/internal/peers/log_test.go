@@ -38,7 +38,7 @@ func TestOutageIsLoggedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, err := New(Config{ID: 2, Name: "n2", Serve: func(*wire.Conn, wire.Request) {}}).Listen(ln)
+	server, err := New(Config{ID: 2, Name: "n2", Serve: func(*wire.Conn, wire.Request) {}}).Listen(ln, func(string) {})
 	if err != nil {
 		t.Fatal(err)
 	}

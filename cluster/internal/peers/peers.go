@@ -11,6 +11,7 @@ package peers
 
 import (
 	"context"
+	"crypto/ed25519"
 	"log/slog"
 	"net"
 	"sync/atomic"
@@ -84,9 +85,17 @@ func New(cfg Config) *Peers {
 	return s
 }
 
-// Listen accepts the connections of other nodes.
-func (s *Peers) Listen(ln net.Listener) (*wire.Server, error) {
-	return wire.Serve(ln, s.wire, s.cfg.Serve)
+// Listen accepts the connections of other nodes. accepted gets the name of each node that connects.
+func (s *Peers) Listen(ln net.Listener, accepted func(name string)) (*wire.Server, error) {
+	set := s.wire
+	set.Accept = func(hello []byte, identity ed25519.PublicKey) error {
+		err := s.Accept(hello, identity)
+		if err == nil {
+			accepted(nameOf(hello))
+		}
+		return err
+	}
+	return wire.Serve(ln, set, s.cfg.Serve)
 }
 
 // Credentials returns this node's keys, or nil without a secret.

@@ -1,0 +1,174 @@
+// Package address finds the address that a node advertises, reads lists of addresses as people
+// write them, and knows the socket errors of each system.
+package address
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// A Resolver finds the addresses of a name. *net.Resolver is one.
+type Resolver interface {
+	LookupNetIP(ctx context.Context, network, host string) ([]netip.Addr, error)
+}
+
+const resolveFor = 2 * time.Second
+
+// Choose returns the address of this host that other nodes are most likely to reach. join has the
+// entries of Config.Join. Apart from looking up their names, it sends no packet.
+func Choose(ctx context.Context, r Resolver, join []string) (netip.Addr, error) {
+	own, err := interfaces()
+	if err != nil {
+		return netip.Addr{}, fmt.Errorf("no address to advertise: set Advertise: %w", err)
+	}
+	return host{own, sourceFor}.choose(resolve(ctx, r, join))
+}
+
+// host is what the choice needs to know about this machine.
+type host struct {
+	own []local
+	// source returns the address that the host sends from. It is invalid if there is no route.
+	source func(to netip.Addr) netip.Addr
+}
+
+// local is an address of an interface that is up.
+type local struct {
+	addr netip.Addr
+	// internal: the interface serves this host's containers or virtual machines. Other hosts
+	// often have the same address.
+	internal bool
+}
+
+// elsewhere are addresses that only a default route leads to. They are reserved for documentation.
+var elsewhere = []netip.Addr{netip.MustParseAddr("203.0.113.254"), netip.MustParseAddr("2001:db8:ffff::fe")}
+
+// choose prefers, in this order:
+//
+//  1. the source address of the route to a seed on another host;
+//  2. an own address that is a seed, because the other nodes probably have the same seeds;
+//  3. the source address of the default route, if it is private;
+//  4. another private address, because a firewall usually keeps a cluster off the public one;
+//  5. the source address of the default route;
+//  6. any other address.
+//
+// An address of an internal interface is taken only for a seed behind it, or if there is no other.
+func (h host) choose(seeds []netip.Addr) (netip.Addr, error) {
+	var toSeeds, named, byDefault, all []netip.Addr
+	for _, l := range h.own {
+		all = append(all, l.addr)
+	}
+	for _, s := range seeds {
+		if slices.Contains(all, s) {
+			named = append(named, s)
+		} else if from := h.source(s); from.IsGlobalUnicast() || from.Is4() && from.IsLinkLocalUnicast() && s.IsLinkLocalUnicast() {
+			toSeeds = append(toSeeds, from)
+		}
+	}
+	if len(toSeeds) > 0 {
+		return toSeeds[max(slices.IndexFunc(toSeeds, h.external), 0)], nil
+	}
+	for _, to := range elsewhere {
+		byDefault = append(byDefault, h.source(to))
+	}
+	public := func(a netip.Addr) bool { return !a.IsPrivate() }
+	rest := slices.Concat(byDefault, all)
+	slices.SortStableFunc(rest, func(a, b netip.Addr) int { return falseFirst(public(a), public(b)) })
+	list := slices.DeleteFunc(slices.Concat(named, rest), func(a netip.Addr) bool { return !a.IsGlobalUnicast() })
+	if len(list) == 0 {
+		return netip.Addr{}, errors.New("no address to advertise: this host has only loopback and link-local ones: set Advertise")
+	}
+	return list[max(slices.IndexFunc(list, h.external), 0)], nil
+}
+
+func (h host) external(a netip.Addr) bool { return !slices.Contains(h.own, local{a, true}) }
+
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}
+
+// internalNames are how the names of internal interfaces begin.
+var internalNames = []string{
+	"docker", "br-", "podman", "cni", "nerdctl", "virbr", "lxcbr", "lxdbr", "incusbr", "vboxnet", "vmnet", "bridge1",
+	"flannel", "cilium_", "tunl", "vxlan.calico", "weave", "kube-", "nodelocaldns", "vEthernet (WSL", "vEthernet (Default", "vEthernet (nat",
+}
+
+// interfaces lists the addresses of the interfaces that are up, IPv4 first.
+func interfaces() ([]local, error) {
+	all, err := net.Interfaces()
+	if err != nil {
+		return nil, err
+	}
+	var list []local
+	for _, i := range all {
+		addrs, err := i.Addrs()
+		if err != nil || i.Flags&net.FlagUp == 0 { // an interface may be gone by now
+			continue
+		}
+		internal := i.Flags&net.FlagLoopback != 0 ||
+			slices.ContainsFunc(internalNames, func(start string) bool { return strings.HasPrefix(i.Name, start) })
+		for _, a := range addrs {
+			if p, err := netip.ParsePrefix(a.String()); err == nil {
+				list = append(list, local{p.Addr(), internal})
+			}
+		}
+	}
+	slices.SortStableFunc(list, func(a, b local) int { return falseFirst(a.addr.Is6(), b.addr.Is6()) })
+	return list, nil
+}
+
+// sourceFor asks the routing table. To connect a UDP socket sends no packet.
+func sourceFor(to netip.Addr) netip.Addr {
+	const anyPort = 7946
+	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, anyPort)))
+	if err != nil {
+		return netip.Addr{}
+	}
+	defer c.Close()
+	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+}
+
+// resolve returns the addresses of the entries, IPv4 first. It leaves out a name that has none yet.
+func resolve(ctx context.Context, r Resolver, join []string) []netip.Addr {
+	ctx, cancel := context.WithTimeout(ctx, resolveFor)
+	defer cancel()
+	found := make([][]netip.Addr, len(join))
+	var lookups sync.WaitGroup
+	for i, entry := range join {
+		name, _, err := net.SplitHostPort(entry)
+		if err != nil {
+			name = strings.Trim(entry, "[]")
+		}
+		if a, err := netip.ParseAddr(name); err == nil {
+			found[i] = []netip.Addr{a}
+			continue
+		}
+		lookups.Go(func() { found[i], _ = cmp.Or[Resolver](r, net.DefaultResolver).LookupNetIP(ctx, "ip", name) }) // ends with ctx
+	}
+	lookups.Wait()
+	list := slices.Concat(found...)
+	for i := range list {
+		list[i] = list[i].Unmap()
+	}
+	slices.SortStableFunc(list, func(a, b netip.Addr) int { return falseFirst(a.Is6(), b.Is6()) })
+	return list
+}
+
+// IsOwn reports whether an interface of this host has the address.
+func IsOwn(a netip.Addr) bool {
+	own, _ := interfaces()
+	return slices.ContainsFunc(own, func(l local) bool { return l.addr == a })
+}
