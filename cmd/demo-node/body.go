@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -24,8 +25,11 @@ func (r *request) body(limit int) ([]byte, error) {
 	}
 	var b []byte
 	var err error
-	if r.ContentLength <= int64(limit) {
+	if r.ContentLength < 0 {
 		b, err = io.ReadAll(io.LimitReader(r.Body, int64(limit)+1))
+	} else if r.ContentLength <= int64(limit) {
+		b = make([]byte, n) // ReadAll would allocate several times as much
+		_, err = io.ReadFull(r.Body, b)
 	}
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
@@ -38,4 +42,13 @@ func (r *request) body(limit int) ([]byte, error) {
 		_, _ = io.CopyN(io.Discard, r.Body, drainLimit)
 	}
 	return nil, tooLarge(fmt.Sprintf("the body is over the limit of %d bytes", limit))
+}
+
+// jsonBody is body without a byte order mark, which RFC 8259 lets a parser ignore.
+func (r *request) jsonBody(limit int) ([]byte, error) {
+	b, err := r.body(limit)
+	if bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff")) {
+		return nil, badRequest("the body is UTF-16, not UTF-8")
+	}
+	return bytes.TrimPrefix(b, []byte("\uFEFF")), err
 }

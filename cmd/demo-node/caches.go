@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/session"
 )
 
 // fromHeader is a header in answers to GET. It says where the value came from.
@@ -44,6 +46,9 @@ func (a *api) put(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	body, err := r.body(cluster.DefaultMaxValue)
+	if err == nil && r.args[0] == session.DefaultName { // a read of the session would decode it
+		_, err = sessionCost(body)
+	}
 	if err != nil {
 		return err
 	}
@@ -87,6 +92,10 @@ func (a *api) get(w http.ResponseWriter, r *request) error {
 	}
 	return answerItem(w, r, "application/octet-stream", func() ([]byte, string, error) {
 		item, err := c.Read(r.Context(), r.args[1])
+		if errors.Is(err, cluster.ErrNotFound) && errors.Is(err, cluster.ErrUnavailable) {
+			// Without a quorum a read is a miss. That of a session is an error, because a miss would hide a logout.
+			err = &problem{status: http.StatusNotFound, Code: "not_found", Message: err.Error(), InDoubt: true}
+		}
 		return item.Value, item.Source.String(), err
 	})
 }

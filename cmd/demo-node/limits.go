@@ -66,7 +66,8 @@ func (c *conns) close() {
 
 const (
 	// maxInFlight is the most memory for requests and answers in progress, in bytes. Half of it
-	// is for answers only. Otherwise bodies could take all of it, and then wait for room for their answers.
+	// is for answers and decoded sessions only. Otherwise bodies could take all of it, and then wait for
+	// room for their answers.
 	maxInFlight = 128 << 20
 	// shareTimeout is how long a request waits for its share of that.
 	shareTimeout = 20 * time.Second

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/peercache/peercache/cluster"
@@ -21,7 +22,7 @@ const (
 
 // getMany answers with the values of all keys that are found. It writes them in batches.
 func (a *api) getMany(w http.ResponseWriter, r *request) error {
-	body, err := r.body(maxListBody)
+	body, err := r.jsonBody(maxListBody)
 	if err != nil {
 		return err
 	}
@@ -84,34 +85,62 @@ func (o *object) add(key string, value []byte) {
 
 var errKeys = badRequest(`the body is no list of keys: want a JSON list of keys, like ["a","b"]`)
 
-// parseKeys reads a JSON list of keys. It refuses half of a surrogate pair, which JSON can
-// write: the decoder replaces it, so it would become another key.
+// parseKeys reads a JSON list of keys. It counts them before it keeps any.
 func parseKeys(body []byte) ([]string, error) {
-	var raw []json.RawMessage
-	if !utf8.Valid(body) || json.Unmarshal(body, &raw) != nil || raw == nil {
+	var count []skipped
+	if !utf8.Valid(body) || json.Unmarshal(body, &count) != nil || count == nil {
 		return nil, errKeys
 	}
-	if len(raw) > maxListKeys {
-		return nil, tooLarge(fmt.Sprintf("a list of %d keys is over the limit of %d", len(raw), maxListKeys))
+	if len(count) > maxListKeys {
+		return nil, tooLarge(fmt.Sprintf("a list of %d keys is over the limit of %d", len(count), maxListKeys))
 	}
-	keys := make([]string, len(raw))
-	for i, b := range raw {
-		if b[0] != '"' || json.Unmarshal(b, &keys[i]) != nil {
-			return nil, errKeys
-		}
-		if replaced(b, keys[i]) {
+	list := make([]listKey, 0, len(count))
+	if json.Unmarshal(body, &list) != nil {
+		return nil, errKeys
+	}
+	keys := make([]string, len(list))
+	for i, k := range list {
+		switch keys[i] = k.text; {
+		case k.long:
+			return nil, tooLarge(fmt.Sprintf("key %d of the list is over the limit of %d bytes", i+1, cluster.MaxKey))
+		case k.replaced:
 			return nil, badRequest(fmt.Sprintf("key %d of the list is not valid text", i+1))
-		}
-		if keys[i] == "" {
+		case k.text == "":
 			return nil, badRequest("the key is empty")
 		}
 	}
 	return keys, nil
 }
 
+// skipped is any JSON value. A list of them takes no memory.
+type skipped struct{}
+
+func (*skipped) UnmarshalJSON([]byte) error { return nil }
+
+// listKey is a key of a list.
+type listKey struct {
+	text string
+	long bool // it is over the limit
+	// replaced says that it has half of a surrogate pair, which JSON can write. The decoder replaces
+	// that, so it would become another key.
+	replaced bool
+}
+
+func (k *listKey) UnmarshalJSON(b []byte) error {
+	if b[0] != '"' {
+		return errKeys
+	}
+	if k.long = len(b) > 6*cluster.MaxKey+2; k.long { // a byte may take six in JSON
+		return nil
+	}
+	err := json.Unmarshal(b, &k.text)
+	k.long, k.replaced = len(k.text) > cluster.MaxKey, replaced(b, k.text)
+	return err
+}
+
 // replaced reports whether the decoder put U+FFFD in the place of something else.
 func replaced(raw []byte, decoded string) bool {
 	const r = "\uFFFD"
-	return bytes.Count([]byte(decoded), []byte(r)) >
-		bytes.Count(raw, []byte(r))+bytes.Count(bytes.ToLower(raw), []byte(`\ufffd`))
+	count := strings.Count(decoded, r)
+	return count > 0 && count > bytes.Count(raw, []byte(r))+bytes.Count(bytes.ToLower(raw), []byte(`\ufffd`))
 }

@@ -18,6 +18,8 @@ type problem struct {
 	Code    string   `json:"code"`
 	Message string   `json:"error"`
 	Members []string `json:"members,omitempty"` // that have not confirmed a change
+	// InDoubt says that the node cannot be sure of a "deleted" or a "not_found".
+	InDoubt bool `json:"in_doubt,omitempty"`
 }
 
 func (p *problem) Error() string { return p.Message }
@@ -42,7 +44,7 @@ var kinds = []struct {
 	code    string
 	message string // empty: that of the error
 }{
-	{cluster.ErrNotFound, http.StatusNotFound, "not_found", "it is not in the cache"},
+	{cluster.ErrMaybeDeleted, http.StatusConflict, "deleted", ""},
 	{cluster.ErrDeleted, http.StatusConflict, "deleted", "it was deleted a short time ago"},
 	{session.ErrInvalid, http.StatusBadRequest, "bad_request", ""},
 	{cluster.ErrTooLarge, http.StatusRequestEntityTooLarge, "too_large", ""},
@@ -51,6 +53,7 @@ var kinds = []struct {
 	{context.DeadlineExceeded, http.StatusGatewayTimeout, "timeout", ""},
 	{cluster.ErrTooManyCaches, http.StatusServiceUnavailable, "too_many_caches", ""},
 	{cluster.ErrUnavailable, http.StatusServiceUnavailable, "unavailable", ""},
+	{cluster.ErrNotFound, http.StatusNotFound, "not_found", "it is not in the cache"}, // last: without a quorum it is unavailable too
 }
 
 // problemOf returns the answer for an error.
@@ -61,14 +64,14 @@ func problemOf(err error) *problem {
 	}
 	var partial *cluster.PartialError
 	if errors.As(err, &partial) {
-		return &problem{http.StatusServiceUnavailable, "partial", err.Error(), partial.Members}
+		return &problem{status: http.StatusServiceUnavailable, Code: "partial", Message: err.Error(), Members: partial.Members}
 	}
 	for _, k := range kinds {
 		if errors.Is(err, k.err) {
-			return &problem{k.status, k.code, cmp.Or(k.message, err.Error()), nil}
+			return &problem{status: k.status, Code: k.code, Message: cmp.Or(k.message, err.Error()), InDoubt: k.err == cluster.ErrMaybeDeleted}
 		}
 	}
-	return &problem{http.StatusInternalServerError, "internal", err.Error(), nil}
+	return &problem{status: http.StatusInternalServerError, Code: "internal", Message: err.Error()}
 }
 
 // fail answers with an error, and logs it if the node is to blame.

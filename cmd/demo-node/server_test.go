@@ -40,12 +40,17 @@ type testNode struct {
 
 func startTestNode(t testing.TB, name string, join ...*testNode) *testNode {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	defer cancel()
 	cfg := cluster.Config{Name: name, NearTTL: cluster.MaxNearTTL, RequestTimeout: 20 * time.Second}
 	for _, s := range join {
 		cfg.Join = append(cfg.Join, s.node.GossipAddr())
 	}
+	return startTestNodeWith(t, cfg)
+}
+
+func startTestNodeWith(t testing.TB, cfg cluster.Config) *testNode {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
 	n, err := cluster.Start(ctx, cfg)
 	if err != nil {
 		t.Fatal(err)

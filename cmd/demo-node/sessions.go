@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/peercache/peercache/cluster"
@@ -9,7 +10,14 @@ import (
 )
 
 func (a *api) putSession(w http.ResponseWriter, r *request) error {
-	body, err := r.body(cluster.DefaultMaxValue)
+	body, err := r.jsonBody(cluster.DefaultMaxValue)
+	if err != nil {
+		return err
+	}
+	cost, err := sessionCost(body)
+	if err == nil {
+		err = r.out.take(r.Context(), cost)
+	}
 	if err != nil {
 		return err
 	}
@@ -18,6 +26,36 @@ func (a *api) putSession(w http.ResponseWriter, r *request) error {
 		return err
 	}
 	return done(w, a.sessions.Store(r.Context(), s)) // not Set, which hides failures of the cache
+}
+
+// The memory that decoding a session takes, in bytes: for each byte of its JSON, for each member or
+// element, and for each object.
+const (
+	byteCost   = 8
+	valueCost  = 96
+	objectCost = 1024
+)
+
+// sessionCost estimates the memory that decoding a session takes. It returns an error if that is more
+// than all answers may have. No shop writes such a session: it has tens of thousands of empty objects.
+func sessionCost(doc []byte) (int, error) {
+	cost, quoted := byteCost*len(doc), false
+	for i := 0; i < len(doc); i++ {
+		switch c := doc[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case c == ',' && !quoted:
+			cost += valueCost
+		case c == '{' && !quoted:
+			cost += objectCost
+		}
+	}
+	if cost > maxInFlight/2 {
+		return 0, tooLarge(fmt.Sprintf("the session has too many objects: decoding it takes about %d MiB, which is over the limit of %d MiB", cost>>20, maxInFlight/2>>20))
+	}
+	return cost, nil
 }
 
 func (a *api) getSession(w http.ResponseWriter, r *request) error {

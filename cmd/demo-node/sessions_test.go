@@ -28,6 +28,7 @@ func FuzzPutSession(f *testing.F) {
 			}
 			return
 		}
+		doc = bytes.TrimPrefix(doc, []byte("\uFEFF"))
 		var s struct {
 			Token string `json:"token"`
 		}

@@ -1,6 +1,11 @@
 package main
 
-import "net/http"
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/peercache/peercache/cluster"
+)
 
 // show returns a handler that answers with what f returns: with its JSON, or as it answers itself.
 func show(f func(*api) any) handler {
@@ -35,6 +40,9 @@ func (a *api) where(w http.ResponseWriter, r *request) error {
 			return badRequest(name + " is not given: want /v1/where?cache=…&key=…")
 		}
 		args[i] = value
+	}
+	if len(args[1]) > cluster.MaxKey {
+		return tooLarge(fmt.Sprintf("a key of %d bytes is over the limit of %d", len(args[1]), cluster.MaxKey))
 	}
 	answer(w, http.StatusOK, a.node.Where(args[0], args[1]))
 	return nil
