@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,10 +40,13 @@ func TestBrowser(t *testing.T) {
 	b.Await(30*time.Second, `/^[1-9].* answers/.test(document.querySelector('#freshness .text').innerText)`)
 	deleteByKeyboard(t, b, nodes[1])
 
+	namesStayText(t, b, nodes[1])
+
 	nodes[2].Process.Kill()
 	took := b.Await(3*time.Second, rowOf("n3")+`.includes('failed')`)
 	t.Logf("the page showed the crash after %v", took)
 	b.Await(30*time.Second, `document.querySelector('#safety').className.includes('good')`)
+	b.Await(10*time.Second, `document.querySelector('#headline').innerText.includes('n3 failed')`)
 	const answers = `parseInt(document.querySelector('#freshness .text').innerText.replace(',', ''))`
 	var before int
 	b.Eval(answers, &before)
@@ -101,6 +105,19 @@ func startFleet(t *testing.T) []*fleet.Node {
 		nodes = append(nodes, n)
 	}
 	return nodes
+}
+
+// namesStayText reads a cache that nobody has written to, and whose name is markup. The table shows
+// the miss, and the name as it is.
+func namesStayText(t *testing.T, b *browser.Browser, n *fleet.Node) {
+	t.Helper()
+	const name = `<img src=x>"&amp;`
+	c := fleet.NewClient()
+	defer c.Close()
+	if _, err := c.Want(t.Context(), http.StatusNotFound, n, http.MethodGet, "/v1/caches/"+url.PathEscape(name)+"/k", nil); err != nil {
+		t.Fatal(err)
+	}
+	b.Await(10*time.Second, fmt.Sprintf(`[...document.querySelectorAll('#table tbody tr')].some(r => r.cells[0].textContent === %q && r.cells[4].textContent === '1')`, name))
 }
 
 // deleteByKeyboard finds a key with the page and deletes it, without a mouse.

@@ -31,7 +31,8 @@ type member struct {
 	points   series  // by this node's clock
 	newest   float64 // the time of the last point, by the member's clock
 	answered time.Time
-	err      error // why there is no newer report
+	err      error     // why there is no newer report
+	earlier  []*health // of the processes that had its name before
 }
 
 // collect asks all members, unless that has just happened.
@@ -68,7 +69,14 @@ func (c *collector) heard(name string, r report, err error) {
 	if m.err = err; err != nil {
 		return
 	}
+	m.keepEarlier(r.Health)
 	m.report, m.answered = r, time.Now()
+	if m.Health != nil {
+		m.Health.shift(m.answered.UnixMilli() - r.Now)
+	}
+	if m.Backups == 0 { // its slots have all their backups, and that is none
+		m.Slots.BackedUp = 0
+	}
 	for _, p := range r.Points {
 		m.newest = p[at]
 		if !c.charted(m) {

@@ -1,5 +1,6 @@
-// Package dashboard is a web page that shows a cluster: its nodes, how the keys are shared out, the
-// last 15 minutes, hot keys, and where a key is. It looks the same from every node.
+// Package dashboard is a web page that shows a cluster: the worst thing of the last 15 minutes, its
+// nodes and caches, how the keys are shared out, hot keys, and where a key is. It looks the same from
+// every node.
 //
 //	http.Handle("/peercache/", dashboard.New(node, dashboard.Options{}))
 //
@@ -17,11 +18,13 @@ package dashboard
 //   - http.go finds what was asked for, and has the security headers. page.go has the page.
 //   - collect.go asks all members for their reports (ask.go), and report.go is their answer.
 //   - state.go turns the reports into what the page shows, and table.go that into plain text.
+//   - health.go adds up the trouble of all members, headline.go ranks it, and caches.go lists it by cache.
 //   - find.go looks for a key, and deletes one.
 //
 // And what runs all the time:
 //
-//   - record.go notes the node's figures every two seconds, and events.
+//   - record.go notes the node's figures every two seconds, and events. tally.go keeps the counts
+//     of each cache for 15 minutes.
 //   - sampler.go looks for stale reads. register.go knows which answers are stale.
 
 import (
@@ -57,6 +60,7 @@ func New(n *cluster.Node, o Options) http.Handler {
 		panic(err)
 	}
 	d := &dashboard{node: n, o: o, probes: probes, own: make(map[string]answerer), collector: collector{members: make(map[string]*member)}}
+	_, _ = d.observe() // the 15 minutes begin now
 	handle(d, "report", d.report)
 	handle(d, "where", d.where)
 	handle(d, "probe", d.probe)

@@ -76,14 +76,19 @@ func (d *dashboard) shown(key string) string {
 	if !d.o.ShowKeys {
 		n = min(len(key)/4, 4)
 	}
-	clean := []rune(strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return '·'
-	}, strings.ToValidUTF8(key, "·")))
+	clean := []rune(printable(key))
 	if d.o.ShowKeys && len(clean) <= most {
 		return string(clean)
 	}
 	return string(clean[:min(n, len(clean))]) + "…"
+}
+
+// printable replaces what a terminal or a browser would act on, such as an escape or a change of direction.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return '·'
+	}, strings.ToValidUTF8(text, "·"))
 }

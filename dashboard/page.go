@@ -12,7 +12,7 @@ import (
 var pageFiles embed.FS
 
 // scripts are the parts of the page's script, in order.
-var scripts = []string{"dom.js", "ring.js", "charts.js", "lists.js", "keys.js", "live.js"}
+var scripts = []string{"dom.js", "ring.js", "charts.js", "lists.js", "caches.js", "keys.js", "live.js"}
 
 // page is one document with its style and script inside. It has no data: the script gets that. So
 // a server may give the page to everybody, and ask for a token only for the rest.

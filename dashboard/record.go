@@ -62,6 +62,9 @@ type recorder struct {
 	events []event
 	wrong  []staleRead
 	last   point // with counts since the start of the node
+
+	tally     tally
+	readiness readiness
 }
 
 type event struct {
@@ -120,18 +123,16 @@ func (r *recorder) point(now point) {
 
 // totals returns what the node has counted since its start.
 func (d *dashboard) totals() point {
-	s := d.node.Stats()
+	s, _ := d.observe()
 	gets := s.Latency["get"]
 	t := point{
 		at: float64(time.Now().UnixMilli()), memory: float64(s.Store.Bytes), asked: float64(gets.Count), waited: gets.Seconds * 1e3,
 	}
-	for name, c := range s.Caches {
-		if name != probeCache { // only those of the application
-			found := c.HitsOwned + c.HitsNear + c.HitsPeer
-			t[hits] += float64(found)
-			t[reads] += float64(found + c.Misses)
-			t[calls] += float64(found + c.Misses + c.Writes)
-		}
+	for _, c := range applicationCaches(&s) {
+		n := countsOf(&c)
+		t[hits] += float64(n[found])
+		t[reads] += float64(n[found] + n[missed])
+		t[calls] += float64(n[allCalls])
 	}
 	return t
 }

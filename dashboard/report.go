@@ -24,6 +24,7 @@ type report struct {
 	Hot      []hotRead   `json:"hot"`
 	Caches   []string    `json:"caches"`
 	Points   series      `json:"points"`
+	Health   *health     `json:"health"` // nil from an older version
 }
 
 // figures are the figures of a report that the page shows as they are.
@@ -50,7 +51,7 @@ type slots struct {
 
 // report returns this node's report, with the points since a time.
 func (d *dashboard) report(_ context.Context, since float64) (report, error) {
-	s := d.node.Stats()
+	s, notReady := d.observe()
 	r := report{
 		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups,
@@ -66,6 +67,7 @@ func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 	r.Caches = names[:min(len(names), maxCaches)]
 	d.recorder.mu.Lock()
 	defer d.recorder.mu.Unlock()
+	r.Health = d.recorder.health(&s, notReady)
 	r.Wrong = slices.Clone(d.recorder.wrong)
 	points := d.recorder.points.after(at, since)
 	r.Points = slices.Clone(points[:min(len(points), maxSent)])

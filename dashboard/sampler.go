@@ -90,7 +90,7 @@ func (d *dashboard) read(ctx context.Context, r *register, node, key string) {
 // found, or 0.
 func (d *dashboard) probe(ctx context.Context, key string) (int, error) {
 	found, err := d.probes.Get(ctx, key)
-	if errors.Is(err, cluster.ErrNotFound) {
+	if errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable) { // a miss below the fence is no answer
 		return 0, nil
 	}
 	return found, err

@@ -16,6 +16,9 @@ type state struct {
 	Now       int64                  `json:"now"`  // Unix time in milliseconds
 	Mark      float64                `json:"mark"` // the next request names it, to get only newer points
 	Slots     int                    `json:"slots"`
+	Headline  verdict                `json:"headline"` // the worst thing of the last 15 minutes
+	Troubles  []verdict              `json:"troubles"` // the others
+	Table     []cacheState           `json:"table"`
 	Safety    verdict                `json:"safety"`
 	Freshness verdict                `json:"freshness"`
 	Wrong     []staleRead            `json:"wrong"`
@@ -76,9 +79,23 @@ func (d *dashboard) state(since float64) *state {
 	}
 	s.Hot = d.hot(here)
 	s.Caches = caches(here)
-	s.Safety = s.safety(here)
-	s.Freshness, s.Wrong = freshness(c.members)
+	s.judge(now, c.members, here)
 	return s
+}
+
+// judge fills in the table of caches and all verdicts.
+func (s *state) judge(now time.Time, members map[string]*member, here []*member) {
+	r := gather(now, members, here)
+	s.Table = r.table()
+	s.Safety = s.safety(here)
+	if s.Safety.Level == "good" && r.slotsLost > 0 {
+		s.Safety.Text = "That holds for those that are left: others were lost " + s.ago(r.lostAt) + "."
+	}
+	s.Freshness, s.Wrong = freshness(members)
+	s.Headline = s.untroubled(r, here)
+	if list := s.troubles(r, members); len(list) > 0 {
+		s.Headline, s.Troubles = list[0], list[1:]
+	}
 }
 
 // backing counts the slots that each member backs up, by their owner.
@@ -98,10 +115,12 @@ func (d *dashboard) backing() map[string]map[string]int {
 	}
 }
 
+const noAnswer = "does not answer"
+
 // fill takes the figures of a member's last report.
 func (n *nodeState) fill(m *member) {
 	if m.err != nil {
-		n.State, n.Why = "silent", "does not answer"
+		n.State, n.Why = "silent", noAnswer
 		if !errors.Is(m.err, cluster.ErrUnavailable) {
 			n.Why = "has no dashboard, or refuses: " + m.err.Error()
 		}

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -13,8 +14,8 @@ const eventsInTable = 8
 func (s *state) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "peercache, as %s sees it at %s\n\n", s.Self, clock(s.Now))
-	for _, v := range []verdict{s.Safety, s.Freshness} {
-		fmt.Fprintf(&b, "%s  %s. %s\n", map[string]string{"good": "ok ", "busy": "...", "bad": "!!!", "off": " - "}[v.Level], v.Title, v.Text)
+	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Freshness}) {
+		fmt.Fprintf(&b, "%s  %s. %s\n", map[string]string{"good": "ok ", "busy": "...", "warn": " ! ", "bad": "!!!", "off": " - "}[v.Level], printable(v.Title), printable(v.Text))
 	}
 	b.WriteString("\n")
 	rows := [][]string{{"node", "state", "slots", "backed up", "entries", "hits", "latency", "calls/s", "memory"}}
@@ -31,7 +32,11 @@ func (s *state) String() string {
 		}
 		rows = append(rows, row)
 	}
-	align(&b, rows)
+	align(&b, rows, 2)
+	if len(s.Table) > 0 {
+		b.WriteString("\n")
+		align(&b, cacheRows(s.Table), 1)
+	}
 	if len(s.Events) > 0 {
 		b.WriteString("\n")
 	}
@@ -41,8 +46,8 @@ func (s *state) String() string {
 	return b.String()
 }
 
-// align writes rows in columns. The first two have text, and the others numbers.
-func align(b *strings.Builder, rows [][]string) {
+// align writes rows in columns. The first ones have text, and the others numbers.
+func align(b *strings.Builder, rows [][]string, texts int) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
@@ -51,7 +56,7 @@ func align(b *strings.Builder, rows [][]string) {
 	}
 	for _, row := range rows {
 		for i, cell := range row {
-			if i < 2 {
+			if i < texts {
 				fmt.Fprintf(b, "%-*s  ", widths[i], cell)
 			} else {
 				fmt.Fprintf(b, "%*s  ", widths[i], cell)

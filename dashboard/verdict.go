@@ -6,10 +6,10 @@ import (
 	"strconv"
 )
 
-// verdict answers one of the two questions at the top of the page: may a node crash now, and was an
-// answer stale?
+// verdict answers one of the questions at the top of the page: what went wrong, may a node crash now,
+// and was an answer stale?
 type verdict struct {
-	Level string  `json:"level"` // "good", "busy", "bad" or "off"
+	Level string  `json:"level"` // "good", "busy", "warn", "bad" or "off"
 	Title string  `json:"title"`
 	Text  string  `json:"text"`
 	Part  float64 `json:"part"` // how much is done, if it is busy
@@ -43,9 +43,9 @@ func (s *state) safety(here []*member) verdict {
 	case backedUp < s.Slots:
 		return verdict{"busy", "Backups are being made", fmt.Sprintf("%s of %s slots have theirs.", number(backedUp), number(s.Slots)), part}
 	case copies == 1:
-		return verdict{Level: "good", Title: "Every entry has a backup", Text: "Any node may crash now, and nothing is lost."}
+		return verdict{Level: "good", Title: "Every entry has a backup", Text: "Any one node may crash now."}
 	}
-	return verdict{Level: "good", Title: fmt.Sprintf("Every entry has %d backups", copies), Text: fmt.Sprintf("Any %d nodes may crash at once, and nothing is lost.", copies)}
+	return verdict{Level: "good", Title: fmt.Sprintf("Every entry has %d backups", copies), Text: fmt.Sprintf("Any %d nodes may crash at once now.", copies)}
 }
 
 // freshness says whether a sampler has found a stale read in the last 15 minutes. It also returns

@@ -27,7 +27,7 @@ function showNodes(s) {
         ? [number(n.slots.served), number(n.entries), n.hits === null ? '–' : percent(n.hits), n.latency === null ? '–' : milliseconds(n.latency), number(n.calls), `${size(n.bytes)} of ${size(n.budget)}`]
         : Array(6).fill('–')
       values.forEach((v, i) => text(texts[i], v))
-      moving.parentElement.hidden = !known || done === 1
+      moving.parentElement.hidden = !known || done === 1 || !Object.keys(n.backing ?? {}).length
       moving.style.width = done * 100 + '%'
       full.parentElement.hidden = !known
       full.style.width = n.bytes / n.budget * 100 + '%'

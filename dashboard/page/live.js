@@ -62,11 +62,12 @@ function show(s) {
   for (const n of s.nodes) colour(n.name)
   const serving = s.nodes.filter(n => n.state === 'alive').length
   text($('#self'), `${serving} ${serving === 1 ? 'node' : 'nodes'}, as ${s.self} sees them`)
-  document.title = `${s.freshness.level === 'bad' ? s.freshness.title : s.safety.title} · peercache`
   takePoints(s)
+  showHeadline(s)
   showVerdicts(s)
   showRing(s)
   showNodes(s)
+  showTable(s)
   showCharts(s)
   showHot(s)
   showEvents(s)

@@ -1,0 +1,171 @@
+package dashboard
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// health is the part of a report about the last 15 minutes. Nodes of older versions send none. Times
+// are Unix times in milliseconds, and 0 for never.
+type health struct {
+	Run     int64        `json:"run"`     // tells the processes of one name apart
+	Started int64        `json:"started"` // when the node began to count
+	Caches  rows         `json:"caches"`
+	Last    [kinds]int64 `json:"last"` // when each count last rose
+
+	SlotsLost uint64 `json:"slots_lost"`
+	LostAt    int64  `json:"lost_at"`
+	// Exposed are the slots that should have a second copy now, and have none.
+	Exposed int `json:"exposed"`
+
+	NotReady   string `json:"not_ready"`   // why, now
+	WasUnready string `json:"was_unready"` // why, at UnreadyAt
+	UnreadyAt  int64  `json:"unready_at"`
+
+	Failure event `json:"failure"` // the last member that this node has lost
+}
+
+// readiness keeps when a node was last not ready. The recorder's lock guards it.
+type readiness struct {
+	reached bool // the node was ready once: waiting for members at the start is no trouble afterwards
+	why     string
+	at      time.Time
+}
+
+func (r *readiness) note(now time.Time, err error) {
+	switch {
+	case err == nil:
+		r.reached = true
+	case r.reached && !errors.Is(err, cluster.ErrClosed):
+		r.why, r.at = err.Error(), now
+	}
+}
+
+// observe reads the node's counters and its readiness, and notes them.
+func (d *dashboard) observe() (s cluster.Stats, notReady error) {
+	r := &d.recorder
+	r.mu.Lock() // first, or an older reading could follow a newer one
+	defer r.mu.Unlock()
+	s, notReady = d.node.Stats(), d.node.Ready()
+	now := time.Now()
+	r.tally.note(now, &s)
+	r.readiness.note(now, notReady)
+	return s, notReady
+}
+
+// health puts together what observe has noted. The caller holds mu.
+func (r *recorder) health(s *cluster.Stats, notReady error) *health {
+	t := &r.tally
+	h := &health{
+		Run: t.started.UnixMicro(), Started: millis(t.started), LostAt: millis(t.lostAt),
+		WasUnready: r.readiness.why, UnreadyAt: millis(r.readiness.at),
+	}
+	h.Caches, h.SlotsLost = t.sum(s)
+	for kind, at := range t.last {
+		h.Last[kind] = millis(at)
+	}
+	if s.BackupsWanted > 0 {
+		h.Exposed = s.SlotsWithoutBackup
+	}
+	if notReady != nil {
+		h.NotReady = notReady.Error()
+	}
+	for _, e := range slices.Backward(r.events) {
+		if e.Kind == cluster.MemberFailed.String() {
+			h.Failure = e
+			break
+		}
+	}
+	return h
+}
+
+func millis(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixMilli()
+}
+
+// shift moves all times to a clock that is ahead by some milliseconds.
+func (h *health) shift(by int64) {
+	times := []*int64{&h.Started, &h.LostAt, &h.UnreadyAt, &h.Failure.At}
+	for kind := range h.Last {
+		times = append(times, &h.Last[kind])
+	}
+	for _, t := range times {
+		if *t != 0 {
+			*t += by
+		}
+	}
+}
+
+// maxEarlier is how many earlier processes of a member are remembered.
+const maxEarlier = 8
+
+// keepEarlier keeps what a member has said before it was restarted, when its new report comes.
+func (m *member) keepEarlier(next *health) {
+	if m.Health != nil && (next == nil || next.Run != m.Health.Run) {
+		m.earlier = append(m.earlier, m.Health)
+		m.earlier = m.earlier[max(0, len(m.earlier)-maxEarlier):]
+	}
+}
+
+// recent is what all nodes have counted in the last 15 minutes, also those that are gone.
+type recent struct {
+	since     int64 // the start of these minutes
+	caches    rows
+	last      [kinds]int64
+	slotsLost uint64
+	lostAt    int64
+	failure   event
+}
+
+// gather adds up the reports. Only the members that are here still hold entries.
+func gather(now time.Time, members map[string]*member, here []*member) *recent {
+	r := &recent{since: now.Add(-kept).UnixMilli(), caches: make(rows)}
+	for _, m := range members {
+		for _, h := range m.earlier {
+			r.add(h, false)
+		}
+		if m.Health != nil {
+			r.add(m.Health, slices.Contains(here, m))
+		}
+	}
+	r.caches = r.caches.trim()
+	return r
+}
+
+// add leaves out every count that last rose more than 15 minutes ago: the report may be an old one.
+func (r *recent) add(h *health, here bool) {
+	for name, c := range h.Caches {
+		for kind, at := range h.Last {
+			if at < r.since {
+				c.Counts[kind] = 0
+			}
+			r.last[kind] = max(r.last[kind], at)
+		}
+		if !here {
+			c.Entries, c.Bytes = 0, 0
+		}
+		if here || c != (row{}) {
+			r.caches.add(printable(name), c)
+		}
+	}
+	if h.LostAt >= r.since {
+		r.slotsLost, r.lostAt = r.slotsLost+h.SlotsLost, max(r.lostAt, h.LostAt)
+	}
+	if h.Failure.At >= max(r.since, r.failure.At) {
+		r.failure = h.Failure
+	}
+}
+
+// total returns a count of all caches.
+func (r *recent) total(kind int) (sum uint64) {
+	for _, c := range r.caches {
+		sum += c.Counts[kind]
+	}
+	return sum
+}

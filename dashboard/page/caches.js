@@ -1,0 +1,39 @@
+// The headline, the further troubles below it, and the table of caches.
+
+// During an upgrade a node of an older version may answer this page. It sends none of these.
+const olderNode = { level: 'off', title: 'Trouble cannot be seen', text: 'The node that answers this page runs an older version.' }
+
+function showHeadline(s) {
+  const headline = s.headline ?? olderNode
+  showVerdict($('#headline'), headline)
+  document.title = `${headline.title} · peercache`
+  list($('#troubles'), (s.troubles ?? []).map((v, i) => ({ ...v, i })), v => v.i, () => {
+    const title = make('b'), words = make('span')
+    const item = make('li', {}, title, ' ', words)
+    return [item, v => {
+      item.className = v.level
+      text(title, v.title + '.')
+      text(words, v.text)
+    }]
+  })
+}
+
+const plainColumns = ['entries', 'bytes', 'hits', 'misses', 'evictions', 'refused']
+const cacheColumns = [...document.querySelectorAll('#table th[data-of]')].map(th => th.dataset.of)
+
+function showTable(s) {
+  const caches = s.table ?? []
+  list($('#table tbody'), caches, c => c.name, c => {
+    const cells = cacheColumns.map(() => make('td', { className: 'num' }))
+    const name = make('th', { scope: 'row', className: c.name ? '' : 'soft', textContent: c.name || '(others)' })
+    return [make('tr', {}, name, ...cells), c => cacheColumns.forEach((column, i) => {
+      text(cells[i], column === 'bytes' ? size(c.bytes) : number(c[column]))
+      cells[i].classList.toggle('zero', c[column] === 0)
+      cells[i].classList.toggle('trouble', c[column] > 0 && !plainColumns.includes(column))
+    })]
+  })
+  $('#table .scroll').hidden = !caches.length
+  text($('#table .note'), caches.length
+    ? 'Entries and memory are those of now, with backups and near copies. The other columns count the last 15 minutes.'
+    : s.headline ? 'No cache is open.' : olderNode.text)
+}

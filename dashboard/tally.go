@@ -1,0 +1,166 @@
+package dashboard
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// counts are the counters of a cache. Nodes know them by number, so new ones go to the end.
+type counts [kinds]uint64
+
+// The kinds of counts. Those from failed on are trouble.
+const (
+	allCalls = iota
+	found
+	missed
+	evicted
+	refused
+	failed
+	unconfirmed
+	inDoubt
+	notDecoded
+	mismatched
+	notStored
+	tagsForgotten
+	loadFailed
+	kinds
+)
+
+func countsOf(s *cluster.CacheStats) counts {
+	hits := s.HitsOwned + s.HitsNear + s.HitsPeer
+	return counts{
+		allCalls: hits + s.Misses + s.FailedReads + s.Writes + s.Clears, found: hits, missed: s.Misses, evicted: s.Evictions,
+		refused: s.Refused, failed: s.FailedReads + s.FailedWrites, unconfirmed: s.Unconfirmed, inDoubt: s.RefusedInDoubt,
+		notDecoded: s.Undecodable, mismatched: s.Mismatched, notStored: s.NotStored, tagsForgotten: s.TagsForgotten,
+		loadFailed: s.LoadFailures,
+	}
+}
+
+// troubled reports whether any trouble was counted.
+func (c *counts) troubled() bool { return slices.Max(c[failed:]) > 0 }
+
+// row has the figures of one cache.
+type row struct {
+	Entries int    `json:"entries"` // now, with backups and near copies
+	Bytes   int64  `json:"bytes"`
+	Counts  counts `json:"counts"`
+}
+
+// rows are caches by name. The empty name stands for those that did not fit.
+type rows map[string]row
+
+func (all rows) add(name string, r row) {
+	sum := all[name]
+	sum.Entries += r.Entries
+	sum.Bytes += r.Bytes
+	for kind, n := range r.Counts {
+		sum.Counts[kind] += n
+	}
+	all[name] = sum
+}
+
+// trim keeps the names of maxCaches caches: first those in trouble, then the largest and the busiest.
+// The sums stay the same.
+func (all rows) trim() rows {
+	if len(all) <= maxCaches {
+		return all
+	}
+	rank := func(r row) int {
+		if r.Counts.troubled() {
+			return 0
+		}
+		return 1
+	}
+	names := slices.SortedFunc(maps.Keys(all), func(x, y string) int {
+		a, b := all[x], all[y]
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(b.Counts[allCalls], a.Counts[allCalls]), cmp.Compare(x, y))
+	})
+	few := make(rows) // a map does not shrink
+	for i, name := range names {
+		r := all[name]
+		if i >= maxCaches {
+			name = ""
+		}
+		few.add(name, r)
+	}
+	return few
+}
+
+// periodLength is how exact the start of the last 15 minutes is.
+const periodLength = 30 * time.Second
+
+// tally keeps what a node has counted in the last 15 minutes. The recorder's lock guards it.
+type tally struct {
+	started time.Time
+	periods []period          // the oldest first
+	totals  map[string]counts // by cache, at the last reading
+	lost    uint64            // slots, at the last reading
+	last    [kinds]time.Time  // when each count last rose
+	lostAt  time.Time
+}
+
+// period has what was counted within periodLength.
+type period struct {
+	begin  time.Time
+	caches rows // only their Counts
+	lost   uint64
+}
+
+// applicationCaches returns all caches of a node but that of the sampler.
+func applicationCaches(s *cluster.Stats) map[string]cluster.CacheStats {
+	all := make(map[string]cluster.CacheStats, len(s.Caches)+len(s.Unwritten))
+	maps.Copy(all, s.Caches)
+	maps.Copy(all, s.Unwritten)
+	delete(all, probeCache)
+	return all
+}
+
+// note takes a reading of the node's counters. It must not be older than the one before.
+func (t *tally) note(now time.Time, s *cluster.Stats) {
+	if t.totals == nil {
+		t.started, t.totals = now, make(map[string]counts)
+	}
+	t.periods = slices.DeleteFunc(t.periods, func(p period) bool { return now.Sub(p.begin) >= kept+periodLength })
+	if len(t.periods) == 0 || now.Sub(t.periods[len(t.periods)-1].begin) >= periodLength {
+		t.periods = append(t.periods, period{begin: now, caches: make(rows)})
+	}
+	p := &t.periods[len(t.periods)-1]
+	for name, c := range applicationCaches(s) {
+		total, before := countsOf(&c), t.totals[name]
+		if total == before {
+			continue
+		}
+		var more row
+		for kind := range total {
+			if total[kind] > before[kind] {
+				more.Counts[kind], t.last[kind] = total[kind]-before[kind], now
+			}
+		}
+		t.totals[name] = total
+		p.caches.add(name, more)
+	}
+	p.caches = p.caches.trim()
+	if s.SlotsLost > t.lost {
+		p.lost += s.SlotsLost - t.lost
+		t.lost, t.lostAt = s.SlotsLost, now
+	}
+}
+
+// sum adds up the periods, and adds what each cache holds now.
+func (t *tally) sum(s *cluster.Stats) (all rows, lost uint64) {
+	all = make(rows)
+	for name, c := range applicationCaches(s) {
+		all[name] = row{Entries: c.Entries, Bytes: c.Bytes}
+	}
+	for _, p := range t.periods {
+		lost += p.lost
+		for name, r := range p.caches {
+			all.add(name, r)
+		}
+	}
+	return all.trim(), lost
+}
