@@ -68,15 +68,16 @@ type peer struct {
 	name, request string
 }
 
-// answering marks the context of a Get that another node has asked for.
-type answering struct{}
+// answering marks the context of a Get with the request of another node that it answers. A getter
+// may use that context for other keys, which go to their owners.
+type answering struct{ request string }
 
 var errMoved = errors.New("groupcachepeers: the key has another owner by now")
 
 // Get asks the owner. It does not pass on what another node has asked for: if two nodes took each
 // other for the owner, both would wait.
 func (p peer) Get(ctx context.Context, _ *pb.GetRequest, out *pb.GetResponse) (err error) {
-	if ctx.Value(answering{}) != nil {
+	if ctx.Value(answering{p.request}) != nil {
 		return errMoved
 	}
 	out.Value, err = p.node.Ask(ctx, p.name, service, p.request)
@@ -100,7 +101,7 @@ func serve(node *cluster.Node) {
 		}
 		group.Stats.ServerRequests.Add(1)
 		var value []byte
-		err = group.Get(context.WithValue(ctx, answering{}, true), key, groupcache.AllocatingByteSliceSink(&value))
+		err = group.Get(context.WithValue(ctx, answering{request}, true), key, groupcache.AllocatingByteSliceSink(&value))
 		return value, err
 	})
 }

@@ -130,7 +130,7 @@ func TestNobodyPassesARequestOn(t *testing.T) {
 	key := remoteKey(nodes[0], g.Name())
 	picked, _ := picker{nodes[0], g.Name()}.PickPeer(key)
 	p := picked.(peer)
-	if err := p.Get(context.WithValue(context.Background(), answering{}, true), nil, new(pb.GetResponse)); !errors.Is(err, errMoved) {
+	if err := p.Get(context.WithValue(context.Background(), answering{p.request}, true), nil, new(pb.GetResponse)); !errors.Is(err, errMoved) {
 		t.Errorf("a request is passed on: %v", err)
 	}
 	other := nodes[1]
@@ -140,6 +140,23 @@ func TestNobodyPassesARequestOn(t *testing.T) {
 	p.name = other.Name()
 	if err := p.Get(context.Background(), nil, new(pb.GetResponse)); err == nil || !strings.Contains(err.Error(), errMoved.Error()) {
 		t.Errorf("a node answers for a key that it does not own: %v", err)
+	}
+}
+
+// A getter that answers another node reads other keys at their owners, but not its own key.
+func TestGetterAsksTheOwnersOfOtherKeys(t *testing.T) {
+	nodes := start(t, 2, func(c *cluster.Config) { c.RequestTimeout = 10 * time.Second })
+	inner := newGroup(func(context.Context, string) (string, error) { return "inner", nil })
+	var outer *groupcache.Group
+	outer = newGroup(func(ctx context.Context, key string) (string, error) {
+		if _, _, err := ask(ctx, nodes[0], outer.Name(), key); !errors.Is(err, errMoved) {
+			return "", fmt.Errorf("the request itself is passed on: %w", err)
+		}
+		v, _, err := ask(ctx, nodes[1], inner.Name(), remoteKey(nodes[1], inner.Name()))
+		return v, err
+	})
+	if v, _, err := ask(context.Background(), nodes[0], outer.Name(), remoteKey(nodes[0], outer.Name())); v != "inner" {
+		t.Errorf("got %q, %v", v, err)
 	}
 }
 
