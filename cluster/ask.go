@@ -53,6 +53,9 @@ func (n *Node) onAsk(ctx context.Context, body []byte, done func([]byte, error))
 	if err != nil {
 		return err
 	}
+	if service == permitService {
+		return n.onPermit(request, done)
+	}
 	v, ok := n.handled.Load(service)
 	if !ok {
 		return fmt.Errorf("cluster: %s has no service %q", n.cfg.Name, service)

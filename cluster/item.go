@@ -5,11 +5,9 @@ import (
 	"encoding/base64"
 	"errors"
 	"math"
-	"math/rand/v2"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -34,7 +32,7 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], error) {
 	v, err := c.get(ctx, key, c.loader, f)
 	switch {
-	case c.loader != nil && absent(err):
+	case c.loader != nil && isMiss(err):
 		// The loader has found nothing. Only the key's owner knows what a write can depend on.
 		*f = c.miss(ctx, key)
 	case err == nil && f.basis == unfitBasis:
@@ -68,14 +66,11 @@ func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], err
 // now, because the caller has not seen that.
 func (c *Cache[V]) miss(ctx context.Context, key string) (f found) {
 	ns := c.known()
-	if err := c.n.read(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL}), &f); !absent(err) {
+	if err := c.n.read(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL}), &f); !isMiss(err) {
 		return found{}
 	}
 	return f
 }
-
-// absent reports whether err says that there is no value, and not that the cache cannot tell.
-func absent(err error) bool { return errors.Is(err, ErrNotFound) && !errors.Is(err, ErrUnavailable) }
 
 // SetIf is like Set, but only if nothing has changed since a read. If the key was written, deleted
 // or cleared since, it stores nothing and returns ErrChanged. It does the same if the cache cannot
@@ -88,32 +83,6 @@ func (c *Cache[V]) SetIf(ctx context.Context, key string, v V, read Version, opt
 	}
 	o.write.Depends, o.write.On = true, read.on
 	return c.n.write(ctx, &o)
-}
-
-// Update changes a value: it reads the key, calls f, and stores what f returns, if nobody has
-// written the key meanwhile. Otherwise it starts over, until ctx ends. So f may be called
-// several times. found is false if there is no value. If f returns an error, Update returns
-// it and stores nothing.
-//
-// Other callers share what old points to. So f must not change that, unless Options.Clone is set.
-//
-// After an ErrUnavailable the value may be stored or not, as with Set. Update does not try
-// again then.
-func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found bool) (V, error), opts ...SetOption) (V, error) {
-	for wait := time.Millisecond; ; wait = min(2*wait, 16*time.Millisecond) {
-		item, err := c.Read(ctx, key)
-		if err != nil && !absent(err) {
-			return item.Value, err
-		}
-		v, err := f(item.Value, err == nil)
-		if err != nil {
-			return v, err
-		}
-		if err := c.SetIf(ctx, key, v, item.Version, opts...); !errors.Is(err, ErrChanged) {
-			return v, err
-		}
-		tasks.Sleep(ctx, rand.N(wait)) // so that one of several callers is first
-	}
 }
 
 // Version is what a read has learnt of a key, for SetIf and DeleteIf. A key without a value has one

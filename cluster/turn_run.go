@@ -92,7 +92,7 @@ func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 	ns := t.namespace
 	result := protocol.Loaded{TTL: l.lifetime()}
 	switch {
-	case absent(r.err):
+	case isMiss(r.err):
 		result.Missing, result.Recall = true, l.recall
 	case r.err != nil:
 		ns.Counts.LoadFailures.Add(1)

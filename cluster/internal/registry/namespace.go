@@ -31,6 +31,10 @@ type Namespace struct {
 	Alone     tasks.Shared // loaders without a turn
 	Refreshes atomic.Int64 // how many values this node refreshes
 	Abandoned atomic.Int64 // how many loaders still run after their deadline
+	Updates   tasks.Queues // calls of Update that wait for others
+	Streaks   Streaks      // which keys need a permit for an Update
+
+	Permits tasks.Permits // for the Updates of all nodes, of keys that this node owns
 }
 
 func newNamespace(name string, number uint32, waiting *Waiting) *Namespace {

@@ -3,6 +3,8 @@
 //   - tasks.go starts goroutines that end with the node.
 //   - alarm.go runs a function when the earliest of many timers is due.
 //   - shared.go lets callers share the runs of a function.
+//   - queues.go lets callers work on a key one after the other.
+//   - permits.go does the same for nodes, which may stop answering.
 package tasks
 
 import (

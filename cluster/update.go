@@ -1,0 +1,206 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/tasks"
+)
+
+// Update changes a value: it reads the key, calls f, and stores what f returns, if nobody has
+// written the key meanwhile. Otherwise it starts over, until ctx ends. So f may be called
+// several times. found is false if there is no value. If f returns an error, Update returns
+// it and stores nothing. If the cache cannot tell whether there is a value, Update returns
+// ErrUnavailable and does not call f.
+//
+// Calls for one key on one Cache take turns and may share one write. Then each f gets the result
+// of the one before, as a Get would. Nodes take turns too. f always runs on the caller's
+// goroutine. It should be quick: the others stop waiting for it after about 25 ms, or 125 ms in a
+// later attempt.
+//
+// Other callers share what old points to. So f must not change that, unless Options.Clone is set.
+//
+// After an ErrUnavailable the value may be stored or not, as with Set. Update does not try
+// again then.
+func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found bool) (V, error), opts ...SetOption) (v V, err error) {
+	u := update[V]{c: c, key: key, f: f, opts: opts}
+	for again := true; again; u.attempts++ {
+		if err = c.n.check(ctx, key); err == nil {
+			u.namespace, err = c.register()
+		}
+		if err != nil {
+			var none V
+			return none, c.unsent(err)
+		}
+		v, again, err = u.attempt(ctx)
+	}
+	return v, err
+}
+
+const (
+	// A round waits for a function for quickFor, and for as long as its last run took. It does not
+	// wait for one that took more than slowFor.
+	quickFor = 25 * time.Millisecond
+	slowFor  = 100 * time.Millisecond
+)
+
+var errQueueFull = fmt.Errorf("%w: %d calls of Update wait for the key", ErrOverloaded, tasks.MaxQueued)
+
+// update is a call of Update. Only the caller's goroutine uses it.
+type update[V any] struct {
+	c         *Cache[V]
+	namespace *registry.Namespace
+	key       string
+	f         func(V, bool) (V, error)
+	opts      []SetOption
+	attempts  int           // that have failed
+	took      time.Duration // the last run of f
+}
+
+// attempt takes part in one round. again says that nothing was stored, and that the call starts over.
+func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
+	r, begun, err := u.join(ctx)
+	if err != nil {
+		return v, false, u.c.unsent(err)
+	}
+	old, err := u.input(ctx, r, begun)
+	if err != nil {
+		return v, begun, err
+	}
+	tentative := r.write != nil // old is not stored yet
+	w := new(writeOp)
+	v, holds, err := u.apply(ctx, r, old, w)
+	if holds {
+		u.leave(ctx, r, w, err == nil)
+	}
+	switch {
+	case err != nil && !tentative:
+		return v, false, err
+	case !r.wait(ctx):
+		return v, false, u.c.n.ended(ctx)
+	case holds && err == nil:
+		if r.write != w {
+			r.countShared()
+		}
+		return v, errors.Is(r.err, ErrChanged), r.err
+	case r.err != nil: // f has seen a value that may never have been stored
+		return v, true, nil
+	case err != nil:
+		return v, false, err
+	}
+	w.write.Depends, w.write.On = true, r.version.on // the round has gone on without this caller
+	err = u.c.n.write(ctx, w)
+	if again = errors.Is(err, ErrChanged); again {
+		u.namespace.Streaks.Contended(r.hash)
+	}
+	return v, again, err
+}
+
+// join waits until the caller holds a round. begun says whether that has read the key.
+func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) {
+	n := u.c.n
+	q, ticket := u.namespace.Updates.Join(tasks.QueueKey{Scope: u.c, Key: u.key}) // other handles may have other Options
+	if q == nil {
+		return nil, false, errQueueFull
+	}
+	if ticket != nil {
+		var handed any
+		select { // after Close every round fails at once, and so the queue ends
+		case handed = <-ticket.Called:
+		case <-ctx.Done():
+			if q.Withdraw(ticket) {
+				return nil, false, n.ended(ctx)
+			}
+			handed = <-ticket.Called
+		}
+		switch handed := handed.(type) {
+		case *round:
+			return handed, true, nil
+		case dissolved:
+			q = nil
+		}
+	}
+	return &round{n: n, namespace: u.namespace, hash: u.namespace.Hasher.Hash(u.key), queue: q, done: make(chan struct{})}, false, nil
+}
+
+// input returns the value for f. If there is an error, the round has ended.
+func (u *update[V]) input(ctx context.Context, r *round, begun bool) (old V, err error) {
+	c, ok := u.c, false
+	defer func() { // also if the Codec or Clone panics
+		switch {
+		case ok:
+		case begun:
+			r.end()
+		default:
+			r.close(ctx.Err() == nil)
+		}
+	}()
+	switch {
+	case !begun:
+		old, err = u.read(ctx, r)
+	case r.found:
+		if old, err = c.codec.Decode(slices.Clip(r.value)); err == nil && c.o.Clone != nil {
+			old = c.o.Clone(old)
+		}
+	}
+	ok = err == nil
+	return old, err
+}
+
+// read begins a round.
+func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
+	if u.attempts > 1 { // a permit has not helped, and some other writer must get through
+		tasks.Sleep(ctx, rand.N(time.Millisecond<<min(u.attempts-2, 4)))
+	}
+	if r.queue != nil {
+		r.permit = r.n.awaitPermit(ctx, r.namespace, r.hash)
+		r.last = r.queue.Last()
+	}
+	var f found
+	item, err := u.c.read(ctx, u.key, &f)
+	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
+	if isMiss(err) {
+		err = nil
+	}
+	return item.Value, err
+}
+
+// apply calls f and makes *w the write of its result. holds is false if that took too long. Then
+// the round has ended, as it has if f does not return. So f may even call Update for the same key.
+func (u *update[V]) apply(ctx context.Context, r *round, old V, w *writeOp) (v V, holds bool, err error) {
+	found, begin, limit := r.found, r.n.clock.Uptime(), quickFor+u.took
+	if u.took > slowFor {
+		limit = 0
+	}
+	overdue := time.AfterFunc(limit, r.end)
+	defer func() {
+		if overdue.Stop() {
+			r.end()
+		}
+	}()
+	if v, err = u.f(old, found); err == nil {
+		err = u.c.setting(ctx, u.key, v, u.opts, w)
+	}
+	u.took = r.n.clock.Uptime() - begin
+	return v, overdue.Stop(), err
+}
+
+// leave passes the round on, with w if the caller has a result. The last caller ends the round.
+func (u *update[V]) leave(ctx context.Context, r *round, w *writeOp, writes bool) {
+	shared := r.write != nil
+	if writes {
+		r.add(ctx, w)
+	}
+	switch {
+	case r.handOn():
+	case writes && !shared:
+		r.commit(ctx)
+	default:
+		r.end()
+	}
+}
