@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"math/rand/v2"
 	"reflect"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 // priceV1 and priceV2 are one type before and after a deploy that renames a field.
@@ -165,7 +167,7 @@ func readsAlike[V any](t *bubble, nodes []*Node, v, want V) {
 	if err := caches[0].Set(t.Context(), "set", v); err != nil {
 		t.Fatal(err)
 	}
-	for _, key := range []string{"set"} {
+	for _, key := range []string{"set", "loaded"} {
 		for i := range 4 {
 			if got, err := caches[i%2].Get(t.Context(), key); err != nil || !reflect.DeepEqual(got, want) {
 				t.Errorf("read %d of %s: %#v, %v, want %#v", i, key, got, err, want)
@@ -186,5 +188,68 @@ func testValuesComeBack(t *bubble) {
 	c := openTyped(t, nodes[0], "stringers", Options[fmt.Stringer]{})
 	if err := c.Set(t.Context(), "k", big.NewInt(1001)); err == nil || !strings.Contains(err.Error(), "interface type fmt.Stringer") {
 		t.Errorf("Set of a fmt.Stringer: %v", err)
+	}
+	v, err := c.GetOrLoad(t.Context(), "k", func(context.Context) (fmt.Stringer, error) { return big.NewInt(1001), nil })
+	if s := c.Stats(); err != nil || v.String() != "1001" || s.NotStored != 2 || s.Undecodable != 0 {
+		t.Errorf("a loaded fmt.Stringer: %v, %v; %d not stored and %d undecodable, want 2 and 0", v, err, s.NotStored, s.Undecodable)
+	}
+}
+
+// randomValue returns a value that a round trip through JSON may change.
+func randomValue(r *rand.Rand, depth int) any {
+	switch kind := r.IntN(9); {
+	case depth == 0 || kind < 3:
+		leaves := []any{nil, r.IntN(9), r.Int64(), r.Uint64(), r.Float32(), "a\xff", []byte{1}, *big.NewInt(r.Int64()), time.Unix(r.Int64N(1e9), 0)}
+		return leaves[r.IntN(len(leaves))]
+	case kind < 5:
+		return []any{randomValue(r, depth-1), randomValue(r, depth-1)}
+	case kind < 7:
+		return map[int]any{r.IntN(9): randomValue(r, depth-1)}
+	}
+	return struct{ Kept, lost any }{randomValue(r, depth-1), 1}
+}
+
+// Every way to read returns the same value, on every node. The property test of package jsonvalue
+// shows which value that is.
+func TestAllReadersGetTheSame(t *testing.T) { virtual(t, testAllReadersGetTheSame) }
+
+func testAllReadersGetTheSame(t *bubble) {
+	ctx, nodes := t.Context(), startNodes(t, 2, nil)
+	var v any
+	load := func(context.Context) (any, error) { return v, nil }
+	c := openTyped(t, nodes[0], "c", Options[any]{Load: func(ctx context.Context, _ string) (any, error) { return load(ctx) }})
+	other := openTyped(t, nodes[1], "c", Options[any]{})
+	for seed := range uint64(100) {
+		v = randomValue(rand.New(rand.NewPCG(seed, 0)), 3)
+		key := func(way string) string { return fmt.Sprint(way, seed) }
+		if err := c.Set(ctx, key("Set"), v); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		want, _ := other.Get(ctx, key("Set"))
+		check := func(way string, got any, err error) {
+			if err != nil || !reflect.DeepEqual(got, want) {
+				t.Fatalf("seed %d, %s: %#v, %v, want %#v", seed, way, got, err, want)
+			}
+		}
+		for way, read := range map[string]func(key string) (any, error){
+			"Set":       func(key string) (any, error) { return c.Get(ctx, key) },
+			"Get":       func(key string) (any, error) { return c.Get(ctx, key) },
+			"GetOrLoad": func(key string) (any, error) { return other.GetOrLoad(ctx, key, load) },
+			"GetMany": func(key string) (any, error) {
+				values, err := c.GetMany(ctx, []string{key})
+				return values[key], err
+			},
+			"Update": func(key string) (seen any, err error) {
+				_, err = c.Update(ctx, key, func(old any, _ bool) (any, error) { seen = old; return old, nil })
+				return seen, err
+			},
+		} {
+			for range 2 {
+				got, err := read(key(way))
+				check(way, got, err)
+				got, err = other.Get(ctx, key(way))
+				check("Get after "+way, got, err)
+			}
+		}
 	}
 }
