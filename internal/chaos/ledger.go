@@ -48,10 +48,13 @@ const expirySlack = time.Minute
 
 func newLedger(cache string, keep, clears bool, rng *rand.Rand) *ledger {
 	return &ledger{
-		cache: cache, keep: keep, clears: clears, rng: rand.New(rand.NewPCG(rng.Uint64(), rng.Uint64())),
+		cache: cache, keep: keep, clears: clears, rng: split(rng),
 		entries: make(map[string]entry), deleted: make(map[string]bool), invalidated: make(map[string]bool),
 	}
 }
+
+// split returns a generator for another goroutine.
+func split(rng *rand.Rand) *rand.Rand { return rand.New(rand.NewPCG(rng.Uint64(), rng.Uint64())) }
 
 func (l *ledger) call(op call.Op, key string, tags ...string) call.Call {
 	c := call.Call{Op: op, Cache: l.cache, Keep: l.keep, Key: key, Tags: tags}

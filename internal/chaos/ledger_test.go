@@ -54,3 +54,26 @@ func TestLedgerFindsMistakes(t *testing.T) {
 		}
 	}
 }
+
+func TestLoginsFindMistakes(t *testing.T) {
+	l := newLogins(call.SCS, rand.New(rand.NewPCG(1, 2)))
+	login, read := l.next(), call.Call{Op: call.Read, Key: "cookie"}
+	hit := call.Result{Found: []byte(login.Value.Text)}
+	for i, step := range []struct {
+		call   call.Call
+		result call.Result
+		want   error
+	}{
+		{login, call.Result{Refused: true}, errLost},
+		{login, call.Result{Cookie: "cookie"}, nil},
+		{read, hit, nil},
+		{read, call.Result{}, errLost},
+		{call.Call{Op: call.Delete, Key: "cookie"}, hit, nil},
+		{read, call.Result{}, nil},
+		{read, hit, errWrong},
+	} {
+		if err := l.record(step.call, step.result); !errors.Is(err, step.want) {
+			t.Errorf("step %d: got %v, want %v", i, err, step.want)
+		}
+	}
+}

@@ -21,14 +21,23 @@ const (
 	busyPause  = 5 * time.Millisecond // between two calls of a busy cache
 )
 
-// ledgers is the workload for the program replica. Busy caches are called all the time. Quiet
-// caches are filled at one stage of an upgrade and audited at all later ones, so every mix of
-// versions reads what every earlier mix has written.
+// model makes up calls, and knows their right results: a ledger, or logins.
+type model interface {
+	next() call.Call
+	// audit returns calls that try all that the model knows.
+	audit() []call.Call
+	// record judges the result of a call, and notes its effect.
+	record(call.Call, call.Result) error
+}
+
+// ledgers is the workload for the program replica. Busy caches and the session stores are called
+// all the time. Quiet caches are filled at one stage of an upgrade and audited at all later ones,
+// so every mix of versions reads what every earlier mix has written.
 type ledgers struct {
 	c     *fleet.Client
 	rng   *rand.Rand
-	busy  []*ledger // each belongs to its worker while that runs
-	quiet []*ledger
+	busy  []model // each belongs to its worker while that runs
+	quiet []model
 
 	quit    chan struct{} // closed by stop; nil without workers
 	running sync.WaitGroup
@@ -42,7 +51,14 @@ type ledgers struct {
 }
 
 func newLedgers(l *lab) workload {
-	return &ledgers{c: l.c, rng: l.rng, busy: eachKind("busy", l.rng)}
+	w := &ledgers{c: l.c, rng: l.rng}
+	for _, cache := range eachKind("busy", l.rng) {
+		w.busy = append(w.busy, cache)
+	}
+	for _, store := range []call.Store{call.SCS, call.Gorilla, call.Vendure} {
+		w.busy = append(w.busy, newLogins(store, l.rng))
+	}
+	return w
 }
 
 // eachKind returns ledgers for caches with and without KeepDeleted, with and without Clears.
@@ -84,8 +100,8 @@ func (w *ledgers) stop() {
 
 func (w *ledgers) check(ctx context.Context) {
 	fresh := eachKind(fmt.Sprint("quiet", len(w.quiet)), w.rng)
-	w.quiet = append(w.quiet, fresh...)
 	for _, l := range fresh {
+		w.quiet = append(w.quiet, l)
 		w.running.Go(func() { w.fill(ctx, l) }) // ends after its calls
 	}
 	w.running.Wait()
@@ -122,14 +138,14 @@ func (w *ledgers) fill(ctx context.Context, l *ledger) {
 	}
 }
 
-func (w *ledgers) onAnyNode(ctx context.Context, l *ledger, c call.Call) bool {
+func (w *ledgers) onAnyNode(ctx context.Context, l model, c call.Call) bool {
 	w.calling.RLock()
 	defer w.calling.RUnlock()
-	return w.send(ctx, l, w.nodes[l.rng.IntN(len(w.nodes))], c)
+	return w.send(ctx, l, w.nodes[rand.IntN(len(w.nodes))], c)
 }
 
 // send makes calls on a node, and reports whether all results were right.
-func (w *ledgers) send(ctx context.Context, l *ledger, n *fleet.Node, calls ...call.Call) bool {
+func (w *ledgers) send(ctx context.Context, l model, n *fleet.Node, calls ...call.Call) bool {
 	var results []call.Result
 	took, err := w.post(ctx, n, calls, &results)
 	if err == nil && len(results) != len(calls) {
@@ -141,7 +157,7 @@ func (w *ledgers) send(ctx context.Context, l *ledger, n *fleet.Node, calls ...c
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.seen.Calls += len(calls)
-	w.longest = max(w.longest, took/time.Duration(len(calls)))
+	w.longest = max(w.longest, took/time.Duration(max(len(calls), 1)))
 	switch {
 	case err == nil:
 		return true

@@ -21,7 +21,8 @@
 //   - crash.go, restart.go and split.go are what happens to the nodes.
 //   - networks.go cuts the network, and table.go prints the results.
 //   - upgrade.go replaces the nodes with another version, which release.go builds.
-//   - ledgers.go calls the program replica during an upgrade, and ledger.go judges its answers.
+//   - ledgers.go calls the program replica during an upgrade. ledger.go and logins.go judge
+//     its answers.
 //
 // Package fleet starts the nodes, calls them and judges the answers.
 package main

@@ -15,7 +15,7 @@ func upgradeTrials() []trial {
 	args := []string{"-request-timeout", "5s"} // times are not judged here
 	return []trial{
 		{name: "upgrade demo-node", program: "cmd/demo-node", args: args, nodes: 3, keys: 5000, rate: 500, play: upgrade(newKeys, inOrder)},
-		{name: "upgrade with tags and clears", program: "internal/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, inOrder)},
+		{name: "upgrade with tags, clears, logins", program: "internal/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, inOrder)},
 		{name: "upgrade by kill -9", program: "internal/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, byKill)},
 	}
 }
@@ -75,7 +75,7 @@ func byKill(ctx context.Context, l *lab, w workload, n *fleet.Node) {
 }
 
 // stageCalls is how many calls a workload makes at least once a new node takes calls.
-const stageCalls = 500
+const stageCalls = 1000
 
 // awaitCalls waits until a workload has made stageCalls more calls, or has found a mistake.
 func awaitCalls(ctx context.Context, w workload) {

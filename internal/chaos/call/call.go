@@ -6,7 +6,7 @@ import "time"
 // Path is where a replica takes a list of Calls with POST. It answers with their Results.
 const Path = "/calls"
 
-// Op is a method of a cache or of a session store.
+// Op is a method of a cache. A session store has Read, Set and Delete.
 type Op string
 
 // The methods of a cache.
@@ -21,12 +21,23 @@ const (
 	Add        Op = "Add" // adds 1 in a second cache, which has only numbers
 )
 
+// Store is a kind of session store.
+type Store string
+
+// The session stores, by the names of their packages.
+const (
+	SCS     Store = "scsstore"
+	Gorilla Store = "gorillastore"
+	Vendure Store = "session"
+)
+
 // TTL is how long every value lives.
 const TTL = time.Hour
 
-// Call is one call of a cache.
+// Call is one call of a cache, or one request with a session.
 type Call struct {
 	Op    Op
+	Store Store // if set, Key is the cookie, and the session holds Value.Text
 	Cache string
 	Keep  bool // the cache has KeepDeleted
 	Key   string
@@ -51,6 +62,8 @@ type Result struct {
 	Refused bool   // ErrDeleted
 	// Found is the value that the caller got, as JSON. After an Update it is the old value.
 	Found []byte
+	// Cookie is what a Set of a session gives the user.
+	Cookie string
 	// These two are set only by Read.
 	Stored  []byte // the bytes in the cache
 	Expires time.Time

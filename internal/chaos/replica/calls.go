@@ -11,7 +11,10 @@ import (
 )
 
 // do makes a call, and notes in r what it has found.
-func do(ctx context.Context, node *cluster.Node, c call.Call, r *call.Result) error {
+func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.Result) error {
+	if c.Store != "" {
+		return s.visit(ctx, c, r)
+	}
 	o := cluster.Options[call.Value]{TTL: call.TTL}
 	if c.Keep {
 		o.KeepDeleted = 10 * time.Minute

@@ -52,11 +52,15 @@ func run() error {
 		return err
 	}
 	defer node.Close()
+	s, err := newShop(node, secret)
+	if err != nil {
+		return err
+	}
 	ln, err := net.Listen("tcp", *addr)
 	if err != nil {
 		return err
 	}
-	server := &http.Server{Handler: routes(node), ReadHeaderTimeout: 5 * time.Second}
+	server := &http.Server{Handler: routes(node, s), ReadHeaderTimeout: 5 * time.Second}
 	defer server.Close()
 	go func() { _ = server.Serve(ln) }() // ends with Close; if it ends sooner, the trial's calls fail
 	line := map[string]string{"name": node.Name(), "gossip": node.GossipAddr(), "http": ln.Addr().String()}
@@ -68,7 +72,7 @@ func run() error {
 	return errors.Join(err, node.Leave(leaving))
 }
 
-func routes(node *cluster.Node) *http.ServeMux {
+func routes(node *cluster.Node, s *shop) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if err := node.Ready(); err != nil {
@@ -86,14 +90,18 @@ func routes(node *cluster.Node) *http.ServeMux {
 		}
 		results := make([]call.Result, len(calls))
 		for i, c := range calls {
-			switch err := do(r.Context(), node, c, &results[i]); {
+			switch err := do(r.Context(), node, s, c, &results[i]); {
 			case errors.Is(err, cluster.ErrDeleted):
 				results[i].Refused = true
-			case err != nil && (!errors.Is(err, cluster.ErrNotFound) || errors.Is(err, cluster.ErrUnavailable)):
+			case err != nil && !isMiss(err):
 				results[i].Err = err.Error()
 			}
 		}
 		_ = json.NewEncoder(w).Encode(results) // to a client that may be gone
 	})
 	return mux
+}
+
+func isMiss(err error) bool {
+	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
 }
