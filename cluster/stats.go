@@ -22,7 +22,8 @@ type CacheStats struct {
 	LoadFailures uint64 `json:"load_failures"` // of these, with an error other than ErrNotFound
 	LoadsShared  uint64 `json:"loads_shared"`  // reads that got the result of another read's loader
 	Clears       uint64 `json:"clears"`        // Clears called here
-	// FailedReads are reads with an error other than ErrNotFound, unless the caller has given up.
+	// FailedReads are reads with an error other than a plain ErrNotFound, unless the caller has given
+	// up. A miss below the fence is one.
 	FailedReads uint64 `json:"failed_reads"`
 	// FailedWrites are writes and Clears with an error, other than those in Refused and Unconfirmed.
 	FailedWrites uint64 `json:"failed_writes"`

@@ -23,12 +23,23 @@ func (s *state) troubles(r *recent, members map[string]*member) []verdict {
 	}
 	list = append(list, s.ofNodes(r, members)...)
 	list = append(list, s.ofCaches(r)...)
-	if e := r.failure; e.At != 0 {
-		list = append(list, verdict{Level: "warn", Title: e.Name + " failed", Text: fmt.Sprintf("That was %s: %s.", s.ago(e.At), e.Why)})
+	if len(r.failures) > 0 {
+		list = append(list, s.ofFailures(r.failures))
 	}
 	levels := []string{"bad", "warn", "off"}
 	slices.SortStableFunc(list, func(a, b verdict) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) })
 	return list
+}
+
+// ofFailures names the members that have failed, and describes the last failure.
+func (s *state) ofFailures(failures []event) verdict {
+	var names []string
+	for _, e := range failures {
+		names = append(names, e.Name)
+	}
+	slices.Sort(names)
+	last := slices.MaxFunc(failures, func(a, b event) int { return cmp.Compare(a.At, b.At) })
+	return verdict{Level: "warn", Title: few(slices.Compact(names)) + " failed", Text: fmt.Sprintf("That was %s: %s.", s.ago(last.At), last.Why)}
 }
 
 // ofNodes lists the nodes that are silent or not ready, and the slots without a second copy.
@@ -59,7 +70,7 @@ func (s *state) ofNodes(r *recent, members map[string]*member) (list []verdict) 
 		v := verdict{Level: "warn", Title: plural(float64(min(exposed, s.Slots)), "slot") + " without a second copy", Text: "Stop no node until the backups are made."}
 		if serving < 2 {
 			v.Text = "Only one node serves. If it crashes, all entries are gone. Start another."
-			if r.failure.At != 0 { // otherwise it may be meant to run alone
+			if len(r.failures) > 0 { // otherwise it may be meant to run alone
 				v.Level = "bad"
 			}
 		}

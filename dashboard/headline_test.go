@@ -81,7 +81,7 @@ func TestDoubleCrash(t *testing.T) {
 	s := await(t, all[0], "the survivor", func(s *state) bool {
 		return s.says("bad", "4,096 slots without a second copy") && s.Nodes[0].Slots.Served == s.Slots
 	})
-	if s.Nodes[0].Slots.BackedUp != 0 || s.Safety.Level == "good" {
+	if s.Nodes[0].Slots.BackedUp != 0 || s.Safety.Level == "good" || !s.says("warn", "n2, n3 failed") {
 		t.Errorf("it says:\n%s", s)
 	}
 }

@@ -25,8 +25,10 @@ type health struct {
 	WasUnready string `json:"was_unready"` // why, at UnreadyAt
 	UnreadyAt  int64  `json:"unready_at"`
 
-	Failure event `json:"failure"` // the last member that this node has lost
+	Failures []event `json:"failures"` // the members that this node has lost, the last one first
 }
+
+const maxFailures = 10
 
 // readiness keeps when a node was last not ready. The recorder's lock guards it.
 type readiness struct {
@@ -74,9 +76,8 @@ func (r *recorder) health(s *cluster.Stats, notReady error) *health {
 		h.NotReady = notReady.Error()
 	}
 	for _, e := range slices.Backward(r.events) {
-		if e.Kind == cluster.MemberFailed.String() {
-			h.Failure = e
-			break
+		if e.Kind == cluster.MemberFailed.String() && len(h.Failures) < maxFailures {
+			h.Failures = append(h.Failures, e)
 		}
 	}
 	return h
@@ -91,7 +92,10 @@ func millis(t time.Time) int64 {
 
 // shift moves all times to a clock that is ahead by some milliseconds.
 func (h *health) shift(by int64) {
-	times := []*int64{&h.Started, &h.LostAt, &h.UnreadyAt, &h.Failure.At}
+	times := []*int64{&h.Started, &h.LostAt, &h.UnreadyAt}
+	for i := range h.Failures {
+		times = append(times, &h.Failures[i].At)
+	}
 	for kind := range h.Last {
 		times = append(times, &h.Last[kind])
 	}
@@ -120,7 +124,7 @@ type recent struct {
 	last      [kinds]int64
 	slotsLost uint64
 	lostAt    int64
-	failure   event
+	failures  []event // one for each node that has noticed it
 }
 
 // gather adds up the reports. Only the members that are here still hold entries.
@@ -157,8 +161,10 @@ func (r *recent) add(h *health, here bool) {
 	if h.LostAt >= r.since {
 		r.slotsLost, r.lostAt = r.slotsLost+h.SlotsLost, max(r.lostAt, h.LostAt)
 	}
-	if h.Failure.At >= max(r.since, r.failure.At) {
-		r.failure = h.Failure
+	for _, e := range h.Failures {
+		if e.At >= r.since {
+			r.failures = append(r.failures, e)
+		}
 	}
 }
 

@@ -51,7 +51,10 @@ groups:
             answer no call. Find the nodes with up 0, and start them again. Stop no other node.
 
       - alert: PeercacheEntriesLost
-        expr: sum by (job) (increase(peercache_slots_lost_total[15m])) > 0
+        # A node that has just started may count its loss before the first scrape, which increase misses.
+        expr: |
+          sum by (job) (increase(peercache_slots_lost_total[15m])) > 0
+          or sum by (job) (peercache_slots_lost_total unless last_over_time(peercache_slots_lost_total[1h] offset 15m)) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has lost entries"

@@ -268,6 +268,16 @@ tests:
           - { labels: '{alertname="PeercacheEntriesWithoutBackup", job="shop", instance="a"}', value: 1 }
       - { expr: *firing, eval_time: 26m, exp_samples: [] }
 
+  - name: PeercacheEntriesLost, on a node that has lost them before its first scrape
+    interval: 1m
+    input_series:
+      - { series: 'peercache_slots_lost_total{job="shop", instance="a"}', values: "_x10 1365x29" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+        exp_samples: [{ labels: '{alertname="PeercacheEntriesLost", job="shop"}', value: 1 }]
+      - { expr: *firing, eval_time: 26m, exp_samples: [] }
+
   - name: PeercacheNodesDown, when no node is left to report
     interval: 1m
     input_series:
