@@ -36,7 +36,7 @@ func TestSimMissBelowFence(t *testing.T) {
 		}
 
 		// Callers take ErrNotFound from these for "there was nothing to do".
-		_, update := n.keep.Update(ctx, kept(0), func(old []byte, _ bool) ([]byte, error) { return old, nil })
+		_, update := n.keep.Update(ctx, kept(0), func([]byte, bool) ([]byte, error) { return nil, ErrNotFound })
 		for call, err := range map[string]error{
 			"Update":                          update,
 			"Touch":                           n.keep.Touch(ctx, kept(0), FenceFor),
