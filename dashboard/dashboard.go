@@ -1,6 +1,6 @@
-// Package dashboard is a web page that shows a cluster: the worst thing of the last 15 minutes, its
-// nodes and caches, how the keys are shared out, hot keys, and where a key is. It looks the same from
-// every node.
+// Package dashboard is a web page that shows a cluster. Its headline tells the worst thing of the last
+// 15 minutes. Below are the nodes, the caches, charts and hot keys. It also finds a key. It looks the
+// same from every node.
 //
 //	http.Handle("/peercache/", dashboard.New(node, dashboard.Options{}))
 //

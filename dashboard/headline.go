@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// troubles lists what went wrong in the last 15 minutes, the worst first. What cannot be known is
-// listed too, at the end.
+// troubles lists what went wrong in the last 15 minutes, the worst first. Nodes that give no report
+// come last.
 func (s *state) troubles(r *recent, members map[string]*member) []verdict {
 	var list []verdict
 	if s.Freshness.Level == "bad" {

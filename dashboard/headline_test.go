@@ -36,7 +36,7 @@ func (s *state) row(name string) cacheState {
 	return cacheState{}
 }
 
-// What goes wrong on one node is on the page of another.
+// The page of one node shows the trouble of another.
 func TestTroubleOfAnotherNode(t *testing.T) {
 	nodes, all := start(t, 2, Options{})
 	ctx := t.Context()

@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// verdict answers one of the questions at the top of the page: what went wrong, may a node crash now,
-// and was an answer stale?
+// verdict answers one of the questions at the top of the page. What went wrong? May a node crash now?
+// Was an answer stale?
 type verdict struct {
 	Level string  `json:"level"` // "good", "busy", "warn", "bad" or "off"
 	Title string  `json:"title"`
