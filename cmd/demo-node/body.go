@@ -52,3 +52,21 @@ func (r *request) jsonBody(limit int) ([]byte, error) {
 	}
 	return bytes.TrimPrefix(b, []byte("\uFEFF")), err
 }
+
+// shape counts the commas and the objects of JSON, without decoding it.
+func shape(doc []byte) (commas, objects int) {
+	quoted := false
+	for i := 0; i < len(doc); i++ {
+		switch c := doc[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case c == ',' && !quoted:
+			commas++
+		case c == '{' && !quoted:
+			objects++
+		}
+	}
+	return commas, objects
+}

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"runtime"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
@@ -53,6 +54,26 @@ func TestLargeSessionsAreStored(t *testing.T) {
 	}
 }
 
+// A read of a large session waits until there is memory to decode it. That of a small one does not.
+func TestLargeSessionsWaitForMemory(t *testing.T) {
+	n := startTestNode(t, "n1")
+	n.want(204, "PUT", "/v1/sessions", `{"token":"small"}`)
+	n.want(204, "PUT", "/v1/sessions", repeated(`{"token":"large","user":{"channelPermissions":[`, "{}", "]}}", 30_000))
+	a := n.srv.Config.Handler.(*api)
+	if err := a.answers.Acquire(t.Context(), maxInFlight/2-2<<20); err != nil {
+		t.Fatal(err)
+	}
+	n.want(200, "GET", "/v1/sessions/small", "")
+	w := httptest.NewRecorder()
+	var read sync.WaitGroup
+	read.Go(func() { a.ServeHTTP(w, httptest.NewRequest("GET", "http://localhost/v1/sessions/large", nil)) })
+	(&inProcess{t: t}).until("waiting", func() bool { return !a.answers.TryAcquire(0) }) // fails only behind a waiter
+	a.answers.Release(maxInFlight/2 - 2<<20)
+	if read.Wait(); w.Code != 200 {
+		t.Errorf("status %d", w.Code)
+	}
+}
+
 // A key over the limit is refused before the answer begins, wherever it is in the list.
 func TestLongKeyInALaterBatch(t *testing.T) {
 	n := startTestNode(t, "n1")
@@ -63,6 +84,7 @@ func TestLongKeyInALaterBatch(t *testing.T) {
 	}
 	long := strings.Repeat("k", cluster.MaxKey+1)
 	n.wantProblem(413, "too_large", "key 17 of the list is over the limit of 4096", "POST", "/v1/caches/c", list+`"`+long+`"]`)
+	n.want(200, "POST", "/v1/caches/c", "["+strings.Repeat(`"a,\",",`, maxListKeys-1)+`"a"]`)
 	n.want(200, "POST", "/v1/caches/c", `["`+strings.Repeat(`\u006b`, cluster.MaxKey)+`"]`)
 	n.wantProblem(413, "too_large", "over the limit of 4096", "GET", "/v1/where?cache=c&key="+long, "")
 }

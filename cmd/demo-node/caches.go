@@ -90,7 +90,7 @@ func (a *api) get(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return answerItem(w, r, "application/octet-stream", func() ([]byte, string, error) {
+	return answerItem(w, r, "application/octet-stream", cluster.DefaultMaxValue, func() ([]byte, string, error) {
 		item, err := c.Read(r.Context(), r.args[1])
 		if errors.Is(err, cluster.ErrNotFound) && errors.Is(err, cluster.ErrUnavailable) {
 			// Without a quorum a read is a miss. That of a session is an error, because a miss would hide a logout.
@@ -100,9 +100,10 @@ func (a *api) get(w http.ResponseWriter, r *request) error {
 	})
 }
 
-// answerItem answers with the value that read returns, and says where it came from.
-func answerItem(w http.ResponseWriter, r *request, contentType string, read func() (value []byte, from string, err error)) error {
-	if err := r.out.take(r.Context(), cluster.DefaultMaxValue); err != nil {
+// answerItem answers with the value that read returns, and says where it came from. read may
+// take room bytes of memory.
+func answerItem(w http.ResponseWriter, r *request, contentType string, room int, read func() (value []byte, from string, err error)) error {
+	if err := r.out.take(r.Context(), room); err != nil {
 		return err
 	}
 	value, from, err := read()

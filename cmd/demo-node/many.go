@@ -85,16 +85,15 @@ func (o *object) add(key string, value []byte) {
 
 var errKeys = badRequest(`the body is no list of keys: want a JSON list of keys, like ["a","b"]`)
 
-// parseKeys reads a JSON list of keys. It counts them before it keeps any.
+// parseKeys reads a JSON list of keys. It counts them before it decodes any.
 func parseKeys(body []byte) ([]string, error) {
-	var count []skipped
-	if !utf8.Valid(body) || json.Unmarshal(body, &count) != nil || count == nil {
+	if !bytes.HasPrefix(bytes.TrimSpace(body), []byte("[")) || !utf8.Valid(body) {
 		return nil, errKeys
 	}
-	if len(count) > maxListKeys {
-		return nil, tooLarge(fmt.Sprintf("a list of %d keys is over the limit of %d", len(count), maxListKeys))
+	if commas, _ := shape(body); commas >= maxListKeys {
+		return nil, tooLarge(fmt.Sprintf("a list of %d keys is over the limit of %d", commas+1, maxListKeys))
 	}
-	list := make([]listKey, 0, len(count))
+	var list []listKey
 	if json.Unmarshal(body, &list) != nil {
 		return nil, errKeys
 	}
@@ -111,11 +110,6 @@ func parseKeys(body []byte) ([]string, error) {
 	}
 	return keys, nil
 }
-
-// skipped is any JSON value. A list of them takes no memory.
-type skipped struct{}
-
-func (*skipped) UnmarshalJSON([]byte) error { return nil }
 
 // listKey is a key of a list.
 type listKey struct {

@@ -31,27 +31,17 @@ func (a *api) putSession(w http.ResponseWriter, r *request) error {
 // The memory that decoding a session takes, in bytes: for each byte of its JSON, for each member or
 // element, and for each object.
 const (
-	byteCost   = 8
-	valueCost  = 96
-	objectCost = 1024
+	byteCost    = 8
+	valueCost   = 96
+	objectCost  = 1024
+	mostPerByte = byteCost + (valueCost+objectCost)/len("{},")
 )
 
 // sessionCost estimates the memory that decoding a session takes. It returns an error if that is more
 // than all answers may have. No shop writes such a session: it has tens of thousands of empty objects.
 func sessionCost(doc []byte) (int, error) {
-	cost, quoted := byteCost*len(doc), false
-	for i := 0; i < len(doc); i++ {
-		switch c := doc[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case c == ',' && !quoted:
-			cost += valueCost
-		case c == '{' && !quoted:
-			cost += objectCost
-		}
-	}
+	commas, objects := shape(doc)
+	cost := byteCost*len(doc) + valueCost*commas + objectCost*objects
 	if cost > maxInFlight/2 {
 		return 0, tooLarge(fmt.Sprintf("the session has too many objects: decoding it takes about %d MiB, which is over the limit of %d MiB", cost>>20, maxInFlight/2>>20))
 	}
@@ -59,7 +49,12 @@ func sessionCost(doc []byte) (int, error) {
 }
 
 func (a *api) getSession(w http.ResponseWriter, r *request) error {
-	return answerItem(w, r, "application/json", func() ([]byte, string, error) {
+	// Lookup decodes the session before its size is known, unless this node has a copy.
+	room := cluster.DefaultMaxValue
+	if held := a.node.Where(session.DefaultName, r.args[0]).Held; held != nil {
+		room = max(room, min(held.Bytes*mostPerByte, maxInFlight/2))
+	}
+	return answerItem(w, r, "application/json", room, func() ([]byte, string, error) {
 		s, from, err := a.sessions.Lookup(r.Context(), r.args[0])
 		if errors.Is(err, session.ErrInvalid) { // the entry is wrong, not the request
 			err = session.ErrNotFound
