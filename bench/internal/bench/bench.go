@@ -46,6 +46,7 @@ func All() []Bench {
 		{"remote", "a get from another process", remote},
 		{"set", "a set with two copies on three processes", set},
 		{"delete", "a delete that all nodes have confirmed", deletes},
+		{"update", "three processes update one key, 21 callers each", update},
 		{"many", "a hundred keys at once from three processes", many},
 		{"sessions", "three processes of a shop, 100,000 sessions", sessions},
 		{"memory", "what entries of 400 bytes take, and the collector's share", memory},

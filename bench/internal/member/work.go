@@ -18,6 +18,7 @@ const (
 	Get      = "get"      // one of Keys that another process has
 	Set      = "set"      // one of Keys, wherever it belongs
 	Delete   = "delete"   // the next of Keys, each once
+	Update   = "update"   // one key, the same for all
 	Many     = "many"     // Batch of Keys at once
 	Sessions = "sessions" // 95 of 100 get, 4 set, 1 delete
 )
@@ -49,6 +50,8 @@ func newWork(ctx context.Context, p *product.Part, w Work) (*work, error) {
 		return newSet(p, w)
 	case Delete:
 		return newDelete(ctx, p, w)
+	case Update:
+		return newUpdate(p)
 	case Many:
 		return newMany(ctx, p, w)
 	case Sessions:

@@ -40,7 +40,8 @@ func openMemcached(_ context.Context, p Place, others []json.RawMessage) (*Part,
 			found, err := c.GetMulti(keys)
 			return len(found), err
 		},
-		Close: func() { _ = c.Close() },
+		Update: func(ctx context.Context, key string) (int64, error) { return updateMemcached(ctx, c, key) },
+		Close:  func() { _ = c.Close() },
 	}, nil
 }
 

@@ -69,6 +69,9 @@ type Part struct {
 	Set     func(ctx context.Context, key string, value []byte) error
 	Delete  func(ctx context.Context, key string) error
 	GetMany func(ctx context.Context, keys []string) (found int, err error)
+	// Update adds one to a number: it reads it, and writes the sum unless the key
+	// has changed. It tries until that works, and returns the sum.
+	Update func(ctx context.Context, key string) (int64, error)
 	// Sessions, where not nil, are the same with decoded values, where that is
 	// not a Get that is then decoded.
 	Sessions *Sessions

@@ -146,7 +146,8 @@ func openGoRedis(ctx context.Context, p Place, others []json.RawMessage) (*Part,
 			}
 			return found, err
 		},
-		Close: func() { _ = c.Close() },
+		Update: func(ctx context.Context, key string) (int64, error) { return updateRedis(ctx, c, key, p.Backups) },
+		Close:  func() { _ = c.Close() },
 	}
 	if p.Backups > 0 {
 		part.Set = func(ctx context.Context, key string, v []byte) error {
