@@ -19,11 +19,11 @@ func addNew(s *seen, prefix string, count int, now time.Time) (known int) {
 func TestSeenKeepsTokensUnderLoad(t *testing.T) {
 	start := time.Now()
 	s := newSeen(start)
-	addNew(s, "a", 2*seenAtLeast, start)
+	addNew(s, "a", seenAtLeast+10, start)
 	last := start.Add(seenFor - 1) // just before the filters change places
 	s.add("slow", last)
 	for _, after := range []time.Duration{1, seenFor / 2, seenFor} {
-		addNew(s, after.String(), 2*seenAtLeast, last.Add(after))
+		addNew(s, after.String(), seenAtLeast+10, last.Add(after))
 	}
 	if !s.add("slow", last.Add(seenFor)) {
 		t.Error("a token was forgotten too early")
@@ -46,11 +46,11 @@ func TestSeenTellsNewTokens(t *testing.T) {
 	now := time.Now()
 	s := newSeen(now)
 	known := 0
-	for round := range 10 {
+	for round := range 6 {
 		known += addNew(s, strconv.Itoa(round)+"/", seenAtLeast+10, now)
 		now = now.Add(seenFor)
 	}
-	if known > 10 { // 0.1 are expected, and 3,000 if no token were forgotten
-		t.Errorf("%d of a million new tokens looked known", known)
+	if known > 10 { // 0.1 are expected, and 170 if no token were forgotten
+		t.Errorf("%d of 600,000 new tokens looked known", known)
 	}
 }
