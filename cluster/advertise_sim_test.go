@@ -209,3 +209,35 @@ func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
 		})
 	}
 }
+
+// A cluster has addresses that work only on its own host. A node on another host reaches its gossip.
+// The cluster stays ready while that node only tries to join, but not when that one serves apart.
+func TestSimReachedOnlyBySome(t *testing.T) {
+	for name, servesApart := range map[string]bool{"joining": false, "serving": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, sim.LAN(), func(s *simulation) {
+				nodes := s.cluster(2)
+				h := s.host()
+				far := s.startOn(h, "far", s.addrs(), func(c *Config) {
+					dial := c.dial
+					c.Peer = h.Addr() + ":7947"
+					c.dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+						if servesApart { // it finds itself there, so the members seem to be gone
+							return dial(ctx, network, c.Peer)
+						}
+						return dial(ctx, network, "127.9.9.9:7947")
+					}
+				})
+				s.use(far)
+				if !servesApart {
+					defer neverBlamed(s)()
+					time.Sleep(time.Minute)
+					return
+				}
+				for _, n := range nodes {
+					says(t, n, "far cannot reach this node at "+n.PeerAddr()+checkPeer)
+				}
+			})
+		})
+	}
+}
