@@ -18,7 +18,9 @@ type cacheState struct {
 	// everywhere is the generation that all members have reached. A member may have missed
 	// the clears between it and generation.
 	everywhere atomic.Uint64
-	_          [40]byte
+	// tags is the watermark of the cache's tags: its tagged entries up to this version have ended.
+	tags atomic.Uint64
+	_    [32]byte
 
 	entries, bytes         atomic.Int64
 	evictions, expirations atomic.Uint64

@@ -20,7 +20,7 @@
 // # Old versions do not come back
 //
 // Of two entries of one kind and key, the store keeps the higher version. A Delete leaves a
-// tombstone of 16 bytes. While it lasts, the store refuses everything up to its version.
+// tombstone of 24 bytes. While it lasts, the store refuses everything up to its version.
 //
 // Each slot also has a floor: the highest version that the store may have had and
 // forgotten. The floor rises when an owned entry is evicted before its end, when an owned
@@ -53,8 +53,10 @@
 //   - record.go lays out an entry in memory.
 //   - index.go finds records.
 //   - life.go decides whether an entry has ended, and lease.go renews a near copy's lease.
-//   - caches.go clears a cache and has its figures, tags.go ends what has a tag, and tombstones.go
-//     remembers deletions.
+//   - caches.go clears a cache and has its figures.
+//   - tombstones.go remembers deletions, and deletions.go what was forgotten of them.
+//   - tags.go ends what has a tag. tag_table.go finds invalidated tags, and tag_changes.go lists them
+//     for another store.
 //   - evict.go makes room, and sweep.go frees ended entries.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
 //   - decoded.go keeps a decoded value beside its bytes.

@@ -79,13 +79,16 @@ type Entry struct {
 	// Only near copies have a LeaseEnd.
 	Expires  time.Duration
 	LeaseEnd time.Duration
+	// AfterDelete marks a value that was stored although its key may have been deleted a short time
+	// before. If the store forgets that deletion, it still counts as possible (Store.Deletions).
+	AfterDelete bool
 }
 
 // deletion reports whether the entry is what a Delete leaves. Those are in tombstones.go.
 func (e *Entry) deletion() bool { return e.Tombstone && !e.Negative }
 
-// Item is an entry with its name. The Ref of a deletion has only the hash: the store does
-// not keep the key.
+// Item is an entry with its name. The Ref of a deletion has only the hash and the cache: the
+// store does not keep the key.
 type Item struct {
 	Ref   Ref
 	Entry Entry

@@ -1,6 +1,6 @@
 package cache
 
-// Free removes all entries and tombstones, and frees the indexes and queues. The counters of
+// Free removes all entries, tombstones and tags, and frees the indexes and queues. The counters of
 // evictions and expirations stay. It is for the end of a store's life, after Close: the store still
 // works, but it has forgotten its deletions.
 func (s *Store) Free() {
@@ -11,4 +11,5 @@ func (s *Store) Free() {
 	for kind := range Kind(kindCount) {
 		s.freeIndex(kind)
 	}
+	s.freeTags()
 }

@@ -20,7 +20,7 @@ const clearedFor = 10 * time.Minute
 
 func (s *shard) ended(r *record) end {
 	switch until := r.until(); {
-	case r.generation < s.store.caches.of(r.cache).generation.Load(), s.store.Invalidated(r.tags(), r.version):
+	case r.generation < s.store.caches.of(r.cache).generation.Load(), s.store.InvalidatedIn(r.cache, r.tags(), r.version):
 		return cleared
 	case until != never && s.now() >= until:
 		return expired
@@ -43,7 +43,7 @@ func (s *shard) removeEnded(r *record, why end) {
 	k.Cleared++
 	if s.olderElsewhere(r) && !s.deleted(Owned, r.hash, r.version) {
 		e := Entry{Version: r.version, Expires: s.now() + clearedFor}
-		s.addTombstone(sl, Owned, newTombstone(r.hash, &e, s.now()))
+		s.addTombstone(sl, Owned, newTombstone(r.hash, r.cache, &e, s.now()))
 	}
 }
 

@@ -28,6 +28,7 @@ type modelTombstone struct {
 	version     uint64
 	end         time.Duration
 	raisesFloor bool
+	cache       uint32
 }
 
 type modelEntry struct {
@@ -103,7 +104,7 @@ func (m *model) setTombstone(g modelTombstone) {
 	}
 	var same []modelTombstone
 	for _, x := range m.tombstones {
-		if x.kind == g.kind && x.hash%Slots == g.hash%Slots {
+		if x.kind == g.kind && x.hash%Slots == g.hash%Slots && x.cache == g.cache {
 			same = append(same, x)
 		}
 	}
@@ -129,7 +130,7 @@ func (m *model) absorb(kind Kind, hash, version uint64, raisesFloor bool) bool {
 	return covered
 }
 
-func (m *model) delete(hash uint64, e *Entry) (Result, bool) {
+func (m *model) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, bool) {
 	if m.absorb(e.Kind, hash, e.Version, e.RaisesFloor) {
 		return Older, true
 	}
@@ -141,7 +142,7 @@ func (m *model) delete(hash uint64, e *Entry) (Result, bool) {
 		m.forgetDeletion(int(hash%Slots), e.Kind, e.Version, e.RaisesFloor)
 		return Older, true
 	}
-	m.setTombstone(modelTombstone{hash, e.Kind, e.Version, (e.Expires + tombstoneStep - 1) / tombstoneStep * tombstoneStep, e.RaisesFloor})
+	m.setTombstone(modelTombstone{hash, e.Kind, e.Version, (e.Expires + tombstoneStep - 1) / tombstoneStep * tombstoneStep, e.RaisesFloor, cacheNumber})
 	return Stored, true
 }
 
@@ -202,7 +203,7 @@ func (m *model) removeEnded(x *modelEntry) bool {
 		m.stats[x.e.Kind].Cleared++
 		m.remove(x)
 		if m.olderElsewhere(x) && !m.deleted(Owned, x.ref.Hash, x.e.Version) {
-			m.setTombstone(modelTombstone{x.ref.Hash, Owned, x.e.Version, (m.now + clearedFor + tombstoneStep - 1) / tombstoneStep * tombstoneStep, false})
+			m.setTombstone(modelTombstone{x.ref.Hash, Owned, x.e.Version, (m.now + clearedFor + tombstoneStep - 1) / tombstoneStep * tombstoneStep, false, x.ref.Cache})
 		}
 	}
 	return true
@@ -294,7 +295,7 @@ func (m *model) put(ref Ref, e Entry) (Result, bool) {
 		e.LeaseEnd = 0
 	}
 	if e.deletion() {
-		return m.delete(ref.Hash, &e)
+		return m.delete(ref.Hash, ref.Cache, &e)
 	}
 	old := m.find(ref, e.Kind)
 	if old != nil && e.Kind == Near && m.renewLease(old, &e) {

@@ -238,7 +238,7 @@ func compareSlot(t *testing.T, s *Store, m *model, slot int, kinds Kinds) {
 	for _, g := range m.tombstones {
 		if int(g.hash%Slots) == slot && kinds.has(g.kind) {
 			e := g.entry()
-			want = append(want, itemLine(Ref{Hash: g.hash}, &e))
+			want = append(want, itemLine(Ref{Hash: g.hash, Cache: g.cache}, &e))
 			digest.Count++
 			digest.Sum += fingerprint(g.hash, g.version, true)
 		}

@@ -15,7 +15,7 @@ type Stats struct {
 	Owned      KindStats `json:"owned"`
 	Near       KindStats `json:"near"`
 	Staged     KindStats `json:"staged"`
-	Tombstones int       `json:"tombstones"` // deletions that are remembered now, 16 bytes each
+	Tombstones int       `json:"tombstones"` // deletions that are remembered now, 24 bytes each
 	Bytes      int64     `json:"bytes"`      // now, of all kinds, as charged to the budget
 	Budget     int64     `json:"budget"`     // the limit of Bytes
 	Shards     int       `json:"shards"`

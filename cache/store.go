@@ -51,6 +51,10 @@ type Config struct {
 	// Clock is the clock of Expires and LeaseEnd. It must never go back, and must be safe for
 	// concurrent use. The default is the time since New.
 	Clock func() time.Duration
+	// ForgotTags, if not nil, is told when a cache has more invalidated tags than the store has room
+	// for, and how many it has dropped. The cache may be AnyCache. It must return soon, and
+	// must not call the store.
+	ForgotTags func(cacheNumber uint32, count int)
 }
 
 // Store is the memory of one node. Its methods are safe for concurrent use.
@@ -62,7 +66,7 @@ type Store struct {
 	maxValue      int
 	clock         func() time.Duration
 	multiplier    uint64 // random and odd, see probe
-	maxTombstones int    // of each slot and kind
+	maxTombstones int    // of each slot, kind and cache
 	caches        caches
 	tags          tags
 	clears        atomic.Uint64 // raised after a cache was cleared or a tag invalidated
@@ -97,7 +101,7 @@ func New(cfg Config) (*Store, error) {
 		budget: cfg.Budget, maxValue: cfg.MaxValue, clock: cfg.Clock, multiplier: rand.Uint64() | 1,
 		maxTombstones: max(minTombstones, int(cfg.Budget/tombstoneShare/tombstoneBytes/Slots)),
 	}
-	s.tags.table.Store(rebuilt(nil))
+	s.tags.multiplier, s.tags.room, s.tags.forgot = s.multiplier, max(MaxTags*4/3+1, int(cfg.Budget/bytesPerTag)), cfg.ForgotTags
 	for i := range s.shards {
 		s.shards[i].store, s.shards[i].share, s.shards[i].slots = s, cfg.Budget/int64(n), make([]slot, Slots/n)
 	}
@@ -154,7 +158,7 @@ func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 	switch {
 	case e.Kind >= kindCount:
 		return 0, fmt.Errorf("cache: kind is %d: it must be Owned, Near or Staged", e.Kind)
-	case ref.Cache >= MaxCaches:
+	case ref.Cache >= MaxCaches && (ref.Cache != AnyCache || !e.deletion()):
 		return 0, fmt.Errorf("cache: cache number is %d: it must be below %d", ref.Cache, MaxCaches)
 	case e.Kind == Near && e.deletion():
 		return 0, errors.New("cache: a near copy cannot be a deletion")
@@ -163,11 +167,13 @@ func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 	case len(e.Value) > s.maxValue:
 		return 0, fmt.Errorf("%w: value of %d bytes is over the limit of %d", ErrTooLarge, len(e.Value), s.maxValue)
 	}
-	raise(&s.caches.of(ref.Cache).ahead, e.Generation)
+	if ref.Cache != AnyCache {
+		raise(&s.caches.of(ref.Cache).ahead, e.Generation)
+	}
 	sh := s.lock(ref.Hash)
 	defer sh.mu.Unlock()
 	if e.deletion() {
-		return sh.delete(ref.Hash, &e)
+		return sh.delete(ref.Hash, ref.Cache, &e)
 	}
 	return sh.put(&ref, &e)
 }

@@ -1,7 +1,6 @@
 package cache
 
 import (
-	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,131 +9,197 @@ import (
 // tags remembers which tags were invalidated. An entry that has one of them, and no higher
 // version than the tag, has ended.
 //
-// Readers take no lock. A place is filled before its tag can be seen, and a full table is
-// replaced by a new one.
+// Each cache has room for a number of tags. When it has more, its oldest quarter is forgotten, and a
+// watermark takes their place: it ends all tagged entries of that cache up to its version. A
+// watermark rises before the tags go, and readers look at it last. So they find one of the two.
 type tags struct {
-	mu    sync.Mutex // guards writes
-	table atomic.Pointer[tagTable]
-}
+	shards     atomic.Pointer[[TagShards]tagShard] // nil before the first tag
+	all        atomic.Uint64                       // the watermark of all caches
+	multiplier uint64                              // see tagTable.place
+	room       int                                 // of each cache
+	forgot     func(cacheNumber uint32, count int) // Config.ForgotTags
 
-type tagTable struct {
-	// all covers the tags that were evicted from the table, and applies to every tag. It is part of
-	// the table, so a reader always finds a tag's version in all or in places.
-	all    atomic.Uint64
-	places []tagPlace
-	used   int // guarded by mu
+	mu         sync.Mutex // guards what follows, and all writes
+	counts     map[uint32]int
+	total      int
+	watermarks map[uint32]uint64 // by cache: the number of the change that last raised it
+	changes    uint64
 }
-
-type tagPlace struct{ tag, version atomic.Uint64 }
 
 const (
-	// MaxTags is how many invalidated tags a store remembers. The oldest are forgotten first.
-	// That invalidates every tagged entry up to the newest forgotten version.
+	// MaxTags is how many invalidated tags of a cache even the smallest store remembers. A larger one
+	// remembers one for every 1,024 bytes of its budget. Beyond that the oldest are forgotten. That
+	// ends every tagged entry of that cache up to the newest forgotten version.
 	MaxTags = 1 << 14
 	// AllTags stands for every tag in InvalidateTag and Tags.
 	AllTags = ^uint64(0)
+
+	// bytesPerTag of the budget give a cache room for one tag. Three quarters of them always stay.
+	bytesPerTag = 768
 )
 
 // Tag is an invalidated tag: the entries that have it ended up to this version.
 type Tag struct{ Hash, Version uint64 }
 
-// place returns the place of a tag, or the empty one where it belongs.
-func (t *tagTable) place(tag uint64) *tagPlace {
-	for i := mix(tag); ; i++ {
-		p := &t.places[i%uint64(len(t.places))]
-		if x := p.tag.Load(); x == tag || x == 0 {
-			return p
+// version returns the version of a tag, or 0 if the store does not remember it.
+func (t *tags) version(tag uint64) uint64 {
+	if shards := t.shards.Load(); shards != nil {
+		if p := shards[shardOf(tag)].find(tag, t.multiplier); p != nil {
+			return p.version.Load()
 		}
 	}
+	return 0
 }
 
-// of returns the version up to which entries with a tag have ended.
-func (t *tagTable) of(tag uint64) uint64 {
-	all := t.all.Load()
-	if p := t.place(tag); p.tag.Load() == tag {
-		return max(all, p.version.Load())
+// tagWatermark returns the version up to which all tagged entries of a cache have ended.
+func (s *Store) tagWatermark(cacheNumber uint32) uint64 {
+	if cacheNumber >= MaxCaches {
+		return s.tags.all.Load()
 	}
-	return all
+	return max(s.tags.all.Load(), s.caches.of(cacheNumber).tags.Load())
 }
 
-// set sets the version of a tag. The caller holds mu, and a new tag has room.
-func (t *tagTable) set(x Tag) {
-	if x.Hash == AllTags {
-		raise(&t.all, x.Version)
-		return
-	}
-	p := t.place(x.Hash)
-	if p.tag.Load() == 0 {
-		t.used++
-	}
-	p.version.Store(x.Version)
-	p.tag.Store(x.Hash)
-}
-
-// list returns all tags, beginning with AllTags.
-func (t *tagTable) list() []Tag {
-	var list []Tag
-	if all := t.all.Load(); all > 0 {
-		list = append(list, Tag{AllTags, all})
-	}
-	for i := range t.places {
-		if p := &t.places[i]; p.tag.Load() != 0 {
-			list = append(list, Tag{p.tag.Load(), p.version.Load()})
-		}
-	}
-	return list
-}
-
-// rebuilt returns a table with these tags and room for more. If they are too many, it forgets a
-// quarter of them.
-func rebuilt(list []Tag) *tagTable {
-	t := &tagTable{places: make([]tagPlace, max(16, 4*len(list)))}
-	if len(list) >= MaxTags {
-		slices.SortFunc(list, func(a, b Tag) int { return cmp.Compare(a.Version, b.Version) })
-		forgotten := len(list) / 4
-		t.all.Store(list[forgotten-1].Version)
-		list = list[forgotten:]
-	}
-	for _, x := range list {
-		t.set(x)
-	}
-	return t
-}
-
-// InvalidateTag ends all entries that have the tag, up to a version. Later calls never return these
-// entries. Their memory is freed later. It reports whether it has changed anything.
-func (s *Store) InvalidateTag(tag, version uint64) bool {
-	s.tags.mu.Lock()
-	defer s.tags.mu.Unlock()
-	t := s.tags.table.Load()
-	if version <= t.of(tag) {
+// InvalidateTagIn ends all entries of a cache that have the tag, up to a version. Later calls never
+// return these entries. Their memory is freed later. It reports whether it has changed anything. The
+// cache may be AnyCache, and the tag AllTags. No two caches may use the same tag.
+func (s *Store) InvalidateTagIn(cacheNumber uint32, tag, version uint64) bool {
+	t := &s.tags
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	cacheNumber = min(cacheNumber, AnyCache)
+	if tag == 0 || version <= s.TagVersionIn(cacheNumber, tag) {
 		return false
 	}
-	if full := 2*(t.used+1) > len(t.places) || t.used >= MaxTags; full && tag != AllTags && t.place(tag).tag.Load() == 0 {
-		t = rebuilt(t.list())
-		s.tags.table.Store(t)
+	if t.counts == nil {
+		t.counts, t.watermarks = make(map[uint32]int), make(map[uint32]uint64)
+		t.shards.Store(new([TagShards]tagShard))
 	}
-	t.set(Tag{tag, version})
+	if tag == AllTags {
+		s.forgetTags(cacheNumber, version)
+	} else if t.set(cacheNumber, Tag{tag, version}); t.counts[cacheNumber] > t.room {
+		s.forgetTags(cacheNumber, t.oldestQuarter(cacheNumber))
+	} else if t.total > fullCaches*t.room {
+		largest := t.largest()
+		s.forgetTags(largest, t.oldestQuarter(largest))
+	}
 	s.clears.Add(1)
 	return true
 }
 
-// Invalidated reports whether an entry with these tags and this version has ended.
-func (s *Store) Invalidated(tags []uint64, version uint64) bool {
+// set raises the version of a tag. The caller holds mu.
+func (t *tags) set(cacheNumber uint32, x Tag) {
+	sh := &t.shards.Load()[shardOf(x.Hash)]
+	t.changes++
+	sh.changed = t.changes
+	if p := sh.find(x.Hash, t.multiplier); p == nil {
+		sh.add(x, t.changes<<cacheBits|uint64(cacheNumber), t.multiplier)
+		t.total++
+	} else {
+		t.counts[p.cache()]--
+		cacheNumber = min(cacheNumber, p.cache()) // one of them may be AnyCache
+		sh.digest += fingerprint(x.Hash, x.Version, false) - fingerprint(x.Hash, p.version.Load(), false)
+		p.fill(x, t.changes<<cacheBits|uint64(cacheNumber))
+	}
+	t.counts[cacheNumber]++
+}
+
+// largest returns the cache with the most tags. The caller holds mu.
+func (t *tags) largest() (largest uint32) {
+	for number, count := range t.counts {
+		if count > t.counts[largest] {
+			largest = number
+		}
+	}
+	return largest
+}
+
+// each yields all places that have a tag. The caller holds mu.
+func (t *tags) each(yield func(*tagPlace) bool) {
+	shards := t.shards.Load()
+	for i := 0; shards != nil && i < len(shards); i++ {
+		for p := range shards[i].each {
+			if !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+// oldestQuarter returns the highest version in the oldest quarter of a cache's tags. The caller holds mu.
+func (t *tags) oldestQuarter(cacheNumber uint32) uint64 {
+	versions := make([]uint64, 0, t.counts[cacheNumber])
+	for p := range t.each {
+		if p.cache() == cacheNumber {
+			versions = append(versions, p.version.Load())
+		}
+	}
+	slices.Sort(versions)
+	return versions[max(len(versions)/4-1, 0)]
+}
+
+// forgetTags raises the watermark of a cache, and drops the tags that it covers. The caller holds mu.
+func (s *Store) forgetTags(cacheNumber uint32, upTo uint64) {
+	t, before := &s.tags, s.tags.total
+	if cacheNumber == AnyCache {
+		raise(&t.all, upTo)
+	} else {
+		raise(&s.caches.of(cacheNumber).tags, upTo)
+	}
+	t.changes++
+	t.watermarks[cacheNumber] = t.changes
+	shards := t.shards.Load()
+	for i := range shards {
+		if shards[i].used == 0 {
+			continue
+		}
+		shards[i].rebuild(t.multiplier, func(p *tagPlace) bool {
+			covered := p.version.Load() <= s.tagWatermark(p.cache())
+			if covered {
+				t.counts[p.cache()]--
+				t.total--
+			}
+			return !covered
+		})
+	}
+	if t.forgot != nil && t.total < before {
+		t.forgot(cacheNumber, before-t.total)
+	}
+}
+
+// freeTags forgets all tags. The store must have no tagged entry.
+func (s *Store) freeTags() {
+	t := &s.tags
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.shards.Store(nil)
+	t.counts, t.watermarks, t.total = nil, nil, 0
+}
+
+// InvalidatedIn reports whether an entry of a cache with these tags and this version has ended.
+func (s *Store) InvalidatedIn(cacheNumber uint32, tags []uint64, version uint64) bool {
 	for _, tag := range tags {
-		if s.TagVersion(tag) >= version {
+		if s.tags.version(tag) >= version {
 			return true
 		}
 	}
-	return false
+	return len(tags) > 0 && s.tagWatermark(cacheNumber) >= version
 }
 
-// TagVersion returns the version up to which entries with a tag have ended.
-func (s *Store) TagVersion(tag uint64) uint64 { return s.tags.table.Load().of(tag) }
-
-// Tags returns the invalidated tags that the store still remembers.
-func (s *Store) Tags() []Tag {
-	s.tags.mu.Lock()
-	defer s.tags.mu.Unlock()
-	return s.tags.table.Load().list()
+// TagVersionIn returns the version up to which entries of a cache with a tag have ended.
+func (s *Store) TagVersionIn(cacheNumber uint32, tag uint64) uint64 {
+	version := s.tags.version(tag)
+	return max(version, s.tagWatermark(cacheNumber))
 }
+
+// InvalidateTag is InvalidateTagIn for AnyCache.
+func (s *Store) InvalidateTag(tag, version uint64) bool {
+	return s.InvalidateTagIn(AnyCache, tag, version)
+}
+
+// Invalidated is InvalidatedIn for AnyCache.
+func (s *Store) Invalidated(tags []uint64, version uint64) bool {
+	return s.InvalidatedIn(AnyCache, tags, version)
+}
+
+// TagVersion is TagVersionIn for AnyCache.
+func (s *Store) TagVersion(tag uint64) uint64 { return s.TagVersionIn(AnyCache, tag) }

@@ -54,17 +54,10 @@ func TestInvalidateTag(t *testing.T) {
 
 // A store forgets the oldest tags first. Then everything tagged that is as old has ended.
 func TestTooManyTags(t *testing.T) {
-	s, _ := open(t, Config{})
+	s, _ := open(t, Config{Budget: 8 << 20})
 	const tags = 2 * MaxTags
-	var before *tagTable // what a reader may still have that was slow
 	for i := range uint64(tags) {
-		if i == MaxTags {
-			before = s.tags.table.Load()
-		}
 		s.InvalidateTag(i+1, 1000+i)
-	}
-	if v := before.of(1); v < 1000 {
-		t.Errorf("while the first tag is forgotten, it counts up to %d, want 1000 at least", v)
 	}
 	list := s.Tags()
 	if len(list) > MaxTags+1 || list[0].Hash != AllTags {
@@ -75,8 +68,8 @@ func TestTooManyTags(t *testing.T) {
 			t.Fatalf("tag %d counts up to %d, want %d at least", i+1, v, 1000+i)
 		}
 	}
-	if v := s.TagVersion(tags + 1); v != list[0].Version {
-		t.Errorf("a tag that was never invalidated counts up to %d, want %d", v, list[0].Version)
+	if v := s.TagVersion(tags + 1); v == 0 || v > list[0].Version {
+		t.Errorf("a tag that was never invalidated counts up to %d, want 1 to %d", v, list[0].Version)
 	}
 }
 

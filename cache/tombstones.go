@@ -7,7 +7,7 @@ import (
 )
 
 // tombstone remembers that everything with this hash, up to this version, is gone. It
-// takes 16 bytes, since it does not keep the key. A key with the same hash is deleted too: that
+// takes 24 bytes, since it does not keep the key. A key with the same hash is deleted too: that
 // is a miss, never a wrong hit.
 //
 // All tombstones of a slot have the same lowest bits in their hash. So these bits hold
@@ -16,10 +16,11 @@ import (
 type tombstone struct {
 	hash    uint64
 	version uint64
+	cache   uint32 // or AnyCache
 }
 
 const (
-	tombstoneBytes = 16
+	tombstoneBytes = 24
 	tombstoneStep  = 32 * time.Second
 	// tombstoneRaisesFloor marks a Delete. A tombstone without it is that of a cleared entry.
 	tombstoneRaisesFloor = 1
@@ -28,18 +29,18 @@ const (
 	tombstoneSteps   = Slots / 2
 	longestTombstone = (tombstoneSteps/2 - 2) * tombstoneStep
 
-	// Tombstones may fill one part in tombstoneShare of the budget, spread evenly over the
-	// slots. Even the smallest store has room for minTombstones in a slot.
-	tombstoneShare = 32
+	// The tombstones of one cache may fill one part in tombstoneShare of the budget, spread evenly
+	// over the slots. Even the smallest store has room for minTombstones in a slot.
+	tombstoneShare = 21
 	minTombstones  = 4
 )
 
-func newTombstone(hash uint64, e *Entry, now time.Duration) tombstone {
+func newTombstone(hash uint64, cacheNumber uint32, e *Entry, now time.Duration) tombstone {
 	end, raisesFloor := e.Expires, e.RaisesFloor
 	if latest := now + longestTombstone; end == 0 || end > latest {
 		end, raisesFloor = latest, true
 	}
-	d := tombstone{hash: hash &^ (Slots - 1), version: e.Version}
+	d := tombstone{hash: hash &^ (Slots - 1), version: e.Version, cache: cacheNumber}
 	d.hash |= uint64((end+tombstoneStep-1)/tombstoneStep) % tombstoneSteps << 1
 	if raisesFloor {
 		d.hash |= tombstoneRaisesFloor
@@ -113,11 +114,11 @@ func (s *shard) deleted(kind Kind, hash, version uint64) bool {
 
 // delete removes everything with a hash up to the version of e, and leaves a tombstone until e
 // expires.
-func (s *shard) delete(hash uint64, e *Entry) (Result, error) {
-	sl, d := s.slot(hash), newTombstone(hash, e, s.now())
+func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error) {
+	sl, d := s.slot(hash), newTombstone(hash, cacheNumber, e, s.now())
 	if err := s.fits(e.Kind, tombstoneBytes); err != nil && !s.deleted(e.Kind, hash, e.Version) {
 		if e.RaisesFloor {
-			sl.deletions = max(sl.deletions, e.Version)
+			sl.forgetDeletions(cacheNumber, e.Version)
 		}
 		return 0, err
 	}
@@ -149,7 +150,7 @@ func (s *shard) removeDeleted(kind Kind, hash uint64, d tombstone) bool {
 }
 
 // addTombstone adds a tombstone, or replaces that of its hash. If that was a Delete, the new one
-// counts as one too. If the slot has too many, it forgets the one with the lowest version.
+// counts as one too. If the slot has too many, it forgets one.
 func (s *shard) addTombstone(sl *slot, kind Kind, d tombstone) {
 	l := sl.tombstones[kind]
 	sl.due = min(sl.due, d.until(s.now()))
@@ -163,11 +164,10 @@ func (s *shard) addTombstone(sl *slot, kind Kind, d tombstone) {
 		l = append(make(tombstones, 0, len(l)+len(l)/8+4), l...)
 	}
 	l = slices.Insert(l, at, d)
-	if len(l) > s.store.maxTombstones {
-		d = slices.MinFunc(l, tombstone.compare)
+	if d, ok := l.surplus(d.cache, s.store.maxTombstones); ok {
 		sl.forget(kind, d.version, true)
 		if d.raisesFloor() {
-			sl.deletions = max(sl.deletions, d.version)
+			sl.forgetDeletions(d.cache, d.version)
 		}
 		l = l.without(d.hash)
 	}
@@ -194,38 +194,4 @@ func (s *shard) expireTombstones(sl *slot, kind Kind) {
 		sl.forget(kind, d.version, d.raisesFloor() || s.store.keepDeletions.Load())
 		return true
 	}))
-}
-
-// Deleted returns the version of the latest deletion of a key that may still count: that of a
-// Delete, or that of one of the tags. The tombstone stays when the key is stored again. While
-// the key has no value, deletions of the slot that were forgotten too early count too.
-func (s *Store) Deleted(ref Ref, tags []uint64) uint64 {
-	sh := s.lock(ref.Hash)
-	defer sh.mu.Unlock()
-	version := uint64(0)
-	if d := sh.tombstone(Owned, ref.Hash); d != nil && d.raisesFloor() {
-		version = d.version
-	}
-	if r := sh.live(Owned, &ref); r == nil || r.negative() {
-		version = max(version, sh.slot(ref.Hash).deletions)
-	}
-	for _, tag := range tags {
-		version = max(version, s.TagVersion(tag))
-	}
-	return version
-}
-
-// ForgottenDeletion returns the highest version of a deletion of the slot that was forgotten
-// before its end.
-func (s *Store) ForgottenDeletion(slot int) uint64 {
-	sh, sl := s.lockSlot(slot)
-	defer sh.mu.Unlock()
-	return sl.deletions
-}
-
-// ForgetDeletions says that deletions of a slot up to a version may have been forgotten.
-func (s *Store) ForgetDeletions(slot int, version uint64) {
-	sh, sl := s.lockSlot(slot)
-	defer sh.mu.Unlock()
-	sl.deletions = max(sl.deletions, version)
 }

@@ -20,8 +20,8 @@ func TestDeletesOfUnknownKeysEvictNothing(t *testing.T) {
 	before := s.Stats().Bytes
 	unknown := func(i int) Ref { return Ref{Hash: mix(uint64(sessions + i)), Key: "unknown " + strconv.Itoa(i)} }
 	put(t, s, unknown(0), Entry{Version: sessions + 1, Tombstone: true, Expires: time.Hour})
-	if cost := s.Stats().Bytes - before; cost != 16 {
-		t.Errorf("a delete of an unknown key costs %d bytes, want 16", cost)
+	if cost := s.Stats().Bytes - before; cost != 24 {
+		t.Errorf("a delete of an unknown key costs %d bytes, want 24", cost)
 	}
 	for i := range deletes {
 		put(t, s, unknown(i), Entry{Version: uint64(sessions + 2 + i), Tombstone: true, Expires: time.Hour})

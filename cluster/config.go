@@ -76,7 +76,7 @@ type Config struct {
 	// runs. Commas and white space separate entries too, and empty ones are ignored.
 	//
 	// An entry that was never found may be a cluster that has missed a Clear. So for the first
-	// 24 hours, or until it is found, every cleared entry leaves 16 bytes in memory for 10 minutes.
+	// 24 hours, or until it is found, every cleared entry leaves 24 bytes in memory for 10 minutes.
 	Join []string
 	// Secret encrypts and authenticates everything between the nodes. It is the same on
 	// all of them: 32 random bytes in base64 or hex, as "openssl rand -base64 32" prints

@@ -133,6 +133,7 @@ func (s *faultSim) checkCluster() {
 	s.sameAfter = s.log.now() - begun
 	s.checkNoneIsBack(living[0], keys)
 	s.checkNoneIsLost(living)
+	s.checkNoneIsRefused(living[0])
 	s.checkMemory(living)
 }
 
@@ -305,9 +306,6 @@ func (s *faultSim) checkReads(t *testing.T) {
 // checkDeletions checks what the cache with KeepDeleted promises.
 func (s *faultSim) checkDeletions(periods []span) {
 	lostUntil := max(s.kept.lostUntil, s.kept.splitUntil)
-	if s.plan.memory < 64<<20 {
-		lostUntil = forEver
-	}
 	for _, key := range s.log.keys() {
 		if cacheOf(key) != "deleting" || s.plan.skewed { // how old a deletion is depends on the clocks
 			continue

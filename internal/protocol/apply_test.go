@@ -44,6 +44,9 @@ func (r *runner) make(w *world, st step) {
 	case evictIt:
 		w.evict--
 		r.local(w, x, falls, uint32(evictIt), func(n *node) { n.mem.evict() })
+	case crowdOut:
+		w.evict--
+		r.local(w, x, falls, uint32(crowdOut), func(n *node) { n.mem.crowdOut() })
 	case evictOther:
 		w.floors--
 		r.local(w, x, falls, uint32(evictOther), func(n *node) { n.mem.RaiseFloor(0, n.clock.last) })
@@ -437,7 +440,7 @@ func (r *runner) deliver(w *world, p *packet) {
 				gone = append(gone, cache.Ref{Hash: ref.Hash})
 			}
 			n.slot.Fetched(Fetch{From: from, Nonce: p.nonce, All: p.all}, &Piece{
-				Items: p.items, Gone: gone, Floor: p.floor, Deletions: p.deletion, Last: true, Replaced: p.replaced,
+				Items: p.items, Gone: gone, Floor: p.floor, Deletions: watermarks(p.deletion), Last: true, Replaced: p.replaced,
 			}, now, &r.out)
 		}
 	})

@@ -24,10 +24,6 @@ import (
 // a while. So an answer counts only if its sender has this node's table. When the table
 // changes, all are asked again. The clear is done when no removed member can serve any
 // more, by any sender's table.
-//
-// A write that depends on a read compares versions, and a tag has none. So a member that first
-// hears of an invalidation gives the tag a version above all that it has. A write that depends on
-// an older read is refused there (Slot.refusal).
 type Clears struct {
 	shared *Shared
 	table  *Table
@@ -50,6 +46,7 @@ type clearing struct {
 	resend   repeat
 	after    time.Duration // from then on no removed member can serve; 0: none can
 	gaveUp   bool          // a member was given up before it confirmed
+	tag      tagging
 }
 
 // NewClears returns the state machine with no clear in flight.
@@ -70,6 +67,9 @@ func (c *Clears) Start(call Call, scope Scope, deadline, now time.Duration, out 
 	before := c.shared.Generations.Latest(scope)
 	x := &clearing{call: call, number: c.next, scope: scope, prior: before.Count, begun: now, deadline: deadline}
 	x.gen = c.shared.Generations.Raise(scope, before)
+	if scope.Tag != 0 {
+		c.extend(x, x.gen.Count)
+	}
 	c.open[x.number] = x
 	if c.table != nil {
 		c.ask(x, c.table.Reach)
@@ -97,11 +97,12 @@ func (c *Clears) ask(x *clearing, members []Member) {
 func (c *Clears) send(x *clearing, to []Member, out *Out) {
 	known := sumOf(x.asked) + sumOf(x.gone) + sumOf([]Member{c.shared.Self})
 	for _, m := range to {
-		gen := x.gen
+		ask := Message{Kind: Clear, Nonce: x.number, Digest: known, Scope: x.scope, Generation: x.gen}
 		if x.scope.Tag != 0 && slices.Contains(x.first, m) {
-			gen = Generation{}
+			ask.Generation, ask.Limit = Generation{}, x.tag.limit
+			x.tag.unanswered++
 		}
-		out.send(m, Message{Kind: Clear, Nonce: x.number, Digest: known, Scope: x.scope, Generation: gen})
+		out.send(m, ask)
 	}
 }
 
@@ -112,7 +113,7 @@ func (c *Clears) Handle(from Member, m *Message, now time.Duration, out *Out) {
 		prior := c.shared.Generations.Latest(m.Scope).Count
 		answer := Message{Kind: Cleared, Nonce: m.Nonce, Scope: m.Scope, Prior: prior}
 		if m.Generation == (Generation{}) {
-			answer.Generation = c.shared.Generations.Raise(m.Scope, m.Generation)
+			answer.Generation, answer.Limit = c.raiseTag(m.Scope, m.Limit)
 		} else {
 			answer.Generation = c.shared.Generations.Merge(m.Scope, m.Generation)
 		}
@@ -133,6 +134,9 @@ func (c *Clears) Handle(from Member, m *Message, now time.Duration, out *Out) {
 func (c *Clears) onCleared(from Member, m *Message, now time.Duration, out *Out) {
 	x := c.open[m.Nonce]
 	if x == nil || !slices.Contains(x.asked, from) {
+		return
+	}
+	if x.scope.Tag != 0 && !c.picked(x, from, m, out) {
 		return
 	}
 	if slices.Contains(x.first, from) {
@@ -178,6 +182,9 @@ func (c *Clears) confirms(m *Message, x *clearing) bool {
 
 func (c *Clears) finish(x *clearing, out *Out) {
 	if len(x.wait) > 0 || x.after > 0 {
+		return
+	}
+	if c.outbid(x, out) {
 		return
 	}
 	delete(c.open, x.number)

@@ -181,6 +181,9 @@ func (r *runner) answered(w *world, y uint8, a *answering) {
 func (r *runner) hear(w *world, x, y uint8, a *Answer, known uint8, p *packet) {
 	switch a.Call &^ 0xff {
 	case callWrite:
+		if a.Status == Deleted && a.Certain && !r.hasDeleted(w) {
+			w.why = refused
+		}
 		r.hearWrite(w, uint8(a.Call&0xff), a.Status, known)
 	case callGet:
 		r.hearGet(w, x, y, a, known, p)

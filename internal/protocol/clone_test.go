@@ -91,7 +91,7 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained take sync term writes merged known taken askers shared holders open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking keys parked",
+	"Slot":          "table owner backups num epoch backup active drained take sync term writes origin merged known taken askers shared holders open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
@@ -100,22 +100,22 @@ var known = map[string]string{
 	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
-	"take":          "nonce waiting grants resend after collecting granted fetching newestEntries",
+	"take":          "nonce waiting grants resend after collecting origin granted fetching newestEntries",
 	"grant":         "Message from bit shrunk fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open",
-	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp",
-	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Deletions Version Ref Scope Generation Generations Members Content Wait",
+	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp tag",
+	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait",
 	"repeat":        "at wait",
 	"syncing":       "nonce waiting freeing resend",
 	"deferredWrite": "write given",
 	"window":        "low seen",
-	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor Tags",
-	"Answer":        "Call Status Lease Loaded Value Tags Version Taken Turn Count Left Generation Unconfirmed Err",
+	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Tags",
+	"Answer":        "Call Status Lease Loaded Certain Value Tags Version Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
-	"Shared":        "Self Memory Generations Clock Serving Revoked MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
+	"Shared":        "Self Memory Generations Clock Serving Revoked Emptied MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
 	"Out":           "Messages Answers Fetches Again Differ",
 }
 

@@ -44,7 +44,7 @@ func (s *Slot) collect(out *Out) {
 func (s *Slot) collected(now time.Duration, out *Out) {
 	if len(s.take.fetching) == 0 {
 		s.dropDoubted(now)
-		s.merged = s.take.granted
+		s.merged, s.origin = s.take.granted, s.take.origin
 		s.beginSync(now, out)
 	}
 }
@@ -132,7 +132,7 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 		s.abandonFetch(now, out)
 		return false
 	}
-	s.shared.Memory.ForgetDeletions(s.num, p.Deletions)
+	s.shared.Memory.RaiseWatermarks(s.num, p.Deletions)
 	risen := p.Floor > m.Floor
 	m.Floor = max(m.Floor, p.Floor)
 	if f.All {

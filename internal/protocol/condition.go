@@ -1,10 +1,6 @@
 package protocol
 
-import (
-	"time"
-
-	"github.com/peercache/peercache/cache"
-)
+import "github.com/peercache/peercache/cache"
 
 // Basis is what a reader has learnt of a key. A write that depends on it is refused if the key
 // may have changed since.
@@ -16,9 +12,6 @@ type Basis struct {
 	Owner Member // the node that answered
 	Taken uint64 // the take by which it had become the owner
 }
-
-// clearedFor is how long a cache that keeps deletions refuses plain writes after a clear, at most.
-const clearedFor = 5 * time.Second
 
 // missing answers a read of a key without a value. Later writes of the key have higher
 // versions than the answer. So do the writes and loads in flight, which are not visible yet.
@@ -80,7 +73,7 @@ func (s *Slot) refusal(c *WriteCall) Status {
 		return 0
 	}
 	if c.Keep > 0 && c.Op != OpDelete && c.Op != OpTouch {
-		if sh.Clock.Age(sh.Memory.Deleted(c.Ref, c.Tags)) < c.Keep || cleared > 0 && sh.Clock.Age(cleared) < min(c.Keep, clearedFor) {
+		if refused, _ := s.deleted(c); refused {
 			return Deleted
 		}
 	}
@@ -90,5 +83,5 @@ func (s *Slot) refusal(c *WriteCall) Status {
 // invalidated reports whether a tag of a new value was invalidated since the read that the write
 // depends on.
 func (s *Slot) invalidated(c *WriteCall) bool {
-	return len(c.Tags) > 0 && s.shared.Memory.Deleted(c.Ref, c.Tags) > c.On.Newest
+	return s.shared.Memory.InvalidatedIn(c.Ref.Cache, c.Tags, c.On.Newest+1)
 }

@@ -106,16 +106,6 @@ func (r *runner) forbid(w *world, u uint8) {
 	}
 }
 
-// mayRefuse reports whether a cache that keeps deletions may refuse a set. A clear is no reason.
-func (r *runner) mayRefuse(w *world) bool {
-	for id := range len(r.sc.kinds) {
-		if r.sc.kinds[id] == 'd' && w.ops[id+1].state != unborn {
-			return true
-		}
-	}
-	return r.sc.split != 0 || w.crashed
-}
-
 // accepted looks for two writes that depended on the same value.
 func (r *runner) accepted(w *world, id uint8) {
 	for u := range w.ops {

@@ -26,11 +26,12 @@
 //     all see the new one, and a confirmed write survives its owner.
 //   - condition.go: A write may depend on what its caller has read, or on how long ago the key was
 //     deleted. The owner checks that just before the write takes its version.
+//   - deleted.go: The owner tells a deletion that it knows from one that it cannot rule out.
 //   - add.go: The owner adds to a number. Adds that wait for each other become one write.
 //   - load.go: One reader gets the turn to load a key that the owner does not have. Its result is
 //     stored like a write.
 //   - clear.go: A clear raises the generation of its cache on every member. Entries of an
-//     older generation are dead. A tag is invalidated in the same way.
+//     older generation are dead. A tag is invalidated in the same way (tag.go).
 //   - stage.go: The next owner of a slot copies it ahead of time. Then it fetches only the
 //     latest changes.
 //   - park.go: Calls that arrive before the owner serves the slot wait here.

@@ -16,6 +16,7 @@ type encoder struct {
 	b       []byte
 	members []Member
 	values  uint8 // the values that it has written
+	keeps   bool  // the scenario keeps deletions
 }
 
 func (e *encoder) sum() uint64 { return xxhash.Sum64(e.b) }
@@ -71,6 +72,14 @@ func (e *encoder) generation(g Generation) {
 	e.num(uint64(g.Raiser))
 }
 
+// origin writes what only matters to a cache that keeps deletions.
+func (e *encoder) origin(o Origin) {
+	if e.keeps {
+		e.num(o.Since)
+		e.bit(o.Lost)
+	}
+}
+
 func (e *encoder) digest(d cache.Digest) {
 	e.num(uint64(d.Count))
 	e.num(d.Sum)
@@ -94,6 +103,7 @@ func (e *encoder) items(list []Item) {
 		e.bit(it.Tombstone)
 		e.bit(it.Negative)
 		e.bit(it.RaisesFloor)
+		e.bit(e.keeps && it.AfterDelete)
 	}
 }
 
@@ -101,6 +111,7 @@ func (e *encoder) slot(s *Slot) {
 	e.bit(s.active)
 	e.term(s.term)
 	e.num(s.writes)
+	e.origin(s.origin)
 	e.copies(s.merged)
 	e.num(s.taken)
 	e.num(s.known)
@@ -217,6 +228,7 @@ func (e *encoder) write(w *write) {
 		e.num(w.entry.Generation)
 		e.bit(w.entry.Tombstone)
 		e.bit(w.entry.Negative)
+		e.bit(e.keeps && w.entry.AfterDelete)
 	}
 	e.members = e.members[:0]
 	for _, x := range w.wait {
@@ -246,6 +258,7 @@ func (e *encoder) take(t *take) {
 		e.set(e.members)
 	}
 	e.set(t.fetching)
+	e.origin(t.origin)
 	e.copies(t.granted)
 	slices.SortFunc(t.grants, func(a, b grant) int { return int(a.from) - int(b.from) })
 	e.num(uint64(len(t.grants)))
@@ -257,6 +270,7 @@ func (e *encoder) take(t *take) {
 		e.num(g.Writes)
 		e.digest(g.Have)
 		e.num(g.Floor)
+		e.origin(g.Origin)
 		e.bit(g.shrunk) // fetched and highest matter only between pieces, and the search has one
 	}
 }
@@ -284,7 +298,11 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Clears)
 	e.digest(m.Have)
 	e.num(m.Floor)
-	e.num(m.Deletions)
+	e.num(uint64(len(m.Deletions)))
+	for _, w := range m.Deletions {
+		e.num(w.Version)
+	}
+	e.origin(m.Origin)
 	e.num(m.Version)
 	e.generation(m.Generation)
 	for _, g := range m.Generations {
@@ -301,6 +319,7 @@ func (e *encoder) answer(a *Answer) {
 	e.u8(uint8(a.Status))
 	e.bit(a.Lease)
 	e.bit(a.Loaded)
+	e.bit(a.Status == Deleted && a.Certain)
 	e.value(a.Value)
 	e.num(a.Version)
 	e.num(a.Taken)
@@ -341,6 +360,7 @@ func (e *encoder) memory(m *memory) {
 			e.bit(x.Tombstone)
 			e.bit(x.Negative)
 			e.bit(x.RaisesFloor)
+			e.bit(e.keeps && x.AfterDelete)
 		}
 	}
 	e.num(m.floor)

@@ -56,11 +56,11 @@ func (s *Slot) onTake(from Member, m *Message, now time.Duration, out *Out) {
 
 // copy returns a Grant that describes this node's copy.
 func (s *Slot) copy() Message {
-	m := Message{Kind: Grant, Slot: s.num, Term: s.term, Merged: s.merged, Writes: s.writes, Known: s.known}
+	m := Message{Kind: Grant, Slot: s.num, Term: s.term, Merged: s.merged, Writes: s.writes, Known: s.known, Origin: s.origin}
 	if mem := s.shared.Memory; s.term.held() {
 		m.Have = mem.Digest(s.num, cache.OwnedOnly)
 		// Read after the digest, so that an entry evicted meanwhile is in one of the two.
-		m.Floor, m.Deletions = mem.Floor(s.num), mem.ForgottenDeletion(s.num)
+		m.Floor, m.Deletions = mem.Floor(s.num), mem.ForgottenDeletions(s.num)
 	} else if s.backup { // what was copied ahead need not come with a Sync
 		m.Have = mem.Digest(s.num, cache.StagedOnly)
 	}

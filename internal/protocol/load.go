@@ -146,7 +146,7 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 		out.answer(refused)
 	}
 	none, _ := s.shared.Memory.Peek(r.Ref, cache.Owned)
-	invalidated := s.shared.Memory.Invalidated(r.Tags, l.version)
+	invalidated := s.shared.Memory.InvalidatedIn(r.Ref.Cache, r.Tags, l.version)
 	for _, g := range l.waiters {
 		if invalidated && g.late {
 			s.load(g, now, out)
@@ -178,7 +178,7 @@ func (s *Slot) storeLoaded(k *key, l *load, r *Loaded, now time.Duration, out *O
 		e.Tombstone, e.Negative, e.Value, e.Expires = true, true, nil, now+r.Recall
 	}
 	old, _ := s.shared.Memory.Peek(r.Ref, cache.Owned)
-	e.RaisesFloor = outlives(&old, &e)
+	e.RaisesFloor, e.AfterDelete = outlives(&old, &e), s.afterDelete(r.Ref, MaxKeep)
 	w := &write{call: WriteCall{Call: r.Call, Ref: r.Ref, Deadline: r.Deadline}, revokeNonce: l.turn, result: true, entry: e}
 	s.setWrite(k, w)
 	s.replicate(r.Ref, w, now, out)

@@ -34,7 +34,7 @@ type Generation struct {
 
 // Scope is what a clear removes: a whole cache, or all entries with a tag.
 type Scope struct {
-	Cache uint32
+	Cache uint32 // cache.AnyCache for a tag from a node of protocol 5.0
 	Tag   uint64 // a hash of the cache and the tag; 0: the whole cache
 }
 

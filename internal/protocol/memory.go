@@ -18,10 +18,10 @@ type Memory interface {
 	Floor(slot int) uint64
 	RaiseFloor(slot int, version uint64)
 	Forgotten(slot int) uint64
-	Deleted(ref cache.Ref, tags []uint64) uint64
-	Invalidated(tags []uint64, version uint64) bool
-	ForgottenDeletion(slot int) uint64
-	ForgetDeletions(slot int, version uint64)
+	Deletions(ref cache.Ref, tags []uint64, lost uint64) cache.Deletions
+	InvalidatedIn(cacheNumber uint32, tags []uint64, version uint64) bool
+	ForgottenDeletions(slot int) []cache.Watermark
+	RaiseWatermarks(slot int, list []cache.Watermark)
 }
 
 // Generations knows when caches were cleared and tags invalidated, as far as this node has
@@ -46,8 +46,8 @@ type Generations interface {
 	// Digest stands for the result of List. It is the same on every node with the same
 	// list.
 	Digest() uint64
-	// List returns the generation of every cache that was ever cleared, and of every tag.
-	// Callers must not change the list.
+	// List returns the generation of every cache that was ever cleared. Callers must not change
+	// the list. Tags are too many for it: the node brings them to a member before each Grant and Sync.
 	List() []ScopeGeneration
 }
 
@@ -74,6 +74,8 @@ type Clock interface {
 	Observe(version uint64)
 	// Present returns a version of this moment, or a higher one that Now would return.
 	Present() uint64
+	// Later returns the version that comes d after another one.
+	Later(version uint64, d time.Duration) uint64
 	// Age returns how long ago a version was made. It is 0 for one from the future, and very
 	// long for one that is too far ahead to follow.
 	Age(version uint64) time.Duration
@@ -91,6 +93,8 @@ type Shared struct {
 	Serving func(slot int, active bool)
 	// Revoked is told how long a write has waited until no near copy was left. Optional.
 	Revoked func(took time.Duration)
+	// Emptied is told when this node takes over a slot of which no member has a copy any more. Optional.
+	Emptied func()
 	// The limits of one slot:
 	MaxParked int // calls that wait until the slot is active
 	MaxQueued int // writes that wait for one key

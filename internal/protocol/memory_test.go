@@ -203,26 +203,45 @@ func (m *memory) Promote(int) {
 	m.deleted[cache.Owned] = max(m.deleted[cache.Owned], deleted)
 }
 
-// Deleted is as in cache.Store. There are no tags.
-func (m *memory) Deleted(cache.Ref, []uint64) uint64 {
+// Deletions is as in cache.Store. There are no tags.
+func (m *memory) Deletions(_ cache.Ref, _ []uint64, lost uint64) cache.Deletions {
 	m.bury(cache.Owned)
-	e, version := &m.entries[cache.Owned], m.deleted[cache.Owned]
+	e, d := &m.entries[cache.Owned], cache.Deletions{Known: m.deleted[cache.Owned]}
 	if e.Tombstone && !e.Negative && e.RaisesFloor {
-		version = e.Version
+		d.Known = e.Version
 	}
-	if !m.has[cache.Owned] || e.Tombstone {
-		version = max(version, m.deletions)
+	if !m.has[cache.Owned] || e.Tombstone || e.AfterDelete {
+		d.Possible = max(m.deletions, lost)
 	}
-	return version
+	return d
 }
 
-func (m *memory) Forgotten(int) uint64              { return max(m.forgotten, m.floor) }
-func (m *memory) Invalidated([]uint64, uint64) bool { return false }
-func (m *memory) ForgottenDeletion(int) uint64      { return m.deletions }
-func (m *memory) ForgetDeletions(_ int, v uint64)   { m.deletions = max(m.deletions, v) }
-func (m *memory) DropSlot(_ int, kinds cache.Kinds) { m.remove(kinds) }
-func (m *memory) Floor(int) uint64                  { return m.floor }
-func (m *memory) RaiseFloor(_ int, version uint64)  { m.floor = max(m.floor, version) }
+func (m *memory) ForgottenDeletions(int) []cache.Watermark { return watermarks(m.deletions) }
+
+func watermarks(version uint64) []cache.Watermark {
+	if version == 0 {
+		return nil
+	}
+	return []cache.Watermark{{Cache: ref.Cache, Version: version}}
+}
+
+func (m *memory) RaiseWatermarks(_ int, list []cache.Watermark) {
+	for _, w := range list {
+		m.deletions = max(m.deletions, w.Version)
+	}
+}
+
+// crowdOut forgets the tombstone under a value, as the deletions of other keys do.
+func (m *memory) crowdOut() {
+	m.RaiseFloor(0, m.deleted[cache.Owned])
+	m.deletions, m.deleted[cache.Owned] = max(m.deletions, m.deleted[cache.Owned]), 0
+}
+
+func (m *memory) Forgotten(int) uint64                        { return max(m.forgotten, m.floor) }
+func (m *memory) InvalidatedIn(uint32, []uint64, uint64) bool { return false }
+func (m *memory) DropSlot(_ int, kinds cache.Kinds)           { m.remove(kinds) }
+func (m *memory) Floor(int) uint64                            { return m.floor }
+func (m *memory) RaiseFloor(_ int, version uint64)            { m.floor = max(m.floor, version) }
 
 // miss says that a member may come back that has not heard of clears.
 func (m *memory) miss() { m.misses = true }
@@ -237,7 +256,7 @@ func (m *memory) evict() {
 	m.remove(cache.OwnedOnly)
 	m.leaveTombstone(cache.Owned, deleted)
 	if m.tracks && e.Tombstone && !e.Negative && e.RaisesFloor {
-		m.ForgetDeletions(0, e.Version)
+		m.deletions = max(m.deletions, e.Version)
 	}
 }
 
@@ -317,6 +336,10 @@ func (c *logical) Now() uint64            { return c.last }
 func (c *logical) Observe(version uint64) { c.last = max(c.last, version) }
 
 func (c *logical) Present() uint64 { return max(c.last, 1) }
+
+func (c *logical) Later(version uint64, d time.Duration) uint64 {
+	return version + uint64(d/time.Millisecond)
+}
 
 // Age says that every version is older than sets are refused after a clear, and newer than they
 // are after a delete (kept).

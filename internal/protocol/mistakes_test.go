@@ -80,6 +80,11 @@ var shows = []struct{ mistake, scenario string }{
 	{"delete-like-clear", "kept delete, join"},
 	{"forgets-kept-deletions", "kept delete, join"},
 	{"forgets-with-lost-copy", "kept delete, crash of the owner without a backup"},
+	{"doubt-outlasts-merge", "no delete, C cut off without a copy, C owns"},
+	{"pause-leaves-doubt", "no delete, the owner was paused"},
+	{"confirms-without-copy", "kept delete, the owner was paused"},
+	{"forgets-older-history", "kept delete, the owner was paused, B starts alone"},
+	{"value-hides-deletion", "kept delete, set-if over it, tombstone forgotten"},
 }
 
 // recording is such a trace.

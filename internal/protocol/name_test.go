@@ -51,6 +51,8 @@ func (r *runner) name(w *world, st step) string {
 		return x + ": evicts what it has"
 	case evictOther:
 		return x + ": evicts another key"
+	case crowdOut:
+		return x + ": forgets the tombstone under its value"
 	case expireIt:
 		return x + ": what it has expires"
 	case loadEnds:

@@ -134,7 +134,7 @@ type Piece struct {
 	Items     []Item
 	Gone      []cache.Ref
 	Floor     uint64
-	Deletions uint64
+	Deletions []cache.Watermark
 	Last      bool
 	Replaced  bool // the giver no longer has the copy of Fetch.Term, so the piece is void
 }

@@ -12,6 +12,7 @@ var groups = []struct {
 	{"leaves, owners that change", moveCases},
 	{"loads", loadCases},
 	{"writes that depend on reads, kept deletes", conditionCases},
+	{"kept deletes after pauses and partitions", refusalCases},
 	{"crashes and restarts", crashCases},
 	{"evictions", evictCases},
 	{"copying ahead", copyCases},

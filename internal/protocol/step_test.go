@@ -38,6 +38,7 @@ const (
 	toldGone
 	evictIt
 	evictOther
+	crowdOut
 	expireIt
 	loadEnds
 	turnEnds
@@ -128,6 +129,9 @@ func (r *runner) nextOf(w *world, x uint8) {
 	}
 	if w.evict > 0 && n.mem.live(cache.Owned) && (sc.evicts == 0 || sc.evicts>>x&1 == 1) {
 		r.add(evictIt, x, 0, nil)
+	}
+	if w.evict > 0 && n.mem.deleted[cache.Owned] != 0 && (sc.evicts == 0 || sc.evicts>>x&1 == 1) {
+		r.add(crowdOut, x, 0, nil)
 	}
 	if w.floors > 0 && n.slot.Term().held() && n.mem.floor < n.clock.last {
 		r.add(evictOther, x, 0, nil)

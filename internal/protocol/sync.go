@@ -60,7 +60,7 @@ func (s *Slot) sendSync(now time.Duration, out *Out) {
 		}
 		if whole.Content == nil {
 			whole.Content = s.small(now)
-			whole.Floor, whole.Deletions = s.shared.Memory.Floor(s.num), s.shared.Memory.ForgottenDeletion(s.num) // read after the contents
+			whole.Floor, whole.Deletions = s.shared.Memory.Floor(s.num), s.shared.Memory.ForgottenDeletions(s.num) // read after the contents
 		}
 		out.send(to, whole)
 	}
@@ -122,7 +122,7 @@ func (s *Slot) adopt(out *Out) {
 	s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
 	s.shared.Memory.RaiseFloor(s.num, m.Floor)
 	s.term, s.writes, s.merged = m.Term, 0, m.Merged
-	s.window = window{}
+	s.origin, s.window = m.Origin, window{}
 	s.known = max(s.known, m.Term.Count)
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
 }

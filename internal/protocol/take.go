@@ -19,6 +19,7 @@ type take struct {
 	// Once all have granted, grants has only the copies that count. This node's own is the first
 	// of its group.
 	collecting    bool
+	origin        Origin                 // of the merged copy
 	granted       []Copy                 // all copies, also those that do not count
 	fetching      []Member               // members whose content has not arrived
 	newestEntries map[uint64]newestEntry // by hash, if several copies count
@@ -78,7 +79,6 @@ func (s *Slot) Forget() {
 		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
 			mem.RaiseFloor(s.num, it.Entry.Version)
 		}
-		mem.ForgetDeletions(s.num, s.shared.Clock.Present())
 	}
 	s.drop()
 	mem.DropSlot(s.num, cache.NearOnly)
@@ -98,7 +98,7 @@ func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {
 	}
 	s.learn(m)
 	s.known = max(s.known, m.Term.Count, m.Known)
-	if m.Term.held() || m.Have.Count > 0 || len(m.Merged) > 0 { // most members have nothing to tell
+	if m.Term.held() || m.Have.Count > 0 || len(m.Merged) > 0 || m.Origin.Since != 0 { // most members have nothing to tell
 		t.grants = append(t.grants, grant{Message: *m, from: from})
 	}
 	s.tryActivate(now, out)
@@ -111,11 +111,11 @@ func (s *Slot) learn(m *Message) {
 		s.shared.Generations.Merge(g.Scope, g.Generation)
 	}
 	s.shared.Clock.Observe(m.Version)
-	s.shared.Memory.ForgetDeletions(s.num, m.Deletions)
+	s.shared.Memory.RaiseWatermarks(s.num, m.Deletions)
 }
 
 // tryActivate continues a take once all members have granted and no other member can still serve
-// the slot. If all copies are lost, it assumes that any key may have been deleted just now.
+// the slot.
 func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	t := s.take
 	if t == nil || len(t.waiting) > 0 || t.collecting || len(s.open) > 0 || now < t.after {
@@ -133,8 +133,9 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 			s.holders = append(s.holders, g.from)
 		}
 	}
-	if len(t.grants) == 0 && s.known > 0 { // all copies are lost
-		s.shared.Memory.ForgetDeletions(s.num, s.shared.Clock.Present())
+	t.origin = s.originOf(all)
+	if len(t.grants) == 0 && t.origin.Lost && s.shared.Emptied != nil {
+		s.shared.Emptied()
 	}
 	s.collect(out)
 	s.collected(now, out)

@@ -41,6 +41,7 @@ func (s *Slot) version(w *write, now time.Duration) bool {
 		e.Expires, e.Tags = old.Expires, old.Tags
 	}
 	e.RaisesFloor = c.Op == OpDelete || outlives(&old, &e)
+	e.AfterDelete = c.overrulesKeep() && s.afterDelete(c.Ref, c.Keep)
 	w.entry = e
 	return true
 }

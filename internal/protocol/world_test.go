@@ -272,6 +272,9 @@ func (r *runner) check(w *world) {
 		if n.wrong != "" {
 			w.why = n.wrong
 		}
+		if r.refusesFalsely(w, x) {
+			w.why = refused
+		}
 		served, near := r.reads(w, x)
 		if w.dooms(served | near) {
 			w.why = revived

@@ -74,6 +74,9 @@ func (c *coder) scope(s *protocol.Scope, add bool) (known bool) {
 	case len(name) == 0:
 		fixed(c, &s.Tag)
 		c.check(s.Tag != 0)
+		if !c.writes {
+			s.Cache = cache.AnyCache
+		}
 	case len(name) > MaxCacheName:
 		c.check(false)
 	case !c.writes:

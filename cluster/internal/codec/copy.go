@@ -98,10 +98,10 @@ func DecodeFetch(b []byte) (Fetch, error) { return read[Fetch](b, nil) }
 // FetchPiece answers a Fetch.
 type FetchPiece struct {
 	Last        bool
-	Replaced    bool   // the copy of Fetch.Term is gone
-	Next        uint64 // the lowest hash that is left
-	Floor       uint64 // the slot's
-	Deletions   uint64 // the slot's
+	Replaced    bool              // the copy of Fetch.Term is gone
+	Next        uint64            // the lowest hash that is left
+	Floor       uint64            // the slot's
+	Deletions   []cache.Watermark // the slot's
 	Generations []protocol.ScopeGeneration
 	Gone        []EntryID // entries of Fetch.Have that the answering node does not have
 	Items       []protocol.Item
@@ -111,11 +111,14 @@ func (p *FetchPiece) fields(c *coder) {
 	c.flags(&p.Last, &p.Replaced)
 	fixed(c, &p.Next)
 	fixed(c, &p.Floor)
-	fixed(c, &p.Deletions)
-	c.check(hlc.Plausible(p.Floor) && hlc.Plausible(p.Deletions))
+	c.check(hlc.Plausible(p.Floor))
+	c.highest(&p.Deletions, 0, true)
 	c.generations(&p.Generations)
 	c.ids(&p.Gone)
 	c.items(&p.Items)
+	if c.extended() {
+		c.watermarks(&p.Deletions)
+	}
 }
 
 // AppendFetchPiece appends a FetchPiece.

@@ -11,6 +11,8 @@
 //	item.go     cache entries on their way to another node
 //	copy.go     copies of whole slots, piece by piece
 //	caches.go   names of caches, keys, and when caches were cleared
+//	deletions.go  to which cache a deletion belongs, and which ones a copy may lack
+//	tags.go     invalidated tags on their way to another node
 //	coder.go    the fields that everything above is made of
 //	append.go   appends a part of a message, decoder.go reads it
 //

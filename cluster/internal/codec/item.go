@@ -9,7 +9,8 @@ import (
 // itemOverhead is about what an item takes besides key and value.
 const itemOverhead = 40
 
-// items encodes entries. Decoding skips an entry if this node has no room for its cache.
+// items encodes entries, which end their message in protocol 5.0.
+// Decoding skips an entry if this node has no room for its cache.
 func (c *coder) items(l *[]protocol.Item) {
 	if c.writes {
 		size := 0
@@ -25,6 +26,7 @@ func (c *coder) items(l *[]protocol.Item) {
 			return
 		}
 	}
+	c.cachesOfDeletions(all)
 	if !c.writes {
 		*l = slices.DeleteFunc(all, func(it protocol.Item) bool { return it.Ref.Cache == NoCache })
 	}
@@ -33,7 +35,7 @@ func (c *coder) items(l *[]protocol.Item) {
 // item encodes an entry. A deletion has neither cache nor key, only its hash.
 func (c *coder) item(it *protocol.Item) {
 	tagged := len(it.Tags) > 0
-	c.flags(&it.Tombstone, &it.Negative, &it.RaisesFloor, &tagged)
+	c.flags(&it.Tombstone, &it.Negative, &it.RaisesFloor, &tagged, &it.AfterDelete)
 	c.version(&it.Version)
 	c.duration(&it.Left)
 	if it.Deletion() {

@@ -24,6 +24,7 @@ const (
 	KindTouch
 	KindLoaded
 	KindReach
+	KindTags
 
 	KindCount = iota + 1
 )
@@ -55,6 +56,7 @@ var kinds = [KindCount]kind{
 	KindMembers: {name: "members", always: true},  // all that two nodes know of members and clears
 	KindMeet:    {name: "meet", always: true},     // whether two active nodes have served apart
 	KindReach:   {name: "reach", always: true},    // whether the receiver can connect to a third member
+	KindTags:    {name: "tags", always: true},     // invalidated tags that the receiver may lack
 	KindRelay:   {name: "relay", always: true},    // whether the receiver can relay to a third member
 	KindPrepare: {name: "prepare", always: true},  // the sender is about to leave
 	KindAsk:     {name: "ask", always: true},      // a question between applications

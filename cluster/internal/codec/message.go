@@ -37,9 +37,11 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.counter(&m.Known)
 		c.copied(m)
 		c.duration(&m.Wait)
+		c.history(m)
 	case protocol.Sync:
 		c.copied(m)
 		c.items(&m.Content)
+		c.history(m)
 	case protocol.Synced:
 		c.term(&m.Term)
 		c.counter(&m.Known)
@@ -82,7 +84,7 @@ func (c *coder) copied(m *protocol.Message) {
 	}
 	c.digest(&m.Have)
 	c.version(&m.Floor)
-	c.version(&m.Deletions)
+	c.highest(&m.Deletions, m.Origin.LostUntil(), false)
 	c.version(&m.Version)
 }
 
@@ -97,6 +99,10 @@ func (c *coder) clear(m *protocol.Message) (known bool) {
 		c.version(&m.Prior)
 		c.members(&m.Members)
 		c.duration(&m.Wait)
+	}
+	if m.Scope.Tag != 0 && c.extended() {
+		c.cache(&m.Scope.Cache)
+		c.version(&m.Limit)
 	}
 	return known
 }

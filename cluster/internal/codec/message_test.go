@@ -51,23 +51,24 @@ func testMessages() []protocol.Message {
 		{
 			Kind: protocol.Stage, Slot: ring.SlotOf(ref.Hash), Ref: ref,
 			Content: []protocol.Item{
-				{Ref: ref, Value: []byte("value"), Version: 5, Count: 3, Left: time.Second, Tags: []uint64{7, 8}},
+				{Ref: ref, Value: []byte("value"), Version: 5, Count: 3, Left: time.Second, Tags: []uint64{7, 8}, AfterDelete: true},
 				{Ref: ref, Version: 6, Tombstone: true, Negative: true, RaisesFloor: true},
 				{Ref: ref, Value: []byte{}, Version: 1},
 			},
 		},
 		{Kind: protocol.Clear, Nonce: 4, Digest: 1 << 63, Scope: protocol.Scope{Cache: 1}, Generation: gen},
-		{Kind: protocol.Cleared, Nonce: 4, Scope: protocol.Scope{Tag: 7}, Generation: gen, Prior: 2, Members: []protocol.Member{1, 2}},
+		{Kind: protocol.Cleared, Nonce: 4, Scope: protocol.Scope{Cache: 1, Tag: 7}, Limit: 8, Generation: gen, Prior: 2, Members: []protocol.Member{1, 2}},
 		{
 			Kind: protocol.Sync, Slot: 1, Nonce: 7, Digest: 8, Term: protocol.Term{Count: 11, Raiser: 3}, Merged: merged,
-			Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Deletions: 98, Version: 1 << 60,
+			Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Deletions: []cache.Watermark{{Cache: 1, Version: 98}, {Cache: cache.AnyCache, Version: 9}},
+			Origin: protocol.Origin{Since: 97, Lost: true}, Version: 1 << 60,
 			Content: []protocol.Item{{Ref: ref, Value: []byte("value"), Version: 5, Count: 3, Left: time.Second, Tags: []uint64{7, 8}}},
 		},
 		{Kind: protocol.Synced, Slot: 1, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},
 		{Kind: protocol.Synced, Slot: 1, Nonce: 7, Known: 12},
 		{
 			Kind: protocol.Replicate, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Known: 6, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref, Version: 5,
-			Content: []protocol.Item{{Ref: cache.Ref{Hash: ref.Hash}, Version: 5, Left: time.Second, Tombstone: true}},
+			Content: []protocol.Item{{Ref: cache.Ref{Hash: ref.Hash, Cache: 1}, Version: 5, Left: time.Second, Tombstone: true}},
 		},
 		{Kind: protocol.Replicate, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Known: 7, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref, Version: 6},
 		{Kind: protocol.Replicated, Slot: ring.SlotOf(ref.Hash), Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}, Ref: ref},
@@ -94,9 +95,12 @@ func TestMessagesThereAndBack(t *testing.T) {
 		if !reflect.DeepEqual(got, m) {
 			t.Errorf("%v:\n got %+v\nwant %+v", m.Kind, got, m)
 		}
+		older := 0 // a message may end where it does in protocol 5.0
 		for cut := range len(b) - 4 {
 			if _, _, err := DecodeMessage(b[4:4+cut], r); err == nil && cut > 0 {
-				t.Errorf("%v cut to %d of %d bytes is accepted", m.Kind, cut, len(b)-4)
+				if older++; older > 1 || !extends(&m) {
+					t.Errorf("%v cut to %d of %d bytes is accepted", m.Kind, cut, len(b)-4)
+				}
 			}
 		}
 	}

@@ -129,7 +129,7 @@ func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err er
 		size := 0
 		next, done := w.cut(items, f.From, &size, pieceBytes)
 		// The floor and the generations are read after the entries were listed.
-		piece := codec.FetchPiece{Last: done, Next: next, Floor: c.Store.Floor(f.Slot), Deletions: c.Store.ForgottenDeletion(f.Slot), Items: w.piece}
+		piece := codec.FetchPiece{Last: done, Next: next, Floor: c.Store.Floor(f.Slot), Deletions: c.Store.ForgottenDeletions(f.Slot), Items: w.piece}
 		if c.Caches.Digest() != f.Clears {
 			piece.Generations = c.Caches.List()
 		}

@@ -98,6 +98,11 @@ func (c *Clock) Now() uint64 { return c.last.Load() }
 // Present returns a version of this moment: the time of day, or Now if that is higher.
 func (c *Clock) Present() uint64 { return max(c.physical(), c.Now()) }
 
+// Later returns the version that comes d after another one.
+func (c *Clock) Later(version uint64, d time.Duration) uint64 {
+	return version + uint64(d.Milliseconds())<<counterBits
+}
+
 // Age returns how long ago a version was made, as far as clocks can tell. It is 0 for a version
 // of the near future. A version that is too far ahead to follow counts as very old.
 func (c *Clock) Age(version uint64) time.Duration {

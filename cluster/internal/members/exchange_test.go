@@ -14,7 +14,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// The generations of all caches and tags fit into one frame.
+// The generations of all caches fit into one frame.
 func TestAllGenerationsFit(t *testing.T) {
 	store, err := cache.New(cache.Config{Budget: 64 << 20})
 	if err != nil {
@@ -28,9 +28,6 @@ func TestAllGenerationsFit(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.Merge(protocol.Scope{Cache: s.Number}, protocol.Generation{Count: math.MaxUint64, Raiser: math.MaxUint64})
-	}
-	for i := range uint64(2 * cache.MaxTags) {
-		r.Merge(protocol.Scope{Tag: i + 1}, protocol.Generation{Count: math.MaxUint64 - 3*cache.MaxTags + i})
 	}
 	members := maxRecords * roster.MaxRecord // bytes, at most
 	if size := len(codec.AppendGenerations(nil, r.List(), r)); size+members > peers.MaxFrame {

@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/latency"
 	"github.com/peercache/peercache/cluster/internal/roster"
@@ -35,6 +36,7 @@ type Config struct {
 	Credentials *wire.Credentials // nil without a secret
 	Tasks       *tasks.Group
 	Caches      Caches
+	Store       *cache.Store // has the invalidated tags
 	Now         func() time.Duration
 	Log         *slog.Logger
 	// Dial replaces the network, for simulations. Optional.

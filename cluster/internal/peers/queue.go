@@ -64,7 +64,7 @@ func (p *Peer) put(m *protocol.Message) {
 		m = &bare
 	}
 	q.out = codec.AppendMessage(q.out, m, caches)
-	q.clears = q.clears || len(m.Generations) > 0
+	q.clears = q.clears || m.NeedsClears()
 }
 
 // Take empties the queue. clears says that the messages need the generations before them.
@@ -82,10 +82,12 @@ func (p *Peer) Take(spare []byte) (out []byte, clears bool) {
 func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 	var spare []byte
 	sent := uint64(0) // the digest of the generations that c has brought
+	tags := tagSender{peer: p, conn: c}
+	tags.send(ctx) // now, so that a change of the table does not wait for many of them
 	for {
 		runtime.Gosched() // other goroutines may have more for the same frame
 		out, clears := p.Take(spare)
-		if !clears || p.sendClears(c, &sent) {
+		if !clears || p.sendClears(c, &sent) && tags.send(ctx) {
 			p.sendFrames(c, out)
 		}
 		if spare = out; cap(spare) > maxFrame {

@@ -16,7 +16,7 @@ func (r *Registry) Of(number uint32) protocol.Generation {
 // Latest implements protocol.Generations.
 func (r *Registry) Latest(scope protocol.Scope) protocol.Generation {
 	if scope.Tag != 0 {
-		return r.latestTag(scope.Tag)
+		return r.latestTag(scope)
 	}
 	g := r.Of(scope.Cache)
 	g.Count = max(g.Count, r.store.NewestGeneration(scope.Cache))
@@ -26,7 +26,7 @@ func (r *Registry) Latest(scope protocol.Scope) protocol.Generation {
 // Merge implements protocol.Generations.
 func (r *Registry) Merge(scope protocol.Scope, g protocol.Generation) protocol.Generation {
 	if scope.Tag != 0 {
-		return r.mergeTag(scope.Tag, g.Count)
+		return r.mergeTag(scope, g.Count)
 	}
 	s := r.Numbered(scope.Cache)
 	if now := *s.gen.Load(); now == g || now.Count > g.Count {
@@ -45,9 +45,9 @@ func (r *Registry) Forget(scope protocol.Scope, g protocol.Generation) bool {
 // Raise implements protocol.Generations.
 func (r *Registry) Raise(scope protocol.Scope, above protocol.Generation) protocol.Generation {
 	if scope.Tag != 0 {
-		r.mergeTag(scope.Tag, max(above.Count+1, r.clock.Present()))
+		r.mergeTag(scope, max(above.Count+1, r.clock.Present()))
 		// A write that was let through before has its version by now.
-		return r.mergeTag(scope.Tag, r.latestTag(scope.Tag).Count+1)
+		return r.mergeTag(scope, r.latestTag(scope).Count+1)
 	}
 	s := r.Numbered(scope.Cache)
 	r.mu.Lock()
@@ -95,9 +95,6 @@ func (r *Registry) List() []protocol.ScopeGeneration {
 		if g := *s.gen.Load(); g.Count > 0 {
 			c.list = append(c.list, protocol.ScopeGeneration{Scope: protocol.Scope{Cache: s.Number}, Generation: g})
 		}
-	}
-	for _, t := range r.store.Tags() {
-		c.list = append(c.list, protocol.ScopeGeneration{Scope: protocol.Scope{Tag: t.Hash}, Generation: protocol.Generation{Count: t.Version}})
 	}
 	r.cleared.Store(c)
 	return c.list

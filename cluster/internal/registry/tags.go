@@ -16,28 +16,24 @@ func (s *Namespace) Tag(name string) uint64 {
 }
 
 // Entries with a tag compare their versions with that of its last invalidation. The store
-// keeps these, and the registry makes them known to others.
+// keeps these, and package peers makes them known to others.
 
 // latestTag returns the generation of a tag. No version here is above its Count.
-func (r *Registry) latestTag(tag uint64) protocol.Generation {
-	return protocol.Generation{Count: max(r.store.TagVersion(tag), r.clock.Now())}
+func (r *Registry) latestTag(scope protocol.Scope) protocol.Generation {
+	return protocol.Generation{Count: max(r.store.TagVersionIn(scope.Cache, scope.Tag), r.clock.Now())}
 }
 
 // mergeTag notes that a tag was invalidated. What is written here from then on is newer.
-func (r *Registry) mergeTag(tag, version uint64) protocol.Generation {
+func (r *Registry) mergeTag(scope protocol.Scope, version uint64) protocol.Generation {
 	r.clock.Observe(version)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	old := r.store.TagVersion(tag)
-	if r.store.InvalidateTag(tag, version) {
-		r.digest.Add(markTag(tag, version) - markTag(tag, old))
-	}
-	return protocol.Generation{Count: max(old, version)}
+	r.store.InvalidateTagIn(scope.Cache, scope.Tag, version)
+	return protocol.Generation{Count: r.store.TagVersionIn(scope.Cache, scope.Tag)}
 }
 
-func markTag(tag, version uint64) uint64 {
-	if version == 0 {
-		return 0
+// MergeTags takes in tags that another member knows.
+func (r *Registry) MergeTags(list []cache.CacheTag) {
+	for _, t := range list {
+		r.clock.Observe(t.Version)
+		r.store.InvalidateTagIn(t.Cache, t.Hash, t.Version)
 	}
-	return ring.Mix(tag ^ ring.Mix(version))
 }

@@ -38,7 +38,7 @@ func (s *Server) send(list []protocol.Envelope, c *wire.Conn, lone bool) {
 		sender := peers.SenderOf(c.Peer())
 		known := s.Peers.Get(sender) != nil
 		for i := range list {
-			if e := &list[i]; e.To == sender && (!known || lone && len(e.Message.Content)+len(e.Message.Generations) == 0) {
+			if e := &list[i]; e.To == sender && (!known || lone && len(e.Message.Content) == 0 && !e.Message.NeedsClears()) {
 				s.sendBack(c, &e.Message)
 				e.To = 0
 			}

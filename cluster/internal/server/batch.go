@@ -128,6 +128,18 @@ func (s *Server) onClear(from protocol.Member, c *wire.Conn, m *protocol.Message
 	s.Slots.HandleClear(from, m, func(o *slots.Outcome) { s.act(o, c, nil) })
 }
 
+// onTags takes invalidated tags that another member knows.
+func (s *Server) onTags(_ protocol.Member, body []byte) ([]byte, error) {
+	tags, err := codec.DecodeTags(body, s.Caches)
+	if err != nil {
+		return nil, err
+	}
+	if s.Caches.MergeTags(tags.List); !tags.Compare {
+		return nil, nil
+	}
+	return codec.AppendTagDigests(nil, s.Store.TagDigests()), nil
+}
+
 // onClears takes the generations of all caches that another member knows.
 func (s *Server) onClears(from protocol.Member, b []byte) {
 	d := codec.NewDecoder(b)

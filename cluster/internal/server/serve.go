@@ -51,6 +51,8 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.serveSlow(from, c, r, s.Contents.OnFetch)
 	case codec.KindMembers:
 		s.serveSlow(from, c, r, s.Members.OnMembers)
+	case codec.KindTags:
+		s.serveSlow(from, c, r, s.onTags)
 	case codec.KindPrepare:
 		id := r.ID
 		s.Members.OnPrepare(from, r.Timeout, func() { s.replyWith(c, id, nil) })

@@ -17,6 +17,9 @@ func (s *Slots) Served() int { return int(s.served.Load()) }
 // EverServed tells whether a slot was ever served here.
 func (s *Slots) EverServed() bool { return s.ever.Load() }
 
+// LostAllCopies returns how many slots this node has taken over when no member had a copy of them.
+func (s *Slots) LostAllCopies() uint64 { return s.emptied.Load() }
+
 // Held returns how many slots there is a copy of here.
 func (s *Slots) Held() int {
 	return s.count(func(p *part) *atomic.Uint64 { return &p.holds })

@@ -36,7 +36,7 @@ import (
 // Config is what the slots need of the node around them. All functions may be called
 // from any goroutine.
 type Config struct {
-	// Protocol is for the state machines. New sets its field Serving.
+	// Protocol is for the state machines. New sets its fields Serving and Emptied.
 	Protocol *protocol.Shared
 	// Now is the time since the node's start.
 	Now func() time.Duration
@@ -66,9 +66,10 @@ type Slots struct {
 	// serving has a number for each slot, which is odd while the slot is served here. It
 	// changes whenever that begins or ends.
 	serving [cache.Slots]atomic.Uint32
-	served  atomic.Int64 // slots that are served here
-	ever    atomic.Bool  // a slot was ever served here
-	moved   atomic.Int64 // slots that went to other owners, see HandedOver
+	served  atomic.Int64  // slots that are served here
+	ever    atomic.Bool   // a slot was ever served here
+	moved   atomic.Int64  // slots that went to other owners, see HandedOver
+	emptied atomic.Uint64 // see LostAllCopies
 }
 
 // New returns the slots of a node that has no table yet.
@@ -76,6 +77,7 @@ func New(cfg Config) *Slots {
 	s := &Slots{cfg: cfg}
 	s.outcomes.New = func() any { return new(Outcome) }
 	cfg.Protocol.Serving = s.onServing
+	cfg.Protocol.Emptied = func() { s.emptied.Add(1) }
 	for i := range s.parts {
 		for j := range s.parts[i].slots {
 			s.parts[i].slots[j] = protocol.NewSlot(cfg.Protocol, i+j*partCount)

@@ -1,0 +1,47 @@
+package codec
+
+import "github.com/peercache/peercache/cache"
+
+// TagsMinor is the first minor version with KindTags.
+const TagsMinor = 1
+
+// Tags brings invalidated tags to a member. With Compare, the answer has the digests of that member's
+// tags afterwards. Otherwise it is empty.
+type Tags struct {
+	Compare bool
+	List    []cache.CacheTag
+}
+
+func (t *Tags) fields(c *coder) {
+	c.flags(&t.Compare)
+	all := list(c, &t.List, 10, unlimited)
+	for i := range all {
+		c.cache(&all[i].Cache)
+		fixed(c, &all[i].Hash)
+		c.version(&all[i].Version)
+	}
+}
+
+// AppendTags appends a Tags.
+func AppendTags(b []byte, t Tags, caches Caches) []byte { return write(b, &t, caches) }
+
+// DecodeTags reads a Tags.
+func DecodeTags(b []byte, caches Caches) (Tags, error) { return read[Tags](b, caches) }
+
+// AppendTagDigests appends the digests of all shards of tags.
+func AppendTagDigests(b []byte, digests []uint64) []byte {
+	c := writer(b, nil)
+	for i := range digests {
+		fixed(&c, &digests[i])
+	}
+	return c.b
+}
+
+// DecodeTagDigests reads what AppendTagDigests has appended.
+func DecodeTagDigests(b []byte) ([]uint64, error) {
+	d, digests := NewDecoder(b), make([]uint64, cache.TagShards)
+	for i := range digests {
+		digests[i] = d.Uint64()
+	}
+	return digests, d.Err()
+}

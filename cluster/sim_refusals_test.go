@@ -1,0 +1,23 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+)
+
+// checkNoneIsRefused sets new keys in a cache in which nothing was ever deleted. KeepDeleted may refuse
+// them only if slots were lost, and then only in doubt.
+func (s *faultSim) checkNoneIsRefused(a *nodeRun) {
+	c := openWith(s, a, "logins", Options[string]{KeepDeleted: maxKeepDeleted})
+	s.kept.mu.Lock()
+	lost := s.kept.lostUntil > 0
+	s.kept.mu.Unlock()
+	for i := range 30 {
+		err := c.Set(context.Background(), fmt.Sprint(i), "new")
+		if errors.Is(err, ErrDeleted) && !(lost && errors.Is(err, ErrMaybeDeleted)) {
+			s.broken("P1", "a key that was never deleted is refused: %v", err)
+			return
+		}
+	}
+}
