@@ -40,3 +40,21 @@ func testOptionsWithoutUnit(t *bubble) {
 		t.Errorf("a warning for a minute:\n%s", &log)
 	}
 }
+
+func TestConfigAndCallsWithoutUnit(t *testing.T) { virtual(t, testConfigAndCallsWithoutUnit) }
+
+func testConfigAndCallsWithoutUnit(t *bubble) {
+	var log nodeLog
+	n := startNode(t, "solo", nil, func(c *Config) { c.Logger, c.NearTTL, c.JoinWait = log.logger(), 5, 2 })
+	c := openBytes(t, n, "c")
+	for range 2 {
+		if err := c.Set(t.Context(), "k", nil, TTL(3600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, setting := range []string{"Config.NearTTL", "Config.JoinWait", "the TTL of a call"} {
+		if log.count("WARN", setting, "nanoseconds") != 1 {
+			t.Errorf("want one warning for %s in:\n%s", setting, &log)
+		}
+	}
+}
