@@ -12,7 +12,7 @@ import (
 // and a member stores a value with the tag. C may get its messages however late.
 
 const (
-	earlierValueStays = "a value stays that was stored before its member heard of the invalidation"
+	earlierValueStays = "a value stays that was stored before its member picked a version"
 	laterValueRemoved = "a value is removed that was stored after the invalidation had returned"
 	neverReturns      = "the invalidation never returns"
 )
@@ -22,7 +22,7 @@ type tagMember struct {
 	Clock
 	Generations
 	wall, last, tag uint64
-	earlier         uint64 // the highest version that it made before it heard of the invalidation
+	earlier         uint64 // the highest version that it made before its tag was above all that it had
 }
 
 func (m *tagMember) Present() uint64 { return max(m.wall, m.last) }
@@ -120,7 +120,7 @@ func (w *tagWorld) store(*Clears, *Out) {
 	switch {
 	case w.returned:
 		w.later = version
-	case b.tag == 0:
+	case b.tag <= b.earlier:
 		b.earlier = version
 	}
 }
