@@ -166,6 +166,8 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
 	if isMiss(err) {
 		err = nil
+	} else if errors.Is(err, errFenced) {
+		err = errFenced // without ErrNotFound, which callers may take for "nothing to change"
 	}
 	return item.Value, err
 }
