@@ -59,11 +59,20 @@ func TestSimOldInvalidationAfterPause(t *testing.T) {
 					t.Fatal(err)
 				}
 				nodes[2].freeze()
-				if err := remove(c); err != nil {
+				// A frozen process of the simulation closes its sockets. So the test keeps the frame itself.
+				paused := nodes[0].peers.Get(nodes[2].id)
+				eventually(t, "the connection has ended", func() bool { return !paused.Connected() })
+				removed := make(chan error)
+				go func() { removed <- remove(c) }()
+				eventually(t, "a message waits", func() bool { return paused.Queued() > 0 })
+				frame, _ := paused.Take(nil)
+				if err := <-removed; err != nil {
 					t.Fatal(err)
 				}
 				keys := setTagged(t, c, "ada")
+				time.Sleep(time.Second)
 				nodes[2].thaw()
+				nodes[2].server.OnBatch(nodes[0].id, nil, frame)
 				s.agreed()
 				s.settled()
 				s.wantFound("sessions", keys, 100)
