@@ -105,7 +105,7 @@ func TestAllLoadersHang(t *testing.T) { virtual(t, testAllLoadersHang) }
 
 func testAllLoadersHang(t *bubble) {
 	nodes := startNodes(t, 3, nil)
-	ctx := afterTimeout(t, 4*maxHung) // a caller that is between two requests misses the end of a run
+	ctx := afterTimeout(t, maxHung+1) // a caller may get the turn just before it would give up
 	var calls sync.WaitGroup
 	for _, c := range openLoading(t, nodes, Options[string]{LoadTimeout: hungFor, Load: newHanging(t, 1000).load}) {
 		for range 20 {

@@ -24,7 +24,7 @@ const (
 	partOfTime = 4
 	// stillLoadingEvery is how often a loader says that it still runs.
 	stillLoadingEvery = 250 * time.Millisecond
-	// maxHung is how many hung loaders a reader waits for before it gives up.
+	// maxHung is for how many runs of hung loaders a reader waits before it gives up.
 	maxHung = 2
 )
 
@@ -86,18 +86,22 @@ func (t *turn) over() bool {
 // load returns the value of a key. If there is none, or only the one that o wants to replace, it
 // loads the value, or waits for another reader that does.
 //
-// If the loader of another reader hangs, it starts over.
-func (n *Node) load(ctx context.Context, o *op, l *loader) (f found, err error) {
-	for range maxHung {
-		if f, err = n.loadOnce(ctx, o, l); !endedWith(err, errHung) {
-			break
+// If the loader of another reader hangs, it starts over, but not for ever. It goes by the time,
+// because a reader that waits in Turns for another request does not hear how a run has ended.
+func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
+	begun, hung := n.clock.Uptime(), o.namespace.Hung.Load()
+	givesUp := func() bool {
+		return o.namespace.Hung.Load() != hung && (n.clock.Uptime()-begun)/maxHung-returnWithin >= l.timeout
+	}
+	for {
+		if f, err := n.loadOnce(ctx, o, l, givesUp); !endedWith(err, errHung) || givesUp() {
+			return f, err
 		}
 	}
-	return f, err
 }
 
 // loadOnce is load until one run of a loader has ended.
-func (n *Node) loadOnce(ctx context.Context, o *op, l *loader) (found, error) {
+func (n *Node) loadOnce(ctx context.Context, o *op, l *loader, givesUp func() bool) (found, error) {
 	if ctx.Err() != nil { // it may have waited too long for its turn
 		return found{}, n.ended(ctx)
 	}
@@ -113,6 +117,8 @@ func (n *Node) loadOnce(ctx context.Context, o *op, l *loader) (found, error) {
 				o.namespace.Counts.LoadsShared.Add(1)
 			}
 			return f, err
+		case givesUp():
+			return found{}, &LoadError{errHung.Error()}
 		case o.want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, wait)
 		}
@@ -134,6 +140,9 @@ func (n *Node) ended(ctx context.Context) error {
 // the value, it loads without a turn.
 func (n *Node) askTurn(ctx context.Context, o op, l *loader) (found, error) {
 	f, err := n.askOwner(ctx, &o, l)
+	if endedWith(err, errHung) {
+		o.namespace.Hung.Add(1)
+	}
 	alone := errors.Is(err, ErrUnavailable) || endedWith(err, errUnfit)
 	if !alone || ctx.Err() != nil || n.tasks.Context().Err() != nil {
 		return f, err

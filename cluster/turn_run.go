@@ -44,6 +44,7 @@ func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn, r *run) 
 	r.start(l.timeout, func() { l.load(running, turns, done) })
 	if !n.keepTurns(turns, r) && slices.ContainsFunc(turns, func(t *turn) bool { return !t.ending.Load() }) {
 		n.log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.timeout)
+		ns.Hung.Add(1)
 		each(len(turns), func(i int) { done(i, loaded{err: errHung}) })
 	}
 	errs := make([]error, len(turns))
