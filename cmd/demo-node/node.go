@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -11,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/address"
 )
 
 // peerTries is how many ports after the gossip port startNode tries for the peer port.
@@ -30,7 +30,7 @@ func startNode(ctx context.Context, cfg config, secrets []string, log *slog.Logg
 	for p := gossip + 1; p <= min(gossip+peerTries, 65535); p++ {
 		c.Peer = net.JoinHostPort(host, strconv.Itoa(p))
 		node, err := cluster.Start(ctx, c)
-		if !errors.Is(err, syscall.EADDRINUSE) || !inUse(ctx, c.Peer) { // it may be the gossip port that is in use
+		if !address.IsErrno(err, syscall.EADDRINUSE) || !inUse(ctx, c.Peer) { // it may be the gossip port that is in use
 			return node, err
 		}
 	}
@@ -41,7 +41,7 @@ func inUse(ctx context.Context, addr string) bool {
 	var lc net.ListenConfig
 	ln, err := lc.Listen(ctx, "tcp", addr)
 	if err != nil {
-		return errors.Is(err, syscall.EADDRINUSE)
+		return address.IsErrno(err, syscall.EADDRINUSE)
 	}
 	_ = ln.Close()
 	return false

@@ -31,7 +31,7 @@ func (c *config) options() []option {
 		{"cluster", "", "name of the cluster; nodes with different names never join each other", label(&c.Cluster, unprintable)},
 		{"bind", "127.0.0.1:7946", "host:port for gossip, TCP and UDP; port 0 means any free port", addr(&c.Bind)},
 		{"peer", "", "host:port for requests of other nodes (default: the host of -bind and the next free port)", addr(&c.Peer, "")},
-		{"advertise", "", "address at which other nodes reach this one, if that is not the one of -bind", text(&c.Advertise)},
+		{"advertise", "", "ip, ip:gossipPort or ip:gossipPort,peerPort at which other nodes reach this one (default: the host of -bind, or the address that reaches -join)", text(&c.Advertise)},
 		{"http", "127.0.0.1:8080", "host:port for HTTP; any address but loopback needs a token", httpAddr(&c.http)},
 		{tokenFlag, "", "file with the token that HTTP clients must send, made with: openssl rand -base64 32 (or set " + tokenVariable + " to the token)", fileName(&c.tokenFile)},
 		{"join", "", "members to join: host or host:port, separated by commas; a host may be a DNS name", list(&c.Join)},
