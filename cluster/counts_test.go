@@ -118,9 +118,35 @@ func testSlotsWithoutBackup(t *bubble) {
 			t.Errorf("%s has %d slots without a backup, and has lost %d", s.Name, s.SlotsWithoutBackup, s.SlotsLost)
 		}
 	}
-	_, _ = nodes[1].Close(), nodes[2].Close()
+	before := nodes[0].Stats()
+	gone := cache.Slots - before.SlotsOwned - before.SlotsBacking
+	go nodes[1].Close()
+	_ = nodes[2].Close()
 	eventually(t, "the survivor serves all slots", func() bool { return nodes[0].Stats().SlotsBackedUp == cache.Slots })
 	if s := nodes[0].Stats(); s.SlotsWithoutBackup != cache.Slots || s.Backups != 0 || s.BackupsWanted != 1 {
 		t.Errorf("%d slots without a backup, and %d of %d backups", s.SlotsWithoutBackup, s.Backups, s.BackupsWanted)
+	}
+	if lost := nodes[0].Stats().SlotsLost; lost != uint64(gone) {
+		t.Errorf("%d slots are lost, want the %d that had no copy here", lost, gone)
+	}
+}
+
+// Joins, a leave and a single crash lose no slot.
+func TestNoSlotIsLostInOrdinaryTrouble(t *testing.T) { virtual(t, testNoSlotIsLostInOrdinaryTrouble) }
+
+func testNoSlotIsLostInOrdinaryTrouble(t *bubble) {
+	nodes := startNodes(t, 4, nil)
+	waitBackedUp(t, 1, nodes...)
+	fillCache(t, openBytes(t, nodes[0], "c"), 200)
+	if err := nodes[3].Leave(context.Background()); err != nil {
+		t.Fatal(err)
+	}
+	waitBackedUp(t, 1, nodes[:3]...)
+	_ = nodes[2].Close()
+	waitBackedUp(t, 1, nodes[:2]...)
+	for _, n := range nodes[:2] {
+		if lost := n.Stats().SlotsLost; lost != 0 {
+			t.Errorf("%s has lost %d slots", n.Name(), lost)
+		}
 	}
 }

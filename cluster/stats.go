@@ -112,7 +112,7 @@ func (n *Node) Stats() Stats {
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
 		Dropped: n.peers.Dropped.Load(), Malformed: n.peers.Malformed.Load(), Copied: n.contents.Ahead.Load(),
 		Traffic: n.traffic(), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
-		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v),
+		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v), SlotsLost: n.slots.LostAllCopies(),
 	}
 	for k := range n.peers.Messages {
 		if c := n.peers.Messages[k].Load(); c > 0 {

@@ -81,8 +81,21 @@ func TestDoubleCrash(t *testing.T) {
 	s := await(t, all[0], "the survivor", func(s *state) bool {
 		return s.says("bad", "4,096 slots without a second copy") && s.Nodes[0].Slots.Served == s.Slots
 	})
+	if s.Headline.Title != "Entries were lost" {
+		t.Errorf("the headline is %+v", s.Headline)
+	}
 	if s.Nodes[0].Slots.BackedUp != 0 || s.Safety.Level == "good" || !s.says("warn", "n2, n3 failed") {
 		t.Errorf("it says:\n%s", s)
+	}
+
+	n, err := cluster.Start(t.Context(), cluster.Config{Name: "n4", Join: []string{nodes[0].GossipAddr()}, Memory: 64 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	s = await(t, New(n, Options{}).(*dashboard), "new backups", func(s *state) bool { return s.Safety.Level == "good" })
+	if s.Headline.Title != "Entries were lost" || !strings.Contains(s.Safety.Text, "others were lost") {
+		t.Errorf("a node that has joined since says:\n%s", s)
 	}
 }
 

@@ -50,7 +50,8 @@ func open(t *testing.T, n *cluster.Node, name string) *cluster.Cache[string] {
 func TestLastNode(t *testing.T) {
 	nodes := clustertest.Start(t, 3)
 	scrape := scraper(t, nodes[0])
-	_, _ = nodes[1].Close(), nodes[2].Close()
+	go nodes[1].Close()
+	_ = nodes[2].Close()
 	for end := time.Now().Add(30 * time.Second); nodes[0].Stats().SlotsBackedUp < 4096; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("the survivor does not serve all slots")
@@ -58,6 +59,9 @@ func TestLastNode(t *testing.T) {
 	}
 	if v := scrape(); v["slots_owned"] != 4096 || v["slots_backed_up"] != 0 || v["slots_without_backup"] != 4096 {
 		t.Errorf("%v slots: %v backed up, %v without a backup", v["slots_owned"], v["slots_backed_up"], v["slots_without_backup"])
+	}
+	if scrape()["slots_lost_total"] == 0 {
+		t.Error("no slot is lost")
 	}
 }
 
