@@ -1,10 +1,29 @@
 package cache
 
-// Find is the earlier name of Get.
+// Find is Get, and also counts the call in Stats. For that it takes a lock, so it is slower.
 //
 // Deprecated: Use [Store.Get].
 func (s *Store) Find(kind Kind, hash uint64, cacheNumber uint32, key string, hit *Hit) bool {
-	return s.Get(kind, hash, cacheNumber, key, hit)
+	if kind > Near {
+		return false
+	}
+	found := s.Get(kind, hash, cacheNumber, key, hit)
+	sh := s.lock(hash)
+	defer sh.mu.Unlock()
+	if found {
+		sh.kinds[kind].Hits++
+	} else {
+		sh.kinds[kind].Misses++
+	}
+	return found
+}
+
+// Hits returns how often Find has found a value.
+//
+// Deprecated: Count the results of [Store.Get] where you call it.
+func (s *Store) Hits() uint64 {
+	st := s.Stats()
+	return st.Owned.Hits + st.Near.Hits
 }
 
 // Forget is the earlier name of ClearedEverywhere.

@@ -13,6 +13,10 @@ func TestFind(t *testing.T) {
 	if !s.Find(Owned, ref.Hash, ref.Cache, ref.Key, &hit) || string(hit.Value) != "v" || hit.Version != 3 {
 		t.Errorf("found %+v, want version 3 of v", hit)
 	}
+	st := s.Stats()
+	if got := [...]uint64{st.Owned.Hits, st.Owned.Misses, st.Near.Hits, st.Near.Misses, s.Hits()}; got != [...]uint64{1, 0, 0, 1, 1} {
+		t.Errorf("counted %v, want one owned hit and one near miss", got)
+	}
 }
 
 // A cleared entry leaves a tombstone, unless Forget has said that all members know of the clear.

@@ -1,5 +1,7 @@
 package cluster
 
+//lint:file-ignore SA1019 This file keeps deprecated fields filled.
+
 import (
 	"context"
 	"time"
@@ -31,3 +33,15 @@ func (c *Cache[V]) Lookup(ctx context.Context, key string) (V, Source, error) {
 // Deprecated: [Start] returns only then, so the channel is always closed. [Node.Ready] says whether
 // the node serves now.
 func (n *Node) Active() <-chan struct{} { return n.joined }
+
+// sumReads fills the deprecated hits and misses of s.Store from the counters of the caches.
+func (s *Stats) sumReads() {
+	for _, caches := range []map[string]CacheStats{s.Caches, s.Unwritten} {
+		for _, c := range caches {
+			s.Store.Owned.Hits += c.HitsOwned
+			s.Store.Owned.Misses += c.Misses
+			s.Store.Near.Hits += c.HitsNear
+			s.Store.Near.Misses += c.HitsPeer
+		}
+	}
+}

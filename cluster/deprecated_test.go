@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -62,5 +63,42 @@ func TestMinSecret(t *testing.T) {
 	_, err := Config{Secret: strings.Repeat("a", MinSecret)}.withDefaults()
 	if MinSecret != 16 || err == nil || !strings.Contains(err.Error(), "32") {
 		t.Errorf("a secret of %d bytes: got %v, want an error that asks for 32", MinSecret, err)
+	}
+}
+
+// demo-node serves this JSON at /v1/stats.
+func TestStoreHitsInStats(t *testing.T) { virtual(t, testStoreHitsInStats) }
+
+func testStoreHitsInStats(t *bubble) {
+	ctx := context.Background()
+	nodes := startNodes(t, 2, func(c *Config) { c.Backups = -1 })
+	for _, name := range []string{"a", "b"} {
+		caches := openAll(t, nodes, name)
+		here, there := ownedKey(nodes[0], name, true), ownedKey(nodes[0], name, false)
+		for key, reads := range map[string]int{here: 5, there: 4} {
+			if err := caches[1].Set(ctx, key, []byte("v")); err != nil {
+				t.Fatal(err)
+			}
+			for range reads {
+				if _, err := caches[0].Get(ctx, key); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	}
+	if _, err := openAll(t, nodes, "unwritten")[0].Get(ctx, "k"); !errors.Is(err, ErrNotFound) {
+		t.Fatal(err)
+	}
+	doc, err := json.Marshal(nodes[0].Stats())
+	if err != nil {
+		t.Fatal(err)
+	}
+	type reads struct{ Hits, Misses int }
+	var got struct{ Store struct{ Owned, Near reads } }
+	if err := json.Unmarshal(doc, &got); err != nil {
+		t.Fatal(err)
+	}
+	if got.Store.Owned != (reads{10, 1}) || got.Store.Near != (reads{6, 2}) {
+		t.Errorf("got %+v, want 10 and 1 for owned entries, 6 and 2 for near copies", got.Store)
 	}
 }

@@ -131,5 +131,6 @@ func (n *Node) Stats() Stats {
 		s.Caches[ns.Name] = n.cacheStats(ns)
 		delete(s.Unwritten, ns.Name)
 	}
+	s.sumReads()
 	return s
 }
