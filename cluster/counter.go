@@ -18,7 +18,7 @@ import (
 // or not.
 func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V, opts ...SetOption) (V, error) {
 	if _, ok := c.codec.(jsonCodec[V]); !ok {
-		return 0, errors.New("cluster: Add needs a cache without a Codec")
+		return 0, c.unsent(errors.New("cluster: Add needs a cache without a Codec"))
 	}
 	var o writeOp
 	if err := c.writing(ctx, codec.KindAdd, key, opts, &o); err != nil {

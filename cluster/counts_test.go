@@ -49,7 +49,7 @@ func testCountsOfMadeUpNames(t *bubble) {
 	}
 }
 
-// A write that fails before it is sent is counted like any other.
+// A call that fails before it is sent is counted like any other.
 func TestEarlyFailuresAreCounted(t *testing.T) { virtual(t, testEarlyFailuresAreCounted) }
 
 func testEarlyFailuresAreCounted(t *bubble) {
@@ -78,6 +78,8 @@ func testEarlyFailuresAreCounted(t *bubble) {
 		"late Set":       {func(c *Cache[any]) error { return c.Set(late, "k", "v") }, failed},
 		"late Delete":    {func(c *Cache[any]) error { return c.Delete(late, "k") }, failed},
 		"late DeleteIf":  {func(c *Cache[any]) error { return c.DeleteIf(late, "k", Version{}) }, failed},
+		"late Get":       {func(c *Cache[any]) error { _, err := c.Get(late, "k"); return err }, CacheStats{FailedReads: 1}},
+		"late GetMany":   {func(c *Cache[any]) error { _, err := c.GetMany(late, []string{"k"}); return err }, CacheStats{FailedReads: 1}},
 		"given up":       {func(c *Cache[any]) error { return c.Set(givenUp, "k", "v") }, CacheStats{Writes: 1}},
 		"empty tag":      {func(c *Cache[any]) error { return c.InvalidateTags(ctx, "") }, CacheStats{FailedWrites: 1}},
 	} {

@@ -52,7 +52,7 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v 
 func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, f *found) error {
 	*f = found{}
 	if err := c.n.check(ctx, key); err != nil {
-		return err
+		return counted(ns, f, err)
 	}
 	ctx, end := c.n.observe(ctx, StepCall, "get", ns.Name)
 	var err error
@@ -107,14 +107,14 @@ func spread(d time.Duration, version uint64) time.Duration {
 // loads the others if there is a loader. A key without a value is no error. If some keys fail,
 // GetMany returns the values of the others, and a *KeysError.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
-	if err := c.n.check(ctx, keys...); err != nil {
-		return nil, err
-	}
 	ns := c.known()
+	if err := c.n.check(ctx, keys...); err != nil {
+		return nil, counted(ns, nil, err)
+	}
 	if c.loader != nil {
 		var err error
 		if ns, err = c.register(); err != nil {
-			return nil, err
+			return nil, counted(c.namespace(), nil, err)
 		}
 	}
 	r := c.n.readMany(ctx, ns, keys, c.loader)
