@@ -124,7 +124,9 @@ func readTarget(w http.ResponseWriter, r *http.Request) (t target, err error) {
 	}
 	j := json.NewDecoder(http.MaxBytesReader(w, r.Body, 8*cluster.MaxKey)) // a byte may take six in JSON
 	j.DisallowUnknownFields()
-	if err := j.Decode(&t); err != nil {
+	if err := j.Decode(&t); errors.As(err, new(*http.MaxBytesError)) {
+		return t, &problem{http.StatusBadRequest, fmt.Sprintf("the body is over the limit of %d bytes: a key has %d at most", 8*cluster.MaxKey, cluster.MaxKey)}
+	} else if err != nil {
 		return t, &problem{http.StatusBadRequest, `the body must be {"cache":"…","key":"…"}`}
 	}
 	switch {

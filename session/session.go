@@ -100,7 +100,7 @@ func (u *CachedSessionUser) fields() []field {
 		{"id", &u.ID, anID, ""},
 		{"identifier", &u.Identifier, "a string", `""`},
 		{"verified", &u.Verified, "a boolean", `false`},
-		{"channelPermissions", &u.ChannelPermissions, "a list of objects", `[]`},
+		{"channelPermissions", (*channels)(&u.ChannelPermissions), "a list of objects", `[]`},
 	}
 }
 
