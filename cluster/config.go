@@ -115,8 +115,8 @@ type Config struct {
 	JoinWait time.Duration
 	// Fence prevents old values while the network is split, or after a process was stopped
 	// for long. A node serves only while this many members, itself included, have answered
-	// it within the last FenceFor. Otherwise every Get is a miss (ErrNotFound), and every
-	// write returns ErrUnavailable. Default 0: off. At most MaxFence.
+	// it within the last FenceFor. Otherwise every call returns ErrUnavailable. For a Get
+	// that is an ErrNotFound too. Default 0: off. At most MaxFence.
 	//
 	// Set it to more than half of the largest number of nodes that ever run together, on
 	// all nodes or on none. Nodes with and without a fence do not join each other. The
@@ -124,9 +124,9 @@ type Config struct {
 	// without. And of two nodes, neither serves without the other.
 	Fence int
 	// MinMembers is how many members, this one included, the node must know before Ready
-	// returns nil. Start does not wait for them. With three replicas that restart one at
-	// a time, 2 is right. Members must be able to find each other before they are ready.
-	// Default 1.
+	// returns nil. Start does not wait for them. Keep it below the number of replicas: with 2
+	// of two, one crash makes the other unready. Members must be able to find each other before
+	// they are ready. Default 1.
 	MinMembers int
 	// Logger gets the node's log. Default: nothing is logged.
 	Logger *slog.Logger

@@ -105,7 +105,7 @@ func spread(d time.Duration, version uint64) time.Duration {
 
 // GetMany returns the values of the keys that the cache has, with one request to each owner, and
 // loads the others if there is a loader. A key without a value is no error. If some keys fail,
-// GetMany returns the values of the others, and a *KeysError.
+// GetMany returns the values of the others, and a *KeysError. Below Config.Fence all keys fail.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
 	ns := c.known()
 	if err := c.n.check(ctx, keys...); err != nil {

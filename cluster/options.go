@@ -39,7 +39,7 @@ type Options[V any] struct {
 	// KeepDeleted refuses a Set for this time after a Delete of its key: it returns ErrDeleted,
 	// on every node. So a slow request cannot bring back what was deleted while it ran. To store a
 	// new value sooner, as a login must, use Update, or SetIf with a version read after the Delete.
-	// After a Clear, Sets of keys that were never deleted are refused for 5 s at most. Default 0:
+	// After a Clear, Sets of keys that were never deleted get ErrMaybeDeleted for 5 s at most. Default 0:
 	// off. At most 10 minutes.
 	KeepDeleted time.Duration
 
@@ -48,13 +48,14 @@ type Options[V any] struct {
 	// its error as it is, and the others a *LoadError with its text. So the text should not name a key.
 	//
 	// Load sees the values of that caller's context, but not its end: others may wait for the
-	// result. Callers wait as long as their contexts allow, whatever Config.RequestTimeout is.
+	// result. Callers wait as long as their contexts allow, whatever Config.RequestTimeout is. A value
+	// that the cache cannot take goes to the callers, and is not stored.
 	Load func(ctx context.Context, key string) (V, error)
 	// LoadMany, if not nil, gets several values at once, for GetMany. Keys that are not in the
 	// result have no value. Without Load it is used for single keys too.
 	LoadMany func(ctx context.Context, keys []string) (map[string]V, error)
-	// LoadTimeout is the deadline of the context that a loader gets. The loader must return when
-	// its context ends, because Close waits for it. Default 10 s.
+	// LoadTimeout is the deadline of the context that a loader gets. A loader that has not returned
+	// soon after that is abandoned: its caller gets a timeout, and the next caller loads. Default 10 s.
 	LoadTimeout time.Duration
 	// NegativeTTL is how long the cache remembers that a loader has returned ErrNotFound. By
 	// default it does not.
