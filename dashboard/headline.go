@@ -92,7 +92,7 @@ var cacheTroubles = []struct {
 }{
 	{unconfirmed, 0, "delete", "not confirmed", "A node may still serve what was deleted."},
 	{inDoubt, 0, "write", "refused in doubt", "A recent deletion could not be ruled out, so new keys may have been refused."},
-	{tagsForgotten, 0, "invalidated tag", "forgotten", "They did not fit into memory, so older tagged entries were removed."},
+	{tagsForgotten, 0, "invalidated tag", "forgotten", "They did not fit into memory, so older tagged entries were removed. Every node counts them."},
 	{mismatched, 0, "read", "of a mismatched value", "It was written for another version of its type."},
 	{notStored, 0, "value", "not stored", "They cannot be encoded, are too large, or have too many tags."},
 	{notDecoded, 0.01, "value", "not decoded", "They count as misses. The type or the Codec may have changed."},
