@@ -57,7 +57,7 @@ func TestOperationsProgram(t *testing.T) {
 		{http.MethodPut, "/users/42?name=Ada", ""},
 		{http.MethodGet, "/users/42", `{"Name":"Ada","Mail":""}`},
 		{http.MethodGet, "/users/43", "cluster: not found"},
-		{http.MethodGet, "/readyz", "cluster: 1 of 2 members (MinMembers)"},
+		{http.MethodGet, "/readyz", ""}, // the last survivor must get requests
 	} {
 		if got := httpCall(t, c.method, "http://"+addr+c.path); strings.TrimSpace(got) != c.want {
 			t.Errorf("%s %s: %q, want %q", c.method, c.path, got, c.want)
