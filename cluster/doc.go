@@ -30,15 +30,17 @@
 //     cache may forget a value at any time, so a miss is always possible.
 //   - Survives: as many nodes may crash at once as there are backups (one by default), and no
 //     entry is lost.
-//   - Heals: after a network split, both sides find each other and agree again. Of each key
+//   - Heals: after a network partition, both sides find each other and agree again. Of each key
 //     the newest version wins. What was deleted does not come back.
-//   - Bounded: every call ends with its context, or after Config.RequestTimeout. A call that
-//     loads a value may take longer than that. Memory stays within Config.Memory.
+//   - Bounded: every call ends with its context, or after Config.RequestTimeout. Update, and a
+//     call that loads a value, may take longer than that. Entries stay within Config.Memory.
 //   - Closed: a node on anything but loopback needs a secret, which encrypts everything
 //     between the nodes.
 //
-// A node that is cut off from the others may serve old values, unless Config.Fence is set.
-// docs/promises.md has all exceptions.
+// A call that returns nil was done. Otherwise its error names the cause.
+//
+// The promises have exceptions, above all in a partition without the quorum of Config.Fence.
+// docs/promises.md lists them all.
 //
 // # The API
 //
@@ -70,6 +72,8 @@ package cluster
 //
 //   - config.go checks the Config, and node.go makes and connects the parts.
 //   - start.go opens the ports and joins. leave.go hands over and closes.
+//   - advertise.go finds the addresses that the node tells the others.
+//   - units.go warns of durations without a unit.
 //   - members.go, events.go and log.go tell the application about the members.
 //   - secrets.go changes the secret, and ask.go carries requests between applications.
 //
@@ -78,8 +82,9 @@ package cluster
 // A key's hash names one of 4,096 slots (package ring). The table (members.View) names the slot's
 // owner.
 //
-//   - options.go opens a Cache. Its methods are in get.go, cache.go, item.go and counter.go.
+//   - options.go opens a Cache. Its methods are in get.go, cache.go, item.go, update.go and counter.go.
 //   - check.go refuses keys and values that are over their limits. codec.go encodes values.
+//   - value.go decodes them, and reloads those that a caller cannot use.
 //   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.
 //   - call.go brings the call to the owner, and tries again until its deadline.
 //   - call_here.go is for slots that this node owns itself.
@@ -91,14 +96,23 @@ package cluster
 // circles.
 //
 // stats.go, traffic.go, hotkeys.go, where.go and observe.go let the application watch all that.
+// report.go lets code on top of a cache count what it drops. deprecated.go has the old names of calls.
 //
 // # The way of a read with a loader
 //
 // If there is no value, the owner gives one reader the turn to load it. The others wait.
 //
-//   - turn.go asks the owner for the value or the turn, and hands it the result.
+//   - turn.go asks the owner for the value or the turn.
+//   - turn_run.go keeps the turn, and hands the owner the result.
 //   - loader.go calls the application's function, on the node that has the turn.
+//   - spawn.go limits the functions that run, and abandons those that hang.
 //   - refresh.go loads a new value while the old one is served.
+//
+// # The way of an Update
+//
+//   - update.go is one call.
+//   - update_round.go shares a read and a write among the callers on a node.
+//   - update_permit.go lets the nodes take turns.
 //
 // # Locks and goroutines
 //
@@ -107,9 +121,10 @@ package cluster
 //
 // These goroutines run as long as the node:
 //
-//   - one for timers, one for the log, and one that notices when the process was stopped,
+//   - one for timers, one for the log, and one that notices when the process was paused,
 //   - one for each other member, which keeps the connection to it,
 //   - a reader, a writer and one that notices silence for each connection,
 //   - those of gossip.
 //
-// Loads, copies and exchanges have short ones. All end with Leave or Close.
+// Loads, copies and exchanges have short ones. All end with Leave or Close, but for a function of
+// the application that ignores its context.
