@@ -26,15 +26,15 @@ type Watermark struct {
 }
 
 // surplus returns the tombstone to forget, if there are too many after one of a cache was added.
-// room is for each cache.
-func (l tombstones) surplus(added uint32, room int) (tombstone, bool) {
+// room is for each cache, and total for all.
+func (l tombstones) surplus(added uint32, room, total int) (tombstone, bool) {
 	if len(l) <= room {
 		return tombstone{}, false
 	}
 	if oldest, count := l.oldest(added); count > room {
 		return oldest, true
 	}
-	if len(l) <= fullCaches*room {
+	if len(l) <= total {
 		return tombstone{}, false
 	}
 	counts, largest := make(map[uint32]int), added
@@ -98,9 +98,6 @@ func (s *Store) Deletions(ref Ref, tags []uint64, lost uint64) (d Deletions) {
 	sh, sl := s.lockSlot(int(ref.Hash % Slots))
 	defer sh.mu.Unlock()
 	r := sh.live(Owned, &ref)
-	if t := sh.tombstone(Owned, ref.Hash); t != nil && t.raisesFloor() {
-		d.Known = t.version
-	}
 	d.Possible = max(sl.deletions, lost)
 	for _, w := range sl.watermarks {
 		if w.Cache == ref.Cache {
@@ -113,6 +110,13 @@ func (s *Store) Deletions(ref Ref, tags []uint64, lost uint64) (d Deletions) {
 		d.Possible = min(d.Possible, r.version)
 	default:
 		d.Possible = 0
+	}
+	switch t := sh.tombstone(Owned, ref.Hash); {
+	case t == nil || !t.raisesFloor():
+	case t.inherited:
+		d.Possible = max(d.Possible, t.version)
+	default:
+		d.Known = t.version
 	}
 	for _, tag := range tags {
 		d.Known = max(d.Known, s.tags.version(tag))

@@ -65,3 +65,30 @@ func TestWatermarksAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// The tombstone of a cleared value still counts as the Delete before it, but does not know its time.
+func TestClearedValueAfterDelete(t *testing.T) {
+	s, _ := open(t, Config{})
+	deleteKeys(t, s, 0, 0, 1)
+	put(t, s, keyOf(0, 0), Entry{Version: 500})
+	s.RaiseGeneration(0, 1)
+	other, _ := open(t, Config{})
+	for _, it := range s.AppendSlot(nil, 0, OwnedOnly) {
+		put(t, other, it.Ref, it.Entry)
+	}
+	for _, s := range []*Store{s, other} {
+		if got := s.Deletions(keyOf(0, 0), nil, 0); got != (Deletions{Possible: 500}) {
+			t.Errorf("%+v, want a possible deletion at 500", got)
+		}
+	}
+}
+
+func TestTombstonesFitSmallBudget(t *testing.T) {
+	s, _ := open(t, Config{Budget: 1 << 20, MaxValue: 100})
+	for i := range uint64(20 * Slots) {
+		put(t, s, Ref{Hash: i, Cache: uint32(i / Slots % fullCaches)}, Entry{Tombstone: true, Version: 1 + i, Expires: time.Hour})
+	}
+	if st := s.Stats(); st.Bytes > st.Budget/2 {
+		t.Errorf("tombstones take %d of %d bytes", st.Bytes, st.Budget)
+	}
+}

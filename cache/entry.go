@@ -80,7 +80,8 @@ type Entry struct {
 	Expires  time.Duration
 	LeaseEnd time.Duration
 	// AfterDelete marks a value that was stored although its key may have been deleted a short time
-	// before. If the store forgets that deletion, it still counts as possible (Store.Deletions).
+	// before. If the store forgets that deletion, it still counts as possible (Store.Deletions). The
+	// tombstone of such a value has the mark too, if the value was cleared.
 	AfterDelete bool
 }
 

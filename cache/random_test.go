@@ -50,7 +50,8 @@ func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 	share, sameOf := mode.share, mode.sameOf
 	m := &model{maxTombstones: minTombstones, share: share, now: 1000, generations: make(map[uint32]uint64), everywhere: make(map[uint32]uint64), floors: make(map[int]uint64)}
 	s, _ := open(t, Config{Budget: share, MaxValue: 300, Clock: func() time.Duration { return m.now }})
-	s.Close() // the model has no sweeper
+	s.Close()                                    // the model has no sweeper
+	s.allTombstones = fullCaches * minTombstones // nor a limit for all caches
 	if n := len(s.shards); share < 2*18_448 && n != 1 {
 		t.Fatalf("%d shards", n)
 	}

@@ -67,6 +67,7 @@ type Store struct {
 	clock         func() time.Duration
 	multiplier    uint64 // random and odd, see probe
 	maxTombstones int    // of each slot, kind and cache
+	allTombstones int    // of each slot and kind
 	caches        caches
 	tags          tags
 	clears        atomic.Uint64 // raised after a cache was cleared or a tag invalidated
@@ -99,8 +100,9 @@ func New(cfg Config) (*Store, error) {
 	s := &Store{
 		shards: make([]shard, n), mask: uint64(n - 1), shift: uint(bits.TrailingZeros(uint(n))),
 		budget: cfg.Budget, maxValue: cfg.MaxValue, clock: cfg.Clock, multiplier: rand.Uint64() | 1,
-		maxTombstones: max(minTombstones, int(cfg.Budget/tombstoneShare/tombstoneBytes/Slots)),
 	}
+	tombstones := int(cfg.Budget / tombstoneShare / tombstoneBytes / Slots)
+	s.maxTombstones, s.allTombstones = max(minTombstones, tombstones), max(minTombstones, fullCaches*tombstones)
 	s.tags.multiplier, s.tags.room, s.tags.forgot = s.multiplier, max(MaxTags*4/3+1, int(cfg.Budget/bytesPerTag)), cfg.ForgotTags
 	for i := range s.shards {
 		s.shards[i].store, s.shards[i].share, s.shards[i].slots = s, cfg.Budget/int64(n), make([]slot, Slots/n)

@@ -28,6 +28,9 @@ func (s *Store) TagChanges() uint64 {
 	return s.tags.changes
 }
 
+// TagDigest returns the sum of TagDigests.
+func (s *Store) TagDigest() uint64 { return s.tags.digest.Load() }
+
 // TagDigests returns the digest of each shard. Shards with the same digest have the same tags.
 func (s *Store) TagDigests() []uint64 {
 	s.tags.mu.Lock()

@@ -43,6 +43,9 @@ type tagShard struct {
 	changed uint64 // the number of its last change
 }
 
+// fingerprint stands for a tag in a digest. Other nodes compare digests, so it must not change.
+func (x Tag) fingerprint() uint64 { return mix(x.Hash ^ mix(x.Version)) }
+
 // each yields the places that have a tag.
 func (s *tagShard) each(yield func(*tagPlace) bool) {
 	t := s.table.Load()
@@ -73,7 +76,7 @@ func (s *tagShard) add(x Tag, stamp, multiplier uint64) {
 	}
 	s.table.Load().place(x.Hash, multiplier).fill(x, stamp)
 	s.used++
-	s.digest += fingerprint(x.Hash, x.Version, false)
+	s.digest += x.fingerprint()
 }
 
 func (p *tagPlace) fill(x Tag, stamp uint64) {
@@ -91,7 +94,7 @@ func (s *tagShard) rebuild(multiplier uint64, keep func(*tagPlace) bool) {
 			x := Tag{p.tag.Load(), p.version.Load()}
 			t.place(x.Hash, multiplier).fill(x, p.stamp)
 			s.used++
-			s.digest += fingerprint(x.Hash, x.Version, false)
+			s.digest += x.fingerprint()
 		}
 	}
 	s.table.Store(&t)

@@ -15,6 +15,7 @@ import (
 type tags struct {
 	shards     atomic.Pointer[[TagShards]tagShard] // nil before the first tag
 	all        atomic.Uint64                       // the watermark of all caches
+	digest     atomic.Uint64                       // the sum of those of all shards
 	multiplier uint64                              // see tagTable.place
 	room       int                                 // of each cache
 	forgot     func(cacheNumber uint32, count int) // Config.ForgotTags
@@ -91,16 +92,18 @@ func (t *tags) set(cacheNumber uint32, x Tag) {
 	sh := &t.shards.Load()[shardOf(x.Hash)]
 	t.changes++
 	sh.changed = t.changes
+	before := sh.digest
 	if p := sh.find(x.Hash, t.multiplier); p == nil {
 		sh.add(x, t.changes<<cacheBits|uint64(cacheNumber), t.multiplier)
 		t.total++
 	} else {
 		t.counts[p.cache()]--
 		cacheNumber = min(cacheNumber, p.cache()) // one of them may be AnyCache
-		sh.digest += fingerprint(x.Hash, x.Version, false) - fingerprint(x.Hash, p.version.Load(), false)
+		sh.digest += x.fingerprint() - Tag{x.Hash, p.version.Load()}.fingerprint()
 		p.fill(x, t.changes<<cacheBits|uint64(cacheNumber))
 	}
 	t.counts[cacheNumber]++
+	t.digest.Add(sh.digest - before)
 }
 
 // largest returns the cache with the most tags. The caller holds mu.
@@ -152,6 +155,7 @@ func (s *Store) forgetTags(cacheNumber uint32, upTo uint64) {
 		if shards[i].used == 0 {
 			continue
 		}
+		digest := shards[i].digest
 		shards[i].rebuild(t.multiplier, func(p *tagPlace) bool {
 			covered := p.version.Load() <= s.tagWatermark(p.cache())
 			if covered {
@@ -160,6 +164,7 @@ func (s *Store) forgetTags(cacheNumber uint32, upTo uint64) {
 			}
 			return !covered
 		})
+		t.digest.Add(shards[i].digest - digest)
 	}
 	if t.forgot != nil && t.total < before {
 		t.forgot(cacheNumber, before-t.total)
@@ -172,6 +177,7 @@ func (s *Store) freeTags() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.shards.Store(nil)
+	t.digest.Store(0)
 	t.counts, t.watermarks, t.total = nil, nil, 0
 }
 

@@ -17,6 +17,9 @@ type tombstone struct {
 	hash    uint64
 	version uint64
 	cache   uint32 // or AnyCache
+	// inherited: it marks a Delete, but has the version of a later value that was cleared. So the time
+	// of the Delete is not known.
+	inherited bool
 }
 
 const (
@@ -40,7 +43,7 @@ func newTombstone(hash uint64, cacheNumber uint32, e *Entry, now time.Duration) 
 	if latest := now + longestTombstone; end == 0 || end > latest {
 		end, raisesFloor = latest, true
 	}
-	d := tombstone{hash: hash &^ (Slots - 1), version: e.Version, cache: cacheNumber}
+	d := tombstone{hash: hash &^ (Slots - 1), version: e.Version, cache: cacheNumber, inherited: e.AfterDelete}
 	d.hash |= uint64((end+tombstoneStep-1)/tombstoneStep) % tombstoneSteps << 1
 	if raisesFloor {
 		d.hash |= tombstoneRaisesFloor
@@ -54,6 +57,14 @@ func (d tombstone) key() uint64 { return d.hash &^ (Slots - 1) }
 func (d tombstone) fullHash(slot int) uint64 { return d.key() | uint64(slot)%Slots }
 
 func (d tombstone) raisesFloor() bool { return d.hash&tombstoneRaisesFloor != 0 }
+
+// inherit makes d count as a Delete if it replaces one.
+func (d *tombstone) inherit(older tombstone) {
+	if older.raisesFloor() && !d.raisesFloor() {
+		d.hash |= tombstoneRaisesFloor
+		d.inherited = true
+	}
+}
 
 // compare sorts tombstones by version.
 func (d tombstone) compare(x tombstone) int {
@@ -72,7 +83,7 @@ func (d tombstone) until(now time.Duration) time.Duration {
 
 // entry returns the entry that Put was given.
 func (d tombstone) entry(kind Kind, now time.Duration) Entry {
-	return Entry{Kind: kind, Tombstone: true, RaisesFloor: d.raisesFloor(), Version: d.version, Expires: d.until(now)}
+	return Entry{Kind: kind, Tombstone: true, RaisesFloor: d.raisesFloor(), AfterDelete: d.inherited, Version: d.version, Expires: d.until(now)}
 }
 
 // tombstones are those of one slot and kind, sorted by hash, at most one for each hash.
@@ -138,7 +149,7 @@ func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error
 // Delete from then on.
 func (s *shard) removeDeleted(kind Kind, hash uint64, d tombstone) bool {
 	if old := s.tombstone(kind, hash); old != nil && old.version >= d.version {
-		old.hash |= d.hash & tombstoneRaisesFloor
+		old.inherit(d)
 		return false
 	}
 	s.withHash(kind, hash, func(r *record) {
@@ -156,7 +167,7 @@ func (s *shard) addTombstone(sl *slot, kind Kind, d tombstone) {
 	sl.due = min(sl.due, d.until(s.now()))
 	at, ok := l.find(d.hash)
 	if ok {
-		d.hash |= l[at].hash & tombstoneRaisesFloor
+		d.inherit(l[at])
 		l[at] = d
 		return
 	}
@@ -164,7 +175,7 @@ func (s *shard) addTombstone(sl *slot, kind Kind, d tombstone) {
 		l = append(make(tombstones, 0, len(l)+len(l)/8+4), l...)
 	}
 	l = slices.Insert(l, at, d)
-	if d, ok := l.surplus(d.cache, s.store.maxTombstones); ok {
+	if d, ok := l.surplus(d.cache, s.store.maxTombstones, s.store.allTombstones); ok {
 		sl.forget(kind, d.version, true)
 		if d.raisesFloor() {
 			sl.forgetDeletions(d.cache, d.version)

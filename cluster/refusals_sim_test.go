@@ -161,3 +161,20 @@ func TestSimTooManyDeletions(t *testing.T) {
 		}
 	})
 }
+
+// The node that was cut off has a clock that is behind, and nothing was ever written.
+func TestSimNoRefusalWithWrongClock(t *testing.T) {
+	simulate(t, 1, sim.LAN(), func(s *simulation) {
+		first := s.host()
+		first.JumpClock(5 * time.Minute)
+		s.joinOn(first, "ahead")
+		nodes := s.cluster(2)
+		s.isolate(nodes[2])
+		s.apart(nodes[:2], nodes[2:])
+		s.net.Heal()
+		s.agreed()
+		if got := refusals(t, keeping(t, nodes[0], "sessions"), "new", 100); got != [2]int{} {
+			t.Errorf("new keys are refused (for certain, in doubt): %v", got)
+		}
+	})
+}

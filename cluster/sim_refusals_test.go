@@ -13,6 +13,10 @@ func (s *faultSim) checkNoneIsRefused(a *nodeRun) {
 	s.kept.mu.Lock()
 	lost := s.kept.lostUntil > 0
 	s.kept.mu.Unlock()
+	// A node measures a pause from its last sign of life, so a shorter one may count as a crash too.
+	for _, k := range s.plan.faults {
+		lost = lost || k.kind == faultFreeze && k.lasts < countsAsCrash && k.lasts > countsAsCrash*3/4
+	}
 	for i := range 30 {
 		err := c.Set(context.Background(), fmt.Sprint(i), "new")
 		if errors.Is(err, ErrDeleted) && !(lost && errors.Is(err, ErrMaybeDeleted)) {

@@ -129,3 +129,46 @@ func TestSimTagsTravel(t *testing.T) {
 		}
 	})
 }
+
+// A node with less memory forgets tags first. Then the others remove the same entries.
+func TestSimWatermarkSpreads(t *testing.T) {
+	simulate(t, 1, sim.LAN(), func(s *simulation) {
+		large := s.join("large")
+		s.joinWith(s.host(), "small", func(c *Config) { c.Memory = 16 << 20 })
+		s.settled()
+		c := openBytes(t, large.Node, "catalogue")
+		pages := setTagged(t, c, "shoes")
+		invalidateMany(t, c, 22_000)
+		time.Sleep(5 * time.Second)
+		s.wantFound("catalogue", pages, 0)
+	})
+}
+
+// A node that joins gets many tags over a slow link. No call fails meanwhile.
+func TestSimJoinWithManyTags(t *testing.T) {
+	simulate(t, 1, sim.Link{Latency: time.Millisecond, Bandwidth: 512 << 10}, func(s *simulation) {
+		ctx := context.Background()
+		nodes := s.cluster(2)
+		s.settled()
+		c := openBytes(t, nodes[0].Node, "catalogue")
+		keys := setTagged(t, c, "shoes")
+		for _, n := range nodes {
+			ns := n.caches.Get("catalogue")
+			for i := range 80_000 {
+				n.store.InvalidateTagIn(ns.Number, ns.Tag(fmt.Sprint(i)), 1)
+			}
+		}
+		later := s.startOn(s.host(), "later", s.addrs(), nil)
+		s.use(later)
+		for i := 0; later.Ready() != nil; i++ {
+			_, err := c.Get(ctx, keys[i%len(keys)])
+			if err := errors.Join(err, c.InvalidateTags(ctx, fmt.Sprint("user", i))); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(20 * time.Millisecond)
+		}
+		if got := later.store.TagChanges(); got < 80_000 {
+			t.Errorf("the new node serves with %d tags", got)
+		}
+	})
+}

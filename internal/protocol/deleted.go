@@ -55,9 +55,11 @@ func (s *Slot) originOf(granted []grant) Origin {
 	}
 	switch {
 	case !held && s.known > 0: // all copies are lost
-		return Origin{Since: s.shared.Clock.Present() + 1, Lost: true}
+		return Origin{Since: max(s.shared.Clock.Present(), 1) + 1, Lost: true}
 	case !held:
-		return Origin{Since: s.shared.Clock.Present()}
+		since := s.shared.Clock.Present()
+		s.shared.Clock.Observe(since) // so later histories are younger, whatever the members' clocks show
+		return Origin{Since: max(since, 1)}
 	case o.Since == 0: // a node of protocol 5.0 puts its doubts into the watermarks
 		return Origin{Since: 1}
 	}

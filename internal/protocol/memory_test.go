@@ -335,7 +335,7 @@ func (c *logical) Next(floor uint64) (uint64, bool) {
 func (c *logical) Now() uint64            { return c.last }
 func (c *logical) Observe(version uint64) { c.last = max(c.last, version) }
 
-func (c *logical) Present() uint64 { return max(c.last, 1) }
+func (c *logical) Present() uint64 { return c.last }
 
 func (c *logical) Later(version uint64, d time.Duration) uint64 {
 	return version + uint64(d/time.Millisecond)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/cluster/internal/tasks"
@@ -47,7 +48,7 @@ func TestOutageIsLoggedOnce(t *testing.T) {
 	var dials atomic.Int64
 	running := tasks.New()
 	s := New(Config{
-		ID: 1, Name: "n1", Tasks: running, Caches: cleared{}, Log: slog.New(slog.NewTextHandler(&out, nil)),
+		ID: 1, Name: "n1", Tasks: running, Caches: cleared{}, Store: new(cache.Store), Log: slog.New(slog.NewTextHandler(&out, nil)),
 		Now: func() time.Duration { return time.Duration(dials.Load()) * unreachableAfter },
 		Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if dials.Add(1) <= 3 {

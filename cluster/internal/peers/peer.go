@@ -30,10 +30,11 @@ type Peer struct {
 	Name string
 	Addr string
 
-	peers  *Peers
-	conn   atomic.Pointer[wire.Conn] // nil while there is none
-	failed atomic.Pointer[error]     // of the last dial; nil if that made a connection
-	queue  queue
+	peers   *Peers
+	conn    atomic.Pointer[wire.Conn] // nil while there is none
+	failed  atomic.Pointer[error]     // of the last dial; nil if that made a connection
+	queue   queue
+	hadTags atomic.Bool // see AwaitTags
 
 	Reads    latency.Histogram // how long requests for keys took, the failed ones included
 	Failures atomic.Uint64     // requests without an answer, for want of a connection too

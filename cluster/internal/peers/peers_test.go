@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/cluster/internal/tasks"
@@ -49,7 +50,7 @@ func TestGenerationsComeFirst(t *testing.T) {
 	defer running.Stop()
 	begin := time.Now()
 	s := New(Config{
-		ID: 1, Name: "n1", Tasks: running, Caches: cleared{}, Log: slog.New(slog.DiscardHandler),
+		ID: 1, Name: "n1", Tasks: running, Caches: cleared{}, Store: new(cache.Store), Log: slog.New(slog.DiscardHandler),
 		Now:       func() time.Duration { return time.Since(begin) },
 		Connected: func(*Peer) {},
 		Failed:    func(*Peer, error) {},

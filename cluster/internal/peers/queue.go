@@ -78,16 +78,28 @@ func (p *Peer) Take(spare []byte) (out []byte, clears bool) {
 	return out, clears
 }
 
+// putBack undoes a Take of messages that need the generations.
+func (p *Peer) putBack(out []byte) {
+	q := &p.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.out, q.clears = append(out, q.out...), true
+}
+
 // pump sends what is queued until the connection ends.
 func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 	var spare []byte
 	sent := uint64(0) // the digest of the generations that c has brought
-	tags := tagSender{peer: p, conn: c}
-	tags.send(ctx) // now, so that a change of the table does not wait for many of them
+	tags, stop := p.startTags(ctx, c)
+	defer stop()
 	for {
 		runtime.Gosched() // other goroutines may have more for the same frame
 		out, clears := p.Take(spare)
-		if !clears || p.sendClears(c, &sent) && tags.send(ctx) {
+		switch {
+		case clears && !tags.await():
+			p.putBack(out)
+			out = nil
+		case !clears || p.sendClears(c, &sent):
 			p.sendFrames(c, out)
 		}
 		if spare = out; cap(spare) > maxFrame {

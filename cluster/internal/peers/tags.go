@@ -3,9 +3,12 @@ package peers
 import (
 	"context"
 	"errors"
+	"sync/atomic"
+	"time"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -20,33 +23,92 @@ import (
 const (
 	fewTags   = 256  // so many changes are sent without a comparison
 	tagsPiece = 8192 // tags in one request
+	tagsEvery = 2 * time.Second
 )
 
-// tagSender brings this node's tags to a peer. Only the goroutine of pump uses it.
+// tagSender brings this node's tags to a peer over one connection.
 type tagSender struct {
-	peer *Peer
-	conn *wire.Conn
-	sent uint64 // the peer has all tags that the store had after so many changes
+	peer  *Peer
+	conn  *wire.Conn
+	asked chan chan bool // by await, for the result of the next send
+	ended chan struct{}
+	// sent says that the peer has all tags that the store had after so many changes. Only the
+	// sender's goroutine writes it.
+	sent atomic.Uint64
 }
 
-// send reports whether the peer has all tags that this node knew at the call. It tries until the
-// connection ends.
+// startTags starts a sender. stop ends it, and waits for that.
+func (p *Peer) startTags(ctx context.Context, c *wire.Conn) (t *tagSender, stop func()) {
+	t = &tagSender{peer: p, conn: c, asked: make(chan chan bool), ended: make(chan struct{})}
+	ctx, cancel := context.WithCancel(ctx)
+	go t.run(ctx) // ends with stop
+	return t, func() {
+		cancel()
+		<-t.ended
+	}
+}
+
+// run sends at once, when it is asked, and from time to time. The last spreads what only some members
+// know, such as the watermark of a node with less memory.
+func (t *tagSender) run(ctx context.Context) {
+	defer close(t.ended)
+	tick := time.NewTicker(tagsEvery)
+	defer tick.Stop()
+	for result := make(chan bool, 1); ; {
+		ok := t.send(ctx)
+		if result <- ok; ok {
+			t.peer.hadTags.Store(true)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case result = <-t.asked:
+		case <-tick.C:
+			result = make(chan bool, 1)
+		}
+	}
+}
+
+// await reports whether the peer has got all tags that this node knew at the call.
+func (t *tagSender) await() bool {
+	if t.sent.Load() == t.peer.peers.cfg.Store.TagChanges() {
+		return true
+	}
+	result := make(chan bool, 1)
+	select {
+	case t.asked <- result:
+		return <-result
+	case <-t.ended:
+		return false
+	}
+}
+
+// AwaitTags waits until the peer has got this node's tags once, if these are many, or until ctx ends.
+// A node that joins must have them before it serves, so it should get them while others still serve.
+func (p *Peer) AwaitTags(ctx context.Context) {
+	for !p.hadTags.Load() && p.peers.cfg.Store.TagChanges() > fewTags && ctx.Err() == nil {
+		tasks.Sleep(ctx, time.Millisecond)
+	}
+}
+
+// send brings the peer all tags that this node knows now, and reports whether it did. It tries until
+// the connection ends.
 func (t *tagSender) send(ctx context.Context) bool {
-	changes := t.peer.peers.cfg.Store.TagChanges()
+	changes, sent := t.peer.peers.cfg.Store.TagChanges(), t.sent.Load()
 	switch {
-	case changes == t.sent:
+	case changes == sent:
 	case t.conn.PeerVersion().Minor < codec.TagsMinor:
 		if !t.sendList() {
 			return false
 		}
-	case t.sendChanges(ctx, changes-t.sent > fewTags) != nil:
+	case t.sendChanges(ctx, sent, changes-sent > fewTags) != nil:
 		return false
 	}
-	t.sent = changes
+	t.sent.Store(changes)
 	return true
 }
 
-func (t *tagSender) sendChanges(ctx context.Context, compare bool) (err error) {
+func (t *tagSender) sendChanges(ctx context.Context, since uint64, compare bool) (err error) {
 	cfg := &t.peer.peers.cfg
 	theirs := make([]uint64, cache.TagShards)
 	if compare {
@@ -57,14 +119,14 @@ func (t *tagSender) sendChanges(ctx context.Context, compare bool) (err error) {
 	var list []cache.CacheTag
 	for i := range uint64(cache.TagShards) {
 		shard := int((uint64(cfg.ID) + i) % cache.TagShards)
-		if list = cfg.Store.AppendTags(list, shard, t.sent, theirs[shard]); len(list) >= tagsPiece {
+		if list = cfg.Store.AppendTags(list, shard, since, theirs[shard]); len(list) >= tagsPiece {
 			if theirs, err = t.call(ctx, codec.Tags{Compare: true, List: list}); err != nil {
 				return err
 			}
 			list = list[:0]
 		}
 	}
-	if list = cfg.Store.AppendTagWatermarks(list, t.sent); len(list) > 0 {
+	if list = cfg.Store.AppendTagWatermarks(list, since); len(list) > 0 {
 		_, err = t.call(ctx, codec.Tags{List: list})
 	}
 	return err

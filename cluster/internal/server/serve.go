@@ -114,6 +114,11 @@ func (s *Server) serveSlow(from protocol.Member, c *wire.Conn, r wire.Request, f
 // onCopy is like serveSlow, but reuses the buffers of its answers: all entries pass through them.
 func (s *Server) onCopy(from protocol.Member, c *wire.Conn, r wire.Request) {
 	s.inBackground(r.Body, func(body []byte) {
+		if p := s.Peers.Get(from); p != nil {
+			ctx, cancel := context.WithTimeout(s.Tasks.Context(), min(r.Timeout/2, maxWait))
+			p.AwaitTags(ctx)
+			cancel()
+		}
 		buf := s.pieces.Take()
 		defer s.pieces.Give(buf)
 		var err error
