@@ -16,7 +16,7 @@ func TestRulesNeededForTags(t *testing.T) {
 		"ignores-low-limit":   earlierValueStays,
 	} {
 		mistakes.Make("tags/" + mistake)
-		if why, trace, _ := searchTags(); why != want {
+		if why, trace, _ := searchTags(100_000); why != want {
 			t.Errorf("with the mistake %s the search ends with %q, want %q:%s", mistake, why, want, trace)
 		}
 	}

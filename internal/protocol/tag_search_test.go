@@ -159,7 +159,7 @@ func (w *tagWorld) state() string {
 }
 
 // searchTags returns the first error, and the way to it.
-func searchTags() (why, trace string, states int) {
+func searchTags(most int) (why, trace string, states int) {
 	seen := make(map[string]bool)
 	var open []*tagWorld
 	for _, ahead := range []uint64{0, 5000} { // B's clock
@@ -170,7 +170,7 @@ func searchTags() (why, trace string, states int) {
 			c.Start(1, Scope{Tag: 7}, never, now, out)
 		}))
 	}
-	for ; len(open) > 0 && len(seen) < max(tagStates, *searchMax); open = open[1:] {
+	for ; len(open) > 0 && len(seen) < most; open = open[1:] {
 		if why := open[0].wrong(); why != "" {
 			return why, open[0].trace, len(seen)
 		}
@@ -188,7 +188,7 @@ func searchTags() (why, trace string, states int) {
 const tagStates = 5000
 
 func TestSearchTags(t *testing.T) {
-	why, trace, states := searchTags()
+	why, trace, states := searchTags(max(tagStates, *searchMax))
 	if why != "" {
 		t.Errorf("%s:%s", why, trace)
 	}
