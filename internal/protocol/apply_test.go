@@ -171,7 +171,7 @@ func (r *runner) switchTable(w *world, x uint8) {
 			n.mem.Drop(ref, cache.NearOnly)
 		}
 		if strange && sc.stopped>>x&1 == 1 {
-			n.slot.Forget()
+			n.slot.Forget(&r.out)
 		}
 		n.slot.Switch(t, strange, now, &r.out)
 		n.clears.Switch(t, &r.out)

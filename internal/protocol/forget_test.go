@@ -47,7 +47,7 @@ func TestBackupForgets(t *testing.T) {
 
 	event(b, func(out *Out) {
 		version := b.mem.entries[0].Version
-		b.slot.Forget()
+		b.slot.Forget(out)
 		if b.mem.floor != version { // a later entry of another member must stay
 			t.Errorf("the floor is %d, and the newest entry had version %d", b.mem.floor, version)
 		}

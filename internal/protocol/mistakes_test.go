@@ -67,7 +67,6 @@ var shows = []struct{ mistake, scenario string }{
 	{"confirms-before-done", "A->C, crash of C and of A, backup"},
 	{"counts-merged-copy", "A->C, a new table meanwhile, the old backup evicts"},
 	{"freed-forgets-merge", "A suspected and alive, set, crash of the taker"},
-	{"grants-forgotten-write", "the owner was stopped during a set, C takes"},
 	{"confirms-in-old-term", "backup B suspected and alive, C takes, set, evict"},
 	{"leaves-unseen-copy", "C joins as a backup, crash of A, B hears late that C is active"},
 	{"ignores-later-writes", "A suspected and alive, B is back with it, set, crash of A"},
@@ -82,7 +81,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"forgets-with-lost-copy", "kept delete, crash of the owner without a backup"},
 	{"doubt-outlasts-merge", "no delete, C cut off without a copy, C owns"},
 	{"pause-leaves-doubt", "no delete, the owner was paused"},
-	{"confirms-without-copy", "kept delete, the owner was paused"},
+	{"confirms-without-copy", "the owner was stopped during a set, C takes"},
 	{"forgets-older-history", "kept delete, the owner was paused, B starts alone"},
 	{"value-hides-deletion", "kept delete, set-if over it, tombstone forgotten"},
 }

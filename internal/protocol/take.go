@@ -73,7 +73,10 @@ func (s *Slot) drop() {
 // Forget drops this node's copy because it may be out of date: others may have served the slot
 // while the process was stopped. The slot's owner must take it again, so that it has its backups.
 // The floor rises, so that other members cannot bring back older entries.
-func (s *Slot) Forget() {
+//
+// No write in flight is confirmed any more. A backup may have granted its copy before it got the write,
+// or may have served a newer value.
+func (s *Slot) Forget(out *Out) {
 	mem := s.shared.Memory
 	if s.term.held() {
 		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
@@ -82,9 +85,15 @@ func (s *Slot) Forget() {
 	}
 	s.drop()
 	mem.DropSlot(s.num, cache.NearOnly)
-	for i := range s.deferredWrites {
-		s.deferredWrites[i].given = false
+	for k := range s.keys.all {
+		if k.write != nil && k.write.versioned() {
+			k.write.answer(Answer{Status: Unavailable}, out)
+		}
 	}
+	for i := range s.deferredWrites {
+		s.deferredWrites[i].answer(Answer{Status: Unavailable}, out)
+	}
+	s.deferredWrites = nil
 }
 
 func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {

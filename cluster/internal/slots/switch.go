@@ -32,7 +32,7 @@ func (s *Slots) Switch(t *protocol.Table, stranger, forget bool, gone []protocol
 				slot.Gone(m, now, &o.Out)
 			}
 			if forget {
-				slot.Forget()
+				slot.Forget(&o.Out)
 			}
 			mine := slot.Owner() == self
 			slot.Switch(t, stranger, now, &o.Out)
