@@ -44,7 +44,6 @@ spec:
             - -join=peercache-peers
             - -secret-file=/etc/peercache/secret
             - -http-token-file=/etc/peercache/token
-            - -min-members=2 # a node that is alone gets no requests
             - -memory=512MiB
             - -leave-timeout=25s
           env:

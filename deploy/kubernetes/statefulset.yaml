@@ -45,7 +45,6 @@ spec:
             - -join=peercache-peers
             - -secret-file=/etc/peercache/secret
             - -http-token-file=/etc/peercache/token
-            - -min-members=2 # a node that is alone gets no requests
             - -fence=2 # a node that is cut off from the two others serves nothing
             - -memory=512MiB
             - -leave-timeout=25s
