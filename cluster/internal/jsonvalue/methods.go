@@ -12,17 +12,67 @@ import (
 // withMethods visits a value that has a marshaler or an unmarshaler. Only a trial can tell whether
 // such a value comes back.
 func (w walker) withMethods(v reflect.Value, s *shape, at place) (any, *refusal) {
-	// A marshaler that encoding/json would skip is called, unless nothing could read its result.
-	if s.pointerMarshals && !v.CanAddr() && (s.unmarshals || at.reader == byInterface && s.blank()) {
+	if s.pointerMarshals && !v.CanAddr() && s.wantsMarshaler(at.reader) {
 		_, text, r := try(same(addressable(v)), v, s, at)
 		if r == nil {
-			return json.RawMessage(text), nil
+			return w.wholeForm(text, v, s, at), nil
 		}
 		if !r.unreadable || s.blank() && at.reader == byType {
 			return nil, r
 		}
 		// The unmarshaler may expect what is written without the marshaler.
 	}
+	return w.asItIs(v, s, at)
+}
+
+// wantsMarshaler reports whether to try a marshaler that encoding/json would skip. Something must be
+// able to read its result. In an interface any other form is another value, so there it must have
+// something to add.
+func (s *shape) wantsMarshaler(r reader) bool {
+	if r == byInterface {
+		return s.blank() || s.unmarshals && s.hides
+	}
+	return s.unmarshals
+}
+
+// wholeForm returns text, which is from a marshaler that encoding/json would skip. But that one may be
+// for a public API, and leave fields out. If the value comes back whole only without it, the result is
+// the stand-in for that form.
+func (w walker) wholeForm(text []byte, v reflect.Value, s *shape, at place) any {
+	marshaled := json.RawMessage(text)
+	if at.reader == byInterface || s.blank() {
+		return marshaled
+	}
+	plain := func(v reflect.Value) []byte {
+		b, _ := json.Marshal(v.Interface())
+		return b
+	}
+	want := plain(v)
+	if back, r := readBack(text, s, at); want == nil || r != nil || !back.IsValid() || bytes.Equal(plain(back), want) {
+		return marshaled
+	}
+	standIn, r := w.asItIs(v, s, at)
+	if r != nil {
+		return marshaled
+	}
+	other := want
+	if standIn != nil {
+		other, _ = json.Marshal(standIn)
+	} else if at.quoted {
+		other, _ = json.Marshal(quoted{v})
+	}
+	back, r := readBack(other, s, at)
+	if r != nil || !back.IsValid() || !bytes.Equal(plain(back), want) {
+		return marshaled
+	}
+	if again, _ := json.Marshal(same(back)); !bytes.Equal(again, text) { // the marshaler writes more, too
+		return marshaled
+	}
+	return standIn
+}
+
+// asItIs is withMethods with only the marshaler that encoding/json calls, if there is one.
+func (w walker) asItIs(v reflect.Value, s *shape, at place) (any, *refusal) {
 	var standIn any
 	if !s.marshalsAt(v.CanAddr()) {
 		inside := at

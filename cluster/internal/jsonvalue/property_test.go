@@ -186,7 +186,7 @@ func numbers(v reflect.Value) (list [][]string) {
 func skipsMarshaler(v reflect.Value) (found bool) {
 	parts(reflect.ValueOf(v.Interface()), v.Kind() == reflect.Interface, func(v reflect.Value, loose bool) bool {
 		switch v.Interface().(type) {
-		case big.Int, big.Rat, big.Float, hidden, code:
+		case big.Int, big.Rat, big.Float, hidden:
 			found = found || loose && !v.CanAddr()
 		}
 		return true

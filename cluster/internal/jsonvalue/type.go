@@ -42,6 +42,7 @@ type shape struct {
 	marshals        bool // the value has a marshaler
 	pointerMarshals bool // the pointer has another one, which encoding/json calls only if the value is addressable
 	unmarshals      bool
+	hides           bool // a struct with a field that only a marshaler can write
 	keyMethods      bool // a map whose keys have a marshaler or an unmarshaler
 	bigFloat        bool // see keepBigFloat
 	lostNumber      bool // defined as a number of math/big, which leaves its methods behind
@@ -124,6 +125,9 @@ func (all shapes) add(t reflect.Type) *shape {
 func (all shapes) addFields(s *shape) {
 	s.fields = fieldsOf(s.t)
 	s.standIn = sync.OnceValue(func() reflect.Type { return standInFor(s.fields) })
+	s.hides = slices.ContainsFunc(reflect.VisibleFields(s.t), func(f reflect.StructField) bool {
+		return !f.IsExported() && !f.Anonymous || f.Tag.Get("json") == "-"
+	})
 	s.bigFloat = is[bigFloat](reflect.PointerTo(s.t))
 	s.byName = make(map[string]int, len(s.fields))
 	for i := range s.fields {

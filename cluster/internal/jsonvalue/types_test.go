@@ -128,3 +128,33 @@ type embedding struct {
 	E     float32
 	inner `json:"in"`
 }
+
+// account has a pointer marshaler that leaves a field out, as one for a public API does.
+type account struct {
+	Name, Password string
+	Cents          big.Int
+}
+
+func (a *account) MarshalJSON() ([]byte, error) {
+	return json.Marshal(map[string]any{"name": a.Name, "cents": &a.Cents})
+}
+
+func (a *account) UnmarshalJSON(b []byte) error {
+	type plain account
+	return json.Unmarshal(b, (*plain)(a))
+}
+
+// price has a pointer marshaler that leaves one field out, and is needed for another.
+type price struct {
+	Note  string
+	cents int
+}
+
+func (p *price) MarshalJSON() ([]byte, error) { return json.Marshal(map[string]int{"Cents": p.cents}) }
+
+func (p *price) UnmarshalJSON(b []byte) error {
+	return json.Unmarshal(b, &struct {
+		Note  *string
+		Cents *int
+	}{&p.Note, &p.cents})
+}

@@ -52,6 +52,9 @@ func TestComesBackAsItWas(t *testing.T) {
 		of(map[string][1]hidden{"k": {{7}}}),
 		of(map[int]map[string]big.Rat{1: {"k": *big.NewRat(1, 3)}}),
 		of(shown{3}), of(lopsided{3}), of(code(3)), of(hidden{3}), of(euros(0)),
+		of(account{Name: "ada", Password: "p", Cents: *big.NewInt(5)}),
+		of(map[string]account{"k": {Password: "p", Cents: *big.NewInt(5)}}),
+		of(price{cents: 5}),
 		of(chooser{big.NewInt(5)}),
 		of(aliased{Cents: *big.NewInt(5), Any: 1.5}),
 		of(struct{ big.Int }{*big.NewInt(5)}),
@@ -64,6 +67,13 @@ func TestComesBackAsItWas(t *testing.T) {
 		if got, err := p.back(); err != nil || !reflect.DeepEqual(got, p.value) {
 			t.Errorf("%v: got %v, %v, want %v", p.t, got, err, p.value)
 		}
+	}
+}
+
+// If neither form has all of a value, the marshaler decides.
+func TestMarshalerThatIsNeeded(t *testing.T) {
+	if got, err := of(price{"net", 5}).back(); got != (price{cents: 5}) {
+		t.Errorf("got %v, %v", got, err)
 	}
 }
 
@@ -88,6 +98,9 @@ func TestInInterfaces(t *testing.T) {
 		{json.Number("1e-400"), json.Number("1e-400")},
 		{hidden{9007199254740993}, []any{int64(9007199254740993)}},
 		{shown{3}, map[string]any{"N": 3.0}},
+		{code(3), 3.0},
+		{lopsided{3}, map[string]any{"N": 3.0}},
+		{price{cents: 5}, map[string]any{"Cents": 5.0}},
 		{color(1), "secret"},
 		{struct{ S fmt.Stringer }{time.Second}, map[string]any{"S": 1e9}},
 		{"a\xff", "a\ufffd"},
