@@ -94,7 +94,9 @@ func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
 		return o.namespace.Hung.Load() != hung && (n.clock.Uptime()-begun)/maxHung-returnWithin >= l.timeout
 	}
 	for {
-		if f, err := n.loadOnce(ctx, o, l, givesUp); !endedWith(err, errHung) || givesUp() {
+		f, err := n.loadOnce(ctx, o, l, givesUp)
+		returned := f.source == sourceLoaded // by a loader, which may pass on the error of another cache
+		if returned || !endedWith(err, errHung) || givesUp() {
 			return f, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
@@ -40,31 +41,50 @@ func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn, r *run) 
 	ctx, end := n.observe(ctx, StepLoad, "load", ns.Name)
 	running, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
-	done := func(i int, result loaded) { n.settle(ctx, turns[i], l, &result) }
+	type result struct {
+		*turn
+		loaded
+	}
+	results := make(chan result, len(turns)) // so that a slow owner does not hold up the loader
+	done := func(i int, r loaded) {
+		if !turns[i].ending.Swap(true) { // the first result counts
+			results <- result{turns[i], r}
+		}
+	}
 	r.start(l.timeout, func() { l.load(running, turns, done) })
-	if !n.keepTurns(turns, r) && slices.ContainsFunc(turns, func(t *turn) bool { return !t.ending.Load() }) {
-		n.log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.timeout)
-		ns.Hung.Add(1)
-		each(len(turns), func(i int) { done(i, loaded{err: errHung}) })
-	}
+	var keeping sync.WaitGroup
+	settled := make(chan struct{})
+	keeping.Go(func() { // ends when all turns have ended
+		if !n.keepTurns(turns, r.returned, r.overdue.C) && slices.ContainsFunc(turns, func(t *turn) bool { return !t.ending.Load() }) {
+			n.log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.timeout)
+			ns.Hung.Add(1)
+			for i := range turns {
+				done(i, loaded{err: errHung})
+			}
+		}
+		n.keepTurns(turns, settled, nil)
+	})
 	errs := make([]error, len(turns))
-	for i, t := range turns {
-		<-t.done // the loader's goroutine may still hand a result to its owner
-		errs[i] = t.err
-	}
+	each(len(turns), func(i int) {
+		next := <-results
+		n.settle(ctx, next.turn, l, &next.loaded)
+		errs[i] = next.turn.err
+	})
+	close(settled)
+	keeping.Wait()
 	end.with(firstFailure(errs))
 }
 
-// keepTurns tells the owners that the loader still runs, until it has returned or is overdue. It
-// reports whether it has returned.
-func (n *Node) keepTurns(turns []*turn, r *run) bool {
+// keepTurns tells the owners that the turns go on, until one of the channels is ready. It reports
+// whether that was ended.
+func (n *Node) keepTurns(turns []*turn, ended <-chan struct{}, overdue <-chan time.Time) bool {
 	tick := time.NewTicker(stillLoadingEvery)
 	defer tick.Stop()
 	for {
 		select {
-		case <-r.returned:
+		case <-ended:
 			return true
-		case <-r.overdue.C:
+		case <-overdue:
 			return false
 		case <-tick.C:
 		}
@@ -82,11 +102,8 @@ func (n *Node) keepTurns(turns []*turn, r *run) bool {
 	}
 }
 
-// settle ends a turn with the first result that it gets.
+// settle ends a turn with its result.
 func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
-	if t.ending.Swap(true) {
-		return
-	}
 	defer close(t.done)
 	t.found, t.err = r.found, r.err
 	t.found.source = sourceLoaded
