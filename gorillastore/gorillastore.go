@@ -50,9 +50,9 @@
 // # When the cache is unavailable
 //
 // Get and Save return an error, also on a replica below cluster.Config.Fence. With the error Get
-// returns a new session, as every store does. Save it only to log out: otherwise its cookie would
-// replace that of the living session. After an error of a logout the user may still be logged in: save
-// again.
+// returns a new session, as every store does. Save takes it only for a logout, or after Renew. Otherwise
+// Save returns that error too, because the new cookie would hide a session that lives on. After an error
+// of a logout the user may still be logged in: save again.
 //
 // A session lives for its MaxAge, if the nodes have enough memory (cluster.Config.Memory). All
 // sessions are gone when all replicas stop. If more replicas crash at once than there are backups,
@@ -81,6 +81,7 @@ type Store struct {
 
 	c      *cluster.Cache[[]byte]
 	codecs []securecookie.Codec // of the cookies
+	unread *unread
 }
 
 var _ sessions.Store = (*Store)(nil)
@@ -103,7 +104,7 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 		return nil, err
 	}
 	o := &sessions.Options{Path: "/", MaxAge: 30 * 24 * 60 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
-	return &Store{Options: o, c: c, codecs: codecs}, nil
+	return &Store{Options: o, c: c, codecs: codecs, unread: new(unread)}, nil
 }
 
 // Get returns the session of that name. All calls for a request return the same one.
@@ -126,6 +127,7 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 	case isMiss(err):
 		return session, nil
 	case err != nil:
+		s.unread.add(session, err)
 		return session, err
 	}
 	values, err := decode(item.Value)
@@ -177,6 +179,7 @@ func (s *Store) Renew(r *http.Request, session *sessions.Session) error {
 			return err
 		}
 	}
+	s.unread.remove(session)
 	session.ID, session.IsNew = "", true
 	return nil
 }

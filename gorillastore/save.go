@@ -20,7 +20,8 @@ var ErrGone = errors.New("gorillastore: the session is gone, and was not stored 
 // deletes both. A Save after that makes a new session with a new ID.
 //
 // If another request has deleted the session for certain, Save does nothing and returns nil. If the
-// session is gone without that proof, Save returns ErrGone.
+// session is gone without that proof, Save returns ErrGone. If Get could not read the session, Save
+// returns that error, except for a logout or after Renew.
 func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.Session) error {
 	logout, err := s.isLogout(r.Context(), session)
 	switch {
@@ -28,6 +29,9 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 		return err
 	case logout:
 		return s.logout(r, w, session)
+	}
+	if err := s.unread.check(session); err != nil {
+		return err
 	}
 	id := session.ID
 	if id == "" {
