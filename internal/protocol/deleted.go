@@ -57,9 +57,7 @@ func (s *Slot) originOf(granted []grant) Origin {
 	case !held && s.known > 0: // all copies are lost
 		return Origin{Since: max(s.shared.Clock.Present(), 1) + 1, Lost: true}
 	case !held:
-		since := s.shared.Clock.Present()
-		s.shared.Clock.Observe(since) // so later histories are younger, whatever the members' clocks show
-		return Origin{Since: max(since, 1)}
+		return Origin{Since: max(s.shared.Clock.Present(), 1)}
 	case o.Since == 0: // a node of protocol 5.0 puts its doubts into the watermarks
 		return Origin{Since: 1}
 	}
