@@ -107,8 +107,8 @@ type Config struct {
 	// 5 s, at most 30 s; negative: it keeps none. A Set may wait as long for a node that has
 	// a copy and does not answer.
 	NearTTL time.Duration
-	// RequestTimeout limits every call, in addition to its context. Only callers with a loader
-	// wait as long as their contexts allow. Default 1 s.
+	// RequestTimeout limits every call, in addition to its context. Only Update and callers with
+	// a loader wait as long as their contexts allow. Default 1 s.
 	RequestTimeout time.Duration
 	// JoinWait is how long a node that finds no active member waits before it starts
 	// alone. Default 2 s. Without Join it does not wait.
@@ -116,7 +116,8 @@ type Config struct {
 	// Fence prevents old values while the network is split, or after a process was stopped
 	// for long. A node serves only while this many members, itself included, have answered
 	// it within the last FenceFor. Otherwise every call returns ErrUnavailable. For a Get
-	// that is an ErrNotFound too. Default 0: off. At most MaxFence.
+	// that is an ErrNotFound too. A loader still runs, and its value is not kept. docs/promises.md
+	// has the rare stale reads that remain. Default 0: off. At most MaxFence.
 	//
 	// Set it to more than half of the largest number of nodes that ever run together, on
 	// all nodes or on none. Nodes with and without a fence do not join each other. The

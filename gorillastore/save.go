@@ -13,7 +13,8 @@ import (
 )
 
 // ErrGone says that Save has stored nothing, because the session has gone since the request read it.
-// It has expired, or was evicted, lost or deleted. To go on with its values, call Renew and save again.
+// It has expired, or was evicted, lost or deleted. That may have been a logout, so call Renew and save
+// again only after the user has logged in again.
 var ErrGone = errors.New("gorillastore: the session is gone, and was not stored again")
 
 // Save stores a session and sets its cookie. If its MaxAge is below 0, or was changed to 0, Save
