@@ -43,7 +43,7 @@ func invalidateMany(t *testing.T, c *Cache[[]byte], count int) {
 	}
 }
 
-// A paused process finds an invalidation or a clear in its socket. What was set since then stays.
+// A paused process finds an invalidation or a clear in its socket. It must not remove newer values.
 func TestSimOldInvalidationAfterPause(t *testing.T) {
 	for name, remove := range map[string]func(*Cache[[]byte]) error{
 		"tag":   func(c *Cache[[]byte]) error { return c.InvalidateTags(context.Background(), "ada") },
