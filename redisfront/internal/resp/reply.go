@@ -1,0 +1,41 @@
+// Package resp reads commands and writes replies in the Redis protocol, versions 2 and 3.
+package resp
+
+// Type is the type of a reply.
+type Type uint8
+
+// The types of replies. RESP2 has no Map and no Set, and gets an Array for them.
+const (
+	TypeNull Type = iota
+	TypeStatus
+	TypeError
+	TypeInt
+	TypeBulk
+	TypeArray
+	TypeMap // Items has keys and values in turn
+	TypeSet
+	TypeText // a verbatim string in RESP3, and a Bulk in RESP2
+)
+
+// Reply is the answer to a command, in either version of the protocol. The zero Reply is null.
+type Reply struct {
+	Type  Type
+	Int   int64
+	Bytes []byte // of a status, an error, a bulk string or a text; must not change
+	Items []Reply
+}
+
+// Status returns a simple string, such as "OK".
+func Status(s string) Reply { return Reply{Type: TypeStatus, Bytes: []byte(s)} }
+
+// Error returns an error. Its text begins with its code, such as "ERR".
+func Error(s string) Reply { return Reply{Type: TypeError, Bytes: []byte(s)} }
+
+// Int returns an integer.
+func Int(n int64) Reply { return Reply{Type: TypeInt, Int: n} }
+
+// Bulk returns a string of any bytes.
+func Bulk(b []byte) Reply { return Reply{Type: TypeBulk, Bytes: b} }
+
+// Array returns a list of replies.
+func Array(items ...Reply) Reply { return Reply{Type: TypeArray, Items: items} }
