@@ -34,7 +34,7 @@ test: ## everything that has to be green
 	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v -p 1 -run 'TestBrowser|TestPromtool|TestDocument|TestNamespaces|Program$$|UnderLoad' \
 		./dashboard ./metrics ./cluster ./gossip # -v: they say what they skip, and why
 	cd examples/shop && PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v
-	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -run . -p 1 ./cmd/demo-node ./internal/demo ./internal/chaos
+	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -run . -p 1 ./internal/daemon ./internal/demo ./internal/chaos
 
 # These use one processor each, so two run at a time. The longest come first. With "-cpu 1" a
 # simulation runs the same in a fifth less time; make sim uses all processors.

@@ -1,0 +1,72 @@
+package daemon
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+)
+
+// drainLimit is how much of a too long body is still read. Many clients send the whole body
+// before they read the answer. Without this they would see a broken connection.
+const drainLimit = 16 << 20
+
+// body returns a request's body of up to limit bytes, and takes the memory for it.
+func (r *request) body(limit int) ([]byte, error) {
+	n := int64(limit)
+	if r.ContentLength >= 0 {
+		n = min(n, r.ContentLength)
+	}
+	if err := r.in.take(r.Context(), int(n)); err != nil {
+		return nil, err
+	}
+	var b []byte
+	var err error
+	if r.ContentLength < 0 {
+		b, err = io.ReadAll(io.LimitReader(r.Body, int64(limit)+1))
+	} else if r.ContentLength <= int64(limit) {
+		b = make([]byte, n) // ReadAll would allocate several times as much
+		_, err = io.ReadFull(r.Body, b)
+	}
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded):
+		return nil, &problem{status: http.StatusRequestTimeout, Code: "timeout", Message: "the body did not arrive in time"}
+	case err != nil:
+		return nil, badRequest("the body cannot be read: " + err.Error())
+	case r.ContentLength <= int64(limit) && len(b) <= limit:
+		return b, nil
+	case !strings.EqualFold(r.Header.Get("Expect"), "100-continue"): // such a client waits for the answer first
+		_, _ = io.CopyN(io.Discard, r.Body, drainLimit)
+	}
+	return nil, tooLarge(fmt.Sprintf("the body is over the limit of %d bytes", limit))
+}
+
+// jsonBody is body without a byte order mark, which RFC 8259 lets a parser ignore.
+func (r *request) jsonBody(limit int) ([]byte, error) {
+	b, err := r.body(limit)
+	if bytes.HasPrefix(b, []byte("\xff\xfe")) || bytes.HasPrefix(b, []byte("\xfe\xff")) {
+		return nil, badRequest("the body is UTF-16, not UTF-8")
+	}
+	return bytes.TrimPrefix(b, []byte("\uFEFF")), err
+}
+
+// shape counts the commas and the objects of JSON, without decoding it.
+func shape(doc []byte) (commas, objects int) {
+	quoted := false
+	for i := 0; i < len(doc); i++ {
+		switch c := doc[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case c == ',' && !quoted:
+			commas++
+		case c == '{' && !quoted:
+			objects++
+		}
+	}
+	return commas, objects
+}

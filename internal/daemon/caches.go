@@ -1,0 +1,126 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/session"
+)
+
+// fromHeader is a header in answers to GET. It says where the value came from.
+const fromHeader = "Peercache-From"
+
+// cache opens a cache for reading. That does not create it in the cluster.
+func (a *api) cache(name string) (*cluster.Cache[[]byte], error) {
+	return cluster.NewCache(a.node, name, cluster.Options[[]byte]{})
+}
+
+// change lets f change the cache that a request names.
+func (a *api) change(w http.ResponseWriter, r *request, f func(*cluster.Cache[[]byte]) error) error {
+	c, err := a.cache(r.args[0])
+	if err == nil {
+		err = a.names.add(r.args[0])
+	}
+	if err == nil {
+		err = f(c)
+	}
+	return done(w, err)
+}
+
+// done answers 204, or returns the error.
+func done(w http.ResponseWriter, err error) error {
+	if err == nil {
+		w.WriteHeader(http.StatusNoContent)
+	}
+	return err
+}
+
+func (a *api) put(w http.ResponseWriter, r *request) error {
+	ttl, err := ttlOf(r.URL)
+	if err != nil {
+		return err
+	}
+	body, err := r.body(cluster.DefaultMaxValue)
+	if err == nil && r.args[0] == session.DefaultName { // a read of the session would decode it
+		_, err = sessionCost(body)
+	}
+	if err != nil {
+		return err
+	}
+	return a.change(w, r, func(c *cluster.Cache[[]byte]) error { return c.Set(r.Context(), r.args[1], body, ttl...) })
+}
+
+// ttlOf returns the time to live in the query, if there is one.
+func ttlOf(u *url.URL) ([]cluster.SetOption, error) {
+	value, given, err := parameter(u, "ttl")
+	if err != nil || !given {
+		return nil, err
+	}
+	ttl, fault := parseDuration(typed.Trim(value))
+	if ttl <= 0 {
+		return nil, badRequest(fmt.Sprintf("ttl is %.40q: %swant a duration above zero, like 30s", value, fault))
+	}
+	return []cluster.SetOption{cluster.TTL(ttl)}, nil
+}
+
+// parameter returns a parameter of the query. It may be given only once, in upper or lower case.
+func parameter(u *url.URL, name string) (value string, given bool, err error) {
+	query, err := url.ParseQuery(u.RawQuery)
+	if err != nil {
+		return "", false, badRequest("the query is not escaped correctly: " + err.Error())
+	}
+	for other, values := range query {
+		if other != name && strings.EqualFold(other, name) {
+			query[name] = append(query[name], values...)
+		}
+	}
+	if len(query[name]) > 1 {
+		return "", false, badRequest(name + " is given more than once")
+	}
+	return query.Get(name), query.Has(name), nil
+}
+
+func (a *api) get(w http.ResponseWriter, r *request) error {
+	c, err := a.cache(r.args[0])
+	if err != nil {
+		return err
+	}
+	return answerItem(w, r, "application/octet-stream", cluster.DefaultMaxValue, func() ([]byte, string, error) {
+		item, err := c.Read(r.Context(), r.args[1])
+		if errors.Is(err, cluster.ErrNotFound) && errors.Is(err, cluster.ErrUnavailable) {
+			// Without a quorum a read is a miss. That of a session is an error, because a miss would hide a logout.
+			err = &problem{status: http.StatusNotFound, Code: "not_found", Message: err.Error(), InDoubt: true}
+		}
+		return item.Value, item.Source.String(), err
+	})
+}
+
+// answerItem answers with the value that read returns, and says where it came from. read may
+// take room bytes of memory.
+func answerItem(w http.ResponseWriter, r *request, contentType string, room int, read func() (value []byte, from string, err error)) error {
+	if err := r.out.take(r.Context(), room); err != nil {
+		return err
+	}
+	value, from, err := read()
+	if err != nil {
+		return err
+	}
+	r.out.keep(len(value))
+	w.Header().Set(fromHeader, from)
+	w.Header().Set("Content-Type", contentType)
+	_, _ = w.Write(value) // to a client that may be gone
+	return nil
+}
+
+func (a *api) delete(w http.ResponseWriter, r *request) error {
+	return a.change(w, r, func(c *cluster.Cache[[]byte]) error { return c.Delete(r.Context(), r.args[1]) })
+}
+
+func (a *api) clearCache(w http.ResponseWriter, r *request) error {
+	return a.change(w, r, func(c *cluster.Cache[[]byte]) error { return c.Clear(r.Context()) })
+}

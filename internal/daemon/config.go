@@ -1,0 +1,85 @@
+package daemon
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/typed"
+)
+
+// config has the values of the flags and environment variables.
+type config struct {
+	cluster.Config            // 0 Backups or NearTTL mean none
+	http               string // host:port
+	tokenFile, token   string // the file wins
+	secretFile, secret string // at most one is set; old secrets follow the new one
+	leaveTimeout       time.Duration
+	sampler            bool // of the web page
+	logLevel           slog.Level
+	logJSON            bool
+}
+
+// errVersion means that the flag -version was given, as flag.ErrHelp does for -h.
+var errVersion = errors.New("version")
+
+// parseConfig reads the flags. For a flag that is not given it reads the environment
+// variable, unless that is empty.
+func parseConfig(args []string, env func(string) string) (config, error) {
+	fs := flag.NewFlagSet("demo-node", flag.ContinueOnError)
+	fs.SetOutput(io.Discard) // the caller prints errors, in one line
+	var c config
+	options := c.options()
+	for _, o := range options {
+		fs.String(o.flag, o.defaultValue, o.help)
+	}
+	version := fs.Bool("version", false, "")
+	switch err := fs.Parse(args); {
+	case errors.Is(err, flag.ErrHelp):
+		return config{}, err
+	case err != nil:
+		return config{}, fmt.Errorf("%w: %s-h lists the flags", err, flagHint(err))
+	case fs.NArg() > 0:
+		return config{}, fmt.Errorf("argument %q is not a flag: -h lists the flags", fs.Arg(0))
+	case *version:
+		return config{}, errVersion
+	}
+	given := make(map[string]bool)
+	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
+	for _, o := range options {
+		value, from := fs.Lookup(o.flag).Value.String(), "-"+o.flag
+		if v := env(o.variable()); !given[o.flag] && v != "" && (typed.Trim(v) != "" || o.defaultValue == "") {
+			value, from = v, o.variable()
+		}
+		if err := o.set(value); err != nil {
+			return config{}, fmt.Errorf("%s %q: %w", from, value, err)
+		}
+	}
+	c.token = env(tokenVariable)
+	if c.secret = env(secretVariable); typed.Trim(c.secret) == "" {
+		c.secret = ""
+		return c, nil
+	}
+	if given[secretFlag] {
+		c.secret = ""
+	} else if c.secretFile != "" {
+		return config{}, fmt.Errorf("%s and %s_FILE are both set: want one of them", secretVariable, secretVariable)
+	}
+	return c, nil
+}
+
+func (c config) logger(w io.Writer) *slog.Logger {
+	o := &slog.HandlerOptions{Level: c.logLevel}
+	var h slog.Handler = slog.NewTextHandler(w, o)
+	if c.logJSON {
+		h = slog.NewJSONHandler(w, o)
+	}
+	if c.Name != "" {
+		return slog.New(h).With("node", c.Name)
+	}
+	return slog.New(h)
+}

@@ -1,0 +1,48 @@
+package daemon
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+)
+
+// An idle node takes at most 15 MB of a process. The test compares processes with a node to one
+// that only asks for the status of another.
+func TestProcessMemory(t *testing.T) {
+	needProcesses(t)
+	const limit = 15_000_000
+	var nodes []*program
+	for range 3 {
+		args := slices.Clone(freePorts)
+		if len(nodes) > 0 {
+			args = append(args, "-join", nodes[0].line.Gossip)
+		}
+		nodes = append(nodes, startProgram(t, args...).accepts(t))
+	}
+	without := startProgram(t, "status", "-watch", "-http", nodes[0].line.HTTP)
+	if _, err := without.stdout.Read(make([]byte, 1)); err != nil { // it has an answer
+		t.Fatal(err)
+	}
+	for _, p := range nodes {
+		more := resident(t, p) - resident(t, without)
+		t.Logf("a node takes %.1f MB", float64(more)/1e6)
+		if more > limit {
+			t.Errorf("a node takes %d bytes, want at most %d", more, limit)
+		}
+	}
+}
+
+// resident returns how many bytes of memory a process has.
+func resident(t *testing.T, p *program) int {
+	t.Helper()
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
+	if err != nil {
+		t.Skip("only Linux tells this:", err)
+	}
+	var size, pages int
+	if _, err := fmt.Sscan(string(b), &size, &pages); err != nil {
+		t.Fatal(err)
+	}
+	return pages * os.Getpagesize()
+}

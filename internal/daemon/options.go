@@ -1,0 +1,75 @@
+package daemon
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/typed"
+)
+
+// option is a flag that is also an environment variable.
+type option struct {
+	flag, defaultValue, help string
+	set                      func(value string) error // its error says which values are allowed
+}
+
+func (o option) variable() string {
+	return variablePrefix + strings.ToUpper(strings.ReplaceAll(o.flag, "-", "_"))
+}
+
+// options returns the flags, which set the fields of c.
+func (c *config) options() []option {
+	return []option{
+		{"name", "", "name of the node, the same after a restart (default: host name and a random suffix)", label(&c.Name, typed.Blank)},
+		{"cluster", "", "name of the cluster; nodes with different names never join each other", label(&c.Cluster, unprintable)},
+		{"bind", "127.0.0.1:7946", "host:port for gossip, TCP and UDP; port 0 means any free port", addr(&c.Bind)},
+		{"peer", "", "host:port for requests of other nodes (default: the host of -bind and the next free port)", addr(&c.Peer, "")},
+		{"advertise", "", "ip, ip:gossipPort or ip:gossipPort,peerPort at which other nodes reach this one (default: the host of -bind, or the address that reaches -join)", text(&c.Advertise)},
+		{"http", "127.0.0.1:8080", "host:port for HTTP; any address but loopback needs a token", httpAddr(&c.http)},
+		{tokenFlag, "", "file with the token that HTTP clients must send, made with: openssl rand -base64 32 (or set " + tokenVariable + " to the token)", fileName(&c.tokenFile)},
+		{"join", "", "members to join: host or host:port, separated by commas; a host may be a DNS name", list(&c.Join)},
+		{secretFlag, "", "file with the secret that all nodes share, made with: openssl rand -base64 32; the lines below are old secrets that still work; read again when it changes (or set " + secretVariable + " to the secret)", fileName(&c.secretFile)},
+		{"backups", strconv.Itoa(cluster.DefaultBackups), fmt.Sprintf("copies of each entry on other nodes, up to %d; the same on all nodes", cluster.MaxBackups), number(&c.Backups, 0, cluster.MaxBackups)},
+		{"memory", "256MiB", "memory for keys, values and their overhead; 512MiB, 512Mi and 512m are the same, and MB is 1000 kB", size(&c.Memory)},
+		{"near-ttl", cluster.DefaultNearTTL.String(), "how long the node keeps copies of other nodes' entries; 0 for none", duration(&c.NearTTL, 0, cluster.MaxNearTTL)},
+		{"fence", "0", "quorum: how many members, with this one, a node must reach to serve; more than half of all; 0 for no quorum", number(&c.Fence, 0, cluster.MaxFence)},
+		{"min-members", "1", "how many members, with this one, /readyz needs to answer 200", number(&c.MinMembers, 1, cluster.MaxFence)},
+		{"request-timeout", cluster.DefaultRequestTimeout.String(), "how long a call may take; the same on all nodes", duration(&c.RequestTimeout, time.Millisecond, time.Hour)},
+		{"leave-timeout", "10s", "how long the node may take to hand its entries over and leave", duration(&c.leaveTimeout, time.Millisecond, time.Hour)},
+		{"sampler", "off", "on or off: look for stale reads all the time, see the web page at /", oneOf(&c.sampler, switches, "on or off")},
+		{"log-level", "info", "debug, info, warn or error", level(&c.logLevel)},
+		{"log-format", "text", "text or json", oneOf(&c.logJSON, formats, "text or json")},
+	}
+}
+
+func printUsage(w io.Writer) {
+	fmt.Fprint(w, "demo-node is one peercache node with an HTTP interface.\n\n",
+		"Each flag is also an environment variable; the flag wins.\n\n")
+	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	for _, o := range new(config).options() {
+		help := o.help
+		if o.defaultValue != "" {
+			help += " (default " + o.defaultValue + ")"
+		}
+		fmt.Fprintf(tw, "  -%s\t%s\t%s\n", o.flag, o.variable(), help)
+	}
+	fmt.Fprint(tw, "  -version\t\tprint the version and end\n")
+	_ = tw.Flush() // nothing to do if the terminal is gone
+	fmt.Fprint(w, "\nThe web page at the -http address shows the cluster. demo-node status -h says how to print the same.\n",
+		"\nAfter SIGTERM or SIGINT the node leaves the cluster and ends. A second signal ends it at once.\n")
+}
+
+// printVersion prints the version of the module and that of Go. The go command knows the first from
+// the tag or the commit. Without these it is "(devel)".
+func printVersion(w io.Writer) {
+	if info, ok := debug.ReadBuildInfo(); ok { // false if it was built without modules
+		fmt.Fprintln(w, "demo-node", cmp.Or(info.Main.Version, "(devel)"), info.GoVersion)
+	}
+}

@@ -1,0 +1,135 @@
+package daemon
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/dashboard"
+	"github.com/peercache/peercache/internal/crowd"
+	"github.com/peercache/peercache/metrics"
+	"github.com/peercache/peercache/session"
+)
+
+// api answers HTTP requests with a node.
+type api struct {
+	node     *cluster.Node
+	sessions *session.Cluster
+	log      *slog.Logger
+	token    string              // that clients must send; empty for none
+	bodies   *semaphore.Weighted // bytes; see maxInFlight
+	answers  *semaphore.Weighted
+	names    names
+	figures  http.Handler // for Prometheus
+	page     http.Handler
+}
+
+func newAPI(node *cluster.Node, token string, sampler bool, log *slog.Logger) (*api, error) {
+	sessions, err := session.New(node, session.Options{Logger: log})
+	if err != nil {
+		return nil, err
+	}
+	r := prometheus.NewRegistry()
+	r.MustRegister(metrics.NewCollector(node), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return &api{
+		node: node, sessions: sessions, log: log, token: token,
+		bodies: semaphore.NewWeighted(maxInFlight / 2), answers: semaphore.NewWeighted(maxInFlight / 2),
+		figures: promhttp.HandlerFor(r, promhttp.HandlerOpts{}),
+		// It may delete keys, as every client may.
+		page: dashboard.New(node, dashboard.Options{Sampler: sampler, AllowDelete: true, Logger: log}),
+	}, nil
+}
+
+// startingHandler answers probes while the node starts, and then passes requests to the api.
+type startingHandler struct{ api atomic.Pointer[api] }
+
+func (d *startingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch a := d.api.Load(); {
+	case a != nil:
+		a.ServeHTTP(w, r)
+	case r.URL.Path == "/healthz":
+		answer(w, http.StatusOK, map[string]string{"status": "ok"})
+	default:
+		answer(w, http.StatusServiceUnavailable, &problem{Code: "not_ready", Message: "the node is starting"})
+	}
+}
+
+// newServer returns a server with limits, so that a slow or greedy client costs only a
+// connection for a while.
+func newServer(h http.Handler, log *slog.Logger) *http.Server {
+	c := &conns{places: make(map[net.Conn]*crowd.Place)}
+	s := &http.Server{
+		Handler:           h,
+		ConnState:         c.changed,
+		ConnContext:       c.context,
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       30 * time.Second,
+		WriteTimeout:      30 * time.Second,
+		IdleTimeout:       2 * time.Minute,
+		MaxHeaderBytes:    32 << 10, // the longest key, escaped, is 12 KiB
+		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+	}
+	s.RegisterOnShutdown(c.close)
+	return s
+}
+
+// request is a request to an api, with the memory that it has taken.
+type request struct {
+	*http.Request
+	in, out share    // for its body and for its answer
+	args    []string // the variable parts of the path
+}
+
+func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("X-Content-Type-Options", "nosniff") // a browser must not guess the type of a value
+	q := &request{Request: r, in: share{of: a.bodies}, out: share{of: a.answers}}
+	defer q.in.keep(0)
+	defer q.out.keep(0)
+	if err := a.serve(w, q); err != nil {
+		a.fail(w, r, err)
+	}
+}
+
+// serve finds the handler for the path and the method.
+func (a *api) serve(w http.ResponseWriter, r *request) error {
+	segments, err := splitPath(r.URL)
+	if err != nil {
+		return err
+	}
+	if !isOpen(segments) {
+		if err := a.admit(r.Request); err != nil {
+			return err
+		}
+		admitted(r.Request)
+	}
+	found, args, err := find(segments)
+	if err != nil {
+		return err
+	}
+	r.args = args
+	h := found[r.Method]
+	if r.Method == http.MethodHead {
+		h = found[http.MethodGet]
+	}
+	if h == nil {
+		allow := strings.Replace(strings.Join(slices.Sorted(maps.Keys(found)), ", "), "GET", "GET, HEAD", 1)
+		w.Header().Set("Allow", allow)
+		return &problem{
+			status: http.StatusMethodNotAllowed, Code: "method_not_allowed",
+			Message: fmt.Sprintf("the method %.20q is not allowed here: want %s", r.Method, allow),
+		}
+	}
+	return h(a, w, r)
+}

@@ -1,0 +1,160 @@
+package daemon
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/peercache/peercache/internal/typed"
+)
+
+// The functions of this file return the set of an option. Unless they say otherwise, they ignore
+// blanks and quotes around a value, and the case of its letters.
+
+func text(to *string) func(string) error {
+	return func(v string) error {
+		*to = typed.Trim(v)
+		return nil
+	}
+}
+
+// label takes a name, without the ignored characters around it. It keeps quotes, because other nodes
+// may have the name with them: see warnOfNames.
+func label(to *string, ignored func(rune) bool) func(string) error {
+	return func(v string) error {
+		*to = strings.TrimFunc(v, ignored)
+		return nil
+	}
+}
+
+func unprintable(r rune) bool { return !unicode.IsPrint(r) }
+
+// fileName takes the name of a file. It keeps blanks and quotes if that file exists.
+func fileName(to *string) func(string) error {
+	return func(v string) error {
+		if _, err := os.Stat(v); err != nil {
+			v = typed.Trim(v)
+		}
+		*to = v
+		return nil
+	}
+}
+
+// list takes addresses, also as a JSON list. cluster.Start checks them.
+func list(to *[]string) func(string) error {
+	return func(v string) error {
+		var entries []string
+		if v = typed.Trim(v); strings.HasPrefix(v, "[") && json.Unmarshal([]byte(v), &entries) == nil {
+			v = strings.Join(entries, ",")
+		}
+		*to = typed.List(v)
+		return nil
+	}
+}
+
+var (
+	switches = map[string]bool{
+		"on": true, "true": true, "t": true, "yes": true, "y": true, "1": true, "enabled": true,
+		"off": false, "false": false, "f": false, "no": false, "n": false, "0": false, "disabled": false, "none": false,
+	}
+	formats = map[string]bool{"json": true, "text": false, "logfmt": false, "plain": false, "console": false}
+)
+
+// word returns a value without blanks and quotes, in lower case.
+func word(v string) string { return strings.ToLower(typed.Trim(v)) }
+
+// isOff reports whether a value is off, none or the like.
+func isOff(v string) bool {
+	on, ok := switches[word(v)]
+	return ok && !on
+}
+
+func oneOf(to *bool, words map[string]bool, want string) func(string) error {
+	return func(v string) error {
+		var ok bool
+		if *to, ok = words[word(v)]; !ok {
+			return errors.New("want " + want)
+		}
+		return nil
+	}
+}
+
+func level(to *slog.Level) func(string) error {
+	return func(v string) error {
+		name := word(v)
+		if same, ok := map[string]string{"trace": "debug", "information": "info", "warning": "warn", "err": "error"}[name]; ok {
+			name = same
+		}
+		if to.UnmarshalText([]byte(name)) != nil {
+			return errors.New("unknown name: want debug, info, warn or error")
+		}
+		return nil
+	}
+}
+
+// addr takes an address, or one of the other values.
+func addr(to *string, others ...string) func(string) error {
+	return func(v string) error {
+		if v = typed.Trim(v); slices.Contains(others, v) {
+			return nil
+		}
+		_, port, err := net.SplitHostPort(v)
+		if err == nil {
+			_, err = strconv.ParseUint(port, 10, 16)
+		}
+		if err != nil {
+			return errors.New("want host:port, like 127.0.0.1:7946 or [::1]:7946, with a port from 0 to 65535")
+		}
+		*to = v
+		return nil
+	}
+}
+
+// httpAddr takes an address, also as a browser shows it.
+func httpAddr(to *string) func(string) error {
+	return func(v string) error {
+		return addr(to)(strings.TrimSuffix(strings.TrimPrefix(typed.Trim(v), "http://"), "/"))
+	}
+}
+
+// number takes a whole number. Off is 0.
+func number(to *int, least, most int) func(string) error {
+	return func(v string) (err error) {
+		if isOff(v) {
+			v = "0"
+		}
+		if *to, err = strconv.Atoi(typed.Trim(v)); err != nil || *to < least || *to > most {
+			return fmt.Errorf("want a number from %d to %d", least, most)
+		}
+		return nil
+	}
+}
+
+// duration takes a duration. Off is 0.
+func duration(to *time.Duration, least, most time.Duration) func(string) error {
+	return func(v string) error {
+		if isOff(v) {
+			v = "0"
+		}
+		var fault string
+		if *to, fault = parseDuration(typed.Trim(v)); fault != "" || *to < least || *to > most {
+			return fmt.Errorf("%swant a duration from %v to %v, like 5s", fault, least, most)
+		}
+		return nil
+	}
+}
+
+func size(to *int64) func(string) error {
+	return func(v string) (err error) {
+		*to, err = parseSize(typed.Trim(v))
+		return err
+	}
+}
