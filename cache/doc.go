@@ -50,6 +50,7 @@
 //   - get.go is a hit without a lock.
 //   - shard.go has the steps of a Put.
 //   - slot.go has the calls for a whole slot: list, compare, promote and drop.
+//   - keys.go lists the keys that a cache has in a slot.
 //   - record.go lays out an entry in memory.
 //   - index.go finds records.
 //   - life.go decides whether an entry has ended, and lease.go renews a near copy's lease.

@@ -58,6 +58,7 @@
 //   - Change a value that others change too: [Cache.Update], or [Cache.Read] and [Cache.SetIf].
 //   - Count something, for instance to limit a rate: [Add].
 //   - Remove all values of one user: store them with [Tags], and call [Cache.InvalidateTags].
+//   - List the keys of a cache: [Cache.Keys], or [Cache.KeysPage] with a cursor.
 //   - Keep a slow request from bringing back what was deleted: [Options].KeepDeleted.
 //
 // docs/guide.md shows how to use them, and docs/operations.md what to know before you go live.
@@ -90,6 +91,7 @@ package cluster
 //   - call_here.go is for slots that this node owns itself.
 //   - call_errors.go says what each outcome means to the application.
 //   - many.go sends one request to each owner for a GetMany.
+//   - keys.go lists the keys of a cache, and keys_round.go asks their owners for one page.
 //
 // A node that is not the owner by its own table answers "not mine". The two nodes then swap their
 // lists of members, and the caller tries again. No node forwards a call, so calls cannot go in

@@ -10,6 +10,7 @@
 //	message.go  the protocol's messages, which are entries too
 //	item.go     cache entries on their way to another node
 //	copy.go     copies of whole slots, piece by piece
+//	keys.go     listings of keys, and the positions that order them
 //	caches.go   names of caches, keys, and when caches were cleared
 //	deletions.go  to which cache a deletion belongs, and which ones a copy may lack
 //	tags.go     invalidated tags on their way to another node

@@ -25,6 +25,7 @@ const (
 	KindLoaded
 	KindReach
 	KindTags
+	KindKeys
 
 	KindCount = iota + 1
 )
@@ -51,6 +52,7 @@ var kinds = [KindCount]kind{
 	KindTouch:   {name: "touch", writes: true, op: protocol.OpTouch},
 	KindLoaded:  {name: "loaded"},                 // the result of a loader
 	KindGetMany: {name: "get_many", always: true}, // but see WithoutAuthority
+	KindKeys:    {name: "keys", always: true},     // but without authority the answer is Stalled
 	KindCopy:    {name: "copy", always: true},     // a joining node copies entries ahead
 	KindFetch:   {name: "fetch", always: true},    // a new holder gets the entries that it lacks
 	KindMembers: {name: "members", always: true},  // all that two nodes know of members and clears

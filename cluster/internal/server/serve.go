@@ -45,6 +45,8 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		err = s.onLoaded(from, c, r)
 	case codec.KindGetMany:
 		err = s.onGetMany(from, c, r)
+	case codec.KindKeys:
+		s.onKeys(from, c, r)
 	case codec.KindCopy:
 		s.onCopy(from, c, r)
 	case codec.KindFetch:

@@ -5,6 +5,7 @@
 //   - traced.go unwraps a request that belongs to a trace.
 //   - keys.go and many.go hand reads and writes to the slots.
 //   - memory.go answers simple reads without the slot's lock, for the application here too.
+//   - list.go lists the keys of slots, for the application here too.
 //   - batch.go hands one-way messages, such as revokes, to the slots.
 //   - act.go does what the slots ask for.
 //   - answers.go answers the callers, if this node has the authority.

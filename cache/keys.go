@@ -1,0 +1,20 @@
+package cache
+
+// AppendKeys appends the names of the live, owned values that a cache has in a slot, in no order.
+// That does not count as their use. A key shares the memory of its entry, so copy it to keep it.
+func (s *Store) AppendKeys(dst []Ref, slot int, cacheNumber uint32) []Ref {
+	if cacheNumber >= MaxCaches {
+		return dst
+	}
+	sh, _ := s.lockSlot(slot)
+	defer sh.mu.Unlock()
+	if s.caches.of(cacheNumber).entries.Load() == 0 { // this shard's part of the sum is exact under its lock
+		return dst
+	}
+	sh.each(slot, Owned, func(r *record) {
+		if r.cache == cacheNumber && !r.negative() && sh.ended(r) == live {
+			dst = append(dst, r.ref())
+		}
+	})
+	return dst
+}

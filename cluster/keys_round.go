@@ -1,0 +1,185 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// listing fills one page of keys, in rounds. A round takes the next slots, and sends one request to
+// each of their owners. The page then grows up to the first position that an owner has not covered.
+// So exactly one answer counts for each position, whatever happens to the table between rounds.
+type listing struct {
+	n         *Node
+	namespace *registry.Namespace
+	count     int
+	page      codec.KeyPage
+	full      bool
+}
+
+// share is what one owner is asked in a round, and what it answers.
+type share struct {
+	owner *members.Holder
+	ask   codec.ListKeys
+	piece codec.KeysPiece // after an error it is stalled at ask.From
+	err   error
+}
+
+// widen is by how much the slots of a round multiply if those of the last did not fill the page.
+const widen = 8
+
+// fill runs rounds until the page is full or the keys end. Like Node.do, it waits for an owner that
+// does not serve. If the owners answer but find little, it settles for a short page.
+func (l *listing) fill(ctx context.Context) error {
+	n := l.n
+	if !l.namespace.Waiting.Enter() {
+		return errCrowded
+	}
+	defer l.namespace.Waiting.Leave()
+	timeout := n.timeout(ctx)
+	deadline := n.clock.Uptime() + timeout
+	for wait, slots := firstRetry, l.guessSlots(); ; {
+		if err := n.mayList(ctx); err != nil {
+			return err
+		}
+		v := n.members.View()
+		stalled := l.round(ctx, v, slots, deadline-n.clock.Uptime())
+		if stalled == nil {
+			if l.full || l.page.Next == codec.EndPosition || n.clock.Uptime() >= deadline-timeout/2 {
+				return nil
+			}
+			slots = min(widen*slots, cache.Slots)
+			continue
+		}
+		if err := l.pause(ctx, v, stalled, wait, deadline); err != nil {
+			return err
+		}
+		wait = min(2*wait, lastRetry)
+	}
+}
+
+// mayList returns an error if a listing cannot be complete now.
+func (n *Node) mayList(ctx context.Context) error {
+	if err := n.check(ctx); err != nil {
+		return err
+	}
+	if n.authority.FencedOff() {
+		return errFenced
+	}
+	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
+		if m.State == roster.Active && m.Speaks.Minor < codec.KeysMinor {
+			return fmt.Errorf("cluster: all members must be upgraded to list keys, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
+		}
+	}
+	return nil
+}
+
+// guessSlots estimates how many slots fill the page, from the entries that this node has. So a large
+// cache asks few owners for a page, and a small one asks each owner once. A wrong guess only costs time.
+func (l *listing) guessSlots() int {
+	v := l.n.members.View()
+	entries := int64(l.n.store.Usage(l.namespace.Number).Entries)
+	if entries == 0 {
+		return cache.Slots
+	}
+	keys := int64(l.count + l.count/4 + 8) // the margin saves most second rounds
+	return int(min(keys*int64(v.Owned+v.Backing)/entries+2, cache.Slots))
+}
+
+// round extends the page by at most so many slots. It returns the share that has held the page up, if any.
+func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout time.Duration) (stalled *share) {
+	end := min(l.page.Next.Slot()+slots, cache.Slots)
+	shares := l.divide(v, end)
+	if len(shares) == 1 {
+		l.n.askForKeys(ctx, shares[0], timeout)
+	} else {
+		each(len(shares), func(i int) { l.n.askForKeys(ctx, shares[i], timeout) })
+	}
+	next := codec.SlotStart(end)
+	for _, s := range shares {
+		l.page.Keys = append(l.page.Keys, s.piece.Keys...)
+		if s.piece.Next < next {
+			next, stalled = s.piece.Next, s
+		}
+	}
+	l.page.Next = next
+	l.page.Cut(l.count)
+	l.full = l.page.Next < next || len(l.page.Keys) >= l.count
+	if l.full || stalled == nil || !stalled.piece.Stalled {
+		return nil
+	}
+	return stalled
+}
+
+// divide groups the slots from the end of the page up to end by their owners.
+func (l *listing) divide(v *members.View, end int) (shares []*share) {
+	byOwner := make(map[*members.Holder]*share)
+	for slot := l.page.Next.Slot(); slot < end; slot++ {
+		h := v.Owner(slot)
+		s := byOwner[h]
+		if s == nil {
+			s = &share{owner: h, ask: codec.ListKeys{
+				Cache: l.namespace.Name, From: max(l.page.Next, codec.SlotStart(slot)), Count: l.count - len(l.page.Keys),
+			}}
+			byOwner[h], shares = s, append(shares, s)
+		}
+		s.ask.Slots = append(s.ask.Slots, slot)
+	}
+	return shares
+}
+
+// askForKeys gets the answer to a share from its owner, which may be this node.
+func (n *Node) askForKeys(ctx context.Context, s *share, timeout time.Duration) {
+	switch {
+	case s.owner == nil:
+		s.err = peers.ErrNoConnection
+	case s.owner.Peer == nil:
+		s.piece = n.server.ListKeys(s.ask, timeout)
+	default:
+		var b []byte
+		if b, s.err = s.owner.Peer.Call(ctx, codec.KindKeys, codec.AppendListKeys(nil, s.ask), timeout); s.err == nil {
+			s.piece, s.err = codec.DecodeKeysPiece(b, s.ask)
+		}
+		if s.piece.Stalled && s.piece.Digest != n.members.View().Table.Digest {
+			n.members.ExchangeSoon(s.owner.ID)
+		}
+	}
+	if s.err != nil {
+		s.piece.Next, s.piece.Stalled = s.ask.From, true
+	}
+}
+
+// pause waits before a stalled share is tried again. It returns an error if there is no further try.
+func (l *listing) pause(ctx context.Context, v *members.View, s *share, wait, deadline time.Duration) error {
+	n := l.n
+	again := s.err == nil || errors.Is(s.err, wire.ErrNotSent) || errors.Is(s.err, wire.ErrBroken)
+	if !again && n.check(ctx) == nil {
+		return callError(s.err, s.owner.Name)
+	}
+	n.await(ctx, v, min(wait, deadline-n.clock.Uptime()))
+	why := ctx.Err()
+	switch {
+	case why != nil:
+	case n.tasks.Context().Err() != nil:
+		return ErrClosed
+	case n.clock.Uptime() < deadline:
+		return nil
+	case errors.Is(s.err, wire.ErrOverloaded):
+		return callError(s.err, s.owner.Name)
+	default:
+		why = errTimeout
+	}
+	if s.owner == nil {
+		return fmt.Errorf("%w: no member owns the keys: %w", ErrUnavailable, why)
+	}
+	return fmt.Errorf("%w: %s has not listed its keys: %w", ErrUnavailable, s.owner.Name, why)
+}
