@@ -1,8 +1,23 @@
 // Package keyop has the Redis commands on one key, as functions of that key's state. It knows no
 // cluster and no clock.
+//
+// commands.go has the table of commands, and Parse. strings.go, set_command.go, expiry.go, hashes.go,
+// sets.go and scan.go have the commands. stored.go has the format of values in the cache.
 package keyop
 
-import "github.com/peercache/peercache/redisfront/internal/resp"
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+const (
+	// MaxTTL is the longest time to live of the cache in milliseconds: 100 years. A longer one is cut to it.
+	MaxTTL = 100 * 365 * 24 * 60 * 60 * 1000
+	// redisLimit is Redis's longest string.
+	redisLimit = 512 << 20
+)
 
 // Record is the state of one key while commands run on it.
 type Record struct {
@@ -11,6 +26,8 @@ type Record struct {
 	// them and never changes them.
 	Stored  []byte
 	Expires int64 // in milliseconds since 1970; 0: never
+	// Limit is the longest Stored that a command may write. 0: no limit but Redis's own.
+	Limit int
 
 	Changed       bool // a command has written or deleted the key
 	ExpiryChanged bool // a command has set or removed Expires
@@ -24,7 +41,7 @@ const (
 	Reads Access = iota
 	// ReadsExpiry needs the time to live too.
 	ReadsExpiry
-	// Overwrites replaces the record, and does not look at it.
+	// Overwrites replaces the record, and does not look at it. It never deletes.
 	Overwrites
 	// Edits may write, depending on the record.
 	Edits
@@ -37,4 +54,38 @@ type Op struct {
 	// Run changes the record and returns the reply. now is in milliseconds since 1970. It may run
 	// several times. If the reply is an error, the record is unchanged.
 	Run func(r *Record, now int64) resp.Reply
+}
+
+// checkSize returns an error if a value of size bytes is over the limit.
+func (r *Record) checkSize(size int64) resp.Reply {
+	if limit := cmp.Or(r.Limit, redisLimit); size > int64(limit) {
+		return resp.Error(fmt.Sprintf("ERR value exceeds maximum allowed size (MaxValue is %d bytes)", limit))
+	}
+	return resp.Reply{}
+}
+
+// write replaces the value and returns reply. It keeps the time to live.
+func (r *Record) write(stored []byte, reply resp.Reply) resp.Reply {
+	if problem := r.checkSize(int64(len(stored))); failed(problem) {
+		return problem
+	}
+	r.Exists, r.Stored, r.Changed = true, stored, true
+	return reply
+}
+
+func (r *Record) remove() {
+	r.Exists, r.Stored, r.Expires, r.Changed, r.ExpiryChanged = false, nil, 0, true, true
+}
+
+// expireAt sets the end of the key. An end that has passed deletes it.
+func (r *Record) expireAt(when, now int64) {
+	if when <= now {
+		r.remove()
+		return
+	}
+	r.Expires, r.Changed, r.ExpiryChanged = min(when, now+MaxTTL), true, true
+}
+
+func (r *Record) persist() {
+	r.Expires, r.Changed, r.ExpiryChanged = 0, true, true
 }

@@ -1,0 +1,79 @@
+package keyop
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// SRANDMEMBER with a negative count repeats members, so the set does not bound its reply. These do.
+const (
+	maxDraws     = 100_000
+	maxDrawBytes = 16 << 20
+)
+
+func sAdd(c *collection, members [][]byte) resp.Reply {
+	var added int64
+	for _, member := range members {
+		if c.put(member) {
+			added++
+		}
+	}
+	if added == 0 {
+		return resp.Int(0)
+	}
+	return c.save(resp.Int(added))
+}
+
+func parseSRandMember(args [][]byte) (Op, resp.Reply) {
+	if len(args) == 2 {
+		return on(kindSet, drawOne)(args)
+	}
+	if len(args) > 3 {
+		return Op{}, errSyntax
+	}
+	count, ok := ParseInt(args[2])
+	if !ok {
+		return Op{}, errNotInteger
+	}
+	if count == math.MinInt64 {
+		return Op{}, resp.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
+	}
+	return on(kindSet, func(c *collection, _ [][]byte) resp.Reply {
+		if count < 0 && len(c.items) > 0 {
+			return drawWithRepeats(c.items, -count)
+		}
+		return drawDistinct(c.items, int(max(0, min(count, int64(len(c.items))))))
+	})(args)
+}
+
+func drawOne(c *collection, _ [][]byte) resp.Reply {
+	if len(c.items) == 0 {
+		return resp.Reply{}
+	}
+	return resp.Bulk(c.items[rand.IntN(len(c.items))])
+}
+
+func drawDistinct(members [][]byte, count int) resp.Reply {
+	for i := range count {
+		j := i + rand.IntN(len(members)-i)
+		members[i], members[j] = members[j], members[i]
+	}
+	return resp.Array(bulks(members[:count])...)
+}
+
+func drawWithRepeats(members [][]byte, count int64) resp.Reply {
+	if count > maxDraws {
+		return resp.Error(fmt.Sprintf("ERR value is out of range: a negative count may ask for %d members at most", maxDraws))
+	}
+	drawn, size := make([]resp.Reply, count), 0
+	for i := range drawn {
+		drawn[i] = resp.Bulk(members[rand.IntN(len(members))])
+		if size += len(drawn[i].Bytes); size > maxDrawBytes {
+			return resp.Error(fmt.Sprintf("ERR value is out of range: a negative count may ask for %d bytes at most", maxDrawBytes))
+		}
+	}
+	return resp.Array(drawn...)
+}
