@@ -35,7 +35,12 @@
 //
 // # Ending all sessions of a user
 //
-// scs has no call for that. Keep the sessions in a cluster.Cache with tags if you need it.
+// SessionManager.Iterate visits the sessions of all replicas, and its function may call Destroy. It
+// reads every session into memory first. If that is too slow, keep the sessions in a cluster.Cache
+// with tags.
+//
+// With SessionManager.HashTokenInStore, scs 2.9 hashes the tokens of Iterate a second time, with any
+// store. Destroy then returns nil, and the session stays.
 //
 // # When the cache is unavailable
 //
@@ -46,8 +51,6 @@
 // A session lives until its expiry, if the nodes have enough memory (cluster.Config.Memory). All
 // sessions are gone when all replicas stop. If more replicas crash at once than there are backups,
 // some sessions are lost.
-//
-// SessionManager.Iterate panics, because a node cannot list the sessions of all replicas.
 package scsstore
 
 import (
@@ -77,7 +80,11 @@ type Store struct {
 	seen *seen
 }
 
-var _ scs.CtxStore = (*Store)(nil)
+var (
+	_ scs.CtxStore         = (*Store)(nil)
+	_ scs.IterableStore    = (*Store)(nil)
+	_ scs.IterableCtxStore = (*Store)(nil)
+)
 
 // New returns a store on a node. The caller still has to call the node's Leave.
 func New(node *cluster.Node, o Options) (*Store, error) {

@@ -1,0 +1,52 @@
+package cache
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestAppendKeys(t *testing.T) {
+	s, clock := open(t, Config{})
+	const slot, number = 5, 3
+	for i, c := range []struct {
+		key   string
+		cache uint32
+		e     Entry
+	}{
+		{"plain", number, Entry{Generation: 1}},
+		{"tagged", number, Entry{Generation: 1, Tags: []uint64{8}, Expires: 3000}},
+		{"of another cache", number + 1, Entry{Generation: 1}},
+		{"near", number, Entry{Generation: 1, Kind: Near, LeaseEnd: 3000}},
+		{"staged", number, Entry{Generation: 1, Kind: Staged}},
+		{"deleted", number, Entry{Generation: 1, Tombstone: true}},
+		{"negative", number, Entry{Generation: 1, Tombstone: true, Negative: true}},
+		{"expired", number, Entry{Generation: 1, Expires: 2000}},
+		{"cleared", number, Entry{}},
+		{"invalidated", number, Entry{Generation: 1, Tags: []uint64{9}}},
+	} {
+		c.e.Version = 1
+		put(t, s, Ref{Hash: uint64(i)*Slots + slot, Cache: c.cache, Key: c.key}, c.e)
+	}
+	twin := Ref{Hash: slot, Cache: number, Key: "with the hash of plain"}
+	put(t, s, twin, Entry{Version: 1, Generation: 1})
+	put(t, s, Ref{Hash: slot + 1, Cache: number, Key: "in another slot"}, Entry{Version: 1, Generation: 1})
+	clock.at = 2000
+	s.RaiseGeneration(number, 1)
+	s.InvalidateTagIn(number, 9, 1)
+
+	var got []string
+	for _, r := range s.AppendKeys(nil, slot, number) {
+		got = append(got, r.Key)
+		if s.index[Owned].Load().find(s.probe(r.Hash), r.Hash, r.Cache, r.Key).touched() {
+			t.Errorf("%q counts as used", r.Key)
+		}
+	}
+	if slices.Sort(got); !slices.Equal(got, []string{"plain", "tagged", twin.Key}) {
+		t.Errorf("listed: %q", got)
+	}
+	for _, unused := range []uint32{number + 2, MaxCaches + number} {
+		if refs := s.AppendKeys(nil, slot, unused); len(refs) > 0 {
+			t.Errorf("cache %d has %v", unused, refs)
+		}
+	}
+}

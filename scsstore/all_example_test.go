@@ -1,0 +1,48 @@
+package scsstore_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/alexedwards/scs/v2"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/scsstore"
+)
+
+// SessionManager.Iterate uses AllCtx. Here it logs a user out on all devices.
+func ExampleStore_AllCtx() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+	manager := scs.New()
+	if manager.Store, err = scsstore.New(node, scsstore.Options{}); err != nil {
+		log.Fatal(err)
+	}
+	for _, user := range []string{"Ada", "Bob", "Ada"} {
+		session, err := manager.Load(ctx, "")
+		if err != nil {
+			log.Fatal(err)
+		}
+		manager.Put(session, "user", user)
+		if _, _, err := manager.Commit(session); err != nil {
+			log.Fatal(err)
+		}
+	}
+
+	err = manager.Iterate(ctx, func(session context.Context) error {
+		if user := manager.GetString(session, "user"); user != "Ada" {
+			fmt.Println(user, "stays")
+			return nil
+		}
+		return manager.Destroy(session)
+	})
+	fmt.Println(err)
+	// Output:
+	// Bob stays
+	// <nil>
+}
