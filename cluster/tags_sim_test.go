@@ -144,21 +144,25 @@ func TestSimWatermarkSpreads(t *testing.T) {
 	})
 }
 
-// A node that joins gets many tags over a slow link. No call fails meanwhile.
+// A node that joins gets many tags over a slow link. No call fails meanwhile. The tags take
+// longer than RequestTimeout on this link, and the handoff of the slots takes much less.
 func TestSimJoinWithManyTags(t *testing.T) {
-	simulate(t, 1, sim.Link{Latency: time.Millisecond, Bandwidth: 512 << 10}, func(s *simulation) {
+	simulate(t, 1, sim.Link{Latency: time.Millisecond, Bandwidth: 1 << 20}, func(s *simulation) {
 		ctx := context.Background()
-		nodes := s.cluster(2)
+		room := func(c *Config) { c.Memory = 256 << 20 }
+		s.joinWith(s.host(), "n1", room)
+		s.joinWith(s.host(), "n2", room)
 		s.settled()
+		nodes := s.all()
 		c := openBytes(t, nodes[0].Node, "catalogue")
 		keys := setTagged(t, c, "shoes")
 		for _, n := range nodes {
 			ns := n.caches.Get("catalogue")
-			for i := range 80_000 {
+			for i := range 250_000 {
 				n.store.InvalidateTagIn(ns.Number, ns.Tag(fmt.Sprint(i)), 1)
 			}
 		}
-		later := s.startOn(s.host(), "later", s.addrs(), nil)
+		later := s.startOn(s.host(), "later", s.addrs(), room)
 		s.use(later)
 		for i := 0; later.Ready() != nil; i++ {
 			_, err := c.Get(ctx, keys[i%len(keys)])
@@ -167,7 +171,7 @@ func TestSimJoinWithManyTags(t *testing.T) {
 			}
 			time.Sleep(20 * time.Millisecond)
 		}
-		if got := later.store.TagChanges(); got < 80_000 {
+		if got := later.store.TagChanges(); got < 250_000 {
 			t.Errorf("the new node serves with %d tags", got)
 		}
 	})
