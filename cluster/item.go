@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -43,6 +44,11 @@ func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], err
 			f.basis = before.basis
 		}
 	}
+	return c.item(v, f, err)
+}
+
+// item returns what a read has learnt.
+func (c *Cache[V]) item(v V, f *found, err error) (Item[V], error) {
 	item := Item[V]{Value: v, Version: Version{f.basis}, Deleted: f.deleted}
 	if err == nil {
 		if item.Source = f.source; f.source == (Source{}) {
@@ -70,6 +76,17 @@ func (c *Cache[V]) miss(ctx context.Context, key string) (f found) {
 		return found{}
 	}
 	return f
+}
+
+// readWhole asks a key's owner for its value and its tags. It takes no lease, because the write that
+// follows would have to revoke that. *f is zero before.
+func (n *Node) readWhole(ctx context.Context, ns *registry.Namespace, hash uint64, key string, f *found) (tags []uint64, err error) {
+	ctx, end := n.observe(ctx, StepCall, "get", ns.Name)
+	defer func() { end.with(err) }()
+	var a protocol.Answer
+	o := reading(ns, hash, key, codec.Want{Near: protocol.NoLease})
+	h, err := n.do(ctx, o, nil, &a)
+	return a.Tags, n.heard(o, h, &a, err, f)
 }
 
 // SetIf is like Set, but only if nothing has changed since a read. If the key was written, deleted

@@ -29,17 +29,7 @@ import (
 // again then.
 func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found bool) (V, error), opts ...SetOption) (v V, err error) {
 	u := update[V]{c: c, key: key, f: f, opts: opts}
-	for again := true; again; u.attempts++ {
-		if err = c.n.check(ctx, key); err == nil {
-			u.namespace, err = c.register()
-		}
-		if err != nil {
-			var none V
-			return none, c.unsent(err)
-		}
-		v, again, err = u.attempt(ctx)
-	}
-	return v, err
+	return u.run(ctx)
 }
 
 const (
@@ -49,17 +39,34 @@ const (
 	slowFor  = 100 * time.Millisecond
 )
 
-var errQueueFull = fmt.Errorf("%w: %d calls of Update wait for the key", ErrOverloaded, tasks.MaxQueued)
+var errQueueFull = fmt.Errorf("%w: %d calls of Update or Edit wait for the key", ErrOverloaded, tasks.MaxQueued)
 
-// update is a call of Update. Only the caller's goroutine uses it.
+// update is a call of Update or of Edit. Only the caller's goroutine uses it.
 type update[V any] struct {
 	c         *Cache[V]
 	namespace *registry.Namespace
 	key       string
 	f         func(V, bool) (V, error)
 	opts      []SetOption
-	attempts  int           // that have failed
-	took      time.Duration // the last run of f
+	edit      func(*Entry[V]) (bool, error) // instead of f
+	attempts  int                           // that have failed
+	took      time.Duration                 // the last run of f
+}
+
+// run makes attempts until one ends the call.
+func (u *update[V]) run(ctx context.Context) (v V, err error) {
+	c := u.c
+	for again := true; again; u.attempts++ {
+		if err = c.n.check(ctx, u.key); err == nil {
+			u.namespace, err = c.register()
+		}
+		if err != nil {
+			var none V
+			return none, c.unsent(err)
+		}
+		v, again, err = u.attempt(ctx)
+	}
+	return v, err
 }
 
 // attempt takes part in one round. again says that nothing was stored, and that the call starts over.
@@ -73,7 +80,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 		return v, begun, err
 	}
 	tentative := r.write != nil // old is not stored yet
-	w := new(writeOp)
+	w := new(result)
 	v, holds, err := u.apply(ctx, r, old, w)
 	if holds {
 		u.leave(ctx, r, w, err == nil)
@@ -94,7 +101,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 		return v, false, err
 	}
 	w.write.Depends, w.write.On = true, r.version.on // the round has gone on without this caller
-	err = u.c.n.write(ctx, w)
+	err = r.send(ctx, w)
 	if again = errors.Is(err, ErrChanged); again {
 		u.namespace.Streaks.Contended(r.hash)
 	}
@@ -104,7 +111,11 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 // join waits until the caller holds a round. begun says whether that has read the key.
 func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) {
 	n := u.c.n
-	q, ticket := u.namespace.Updates.Join(tasks.QueueKey{Scope: u.c, Key: u.key}) // other handles may have other Options
+	var scope any = u.c // other handles may have other Options
+	if u.edit != nil {
+		scope = editsOf[V]{u.c}
+	}
+	q, ticket := u.namespace.Updates.Join(tasks.QueueKey{Scope: scope, Key: u.key})
 	if q == nil {
 		return nil, false, errQueueFull
 	}
@@ -161,8 +172,16 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		r.permit = r.n.awaitPermit(ctx, r.namespace, r.hash)
 		r.last = r.queue.Last()
 	}
-	var f found
-	item, err := u.c.read(ctx, u.key, &f)
+	var (
+		f    found
+		item Item[V]
+		err  error
+	)
+	if u.edit == nil {
+		item, err = u.c.read(ctx, u.key, &f)
+	} else {
+		item, err = u.readWhole(ctx, r, &f)
+	}
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
 	if isMiss(err) {
 		err = nil
@@ -174,8 +193,8 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 
 // apply calls f and makes *w the write of its result. holds is false if that took too long. Then
 // the round has ended, as it has if f does not return. So f may even call Update for the same key.
-func (u *update[V]) apply(ctx context.Context, r *round, old V, w *writeOp) (v V, holds bool, err error) {
-	found, begin, limit := r.found, r.n.clock.Uptime(), quickFor+u.took
+func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V, holds bool, err error) {
+	before, begin, limit := r.state, r.n.clock.Uptime(), quickFor+u.took
 	if u.took > slowFor {
 		limit = 0
 	}
@@ -185,15 +204,17 @@ func (u *update[V]) apply(ctx context.Context, r *round, old V, w *writeOp) (v V
 			r.end()
 		}
 	}()
-	if v, err = u.f(old, found); err == nil {
-		err = u.c.setting(ctx, u.key, v, u.opts, w)
+	if u.edit != nil {
+		err = u.applyEdit(ctx, &before, old, w)
+	} else if v, err = u.f(old, before.found); err == nil {
+		err = u.c.setting(ctx, u.key, v, u.opts, &w.writeOp)
 	}
 	u.took = r.n.clock.Uptime() - begin
 	return v, overdue.Stop(), err
 }
 
 // leave passes the round on, with w if the caller has a result. The last caller ends the round.
-func (u *update[V]) leave(ctx context.Context, r *round, w *writeOp, writes bool) {
+func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool) {
 	shared := r.write != nil
 	if writes {
 		r.add(ctx, w)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/tasks"
 )
@@ -13,9 +14,9 @@ import (
 // their turn.
 const roundFor = 20 * time.Millisecond
 
-// round is one read and one write of a key, shared by calls of Update on this node. The callers pass
-// it on in the order of their queue, and each applies its function. Only the caller that holds the
-// round may use its fields. Once done is closed, all may read err and version.
+// round is one read and one write of a key, shared by calls of Update, or of Edit, on this node. The
+// callers pass it on in the order of their queue, and each applies its function. Only the caller that
+// holds the round may use its fields. Once done is closed, all may read err, version and readTook.
 type round struct {
 	n         *Node
 	namespace *registry.Namespace
@@ -27,15 +28,29 @@ type round struct {
 	last  uint64
 	until time.Duration // no caller is added after that
 
-	value   []byte // what the next function gets, if found
-	found   bool
-	version Version // of the read, and of the write once that has succeeded
+	state                  // what the next function gets
+	version  Version       // of the read, and of the write once that has succeeded
+	readTook time.Duration // in a round of Edit
 
-	write  *writeOp        // the last result of a function; nil: there is none
+	write  *result         // the last result of a function; nil: there is none
 	traced context.Context // of that caller
 
 	done chan struct{}
 	err  error // of the write
+}
+
+// state is a key as a function of a round gets it. Only Edit uses expires and tags.
+type state struct {
+	value   []byte
+	found   bool
+	expires time.Time // zero: the value has no end
+	tags    []uint64
+}
+
+// result is the write that a function asks for.
+type result struct {
+	writeOp
+	expires time.Time // if not zero, the write's TTL is the time until then
 }
 
 // dissolved tells the callers in a queue to try by themselves. When the owner or the source is down,
@@ -43,18 +58,40 @@ type round struct {
 type dissolved struct{}
 
 // add makes a caller's result the value that the round writes.
-func (r *round) add(ctx context.Context, w *writeOp) {
+func (r *round) add(ctx context.Context, w *result) {
 	w.write.Depends, w.write.On = true, r.version.on
-	r.write, r.traced, r.value, r.found = w, ctx, w.write.Value, true
+	if r.write != nil && !r.write.write.KeepsExpiry { // the caller has kept an end that the owner does not have yet
+		w.write.KeepsExpiry = false
+	}
+	r.write, r.traced = w, ctx
+	r.state = state{value: w.write.Value, found: w.kind == codec.KindSet, expires: w.expires, tags: w.write.Tags}
+}
+
+// send brings a result to the key's owner.
+//
+// An owner of protocol 5.0 does not keep the expiry, and counts the TTL from when the write arrives.
+// The read's answer and the write together travel about as long as the read took. So that time is
+// taken off, or a value that is written all the time would never end.
+func (r *round) send(ctx context.Context, w *result) error {
+	if !w.expires.IsZero() {
+		left := min(time.Until(w.expires), maxTTL)
+		if w.write.KeepsExpiry {
+			left -= r.readTook
+		}
+		w.write.TTL = max(left, 1)
+	}
+	return r.n.write(ctx, &w.writeOp)
 }
 
 // handOn gives the round to the next caller, and reports whether there was one that may take part.
 //
 // A write over a miss is not shared. The owner refuses it if one of its tags was invalidated since the
-// read, and it would see only the tags of the last caller.
+// read, and it would see only the tags of the last caller. A deletion ends the round too: a later value
+// would take its place, and KeepDeleted would find no tombstone.
 func (r *round) handOn() bool {
 	overMiss := r.found && r.version.on.Entry == 0
-	return r.queue != nil && !overMiss && r.n.clock.Uptime() < r.until && r.queue.Hand(r, r.last)
+	deletes := r.write != nil && !r.found
+	return r.queue != nil && !overMiss && !deletes && r.n.clock.Uptime() < r.until && r.queue.Hand(r, r.last)
 }
 
 // end writes what the round has, and does not wait for that. No caller's context can end the write,
@@ -75,7 +112,7 @@ func (r *round) end() {
 func (r *round) commit(ctx context.Context) {
 	failed := false
 	defer func() { r.close(failed) }() // also if the Observer panics
-	switch r.err = r.n.write(ctx, r.write); {
+	switch r.err = r.send(ctx, r.write); {
 	case r.err == nil:
 		r.version = Version{}
 		r.version.on.Entry = r.write.answer.Version

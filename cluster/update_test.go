@@ -15,9 +15,11 @@ import (
 )
 
 // inOneRound queues calls of Update for the key "k" in their order, and then lets them run.
-func inOneRound[V any](c *Cache[V], calls ...func()) {
+func inOneRound[V any](c *Cache[V], calls ...func()) { inOneRoundOf(c, c, calls) }
+
+func inOneRoundOf[V any](c *Cache[V], scope any, calls []func()) {
 	ns, _ := c.register()
-	q, _ := ns.Updates.Join(tasks.QueueKey{Scope: c, Key: "k"})
+	q, _ := ns.Updates.Join(tasks.QueueKey{Scope: scope, Key: "k"})
 	var running sync.WaitGroup
 	for _, call := range calls {
 		running.Go(call)

@@ -13,10 +13,14 @@ type lease struct {
 	until  time.Duration
 }
 
+// NoLease is the Get.Near of a reader that wants a value with its tags, and no lease. Without any
+// Near, an owner may leave out the tags. An owner of protocol 5.0 gives a lease that ends at once.
+const NoLease = time.Microsecond
+
 // lend gives the reader a lease and reports whether it did. There is none while the key is
 // being written, for a member that is not active, or when too many leases are out.
 func (s *Slot) lend(g Get, now time.Duration) bool {
-	if g.Near <= 0 || g.From == s.shared.Self || !slices.Contains(s.table.Active, g.From) || s.leases >= s.shared.MaxLeases {
+	if g.Near <= 0 || g.Near == NoLease || g.From == s.shared.Self || !slices.Contains(s.table.Active, g.From) || s.leases >= s.shared.MaxLeases {
 		return false
 	}
 	k := s.keys.add(g.Ref)

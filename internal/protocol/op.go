@@ -31,6 +31,11 @@ type WriteCall struct {
 	// only that there must be no value.
 	Depends bool
 	On      Basis
+	// KeepsExpiry makes a Set that depends on a value end when that value would have ended. The time
+	// left would not do: it is counted anew when the write arrives, so each write would move the end.
+	KeepsExpiry bool
+	// Reports makes the answer to a Delete say whether there was a value. See Answer.Removed.
+	Reports bool
 	// Keep is how long after a deletion the write is refused, unless it depends on a later read.
 	Keep     time.Duration
 	Deadline time.Duration

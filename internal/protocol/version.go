@@ -35,15 +35,34 @@ func (s *Slot) version(w *write, now time.Duration) bool {
 	case c.Op == OpDelete:
 		e.Tombstone, e.Value, e.Tags = true, nil, nil
 		e.Expires = max(now+sh.Tombstone, old.Expires)
+		if c.Reports {
+			w.value = report(has)
+		}
 	case c.Op == OpTouch:
 		e.Value, e.Tags = old.Value, old.Tags
 	case c.Op == OpAdd && has:
 		e.Expires, e.Tags = old.Expires, old.Tags
+	case c.KeepsExpiry && has:
+		e.Expires = old.Expires
 	}
 	e.RaisesFloor = c.Op == OpDelete || outlives(&old, &e)
 	e.AfterDelete = c.overrulesKeep() && s.afterDelete(c.Ref, c.Keep)
 	w.entry = e
 	return true
+}
+
+// report returns the value of the answer to a Delete that reports.
+func report(removed bool) []byte {
+	if removed {
+		return []byte{1}
+	}
+	return []byte{0}
+}
+
+// Removed reports whether a Delete has removed a value. known is false if the answer does not say.
+func (a *Answer) Removed() (removed, known bool) {
+	known = a.Status == Written && len(a.Value) > 0
+	return known && a.Value[0] == 1, known
 }
 
 // outlives reports whether the replaced entry, or one that it had replaced, could have

@@ -107,6 +107,9 @@ type Write struct {
 	Call  protocol.WriteCall // without Call, Op, Ref and Deadline
 }
 
+// ReportsMinor is the first minor version whose owners know protocol.WriteCall.Reports.
+const ReportsMinor = 1
+
 // AppendWrite appends a Write.
 func AppendWrite(b []byte, cache, key string, w *protocol.WriteCall) []byte {
 	c, name, text := writer(b, nil), view(cache), view(key)
@@ -123,7 +126,7 @@ func DecodeWrite(b []byte) (w Write, err error) {
 
 func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	tagged, keeps, adds := len(w.Tags) > 0, w.Keep > 0, w.Delta != 0
-	c.flags(&tagged, &keeps, &w.Depends, &adds)
+	c.flags(&tagged, &keeps, &w.Depends, &adds, &w.KeepsExpiry, &w.Reports)
 	c.duration(&w.TTL)
 	if tagged {
 		c.tags(&w.Tags)
