@@ -97,7 +97,7 @@ var known = map[string]string{
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
 	"waitFor":       "member until",
 	"joined":        "call value",
-	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On Keep Deadline",
+	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On KeepsExpiry Reports Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting origin granted fetching newestEntries",
