@@ -108,3 +108,22 @@ lint: ## needs gofumpt, staticcheck and govulncheck
 	cd bench && $(GO) vet ./... && staticcheck ./...
 	cd examples/shop && $(GO) vet ./... && staticcheck ./...
 	govulncheck ./...
+
+# The plugin for Vendure. PLATFORMS is a list like "linux-x64 darwin-arm64"; the default is all.
+VENDURE = clients/vendure
+$(VENDURE)/node_modules/.package-lock.json: $(VENDURE)/package-lock.json
+	cd $(VENDURE) && npm ci --no-audit --no-fund --loglevel error
+
+.PHONY: vendure-build vendure-packages test-vendure test-vendure-package
+vendure-build: $(VENDURE)/node_modules/.package-lock.json
+	cd $(VENDURE) && npm run build
+
+vendure-packages: vendure-build ## the npm packages of the plugin and of its binaries for PLATFORMS, in OUT
+	GO="$(GO)" node $(VENDURE)/build/scripts/pack.js "$(or $(OUT),$(VENDURE)/packages)" $(PLATFORMS)
+
+test-vendure: test-vendure-package ## the plugin's lint and tests, and two real shops; needs Node and PostgreSQL
+	$(MAKE) test-vendure-shop
+
+test-vendure-package: vendure-build
+	$(GO) build -o $(VENDURE)/build/peercache ./cmd/peercache
+	cd $(VENDURE) && npm run lint && npm test

@@ -2,6 +2,9 @@ module github.com/peercache/peercache
 
 go 1.25.0
 
+// Some npm packages contain Go files.
+ignore node_modules
+
 require (
 	github.com/alexedwards/scs/v2 v2.9.0
 	github.com/anishathalye/porcupine v1.3.1

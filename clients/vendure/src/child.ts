@@ -1,0 +1,113 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, rmSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { parseObject } from './json';
+import type { Level, Log } from './log';
+import { patternFlags } from './patterns';
+import type { Target } from './pool';
+import { within } from './time';
+
+/** A node that serves. */
+export interface Started {
+    name: string;
+    gossip: string;
+    target: Target;
+}
+
+const startMs = 45_000; // the node gives up after 30 s
+const leaveMs = 30_000; // the node gives up after its -leave-timeout
+const maxSocketPath = 100; // macOS takes 104 bytes
+const levels: Record<string, Level | undefined> = { DEBUG: 'debug', INFO: 'info', WARN: 'warn', ERROR: 'error' };
+
+/** Returns a new path for a socket, in a directory that does not exist yet. */
+function socketPath(): string {
+    const rest = join(`peercache-${randomBytes(8).toString('hex')}`, 'node.sock');
+    const path = join(tmpdir(), rest);
+    return Buffer.byteLength(path) <= maxSocketPath ? path : join('/tmp', rest);
+}
+
+/**
+ * Child is one process of the program `peercache`. It leaves the cluster when its standard input
+ * ends, so it also ends when the shop is killed. It never keeps the shop's process alive.
+ */
+export class Child {
+    /** Rejects with the program's own message if it ends before it serves. */
+    readonly started: Promise<Started>;
+    /** Says how the process has ended. */
+    readonly ended: Promise<string>;
+    /** The number of members in the node's last log line that had one. */
+    members = 1;
+
+    readonly #process: ChildProcessWithoutNullStreams;
+    #complaint = ''; // the first lines outside the log: why the start failed, or a panic
+
+    constructor(binary: string, env: NodeJS.ProcessEnv, private readonly log: Log) {
+        // On Windows, Node has no Unix sockets.
+        const socket = process.platform === 'win32' ? undefined : socketPath();
+        const password = randomBytes(32).toString('hex');
+        if (socket) {
+            mkdirSync(dirname(socket), { mode: 0o700 });
+        }
+        const flags = ['-redis', socket ? `unix:${socket}` : '127.0.0.1:0', '-leave-with-stdin', 'true', '-log-format', 'json'];
+        this.#process = spawn(binary, [...flags, ...patternFlags], {
+            env: { ...env, PEERCACHE_REDIS_PASSWORD: password },
+            detached: true, // Ctrl-C must not end the node while the shop still serves
+            windowsHide: true,
+        });
+        const { stdin, stdout, stderr } = this.#process;
+        stdin.on('error', () => undefined); // the end of the process is reported below
+        this.#process.unref();
+        for (const pipe of [stdin, stdout, stderr]) {
+            (pipe as Socket).unref();
+        }
+        createInterface(stderr).on('line', line => this.#forward(line));
+        this.ended = new Promise<string>(resolve => {
+            this.#process.on('error', error => resolve(error.message));
+            this.#process.on('close', (status, signal) => {
+                const how = signal ? `signal ${signal}` : `exit status ${status}`;
+                resolve(this.#complaint ? `${this.#complaint.trim()} (${how})` : how);
+            });
+        }).finally(() => socket && rmSync(dirname(socket), { recursive: true, force: true }));
+        const announced = new Promise<string>((resolve, reject) => {
+            createInterface(stdout).once('line', resolve);
+            this.ended.then(how => reject(new Error(how)), reject);
+        });
+        this.started = within(startMs, announced).then(line => {
+            const { name, gossip, redis } = parseObject(line) as Record<'name' | 'gossip' | 'redis', string>;
+            return { name, gossip, target: { address: socket ?? `redis://${redis}`, password } };
+        });
+    }
+
+    /** Lets the node hand its entries over, and waits for its end. */
+    async stop(): Promise<void> {
+        this.#process.stdin.end();
+        try {
+            await within(leaveMs, this.ended);
+        } catch {
+            this.log('error', `the node has not left within ${leaveMs} ms, and is killed`);
+            this.#process.kill('SIGKILL');
+            await within(leaveMs, this.ended);
+        }
+    }
+
+    #forward(line: string): void {
+        let record: Record<string, unknown>;
+        try {
+            record = parseObject(line);
+        } catch {
+            this.#complaint = `${this.#complaint}${line}\n`.slice(0, 4096);
+            return;
+        }
+        if (typeof record.members === 'number') {
+            this.members = record.members;
+        }
+        const details = Object.entries(record)
+            .filter(([name]) => !['time', 'level', 'msg'].includes(name))
+            .map(([name, value]) => ` ${name}=${JSON.stringify(value)}`);
+        this.log(levels[String(record.level)] ?? 'info', String(record.msg) + details.join(''));
+    }
+}

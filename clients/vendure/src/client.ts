@@ -1,0 +1,129 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Instances, type Table } from './instances';
+import { type Log, reason } from './log';
+import type { Settings } from './options';
+import { cachePrefix, checkPatterns, sessionPrefix, UnfitError } from './patterns';
+import { Pool } from './pool';
+import type { PeercacheStats } from './stats';
+import { Store } from './store';
+import { Supervisor } from './supervisor';
+import { defaultLimits, type Limits } from './time';
+
+/** What the client needs of a running shop. */
+export interface Shop {
+    table: Table;
+    /** Identifies the database. */
+    database: string;
+    isWorker: boolean;
+}
+
+/** Client is one instance's way into the cluster. Before start() its stores miss, and keep their removals. */
+export class Client {
+    readonly sessions: Store;
+    readonly cache: Store;
+
+    readonly #settings: Settings;
+    readonly #pool: Pool;
+    readonly #stores: Store[];
+    #instances?: Instances;
+    #supervisor?: Supervisor;
+
+    constructor(settings: Settings, private readonly log: Log, private readonly limits: Limits = defaultLimits) {
+        this.#settings = settings;
+        this.#pool = new Pool(limits);
+        this.sessions = new Store(sessionPrefix, this.#pool, limits, log);
+        this.cache = new Store(cachePrefix, this.#pool, limits, log);
+        this.#stores = [this.sessions, this.cache];
+    }
+
+    stats(): PeercacheStats {
+        return {
+            sessions: this.sessions.stats(),
+            cache: this.cache.stats(),
+            nodeRestarts: this.#supervisor?.restarts ?? 0,
+            members: this.#supervisor?.members,
+            instancesApart: this.#instances?.apart ?? 0,
+        };
+    }
+
+    /** Returns when the node serves. After an error nothing is left running. */
+    async start(shop: Shop): Promise<void> {
+        const { connect } = this.#settings;
+        const instances = new Instances(shop.table, this.#pool, this.limits, this.log, isApart => this.#bypass(isApart));
+        this.#instances = instances;
+        try {
+            if (connect) {
+                await this.#connect(connect);
+                await instances.publish('');
+            } else {
+                this.#supervisor = new Supervisor(this.#settings, shop, instances, this.limits, this.log, target => {
+                    this.#pool.use(target);
+                    this.#stores.forEach(store => target && void store.open());
+                });
+                await this.#supervisor.start();
+            }
+        } catch (error) {
+            await this.#end();
+            // No cause: an error of ioredis may carry the password.
+            throw new Error(`peercache: ${connect ? 'cannot use the node that "connect" names' : 'the node cannot start'}: ${reason(error)}`);
+        }
+        await Promise.all(this.#stores.map(store => store.open()));
+        await instances.watch(() => this.sessions.calls + this.cache.calls);
+        process.once('beforeExit', this.#flushAtExit).once('exit', this.#closeStores);
+    }
+
+    /** Removes this instance from the database, which closes before stop() is called. */
+    async retire(): Promise<void> {
+        await this.#instances?.stop();
+    }
+
+    /** Gives pending removals their last chance, and lets the node leave. */
+    async stop(): Promise<void> {
+        process.off('beforeExit', this.#flushAtExit).off('exit', this.#closeStores);
+        await Promise.all(this.#stores.map(store => store.flush()));
+        await this.#end();
+    }
+
+    readonly #flushAtExit = (): void => this.#stores.forEach(store => void store.flush());
+
+    readonly #closeStores = (): void => this.#stores.forEach(store => store.close());
+
+    async #end(): Promise<void> {
+        this.#closeStores();
+        await this.retire();
+        this.#pool.use(undefined);
+        await this.#supervisor?.stop();
+    }
+
+    /** Waits for the node, since a sidecar may start after the shop. */
+    async #connect(address: string): Promise<void> {
+        this.#pool.use({ address, password: process.env.PEERCACHE_REDIS_PASSWORD?.trim(), check: checkPatterns });
+        const end = performance.now() + this.limits.connectMs;
+        for (let attempt = 0; ; attempt++) {
+            try {
+                await this.#pool.send(['PING']);
+                return;
+            } catch (error) {
+                if (error instanceof UnfitError || /^(NOAUTH|WRONGPASS)/.test(reason(error)) || performance.now() > end) {
+                    throw error;
+                }
+                if (attempt === 0) {
+                    this.log('warn', `waiting for the node that "connect" names: ${reason(error)}`);
+                }
+                await sleep(200);
+            }
+        }
+    }
+
+    #bypass(isApart: boolean): void {
+        if (!isApart) {
+            this.log('info', 'no instance is apart any more. The caches are cleared, and used again');
+        }
+        for (const store of this.#stores) {
+            store.bypass = isApart;
+            if (!isApart) {
+                void store.clear(); // it has missed the removals of the other instance
+            }
+        }
+    }
+}

@@ -1,0 +1,3 @@
+export type { PeercacheOptions } from './options';
+export { PeercachePlugin } from './plugin';
+export type { PeercacheStats, StrategyStats } from './stats';

@@ -1,0 +1,194 @@
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import { type Log, quiet } from './log';
+import type { Pool } from './pool';
+import { ignore, type Limits, within } from './time';
+
+/** What an instance of the shop tells the others through the database. */
+export interface Row {
+    id: string;
+    host: string;
+    /** The address of its node. It is empty while that starts, and with `connect`. */
+    gossip: string;
+    /** Its last heartbeat, which it wrote to its cluster first. */
+    beat: number;
+    /** When it wrote the row, in milliseconds since 1970. */
+    at: number;
+}
+
+/** The rows of all instances. */
+export interface Table {
+    write(row: Row): Promise<void>;
+    read(): Promise<Row[]>;
+    remove(id: string): Promise<void>;
+}
+
+// An idle instance beats seldom. Then PostgreSQL's driver closes its connections after 10 s, so a
+// script that forgets app.close() still ends.
+const idleBeats = 8;
+const deadBeats = 30;
+const staleMs = 60_000; // an older row is not joined
+const keyTtlMs = 300_000;
+const keyPrefix = 'peercache-vendure:instance:';
+
+interface Seen {
+    beat: number;
+    at: number;
+    /** When this instance last saw the row change, by performance.now(). */
+    changed: number;
+}
+
+/**
+ * Instances finds the other instances of the shop, and notices one that is in another cluster.
+ * Its logouts would not reach this one.
+ *
+ * Each instance writes a rising number to its cluster, and then to the database. So if a number has
+ * risen in the database and this cluster does not have it, that instance runs, and is apart.
+ */
+export class Instances {
+    readonly #row: Row = { id: randomUUID(), host: hostname(), gossip: '', beat: 0, at: 0 };
+    readonly #report: ReturnType<typeof quiet>;
+    readonly #apart = new Set<string>();
+    #seen?: Map<string, Seen>;
+    #others: Row[] = [];
+    #published = false;
+    #turn: Promise<unknown> = Promise.resolve(); // calls of the table run one after another
+    #timer?: NodeJS.Timeout;
+    #stopped = false;
+
+    constructor(
+        private readonly table: Table,
+        private readonly pool: Pool,
+        private readonly limits: Limits,
+        private readonly log: Log,
+        private readonly onApart: (isApart: boolean) => void,
+    ) {
+        this.#report = quiet(log);
+    }
+
+    get apart(): number {
+        return this.#apart.size;
+    }
+
+    /** Publishes this node's address, and returns those of the others. Only the first call needs the database. */
+    async publish(gossip: string): Promise<string[]> {
+        this.#row.gossip = gossip;
+        await this.#exchange().catch((error: unknown) => {
+            if (!this.#published) {
+                throw error;
+            }
+        });
+        const isReachable = (row: Row): boolean => row.host === this.#row.host || !/^(127\.|\[::1\])/.test(row.gossip);
+        return this.#recent()
+            .filter(row => row.gossip !== '' && row.gossip !== gossip && isReachable(row))
+            .map(row => row.gossip);
+    }
+
+    async sharesHost(): Promise<boolean> {
+        await this.#exchange().catch(ignore);
+        return this.#recent().some(row => row.host === this.#row.host);
+    }
+
+    /** Beats now, and then as long as the instance runs. `calls` counts the calls of the shop. */
+    async watch(calls: () => number): Promise<void> {
+        let lastCalls = calls();
+        let skipped = 0;
+        const tick = async (): Promise<void> => {
+            if (calls() !== lastCalls || ++skipped >= idleBeats) {
+                [lastCalls, skipped] = [calls(), 0];
+                await this.#beat();
+            }
+            schedule();
+        };
+        const schedule = (): void => {
+            this.#timer = this.#stopped ? undefined : setTimeout(() => void tick(), this.limits.beatMs).unref();
+        };
+        await this.#beat();
+        schedule();
+    }
+
+    /** Removes the row. If that fails, the others remove it later. */
+    async stop(): Promise<void> {
+        if (!this.#stopped) {
+            this.#stopped = true;
+            clearTimeout(this.#timer);
+            await this.#inTurn(() => this.table.remove(this.#row.id)).catch(ignore);
+        }
+    }
+
+    #recent(): Row[] {
+        return this.#others.filter(row => Date.now() - row.at < staleMs);
+    }
+
+    #inTurn(call: () => Promise<void>): Promise<void> {
+        const result = this.#turn.then(() => within(this.limits.replyMs, call()));
+        this.#turn = result.catch(ignore);
+        return result;
+    }
+
+    #exchange(): Promise<void> {
+        return this.#inTurn(async () => {
+            if (!this.#stopped) {
+                await this.table.write({ ...this.#row, at: Date.now() });
+                this.#others = (await this.table.read()).filter(row => row.id !== this.#row.id);
+                this.#published = true;
+            }
+        });
+    }
+
+    async #beat(): Promise<void> {
+        const row = this.#row;
+        try {
+            await this.pool.send(['SET', keyPrefix + row.id, row.beat + 1, 'PX', keyTtlMs]).then(() => row.beat++, ignore);
+            await this.#exchange();
+            await this.#compare();
+        } catch (error) {
+            if (!this.#stopped) {
+                this.#report('warn', 'cannot look for other instances in the database', error);
+            }
+        }
+    }
+
+    async #compare(): Promise<void> {
+        const [before, now, wasApart] = [this.#seen, performance.now(), this.#apart.size > 0];
+        const seen = new Map<string, Seen>();
+        const dead: string[] = [];
+        const looks = this.#others.map(async row => {
+            const old = before?.get(row.id);
+            const next = { beat: row.beat, at: row.at, changed: old?.at === row.at ? old.changed : now };
+            if (now - next.changed > deadBeats * this.limits.beatMs) {
+                dead.push(row.id);
+                return;
+            }
+            seen.set(row.id, next);
+            // At the first look, a row may be that of an instance that has crashed.
+            const hasRisen = before !== undefined && row.beat > (old?.beat ?? 0);
+            if (hasRisen || this.#apart.has(row.id)) {
+                await this.#look(row).catch(() => (next.beat = old?.beat ?? 0)); // a failure proves nothing
+            }
+        });
+        await Promise.all(looks);
+        this.#seen = seen;
+        this.#apart.forEach(id => seen.has(id) || this.#apart.delete(id));
+        if (wasApart !== this.#apart.size > 0) {
+            this.onApart(!wasApart);
+        }
+        for (const id of dead) {
+            await this.#inTurn(() => this.table.remove(id));
+        }
+    }
+
+    async #look(row: Row): Promise<void> {
+        if (Number(await this.pool.send(['GET', keyPrefix + row.id])) >= row.beat) {
+            this.#apart.delete(row.id);
+        } else if (!this.#apart.has(row.id)) {
+            this.#apart.add(row.id);
+            this.log(
+                'error',
+                `an instance on the host ${row.host} uses this database, but is not in this cluster. ` +
+                    'Its logouts do not arrive here, so every get misses until it joins or ends. ' +
+                    'Give all instances the same secret, and open the ports between them',
+            );
+        }
+    }
+}

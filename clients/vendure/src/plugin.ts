@@ -1,0 +1,68 @@
+import { ConfigService, Logger, PluginCommonModule, ProcessContext, TransactionalConnection, VendurePlugin } from '@vendure/core';
+import type { Injector, RuntimeVendureConfig } from '@vendure/core';
+import { PeercacheCacheStrategy } from './cache-strategy';
+import { Client } from './client';
+import { clearAfterCommit, databaseName, instanceTable } from './database';
+import { Lifecycle } from './lifecycle';
+import type { Log } from './log';
+import { type PeercacheOptions, readSettings } from './options';
+import { PeercacheSessionCacheStrategy } from './session-strategy';
+import type { PeercacheStats } from './stats';
+
+const log: Log = (level, message) => Logger[level](message, 'Peercache');
+
+// Vendure gives a plugin its options through the class, so they exist once in a process.
+let options: PeercacheOptions = {};
+
+// The running clients by their shop's ConfigService. A server and a worker may share a process.
+const clients = new Map<ConfigService, Client>();
+
+function configure(config: RuntimeVendureConfig): RuntimeVendureConfig {
+    const client = new Client(readSettings(options, process.env), log);
+    let configService: ConfigService;
+    const start = async (injector: Injector): Promise<void> => {
+        const source = injector.get(TransactionalConnection).rawConnection;
+        const { isWorker } = injector.get(ProcessContext);
+        await client.start({ table: instanceTable(source), database: databaseName(source), isWorker });
+        clearAfterCommit(source, () => client.sessions.clear());
+        configService = injector.get(ConfigService);
+        clients.set(configService, client);
+        if (!(configService.authOptions.sessionCacheStrategy instanceof PeercacheSessionCacheStrategy)) {
+            log('warn', 'a later plugin has replaced the session cache strategy');
+        }
+        if (!(configService.systemOptions.cacheStrategy instanceof PeercacheCacheStrategy)) {
+            log('warn', 'a later plugin has replaced the cache strategy');
+        }
+    };
+    const lifecycle = new Lifecycle(start, () => client.stop().finally(() => clients.delete(configService)));
+    config.authOptions.sessionCacheStrategy = new PeercacheSessionCacheStrategy(client.sessions, lifecycle);
+    config.systemOptions.cacheStrategy = new PeercacheCacheStrategy(client.cache, lifecycle);
+    return config;
+}
+
+/**
+ * Keeps the shop's sessions and its cache in the memory of all its instances.
+ *
+ * @example
+ * plugins: [PeercachePlugin.init({ secret: process.env.PEERCACHE_SECRET })]
+ */
+@VendurePlugin({ imports: [PluginCommonModule], configuration: configure, compatibility: '^3.8.0' })
+export class PeercachePlugin {
+    constructor(private readonly configService: ConfigService) {}
+
+    static init(given: PeercacheOptions = {}): typeof PeercachePlugin {
+        options = given;
+        return PeercachePlugin;
+    }
+
+    /** Returns the counters of the shop in this process, or undefined if none runs. */
+    static stats(): PeercacheStats | undefined {
+        const [client] = clients.values();
+        return client?.stats();
+    }
+
+    /** Nest calls this while the database is still open. */
+    async beforeApplicationShutdown(): Promise<void> {
+        await clients.get(this.configService)?.retire();
+    }
+}

@@ -1,0 +1,27 @@
+/** The counters of one strategy in this process. All but pendingRemovals only rise. */
+export interface StrategyStats {
+    hits: number;
+    /** Includes the failed gets. */
+    misses: number;
+    failedGets: number;
+    failedSets: number;
+    /** Sets that the cluster refused because it could not rule out a logout. Normal for 5 s after a clear. */
+    refusedSets: number;
+    /** Deletes, clears and invalidations whose first attempt was not confirmed. They are retried. */
+    failedRemovals: number;
+    /** Removals that are not confirmed yet. Other instances may still serve what they should remove. */
+    pendingRemovals: number;
+    /** How often too many removals were pending, and one clear replaced them. */
+    overflows: number;
+}
+
+export interface PeercacheStats {
+    sessions: StrategyStats;
+    cache: StrategyStats;
+    /** How often the node's process has ended by itself. */
+    nodeRestarts: number;
+    /** The nodes in the cluster. It is 0 while the node is down, and absent with `connect`. */
+    members?: number;
+    /** Instances that use the same database but another cluster. While there are any, every get misses. */
+    instancesApart: number;
+}

@@ -1,0 +1,145 @@
+import { findBinary } from './binary';
+import { Child } from './child';
+import type { Instances } from './instances';
+import { type Log, reason } from './log';
+import { nodeEnv, type Place } from './node-env';
+import type { Settings } from './options';
+import type { Target } from './pool';
+import { backoff, type Limits } from './time';
+
+const maxShift = 32;
+const maxPauseMs = 10_000;
+const stableMs = 30_000; // a node that has run for so long is restarted at once
+
+/** Supervisor keeps one node running, in the cluster of the shop's other instances. */
+export class Supervisor {
+    restarts = 0;
+
+    readonly #settings: Settings;
+    readonly #place: Place;
+    #child?: Child;
+    #serving = false;
+    #stopped = false;
+    #failures = 0;
+    #restartTimer?: NodeJS.Timeout;
+    #aloneTimer?: NodeJS.Timeout;
+
+    constructor(
+        settings: Settings,
+        shop: Pick<Place, 'isWorker' | 'database'>,
+        private readonly instances: Instances,
+        private readonly limits: Limits,
+        private readonly log: Log,
+        private readonly onTarget: (target?: Target) => void,
+    ) {
+        this.#settings = settings;
+        this.#place = { isWorker: shop.isWorker, database: shop.database, shift: 0, seeds: [] };
+    }
+
+    get members(): number {
+        return this.#serving ? (this.#child?.members ?? 0) : 0;
+    }
+
+    /** Returns when the node serves. */
+    async start(): Promise<void> {
+        await this.#launch();
+        if (this.#settings.join) {
+            this.#watchForLoneliness();
+        }
+    }
+
+    async stop(): Promise<void> {
+        this.#stopped = true;
+        clearTimeout(this.#restartTimer);
+        clearInterval(this.#aloneTimer);
+        await this.#child?.stop();
+    }
+
+    /**
+     * Each instance publishes its address before it reads the others. So of two that start at the same
+     * time, at least one finds the other. It starts its node again, to join before it serves.
+     */
+    async #launch(): Promise<void> {
+        const place = this.#place;
+        place.seeds = await this.instances.publish('');
+        for (let round = 1; ; round++) {
+            const child = await this.#spawn();
+            const { gossip, target } = await child.started;
+            const seeds = await this.instances.publish(gossip);
+            // The last round takes what it has. Instances notices if that was not enough.
+            if (seeds.every(seed => place.seeds.includes(seed)) || round === 5) {
+                this.#serve(child, target);
+                return;
+            }
+            await child.stop();
+            place.seeds = seeds;
+            place.keep = gossip;
+        }
+    }
+
+    /** Starts a process. If another instance on this host has its ports, it takes the next ones. */
+    async #spawn(): Promise<Child> {
+        const place = this.#place;
+        const binary = this.#settings.binary ?? findBinary();
+        for (;;) {
+            if (this.#stopped) {
+                throw new Error('the shop is ending');
+            }
+            const child = (this.#child = new Child(binary, nodeEnv(this.#settings, place, process.env), this.log));
+            try {
+                await child.started;
+                return child;
+            } catch (error) {
+                await child.stop();
+                const isTaken = /address already in use|only one usage of each socket/i.test(reason(error));
+                const isPublished = /[\d\]]:\d+(,\d+)?$/.test(this.#settings.advertise ?? ''); // those ports cannot move
+                if (isTaken && place.keep) {
+                    place.keep = undefined;
+                } else if (isTaken && !isPublished && place.shift < maxShift && (await this.instances.sharesHost())) {
+                    place.shift++;
+                    place.seeds = await this.instances.publish('');
+                } else {
+                    throw error;
+                }
+            }
+        }
+    }
+
+    #serve(child: Child, target: Target): void {
+        const since = performance.now();
+        this.#serving = true;
+        this.onTarget(target);
+        void child.ended.catch(reason).then(how => {
+            this.#serving = false;
+            this.onTarget(undefined);
+            if (!this.#stopped) {
+                this.restarts++;
+                this.#failures = performance.now() - since > stableMs ? 0 : this.#failures;
+                this.#restart(`the node has ended: ${how}`);
+            }
+        });
+    }
+
+    #restart(why: string): void {
+        const pause = backoff(this.#failures++, maxPauseMs);
+        this.log('error', `${why}. It starts again in ${pause} ms, and until then every get misses`);
+        this.#restartTimer = setTimeout(() => {
+            this.#launch().catch((error: unknown) => {
+                if (!this.#stopped) {
+                    this.#restart(`the node cannot start: ${reason(error)}`);
+                }
+            });
+        }, pause).unref();
+    }
+
+    /** Warns once each time that the node is alone at two looks in a row. Its start is the first. */
+    #watchForLoneliness(): void {
+        let looks = this.members === 1 ? 1 : 0;
+        this.#aloneTimer = setInterval(() => {
+            looks = this.members === 1 ? looks + 1 : 0;
+            if (looks === 2) {
+                this.log('warn', `the node is alone, although "join" is ${this.#settings.join}. If other nodes run, check the address and the ports`);
+            }
+        }, this.limits.aloneMs).unref();
+    }
+}
