@@ -1,0 +1,85 @@
+package redisfront
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// maxTags is the most tags of one PEERCACHE.INVALIDATE. Each is a message to all members.
+const maxTags = 1024
+
+func (c *conn) flushDB(args [][]byte) resp.Reply { return c.flush(args[1:], c.database()) }
+
+func (c *conn) flushAll(args [][]byte) resp.Reply {
+	var spaces []*keyspace.Space
+	for _, open := range c.databases {
+		spaces = append(spaces, open()...)
+	}
+	return c.flush(args[1:], spaces)
+}
+
+func isFlushMode(options [][]byte) bool {
+	return len(options) == 0 || len(options) == 1 && (hasOption(options, "sync") || hasOption(options, "async"))
+}
+
+// flush clears caches at the same time, so that their timeouts do not add up.
+func (c *conn) flush(options [][]byte, spaces []*keyspace.Space) resp.Reply {
+	if !isFlushMode(options) {
+		return errSyntax
+	}
+	errs := make([]error, len(spaces))
+	var all sync.WaitGroup
+	for i, s := range spaces {
+		all.Go(func() { errs[i] = s.Cache.Clear(c.runner.Context()) }) // ends with the node's RequestTimeout
+	}
+	all.Wait()
+	return c.done(cmp.Or(errs...))
+}
+
+// patternSpace returns the space of a pattern of the selected database.
+func (c *conn) patternSpace(match []byte) (*keyspace.Space, resp.Reply) {
+	i := slices.IndexFunc(c.patterns, func(p Pattern) bool { return p.DB == c.db && p.Match == string(match) })
+	if i < 0 {
+		return nil, errorf("ERR unknown pattern '%s' in database %d: see PEERCACHE.PATTERNS", quote(match), c.db)
+	}
+	return c.database().Find([]byte(c.patterns[i].prefix())), resp.Reply{}
+}
+
+func (c *conn) clearPattern(args [][]byte) resp.Reply {
+	s, problem := c.patternSpace(args[1])
+	if s == nil {
+		return problem
+	}
+	return c.done(s.Cache.Clear(c.runner.Context()))
+}
+
+func (c *conn) invalidate(args [][]byte) resp.Reply {
+	s, problem := c.patternSpace(args[1])
+	switch {
+	case s == nil:
+		return problem
+	case len(args[2:]) > maxTags:
+		return c.tooLarge("PEERCACHE.INVALIDATE may have 1024 tags")
+	case hasOption(args[2:], ""):
+		return resp.Error("ERR a tag is empty")
+	}
+	var tags []string
+	for _, tag := range args[2:] {
+		tags = append(tags, string(tag))
+	}
+	return c.done(s.Cache.InvalidateTags(c.runner.Context(), tags...))
+}
+
+func (c *conn) listPatterns([][]byte) resp.Reply {
+	var items []resp.Reply
+	for _, p := range c.patterns {
+		if p.DB == c.db {
+			items = append(items, text(p.text()))
+		}
+	}
+	return resp.Array(items...)
+}

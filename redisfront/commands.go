@@ -1,0 +1,135 @@
+package redisfront
+
+import (
+	"strings"
+
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// command is a row of the table of commands. It has add, run or refused.
+type command struct {
+	name  string
+	arity int // counts the name too; -N: at least N
+	flags flags
+	// add makes the command a part of the connection's batch.
+	add func(c *conn, args [][]byte)
+	// run returns the reply. In a pipeline, all commands before it have run.
+	run func(c *conn, args [][]byte) resp.Reply
+	// refused says what peercache does not serve.
+	refused string
+}
+
+type flags uint8
+
+const (
+	forGuests flags = 1 << iota // allowed before AUTH
+	unqueued                    // runs at once after MULTI
+	usesKeys                    // in a block, too, all commands before it have run
+	fromHTTP                    // closes the connection
+)
+
+// maxName is longer than the name of any command.
+const maxName = 32
+
+func commandTable() map[string]*command {
+	table := make(map[string]*command)
+	for _, name := range keyop.Names() {
+		c, _ := keyop.Lookup([]byte(name))
+		table[name] = &command{name: name, arity: c.Arity, add: oneKey(name)}
+	}
+	for why, names := range refusals() {
+		for name := range strings.FieldsSeq(names) {
+			if table[name] == nil {
+				table[name] = &command{name: name, arity: -1, refused: why}
+			}
+		}
+	}
+	for _, c := range ownCommands() {
+		table[c.name] = &c
+	}
+	return table
+}
+
+func ownCommands() []command {
+	return []command{
+		{name: "del", arity: -2, add: spread{1, sameCommand, keyspace.Removes, sum}.add},
+		{name: "unlink", arity: -2, add: spread{1, sameCommand, keyspace.Removes, sum}.add},
+		{name: "exists", arity: -2, add: spread{1, sameCommand, 0, sum}.add},
+		{name: "touch", arity: -2, add: spread{1, sameCommand, 0, sum}.add},
+		{name: "mget", arity: -2, add: spread{1, getString, 0, list}.add},
+		{name: "mset", arity: -3, add: spread{2, setString, 0, allOK}.add},
+		{name: "msetnx", arity: -3, add: (*conn).addMSetNX},
+		{name: "rename", arity: 3, flags: usesKeys, run: (*conn).rename},
+
+		{name: "scan", arity: -2, flags: usesKeys, run: (*conn).scan},
+		{name: "keys", arity: 2, flags: usesKeys, run: (*conn).keys},
+		{name: "dbsize", arity: 1, flags: usesKeys, run: (*conn).dbSize},
+		{name: "flushdb", arity: -1, flags: usesKeys, run: (*conn).flushDB},
+		{name: "flushall", arity: -1, flags: usesKeys, run: (*conn).flushAll},
+		{name: "peercache.clear", arity: 2, flags: usesKeys, run: (*conn).clearPattern},
+		{name: "peercache.invalidate", arity: -3, flags: usesKeys, run: (*conn).invalidate},
+		{name: "peercache.patterns", arity: 1, run: (*conn).listPatterns},
+
+		{name: "multi", arity: 1, flags: unqueued, run: (*conn).multi},
+		{name: "exec", arity: 1, flags: unqueued, run: (*conn).exec},
+		{name: "discard", arity: 1, flags: unqueued, run: (*conn).discard},
+		{name: "unwatch", arity: 1, run: func(*conn, [][]byte) resp.Reply { return replyOK }},
+
+		{name: "function", arity: -2, run: (*conn).function},
+
+		{name: "auth", arity: -2, flags: forGuests, run: (*conn).auth},
+		{name: "hello", arity: -1, flags: forGuests, run: (*conn).hello},
+		{name: "quit", arity: -1, flags: forGuests | unqueued, run: (*conn).goodbye},
+		{name: "reset", arity: 1, flags: forGuests | unqueued, run: (*conn).reset},
+		{name: "select", arity: 2, run: (*conn).selectDB},
+		{name: "client", arity: -2, run: (*conn).client},
+		{name: "ping", arity: -1, run: ping},
+		{name: "echo", arity: 2, run: ping},
+		{name: "time", arity: 1, run: clock},
+		{name: "info", arity: -1, run: (*conn).info},
+		{name: "config", arity: -2, run: (*conn).config},
+		{name: "command", arity: -1, run: (*conn).describe},
+
+		{name: "post", flags: fromHTTP},
+		{name: "host:", flags: fromHTTP},
+	}
+}
+
+// refusals lists the commands of Redis that are not served, by their reason.
+func refusals() map[string]string {
+	return map[string]string{
+		"lists": `blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem
+			lset ltrim rpop rpoplpush rpush rpushx`,
+		"sorted sets": `bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore
+			zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem
+			zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore
+			zunion zunionstore`,
+		"streams": "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim",
+		"pub/sub": "psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe",
+		"WATCH: a script on one key can check and set":                         "watch",
+		"functions: use EVAL":                                                  "fcall fcall_ro",
+		"Redis Cluster or Sentinel: connect to any node as to a single server": "asking cluster readonly readwrite sentinel",
+	}
+}
+
+// lookup finds a command by its name in any case.
+func (s *Server) lookup(name []byte) *command {
+	var lower [maxName]byte
+	if len(name) > maxName {
+		return nil
+	}
+	for i, c := range name {
+		if c >= 'A' && c <= 'Z' {
+			c += 'a' - 'A'
+		}
+		lower[i] = c
+	}
+	return s.commands[string(lower[:len(name)])]
+}
+
+func (c *command) accepts(args int) bool { return args == c.arity || c.arity < 0 && args >= -c.arity }
+
+// word returns an option or a subcommand in lower case.
+func word(arg []byte) string { return strings.ToLower(string(quote(arg))) }

@@ -1,0 +1,166 @@
+package redisfront
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"time"
+
+	"github.com/peercache/peercache/internal/crowd"
+	"github.com/peercache/peercache/redisfront/internal/budget"
+	"github.com/peercache/peercache/redisfront/internal/outbox"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// linger is how long a connection that we close drops its input. A close with unread input resets
+// the connection, and the client could lose its last replies.
+const linger = 250 * time.Millisecond
+
+// conn is a client's connection. Only its goroutine uses it. Others may close the socket, or end
+// its read.
+type conn struct {
+	*Server
+	socket net.Conn
+	outbox *outbox.Conn
+	stream net.Conn // the outbox, or TLS on top of it
+	in     resp.Reader
+	out    resp.Writer
+	memory budget.Account
+	place  *crowd.Place // until the client has authenticated
+
+	id    uint64
+	name  string
+	db    int
+	block *block    // after MULTI
+	p     *pipeline // nil while the connection waits for input
+	quit  bool
+
+	timed      bool // the socket has a read deadline
+	progressed bool // a command has ended since that was set
+}
+
+func (s *Server) newConn(socket net.Conn, encrypt bool) *conn {
+	c := &conn{Server: s, socket: socket}
+	c.memory.Pool = &s.buffers
+	c.outbox = outbox.New(socket, &c.memory, s.o.MaxCommand, s.o.ClientTimeout)
+	if c.stream = c.outbox; encrypt {
+		c.stream = tls.Server(c.outbox, s.o.TLS)
+	}
+	c.in = resp.Reader{Limit: s.o.MaxCommand, Guest: s.o.Password != "", Memory: &c.memory}
+	c.out.To = c.stream
+	return c
+}
+
+func (c *conn) serve() {
+	err := c.handshake()
+	for err == nil && !c.quit && c.setDeadline() {
+		if err = c.in.Fill(c.stream); err == nil {
+			err = c.answer()
+		}
+	}
+	c.close(err)
+}
+
+func (c *conn) handshake() error {
+	t, ok := c.stream.(*tls.Conn)
+	if !ok {
+		return nil
+	}
+	if c.timed = true; !c.readUntil(time.Now().Add(c.o.ClientTimeout)) {
+		return net.ErrClosed
+	}
+	err := t.Handshake()
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, os.ErrDeadlineExceeded) { // a health check sends nothing
+		c.count(causeProtocol)
+		c.log.Warn("redisfront: a TLS handshake has failed", "client", c.socket.RemoteAddr(), "err", err)
+	}
+	return err
+}
+
+// setDeadline limits the next read if the client owes something: a password, the rest of a command,
+// or the end of a large MULTI block. It returns false if the server shuts down.
+func (c *conn) setDeadline() bool {
+	owes := c.in.Guest || c.in.Partial() || c.block != nil && c.block.size > budget.Free
+	renew := !c.timed || c.progressed && !c.in.Guest
+	c.progressed = false
+	switch {
+	case owes && renew:
+		c.timed = true
+		return c.readUntil(time.Now().Add(c.o.ClientTimeout))
+	case !owes && c.timed:
+		c.timed = false
+		return c.readUntil(time.Time{})
+	}
+	return !c.closing.Load()
+}
+
+// readUntil may overwrite the deadline of Shutdown, so it looks for that afterwards.
+func (c *conn) readUntil(t time.Time) bool {
+	return c.socket.SetReadDeadline(t) == nil && !c.closing.Load()
+}
+
+// answer runs all whole commands of the input, and writes their replies.
+func (c *conn) answer() error {
+	c.p = c.pipelines.Get().(*pipeline)
+	c.p.batch.Memory = &c.memory
+	var commands uint64
+	for !c.quit {
+		args, err := c.in.Next()
+		if args == nil && err == nil {
+			break
+		}
+		commands++
+		if c.progressed = true; err != nil {
+			c.badInput(err)
+		} else {
+			c.dispatch(args)
+		}
+	}
+	c.counts.commands.Add(commands)
+	c.finish()
+	c.p.batch.Memory = nil
+	c.pipelines.Put(c.p)
+	c.p = nil
+	return c.out.Flush()
+}
+
+// badInput answers a command that was skipped, or input that ends the connection.
+func (c *conn) badInput(err error) {
+	switch {
+	case errors.Is(err, resp.ErrTooLarge):
+		c.refuse(c.tooLarge(fmt.Sprintf("a command may have %d bytes and %d arguments", c.o.MaxCommand, resp.MaxArgs)))
+	case errors.Is(err, resp.ErrNoMemory):
+		c.refuse(c.noMemory())
+	default:
+		c.count(causeProtocol)
+		c.log.Warn("redisfront: a client has sent something that is not the Redis protocol", "client", c.socket.RemoteAddr())
+		c.reply(resp.Error("ERR " + err.Error()))
+		c.quit = true
+	}
+}
+
+// close sends what is queued, and releases all that the connection holds. why is nil if the
+// server ends the connection.
+func (c *conn) close(why error) {
+	if errors.Is(why, resp.ErrNoMemory) {
+		c.count(causeMemory)
+	}
+	c.endBlock()
+	c.in.Close()
+	if t, ok := c.stream.(*tls.Conn); ok {
+		_ = t.CloseWrite() // it fails without a handshake
+	}
+	late := errors.Is(why, os.ErrDeadlineExceeded)
+	if unsent := c.outbox.Wait(); errors.Is(unsent, os.ErrDeadlineExceeded) || late && !c.closing.Load() {
+		c.count(causeTimeout)
+		c.log.Warn("redisfront: a client was too slow to authenticate, to send a command or to read", "client", c.socket.RemoteAddr(), "limit", c.o.ClientTimeout)
+	}
+	if half, ok := c.socket.(interface{ CloseWrite() error }); ok && (why == nil || late) && half.CloseWrite() == nil {
+		_ = c.socket.SetReadDeadline(time.Now().Add(linger))
+		_, _ = io.Copy(io.Discard, c.socket)
+	}
+	_ = c.socket.Close()
+}

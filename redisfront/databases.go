@@ -1,0 +1,42 @@
+package redisfront
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+)
+
+const databases = 16
+
+func databaseCache(db int) string { return "redis-" + strconv.Itoa(db) }
+
+// openDatabases opens the caches of the patterns. A database opens its own cache at its first use,
+// so that unused ones do not show in the node's metrics.
+func (s *Server) openDatabases() error {
+	var all [databases]keyspace.Database
+	for _, p := range s.patterns {
+		cache, err := cluster.NewCache(s.node, p.Cache, cluster.Options[[]byte]{TTL: p.TTL, KeepDeleted: p.KeepDeleted, Tags: p.Tags})
+		if err != nil {
+			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
+		}
+		all[p.DB] = append(all[p.DB], &keyspace.Space{Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0})
+	}
+	for db, d := range all {
+		slices.SortFunc(d, func(a, b *keyspace.Space) int {
+			return cmp.Or(cmp.Compare(len(b.Prefix), len(a.Prefix)), cmp.Compare(a.Prefix, b.Prefix))
+		})
+		s.databases[db] = sync.OnceValue(func() keyspace.Database {
+			if len(d) > 0 && d[len(d)-1].Prefix == "" { // the pattern "*"
+				return d
+			}
+			cache, _ := cluster.NewCache(s.node, databaseCache(db), cluster.Options[[]byte]{}) // the name and the options are valid
+			return append(d, &keyspace.Space{Cache: cache})
+		})
+	}
+	return nil
+}

@@ -1,0 +1,20 @@
+// Package redisfront serves the caches of a node to Redis clients, in RESP2 and RESP3, over TCP,
+// TLS or a Unix socket. A client may connect to any node, and sees the same keys there.
+//
+// Database N is the cache "redis-N". A [Pattern] puts the keys with one prefix into a cache of
+// their own, where Go code sees them too. docs/redis.md lists the commands, and all differences
+// from Redis.
+//
+// # Order
+//
+// Replies come in the order of their commands. Commands on the same key take effect in that order
+// too. Commands on different keys may take effect in any order if the client sent them without
+// waiting for a reply in between. Any command that has not exactly one key waits for all commands
+// before it, and those after it wait for it.
+//
+// # The way of a command
+//
+// server.go accepts a connection, and conn.go reads its commands. dispatch.go finds a command in the
+// table of commands.go. A command on keys becomes steps of a batch (keys.go), which
+// internal/keyspace runs when the input is used up. errors.go turns failures into replies.
+package redisfront

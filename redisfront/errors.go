@@ -1,0 +1,104 @@
+package redisfront
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// These replies never change.
+var (
+	replyOK     = resp.Status("OK")
+	replyQueued = resp.Status("QUEUED")
+	errSyntax   = resp.Error("ERR syntax error")
+	errInteger  = resp.Error("ERR value is not an integer or out of range")
+	errNoAuth   = resp.Error("NOAUTH Authentication required.")
+)
+
+func errorf(format string, args ...any) resp.Reply { return resp.Error(fmt.Sprintf(format, args...)) }
+
+func failed(r resp.Reply) bool { return r.Type == resp.TypeError }
+
+func text(s string) resp.Reply { return resp.Bulk([]byte(s)) }
+
+// maxQuoted is how many bytes of a command an error repeats to its client, as in Redis.
+const maxQuoted = 128
+
+func quote(arg []byte) []byte { return arg[:min(len(arg), maxQuoted)] }
+
+// failure counts an error of the cluster, and returns its reply. Clients repeat a command after
+// TRYAGAIN, so a write that may have taken effect gets ERR.
+func (s *Server) failure(err error) resp.Reply {
+	why := causeOther
+	switch {
+	case errors.Is(err, keyspace.ErrNoMemory):
+		return s.noMemory()
+	case errors.Is(err, cluster.ErrMaybeDeleted):
+		s.count(causeMaybeDeleted)
+		return resp.Error("TRYAGAIN maybe deleted: nothing was stored, because a recent deletion of the key cannot be ruled out")
+	case errors.Is(err, cluster.ErrDeleted):
+		s.count(causeDeleted)
+		return resp.Error("ERR deleted: nothing was stored, because the key was deleted within the keep-deleted time of its pattern")
+	case errors.Is(err, cluster.ErrTooLarge):
+		why = causeTooLarge
+	case errors.Is(err, cluster.ErrOverloaded):
+		why = causeOverloaded
+	case errors.As(err, new(*cluster.PartialError)):
+		why = causeUnconfirmed
+	case errors.Is(err, cluster.ErrUnavailable), errors.Is(err, cluster.ErrClosed), errors.Is(err, context.DeadlineExceeded):
+		why = causeUnavailable
+	}
+	s.count(why)
+	s.log.Warn("redisfront: a command has failed: "+causeNames[why], "err", err)
+	return resp.Error("ERR " + err.Error())
+}
+
+// done returns OK, or the reply for an error of the cluster.
+func (s *Server) done(err error) resp.Reply {
+	if err != nil {
+		return s.failure(err)
+	}
+	return replyOK
+}
+
+func (s *Server) tooLarge(limit string) resp.Reply {
+	s.count(causeTooLarge)
+	s.log.Warn("redisfront: a command has failed: too_large", "limit", limit)
+	return resp.Error("ERR too large: " + limit)
+}
+
+func (s *Server) noMemory() resp.Reply {
+	s.count(causeMemory)
+	s.log.Warn("redisfront: a command has failed: memory", "limit", s.o.MaxBuffers)
+	return errorf("OOM the buffers are full: all connections may hold %d bytes, and each one half of that", s.o.MaxBuffers)
+}
+
+// notServed refuses a command that Redis has.
+func (s *Server) notServed(name, why string) resp.Reply {
+	s.count(causeUnsupported)
+	s.log.Info("redisfront: a client has sent a command that is not served", "command", name)
+	return errorf("ERR unknown command '%s': peercache does not serve %s", name, why)
+}
+
+// unknown has the words of Redis. A mistyped command may be a secret, so it is not logged.
+func (s *Server) unknown(args [][]byte) resp.Reply {
+	s.count(causeUnsupported)
+	var first strings.Builder
+	for _, arg := range args[1:] {
+		if first.Len() >= maxQuoted {
+			break
+		}
+		fmt.Fprintf(&first, "'%s' ", arg[:min(len(arg), maxQuoted-first.Len())])
+	}
+	return errorf("ERR unknown command '%s', with args beginning with: %s", quote(args[0]), &first)
+}
+
+func (s *Server) unknownSubcommand(args [][]byte) resp.Reply {
+	s.count(causeUnsupported)
+	return errorf("ERR unknown subcommand '%s'. Try %s HELP.", quote(args[1]), strings.ToUpper(string(args[0])))
+}

@@ -1,0 +1,54 @@
+// Package budget limits the memory that all connections of a server hold together.
+package budget
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// Free is what each account may hold without the pool. So small commands work whatever other
+// connections do.
+const Free = 32 << 10
+
+// Pool is the memory of all connections.
+type Pool struct {
+	Limit int64
+	used  atomic.Int64
+}
+
+// Used returns the bytes that accounts hold beyond Free.
+func (p *Pool) Used() int64 { return p.used.Load() }
+
+// Account is the memory of one connection. It gets at most half of the pool.
+type Account struct {
+	Pool *Pool
+
+	mu   sync.Mutex // guards held
+	held int64
+}
+
+// Take reserves n bytes, and reports whether there was room.
+func (a *Account) Take(n int) bool { return a.add(int64(n), false) }
+
+// Force reserves n bytes that are in use already, even if there is no room.
+func (a *Account) Force(n int) { a.add(int64(n), true) }
+
+// Give returns n bytes.
+func (a *Account) Give(n int) {
+	if n != 0 {
+		a.add(-int64(n), true)
+	}
+}
+
+func (a *Account) add(n int64, force bool) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if more := max(a.held+n, Free) - max(a.held, Free); more != 0 {
+		if used := a.Pool.used.Add(more); !force && (used > a.Pool.Limit || a.held+n > a.Pool.Limit/2) {
+			a.Pool.used.Add(-more)
+			return false
+		}
+	}
+	a.held += n
+	return true
+}

@@ -1,0 +1,233 @@
+package keyspace
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/redisfront/internal/budget"
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// Width is how many keys of a batch are in flight at most.
+const Width = 128
+
+// patience is how long a batch starts further calls after one has found the cluster unavailable.
+// Otherwise the timeouts of its keys would add up.
+const patience = time.Second
+
+var errNotRun = fmt.Errorf("%w: the command was not run, because those before it have failed for %v", cluster.ErrUnavailable, patience)
+
+// ErrNoMemory says that a value was read, and that the connection has no room for it.
+var ErrNoMemory = errors.New("no memory for the reply")
+
+// Kind has what a batch must know of a command beyond its Op.
+type Kind uint8
+
+const (
+	// Removes is DEL. It leaves a tombstone even if the key has no value.
+	Removes Kind = 1 << iota
+	// Decides says that the client acts on the reply, as with a lock or a counter. If KeepDeleted
+	// refuses the write, the step fails.
+	Decides
+	// Slow shares no write with other commands of a pipeline.
+	Slow
+)
+
+// Step is a command on one key.
+type Step struct {
+	// Reply is the result, unless Err says that the cluster has failed.
+	Reply resp.Reply
+	Err   error
+	// Dropped says that KeepDeleted has refused the write for certain. Reply is as if the command
+	// had run just before the deletion.
+	Dropped bool
+
+	place
+	op     keyop.Op
+	kind   Kind
+	next   *Step        // of the same key
+	record keyop.Record // of the unit that begins here
+}
+
+type place struct {
+	space *Space
+	key   string // in the cache
+}
+
+// Batch is a list of steps that have arrived together. Steps of one key run in their order, and
+// different keys run at the same time. One goroutine uses it, and workers help during Run.
+type Batch struct {
+	Runner *Runner
+	Memory *budget.Account
+	Steps  []Step
+
+	ran     int // steps
+	atomic  bool
+	last    map[place]*Step
+	waiting []*Step // the first step of each key that needs a call of the cluster
+
+	taken   atomic.Int64 // of waiting
+	held    atomic.Int64 // bytes of replies in Memory
+	giveUp  atomic.Int64 // after Runner.start; 0: nothing has failed
+	helpers sync.WaitGroup
+}
+
+// Add appends a step. The Op's arguments must not change until Reset.
+func (b *Batch) Add(d Database, op keyop.Op, kind Kind) {
+	s := d.Find(op.Key)
+	b.Steps = append(b.Steps, Step{place: place{s, s.inner(op.Key)}, op: op, kind: kind})
+}
+
+// Run runs the steps that were added since the last Run. If atomic is true, all steps of a key
+// are one read or one write.
+func (b *Batch) Run(atomic bool) {
+	steps := b.Steps[b.ran:]
+	if len(steps) == 0 {
+		return
+	}
+	b.ran, b.atomic = len(b.Steps), atomic
+	alone := len(steps) == 1 || b.Runner.isAlone()
+	if len(steps) == 1 || alone && !atomic {
+		for i := range steps {
+			b.call(&steps[i], nil)
+		}
+		return
+	}
+	b.group(steps)
+	if !alone {
+		b.answerFromMemory()
+		for range min(len(b.waiting), Width) - 1 {
+			if b.helpers.Add(1); !b.Runner.help(b) {
+				b.helpers.Done()
+				break
+			}
+		}
+	}
+	b.work()
+	b.helpers.Wait()
+	b.taken.Store(0)
+	b.waiting = b.waiting[:0]
+}
+
+// group links the steps of each key.
+func (b *Batch) group(steps []Step) {
+	if b.last == nil {
+		b.last = make(map[place]*Step)
+	}
+	for i := range steps {
+		s := &steps[i]
+		if before := b.last[s.place]; before != nil {
+			before.next = s
+		} else {
+			b.waiting = append(b.waiting, s)
+		}
+		b.last[s.place] = s
+	}
+	clear(b.last)
+}
+
+// answerFromMemory runs the keys that are only read, and that this node has.
+func (b *Batch) answerFromMemory() {
+	rest := b.waiting[:0]
+	for _, first := range b.waiting {
+		if u := (unit{first, nil}); u.access() != keyop.Reads || u.get(b.Runner.ended) != nil {
+			rest = append(rest, first)
+		}
+	}
+	b.waiting = rest
+}
+
+// work runs keys until all are taken.
+func (b *Batch) work() {
+	for i := b.taken.Add(1) - 1; i < int64(len(b.waiting)); i = b.taken.Add(1) - 1 {
+		for first := b.waiting[i]; first != nil; {
+			end := b.endOfUnit(first)
+			b.call(first, end)
+			first = end
+		}
+	}
+}
+
+// endOfUnit returns the first step that cannot share a call with first. The commands of a
+// pipeline share one if no client can tell. With KeepDeleted one could, because a write may be refused.
+func (b *Batch) endOfUnit(first *Step) *Step {
+	if b.atomic {
+		return nil
+	}
+	shares := func(s *Step) bool {
+		return s.kind&(Removes|Slow) == 0 && (!s.space.KeepDeleted || s.op.Access < keyop.Overwrites)
+	}
+	end := first.next
+	for shares(first) && end != nil && shares(end) {
+		end = end.next
+	}
+	return end
+}
+
+// call runs the steps from first to before end in one call of the cache.
+func (b *Batch) call(first, end *Step) {
+	u, err := unit{first, end}, errNotRun
+	if at := b.giveUp.Load(); at == 0 || int64(time.Since(b.Runner.start)) < at {
+		err = u.run(b.Runner.ctx)
+	}
+	switch {
+	case err == nil:
+	case errors.Is(err, cluster.ErrTooLarge) && !b.atomic && first.next != end: // nothing was stored, and only one may be to blame
+		for s := first; s != end; s = s.next {
+			b.call(s, s.next)
+		}
+		return
+	case errors.Is(err, cluster.ErrUnavailable), errors.As(err, new(*cluster.PartialError)):
+		b.giveUp.CompareAndSwap(0, int64(time.Since(b.Runner.start)+patience))
+	case errors.Is(err, cluster.ErrDeleted) && !errors.Is(err, cluster.ErrMaybeDeleted) && !u.has(Decides):
+		first.Dropped, err = true, nil
+	}
+	for s := first; s != end; s = s.next {
+		if s.Err = err; err == nil {
+			b.hold(s)
+		}
+	}
+}
+
+// hold accounts for a step's reply. It is too late to refuse a write.
+func (b *Batch) hold(s *Step) {
+	if !b.Hold(s.Reply.Size(), s.op.Access >= keyop.Overwrites) {
+		s.Reply, s.Err = resp.Reply{}, ErrNoMemory
+	}
+}
+
+// Hold reserves memory for a reply until Reset. Without force it fails if there is no room.
+func (b *Batch) Hold(size int, force bool) bool {
+	const small = 512 // the number of steps bounds these
+	switch {
+	case size <= small:
+		return true
+	case force:
+		b.Memory.Force(size)
+	case !b.Memory.Take(size):
+		return false
+	}
+	b.held.Add(int64(size))
+	return true
+}
+
+// Truncate forgets the steps from n on. Those before them must have run.
+func (b *Batch) Truncate(n int) {
+	clear(b.Steps[n:])
+	b.Steps, b.ran = b.Steps[:n], n
+}
+
+// Reset empties the batch, and forgets its failures.
+func (b *Batch) Reset() {
+	b.Truncate(0)
+	b.Memory.Give(int(b.held.Swap(0)))
+	b.giveUp.Store(0)
+	if cap(b.Steps) > 16*Width {
+		b.Steps, b.last, b.waiting = nil, nil, nil
+	}
+}

@@ -1,0 +1,168 @@
+package keyspace
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+const (
+	// editTimeout bounds the retries of a write that depends on a read.
+	editTimeout = 5 * time.Second
+	// maxValue is the highest cluster.Config.MaxValue. A command does not build a longer value.
+	maxValue = 16 << 20
+)
+
+// unit is the steps of one key from first to before end. They share one call of the cache.
+type unit struct{ first, end *Step }
+
+func (u unit) access() (most keyop.Access) {
+	for s := u.first; s != u.end; s = s.next {
+		most = max(most, s.op.Access)
+	}
+	return most
+}
+
+func (u unit) has(kind Kind) bool {
+	for s := u.first; s != u.end; s = s.next {
+		if s.kind&kind != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// apply runs the steps on a record. The record escapes to the heap, so it is a part of the step.
+func (u unit) apply(r keyop.Record, now int64) *keyop.Record {
+	record := &u.first.record
+	*record = r
+	record.Limit = maxValue
+	for s := u.first; s != u.end; s = s.next {
+		s.Reply = s.op.Run(record, now)
+	}
+	return record
+}
+
+// run sets the replies of the steps, with the cheapest call that is enough.
+func (u unit) run(ctx context.Context) error {
+	switch access := u.access(); {
+	case len(u.first.key) > cluster.MaxKey: // it cannot have a value
+		if r := u.apply(keyop.Record{}, time.Now().UnixMilli()); r.Exists {
+			return fmt.Errorf("%w: a key of %d bytes is over the limit of %d", cluster.ErrTooLarge, len(u.first.key), cluster.MaxKey)
+		}
+		return nil
+	case access == keyop.Reads:
+		return u.get(ctx)
+	case access == keyop.ReadsExpiry:
+		return u.read(ctx)
+	case u.first.op.Access == keyop.Overwrites:
+		return u.overwrite(ctx)
+	case u.first.kind&Removes != 0 && u.first.next == u.end:
+		found, err := u.first.space.Cache.Remove(ctx, u.first.key)
+		u.apply(keyop.Record{Exists: found}, 0)
+		return err
+	}
+	return u.edit(ctx)
+}
+
+// isMiss reports whether the key has no value for certain. A node below its fence cannot know.
+func isMiss(err error) bool {
+	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
+}
+
+func (u unit) get(ctx context.Context) error {
+	value, err := u.first.space.Cache.Get(ctx, u.first.key)
+	if err != nil && !isMiss(err) {
+		return err
+	}
+	u.apply(keyop.Record{Exists: err == nil, Stored: value}, 0)
+	return nil
+}
+
+func (u unit) read(ctx context.Context) error {
+	item, err := u.first.space.Cache.Read(ctx, u.first.key)
+	if err != nil && !isMiss(err) {
+		return err
+	}
+	u.apply(recordOf(&cluster.Entry[[]byte]{Value: item.Value, Found: err == nil, Expires: item.Expires}))
+	return nil
+}
+
+// recordOf returns an entry as a record, and the time. An entry that was found has not expired yet.
+func recordOf(e *cluster.Entry[[]byte]) (r keyop.Record, now int64) {
+	now = time.Now().UnixMilli()
+	if r.Exists, r.Stored = e.Found, e.Value; e.Found && !e.Expires.IsZero() {
+		r.Expires = max(e.Expires.UnixMilli(), now+1)
+	}
+	return r, now
+}
+
+// timeToLive returns how long a record has to live. A time.Duration holds 292 years.
+func timeToLive(r *keyop.Record, now int64) time.Duration {
+	return time.Duration(min(max(r.Expires-now, 1), keyop.MaxTTL)) * time.Millisecond
+}
+
+func expiry(r *keyop.Record, now int64) (opts [1]cluster.SetOption) {
+	if r.Expires != 0 {
+		opts[0] = cluster.TTL(timeToLive(r, now))
+	}
+	return opts
+}
+
+// overwrite is a plain Set, because the first step does not look at the old value.
+func (u unit) overwrite(ctx context.Context) error {
+	now := time.Now().UnixMilli()
+	r, cache := u.apply(keyop.Record{}, now), u.first.space.Cache
+	switch {
+	case u.first.Reply.Type != resp.TypeError && r.Exists:
+		opts := expiry(r, now)
+		return cache.Set(ctx, u.first.key, r.Stored, opts[:]...)
+	case u.first.Reply.Type != resp.TypeError:
+		return cache.Delete(ctx, u.first.key)
+	case u.first.next != u.end: // the others need the old value after all
+		return u.edit(ctx)
+	}
+	return nil
+}
+
+// edit writes what the steps make of the present value.
+//
+// Edit would bring back a key that KeepDeleted protects. But a slow request may send HSET as well
+// as SET. So there a key is created by SetIf with the zero Version, which KeepDeleted refuses.
+func (u unit) edit(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, editTimeout)
+	defer cancel()
+	space, key := u.first.space, u.first.key
+	for {
+		var r *keyop.Record
+		var now int64
+		var creates bool
+		err := space.Cache.Edit(ctx, key, func(e *cluster.Entry[[]byte]) (bool, error) {
+			var old keyop.Record
+			old, now = recordOf(e)
+			r = u.apply(old, now)
+			if creates = space.KeepDeleted && r.Exists && !e.Found; creates {
+				return false, nil
+			}
+			e.Value, e.Found = r.Stored, r.Exists
+			if r.ExpiryChanged && r.Expires == 0 {
+				e.Expires = time.Time{}
+			} else if r.ExpiryChanged {
+				e.Expires = time.UnixMilli(now).Add(timeToLive(r, now))
+			}
+			return r.Changed || r.ExpiryChanged || space.KeepDeleted && u.has(Removes), nil
+		})
+		if err != nil || !creates {
+			return err
+		}
+		opts := expiry(r, now)
+		if err = space.Cache.SetIf(ctx, key, r.Stored, cluster.Version{}, opts[:]...); !errors.Is(err, cluster.ErrChanged) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package keyspace
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// workersPerProcessor is half of the calls that a cache lets wait. So pipelines alone do not overload it.
+const workersPerProcessor = 512
+
+// Runner runs the batches of all connections.
+type Runner struct {
+	node *cluster.Node
+	// ctx ends with Close. ended has ended already, so a read with it asks no other node.
+	ctx, ended context.Context
+	cancel     context.CancelFunc
+
+	work    chan *Batch // idle workers wait here
+	room    chan struct{}
+	workers sync.WaitGroup
+
+	alone      atomic.Bool
+	aloneUntil atomic.Int64 // in milliseconds since start
+	start      time.Time
+}
+
+// NewRunner returns a Runner without goroutines. It starts them when a batch needs them.
+func NewRunner(node *cluster.Node) *Runner {
+	r := &Runner{node: node, work: make(chan *Batch), start: time.Now()}
+	r.room = make(chan struct{}, workersPerProcessor*runtime.GOMAXPROCS(0))
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	var end context.CancelFunc
+	r.ended, end = context.WithCancel(context.Background())
+	end()
+	return r
+}
+
+// Context returns a context that ends with Cancel.
+func (r *Runner) Context() context.Context { return r.ctx }
+
+// Cancel ends all calls in flight, and the workers.
+func (r *Runner) Cancel() { r.cancel() }
+
+// Wait waits for the workers. Call it after Cancel, when no batch runs any more.
+func (r *Runner) Wait() { r.workers.Wait() }
+
+// help gives a batch one more worker, and reports whether there was one. Workers stay, because the
+// stack of a new goroutine has to grow for each call of the cache.
+func (r *Runner) help(b *Batch) bool {
+	select {
+	case r.work <- b:
+		return true
+	default:
+	}
+	select {
+	case r.room <- struct{}{}:
+	default:
+		return false
+	}
+	r.workers.Go(func() { // ends with Cancel
+		for {
+			b.work()
+			b.helpers.Done()
+			select {
+			case b = <-r.work:
+			case <-r.ctx.Done():
+				return
+			}
+		}
+	})
+	return true
+}
+
+// isAlone reports whether the node had no other member a moment ago. Then no call waits for the
+// network, and workers would only cost time.
+func (r *Runner) isAlone() bool {
+	const checkEvery = 100
+	if now, until := time.Since(r.start).Milliseconds(), r.aloneUntil.Load(); now >= until && r.aloneUntil.CompareAndSwap(until, now+checkEvery) {
+		r.alone.Store(len(r.node.Ring()) == 1)
+	}
+	return r.alone.Load()
+}

@@ -1,0 +1,57 @@
+package keyspace
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/peercache/peercache/redisfront/internal/glob"
+)
+
+// A cursor has the index of a space above a cursor of its cache. So it is below 2^53, and a
+// client may keep it in a float64.
+const cacheCursorBits = 48
+
+// ErrCursor says that Scan has not returned this cursor.
+var ErrCursor = errors.New("invalid cursor")
+
+// Scan looks at about count keys, and returns those that match. A nil pattern matches all. The
+// first cursor is 0, and the last page returns 0.
+func (d Database) Scan(ctx context.Context, cursor uint64, pattern []byte, count int) (keys [][]byte, next uint64, err error) {
+	index, at := cursor>>cacheCursorBits, cursor%(1<<cacheCursorBits)
+	if index >= uint64(len(d)) {
+		return nil, 0, ErrCursor
+	}
+	prefix := glob.Prefix(pattern)
+	for ; index < uint64(len(d)); index, at = index+1, 0 {
+		s := d[index]
+		if !d.mayHave(s, prefix) {
+			continue
+		}
+		if count <= 0 {
+			return keys, index << cacheCursorBits, nil
+		}
+		page, next, err := s.Cache.KeysPage(ctx, at, count)
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, inner := range page {
+			if err := ctx.Err(); err != nil {
+				return nil, 0, err
+			}
+			// Go code may have stored a key that no client can name, because a longer prefix hides it.
+			if key := s.outer(inner); d.Find(key) == s && (pattern == nil || glob.Match(pattern, key)) {
+				keys = append(keys, key)
+			}
+		}
+		if count -= len(page); next != 0 {
+			return keys, index<<cacheCursorBits | next, nil
+		}
+	}
+	return keys, 0, nil
+}
+
+// mayHave reports whether a space can have keys that begin with the prefix.
+func (d Database) mayHave(s *Space, prefix []byte) bool {
+	return s == d.Find(prefix) || len(s.Prefix) > len(prefix) && bytes.HasPrefix([]byte(s.Prefix), prefix)
+}

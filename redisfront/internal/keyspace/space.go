@@ -1,0 +1,52 @@
+// Package keyspace runs Redis commands on the caches of a node.
+//
+// space.go finds the cache of a key. batch.go groups commands by key, and runs the groups at the
+// same time. run.go turns the commands of one key into one call of the cache. scan.go lists keys.
+package keyspace
+
+import (
+	"strings"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// MaxSpaces is the most caches of one database. A cursor of Scan has five bits for them.
+const MaxSpaces = 32
+
+// Space is a cache that has the keys with one prefix.
+type Space struct {
+	Prefix      string // the cache's keys do not have it
+	Cache       *cluster.Cache[[]byte]
+	KeepDeleted bool
+}
+
+// Database has its spaces in an order that is the same on all nodes, longer prefixes first. The
+// last prefix is empty.
+type Database []*Space
+
+// Find returns the space with the longest prefix that a key has.
+func (d Database) Find(key []byte) *Space {
+	for _, s := range d[:len(d)-1] {
+		if len(key) >= len(s.Prefix) && string(key[:len(s.Prefix)]) == s.Prefix {
+			return s
+		}
+	}
+	return d[len(d)-1]
+}
+
+// escape stands for the empty key, which a cache refuses. A key that begins with it gets it twice.
+const escape = "\x00redis\x00"
+
+// inner returns the key under which the cache has a client's key.
+func (s *Space) inner(key []byte) string {
+	k := string(key[len(s.Prefix):])
+	if k == "" || strings.HasPrefix(k, escape) {
+		return escape + k
+	}
+	return k
+}
+
+// outer is the inverse of inner.
+func (s *Space) outer(key string) []byte {
+	return append([]byte(s.Prefix), strings.TrimPrefix(key, escape)...)
+}

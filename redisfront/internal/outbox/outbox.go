@@ -1,0 +1,130 @@
+// Package outbox queues what a client does not read yet.
+//
+// Some clients write a whole pipeline before they read the first reply. A server that waited in
+// a write would stop reading, and both would wait for ever.
+package outbox
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/redisfront/internal/budget"
+)
+
+const (
+	maxChunk  = 64 << 10
+	chunkCost = 64 // beside its bytes
+)
+
+// Conn is a connection whose Write waits only if the queue is full. One goroutine at a time may
+// call Write.
+type Conn struct {
+	net.Conn
+	direct  direct
+	memory  *budget.Account
+	limit   int
+	timeout time.Duration
+
+	mu      sync.Mutex // guards all below
+	changed sync.Cond
+	queue   [][]byte // drain runs while this is not empty
+	queued  int      // its cost in bytes
+	grown   bool     // since drain began its write
+	err     error    // that ended drain
+}
+
+// New returns a connection that queues up to limit bytes. It closes c if the client neither reads
+// nor asks for more within the timeout.
+func New(c net.Conn, memory *budget.Account, limit int, timeout time.Duration) *Conn {
+	o := &Conn{Conn: c, memory: memory, limit: limit, timeout: timeout}
+	o.changed.L = &o.mu
+	o.direct.open(c)
+	return o
+}
+
+// Write writes what the socket takes at once, and queues the rest.
+func (o *Conn) Write(p []byte) (n int, err error) {
+	o.mu.Lock()
+	idle := len(o.queue) == 0 && o.err == nil
+	o.mu.Unlock()
+	if idle {
+		n = o.direct.write(p)
+	}
+	for n < len(p) && err == nil {
+		chunk := p[n:min(len(p), n+maxChunk)]
+		if err = o.enqueue(chunk); err == nil {
+			n += len(chunk)
+		}
+	}
+	return n, err
+}
+
+func (o *Conn) enqueue(chunk []byte) error {
+	cost := len(chunk) + chunkCost
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for {
+		switch {
+		case o.err != nil:
+			return o.err
+		case len(o.queue) == 0:
+			o.memory.Force(cost)
+			go o.drain() // ends when the queue is empty, or a write fails
+		case o.queued+cost > o.limit || !o.memory.Take(cost):
+			o.changed.Wait()
+			continue
+		}
+		o.queue, o.queued, o.grown = append(o.queue, bytes.Clone(chunk)), o.queued+cost, true
+		return nil
+	}
+}
+
+func (o *Conn) drain() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for len(o.queue) > 0 {
+		chunk := o.queue[0]
+		if o.err == nil {
+			o.err = o.send(chunk)
+		}
+		o.queue[0], o.queue = nil, o.queue[1:]
+		o.queued -= len(chunk) + chunkCost
+		o.memory.Give(len(chunk) + chunkCost)
+		o.changed.Broadcast()
+	}
+	if o.queue = nil; o.err != nil {
+		_ = o.Close() // wakes the reader
+	}
+}
+
+// send writes a chunk. The caller holds mu, and send releases it meanwhile.
+func (o *Conn) send(chunk []byte) error {
+	for {
+		o.grown = false
+		o.mu.Unlock()
+		_ = o.Conn.SetWriteDeadline(time.Now().Add(o.timeout)) // if the connection is closed, Write says so
+		n, err := o.Conn.Write(chunk)
+		_ = o.Conn.SetWriteDeadline(time.Time{})
+		o.mu.Lock()
+		if chunk = chunk[n:]; !errors.Is(err, os.ErrDeadlineExceeded) || !o.grown {
+			return err
+		}
+	}
+}
+
+// Wait waits until the queue is empty. It returns an error if not all was written.
+func (o *Conn) Wait() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for len(o.queue) > 0 {
+		o.changed.Wait()
+	}
+	return o.err
+}
+
+// SetWriteDeadline does nothing. The deadline that TLS sets when it closes would cut off the queue.
+func (o *Conn) SetWriteDeadline(time.Time) error { return nil }

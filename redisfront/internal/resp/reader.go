@@ -1,0 +1,302 @@
+package resp
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"math"
+
+	"github.com/peercache/peercache/redisfront/internal/budget"
+)
+
+// The limits of the protocol. A client that exceeds one gets a ProtocolError.
+const (
+	MaxBulk = 512 << 20 // the announced length of an argument, as in Redis
+	MaxLine = 64 << 10  // an inline command, as in Redis
+
+	guestArgs = 10
+	guestBulk = 16 << 10
+)
+
+// MaxArgs is the most arguments of a command. One with more is skipped.
+const MaxArgs = 1 << 20
+
+const (
+	firstBuffer = 512      // all that an idle connection needs
+	keptBuffer  = 16 << 10 // a longer buffer serves only one command
+	keptArgs    = 256
+	argSize     = 24 // of a slice
+	maxHeader   = 32
+)
+
+// These errors say that a command was skipped. The next one can be read.
+var (
+	ErrTooLarge = errors.New("resp: the command is too large")
+	ErrNoMemory = errors.New("resp: no memory for the command")
+)
+
+// ProtocolError says that the input cannot be read any further. It has the words of Redis.
+type ProtocolError string
+
+func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
+
+// Reader cuts a stream into commands. It takes memory only for bytes that have arrived, and
+// copies no argument.
+type Reader struct {
+	Limit  int  // the bytes of one command
+	Guest  bool // the client has not authenticated, and may send only short commands
+	Memory *budget.Account
+
+	buf        []byte
+	start, end int      // of the bytes that Next has not returned
+	args       [][]byte // of all commands since Fill
+	argsHeld   int      // what Memory has reserved for args
+
+	// These describe a command that has arrived in part.
+	left    int   // arguments whose header is not checked yet, or whose bytes are not all here
+	scanned int   // bytes from start that are checked
+	need    int   // bytes from start that it has at least
+	skipped error // why it is skipped, or nil
+	discard int   // bytes to drop before its next header
+}
+
+// Partial reports whether a part of a command has arrived. Call it after Next has returned nothing.
+func (r *Reader) Partial() bool { return r.start < r.end || r.skipped != nil }
+
+// Next returns the next command, or nil and no error if it needs Fill first. The arguments are
+// valid until Fill.
+func (r *Reader) Next() (args [][]byte, err error) {
+	for {
+		start := r.start
+		switch {
+		case r.skipped != nil:
+			return nil, r.skip()
+		case r.start == r.end:
+			return nil, nil
+		case r.buf[r.start] == '*':
+			args, err = r.array()
+		default:
+			args, err = r.inline()
+		}
+		if len(args) > 0 || err != nil {
+			return args, err
+		}
+		if r.start == start && r.skipped == nil {
+			return nil, nil
+		}
+	}
+}
+
+// array reads an array of bulk strings. If that arrives in parts, it checks each part once, and
+// collects the arguments at the end.
+func (r *Reader) array() ([][]byte, error) {
+	b, resumed := r.buf[r.start:r.end], r.left > 0
+	if !resumed {
+		if more, err := r.begin(b); !more {
+			return nil, err
+		}
+	}
+	first := len(r.args)
+	for ; r.left > 0; r.left-- {
+		length, header, err := r.bulkHeader(b[r.scanned:])
+		from := r.scanned + header
+		if r.need = from + length + 2; header == 0 || r.need > min(len(b), r.Limit) {
+			if r.args = r.args[:first]; header > 0 && r.need > r.Limit {
+				r.beginSkip(ErrTooLarge)
+			}
+			return nil, err
+		}
+		if b[r.need-2] != '\r' || b[r.need-1] != '\n' {
+			return nil, ProtocolError("a bulk string is longer than announced")
+		}
+		if r.scanned = r.need; !resumed {
+			r.args = append(r.args, b[from:from+length:from+length])
+		}
+	}
+	if resumed && r.reserveArgs(b) {
+		return r.array()
+	}
+	r.start, r.scanned, r.need = r.start+r.scanned, 0, 0
+	if resumed {
+		return nil, ErrNoMemory
+	}
+	return r.args[first:len(r.args):len(r.args)], nil
+}
+
+// begin reads the header of an array, and reports whether its arguments are to be collected.
+func (r *Reader) begin(b []byte) (bool, error) {
+	count, header, ok := number(b)
+	switch {
+	case !ok || count > math.MaxInt32:
+		return false, ProtocolError("invalid multibulk length")
+	case header == 0:
+		return false, nil
+	case count <= 0:
+		r.start += header
+		return false, nil
+	case r.Guest && count > guestArgs:
+		return false, ProtocolError("unauthenticated multibulk length")
+	}
+	if r.left, r.scanned = int(count), header; count > MaxArgs {
+		r.beginSkip(ErrTooLarge)
+	}
+	return r.skipped == nil, nil
+}
+
+// reserveArgs makes room for the arguments of the whole array b.
+func (r *Reader) reserveArgs(b []byte) bool {
+	count, _, _ := number(b)
+	if count > keptArgs {
+		if !r.Memory.Take(int(count) * argSize) {
+			return false
+		}
+		r.argsHeld += int(count) * argSize
+		r.args = make([][]byte, 0, count)
+	}
+	return true
+}
+
+// bulkHeader reads the line before an argument. header is 0 if that is not whole.
+func (r *Reader) bulkHeader(b []byte) (length, header int, err error) {
+	if len(b) == 0 {
+		return 0, 0, nil
+	}
+	if b[0] != '$' {
+		return 0, 0, ProtocolError("expected '$', got '" + string(b[:1]) + "'")
+	}
+	n, header, ok := number(b)
+	switch {
+	case !ok || n < 0 || n > MaxBulk:
+		return 0, 0, ProtocolError("invalid bulk length")
+	case r.Guest && n > guestBulk:
+		return 0, 0, ProtocolError("unauthenticated bulk length")
+	}
+	return int(n), header, nil
+}
+
+// number reads a line such as "$12\r\n". size is 0 if the line is not whole.
+func number(b []byte) (n int64, size int, ok bool) {
+	sign, first := int64(1), 1
+	if len(b) > 1 && b[1] == '-' {
+		sign, first = -1, 2
+	}
+	for i := first; i < len(b); i++ {
+		switch c := b[i]; {
+		case c >= '0' && c <= '9' && i <= 18 && (i == first || n > 0):
+			n = 10*n + int64(c-'0')
+		case c != '\r' || i == first:
+			return 0, 0, false
+		case i+1 == len(b):
+			return 0, 0, true
+		default:
+			return sign * n, i + 2, b[i+1] == '\n'
+		}
+	}
+	return 0, 0, true
+}
+
+// beginSkip drops what is checked of the present array, and makes Next drop the rest.
+func (r *Reader) beginSkip(why error) {
+	r.start, r.scanned, r.need, r.skipped = r.start+r.scanned, 0, 0, why
+}
+
+// skip drops the bytes of a command as they arrive. At its end it returns the reason.
+func (r *Reader) skip() error {
+	for {
+		n := min(r.discard, r.end-r.start)
+		if r.start, r.discard = r.start+n, r.discard-n; r.discard > 0 {
+			return nil
+		}
+		if r.left == 0 {
+			why := r.skipped
+			r.skipped = nil
+			return why
+		}
+		length, header, err := r.bulkHeader(r.buf[r.start:r.end])
+		if header == 0 {
+			return err
+		}
+		r.discard, r.left = header+length+2, r.left-1
+	}
+}
+
+// Fill reads once. Call it after Next has returned nothing.
+func (r *Reader) Fill(from io.Reader) error {
+	r.releaseArgs()
+	rest, size := r.end-r.start, len(r.buf)
+	switch {
+	case size == 0:
+		size = firstBuffer
+	case size > keptBuffer && max(rest, r.need) < keptBuffer && r.skipped == nil:
+		size = keptBuffer
+	case r.end == size && size < keptBuffer:
+		size = min(4*size, keptBuffer)
+	case rest == size:
+		size = min(4*size, max(2*size, r.need+firstBuffer), max(r.Limit, MaxLine)+maxHeader)
+	}
+	if !r.resize(size) {
+		if r.left == 0 {
+			return ErrNoMemory // an inline command cannot be skipped
+		}
+		r.beginSkip(ErrNoMemory)
+		return nil
+	}
+	n, err := from.Read(r.buf[r.end:])
+	if r.end += n; n > 0 {
+		return nil
+	}
+	return err
+}
+
+// resize moves the unread bytes to the front of a buffer of that size.
+func (r *Reader) resize(size int) bool {
+	to := r.buf
+	switch more := size - len(r.buf); {
+	case more == 0 && r.start == 0:
+		return true
+	case more == 0:
+	case size <= keptBuffer:
+		r.Memory.Force(more)
+		to = make([]byte, size)
+	case r.Memory.Take(more):
+		to = make([]byte, size)
+	default:
+		return false
+	}
+	r.buf, r.start, r.end = to, 0, copy(to, r.buf[r.start:r.end])
+	return true
+}
+
+func (r *Reader) releaseArgs() {
+	r.Memory.Give(r.argsHeld)
+	if r.argsHeld = 0; cap(r.args) > keptArgs {
+		r.args = nil
+	}
+	if len(r.buf) > keptBuffer { // they would keep that buffer alive
+		clear(r.args[:cap(r.args)])
+	}
+	r.args = r.args[:0]
+}
+
+// Close returns the reader's memory to its account.
+func (r *Reader) Close() {
+	r.Memory.Give(len(r.buf) + r.argsHeld)
+	*r = Reader{}
+}
+
+// inline reads a command that is one line of words, as telnet sends it.
+func (r *Reader) inline() ([][]byte, error) {
+	b := r.buf[r.start:min(r.end, r.start+MaxLine)]
+	fresh, _, whole := bytes.Cut(b[r.scanned:], []byte("\n"))
+	switch r.scanned += len(fresh); {
+	case bytes.IndexByte(fresh, 0) >= 0:
+		return nil, ProtocolError("a zero byte in an inline request")
+	case r.scanned == MaxLine:
+		return nil, ProtocolError("too big inline request")
+	case !whole:
+		return nil, nil
+	}
+	line := b[:r.scanned]
+	r.start, r.scanned = r.start+len(line)+1, 0
+	return words(line)
+}

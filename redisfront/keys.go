@@ -1,0 +1,111 @@
+package redisfront
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// keysAtATime is how many keys of one command are steps at once. A step takes far more memory
+// than its key.
+const keysAtATime = 1024
+
+// spread is a command that does the same to each of its keys.
+type spread struct {
+	stride int // arguments for each key
+	op     func(name []byte, args [][]byte) keyop.Op
+	kind   keyspace.Kind
+	join   joiner
+}
+
+// joiner adds the replies of steps to the reply so far, which is null at first.
+type joiner func(total resp.Reply, steps []keyspace.Step) resp.Reply
+
+func (s spread) add(c *conn, args [][]byte) {
+	name, args := args[0], args[1:]
+	switch {
+	case len(args)%s.stride != 0:
+		c.reply(keyop.WrongArity(word(name)))
+	case len(args) == s.stride || c.p.inBlock:
+		from := s.addSteps(c, name, args)
+		c.p.slots = append(c.p.slots, slot{from: from, to: len(c.p.batch.Steps), join: s.join})
+	default:
+		c.barrier()
+		c.reply(s.run(c, name, args))
+	}
+}
+
+// addSteps returns the index of the first step.
+func (s spread) addSteps(c *conn, name []byte, args [][]byte) int {
+	from, d := len(c.p.batch.Steps), c.database()
+	for one := range slices.Chunk(args, s.stride) {
+		c.p.batch.Add(d, s.op(name, one), s.kind)
+	}
+	return from
+}
+
+// run runs the command now, after a barrier. It stops at the first part that has failed.
+func (s spread) run(c *conn, name []byte, args [][]byte) (total resp.Reply) {
+	b, size := &c.p.batch, 0
+	for part := range slices.Chunk(args, keysAtATime*s.stride) {
+		from, items := s.addSteps(c, name, part), len(total.Items)
+		b.Run(false)
+		problem := c.check(b.Steps[from:])
+		total = s.join(total, b.Steps[from:])
+		b.Truncate(from)
+		added := resp.Array(total.Items[items:]...)
+		switch size += added.Size(); {
+		case failed(problem):
+			return problem
+		case size > c.o.MaxCommand:
+			return c.replyTooLarge()
+		case len(part) < len(args) && !b.Hold(added.Size(), false):
+			return c.noMemory()
+		}
+	}
+	return total
+}
+
+func (s *Server) replyTooLarge() resp.Reply {
+	return s.tooLarge(fmt.Sprintf("a reply may have %d bytes", s.o.MaxCommand))
+}
+
+// opOf returns the Op of a command that cannot be wrong.
+func opOf(args ...[]byte) keyop.Op {
+	op, _ := keyop.Parse(args)
+	return op
+}
+
+func sameCommand(name []byte, args [][]byte) keyop.Op { return opOf(name, args[0]) }
+
+func setString(_ []byte, args [][]byte) keyop.Op { return opOf([]byte("set"), args[0], args[1]) }
+
+// getString is GET, but a value of another type is null.
+func getString(_ []byte, args [][]byte) keyop.Op {
+	return keyop.Op{Key: args[0], Run: func(r *keyop.Record, _ int64) resp.Reply {
+		if value, ok := keyop.AsString(r.Stored); ok && r.Exists {
+			return resp.Bulk(value)
+		}
+		return resp.Reply{}
+	}}
+}
+
+func sum(total resp.Reply, steps []keyspace.Step) resp.Reply {
+	for i := range steps {
+		total.Int += steps[i].Reply.Int
+	}
+	return resp.Int(total.Int)
+}
+
+func list(total resp.Reply, steps []keyspace.Step) resp.Reply {
+	items := slices.Grow(total.Items, len(steps))
+	for i := range steps {
+		items = append(items, steps[i].Reply)
+	}
+	return resp.Array(items...)
+}
+
+func allOK(resp.Reply, []keyspace.Step) resp.Reply { return replyOK }

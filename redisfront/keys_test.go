@@ -1,0 +1,175 @@
+package redisfront
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+func TestCommandsOnOneKey(t *testing.T) {
+	everyWay(t, Options{}, `
+		GET k            => nil
+		sEt k v EX 99999 => +OK
+		GET k            => v
+		SET k w NX       => nil
+		SET k 1 KEEPTTL  => +OK
+		INCR k           => :2
+		TTL k            => :99…
+		PERSIST k        => :1
+		TTL k            => :-1
+		HSET k f v       => -WRONGTYPE …
+		DEL k            => :1
+		DEL k            => :0
+		HSET k f v       => :1
+		HGETALL k        => [f v]
+		EXPIRE k -1      => :1
+		EXISTS k         => :0
+		SET k v          => +OK
+		SET k v EXAT 1   => +OK
+		GET k            => nil
+		SET k v EX 0     => -ERR invalid expire time in 'set' command
+		SET k v EX -1    => -ERR invalid expire time in 'set' command
+		SET k v EX x     => -ERR value is not an integer or out of range
+		SET k v LATER    => -ERR syntax error
+		SET k            => -ERR wrong number of arguments for 'set' command
+		SET k v EX 9223372036854775807  => -ERR invalid expire time in 'set' command
+		SET k v PX 9000000000000000000  => +OK
+		GET k            => v`)
+}
+
+func TestCommandsOnSeveralKeys(t *testing.T) {
+	everyWay(t, Options{}, `
+		MSET a 1 b 2 a 3   => +OK
+		HSET h f v         => :1
+		MGET a b h none a  => [3 2 nil nil 3]
+		MGET a             => [3]
+		EXISTS a a h none  => :3
+		MSET a 1 b         => -ERR wrong number of arguments for 'mset' command
+		MSETNX c 1 a 1     => :0
+		MSETNX c 1 d 1 c 2 => :1
+		MSETNX c 3         => :0
+		MSETNX c 3 d       => -ERR wrong number of arguments for 'msetnx' command
+		MGET c d           => [2 1]
+		DEL a a b none     => :2
+		UNLINK c d         => :2
+		EXPIRE h 99999     => :1
+		SET g old          => +OK
+		RENAME h g         => +OK
+		RENAME g g         => +OK
+		RENAME h g         => -ERR no such key
+		RENAME h h         => -ERR no such key
+		HGET g f           => v
+		TTL g              => :99…
+		DBSIZE             => :1`)
+}
+
+func TestMoreKeysThanOnePart(t *testing.T) {
+	a, b := startTwo(t, Options{})
+	var pairs, keys, values []string
+	for i := range 2*keysAtATime + 1 {
+		keys, values = append(keys, fmt.Sprint("k", i)), append(values, fmt.Sprint(i))
+		pairs = append(pairs, keys[i], values[i])
+	}
+	a.expect("MSET", a.do(append([]string{"MSET"}, pairs...)...), "+OK")
+	b.expect("MGET", b.do(append([]string{"MGET"}, keys...)...), fmt.Sprint(values))
+	b.expect("DEL", b.do(append([]string{"DEL"}, keys...)...), fmt.Sprint(":", len(keys)))
+	a.talk(`DBSIZE => :0`)
+}
+
+func TestBinaryAndEmptyKeysAndValues(t *testing.T) {
+	a, b := startTwo(t, patterns(t, "p:*=p"))
+	keys := []string{"", "\x00", "\x00redis\x00", "\x00redis\x00\x00redis\x00", "a\r\nb", "\xff\xfe", "p:", "p:\x00redis\x00"}
+	for _, key := range keys {
+		a.expect(key, a.do("SET", key, key), "+OK")
+	}
+	for _, key := range keys {
+		b.expect(key, b.do("GET", key), key)
+		b.expect("KEYS "+key, b.do("KEYS", key), "["+key+"]")
+	}
+	b.talk(`DBSIZE => :8`)
+}
+
+func TestKeyAndValueOverTheCachesLimit(t *testing.T) {
+	f := serve(t, startNodes(t, 2, func(c *cluster.Config) { c.MaxValue = 2000 })[0], Options{})
+	c, key, value := f.dial(), strings.Repeat("k", cluster.MaxKey+1), strings.Repeat("v", 2001)
+	c.pipe(`
+		SET ` + key + ` v   => -ERR …over the limit of 4096
+		GET ` + key + `     => nil
+		DEL ` + key + `     => :0
+		SET k old           => +OK
+		SET k ` + value + ` => -ERR …over the limit of 2000
+		GET k               => old`)
+	f.expectErrors("too_large", 2)
+}
+
+func TestStoredBytesOutliveTheReadBuffer(t *testing.T) {
+	c := startOne(t, Options{}).dial()
+	for _, write := range []string{"SET %s %s", "MSET %s %s", "SETNX %s %s", "GETSET %s %s"} {
+		c.do("FLUSHDB")
+		c.do(strings.Fields(fmt.Sprintf(write, "aaaa", "1111"))...)
+		c.do(strings.Fields(fmt.Sprintf(write, "bbbb", "2222"))...)
+		c.talk(`MGET aaaa bbbb => [1111 2222]`)
+	}
+}
+
+// together runs f for two clients of different nodes at once, and returns both replies.
+func together(a, b *client, f func(c *client, i int) string) (replies [2]string) {
+	var both sync.WaitGroup
+	for i, c := range []*client{a, b} {
+		both.Go(func() { replies[i] = f(c, i) })
+	}
+	both.Wait()
+	return replies
+}
+
+func TestOneOfTwoMSetNXWins(t *testing.T) {
+	a, b := startTwo(t, Options{})
+	for round := range 30 {
+		own, shared := [2]string{fmt.Sprint("a", round), fmt.Sprint("b", round)}, fmt.Sprint("z", round)
+		replies := together(a, b, func(c *client, i int) string { return c.do("MSETNX", shared, fmt.Sprint(i), own[i], "v") })
+		want := map[[2]string]string{{":1", ":0"}: "[0 v nil]", {":0", ":1"}: "[1 nil v]"}[replies]
+		a.expect(fmt.Sprint("after ", replies), a.do("MGET", shared, own[0], own[1]), want)
+	}
+}
+
+func TestRenameCopiesAWriteThatOverlapsIt(t *testing.T) {
+	nodes := startNodes(t, 1)
+	other := serve(t, nodes[0], Options{}).dial()
+	var once sync.Once
+	overlap := func(string, []byte) []string { // runs when RENAME writes the new key
+		once.Do(func() { other.talk(`INCR old => :2`) })
+		return nil
+	}
+	serve(t, nodes[0], Options{Patterns: []Pattern{{Match: "p:*", Cache: "p", Tags: overlap}}}).dial().talk(`
+		SET old 1        => +OK
+		RENAME old p:new => +OK
+		MGET old p:new   => [nil 2]`)
+}
+
+func TestFailureOfTheClusterIsNeverNilOrZero(t *testing.T) {
+	nodes := startNodes(t, 2, func(c *cluster.Config) { c.Fence = 2 })
+	f := serve(t, nodes[0], Options{})
+	c := f.dial()
+	_ = nodes[1].Close()
+	await(t, "the node is below its fence", func() bool { return strings.Contains(c.do("GET", "k"), "Fence") })
+	for _, command := range []string{
+		"GET k", "MGET k l", "EXISTS k", "TTL k", "SET k v", "SET k v XX", "DEL k", "DEL k l", "INCR k", "HGET k f",
+		"RENAME k l", "MSETNX k 1 l 2", "SCAN 0", "KEYS *", "DBSIZE", "FLUSHDB",
+	} {
+		before := f.Stats().Errors["unavailable"]
+		c.talk(command + " => -ERR …unavailable…")
+		f.expectErrors("unavailable", before+1)
+	}
+	c.pipe("MULTI => +OK \n GET k => +QUEUED \n EXEC => [-ERR …unavailable…]")
+}
+
+func TestUnconfirmedDeletionIsAnError(t *testing.T) {
+	f := startOne(t, Options{})
+	if got := f.failure(&cluster.PartialError{Members: []string{"n2"}}); !failed(got) || !strings.Contains(string(got.Bytes), "n2") {
+		t.Errorf("the reply is %q", got.Bytes)
+	}
+	f.expectErrors("unconfirmed", 1)
+}

@@ -1,0 +1,62 @@
+package redisfront
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+)
+
+// Options configure a Server. The zero value serves loopback and Unix sockets without a password.
+type Options struct {
+	// Password is what clients send with AUTH or HELLO, for the user "default". If it is set, all
+	// listeners ask for it. Without it, Serve accepts only loopback addresses and Unix sockets.
+	Password string
+	// TLS, if not nil, encrypts all connections but those of Unix sockets.
+	TLS *tls.Config
+	// Patterns put keys into named caches. They must be the same on all nodes.
+	Patterns []Pattern
+	// Logger gets the server's log, which has no key and no value. Default: nothing is logged.
+	Logger *slog.Logger
+
+	// MaxConnections is how many clients may be connected. Default 16,384.
+	MaxConnections int
+	// MaxCommand limits the bytes of one command, of one MULTI block and of one reply. A connection
+	// also queues this many bytes that its client has not read. Default 64 MiB, at least 64 KiB.
+	MaxCommand int
+	// MaxBuffers limits the bytes of commands and replies that all connections hold together. One
+	// connection gets half of it at most. Its first 32 KiB do not count. Default: 8 times
+	// MaxCommand, and at least 4 times.
+	MaxBuffers int64
+	// ClientTimeout is how long a client may take to authenticate, to send the rest of a command, or
+	// to read more of its replies. An idle client may stay for ever. Default 30 s, at least 1 ms.
+	ClientTimeout time.Duration
+}
+
+// Validate returns the error that New would return for these options. It needs no node.
+func (o Options) Validate() error {
+	switch o = o.withDefaults(); {
+	case o.MaxConnections < 0:
+		return fmt.Errorf("redisfront: MaxConnections is %d: it must not be negative", o.MaxConnections)
+	case o.MaxCommand < 64<<10:
+		return fmt.Errorf("redisfront: MaxCommand is %d bytes: it must be at least 65536", o.MaxCommand)
+	case o.MaxBuffers/4 < int64(o.MaxCommand):
+		return fmt.Errorf("redisfront: MaxBuffers is %d bytes: it must be at least 4 times MaxCommand, which is %d", o.MaxBuffers, o.MaxCommand)
+	case o.ClientTimeout < time.Millisecond:
+		return fmt.Errorf("redisfront: ClientTimeout is %v: it must be at least 1ms", o.ClientTimeout)
+	case o.TLS != nil && len(o.TLS.Certificates) == 0 && o.TLS.GetCertificate == nil && o.TLS.GetConfigForClient == nil:
+		return errors.New("redisfront: TLS has no certificate")
+	}
+	return checkPatterns(o.Patterns)
+}
+
+func (o Options) withDefaults() Options {
+	o.MaxConnections = cmp.Or(o.MaxConnections, 16384)
+	o.MaxCommand = cmp.Or(o.MaxCommand, 64<<20)
+	o.MaxBuffers = cmp.Or(o.MaxBuffers, 8*int64(o.MaxCommand))
+	o.ClientTimeout = cmp.Or(o.ClientTimeout, 30*time.Second)
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
+	return o
+}

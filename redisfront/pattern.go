@@ -1,0 +1,182 @@
+package redisfront
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/session"
+)
+
+// Pattern puts the keys with one prefix into a named cache, without that prefix. If several
+// patterns match a key, the longest prefix counts.
+type Pattern struct {
+	// Match is the prefix and a star, such as "vendure-session-cache:*".
+	Match string
+	// DB is the database of the keys, from 0 to 15.
+	DB int
+	// Cache is the name of the cache. No other pattern or database may have it.
+	Cache string
+	// KeepDeleted keeps a key deleted for this time: no command can create it again. So a slow
+	// request cannot undo a logout. A refused SET, MSET, HSET or SADD gets its usual reply and is
+	// counted. A refused SET NX, INCR, RENAME or script gets an error, because its client acts on the
+	// reply. Do not use it for locks. Default 0: off. At most 10 minutes.
+	KeepDeleted time.Duration
+	// TTL is the time to live of a key that the client gives none. Default: it has no end.
+	TTL time.Duration
+	// Tags, if not nil, returns the tags of a value, for PEERCACHE.INVALIDATE and
+	// cluster.Cache.InvalidateTags. It gets the key without the prefix, and must neither change nor
+	// keep the value. For the cache session.DefaultName the default is JSONTags("user.id").
+	Tags func(key string, value []byte) []string
+
+	tagsText string // what ParsePattern has read after "tags="
+}
+
+const (
+	patternForm    = "PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH]"
+	noTags         = "none"
+	maxKeepDeleted = 10 * time.Minute
+	maxCacheName   = 255
+)
+
+// ParsePattern reads the text form of a pattern:
+//
+//	PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH]
+//
+// tags=JSON.PATH stands for JSONTags, and tags=none for no tags.
+func ParsePattern(text string) (Pattern, error) {
+	prefix, rest, ok := strings.Cut(typed.Trim(text), "=")
+	for ok && !strings.HasSuffix(typed.Trim(prefix), "*") { // the prefix has an equals sign
+		var more string
+		more, rest, ok = strings.Cut(rest, "=")
+		prefix += "=" + more
+	}
+	if !ok {
+		return Pattern{}, fmt.Errorf("redisfront: the pattern %q does not have the form %s", text, patternForm)
+	}
+	settings := strings.Split(rest, ",")
+	p := Pattern{Match: typed.Trim(prefix), Cache: typed.Trim(settings[0])}
+	for _, setting := range settings[1:] {
+		if err := p.set(typed.Trim(setting)); err != nil {
+			return Pattern{}, fmt.Errorf("redisfront: the pattern %q has %q: %w", p.Match, setting, err)
+		}
+	}
+	if err := p.check(); err != nil {
+		return Pattern{}, err
+	}
+	return p, nil
+}
+
+func (p *Pattern) set(setting string) (err error) {
+	name, value, _ := strings.Cut(setting, "=")
+	switch value = typed.Trim(value); strings.ReplaceAll(strings.ToLower(typed.Trim(name)), "_", "-") {
+	case "": // after a last comma
+	case "db":
+		if p.DB, err = strconv.Atoi(value); err != nil {
+			return errors.New("expected a number")
+		}
+	case "keep-deleted":
+		p.KeepDeleted, err = time.ParseDuration(value)
+	case "ttl":
+		p.TTL, err = time.ParseDuration(value)
+	case "tags":
+		return p.setTags(value)
+	default:
+		return errors.New("expected db, keep-deleted, ttl or tags")
+	}
+	if err != nil {
+		return errors.New("expected a time with its unit, such as 90s or 24h")
+	}
+	return nil
+}
+
+func (p *Pattern) setTags(path string) error {
+	switch p.tagsText = path; {
+	case path == "" || path == noTags:
+		p.tagsText, p.Tags = noTags, func(string, []byte) []string { return nil }
+	case strings.Contains("."+path+".", ".."):
+		return errors.New("expected names of JSON fields with dots between them, such as user.id")
+	default:
+		p.Tags = JSONTags(path)
+	}
+	return nil
+}
+
+func (p *Pattern) prefix() string { return strings.TrimSuffix(p.Match, "*") }
+
+// withDefaults gives sessions the tag that session.Cluster.DeleteUser invalidates.
+func (p Pattern) withDefaults() Pattern {
+	if p.Tags == nil && p.Cache == session.DefaultName {
+		p.tagsText, p.Tags = "user.id", JSONTags("user.id")
+	}
+	return p
+}
+
+// text returns the form that ParsePattern reads. A function of the application shows as "(func)".
+func (p *Pattern) text() string {
+	text := p.Match + "=" + p.Cache
+	if p.DB != 0 {
+		text += fmt.Sprintf(",db=%d", p.DB)
+	}
+	if p.KeepDeleted != 0 {
+		text += fmt.Sprintf(",keep-deleted=%dms", p.KeepDeleted.Milliseconds())
+	}
+	if p.TTL != 0 {
+		text += fmt.Sprintf(",ttl=%dms", p.TTL.Milliseconds())
+	}
+	switch {
+	case p.Tags == nil:
+		return text
+	case p.tagsText == "":
+		return text + ",tags=(func)"
+	}
+	return text + ",tags=" + p.tagsText
+}
+
+func (p *Pattern) check() error {
+	var problem string
+	switch {
+	case !strings.HasSuffix(p.Match, "*") || strings.ContainsAny(p.prefix(), "*?["):
+		problem = `must be a plain prefix and one star, such as "sess:*"`
+	case p.DB < 0 || p.DB >= databases:
+		problem = fmt.Sprintf("has the database %d: it must be from 0 to %d", p.DB, databases-1)
+	case p.Cache == "" || len(p.Cache) > maxCacheName:
+		problem = fmt.Sprintf("has a cache name of %d bytes: it must have 1 to %d", len(p.Cache), maxCacheName)
+	case p.KeepDeleted != 0 && (p.KeepDeleted < time.Millisecond || p.KeepDeleted > maxKeepDeleted):
+		problem = fmt.Sprintf("keeps deletions for %v: that must be from 1ms to %v", p.KeepDeleted, maxKeepDeleted)
+	case p.TTL != 0 && p.TTL < time.Millisecond:
+		problem = fmt.Sprintf("has a time to live of %v: it must be at least 1ms", p.TTL)
+	default:
+		return nil
+	}
+	return fmt.Errorf("redisfront: the pattern %q %s", p.Match, problem)
+}
+
+// checkPatterns gives each cache one user. Otherwise two keys would share a value, and FLUSHDB would
+// reach into another database.
+func checkPatterns(patterns []Pattern) error {
+	users := make(map[string]string)
+	var matches [databases]map[string]bool
+	for db := range databases {
+		users[databaseCache(db)], matches[db] = fmt.Sprintf("database %d", db), make(map[string]bool)
+	}
+	for _, p := range patterns {
+		if err := p.check(); err != nil {
+			return err
+		}
+		switch {
+		case matches[p.DB][p.Match]:
+			return fmt.Errorf("redisfront: database %d has the pattern %q twice", p.DB, p.Match)
+		case users[p.Cache] != "":
+			return fmt.Errorf("redisfront: the pattern %q and %s both have the cache %q: give each a cache of its own", p.Match, users[p.Cache], p.Cache)
+		case len(matches[p.DB]) == keyspace.MaxSpaces-1:
+			return fmt.Errorf("redisfront: database %d has more than %d patterns", p.DB, keyspace.MaxSpaces-1)
+		}
+		users[p.Cache], matches[p.DB][p.Match] = fmt.Sprintf("the pattern %q", p.Match), true
+	}
+	return nil
+}

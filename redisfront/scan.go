@@ -1,0 +1,155 @@
+package redisfront
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+const (
+	// A page with MATCH or TYPE looks at minFiltered keys at least, because most may not match.
+	defaultCount = 10
+	minFiltered  = 1000
+	maxCount     = 10000
+
+	// These bound the time that a pattern takes if it backtracks.
+	maxGlob     = 1024
+	pageTimeout = 5 * time.Second
+)
+
+// page returns one page of the selected database. A nil pattern matches all keys.
+func (c *conn) page(cursor uint64, pattern []byte, count int) (keys [][]byte, next uint64, problem resp.Reply) {
+	if len(pattern) > maxGlob {
+		return nil, 0, c.tooLarge(fmt.Sprintf("a pattern may have %d bytes", maxGlob))
+	}
+	ctx, cancel := context.WithTimeout(c.runner.Context(), pageTimeout)
+	defer cancel()
+	keys, next, err := c.database().Scan(ctx, cursor, pattern, count)
+	if errors.Is(err, keyspace.ErrCursor) {
+		problem = resp.Error("ERR invalid cursor")
+	} else if err != nil {
+		problem = c.failure(err)
+	}
+	return keys, next, problem
+}
+
+type scanOptions struct {
+	pattern []byte
+	kind    *string // of TYPE
+	count   int
+}
+
+func parseScanOptions(args [][]byte) (o scanOptions, problem resp.Reply) {
+	o.count = defaultCount
+	for option := range slices.Chunk(args, 2) {
+		switch name := word(option[0]); {
+		case len(option) < 2:
+			return o, errSyntax
+		case name == "match":
+			o.pattern = append([]byte{}, option[1]...)
+		case name == "type":
+			kind := word(option[1])
+			o.kind = &kind
+		case name != "count":
+			return o, errSyntax
+		default:
+			n, ok := keyop.ParseInt(option[1])
+			if !ok {
+				return o, errInteger
+			}
+			if o.count = int(min(max(n, 0), maxCount)); n < 1 {
+				return o, errSyntax
+			}
+		}
+	}
+	if o.pattern != nil && string(o.pattern) != "*" || o.kind != nil {
+		o.count = max(o.count, minFiltered)
+	}
+	return o, problem
+}
+
+func (c *conn) scan(args [][]byte) resp.Reply {
+	cursor, ok := keyop.ParseCursor(args[1])
+	if !ok {
+		return resp.Error("ERR invalid cursor")
+	}
+	o, problem := parseScanOptions(args[2:])
+	if failed(problem) {
+		return problem
+	}
+	keys, next, problem := c.page(cursor, o.pattern, o.count)
+	if failed(problem) {
+		return problem
+	}
+	var types resp.Reply
+	if o.kind != nil {
+		if types = (spread{1, sameCommand, 0, list}).run(c, []byte("type"), keys); failed(types) {
+			return types
+		}
+	}
+	items := make([]resp.Reply, 0, len(keys))
+	for i, key := range keys {
+		if o.kind == nil || string(types.Items[i].Bytes) == *o.kind && *o.kind != "none" {
+			items = append(items, resp.Bulk(key))
+		}
+	}
+	reply := resp.Array(text(fmt.Sprint(next)), resp.Array(items...))
+	if !c.p.batch.Hold(reply.Size(), false) {
+		return c.noMemory()
+	}
+	return reply
+}
+
+// eachPage calls f with all keys that match. It returns the first error, also of f, or null.
+func (c *conn) eachPage(pattern []byte, f func(keys [][]byte) resp.Reply) resp.Reply {
+	for cursor := uint64(0); ; {
+		keys, next, problem := c.page(cursor, pattern, maxCount)
+		if !failed(problem) {
+			problem = f(keys)
+		}
+		if cursor = next; next == 0 || failed(problem) {
+			return problem
+		}
+	}
+}
+
+func (c *conn) keys(args [][]byte) resp.Reply {
+	var items []resp.Reply
+	size := 0
+	problem := c.eachPage(append([]byte{}, args[1]...), func(keys [][]byte) resp.Reply {
+		before := size
+		for _, key := range keys {
+			items = append(items, resp.Bulk(key))
+			size += items[len(items)-1].Size()
+		}
+		switch {
+		case size > c.o.MaxCommand:
+			return c.replyTooLarge()
+		case !c.p.batch.Hold(size-before, false):
+			return c.noMemory()
+		}
+		return resp.Reply{}
+	})
+	if failed(problem) {
+		return problem
+	}
+	return resp.Array(items...)
+}
+
+func (c *conn) dbSize([][]byte) resp.Reply {
+	var count int64
+	problem := c.eachPage(nil, func(keys [][]byte) resp.Reply {
+		count += int64(len(keys))
+		return resp.Reply{}
+	})
+	if failed(problem) {
+		return problem
+	}
+	return resp.Int(count)
+}

@@ -1,0 +1,199 @@
+package redisfront
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/crowd"
+	"github.com/peercache/peercache/internal/quietlog"
+	"github.com/peercache/peercache/redisfront/internal/budget"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+)
+
+// maxGuests is how many connections may wait for AUTH. They never get more than half of all places.
+const maxGuests = 1024
+
+// Server serves the caches of one node. Its methods may be called from any goroutine.
+type Server struct {
+	node      *cluster.Node
+	o         Options
+	log       *slog.Logger
+	password  [sha256.Size]byte // its hash, so that a comparison does not show its length
+	patterns  []Pattern
+	databases [databases]func() keyspace.Database
+	runner    *keyspace.Runner
+	buffers   budget.Pool
+	commands  map[string]*command
+	pipelines sync.Pool
+	counts    counts
+	started   time.Time
+
+	closing atomic.Bool // is set under mu
+	running sync.WaitGroup
+
+	mu        sync.Mutex // guards all below
+	listeners map[*net.Listener]struct{}
+	conns     map[*conn]struct{}
+	guests    crowd.Crowd
+}
+
+// New returns a server for a node's caches. It listens nowhere until Serve. End it with Shutdown
+// or Close, before the node leaves.
+func New(node *cluster.Node, o Options) (*Server, error) {
+	if node == nil {
+		return nil, errors.New("redisfront: New needs a node")
+	}
+	if err := o.Validate(); err != nil {
+		return nil, err
+	}
+	o = o.withDefaults()
+	s := &Server{
+		node: node, o: o, log: quietlog.New(o.Logger, 3, quietlog.Message), password: sha256.Sum256([]byte(o.Password)),
+		commands: commandTable(), started: time.Now(),
+		listeners: make(map[*net.Listener]struct{}), conns: make(map[*conn]struct{}),
+	}
+	s.buffers.Limit = o.MaxBuffers
+	for _, p := range o.Patterns {
+		s.patterns = append(s.patterns, p.withDefaults())
+	}
+	if err := s.openDatabases(); err != nil {
+		return nil, err
+	}
+	s.runner = keyspace.NewRunner(node)
+	s.pipelines.New = func() any { return &pipeline{batch: keyspace.Batch{Runner: s.runner}} }
+	return s, nil
+}
+
+// Serve accepts clients until Shutdown or Close, and returns nil then. It always closes the
+// listener. A server may serve several listeners at once. Without Options.Password, Serve refuses
+// a listener that other hosts can reach.
+func (s *Server) Serve(l net.Listener) error {
+	defer l.Close()
+	if s.o.Password == "" && !isLocal(l.Addr()) {
+		return fmt.Errorf("redisfront: %s is neither a loopback address nor a Unix socket, so it needs a password", l.Addr())
+	}
+	s.mu.Lock()
+	s.listeners[&l] = struct{}{}
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.listeners, &l)
+	}()
+	for pause := time.Duration(0); !s.closing.Load(); {
+		c, err := l.Accept()
+		var passing interface{ Temporary() bool }
+		switch {
+		case err == nil:
+			pause = 0
+			s.admit(c, s.o.TLS != nil && l.Addr().Network() != "unix")
+		case s.closing.Load():
+		case errors.As(err, &passing) && passing.Temporary(): // such as too many open files
+			s.count(causeConnections)
+			s.log.Warn("redisfront: a connection cannot be accepted", "err", err)
+			pause = min(2*pause+time.Millisecond, 100*time.Millisecond)
+			time.Sleep(pause)
+		default:
+			return fmt.Errorf("redisfront: %w", err)
+		}
+	}
+	return nil
+}
+
+// admit starts a connection, or refuses it.
+func (s *Server) admit(socket net.Conn, encrypt bool) {
+	c := s.newConn(socket, encrypt)
+	if s.enter(c) {
+		return
+	}
+	if !s.closing.Load() {
+		s.count(causeConnections)
+		s.log.Warn("redisfront: a connection was refused, because there are too many", "limit", s.o.MaxConnections)
+		if !encrypt && socket.SetDeadline(time.Now().Add(10*time.Millisecond)) == nil {
+			_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n"))
+		}
+	}
+	_ = socket.Close()
+}
+
+func (s *Server) enter(c *conn) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing.Load() || len(s.conns) >= s.o.MaxConnections {
+		return false
+	}
+	s.conns[c], c.id = struct{}{}, s.counts.accepted.Add(1)
+	if c.in.Guest {
+		c.place = s.guests.Enter(c.socket, min(maxGuests, (s.o.MaxConnections+1)/2))
+	}
+	s.running.Go(func() { // ends with the connection
+		c.serve()
+		s.welcome(c)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.conns, c)
+	})
+	return true
+}
+
+// welcome takes a connection out of the guests.
+func (s *Server) welcome(c *conn) {
+	if c.place != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.guests.Leave(c.place)
+		c.place = nil
+	}
+}
+
+// Shutdown closes the listeners. It finishes and answers the commands that it has read, and then
+// closes their connections. If ctx ends before that, it does what Close does, and returns an error.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.stop(func(c net.Conn) error { return c.SetReadDeadline(time.Unix(1, 0)) })
+	cutOff := context.AfterFunc(ctx, s.abort)
+	s.running.Wait()
+	orderly := cutOff()
+	if _ = s.Close(); !orderly {
+		return fmt.Errorf("redisfront: commands may be left without a reply: %w", ctx.Err())
+	}
+	return nil
+}
+
+// Close closes all listeners and connections at once. A write in flight may still take effect.
+// Close does not close the node, and always returns nil.
+func (s *Server) Close() error {
+	s.abort()
+	s.running.Wait()
+	s.runner.Wait()
+	return nil
+}
+
+func (s *Server) abort() {
+	s.stop(net.Conn.Close)
+	s.runner.Cancel()
+}
+
+// stop closes the listeners, and calls end for each connection.
+func (s *Server) stop(end func(net.Conn) error) {
+	s.mu.Lock()
+	s.closing.Store(true)
+	var sockets []net.Conn
+	for c := range s.conns {
+		sockets = append(sockets, c.socket)
+	}
+	for l := range s.listeners {
+		_ = (*l).Close() // Serve gets the error
+	}
+	s.mu.Unlock()
+	for _, socket := range sockets {
+		_ = end(socket) // it may be closed already
+	}
+}

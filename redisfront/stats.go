@@ -1,0 +1,78 @@
+package redisfront
+
+import "sync/atomic"
+
+// Stats are what a Server has counted since New, and what it holds now.
+type Stats struct {
+	Connections int   `json:"connections"` // now
+	Buffered    int64 `json:"buffered"`    // bytes that count towards Options.MaxBuffers now
+
+	Accepted     uint64 `json:"accepted"` // connections
+	Commands     uint64 `json:"commands"`
+	ErrorReplies uint64 `json:"error_replies"` // of any cause, also a client's mistakes
+	RefusedAuths uint64 `json:"refused_auths"` // with a wrong user or password
+	// RefusedDeleted counts the late writes that Pattern.KeepDeleted has dropped without an error.
+	RefusedDeleted uint64 `json:"refused_deleted"`
+	// Errors counts failures by their cause. It always has these keys:
+	//
+	//	unavailable    a member did not answer, or the node is below its fence or closed
+	//	unconfirmed    some members have not confirmed a deletion yet
+	//	overloaded     too many calls wait in the cluster
+	//	deleted        KeepDeleted refused a write, and the client got an error
+	//	maybe_deleted  KeepDeleted refused a write in doubt
+	//	too_large      a key, value, command, block or reply is over its limit
+	//	memory         the connections hold Options.MaxBuffers
+	//	unsupported    the command is unknown or not served
+	//	protocol       a connection was closed for bad input, HTTP or a failed TLS handshake
+	//	timeout        a connection was closed after Options.ClientTimeout
+	//	connections    a connection was refused
+	//	other          any other error of the cluster
+	Errors map[string]uint64 `json:"errors"`
+}
+
+type cause uint8
+
+const (
+	causeUnavailable cause = iota
+	causeUnconfirmed
+	causeOverloaded
+	causeDeleted
+	causeMaybeDeleted
+	causeTooLarge
+	causeMemory
+	causeUnsupported
+	causeProtocol
+	causeTimeout
+	causeConnections
+	causeOther
+	causes
+)
+
+var causeNames = [causes]string{
+	"unavailable", "unconfirmed", "overloaded", "deleted", "maybe_deleted", "too_large",
+	"memory", "unsupported", "protocol", "timeout", "connections", "other",
+}
+
+type counts struct {
+	accepted, commands, errorReplies, refusedAuths, refusedDeleted atomic.Uint64
+
+	errors [causes]atomic.Uint64
+}
+
+func (s *Server) count(c cause) { s.counts.errors[c].Add(1) }
+
+// Stats returns the server's counters.
+func (s *Server) Stats() Stats {
+	c := &s.counts
+	stats := Stats{
+		Buffered: s.buffers.Used(), Accepted: c.accepted.Load(), Commands: c.commands.Load(), ErrorReplies: c.errorReplies.Load(),
+		RefusedAuths: c.refusedAuths.Load(), RefusedDeleted: c.refusedDeleted.Load(), Errors: make(map[string]uint64, causes),
+	}
+	for i, name := range causeNames {
+		stats.Errors[name] = c.errors[i].Load()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	stats.Connections = len(s.conns)
+	return stats
+}
