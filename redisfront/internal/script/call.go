@@ -1,0 +1,154 @@
+package script
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// A machine that has used more memory is dropped, since its stacks may still refer to that memory.
+const maxReusedMemory = 256 << 10
+
+// Call is a script with its keys and arguments.
+type Call struct {
+	engine     *Engine
+	script     *Script
+	keys, args [][]byte
+	readOnly   bool
+}
+
+// Parse checks a whole EVAL, EVALSHA, EVAL_RO or EVALSHA_RO command, whose name is args[0]. If it
+// fails, the reply has the type resp.TypeError. The Call keeps args, so they must not change.
+func (e *Engine) Parse(ctx context.Context, args [][]byte) (*Call, resp.Reply) {
+	name := strings.ToLower(string(args[0]))
+	if len(args) < 3 {
+		return nil, keyop.WrongArity(name)
+	}
+	bySHA := strings.HasPrefix(name, "evalsha")
+	if bySHA && len(args[1]) != 40 {
+		return nil, NoScript()
+	}
+	rest := args[3:]
+	keys, ok := keyop.ParseInt(args[2])
+	switch {
+	case !ok:
+		return nil, resp.Error("ERR value is not an integer or out of range")
+	case keys > int64(len(rest)):
+		return nil, resp.Error("ERR Number of keys can't be greater than number of args")
+	case keys < 0:
+		return nil, resp.Error("ERR Number of keys can't be negative")
+	}
+	c := &Call{engine: e, keys: rest[:keys], args: rest[keys:]}
+	var problem resp.Reply
+	if !bySHA {
+		c.script, problem = e.Load(ctx, args[1])
+	} else if c.script, ok = e.Find(args[1]); !ok {
+		problem = NoScript()
+	}
+	if c.script == nil {
+		return nil, problem
+	}
+	c.readOnly = c.script.readOnly || strings.HasSuffix(name, "_ro")
+	return c, resp.Reply{}
+}
+
+// Key returns KEYS[1], the only key that the script may touch, or false if there is none.
+func (c *Call) Key() ([]byte, bool) {
+	if len(c.keys) == 0 {
+		return nil, false
+	}
+	return c.keys[0], true
+}
+
+// Run runs the script on the record of its key, which may be nil if it has no key. now is in
+// milliseconds since 1970. Run has no other effect, so it may be repeated.
+//
+// As in Redis, a script that fails keeps its earlier writes. But the record is unchanged if the
+// script fails where Redis would go on: at a second key, at its budget, or at a command that is
+// not served.
+func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Reply {
+	if err := c.engine.acquire(ctx); err != nil {
+		return notStarted(err)
+	}
+	defer c.engine.release()
+
+	m := c.engine.takeMachine()
+	m.run = run{call: c, now: now, budget: newBudget(ctx)}
+	if record != nil {
+		m.record = *record
+	}
+	reply, failed := m.execute()
+	if m.stopped != "" {
+		return resp.Error("ERR " + m.stopped + ". The script changed nothing. script: " + c.script.SHA)
+	}
+	if record != nil && (!failed || !m.unserved) {
+		*record = m.record
+	}
+	if m.memory <= maxReusedMemory {
+		m.reset()
+		c.engine.keepMachine(m)
+	}
+	return reply
+}
+
+// execute runs the script of m.call, and reports whether it raised an error.
+func (m *machine) execute() (reply resp.Reply, failed bool) {
+	defer func() {
+		if recover() != nil {
+			m.halt(internalError)
+		}
+	}()
+	L := m.threads[0]
+	m.globals.RawSetString("KEYS", m.list(m.call.keys))
+	m.globals.RawSetString("ARGV", m.list(m.call.args))
+	L.Push(L.NewFunctionFromProto(m.call.script.proto))
+	if problem := m.protect(L, 0, 1); problem != nil {
+		return m.failure(problem), true
+	}
+	result := L.Get(-1)
+	L.SetTop(0)
+	return m.toReply(result, 0), false
+}
+
+// protect calls the function on L's stack, and returns what it raised, or nil.
+func (m *machine) protect(L *lua.LState, args, results int) lua.LValue {
+	err := L.PCall(args, results, nil)
+	if err == nil {
+		return nil
+	}
+	var raised *lua.ApiError
+	if !errors.As(err, &raised) || raised.Type == lua.ApiErrorPanic || m.stopped != "" {
+		m.stop(internalError)
+	}
+	return raised.Object
+}
+
+func (m *machine) list(items [][]byte) *lua.LTable {
+	t := m.threads[0].CreateTable(len(items), 0)
+	for _, item := range items {
+		t.Append(m.copyString(item))
+	}
+	return t
+}
+
+// failure returns Redis's reply for an error that the script did not catch.
+func (m *machine) failure(raised lua.LValue) resp.Reply {
+	text, line := "ERR unknown error", m.errorLine
+	if t, ok := raised.(*lua.LTable); !ok {
+		text = "ERR " + describe(raised)
+		if rest, ok := strings.CutPrefix(text, "ERR "+chunkName+":"); ok {
+			digits, _, _ := strings.Cut(rest, ":")
+			line, _ = strconv.Atoi(digits)
+		}
+	} else if s, ok := t.RawGetString("err").(lua.LString); ok {
+		text = string(s)
+	}
+	return resp.Error(fmt.Sprintf("%s script: %s, on @%s:%d.", oneLine(text), m.call.script.SHA, chunkName, line))
+}

@@ -1,0 +1,145 @@
+// Package script runs Redis's Lua scripts on the record of one key.
+//
+// engine.go keeps compiled scripts and idle interpreters. call.go parses EVAL and runs it.
+// machine.go builds an interpreter whose globals are read-only, and budget.go stops a script that
+// does too much. gopher-lua has no memory limit, so compile.go rewrites the operators that allocate
+// into calls of operators.go. The lib_ files are the libraries, which pay from the budget too.
+// replies.go converts between Lua and Redis.
+package script
+
+import (
+	"context"
+	"crypto/sha1"
+	"encoding/hex"
+	"runtime"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// The cache of scripts drops the least recently used one at either limit. Clients then get
+// NOSCRIPT, and send the script again.
+const (
+	maxScripts     = 1000
+	maxScriptBytes = 32 << 20
+)
+
+// Script is a compiled script. It never changes.
+type Script struct {
+	SHA string // of its source, in lower case
+
+	proto    *lua.FunctionProto
+	size     int // an estimate of its memory
+	readOnly bool
+}
+
+// Engine compiles, keeps and runs scripts. It is safe for concurrent use.
+type Engine struct {
+	// permits has one element for each script that runs or is being compiled.
+	permits chan struct{}
+
+	mu      sync.Mutex // guards the rest
+	idle    []*machine // at most one for each permit
+	scripts *simplelru.LRU[string, *Script]
+	size    int // of all scripts
+}
+
+// New returns an engine without scripts.
+func New() *Engine {
+	e := &Engine{permits: make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8))}
+	// NewLRU fails only for a size below 1.
+	e.scripts, _ = simplelru.NewLRU(maxScripts, func(_ string, s *Script) { e.size -= s.size })
+	return e
+}
+
+// NoScript returns the error for an unknown SHA.
+func NoScript() resp.Reply { return resp.Error("NOSCRIPT No matching script. Please use EVAL.") }
+
+// Load compiles a script and keeps it. If it fails, the reply has the type resp.TypeError.
+func (e *Engine) Load(ctx context.Context, source []byte) (*Script, resp.Reply) {
+	sha := sha1Hex(source)
+	if s, ok := e.find(sha); ok {
+		return s, resp.Reply{}
+	}
+	if err := e.acquire(ctx); err != nil {
+		return nil, notStarted(err)
+	}
+	defer e.release()
+	s, err := compile(source)
+	if err != nil {
+		return nil, resp.Error(oneLine("ERR Error compiling script (new function): " + err.Error()))
+	}
+	s.SHA = sha
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.scripts.Remove(sha)
+	e.scripts.Add(sha, s)
+	for e.size += s.size; e.size > maxScriptBytes; {
+		e.scripts.RemoveOldest()
+	}
+	return s, resp.Reply{}
+}
+
+// Find returns the script with a SHA in any case.
+func (e *Engine) Find(sha []byte) (*Script, bool) {
+	if len(sha) != 2*sha1.Size {
+		return nil, false
+	}
+	return e.find(strings.ToLower(string(sha)))
+}
+
+func (e *Engine) find(sha string) (*Script, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.scripts.Get(sha)
+}
+
+// Flush forgets all scripts.
+func (e *Engine) Flush() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.scripts.Purge()
+}
+
+func (e *Engine) acquire(ctx context.Context) error {
+	select {
+	case e.permits <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (e *Engine) release() { <-e.permits }
+
+func notStarted(err error) resp.Reply {
+	return resp.Error("ERR the script did not start: " + err.Error())
+}
+
+func (e *Engine) takeMachine() *machine {
+	e.mu.Lock()
+	if last := len(e.idle) - 1; last >= 0 {
+		m := e.idle[last]
+		e.idle[last], e.idle = nil, e.idle[:last]
+		e.mu.Unlock()
+		return m
+	}
+	e.mu.Unlock()
+	return newMachine()
+}
+
+func (e *Engine) keepMachine(m *machine) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.idle = append(e.idle, m)
+}
+
+func sha1Hex(b []byte) string {
+	sum := sha1.Sum(b)
+	return hex.EncodeToString(sum[:])
+}

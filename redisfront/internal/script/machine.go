@@ -1,0 +1,142 @@
+package script
+
+import (
+	"context"
+	"math/rand/v2"
+
+	lua "github.com/yuin/gopher-lua"
+
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+)
+
+const (
+	maxCallDepth   = 256
+	maxStackValues = 32 << 10
+	maxPcallDepth  = 16
+
+	readOnlyError = "Attempt to modify a readonly table"
+)
+
+// machine is an interpreter. One goroutine uses it at a time. No script can change it: a script
+// sees the globals and the libraries only through empty proxies that refuse writes.
+type machine struct {
+	// threads has the script's own stack, and then one for each depth of pcall.
+	threads []*lua.LState
+	globals *lua.LTable
+	proxies map[*lua.LTable]bool
+	// targetMeta is the metatable of the values that m.target returns.
+	targetMeta *lua.LTable
+	null       *lua.LUserData // cjson.null
+
+	run
+}
+
+// run is the state of one run of a script.
+type run struct {
+	budget
+	call   *Call
+	record keyop.Record
+	now    int64
+
+	resp3      bool
+	unserved   bool // the script has called a command that is not served
+	pcallDepth int
+	errorLine  int // of the last error whose text has no line
+	random     *rand.Rand
+}
+
+type library = map[string]lua.LGFunction
+
+func newMachine() *machine {
+	L := lua.NewState(lua.Options{
+		SkipOpenLibs: true, CallStackSize: maxCallDepth,
+		RegistrySize: 256, RegistryGrowStep: 1024, RegistryMaxSize: maxStackValues,
+	})
+	m := &machine{threads: []*lua.LState{L}, proxies: map[*lua.LTable]bool{}, null: L.NewUserData()}
+	m.globals = m.table(m.baseLibrary(), m.operators())
+	m.globals.Metatable = m.table(library{"__index": func(L *lua.LState) int {
+		L.RaiseError("Script attempted to access nonexistent global variable '%s'", describe(L.Get(2)))
+		return 0
+	}})
+	L.Env = m.proxy(m.globals)
+	m.globals.RawSetString("_G", L.Env)
+	m.globals.RawSetString("_VERSION", lua.LString("Lua 5.1"))
+
+	text := m.table(m.stringLibrary(), m.patternLibrary())
+	for name, t := range map[string]*lua.LTable{
+		"string": text, "table": m.table(m.tableLibrary()), "math": m.mathLibrary(),
+		"cjson": m.jsonLibrary(), "redis": m.redisLibrary(),
+	} {
+		m.globals.RawSetString(name, m.proxy(t))
+	}
+	stringMeta := m.table(m.stringArithmetic())
+	stringMeta.RawSetString("__index", text)
+	stringMeta.RawSetString("__metatable", lua.LFalse)
+	L.SetMetatable(lua.LString(""), stringMeta)
+	m.targetMeta = m.table(library{"__newindex": m.assign})
+
+	L.SetContext(meter{context.Background(), &m.budget})
+	return m
+}
+
+// reset drops all that the last run has left.
+func (m *machine) reset() {
+	m.run = run{}
+	m.globals.RawSetString("KEYS", lua.LNil)
+	m.globals.RawSetString("ARGV", lua.LNil)
+}
+
+func (m *machine) table(libraries ...library) *lua.LTable {
+	L := m.threads[0]
+	t := L.NewTable()
+	for _, functions := range libraries {
+		L.SetFuncs(t, functions)
+	}
+	return t
+}
+
+// proxy returns a read-only view of t.
+func (m *machine) proxy(t *lua.LTable) *lua.LTable {
+	meta := m.table(library{"__newindex": func(L *lua.LState) int {
+		L.RaiseError(readOnlyError)
+		return 0
+	}})
+	meta.RawSetString("__index", t)
+	meta.RawSetString("__metatable", lua.LFalse)
+	view := m.threads[0].CreateTable(0, 0)
+	view.Metatable = meta
+	m.proxies[view] = true
+	return view
+}
+
+// writable raises an error if t is a proxy. Every function that bypasses __newindex must call it.
+func (m *machine) writable(L *lua.LState, t *lua.LTable) *lua.LTable {
+	if m.proxies[t] {
+		L.RaiseError(readOnlyError)
+	}
+	return t
+}
+
+// newTable returns a table with room for elements, and pays for it.
+func (m *machine) newTable(elements int) *lua.LTable {
+	m.allocate(1, objectSize)
+	m.allocate(elements, elementSize)
+	return m.threads[0].CreateTable(elements, 0)
+}
+
+// tagged returns a table with one field, such as {ok = "OK"}.
+func (m *machine) tagged(name string, value lua.LValue) *lua.LTable {
+	// With room for one field the table is far smaller than objectSize.
+	m.allocate(4, fieldSize)
+	t := m.threads[0].CreateTable(0, 1)
+	t.RawSetString(name, value)
+	return t
+}
+
+// results returns values from a library function.
+func results(L *lua.LState, values ...lua.LValue) int {
+	for _, v := range values {
+		L.Push(v)
+	}
+	return len(values)
+}

@@ -1,0 +1,165 @@
+package script
+
+import (
+	"math"
+	"strings"
+
+	lua "github.com/yuin/gopher-lua"
+)
+
+// The names of the globals that rewritten scripts call. No variable can have such a name.
+const (
+	opConcat   = "(concat)"   // a .. b
+	opTarget   = "(target)"   // the t of t[k] = v
+	opMade     = "(made)"     // a new table or closure, after its size
+	opKey      = "(key)"      // the k of {[k] = v}
+	opElements = "(elements)" // the values of f() in {f()}
+	opBound    = "(bound)"    // a number of a for loop
+)
+
+func (m *machine) operators() library {
+	return library{
+		opConcat: m.concat,
+		opTarget: m.target,
+		opMade: func(L *lua.LState) int {
+			m.allocate(1, L.CheckInt(1)&math.MaxInt32)
+			return results(L, L.Get(2))
+		},
+		opKey: func(L *lua.LState) int {
+			m.allocate(arrayIndex(L.Get(1)), elementSize)
+			return results(L, L.Get(1))
+		},
+		opElements: func(L *lua.LState) int {
+			m.allocate(L.GetTop(), elementSize)
+			return L.GetTop()
+		},
+		opBound: func(L *lua.LState) int {
+			n, ok := m.toNumber(L.Get(1))
+			if !ok {
+				L.RaiseError("'for' initial value, limit and step must be numbers")
+			}
+			return results(L, lua.LNumber(n))
+		},
+	}
+}
+
+// concat joins its arguments from the right, as the operator does.
+func (m *machine) concat(L *lua.LState) int {
+	right := L.Get(-1)
+	for i := L.GetTop() - 1; i > 0; {
+		first := i + 1
+		for first > 1 && lua.LVCanConvToString(right) && lua.LVCanConvToString(L.Get(first-1)) {
+			first--
+		}
+		if first > i {
+			right = binaryMetamethod(L, "__concat", "concatenate", L.Get(i), right)
+			i--
+			continue
+		}
+		parts := make([]string, 0, 8)
+		for j := first; j <= i; j++ {
+			parts = append(parts, describe(L.Get(j)))
+		}
+		parts = append(parts, describe(right))
+		for _, part := range parts {
+			m.allocate(1, len(part))
+		}
+		right, i = lua.LString(strings.Join(parts, "")), first-1
+	}
+	return results(L, right)
+}
+
+// binaryMetamethod calls the metamethod of an operand that is not a string, or raises an error.
+func binaryMetamethod(L *lua.LState, event, verb string, a, b lua.LValue) lua.LValue {
+	for _, operand := range []lua.LValue{a, b} {
+		if method := L.GetMetaField(operand, event); method != lua.LNil && operand.Type() != lua.LTString {
+			return callOne(L, method, a, b)
+		}
+	}
+	if lua.LVCanConvToString(a) && b.Type() != lua.LTNumber {
+		a = b
+	}
+	L.RaiseError("attempt to %s a %s value", verb, a.Type())
+	return nil
+}
+
+func callOne(L *lua.LState, function lua.LValue, args ...lua.LValue) lua.LValue {
+	L.Push(function)
+	L.Call(results(L, args...), 1)
+	defer L.Pop(1)
+	return L.Get(-1)
+}
+
+// target wraps a table, so that the assignment to it calls m.assign.
+func (m *machine) target(L *lua.LState) int {
+	return results(L, &lua.LUserData{Value: L.Get(1), Metatable: m.targetMeta})
+}
+
+// assign is t[key] = value.
+func (m *machine) assign(L *lua.LState) int {
+	object, key, value := L.CheckUserData(1).Value.(lua.LValue), L.Get(2), L.Get(3)
+	for range lua.MaxTableGetLoop {
+		t, isTable := object.(*lua.LTable)
+		handler := L.GetMetaField(object, "__newindex")
+		switch {
+		case isTable && (handler == lua.LNil || t.RawGet(key) != lua.LNil):
+			m.rawSet(L, t, key, value)
+			return 0
+		case handler == lua.LNil:
+			L.RaiseError("attempt to index a %s value", object.Type())
+		case handler.Type() == lua.LTFunction:
+			callOne(L, handler, object, key, value)
+			return 0
+		}
+		object = handler
+	}
+	L.RaiseError("loop in settable")
+	return 0
+}
+
+// rawSet pays for a new entry. gopher-lua fills an array up to any index that it gets.
+func (m *machine) rawSet(L *lua.LState, t *lua.LTable, key, value lua.LValue) {
+	if m.writable(L, t).RawGet(key) == lua.LNil && key != lua.LNil {
+		if value == lua.LNil {
+			return
+		}
+		if index := arrayIndex(key); index > 0 {
+			m.allocate(max(0, index-t.Len()), elementSize)
+		} else {
+			m.allocate(1, fieldSize)
+		}
+	}
+	L.RawSet(t, key, value)
+}
+
+// arrayIndex returns key if gopher-lua keeps it in a table's array, or else 0.
+func arrayIndex(key lua.LValue) int {
+	if n, ok := key.(lua.LNumber); ok && n >= 1 && n < lua.LNumber(lua.MaxArrayIndex) && n == lua.LNumber(int(n)) {
+		return int(n)
+	}
+	return 0
+}
+
+// stringArithmetic converts strings in arithmetic as Lua does. gopher-lua would read "010" as octal.
+func (m *machine) stringArithmetic() library {
+	methods := library{}
+	for event, apply := range map[string]func(a, b float64) float64{
+		"__add": func(a, b float64) float64 { return a + b },
+		"__sub": func(a, b float64) float64 { return a - b },
+		"__mul": func(a, b float64) float64 { return a * b },
+		"__div": func(a, b float64) float64 { return a / b },
+		"__mod": func(a, b float64) float64 { return a - math.Floor(a/b)*b },
+		"__pow": math.Pow,
+		"__unm": func(a, _ float64) float64 { return -a },
+	} {
+		methods[event] = func(L *lua.LState) int {
+			a, ok1 := m.toNumber(L.Get(1))
+			b, ok2 := m.toNumber(L.Get(-1))
+			if !ok1 || !ok2 {
+				return results(L, binaryMetamethod(L, event, "perform arithmetic on", L.Get(1), L.Get(-1)))
+			}
+			return results(L, lua.LNumber(apply(a, b)))
+		}
+	}
+	return methods
+}
