@@ -26,4 +26,4 @@ package main
 
 import "github.com/peercache/peercache/internal/daemon"
 
-func main() { daemon.Main() }
+func main() { daemon.DemoNode.Main() }

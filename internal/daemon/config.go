@@ -15,13 +15,16 @@ import (
 // config has the values of the flags and environment variables.
 type config struct {
 	cluster.Config            // 0 Backups or NearTTL mean none
-	http               string // host:port
+	http               string // host:port; empty for none
 	tokenFile, token   string // the file wins
 	secretFile, secret string // at most one is set; old secrets follow the new one
 	leaveTimeout       time.Duration
 	sampler            bool // of the web page
 	logLevel           slog.Level
 	logJSON            bool
+	program            Program
+	redis              redisConfig
+	leaveWithStdin     bool
 }
 
 // errVersion means that the flag -version was given, as flag.ErrHelp does for -h.
@@ -29,20 +32,26 @@ var errVersion = errors.New("version")
 
 // parseConfig reads the flags. For a flag that is not given it reads the environment
 // variable, unless that is empty.
-func parseConfig(args []string, env func(string) string) (config, error) {
-	fs := flag.NewFlagSet("demo-node", flag.ContinueOnError)
+func (prog Program) parseConfig(args []string, env func(string) string) (config, error) {
+	fs := flag.NewFlagSet(prog.String(), flag.ContinueOnError)
 	fs.SetOutput(io.Discard) // the caller prints errors, in one line
-	var c config
+	c := config{program: prog}
 	options := c.options()
 	for _, o := range options {
-		fs.String(o.flag, o.defaultValue, o.help)
+		if o.flag == patternFlag {
+			fs.Var(new(listFlag), o.flag, o.help)
+		} else {
+			fs.String(o.flag, o.defaultValue, o.help)
+		}
 	}
 	version := fs.Bool("version", false, "")
-	switch err := fs.Parse(args); {
+	switch err := fs.Parse(prog.withValues(args)); {
 	case errors.Is(err, flag.ErrHelp):
 		return config{}, err
 	case err != nil:
-		return config{}, fmt.Errorf("%w: %s-h lists the flags", err, flagHint(err))
+		return config{}, fmt.Errorf("%w: %s-h lists the flags", err, flagHint(err, options))
+	case fs.NArg() > 0 && prog == Peercache: // it may be a password, or a URL with one
+		return config{}, fmt.Errorf("argument %d is not a flag: -h lists the flags", len(args)-fs.NArg()+1)
 	case fs.NArg() > 0:
 		return config{}, fmt.Errorf("argument %q is not a flag: -h lists the flags", fs.Arg(0))
 	case *version:
@@ -55,8 +64,15 @@ func parseConfig(args []string, env func(string) string) (config, error) {
 		if v := env(o.variable()); !given[o.flag] && v != "" && (typed.Trim(v) != "" || o.defaultValue == "") {
 			value, from = v, o.variable()
 		}
-		if err := o.set(value); err != nil {
+		if err := o.set(value); errors.As(err, new(discreetError)) {
+			return config{}, fmt.Errorf("%s: %w", from, err)
+		} else if err != nil {
 			return config{}, fmt.Errorf("%s %q: %w", from, value, err)
+		}
+	}
+	if prog == Peercache {
+		if err := c.redis.complete(env, given[passwordFlag]); err != nil {
+			return config{}, err
 		}
 	}
 	c.token = env(tokenVariable)

@@ -64,7 +64,7 @@ func TestParseConfig(t *testing.T) {
 		"a file wins over a secret": {[]string{"-secret-file", "f"}, variables("PEERCACHE_SECRET", "x", "PEERCACHE_SECRET_FILE", "y"), withFile},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got, err := parseConfig(c.args, c.env); err != nil || !reflect.DeepEqual(got, c.want) {
+			if got, err := DemoNode.parseConfig(c.args, c.env); err != nil || !reflect.DeepEqual(got, c.want) {
 				t.Errorf("%+v, error %v, want %+v", got, err, c.want)
 			}
 		})
@@ -107,7 +107,7 @@ func TestBadFlags(t *testing.T) {
 			c.env = variables()
 		}
 		var stdout, stderr bytes.Buffer
-		status := run(c.args, c.env, &stdout, &stderr, nil)
+		status := DemoNode.run(c.args, c.env, &stdout, &stderr, nil)
 		line := stderr.String()
 		if status != exitUsage || stdout.Len() > 0 || strings.Count(line, "\n") != 1 || !strings.HasPrefix(line, "demo-node: ") {
 			t.Errorf("%v: exit status %d, stdout %q, stderr %q", c.args, status, stdout.String(), line)
@@ -123,7 +123,7 @@ func TestBadFlags(t *testing.T) {
 func TestHelp(t *testing.T) {
 	for _, arg := range []string{"-h", "--help"} {
 		var stdout, stderr bytes.Buffer
-		if status := run([]string{arg}, variables("PEERCACHE_BIND", "nonsense"), &stdout, &stderr, nil); status != exitOK || stderr.Len() > 0 {
+		if status := DemoNode.run([]string{arg}, variables("PEERCACHE_BIND", "nonsense"), &stdout, &stderr, nil); status != exitOK || stderr.Len() > 0 {
 			t.Errorf("%s: exit status %d, stderr %q", arg, status, stderr.String())
 		}
 		for _, o := range new(config).options() {
@@ -136,7 +136,7 @@ func TestHelp(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	var stdout, stderr bytes.Buffer
-	status := run([]string{"-version"}, variables("PEERCACHE_BIND", "nonsense"), &stdout, &stderr, nil)
+	status := DemoNode.run([]string{"-version"}, variables("PEERCACHE_BIND", "nonsense"), &stdout, &stderr, nil)
 	fields := strings.Fields(stdout.String())
 	if status != exitOK || stderr.Len() > 0 || len(fields) < 3 || fields[0] != "demo-node" || fields[2] != runtime.Version() {
 		t.Errorf("exit status %d, stdout %q, stderr %q", status, stdout.String(), stderr.String())
@@ -163,7 +163,7 @@ func TestParseSize(t *testing.T) {
 
 func TestLoggerFormats(t *testing.T) {
 	for format, want := range map[string]string{"json": `"msg":"m","node":"n1"`, "text": "msg=m node=n1"} {
-		c, err := parseConfig([]string{"-name", "n1", "-log-format", format}, variables())
+		c, err := DemoNode.parseConfig([]string{"-name", "n1", "-log-format", format}, variables())
 		if err != nil {
 			t.Fatal(err)
 		}

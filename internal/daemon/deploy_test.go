@@ -40,7 +40,7 @@ func TestManifests(t *testing.T) {
 			for _, m := range manifestArg.FindAllSubmatch(b, -1) {
 				args = append(args, string(m[1]))
 			}
-			c, err := parseConfig(args, variables())
+			c, err := DemoNode.parseConfig(args, variables())
 			if err != nil || c.Name != "$(POD_NAME)" {
 				t.Fatalf("%q: name %q, error %v", args, c.Name, err)
 			}

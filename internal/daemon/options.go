@@ -26,7 +26,7 @@ func (o option) variable() string {
 
 // options returns the flags, which set the fields of c.
 func (c *config) options() []option {
-	return []option{
+	options := []option{
 		{"name", "", "name of the node, the same after a restart (default: host name and a random suffix)", label(&c.Name, typed.Blank)},
 		{"cluster", "", "name of the cluster; nodes with different names never join each other", label(&c.Cluster, unprintable)},
 		{"bind", "127.0.0.1:7946", "host:port for gossip, TCP and UDP; port 0 means any free port", addr(&c.Bind)},
@@ -47,13 +47,17 @@ func (c *config) options() []option {
 		{"log-level", "info", "debug, info, warn or error", level(&c.logLevel)},
 		{"log-format", "text", "text or json", oneOf(&c.logJSON, formats, "text or json")},
 	}
+	if c.program == Peercache {
+		return c.withSidecarOptions(options)
+	}
+	return options
 }
 
-func printUsage(w io.Writer) {
-	fmt.Fprint(w, "demo-node is one peercache node with an HTTP interface.\n\n",
+func (prog Program) printUsage(w io.Writer) {
+	fmt.Fprint(w, programs[prog].summary, "\n\n",
 		"Each flag is also an environment variable; the flag wins.\n\n")
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	for _, o := range new(config).options() {
+	for _, o := range prog.options() {
 		help := o.help
 		if o.defaultValue != "" {
 			help += " (default " + o.defaultValue + ")"
@@ -62,14 +66,14 @@ func printUsage(w io.Writer) {
 	}
 	fmt.Fprint(tw, "  -version\t\tprint the version and end\n")
 	_ = tw.Flush() // nothing to do if the terminal is gone
-	fmt.Fprint(w, "\nThe web page at the -http address shows the cluster. demo-node status -h says how to print the same.\n",
+	fmt.Fprint(w, "\nThe web page at the -http address shows the cluster. ", prog, " status -h says how to print the same.\n",
 		"\nAfter SIGTERM or SIGINT the node leaves the cluster and ends. A second signal ends it at once.\n")
 }
 
 // printVersion prints the version of the module and that of Go. The go command knows the first from
 // the tag or the commit. Without these it is "(devel)".
-func printVersion(w io.Writer) {
+func (prog Program) printVersion(w io.Writer) {
 	if info, ok := debug.ReadBuildInfo(); ok { // false if it was built without modules
-		fmt.Fprintln(w, "demo-node", cmp.Or(info.Main.Version, "(devel)"), info.GoVersion)
+		fmt.Fprintln(w, prog, cmp.Or(info.Main.Version, "(devel)"), info.GoVersion)
 	}
 }

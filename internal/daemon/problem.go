@@ -78,7 +78,7 @@ func problemOf(err error) *problem {
 func (a *api) fail(w http.ResponseWriter, r *http.Request, err error) {
 	p := problemOf(err)
 	if p.status >= http.StatusInternalServerError && r.Context().Err() == nil {
-		a.log.Warn("demo-node: a request failed", "method", r.Method, "status", p.status, "code", p.Code, "err", p.Message)
+		a.log.Warn(a.program.says("a request failed"), "method", r.Method, "status", p.status, "code", p.Code, "err", p.Message)
 	}
 	if p.status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")

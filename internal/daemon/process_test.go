@@ -26,16 +26,22 @@ func needProcesses(t *testing.T) {
 	}
 }
 
-// program is this test binary as a process of its own, running as demo-node.
+// program is this test binary as a process of its own, running as one of the programs.
 type program struct {
 	cmd      *exec.Cmd
 	stdout   *os.File
-	stderr   bytes.Buffer // read it only after the end
-	line     struct{ Name, Gossip, Peer, HTTP string }
+	stderr   lockedBuffer
+	line     struct{ Name, Gossip, Peer, HTTP, Redis string }
 	buffered string // output after the first line
 }
 
 func startProgram(t *testing.T, args ...string) *program {
+	t.Helper()
+	return startAs(t, DemoNode, func(*exec.Cmd) {}, args...)
+}
+
+// startAs starts a program. prepare may change the command first.
+func startAs(t *testing.T, prog Program, prepare func(*exec.Cmd), args ...string) *program {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
@@ -47,8 +53,9 @@ func startProgram(t *testing.T, args ...string) *program {
 	}
 	defer w.Close()
 	p := &program{cmd: exec.Command(self, args...), stdout: r}
-	p.cmd.Env = append(os.Environ(), asProgram+"=1")
+	p.cmd.Env = append(os.Environ(), asProgram+"="+prog.String())
 	p.cmd.Stdout, p.cmd.Stderr = w, &p.stderr
+	prepare(p.cmd)
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-// Package daemon is one node as a process. It is the code of cmd/demo-node.
+// Package daemon is one node as a process. It is the code of cmd/demo-node and cmd/peercache.
 //
 // # The way of a request
 //
@@ -15,6 +15,12 @@
 //   - typos.go warns of settings that are probably mistyped.
 //   - watch.go is "demo-node status".
 //   - secrets.go reads the cluster's secrets.
+//
+// # What only peercache has
+//
+//   - redis_options.go has the flags, and redis_values.go parses their values.
+//   - redis.go runs the Redis listener, and certificate.go renews its certificate.
+//   - parent.go ends the process with its parent.
 package daemon
 
 import (
@@ -23,9 +29,32 @@ import (
 	"syscall"
 )
 
+// Program is one of the programs in cmd.
+type Program int
+
+const (
+	// DemoNode has the HTTP interface.
+	DemoNode Program = iota
+	// Peercache also serves Redis clients.
+	Peercache
+)
+
+var programs = [...]struct{ name, summary string }{
+	DemoNode:  {"demo-node", "demo-node is one peercache node with an HTTP interface."},
+	Peercache: {"peercache", "peercache is one node of a cache cluster. It serves Redis clients at -redis, and HTTP at -http."},
+}
+
+func (prog Program) String() string { return programs[prog].name }
+
+// says returns a message for the log.
+func (prog Program) says(message string) string { return prog.String() + ": " + message }
+
+// options returns the program's flags, for their names and help texts.
+func (prog Program) options() []option { return (&config{program: prog}).options() }
+
 // Main runs the program, and ends the process.
-func Main() {
+func (prog Program) Main() {
 	signals := make(chan os.Signal, 2) // the first starts the leave, the second ends the process
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	os.Exit(run(os.Args[1:], os.Getenv, os.Stdout, os.Stderr, signals))
+	os.Exit(prog.run(os.Args[1:], os.Getenv, os.Stdout, os.Stderr, signals))
 }

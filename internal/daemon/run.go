@@ -27,37 +27,41 @@ const (
 const drainTimeout = 2 * time.Second
 
 // run is the whole program. It returns the exit status.
-func run(args []string, env func(string) string, stdout, stderr io.Writer, signals <-chan os.Signal) int {
+func (prog Program) run(args []string, env func(string) string, stdout, stderr io.Writer, signals <-chan os.Signal) int {
 	stop, halt, end := untilSignals(signals)
 	defer end()
 	if len(args) > 0 && args[0] == "status" {
-		return runStatus(stop, args[1:], env, stdout, stderr)
+		return prog.runStatus(stop, args[1:], env, stdout, stderr)
 	}
-	cfg, err := parseConfig(args, env)
+	cfg, err := prog.parseConfig(args, env)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
-		printUsage(stdout)
+		prog.printUsage(stdout)
 		return exitOK
 	case errors.Is(err, errVersion):
-		printVersion(stdout)
+		prog.printVersion(stdout)
 		return exitOK
 	case err != nil:
-		fmt.Fprintf(stderr, "demo-node: %v\n", err)
+		fmt.Fprintf(stderr, "%s: %v\n", prog, err)
 		return exitUsage
 	}
+	starting := stop
+	if cfg.leaveWithStdin {
+		starting, stop = followParent(stop, os.Stdin, cfg.leaveTimeout)
+	}
 	log := cfg.logger(stderr)
-	warnOfVariables(log, os.Environ(), env)
+	prog.warnOfVariables(log, os.Environ(), env)
 	cfg.warnOfNames(log)
-	p, err := start(stop, cfg, log)
+	p, err := start(starting, cfg, log)
 	if err != nil {
-		if stop.Err() != nil {
+		if starting.Err() != nil {
 			err = fmt.Errorf("%w while the node was starting", context.Cause(stop))
 		}
-		fmt.Fprintf(stderr, "demo-node: %v\n", err)
+		fmt.Fprintf(stderr, "%s: %v\n", prog, err)
 		return exitFailed
 	}
 	if err = p.announce(stdout); err != nil {
-		log.Error("demo-node: cannot print the addresses", "err", err)
+		log.Error(prog.says("cannot print the addresses"), "err", err)
 	} else {
 		p.wait(stop, cfg)
 	}
@@ -83,12 +87,14 @@ func untilSignals(signals <-chan os.Signal) (first, second context.Context, end 
 	return first, second, func() { halt(nil) }
 }
 
-// process is the running node and its HTTP server.
+// process is the running node and its servers.
 type process struct {
+	program  Program
+	redis    *redisListener // nil without -redis
 	node     *cluster.Node
-	secrets  []string // as they were last read
-	unread   string   // why they could not be read the last time; empty if they could
-	server   *http.Server
+	secrets  []string     // as they were last read
+	unread   string       // why they could not be read the last time; empty if they could
+	server   *http.Server // nil with -http off
 	listener net.Listener
 	served   chan error // gets the error with which the server ended
 	log      *slog.Logger
@@ -106,40 +112,72 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 	if err != nil {
 		return nil, err
 	}
-	var lc net.ListenConfig
-	ln, err := lc.Listen(ctx, "tcp", cfg.http)
-	if err != nil {
-		return nil, fmt.Errorf("-http %s: %w", cfg.http, err)
-	}
-	if err := checkOpen(ln, token); err != nil {
-		return nil, errors.Join(fmt.Errorf("-http %s: %w", cfg.http, err), ln.Close())
+	p := &process{program: cfg.program, secrets: secrets, log: log}
+	if p.redis, err = listenRedis(ctx, cfg.redis, log); err != nil {
+		return nil, err
 	}
 	h := new(startingHandler)
-	p := &process{secrets: secrets, server: newServer(h, log), listener: ln, served: make(chan error, 1), log: log}
-	go func() { p.served <- p.server.Serve(ln) }() // ended and awaited by stopHTTP
+	if err := p.serveHTTP(ctx, cfg.http, token, h); err != nil {
+		p.redis.stop(ctx)
+		return nil, err
+	}
 	if p.node, err = startNode(ctx, cfg, secrets, log); err == nil {
-		var a *api
-		if a, err = newAPI(p.node, token, cfg.sampler, log); err == nil {
-			h.api.Store(a)
+		if err = p.serve(cfg, token, h); err == nil {
 			return p, nil
 		}
-		err = errors.Join(err, p.node.Close())
+		leaving, cancel := context.WithTimeout(ctx, cfg.leaveTimeout)
+		defer cancel()
+		err = errors.Join(err, p.node.Leave(leaving), p.node.Close()) // it has taken entries over
 	}
-	p.stopHTTP(ctx)
+	p.stopServers(ctx)
 	if 0 < cfg.Memory && cfg.Memory < 1<<20 {
 		err = fmt.Errorf("%w (-memory counts bytes unless it has a unit, like 512MiB)", err)
 	}
 	return nil, err
 }
 
+// serveHTTP starts the HTTP server, unless the address is empty.
+func (p *process) serveHTTP(ctx context.Context, addr, token string, h http.Handler) error {
+	if addr == "" {
+		return nil
+	}
+	var lc net.ListenConfig
+	ln, err := lc.Listen(ctx, "tcp", addr)
+	if err != nil {
+		return fmt.Errorf("-http %s: %w", addr, err)
+	}
+	if err := checkOpen(ln, token); err != nil {
+		return errors.Join(fmt.Errorf("-http %s: %w", addr, err), ln.Close())
+	}
+	p.server, p.listener, p.served = newServer(h, p.log), ln, make(chan error, 1)
+	go func() { p.served <- p.server.Serve(ln) }() // ended and awaited by stopHTTP
+	return nil
+}
+
+// serve lets the clients use the node, which has joined.
+func (p *process) serve(cfg config, token string, h *startingHandler) error {
+	collectors, err := p.redis.serve(p.node)
+	if err != nil || p.server == nil {
+		return err
+	}
+	a, err := p.program.newAPI(p.node, token, cfg.sampler, p.log, collectors...)
+	h.api.Store(a)
+	return err
+}
+
 // announce prints the actual addresses of the node.
 func (p *process) announce(w io.Writer) error {
+	var httpAddr string
+	if p.listener != nil {
+		httpAddr = p.listener.Addr().String()
+	}
 	return json.NewEncoder(w).Encode(struct {
 		Name   string `json:"name"`
 		Gossip string `json:"gossip"`
 		Peer   string `json:"peer"`
-		HTTP   string `json:"http"`
-	}{p.node.Name(), p.node.GossipAddr(), p.node.PeerAddr(), p.listener.Addr().String()})
+		HTTP   string `json:"http,omitempty"`
+		Redis  string `json:"redis,omitempty"`
+	}{p.node.Name(), p.node.GossipAddr(), p.node.PeerAddr(), httpAddr, p.redis.addr()})
 }
 
 // wait returns when the process must end.
@@ -150,38 +188,52 @@ func (p *process) wait(stop context.Context, cfg config) {
 		select {
 		case <-tick.C:
 			p.renewSecrets(cfg)
+			p.redis.renewCertificate()
 		case <-stop.Done():
-			p.log.Info("demo-node: leaving", "signal", context.Cause(stop))
+			p.log.Info(p.program.says("leaving"), "signal", context.Cause(stop))
+			return
+		case <-p.redis.ended():
 			return
 		case err := <-p.served:
 			p.served <- err // for stopHTTP
-			p.log.Error("demo-node: the HTTP server failed", "err", err)
+			p.log.Error(p.program.says("the HTTP server failed"), "err", err)
 			return
 		}
 	}
 }
 
-// leave lets the node leave the cluster, and then stops the HTTP server. It reports whether
+// leave lets the node leave the cluster, and then stops the servers. It reports whether
 // all went well. When halt ends, it does so at once.
 func (p *process) leave(halt context.Context, timeout time.Duration) bool {
 	ctx, cancel := context.WithTimeout(halt, timeout)
 	defer cancel()
 	err := p.node.Leave(ctx)
 	if halt.Err() != nil {
-		p.log.Warn("demo-node: ending at once", "signal", context.Cause(halt))
+		p.log.Warn(p.program.says("ending at once"), "signal", context.Cause(halt))
 	} else if err != nil {
-		p.log.Error("demo-node: the leave failed", "err", err)
+		p.log.Error(p.program.says("the leave failed"), "err", err)
 	}
-	return p.stopHTTP(halt) && err == nil
+	return p.stopServers(halt) && err == nil
+}
+
+// stopServers stops both servers within one drain timeout, and reports whether they had run until then.
+func (p *process) stopServers(ctx context.Context) bool {
+	redis := make(chan bool)
+	go func() { redis <- p.redis.stop(ctx) }()
+	ok := p.stopHTTP(ctx)
+	return <-redis && ok
 }
 
 // stopHTTP stops the HTTP server, and reports whether it had run until then. Requests may take until
 // ctx ends, or the drain timeout.
 func (p *process) stopHTTP(ctx context.Context) bool {
+	if p.server == nil {
+		return true
+	}
 	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 	defer cancel()
 	if err := p.server.Shutdown(ctx); err != nil { // the listener is closed
-		p.log.Warn("demo-node: some requests were cut off", "err", err)
+		p.log.Warn(p.program.says("some requests were cut off"), "err", err)
 		_ = p.server.Close()
 	}
 	return errors.Is(<-p.served, http.ErrServerClosed)

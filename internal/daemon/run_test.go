@@ -48,7 +48,7 @@ func startRun(t *testing.T, args ...string) *inProcess {
 	p := &inProcess{t: t, signals: make(chan os.Signal, 2), status: make(chan int, 1), client: &http.Client{Timeout: time.Minute}}
 	r, w := io.Pipe()
 	go func() { // ends with the signals of the test
-		p.status <- run(append(freePorts, args...), variables(), w, &p.log, p.signals)
+		p.status <- DemoNode.run(append(freePorts, args...), variables(), w, &p.log, p.signals)
 		_ = w.Close()
 	}()
 	var line struct{ HTTP, Gossip string }
@@ -185,7 +185,7 @@ func TestRunSignalWhileStarting(t *testing.T) {
 	var log lockedBuffer
 	signals, status := make(chan os.Signal, 2), make(chan int, 1)
 	go func() { // ends with the signal
-		status <- run(append(freePorts, "-http", free.Addr().String(), "-join", silent.Addr().String()), variables(), io.Discard, &log, signals)
+		status <- DemoNode.run(append(freePorts, "-http", free.Addr().String(), "-join", silent.Addr().String()), variables(), io.Discard, &log, signals)
 	}()
 	c, err := silent.Accept() // the node is waiting now
 	if err != nil {
@@ -219,7 +219,7 @@ func TestRunSecondSignal(t *testing.T) {
 // If the program cannot print its addresses, the start has failed.
 func TestRunWithoutOutput(t *testing.T) {
 	var log bytes.Buffer
-	if status := run(freePorts, variables(), brokenWriter{}, &log, nil); status != exitFailed || !strings.Contains(log.String(), "cannot print the addresses") {
+	if status := DemoNode.run(freePorts, variables(), brokenWriter{}, &log, nil); status != exitFailed || !strings.Contains(log.String(), "cannot print the addresses") {
 		t.Errorf("exit status %d: %s", status, log.String())
 	}
 }

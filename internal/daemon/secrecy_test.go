@@ -18,7 +18,7 @@ func TestSecrecy(t *testing.T) {
 	n := startTestNode(t, "n1")
 	var told bytes.Buffer // without a lock, since requests do not overlap
 	log := slog.New(slog.NewTextHandler(&told, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	a, err := newAPI(n.node, "", false, log)
+	a, err := DemoNode.newAPI(n.node, "", false, log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -107,8 +107,8 @@ func (p *process) renewSecrets(cfg config) {
 		err = p.node.SetSecrets(secrets[0], secrets[1:]...)
 	}
 	if err != nil {
-		p.log.Warn("demo-node: cannot use the new secrets, keeping the old ones", "err", err)
+		p.log.Warn(p.program.says("cannot use the new secrets, keeping the old ones"), "err", err)
 		return
 	}
-	p.log.Info("demo-node: using new secrets", "old secrets accepted", len(secrets)-1)
+	p.log.Info(p.program.says("using new secrets"), "old secrets accepted", len(secrets)-1)
 }

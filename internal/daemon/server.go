@@ -25,6 +25,7 @@ import (
 
 // api answers HTTP requests with a node.
 type api struct {
+	program  Program
 	node     *cluster.Node
 	sessions *session.Cluster
 	log      *slog.Logger
@@ -36,15 +37,16 @@ type api struct {
 	page     http.Handler
 }
 
-func newAPI(node *cluster.Node, token string, sampler bool, log *slog.Logger) (*api, error) {
+func (prog Program) newAPI(node *cluster.Node, token string, sampler bool, log *slog.Logger, more ...prometheus.Collector) (*api, error) {
 	sessions, err := session.New(node, session.Options{Logger: log})
 	if err != nil {
 		return nil, err
 	}
 	r := prometheus.NewRegistry()
 	r.MustRegister(metrics.NewCollector(node), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(more...)
 	return &api{
-		node: node, sessions: sessions, log: log, token: token,
+		program: prog, node: node, sessions: sessions, log: log, token: token,
 		bodies: semaphore.NewWeighted(maxInFlight / 2), answers: semaphore.NewWeighted(maxInFlight / 2),
 		figures: promhttp.HandlerFor(r, promhttp.HandlerOpts{}),
 		// It may delete keys, as every client may.

@@ -22,9 +22,10 @@ import (
 
 // TestMain runs the program itself if a test has started this binary as a process.
 func TestMain(m *testing.M) {
-	if os.Getenv(asProgram) != "" {
-		Main()
-		return
+	for _, prog := range []Program{DemoNode, Peercache} {
+		if os.Getenv(asProgram) == prog.String() {
+			prog.Main()
+		}
 	}
 	goleak.VerifyTestMain(m)
 }
@@ -61,7 +62,7 @@ func startTestNodeWith(t testing.TB, cfg cluster.Config) *testNode {
 		}
 	})
 	log := slog.New(slog.DiscardHandler)
-	a, err := newAPI(n, "", false, log)
+	a, err := DemoNode.newAPI(n, "", false, log)
 	if err != nil {
 		t.Fatal(err)
 	}

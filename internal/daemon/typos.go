@@ -25,9 +25,12 @@ var (
 
 // warnOfVariables logs the variables that seem meant for this program, and that it does not read. It
 // takes only names from environ, and never logs a value.
-func warnOfVariables(log *slog.Logger, environ []string, env func(string) string) {
+func (prog Program) warnOfVariables(log *slog.Logger, environ []string, env func(string) string) {
 	known := []string{secretVariable, tokenVariable}
-	for _, o := range new(config).options() {
+	if prog == Peercache {
+		known = append(known, passwordVariable)
+	}
+	for _, o := range prog.options() {
 		known = append(known, o.variable())
 	}
 	for _, pair := range environ {
@@ -41,9 +44,9 @@ func warnOfVariables(log *slog.Logger, environ []string, env func(string) string
 		upper := strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToUpper(shown))
 		switch best, edits := nearest(upper, known); {
 		case shown != name && strings.HasPrefix(upper, variablePrefix):
-			log.Warn("demo-node: a variable is ignored, because its name has blanks or other stray characters", "variable", shown, "nearest", best)
+			log.Warn(prog.says("a variable is ignored, because its name has blanks or other stray characters"), "variable", shown, "nearest", best)
 		case edits <= maxTypo || strings.HasPrefix(upper, variablePrefix):
-			log.Warn("demo-node: an unknown variable is ignored; -h lists the known ones", "variable", shown, "nearest", best)
+			log.Warn(prog.says("an unknown variable is ignored; -h lists the known ones"), "variable", shown, "nearest", best)
 		}
 	}
 }
@@ -53,18 +56,18 @@ func warnOfVariables(log *slog.Logger, environ []string, env func(string) string
 func (c config) warnOfNames(log *slog.Logger) {
 	for _, f := range [][2]string{{"-name", c.Name}, {"-cluster", c.Cluster}} {
 		if typed.Trim(f[1]) != f[1] {
-			log.Warn("demo-node: a name has quotes or spaces around it, and they are part of it", "setting", f[0])
+			log.Warn(c.program.says("a name has quotes or spaces around it, and they are part of it"), "setting", f[0])
 		} else if unexpanded.MatchString(f[1]) {
-			log.Warn("demo-node: a name has a variable that was not expanded", "setting", f[0])
+			log.Warn(c.program.says("a name has a variable that was not expanded"), "setting", f[0])
 		}
 	}
 }
 
 // flagHint names the flag that was probably meant, if an error of package flag is about an unknown one.
-func flagHint(err error) string {
+func flagHint(err error, options []option) string {
 	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
 	var known []string
-	for _, o := range new(config).options() {
+	for _, o := range options {
 		known = append(known, o.flag)
 	}
 	if best, edits := nearest(strings.ToLower(name), known); unknown && edits <= maxTypo {

@@ -35,7 +35,7 @@ func TestUnknownVariables(t *testing.T) {
 	} {
 		var log bytes.Buffer
 		name, v, _ := strings.Cut(pair, "=")
-		warnOfVariables(slog.New(slog.NewTextHandler(&log, nil)), []string{pair}, variables(name, v))
+		DemoNode.warnOfVariables(slog.New(slog.NewTextHandler(&log, nil)), []string{pair}, variables(name, v))
 		_, got, _ := strings.Cut(strings.TrimSpace(log.String()), " nearest=")
 		if got != nearest || strings.Contains(log.String(), value) {
 			t.Errorf("%q: the log is %q, want the nearest name %q and no value", name, log.String(), nearest)
@@ -47,7 +47,7 @@ func TestUnknownVariables(t *testing.T) {
 func TestWarningsComeBeforeTheStart(t *testing.T) {
 	t.Setenv("PEERCACHE_MEMROY", "1g")
 	var log bytes.Buffer
-	status := run(append(freePorts, "-memory", "512", "-cluster", `"shop"`, "-name", "$(POD_NAME)"), os.Getenv, &log, &log, nil)
+	status := DemoNode.run(append(freePorts, "-memory", "512", "-cluster", `"shop"`, "-name", "$(POD_NAME)"), os.Getenv, &log, &log, nil)
 	for _, want := range []string{"variable=PEERCACHE_MEMROY", "quotes or spaces", "not expanded", "at least", "unless it has a unit"} {
 		if status != exitFailed || !strings.Contains(log.String(), want) {
 			t.Errorf("exit status %d, want %q in:\n%s", status, want, log.String())

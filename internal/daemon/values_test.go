@@ -32,13 +32,13 @@ func TestSettingsAsPeopleWriteThem(t *testing.T) {
 		{"JOIN", "a,[::1]:2", []string{" a , [::1]:2 ,,", "a\r\n[::1]:2", "a;[::1]:2", `"a","[::1]:2"`, `["a", "[::1]:2"]`}},
 	} {
 		name := variablePrefix + c.variable
-		want, err := parseConfig(nil, variables(name, c.plain))
+		want, err := DemoNode.parseConfig(nil, variables(name, c.plain))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, form := range c.forms {
 			for _, v := range []string{form, " " + form + "\r", "\uFEFF" + form + "\n", "'" + form + "'", `"` + form + "\"\r"} {
-				if got, err := parseConfig(nil, variables(name, v)); err != nil || !reflect.DeepEqual(got, want) {
+				if got, err := DemoNode.parseConfig(nil, variables(name, v)); err != nil || !reflect.DeepEqual(got, want) {
 					t.Errorf("%s=%q: %+v, error %v", name, v, got, err)
 				}
 			}
@@ -49,7 +49,7 @@ func TestSettingsAsPeopleWriteThem(t *testing.T) {
 // A name that other nodes may have stays as it is. Only what no node accepts is removed.
 func TestNamesStayTheSame(t *testing.T) {
 	for given, want := range map[string]string{"shop\r": "shop", "\uFEFFshop": "shop", `"shop"`: `"shop"`, "shop ": "shop ", `""`: `""`} {
-		if c, err := parseConfig([]string{"-name", " n1\r"}, variables("PEERCACHE_CLUSTER", given)); err != nil || c.Cluster != want || c.Name != "n1" {
+		if c, err := DemoNode.parseConfig([]string{"-name", " n1\r"}, variables("PEERCACHE_CLUSTER", given)); err != nil || c.Cluster != want || c.Name != "n1" {
 			t.Errorf("%q: cluster %q, name %q, error %v", given, c.Cluster, c.Name, err)
 		}
 	}
@@ -71,7 +71,7 @@ func TestDoubtfulSettingsNameTheCause(t *testing.T) {
 		"-memroy 1g":              "the nearest is -memory",
 		"-near_ttl 1s":            "the nearest is -near-ttl",
 	} {
-		if _, err := parseConfig(strings.Fields(args), variables()); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := DemoNode.parseConfig(strings.Fields(args), variables()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", args, err, want)
 		}
 	}

@@ -18,8 +18,8 @@ const (
 )
 
 // runStatus is "demo-node status". It prints what the web page of a node shows, as text.
-func runStatus(ctx context.Context, args []string, env func(string) string, stdout, stderr io.Writer) int {
-	fs := flag.NewFlagSet("demo-node status", flag.ContinueOnError)
+func (prog Program) runStatus(ctx context.Context, args []string, env func(string) string, stdout, stderr io.Writer) int {
+	fs := flag.NewFlagSet(prog.String()+" status", flag.ContinueOnError)
 	fs.SetOutput(stderr)
 	at := fs.String("http", "127.0.0.1:8080", "host:port of a node, or the address of any dashboard")
 	watch := fs.Bool("watch", false, "print it again every second")
@@ -30,19 +30,19 @@ func runStatus(ctx context.Context, args []string, env func(string) string, stdo
 	case err != nil:
 		return exitUsage
 	case fs.NArg() > 0:
-		fmt.Fprintf(stderr, "demo-node status: argument %q is not a flag: -h lists the flags\n", fs.Arg(0))
+		fmt.Fprintf(stderr, "%s: argument %q is not a flag: -h lists the flags\n", fs.Name(), fs.Arg(0))
 		return exitUsage
 	}
 	token, err := config{tokenFile: *tokenFile, token: env(tokenVariable)}.readToken()
 	if err != nil {
-		fmt.Fprintf(stderr, "demo-node status: %v\n", err)
+		fmt.Fprintf(stderr, "%s: %v\n", fs.Name(), err)
 		return exitFailed
 	}
 	for {
 		text, err := readStatus(ctx, *at, token)
 		switch {
 		case !*watch && err != nil:
-			fmt.Fprintf(stderr, "demo-node status: %v\n", err)
+			fmt.Fprintf(stderr, "%s: %v\n", fs.Name(), err)
 			return exitFailed
 		case !*watch:
 			fmt.Fprint(stdout, text)

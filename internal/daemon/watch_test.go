@@ -44,7 +44,7 @@ func TestStatus(t *testing.T) {
 		{[]string{"n1"}, "", exitUsage, "is not a flag"},
 	} {
 		var out bytes.Buffer
-		status := run(append([]string{"status"}, c.args...), variables(tokenVariable, c.token), &out, &out, nil)
+		status := DemoNode.run(append([]string{"status"}, c.args...), variables(tokenVariable, c.token), &out, &out, nil)
 		if status != c.status || !strings.Contains(out.String(), c.says) {
 			t.Errorf("%v: exit status %d, want %d with %q:\n%s", c.args, status, c.status, c.says, out.String())
 		}
@@ -52,7 +52,7 @@ func TestStatus(t *testing.T) {
 	var out bytes.Buffer
 	signals := make(chan os.Signal, 1)
 	time.AfterFunc(watchEvery+watchEvery/2, func() { signals <- syscall.SIGINT })
-	if status := run([]string{"status", "-watch", "-http", at}, variables(tokenVariable, token), &out, &out, signals); status != exitOK || strings.Count(out.String(), "as n1 sees it") != 2 {
+	if status := DemoNode.run([]string{"status", "-watch", "-http", at}, variables(tokenVariable, token), &out, &out, signals); status != exitOK || strings.Count(out.String(), "as n1 sees it") != 2 {
 		t.Errorf("-watch: exit status %d:\n%s", status, out.String())
 	}
 }

@@ -1,0 +1,134 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/metrics/redismetrics"
+	"github.com/peercache/peercache/redisfront"
+)
+
+// redisListener serves Redis clients. A process without -redis has a nil one, whose methods do nothing.
+type redisListener struct {
+	options  redisfront.Options
+	listener net.Listener
+	madeDir  string             // the socket's directory, if this process has made it
+	cert     *certificate       // nil without TLS
+	server   *redisfront.Server // nil until the node has joined
+	done     chan struct{}      // closed when the server has stopped accepting
+	err      error              // why it has; read it after done
+}
+
+// listenRedis checks the settings and opens the address. It runs before the node joins, so that a
+// mistake moves no entries. Clients wait in the system's queue until serve is called.
+func listenRedis(ctx context.Context, cfg redisConfig, log *slog.Logger) (*redisListener, error) {
+	if cfg.addr == "" {
+		return nil, nil
+	}
+	password, err := cfg.readPassword()
+	if err != nil {
+		return nil, err
+	}
+	r := &redisListener{options: redisfront.Options{Password: password, Patterns: cfg.patterns, Logger: log}}
+	if cfg.certFile != "" {
+		r.cert = &certificate{certFile: cfg.certFile, keyFile: cfg.keyFile}
+		if _, err := r.cert.load(); err != nil {
+			return nil, err
+		}
+		r.options.TLS = r.cert.config()
+	}
+	if path, socket := strings.CutPrefix(cfg.addr, unixScheme); socket && os.Mkdir(filepath.Dir(path), 0o700) == nil {
+		r.madeDir = filepath.Dir(path) // if that failed and there is none, Listen says so
+	}
+	if r.listener, err = redisfront.Listen(ctx, cfg.addr); err != nil {
+		r.removeDir()
+		return nil, fmt.Errorf("-redis %s: %w", cfg.addr, err)
+	}
+	if at, tcp := r.listener.Addr().(*net.TCPAddr); tcp && !at.IP.IsLoopback() && password == "" {
+		err := fmt.Errorf("-redis %s: other machines can reach it: give a password with -%s or %s, or listen on 127.0.0.1:%d", cfg.addr, passwordFlag, passwordVariable, at.Port)
+		return nil, errors.Join(err, r.listener.Close())
+	}
+	return r, nil
+}
+
+// serve starts to answer clients, and returns the collectors of the server's metrics.
+func (r *redisListener) serve(node *cluster.Node) (_ []prometheus.Collector, err error) {
+	if r == nil {
+		return nil, nil
+	}
+	if r.server, err = redisfront.New(node, r.options); err != nil {
+		return nil, err
+	}
+	r.done = make(chan struct{})
+	go func() { // ended and awaited by stop
+		defer close(r.done)
+		if r.err = r.server.Serve(r.listener); r.err != nil {
+			r.options.Logger.Error(Peercache.says("the Redis listener failed"), "err", r.err)
+		}
+	}()
+	return []prometheus.Collector{redismetrics.NewCollector(r.server)}, nil
+}
+
+// addr returns host:port, or the path of the socket.
+func (r *redisListener) addr() string {
+	if r == nil {
+		return ""
+	}
+	return r.listener.Addr().String()
+}
+
+// ended returns a channel that is closed when the server accepts no more clients.
+func (r *redisListener) ended() <-chan struct{} {
+	if r == nil {
+		return nil
+	}
+	return r.done
+}
+
+// renewCertificate gives new connections the certificate in the files, if that has changed.
+func (r *redisListener) renewCertificate() {
+	if r == nil || r.cert == nil {
+		return
+	}
+	if changed, err := r.cert.load(); err != nil {
+		r.options.Logger.Warn(Peercache.says("cannot use the new certificate, keeping the old one"), "err", err)
+	} else if changed {
+		r.options.Logger.Info(Peercache.says("using a new certificate"))
+	}
+}
+
+// stop closes the listener, and reports whether it had run until then. Commands in flight may take
+// until ctx ends, or the drain timeout.
+func (r *redisListener) stop(ctx context.Context) bool {
+	if r == nil {
+		return true
+	}
+	defer r.removeDir()
+	if r.server == nil {
+		return r.listener.Close() == nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	if err := r.server.Shutdown(ctx); err != nil {
+		r.options.Logger.Warn(Peercache.says("some commands were cut off"), "err", err)
+		_ = r.server.Close()
+	}
+	<-r.done
+	return r.err == nil
+}
+
+// removeDir leaves nothing behind for a parent that was killed, and cannot clean up.
+func (r *redisListener) removeDir() {
+	if r.madeDir != "" {
+		_ = os.Remove(r.madeDir) // fails if others have put files there
+	}
+}

@@ -1,0 +1,103 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/redisfront"
+)
+
+const (
+	patternFlag      = "redis-cache"
+	passwordFlag     = "redis-password-file"
+	passwordVariable = "PEERCACHE_REDIS_PASSWORD"
+	certFlag         = "redis-tls-cert"
+	keyFlag          = "redis-tls-key"
+	stdinFlag        = "leave-with-stdin"
+)
+
+// redisConfig has the settings of the Redis listener.
+type redisConfig struct {
+	addr                   string // host:port or unix:PATH; empty for no listener
+	wantsTLS               bool   // the address was a rediss:// URL
+	passwordFile, password string // the file wins
+	certFile, keyFile      string
+	patterns               []redisfront.Pattern
+}
+
+// withSidecarOptions returns the flags of peercache: its own, followed by those of demo-node.
+func (c *config) withSidecarOptions(common []option) []option {
+	web := &common[slices.IndexFunc(common, func(o option) bool { return o.flag == "http" })]
+	web.help, web.set = web.help+"; off for none", orOff(web.set)
+	r := &c.redis
+	return append([]option{
+		{"redis", "", "where Redis clients connect: host:port, a port on loopback, or unix:PATH; any other address than loopback or a Unix socket needs a password", orOff(r.setAddr)},
+		{passwordFlag, "", "file with the password that Redis clients must send (or set " + passwordVariable + " to the password)", fileName(&r.passwordFile)},
+		{certFlag, "", "PEM file with the certificate chain for Redis clients on TCP; read again when it changes", pemFile(&r.certFile)},
+		{keyFlag, "", "PEM file with the certificate's private key", pemFile(&r.keyFile)},
+		{patternFlag, "", "keep the keys with a prefix in a named cache: PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH]; repeat the flag, or separate patterns by semicolons", patterns(&r.patterns)},
+		{stdinFlag, "off", "on or off: leave when standard input ends, for a node that is the child of an application; if that input is a pipe, SIGINT and SIGHUP are ignored", oneOf(&c.leaveWithStdin, switches, "on or off")},
+	}, common...)
+}
+
+// withValues gives -leave-with-stdin a value if it has none. Package flag knows only flags that
+// always take the next argument, and flags that never do.
+func (prog Program) withValues(args []string) []string {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		bare := i+1 == len(args) || strings.HasPrefix(args[i+1], "-")
+		if prog == Peercache && bare && (arg == "-"+stdinFlag || arg == "--"+stdinFlag) {
+			args[i] += "=on"
+		}
+	}
+	return args
+}
+
+// complete reads the password's variable, and checks that the settings fit together.
+func (r *redisConfig) complete(env func(string) string, fileIsFlag bool) error {
+	r.password = typed.Trim(env(passwordVariable))
+	socket := strings.HasPrefix(r.addr, unixScheme)
+	switch {
+	case r.password != "" && r.passwordFile != "" && !fileIsFlag:
+		return fmt.Errorf("%s and %[1]s_FILE are both set: want one of them", passwordVariable)
+	case (r.certFile == "") != (r.keyFile == ""):
+		return fmt.Errorf("only one of -%s and -%s is given: want both, also if they are one file", certFlag, keyFlag)
+	case r.wantsTLS && r.certFile == "":
+		return fmt.Errorf("-redis is a rediss:// URL: want -%s and -%s too", certFlag, keyFlag)
+	case socket && r.certFile != "":
+		return fmt.Errorf("-redis is a Unix socket, which has no TLS: want host:port, or no -%s", certFlag)
+	case r.addr == "" && (r.certFile != "" || r.passwordFile != "" || len(r.patterns) > 0):
+		return errors.New("there are settings for Redis clients, but no address: want -redis too")
+	}
+	return nil
+}
+
+// readPassword returns the password, or "". Unlike a secret it may have any character, because
+// the clients have it already. No error has the file's name, which may be the password itself.
+func (r redisConfig) readPassword() (string, error) {
+	if r.passwordFile == "" {
+		return r.password, nil
+	}
+	b, err := readSmall(r.passwordFile)
+	if named := (*fs.PathError)(nil); errors.As(err, &named) {
+		err = named.Err
+	}
+	if err != nil {
+		return "", fmt.Errorf("-%s: %w: want the name of a file that has the password", passwordFlag, err)
+	}
+	switch password := typed.Trim(typed.Decode(string(b))); {
+	case password == "":
+		return "", fmt.Errorf("-%s: the file is empty", passwordFlag)
+	case !utf8.ValidString(password) || strings.ContainsRune(password, 0):
+		return "", fmt.Errorf("-%s: the file has binary data: want text, made with: openssl rand -hex 32", passwordFlag)
+	case strings.ContainsAny(password, "\r\n"):
+		return "", fmt.Errorf("-%s: the file has several lines: want only the password", passwordFlag)
+	default:
+		return password, nil
+	}
+}

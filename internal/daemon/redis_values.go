@@ -1,0 +1,171 @@
+package daemon
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/netip"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/peercache/peercache/internal/typed"
+	"github.com/peercache/peercache/redisfront"
+)
+
+const (
+	unixScheme = "unix:"
+	redisPort  = "6379" // of an address without one
+)
+
+// discreetError is the error of a value that must not be printed, because it may be a password or a key.
+type discreetError string
+
+func (e discreetError) Error() string { return string(e) }
+
+const (
+	errRedisAddr     discreetError = "want host:port like 127.0.0.1:6379, with a port from 0 to 65535, or a Unix socket like unix:/run/peercache.sock"
+	errRedisUserInfo discreetError = "the address has a user, a password or options: want only the address, and the password in -" + passwordFlag + " or " + passwordVariable
+	errPEM           discreetError = "it is PEM text: want the name of a file that has it"
+)
+
+var (
+	// socketURL matches how clients name a Unix socket.
+	socketURL = regexp.MustCompile(`^(?i:unix|redis\+unix|redis\+socket|socket):(?://)?(.*)$`)
+	// tcpURL matches a client's URL. Its database does not matter, since the node serves all.
+	tcpURL   = regexp.MustCompile(`^(?i:(rediss|tls)|redis|tcp)://([^/]*)(?:/\d*)?$`)
+	hostName = regexp.MustCompile(`^[\w.-]*$`)
+	// credentials matches the forms user:password@host, path?password=… and host,password=….
+	credentials = regexp.MustCompile(`^[^/]*@|://[^/].*@|[?,]\w+=`)
+)
+
+// orOff makes an address optional. "0" is a port, so it does not mean off.
+func orOff(set func(string) error) func(string) error {
+	return func(v string) error {
+		if isOff(v) && word(v) != "0" {
+			return nil
+		}
+		return set(v)
+	}
+}
+
+// setAddr takes the address of the listener, also as a client's URL.
+func (r *redisConfig) setAddr(v string) (err error) {
+	v = typed.Trim(v)
+	socket, tcp := socketURL.FindStringSubmatch(v), tcpURL.FindStringSubmatch(v)
+	switch {
+	case v == "":
+	case credentials.MatchString(v):
+		return errRedisUserInfo
+	case socket != nil && socket[1] != "":
+		r.addr = unixScheme + socket[1]
+	case tcp != nil:
+		r.wantsTLS = tcp[1] != ""
+		r.addr, err = hostPort(tcp[2], true)
+	case isPath(v):
+		r.addr = unixScheme + v
+	default:
+		r.addr, err = hostPort(v, false)
+	}
+	return err
+}
+
+func isPath(v string) bool {
+	return filepath.IsAbs(v) || !strings.Contains(v, ":") && (strings.ContainsAny(v, `/\`) || strings.HasSuffix(v, ".sock"))
+}
+
+// hostPort completes an address that lacks its host or its port. Outside of a URL a name
+// alone is no host, because it is more likely a mistake such as "on".
+func hostPort(v string, inURL bool) (string, error) {
+	isIP := func(host string) bool {
+		_, err := netip.ParseAddr(host)
+		return err == nil
+	}
+	host, port, err := net.SplitHostPort(v)
+	if err != nil {
+		host, port = strings.Trim(v, "[]"), redisPort
+		if _, err := strconv.Atoi(v); err == nil {
+			host, port = "127.0.0.1", v
+		} else if host == "" || !inURL && !isIP(host) && !strings.EqualFold(host, "localhost") {
+			return "", errRedisAddr
+		}
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil || !isIP(host) && !hostName.MatchString(host) {
+		return "", errRedisAddr
+	}
+	return net.JoinHostPort(host, port), nil
+}
+
+// pemFile takes the name of a file with a certificate or a key.
+func pemFile(to *string) func(string) error {
+	return func(v string) error {
+		if strings.Contains(v, "-----BEGIN") {
+			return errPEM
+		}
+		return fileName(to)(v)
+	}
+}
+
+// listFlag is a flag that may be given several times. It has one value on each line.
+type listFlag []string
+
+func (r *listFlag) String() string { return strings.Join(*r, "\n") }
+
+func (r *listFlag) Set(v string) error {
+	*r = append(*r, v)
+	return nil
+}
+
+// patterns takes patterns in their text form.
+func patterns(to *[]redisfront.Pattern) func(string) error {
+	return func(v string) error {
+		texts := splitPatterns(v)
+		for i, text := range texts {
+			p, err := redisfront.ParsePattern(text)
+			if err != nil && len(texts) > 1 {
+				err = fmt.Errorf("pattern %d of %d: %w", i+1, len(texts), err)
+			}
+			if err != nil {
+				return err
+			}
+			*to = append(*to, p)
+		}
+		return redisfront.Options{Patterns: *to}.Validate()
+	}
+}
+
+// splitPatterns splits a JSON list, or patterns between line ends, semicolons, commas or blanks.
+func splitPatterns(v string) (texts []string) {
+	if json.Unmarshal([]byte(typed.Trim(v)), &texts) == nil {
+		return texts
+	}
+	if inner := typed.Trim(v); !strings.ContainsAny(inner, `"'`) { // one pair of quotes around all
+		v = inner
+	}
+	for line := range strings.Lines(v) {
+		for line != "" {
+			var text string
+			text, line = cutPattern(line)
+			if text = typed.Trim(strings.TrimRight(text, ",; \t\r\n")); text != "" {
+				texts = append(texts, text)
+			}
+		}
+	}
+	return texts
+}
+
+// cutPattern returns the first pattern of a line. A prefix may have any separator, so the pattern
+// ends after its "*=": at the first semicolon, or else at the last comma or blank before the next "*=".
+func cutPattern(line string) (first, rest string) {
+	prefix, after, _ := strings.Cut(line, "*=")
+	between, _, more := strings.Cut(after, "*=")
+	at := strings.IndexByte(between, ';')
+	if at < 0 && more {
+		at = strings.LastIndexAny(between, ", \t")
+	}
+	if at < 0 {
+		return line, ""
+	}
+	return prefix + "*=" + after[:at], after[at+1:]
+}

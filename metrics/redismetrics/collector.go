@@ -1,0 +1,50 @@
+// Package redismetrics gives Prometheus the figures of a Redis listener. It is apart from package
+// metrics, so that an application without such a listener does not depend on it.
+//
+// docs/metrics.md lists the metrics.
+package redismetrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/peercache/peercache/redisfront"
+)
+
+// NewCollector returns a collector for a server. Its metrics have no keys and no values.
+func NewCollector(server *redisfront.Server) prometheus.Collector { return collector{server.Stats} }
+
+type collector struct{ stats func() redisfront.Stats }
+
+func desc(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc("peercache_redis_"+name, help, labels, nil)
+}
+
+var (
+	connections    = desc("connections", "Open connections of Redis clients.")
+	buffered       = desc("buffered_bytes", "Memory of commands and replies in progress.")
+	accepted       = desc("connections_accepted_total", "Connections that were accepted.")
+	commands       = desc("commands_total", "Commands that clients have sent.")
+	errorReplies   = desc("error_replies_total", "Replies that were errors, the clients' own mistakes included.")
+	refusedAuths   = desc("auths_refused_total", "Logins with a wrong password.")
+	refusedDeleted = desc("sets_refused_deleted_total", "Late writes of a deleted key that were answered with OK, and stored nothing.")
+	failures       = desc("errors_total", "Commands and connections that failed, by cause.", "cause")
+)
+
+func (c collector) Describe(descs chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, descs) }
+
+func (c collector) Collect(out chan<- prometheus.Metric) {
+	s := c.stats()
+	count := func(d *prometheus.Desc, n uint64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
+	}
+	out <- prometheus.MustNewConstMetric(connections, prometheus.GaugeValue, float64(s.Connections))
+	out <- prometheus.MustNewConstMetric(buffered, prometheus.GaugeValue, float64(s.Buffered))
+	count(accepted, s.Accepted)
+	count(commands, s.Commands)
+	count(errorReplies, s.ErrorReplies)
+	count(refusedAuths, s.RefusedAuths)
+	count(refusedDeleted, s.RefusedDeleted)
+	for cause, n := range s.Errors {
+		count(failures, n, cause)
+	}
+}
