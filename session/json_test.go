@@ -302,3 +302,12 @@ func TestAPIType(t *testing.T) {
 		}
 	}
 }
+
+// Vendure 3.8.2 writes apiType between authenticationStrategy and user.
+func TestAPITypeStandsBeforeUser(t *testing.T) {
+	const want = `{"cacheExpiry":0,"token":"t","authenticationStrategy":"native","apiType":"admin","user":{"identifier":"","verified":false,"channelPermissions":[]}}`
+	s := CachedSession{Token: "t", AuthenticationStrategy: "native", APIType: "admin", User: &CachedSessionUser{}}
+	if got := written(t, s); got != want {
+		t.Errorf("wrote %s, want %s", got, want)
+	}
+}

@@ -90,8 +90,8 @@ func (s *CachedSession) fields() []field {
 		{"activeOrderId", &s.ActiveOrderID, anID, ""},
 		{"activeChannelId", &s.ActiveChannelID, anID, ""},
 		{"authenticationStrategy", &s.AuthenticationStrategy, "a string", ""},
-		{"user", &s.User, "an object", ""},
 		{"apiType", &s.APIType, "a string", ""},
+		{"user", &s.User, "an object", ""},
 	}
 }
 
