@@ -1,0 +1,78 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, renameSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { defer, directory, Instance, MemoryTable, notingBinary, session, takePort, until } from './harness';
+
+function socketDirectory(args: string): string {
+    return dirname(/unix:(\S+)/.exec(args)?.[1] ?? assert.fail('there is no socket'));
+}
+
+test('a node that cannot start says why', async t => {
+    await assert.rejects(new Instance({ memory: 'plenty' }).start(t), /the node cannot start: .*PEERCACHE_MEMORY "plenty"/);
+    await assert.rejects(new Instance({ bind: '127.0.0.1:0', secret: 'short' }).start(t), /the node cannot start: .*PEERCACHE_SECRET/);
+    await assert.rejects(new Instance({ binary: join(directory(t), 'absent') }).start(t), /the node cannot start: .*ENOENT/);
+    await assert.rejects(new Instance({ bind: (await takePort(t)).address }).start(t), /the node cannot start: .*address already in use/);
+});
+
+test('the socket is private, the secret is in no argument, and the log arrives', async t => {
+    const [node, secret] = [notingBinary(t), randomBytes(32).toString('base64')];
+    const table = new MemoryTable();
+    const a = await new Instance({ binary: node.path, bind: '127.0.0.1:0', secret }).start(t, table);
+    const { args } = node.last();
+    assert.ok(!args.includes(secret));
+    assert.equal(statSync(socketDirectory(args)).mode & 0o777, 0o700);
+    await a.client.stop();
+    assert.equal(a.logged(/^info: cluster: serving name=/).length, 1);
+    assert.deepEqual(a.logged(/^(warn|error)/), []);
+    assert.ok(!existsSync(socketDirectory(args)));
+    assert.equal(table.rows.size, 0);
+});
+
+test('the first node is killed, starts again, rejoins, and delivers the logout from meanwhile', async t => {
+    const [node, table] = [notingBinary(t), new MemoryTable()];
+    const a = await new Instance({ binary: node.path }).start(t, table);
+    const b = await new Instance({}).start(t, table);
+    await a.sessions.set(session('stays'));
+    await a.sessions.set(session('goes'));
+    const { pid, args } = node.last();
+    renameSync(node.path, `${node.path}.away`);
+    process.kill(pid, 'SIGKILL');
+    await until('two restarts have failed', () => a.logged(/^error: the node cannot start.* again in 400 ms/).length);
+    assert.equal(await a.sessions.get('stays'), undefined);
+    await a.sessions.delete('goes');
+    renameSync(`${node.path}.away`, node.path);
+    await until('the logout is confirmed', () => a.client.stats().sessions.pendingRemovals === 0);
+    assert.equal(await b.sessions.get('goes'), undefined);
+    assert.ok(await a.sessions.get('stays'));
+    assert.equal(a.client.stats().nodeRestarts, 1);
+    assert.equal(a.logged(/^error: the node has ended: signal SIGKILL/).length, 1);
+    assert.ok(!existsSync(socketDirectory(args)));
+});
+
+for (const ending of ['SIGKILL', 'Ctrl-C', 'by itself']) {
+    test(`a shop ends ${ending === 'by itself' ? ending : `by ${ending}`}: its node leaves, and nothing remains`, async t => {
+        const [node, table] = [notingBinary(t), new MemoryTable()];
+        const other = await new Instance({ bind: '127.0.0.1:0' }).start(t, table);
+        const [row] = table.rows.values();
+        const shop = spawn(process.execPath, [join(__dirname, 'shop-process.js'), node.path, row?.gossip ?? '', ending], {
+            detached: true,
+            stdio: ['ignore', 'pipe', 'inherit'],
+        });
+        defer(t, () => shop.kill('SIGKILL'));
+        const ended = (): boolean => shop.exitCode !== null || shop.signalCode !== null;
+        await Promise.race([once(shop.stdout, 'data'), once(shop, 'close')]);
+        if (ending === 'SIGKILL') {
+            shop.kill('SIGKILL');
+        } else if (ending === 'Ctrl-C') {
+            process.kill(-Number(shop.pid), 'SIGINT'); // a terminal signals the whole group
+        }
+        await until('the shop has ended', ended);
+        await until('the node has left', () => other.logged(/member left/).length);
+        await until('the directory is gone', () => !existsSync(socketDirectory(node.last().args)));
+        assert.ok(await other.sessions.get(ending === 'Ctrl-C' ? 'last request' : 'before'));
+    });
+}

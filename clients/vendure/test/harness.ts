@@ -1,0 +1,150 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import type { TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { CachedSession } from '@vendure/core';
+import { PeercacheCacheStrategy } from '../src/cache-strategy';
+import { Client } from '../src/client';
+import type { Row, Table } from '../src/instances';
+import { Lifecycle } from '../src/lifecycle';
+import { type PeercacheOptions, readSettings } from '../src/options';
+import { patternFlags } from '../src/patterns';
+import { PeercacheSessionCacheStrategy } from '../src/session-strategy';
+import { defaultLimits, type Limits } from '../src/time';
+
+/** make test-vendure builds it. */
+export const binary = resolve(__dirname, '../peercache');
+
+// A busy machine must not fail a call.
+process.env.PEERCACHE_REQUEST_TIMEOUT = '30s';
+const patient: Limits = { ...defaultLimits, callMs: 60_000, replyMs: 60_000, flushMs: 60_000 };
+
+const cleanups = new WeakMap<TestContext, Array<() => unknown>>();
+
+/** Runs at the end of the test, in reverse order. */
+export function defer(t: TestContext, cleanup: () => unknown): void {
+    if (!cleanups.has(t)) {
+        cleanups.set(t, []);
+        t.after(async () => {
+            for (const next of cleanups.get(t) ?? []) {
+                await next();
+            }
+        });
+    }
+    cleanups.get(t)?.unshift(cleanup);
+}
+
+export function directory(t: TestContext): string {
+    const path = mkdtempSync(join(tmpdir(), 'pcv-'));
+    defer(t, () => rmSync(path, { recursive: true, force: true }));
+    return path;
+}
+
+export async function until(what: string, holds: () => unknown): Promise<void> {
+    const end = Date.now() + 90_000;
+    while (!(await holds())) {
+        assert.ok(Date.now() < end, `gave up waiting until ${what}`);
+        await sleep(10);
+    }
+}
+
+/** Stands for the table in the shop's database. */
+export class MemoryTable implements Table {
+    readonly rows = new Map<string, Row>();
+
+    write(row: Row): Promise<void> {
+        this.rows.set(row.id, row);
+        return Promise.resolve();
+    }
+
+    read(): Promise<Row[]> {
+        return Promise.resolve([...this.rows.values()]);
+    }
+
+    remove(id: string): Promise<void> {
+        this.rows.delete(id);
+        return Promise.resolve();
+    }
+}
+
+/** Writes a program that notes its process ID and its arguments, and then becomes the node. */
+export function notingBinary(t: TestContext): { path: string; last: () => { pid: number; args: string } } {
+    const path = join(directory(t), 'node');
+    writeFileSync(path, `#!/bin/sh\necho "$$ $*" >"$0.last"\nexec '${binary}' "$@"\n`, { mode: 0o700 });
+    const last = (): { pid: number; args: string } => {
+        const args = readFileSync(`${path}.last`, 'utf8');
+        return { pid: parseInt(args), args };
+    };
+    return { path, last };
+}
+
+/** One instance of a shop, without Vendure. */
+export class Instance {
+    readonly lines: string[] = [];
+    readonly limits: Limits;
+    readonly client: Client;
+    readonly sessions: PeercacheSessionCacheStrategy;
+    readonly cache: PeercacheCacheStrategy;
+
+    constructor(options: PeercacheOptions, limits: Partial<Limits> = {}) {
+        const settings = readSettings(options.connect ? options : { binary, ...options }, {});
+        this.limits = { ...patient, ...limits };
+        this.client = new Client(settings, (level, message) => this.lines.push(`${level}: ${message}`), this.limits);
+        const unused = new Lifecycle(() => Promise.resolve(), () => Promise.resolve());
+        this.sessions = new PeercacheSessionCacheStrategy(this.client.sessions, unused);
+        this.cache = new PeercacheCacheStrategy(this.client.cache, unused);
+    }
+
+    async start(t: TestContext | undefined, table: Table = new MemoryTable(), isWorker = false): Promise<this> {
+        // The client does not keep the process alive, and a shop has its server for that.
+        const alive = t && setInterval(() => undefined, 1000);
+        if (t) {
+            defer(t, () => this.client.stop().finally(() => clearInterval(alive)));
+        }
+        await this.client.start({ table, database: 'shop', isWorker });
+        return this;
+    }
+
+    logged(pattern: RegExp): string[] {
+        return this.lines.filter(line => pattern.test(line));
+    }
+}
+
+/** Starts two instances on one database. */
+export async function pair(t: TestContext): Promise<[Instance, Instance]> {
+    const table = new MemoryTable();
+    return [await new Instance({}).start(t, table), await new Instance({}).start(t, table)];
+}
+
+/** Starts a node that no plugin has started, and returns its socket. */
+export async function runningNode(t: TestContext, flags = patternFlags): Promise<string> {
+    const socket = join(directory(t), 'node.sock');
+    const args = ['-bind', '127.0.0.1:0', '-http', 'off', '-redis', `unix:${socket}`, '-leave-with-stdin', 'true', ...flags];
+    const child = spawn(binary, args, { stdio: ['pipe', 'pipe', 'ignore'] });
+    const ended = once(child, 'exit');
+    defer(t, () => child.stdin.end() && ended);
+    await Promise.race([once(child.stdout, 'data'), ended.then(() => assert.fail('the node has ended'))]);
+    return socket;
+}
+
+/** Takes a free port on loopback, until the test ends or close() is called. */
+export async function takePort(t: TestContext): Promise<{ address: string; close: () => Promise<unknown> }> {
+    const server = createServer(connection => connection.destroy()).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const close = (): Promise<unknown> => new Promise(done => server.close(done));
+    defer(t, close);
+    return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, close };
+}
+
+export function session(token: string, more: Partial<CachedSession> = {}): CachedSession {
+    return { cacheExpiry: 1795465536.685, id: 1, token, expires: new Date('2999-01-02T03:04:05.678Z'), ...more };
+}
+
+export function user(id: string | number): CachedSession['user'] {
+    return { id, identifier: 'ada', verified: true, channelPermissions: [{ id: 1, token: 'c', code: 'default', permissions: [] }] };
+}
