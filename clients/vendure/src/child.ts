@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -23,7 +23,7 @@ const leaveMs = 30_000; // the node gives up after its -leave-timeout
 const maxSocketPath = 100; // macOS takes 104 bytes
 const levels: Record<string, Level | undefined> = { DEBUG: 'debug', INFO: 'info', WARN: 'warn', ERROR: 'error' };
 
-/** Returns a new path for a socket, in a directory that does not exist yet. */
+/** Returns a new path for a socket. The node makes its directory with mode 0700, and removes it unless it is killed. */
 function socketPath(): string {
     const rest = join(`peercache-${randomBytes(8).toString('hex')}`, 'node.sock');
     const path = join(tmpdir(), rest);
@@ -49,9 +49,6 @@ export class Child {
         // On Windows, Node has no Unix sockets.
         const socket = process.platform === 'win32' ? undefined : socketPath();
         const password = randomBytes(32).toString('hex');
-        if (socket) {
-            mkdirSync(dirname(socket), { mode: 0o700 });
-        }
         const flags = ['-redis', socket ? `unix:${socket}` : '127.0.0.1:0', '-leave-with-stdin', 'true', '-log-format', 'json'];
         this.#process = spawn(binary, [...flags, ...patternFlags], {
             env: { ...env, PEERCACHE_REDIS_PASSWORD: password },
