@@ -54,8 +54,8 @@ func commandTable() map[string]*command {
 
 func ownCommands() []command {
 	return []command{
-		{name: "del", arity: -2, add: spread{1, sameCommand, keyspace.Removes, sum}.add},
-		{name: "unlink", arity: -2, add: spread{1, sameCommand, keyspace.Removes, sum}.add},
+		{name: "del", arity: -2, add: spread{1, sameCommand, keyspace.OnlyRemoves, sum}.add},
+		{name: "unlink", arity: -2, add: spread{1, sameCommand, keyspace.OnlyRemoves, sum}.add},
 		{name: "exists", arity: -2, add: spread{1, sameCommand, 0, sum}.add},
 		{name: "touch", arity: -2, add: spread{1, sameCommand, 0, sum}.add},
 		{name: "mget", arity: -2, add: spread{1, getString, 0, list}.add},

@@ -74,6 +74,8 @@ func oneKey(name string) func(*conn, [][]byte) {
 	switch name {
 	case "setnx", "hsetnx", "incr", "decr", "incrby", "decrby", "hincrby":
 		always = keyspace.Decides
+	case "getdel":
+		always = keyspace.Removes
 	}
 	return func(c *conn, args [][]byte) {
 		op, problem := keyop.Parse(args)

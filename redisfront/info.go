@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/redisfront/internal/glob"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -48,7 +49,8 @@ func (c *conn) info(args [][]byte) resp.Reply {
 	section("Clients", "connected_clients", s.Connections, "maxclients", c.o.MaxConnections, "blocked_clients", 0)
 	section("Memory", "used_memory", node.Store.Bytes, "maxmemory", node.Store.Budget, "maxmemory_policy", evictionPolicy, "mem_clients_normal", s.Buffered)
 	section("Persistence", "loading", 0, "aof_enabled", 0)
-	section("Stats", "total_connections_received", s.Accepted, "total_commands_processed", s.Commands,
+	hits, misses := c.reads(&node)
+	section("Stats", "keyspace_hits", hits, "keyspace_misses", misses, "total_connections_received", s.Accepted, "total_commands_processed", s.Commands,
 		"rejected_connections", s.Errors[causeNames[causeConnections]], "total_error_replies", s.ErrorReplies)
 	section("Replication", "role", "master", "connected_slaves", 0)
 	section("Cluster", "cluster_enabled", 0)
@@ -59,6 +61,23 @@ func (c *conn) info(args [][]byte) resp.Reply {
 	section("Peercache", own...)
 	section("Keyspace")
 	return resp.Reply{Type: resp.TypeText, Bytes: b}
+}
+
+// reads counts this node's reads of the server's caches. These include the reads of Go code, and
+// those of commands such as INCR.
+func (s *Server) reads(node *cluster.Stats) (hits, misses uint64) {
+	add := func(name string) {
+		for _, c := range []cluster.CacheStats{node.Caches[name], node.Unwritten[name]} {
+			hits, misses = hits+c.HitsOwned+c.HitsNear+c.HitsPeer, misses+c.Misses
+		}
+	}
+	for db := range databases {
+		add(databaseCache(db))
+	}
+	for _, p := range s.patterns {
+		add(p.Cache)
+	}
+	return hits, misses
 }
 
 func (c *conn) config(args [][]byte) resp.Reply {

@@ -29,13 +29,17 @@ var ErrNoMemory = errors.New("no memory for the reply")
 type Kind uint8
 
 const (
-	// Removes is DEL. It leaves a tombstone even if the key has no value.
+	// Removes leaves a tombstone even if the key has no value.
 	Removes Kind = 1 << iota
 	// Decides says that the client acts on the reply, as with a lock or a counter. If KeepDeleted
 	// refuses the write, the step fails.
 	Decides
 	// Slow shares no write with other commands of a pipeline.
 	Slow
+	ignoresValue
+
+	// OnlyRemoves is DEL. It needs to know only whether the key has a value.
+	OnlyRemoves = Removes | ignoresValue
 )
 
 // Step is a command on one key.

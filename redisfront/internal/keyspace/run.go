@@ -62,7 +62,7 @@ func (u unit) run(ctx context.Context) error {
 		return u.read(ctx)
 	case u.first.op.Access == keyop.Overwrites:
 		return u.overwrite(ctx)
-	case u.first.kind&Removes != 0 && u.first.next == u.end:
+	case u.first.kind&OnlyRemoves == OnlyRemoves && u.first.next == u.end:
 		found, err := u.first.space.Cache.Remove(ctx, u.first.key)
 		u.apply(keyop.Record{Exists: found}, 0)
 		return err
@@ -155,7 +155,7 @@ func (u unit) edit(ctx context.Context) error {
 			} else if r.ExpiryChanged {
 				e.Expires = time.UnixMilli(now).Add(timeToLive(r, now))
 			}
-			return r.Changed || r.ExpiryChanged || space.KeepDeleted && u.has(Removes), nil
+			return r.Changed || r.ExpiryChanged || space.KeepDeleted && !r.Exists && u.has(Removes), nil
 		})
 		if err != nil || !creates {
 			return err

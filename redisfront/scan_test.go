@@ -1,0 +1,93 @@
+package redisfront
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// scanAll asks the clients in turn, and returns the sorted keys.
+func scanAll(t *testing.T, clients []*client, options ...string) (keys []string, calls int) {
+	t.Helper()
+	for cursor := "0"; calls == 0 || cursor != "0"; calls++ {
+		reply := clients[calls%len(clients)].do(append([]string{"SCAN", cursor}, options...)...)
+		words := strings.Fields(strings.NewReplacer("[", " ", "]", " ").Replace(reply))
+		if n, err := strconv.ParseUint(words[0], 10, 64); err != nil || n >= 1<<53 {
+			t.Fatalf("the reply is %q", reply)
+		}
+		cursor, keys = words[0], append(keys, words[1:]...)
+	}
+	slices.Sort(keys)
+	return keys, calls
+}
+
+func TestScanCoversAllCachesOfADatabase(t *testing.T) {
+	texts := []string{"a:b:*=ab", "a:*=a"}
+	for i := range 29 { // so that the last cache has the highest cursors
+		texts = append(texts, fmt.Sprintf("empty%d:*=e%d", i, i))
+	}
+	a, b := startTwo(t, patterns(t, texts...))
+	var all []string
+	for _, prefix := range []string{"a:", "a:b:", "plain"} {
+		for i := range 30 {
+			all = append(all, fmt.Sprint(prefix, i))
+			a.do("SET", all[len(all)-1], "v")
+		}
+	}
+	if err := a.front.cache("a").Set(t.Context(), "b:hidden", nil); err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(all)
+	if got, calls := scanAll(t, []*client{a, b}, "COUNT", "5"); !slices.Equal(got, all) || calls < len(all)/5 {
+		t.Errorf("%d calls list %q", calls, got)
+	}
+	for _, prefix := range []string{"a", "a:", "a:1", "a:b", "a:b:", "a:b:2", "pl", "none"} {
+		want := slices.DeleteFunc(slices.Clone(all), func(key string) bool { return !strings.HasPrefix(key, prefix) })
+		if got, calls := scanAll(t, []*client{b}, "MATCH", prefix+"*"); !slices.Equal(got, want) || calls > 3 {
+			t.Errorf("MATCH %s*: %d calls list %q", prefix, calls, got)
+		}
+	}
+	b.talk(`
+		DBSIZE       => :90
+		KEYS *b:29   => [a:b:29]
+		KEYS ""      => []
+		HSET a:h f v => :1`)
+	if got, _ := scanAll(t, []*client{a}, "TYPE", "HASH"); !slices.Equal(got, []string{"a:h"}) {
+		t.Errorf("the hashes are %q", got)
+	}
+}
+
+func TestBadScan(t *testing.T) {
+	c := startOne(t, Options{}).dial()
+	c.talk(`
+		SCAN x                    => -ERR invalid cursor
+		SCAN 18446744073709551615 => -ERR invalid cursor
+		SCAN 0 COUNT 0            => -ERR syntax error
+		SCAN 0 COUNT x            => -ERR value is not an integer or out of range
+		SCAN 0 MATCH              => -ERR syntax error
+		SCAN 0 COLOUR red         => -ERR syntax error
+		SCAN 0 COUNT 9223372036854775807           => [0 []]
+		SET ` + strings.Repeat("a", 4000) + ` v    => +OK
+		KEYS ` + strings.Repeat("*a", 500) + `b    => []
+		KEYS ` + strings.Repeat("*a", 1000) + `    => -ERR too large: a pattern may have 1024 bytes`)
+}
+
+func TestDatabasesAreSeparate(t *testing.T) {
+	a, b := startTwo(t, patterns(t, "p:*=p0", "p:*=p1,db=1"))
+	a.talk(`
+		MSET k 0 p:k 0 => +OK
+		SELECT 1       => +OK
+		MSET k 1 p:k 1 => +OK
+		SELECT 16      => -ERR DB index is out of range
+		SELECT one     => -ERR value is not an integer or out of range`)
+	b.talk(`
+		MGET k p:k    => [0 0]
+		FLUSHDB LATER => -ERR syntax error
+		FLUSHDB ASYNC => +OK
+		MGET k p:k    => [nil nil]`)
+	a.talk("MGET k p:k => [1 1]")
+	b.talk("FLUSHALL => +OK")
+	a.talk("MGET k p:k => [nil nil]")
+}
