@@ -77,6 +77,11 @@ func ownCommands() []command {
 		{name: "discard", arity: 1, flags: unqueued, run: (*conn).discard},
 		{name: "unwatch", arity: 1, run: func(*conn, [][]byte) resp.Reply { return replyOK }},
 
+		{name: "eval", arity: -3, add: (*conn).addScript},
+		{name: "evalsha", arity: -3, add: (*conn).addScript},
+		{name: "eval_ro", arity: -3, add: (*conn).addScript},
+		{name: "evalsha_ro", arity: -3, add: (*conn).addScript},
+		{name: "script", arity: -2, run: (*conn).script},
 		{name: "function", arity: -2, run: (*conn).function},
 
 		{name: "auth", arity: -2, flags: forGuests, run: (*conn).auth},

@@ -1,6 +1,71 @@
 package redisfront
 
-import "github.com/peercache/peercache/redisfront/internal/resp"
+import (
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// addScript adds EVAL and its relatives. A script with a key is one step on that key.
+func (c *conn) addScript(args [][]byte) {
+	ctx := c.runner.Context()
+	call, problem := c.scripts.Parse(ctx, args)
+	if failed(problem) {
+		c.reply(problem)
+		return
+	}
+	key, ok := call.Key()
+	if !ok {
+		if !c.p.inBlock {
+			c.barrier()
+		}
+		c.reply(call.Run(ctx, nil, time.Now().UnixMilli()))
+		return
+	}
+	op := keyop.Op{Key: key, Access: keyop.Edits, Run: func(r *keyop.Record, now int64) resp.Reply { return call.Run(ctx, r, now) }}
+	if strings.HasSuffix(word(args[0]), "_ro") {
+		op.Access = keyop.ReadsExpiry
+	}
+	c.addStep(op, keyspace.Decides|keyspace.Slow)
+}
+
+// script manages the scripts of this server. Other nodes have their own.
+func (c *conn) script(args [][]byte) resp.Reply {
+	switch sub := word(args[1]); {
+	case sub == "load" && len(args) == 3:
+		s, problem := c.scripts.Load(c.runner.Context(), args[2])
+		if failed(problem) {
+			return problem
+		}
+		return text(s.SHA)
+	case sub == "exists" && len(args) > 2+keysAtATime:
+		return c.tooLarge("SCRIPT EXISTS may have 1024 hashes")
+	case sub == "exists" && len(args) > 2:
+		found := make([]resp.Reply, len(args[2:]))
+		for i, sha := range args[2:] {
+			found[i] = resp.Int(0)
+			if _, ok := c.scripts.Find(sha); ok {
+				found[i] = resp.Int(1)
+			}
+		}
+		return resp.Array(found...)
+	case sub == "flush" && !isFlushMode(args[2:]):
+		return resp.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
+	case sub == "flush":
+		c.scripts.Flush()
+		return replyOK
+	case sub == "load", sub == "exists":
+		return keyop.WrongArity("script|" + sub)
+	case sub == "kill":
+		return c.notServed("script kill", "SCRIPT KILL: a script ends with its budget")
+	case sub == "help":
+		return help("SCRIPT", "LOAD <script>", "EXISTS <sha1> [<sha1> ...]", "FLUSH [ASYNC|SYNC]")
+	}
+	return c.unknownSubcommand(args)
+}
 
 // function serves FUNCTION FLUSH, which Redis's test harness needs. There are never any functions.
 func (c *conn) function(args [][]byte) resp.Reply {

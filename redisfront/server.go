@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/redisfront/internal/budget"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/redisfront/internal/script"
 )
 
 // maxGuests is how many connections may wait for AUTH. They never get more than half of all places.
@@ -30,6 +31,7 @@ type Server struct {
 	patterns  []Pattern
 	databases [databases]func() keyspace.Database
 	runner    *keyspace.Runner
+	scripts   *script.Engine
 	buffers   budget.Pool
 	commands  map[string]*command
 	pipelines sync.Pool
@@ -57,7 +59,7 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 	o = o.withDefaults()
 	s := &Server{
 		node: node, o: o, log: quietlog.New(o.Logger, 3, quietlog.Message), password: sha256.Sum256([]byte(o.Password)),
-		commands: commandTable(), started: time.Now(),
+		commands: commandTable(), scripts: script.New(), started: time.Now(),
 		listeners: make(map[*net.Listener]struct{}), conns: make(map[*conn]struct{}),
 	}
 	s.buffers.Limit = o.MaxBuffers
