@@ -38,6 +38,7 @@ func testEndedNodeFreesEntries(t *bubble, end func(*Node) error) {
 		}
 		caches = append(caches, c)
 	}
+	runtime.GC() // empties the pools, which may keep the nodes of earlier tests
 	before := heap()
 	for i := range 600 {
 		key := fmt.Sprintf("%04000d", i) // a lease keeps its key
@@ -62,7 +63,7 @@ func testEndedNodeFreesEntries(t *bubble, end func(*Node) error) {
 	runtime.GC() // empties the pools
 	left := heap() - before
 	t.Logf("%d bytes with entries, %d afterwards", full, left)
-	if full < 30<<20 || left > 1<<20 {
+	if full-left < 30<<20 || left > 1<<20 {
 		t.Errorf("the nodes had %d bytes and keep %d, want over 30 MiB and under 1 MiB", full, left)
 	}
 	runtime.KeepAlive(caches)
