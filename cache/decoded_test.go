@@ -57,3 +57,34 @@ func TestDecodedNeedsRoom(t *testing.T) {
 		t.Errorf("%+v, %v, %+v", h, ok, s.Stats())
 	}
 }
+
+func TestDecodedFormsGiveWay(t *testing.T) {
+	s, _ := openRoomy(t)
+	const size = 2500 - formOverhead
+	kept := func() (count int) {
+		for i := range 100 {
+			if h, _ := get(s, Owned, sizedRef(i)); h.Decoded != nil {
+				count++
+			}
+		}
+		return count
+	}
+	fill(t, s, 0, 0, 10)
+	for i := range 10 {
+		s.KeepDecoded(sizedRef(i), 1, i, size)
+	}
+	if got := s.Stats().Bytes; kept() != 10 || got != 35_000 {
+		t.Errorf("%d forms in free memory, %d bytes", kept(), got)
+	}
+	fill(t, s, 0, 10, 25)
+	for i := range 35 {
+		s.KeepDecoded(sizedRef(i), 1, i, size)
+	}
+	if st := s.Stats(); kept() != 2 || st.Owned.Evictions != 0 {
+		t.Errorf("%d forms in a full store, want an eighth of it: %+v", kept(), st)
+	}
+	s.KeepDecoded(sizedRef(0), 1, "too large", 1<<62)
+	if st := s.Stats(); kept() != 2 || st.Owned.Evictions != 0 {
+		t.Errorf("%d forms after one that cannot fit: %+v", kept(), st)
+	}
+}

@@ -32,7 +32,7 @@
 //
 // Near copies are evicted first: one request brings them back. Staged copies are next. Owned
 // entries are evicted last, because they cannot be fetched again. A near or staged copy never
-// evicts an owned entry.
+// evicts an owned entry. A cache with a reserve loses no owned entry while it takes less than that.
 //
 // Entries that were not read again since they came are evicted before the others. So a scan
 // over many keys evicts little else. A hit takes no lock and only marks its record; the
@@ -59,6 +59,7 @@
 //   - tags.go ends what has a tag. tag_table.go finds invalidated tags, and tag_changes.go lists them
 //     for another store.
 //   - evict.go makes room, and sweep.go frees ended entries.
+//   - reserve.go keeps a part of the budget for a cache.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
 //   - decoded.go keeps a decoded value beside its bytes.
 //   - stats.go has the store's figures.

@@ -8,10 +8,29 @@ var kindsToEvict = [kindCount]Kind{Near, Staged, Owned}
 // maxSecondChances bounds how many records one eviction looks at.
 const maxSecondChances = 16
 
-// makeRoom evicts records, but never the one to keep, until there is room for more bytes.
-// Only an owned entry evicts owned ones. The caller has checked that there can be enough
-// room.
+// makeRoom frees memory, but never the record to keep, until there is room for more bytes. That
+// record has no decoded form. The caller has checked that there can be enough room.
 func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) {
+	if s.bytes()+bytes <= s.share {
+		return
+	}
+	if last := s.forms.last; last != nil {
+		s.dropForms(bytes, max(s.share/decodedShare, last.bytes))
+	}
+	s.evictFor(bytes, forKind, keep)
+	s.dropForms(bytes, 0)
+	for forKind == Owned && s.bytes()+bytes > s.share {
+		r := s.anyParked(keep)
+		if r == nil {
+			return
+		}
+		s.evict(r)
+	}
+}
+
+// evictFor evicts records, but never the one to keep or one that a reserve protects, until there is
+// room for more bytes. Only an owned entry evicts owned ones.
+func (s *shard) evictFor(bytes int64, forKind Kind, keep *record) {
 	for _, kind := range kindsToEvict {
 		if kind == Owned && forKind != Owned {
 			return
@@ -26,14 +45,15 @@ func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) {
 	}
 }
 
-// fits returns ErrFull if eviction cannot free that many bytes. Near and staged
-// entries cannot evict owned ones and tombstones.
+// fits returns ErrFull if eviction cannot free that many bytes. Near and staged entries cannot
+// evict owned ones, their share of decoded forms, and tombstones.
 func (s *shard) fits(kind Kind, bytes int64) error {
-	reserved := s.kinds[Owned].Bytes + int64(s.kinds[Staged].tombstones)*tombstoneBytes
-	if kind == Owned || reserved+bytes <= s.share {
+	spare := max(0, s.forms.bytes[Owned]-s.share/decodedShare)
+	taken := s.kinds[Owned].Bytes - spare + int64(s.kinds[Staged].tombstones)*tombstoneBytes
+	if kind == Owned || taken+bytes <= s.share {
 		return nil
 	}
-	return fmt.Errorf("%w: a %s entry needs %d bytes, and owned entries and tombstones have %d of %d", ErrFull, kind, bytes, reserved, s.share)
+	return fmt.Errorf("%w: a %s entry needs %d bytes, and owned entries and tombstones have %d of %d", ErrFull, kind, bytes, taken, s.share)
 }
 
 // victim returns the record to evict next, or nil if there is only the one to keep. A live
@@ -41,7 +61,12 @@ func (s *shard) fits(kind Kind, bytes int64) error {
 func (s *shard) victim(kind Kind, keep *record) *record {
 	k := &s.kinds[kind]
 	for chances := maxSecondChances; ; chances-- {
-		r := k.next(keep)
+		var r *record
+		if kind == Owned {
+			r = s.nextOwned(keep)
+		} else {
+			r = k.next(keep)
+		}
 		if r == nil || chances == 0 || !r.touched() || s.ended(r) != live {
 			return r
 		}

@@ -19,6 +19,7 @@ type model struct {
 	everywhere    map[uint32]uint64 // generations that all members have reached
 	floors        map[int]uint64
 	keepDeletions bool
+	decodings     int // how many entries have got a decoded form
 	stats         [kindCount]KindStats
 }
 
@@ -35,6 +36,7 @@ type modelEntry struct {
 	ref     Ref
 	e       Entry
 	decoded any
+	since   int     // the number of its decoded form
 	record  *record // its record in the order
 }
 
@@ -155,7 +157,7 @@ func (m *model) removeUpTo(hash uint64, kind Kind, version uint64) {
 }
 
 func (m *model) reserved() int64 {
-	sum := m.bytes(OwnedOnly)
+	sum := m.bytes(OwnedOnly) - max(0, m.formBytes(OwnedOnly)-m.share/decodedShare)
 	for _, g := range m.tombstones {
 		if g.kind != Owned {
 			sum += tombstoneBytes
@@ -213,7 +215,40 @@ func (m *model) olderElsewhere(x *modelEntry) bool {
 	return x.e.Kind == Owned && (m.keepDeletions || x.e.Generation >= m.everywhere[x.ref.Cache])
 }
 
+// forms returns the entries with a decoded form, the oldest form first.
+func (m *model) forms() []*modelEntry {
+	list := slices.DeleteFunc(slices.Clone(m.entries), func(x *modelEntry) bool { return x.decoded == nil })
+	slices.SortFunc(list, func(a, b *modelEntry) int { return a.since - b.since })
+	return list
+}
+
+func (m *model) formBytes(kinds Kinds) (sum int64) {
+	for _, x := range m.entries {
+		if x.decoded != nil && kinds.has(x.e.Kind) {
+			sum += int64(len(x.e.Value))
+		}
+	}
+	return sum
+}
+
+func (m *model) dropForms(bytes, keep int64) {
+	for _, x := range m.forms() {
+		if m.bytes(AllKinds)+bytes <= m.share || m.formBytes(AllKinds) <= keep {
+			return
+		}
+		x.decoded = nil
+	}
+}
+
 func (m *model) makeRoom(bytes int64, forKind Kind, keep *modelEntry) {
+	if forms := m.forms(); len(forms) > 0 {
+		m.dropForms(bytes, max(m.share/decodedShare, int64(len(forms[len(forms)-1].e.Value))))
+	}
+	m.evictFor(bytes, forKind, keep)
+	m.dropForms(bytes, 0)
+}
+
+func (m *model) evictFor(bytes int64, forKind Kind, keep *modelEntry) {
 	for _, kind := range []Kind{Near, Staged, Owned} {
 		if kind == Owned && forKind != Owned {
 			return
@@ -324,6 +359,7 @@ func (m *model) put(ref Ref, e Entry) (Result, bool) {
 		return 0, false
 	}
 	if old != nil {
+		old.decoded = nil
 		m.makeRoom(x.cost()-old.cost(), e.Kind, old)
 		m.orders[e.Kind].replace(old.record, x.record)
 		*old = *x
@@ -351,15 +387,17 @@ func (m *model) setDecoded(ref Ref, version uint64, v any) {
 		if x == nil || m.removeEnded(x) || x.e.Version != version || x.e.Tombstone {
 			continue
 		}
-		if x.decoded == nil && v != nil {
-			more := int64(len(x.e.Value))
-			if kind == Near && m.reserved()+x.cost()+more > m.share {
-				continue
-			}
+		x.decoded = nil
+		more := int64(len(x.e.Value))
+		if m.bytes(AllKinds)+more > m.share && x.cost()+more <= m.share/2 && (kind == Owned || m.reserved()+x.cost()+more <= m.share) {
+			m.dropForms(more, m.share/decodedShare-more)
 			m.orders[kind].refresh(x.record)
-			m.makeRoom(more, kind, x)
+			m.evictFor(more, kind, x)
 		}
-		x.decoded = v
+		if m.bytes(AllKinds)+more <= m.share {
+			m.decodings++
+			x.decoded, x.since = v, m.decodings
+		}
 	}
 }
 

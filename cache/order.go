@@ -27,7 +27,7 @@ const (
 func (o *order) add(r *record) {
 	recents, frequents := float64(max(o.lens[recent], 1)), float64(max(o.lens[frequent], 1))
 	q := frequent
-	switch o.ghosts.take(r.hash, o.lens) {
+	switch o.ghosts.take(r.hash, o.ghostLens()) {
 	case recent:
 		o.recentTarget += max(1, recents/frequents)
 	case frequent:
@@ -73,5 +73,12 @@ func (o *order) firstExcept(keep *record, q queue) *record {
 	return r
 }
 
-// evicted makes a ghost of a record, before the record is removed.
-func (o *order) evicted(r *record) { o.ghosts.add(r.hash, r.queue, o.lens) }
+// evicted makes a ghost of a record, before the record is removed. A parked record leaves none: the
+// size of the queues has not evicted it.
+func (o *order) evicted(r *record) {
+	if r.queue < queueCount {
+		o.ghosts.add(r.hash, r.queue, o.ghostLens())
+	}
+}
+
+func (o *order) ghostLens() [queueCount]int { return [queueCount]int(o.lens[:queueCount]) }

@@ -7,9 +7,14 @@ const (
 	recent   queue = iota // not read since they came
 	frequent              // read since they came
 	queueCount
+	// The queues after these have the records that reserves protect, see shard.nextOwned.
+	allQueues = queueCount + MaxReserves
 )
 
-// queues is two doubly linked lists of records, linked by numbers instead of pointers. An
+// parked returns the queue of the reserve with that index.
+func parked(reserve int) queue { return queueCount + queue(reserve) }
+
+// queues is several doubly linked lists of records, linked by numbers instead of pointers. An
 // element takes 16 bytes. A record knows the number of its element, keeps it when it moves to
 // another queue, and leaves it to the record that replaces it. So none of this needs a look-up
 // or an allocation.
@@ -18,7 +23,7 @@ const (
 type queues struct {
 	chunks []*[chunkLen]element
 	free   uint32 // first of the free elements, linked by next; 0 if there is none
-	lens   [queueCount]int
+	lens   [allQueues]int
 }
 
 type element struct {
@@ -49,7 +54,7 @@ func (s *queues) grow() {
 	first := uint32(len(s.chunks)) * chunkLen
 	s.chunks = append(s.chunks, new([chunkLen]element))
 	for n := first; n < first+chunkLen; n++ {
-		if n < uint32(queueCount) {
+		if n < uint32(allQueues) {
 			*s.at(n) = element{next: n, prev: n}
 			continue
 		}
@@ -72,12 +77,28 @@ func (s *queues) move(q queue, r *record) {
 	s.link(n, q, r)
 }
 
-// replace puts a record in the place of another, and moves it to the end of the queue.
+// replace puts a record in the place of another, and moves it to the end of the queue. A parked
+// record returns to the recent queue.
 func (s *queues) replace(old, r *record) {
 	r.element.Store(old.element.Load()) // with the touched bit
 	r.queue = old.queue
 	s.at(r.elementNumber()).r = r
+	if r.queue >= queueCount {
+		s.move(recent, r)
+		return
+	}
 	s.move(r.queue, r)
+}
+
+// each calls f with every record.
+func (s *queues) each(f func(*record)) {
+	for _, chunk := range s.chunks {
+		for i := range chunk {
+			if r := chunk[i].r; r != nil {
+				f(r)
+			}
+		}
+	}
 }
 
 // first returns the first record of a queue, or nil.

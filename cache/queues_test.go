@@ -64,7 +64,7 @@ func TestQueues(t *testing.T) {
 			}
 		}
 	}
-	if n := len(s.chunks); n != (most+int(queueCount)+chunkLen-1)/chunkLen || n < 3 {
+	if n := len(s.chunks); n != (most+int(allQueues)+chunkLen-1)/chunkLen || n < 3 {
 		t.Errorf("%d records at most needed %d chunks of %d elements", most, n, chunkLen)
 	}
 }

@@ -74,6 +74,8 @@ type Store struct {
 	keepDeletions atomic.Bool
 	index         [kindCount]atomic.Pointer[index] // a slot's part is guarded by its shard's lock
 
+	reserving sync.Mutex // keeps the shards' lists of reserves alike; taken before their locks
+
 	stop    context.CancelFunc
 	sweeper sync.WaitGroup
 }

@@ -42,6 +42,11 @@ type Options[V any] struct {
 	// After a Clear, Sets of keys that were never deleted get ErrMaybeDeleted for 5 s at most. Default 0:
 	// off. At most 10 minutes.
 	KeepDeleted time.Duration
+	// Reserve is a part of each node's Config.Memory, from 0 to 1, that other caches cannot take from
+	// this one. They may use what it leaves free, and it may grow beyond that part. If the reserves of
+	// all caches add up to over 0.75, they shrink in proportion. At most 16 caches can have one: a
+	// further one is logged, and has none. With 0, a reserve that another handle has set stays.
+	Reserve float64
 
 	// Load, if not nil, gets a value that no node has. It runs where it is called, once for all
 	// callers that wait, on all nodes. It may return ErrNotFound. The caller for which it runs gets
@@ -94,6 +99,8 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	switch {
 	case o.KeepDeleted > maxKeepDeleted:
 		return nil, fmt.Errorf("cluster: KeepDeleted is %v: the limit is %v", o.KeepDeleted, maxKeepDeleted)
+	case !(o.Reserve >= 0 && o.Reserve <= 1):
+		return nil, fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
 	case o.Fresh > 0 && o.Load == nil && o.LoadMany == nil:
 		return nil, errors.New("cluster: Fresh needs Load or LoadMany")
 	}
@@ -112,6 +119,11 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		}
 	}
 	o.warnOfUnits(n.log, name)
+	if o.Reserve > 0 {
+		if err := n.caches.Reserve(name, o.Reserve, true); err != nil {
+			n.log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
+		}
+	}
 	c := &Cache[V]{n: n, o: o, codec: o.Codec, running: make(chan struct{}, maxLoaders)}
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/heapsize"
 )
 
 // mismatched is the decoded form of a value that was written for another version of V. It is no V,
@@ -49,17 +50,27 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 		}
 		ref := cache.Ref{Hash: hash, Cache: ns.Number, Key: key}
 		if !c.mismatches(f.Value) {
-			c.n.store.SetDecoded(ref, f.Version, v)
+			c.keep(ref, f, v)
 			return v, nil
 		}
 		m.value = v
-		c.n.store.SetDecoded(ref, f.Version, m)
+		c.keep(ref, f, m)
 	}
 	ns.Counts.Mismatched.Add(1)
 	if l != nil || c.o.MissOnMismatch {
 		return none, errMismatch
 	}
 	return m.value, nil
+}
+
+// keep puts the decoded form of a value beside its bytes, and charges the memory that it takes.
+func (c *Cache[V]) keep(ref cache.Ref, f *found, decoded any) {
+	if f.source.peer != "" {
+		if _, ok := c.n.store.Peek(ref, cache.Near); !ok { // most values from peers are not lent
+			return
+		}
+	}
+	c.n.store.KeepDecoded(ref, f.Version, decoded, heapsize.Of(decoded))
 }
 
 // mismatches reports whether b was written for another version of V, and logs the first such value.

@@ -90,7 +90,7 @@ var _ sessions.Store = (*Store)(nil)
 //
 // Each store needs its own name for the cache. The key pairs protect the cookies, and must be the
 // same on every replica: see sessions.NewCookieStore. Sessions live for 30 days unless Options says
-// otherwise.
+// otherwise. They have a reserve of half the memory: see cluster.Options.Reserve.
 func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 	codecs := securecookie.CodecsFromPairs(keyPairs...)
 	for _, codec := range codecs {
@@ -99,7 +99,7 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 	if _, err := securecookie.EncodeMulti(name, "", codecs...); err != nil {
 		return nil, fmt.Errorf("gorillastore: the keys cannot protect a cookie: %w", err)
 	}
-	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{})
+	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5})
 	if err != nil {
 		return nil, err
 	}

@@ -54,6 +54,7 @@
 package scsstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,6 +73,9 @@ type Options struct {
 	// KeepDeleted is how long a deleted session is not stored again. It must be longer than any
 	// request. The default is a minute, and the maximum 10 minutes.
 	KeepDeleted time.Duration
+	// Reserve is the part of each node's memory that other caches cannot take from the sessions: see
+	// cluster.Options.Reserve. The default is 0.5. A negative value turns it off.
+	Reserve float64
 }
 
 // Store keeps sessions in the caches of all replicas.
@@ -94,7 +98,7 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if o.KeepDeleted == 0 {
 		o.KeepDeleted = time.Minute
 	}
-	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{KeepDeleted: o.KeepDeleted})
+	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0)})
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ const (
 	DefaultName        = "vendure-session-cache"
 	DefaultTTL         = 24 * time.Hour
 	DefaultKeepDeleted = time.Minute
+	DefaultReserve     = 0.5
 )
 
 // Options configure a Cluster. All but Logger and Now must be the same on every replica.
@@ -30,6 +31,9 @@ type Options struct {
 	// than any request. The default is DefaultKeepDeleted, and the maximum is 10 minutes. A
 	// negative value turns it off.
 	KeepDeleted time.Duration
+	// Reserve is the part of each node's memory that other caches cannot take from the sessions: see
+	// cluster.Options.Reserve. The default is DefaultReserve. A negative value turns it off.
+	Reserve float64
 	// Logger gets the failures that Get and Set do not return. The default is slog.Default.
 	Logger *slog.Logger
 	// Now is the clock for Expires. The default is time.Now.
@@ -55,7 +59,9 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 		o.Now = time.Now
 	}
 	ttl := orDefault(o.TTL, DefaultTTL)
-	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{Codec: codec{}, TTL: ttl, KeepDeleted: orDefault(o.KeepDeleted, DefaultKeepDeleted)})
+	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{
+		Codec: codec{}, TTL: ttl, KeepDeleted: orDefault(o.KeepDeleted, DefaultKeepDeleted), Reserve: orDefault(o.Reserve, DefaultReserve),
+	})
 	if err != nil {
 		return nil, wrap("new", err)
 	}
@@ -63,7 +69,7 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 }
 
 // orDefault returns the default if d is 0, and 0 if d is negative.
-func orDefault(d, byDefault time.Duration) time.Duration { return max(cmp.Or(d, byDefault), 0) }
+func orDefault[T time.Duration | float64](d, byDefault T) T { return max(cmp.Or(d, byDefault), 0) }
 
 // Set stores a session, and replaces one with the same token. It returns an error only if s is
 // not valid: see ErrInvalid. If the cache fails or refuses s, or ctx has ended, the older session may
@@ -195,5 +201,6 @@ func (codec) Decode(doc []byte) (*CachedSession, error) {
 	if s.UnmarshalJSON(doc) != nil {
 		*s = CachedSession{}
 	}
+	s.freeze()
 	return s, nil
 }

@@ -5,6 +5,7 @@
 //   - unlisted.go keeps the counters of caches that nobody has written to yet.
 //   - namespace.go is what the node knows of one cache.
 //   - generations.go notes the clears of each cache, and tags.go the invalidations of tags.
+//   - reserves.go keeps parts of the memory for caches.
 //   - counts.go counts the calls of each cache, and waiting.go limits those in flight.
 package registry
 
@@ -35,6 +36,8 @@ type Registry struct {
 	names sync.Map   // by name: the *Namespace
 	// list has the namespaces by number. It only grows.
 	list atomic.Pointer[[]*Namespace]
+	// reserves are by name, and guarded by mu.
+	reserves map[string]reserve
 	// digest is the sum of the hashes of all generations.
 	digest  atomic.Uint64
 	cleared atomic.Pointer[cleared]
@@ -47,7 +50,7 @@ type Registry struct {
 
 // New returns an empty registry.
 func New(self protocol.Member, clock *hlc.Clock, store *cache.Store) *Registry {
-	r := &Registry{self: self, clock: clock, store: store, unlisted: make(map[string]*Namespace)}
+	r := &Registry{self: self, clock: clock, store: store, unlisted: make(map[string]*Namespace), reserves: make(map[string]reserve)}
 	r.list.Store(&[]*Namespace{})
 	return r
 }
@@ -86,6 +89,7 @@ func (r *Registry) Add(name []byte) (*Namespace, error) {
 		return nil, fmt.Errorf("%w: %d, which is the limit", ErrTooManyCaches, len(list))
 	}
 	s := newNamespace(string(name), uint32(len(list)), new(Waiting))
+	r.applyReserve(s)
 	r.publish(s)
 	return s, nil
 }

@@ -1,0 +1,111 @@
+package cache
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+)
+
+// fill stores count owned entries of 1,000 bytes in a cache.
+func fill(t *testing.T, s *Store, cacheNumber uint32, from, count int) {
+	t.Helper()
+	for i := from; i < from+count; i++ {
+		ref := sizedRef(i)
+		ref.Cache = cacheNumber
+		put(t, s, ref, sized(Owned, 1, 1000))
+	}
+}
+
+func reserveFor(t *testing.T, s *Store, cacheNumber uint32, part float64) {
+	t.Helper()
+	if err := s.Reserve(cacheNumber, part); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantEntries(t *testing.T, s *Store, want ...int) {
+	t.Helper()
+	for number, entries := range want {
+		if got := s.Usage(uint32(number)).Entries; got != entries {
+			t.Errorf("cache %d has %d entries, want %d", number, got, entries)
+		}
+	}
+}
+
+func TestReserve(t *testing.T) {
+	s, _ := openRoomy(t) // room for 40
+	fill(t, s, 1, 0, 4)
+	reserveFor(t, s, 1, 0.25) // counts the entries that are there
+	fill(t, s, 0, 100, 200)
+	wantEntries(t, s, 36, 4) // the other cache uses what the reserve leaves free
+	fill(t, s, 1, 4, 6)
+	fill(t, s, 0, 300, 200)
+	wantEntries(t, s, 30, 10)
+	fill(t, s, 1, 10, 100)
+	wantEntries(t, s, 0, 40) // a reserve is no limit
+	if has(s, Ref{Hash: sizedRef(0).Hash, Cache: 1, Key: sizedRef(0).Key}, Owned) {
+		t.Error("the oldest entry has outlived its cache's reserve")
+	}
+	fill(t, s, 0, 500, 200)
+	wantEntries(t, s, 30, 10)
+	reserveFor(t, s, 1, 0.1)
+	fill(t, s, 0, 700, 10)
+	wantEntries(t, s, 36, 4)
+}
+
+func TestReservesShrinkTogether(t *testing.T) {
+	s, _ := openRoomy(t)
+	reserveFor(t, s, 1, 1)
+	reserveFor(t, s, 2, 0.5)
+	fill(t, s, 1, 0, 20)
+	fill(t, s, 2, 100, 20)
+	fill(t, s, 0, 200, 100)
+	wantEntries(t, s, 10, 20, 10)
+}
+
+func TestReserveRefuses(t *testing.T) {
+	s, _ := openRoomy(t)
+	for _, part := range []float64{0, -1, 25, math.NaN()} {
+		if s.Reserve(1, part) == nil {
+			t.Errorf("a part of %v is accepted", part)
+		}
+	}
+	for number := range uint32(MaxReserves) {
+		reserveFor(t, s, number, 0.1)
+	}
+	if s.Reserve(MaxReserves, 0.1) == nil {
+		t.Error("one reserve too many is accepted")
+	}
+}
+
+// Whatever else happens, a cache that never outgrows its reserve loses nothing.
+func TestReserveHoldsUnderRandomCalls(t *testing.T) {
+	s, _ := openRoomy(t)
+	reserveFor(t, s, 1, 0.3)
+	reserveFor(t, s, 2, 0.3)
+	rnd := rand.New(rand.NewPCG(1, 2))
+	for version := uint64(1); version < 50_000; version++ {
+		i, size := 12+rnd.IntN(100), 200+rnd.Int64N(4800)
+		ref := sizedRef(i)
+		if ref.Cache = uint32(i % 2 * 2); rnd.IntN(3) == 0 {
+			ref, size = sizedRef(rnd.IntN(12)), 200+rnd.Int64N(800)
+			ref.Cache = 1
+		}
+		switch rnd.IntN(6) {
+		case 0:
+			s.Drop(ref, AllKinds)
+		case 1, 2:
+			if hit, ok := get(s, Owned, ref); ok {
+				s.KeepDecoded(ref, hit.Version, "decoded", rnd.Int64N(20_000))
+			}
+		default:
+			_, _ = s.Put(ref, sized(Kind(rnd.IntN(6)%4%kindCount), version, size)) // a near copy may find no room
+		}
+		if st := s.Stats(); st.Bytes > roomy || s.Usage(1).Evictions > 0 {
+			t.Fatalf("step %d: %+v, %+v", version, st, s.Usage(1))
+		}
+	}
+	if s.Usage(0).Evictions == 0 || s.Usage(2).Evictions == 0 {
+		t.Error("the store was never full")
+	}
+}

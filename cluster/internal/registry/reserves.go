@@ -1,0 +1,51 @@
+package registry
+
+import (
+	"fmt"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// reserve is the part of this node's memory that a cache has.
+type reserve struct {
+	part float64
+	own  bool // the application here has asked for it, and not another member
+}
+
+// Reserve gives a cache a part of the store, also if the cache is added later. What the own application
+// asks for wins over what other members do. part is above 0, and at most 1.
+func (r *Registry) Reserve(name string, part float64, own bool) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch before, ok := r.reserves[name]; {
+	case before.own && !own, before == reserve{part, own}:
+		return nil
+	case !ok && len(r.reserves) == cache.MaxReserves:
+		return fmt.Errorf("cluster: %d caches have a reserve, which is the limit", cache.MaxReserves)
+	}
+	r.reserves[name] = reserve{part, own}
+	if s := r.Get(name); s != nil {
+		r.applyReserve(s)
+	}
+	return nil
+}
+
+// applyReserve tells the store of a cache's reserve, if it has one. The caller holds mu.
+func (r *Registry) applyReserve(s *Namespace) {
+	if res, ok := r.reserves[s.Name]; ok {
+		_ = r.store.Reserve(s.Number, res.part) // Reserve keeps within the store's limits
+	}
+}
+
+// OwnReserves returns the parts that the application here has asked for, by the name of the cache.
+func (r *Registry) OwnReserves() map[string]float64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	parts := make(map[string]float64)
+	for name, res := range r.reserves {
+		if res.own {
+			parts[name] = res.part
+		}
+	}
+	return parts
+}
