@@ -2,12 +2,62 @@ package keyop
 
 import (
 	"bytes"
+	"fmt"
+	"reflect"
+	"strings"
 	"testing"
+
+	"github.com/peercache/peercache/redisfront/internal/resp"
+	"github.com/peercache/peercache/redisfront/internal/transcript"
 )
+
+const testNow = 1_800_000_000_000
+
+// apply runs a command, and checks what Op and Access promise.
+func apply(t *testing.T, r *Record, args [][]byte) resp.Reply {
+	t.Helper()
+	op, problem := Parse(args)
+	if failed(problem) {
+		return problem
+	}
+	r.Changed, r.ExpiryChanged = false, false
+	before, shared := *r, bytes.Clone(r.Stored)
+	reply := op.Run(r, testNow)
+	switch {
+	case !bytes.Equal(before.Stored, shared):
+		t.Errorf("%.20q changed shared bytes", args)
+	case (failed(reply) || !r.Changed || op.Access <= ReadsExpiry) && !reflect.DeepEqual(*r, before):
+		t.Errorf("%.20q must not change the record", args)
+	case !r.ExpiryChanged && r.Expires != before.Expires:
+		t.Errorf("%.20q changed Expires without saying so", args)
+	case op.Access == Overwrites && !failed(reply) && !r.Exists:
+		t.Errorf("%.20q overwrites, but deleted", args)
+	}
+	return reply
+}
+
+func do(t *testing.T, r *Record, command string) string {
+	t.Helper()
+	return transcript.Format(apply(t, r, transcript.Words(command)))
+}
+
+func TestRepliesAreThoseOfRedis(t *testing.T) {
+	for _, name := range []string{"strings", "expiry", "collections"} {
+		transcript.Check(t, "testdata/"+name+".txt", transcript.Words, func() transcript.Server {
+			records := map[string]Record{}
+			return func(args [][]byte) resp.Reply {
+				key := string(args[min(1, len(args)-1)])
+				r := records[key]
+				defer func() { records[key] = r }()
+				return apply(t, &r, args)
+			}
+		})
+	}
+}
 
 func TestPlainGetAndSetAllocateLittle(t *testing.T) {
 	for line, most := range map[string]float64{"GET k": 0, "SET k v": 1, "SET k v EX 100": 1} {
-		args := bytes.Fields([]byte(line))
+		args := transcript.Words(line)
 		r := &Record{Exists: true, Stored: []byte("old")}
 		got := testing.AllocsPerRun(100, func() {
 			op, _ := Parse(args)
@@ -15,6 +65,76 @@ func TestPlainGetAndSetAllocateLittle(t *testing.T) {
 		})
 		if got > most {
 			t.Errorf("%s: %v allocations, want at most %v", line, got, most)
+		}
+	}
+}
+
+func TestAccessIsTheCheapestThatWorks(t *testing.T) {
+	for line, want := range map[string]Access{
+		"GET k": Reads, "PTTL k": ReadsExpiry, "SET k v": Overwrites, "SET k v PX 1": Overwrites, "SETEX k 1 v": Overwrites,
+		"SET k v NX": Edits, "SET k v XX": Edits, "SET k v GET": Edits, "SET k v KEEPTTL": Edits, "SET k v EXAT 1": Edits,
+	} {
+		if op, _ := Parse(transcript.Words(line)); op.Access != want || string(op.Key) != "k" {
+			t.Errorf("%s: access %d to %q, want %d", line, op.Access, op.Key, want)
+		}
+	}
+}
+
+func TestValueCannotGrowPastTheLimit(t *testing.T) {
+	long := strings.Repeat("x", 20)
+	for grow, first := range map[string]string{
+		"SET k x" + long + " EX 5": "SET k v", "APPEND k " + long: "SET k v", "SETRANGE k 20 x": "SET k v",
+		"HSET k b " + long: "HSET k a 1", "HMSET k a " + long: "HSET k a 1", "HINCRBY k " + long + " 1": "HSET k a 1",
+		"SADD k b " + long: "SADD k a", "SETNX k x" + long: "DEL k",
+	} {
+		r := &Record{Limit: len(long)}
+		do(t, r, first)
+		if got := do(t, r, grow); got != "-ERR value exceeds maximum allowed size (MaxValue is 20 bytes)" {
+			t.Errorf("%s: %s", grow, got)
+		}
+	}
+	if got := do(t, &Record{Limit: len(long)}, "SET k "+long); got != "+OK" {
+		t.Errorf("a value at the limit: %s", got)
+	}
+}
+
+// A quadratic search would need 10^10 comparisons for each of these commands.
+func TestCommandsWithManyMembers(t *testing.T) {
+	const count = 150_000
+	args := transcript.Words("SADD k")
+	for i := range count {
+		args = append(args, fmt.Append(nil, i))
+	}
+	r := &Record{}
+	for _, name := range []string{"SADD", "SREM"} {
+		args[0] = []byte(name)
+		if got := apply(t, r, args); got.Int != count {
+			t.Errorf("%s: %s", name, transcript.Format(got))
+		}
+	}
+}
+
+func TestRandomMembersAreDistinctAndVary(t *testing.T) {
+	r := &Record{}
+	do(t, r, "SADD k a b c")
+	seen := map[string]bool{}
+	for range 1000 {
+		seen[do(t, r, "SRANDMEMBER k 2")] = true
+	}
+	if len(seen) != 6 || seen[`["a" "a"]`] {
+		t.Errorf("got %v, want the 6 ordered pairs", seen)
+	}
+}
+
+func TestLimitsOfReadsAreNamed(t *testing.T) {
+	r := &Record{}
+	do(t, r, "SADD k "+strings.Repeat("x", 1000))
+	for command, limit := range map[string]string{
+		"SRANDMEMBER k -100000":                       "16777216 bytes",
+		"SSCAN k 0 MATCH " + strings.Repeat("*", 257): "256 bytes",
+	} {
+		if got := do(t, r, command); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, limit) {
+			t.Errorf("%.30s: %.100s", command, got)
 		}
 	}
 }

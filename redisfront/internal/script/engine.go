@@ -2,9 +2,9 @@
 //
 // engine.go keeps compiled scripts and idle interpreters. call.go parses EVAL and runs it.
 // machine.go builds an interpreter whose globals are read-only, and budget.go stops a script that
-// does too much. gopher-lua has no memory limit, so compile.go rewrites the operators that allocate
-// into calls of operators.go. The lib_ files are the libraries, which pay from the budget too.
-// replies.go converts between Lua and Redis.
+// does too much. gopher-lua has no memory limit, so rewrite.go turns the operators that allocate
+// into calls of operators.go. workarounds.go avoids bugs of its compiler. The lib_ files are the libraries,
+// which pay from the budget too. replies.go converts between Lua and Redis.
 package script
 
 import (

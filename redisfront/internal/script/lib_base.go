@@ -15,7 +15,7 @@ func (m *machine) baseLibrary() library {
 	L := m.threads[0]
 	nextFunction, elementFunction := L.NewFunction(next), L.NewFunction(nextElement)
 	return library{
-		"assert": assert, "error": m.raise, "pcall": m.pcall, "xpcall": m.xpcall,
+		"assert": m.assert, "error": m.raise, "pcall": m.pcall, "xpcall": m.xpcall,
 		"next": next, "select": m.selectArguments, "unpack": m.unpack,
 		"tonumber": m.tonumber, "tostring": tostring, "setmetatable": m.setMetatable,
 		"pairs":        func(L *lua.LState) int { return results(L, nextFunction, L.CheckTable(1), lua.LNil) },
@@ -31,9 +31,9 @@ func (m *machine) baseLibrary() library {
 	}
 }
 
-func assert(L *lua.LState) int {
+func (m *machine) assert(L *lua.LState) int {
 	if lua.LVIsFalse(L.CheckAny(1)) {
-		L.RaiseError("%s", L.OptString(2, "assertion failed!"))
+		m.throw(L, placed(L, 1, L.OptString(2, "assertion failed!")))
 	}
 	return L.GetTop()
 }
@@ -48,14 +48,19 @@ func line(L *lua.LState, level int) int {
 	return 0
 }
 
+// placed puts the line of a level before a message.
+func placed(L *lua.LState, level int, message string) lua.LString {
+	if n := line(L, level); n > 0 {
+		message = fmt.Sprintf("%s:%d: %s", chunkName, n, message)
+	}
+	return lua.LString(message)
+}
+
 // raise is Lua's error.
 func (m *machine) raise(L *lua.LState) int {
 	value := L.Get(1)
 	if level := m.optionalInteger(L, 2, 1); level > 0 && lua.LVCanConvToString(value) {
-		value = lua.LString(describe(value))
-		if n := line(L, level); n > 0 {
-			value = lua.LString(fmt.Sprintf("%s:%d: %s", chunkName, n, value.String()))
-		}
+		value = placed(L, level, describe(value))
 	}
 	m.throw(L, value)
 	return 0

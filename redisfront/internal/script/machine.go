@@ -74,6 +74,7 @@ func newMachine() *machine {
 	stringMeta.RawSetString("__metatable", lua.LFalse)
 	L.SetMetatable(lua.LString(""), stringMeta)
 	m.targetMeta = m.table(library{"__newindex": m.assign})
+	m.targetMeta.RawSetString("__metatable", lua.LFalse)
 
 	L.SetContext(meter{context.Background(), &m.budget})
 	return m

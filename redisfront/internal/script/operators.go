@@ -13,7 +13,7 @@ const (
 	opTarget   = "(target)"   // the t of t[k] = v
 	opMade     = "(made)"     // a new table or closure, after its size
 	opKey      = "(key)"      // the k of {[k] = v}
-	opElements = "(elements)" // the values of f() in {f()}
+	opElements = "(elements)" // of {a, f()}: the table {a}, its length, and the values of f()
 	opBound    = "(bound)"    // a number of a for loop
 )
 
@@ -30,8 +30,12 @@ func (m *machine) operators() library {
 			return results(L, L.Get(1))
 		},
 		opElements: func(L *lua.LState) int {
-			m.allocate(L.GetTop(), elementSize)
-			return L.GetTop()
+			t, before := m.writable(L, L.CheckTable(1)), max(0, m.integer(L, 2))
+			m.allocate(before+L.GetTop(), elementSize)
+			for i := 3; i <= L.GetTop(); i++ {
+				t.RawSetInt(before+i-2, L.Get(i))
+			}
+			return results(L, t)
 		},
 		opBound: func(L *lua.LState) int {
 			n, ok := m.toNumber(L.Get(1))

@@ -1,0 +1,58 @@
+package keyop
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/peercache/peercache/redisfront/internal/transcript"
+)
+
+// Running clusters hold these bytes. Never change them.
+var golden = map[string]string{
+	"SET k plain":                          "plain",
+	`SET k "\xffpcr\x00\xc1x"`:             "\xffpcr\x00\xc1\x01e\xffpcr\x00\xc1x",
+	`HSET k name Ada "" ""`:                "\xffpcr\x00\xc1\x01h\x04name\x03Ada\x00\x00",
+	"SADD k b " + strings.Repeat("a", 130): "\xffpcr\x00\xc1\x01s\x01b\x82\x01" + strings.Repeat("a", 130),
+}
+
+func TestStoredFormNeverChanges(t *testing.T) {
+	for command, want := range golden {
+		r := &Record{}
+		if do(t, r, command); string(r.Stored) != want {
+			t.Errorf("%s stored %q, want %q", command, r.Stored, want)
+		}
+	}
+}
+
+func TestUnreadableValueIsAnErrorAndCanBeReplaced(t *testing.T) {
+	for rest, command := range map[string]string{
+		"": "GET k", "\x02h\x01a\x01b": "HGET k a", "\x01z": "GET k", "\x01h": "HLEN k",
+		"\x01h\x01a": "HGETALL k", "\x01s\x05a": "SADD k b", "\x01s\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01": "SCARD k",
+	} {
+		r := &Record{Exists: true, Stored: []byte(magic + rest)}
+		if got := do(t, r, command); got != transcript.Format(errUnreadable) {
+			t.Errorf("%s on %q: %s", command, rest, got)
+		}
+		if got := do(t, r, "SET k v"); got != "+OK" {
+			t.Errorf("SET on %q: %s", rest, got)
+		}
+	}
+}
+
+func FuzzForeignBytes(f *testing.F) {
+	for _, stored := range golden {
+		f.Add([]byte(stored))
+	}
+	f.Fuzz(func(t *testing.T, stored []byte) {
+		if back, ok := AsString(StoreString(stored)); !ok || !bytes.Equal(back, stored) {
+			t.Errorf("the string came back as %q", back)
+		}
+		for _, command := range []string{
+			"GET k", "TYPE k", "APPEND k x", "INCR k", "HGETALL k", "HVALS k", "HINCRBY k name 1", "HDEL k name",
+			"HSCAN k 0", "SADD k a", "SREM k b", "SRANDMEMBER k -2", "SRANDMEMBER k 2",
+		} {
+			do(t, &Record{Exists: true, Stored: stored}, command)
+		}
+	})
+}

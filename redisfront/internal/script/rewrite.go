@@ -1,0 +1,224 @@
+package script
+
+import (
+	"strconv"
+
+	"github.com/yuin/gopher-lua/ast"
+)
+
+// rewriter changes a syntax tree so that it calls the functions of operators.go.
+type rewriter struct {
+	depth     int
+	tooDeep   bool
+	functions int // seen so far
+}
+
+// enter reports whether the tree may be one level deeper. The caller must then decrement depth.
+func (r *rewriter) enter() bool {
+	if r.depth == maxNesting {
+		r.tooDeep = true
+		return false
+	}
+	r.depth++
+	return true
+}
+
+func (r *rewriter) block(statements []ast.Stmt) []ast.Stmt {
+	if !r.enter() {
+		return nil
+	}
+	defer func() { r.depth-- }()
+	var out []ast.Stmt
+	for _, s := range statements {
+		// The compiler needs the function of a definition as it is, so a statement before it pays.
+		if f := definedFunction(s); f != nil {
+			r.functions++
+			f.Stmts = r.block(f.Stmts)
+			out = append(out, at(s, &ast.FuncCallStmt{Expr: operator(opMade, s, constant(s, objectSize))}))
+		} else {
+			r.statement(s)
+		}
+		out = append(out, mended(s))
+	}
+	return out
+}
+
+func definedFunction(s ast.Stmt) (f *ast.FunctionExpr) {
+	switch s := s.(type) {
+	case *ast.FuncDefStmt:
+		f = s.Func
+	case *ast.LocalAssignStmt:
+		// Only "local function f" has a last line. In "local f = function", f must not see itself.
+		if s.LastLine() != 0 && len(s.Exprs) == 1 {
+			f, _ = s.Exprs[0].(*ast.FunctionExpr)
+		}
+	}
+	return f
+}
+
+func (r *rewriter) statement(s ast.Stmt) {
+	switch s := s.(type) {
+	case *ast.AssignStmt:
+		r.list(s.Lhs)
+		r.list(s.Rhs)
+		for _, target := range s.Lhs {
+			if field, ok := target.(*ast.AttrGetExpr); ok {
+				field.Object = operator(opTarget, field, field.Object)
+			}
+		}
+	case *ast.LocalAssignStmt:
+		r.list(s.Exprs)
+	case *ast.FuncCallStmt:
+		s.Expr = r.expr(s.Expr)
+	case *ast.ReturnStmt:
+		r.list(s.Exprs)
+	case *ast.DoBlockStmt:
+		s.Stmts = r.block(s.Stmts)
+	case *ast.WhileStmt:
+		s.Condition, s.Stmts = loopCondition(r.expr(s.Condition)), r.loopBody(s, s.Stmts)
+	case *ast.RepeatStmt:
+		s.Condition, s.Stmts = r.expr(s.Condition), r.loopBody(s, s.Stmts)
+	case *ast.IfStmt:
+		s.Condition, s.Then, s.Else = r.expr(s.Condition), r.block(s.Then), r.block(s.Else)
+	case *ast.NumberForStmt:
+		for _, bound := range []*ast.Expr{&s.Init, &s.Limit, &s.Step} {
+			if *bound != nil {
+				*bound = operator(opBound, s, r.expr(*bound))
+			}
+		}
+		s.Stmts = r.loopBody(s, s.Stmts)
+	case *ast.GenericForStmt:
+		r.list(s.Exprs)
+		s.Stmts = r.loopBody(s, s.Stmts)
+	}
+}
+
+func (r *rewriter) list(exprs []ast.Expr) {
+	for i, e := range exprs {
+		exprs[i] = r.expr(e)
+	}
+}
+
+func (r *rewriter) expr(e ast.Expr) ast.Expr {
+	if !r.enter() {
+		return e
+	}
+	defer func() { r.depth-- }()
+	switch e := e.(type) {
+	case *ast.NumberExpr:
+		// gopher-lua would read 010 as octal.
+		if n, ok := parseNumber(e.Value); ok {
+			e.Value = strconv.FormatFloat(n, 'e', -1, 64)
+		}
+	case *ast.AttrGetExpr:
+		e.Object, e.Key = r.expr(e.Object), r.expr(e.Key)
+	case *ast.FuncCallExpr:
+		e.Func, e.Receiver = r.expr(e.Func), r.expr(e.Receiver)
+		r.list(e.Args)
+	case *ast.LogicalOpExpr:
+		e.Lhs, e.Rhs = r.expr(e.Lhs), r.expr(e.Rhs)
+	case *ast.RelationalOpExpr:
+		e.Lhs, e.Rhs = r.expr(e.Lhs), r.expr(e.Rhs)
+	case *ast.ArithmeticOpExpr:
+		e.Lhs, e.Rhs = r.expr(e.Lhs), r.expr(e.Rhs)
+	case *ast.UnaryMinusOpExpr:
+		e.Expr = r.expr(e.Expr)
+	case *ast.UnaryNotOpExpr:
+		e.Expr = r.expr(e.Expr)
+	case *ast.UnaryLenOpExpr:
+		e.Expr = r.expr(e.Expr)
+	case *ast.StringConcatOpExpr:
+		return r.concat(e)
+	case *ast.TableExpr:
+		return r.constructor(e)
+	case *ast.FunctionExpr:
+		r.functions++
+		e.Stmts = r.block(e.Stmts)
+		return operator(opMade, e, constant(e, objectSize), e)
+	}
+	return e
+}
+
+// concat makes one call of a .. b .. c.
+func (r *rewriter) concat(e *ast.StringConcatOpExpr) ast.Expr {
+	var parts []ast.Expr
+	for link := e; ; {
+		parts = append(parts, link.Lhs)
+		next, ok := link.Rhs.(*ast.StringConcatOpExpr)
+		if !ok {
+			parts = append(parts, link.Rhs)
+			break
+		}
+		link = next
+	}
+	r.list(parts)
+	return operator(opConcat, e, parts...)
+}
+
+// constructor pays for a table. The values of a call at its end are added by opElements.
+func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
+	size, elements := objectSize, 0
+	var spread ast.Expr
+	for i, f := range e.Fields {
+		adjusted := adjustment(f.Value)
+		f.Value = r.expr(f.Value)
+		size += elementSize
+		switch {
+		case f.Key != nil:
+			size += fieldSize
+			if _, named := f.Key.(*ast.StringExpr); !named {
+				f.Key = operator(opKey, e, r.expr(f.Key))
+			}
+		case i == len(e.Fields)-1 && adjusted != nil && !*adjusted:
+			spread, e.Fields = f.Value, e.Fields[:i]
+		default:
+			elements++
+		}
+	}
+	if spread != nil && len(e.Fields) > 0 {
+		single(e.Fields[len(e.Fields)-1].Value)
+	}
+	settleFields(e, elements)
+	table := operator(opMade, e, constant(e, size), e)
+	if spread == nil {
+		return table
+	}
+	filled := operator(opElements, e, table, constant(e, elements))
+	filled.Args = append(filled.Args, spread)
+	return filled
+}
+
+// single cuts e to one value.
+func single(e ast.Expr) {
+	if adjusted := adjustment(e); adjusted != nil {
+		*adjusted = true
+	}
+}
+
+// adjustment returns the flag that cuts e to one value, or nil if e always has one value.
+func adjustment(e ast.Expr) *bool {
+	switch e := e.(type) {
+	case *ast.FuncCallExpr:
+		return &e.AdjustRet
+	case *ast.Comma3Expr:
+		return &e.AdjustRet
+	}
+	return nil
+}
+
+// operator returns a call with one result, and one value for each argument.
+func operator(name string, place ast.PositionHolder, args ...ast.Expr) *ast.FuncCallExpr {
+	single(args[len(args)-1])
+	return at(place, &ast.FuncCallExpr{Func: at(place, &ast.IdentExpr{Value: name}), Args: args, AdjustRet: true})
+}
+
+func constant(place ast.PositionHolder, n int) ast.Expr {
+	return at(place, &ast.NumberExpr{Value: strconv.Itoa(n)})
+}
+
+// at gives a new node the lines of an old one.
+func at[Node ast.PositionHolder](place ast.PositionHolder, node Node) Node {
+	node.SetLine(place.Line())
+	node.SetLastLine(place.LastLine())
+	return node
+}
