@@ -35,7 +35,11 @@ func TestAppendKeys(t *testing.T) {
 	s.InvalidateTagIn(number, 9, 1)
 
 	var got []string
-	for _, r := range s.AppendKeys(nil, slot, number) {
+	refs, examined := s.AppendKeys(nil, slot, number)
+	if examined != 8 { // all but the near copy, the staged copy and the deletion
+		t.Errorf("%d entries were examined", examined)
+	}
+	for _, r := range refs {
 		got = append(got, r.Key)
 		if s.index[Owned].Load().find(s.probe(r.Hash), r.Hash, r.Cache, r.Key).touched() {
 			t.Errorf("%q counts as used", r.Key)
@@ -45,8 +49,8 @@ func TestAppendKeys(t *testing.T) {
 		t.Errorf("listed: %q", got)
 	}
 	for _, unused := range []uint32{number + 2, MaxCaches + number} {
-		if refs := s.AppendKeys(nil, slot, unused); len(refs) > 0 {
-			t.Errorf("cache %d has %v", unused, refs)
+		if refs, examined := s.AppendKeys(nil, slot, unused); len(refs) > 0 || examined > 0 {
+			t.Errorf("cache %d has %v among %d entries", unused, refs, examined)
 		}
 	}
 }

@@ -143,7 +143,7 @@ func (n *Node) askForKeys(ctx context.Context, s *share, timeout time.Duration) 
 	case s.owner == nil:
 		s.err = peers.ErrNoConnection
 	case s.owner.Peer == nil:
-		s.piece = n.server.ListKeys(s.ask, timeout)
+		s.piece = n.server.ListKeys(s.ask)
 	default:
 		var b []byte
 		if b, s.err = s.owner.Peer.Call(ctx, codec.KindKeys, codec.AppendListKeys(nil, s.ask), timeout); s.err == nil {

@@ -130,7 +130,7 @@ func TestSimKeysBelowFence(t *testing.T) {
 		// It does not answer other members either, not even for a slot that it still serves.
 		for slot := range cache.Slots {
 			x := codec.ListKeys{Cache: n.keep.Name(), From: codec.SlotStart(slot), Count: 10, Slots: []int{slot}}
-			if p := n.server.ListKeys(x, time.Second); !p.Stalled || p.Next != x.From || len(p.Keys) > 0 {
+			if p := n.server.ListKeys(x); !p.Stalled || p.Next != x.From || len(p.Keys) > 0 {
 				t.Fatalf("slot %d: %+v", slot, p)
 			}
 		}

@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -102,6 +104,43 @@ func TestKeysOfSmallCaches(t *testing.T) {
 			if n.caches.Get("small0") != nil {
 				t.Errorf("listing has created a cache on %s", n.Name())
 			}
+		}
+	})
+}
+
+// storeKeys puts entries straight into the memory of their holders, which is faster than to Set them.
+func storeKeys(t testing.TB, nodes []*Node, name string, count int) {
+	t.Helper()
+	for _, n := range nodes {
+		ns, err := n.caches.Add([]byte(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range count {
+			ref := ns.Ref(fmt.Sprint("entry", i))
+			if !slices.Contains(n.Holders(ring.SlotOf(ref.Hash)), n.Name()) {
+				continue
+			}
+			if _, err := n.store.Put(ref, cache.Entry{Version: 1}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+// One request does not go through all entries of a large cache to find those of a small one.
+func TestKeysBesideALargeCache(t *testing.T) {
+	virtual(t, func(t *bubble) {
+		nodes := startNodes(t, 1, nil)
+		storeKeys(t, nodes, "large", 150_000)
+		c := openBytes(t, nodes[0], "small")
+		wantKeys(t, c, fillCache(t, c, 100)...)
+		x := codec.ListKeys{Cache: "small", Count: 1000}
+		for slot := range cache.Slots {
+			x.Slots = append(x.Slots, slot)
+		}
+		if p := nodes[0].server.ListKeys(x); p.Stalled || p.Next == codec.EndPosition {
+			t.Errorf("one request has come to %x, stalled: %v", p.Next, p.Stalled)
 		}
 	})
 }
@@ -210,8 +249,9 @@ func TestKeysRefuses(t *testing.T) {
 // BenchmarkKeys lists a million keys on three nodes.
 func BenchmarkKeys(b *testing.B) {
 	nodes := startNodes(b, 3, func(c *Config) { c.RequestTimeout = time.Minute })
+	const keys = 1_000_000
+	storeKeys(b, nodes, "c", keys)
 	caches := openAll(b, nodes, "c")
-	keys := len(fillCache(b, caches[0], 1_000_000))
 	for _, count := range []int{10, 1000, codec.MaxPageKeys} {
 		b.Run(fmt.Sprint("count=", count), func(b *testing.B) {
 			for b.Loop() {

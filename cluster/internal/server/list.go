@@ -1,17 +1,16 @@
 package server
 
 import (
-	"time"
-
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// maxListFor is how long one request looks for keys. A small cache beside a large one needs that
-// limit, because the records of all caches share the slots.
-const maxListFor = 50 * time.Millisecond
+// maxExamined is how many entries one request looks at before it stops. A small cache beside a large one
+// needs that limit, because all caches share the slots. A limit in time would make a busy node stop
+// early, and the caller would then ask all owners again.
+const maxExamined = 1 << 17
 
 // onKeys answers a ListKeys of another member.
 func (s *Server) onKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
@@ -20,25 +19,30 @@ func (s *Server) onKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
 		if err != nil {
 			return nil, err
 		}
-		return codec.AppendKeysPiece(nil, s.ListKeys(x, s.timeFor(r))), nil
+		return codec.AppendKeysPiece(nil, s.ListKeys(x)), nil
 	})
 }
 
 // ListKeys lists keys as the owner of their slots. It stops when the piece is full, at a slot that it
-// does not serve, or well before the caller's timeout. It locks one slot at a time. The keys share
+// does not serve, or after maxExamined entries. It locks one slot at a time. The keys share
 // the memory of their entries.
-func (s *Server) ListKeys(x codec.ListKeys, timeout time.Duration) codec.KeysPiece {
+func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 	p := codec.KeysPiece{Digest: s.Members.View().Table.Digest}
 	p.Next = codec.EndPosition
-	until, bytes := s.Clock.Uptime()+min(timeout/4, maxListFor), 0
+	bytes, examined := 0, 0
 	var refs []cache.Ref
-	for i, slot := range x.Slots {
-		if i > 0 && (len(p.Keys) >= x.Count || bytes >= codec.MaxPageBytes || s.Clock.Uptime() >= until) {
+	for _, slot := range x.Slots {
+		if len(p.Keys) >= x.Count || bytes >= codec.MaxPageBytes || examined >= maxExamined {
 			p.Next = codec.SlotStart(slot)
 			break
 		}
-		var served bool
-		if refs, served = s.keysOf(refs[:0], x.Cache, slot); !served {
+		// As in ReadMemory, the keys count only if this node has served the slot all the while, and
+		// still has its authority afterwards. The cache's name may have come with the slot.
+		before, work := s.Slots.Serving(slot), 0
+		if ns := s.Caches.Get(x.Cache); ns != nil {
+			refs, work = s.Store.AppendKeys(refs[:0], slot, ns.Number)
+		}
+		if examined += work; before&1 == 0 || s.Slots.Serving(slot) != before || !s.Authority.MayAnswer() {
 			p.Next, p.Stalled = max(codec.SlotStart(slot), x.From), true
 			break
 		}
@@ -50,14 +54,4 @@ func (s *Server) ListKeys(x codec.ListKeys, timeout time.Duration) codec.KeysPie
 	}
 	p.Cut(x.Count) // changes nothing if the piece is stalled, because then it is not full
 	return p
-}
-
-// keysOf appends the keys that a cache has in a slot. They count only if this node has served the slot
-// all the while, and still has its authority afterwards, as in ReadMemory.
-func (s *Server) keysOf(refs []cache.Ref, cacheName string, slot int) (_ []cache.Ref, served bool) {
-	before := s.Slots.Serving(slot)
-	if ns := s.Caches.Get(cacheName); ns != nil { // only now, because the name may have come with the slot
-		refs = s.Store.AppendKeys(refs, slot, ns.Number)
-	}
-	return refs, before&1 == 1 && s.Slots.Serving(slot) == before && s.Authority.MayAnswer()
 }
