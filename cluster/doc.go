@@ -32,7 +32,7 @@
 //     entry is lost.
 //   - Heals: after a network partition, both sides find each other and agree again. Of each key
 //     the newest version wins. What was deleted does not come back.
-//   - Bounded: every call ends with its context, or after Config.RequestTimeout. Update, and a
+//   - Bounded: every call ends with its context, or after Config.RequestTimeout. Update, Edit, and a
 //     call that loads a value, may take longer than that. Entries stay within Config.Memory.
 //   - Closed: a node on anything but loopback needs a secret, which encrypts everything
 //     between the nodes.
@@ -56,6 +56,8 @@
 //
 //   - Load what the cache does not have: [Options].Load, or [Cache.GetOrLoad] for one call.
 //   - Change a value that others change too: [Cache.Update], or [Cache.Read] and [Cache.SetIf].
+//   - Decide by the old value whether to write, delete, or change the expiry: [Cache.Edit].
+//   - Delete a key, and learn whether it had a value: [Cache.Remove].
 //   - Count something, for instance to limit a rate: [Add].
 //   - Remove all values of one user: store them with [Tags], and call [Cache.InvalidateTags].
 //   - List the keys of a cache: [Cache.Keys], or [Cache.KeysPage] with a cursor.
@@ -83,7 +85,8 @@ package cluster
 // A key's hash names one of 4,096 slots (package ring). The table (members.View) names the slot's
 // owner.
 //
-//   - options.go opens a Cache. Its methods are in get.go, cache.go, item.go, update.go and counter.go.
+//   - options.go opens a Cache. Its methods are in get.go, cache.go, item.go, update.go, edit.go,
+//     remove.go and counter.go.
 //   - check.go refuses keys and values that are over their limits. codec.go encodes values.
 //   - value.go decodes them, and reloads those that a caller cannot use.
 //   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.
@@ -115,6 +118,7 @@ package cluster
 //   - update.go is one call.
 //   - update_round.go shares a read and a write among the callers on a node.
 //   - update_permit.go lets the nodes take turns.
+//   - edit.go has the read and the write of an Edit, which runs in the same rounds.
 //
 // # Locks and goroutines
 //

@@ -19,13 +19,15 @@ type Entry[V any] struct {
 	//
 	// If the function leaves it as it is, the value keeps exactly the end that it has. Otherwise
 	// zero means Options.TTL from now, or no end. A time that has passed deletes the key.
+	// The function may get a time that has only just passed.
 	Expires time.Time
 }
 
 // Edit is like Update, but f may also change when the value expires, delete the key, or leave it
 // alone. If f returns true, Edit makes the key what f has left in e. If f returns false or an error,
 // Edit writes nothing. f may be called several times, and only its last call counts. Once Edit has
-// returned nil, that call has seen the key as it was at one moment during the Edit.
+// returned nil, that call has seen the key as it was at one moment during the Edit. Edit always asks
+// the key's owner, so to only look at a key, Read is faster.
 //
 // The value keeps the tags that it was stored with, so InvalidateTags still removes it. Those from
 // Options.Tags follow the new value. A deletion counts for Options.KeepDeleted, even if there was
@@ -57,8 +59,14 @@ func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V],
 		return item, err
 	}
 	*f = found{}
-	if item, err = u.c.read(ctx, u.key, f); err != nil || f.Version == 0 { // nothing was stored
+	if item, err = u.c.read(ctx, u.key, f); err != nil {
 		return item, err
+	}
+	if f.Version == 0 { // the value was not stored, so it has no end yet
+		if ttl := u.c.o.TTL; ttl > 0 {
+			r.expires = time.Now().Add(ttl)
+		}
+		return item, nil
 	}
 	var stored found // another caller may have stored the value, with tags of its own
 	if whole, err := u.readAtOwner(ctx, r, &stored); !isMiss(err) {
@@ -75,7 +83,9 @@ func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *found) (Item[V
 	r.readTook = r.n.clock.Uptime() - begin
 	var v V
 	if counted(ns, f, err) == nil {
-		v, err = c.finish(ctx, r.hash, u.key, nil, f)
+		if v, err = c.serve(ctx, r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
+			err = ErrNotFound
+		}
 	}
 	item, err := c.item(v, f, err)
 	if err == nil {

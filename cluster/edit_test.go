@@ -177,7 +177,6 @@ func TestEditLeavesATombstone(t *testing.T) {
 	for name, editors := range map[string][]editor{
 		"a deletion":             {deleteIt},
 		"a value and a deletion": {addOne, deleteIt},
-		"a deletion and a value": {deleteIt, addOne},
 		"an end that has passed": {expireAt(time.Unix(1, 0))},
 	} {
 		virtual(t, func(t *bubble) {
@@ -224,6 +223,34 @@ func TestEditLoads(t *testing.T) {
 			editing(t, c, deleteIt)()
 		}
 	})
+}
+
+// The loader's value does not fit. What the Edit makes of it still gets the cache's TTL.
+func TestEditOfALoadedValueThatWasNotStored(t *testing.T) {
+	o := Options[int]{
+		TTL:  time.Minute,
+		Load: func(context.Context, string) (int, error) { return 17, nil },
+		Tags: func(_ string, v int) []string { return articleTags("", article{Tags: v}) },
+	}
+	onEachNode(t, o, func(t *bubble, c *Cache[int]) {
+		end := time.Now().Add(time.Minute)
+		editing(t, c, func(e *Entry[int]) (bool, error) { e.Value -= 10; return true, nil })()
+		expectEntry(t, c, Entry[int]{7, true, end})
+	})
+}
+
+// As for a Get, a value of another version of the type is loaded anew.
+func TestEditLoadsOverAMismatch(t *testing.T) {
+	type user struct{ Name string }
+	ctx, n := context.Background(), startNodes(t, 1, nil)
+	c := openEach(t, n, "c", Options[user]{Load: func(context.Context, string) (user, error) { return user{"Ada"}, nil }})[0]
+	if err := openBytes(t, n[0], "c").Set(ctx, "k", []byte(`{"Login":"ada"}`)); err != nil {
+		t.Fatal(err)
+	}
+	var seen user
+	if err := c.Edit(ctx, "k", func(e *Entry[user]) (bool, error) { seen = e.Value; return false, nil }); err != nil || seen.Name != "Ada" {
+		t.Errorf("Edit sees %+v, and returns %v", seen, err)
+	}
 }
 
 // A value of another type counts as none, so its end does not pass to the new one.

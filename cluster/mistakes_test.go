@@ -128,6 +128,25 @@ func TestSimNeedsRules(t *testing.T) {
 	}
 }
 
+// The search has no time and no rounds. So the mistakes of testdata/mistakes/edit have simulations.
+func TestSimNeedsRulesOfEdit(t *testing.T) {
+	defer mistakes.Make("")
+	for mistake, run := range map[string]func(*simulation){
+		"sends-time-left":        editsKeepTheEnd,
+		"value-follows-deletion": deletionEndsTheRound,
+		"trusts-repeated-remove": removeLosesItsAnswer,
+	} {
+		mistakes.Make("edit/" + mistake)
+		s := simulate(t, 1, sim.LAN(), func(s *simulation) {
+			s.expectsErrors = true
+			run(s)
+		})
+		if s.errorCount.Load() == 0 {
+			t.Errorf("found nothing wrong with the mistake %s", mistake)
+		}
+	}
+}
+
 // What TestCoherence does finds these mistakes in the protocol: it sees a stale read. The other mistakes
 // need rarer interleavings, which the search in package protocol finds.
 func TestCoherenceNeedsRules(t *testing.T) {

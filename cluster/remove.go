@@ -15,7 +15,8 @@ import (
 //
 // With an error, found is false and means nothing: this call may be the one that removed the value.
 // The errors are those of Delete. There is one more ErrUnavailable, if the key is deleted but the
-// owner's answer was lost, as when it crashed.
+// owner's answer was lost, as when it crashed. Like a Delete, the call is sent again then, and may
+// remove a value that was stored in between.
 func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
 	var o writeOp
 	if err := c.writing(ctx, codec.KindDelete, key, nil, &o); err != nil {

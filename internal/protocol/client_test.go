@@ -11,6 +11,7 @@ type op struct {
 	on      uint8  // the value that was read
 	later   uint8  // see learnt
 	doomed  bool   // it must not take effect (condition_test.go)
+	removed bool   // its answer says that it has removed a value (report_test.go)
 }
 
 type opState uint8
@@ -71,6 +72,9 @@ func (r *runner) serveWrite(w *world, y, id uint8, call Call) {
 		c := WriteCall{Call: call, Ref: ref, Value: values[id], Deadline: never}
 		if call&^0xff == callAgain || r.sc.kinds[id-1] == 'd' {
 			c.Op, c.Value = OpDelete, nil
+		}
+		if id != 0 && r.sc.kinds[id-1] == 'r' {
+			c.Op, c.Value, c.Reports = OpDelete, nil, true
 		}
 		if basis != 0 {
 			c.Depends, c.On = true, r.store.basis(basis)
@@ -185,6 +189,7 @@ func (r *runner) hear(w *world, x, y uint8, a *Answer, known uint8, p *packet) {
 			w.why = refused
 		}
 		r.hearWrite(w, uint8(a.Call&0xff), a.Status, known)
+		r.hearReport(w, uint8(a.Call&0xff), a)
 	case callGet:
 		r.hearGet(w, x, y, a, known, p)
 	case callAgain:

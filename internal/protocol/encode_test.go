@@ -136,6 +136,7 @@ func (e *encoder) slot(s *Slot) {
 	e.num(uint64(len(s.deferredWrites)))
 	for _, h := range s.deferredWrites {
 		e.call(h.call.Call)
+		e.value(h.value)
 		e.num(h.entry.Version)
 		e.num(h.entry.Generation)
 		e.bit(h.given)
@@ -225,6 +226,7 @@ func (e *encoder) write(w *write) {
 	e.num(w.replicateNonce)
 	if w.versioned() {
 		e.value(w.entry.Value)
+		e.value(w.value)
 		e.num(w.entry.Generation)
 		e.bit(w.entry.Tombstone)
 		e.bit(w.entry.Negative)

@@ -84,6 +84,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"confirms-without-copy", "the owner was stopped during a set, C takes"},
 	{"forgets-older-history", "kept delete, the owner was paused, B starts alone"},
 	{"value-hides-deletion", "kept delete, set-if over it, tombstone forgotten"},
+	{"reports-on-arrival", "two removes, backup"},
 }
 
 // recording is such a trace.

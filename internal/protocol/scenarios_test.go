@@ -13,6 +13,7 @@ var groups = []struct {
 	{"loads", loadCases},
 	{"writes that depend on reads, kept deletes", conditionCases},
 	{"kept deletes after pauses and partitions", refusalCases},
+	{"deletes that report", reportCases},
 	{"crashes and restarts", crashCases},
 	{"evictions", evictCases},
 	{"copying ahead", copyCases},

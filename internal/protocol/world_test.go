@@ -166,6 +166,7 @@ func (r *runner) hash(w *world) uint64 {
 		e.b = append(e.b, uint8(o.state)|o.client<<3|o.target<<5)
 		e.bit(o.partial)
 		e.bit(o.doomed)
+		e.bit(o.removed)
 		e.b = append(e.b, o.known, o.on, o.later)
 		r.encodeBasis(o.basis)
 	}
