@@ -127,3 +127,7 @@ test-vendure: test-vendure-package ## the plugin's lint and tests, and two real 
 test-vendure-package: vendure-build
 	$(GO) build -o $(VENDURE)/build/peercache ./cmd/peercache
 	cd $(VENDURE) && npm run lint && npm test
+
+.PHONY: test-vendure-shop
+test-vendure-shop: ## the packed plugin in a real shop with two servers and a worker
+	GO="$(GO)" $(VENDURE)/e2e/run.sh $(ARGS)
