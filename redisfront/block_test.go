@@ -42,6 +42,10 @@ func TestMulti(t *testing.T) {
 		EXEC           => -EXECABORT …
 		MULTI          => +OK
 		DEL a          => +QUEUED
+		CLIENT JUNK    => -ERR unknown subcommand …
+		EXEC           => -EXECABORT …
+		MULTI          => +OK
+		DEL a          => +QUEUED
 		RESET          => +RESET
 		MULTI          => +OK
 		SET a y EX 9223372036854775 => +QUEUED

@@ -146,31 +146,24 @@ func (c *conn) setName(name []byte) resp.Reply {
 }
 
 func (c *conn) client(args [][]byte) resp.Reply {
-	switch sub, n := word(args[1]), len(args); {
-	case sub == "id" && n == 2:
+	switch word(args[1]) {
+	case "id":
 		return resp.Int(int64(c.id))
-	case sub == "getname" && n == 2 && c.name == "":
-		return resp.Reply{}
-	case sub == "getname" && n == 2:
+	case "getname":
+		if c.name == "" {
+			return resp.Reply{}
+		}
 		return text(c.name)
-	case sub == "setname" && n == 3:
+	case "setname":
 		return c.setName(args[2])
-	case sub == "info" && n == 2, sub == "list":
+	case "info", "list":
 		line := fmt.Appendf(nil, "id=%d addr=%s laddr=%s name=%s flags=N db=%d user=default resp=%d\n",
 			c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, c.db, c.version())
 		return resp.Reply{Type: resp.TypeText, Bytes: line}
-	case sub == "setinfo" && n == 4, sub == "no-evict" && n == 3, sub == "tracking" && n == 3 && hasOption(args[2:], "off"):
-		return replyOK
-	case sub == "tracking", sub == "caching":
-		return c.notServed("client "+sub, "CLIENT TRACKING, because a client cannot confirm an invalidation: turn client-side caching off")
-	case slices.Contains([]string{"id", "getname", "setname", "info", "setinfo", "no-evict"}, sub):
-		return keyop.WrongArity("client|" + sub)
-	case sub == "help":
+	case "help":
 		return help("CLIENT", "ID", "GETNAME", "SETNAME <name>", "SETINFO <field> <value>", "INFO", "LIST")
-	case sub == "maint_notifications": // most clients ask, and go on without it, so it is not counted
-		return errorf("ERR unknown subcommand '%s'. Try CLIENT HELP.", args[1])
 	}
-	return c.unknownSubcommand(args)
+	return replyOK // SETINFO only labels a client, and NO-EVICT holds for all
 }
 
 func help(name string, subcommands ...string) resp.Reply {

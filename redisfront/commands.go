@@ -8,7 +8,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// command is a row of the table of commands. It has add, run or refused.
+// command is a row of the table of commands. Without add and run it is not served.
 type command struct {
 	name  string
 	arity int // counts the name too; -N: at least N
@@ -17,7 +17,9 @@ type command struct {
 	add func(c *conn, args [][]byte)
 	// run returns the reply. In a pipeline, all commands before it have run.
 	run func(c *conn, args [][]byte) resp.Reply
-	// refused says what peercache does not serve.
+	// subs has the arity of each subcommand. It is 0 for one that is not served.
+	subs map[string]int
+	// refused says what peercache does not serve, of the command or of its subcommands.
 	refused string
 }
 
@@ -81,21 +83,23 @@ func ownCommands() []command {
 		{name: "evalsha", arity: -3, add: (*conn).addScript},
 		{name: "eval_ro", arity: -3, add: (*conn).addScript},
 		{name: "evalsha_ro", arity: -3, add: (*conn).addScript},
-		{name: "script", arity: -2, run: (*conn).script},
-		{name: "function", arity: -2, run: (*conn).function},
+		{name: "script", arity: -2, run: (*conn).script, subs: map[string]int{"load": 3, "exists": -3, "flush": -2, "help": 2, "kill": 0, "debug": 0}, refused: "it: a script ends with its budget"},
+		{name: "function", arity: -2, run: flushFunctions, subs: map[string]int{"flush": -2, "load": 0, "list": 0, "delete": 0}, refused: "functions: use EVAL"},
 
 		{name: "auth", arity: -2, flags: forGuests, run: (*conn).auth},
 		{name: "hello", arity: -1, flags: forGuests, run: (*conn).hello},
 		{name: "quit", arity: -1, flags: forGuests | unqueued, run: (*conn).goodbye},
 		{name: "reset", arity: 1, flags: forGuests | unqueued, run: (*conn).reset},
 		{name: "select", arity: 2, run: (*conn).selectDB},
-		{name: "client", arity: -2, run: (*conn).client},
+		{name: "client", arity: -2, run: (*conn).client, subs: map[string]int{
+			"id": 2, "getname": 2, "setname": 3, "info": 2, "list": -2, "setinfo": 4, "no-evict": 3, "help": 2, "tracking": 0, "caching": 0,
+		}, refused: "CLIENT TRACKING, because a client cannot confirm an invalidation: turn client-side caching off"},
 		{name: "ping", arity: -1, run: ping},
 		{name: "echo", arity: 2, run: ping},
 		{name: "time", arity: 1, run: clock},
 		{name: "info", arity: -1, run: (*conn).info},
-		{name: "config", arity: -2, run: (*conn).config},
-		{name: "command", arity: -1, run: (*conn).describe},
+		{name: "config", arity: -2, run: (*conn).config, subs: map[string]int{"get": -3, "help": 2, "set": 0, "rewrite": 0, "resetstat": 0}, refused: "changes of its settings"},
+		{name: "command", arity: -1, run: (*conn).describe, subs: map[string]int{"count": 2, "list": 2, "info": -2, "docs": -2, "help": 2}},
 
 		{name: "post", flags: fromHTTP},
 		{name: "host:", flags: fromHTTP},
@@ -134,7 +138,26 @@ func (s *Server) lookup(name []byte) *command {
 	return s.commands[string(lower[:len(name)])]
 }
 
-func (c *command) accepts(args int) bool { return args == c.arity || c.arity < 0 && args >= -c.arity }
+func (c *command) accepts(args int) bool { return keyop.Command{Arity: c.arity}.Accepts(args) }
+
+func (c *command) isServed() bool { return c != nil && (c.add != nil || c.run != nil) }
+
+// checkSubcommand returns the error for a subcommand that cannot run, or null.
+func (s *Server) checkSubcommand(cmd *command, args [][]byte) resp.Reply {
+	sub := word(args[1])
+	switch arity, known := cmd.subs[sub]; {
+	case !known:
+		if sub != "maint_notifications" { // most clients ask, and go on without it
+			s.count(causeUnsupported)
+		}
+		return errorf("ERR unknown subcommand '%s'. Try %s HELP.", quote(args[1]), strings.ToUpper(cmd.name))
+	case arity == 0:
+		return s.notServed(cmd.name+" "+sub, cmd.refused)
+	case !(keyop.Command{Arity: arity}).Accepts(len(args)):
+		return keyop.WrongArity(cmd.name + "|" + sub)
+	}
+	return resp.Reply{}
+}
 
 // word returns an option or a subcommand in lower case.
-func word(arg []byte) string { return strings.ToLower(string(quote(arg))) }
+func word(arg []byte) string { return strings.ToLower(string(arg[:min(len(arg), maxQuoted)])) }

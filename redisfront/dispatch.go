@@ -24,9 +24,16 @@ type slot struct {
 
 // dispatch checks a command in the order of Redis, and then runs or queues it.
 func (c *conn) dispatch(args [][]byte) {
-	switch cmd := c.lookup(args[0]); {
-	case cmd == nil:
-		c.refuse(c.unknown(args))
+	cmd := c.lookup(args[0])
+	var problem resp.Reply
+	if cmd == nil {
+		problem = c.unknown(args)
+	} else if cmd.subs != nil && len(args) > 1 {
+		problem = c.checkSubcommand(cmd, args)
+	}
+	switch {
+	case failed(problem):
+		c.refuse(problem)
 	case cmd.flags&fromHTTP != 0:
 		c.refuseHTTP()
 	case !cmd.accepts(len(args)) && cmd.name == "exec":
@@ -36,7 +43,7 @@ func (c *conn) dispatch(args [][]byte) {
 		c.refuse(keyop.WrongArity(cmd.name))
 	case c.in.Guest && cmd.flags&forGuests == 0:
 		c.refuse(errNoAuth)
-	case cmd.refused != "":
+	case !cmd.isServed():
 		c.refuse(c.notServed(string(args[0]), cmd.refused))
 	case c.block != nil && cmd.flags&unqueued == 0:
 		c.enqueue(cmd, args)

@@ -120,7 +120,7 @@ func TestRefusalsNameTheCommandAndKeepTheConnection(t *testing.T) {
 		WATCH k            => -ERR unknown command 'WATCH': …
 		CLIENT TRACKING ON => -ERR unknown command 'client tracking': …
 		CONFIG SET a b     => -ERR unknown command 'config set': …
-		FUNCTION LOAD x    => -ERR unknown command 'function': …
+		FUNCTION LOAD x    => -ERR unknown command 'function load': …
 		CLIENT NOPE        => -ERR unknown subcommand 'NOPE'. Try CLIENT HELP.
 		NOPE a b           => -ERR unknown command 'NOPE', with args beginning with: 'a' 'b'…
 		PING               => +PONG`)
@@ -133,9 +133,16 @@ func TestRefusalsNameTheCommandAndKeepTheConnection(t *testing.T) {
 func TestNoArgumentsMakeACommandPanic(t *testing.T) {
 	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 1000 })[0], patterns(t, "1*=p,keep-deleted=1m"))
 	c := f.dial()
+	var commands [][]string
 	for _, name := range f.served() {
+		commands = append(commands, []string{name})
+		for sub := range f.commands[name].subs {
+			commands = append(commands, []string{name, sub})
+		}
+	}
+	for _, command := range commands {
 		for _, filler := range []string{"", "1", "-1", "9223372036854775807", "get", "\r\n"} {
-			for args := []string{name}; len(args) < 7 && name != "quit"; args = append(args, filler) {
+			for args := command; len(args) < 7 && args[0] != "quit"; args = append(args, filler) {
 				if reply := c.do(args...); reply == "closed" {
 					t.Fatalf("%q has ended the connection", args)
 				}

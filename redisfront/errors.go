@@ -1,6 +1,7 @@
 package redisfront
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,11 @@ func text(s string) resp.Reply { return resp.Bulk([]byte(s)) }
 // maxQuoted is how many bytes of a command an error repeats to its client, as in Redis.
 const maxQuoted = 128
 
-func quote(arg []byte) []byte { return arg[:min(len(arg), maxQuoted)] }
+// quote returns an argument as an error of Redis has it: up to its first zero byte.
+func quote(arg []byte) []byte {
+	arg, _, _ = bytes.Cut(arg[:min(len(arg), maxQuoted)], []byte{0})
+	return arg
+}
 
 // failure counts an error of the cluster, and returns its reply. Clients repeat a command after
 // TRYAGAIN, so a write that may have taken effect gets ERR.
@@ -93,12 +98,7 @@ func (s *Server) unknown(args [][]byte) resp.Reply {
 		if first.Len() >= maxQuoted {
 			break
 		}
-		fmt.Fprintf(&first, "'%s' ", arg[:min(len(arg), maxQuoted-first.Len())])
+		fmt.Fprintf(&first, "'%s' ", quote(arg[:min(len(arg), maxQuoted-first.Len())]))
 	}
 	return errorf("ERR unknown command '%s', with args beginning with: %s", quote(args[0]), &first)
-}
-
-func (s *Server) unknownSubcommand(args [][]byte) resp.Reply {
-	s.count(causeUnsupported)
-	return errorf("ERR unknown subcommand '%s'. Try %s HELP.", quote(args[1]), strings.ToUpper(string(args[0])))
 }

@@ -81,15 +81,8 @@ func (s *Server) reads(node *cluster.Stats) (hits, misses uint64) {
 }
 
 func (c *conn) config(args [][]byte) resp.Reply {
-	switch sub := word(args[1]); {
-	case sub == "help":
+	if word(args[1]) == "help" {
 		return help("CONFIG", "GET <pattern>")
-	case sub == "set", sub == "rewrite", sub == "resetstat":
-		return c.notServed("config "+sub, "changes of its settings")
-	case sub != "get":
-		return c.unknownSubcommand(args)
-	case len(args) < 3:
-		return keyop.WrongArity("config|get")
 	}
 	settings := []any{
 		"databases", databases, "maxclients", c.o.MaxConnections, "maxmemory", c.node.Stats().Store.Budget, "maxmemory-policy", evictionPolicy,
@@ -111,8 +104,6 @@ func (s *Server) served() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.commands)), func(name string) bool { return !s.commands[name].isServed() })
 }
 
-func (c *command) isServed() bool { return c != nil && (c.add != nil || c.run != nil) }
-
 // describe is COMMAND.
 func (c *conn) describe(args [][]byte) resp.Reply {
 	sub, names := "info", c.served()
@@ -121,28 +112,26 @@ func (c *conn) describe(args [][]byte) resp.Reply {
 	}
 	var items []resp.Reply
 	switch {
-	case sub == "count" && len(args) == 2:
+	case sub == "count":
 		return resp.Int(int64(len(names)))
 	case sub == "docs":
 		return resp.Reply{Type: resp.TypeMap}
 	case sub == "help":
 		return help("COMMAND", "COUNT", "LIST", "INFO [<name> ...]")
-	case sub == "list" && len(args) == 2:
+	case sub == "list":
 		for _, name := range names {
 			items = append(items, text(name))
 		}
-	case sub == "info" && len(args) > 2+len(c.commands):
+	case len(args) > 2+len(c.commands):
 		return c.tooLarge(fmt.Sprintf("COMMAND INFO may have %d names", len(c.commands)))
-	case sub == "info" && len(args) > 2:
+	case len(args) > 2:
 		for _, name := range args[2:] {
 			items = append(items, c.lookup(name).description())
 		}
-	case sub == "info":
+	default:
 		for _, name := range names {
 			items = append(items, c.commands[name].description())
 		}
-	default:
-		return c.unknownSubcommand(args)
 	}
 	return resp.Array(items...)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/slow"
 )
 
 func TestCommandsOnOneKey(t *testing.T) {
@@ -150,6 +151,7 @@ func TestRenameCopiesAWriteThatOverlapsIt(t *testing.T) {
 }
 
 func TestFailureOfTheClusterIsNeverNilOrZero(t *testing.T) {
+	slow.Test(t)
 	nodes := startNodes(t, 2, func(c *cluster.Config) { c.Fence = 2 })
 	f := serve(t, nodes[0], Options{})
 	c := f.dial()

@@ -35,7 +35,7 @@ func (c *conn) addScript(args [][]byte) {
 // script manages the scripts of this server. Other nodes have their own.
 func (c *conn) script(args [][]byte) resp.Reply {
 	switch sub := word(args[1]); {
-	case sub == "load" && len(args) == 3:
+	case sub == "load":
 		s, problem := c.scripts.Load(c.runner.Context(), args[2])
 		if failed(problem) {
 			return problem
@@ -43,7 +43,7 @@ func (c *conn) script(args [][]byte) resp.Reply {
 		return text(s.SHA)
 	case sub == "exists" && len(args) > 2+keysAtATime:
 		return c.tooLarge("SCRIPT EXISTS may have 1024 hashes")
-	case sub == "exists" && len(args) > 2:
+	case sub == "exists":
 		found := make([]resp.Reply, len(args[2:]))
 		for i, sha := range args[2:] {
 			found[i] = resp.Int(0)
@@ -57,22 +57,13 @@ func (c *conn) script(args [][]byte) resp.Reply {
 	case sub == "flush":
 		c.scripts.Flush()
 		return replyOK
-	case sub == "load", sub == "exists":
-		return keyop.WrongArity("script|" + sub)
-	case sub == "kill":
-		return c.notServed("script kill", "SCRIPT KILL: a script ends with its budget")
-	case sub == "help":
-		return help("SCRIPT", "LOAD <script>", "EXISTS <sha1> [<sha1> ...]", "FLUSH [ASYNC|SYNC]")
 	}
-	return c.unknownSubcommand(args)
+	return help("SCRIPT", "LOAD <script>", "EXISTS <sha1> [<sha1> ...]", "FLUSH [ASYNC|SYNC]")
 }
 
-// function serves FUNCTION FLUSH, which Redis's test harness needs. There are never any functions.
-func (c *conn) function(args [][]byte) resp.Reply {
-	switch {
-	case word(args[1]) != "flush":
-		return c.notServed("function", "functions: use EVAL")
-	case !isFlushMode(args[2:]):
+// flushFunctions is FUNCTION FLUSH, which Redis's test harness needs. There are never any functions.
+func flushFunctions(_ *conn, args [][]byte) resp.Reply {
+	if !isFlushMode(args[2:]) {
 		return resp.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
 	return replyOK

@@ -95,15 +95,11 @@ func (b *Batch) Run(atomic bool) {
 		return
 	}
 	b.ran, b.atomic = len(b.Steps), atomic
-	alone := len(steps) == 1 || b.Runner.isAlone()
-	if len(steps) == 1 || alone && !atomic {
-		for i := range steps {
-			b.call(&steps[i], nil)
-		}
+	if len(steps) == 1 {
+		b.call(&steps[0], nil)
 		return
 	}
-	b.group(steps)
-	if !alone {
+	if b.group(steps); len(b.waiting) > 1 && !b.Runner.isAlone() {
 		b.answerFromMemory()
 		for range min(len(b.waiting), Width) - 1 {
 			if b.helpers.Add(1); !b.Runner.help(b) {
