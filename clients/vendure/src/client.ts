@@ -72,11 +72,6 @@ export class Client {
         process.once('beforeExit', this.#flushAtExit).once('exit', this.#closeStores);
     }
 
-    /** Removes this instance from the database, which closes before stop() is called. */
-    async retire(): Promise<void> {
-        await this.#instances?.stop();
-    }
-
     /** Gives pending removals their last chance, and lets the node leave. */
     async stop(): Promise<void> {
         process.off('beforeExit', this.#flushAtExit).off('exit', this.#closeStores);
@@ -90,7 +85,7 @@ export class Client {
 
     async #end(): Promise<void> {
         this.#closeStores();
-        await this.retire();
+        await this.#instances?.stop();
         this.#pool.use(undefined);
         await this.#supervisor?.stop();
     }

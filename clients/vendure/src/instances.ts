@@ -14,6 +14,8 @@ export interface Row {
     beat: number;
     /** When it wrote the row, in milliseconds since 1970. */
     at: number;
+    /** The instance has ended in order. Its row stays for a while, so that the others also notice a short run. */
+    ended?: boolean;
 }
 
 /** The rows of all instances. */
@@ -107,17 +109,18 @@ export class Instances {
         schedule();
     }
 
-    /** Removes the row. If that fails, the others remove it later. */
+    /** Beats for the last time. If that fails, the others take this instance for crashed. */
     async stop(): Promise<void> {
         if (!this.#stopped) {
             this.#stopped = true;
             clearTimeout(this.#timer);
-            await this.#inTurn(() => this.table.remove(this.#row.id)).catch(ignore);
+            await this.#raiseBeat();
+            await this.#inTurn(() => this.table.write({ ...this.#row, at: Date.now(), ended: true })).catch(ignore);
         }
     }
 
     #recent(): Row[] {
-        return this.#others.filter(row => Date.now() - row.at < staleMs);
+        return this.#others.filter(row => !row.ended && Date.now() - row.at < staleMs);
     }
 
     #inTurn(call: () => Promise<void>): Promise<void> {
@@ -136,10 +139,16 @@ export class Instances {
         });
     }
 
-    async #beat(): Promise<void> {
+    /** The row gets the next number only if the cluster has it. */
+    async #raiseBeat(): Promise<void> {
         const row = this.#row;
+        const beat = row.beat + 1;
+        await this.pool.send(['SET', keyPrefix + row.id, beat, 'PX', keyTtlMs]).then(() => (row.beat = beat), ignore);
+    }
+
+    async #beat(): Promise<void> {
         try {
-            await this.pool.send(['SET', keyPrefix + row.id, row.beat + 1, 'PX', keyTtlMs]).then(() => row.beat++, ignore);
+            await this.#raiseBeat();
             await this.#exchange();
             await this.#compare();
         } catch (error) {
@@ -150,7 +159,7 @@ export class Instances {
     }
 
     async #compare(): Promise<void> {
-        const [before, now, wasApart] = [this.#seen, performance.now(), this.#apart.size > 0];
+        const [before, now] = [this.#seen, performance.now()];
         const seen = new Map<string, Seen>();
         const dead: string[] = [];
         const looks = this.#others.map(async row => {
@@ -169,9 +178,10 @@ export class Instances {
         });
         await Promise.all(looks);
         this.#seen = seen;
-        this.#apart.forEach(id => seen.has(id) || this.#apart.delete(id));
-        if (wasApart !== this.#apart.size > 0) {
-            this.onApart(!wasApart);
+        for (const id of this.#apart) {
+            if (!seen.has(id)) {
+                this.#release(id);
+            }
         }
         for (const id of dead) {
             await this.#inTurn(() => this.table.remove(id));
@@ -179,16 +189,25 @@ export class Instances {
     }
 
     async #look(row: Row): Promise<void> {
-        if (Number(await this.pool.send(['GET', keyPrefix + row.id])) >= row.beat) {
-            this.#apart.delete(row.id);
-        } else if (!this.#apart.has(row.id)) {
+        const isMember = Number(await this.pool.send(['GET', keyPrefix + row.id])) >= row.beat;
+        if (!isMember && !this.#apart.has(row.id)) {
             this.#apart.add(row.id);
+            this.onApart(true);
             this.log(
                 'error',
                 `an instance on the host ${row.host} uses this database, but is not in this cluster. ` +
                     'Its logouts do not arrive here, so every get misses until it joins or ends. ' +
                     'Give all instances the same secret, and open the ports between them',
             );
+        }
+        if (isMember || row.ended) {
+            this.#release(row.id);
+        }
+    }
+
+    #release(id: string): void {
+        if (this.#apart.delete(id) && this.#apart.size === 0) {
+            this.onApart(false);
         }
     }
 }

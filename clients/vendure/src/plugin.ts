@@ -1,4 +1,4 @@
-import { ConfigService, Logger, PluginCommonModule, ProcessContext, TransactionalConnection, VendurePlugin } from '@vendure/core';
+import { ConfigService, Logger, ProcessContext, TransactionalConnection, VendurePlugin } from '@vendure/core';
 import type { Injector, RuntimeVendureConfig } from '@vendure/core';
 import { PeercacheCacheStrategy } from './cache-strategy';
 import { Client } from './client';
@@ -14,19 +14,18 @@ const log: Log = (level, message) => Logger[level](message, 'Peercache');
 // Vendure gives a plugin its options through the class, so they exist once in a process.
 let options: PeercacheOptions = {};
 
-// The running clients by their shop's ConfigService. A server and a worker may share a process.
-const clients = new Map<ConfigService, Client>();
+// The running clients. A server and a worker may share a process.
+const clients = new Set<Client>();
 
 function configure(config: RuntimeVendureConfig): RuntimeVendureConfig {
     const client = new Client(readSettings(options, process.env), log);
-    let configService: ConfigService;
     const start = async (injector: Injector): Promise<void> => {
         const source = injector.get(TransactionalConnection).rawConnection;
         const { isWorker } = injector.get(ProcessContext);
         await client.start({ table: instanceTable(source), database: databaseName(source), isWorker });
         clearAfterCommit(source, () => client.sessions.clear());
-        configService = injector.get(ConfigService);
-        clients.set(configService, client);
+        clients.add(client);
+        const configService = injector.get(ConfigService);
         if (!(configService.authOptions.sessionCacheStrategy instanceof PeercacheSessionCacheStrategy)) {
             log('warn', 'a later plugin has replaced the session cache strategy');
         }
@@ -34,7 +33,7 @@ function configure(config: RuntimeVendureConfig): RuntimeVendureConfig {
             log('warn', 'a later plugin has replaced the cache strategy');
         }
     };
-    const lifecycle = new Lifecycle(start, () => client.stop().finally(() => clients.delete(configService)));
+    const lifecycle = new Lifecycle(start, () => client.stop().finally(() => clients.delete(client)));
     config.authOptions.sessionCacheStrategy = new PeercacheSessionCacheStrategy(client.sessions, lifecycle);
     config.systemOptions.cacheStrategy = new PeercacheCacheStrategy(client.cache, lifecycle);
     return config;
@@ -46,10 +45,8 @@ function configure(config: RuntimeVendureConfig): RuntimeVendureConfig {
  * @example
  * plugins: [PeercachePlugin.init({ secret: process.env.PEERCACHE_SECRET })]
  */
-@VendurePlugin({ imports: [PluginCommonModule], configuration: configure, compatibility: '^3.8.0' })
+@VendurePlugin({ configuration: configure, compatibility: '^3.8.0' })
 export class PeercachePlugin {
-    constructor(private readonly configService: ConfigService) {}
-
     static init(given: PeercacheOptions = {}): typeof PeercachePlugin {
         options = given;
         return PeercachePlugin;
@@ -57,12 +54,7 @@ export class PeercachePlugin {
 
     /** Returns the counters of the shop in this process, or undefined if none runs. */
     static stats(): PeercacheStats | undefined {
-        const [client] = clients.values();
+        const [client] = clients;
         return client?.stats();
-    }
-
-    /** Nest calls this while the database is still open. */
-    async beforeApplicationShutdown(): Promise<void> {
-        await clients.get(this.configService)?.retire();
     }
 }

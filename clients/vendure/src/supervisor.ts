@@ -65,6 +65,7 @@ export class Supervisor {
         for (let round = 1; ; round++) {
             const child = await this.#spawn();
             const { gossip, target } = await child.started;
+            place.keep = gossip;
             const seeds = await this.instances.publish(gossip);
             // The last round takes what it has. Instances notices if that was not enough.
             if (seeds.every(seed => place.seeds.includes(seed)) || round === 5) {
@@ -73,7 +74,6 @@ export class Supervisor {
             }
             await child.stop();
             place.seeds = seeds;
-            place.keep = gossip;
         }
     }
 

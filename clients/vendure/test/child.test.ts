@@ -15,7 +15,7 @@ test('a node that cannot start says why', async t => {
     await assert.rejects(new Instance({ memory: 'plenty' }).start(t), /the node cannot start: .*PEERCACHE_MEMORY "plenty"/);
     await assert.rejects(new Instance({ bind: '127.0.0.1:0', secret: 'short' }).start(t), /the node cannot start: .*PEERCACHE_SECRET/);
     await assert.rejects(new Instance({ binary: join(directory(t), 'absent') }).start(t), /the node cannot start: .*ENOENT/);
-    await assert.rejects(new Instance({ bind: (await takePort(t)).address }).start(t), /the node cannot start: .*address already in use/);
+    await assert.rejects(new Instance({ bind: await takePort(t) }).start(t), /the node cannot start: .*address already in use/);
 });
 
 test('the socket is private, the secret is in no argument, and the log arrives', async t => {
@@ -29,7 +29,7 @@ test('the socket is private, the secret is in no argument, and the log arrives',
     assert.equal(a.logged(/^info: cluster: serving name=/).length, 1);
     assert.deepEqual(a.logged(/^(warn|error)/), []);
     assert.ok(!existsSync(socketDirectory(args)));
-    assert.equal(table.rows.size, 0);
+    assert.deepEqual([...table.rows.values()].map(row => row.ended), [true]);
 });
 
 test('the first node is killed, starts again, rejoins, and delivers the logout from meanwhile', async t => {
@@ -57,8 +57,7 @@ for (const ending of ['SIGKILL', 'Ctrl-C', 'by itself']) {
     test(`a shop ends ${ending === 'by itself' ? ending : `by ${ending}`}: its node leaves, and nothing remains`, async t => {
         const [node, table] = [notingBinary(t), new MemoryTable()];
         const other = await new Instance({ bind: '127.0.0.1:0' }).start(t, table);
-        const [row] = table.rows.values();
-        const shop = spawn(process.execPath, [join(__dirname, 'shop-process.js'), node.path, row?.gossip ?? '', ending], {
+        const shop = spawn(process.execPath, [join(__dirname, 'shop-process.js'), node.path, table.firstAddress(), ending], {
             detached: true,
             stdio: ['ignore', 'pipe', 'inherit'],
         });

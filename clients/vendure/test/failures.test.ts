@@ -28,7 +28,7 @@ const removals = [
 
 for (const { name, store, read, run } of removals) {
     for (const fault of ['fail', 'cut'] as const) {
-        test(`a ${name} is hidden, logged, counted and retried (${fault})`, async t => {
+        test(`a failed ${name} is hidden, logged, counted and retried (${fault})`, async t => {
             const { a, b, proxy } = await start(t);
             proxy[fault] = /^(DEL|PEERCACHE.CLEAR|PEERCACHE.INVALIDATE .* private)/;
             await run(a);
@@ -45,7 +45,7 @@ for (const { name, store, read, run } of removals) {
         });
     }
 
-    test(`a ${name} gets its chance at the shutdown`, async t => {
+    test(`a pending ${name} gets its chance at the shutdown`, async t => {
         const { a, b, proxy } = await start(t);
         proxy.fail = /./;
         await run(a);

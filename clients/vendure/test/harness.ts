@@ -57,6 +57,11 @@ export async function until(what: string, holds: () => unknown): Promise<void> {
 export class MemoryTable implements Table {
     readonly rows = new Map<string, Row>();
 
+    firstAddress(): string {
+        const [row] = this.rows.values();
+        return row?.gossip ?? assert.fail('the table is empty');
+    }
+
     write(row: Row): Promise<void> {
         this.rows.set(row.id, row);
         return Promise.resolve();
@@ -132,13 +137,12 @@ export async function runningNode(t: TestContext, flags = patternFlags): Promise
     return socket;
 }
 
-/** Takes a free port on loopback, until the test ends or close() is called. */
-export async function takePort(t: TestContext): Promise<{ address: string; close: () => Promise<unknown> }> {
-    const server = createServer(connection => connection.destroy()).listen(0, '127.0.0.1');
+/** Takes a free port on loopback until the test ends, and returns its address. */
+export async function takePort(t: TestContext): Promise<string> {
+    const server = createServer().listen(0, '127.0.0.1');
+    defer(t, () => server.close());
     await once(server, 'listening');
-    const close = (): Promise<unknown> => new Promise(done => server.close(done));
-    defer(t, close);
-    return { address: `127.0.0.1:${(server.address() as AddressInfo).port}`, close };
+    return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 export function session(token: string, more: Partial<CachedSession> = {}): CachedSession {

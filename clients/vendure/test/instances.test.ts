@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Instance, MemoryTable, runningNode, session, takePort, until } from './harness';
+import { Instance, MemoryTable, runningNode, session, until } from './harness';
 
 async function assertOneCluster(instances: Instance[]): Promise<void> {
     await until('all are members', () => instances.every(i => i.client.stats().members === instances.length));
@@ -18,11 +18,10 @@ test('instances without options that start at once form one cluster', async t =>
 });
 
 test('a worker and two servers share a configuration with a fixed port and name', async t => {
-    const port = await takePort(t);
-    await port.close();
-    const [table, options] = [new MemoryTable(), { bind: port.address, name: 'shop' }];
-    const instances: Instance[] = [];
-    for (const isWorker of [true, false, false]) {
+    const table = new MemoryTable();
+    const instances = [await new Instance({ bind: '127.0.0.1:0', name: 'shop' }).start(t, table)];
+    const options = { bind: table.firstAddress(), name: 'shop' };
+    for (const isWorker of [true, false]) {
         instances.push(await new Instance(options).start(t, table, isWorker));
     }
     await assertOneCluster(instances);
@@ -51,14 +50,30 @@ test('neither a member nor the row of a crashed instance is apart, and that row 
     const connect = await runningNode(t);
     const a = await new Instance({ connect }, limits).start(t, table);
     const b = await new Instance({ connect }, limits).start(t, table);
-    await until('both have beaten often', () => table.rows.size === 2 && [...table.rows.values()].every(row => row.beat > 3));
-    assert.ok(!table.rows.has('crashed'));
+    await until('both have beaten often', () => [...table.rows.values()].every(row => row.beat > 3));
+    await b.client.stop();
+    await until('only one row is left', () => table.rows.size === 1 && !table.rows.has('crashed'));
     assert.deepEqual([...a.lines, ...b.lines], []);
 });
 
-test('a node that stays alone despite join warns', async t => {
-    const port = await takePort(t);
-    await port.close();
-    const a = await new Instance({ bind: port.address, join: [port.address] }, { aloneMs: 20 }).start(t);
+test('a script that ran apart between two looks is noticed', async t => {
+    const table = new MemoryTable();
+    const a = await new Instance({ connect: await runningNode(t) }, { beatMs: 100 }).start(t, table);
+    await a.sessions.set(session('logged out'));
+    const unseen = new MemoryTable();
+    const script = await new Instance({ connect: await runningNode(t) }).start(t, unseen);
+    await script.sessions.delete('logged out');
+    await script.client.stop();
+    unseen.rows.forEach(row => void table.write(row));
+    await until('the session is gone', async () => !(await a.sessions.get('logged out')));
+    await until('the cache is used again', () => a.client.stats().instancesApart === 0);
+    assert.equal(await a.sessions.get('logged out'), undefined);
+});
+
+test('a node that is alone despite join warns', async t => {
+    const table = new MemoryTable();
+    const seed = await new Instance({ bind: '127.0.0.1:0' }).start(t, table);
+    const a = await new Instance({ join: [table.firstAddress()] }, { aloneMs: 20 }).start(t);
+    await seed.client.stop();
     await until('it warns', () => a.logged(/^warn: the node is alone/).length);
 });

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { test } from 'node:test';
+import {
+    bootstrap, CacheService, ConfigService, NoopLogger, preBootstrapConfig, Role, SettingsStoreEntry, TransactionalConnection,
+    type VendureConfig,
+} from '@vendure/core';
+import { PeercachePlugin } from '../src';
+import { defer, notingBinary, session, until } from './harness';
+
+process.env.VENDURE_DISABLE_TELEMETRY = 'true';
+
+test('the plugin in a real shop', async t => {
+    const node = notingBinary(t);
+    const config: VendureConfig = {
+        apiOptions: { hostname: '127.0.0.1', port: 0 },
+        authOptions: { superadminCredentials: { identifier: 'admin', password: 'only for this test' } },
+        dbConnectionOptions: { type: 'sqljs', synchronize: true },
+        paymentOptions: { paymentMethodHandlers: [] },
+        logger: new NoopLogger(),
+        plugins: [PeercachePlugin.init({ binary: node.path })],
+    };
+
+    await t.test('a migration or the CLI loads the configuration, and starts no node', async () => {
+        await preBootstrapConfig(config);
+        assert.ok(!existsSync(`${node.path}.last`));
+        assert.equal(PeercachePlugin.stats(), undefined);
+    });
+
+    const app = await bootstrap(config);
+    defer(t, () => app.close());
+    const sessions = app.get(ConfigService).authOptions.sessionCacheStrategy;
+    const source = app.get(TransactionalConnection).rawConnection;
+
+    await t.test("the shop's cache is in the node, and the instance is in the database", async () => {
+        await until('the value is cached', async () => {
+            await app.get(CacheService).set('key', 'value');
+            return app.get(CacheService).get('key');
+        });
+        assert.ok(PeercachePlugin.stats()?.cache.hits);
+        assert.equal(await source.manager.countBy(SettingsStoreEntry, { key: 'peercache.instance' }), 1);
+    });
+
+    await t.test('a session that was cached while a role changed is gone after the commit', async () => {
+        await source.transaction(async manager => {
+            await manager.save(new Role({ code: 'slow', description: '', permissions: [] }));
+            await until('the session is cached', async () => {
+                await sessions.set(session('old permissions'));
+                return sessions.get('old permissions');
+            });
+        });
+        assert.equal(await sessions.get('old permissions'), undefined);
+    });
+
+    await t.test('the node has ended when the shop has, and the database says so', async t => {
+        const destroy = t.mock.method(source, 'destroy', async () => {
+            const rows = await source.manager.findBy(SettingsStoreEntry, { key: 'peercache.instance' });
+            return JSON.stringify(rows);
+        });
+        await app.close();
+        assert.match(String(await destroy.mock.calls[0]?.result), /"ended":true/);
+        assert.throws(() => process.kill(node.last().pid, 0), { code: 'ESRCH' });
+        assert.equal(PeercachePlugin.stats(), undefined);
+    });
+});
