@@ -112,7 +112,7 @@ lint: ## needs gofumpt, staticcheck and govulncheck
 # The plugin for Vendure. PLATFORMS is a list like "linux-x64 darwin-arm64"; the default is all.
 VENDURE = clients/vendure
 $(VENDURE)/node_modules/.package-lock.json: $(VENDURE)/package-lock.json
-	cd $(VENDURE) && npm ci --no-audit --no-fund --loglevel error
+	cd $(VENDURE) && npm ci --prefer-offline --no-audit --no-fund --loglevel error
 
 .PHONY: vendure-build vendure-packages test-vendure test-vendure-package
 vendure-build: $(VENDURE)/node_modules/.package-lock.json
