@@ -89,7 +89,7 @@ func TestValueCannotGrowPastTheLimit(t *testing.T) {
 	} {
 		r := &Record{Limit: len(long)}
 		do(t, r, first)
-		if got := do(t, r, grow); got != "-ERR value exceeds maximum allowed size (MaxValue is 20 bytes)" {
+		if got := do(t, r, grow); !strings.HasSuffix(got, "exceeds maximum allowed size (no value may be over 20 bytes)") {
 			t.Errorf("%s: %s", grow, got)
 		}
 	}

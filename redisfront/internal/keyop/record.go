@@ -57,16 +57,16 @@ type Op struct {
 }
 
 // checkSize returns an error if a value of size bytes is over the limit.
-func (r *Record) checkSize(size int64) resp.Reply {
+func (r *Record) checkSize(typeName string, size int64) resp.Reply {
 	if limit := cmp.Or(r.Limit, redisLimit); size > int64(limit) {
-		return resp.Error(fmt.Sprintf("ERR value exceeds maximum allowed size (MaxValue is %d bytes)", limit))
+		return resp.Error(fmt.Sprintf("ERR %s exceeds maximum allowed size (no value may be over %d bytes)", typeName, limit))
 	}
 	return resp.Reply{}
 }
 
 // write replaces the value and returns reply. It keeps the time to live.
 func (r *Record) write(stored []byte, reply resp.Reply) resp.Reply {
-	if problem := r.checkSize(int64(len(stored))); failed(problem) {
+	if problem := r.checkSize(TypeOf(stored), int64(len(stored))); failed(problem) {
 		return problem
 	}
 	r.Exists, r.Stored, r.Changed = true, stored, true

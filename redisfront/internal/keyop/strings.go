@@ -88,7 +88,7 @@ func parseSetRange(args [][]byte) (Op, resp.Reply) {
 				return length(text)
 			}
 			end := min(offset, math.MaxInt32) + int64(len(part))
-			if problem := r.checkSize(end); failed(problem) {
+			if problem := r.checkSize("string", end); failed(problem) {
 				return problem
 			}
 			next := make([]byte, max(len(text), int(end)))

@@ -1,10 +1,10 @@
 // Package script runs Redis's Lua scripts on the record of one key.
 //
-// engine.go keeps compiled scripts and idle interpreters. call.go parses EVAL and runs it.
-// machine.go builds an interpreter whose globals are read-only, and budget.go stops a script that
-// does too much. gopher-lua has no memory limit, so rewrite.go turns the operators that allocate
-// into calls of operators.go. workarounds.go avoids bugs of its compiler. The lib_ files are the libraries,
-// which pay from the budget too. replies.go converts between Lua and Redis.
+// The file engine.go keeps compiled scripts and idle interpreters, and call.go parses and runs EVAL.
+// An interpreter (machine.go) has read-only globals, and stops a script at its budget (budget.go).
+// Since gopher-lua has no memory limit, rewrite.go turns the operators that allocate into calls of
+// operators.go. The libraries in the lib_ files pay from the budget too. Bugs of gopher-lua's
+// compiler are avoided in workarounds.go. Values pass between Lua and Redis through replies.go.
 package script
 
 import (

@@ -22,8 +22,8 @@ func mended(s ast.Stmt) ast.Stmt {
 }
 
 // throughLocals evaluates all parts of an assignment into new locals before it assigns any.
-// Otherwise "a, b = b, a" loses a, "a = f() and b" keeps the old a if f returns false, and a call
-// that is assigned to the last parameter overwrites other locals.
+// Otherwise "a, b = b, a" loses a, and "a = f() and b" keeps the old a if f returns false.
+// Also, a call that is assigned to the last parameter overwrites other locals.
 func throughLocals(s *ast.AssignStmt) ast.Stmt {
 	places, values := at(s, &ast.LocalAssignStmt{}), at(s, &ast.LocalAssignStmt{Exprs: s.Rhs})
 	declare := func(in *ast.LocalAssignStmt) ast.Expr {
