@@ -25,6 +25,8 @@ const (
 	// of the process cannot stop a script, and no load can stop a short one.
 	stepsPerTick = 64
 	maxTick      = 100 * time.Millisecond
+	// Only steps on large values are slow. After this much memory, the clock is read at every step.
+	largeMemory = 4 << 20
 
 	internalError = "the Lua interpreter failed"
 )
@@ -67,6 +69,9 @@ func (b *budget) spend(steps int) {
 func (b *budget) tick(now time.Time) {
 	b.elapsed += min(now.Sub(b.lastTick), maxTick)
 	b.nextTick, b.lastTick = b.steps+stepsPerTick, now
+	if b.memory > largeMemory {
+		b.nextTick = b.steps + 1
+	}
 	switch {
 	case b.steps > maxSteps:
 		b.stop(fmt.Sprintf("the script exceeded its budget of %d steps", maxSteps))

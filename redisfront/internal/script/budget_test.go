@@ -91,6 +91,16 @@ func TestPauseCountsAsOneTick(t *testing.T) {
 	}
 }
 
+func TestStepsOnLargeValuesAreTimedOneByOne(t *testing.T) {
+	b := newBudget(t.Context())
+	b.allocate(2, largeMemory)
+	b.spend(stepsPerTick)
+	b.lastTick, b.elapsed = b.lastTick.Add(-time.Hour), 0
+	if b.spend(1); b.elapsed != maxTick {
+		t.Errorf("one slow step counted as %v, want %v", b.elapsed, maxTick)
+	}
+}
+
 func TestEndOfTheContextStopsAScript(t *testing.T) {
 	call, _ := New().Parse(t.Context(), evalCommand(`redis.call("incr", "k") while true do end`, "1 k"))
 	ctx, cancel := context.WithCancel(t.Context())
