@@ -49,6 +49,8 @@ func All() []Bench {
 		{"update", "three processes update one key, 21 callers each", update},
 		{"many", "a hundred keys at once from three processes", many},
 		{"sessions", "three processes of a shop, 100,000 sessions", sessions},
+		{"redis", "redis-benchmark -t get,set -c 50 against cmd/peercache and redis-server", redisProtocol},
+		{"clear", "removing all sessions of a shop through the Redis protocol", clearSessions},
 		{"memory", "what entries of 400 bytes take, and the collector's share", memory},
 		{"growth", "messages, bytes and time by the number of nodes", growth},
 		{"copy", "copying when a process joins or leaves", copying},

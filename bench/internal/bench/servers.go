@@ -1,0 +1,83 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"sync"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/peercache/peercache/bench/internal/product"
+)
+
+// pair is Redis and cmd/peercache with the same number of copies. Redis is the base.
+type pair struct {
+	kase    string
+	servers [2]*product.Server
+}
+
+// withPairs runs f with a pair that has one copy of each key, and with one that has two. The nodes get
+// these flags. It does nothing if Redis is not installed.
+func (r *Run) withPairs(ctx context.Context, flags []string, f func([]pair) error) error {
+	if !r.wanted(product.Peercache) && !r.wanted(product.Redis) {
+		return nil
+	}
+	for _, program := range []string{"redis-server", redisBenchmark} {
+		if _, err := exec.LookPath(program); err != nil {
+			r.Note("it is left out: %s is not installed: apt-get install redis-server", program)
+			return nil
+		}
+	}
+	dir, err := os.MkdirTemp("", "peercache-node")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	path, err := product.BuildNode(ctx, dir)
+	if err != nil {
+		return err
+	}
+	var pairs []pair
+	for _, l := range []struct {
+		kase         string
+		redis, nodes int
+	}{{noBackup, 1, 1}, {oneBackup, 2, 3}} {
+		if l.kase == oneBackup && !r.canBackup(ctx) {
+			continue
+		}
+		theirs, err := product.StartRedis(ctx, l.redis)
+		if err != nil {
+			return err
+		}
+		defer theirs.Stop()
+		ours, err := product.StartNodes(path, l.nodes, flags...)
+		if err != nil {
+			return err
+		}
+		defer ours.Stop()
+		pairs = append(pairs, pair{l.kase, [2]*product.Server{theirs, ours}})
+	}
+	return f(pairs)
+}
+
+// fill sends a server the commands that add queues for each number below count, in pipelines.
+func fill(ctx context.Context, s *product.Server, count int, add func(p redis.Pipeliner, i int)) error {
+	const batch = 500
+	var errs [4]error
+	var clients sync.WaitGroup
+	for c := range errs {
+		clients.Go(func() { // ends with its share, or at its first error
+			for from := c * batch; from < count && errs[c] == nil; from += len(errs) * batch {
+				p := s.Client.Pipeline()
+				for i := from; i < min(from+batch, count); i++ {
+					add(p, i)
+				}
+				_, errs[c] = p.Exec(ctx)
+			}
+		})
+	}
+	clients.Wait()
+	return errors.Join(errs[:]...)
+}
