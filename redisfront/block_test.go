@@ -69,7 +69,7 @@ func TestBlockIsOneWriteForEachKey(t *testing.T) {
 			EXEC             => [+OK :1 :1 :1 :3 :1 :1]
 			TTL b            => :99…
 			TYPE c           => +hash`)
-		if writes := f.cache("redis-0").Stats().Writes; writes != 3 {
+		if writes := f.writes(); writes != 3 {
 			t.Errorf("%d nodes: %d writes of 3 keys", count, writes)
 		}
 	}

@@ -37,7 +37,8 @@ func (c *conn) goodbye([][]byte) resp.Reply {
 
 func (c *conn) reset([][]byte) resp.Reply {
 	c.endBlock()
-	c.db, c.name, c.out.RESP3, c.in.Guest = 0, "", false, c.o.Password != ""
+	c.db, c.name, c.out.RESP3 = 0, "", false
+	c.setGuest(c.o.Password != "")
 	return resp.Status("RESET")
 }
 
@@ -75,7 +76,7 @@ func (c *conn) authenticate(user, password []byte) resp.Reply {
 		c.log.Warn("redisfront: a client has sent a wrong user or password", "client", c.socket.RemoteAddr())
 		return resp.Error("WRONGPASS invalid username-password pair or user is disabled.")
 	}
-	c.in.Guest = false
+	c.setGuest(false)
 	c.welcome(c)
 	return replyOK
 }

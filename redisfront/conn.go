@@ -45,13 +45,22 @@ type conn struct {
 func (s *Server) newConn(socket net.Conn, encrypt bool) *conn {
 	c := &conn{Server: s, socket: socket}
 	c.memory.Pool = &s.buffers
-	c.outbox = outbox.New(socket, &c.memory, s.o.MaxCommand, s.o.ClientTimeout)
+	c.outbox = outbox.New(socket, &c.memory, s.o.ClientTimeout)
 	if c.stream = c.outbox; encrypt {
 		c.stream = tls.Server(c.outbox, s.o.TLS)
 	}
-	c.in = resp.Reader{Limit: s.o.MaxCommand, Guest: s.o.Password != "", Memory: &c.memory}
+	c.in = resp.Reader{Limit: s.o.MaxCommand, Memory: &c.memory}
 	c.out.To = c.stream
+	c.setGuest(s.o.Password != "")
 	return c
+}
+
+// setGuest says whether the client has yet to authenticate. Until then it gets no queue for its
+// replies, so that strangers cannot fill the server's buffers.
+func (c *conn) setGuest(guest bool) {
+	if c.in.Guest, c.outbox.Limit = guest, c.o.MaxCommand; guest {
+		c.outbox.Limit = 0
+	}
 }
 
 func (c *conn) serve() {
@@ -147,6 +156,10 @@ func (c *conn) badInput(err error) {
 func (c *conn) close(why error) {
 	if errors.Is(why, resp.ErrNoMemory) {
 		c.count(causeMemory)
+	}
+	if c.in.Guest && errors.Is(why, net.ErrClosed) && !c.closing.Load() && c.outbox.Wait() == nil { // a newer guest has its place
+		c.count(causeConnections)
+		c.log.Warn("redisfront: a connection was closed, because too many wait for AUTH", "client", c.socket.RemoteAddr())
 	}
 	c.endBlock()
 	c.in.Close()

@@ -39,7 +39,7 @@ func TestBadInputIsAnsweredAndEndsTheConnection(t *testing.T) {
 
 func TestGuestMaySendOnlyShortCommands(t *testing.T) {
 	f := startOne(t, Options{Password: "secret"})
-	for input, want := range map[string]string{"*11\r\n": "multibulk length", "*2\r\n$16385\r\n": "bulk length"} {
+	for input, want := range map[string]string{"*11\r\n": "multibulk length", "*2\r\n$16385\r\n": "bulk length", encode(strings.Repeat("a", 9000), strings.Repeat("a", 9000)): "bulk length"} {
 		c := f.dial()
 		c.send(input)
 		c.expect(input, c.next(), "-ERR Protocol error: unauthenticated "+want)
@@ -201,6 +201,20 @@ func TestGuestsCannotKeepClientsOut(t *testing.T) {
 	}
 	f.dial().talk("AUTH secret => +OK")
 	known.talk("PING => +PONG")
+	await(t, "the guests that left are counted", func() bool { return f.Stats().Errors["connections"] == 17 })
+}
+
+func TestGuestGetsNoQueueForItsReplies(t *testing.T) {
+	f := startOne(t, Options{Password: "secret", ClientTimeout: 100 * time.Millisecond})
+	c := f.dialInMemory()
+	for sent := 0; ; sent++ {
+		if _, err := c.Write([]byte("PING\r\n")); err != nil {
+			return
+		}
+		if sent > 2 {
+			t.Fatal("the server goes on reading from a guest that reads nothing")
+		}
+	}
 }
 
 // The connections are in memory, because the limit of open files may be lower.

@@ -94,8 +94,20 @@ func oneKey(name string) func(*conn, [][]byte) {
 		if op.Access == keyop.Edits && name == "set" && hasOption(args[3:], "nx") {
 			kind = keyspace.Decides
 		}
-		c.addStep(op, kind)
+		c.addStep(op, kind|kindBySize(args))
 	}
+}
+
+// kindBySize gives a large value a write of its own. In a shared write the next command could
+// replace it, and its client would not learn that it is over the cache's limit.
+func kindBySize(args [][]byte) keyspace.Kind {
+	const large = 16 << 10
+	for _, arg := range args {
+		if len(arg) > large {
+			return keyspace.Alone
+		}
+	}
+	return 0
 }
 
 func hasOption(args [][]byte, option string) bool {

@@ -58,7 +58,7 @@ func TestCommandsOfAPipelineOnOneKeyShareAWrite(t *testing.T) {
 		SET k 7        => +OK
 		EXPIRE k 99999 => :1
 		INCR k         => :8`)
-	if writes := f.cache("redis-0").Stats().Writes; writes != 1 {
+	if writes := f.writes(); writes != 1 {
 		t.Errorf("%d writes, want 1", writes)
 	}
 	f.dial().talk("GET k => 8 \n TTL k => :99…")

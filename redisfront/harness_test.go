@@ -246,3 +246,9 @@ func (f *front) cache(name string) *cluster.Cache[[]byte] {
 	}
 	return c
 }
+
+// writes returns how many writes of database 0 have taken effect.
+func (f *front) writes() uint64 {
+	s := f.cache("redis-0").Stats()
+	return s.Writes - s.Refused
+}

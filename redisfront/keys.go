@@ -42,7 +42,7 @@ func (s spread) add(c *conn, args [][]byte) {
 func (s spread) addSteps(c *conn, name []byte, args [][]byte) int {
 	from, d := len(c.p.batch.Steps), c.database()
 	for one := range slices.Chunk(args, s.stride) {
-		c.p.batch.Add(d, s.op(name, one), s.kind)
+		c.p.batch.Add(d, s.op(name, one), s.kind|kindBySize(one))
 	}
 	return from
 }

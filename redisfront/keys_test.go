@@ -175,3 +175,8 @@ func TestUnconfirmedDeletionIsAnError(t *testing.T) {
 	}
 	f.expectErrors("unconfirmed", 1)
 }
+
+func TestNextWriteDoesNotHideAValueOverTheLimit(t *testing.T) {
+	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 20000 })[0], Options{})
+	f.dialInMemory().pipe("SET k " + strings.Repeat("v", 20001) + " => -ERR …over the limit of 20000 \n SET k small => +OK")
+}

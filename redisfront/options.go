@@ -35,6 +35,9 @@ type Options struct {
 	ClientTimeout time.Duration
 }
 
+// maxPassword fits into a command that a client may send before AUTH.
+const maxPassword = 8 << 10
+
 // Validate returns the error that New would return for these options. It needs no node.
 func (o Options) Validate() error {
 	switch o = o.withDefaults(); {
@@ -46,6 +49,8 @@ func (o Options) Validate() error {
 		return fmt.Errorf("redisfront: MaxBuffers is %d bytes: it must be at least 4 times MaxCommand, which is %d", o.MaxBuffers, o.MaxCommand)
 	case o.ClientTimeout < time.Millisecond:
 		return fmt.Errorf("redisfront: ClientTimeout is %v: it must be at least 1ms", o.ClientTimeout)
+	case len(o.Password) > maxPassword:
+		return fmt.Errorf("redisfront: Password has %d bytes: the limit is %d", len(o.Password), maxPassword)
 	case o.TLS != nil && len(o.TLS.Certificates) == 0 && o.TLS.GetCertificate == nil && o.TLS.GetConfigForClient == nil:
 		return errors.New("redisfront: TLS has no certificate")
 	}

@@ -52,6 +52,7 @@ func TestBadOptions(t *testing.T) {
 		"31 patterns":    patterns(t, many...),
 		"plain prefix":   {Patterns: []Pattern{{Match: "a", Cache: "a"}}},
 		"MaxConnections": {MaxConnections: -1},
+		"8192":           {Password: strings.Repeat("p", 8193)},
 		"65536":          {MaxCommand: 64},
 		"4 times":        {MaxBuffers: 1 << 20},
 		"ClientTimeout":  {ClientTimeout: 30 * time.Nanosecond},

@@ -29,7 +29,7 @@ func (c *conn) addScript(args [][]byte) {
 	if strings.HasSuffix(word(args[0]), "_ro") {
 		op.Access = keyop.ReadsExpiry
 	}
-	c.addStep(op, keyspace.Decides|keyspace.Slow)
+	c.addStep(op, keyspace.Decides|keyspace.Alone)
 }
 
 // script manages the scripts of this server. Other nodes have their own.

@@ -4,12 +4,15 @@ import (
 	"crypto/sha1"
 	"fmt"
 	"testing"
+
+	"github.com/peercache/peercache/internal/slow"
 )
 
 // The scripts of these tests have no spaces, so that each is one argument.
 const increment = `return(redis.call('incr',KEYS[1]))`
 
 func TestScripts(t *testing.T) {
+	slow.Test(t)
 	sha := fmt.Sprintf("%x", sha1.Sum([]byte(increment)))
 	everyWay(t, patterns(t, "s:*=s,keep-deleted=10m"), `
 		EVALSHA `+sha+` 1 k         => -NOSCRIPT …

@@ -119,8 +119,8 @@ func (s *Server) admit(socket net.Conn, encrypt bool) {
 	if !s.closing.Load() {
 		s.count(causeConnections)
 		s.log.Warn("redisfront: a connection was refused, because there are too many", "limit", s.o.MaxConnections)
-		if !encrypt && socket.SetDeadline(time.Now().Add(10*time.Millisecond)) == nil {
-			_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n"))
+		if !encrypt {
+			_, _ = c.outbox.Write([]byte("-ERR max number of clients reached\r\n")) // does not wait
 		}
 	}
 	_ = socket.Close()

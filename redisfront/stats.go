@@ -25,7 +25,7 @@ type Stats struct {
 	//	unsupported    the command is unknown or not served
 	//	protocol       a connection was closed for bad input, HTTP or a failed TLS handshake
 	//	timeout        a connection was closed after Options.ClientTimeout
-	//	connections    a connection was refused
+	//	connections    a connection was refused, or lost its place before AUTH
 	//	other          any other error of the cluster
 	Errors map[string]uint64 `json:"errors"`
 }

@@ -34,8 +34,8 @@ const (
 	// Decides says that the client acts on the reply, as with a lock or a counter. If KeepDeleted
 	// refuses the write, the step fails.
 	Decides
-	// Slow shares no write with other commands of a pipeline.
-	Slow
+	// Alone shares no write with other commands of a pipeline.
+	Alone
 	ignoresValue
 
 	// OnlyRemoves is DEL. It needs to know only whether the key has a value.
@@ -81,7 +81,7 @@ type Batch struct {
 	helpers sync.WaitGroup
 }
 
-// Add appends a step. The Op's arguments must not change until Reset.
+// Add appends a step. The Op's arguments must not change before Reset.
 func (b *Batch) Add(d Database, op keyop.Op, kind Kind) {
 	s := d.Find(op.Key)
 	b.Steps = append(b.Steps, Step{place: place{s, s.inner(op.Key)}, op: op, kind: kind})
@@ -160,7 +160,7 @@ func (b *Batch) endOfUnit(first *Step) *Step {
 		return nil
 	}
 	shares := func(s *Step) bool {
-		return s.kind&(Removes|Slow) == 0 && (!s.space.KeepDeleted || s.op.Access < keyop.Overwrites)
+		return s.kind&(Removes|Alone) == 0 && (!s.space.KeepDeleted || s.op.Access < keyop.Overwrites)
 	}
 	end := first.next
 	for shares(first) && end != nil && shares(end) {

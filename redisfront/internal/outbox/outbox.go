@@ -24,9 +24,11 @@ const (
 // call Write.
 type Conn struct {
 	net.Conn
+	// Limit is how many bytes may be queued, beyond one chunk. The caller of Write may change it.
+	Limit int
+
 	direct  direct
 	memory  *budget.Account
-	limit   int
 	timeout time.Duration
 
 	mu      sync.Mutex // guards all below
@@ -37,10 +39,10 @@ type Conn struct {
 	err     error    // that ended drain
 }
 
-// New returns a connection that queues up to limit bytes. It closes c if the client neither reads
-// nor asks for more within the timeout.
-func New(c net.Conn, memory *budget.Account, limit int, timeout time.Duration) *Conn {
-	o := &Conn{Conn: c, memory: memory, limit: limit, timeout: timeout}
+// New returns a connection that closes c if the client neither reads nor asks for more within the
+// timeout.
+func New(c net.Conn, memory *budget.Account, timeout time.Duration) *Conn {
+	o := &Conn{Conn: c, memory: memory, timeout: timeout}
 	o.changed.L = &o.mu
 	o.direct.open(c)
 	return o
@@ -74,7 +76,7 @@ func (o *Conn) enqueue(chunk []byte) error {
 		case len(o.queue) == 0:
 			o.memory.Force(cost)
 			go o.drain() // ends when the queue is empty, or a write fails
-		case o.queued+cost > o.limit || !o.memory.Take(cost):
+		case o.queued+cost > o.Limit || !o.memory.Take(cost):
 			o.changed.Wait()
 			continue
 		}

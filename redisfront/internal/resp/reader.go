@@ -14,8 +14,8 @@ const (
 	MaxBulk = 512 << 20 // the announced length of an argument, as in Redis
 	MaxLine = 64 << 10  // an inline command, as in Redis
 
-	guestArgs = 10
-	guestBulk = 16 << 10
+	guestArgs    = 10
+	guestCommand = 16 << 10
 )
 
 // MaxArgs is the most arguments of a command. One with more is skipped.
@@ -98,9 +98,12 @@ func (r *Reader) array() ([][]byte, error) {
 	}
 	first := len(r.args)
 	for ; r.left > 0; r.left-- {
-		length, header, err := r.bulkHeader(b[r.scanned:])
+		length, header, err := bulkHeader(b[r.scanned:])
 		from := r.scanned + header
-		if r.need = from + length + 2; header == 0 || r.need > min(len(b), r.Limit) {
+		if r.need = from + length + 2; r.Guest && r.need > guestCommand {
+			return nil, ProtocolError("unauthenticated bulk length")
+		}
+		if header == 0 || r.need > min(len(b), r.Limit) {
 			if r.args = r.args[:first]; header > 0 && r.need > r.Limit {
 				r.beginSkip(ErrTooLarge)
 			}
@@ -157,7 +160,7 @@ func (r *Reader) reserveArgs(b []byte) bool {
 }
 
 // bulkHeader reads the line before an argument. header is 0 if that is not whole.
-func (r *Reader) bulkHeader(b []byte) (length, header int, err error) {
+func bulkHeader(b []byte) (length, header int, err error) {
 	if len(b) == 0 {
 		return 0, 0, nil
 	}
@@ -165,11 +168,8 @@ func (r *Reader) bulkHeader(b []byte) (length, header int, err error) {
 		return 0, 0, ProtocolError("expected '$', got '" + string(b[:1]) + "'")
 	}
 	n, header, ok := number(b)
-	switch {
-	case !ok || n < 0 || n > MaxBulk:
+	if !ok || n < 0 || n > MaxBulk {
 		return 0, 0, ProtocolError("invalid bulk length")
-	case r.Guest && n > guestBulk:
-		return 0, 0, ProtocolError("unauthenticated bulk length")
 	}
 	return int(n), header, nil
 }
@@ -212,7 +212,7 @@ func (r *Reader) skip() error {
 			r.skipped = nil
 			return why
 		}
-		length, header, err := r.bulkHeader(r.buf[r.start:r.end])
+		length, header, err := bulkHeader(r.buf[r.start:r.end])
 		if header == 0 {
 			return err
 		}
