@@ -57,6 +57,13 @@ search-short:
 shop: # compiles its database too; the test follows when nothing else runs
 	cd examples/shop && $(GO) vet ./...
 
+# Without npm, the tests that need it skip and say so.
+.PHONY: test-clients
+test-clients: ## other people's Redis clients use two nodes, and random commands are compared with redis-server
+	cd clients/compat && if command -v npm >/dev/null && [ ! node_modules/.package-lock.json -nt package-lock.json ]; \
+		then npm ci --no-audit --no-fund --loglevel error; fi
+	cd clients/compat && $(GO) test -vet=all -count=1 -timeout 20m -parallel 3 -v . $(ARGS)
+
 .PHONY: sim
 sim: ## whole clusters in simulation, SEEDS scenarios of each kind
 	$(GO) test $(FEWSLOTS) -count=1 -timeout 24h -v -run TestSim ./cluster -long -sim.from 0 -sim.seeds $(SEEDS) -sim.minutes $(MINUTES)
