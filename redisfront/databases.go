@@ -20,7 +20,9 @@ func databaseCache(db int) string { return "redis-" + strconv.Itoa(db) }
 func (s *Server) openDatabases() error {
 	var all [databases]keyspace.Database
 	for _, p := range s.patterns {
-		cache, err := cluster.NewCache(s.node, p.Cache, cluster.Options[[]byte]{TTL: p.TTL, KeepDeleted: p.KeepDeleted, Tags: p.Tags})
+		cache, err := cluster.NewCache(s.node, p.Cache, cluster.Options[[]byte]{
+			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags,
+		})
 		if err != nil {
 			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
 		}

@@ -1,8 +1,10 @@
 package redisfront
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -28,6 +30,10 @@ type Pattern struct {
 	KeepDeleted time.Duration
 	// TTL is the time to live of a key that the client gives none. Default: it has no end.
 	TTL time.Duration
+	// Reserve is the part of each node's memory that other caches cannot take from this one: see
+	// cluster.Options.Reserve. The default is session.DefaultReserve with KeepDeleted or for the cache
+	// session.DefaultName, and otherwise none. A negative value turns it off.
+	Reserve float64
 	// Tags, if not nil, returns the tags of a value, for PEERCACHE.INVALIDATE and
 	// cluster.Cache.InvalidateTags. It gets the key without the prefix, and must neither change nor
 	// keep the value. For the cache session.DefaultName the default is JSONTags("user.id").
@@ -37,7 +43,7 @@ type Pattern struct {
 }
 
 const (
-	patternForm    = "PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH]"
+	patternForm    = "PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH][,reserve=0.5]"
 	noTags         = "none"
 	maxKeepDeleted = 10 * time.Minute
 	maxCacheName   = 255
@@ -45,9 +51,10 @@ const (
 
 // ParsePattern reads the text form of a pattern:
 //
-//	PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH]
+//	PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH][,reserve=0.5]
 //
-// tags=JSON.PATH stands for JSONTags, and tags=none for no tags.
+// tags=JSON.PATH stands for JSONTags, and tags=none for no tags. The reserve may be a percentage,
+// and reserve=0 turns it off.
 func ParsePattern(text string) (Pattern, error) {
 	prefix, rest, ok := strings.Cut(typed.Trim(text), "=")
 	for ok && !strings.HasSuffix(typed.Trim(prefix), "*") { // the prefix has an equals sign
@@ -85,8 +92,10 @@ func (p *Pattern) set(setting string) (err error) {
 		p.TTL, err = time.ParseDuration(value)
 	case "tags":
 		return p.setTags(value)
+	case "reserve":
+		return p.setReserve(value)
 	default:
-		return errors.New("expected db, keep-deleted, ttl or tags")
+		return errors.New("expected db, keep-deleted, ttl, tags or reserve")
 	}
 	if err != nil {
 		return errors.New("expected a time with its unit, such as 90s or 24h")
@@ -104,6 +113,27 @@ func (p *Pattern) setTags(path string) error {
 		p.Tags = JSONTags(path)
 	}
 	return nil
+}
+
+func (p *Pattern) setReserve(text string) error {
+	number, percent := strings.CutSuffix(text, "%")
+	part, err := strconv.ParseFloat(typed.Trim(number), 64)
+	if percent {
+		part /= 100
+	}
+	if err != nil || !(part >= 0 && part <= 1) {
+		return errors.New("expected a part of the memory from 0 to 1, such as 0.25 or 25%")
+	}
+	p.Reserve = cmp.Or(part, -1)
+	return nil
+}
+
+// reserve returns the cluster.Options.Reserve of the pattern's cache.
+func (p *Pattern) reserve() float64 {
+	if p.Reserve == 0 && (p.KeepDeleted > 0 || p.Cache == session.DefaultName) {
+		return session.DefaultReserve
+	}
+	return max(p.Reserve, 0)
 }
 
 func (p *Pattern) prefix() string { return strings.TrimSuffix(p.Match, "*") }
@@ -128,13 +158,13 @@ func (p *Pattern) text() string {
 	if p.TTL != 0 {
 		text += fmt.Sprintf(",ttl=%dms", p.TTL.Milliseconds())
 	}
-	switch {
-	case p.Tags == nil:
-		return text
-	case p.tagsText == "":
-		return text + ",tags=(func)"
+	if p.Tags != nil {
+		text += ",tags=" + cmp.Or(p.tagsText, "(func)")
 	}
-	return text + ",tags=" + p.tagsText
+	if p.Reserve != 0 {
+		text += fmt.Sprintf(",reserve=%v", p.reserve())
+	}
+	return text
 }
 
 func (p *Pattern) check() error {
@@ -150,6 +180,8 @@ func (p *Pattern) check() error {
 		problem = fmt.Sprintf("keeps deletions for %v: that must be from 1ms to %v", p.KeepDeleted, maxKeepDeleted)
 	case p.TTL != 0 && p.TTL < time.Millisecond:
 		problem = fmt.Sprintf("has a time to live of %v: it must be at least 1ms", p.TTL)
+	case p.Reserve > 1 || math.IsNaN(p.Reserve):
+		problem = fmt.Sprintf("has a reserve of %v: it must be at most 1", p.Reserve)
 	default:
 		return nil
 	}

@@ -8,14 +8,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/session"
 )
 
 func TestParsePattern(t *testing.T) {
 	for text, want := range map[string]string{
-		"a:*=b":   "a:*=b",
-		"*=all":   "*=all",
-		"x=y:*=b": "x=y:*=b",
+		"a:*=b":            "a:*=b",
+		"a*=b,reserve=25%": "a*=b,reserve=0.25",
+		"a*=b,reserve=0":   "a*=b,reserve=0",
+		"*=all":            "*=all",
+		"x=y:*=b":          "x=y:*=b",
 		` "a:* = b, DB=3, keep_deleted=1m, ttl=24h, tags=user.id," `: "a:*=b,db=3,keep-deleted=60000ms,ttl=86400000ms,tags=user.id",
 		"v:*=vendure-session-cache":                                  "v:*=vendure-session-cache,tags=user.id",
 		"v:*=vendure-session-cache,tags=":                            "v:*=vendure-session-cache,tags=none",
@@ -32,6 +35,7 @@ func TestParsePattern(t *testing.T) {
 		"": "form", "a:=b": "form", "a:*": "form", "a*b*=c": "plain prefix", "a?*=c": "plain prefix", "a*=": "cache name",
 		"a*=b,db=16": "0 to 15", "a*=b,db=x": "number", "a*=b,ttl=60": "unit", "a*=b,ttl=-1s": "1ms",
 		"a*=b,keep-deleted=11m": "10m", "a*=b,colour=red": "keep-deleted", "a*=b,tags=a..b": "user.id",
+		"a*=b,reserve=50": "0 to 1", "a*=b,reserve=NaN": "0 to 1",
 	} {
 		if _, err := ParsePattern(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q gives %v, want an error with %q", text, err, want)
@@ -135,4 +139,19 @@ func TestClearAndInvalidate(t *testing.T) {
 		PEERCACHE.CLEAR *            => -ERR unknown pattern '*'…`)
 	b.talk("EXISTS c:4 => :0 \n DBSIZE => :4 \n PEERCACHE.CLEAR c:* => +OK")
 	a.talk("EXISTS c:2 c:3 => :0 \n DBSIZE => :2 \n SELECT 1 => +OK \n PEERCACHE.CLEAR c:* => -ERR unknown pattern…")
+}
+
+func TestFullDatabaseLeavesSessionsAlone(t *testing.T) {
+	node := startNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 4<<20, 4<<10 })[0]
+	c := serve(t, node, patterns(t, "kept:*=kept,keep-deleted=1m", "v:*="+session.DefaultName, "off:*=off,keep-deleted=1m,reserve=0")).dial()
+	c.talk("MSET kept:k v v:k v off:k v => +OK")
+	value := strings.Repeat("v", 2000)
+	for round := range 100 {
+		command := []string{"MSET"}
+		for i := range 100 {
+			command = append(command, fmt.Sprint(round, ":", i), value)
+		}
+		c.expect("MSET", c.do(command...), "+OK")
+	}
+	c.talk("MGET kept:k v:k off:k => [v v nil]")
 }

@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"math"
@@ -282,21 +281,4 @@ func (r *Reader) releaseArgs() {
 func (r *Reader) Close() {
 	r.Memory.Give(len(r.buf) + r.argsHeld)
 	*r = Reader{}
-}
-
-// inline reads a command that is one line of words, as telnet sends it.
-func (r *Reader) inline() ([][]byte, error) {
-	b := r.buf[r.start:min(r.end, r.start+MaxLine)]
-	fresh, _, whole := bytes.Cut(b[r.scanned:], []byte("\n"))
-	switch r.scanned += len(fresh); {
-	case bytes.IndexByte(fresh, 0) >= 0:
-		return nil, ProtocolError("a zero byte in an inline request")
-	case r.scanned == MaxLine:
-		return nil, ProtocolError("too big inline request")
-	case !whole:
-		return nil, nil
-	}
-	line := b[:r.scanned]
-	r.start, r.scanned = r.start+len(line)+1, 0
-	return words(line)
 }

@@ -1,11 +1,29 @@
 package resp
 
 import (
+	"bytes"
 	"encoding/hex"
 	"strings"
 )
 
 const errQuotes = ProtocolError("unbalanced quotes in request")
+
+// inline reads a command that is one line of words, as telnet sends it.
+func (r *Reader) inline() ([][]byte, error) {
+	b := r.buf[r.start:min(r.end, r.start+MaxLine)]
+	fresh, _, whole := bytes.Cut(b[r.scanned:], []byte("\n"))
+	switch r.scanned += len(fresh); {
+	case bytes.IndexByte(fresh, 0) >= 0:
+		return nil, ProtocolError("a zero byte in an inline request")
+	case r.scanned == MaxLine:
+		return nil, ProtocolError("too big inline request")
+	case !whole:
+		return nil, nil
+	}
+	line := b[:r.scanned]
+	r.start, r.scanned = r.start+len(line)+1, 0
+	return words(line)
+}
 
 // words splits an inline command at white space. Double quotes allow escapes such as \n and \x00,
 // and single quotes only \'. It overwrites the line.
