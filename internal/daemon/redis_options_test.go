@@ -33,7 +33,7 @@ func TestRedisAddresses(t *testing.T) {
 func TestPatternLists(t *testing.T) {
 	want := []string{"a:*=one,keep-deleted=1m", ":1:b*=two"}
 	for _, list := range []string{
-		"A;B", "A; B;", "A,B", "A, B", "A B", "A\nB\n", "A\r\n\r\nB\r\n", `"A;B"`, `"A" "B"`, "'A'\n'B'", `["A", "B"]`, `'["A","B"]'`, "\uFEFFA;B",
+		"A;B", "A; B;", "A,B", "A, B", "A B", "A\nB\n", "A\rB\r", "A\r\n\r\nB\r\n", `"A;B"`, `"A" "B"`, "'A'\n'B'", `["A", "B"]`, `'["A","B"]'`, "\uFEFFA;B",
 	} {
 		list = strings.NewReplacer("A", want[0], "B", want[1]).Replace(list)
 		if got := splitPatterns(list); !slices.Equal(got, want) {

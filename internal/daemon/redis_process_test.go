@@ -116,6 +116,19 @@ func TestProcessRedisSurvivesSIGTERM(t *testing.T) {
 	}
 }
 
+// A leave that waits for the other node does not keep clients waiting, not even new ones.
+func TestProcessAnswersWhileItLeaves(t *testing.T) {
+	needProcesses(t)
+	n1 := startSidecar(t).accepts(t)
+	n2 := startSidecar(t, "-join", n1.line.Gossip).accepts(t)
+	n1.signal(t, syscall.SIGSTOP)
+	n2.signal(t, syscall.SIGTERM)
+	until(t, "leaving", func() bool { return strings.Contains(n2.stderr.String(), "cluster: leaving") })
+	dialRedis(t, n2.line.Redis).want("PING", "+PONG")
+	n2.signal(t, syscall.SIGTERM)
+	n2.endsWith(t, exitFailed)
+}
+
 // The child outlasts Ctrl-C and a closed terminal. When its parent is killed, all three pipes
 // break, and it hands its entries over.
 func TestProcessLeavesWithStdin(t *testing.T) {
@@ -159,6 +172,10 @@ func TestProcessParentDiesDuringStart(t *testing.T) {
 	if n2.ends(t); !n2.cmd.ProcessState.Exited() {
 		t.Fatal(n2.cmd.ProcessState)
 	}
+	c.wantKeys()
+	n3, stdin, _ := startChild(t, "-join", n1.line.Gossip)
+	_ = stdin.Close()
+	n3.accepts(t).endsWith(t, exitOK) // the start was not cancelled
 	c.wantKeys()
 }
 

@@ -143,11 +143,11 @@ func splitPatterns(v string) (texts []string) {
 	if inner := typed.Trim(v); !strings.ContainsAny(inner, `"'`) { // one pair of quotes around all
 		v = inner
 	}
-	for line := range strings.Lines(v) {
+	for line := range strings.FieldsFuncSeq(v, func(r rune) bool { return r == '\n' || r == '\r' }) {
 		for line != "" {
 			var text string
 			text, line = cutPattern(line)
-			if text = typed.Trim(strings.TrimRight(text, ",; \t\r\n")); text != "" {
+			if text = typed.Trim(strings.TrimRight(text, ",; \t")); text != "" {
 				texts = append(texts, text)
 			}
 		}
