@@ -1,4 +1,5 @@
-# An image of demo-node. Run in the root of the repository:
+# An image with demo-node, which is its entry point, and peercache.
+# Run in the root of the repository:
 #
 #	docker build -f deploy/Dockerfile -t demo-node .
 
@@ -7,10 +8,10 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /demo-node ./cmd/demo-node
+RUN CGO_ENABLED=0 go build -trimpath -o /out/ ./cmd/demo-node ./cmd/peercache
 
 FROM scratch
-COPY --from=build /demo-node /demo-node
+COPY --from=build /out/ /
 USER 65532:65532
 EXPOSE 7946/tcp 7946/udp 7947/tcp 8080/tcp
 ENTRYPOINT ["/demo-node"]

@@ -77,6 +77,7 @@ func TestDocsListAllMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, list, _ := strings.Cut(string(b), "## All metrics")
+	list, _, _ = strings.Cut(list, "\n## ") // package redismetrics checks its own section
 	listed := make(map[string]bool)
 	for _, name := range metricName.FindAllString(list, -1) {
 		listed[name] = true

@@ -25,7 +25,7 @@ var (
 	accepted       = desc("connections_accepted_total", "Connections that were accepted.")
 	commands       = desc("commands_total", "Commands that clients have sent.")
 	errorReplies   = desc("error_replies_total", "Replies that were errors, the clients' own mistakes included.")
-	refusedAuths   = desc("auths_refused_total", "Logins with a wrong password.")
+	refusedAuths   = desc("auths_refused_total", "Logins with a wrong user or password.")
 	refusedDeleted = desc("sets_refused_deleted_total", "Late writes of a deleted key that were answered with OK, and stored nothing.")
 	failures       = desc("errors_total", "Commands and connections that failed, by cause.", "cause")
 )

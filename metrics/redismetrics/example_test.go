@@ -1,0 +1,30 @@
+package redismetrics_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/metrics/redismetrics"
+	"github.com/peercache/peercache/redisfront"
+)
+
+func ExampleNewCollector() {
+	node, err := cluster.Start(context.Background(), cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+	server, err := redisfront.New(node, redisfront.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer server.Close()
+
+	registry := prometheus.NewRegistry()
+	fmt.Println(registry.Register(redismetrics.NewCollector(server)))
+	// Output: <nil>
+}
