@@ -225,7 +225,7 @@ func TestEditLoads(t *testing.T) {
 	})
 }
 
-// The loader's value does not fit. What the Edit makes of it still gets the cache's TTL.
+// The loader's value does not fit. The result of the Edit still gets the cache's TTL.
 func TestEditOfALoadedValueThatWasNotStored(t *testing.T) {
 	o := Options[int]{
 		TTL:  time.Minute,
