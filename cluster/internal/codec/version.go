@@ -5,6 +5,6 @@ import "github.com/peercache/peercache/internal/wire"
 // Protocol is the version of the messages between nodes. Nodes of different major versions
 // never become members of one cluster.
 //
-// 5.1 adds KindTags, a flag to answers and to items, and fields at the end of some messages. A node
+// 5.1 adds KindTags, KindKeys, a flag to answers and to items, and fields at the end of some messages. A node
 // of 5.0 skips the flags and the fields, and gets the tags in an EntryClears.
 var Protocol = wire.Version{Major: 5, Minor: 1}
