@@ -1,7 +1,7 @@
 import { findBinary } from './binary';
 import { Child } from './child';
 import type { Instances } from './instances';
-import { type Log, reason } from './log';
+import { type Level, type Log, reason } from './log';
 import { nodeEnv, type Place } from './node-env';
 import type { Settings } from './options';
 import type { Target } from './pool';
@@ -10,6 +10,16 @@ import { backoff, type Limits } from './time';
 const maxShift = 32;
 const maxPauseMs = 10_000;
 const stableMs = 30_000; // a node that has run for so long is restarted at once
+
+/** Returns the level for a line of the node's log. Two of its warnings are ordinary in a shop. */
+export function levelOf(level: Level, message: string, join = ''): Level {
+    if (message.startsWith('cluster: a write was refused, because a recent deletion')) {
+        return 'debug'; // it follows every change of a role, and counts in refusedSets
+    }
+    // An address from the database leads nowhere once its instance has ended.
+    const namesJoin = join.split(/[\s,]+/).some(entry => entry !== '' && message.includes(entry));
+    return message.startsWith('cluster: entries of Join lead to no member') && !namesJoin ? 'info' : level;
+}
 
 /** Supervisor keeps one node running, in the cluster of the shop's other instances. */
 export class Supervisor {
@@ -81,11 +91,12 @@ export class Supervisor {
     async #spawn(): Promise<Child> {
         const place = this.#place;
         const binary = this.#settings.binary ?? findBinary();
+        const log: Log = (level, message) => this.log(levelOf(level, message, this.#settings.join), message);
         for (;;) {
             if (this.#stopped) {
                 throw new Error('the shop is ending');
             }
-            const child = (this.#child = new Child(binary, nodeEnv(this.#settings, place, process.env), this.log));
+            const child = (this.#child = new Child(binary, nodeEnv(this.#settings, place, process.env), log));
             try {
                 await child.started;
                 return child;
@@ -98,6 +109,8 @@ export class Supervisor {
                 } else if (isTaken && !isPublished && place.shift < maxShift && (await this.instances.sharesHost())) {
                     place.shift++;
                     place.seeds = await this.instances.publish('');
+                } else if (!this.#settings.secret && reason(error).includes('listens on loopback only')) {
+                    throw new Error(`other instances run on other hosts, so this one needs their "secret": ${reason(error)}`);
                 } else {
                     throw error;
                 }

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { findBinary } from '../src/binary';
 import { nodeEnv } from '../src/node-env';
 import { type PeercacheOptions, readSettings } from '../src/options';
+import { levelOf } from '../src/supervisor';
 
 test('an option wins over its variable, and an empty one is not set', () => {
     const env = { PEERCACHE_JOIN: 'c', PEERCACHE_SECRET: ' s\n', PEERCACHE_NAME: '' };
@@ -36,4 +37,9 @@ test('the node is on loopback without a secret, and on port 7946 with one', () =
 test('a missing binary names its package', () => {
     assert.throws(() => findBinary('darwin-arm64'), /the package @peercache\/vendure-darwin-arm64 is missing/);
     assert.throws(() => findBinary('aix-ppc64'), /no binary for aix-ppc64/);
+});
+
+test('an address that leads nowhere is a warning only if the operator gave it', () => {
+    const line = 'cluster: entries of Join lead to no member: 10.0.0.7:7946: connection refused';
+    assert.deepEqual([undefined, 'peers', 'peers,10.0.0.7'].map(join => levelOf('warn', line, join)), ['info', 'info', 'warn']);
 });

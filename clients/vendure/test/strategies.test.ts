@@ -54,7 +54,7 @@ test('sessions on two instances', async t => {
     for (const instance of [a, b]) {
         const { failedGets, failedSets, failedRemovals } = instance.client.stats().sessions;
         assert.deepEqual([failedGets, failedSets, failedRemovals], [0, 0, 0]);
-        assert.deepEqual(instance.logged(/^(warn|error): vendure-/), []);
+        assert.deepEqual(instance.logged(/^(warn|error): (vendure-|.*refused)/), []);
     }
 });
 
