@@ -52,7 +52,8 @@ export class Store {
         private readonly limits: Limits,
         private readonly log: Log,
     ) {
-        this.#report = quiet((level, message) => this.#opened && log(level, `${prefix} ${message}`));
+        const report = quiet((level, message) => log(level, `${prefix} ${message}`));
+        this.#report = (...line) => this.#opened && report(...line);
         this.#removals = new Removals(limits.pending, removal => this.#send(removal), {
             overflow: () => {
                 this.#stats.overflows++;

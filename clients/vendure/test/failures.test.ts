@@ -148,6 +148,16 @@ test('a clear from before the start reaches the cluster, and is no failure', asy
     assert.equal(a.client.stats().sessions.failedRemovals, 0);
 });
 
+test('a call from before the start does not silence the next failure', async t => {
+    const proxy = await Proxy.start(t, await runningNode(t));
+    const a = new Instance({ connect: proxy.socket });
+    await readSession(a);
+    await a.start(t);
+    proxy.fail = /^GET/;
+    await readSession(a);
+    assert.equal(a.logged(/a get failed/).length, 1);
+});
+
 test('connect names the flags that the node lacks', async t => {
     const connect = await runningNode(t, ['-redis-cache', 'vendure-cache:*=other,tags=tags', '-redis-cache', 'vendure-session-cache:*=s']);
     await assert.rejects(new Instance({ connect }).start(t), /lacks the flags -redis-cache 'vendure-session-cache:\*=[^']*keep-deleted=1m[^']*'$/);
