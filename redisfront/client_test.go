@@ -29,6 +29,7 @@ func TestConnectionCommands(t *testing.T) {
 		COMMAND                   => [[append :3 …]
 		COMMAND DOCS              => []
 		FUNCTION FLUSH            => +OK
+		FUNCTION FLUSH SYNC junk  => -ERR unknown subcommand or wrong number of arguments for 'FLUSH'…
 		AUTH secret               => -ERR AUTH <password> called without any password …
 		AUTH default any          => +OK
 		QUIT                      => +OK

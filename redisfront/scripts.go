@@ -63,6 +63,9 @@ func (c *conn) script(args [][]byte) resp.Reply {
 
 // flushFunctions is FUNCTION FLUSH, which Redis's test harness needs. There are never any functions.
 func flushFunctions(_ *conn, args [][]byte) resp.Reply {
+	if len(args) > 3 {
+		return errorf("ERR unknown subcommand or wrong number of arguments for '%s'. Try FUNCTION HELP.", args[1])
+	}
 	if !isFlushMode(args[2:]) {
 		return resp.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option")
 	}
