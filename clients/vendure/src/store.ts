@@ -21,6 +21,11 @@ export interface Encoded {
 
 const maxNameBytes = 4000; // the cluster takes keys of 4 KiB
 
+// This replaces a value that a set could not replace. A DEL would count as a logout, and keep the session
+// out of the cache for a minute. Readers in Go and other strategies take it for a session that has ended.
+const expiredText = '{"cacheExpiry":0,"expires":"1970-01-01T00:00:00.000Z"}';
+const expiredTtlMs = 60_000;
+
 /** Returns the name under which the cluster knows a key or a tag. It hashes what the cluster cannot take. */
 export function storable(name: string): string {
     const fits = name !== '' && !name.startsWith('#') && name.isWellFormed() && Buffer.byteLength(name) <= maxNameBytes;
@@ -142,7 +147,7 @@ export class Store {
         }
         const invalidations = this.#invalidations;
         const text = await this.pool.send(['GET', this.prefix + key], sendBy);
-        const found = typeof text === 'string' && !this.#hides(key) ? decode(text) : undefined;
+        const found = typeof text === 'string' && text !== expiredText && !this.#hides(key) ? decode(text) : undefined;
         // An invalidation that was confirmed meanwhile may have come after the read.
         const isStale = (tag: string): boolean => this.#removals.has('tag', tag) || invalidations !== this.#invalidations;
         return found?.tags?.some(isStale) ? undefined : found;
@@ -209,11 +214,8 @@ export class Store {
         if (kind === 'delete' || kind === 'expire') {
             const sendBy = this.#deadline();
             return this.#inOrder(name, async () => {
-                if (kind === 'delete') {
-                    await this.pool.send(['DEL', this.prefix + name], sendBy);
-                } else if (await this.pool.send(['PEXPIRE', this.prefix + name, 1], sendBy)) {
-                    await sleep(3); // until that millisecond has passed
-                }
+                const key = this.prefix + name;
+                await this.pool.send(kind === 'delete' ? ['DEL', key] : ['SET', key, expiredText, 'XX', 'PX', expiredTtlMs], sendBy);
             });
         }
         const pattern = this.prefix + '*';

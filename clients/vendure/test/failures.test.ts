@@ -79,14 +79,14 @@ test('too many pending removals become a clear', async t => {
 test('a failed set hides and removes the older session, is not sent again, and is no logout', async t => {
     const { a, b, proxy } = await start(t);
     const changed = session('private-token', { activeOrderId: 2 });
-    proxy.cut = /^(SET|PEXPIRE) vendure/;
+    proxy.cut = /^SET vendure/;
     await a.sessions.set(changed);
     assert.equal(await readSession(a), undefined);
     assert.equal(a.client.stats().sessions.failedSets, 1);
     proxy.heal();
     await until('the older session is gone', () => a.client.stats().sessions.pendingRemovals === 0);
     assert.equal(await readSession(b), undefined);
-    assert.equal(proxy.seen.filter(command => command.startsWith('SET vendure')).length, 1);
+    assert.equal(proxy.seen.filter(command => command.includes('activeOrderId')).length, 1);
     await a.sessions.set(changed);
     assert.deepEqual(await readSession(b), changed);
 });

@@ -23,10 +23,13 @@ test('sessions on two instances', async t => {
         assert.equal(await b.sessions.get('out'), undefined);
     });
 
-    await t.test('a session that has ended replaces the older one', async () => {
-        await a.sessions.set(session('ended'));
-        await a.sessions.set(session('ended', { expires: new Date(0) }));
-        assert.equal(await b.sessions.get('ended'), undefined);
+    await t.test('a session that has ended replaces the older one, and is no logout', async () => {
+        for (let i = 0; i < 200; i++) {
+            await a.sessions.set(session('ended'));
+            assert.ok(await b.sessions.get('ended'));
+            await a.sessions.set(session('ended', { expires: new Date(0) }));
+            assert.equal(await b.sessions.get('ended'), undefined);
+        }
     });
 
     await t.test('any token works', async () => {
@@ -136,14 +139,15 @@ test('what other clients of the node see', async t => {
         await a.cache.set('hour', 2, { ttl: Infinity });
         assert.equal(await a.cache.get('hour'), 2);
         await a.cache.set('hour', 1, { ttl: -1 });
-        assert.equal(await redis.exists('vendure-cache:hour'), 0);
+        assert.equal(await a.cache.get('hour'), undefined);
     });
 
     await t.test("a session that is dropped for its user does not leave the token's older one", async () => {
         await a.sessions.set(session('upgraded'));
         await redis.call('PEERCACHE.INVALIDATE', 'vendure-session-cache:*', '9');
         await a.sessions.set(session('upgraded', { user: user(9) }));
-        assert.equal(await redis.get('vendure-session-cache:upgraded'), null);
+        assert.equal(await a.sessions.get('upgraded'), undefined);
+        assert.equal(a.client.stats().sessions.pendingRemovals, 0);
     });
 
     await t.test('a foreign value is a miss, and stays out of the log', async () => {
