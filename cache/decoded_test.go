@@ -88,3 +88,17 @@ func TestDecodedFormsGiveWay(t *testing.T) {
 		t.Errorf("%d forms after one that cannot fit: %+v", kept(), st)
 	}
 }
+
+// A form may take all free memory. It must not keep that when entries need it.
+func TestHugeFormGivesWay(t *testing.T) {
+	s, _ := openRoomy(t)
+	fill(t, s, 0, 0, 1)
+	s.KeepDecoded(sizedRef(0), 1, "huge", s.budget*9/10)
+	if h, _ := get(s, Owned, sizedRef(0)); h.Decoded == nil {
+		t.Fatal("the form is not kept in free memory")
+	}
+	fill(t, s, 0, 1, 19) // half of the budget
+	if st := s.Stats(); st.Owned.Evictions != 0 {
+		t.Errorf("the form has evicted %d of 20 entries", st.Owned.Evictions)
+	}
+}

@@ -14,8 +14,8 @@ func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) {
 	if s.bytes()+bytes <= s.share {
 		return
 	}
-	if last := s.forms.last; last != nil {
-		s.dropForms(bytes, max(s.share/decodedShare, last.bytes))
+	if last := s.forms.last; last != nil { // the newest may be as large as roomForForm allows
+		s.dropForms(bytes, max(s.share/decodedShare, min(last.bytes, s.share/2)))
 	}
 	s.evictFor(bytes, forKind, keep)
 	s.dropForms(bytes, 0)
