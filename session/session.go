@@ -119,7 +119,7 @@ func (s CachedSession) MarshalJSON() ([]byte, error) { return s.from.marshal(&s)
 // UnmarshalJSON replaces s with the session that the shop wrote. Its error is ErrInvalid.
 func (s *CachedSession) UnmarshalJSON(b []byte) error {
 	var read CachedSession
-	return unmarshal(b, &read, func() { *s, s.from = read.Clone(), origin{string(b), &read} })
+	return unmarshal(b, &read, func() { read.from = origin{string(b), &read}; *s = read.Clone() })
 }
 
 // MarshalJSON writes the user as the shop does.
@@ -128,7 +128,7 @@ func (u CachedSessionUser) MarshalJSON() ([]byte, error) { return u.from.marshal
 // UnmarshalJSON replaces u with the user that the shop wrote. Its error is ErrInvalid.
 func (u *CachedSessionUser) UnmarshalJSON(b []byte) error {
 	var read CachedSessionUser
-	return unmarshal(b, &read, func() { *u, u.from = *read.clone(), origin{string(b), &read} })
+	return unmarshal(b, &read, func() { read.from = origin{string(b), &read}; *u = *read.clone() })
 }
 
 // MarshalJSON writes the permissions as the shop does.
@@ -137,5 +137,5 @@ func (c ChannelPermissions) MarshalJSON() ([]byte, error) { return c.from.marsha
 // UnmarshalJSON replaces c with the permissions that the shop wrote. Its error is ErrInvalid.
 func (c *ChannelPermissions) UnmarshalJSON(b []byte) error {
 	var read ChannelPermissions
-	return unmarshal(b, &read, func() { *c, c.from = *read.clone(), origin{string(b), &read} })
+	return unmarshal(b, &read, func() { read.from = origin{string(b), &read}; *c = *read.clone() })
 }

@@ -1,7 +1,8 @@
 package session
 
 // freeze makes a session that was just read smaller. Nobody may change it afterwards, but it may be
-// cloned. So each object can stand for the private copy of itself.
+// cloned. So each object can stand for the private copy of itself. A private copy is its own origin too,
+// so reflect.DeepEqual sees no difference.
 func (s *CachedSession) freeze() {
 	s.from.freeze(s)
 	if u := s.User; u != nil {
