@@ -32,7 +32,8 @@
 //
 // Near copies are evicted first: one request brings them back. Staged copies are next. Owned
 // entries are evicted last, because they cannot be fetched again. A near or staged copy never
-// evicts an owned entry. A cache with a reserve loses no owned entry while it takes less than that.
+// evicts an owned entry, except for a staged copy within its cache's reserve. A cache with a reserve
+// loses no owned or staged entry while it takes less than that.
 //
 // Entries that were not read again since they came are evicted before the others. So a scan
 // over many keys evicts little else. A hit takes no lock and only marks its record; the

@@ -46,10 +46,10 @@ func (s *shard) evictFor(bytes int64, forKind Kind, keep *record) {
 }
 
 // fits returns ErrFull if eviction cannot free that many bytes. Near and staged entries cannot
-// evict owned ones, their share of decoded forms, and tombstones.
+// evict owned ones, their share of decoded forms, tombstones, and what a reserve protects.
 func (s *shard) fits(kind Kind, bytes int64) error {
 	spare := max(0, s.forms.bytes[Owned]-s.share/decodedShare)
-	taken := s.kinds[Owned].Bytes - spare + int64(s.kinds[Staged].tombstones)*tombstoneBytes
+	taken := s.kinds[Owned].Bytes - spare + int64(s.kinds[Staged].tombstones)*tombstoneBytes + s.stagedInReserves()
 	if kind == Owned || taken+bytes <= s.share {
 		return nil
 	}
@@ -61,12 +61,7 @@ func (s *shard) fits(kind Kind, bytes int64) error {
 func (s *shard) victim(kind Kind, keep *record) *record {
 	k := &s.kinds[kind]
 	for chances := maxSecondChances; ; chances-- {
-		var r *record
-		if kind == Owned {
-			r = s.nextOwned(keep)
-		} else {
-			r = k.next(keep)
-		}
+		r := s.nextUnprotected(kind, keep)
 		if r == nil || chances == 0 || !r.touched() || s.ended(r) != live {
 			return r
 		}

@@ -7,7 +7,7 @@ const (
 	recent   queue = iota // not read since they came
 	frequent              // read since they came
 	queueCount
-	// The queues after these have the records that reserves protect, see shard.nextOwned.
+	// The queues after these have the records that reserves protect, see shard.nextUnprotected.
 	allQueues = queueCount + MaxReserves
 )
 

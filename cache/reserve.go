@@ -13,14 +13,29 @@ const (
 // reserve is a cache's part of a shard. Its index in the shard's list names its parked queue.
 type reserve struct {
 	cache uint32
-	part  float64 // that was asked for
-	limit int64   // bytes that eviction leaves the cache
-	used  int64   // by its owned entries, without their decoded forms
+	part  float64          // that was asked for
+	limit int64            // bytes that eviction leaves the cache
+	used  [kindCount]int64 // by its entries, without their decoded forms
+}
+
+// left returns how many more bytes of a kind the reserve protects. It is negative if it protects no
+// record of that kind. Staged copies get what owned entries leave.
+func (res *reserve) left(kind Kind) int64 {
+	switch kind {
+	case Owned:
+		return res.limit - res.used[Owned]
+	case Staged:
+		return res.limit - res.used[Owned] - res.used[Staged]
+	}
+	return -1
 }
 
 // Reserve keeps a part of the budget for the owned entries of a cache. While they take less than that,
 // none of them is evicted. Other caches may use what they leave free. Each shard keeps its own share
 // of the reserve. If all parts add up to more than MaxReserved, they shrink in proportion.
+//
+// Staged copies that fit into the rest of the reserve count as owned: they evict the entries of other
+// caches, and are not evicted. So a full node still takes the cache's entries when members change.
 //
 // The part is above 0, and at most 1. A later call replaces it. Only MaxReserves caches can have one.
 func (s *Store) Reserve(cacheNumber uint32, part float64) error {
@@ -48,11 +63,13 @@ func (s *shard) setReserve(cacheNumber uint32, part float64) bool {
 			return false
 		}
 		s.reserves = append(s.reserves, reserve{cache: cacheNumber})
-		s.kinds[Owned].each(func(r *record) {
-			if r.cache == cacheNumber {
-				s.reserves[i].used += r.entryCost()
-			}
-		})
+		for kind := range s.kinds {
+			s.kinds[kind].each(func(r *record) {
+				if r.cache == cacheNumber {
+					s.reserves[i].used[kind] += r.entryCost()
+				}
+			})
+		}
 	}
 	s.reserves[i].part = part
 	sum := 0.0
@@ -75,13 +92,31 @@ func (s *shard) reserveOf(cacheNumber uint32) int {
 	return -1
 }
 
-// nextOwned is order.next for owned records, but it passes over those that a reserve protects. They
+// rank returns the kind for which a new record makes room. That is Owned for a staged copy that fits
+// into its cache's reserve.
+func (s *shard) rank(r *record) Kind {
+	if i := s.reserveOf(r.cache); i >= 0 && s.reserves[i].left(r.kind()) >= r.entryCost() {
+		return Owned
+	}
+	return r.kind()
+}
+
+// stagedInReserves returns how many bytes of staged copies the reserves protect, at most.
+func (s *shard) stagedInReserves() (bytes int64) {
+	for i := range s.reserves {
+		res := &s.reserves[i]
+		bytes += min(res.used[Staged], max(res.left(Owned), 0))
+	}
+	return bytes
+}
+
+// nextUnprotected is order.next, but it passes over the records that a reserve protects. They
 // wait in their cache's parked queue, so that the next eviction does not meet them again. They are
 // the first to go when their cache has outgrown its reserve.
-func (s *shard) nextOwned(keep *record) *record {
-	k := &s.kinds[Owned]
+func (s *shard) nextUnprotected(kind Kind, keep *record) *record {
+	k := &s.kinds[kind]
 	for i := range s.reserves {
-		if res := &s.reserves[i]; res.used > res.limit {
+		if s.reserves[i].left(kind) < 0 {
 			if r := k.firstExcept(keep, parked(i)); r != nil {
 				return r
 			}
@@ -93,7 +128,7 @@ func (s *shard) nextOwned(keep *record) *record {
 			return nil
 		}
 		i := s.reserveOf(r.cache)
-		if i < 0 || s.reserves[i].used > s.reserves[i].limit || s.ended(r) != live {
+		if i < 0 || s.reserves[i].left(kind) < 0 || s.ended(r) != live {
 			return r
 		}
 		k.move(parked(i), r)
@@ -103,9 +138,11 @@ func (s *shard) nextOwned(keep *record) *record {
 // anyParked returns a record that a reserve protects, or nil. Only tombstones can make a shard so
 // full that it must evict one.
 func (s *shard) anyParked(keep *record) *record {
-	for i := range s.reserves {
-		if r := s.kinds[Owned].firstExcept(keep, parked(i)); r != nil {
-			return r
+	for _, kind := range kindsToEvict {
+		for i := range s.reserves {
+			if r := s.kinds[kind].firstExcept(keep, parked(i)); r != nil {
+				return r
+			}
 		}
 	}
 	return nil

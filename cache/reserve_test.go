@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"errors"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -108,4 +109,26 @@ func TestReserveHoldsUnderRandomCalls(t *testing.T) {
 	if s.Usage(0).Evictions == 0 || s.Usage(2).Evictions == 0 {
 		t.Error("the store was never full")
 	}
+}
+
+// A node gets the entries of a new slot as staged copies, and its memory is usually full.
+func TestReserveHasRoomForStagedCopies(t *testing.T) {
+	s, _ := openRoomy(t)
+	reserveFor(t, s, 1, 0.25)
+	fill(t, s, 0, 100, 40)
+	for i := range 12 {
+		ref := sizedRef(i * Slots)
+		ref.Cache = 1
+		if _, err := s.Put(ref, sized(Staged, 1, 1000)); (err == nil) != (i < 10) {
+			t.Fatalf("copy %d for a reserve of 10: %v", i+1, err)
+		}
+	}
+	fill(t, s, 0, 200, 40)
+	for _, kind := range []Kind{Near, Staged} {
+		if _, err := s.Put(sizedRef(300), sized(kind, 1, 1000)); !errors.Is(err, ErrFull) {
+			t.Errorf("a %s copy of another cache: %v", kind, err)
+		}
+	}
+	s.Promote(0)
+	wantEntries(t, s, 30, 10)
 }

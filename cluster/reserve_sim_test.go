@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -51,6 +52,55 @@ func TestReserveIsAPart(t *testing.T) {
 		_, err := NewCache(s.join("n").Node, "c", Options[string]{Reserve: 25})
 		if err == nil || !strings.Contains(err.Error(), "from 0 to 1") {
 			t.Errorf("a Reserve of 25 gives %v", err)
+		}
+	})
+}
+
+// Pages fill every node. All members are then replaced or lost, one at a time.
+func TestSimReserveWhileMembersChange(t *testing.T) {
+	simulate(t, 1, sim.LAN(), func(s *simulation) {
+		const count = 300
+		join := func(name string) (*simNode, *Cache[[]byte]) {
+			n := s.joinWith(s.host(), name, func(c *Config) { c.Memory = 8 << 20 })
+			return n, openEach(t, []*Node{n.Node}, "sessions", Options[[]byte]{Reserve: 0.5})[0]
+		}
+		a, sessions := join("a")
+		b, _ := join("b")
+		c, _ := join("c")
+		s.settled()
+		fillCache(t, sessions, count)
+		for i, change := range []func(){func() { s.leave(a) }, func() { join("d") }, func() { s.crash(false, b) }, func() { s.leave(c) }} {
+			pages := openBytes(t, c.Node, "pages")
+			for page := range 3000 { // small, so that they leave no gaps
+				if err := pages.Set(context.Background(), fmt.Sprint(i, "/", page), make([]byte, 5000)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			change()
+			s.settled()
+			eventually(t, fmt.Sprint("all sessions have their copies after change ", i), func() bool {
+				copies := 0
+				for _, n := range s.all() {
+					copies += n.Stats().Caches["sessions"].Entries
+				}
+				return copies == count*min(2, len(s.all()))
+			})
+		}
+	})
+}
+
+func TestValueWithALockIsCharged(t *testing.T) {
+	type cart struct {
+		sync.Mutex
+		Text string
+	}
+	virtual(t, func(t *bubble) {
+		c := openEach(t, startNodes(t, 1, nil), "c", Options[*cart]{})[0]
+		if err := c.Set(context.Background(), "k", &cart{Text: strings.Repeat("x", 100_000)}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Get(context.Background(), "k"); err != nil || c.Stats().Bytes < 200_000 {
+			t.Errorf("100,000 bytes and their decoded form are charged %d bytes: %v", c.Stats().Bytes, err)
 		}
 	})
 }

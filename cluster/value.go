@@ -70,7 +70,7 @@ func (c *Cache[V]) keep(ref cache.Ref, f *found, decoded any) {
 			return
 		}
 	}
-	c.n.store.KeepDecoded(ref, f.Version, decoded, heapsize.Of(decoded))
+	c.n.store.KeepDecoded(ref, f.Version, decoded, heapsize.Of(decoded, len(f.Value)))
 }
 
 // mismatches reports whether b was written for another version of V, and logs the first such value.

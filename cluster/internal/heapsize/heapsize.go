@@ -16,15 +16,20 @@ const maxDepth = 10_000
 //
 // A decoder may give a value pointers to what the whole program shares, and others may change that
 // meanwhile. So Of does not look into a struct with a lock, a type, a time zone, a function or a channel.
-// It only guesses at the entries of a map behind an unexported field.
-func Of(v any) int64 {
+// It only guesses at the entries of a map behind an unexported field. A struct with a lock may be v's
+// own, so then the result is at least encoded, the length of the bytes that v was decoded from.
+func Of(v any, encoded int) int64 {
 	var w walk
 	w.boxed(reflect.ValueOf(v), 0)
+	if w.locked {
+		return max(w.bytes, int64(encoded))
+	}
 	return w.bytes
 }
 
 type walk struct {
-	bytes int64
+	bytes  int64
+	locked bool // it has passed over a struct with a lock
 	// The blocks that were counted: the first few, and the others. Most values need no map.
 	few   [16]unsafe.Pointer
 	count int
@@ -100,6 +105,7 @@ func (w *walk) behind(v reflect.Value, depth int) {
 		w.elements(v, depth)
 	case reflect.Struct:
 		if hasLock(v) {
+			w.locked = true
 			return
 		}
 		for i := range v.NumField() {

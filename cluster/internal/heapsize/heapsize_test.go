@@ -57,7 +57,7 @@ func TestOfIsCloseToTheHeap(t *testing.T) {
 		"any":             decode[any](`[` + repeat(20, `{"id":%d,"tags":["one","two"],"ok":true,"text":"some words"}`) + `]`),
 		"text in a field": decode[line](`{"Name":"` + strings.Repeat("x", 5000) + `"}`),
 	} {
-		estimate := Of(build())
+		estimate := Of(build(), 0)
 		kept := make([]any, 4<<20/estimate)
 		before := heap()
 		for i := range kept {
@@ -83,10 +83,10 @@ func TestOfCountsABlockOnce(t *testing.T) {
 	for range 100 {
 		ring.next = &node{ring.next, text}
 	}
-	if got := Of(ring); got < 4200 || got > 4400 {
+	if got := Of(ring, 0); got < 4200 || got > 4400 {
 		t.Errorf("a ring of 101 nodes of 32 bytes that share 1,000 bytes takes %d", got)
 	}
-	if got := Of(nil); got != 0 {
+	if got := Of(nil, 0); got != 0 {
 		t.Errorf("nil takes %d bytes", got)
 	}
 }
@@ -108,7 +108,7 @@ func TestOfLeavesSharedStateAlone(t *testing.T) {
 	})
 	defer writer.Wait()
 	for range 20_000 {
-		if got := Of(struct{ Rates *rates }{shared}); got > 100 {
+		if got := Of(struct{ Rates *rates }{shared}, 0); got > 100 {
 			t.Fatalf("the value takes %d bytes", got)
 		}
 	}
