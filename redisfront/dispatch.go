@@ -135,7 +135,7 @@ func (c *conn) reply(r resp.Reply) {
 		c.p.reset()
 		return
 	}
-	if c.p.inBlock && !c.p.batch.Hold(r.Size(), false) {
+	if c.p.inBlock && !c.p.batch.Hold(r.Size()) {
 		r = c.noMemory()
 	}
 	c.p.slots = append(c.p.slots, slot{reply: r})

@@ -62,7 +62,7 @@ func (s spread) run(c *conn, name []byte, args [][]byte) (total resp.Reply) {
 			return problem
 		case size > c.o.MaxCommand:
 			return c.replyTooLarge()
-		case len(part) < len(args) && !b.Hold(added.Size(), false):
+		case len(part) < len(args) && !b.Hold(added.Size()):
 			return c.noMemory()
 		}
 	}

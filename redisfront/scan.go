@@ -100,7 +100,7 @@ func (c *conn) scan(args [][]byte) resp.Reply {
 		}
 	}
 	reply := resp.Array(text(fmt.Sprint(next)), resp.Array(items...))
-	if !c.p.batch.Hold(reply.Size(), false) {
+	if !c.p.batch.Hold(reply.Size()) {
 		return c.noMemory()
 	}
 	return reply
@@ -131,7 +131,7 @@ func (c *conn) keys(args [][]byte) resp.Reply {
 		switch {
 		case size > c.o.MaxCommand:
 			return c.replyTooLarge()
-		case !c.p.batch.Hold(size-before, false):
+		case !c.p.batch.Hold(size - before):
 			return c.noMemory()
 		}
 		return resp.Reply{}

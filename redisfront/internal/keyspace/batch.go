@@ -22,7 +22,7 @@ const patience = time.Second
 
 var errNotRun = fmt.Errorf("%w: the command was not run, because those before it have failed for %v", cluster.ErrUnavailable, patience)
 
-// ErrNoMemory says that a value was read, and that the connection has no room for it.
+// ErrNoMemory says that the connection has no room for a reply. The command has changed nothing.
 var ErrNoMemory = errors.New("no memory for the reply")
 
 // Kind has what a batch must know of a command beyond its Op.
@@ -55,6 +55,7 @@ type Step struct {
 	op     keyop.Op
 	kind   Kind
 	next   *Step        // of the same key
+	held   int          // bytes of Reply in the batch's Memory
 	record keyop.Record // of the unit that begins here
 }
 
@@ -135,9 +136,11 @@ func (b *Batch) group(steps []Step) {
 func (b *Batch) answerFromMemory() {
 	rest := b.waiting[:0]
 	for _, first := range b.waiting {
-		if u := (unit{first, nil}); u.access() != keyop.Reads || u.get(b.Runner.ended) != nil {
+		if u := (unit{b, first, nil}); u.access() != keyop.Reads || u.get(b.Runner.ended) != nil {
+			u.dropReplies()
 			rest = append(rest, first)
 		}
+		first.record = keyop.Record{}
 	}
 	b.waiting = rest
 }
@@ -171,13 +174,16 @@ func (b *Batch) endOfUnit(first *Step) *Step {
 
 // call runs the steps from first to before end in one call of the cache.
 func (b *Batch) call(first, end *Step) {
-	u, err := unit{first, end}, errNotRun
+	u, err := unit{b, first, end}, errNotRun
 	if at := b.giveUp.Load(); at == 0 || int64(time.Since(b.Runner.start)) < at {
 		err = u.run(b.Runner.ctx)
 	}
+	first.record = keyop.Record{} // its value is in no budget
 	switch {
 	case err == nil:
-	case errors.Is(err, cluster.ErrTooLarge) && !b.atomic && first.next != end: // nothing was stored, and only one may be to blame
+	case (errors.Is(err, cluster.ErrTooLarge) || errors.Is(err, ErrNoMemory)) && !b.atomic && first.next != end:
+		// Nothing was stored, and only one may be to blame.
+		u.dropReplies()
 		for s := first; s != end; s = s.next {
 			b.call(s, s.next)
 		}
@@ -187,32 +193,39 @@ func (b *Batch) call(first, end *Step) {
 	case errors.Is(err, cluster.ErrDeleted) && !errors.Is(err, cluster.ErrMaybeDeleted) && !u.has(Decides):
 		first.Dropped, err = true, nil
 	}
+	if err == nil {
+		return
+	}
+	u.dropReplies()
 	for s := first; s != end; s = s.next {
-		if s.Err = err; err == nil {
-			b.hold(s)
-		}
+		s.Err = err
 	}
 }
 
-// hold accounts for a step's reply. It is too late to refuse a write.
-func (b *Batch) hold(s *Step) {
-	if !b.Hold(s.Reply.Size(), s.op.Access >= keyop.Overwrites) {
-		s.Reply, s.Err = resp.Reply{}, ErrNoMemory
-	}
-}
+// smallReply is the size up to which a reply is not counted. The number of steps bounds these.
+const smallReply = 512
 
-// Hold reserves memory for a reply until Reset. Without force it fails if there is no room.
-func (b *Batch) Hold(size int, force bool) bool {
-	const small = 512 // the number of steps bounds these
-	switch {
-	case size <= small:
+// Hold reserves memory for a reply until Reset, and reports whether there was room.
+func (b *Batch) Hold(size int) bool {
+	if size <= smallReply {
 		return true
-	case force:
-		b.Memory.Force(size)
-	case !b.Memory.Take(size):
+	}
+	if !b.Memory.Take(size) {
 		return false
 	}
 	b.held.Add(int64(size))
+	return true
+}
+
+// holdReply is Hold for a step, whose reply may be dropped before Reset.
+func (b *Batch) holdReply(s *Step) bool {
+	size := s.Reply.Size()
+	if !b.Hold(size) {
+		return false
+	}
+	if size > smallReply {
+		s.held = size
+	}
 	return true
 }
 

@@ -2,12 +2,15 @@ package keyspace
 
 import (
 	"errors"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/redisfront/internal/budget"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
 // newBatch returns a batch with little memory, and a function that runs one more command in it.
@@ -20,15 +23,28 @@ func newBatch(t *testing.T) (*Batch, func(args ...string) *Step) {
 	b := &Batch{Runner: NewRunner(node), Memory: &budget.Account{Pool: new(budget.Pool)}}
 	t.Cleanup(b.Runner.Cancel)
 	return b, func(words ...string) *Step {
-		var args [][]byte
-		for _, word := range words {
-			args = append(args, []byte(word))
-		}
-		op, _ := keyop.Parse(args)
-		b.Add(Database{{Cache: cache}}, op, 0)
+		b.Add(Database{{Cache: cache}}, parse(words...), 0)
 		b.Run(false)
 		return &b.Steps[len(b.Steps)-1]
 	}
+}
+
+func parse(words ...string) keyop.Op {
+	var args [][]byte
+	for _, word := range words {
+		args = append(args, []byte(word))
+	}
+	op, _ := keyop.Parse(args)
+	return op
+}
+
+// runAll runs several commands at once, in the space of the batch's first step.
+func runAll(b *Batch, atomic bool, ops ...keyop.Op) []Step {
+	for _, op := range ops {
+		b.Add(Database{b.Steps[0].space}, op, 0)
+	}
+	b.Run(atomic)
+	return b.Steps[len(b.Steps)-len(ops):]
 }
 
 func TestBatchGivesUpSomeTimeAfterAFailure(t *testing.T) {
@@ -48,16 +64,67 @@ func TestBatchGivesUpSomeTimeAfterAFailure(t *testing.T) {
 	}
 }
 
-func TestOnlyAReadFailsWithoutMemoryForItsReply(t *testing.T) {
+func TestCommandWithoutMemoryForItsReplyChangesNothing(t *testing.T) {
 	b, run := newBatch(t)
 	run("set", "k", string(make([]byte, budget.Free)))
-	if s := run("get", "k"); !errors.Is(s.Err, ErrNoMemory) {
-		t.Errorf("GET gets %v", s.Err)
+	for _, name := range []string{"get", "getdel"} {
+		if s := run(name, "k"); !errors.Is(s.Err, ErrNoMemory) {
+			t.Errorf("%s gets %v", name, s.Err)
+		}
 	}
-	if s := run("getdel", "k"); s.Err != nil || len(s.Reply.Bytes) != budget.Free {
-		t.Errorf("GETDEL gets %d bytes, %v", len(s.Reply.Bytes), s.Err)
+	steps := runAll(b, false, parse("append", "k", "x"), parse("getdel", "k"), parse("strlen", "k"))
+	if steps[0].Err != nil || !errors.Is(steps[1].Err, ErrNoMemory) || steps[2].Reply.Int != budget.Free+1 {
+		t.Errorf("a pipeline gets %v, %v and the length %d", steps[0].Err, steps[1].Err, steps[2].Reply.Int)
 	}
 	if b.Reset(); b.Memory.Pool.Used() != 0 {
 		t.Errorf("%d bytes stay reserved", b.Memory.Pool.Used())
+	}
+}
+
+func TestBlockStopsAtTheFirstReplyWithoutMemory(t *testing.T) {
+	b, run := newBatch(t)
+	run("set", "k", "old")
+	built := 0
+	large := keyop.Op{Key: []byte("k"), Run: func(*keyop.Record, int64) resp.Reply {
+		built++
+		return resp.Bulk(make([]byte, budget.Free/2))
+	}}
+	for _, s := range runAll(b, true, parse("set", "k", "new"), large, large, large, large) {
+		if !errors.Is(s.Err, ErrNoMemory) {
+			t.Errorf("a command gets %v", s.Err)
+		}
+	}
+	if s := run("get", "k"); built != 2 || string(s.Reply.Bytes) != "old" {
+		t.Errorf("%d replies were built, and the value is %q", built, s.Reply.Bytes)
+	}
+}
+
+func TestRepliesKeepNoValueAlive(t *testing.T) {
+	b, run := newBatch(t)
+	run("del", "k")
+	for _, s := range runAll(b, true, parse("setrange", "k", "100000", "x"), parse("getrange", "k", "0", "0")) {
+		if size := cap(s.Reply.Bytes) + cap(s.record.Stored); s.Err != nil || size > 100 {
+			t.Errorf("a step keeps %d bytes, and gets %v", size, s.Err)
+		}
+	}
+}
+
+func TestSlowBlockChangesNothing(t *testing.T) {
+	b, run := newBatch(t)
+	run("set", "k", "0")
+	pause := keyop.Op{Key: []byte("k"), Run: func(*keyop.Record, int64) resp.Reply {
+		b.Runner.start = b.Runner.start.Add(-time.Hour)
+		return resp.Reply{}
+	}}
+	incr := parse("incr", "k")
+	if s := runAll(b, true, pause, incr)[1]; s.Err != nil {
+		t.Errorf("one pause fails a block: %v", s.Err)
+	}
+	slow := slices.Repeat([]keyop.Op{incr, pause}, 5)
+	if s := runAll(b, true, slow...)[0]; !errors.Is(s.Err, cluster.ErrTooLarge) {
+		t.Errorf("a slow block gets %v", s.Err)
+	}
+	if s := runAll(b, false, slow...)[8]; s.Err != nil || s.Reply.Int != 6 {
+		t.Errorf("the last command of a slow pipeline gets %d, %v", s.Reply.Int, s.Err)
 	}
 }

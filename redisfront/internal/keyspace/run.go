@@ -11,51 +11,18 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-const (
-	// editTimeout bounds the retries of a write that depends on a read.
-	editTimeout = 5 * time.Second
-	// maxValue is the highest cluster.Config.MaxValue. A command does not build a longer value.
-	maxValue = 16 << 20
-)
-
-// unit is the steps of one key from first to before end. They share one call of the cache.
-type unit struct{ first, end *Step }
-
-func (u unit) access() (most keyop.Access) {
-	for s := u.first; s != u.end; s = s.next {
-		most = max(most, s.op.Access)
-	}
-	return most
-}
-
-func (u unit) has(kind Kind) bool {
-	for s := u.first; s != u.end; s = s.next {
-		if s.kind&kind != 0 {
-			return true
-		}
-	}
-	return false
-}
-
-// apply runs the steps on a record. The record escapes to the heap, so it is a part of the step.
-func (u unit) apply(r keyop.Record, now int64) *keyop.Record {
-	record := &u.first.record
-	*record = r
-	record.Limit = maxValue
-	for s := u.first; s != u.end; s = s.next {
-		s.Reply = s.op.Run(record, now)
-	}
-	return record
-}
+// editTimeout bounds the retries of a write that depends on a read.
+const editTimeout = 5 * time.Second
 
 // run sets the replies of the steps, with the cheapest call that is enough.
 func (u unit) run(ctx context.Context) error {
 	switch access := u.access(); {
 	case len(u.first.key) > cluster.MaxKey: // it cannot have a value
-		if r := u.apply(keyop.Record{}, time.Now().UnixMilli()); r.Exists {
+		r, err := u.apply(keyop.Record{}, time.Now().UnixMilli())
+		if err == nil && r.Exists {
 			return fmt.Errorf("%w: a key of %d bytes is over the limit of %d", cluster.ErrTooLarge, len(u.first.key), cluster.MaxKey)
 		}
-		return nil
+		return err
 	case access == keyop.Reads:
 		return u.get(ctx)
 	case access == keyop.ReadsExpiry:
@@ -64,7 +31,7 @@ func (u unit) run(ctx context.Context) error {
 		return u.overwrite(ctx)
 	case u.first.kind&OnlyRemoves == OnlyRemoves && u.first.next == u.end:
 		found, err := u.first.space.Cache.Remove(ctx, u.first.key)
-		u.apply(keyop.Record{Exists: found}, 0)
+		_, _ = u.apply(keyop.Record{Exists: found}, 0) // a number always has room
 		return err
 	}
 	return u.edit(ctx)
@@ -80,8 +47,8 @@ func (u unit) get(ctx context.Context) error {
 	if err != nil && !isMiss(err) {
 		return err
 	}
-	u.apply(keyop.Record{Exists: err == nil, Stored: value}, 0)
-	return nil
+	_, err = u.apply(keyop.Record{Exists: err == nil, Stored: value}, 0)
+	return err
 }
 
 func (u unit) read(ctx context.Context) error {
@@ -89,8 +56,8 @@ func (u unit) read(ctx context.Context) error {
 	if err != nil && !isMiss(err) {
 		return err
 	}
-	u.apply(recordOf(&cluster.Entry[[]byte]{Value: item.Value, Found: err == nil, Expires: item.Expires}))
-	return nil
+	_, err = u.apply(recordOf(&cluster.Entry[[]byte]{Value: item.Value, Found: err == nil, Expires: item.Expires}))
+	return err
 }
 
 // recordOf returns an entry as a record, and the time. An entry that was found has not expired yet.
@@ -117,8 +84,10 @@ func expiry(r *keyop.Record, now int64) (opts [1]cluster.SetOption) {
 // overwrite is a plain Set, because the first step does not look at the old value.
 func (u unit) overwrite(ctx context.Context) error {
 	now := time.Now().UnixMilli()
-	r, cache := u.apply(keyop.Record{}, now), u.first.space.Cache
-	switch {
+	r, err := u.apply(keyop.Record{}, now)
+	switch cache := u.first.space.Cache; {
+	case err != nil:
+		return err
 	case u.first.Reply.Type != resp.TypeError && r.Exists:
 		opts := expiry(r, now)
 		return cache.Set(ctx, u.first.key, r.Stored, opts[:]...)
@@ -142,10 +111,12 @@ func (u unit) edit(ctx context.Context) error {
 		var r *keyop.Record
 		var now int64
 		var creates bool
-		err := space.Cache.Edit(ctx, key, func(e *cluster.Entry[[]byte]) (bool, error) {
+		err := space.Cache.Edit(ctx, key, func(e *cluster.Entry[[]byte]) (write bool, err error) {
 			var old keyop.Record
 			old, now = recordOf(e)
-			r = u.apply(old, now)
+			if r, err = u.apply(old, now); err != nil {
+				return false, err
+			}
 			if creates = space.KeepDeleted && r.Exists && !e.Found; creates {
 				return false, nil
 			}

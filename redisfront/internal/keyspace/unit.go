@@ -1,0 +1,93 @@
+package keyspace
+
+import (
+	"bytes"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+const (
+	// maxValue is the highest cluster.Config.MaxValue. A command does not build a longer value.
+	maxValue = 16 << 20
+	// maxWork bounds the time of a unit, because each of its steps may read and write the whole value.
+	// A step counts as maxStep at most, so a pause of the process cannot end a unit.
+	maxWork, maxStep = 3 * time.Second, time.Second
+)
+
+var errTooSlow = fmt.Errorf("%w: the commands of a block may work on one key for %v, and these changed nothing", cluster.ErrTooLarge, maxWork)
+
+// unit is the steps of one key from first to before end. They share one call of the cache.
+type unit struct {
+	batch      *Batch
+	first, end *Step
+}
+
+func (u unit) access() (most keyop.Access) {
+	for s := u.first; s != u.end; s = s.next {
+		most = max(most, s.op.Access)
+	}
+	return most
+}
+
+func (u unit) has(kind Kind) bool {
+	for s := u.first; s != u.end; s = s.next {
+		if s.kind&kind != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// apply runs the steps on a record, and reserves memory for each reply. After an error the record
+// must not be stored. The record escapes to the heap, so it is a part of the step.
+func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
+	u.dropReplies() // of an earlier try
+	record := &u.first.record
+	*record = r
+	record.Limit = maxValue
+	var worked, before time.Duration
+	if u.first.next != u.end {
+		before = time.Since(u.batch.Runner.start)
+	}
+	for s := u.first; ; s = s.next {
+		s.Reply = s.op.Run(record, now)
+		if !u.batch.holdReply(s) {
+			return nil, ErrNoMemory
+		}
+		if record.Changed {
+			detach(&s.Reply)
+		}
+		if s.next == u.end {
+			return record, nil
+		}
+		after := time.Since(u.batch.Runner.start)
+		if worked, before = worked+min(after-before, maxStep), after; worked > maxWork {
+			return nil, errTooSlow
+		}
+	}
+}
+
+// detach copies the strings of a reply. A short one could keep a long value alive that the cache does not have.
+func detach(r *resp.Reply) {
+	if r.Type == resp.TypeBulk {
+		r.Bytes = bytes.Clone(r.Bytes)
+	}
+	for i := range r.Items {
+		detach(&r.Items[i])
+	}
+}
+
+// dropReplies forgets the replies of the steps, and returns their memory.
+func (u unit) dropReplies() {
+	for s := u.first; s != u.end; s = s.next {
+		if s.held != 0 {
+			u.batch.Memory.Give(s.held)
+			u.batch.held.Add(-int64(s.held))
+		}
+		s.Reply, s.held = resp.Reply{}, 0
+	}
+}
