@@ -32,6 +32,11 @@ func (c *conn) addScript(args [][]byte) {
 	c.addStep(op, keyspace.Decides|keyspace.Alone)
 }
 
+func (s *Server) scriptStopped(sha, reason string) {
+	s.count(causeScript)
+	s.log.Warn("redisfront: a script was stopped", "script", sha, "reason", reason)
+}
+
 // script manages the scripts of this server. Other nodes have their own.
 func (c *conn) script(args [][]byte) resp.Reply {
 	switch sub := word(args[1]); {

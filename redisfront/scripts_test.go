@@ -49,3 +49,12 @@ func TestScriptIsAtomicForItsKey(t *testing.T) {
 	})
 	a.talk("GET k => 100")
 }
+
+func TestStoppedScriptIsCounted(t *testing.T) {
+	f := startOne(t, Options{})
+	f.dial().talk(`
+		EVAL return(string.rep('a',2^32)) 0  => -ERR the script exceeded its budget…
+		EVAL redis.call('get','other') 1 k   => -ERR a script may touch only one key…
+		EVAL error('its_own') 1 k            => -ERR …`)
+	f.expectErrors("script", 2)
+}

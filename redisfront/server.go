@@ -63,6 +63,7 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 		listeners: make(map[*net.Listener]struct{}), conns: make(map[*conn]struct{}),
 	}
 	s.buffers.Limit = o.MaxBuffers
+	s.scripts.OnStop = s.scriptStopped
 	for _, p := range o.Patterns {
 		s.patterns = append(s.patterns, p.withDefaults())
 	}

@@ -23,6 +23,7 @@ type Stats struct {
 	//	too_large      a key, value, command, block or reply is over its limit
 	//	memory         the connections hold Options.MaxBuffers
 	//	unsupported    the command is unknown or not served
+	//	script         a script was stopped at its budget, or at a second key
 	//	protocol       a connection was closed for bad input, HTTP or a failed TLS handshake
 	//	timeout        a connection was closed after Options.ClientTimeout
 	//	connections    a connection was refused, or lost its place before AUTH
@@ -41,6 +42,7 @@ const (
 	causeTooLarge
 	causeMemory
 	causeUnsupported
+	causeScript
 	causeProtocol
 	causeTimeout
 	causeConnections
@@ -50,7 +52,7 @@ const (
 
 var causeNames = [causes]string{
 	"unavailable", "unconfirmed", "overloaded", "deleted", "maybe_deleted", "too_large",
-	"memory", "unsupported", "protocol", "timeout", "connections", "other",
+	"memory", "unsupported", "script", "protocol", "timeout", "connections", "other",
 }
 
 type counts struct {

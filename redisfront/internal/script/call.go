@@ -68,7 +68,7 @@ func (c *Call) Key() ([]byte, bool) {
 }
 
 // Run runs the script on the record of its key, which may be nil if it has no key. now is in
-// milliseconds since 1970. Run has no other effect, so it may be repeated.
+// milliseconds since 1970. Run has no other effect but OnStop, so it may be repeated.
 //
 // As in Redis, a script that fails keeps its earlier writes. But the record is unchanged if the
 // script fails where Redis would go on: at a second key, at its budget, or at a command that is
@@ -86,6 +86,9 @@ func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Re
 	}
 	reply, failed := m.execute()
 	if m.stopped != "" {
+		if c.engine.OnStop != nil {
+			c.engine.OnStop(c.script.SHA, m.stopped)
+		}
 		return resp.Error("ERR " + m.stopped + ". The script changed nothing. script: " + c.script.SHA)
 	}
 	if record != nil && (!failed || !m.unserved) {

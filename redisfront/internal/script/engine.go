@@ -39,6 +39,10 @@ type Script struct {
 
 // Engine compiles, keeps and runs scripts. It is safe for concurrent use.
 type Engine struct {
+	// OnStop, if not nil, is called when the engine stops a script. The reason has no key and no
+	// value. Set it before the first run.
+	OnStop func(sha, reason string)
+
 	// permits has one element for each script that runs or is being compiled.
 	permits chan struct{}
 
