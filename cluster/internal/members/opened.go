@@ -59,8 +59,17 @@ func (m *Members) compareOpened(member string, d *codec.Decoder) {
 		if own := s.Opened.Load(); own != nil {
 			m.logDifferences([]difference{
 				{member, "TTL", s.Name, theirs.TTL, own.TTL, "that of the node that sets"},
-				{member, "Codec", s.Name, theirs.Codec, own.Codec, "each on its own node"},
+				{member, "Codec", s.Name, encoding(theirs.Codec), encoding(own.Codec), "each on its own node"},
 			})
 		}
 	}
+}
+
+// encoding returns the name under which a codec is compared. That of package session stores the shop's
+// JSON byte for byte, as a node does for Redis clients.
+func encoding(codecName string) string {
+	if codecName == "session.codec" {
+		return "none"
+	}
+	return codecName
 }
