@@ -19,7 +19,14 @@ type Pool struct {
 // Used returns the bytes that accounts hold beyond Free.
 func (p *Pool) Used() int64 { return p.used.Load() }
 
-// Account is the memory of one connection. It gets at most half of the pool.
+// allows reports whether an account may hold that much, if the pool then has used in all.
+func (p *Pool) allows(used, held int64) bool {
+	small := held <= p.Limit/256
+	return held <= p.Limit/2 && used <= p.Limit && (small || used <= p.Limit-p.Limit/4)
+}
+
+// Account is the memory of one connection. It gets at most half of the pool. The last quarter of the
+// pool is only for small accounts, so a few clients that do not read cannot make the others fail.
 type Account struct {
 	Pool *Pool
 
@@ -44,7 +51,7 @@ func (a *Account) add(n int64, force bool) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if more := max(a.held+n, Free) - max(a.held, Free); more != 0 {
-		if used := a.Pool.used.Add(more); !force && (used > a.Pool.Limit || a.held+n > a.Pool.Limit/2) {
+		if used := a.Pool.used.Add(more); !force && !a.Pool.allows(used, a.held+n) {
 			a.Pool.used.Add(-more)
 			return false
 		}
