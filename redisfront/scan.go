@@ -31,9 +31,12 @@ func (c *conn) page(cursor uint64, pattern []byte, count int) (keys [][]byte, ne
 	ctx, cancel := context.WithTimeout(c.runner.Context(), pageTimeout)
 	defer cancel()
 	keys, next, err := c.database().Scan(ctx, cursor, pattern, count)
-	if errors.Is(err, keyspace.ErrCursor) {
+	switch {
+	case errors.Is(err, keyspace.ErrCursor):
 		problem = resp.Error("ERR invalid cursor")
-	} else if err != nil {
+	case errors.Is(err, keyspace.ErrSlowPattern):
+		problem = c.tooLarge(fmt.Sprintf("a pattern may take %v for one page of keys", pageTimeout))
+	case err != nil:
 		problem = c.failure(err)
 	}
 	return keys, next, problem

@@ -15,6 +15,9 @@ const cacheCursorBits = 48
 // ErrCursor says that Scan has not returned this cursor.
 var ErrCursor = errors.New("invalid cursor")
 
+// ErrSlowPattern says that the deadline has passed while Scan compared keys with the pattern.
+var ErrSlowPattern = errors.New("the pattern takes too long")
+
 // Scan looks at about count keys, and returns those that match. A nil pattern matches all. The
 // first cursor is 0, and the last page returns 0.
 func (d Database) Scan(ctx context.Context, cursor uint64, pattern []byte, count int) (keys [][]byte, next uint64, err error) {
@@ -35,20 +38,30 @@ func (d Database) Scan(ctx context.Context, cursor uint64, pattern []byte, count
 		if err != nil {
 			return nil, 0, err
 		}
-		for _, inner := range page {
-			if err := ctx.Err(); err != nil {
-				return nil, 0, err
-			}
-			// Go code may have stored a key that no client can name, because a longer prefix hides it.
-			if key := s.outer(inner); d.Find(key) == s && (pattern == nil || glob.Match(pattern, key)) {
-				keys = append(keys, key)
-			}
+		if keys, err = d.appendMatches(ctx, keys, s, page, pattern); err != nil {
+			return nil, 0, err
 		}
 		if count -= len(page); next != 0 {
 			return keys, index<<cacheCursorBits | next, nil
 		}
 	}
 	return keys, 0, nil
+}
+
+// appendMatches appends the keys of a space's page that match.
+func (d Database) appendMatches(ctx context.Context, keys [][]byte, s *Space, page []string, pattern []byte) ([][]byte, error) {
+	for _, inner := range page {
+		if err := ctx.Err(); pattern != nil && errors.Is(err, context.DeadlineExceeded) {
+			return nil, ErrSlowPattern
+		} else if err != nil {
+			return nil, err
+		}
+		// Go code may have stored a key that no client can name, because a longer prefix hides it.
+		if key := s.outer(inner); d.Find(key) == s && (pattern == nil || glob.Match(pattern, key)) {
+			keys = append(keys, key)
+		}
+	}
+	return keys, nil
 }
 
 // mayHave reports whether a space can have keys that begin with the prefix.

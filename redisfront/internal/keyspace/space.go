@@ -1,7 +1,8 @@
 // Package keyspace runs Redis commands on the caches of a node.
 //
 // space.go finds the cache of a key. batch.go groups commands by key, and runs the groups at the
-// same time. run.go turns the commands of one key into one call of the cache. scan.go lists keys.
+// same time. unit.go runs the commands of one key on its record, and run.go makes that one call of
+// the cache. scan.go lists keys.
 package keyspace
 
 import (
