@@ -128,3 +128,19 @@ func TestSlowBlockChangesNothing(t *testing.T) {
 		t.Errorf("the last command of a slow pipeline gets %d, %v", s.Reply.Int, s.Err)
 	}
 }
+
+func TestOnlyLargeCollectionsNeedAPermit(t *testing.T) {
+	b, run := newBatch(t)
+	large := string(make([]byte, largeCollection))
+	run("set", "string", large)
+	run("sadd", "small", "m")
+	run("sadd", "large", large)
+	for key, want := range map[string]int64{"string": 0, "small": 0, "large": 1} {
+		taken := keyop.Op{Key: []byte(key), Run: func(*keyop.Record, int64) resp.Reply {
+			return resp.Int(int64(len(b.Runner.decoding)))
+		}}
+		if got := runAll(b, false, taken)[0].Reply.Int; got != want || len(b.Runner.decoding) != 0 {
+			t.Errorf("%s: the command has %d permits, and keeps %d", key, got, len(b.Runner.decoding))
+		}
+	}
+}

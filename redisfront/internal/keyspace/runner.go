@@ -24,6 +24,8 @@ type Runner struct {
 	room    chan struct{}
 	workers sync.WaitGroup
 
+	decoding chan struct{} // has an element for each command that runs on a large hash or set
+
 	alone      atomic.Bool
 	aloneUntil atomic.Int64 // in milliseconds since start
 	start      time.Time
@@ -33,6 +35,7 @@ type Runner struct {
 func NewRunner(node *cluster.Node) *Runner {
 	r := &Runner{node: node, work: make(chan *Batch), start: time.Now()}
 	r.room = make(chan struct{}, workersPerProcessor*runtime.GOMAXPROCS(0))
+	r.decoding = make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8))
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var end context.CancelFunc
 	r.ended, end = context.WithCancel(context.Background())

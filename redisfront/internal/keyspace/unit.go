@@ -13,6 +13,8 @@ import (
 const (
 	// maxValue is the highest cluster.Config.MaxValue. A command does not build a longer value.
 	maxValue = 16 << 20
+	// largeCollection is the size above which a command on a hash or set needs a permit.
+	largeCollection = 32 << 10
 	// maxWork bounds the time of a unit, because each of its steps may read and write the whole value.
 	// A step counts as maxStep at most, so a pause of the process cannot end a unit.
 	maxWork, maxStep = 3 * time.Second, time.Second
@@ -54,8 +56,7 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 		before = time.Since(u.batch.Runner.start)
 	}
 	for s := u.first; ; s = s.next {
-		s.Reply = s.op.Run(record, now)
-		if !u.batch.holdReply(s) {
+		if !u.step(s, record, now) {
 			return nil, ErrNoMemory
 		}
 		if record.Changed {
@@ -69,6 +70,18 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 			return nil, errTooSlow
 		}
 	}
+}
+
+// step runs a command, and reports whether there is room for its reply. A decoded hash or set may
+// take 30 times its size, and no budget has that. So only a few large ones are decoded at once.
+func (u unit) step(s *Step, r *keyop.Record, now int64) bool {
+	if len(r.Stored) > largeCollection && keyop.TypeOf(r.Stored) != "string" {
+		permits := u.batch.Runner.decoding
+		permits <- struct{}{}
+		defer func() { <-permits }()
+	}
+	s.Reply = s.op.Run(r, now)
+	return u.batch.holdReply(s)
 }
 
 // detach copies the strings of a reply. A short one could keep a long value alive that the cache does not have.
