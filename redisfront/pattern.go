@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -67,6 +68,9 @@ func ParsePattern(text string) (Pattern, error) {
 	}
 	settings := strings.Split(rest, ",")
 	p := Pattern{Match: typed.Trim(prefix), Cache: typed.Trim(settings[0])}
+	if strings.Contains(p.Cache, "=") || slices.ContainsFunc(settings, func(s string) bool { return strings.Count(s, "=") > 1 }) {
+		return Pattern{}, fmt.Errorf("redisfront: the pattern %q lacks a comma before an option: expected %s", text, patternForm)
+	}
 	for _, setting := range settings[1:] {
 		if err := p.set(typed.Trim(setting)); err != nil {
 			return Pattern{}, fmt.Errorf("redisfront: the pattern %q has %q: %w", p.Match, setting, err)
@@ -79,6 +83,7 @@ func ParsePattern(text string) (Pattern, error) {
 }
 
 func (p *Pattern) set(setting string) (err error) {
+	var fault string
 	name, value, _ := strings.Cut(setting, "=")
 	switch value = typed.Trim(value); strings.ReplaceAll(strings.ToLower(typed.Trim(name)), "_", "-") {
 	case "": // after a last comma
@@ -87,9 +92,9 @@ func (p *Pattern) set(setting string) (err error) {
 			return errors.New("expected a number")
 		}
 	case "keep-deleted":
-		p.KeepDeleted, err = time.ParseDuration(value)
+		p.KeepDeleted, fault = typed.Duration(value)
 	case "ttl":
-		p.TTL, err = time.ParseDuration(value)
+		p.TTL, fault = typed.Duration(value)
 	case "tags":
 		return p.setTags(value)
 	case "reserve":
@@ -97,17 +102,20 @@ func (p *Pattern) set(setting string) (err error) {
 	default:
 		return errors.New("expected db, keep-deleted, ttl, tags or reserve")
 	}
-	if err != nil {
-		return errors.New("expected a time with its unit, such as 90s or 24h")
+	if fault != "" {
+		return errors.New(fault + "expected a time with its unit, such as 90s, 24h or 7d")
 	}
 	return nil
 }
 
 func (p *Pattern) setTags(path string) error {
+	if rest, ok := strings.CutPrefix(strings.TrimPrefix(path, "$"), "."); ok && rest != "" { // as in JSONPath and jq
+		path = rest
+	}
 	switch p.tagsText = path; {
-	case path == "" || path == noTags:
+	case path == "" || strings.EqualFold(path, noTags):
 		p.tagsText, p.Tags = noTags, func(string, []byte) []string { return nil }
-	case strings.Contains("."+path+".", ".."):
+	case strings.Contains("."+path+".", "..") || strings.ContainsAny(path, "[*"):
 		return errors.New("expected names of JSON fields with dots between them, such as user.id")
 	default:
 		p.Tags = JSONTags(path)

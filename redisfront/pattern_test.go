@@ -14,11 +14,15 @@ import (
 
 func TestParsePattern(t *testing.T) {
 	for text, want := range map[string]string{
-		"a:*=b":            "a:*=b",
-		"a*=b,reserve=25%": "a*=b,reserve=0.25",
-		"a*=b,reserve=0":   "a*=b,reserve=0",
-		"*=all":            "*=all",
-		"x=y:*=b":          "x=y:*=b",
+		"a*=b,ttl=7d,keep-deleted=1 min": "a*=b,keep-deleted=60000ms,ttl=604800000ms",
+		"a*=b,tags=$.user.id":            "a*=b,tags=user.id",
+		"a*=b,tags=.user.id":             "a*=b,tags=user.id",
+		"a*=b,tags=None":                 "a*=b,tags=none",
+		"a:*=b":                          "a:*=b",
+		"a*=b,reserve=25%":               "a*=b,reserve=0.25",
+		"a*=b,reserve=0":                 "a*=b,reserve=0",
+		"*=all":                          "*=all",
+		"x=y:*=b":                        "x=y:*=b",
 		` "a:* = b, DB=3, keep_deleted=1m, ttl=24h, tags=user.id," `: "a:*=b,db=3,keep-deleted=60000ms,ttl=86400000ms,tags=user.id",
 		"v:*=vendure-session-cache":                                  "v:*=vendure-session-cache,tags=user.id",
 		"v:*=vendure-session-cache,tags=":                            "v:*=vendure-session-cache,tags=none",
@@ -35,6 +39,7 @@ func TestParsePattern(t *testing.T) {
 		"": "form", "a:=b": "form", "a:*": "form", "a*b*=c": "plain prefix", "a?*=c": "plain prefix", "a*=": "cache name",
 		"a*=b,db=16": "0 to 15", "a*=b,db=x": "number", "a*=b,ttl=60": "unit", "a*=b,ttl=-1s": "1ms",
 		"a*=b,keep-deleted=11m": "10m", "a*=b,colour=red": "keep-deleted", "a*=b,tags=a..b": "user.id",
+		"a*=b keep-deleted=1m": "comma", "a*=b,tags=id ttl=1h": "comma", "a*=b,tags=users[0].id": "user.id",
 		"a*=b,reserve=50": "0 to 1", "a*=b,reserve=NaN": "0 to 1",
 	} {
 		if _, err := ParsePattern(text); err == nil || !strings.Contains(err.Error(), want) {

@@ -61,7 +61,7 @@ func ttlOf(u *url.URL) ([]cluster.SetOption, error) {
 	if err != nil || !given {
 		return nil, err
 	}
-	ttl, fault := parseDuration(typed.Trim(value))
+	ttl, fault := typed.Duration(typed.Trim(value))
 	if ttl <= 0 {
 		return nil, badRequest(fmt.Sprintf("ttl is %.40q: %swant a duration above zero, like 30s", value, fault))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/typed"
 )
 
 // variables returns an environment with pairs of names and values.
@@ -148,14 +149,14 @@ func TestParseSize(t *testing.T) {
 		"1": 1, "7b": 7, "256MiB": 256 << 20, "256 mib": 256 << 20, "1GiB": 1 << 30, "2TiB": 2 << 40, "3KiB": 3 << 10,
 		"500MB": 500e6, "1kB": 1000, "1gb": 1e9, "1TB": 1e12, "1.5GiB": 3 << 29, "010": 10, "9223372036854775807": 1<<63 - 1,
 	} {
-		if got, err := parseSize(s); err != nil || got != want {
+		if got, err := typed.Size(s); err != nil || got != want {
 			t.Errorf("%q: %d, error %v, want %d", s, got, err, want)
 		}
 	}
 	for _, s := range []string{
 		"", "0", "-1", "MiB", "1.5.5GiB", "0.5", "1bb", "1 2MiB", "9223372036854775808", "9007199254740993KiB", "16777216TiB", "1e99", "0x10", " 1",
 	} {
-		if got, err := parseSize(s); err == nil {
+		if got, err := typed.Size(s); err == nil {
 			t.Errorf("%q: %d", s, got)
 		}
 	}

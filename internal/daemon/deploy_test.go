@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/internal/typed"
 )
 
 var (
@@ -53,8 +55,8 @@ func TestManifests(t *testing.T) {
 				buffers += redisBuffers
 				checkSidecar(t, c, find)
 			}
-			limit, err1 := parseSize(find(manifestLimit) + "iB")
-			goMemory, err2 := parseSize(find(manifestGoMem))
+			limit, err1 := typed.Size(find(manifestLimit) + "iB")
+			goMemory, err2 := typed.Size(find(manifestGoMem))
 			if err1 != nil || err2 != nil || c.Memory+c.Memory/8+buffers >= goMemory || goMemory >= limit {
 				t.Errorf("-memory %d, GOMEMLIMIT %d, limit %d, errors %v, %v", c.Memory, goMemory, limit, err1, err2)
 			}

@@ -145,7 +145,7 @@ func duration(to *time.Duration, least, most time.Duration) func(string) error {
 			v = "0"
 		}
 		var fault string
-		if *to, fault = parseDuration(typed.Trim(v)); fault != "" || *to < least || *to > most {
+		if *to, fault = typed.Duration(typed.Trim(v)); fault != "" || *to < least || *to > most {
 			return fmt.Errorf("%swant a duration from %v to %v, like 5s", fault, least, most)
 		}
 		return nil
@@ -154,7 +154,7 @@ func duration(to *time.Duration, least, most time.Duration) func(string) error {
 
 func size(to *int64) func(string) error {
 	return func(v string) (err error) {
-		*to, err = parseSize(typed.Trim(v))
+		*to, err = typed.Size(typed.Trim(v))
 		return err
 	}
 }

@@ -1,4 +1,4 @@
-// Package typed removes what editors, shells and files of variables add to a setting.
+// Package typed removes what editors, shells and files of variables add to a setting, and reads its unit.
 package typed
 
 import (

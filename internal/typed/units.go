@@ -1,4 +1,4 @@
-package daemon
+package typed
 
 import (
 	"errors"
@@ -35,8 +35,8 @@ var timeUnits = map[time.Duration]string{
 
 const commaFault = "a comma may mean a fraction or thousands: "
 
-// parseSize parses a number of bytes with a unit.
-func parseSize(s string) (int64, error) {
+// Size parses a number of bytes with a unit.
+func Size(s string) (int64, error) {
 	fault := ""
 	if m := sizeForm.FindStringSubmatch(strings.ToLower(strings.ReplaceAll(s, "_", ""))); m != nil {
 		n, ok := times(m[1], sizeUnits[m[2]])
@@ -52,9 +52,9 @@ func parseSize(s string) (int64, error) {
 	return 0, errors.New(fault + "want a number of bytes above zero, like 256MiB, 1.5Gi, 512m or 500MB")
 }
 
-// parseDuration parses what time.ParseDuration does, and also the likes of "30 S", "5min" and "7d". For
+// Duration parses what time.ParseDuration does, and also the likes of "30 S", "5min" and "7d". For
 // anything else it returns 0 and the cause, which ends with a colon and a space.
-func parseDuration(s string) (sum time.Duration, fault string) {
+func Duration(s string) (sum time.Duration, fault string) {
 	if d, err := time.ParseDuration(s); err == nil {
 		return d, ""
 	}
