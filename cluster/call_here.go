@@ -22,6 +22,9 @@ func (n *Node) tryHere(ctx context.Context, o *op, w *protocol.WriteCall, a *pro
 		n.server.Guard(a)
 		return nil
 	}
+	if err := n.stamp(o, w, nil); err != nil {
+		return err
+	}
 	start := func(c slots.Caller) protocol.Call {
 		if w == nil {
 			return n.slots.Get(c, protocol.Get{

@@ -108,7 +108,8 @@ type Config struct {
 	// a copy and does not answer.
 	NearTTL time.Duration
 	// RequestTimeout limits every call, in addition to its context. Only Update and callers with
-	// a loader wait as long as their contexts allow. Default 1 s.
+	// a loader wait as long as their contexts allow. A cache can give its writes more time: see
+	// Options.WriteTimeout. Default 1 s.
 	RequestTimeout time.Duration
 	// JoinWait is how long a node that finds no active member waits before it starts
 	// alone. Default 2 s. Without Join it does not wait.

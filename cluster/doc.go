@@ -32,8 +32,9 @@
 //     entry is lost.
 //   - Heals: after a network partition, both sides find each other and agree again. Of each key
 //     the newest version wins. What was deleted does not come back.
-//   - Bounded: every call ends with its context, or after Config.RequestTimeout. Update, Edit, and a
-//     call that loads a value, may take longer than that. Entries stay within Config.Memory.
+//   - Bounded: every call ends with its context, or after Config.RequestTimeout. Update, Edit, a
+//     call that loads a value, and a write with Options.WriteTimeout may take longer than that.
+//     Entries stay within Config.Memory.
 //   - Closed: a node on anything but loopback needs a secret, which encrypts everything
 //     between the nodes.
 //
@@ -91,6 +92,7 @@ package cluster
 //   - value.go decodes them, and reloads those that a caller cannot use.
 //   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.
 //   - call.go brings the call to the owner, and tries again until its deadline.
+//   - call_repeat.go says when a write with Options.WriteTimeout is sent again.
 //   - call_here.go is for slots that this node owns itself.
 //   - call_errors.go says what each outcome means to the application.
 //   - many.go sends one request to each owner for a GetMany.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/jsonvalue"
 	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/server"
 )
 
 // DefaultLoadTimeout bounds one run of Options.Load.
@@ -42,6 +43,14 @@ type Options[V any] struct {
 	// After a Clear, Sets of keys that were never deleted get ErrMaybeDeleted for 5 s at most. Default 0:
 	// off. At most 10 minutes.
 	KeepDeleted time.Duration
+	// WriteTimeout gives this cache's writes more time than Config.RequestTimeout, so that they outlast
+	// a member that hangs. 8 s is enough with the default settings. The caller's context still ends a
+	// call, and reads get no more time. Default 0: off. At most a minute.
+	//
+	// If the owner's answer is lost, a Delete is sent again as it is. So is a Set, and a write that
+	// depends on a value, but these never take effect twice. If the next owner cannot rule that out,
+	// as after another write of the key, the call returns ErrUnavailable. Add and Touch always do.
+	WriteTimeout time.Duration
 	// Reserve is a part of each node's Config.Memory, from 0 to 1, that other caches cannot take from
 	// this one. They may use what it leaves free, and it may grow beyond that part. If the reserves of
 	// all caches add up to over 0.75, they shrink in proportion. At most 16 caches can have one: a
@@ -92,13 +101,15 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	}
 	if err := cmp.Or(
 		notNegative("TTL", o.TTL), notNegative("NegativeTTL", o.NegativeTTL), notNegative("LoadTimeout", o.LoadTimeout),
-		notNegative("Fresh", o.Fresh), notNegative("KeepDeleted", o.KeepDeleted),
+		notNegative("Fresh", o.Fresh), notNegative("KeepDeleted", o.KeepDeleted), notNegative("WriteTimeout", o.WriteTimeout),
 	); err != nil {
 		return nil, err
 	}
 	switch {
 	case o.KeepDeleted > maxKeepDeleted:
 		return nil, fmt.Errorf("cluster: KeepDeleted is %v: the limit is %v", o.KeepDeleted, maxKeepDeleted)
+	case o.WriteTimeout > server.MaxWriteTimeout:
+		return nil, fmt.Errorf("cluster: WriteTimeout is %v: the limit is %v", o.WriteTimeout, server.MaxWriteTimeout)
 	case !(o.Reserve >= 0 && o.Reserve <= 1):
 		return nil, fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
 	case o.Fresh > 0 && o.Load == nil && o.LoadMany == nil:
@@ -141,6 +152,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
 	warnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
 	warnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
+	warnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
 	warnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
 	warnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
 	warnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)

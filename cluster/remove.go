@@ -26,7 +26,7 @@ func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err erro
 	defer func() { end.with(err) }()
 	o.namespace.Counts.Writes.Add(1)
 	found, err = c.n.remove(ctx, &o)
-	return found, wrote(o.namespace, err)
+	return found, wrote(o.namespace, o.inDoubt(&o.answer, err))
 }
 
 var (
@@ -37,7 +37,7 @@ var (
 // remove sends a Delete that reports. A repeated one that finds no value proves nothing, because the
 // first attempt may have removed it.
 func (n *Node) remove(ctx context.Context, o *writeOp) (bool, error) {
-	deadline := n.clock.Uptime() + n.timeout(ctx)
+	deadline := n.clock.Uptime() + n.timeoutWith(ctx, o.writeTimeout)
 	o.write.Reports = true
 	_, err := n.do(ctx, &o.op, &o.write, &o.answer)
 	removed, known := o.answer.Removed()
@@ -69,7 +69,7 @@ func mayReport(p *peers.Peer) error {
 // of the time. These lose against other writers, are not repeated, and end with their deadline. So
 // if none succeeds, a plain Delete follows.
 func (n *Node) removeAtOldOwner(ctx context.Context, del op) (removed bool, err error) {
-	counting, cancel := context.WithTimeout(ctx, n.timeout(ctx)/2)
+	counting, cancel := context.WithTimeout(ctx, n.timeoutWith(ctx, del.writeTimeout)/2)
 	defer cancel()
 	for err = ErrChanged; errors.Is(err, ErrChanged); { // the owner's answers set the pace
 		if removed, err = n.removeIfUnchanged(counting, del); err == nil {
@@ -90,6 +90,7 @@ func (n *Node) removeIfUnchanged(ctx context.Context, del op) (removed bool, err
 		return false, err
 	}
 	o := writeOp{op: del}
+	o.writeTimeout = 0                                  // ErrChanged must prove that this call has removed nothing
 	o.write.Depends, o.write.On.Entry = true, f.Version // 0: there must be no value
 	_, err = n.do(ctx, &o.op, &o.write, &o.answer)
 	return f.Version != 0, err

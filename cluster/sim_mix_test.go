@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"strconv"
 	"sync"
@@ -10,6 +11,9 @@ import (
 
 // mixers is how many clients make calls that depend on others.
 const mixers = 2
+
+// patients is how many clients call the cache that has a WriteTimeout.
+const patients = 4
 
 const (
 	// keepsFor is Options.KeepDeleted of the cache "deleting".
@@ -25,6 +29,7 @@ func (s *faultSim) openMixed(a *nodeRun) {
 	fresh.Fresh = freshFor
 	a.fresh = openWith(s, a, "fresh", fresh)
 	a.deleting = openWith(s, a, "deleting", Options[[]byte]{KeepDeleted: keepsFor})
+	a.patient = openWith(s, a, "patient", Options[[]byte]{WriteTimeout: writesWithin})
 	a.counts = openWith(s, a, "counts", Options[int64]{})
 }
 
@@ -64,6 +69,31 @@ func (s *faultSim) mix(id int, b burst, num int, r *rand.Rand) {
 		s.checkFenced(a, off, d, err)
 		s.record(a, name+key, d, limit, err)
 	})
+}
+
+// insist makes a random call in the cache whose writes are sent again. Half of them are Sets.
+func (s *faultSim) insist(id int, b burst, num int, r *rand.Rand) {
+	a, key := s.pick(r), s.randomKey(b, num, r)
+	if a == nil {
+		return
+	}
+	end := func(key string, d callRecord, err error) {
+		limit := writesWithin
+		if d.kind == callGet {
+			limit = DefaultRequestTimeout
+		} else if errors.Is(err, errUnproved) {
+			faultTotals.add("writes that were sent again and refused", 1)
+		} else if err == nil && s.log.now()-d.call > DefaultRequestTimeout {
+			faultTotals.add("writes that outlasted RequestTimeout", 1)
+		}
+		s.record(a, "patient/"+key, d, limit, err)
+	}
+	if oneIn(r, 2) {
+		s.log.randomCall(context.Background(), a.patient, key, id, r, end)
+		return
+	}
+	d := callRecord{client: id, node: a.Name(), kind: callSet, value: s.log.next(), call: s.log.now()}
+	end(key, d, a.patient.Set(context.Background(), key, []byte(d.value)))
 }
 
 // count adds to a counter, or reads it.

@@ -23,6 +23,7 @@ type nodeRun struct {
 	loading  *Cache[[]byte] // it has a loader
 	fresh    *Cache[[]byte] // its values are refreshed
 	deleting *Cache[[]byte] // it keeps deletions
+	patient  *Cache[[]byte] // it has a WriteTimeout
 	counts   *Cache[int64]
 
 	// faultSim.stateMu guards what follows.

@@ -142,6 +142,11 @@ func (s *faultSim) run() {
 	for i := range mixers {
 		clients.Go(func() { s.calls(400+i, bursts, s.mix) })
 	}
+	if !s.expectsErrors { // the seeds that find mistakes are older than these clients
+		for i := range patients {
+			clients.Go(func() { s.calls(500+i, bursts, s.insist) })
+		}
+	}
 	clients.Go(func() { s.keepWriting(rand.New(rand.NewPCG(s.seed, 13))) })
 	var faults sync.WaitGroup
 	for i := range s.plan.faults {

@@ -51,11 +51,15 @@ type update[V any] struct {
 	edit      func(*Entry[V]) (bool, error) // instead of f
 	attempts  int                           // that have failed
 	took      time.Duration                 // the last run of f
+	until     time.Duration                 // a read that has timed out is repeated until then; see Options.WriteTimeout
 }
 
 // run makes attempts until one ends the call.
 func (u *update[V]) run(ctx context.Context) (v V, err error) {
 	c := u.c
+	if c.o.WriteTimeout > 0 {
+		u.until = c.n.clock.Uptime() + c.o.WriteTimeout - c.n.cfg.RequestTimeout
+	}
 	for again := true; again; u.attempts++ {
 		if err = c.n.check(ctx, u.key); err == nil {
 			u.namespace, err = c.register()
@@ -77,7 +81,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	}
 	old, err := u.input(ctx, r, begun)
 	if err != nil {
-		return v, begun, err
+		return v, begun || u.rereads(ctx, err), err
 	}
 	tentative := r.write != nil // old is not stored yet
 	w := new(result)

@@ -101,7 +101,7 @@ func (r *round) end() {
 		r.close(false)
 		return
 	}
-	started := r.n.tasks.Go(func(context.Context) { r.commit(context.WithoutCancel(r.traced)) }) // ends with RequestTimeout
+	started := r.n.tasks.Go(func(context.Context) { r.commit(context.WithoutCancel(r.traced)) }) // ends with the write's timeout
 	if !started {
 		r.err = ErrClosed
 		r.close(true)

@@ -30,7 +30,7 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 			return err
 		}
 	}
-	return n.deleteAll(ctx, ns, []string{key})
+	return n.deleteAll(ctx, ns, []string{key}, 0)
 }
 
 // Where says where a key lives.

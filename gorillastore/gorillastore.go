@@ -49,7 +49,10 @@
 //
 // # When the cache is unavailable
 //
-// Get and Save return an error, also on a replica below cluster.Config.Fence. With the error Get
+// While a replica hangs, Save and Renew wait for up to 8 s, until the others have taken over: see
+// cluster.Options.WriteTimeout. Get gives up after the node's RequestTimeout.
+//
+// Otherwise Get and Save return an error, also on a replica below cluster.Config.Fence. With the error Get
 // returns a new session, as every store does. Save takes it only for a logout, or after Renew. Otherwise
 // Save returns that error too, because the new cookie would hide a session that lives on. After an error
 // of a logout the user may still be logged in: save again.
@@ -99,7 +102,7 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 	if _, err := securecookie.EncodeMulti(name, "", codecs...); err != nil {
 		return nil, fmt.Errorf("gorillastore: the keys cannot protect a cookie: %w", err)
 	}
-	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5})
+	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: 8 * time.Second})
 	if err != nil {
 		return nil, err
 	}

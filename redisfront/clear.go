@@ -34,7 +34,7 @@ func (c *conn) flush(options [][]byte, spaces []*keyspace.Space) resp.Reply {
 	errs := make([]error, len(spaces))
 	var all sync.WaitGroup
 	for i, s := range spaces {
-		all.Go(func() { errs[i] = s.Cache.Clear(c.runner.Context()) }) // ends with the node's RequestTimeout
+		all.Go(func() { errs[i] = s.Cache.Clear(c.runner.Context()) }) // ends with the cache's WriteTimeout
 	}
 	all.Wait()
 	return c.done(cmp.Or(errs...))

@@ -21,7 +21,7 @@ func (s *Server) openDatabases() error {
 	var all [databases]keyspace.Database
 	for _, p := range s.patterns {
 		cache, err := cluster.NewCache(s.node, p.Cache, cluster.Options[[]byte]{
-			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags,
+			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags, WriteTimeout: keyspace.WriteTimeout,
 		})
 		if err != nil {
 			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
@@ -36,7 +36,7 @@ func (s *Server) openDatabases() error {
 			if len(d) > 0 && d[len(d)-1].Prefix == "" { // the pattern "*"
 				return d
 			}
-			cache, _ := cluster.NewCache(s.node, databaseCache(db), cluster.Options[[]byte]{}) // the name and the options are valid
+			cache, _ := cluster.NewCache(s.node, databaseCache(db), cluster.Options[[]byte]{WriteTimeout: keyspace.WriteTimeout}) // the name and the options are valid
 			return append(d, &keyspace.Space{Cache: cache})
 		})
 	}

@@ -44,8 +44,11 @@
 //
 // # When the cache is unavailable
 //
-// Then scs gets an error, and its middleware answers 500 (SessionManager.ErrorFunc). After an error
-// of Destroy the user may still be logged in: call it again. A replica below cluster.Config.Fence
+// While a replica hangs, Commit and Delete wait until the others have taken over: see
+// Options.WriteTimeout. Find gives up after the node's RequestTimeout.
+//
+// If a call fails, the middleware of scs answers 500 (SessionManager.ErrorFunc). After an error
+// of Destroy the user may still be logged in. A replica below cluster.Config.Fence
 // returns an error for every request with a session, because the others may still have it.
 //
 // A session lives until its expiry, if the nodes have enough memory (cluster.Config.Memory). All
@@ -76,6 +79,9 @@ type Options struct {
 	// Reserve is the part of each node's memory that other caches cannot take from the sessions: see
 	// cluster.Options.Reserve. The default is 0.5. A negative value turns it off.
 	Reserve float64
+	// WriteTimeout is how long Commit and Delete may take while a replica hangs: see
+	// cluster.Options.WriteTimeout. The default is 8 s. A negative value turns it off.
+	WriteTimeout time.Duration
 }
 
 // Store keeps sessions in the caches of all replicas.
@@ -98,7 +104,9 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if o.KeepDeleted == 0 {
 		o.KeepDeleted = time.Minute
 	}
-	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0)})
+	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{
+		KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: max(cmp.Or(o.WriteTimeout, 8*time.Second), 0),
+	})
 	if err != nil {
 		return nil, err
 	}

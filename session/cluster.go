@@ -13,10 +13,11 @@ import (
 
 // The defaults of Options.
 const (
-	DefaultName        = "vendure-session-cache"
-	DefaultTTL         = 24 * time.Hour
-	DefaultKeepDeleted = time.Minute
-	DefaultReserve     = 0.5
+	DefaultName         = "vendure-session-cache"
+	DefaultTTL          = 24 * time.Hour
+	DefaultKeepDeleted  = time.Minute
+	DefaultReserve      = 0.5
+	DefaultWriteTimeout = 8 * time.Second
 )
 
 // Options configure a Cluster. All but Logger and Now must be the same on every replica.
@@ -34,6 +35,9 @@ type Options struct {
 	// Reserve is the part of each node's memory that other caches cannot take from the sessions: see
 	// cluster.Options.Reserve. The default is DefaultReserve. A negative value turns it off.
 	Reserve float64
+	// WriteTimeout is how long a write may take while a replica hangs: see cluster.Options.WriteTimeout.
+	// The default is DefaultWriteTimeout. A negative value turns it off.
+	WriteTimeout time.Duration
 	// Logger gets the failures that Get and Set do not return. The default is slog.Default.
 	Logger *slog.Logger
 	// Now is the clock for Expires. The default is time.Now.
@@ -61,6 +65,7 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 	ttl := orDefault(o.TTL, DefaultTTL)
 	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{
 		Codec: codec{}, TTL: ttl, KeepDeleted: orDefault(o.KeepDeleted, DefaultKeepDeleted), Reserve: orDefault(o.Reserve, DefaultReserve),
+		WriteTimeout: orDefault(o.WriteTimeout, DefaultWriteTimeout),
 	})
 	if err != nil {
 		return nil, wrap("new", err)

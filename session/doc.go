@@ -39,7 +39,8 @@
 // cache counts it. Get then misses, and Set may leave the older session. Lookup and Store return the failure.
 //
 // Delete, DeleteUser and Clear return a failure, because somebody may still be
-// signed in: call them again. Every call ends with its context, or after the node's RequestTimeout.
+// signed in. Every call ends with its context. A read also ends after the node's RequestTimeout, and a
+// write after Options.WriteTimeout. That is long enough to outlast a replica that hangs.
 //
 // A token is as good as a password, so this package never logs one.
 package session

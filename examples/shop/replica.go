@@ -28,8 +28,8 @@ func startReplica(ctx context.Context, name, database string, join []string) (*r
 	node, err := cluster.Start(ctx, cluster.Config{ // between machines it needs Bind, Peer and Secret too
 		Name: name,
 		Join: join,
-		// When a replica crashes, the others need a few seconds to take over its keys. A logout waits
-		// for that.
+		// When a replica crashes, the others need a few seconds to take over its keys. The session store's
+		// writes wait for that anyway. With this, reads do too.
 		RequestTimeout: 5 * time.Second,
 	})
 	if err != nil {

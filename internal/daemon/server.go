@@ -38,7 +38,7 @@ type api struct {
 }
 
 func (prog Program) newAPI(node *cluster.Node, token string, sampler bool, log *slog.Logger, more ...prometheus.Collector) (*api, error) {
-	sessions, err := session.New(node, session.Options{Logger: log})
+	sessions, err := session.New(node, session.Options{Logger: log, WriteTimeout: -1}) // -request-timeout limits every route
 	if err != nil {
 		return nil, err
 	}

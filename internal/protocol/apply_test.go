@@ -98,6 +98,7 @@ func (r *runner) makeCall(w *world, st step) {
 		r.sendWrite(w, x, y, false)
 	case sendTwice:
 		w.retry--
+		w.ops[y].repeated = r.sc.kinds[y-1] == 'o'
 		r.sendWrite(w, x, y, false)
 	case sendDelete:
 		r.sendAgain(w, x)
@@ -384,10 +385,10 @@ func (r *runner) deliver(w *world, p *packet) {
 		r.serveGet(w, x, *p.get)
 		return
 	case aWrite:
-		r.serveWrite(w, x, p.w, writeCall(p.w))
+		r.serveWrite(w, x, p.w, writeCall(p.w), p.all)
 		return
 	case anAgain:
-		r.serveWrite(w, x, 0, callAgain|Call(p.from))
+		r.serveWrite(w, x, 0, callAgain|Call(p.from), false)
 		return
 	case anAnswer:
 		r.hear(w, x, p.from, p.answer, p.known, p)

@@ -2,16 +2,17 @@ package protocol
 
 // op is a write as its caller knows it.
 type op struct {
-	state   opState
-	client  uint8
-	target  uint8  // the member that was asked
-	partial bool   // the answer was Partial; the write goes on
-	known   uint8  // of a clear: the sides that knew of the client's actions when it began
-	basis   uint16 // of a set that depends on a read: its number in store.bases, + 1
-	on      uint8  // the value that was read
-	later   uint8  // see learnt
-	doomed  bool   // it must not take effect (condition_test.go)
-	removed bool   // its answer says that it has removed a value (report_test.go)
+	state    opState
+	client   uint8
+	target   uint8  // the member that was asked
+	partial  bool   // the answer was Partial; the write goes on
+	known    uint8  // of a clear: the sides that knew of the client's actions when it began
+	basis    uint16 // of a set that depends on a read: its number in store.bases, + 1
+	on       uint8  // the value that was read
+	later    uint8  // see learnt
+	doomed   bool   // it must not take effect (condition_test.go)
+	repeated bool   // of a set with a stamp: an earlier attempt may have been executed (once_test.go)
+	removed  bool   // its answer says that it has removed a value (report_test.go)
 }
 
 type opState uint8
@@ -59,16 +60,20 @@ func (r *runner) sendWrite(w *world, x, id uint8, once bool) {
 	case !r.reaches(w, x, o.target):
 		o.state = idle // it was not sent
 	case o.target == x || once:
-		r.serveWrite(w, o.target, id, writeCall(id))
+		r.serveWrite(w, o.target, id, writeCall(id), o.repeated)
 	default:
-		r.send(w, packet{from: x, to: o.target, kind: aWrite, w: id})
+		r.send(w, packet{from: x, to: o.target, kind: aWrite, w: id, all: o.repeated})
 	}
 }
 
 // serveWrite gives a write to y.
-func (r *runner) serveWrite(w *world, y, id uint8, call Call) {
+func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
 	basis := w.ops[id].basis
-	r.local(w, y, writes, uint32(call)|uint32(basis)<<12, func(n *node) {
+	arg := uint32(call) | uint32(basis)<<12
+	if repeated {
+		arg |= 1 << 31
+	}
+	r.local(w, y, writes, arg, func(n *node) {
 		c := WriteCall{Call: call, Ref: ref, Value: values[id], Deadline: never}
 		if call&^0xff == callAgain || r.sc.kinds[id-1] == 'd' {
 			c.Op, c.Value = OpDelete, nil
@@ -76,7 +81,9 @@ func (r *runner) serveWrite(w *world, y, id uint8, call Call) {
 		if id != 0 && r.sc.kinds[id-1] == 'r' {
 			c.Op, c.Value, c.Reports = OpDelete, nil, true
 		}
-		if basis != 0 {
+		if id != 0 && r.sc.kinds[id-1] == 'o' {
+			c.Stamp = stampOf(r.store.basis(basis), repeated)
+		} else if basis != 0 {
 			c.Depends, c.On = true, r.store.basis(basis)
 		}
 		if r.sc.keeps {
@@ -97,7 +104,7 @@ func (r *runner) sendAgain(w *world, x uint8) {
 		}
 		return
 	}
-	r.serveWrite(w, x, 0, callAgain|Call(x))
+	r.serveWrite(w, x, 0, callAgain|Call(x), false)
 }
 
 // startRead starts a read that asks the owner. With once, the owner gets it before anything

@@ -91,13 +91,13 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained take sync term writes origin merged known taken askers shared holders open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking keys parked",
+	"Slot":          "table owner backups num epoch backup active drained take sync term writes origin merged known taken askers shared holders open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
 	"waitFor":       "member until",
 	"joined":        "call value",
-	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On KeepsExpiry Reports Keep Deadline",
+	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On KeepsExpiry Reports Stamp Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting origin granted fetching newestEntries",

@@ -46,7 +46,7 @@ func (s *Slot) newest(e *cache.Entry) uint64 {
 // write that depends on a miss needs the same owner, take and generation as the miss. The slot must
 // also have forgotten nothing newer, because that may have been a value of this key.
 func (s *Slot) refusal(c *WriteCall) Status {
-	if !c.Depends && c.Keep == 0 && c.Op <= OpDelete {
+	if !c.Depends && c.Keep == 0 && c.Op <= OpDelete && c.Stamp.Version == 0 {
 		return 0
 	}
 	sh := s.shared
@@ -58,6 +58,8 @@ func (s *Slot) refusal(c *WriteCall) Status {
 		return Missing
 	case c.Op == OpAdd && !fits(&e, c.Delta):
 		return OutOfRange
+	case c.Stamp.Version != 0 && s.mayRepeat(c, &e):
+		return Changed
 	case !c.Depends:
 	case c.On.Entry != 0:
 		if !found || e.Version != c.On.Entry || c.On.Newest != 0 && s.invalidated(c) {

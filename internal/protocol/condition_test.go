@@ -14,7 +14,9 @@ type learnt struct {
 }
 
 // depends reports whether the scenario has such writes.
-func (sc *scenario) depends() bool { return sc.keeps || slices.Contains([]byte(sc.kinds), 'i') }
+func (sc *scenario) depends() bool {
+	return sc.keeps || sc.stamps() || slices.Contains([]byte(sc.kinds), 'i')
+}
 
 // forgot reports whether a value may be gone although a read comes after its write.
 func (r *runner) forgot(w *world) bool {
@@ -71,6 +73,9 @@ func (r *runner) starts(w *world, x, id uint8) {
 	if r.sc.kinds[id-1] == 'i' {
 		l := w.sides[x].learnt
 		o.basis, o.on, o.later = l.basis, l.value, l.later
+	}
+	if r.sc.kinds[id-1] == 'o' {
+		r.stamp(w, x, id)
 	}
 	for u := range w.ops {
 		o.doomed = o.doomed || w.ops[u].state == acked && r.forbids(w, uint8(u), id)

@@ -17,6 +17,7 @@ type encoder struct {
 	members []Member
 	values  uint8 // the values that it has written
 	keeps   bool  // the scenario keeps deletions
+	stamps  bool  // the scenario has sets with a stamp
 }
 
 func (e *encoder) sum() uint64 { return xxhash.Sum64(e.b) }
@@ -74,7 +75,7 @@ func (e *encoder) generation(g Generation) {
 
 // origin writes what only matters to a cache that keeps deletions.
 func (e *encoder) origin(o Origin) {
-	if e.keeps {
+	if e.keeps || e.stamps {
 		e.num(o.Since)
 		e.bit(o.Lost)
 	}
@@ -114,6 +115,10 @@ func (e *encoder) slot(s *Slot) {
 	e.origin(s.origin)
 	e.copies(s.merged)
 	e.num(s.taken)
+	if e.stamps {
+		e.num(s.unseenUpTo)
+		e.num(s.repeatedUpTo)
+	}
 	e.num(s.known)
 	e.set(s.holders)
 	e.bit(s.sync != nil)
@@ -203,6 +208,11 @@ func (e *encoder) key(k *key) {
 func (e *encoder) writeCall(c *WriteCall) {
 	e.call(c.Call)
 	e.bit(c.Depends)
+	if e.stamps {
+		e.num(c.Stamp.Version)
+		e.num(c.Stamp.Count)
+		e.bit(c.Stamp.Within > 0)
+	}
 	if c.Depends {
 		e.basis(c.On)
 	}

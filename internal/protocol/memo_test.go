@@ -92,7 +92,7 @@ type runner struct {
 func newRunner(sc *scenario) *runner { return newRunnerIn(sc, newStore()) }
 
 func newRunnerIn(sc *scenario, st *store) *runner {
-	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps}, memo: make(map[uint64]*effect)}
+	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps, stamps: sc.stamps()}, memo: make(map[uint64]*effect)}
 }
 
 // effect is the result of a step at a node.

@@ -85,6 +85,12 @@ var shows = []struct{ mistake, scenario string }{
 	{"forgets-older-history", "kept delete, the owner was paused, B starts alone"},
 	{"value-hides-deletion", "kept delete, set-if over it, tombstone forgotten"},
 	{"reports-on-arrival", "two removes, backup"},
+	{"repeats-blindly", "repeated set, set, crash of the owner, backup"},
+	{"ignores-stamp", "repeated set on a value, set, expiry"},
+	{"first-attempt-lands-late", "repeated set, set"},
+	{"first-attempt-outlasts-move", "repeated set, delete, A->B->A"},
+	{"repeats-on-fetched-copy", "repeated set, set, expiry, A->B"},
+	{"repeats-on-synced-copy", "repeated set, set, expiry, the backup moves, crash of the owner"},
 }
 
 // recording is such a trace.

@@ -85,7 +85,7 @@ func backupsName(set uint8) string {
 }
 
 func kindWord(k byte) string {
-	return map[byte]string{'s': "set", 'd': "delete", 'c': "clear", 'l': "load", 'i': "set-if", 'r': "remove"}[k]
+	return map[byte]string{'s': "set", 'd': "delete", 'c': "clear", 'l': "load", 'i': "set-if", 'r': "remove", 'o': "stamped set"}[k]
 }
 
 func (r *runner) packetName(p *packet) string {

@@ -36,6 +36,8 @@ type WriteCall struct {
 	KeepsExpiry bool
 	// Reports makes the answer to a Delete say whether there was a value. See Answer.Removed.
 	Reports bool
+	// Stamp lets the caller send a Set again that depends on nothing.
+	Stamp Stamp
 	// Keep is how long after a deletion the write is refused, unless it depends on a later read.
 	Keep     time.Duration
 	Deadline time.Duration

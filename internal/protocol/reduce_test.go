@@ -34,7 +34,7 @@ import (
 //   - A near copy ends when something waits for its end. For the protocol it makes no
 //     difference, and one more read forbids more values.
 //
-// With the mistake write-sent-twice, a write may be on its way twice, and the part about
+// With a stamp or the mistake write-sent-twice, a write may be on its way twice, and the part about
 // writes does not hold. TestReductionsChangeNothing compares with a search that leaves
 // nothing out. TestRulesNeeded shows that the search still finds every mistake.
 
@@ -42,7 +42,7 @@ import (
 func (r *runner) reduces() bool { return !r.sc.plain }
 
 // fuses reports whether a write arrives when it is sent, and its answer too.
-func (r *runner) fuses() bool { return !r.sc.plain }
+func (r *runner) fuses() bool { return !r.sc.plain && !r.enc.stamps }
 
 // readAll reads every value that is readable without asking the owner.
 func (r *runner) readAll(w *world) {

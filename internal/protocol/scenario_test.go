@@ -34,7 +34,7 @@ type scenario struct {
 	evicts    uint8 // members that may evict; 0: all. With p2, the others must keep the entry
 	floors    uint8 // how many evictions of other keys may raise a floor
 	expire    uint8 // how many entries may expire
-	retry     uint8 // how many writes a client may send again (only with the mistake write-sent-twice)
+	retry     uint8 // how many writes a client may send again (with a stamp, or the mistake write-sent-twice)
 	deadlines uint8 // how many deadlines may pass
 	turns     uint8 // how many loaders may lose their turn because they are silent
 	lose, dup uint8 // how many messages may be lost, or arrive twice

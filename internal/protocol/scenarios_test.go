@@ -14,6 +14,7 @@ var groups = []struct {
 	{"writes that depend on reads, kept deletes", conditionCases},
 	{"kept deletes after pauses and partitions", refusalCases},
 	{"deletes that report", reportCases},
+	{"sets that are sent again", onceCases},
 	{"crashes and restarts", crashCases},
 	{"evictions", evictCases},
 	{"copying ahead", copyCases},

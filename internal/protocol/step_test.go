@@ -188,6 +188,8 @@ func (r *runner) nextCalls(w *world, x uint8) {
 		case o.client != x:
 		case o.state == idle:
 			call(sendOn, sendNow, id)
+		case o.state == waiting && kind == 'o' && w.retry > 0 && w.switching == 0:
+			r.add(sendTwice, x, id, nil)
 		}
 	}
 }

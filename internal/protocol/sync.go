@@ -123,6 +123,7 @@ func (s *Slot) adopt(out *Out) {
 	s.shared.Memory.RaiseFloor(s.num, m.Floor)
 	s.term, s.writes, s.merged = m.Term, 0, m.Merged
 	s.origin, s.window = m.Origin, window{}
+	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
 }

@@ -142,6 +142,9 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 			s.holders = append(s.holders, g.from)
 		}
 	}
+	if !s.hasSeenAll(t.grants) {
+		s.unseenUpTo = s.shared.Clock.Now()
+	}
 	t.origin = s.originOf(all)
 	if len(t.grants) == 0 && t.origin.Lost && s.shared.Emptied != nil {
 		s.shared.Emptied()
@@ -155,6 +158,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 func (s *Slot) activate(now time.Duration, out *Out) {
 	s.shared.Memory.DropSlot(s.num, cache.NearOnly|cache.StagedOnly)
 	s.taken = s.take.nonce
+	s.repeatedUpTo = s.shared.Clock.Now()
 	s.take, s.merged = nil, nil
 	s.oldLeasesEnd = now + s.table.MaxNear
 	s.active = true

@@ -167,6 +167,7 @@ func (r *runner) hash(w *world) uint64 {
 		e.bit(o.partial)
 		e.bit(o.doomed)
 		e.bit(o.removed)
+		e.bit(o.repeated)
 		e.b = append(e.b, o.known, o.on, o.later)
 		r.encodeBasis(o.basis)
 	}

@@ -1,6 +1,6 @@
 /** The limits of time and size. Only tests change them. */
 export const defaultLimits = {
-    /** How long the shop waits for a call. The node's own timeout is 1 s by default. */
+    /** How long the shop waits for a call. The node gives up a read after 1 s by default, and a write after 8 s. */
     callMs: 2_000,
     /** How long a connection waits for a reply before it is closed. */
     replyMs: 10_000,

@@ -110,6 +110,10 @@ type Write struct {
 // ReportsMinor is the first minor version whose owners know protocol.WriteCall.Reports.
 const ReportsMinor = 1
 
+// StampsMinor is the first minor version whose owners know protocol.WriteCall.Stamp. Older ones
+// cannot read a write that has one.
+const StampsMinor = 1
+
 // AppendWrite appends a Write.
 func AppendWrite(b []byte, cache, key string, w *protocol.WriteCall) []byte {
 	c, name, text := writer(b, nil), view(cache), view(key)
@@ -126,7 +130,8 @@ func DecodeWrite(b []byte) (w Write, err error) {
 
 func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	tagged, keeps, adds := len(w.Tags) > 0, w.Keep > 0, w.Delta != 0
-	c.flags(&tagged, &keeps, &w.Depends, &adds, &w.KeepsExpiry, &w.Reports)
+	stamped := w.Stamp.Version != 0
+	c.flags(&tagged, &keeps, &w.Depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped)
 	c.duration(&w.TTL)
 	if tagged {
 		c.tags(&w.Tags)
@@ -139,6 +144,12 @@ func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	}
 	if adds {
 		number(c, &w.Delta)
+	}
+	if stamped {
+		c.version(&w.Stamp.Version)
+		c.version(&w.Stamp.Count)
+		c.duration(&w.Stamp.Within)
+		c.check(w.Stamp.Version != 0)
 	}
 	c.key(cache, key)
 	c.rest(&w.Value)

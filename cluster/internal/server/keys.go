@@ -99,7 +99,7 @@ func (s *Server) onWrite(c *wire.Conn, r wire.Request) error {
 	if w.Ref, w.Value, err = s.received(req.Cache, req.Key, w.Value); err != nil {
 		return err
 	}
-	w.Op, w.Deadline = codec.OpOf(r.Kind), now+s.timeFor(r)
+	w.Op, w.Deadline = codec.OpOf(r.Kind), now+s.timeForWrite(r)
 	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, *w, now)
 	return nil
 }

@@ -157,3 +157,12 @@ func (s *Server) timeFor(r wire.Request) time.Duration {
 	}
 	return t - slots.Margin(t)
 }
+
+// MaxWriteTimeout is how long a write may ask to wait here, if that is more than RequestTimeout.
+const MaxWriteTimeout = time.Minute
+
+// timeForWrite is timeFor for a write, whose cache may give it more time.
+func (s *Server) timeForWrite(r wire.Request) time.Duration {
+	t := min(r.Timeout, MaxWriteTimeout)
+	return max(s.timeFor(r), t-slots.Margin(t))
+}

@@ -11,8 +11,9 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// editTimeout bounds the retries of a write that depends on a read.
-const editTimeout = 5 * time.Second
+// WriteTimeout is the cluster.Options.WriteTimeout of all caches. It also bounds the retries of a
+// write that depends on a read.
+const WriteTimeout = 8 * time.Second
 
 // run sets the replies of the steps, with the cheapest call that is enough.
 func (u unit) run(ctx context.Context) error {
@@ -104,7 +105,7 @@ func (u unit) overwrite(ctx context.Context) error {
 // Edit would bring back a key that KeepDeleted protects. But a slow request may send HSET as well
 // as SET. So there a key is created by SetIf with the zero Version, which KeepDeleted refuses.
 func (u unit) edit(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, editTimeout)
+	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
 	defer cancel()
 	space, key := u.first.space, u.first.key
 	for {

@@ -1,0 +1,99 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// These are the rules by which a write with Options.WriteTimeout outlasts a member that hangs.
+
+// errUnproved ends a write that was sent again, and refused. The first attempt may be the reason.
+var errUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", ErrUnavailable)
+
+// errNoStamps ends a Set that may have been executed, at an owner that cannot check that.
+var errNoStamps = errors.New("the answer of the last owner was lost, and this one speaks protocol 5.0")
+
+// timeoutWith is how long a call may take that has a WriteTimeout, or 0 for none.
+func (n *Node) timeoutWith(ctx context.Context, writeTimeout time.Duration) time.Duration {
+	t := max(n.cfg.RequestTimeout, writeTimeout)
+	if d, ok := ctx.Deadline(); ok {
+		t = min(t, time.Until(d))
+	}
+	return t
+}
+
+// onlyOnce reports whether the owners execute a write once at most, however often it is sent. A write
+// that depends on a value replaces that value's version.
+func (o *op) onlyOnce(w *protocol.WriteCall) bool {
+	return o.writeTimeout > 0 && (w.Stamp.Version != 0 || w.Depends && w.On.Entry != 0)
+}
+
+// stamp prepares an attempt of a plain Set at another member, or at this node if p is nil. A call
+// at this node cannot lose its answer, so it needs a stamp only if it repeats an attempt.
+func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
+	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.Depends {
+		return nil
+	}
+	if o.repeated {
+		w.Stamp.Within = max(o.writeTimeout, n.cfg.RequestTimeout)
+	} else {
+		w.Stamp = protocol.Stamp{}
+	}
+	if p == nil {
+		return nil
+	}
+	switch v, err := p.Speaks(); {
+	case err != nil:
+		return err
+	case v.Minor < codec.StampsMinor && o.repeated:
+		return errNoStamps
+	case v.Minor < codec.StampsMinor, o.repeated, o.unstamped:
+		return nil
+	}
+	if version, ok := n.clock.Next(0); ok {
+		w.Stamp = protocol.Stamp{Version: version, Count: n.caches.Of(o.namespace.Number).Count}
+	}
+	return nil
+}
+
+// insists reports whether a write is sent again after an answer that would end it without a WriteTimeout.
+func (n *Node) insists(o *op, w *protocol.WriteCall, a *protocol.Answer, deadline time.Duration) bool {
+	if o.writeTimeout == 0 {
+		return false
+	}
+	switch a.Status {
+	case protocol.Changed: // if it is about the stamp of a first attempt, a plain Set will do
+		o.unstamped = w.Stamp.Version != 0 && !o.repeated
+		return o.unstamped
+	case protocol.Unavailable, protocol.Partial: // an owner of protocol 5.0 waits only for its RequestTimeout
+		left := deadline - n.clock.Uptime()
+		if (o.onlyOnce(w) || o.plainDelete(w)) && left > lastRetry+slots.Margin(o.writeTimeout) {
+			o.repeated = true
+			return true
+		}
+	}
+	return false
+}
+
+func (o *op) plainDelete(w *protocol.WriteCall) bool { return o.kind == codec.KindDelete && !w.Depends }
+
+// inDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
+func (o *op) inDoubt(a *protocol.Answer, err error) error {
+	if err == nil || o.writeTimeout == 0 || !o.repeated || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrClosed) || a.Status == protocol.Partial {
+		return err
+	}
+	*a = protocol.Answer{Status: protocol.Unavailable}
+	return errUnproved
+}
+
+// rereads reports whether an Update or an Edit starts over after its read has failed.
+func (u *update[V]) rereads(ctx context.Context, err error) bool {
+	return u.c.n.clock.Uptime() < u.until && ctx.Err() == nil && errors.Is(err, ErrUnavailable) && errors.Is(err, context.DeadlineExceeded)
+}

@@ -1,0 +1,277 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/internal/sim"
+)
+
+// writesWithin is the WriteTimeout of the session stores.
+const writesWithin = 8 * time.Second
+
+// hang is three nodes with a cache of sessions. The first node is the one that hangs.
+type hang struct {
+	*simulation
+	nodes  []*simNode
+	caches []*Cache[string]
+	calls  sync.WaitGroup
+}
+
+func simulateHang(t *testing.T, change func(*Config), f func(h *hang)) {
+	t.Helper()
+	simulate(t, 1, sim.LAN(), func(s *simulation) {
+		s.quiet, s.change = true, change
+		h := &hang{simulation: s, nodes: s.cluster(3)}
+		for _, n := range h.nodes {
+			c, err := NewCache(n.Node, "sessions", Options[string]{TTL: time.Hour, KeepDeleted: time.Minute, WriteTimeout: writesWithin})
+			if err != nil {
+				t.Fatal(err)
+			}
+			h.caches = append(h.caches, c)
+		}
+		time.Sleep(6 * time.Second) // the leases of earlier owners end
+		f(h)
+	})
+}
+
+// must makes a call in the background that has to succeed within 6 s.
+func (h *hang) must(what string, call func(ctx context.Context) error) {
+	h.calls.Go(func() {
+		begun := time.Now()
+		if err := call(context.Background()); err != nil || time.Since(begun) > 6*time.Second {
+			h.errorf("%s has returned %v after %v", what, err, time.Since(begun))
+		}
+	})
+}
+
+func (h *hang) store(c *Cache[string], key, value string) {
+	h.must("a Set", func(ctx context.Context) error { return c.Set(ctx, key, value, Tags(key)) })
+}
+
+// expect checks a key on some nodes. The value "" is a miss.
+func (h *hang) expect(caches []*Cache[string], key, want string) {
+	h.t.Helper()
+	for _, c := range caches {
+		if got, err := c.Get(context.Background(), key); got != want || err != nil && !isMiss(err) {
+			h.errorf("%s is %q, %v on %s, want %q", key, got, err, c.n.Name(), want)
+		}
+	}
+}
+
+// resume lets the first node go on, and waits until it is a member like the others.
+func (h *hang) resume() {
+	h.nodes[0].thaw()
+	time.Sleep(20 * time.Second)
+	h.agreed()
+}
+
+// The paused node is the owner of some keys, the backup of others, and has a lease on the rest.
+func TestSimWritesOutlastAPause(t *testing.T) {
+	for name, change := range map[string]func(*Config){
+		"default": nil,
+		"fence":   func(c *Config) { c.Fence = 2 },
+		"skewed": func(c *Config) {
+			if wall := c.wall; c.Name == "n1" {
+				c.wall = func() time.Time { return wall().Add(-time.Minute) }
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateHang(t, change, func(h *hang) {
+				const users = 60
+				c, want := h.caches[1], make(map[string]string)
+				for i := range users {
+					for _, kind := range []string{"logout", "remove", "change", "update", "tag"} {
+						h.store(h.caches[2], fmt.Sprint(kind, i), "old")
+						h.calls.Wait()
+						h.expect(h.caches[:2], fmt.Sprint(kind, i), "old")
+					}
+				}
+				h.nodes[0].freeze()
+				for i := range users {
+					key := func(kind, value string) string {
+						want[fmt.Sprint(kind, i)] = value
+						return fmt.Sprint(kind, i)
+					}
+					h.store(c, key("login", "new"), "new")
+					h.store(c, key("change", "new"), "new")
+					logout, remove, update, create, tag := key("logout", ""), key("remove", ""), key("update", "old+"), key("create", "+"), key("tag", "")
+					h.must("a Delete", func(ctx context.Context) error { return c.Delete(ctx, logout, logout+"'") })
+					h.must("an InvalidateTags", func(ctx context.Context) error { return c.InvalidateTags(ctx, tag) })
+					h.must("a Remove", func(ctx context.Context) error {
+						found, err := c.Remove(ctx, remove)
+						if err == nil && !found {
+							return ErrNotFound
+						}
+						return err
+					})
+					for _, key := range []string{update, create} {
+						h.must("an Update", func(ctx context.Context) error {
+							_, err := c.Update(ctx, key, func(old string, _ bool) (string, error) { return old + "+", nil })
+							return err
+						})
+					}
+					time.Sleep(time.Duration(i) * 2 * time.Millisecond)
+				}
+				h.calls.Wait()
+				h.resume()
+				for key, value := range want {
+					h.expect(h.caches, key, value)
+				}
+			})
+		})
+	}
+}
+
+// An owner of protocol 5.0 knows no stamp, so only a Set whose owner hangs fails.
+func TestSimOldOwnersAndAPause(t *testing.T) {
+	simulateHang(t, asProtocol50, func(h *hang) {
+		keys, c := h.ownedBy(h.nodes[0], "sessions", 2), h.caches[1]
+		h.store(c, keys[0], "old")
+		h.calls.Wait()
+		h.nodes[0].freeze()
+		defer h.resume()
+		h.must("a Delete", func(ctx context.Context) error { return c.Delete(ctx, keys[0]) })
+		h.must("a Clear", c.Clear)
+		if err := c.Set(context.Background(), keys[1], "new"); !errors.Is(err, ErrUnavailable) {
+			h.errorf("a Set returns %v", err)
+		}
+		h.calls.Wait()
+	})
+}
+
+// The owner executes a Set, and its answer is lost. Another node reads the value and makes a call.
+func TestSimSetWhoseAnswerIsLost(t *testing.T) {
+	ctx := context.Background()
+	for _, tt := range []struct {
+		name string
+		then func(c *Cache[string], key string) error
+		want string
+	}{
+		{"nothing", func(*Cache[string], string) error { return nil }, "first"},
+		{"set", func(c *Cache[string], key string) error { return c.Set(ctx, key, "second") }, "second"},
+		{"delete", func(c *Cache[string], key string) error { return c.Delete(ctx, key) }, ""},
+		{"expiry", func(c *Cache[string], key string) error { return c.Set(ctx, key, "second", TTL(time.Millisecond)) }, ""},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			simulateHang(t, nil, func(h *hang) {
+				var key string
+				for _, k := range h.ownedBy(h.nodes[0], "sessions", 50) {
+					if h.nodes[0].Where("sessions", k).Backups[0] == h.nodes[2].Name() {
+						key = k
+					}
+				}
+				h.net.SetLink(h.nodes[0].host.Name(), h.nodes[1].host.Name(), sim.Link{Cut: sim.BlackHole})
+				var err error
+				h.calls.Go(func() { err = h.caches[1].Set(ctx, key, "first") })
+				time.Sleep(50 * time.Millisecond)
+				h.expect(h.caches[2:], key, "first")
+				if err := tt.then(h.caches[2], key); err != nil {
+					h.errorf("%v", err)
+				}
+				h.crash(true, h.nodes[0])
+				h.calls.Wait()
+				if tt.want == "first" && err != nil || tt.want != "first" && !errors.Is(err, errUnproved) {
+					h.errorf("the Set returns %v", err)
+				}
+				h.expect(h.caches[1:], key, tt.want)
+			})
+		})
+	}
+}
+
+// A Set that waits for a paused owner does not undo what another node removes meanwhile.
+func TestSimRepeatedSetAfterRemoval(t *testing.T) {
+	ctx := context.Background()
+	for name, remove := range map[string]func(c *Cache[string]) error{
+		"clear": func(c *Cache[string]) error { return c.Clear(ctx) },
+		"tag":   func(c *Cache[string]) error { return c.InvalidateTags(ctx, "user") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateHang(t, nil, func(h *hang) {
+				c, err := NewCache(h.nodes[1].Node, "sessions", Options[string]{TTL: time.Hour, WriteTimeout: writesWithin}) // no KeepDeleted
+				if err != nil {
+					t.Fatal(err)
+				}
+				key := h.ownedBy(h.nodes[0], "sessions", 1)[0]
+				h.nodes[0].freeze()
+				h.calls.Go(func() { err = c.Set(ctx, key, "late", Tags("user")) })
+				time.Sleep(50 * time.Millisecond)
+				h.must("the removal", func(context.Context) error { return remove(h.caches[2]) })
+				if h.calls.Wait(); !errors.Is(err, errUnproved) {
+					h.errorf("the Set returns %v", err)
+				}
+				h.resume()
+				h.expect(h.caches, key, "")
+			})
+		})
+	}
+}
+
+// Reads, Add, and callers with a deadline of their own do not wait for the failover.
+func TestSimWriteTimeoutHasLimits(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		key, c := h.ownedBy(h.nodes[0], "sessions", 1)[0], h.caches[1]
+		counters, err := NewCache(h.nodes[1].Node, "counters", Options[int]{WriteTimeout: writesWithin})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.nodes[0].freeze()
+		defer h.resume()
+		fails := func(what string, within time.Duration, call func(ctx context.Context) error) {
+			h.calls.Go(func() {
+				begun := time.Now()
+				if err := call(context.Background()); !errors.Is(err, ErrUnavailable) || time.Since(begun) > within+slack {
+					h.errorf("%s has returned %v after %v", what, err, time.Since(begun))
+				}
+			})
+		}
+		fails("a Get", DefaultRequestTimeout, func(ctx context.Context) error { _, err := c.Get(ctx, key); return err })
+		fails("a Set with a deadline", time.Second/2, func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, time.Second/2)
+			defer cancel()
+			return c.Set(ctx, key, "new")
+		})
+		fails("a Delete in another cache", DefaultRequestTimeout, func(ctx context.Context) error {
+			return h.nodes[1].c.Delete(ctx, h.ownedBy(h.nodes[0], "c", 1)[0])
+		})
+		fails("an Add", writesWithin, func(ctx context.Context) error {
+			_, err := Add(ctx, counters, h.ownedBy(h.nodes[0], "counters", 1)[0], 1)
+			return err
+		})
+		h.calls.Wait()
+	})
+}
+
+// A container that is throttled is paused for a part of every second.
+func TestSimThrottledReplica(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		before := h.nodes[1].members.View().Table
+		for second := range 30 {
+			h.nodes[0].freeze()
+			for i := range 10 {
+				if i == 3 {
+					h.nodes[0].thaw()
+				}
+				key := fmt.Sprint(second, "/", i)
+				h.must("a login, a read and a logout", func(ctx context.Context) error {
+					err := h.caches[1].Set(ctx, key, "new")
+					h.expect(h.caches[1:], key, "new")
+					return errors.Join(err, h.caches[2].Delete(ctx, key))
+				})
+				time.Sleep(100 * time.Millisecond)
+				for _, n := range h.nodes {
+					if n.members.View().Table.Digest != before.Digest {
+						h.errorf("the table of %s has changed after %d s", n.Name(), second)
+					}
+				}
+			}
+		}
+		h.calls.Wait()
+	})
+}

@@ -1,0 +1,69 @@
+package protocol
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// A caller that got no answer to a Set does not know whether it was executed. Its value may have been
+// read and overwritten since, so a plain second Set could bring it back. With a Stamp the Set may be
+// sent any number of times, and takes effect once at most:
+//
+//   - Each attempt gets a version above the stamp, and so does every later write of the key.
+//   - An attempt is refused unless the owner can rule out such a version.
+//
+// A wrong clock only makes the stamp too low or too high, and then the Set is refused.
+
+// Stamp identifies the attempts of one Set. The zero Stamp is none.
+type Stamp struct {
+	Version uint64 // from the caller's clock, before the first attempt
+	Count   uint64 // the cache's generation at the caller at that time
+	// Within is not 0 if an earlier attempt may have been executed. It is the time of the whole call.
+	Within time.Duration
+}
+
+// noteStamp is called when a write with a stamp arrives. The first attempt may arrive after a repeated one.
+func (s *Slot) noteStamp(t Stamp) {
+	s.shared.Clock.Observe(t.Version)
+	if t.Within > 0 {
+		s.repeatedUpTo = max(s.repeatedUpTo, t.Version)
+	}
+}
+
+// mayRepeat reports whether another attempt of a write with a stamp may have been executed. e is
+// the key's entry. A first attempt usually overwrites whatever is there, as any Set does.
+func (s *Slot) mayRepeat(c *WriteCall, e *cache.Entry) bool {
+	sh, t := s.shared, c.Stamp
+	switch {
+	case sh.Clock.Now() < t.Version: // it is too far ahead to follow
+		return true
+	case sh.Generations.Of(c.Ref.Cache).Count != t.Count:
+		return true
+	case t.Version > s.repeatedUpTo:
+		return false
+	}
+	return s.newest(e) > t.Version || s.unseenUpTo >= t.Version || sh.Clock.Age(s.origin.LostUntil()) < MaxKeep ||
+		sh.Memory.InvalidatedIn(c.Ref.Cache, c.Tags, t.Version)
+}
+
+// stored returns the version of the key's entry if a repeated Set would only store the same again, or 0.
+func (s *Slot) stored(c *WriteCall, now time.Duration) uint64 {
+	if c.Stamp.Within == 0 {
+		return 0
+	}
+	e, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)
+	shorter := c.TTL - left(e.Expires, now)
+	if !ok || e.Tombstone || e.Version <= c.Stamp.Version || !bytes.Equal(e.Value, c.Value) || !slices.Equal(e.Tags, c.Tags) ||
+		(e.Expires == 0) != (c.TTL == 0) || shorter < 0 || shorter > c.Stamp.Within {
+		return 0
+	}
+	return e.Version
+}
+
+// hasSeenAll reports whether this node's own copy has had every write that the copies of a take have had.
+func (s *Slot) hasSeenAll(count []grant) bool {
+	return len(count) > 0 && !slices.ContainsFunc(count, func(g grant) bool { return g.Term != s.term })
+}
