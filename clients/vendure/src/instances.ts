@@ -82,10 +82,11 @@ export class Instances {
         });
         const isReachable = (row: Row): boolean => row.host === this.#row.host || !/^(127\.|\[::1\])/.test(row.gossip);
         return this.#recent()
-            .filter(row => row.gossip !== '' && row.gossip !== gossip && isReachable(row))
+            .filter(row => !row.ended && row.gossip !== '' && row.gossip !== gossip && isReachable(row))
             .map(row => row.gossip);
     }
 
+    /** An instance that has ended counts too, because its node keeps its ports while it leaves. */
     async sharesHost(): Promise<boolean> {
         await this.#exchange().catch(ignore);
         return this.#recent().some(row => row.host === this.#row.host);
@@ -120,7 +121,7 @@ export class Instances {
     }
 
     #recent(): Row[] {
-        return this.#others.filter(row => !row.ended && Date.now() - row.at < staleMs);
+        return this.#others.filter(row => Date.now() - row.at < staleMs);
     }
 
     #inTurn(call: () => Promise<void>): Promise<void> {

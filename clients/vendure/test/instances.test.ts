@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { hostname } from 'node:os';
 import { test } from 'node:test';
-import { Instance, MemoryTable, runningNode, session, until } from './harness';
+import { Instance, MemoryTable, runningNode, session, takePort, until } from './harness';
 
 async function assertOneCluster(instances: Instance[]): Promise<void> {
     await until('all are members', () => instances.every(i => i.client.stats().members === instances.length));
@@ -25,6 +26,13 @@ test('a worker and two servers share a configuration with a fixed port and name'
         instances.push(await new Instance(options).start(t, table, isWorker));
     }
     await assertOneCluster(instances);
+});
+
+test('an instance starts while the node of an ended one still has the port', async t => {
+    const [table, bind] = [new MemoryTable(), await takePort(t)];
+    await table.write({ id: 'leaving', host: hostname(), gossip: bind, beat: 9, at: Date.now(), ended: true });
+    const a = await new Instance({ bind }).start(t, table);
+    assert.equal(a.client.stats().members, 1);
 });
 
 test('instances on one database in two clusters say so, serve nothing, and recover', async t => {
