@@ -169,6 +169,19 @@ describe('two servers and a worker with the plugin', () => {
             assert.ok(result.data);
             await assertReadsProducts(false, a, b);
         });
+
+        it('ends on both servers when it is taken from its user', async () => {
+            await shop.administer(a, grant('ReadProduct'));
+            await shop.untilCached(b, clerk);
+            await assertReadsProducts(true, a, b);
+            interface Reply {
+                administrators: { items: [{ id: string }] };
+            }
+            const find = `{ administrators(options: { filter: { emailAddress: { eq: "${clerk.user}" } } }) { items { id } } }`;
+            const [{ id }] = (await shop.administer<Reply>(a, find)).administrators.items;
+            await shop.administer(a, `mutation { updateAdministrator(input: { id: "${id}", roleIds: [] }) { id } }`);
+            await assertReadsProducts(false, b, a);
+        });
     });
 
     it('no log has a token', () => {

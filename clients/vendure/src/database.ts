@@ -1,4 +1,4 @@
-import { Channel, Role, SettingsStoreEntry, type TransactionalConnection } from '@vendure/core';
+import { Channel, Role, SettingsStoreEntry, type TransactionalConnection, User } from '@vendure/core';
 import type { Row, Table } from './instances';
 import { isObject } from './json';
 import { ignore, within } from './time';
@@ -6,6 +6,13 @@ import { ignore, within } from './time';
 type DataSource = TransactionalConnection['rawConnection'];
 type Manager = DataSource['manager'];
 type Subscriber = DataSource['subscribers'][number];
+
+/** What TypeORM tells of a row that was written or removed. */
+interface Change {
+    entity?: unknown;
+    metadata: DataSource['entityMetadatas'][number];
+    queryRunner: { isTransactionActive: boolean };
+}
 
 const key = 'peercache.instance';
 
@@ -50,24 +57,40 @@ export function databaseName(source: DataSource): string {
     return JSON.stringify([source.options.type, source.driver.database, source.driver.schema]);
 }
 
+/** Says whether a row is in the table that links roles to the other entity. */
+function linksRoles({ metadata }: Change, other: typeof Channel | typeof User): boolean {
+    const links = (target: unknown): boolean => metadata.columns.some(c => c.referencedColumn?.entityMetadata.target === target);
+    return metadata.isJunction && links(Role) && links(other);
+}
+
 /**
  * Vendure clears the sessions when a role or a channel changes, before the transaction commits. Until the commit,
  * requests still read the old permissions and cache them. So this clears them again after the commit.
+ *
+ * Vendure does not clear them when only a role's channels change, or when a user loses a role. This does.
+ * A user who gains a role is no reason, because each new customer does.
  */
 export function clearAfterCommit(source: DataSource, clear: () => Promise<void>): void {
     const changed = new WeakSet<object>(); // query runners
-    const note = ({ entity, queryRunner }: { entity?: unknown; queryRunner: { isTransactionActive: boolean } }): void => {
-        if ((entity instanceof Role || entity instanceof Channel) && queryRunner.isTransactionActive) {
+    const clearNow = (): Promise<void> => within(50, clear()).catch(ignore); // as long as Vendure waits for its own clear
+    const note = (change: Change, isRemoval = false): Promise<void> | undefined => {
+        const { entity, queryRunner } = change;
+        const isLink = linksRoles(change, Channel) || (isRemoval && linksRoles(change, User));
+        if (!queryRunner.isTransactionActive) {
+            return isLink ? clearNow() : undefined;
+        }
+        if (isLink || entity instanceof Role || entity instanceof Channel) {
             changed.add(queryRunner);
         }
+        return undefined;
     };
     const subscriber: Subscriber = {
         afterInsert: note,
         afterUpdate: note,
-        afterRemove: note,
+        afterRemove: change => note(change, true),
         async afterTransactionCommit({ queryRunner }) {
             if (!queryRunner.isTransactionActive && changed.delete(queryRunner)) {
-                await within(50, clear()).catch(ignore); // as long as Vendure waits for its own clear
+                await clearNow();
             }
         },
     };

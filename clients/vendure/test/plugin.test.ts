@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import {
-    bootstrap, CacheService, ConfigService, NoopLogger, preBootstrapConfig, Role, SettingsStoreEntry, TransactionalConnection,
-    type VendureConfig,
+    bootstrap, CacheService, Channel, ConfigService, NoopLogger, preBootstrapConfig, Role, SettingsStoreEntry,
+    TransactionalConnection, User, type VendureConfig,
 } from '@vendure/core';
 import { PeercachePlugin } from '../src';
+import { clearAfterCommit } from '../src/database';
 import { defer, notingBinary, session, until } from './harness';
 
 process.env.VENDURE_DISABLE_TELEMETRY = 'true';
@@ -50,6 +51,26 @@ test('the plugin in a real shop', async t => {
             });
         });
         assert.equal(await sessions.get('old permissions'), undefined);
+    });
+
+    await t.test('sessions are cleared when a user loses a role, or a role gains or loses a channel', async t => {
+        const { manager } = source;
+        const role = await manager.save(new Role({ code: 'clerk', description: '', permissions: [] }));
+        const channels = await manager.find(Channel);
+        const clear = t.mock.fn(() => Promise.resolve());
+        clearAfterCommit(source, clear);
+        const user = await manager.save(new User({ identifier: 'new', roles: [role] }));
+        assert.equal(clear.mock.callCount(), 0, 'each new customer gets a role');
+        const changes = [
+            () => manager.save(Object.assign(user, { roles: [] })),
+            () => manager.save(Object.assign(role, { channels })),
+            () => manager.save(Object.assign(role, { channels: [] })),
+            () => manager.createQueryBuilder().relation(Role, 'channels').of(role).add(channels), // in no transaction
+        ];
+        for (const [i, change] of changes.entries()) {
+            await change();
+            assert.equal(clear.mock.callCount(), i + 1);
+        }
     });
 
     await t.test('the node has ended when the shop has, and the database says so', async t => {
