@@ -88,12 +88,18 @@ func (s *faultSim) insist(id int, b burst, num int, r *rand.Rand) {
 		}
 		s.record(a, "patient/"+key, d, limit, err)
 	}
-	if oneIn(r, 2) {
-		s.log.randomCall(context.Background(), a.patient, key, id, r, end)
-		return
+	ctx, d := context.Background(), callRecord{client: id, node: a.Name(), call: s.log.now()}
+	switch {
+	case oneIn(r, 2):
+		d.kind, d.value = callSet, s.log.next()
+		end(key, d, a.patient.Set(ctx, key, []byte(d.value)))
+	case s.plan.memory == smallMemory: // it has no room for the tombstones of a further cache
+		v, err := a.patient.Get(ctx, key)
+		d.value = text(v, err == nil)
+		end(key, d, err)
+	default:
+		s.log.randomCall(ctx, a.patient, key, id, r, end)
 	}
-	d := callRecord{client: id, node: a.Name(), kind: callSet, value: s.log.next(), call: s.log.now()}
-	end(key, d, a.patient.Set(context.Background(), key, []byte(d.value)))
 }
 
 // count adds to a counter, or reads it.
