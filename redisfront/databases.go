@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/session"
 )
 
 const databases = 16
@@ -26,7 +27,10 @@ func (s *Server) openDatabases() error {
 		if err != nil {
 			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
 		}
-		all[p.DB] = append(all[p.DB], &keyspace.Space{Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0})
+		all[p.DB] = append(all[p.DB], &keyspace.Space{
+			Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0,
+			ReportsTags: p.Tags != nil && p.Cache != session.DefaultName, // the shop has its database behind that cache
+		})
 	}
 	for db, d := range all {
 		slices.SortFunc(d, func(a, b *keyspace.Space) int {

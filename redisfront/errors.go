@@ -48,7 +48,7 @@ func (s *Server) failure(err error) resp.Reply {
 		return resp.Error("TRYAGAIN maybe deleted: nothing was stored, because a recent deletion of the key cannot be ruled out")
 	case errors.Is(err, cluster.ErrDeleted):
 		s.count(causeDeleted)
-		return resp.Error("ERR deleted: nothing was stored, because the key was deleted within the keep-deleted time of its pattern")
+		return resp.Error("ERR deleted: nothing was stored, because the key was deleted or a tag invalidated within the keep-deleted time of its pattern")
 	case errors.Is(err, cluster.ErrTooLarge):
 		why = causeTooLarge
 	case errors.Is(err, cluster.ErrOverloaded):

@@ -146,6 +146,20 @@ func TestClearAndInvalidate(t *testing.T) {
 	a.talk("EXISTS c:2 c:3 => :0 \n DBSIZE => :2 \n SELECT 1 => +OK \n PEERCACHE.CLEAR c:* => -ERR unknown pattern…")
 }
 
+// After "log out everywhere" the user logs in again. That SET is no late write of a deleted key.
+func TestNewKeyWithAnInvalidatedTagIsAnError(t *testing.T) {
+	a, b := startTwo(t, patterns(t, "s:*=s,keep-deleted=1m,tags=user"))
+	a.talk(`
+		SET s:out {"user":7}        => +OK
+		DEL s:out                   => :1
+		PEERCACHE.INVALIDATE s:* 7  => +OK`)
+	b.talk(`
+		SET s:new {"user":7}        => -ERR deleted: nothing was stored…
+		SET s:out {"user":7}        => +OK
+		SET s:other {"user":8}      => +OK
+		EXISTS s:new s:out s:other  => :1`)
+}
+
 func TestFullDatabaseLeavesSessionsAlone(t *testing.T) {
 	node := startNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 4<<20, 4<<10 })[0]
 	c := serve(t, node, patterns(t, "kept:*=kept,keep-deleted=1m", "v:*="+session.DefaultName, "off:*=off,keep-deleted=1m,reserve=0")).dial()

@@ -190,7 +190,7 @@ func (b *Batch) call(first, end *Step) {
 		return
 	case errors.Is(err, cluster.ErrUnavailable), errors.As(err, new(*cluster.PartialError)):
 		b.giveUp.CompareAndSwap(0, int64(time.Since(b.Runner.start)+patience))
-	case errors.Is(err, cluster.ErrDeleted) && !errors.Is(err, cluster.ErrMaybeDeleted) && !u.has(Decides):
+	case errors.Is(err, cluster.ErrDeleted) && !errors.Is(err, cluster.ErrMaybeDeleted) && !u.has(Decides) && u.isLate(b.Runner.ctx):
 		first.Dropped, err = true, nil
 	}
 	if err == nil {

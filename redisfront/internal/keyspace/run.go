@@ -43,6 +43,16 @@ func isMiss(err error) bool {
 	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
 }
 
+// isLate reports whether a write that KeepDeleted has refused for certain may be dropped. If only its
+// tag was invalidated, it may be a new login.
+func (u unit) isLate(ctx context.Context) bool {
+	if !u.first.space.ReportsTags {
+		return true
+	}
+	item, err := u.first.space.Cache.Read(ctx, u.first.key)
+	return isMiss(err) && item.Deleted
+}
+
 func (u unit) get(ctx context.Context) error {
 	value, err := u.first.space.Cache.Get(ctx, u.first.key)
 	if err != nil && !isMiss(err) {

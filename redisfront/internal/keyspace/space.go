@@ -19,6 +19,8 @@ type Space struct {
 	Prefix      string // the cache's keys do not have it
 	Cache       *cluster.Cache[[]byte]
 	KeepDeleted bool
+	// ReportsTags makes it an error if KeepDeleted refuses a key that was not deleted, because of a tag.
+	ReportsTags bool
 }
 
 // Database has its spaces in an order that is the same on all nodes, longer prefixes first. The
