@@ -11,58 +11,15 @@ export interface Target {
 
 export type Command = [name: string, ...args: Array<string | number>];
 
-const maxConnections = 64;
+const maxConnections = 64; // for reads, and as many for writes
 const maxWaiting = 50_000;
 
-/**
- * Pool sends each command on a connection that has no other in flight. Replies come in order, so
- * on a shared connection one slow owner would hold up the keys of all others.
- *
- * A command is sent once or never. Nothing is sent again after a reconnect.
- */
-export class Pool {
-    #target?: Target;
-    #idle: Redis[] = [];
-    readonly #open = new Set<Redis>();
+/** Lane limits how many commands are in flight. */
+class Lane {
     #running = 0;
     readonly #waiting = new Set<() => void>(); // in the order of arrival
 
-    constructor(private readonly limits: Limits) {}
-
-    /** Closes all connections. Without a target, every command fails at once. */
-    use(target?: Target): void {
-        this.#target = target;
-        this.#idle = [];
-        this.#open.forEach(connection => this.#close(connection));
-    }
-
-    /** Sends a command, unless the time `sendBy` of performance.now() passes first. */
-    async send(command: Command, sendBy = performance.now() + this.limits.callMs): Promise<unknown> {
-        await this.#enter(sendBy);
-        let connection: Redis | undefined;
-        try {
-            connection = this.#takeIdle() ?? (await this.#connect());
-            if (performance.now() > sendBy) {
-                throw new Error('the call has waited too long, and was not sent');
-            }
-            const [name, ...args] = command;
-            const reply = connection.call(name, args);
-            // A connection without a reply is out of step. An error reply leaves it usable.
-            const sentOn = connection;
-            await within(this.limits.replyMs, reply.then(ignore, ignore)).catch((error: unknown) => {
-                this.#close(sentOn);
-                throw error;
-            });
-            return await reply;
-        } finally {
-            if (connection && this.#open.has(connection)) {
-                this.#idle.push(connection);
-            }
-            this.#leave();
-        }
-    }
-
-    async #enter(sendBy: number): Promise<void> {
+    async enter(sendBy: number): Promise<void> {
         if (this.#running < maxConnections) {
             this.#running++;
             return;
@@ -83,7 +40,7 @@ export class Pool {
         });
     }
 
-    #leave(): void {
+    leave(): void {
         const [next] = this.#waiting;
         if (next) {
             this.#waiting.delete(next);
@@ -91,6 +48,90 @@ export class Pool {
         } else {
             this.#running--;
         }
+    }
+}
+
+/**
+ * Pool sends each command on a connection that has no other in flight. Replies come in order, so
+ * on a shared connection one slow owner would hold up the keys of all others.
+ *
+ * A command is sent once or never. Nothing is sent again after a reconnect.
+ */
+export class Pool {
+    #target?: Target;
+    #idle: Redis[] = [];
+    readonly #open = new Set<Redis>();
+    // Writes wait for a failover, and must not take the connections of reads.
+    readonly #reads = new Lane();
+    readonly #writes = new Lane();
+    readonly #unsettled = new Set<() => void>(); // each ends the wait of a set whose connection was lost
+
+    constructor(private readonly limits: Limits) {}
+
+    /** Closes all connections. Without a target, every command fails at once. */
+    use(target?: Target): void {
+        this.#target = target;
+        this.#idle = [];
+        this.#open.forEach(connection => this.#close(connection));
+        this.#unsettled.forEach(settle => settle());
+    }
+
+    /**
+     * Like send, for a command that must not take effect after the caller's next one. The node goes on with a
+     * command whose connection is lost. So that failure is reported only when the node has given up, or is gone.
+     */
+    async sendSettled(command: Command, sendBy: number): Promise<void> {
+        const target = this.#target;
+        let overAt = 0;
+        try {
+            await this.send(command, sendBy, () => (overAt = performance.now() + this.limits.writeMs));
+        } catch (error) {
+            const isReply = error instanceof Error && error.name === 'ReplyError';
+            if (!isReply && target === this.#target && overAt > performance.now()) {
+                await this.#settled(overAt);
+            }
+            throw error;
+        }
+    }
+
+    /** Sends a command, unless the time `sendBy` of performance.now() passes first. */
+    async send(command: Command, sendBy = performance.now() + this.limits.callMs, onSend: () => void = ignore): Promise<unknown> {
+        const lane = command[0] === 'GET' ? this.#reads : this.#writes;
+        await lane.enter(sendBy);
+        let connection: Redis | undefined;
+        try {
+            connection = this.#takeIdle() ?? (await this.#connect());
+            if (performance.now() > sendBy) {
+                throw new Error('the call has waited too long, and was not sent');
+            }
+            const [name, ...args] = command;
+            onSend();
+            const reply = connection.call(name, args);
+            // A connection without a reply is out of step. An error reply leaves it usable.
+            const sentOn = connection;
+            await within(this.limits.replyMs, reply.then(ignore, ignore)).catch((error: unknown) => {
+                this.#close(sentOn);
+                throw error;
+            });
+            return await reply;
+        } finally {
+            if (connection && this.#open.has(connection)) {
+                this.#idle.push(connection);
+            }
+            lane.leave();
+        }
+    }
+
+    #settled(at: number): Promise<void> {
+        return new Promise(resolve => {
+            const settle = (): void => {
+                clearTimeout(timer);
+                this.#unsettled.delete(settle);
+                resolve();
+            };
+            const timer = setTimeout(settle, Math.max(at - performance.now(), 0)).unref();
+            this.#unsettled.add(settle);
+        });
     }
 
     #takeIdle(): Redis | undefined {

@@ -191,7 +191,7 @@ export class Store {
     /** Returns false if the key still has an older value. */
     async #store(key: string, entry: Encoded, sendBy: number): Promise<boolean> {
         const ttl = entry.ttlMs === undefined ? [] : ['PX', entry.ttlMs];
-        await this.pool.send(['SET', this.prefix + key, entry.text, ...ttl], sendBy);
+        await this.pool.sendSettled(['SET', this.prefix + key, entry.text, ...ttl], sendBy);
         if (!entry.isOlder) {
             return true;
         }

@@ -4,6 +4,8 @@ export const defaultLimits = {
     callMs: 2_000,
     /** How long a connection waits for a reply before it is closed. */
     replyMs: 10_000,
+    /** How long the node may go on with a set whose connection was lost. */
+    writeMs: 10_000,
     /** How long the start waits for the node that `connect` names. */
     connectMs: 15_000,
     /** How long the shutdown waits for removals that are not confirmed. */

@@ -77,7 +77,7 @@ test('too many pending removals become a clear', async t => {
 });
 
 test('a failed set hides and removes the older session, is not sent again, and is no logout', async t => {
-    const { a, b, proxy } = await start(t);
+    const { a, b, proxy } = await start(t, { writeMs: 100 });
     const changed = session('private-token', { activeOrderId: 2 });
     proxy.cut = /^SET vendure/;
     await a.sessions.set(changed);
@@ -110,6 +110,31 @@ test('a call that hangs holds up no other key', async t => {
     proxy.release();
     await Promise.all(slow);
 });
+
+test('writes that hang leave connections for reads', async t => {
+    const { a, proxy } = await start(t);
+    proxy.hold = /slow/;
+    const slow = Array.from({ length: 100 }, (_, i) => a.cache.set(`slow-${i}`, i));
+    await until('all connections for writes hang', () => proxy.held.length === 64);
+    assert.ok(await readSession(a));
+    assert.equal(a.client.stats().cache.failedSets, 0);
+    proxy.release();
+    await Promise.all(slow);
+});
+
+for (const { name, run } of removals.filter(removal => removal.store === 'cache')) {
+    test(`no ${name} is confirmed while the node may still try a set whose connection was lost`, async t => {
+        const { a, proxy } = await start(t, { writeMs: 600_000, flushMs: 0 });
+        proxy.cut = /^SET .*late/;
+        const set = a.cache.set('private-key', 'late', { tags: ['private-tag'] });
+        await until('the set is sent', () => proxy.seen.some(command => command.includes('late')));
+        a.limits.callMs = 500;
+        await run(a);
+        assert.ok(a.client.stats().cache.failedRemovals > 0);
+        await a.client.stop();
+        await set;
+    });
+}
 
 test('a call ends without its reply, and a later removal still comes after it', async t => {
     const { a, b, proxy } = await start(t);
