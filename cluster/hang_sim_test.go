@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/internal/sim"
 )
 
@@ -244,6 +246,29 @@ func TestSimWriteTimeoutHasLimits(t *testing.T) {
 			_, err := Add(ctx, counters, h.ownedBy(h.nodes[0], "counters", 1)[0], 1)
 			return err
 		})
+		h.calls.Wait()
+	})
+}
+
+// Writes that wait for a failover do not take the room of reads.
+func TestSimWaitingWritesLeaveRoomForReads(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		c, healthy := h.caches[1], h.ownedBy(h.nodes[2], "sessions", 1)[0]
+		h.store(h.caches[2], healthy, "old")
+		h.calls.Wait()
+		key := h.ownedBy(h.nodes[0], "sessions", 1)[0]
+		h.nodes[0].freeze()
+		defer h.resume()
+		ctx, cancel := context.WithCancel(context.Background())
+		for range registry.CallsPerProcessor * runtime.GOMAXPROCS(0) {
+			h.calls.Go(func() { _ = c.Set(ctx, key, "new") })
+		}
+		time.Sleep(DefaultRequestTimeout)
+		h.expect(h.caches[1:2], healthy, "old")
+		if err := c.Set(ctx, key, "new"); !errors.Is(err, errCrowded) {
+			h.errorf("one more Set returns %v", err)
+		}
+		cancel()
 		h.calls.Wait()
 	})
 }

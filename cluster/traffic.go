@@ -64,7 +64,7 @@ func (n *Node) traffic() Traffic {
 		}
 	}
 	for _, ns := range n.caches.All() {
-		t.Waiting += ns.Waiting.Calls()
+		t.Waiting += ns.Waiting.Calls() + ns.Lasting.Calls()
 	}
 	return t
 }
