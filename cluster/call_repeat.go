@@ -36,7 +36,7 @@ func (o *op) onlyOnce(w *protocol.WriteCall) bool {
 }
 
 // stamp prepares an attempt of a plain Set at another member, or at this node if p is nil. A call
-// at this node cannot lose its answer, so it needs a stamp only if it repeats an attempt.
+// at this node cannot lose its answer. It needs a stamp only if it repeats an attempt, or for clearedSince.
 func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
 	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.Depends {
 		return nil
@@ -46,21 +46,33 @@ func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
 	} else {
 		w.Stamp = protocol.Stamp{}
 	}
-	if p == nil {
-		return nil
+	stamps := w.Keep > 0
+	if p != nil {
+		v, err := p.Speaks()
+		if err != nil {
+			return err
+		}
+		if stamps = v.Minor >= codec.StampsMinor; !stamps && o.repeated {
+			return errNoStamps
+		}
 	}
-	switch v, err := p.Speaks(); {
-	case err != nil:
-		return err
-	case v.Minor < codec.StampsMinor && o.repeated:
-		return errNoStamps
-	case v.Minor < codec.StampsMinor, o.repeated, o.unstamped:
+	if !stamps || o.repeated || o.unstamped {
 		return nil
 	}
 	if version, ok := n.clock.Next(0); ok {
 		w.Stamp = protocol.Stamp{Version: version, Count: n.caches.Of(o.namespace.Number).Count}
 	}
 	return nil
+}
+
+// clearedSince reports whether KeepDeleted refuses the next attempt of a plain Set, because the cache was
+// cleared while the call has waited. The owner refuses only for 5 s after a clear, and a call may take longer.
+func (n *Node) clearedSince(o *op, w *protocol.WriteCall, waited time.Duration) bool {
+	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.Depends || o.repeated {
+		return false
+	}
+	cleared := n.caches.Of(o.namespace.Number).Count
+	return cleared > 0 && n.clock.Age(cleared) < min(waited, w.Keep)
 }
 
 // insists reports whether a write is sent again after an answer that would end it without a WriteTimeout.

@@ -215,6 +215,30 @@ func TestSimRepeatedSetAfterRemoval(t *testing.T) {
 	}
 }
 
+// KeepDeleted refuses Sets for 5 s after a clear. A Set that waits for a lease may take longer than that.
+func TestSimWaitingSetDoesNotOutlastAClear(t *testing.T) {
+	simulateHang(t, func(c *Config) { c.NearTTL = 7 * time.Second }, func(h *hang) {
+		ctx := context.Background()
+		keys := append(h.ownedBy(h.nodes[1], "sessions", 10), h.ownedBy(h.nodes[2], "sessions", 10)...)
+		for _, key := range keys {
+			h.store(h.caches[2], key, "old")
+			h.calls.Wait()
+			h.expect(h.caches[:1], key, "old")
+		}
+		h.nodes[0].freeze()
+		for _, key := range keys {
+			h.calls.Go(func() { _ = h.caches[1].Set(ctx, key, "late") }) // nil if it comes before the clear
+		}
+		time.Sleep(50 * time.Millisecond)
+		h.must("a Clear", h.caches[2].Clear)
+		h.calls.Wait()
+		h.resume()
+		for _, key := range keys {
+			h.expect(h.caches[1:2], key, "")
+		}
+	})
+}
+
 // Reads, Add, and callers with a deadline of their own do not wait for the failover.
 func TestSimWriteTimeoutHasLimits(t *testing.T) {
 	simulateHang(t, nil, func(h *hang) {
