@@ -30,7 +30,7 @@ function configure(config: RuntimeVendureConfig): RuntimeVendureConfig {
             log('warn', 'a later plugin has replaced the session cache strategy');
         }
         if (!(configService.systemOptions.cacheStrategy instanceof PeercacheCacheStrategy)) {
-            log('warn', 'a later plugin has replaced the cache strategy');
+            log('warn', 'a later plugin has replaced the cache strategy: remove DefaultCachePlugin or RedisCachePlugin');
         }
     };
     const lifecycle = new Lifecycle(start, () => client.stop().finally(() => clients.delete(client)));

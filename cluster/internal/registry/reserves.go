@@ -12,8 +12,8 @@ type reserve struct {
 	own  bool // the application here has asked for it, and not another member
 }
 
-// Reserve gives a cache a part of the store, also if the cache is added later. What the own application
-// asks for wins over what other members do. part is above 0, and at most 1.
+// Reserve gives a cache a part of the store, also if the cache is added later. The part is above
+// 0, and at most 1. A reserve of this node's application overrides that of another member.
 func (r *Registry) Reserve(name string, part float64, own bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
