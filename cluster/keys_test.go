@@ -215,7 +215,7 @@ func TestKeysRefuses(t *testing.T) {
 				t.Errorf("want an error with %q: %q, cursor %d, %v", text, keys, next, err)
 			}
 		}
-		if _, next, err := c.KeysPage(ctx, 1<<48-1, 1); next != 0 || err != nil {
+		if _, next, err := c.KeysPage(ctx, uint64(codec.EndPosition-1), 1); next != 0 || err != nil {
 			t.Errorf("after the last position comes %d: %v", next, err)
 		}
 		refused(ctx, 1<<48, 1, nil, "2^48")
