@@ -11,6 +11,7 @@ import (
 // that only asks for the status of another.
 func TestProcessMemory(t *testing.T) {
 	needProcesses(t)
+	t.Setenv("GOGC", "100") // the limit is for the default, and make test sets another
 	const limit = 15_000_000
 	var nodes []*program
 	for range 3 {
