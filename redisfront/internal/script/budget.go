@@ -16,7 +16,7 @@ const (
 
 	// maxMemory counts what a script allocates, also what it no longer uses.
 	maxMemory = 64 << 20
-	// What gopher-lua allocates, roughly: for a table or a closure, an element, a field.
+	// gopher-lua allocates about this many bytes for each table or closure, element and field.
 	objectSize, elementSize, fieldSize = 2048, 32, 160
 
 	// maxTime is for scripts whose single steps are slow, such as comparisons of huge strings.
