@@ -8,4 +8,6 @@ import "github.com/peercache/peercache/internal/wire"
 // 5.1 adds KindTags, KindKeys, a flag to answers and to items, and fields at the end of some messages. A node
 // of 5.0 skips the flags and the fields, and gets the tags in an EntryClears. It gets no write
 // with a stamp.
-var Protocol = wire.Version{Major: 5, Minor: 1}
+//
+// docs/protocol.md lists what 5.2 adds. A node uses it only with members that speak it.
+var Protocol = wire.Version{Major: 5, Minor: 2}
