@@ -17,10 +17,10 @@ RELEASED ?= 2a4b806
 # Simulations of whole clusters see more with fewer slots (testdata/fewslots).
 FEWSLOTS = -overlay testdata/fewslots.json
 # The go command, with the deliberate mistakes of testdata/mistakes built in.
-MISTAKES = $(GO) run ./internal/mistakes/go
+MISTAKES = $(GO) run ./tests/tools/mistakes/go
 
 # What takes long, or depends on what else the machine does, is not in "go test ./...".
-# "-run ." adds the slow tests (internal/slow).
+# "-run ." adds the slow tests (tests/tools/slow).
 # TestModel uses one goroutine, so the race detector finds nothing there.
 .PHONY: test
 # With fewer collections, compiling and simulating take a sixth less time.
@@ -34,7 +34,7 @@ test: ## everything that has to be green
 	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v -p 1 -run 'TestBrowser|TestPromtool|TestDocument|TestNamespaces|Program$$|UnderLoad' \
 		./dashboard ./metrics ./cluster ./gossip # -v: they say what they skip, and why
 	cd examples/shop && PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v
-	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -run . -p 1 ./internal/daemon ./internal/demo ./internal/chaos
+	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -run . -p 1 ./cmd/internal/daemon ./tests/demo ./tests/chaos
 
 # These use one processor each, so two run at a time. The longest come first. With "-cpu 1" a
 # simulation runs the same in a fifth less time; make sim uses all processors.
@@ -70,19 +70,19 @@ sim: ## whole clusters in simulation, SEEDS scenarios of each kind
 
 .PHONY: chaos
 chaos: ## real processes are killed, stopped, restarted and cut apart for MINUTES
-	$(GO) run ./internal/chaos -go "$(GO)" -minutes $(MINUTES) $(ARGS)
+	$(GO) run ./tests/chaos -go "$(GO)" -minutes $(MINUTES) $(ARGS)
 
 .PHONY: upgrade
 upgrade: ## three processes change from RELEASED to this version and back, one by one, under calls
-	$(GO) run ./internal/chaos -go "$(GO)" -from $(RELEASED) $(ARGS)
+	$(GO) run ./tests/chaos -go "$(GO)" -from $(RELEASED) $(ARGS)
 
 .PHONY: demo
 demo: ## three nodes as three processes play a story and check it; in a terminal, make up follows
-	$(GO) run ./internal/demo -go "$(GO)"
+	$(GO) run ./tests/demo -go "$(GO)"
 
 .PHONY: up
 up: ## the same three nodes, kept running, with a web page that shows them
-	$(GO) run ./internal/demo -go "$(GO)" -up
+	$(GO) run ./tests/demo -go "$(GO)" -up
 
 .PHONY: search
 search: ## the search through all interleavings, to the end or SEARCH_MAX states each (0: no limit)

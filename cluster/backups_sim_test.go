@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // P2: with B backups, nothing is lost when any B nodes are killed just after the last Set has

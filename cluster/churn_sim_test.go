@@ -12,7 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/roster"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // TestSimChurn lets nodes start, leave and be killed within milliseconds of each other.

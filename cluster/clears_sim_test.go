@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // P3 if one side of a split has cleared more often than the other, and so has a higher generation.

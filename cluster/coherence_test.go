@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 var (

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // n1 and n2 cannot reach each other, and n3 reaches both. After 3 s everything works: calls, clears,

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // traffic is what all nodes have sent each other so far, by kind.

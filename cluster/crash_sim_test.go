@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/roster"
-	"github.com/peercache/peercache/internal/sim"
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A killed process is out of every table within 200 ms, and its keys are served again within

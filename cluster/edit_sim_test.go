@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // increments is what callers have achieved who add one to a number with Edit.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/slow"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // lies are the ways in which a member says something wrong in its messages. n is any number.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // fenced is a cluster of five with a fence of three, and its clients.

@@ -12,7 +12,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/ring"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // After a cut, the larger side soon serves everything. The smaller one serves nothing: each Get

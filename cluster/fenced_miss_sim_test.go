@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A node without its quorum cannot know whether a key has a value. No read says that it has none.

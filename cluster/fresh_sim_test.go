@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // One node of the cluster at a time loads an old value anew. Meanwhile, and while the source is

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // writesWithin is the WriteTimeout of the session stores.

@@ -20,7 +20,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestMain(m *testing.M) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Listings go on while members join, leave and crash, and while other keys are written. Each page

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // The loader has a value for every key, so no read may end with ErrNotFound. Meanwhile the cache is

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // logouts plays a race that brings sessions back: a request finds no session in the cache and

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // One key whose loader hangs, at whichever node, costs nobody the other keys: neither

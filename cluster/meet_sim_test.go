@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Two clusters that started apart become one. They lose nothing, agree on the newest value of each

@@ -6,7 +6,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/roster"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func (n *simNode) missesIn(d time.Duration) bool {

@@ -11,14 +11,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/mistakes"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // These tests show that other tests can fail. They put deliberate mistakes into the source
 // (testdata/mistakes) and need
 //
-//	go run ./internal/mistakes/go test -run ... ./cluster
+//	go run ./tests/tools/mistakes/go test -run ... ./cluster
 
 var simHunt = flag.Uint64("sim.hunt", 0, "how many seeds TestSimFindsFaults tries for each mistake, from -sim.from on; 0: only those that are known to find it")
 

@@ -17,7 +17,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/slots"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // stuckness says what a stuck member still does: its gossip lives, and its host accepts what is

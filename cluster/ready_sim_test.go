@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // says waits until Ready returns that text, or nil for none.

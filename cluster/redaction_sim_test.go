@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/marked"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/marked"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // These stand in every key and value of the test below.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Nodes keep a bounded number of cache names. Reads of empty caches add none, on no node, even while

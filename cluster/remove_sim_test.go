@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/ring"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // bothProtocols runs a simulation with owners that report, and with owners of protocol 5.0.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 var simGrowth = flag.Int("sim.growth", 10, "with up to how many nodes TestSimGrowth tells what things cost")

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // The secret is changed node by node, while calls go on. None fails, and what is deleted

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // sleep waits until the time is over or the faults have to end. It returns false for the latter.

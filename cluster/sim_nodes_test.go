@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // replica is a host and the name of the node on it. The node can be restarted.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 var simMinutes = flag.Float64("sim.minutes", 0, "for how many virtual minutes TestSim injects faults; 0: the seed decides")

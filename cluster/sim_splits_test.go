@@ -9,7 +9,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A cluster is split while living nodes disagree about its members. Without the fence, P1

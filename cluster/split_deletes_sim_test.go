@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/roster"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Two sides of a split write a key at the same moment. In the end all take the same value.

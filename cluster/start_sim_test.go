@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Start returns soon if a living node has the name. It waits for one that leaves, and for

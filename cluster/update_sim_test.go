@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/tasks"
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // race is what callers on several nodes have achieved who update one key all the time.

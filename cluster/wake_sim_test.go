@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/sim"
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A node whose process was stopped serves no value that was changed meanwhile: not from its own

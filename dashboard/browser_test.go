@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/browser"
-	"github.com/peercache/peercache/internal/fleet"
+	"github.com/peercache/peercache/tests/tools/browser"
+	"github.com/peercache/peercache/tests/tools/fleet"
 )
 
 var screenshots = flag.String("screenshots", "", "where TestBrowser leaves its screenshots")

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const secretKey, secretValue = "a1b2c3d4e5f6a7b8c9d0", "the value that nobody may see"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func open[V any](t *testing.T, n *cluster.Node, name string, o cluster.Options[V]) *cluster.Cache[V] {

@@ -5,12 +5,12 @@ package dashboard
 import (
 	"testing"
 
-	"github.com/peercache/peercache/internal/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes"
 )
 
 // The sampler finds out when a write leaves old near copies behind. It needs
 //
-//	go run ./internal/mistakes/go test -run ... ./dashboard
+//	go run ./tests/tools/mistakes/go test -run ... ./dashboard
 func TestSamplerFindsMistake(t *testing.T) {
 	mistakes.Make("protocol/writes-without-revoking")
 	defer mistakes.Make("")

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The sampler finds nothing wrong, also while a node crashes.

@@ -15,7 +15,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/internal/logintest"
+	"github.com/peercache/peercache/tests/tools/logintest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

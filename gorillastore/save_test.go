@@ -18,7 +18,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/internal/logintest"
+	"github.com/peercache/peercache/tests/tools/logintest"
 )
 
 // request is a request that has called Get.

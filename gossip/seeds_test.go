@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // listen accepts connections on loopback until the test ends, and calls f for each.

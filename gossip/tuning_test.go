@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The settings limit the time of a detection, by memberlist's formulas (state.go:1206,

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestInlineCommands(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestCommandsOnOneKey(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The scripts of these tests have no spaces, so that each is one argument.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/internal/logintest"
+	"github.com/peercache/peercache/tests/tools/logintest"
 )
 
 func patient(c *cluster.Config) { c.RequestTimeout = 30 * time.Second }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/internal/logintest"
+	"github.com/peercache/peercache/tests/tools/logintest"
 )
 
 // replica is scs on one node.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/logintest"
+	"github.com/peercache/peercache/tests/tools/logintest"
 )
 
 func TestCanceledCallIsNoWarning(t *testing.T) {

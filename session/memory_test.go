@@ -8,7 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func nodeWith(t *testing.T, memory int64) (*cluster.Node, *Cluster) {

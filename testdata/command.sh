@@ -56,7 +56,7 @@ case $command in
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
 "make one "*) long; export ARGS="-quick" ;;
 "make scale-restart") long; export ARGS="-runs 1" ;;
-"make "* | *./internal/chaos* | *TestSimFindsFaults* | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
+"make "* | *./tests/chaos* | *TestSimFindsFaults* | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
 
 # Those that need something
 *=NAME) long; command=${command%NAME}clear-does-not-wait ;;

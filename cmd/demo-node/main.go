@@ -24,6 +24,6 @@
 // for wrong flags.
 package main
 
-import "github.com/peercache/peercache/internal/daemon"
+import "github.com/peercache/peercache/cmd/internal/daemon"
 
 func main() { daemon.DemoNode.Main() }

@@ -22,6 +22,6 @@
 // wrong flags.
 package main
 
-import "github.com/peercache/peercache/internal/daemon"
+import "github.com/peercache/peercache/cmd/internal/daemon"
 
 func main() { daemon.Peercache.Main() }

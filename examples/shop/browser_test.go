@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/internal/browser"
+	"github.com/peercache/peercache/tests/tools/browser"
 )
 
 // A user logs in on one replica, is known on the next, and logs out on the third. A slow request, which

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/peercache/peercache/internal/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes"
 )
 
 var (
@@ -234,7 +234,7 @@ func writeRecordings(t *testing.T, list []recording) {
 	t.Helper()
 	var b strings.Builder
 	b.WriteString("# What goes wrong with each mistake of testdata/mistakes/protocol. Written by\n" +
-		"# go run ./internal/mistakes/go test -run TestRulesNeeded ./internal/protocol -search.record\n")
+		"# go run ./tests/tools/mistakes/go test -run TestRulesNeeded ./internal/protocol -search.record\n")
 	for _, r := range list {
 		fmt.Fprintf(&b, "\nmistake %s\nin %s\nwrong %s\n", r.mistake, r.scenario, r.why)
 		for _, s := range r.trace {

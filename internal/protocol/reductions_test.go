@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/peercache/peercache/internal/slow"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Packets that arrive at once have no further effect if they arrive later: every other

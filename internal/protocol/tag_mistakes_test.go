@@ -5,7 +5,7 @@ package protocol
 import (
 	"testing"
 
-	"github.com/peercache/peercache/internal/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes"
 )
 
 func TestRulesNeededForTags(t *testing.T) {

@@ -1,0 +1,87 @@
+package daemon
+
+import (
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/internal/typed"
+)
+
+var (
+	manifestArg   = regexp.MustCompile(`(?m)^ +- (-\S+)`)
+	manifestLimit = regexp.MustCompile(`limits: \{ memory: (\w+)i `)
+	manifestGoMem = regexp.MustCompile(`GOMEMLIMIT, value: (\w+) `)
+	manifestGrace = regexp.MustCompile(`terminationGracePeriodSeconds: (\d+)`)
+	manifestSleep = regexp.MustCompile(`sleep: \{ seconds: (\d+) `)
+)
+
+// The manifests for Kubernetes have flags that this program takes. A pod has the time and the
+// memory that these ask for.
+func TestManifests(t *testing.T) {
+	for file, prog := range map[string]Program{"deployment.yaml": DemoNode, "statefulset.yaml": DemoNode, "sidecar.yaml": Peercache} {
+		t.Run(file, func(t *testing.T) {
+			b, err := os.ReadFile("../../../deploy/kubernetes/" + file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			find := func(r *regexp.Regexp) string {
+				m := r.FindSubmatch(b)
+				if m == nil {
+					t.Fatalf("nothing matches %s", r)
+				}
+				return string(m[1])
+			}
+			seconds := func(r *regexp.Regexp) time.Duration {
+				n, _ := strconv.Atoi(find(r)) // r matches only digits
+				return time.Duration(n) * time.Second
+			}
+			var args []string
+			for _, m := range manifestArg.FindAllSubmatch(b, -1) {
+				args = append(args, string(m[1]))
+			}
+			c, err := prog.parseConfig(args, variables())
+			if err != nil || c.Name != "$(POD_NAME)" {
+				t.Fatalf("%q: name %q, error %v", args, c.Name, err)
+			}
+			if needs, has := seconds(manifestSleep)+c.leaveTimeout+drainTimeout, seconds(manifestGrace); needs >= has {
+				t.Errorf("ending takes up to %v, and the pod has %v", needs, has)
+			}
+			buffers := int64(maxInFlight)
+			if prog == Peercache {
+				buffers += redisBuffers
+				checkSidecar(t, c, find)
+			}
+			limit, err1 := typed.Size(find(manifestLimit) + "iB")
+			goMemory, err2 := typed.Size(find(manifestGoMem))
+			if err1 != nil || err2 != nil || c.Memory+c.Memory/8+buffers >= goMemory || goMemory >= limit {
+				t.Errorf("-memory %d, GOMEMLIMIT %d, limit %d, errors %v, %v", c.Memory, goMemory, limit, err1, err2)
+			}
+		})
+	}
+}
+
+// redisBuffers is the default of redisfront.Options.MaxBuffers.
+const redisBuffers = 512 << 20
+
+// checkSidecar checks that the node is a native sidecar which the image has, and that the
+// application and the probes use its addresses.
+func checkSidecar(t *testing.T, c config, find func(*regexp.Regexp) string) {
+	t.Helper()
+	image, err := os.ReadFile("../../../deploy/Dockerfile")
+	command := find(regexp.MustCompile(`initContainers:\n.*\n +restartPolicy: Always .*\n.*\n +command: \[(\S+)\]`))
+	if err != nil || command != "/"+c.program.String() || !strings.Contains(string(image), " ./cmd"+command) {
+		t.Errorf("the image does not have %s: error %v", command, err)
+	}
+	if at := find(regexp.MustCompile(`REDIS_URL, value: "redis://(\S+)"`)); at != c.redis.addr || !strings.HasPrefix(at, "127.0.0.1:") {
+		t.Errorf("the application connects to %s, and the node listens at %s", at, c.redis.addr)
+	}
+	name := find(regexp.MustCompile(`startupProbe:.*\n +httpGet: \{ path: /readyz, port: (\w+) `))
+	if port := find(regexp.MustCompile(`name: ` + name + `, containerPort: (\d+) `)); ":"+port != c.http || c.tokenFile == "" {
+		t.Errorf("the probes use port %s, and the node has -http %s and the token file %q", port, c.http, c.tokenFile)
+	}
+	find(regexp.MustCompile(`name: (` + c.Join[0] + `)\nspec:\n +clusterIP: None\n +publishNotReadyAddresses: true`))
+}

@@ -1,0 +1,29 @@
+package daemon
+
+import (
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/browser"
+)
+
+// The page of a node with a token asks for it, also again after a wrong one.
+func TestPageAsksForToken(t *testing.T) {
+	needProcesses(t)
+	b := browser.Start(t)
+	s := startTestNode(t, "n1")
+	token := wire.NewSecret()
+	s.srv.Config.Handler.(*api).token = token
+	b.Open(s.srv.URL + "/")
+	for _, given := range []string{"wrong", token} {
+		b.Await(20*time.Second, `document.querySelector('#login').open`)
+		for _, key := range given {
+			b.Key(string(key))
+		}
+		b.Key("Enter")
+	}
+	b.Await(20*time.Second, `document.querySelector('#nodes tbody').innerText.includes('n1')`)
+	b.Open(s.srv.URL + "/?again") // the tab remembers it
+	b.Await(20*time.Second, `document.querySelector('#nodes tbody').innerText.includes('n1')`)
+}

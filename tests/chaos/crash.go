@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"os"
+	"syscall"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/fleet"
+)
+
+// killBackups kills as many nodes at once as each slot has backups, right after the last
+// write. When every slot has its backups again, it repeats that. Nothing may be lost.
+func killBackups(b int) func(context.Context, *lab) {
+	return func(ctx context.Context, l *lab) {
+		l.notef("kill -9 of %d at once, twice", b)
+		for round := range 2 {
+			if round > 0 {
+				l.notef("all backed up after %v", l.c.AwaitBackups(ctx, l.nodes))
+			}
+			for _, n := range l.pick(b) {
+				fleet.Must(n.Process.Signal(os.Kill))
+			}
+			l.notef("all served after %v", l.c.AwaitServed(ctx, l.nodes))
+			l.Use(l.nodes)
+			for _, n := range l.nodes[:2] {
+				l.Check(ctx, n)
+			}
+		}
+	}
+}
+
+// killOne kills one node.
+func killOne(ctx context.Context, l *lab) {
+	l.notef("kill -9 under load")
+	l.row.mayFail = true // calls for the keys of the killed node
+	l.c.AwaitBackups(ctx, l.nodes)
+	hit := l.pick(1)[0]
+	l.Use(l.nodes)
+	l.f.Kill(hit)
+	l.notef("all served after %v", l.c.AwaitServed(ctx, l.nodes))
+	l.notef("all backed up after another %v", l.c.AwaitBackups(ctx, l.nodes))
+}
+
+// freeze stops a node with SIGSTOP and wakes it later. The node must not answer with values
+// that were overwritten or deleted meanwhile.
+func freeze(asleep time.Duration) func(context.Context, *lab) {
+	return func(ctx context.Context, l *lab) {
+		l.notef("SIGSTOP for %v", asleep)
+		l.row.mayFail = true // until the others drop the node
+		l.c.AwaitBackups(ctx, l.nodes)
+		hit := l.pick(1)[0]
+		others := l.nodes
+		l.Use(others)
+		fleet.Must(hit.Process.Signal(syscall.SIGSTOP))
+		gone := l.c.AwaitServed(ctx, l.nodes)
+		l.notef("all served without it after %v", gone)
+		fleet.Pause(ctx, asleep-gone)
+		l.nodes = append(others, hit)
+		l.Use(l.nodes) // calls to the stopped node wait until it wakes
+		fleet.Pause(ctx, 500*time.Millisecond)
+		fleet.Must(hit.Process.Signal(syscall.SIGCONT))
+		l.notef("all served with it %v after it woke", l.c.AwaitServed(ctx, l.nodes))
+		fleet.Pause(ctx, time.Second)
+	}
+}
+
+// checkAll reads every key on every node, without load.
+func (l *lab) checkAll(ctx context.Context) {
+	l.c.AwaitServed(ctx, l.nodes)
+	for _, n := range l.nodes {
+		l.Check(ctx, n)
+	}
+}

@@ -1,0 +1,191 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/tests/chaos/call"
+	"github.com/peercache/peercache/tests/tools/fleet"
+)
+
+const (
+	quietCalls = 200                  // that fill a quiet cache
+	manyTags   = 500                  // invalidated in one call at each stage
+	busyPause  = 5 * time.Millisecond // between two calls of a busy cache
+)
+
+// model makes up calls, and knows their right results: a ledger, or logins.
+type model interface {
+	next() call.Call
+	// audit returns calls that try all that the model knows.
+	audit() []call.Call
+	// record judges the result of a call, and notes its effect.
+	record(call.Call, call.Result) error
+}
+
+// ledgers is the workload for the program replica. Busy caches and the session stores are called
+// all the time. Quiet caches are filled at one stage of an upgrade and audited at all later ones,
+// so every mix of versions reads what every earlier mix has written.
+type ledgers struct {
+	c     *fleet.Client
+	rng   *rand.Rand
+	busy  []model // each belongs to its worker while that runs
+	quiet []model
+
+	quit    chan struct{} // closed by stop; nil without workers
+	running sync.WaitGroup
+
+	calling sync.RWMutex // guards nodes, and is held for reading during a call
+	nodes   []*fleet.Node
+
+	mu      sync.Mutex // guards the fields below
+	seen    fleet.Results
+	longest time.Duration
+}
+
+func newLedgers(l *lab) workload {
+	w := &ledgers{c: l.c, rng: l.rng}
+	for _, cache := range eachKind("busy", l.rng) {
+		w.busy = append(w.busy, cache)
+	}
+	for _, store := range []call.Store{call.SCS, call.Gorilla, call.Vendure} {
+		w.busy = append(w.busy, newLogins(store, l.rng))
+	}
+	return w
+}
+
+// eachKind returns ledgers for caches with and without KeepDeleted, with and without Clears.
+func eachKind(name string, rng *rand.Rand) []*ledger {
+	return []*ledger{
+		newLedger(name+"-plain", false, false, rng), newLedger(name+"-cleared", false, true, rng),
+		newLedger(name+"-kept", true, false, rng), newLedger(name+"-kept-cleared", true, true, rng),
+	}
+}
+
+func (w *ledgers) use(nodes []*fleet.Node) {
+	w.calling.Lock()
+	defer w.calling.Unlock()
+	w.nodes = slices.Clone(nodes)
+}
+
+func (w *ledgers) start(ctx context.Context) {
+	w.quit = make(chan struct{})
+	for _, l := range w.busy {
+		w.running.Go(func() { // ends with stop, with ctx, or at its first mistake
+			for w.onAnyNode(ctx, l, l.next()) {
+				select {
+				case <-time.After(busyPause):
+				case <-w.quit:
+					return
+				}
+			}
+		})
+	}
+}
+
+func (w *ledgers) stop() {
+	if w.quit != nil {
+		close(w.quit)
+		w.running.Wait()
+		w.quit = nil
+	}
+}
+
+func (w *ledgers) check(ctx context.Context) {
+	fresh := eachKind(fmt.Sprint("quiet", len(w.quiet)), w.rng)
+	for _, l := range fresh {
+		w.quiet = append(w.quiet, l)
+		w.running.Go(func() { w.fill(ctx, l) }) // ends after its calls
+	}
+	w.running.Wait()
+	for _, l := range slices.Concat(w.busy, w.quiet) {
+		w.running.Go(func() { // ends after its calls
+			for _, n := range w.nodes {
+				if !w.send(ctx, l, n, l.audit()...) {
+					return
+				}
+			}
+		})
+	}
+	w.running.Wait()
+}
+
+// fill makes the calls of a quiet cache. A cache with Clears gets at least one, and a plain cache
+// gets a long list of invalidated tags.
+func (w *ledgers) fill(ctx context.Context, l *ledger) {
+	for i := range quietCalls {
+		c := l.next()
+		switch {
+		case i != quietCalls/2:
+		case l.clears:
+			c = l.call(call.Clear, "")
+		case !l.keep:
+			c = l.call(call.Invalidate, "")
+			for tag := range manyTags {
+				c.Tags = append(c.Tags, fmt.Sprint("tag-", 2*tag))
+			}
+		}
+		if !w.onAnyNode(ctx, l, c) {
+			return
+		}
+	}
+}
+
+func (w *ledgers) onAnyNode(ctx context.Context, l model, c call.Call) bool {
+	w.calling.RLock()
+	defer w.calling.RUnlock()
+	return w.send(ctx, l, w.nodes[rand.IntN(len(w.nodes))], c)
+}
+
+// send makes calls on a node, and reports whether all results were right.
+func (w *ledgers) send(ctx context.Context, l model, n *fleet.Node, calls ...call.Call) bool {
+	var results []call.Result
+	took, err := w.post(ctx, n, calls, &results)
+	if err == nil && len(results) != len(calls) {
+		err = fmt.Errorf("%d results for %d calls", len(results), len(calls))
+	}
+	for i := 0; err == nil && i < len(calls); i++ {
+		err = l.record(calls[i], results[i])
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.seen.Calls += len(calls)
+	w.longest = max(w.longest, took/time.Duration(max(len(calls), 1)))
+	switch {
+	case err == nil:
+		return true
+	case errors.Is(err, errLost):
+		w.seen.Lost++
+	case errors.Is(err, errWrong):
+		w.seen.Wrong++
+	default:
+		w.seen.Failed++
+	}
+	w.seen.Notes = append(w.seen.Notes, fmt.Sprintf("%s %s: %v", time.Now().Format("15:04:05.000"), n.Name, err))
+	return false
+}
+
+func (w *ledgers) post(ctx context.Context, n *fleet.Node, calls []call.Call, results *[]call.Result) (time.Duration, error) {
+	body, err := json.Marshal(calls)
+	if err != nil {
+		return 0, err
+	}
+	r, err := w.c.Want(ctx, http.StatusOK, n, http.MethodPost, call.Path, body)
+	if err != nil {
+		return 0, err
+	}
+	return r.Took, json.Unmarshal(r.Body, results)
+}
+
+func (w *ledgers) results() (fleet.Results, time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.seen, w.longest
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/chaos/call"
+)
+
+// do makes a call, and notes in r what it has found.
+func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.Result) error {
+	if c.Store != "" {
+		return s.visit(ctx, c, r)
+	}
+	o := cluster.Options[call.Value]{TTL: call.TTL}
+	if c.Keep {
+		o.KeepDeleted = 10 * time.Minute
+	}
+	values, err := cluster.NewCache(node, c.Cache, o)
+	if err != nil {
+		return err
+	}
+	switch c.Op {
+	case call.Read:
+		return read(ctx, node, values, c.Key, r)
+	case call.Set:
+		return values.Set(ctx, c.Key, c.Value, cluster.Tags(c.Tags...))
+	case call.Update:
+		_, err := values.Update(ctx, c.Key, func(old call.Value, found bool) (_ call.Value, err error) {
+			if r.Found = nil; found {
+				r.Found, err = json.Marshal(old)
+			}
+			return c.Value, err
+		}, cluster.Tags(c.Tags...))
+		return err
+	case call.Load:
+		v, err := values.GetOrLoad(ctx, c.Key, func(context.Context) (call.Value, error) { return c.Value, nil })
+		if err == nil {
+			r.Found, err = json.Marshal(v)
+		}
+		return err
+	case call.Delete:
+		return values.Delete(ctx, c.Key)
+	case call.Clear:
+		return values.Clear(ctx)
+	case call.Invalidate:
+		return values.InvalidateTags(ctx, c.Tags...)
+	case call.Add:
+		return add(ctx, node, c, r)
+	}
+	return fmt.Errorf("there is no call %q", c.Op)
+}
+
+// read reads a key twice: as a value, and as the bytes that are stored.
+func read(ctx context.Context, node *cluster.Node, values *cluster.Cache[call.Value], key string, r *call.Result) error {
+	item, err := values.Read(ctx, key)
+	if err != nil {
+		return err
+	}
+	r.Expires = item.Expires
+	if r.Found, err = json.Marshal(item.Value); err != nil {
+		return err
+	}
+	raw, err := cluster.NewCache(node, values.Name(), cluster.Options[[]byte]{TTL: call.TTL})
+	if err == nil {
+		r.Stored, err = raw.Get(ctx, key)
+	}
+	return err
+}
+
+func add(ctx context.Context, node *cluster.Node, c call.Call, r *call.Result) error {
+	numbers, err := cluster.NewCache(node, c.Cache+"-numbers", cluster.Options[int]{})
+	if err != nil {
+		return err
+	}
+	sum, err := cluster.Add(ctx, numbers, c.Key, 1)
+	r.Found = fmt.Append(nil, sum)
+	return err
+}

@@ -1,0 +1,107 @@
+// Replica is an application for the upgrade trials. It offers the calls that demo-node has no
+// route for. The trials build it twice, against the release and against this version, so it may
+// use only what the release offers. It takes the flags that package fleet passes.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/chaos/call"
+)
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "replica:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	cfg := cluster.Config{Logger: slog.Default()}
+	flag.StringVar(&cfg.Name, "name", "", "name of the node")
+	flag.StringVar(&cfg.Bind, "bind", "127.0.0.1:0", "host:port for gossip")
+	flag.DurationVar(&cfg.RequestTimeout, "request-timeout", 0, "how long a call may take")
+	addr := flag.String("http", "127.0.0.1:0", "host:port for HTTP")
+	join := flag.String("join", "", "members to join, separated by commas")
+	secretFile := flag.String("secret-file", "", "file with the secret")
+	leaveTimeout := flag.Duration("leave-timeout", 10*time.Second, "how long the leave may take")
+	flag.Parse()
+	secret, err := os.ReadFile(*secretFile)
+	if err != nil {
+		return err
+	}
+	cfg.Secret, cfg.Join = string(secret), strings.FieldsFunc(*join, func(r rune) bool { return r == ',' })
+
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	node, err := cluster.Start(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer node.Close()
+	s, err := newShop(node, secret)
+	if err != nil {
+		return err
+	}
+	ln, err := net.Listen("tcp", *addr)
+	if err != nil {
+		return err
+	}
+	server := &http.Server{Handler: routes(node, s), ReadHeaderTimeout: 5 * time.Second}
+	defer server.Close()
+	go func() { _ = server.Serve(ln) }() // ends with Close; if it ends sooner, the trial's calls fail
+	line := map[string]string{"name": node.Name(), "gossip": node.GossipAddr(), "http": ln.Addr().String()}
+	if err = json.NewEncoder(os.Stdout).Encode(line); err == nil {
+		<-ctx.Done()
+	}
+	leaving, cancel := context.WithTimeout(context.Background(), *leaveTimeout)
+	defer cancel()
+	return errors.Join(err, node.Leave(leaving))
+}
+
+func routes(node *cluster.Node, s *shop) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if err := node.Ready(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	mux.HandleFunc("GET /v1/stats", func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(node.Stats()) // to a client that may be gone
+	})
+	mux.HandleFunc("POST "+call.Path, func(w http.ResponseWriter, r *http.Request) {
+		var calls []call.Call
+		if err := json.NewDecoder(r.Body).Decode(&calls); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		results := make([]call.Result, len(calls))
+		for i, c := range calls {
+			switch err := do(r.Context(), node, s, c, &results[i]); {
+			case errors.Is(err, cluster.ErrDeleted):
+				results[i].Refused = true
+			case err != nil && !isMiss(err):
+				results[i].Err = err.Error()
+			}
+		}
+		_ = json.NewEncoder(w).Encode(results) // to a client that may be gone
+	})
+	return mux
+}
+
+func isMiss(err error) bool {
+	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
+}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/fleet"
+)
+
+// row is the result of one trial.
+type row struct {
+	fleet.Results
+	name    string
+	mayFail bool // calls may fail, since their node is gone or cut off
+	longest time.Duration
+	notes   []string // what was done, and what was seen
+}
+
+// table prints each row when its trial has ended. Only one goroutine may use it.
+type table struct {
+	out    io.Writer
+	trials int
+	sum    row
+	errs   []error // what must not happen
+}
+
+func newTable(out io.Writer) *table {
+	fmt.Fprintf(out, "\n%-34s %9s %7s %6s %6s %9s  %s\n", "trial", "calls", "failed", "lost", "wrong", "longest", "what happened")
+	return &table{out: out}
+}
+
+func (t *table) add(r row) {
+	causes := r.Causes
+	if r.mayFail {
+		causes = causes[:min(1, len(causes))]
+	}
+	seen := strings.Join(slices.Concat(r.notes, r.Notes, causes), "\n"+strings.Repeat(" ", 77))
+	fmt.Fprintf(t.out, "%-34s %9d %7d %6d %6d %9s  %s\n", r.name, r.Calls, r.Failed, r.Lost, r.Wrong, r.longest.Round(100*time.Microsecond), seen)
+	if r.Lost > 0 || r.Wrong > 0 || r.Failed > 0 && !r.mayFail {
+		t.errs = append(t.errs, fmt.Errorf("%s: %d entries were lost, %d reads were wrong, and %d calls failed", r.name, r.Lost, r.Wrong, r.Failed))
+	}
+	t.trials++
+	t.sum.Calls += r.Calls
+	t.sum.Failed += r.Failed
+	t.sum.Lost += r.Lost
+	t.sum.Wrong += r.Wrong
+	t.sum.longest = max(t.sum.longest, r.longest)
+}
+
+// skipped prints why a trial did not run.
+func (t *table) skipped(name, why string) { fmt.Fprintf(t.out, "%-34s skipped: %s\n", name, why) }
+
+// finish prints the totals.
+func (t *table) finish() {
+	fmt.Fprintf(t.out, "\n%d trials, %d calls, %d failed, %d lost, %d wrong, longest %v\n",
+		t.trials, t.sum.Calls, t.sum.Failed, t.sum.Lost, t.sum.Wrong, t.sum.longest.Round(100*time.Microsecond))
+}

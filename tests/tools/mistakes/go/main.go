@@ -1,0 +1,53 @@
+// Command go runs the go command on this module with all deliberate mistakes built in,
+// each behind a switch that is off (see package mistakes):
+//
+//	go run ./tests/tools/mistakes/go test -run TestRulesNeeded ./internal/protocol
+//
+// A mistake is a file in testdata/mistakes; the README there describes it. The command
+// applies all of them to copies of the source files, and names the copies in an overlay.
+// The build has the tag "mistakes", and few slots, as simulations want it.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+)
+
+func main() {
+	if len(os.Args) < 2 {
+		fmt.Fprintln(os.Stderr, "usage, in the module's top directory: go run ./tests/tools/mistakes/go test|vet|build ...")
+		os.Exit(2)
+	}
+	cmd, done, err := command(".", os.Args[1], os.Args[2:]...)
+	if err == nil {
+		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		err = cmd.Run()
+		done()
+	}
+	if err != nil {
+		if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) { // otherwise the go command has said why
+			fmt.Fprintln(os.Stderr, err)
+		}
+		os.Exit(1)
+	}
+}
+
+// command returns a go command for the module at root, with the mistakes built in. Done
+// removes its files.
+func command(root, name string, args ...string) (cmd *exec.Cmd, done func(), err error) {
+	dir, err := os.MkdirTemp("", "peercache-mistakes-")
+	if err != nil {
+		return nil, nil, err
+	}
+	done = func() { _ = os.RemoveAll(dir) }
+	overlay, err := write(root, dir)
+	if err != nil {
+		done()
+		return nil, nil, err
+	}
+	cmd = exec.Command("go", append([]string{name, "-tags=mistakes", "-overlay=" + overlay}, args...)...)
+	cmd.Dir = root
+	return cmd, done, nil
+}
