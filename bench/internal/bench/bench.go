@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/bench/internal/hang"
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/bench/internal/report"
 )
@@ -49,6 +50,7 @@ func All() []Bench {
 		{"update", "three processes update one key, 21 callers each", update},
 		{"many", "a hundred keys at once from three processes", many},
 		{"sessions", "three processes of a shop, 100,000 sessions", sessions},
+		{"hang", "calls through scsstore on two replicas while the third is paused or slow", hanging},
 		{"redis", "redis-benchmark -t get,set -c 50 against cmd/peercache and redis-server", redisProtocol},
 		{"clear", "removing all sessions of a shop through the Redis protocol", clearSessions},
 		{"memory", "what entries of 400 bytes take, and the collector's share", memory},
@@ -61,6 +63,7 @@ func All() []Bench {
 func Roles() map[string]proc.Role {
 	return map[string]proc.Role{
 		memberRole: newMember, localRole: newLocal, memoryRole: newMemory, growthRole: newGrowth, copyRole: newCopy,
+		hangRole: hang.New,
 	}
 }
 

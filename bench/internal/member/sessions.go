@@ -23,7 +23,7 @@ func newSessions(ctx context.Context, p *product.Part, w Work) (*work, error) {
 	}
 	calls := p.Typed()
 	mine := (w.Keys - w.Share + w.Of - 1) / w.Of
-	if err := each(mine, func(i int) error {
+	if err := load.Each(mine, func(i int) error {
 		return calls.Set(ctx, shop.Session(w.Share+i*w.Of))
 	}); err != nil {
 		return nil, err

@@ -103,7 +103,7 @@ func remoteKeys(p *product.Part, count int) ([]string, error) {
 
 // fill sets the keys, or where a loader makes their values, gets them once.
 func fill(ctx context.Context, p *product.Part, keys []string) error {
-	return each(len(keys), func(i int) error {
+	return load.Each(len(keys), func(i int) error {
 		if p.Load || p.Set == nil {
 			_, err := p.Get(ctx, keys[i])
 			return err
