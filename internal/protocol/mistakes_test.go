@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	searchRecord  = flag.Bool("search.record", false, "search for the error of each mistake, and write its trace to "+recordings)
-	searchMistake = flag.String("search.mistake", "", "search only mistakes whose name matches this regular expression, and keep the traces of the others")
+	searchRecord  = flag.Bool("search.record", false, "write the traces that were searched anew to "+recordings)
+	searchMistake = flag.String("search.mistake", "", "search anew for the mistakes whose name matches this regular expression")
 )
 
 // recordings has the shortest trace to an error for each mistake.
@@ -106,78 +106,80 @@ func making[T any](mistake string, f func() T) T {
 	return f()
 }
 
+// recordCommand writes the traces anew that no longer fit.
+const recordCommand = "go run ./tests/tools/mistakes/go record"
+
 // TestRulesNeeded shows that every rule is needed: if a mistake breaks it, the search finds
-// an error. The short test follows the recorded traces, with the mistake and without it. A
-// full one searches for them again.
+// an error. The short test follows the recorded traces, with the mistake and without it. It
+// searches only if a trace no longer fits. A full one searches for all of them.
 func TestRulesNeeded(t *testing.T) {
 	files, err := filepath.Glob("../../testdata/mistakes/protocol/*.txt")
 	if err != nil || len(files) != len(shows) {
 		t.Errorf("%d mistakes in testdata/mistakes/protocol, and scenarios for %d (%v)", len(files), len(shows), err)
 	}
-	recorded := readRecordings(t)
-	if *searchFull || *searchRecord {
-		recorded = searchMistakes(t, recorded)
-	}
-	if *searchRecord && !t.Failed() {
-		writeRecordings(t, recorded)
-	}
-	var b strings.Builder
-	for _, n := range shows {
-		i := slices.IndexFunc(recorded, func(r recording) bool { return r.mistake == n.mistake })
-		if i < 0 {
-			t.Errorf("there is no recorded trace for the mistake %s", n.mistake)
-			continue
-		}
-		r := recorded[i]
-		follow := func() end {
-			steps, why := replay(scenarioNamed(t, r.scenario), r.trace)
-			return end{steps, why}
-		}
-		bad, good := making(r.mistake, follow), follow()
-		if bad.why != r.why {
-			t.Errorf("with the mistake %s the recorded trace ends after %d of %d steps with %q, not with %q", r.mistake, bad.steps, len(r.trace), bad.why, r.why)
-		}
-		if good.why != "" {
-			t.Errorf("without the mistake %s the recorded trace also ends with an error: %s", r.mistake, good.why)
-		}
-		fmt.Fprintf(&b, "%-26s %-58s %5d %9d  %s\n", r.mistake, r.scenario, bad.steps, good.steps, r.why)
-	}
-	t.Logf("%d mistakes, as searched or recorded:\nmistake                    scenario                                                   steps   without  error\n%s", len(shows), b.String())
-}
-
-// end is where a recorded trace ends.
-type end struct {
-	steps int
-	why   string
-}
-
-// searchMistakes searches for the error that each mistake leads to.
-func searchMistakes(t *testing.T, recorded []recording) []recording {
-	t.Helper()
-	only, err := regexp.Compile(*searchMistake)
+	anew, err := regexp.Compile(*searchMistake)
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := make([]recording, len(shows))
-	for i, n := range shows {
-		if !only.MatchString(n.mistake) {
-			for _, r := range recorded {
-				if r.mistake == n.mistake {
-					found[i] = r
-				}
+	recorded := readRecordings(t)
+	var list []recording
+	var b strings.Builder
+	for _, n := range shows {
+		r, how := recording{mistake: n.mistake, scenario: n.scenario}, "replayed"
+		if i := slices.IndexFunc(recorded, func(r recording) bool { return r.mistake == n.mistake && r.scenario == n.scenario }); i >= 0 {
+			r = recorded[i]
+		}
+		asked := *searchMistake != "" && anew.MatchString(n.mistake) || *searchMistake == "" && *searchFull
+		if asked || !r.fits(t) {
+			how = "searched"
+			if !r.search(t, asked || *searchRecord) {
+				continue
 			}
-			continue
 		}
-		sc := scenarioNamed(t, n.scenario)
-		sc.still = true // only the trace to the error is recorded
-		res := making(n.mistake, func() result { return search(sc, 20_000_000, 1) })
-		if res.why == "" {
-			t.Errorf("with the mistake %s the search finds no error in %d states of %q", n.mistake, res.states, n.scenario)
-			continue
+		steps, why := replay(scenarioNamed(t, r.scenario), r.trace)
+		if why != "" {
+			t.Errorf("without the mistake %s its trace also ends with an error: %s\n\t%s", r.mistake, why, strings.Join(r.trace[:steps], "\n\t"))
 		}
-		found[i] = recording{n.mistake, n.scenario, res.why, res.trace}
+		list = append(list, r)
+		fmt.Fprintf(&b, "%-28s %-64s %s %5d %9d  %s\n", r.mistake, r.scenario, how, len(r.trace), steps, r.why)
 	}
-	return found
+	t.Logf("%d mistakes:\n%-28s %-64s trace    steps   without  error\n%s", len(list), "mistake", "scenario", b.String())
+	if *searchRecord && !t.Failed() {
+		writeRecordings(t, list)
+	}
+}
+
+// fits reports whether the trace still leads to its error.
+func (r *recording) fits(t *testing.T) bool {
+	return r.why != "" && r.why == making(r.mistake, func() string {
+		_, why := replay(scenarioNamed(t, r.scenario), r.trace)
+		return why
+	})
+}
+
+// search finds the trace anew, and reports whether there is one. A short search only spares a
+// contributor the command that records it.
+func (r *recording) search(t *testing.T, long bool) bool {
+	t.Helper()
+	limit := 300_000
+	if long {
+		limit = 20_000_000
+	}
+	sc := scenarioNamed(t, r.scenario)
+	sc.still = true // only the trace to the error is recorded
+	res := making(r.mistake, func() result { return search(sc, limit, 1) })
+	r.why, r.trace = res.why, res.trace
+	switch {
+	case res.why == "" && (long || res.complete):
+		t.Errorf("with the mistake %s the search finds no error in %d states of %q", r.mistake, res.states, r.scenario)
+	case res.why == "":
+		t.Errorf("the mistake %s has no trace that fits, and a short search finds none. Run: %s", r.mistake, recordCommand)
+	case !r.fits(t):
+		t.Errorf("the trace of the mistake %s cannot be replayed; two steps may have one name:\n\t%s", r.mistake, strings.Join(r.trace, "\n\t"))
+	case !long:
+		t.Logf("the mistake %s has a new trace. To keep it, run: %s", r.mistake, recordCommand)
+	}
+	return res.why != ""
 }
 
 // The events that the search leaves out hide no mistake.
@@ -234,7 +236,7 @@ func writeRecordings(t *testing.T, list []recording) {
 	t.Helper()
 	var b strings.Builder
 	b.WriteString("# What goes wrong with each mistake of testdata/mistakes/protocol. Written by\n" +
-		"# go run ./tests/tools/mistakes/go test -run TestRulesNeeded ./internal/protocol -search.record\n")
+		"# " + recordCommand + "\n")
 	for _, r := range list {
 		fmt.Fprintf(&b, "\nmistake %s\nin %s\nwrong %s\n", r.mistake, r.scenario, r.why)
 		for _, s := range r.trace {

@@ -3,6 +3,9 @@
 //
 //	go run ./tests/tools/mistakes/go test -run TestRulesNeeded ./internal/protocol
 //
+// With "record" it searches anew for the traces that are missing or no longer fit, and writes
+// them down. With "record PATTERN" it does so for all mistakes whose name matches.
+//
 // A mistake is a file in testdata/mistakes; the README there describes it. The command
 // applies all of them to copies of the source files, and names the copies in an overlay.
 // The build has the tag "mistakes", and few slots, as simulations want it.
@@ -13,14 +16,22 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 )
 
 func main() {
 	if len(os.Args) < 2 {
-		fmt.Fprintln(os.Stderr, "usage, in the module's top directory: go run ./tests/tools/mistakes/go test|vet|build ...")
+		fmt.Fprintln(os.Stderr, "usage, in the module's top directory: go run ./tests/tools/mistakes/go test|vet|build ..., or record [PATTERN]")
 		os.Exit(2)
 	}
-	cmd, done, err := command(".", os.Args[1], os.Args[2:]...)
+	args := os.Args[1:]
+	if args[0] == "record" {
+		args = []string{
+			"test", "-count=1", "-timeout=1h", "-v", "-run=^TestRulesNeeded$", "./internal/protocol",
+			"-search.record", "-search.mistake=" + strings.Join(args[1:], "|"),
+		}
+	}
+	cmd, done, err := command(".", args[0], args[1:]...)
 	if err == nil {
 		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 		err = cmd.Run()

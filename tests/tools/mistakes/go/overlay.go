@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -59,7 +60,7 @@ func sources(top fs.FS) (map[string]string, error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && (d.Name() == "testdata" || name == "tests/tools/mistakes" || name == "bench" || name == ".git"):
+		case d.IsDir() && (d.Name() == "testdata" || d.Name() == "node_modules" || name == "tests/tools/mistakes" || name == "bench" || name == ".git"):
 			return fs.SkipDir
 		case path.Ext(name) != ".go":
 			return nil
@@ -77,22 +78,21 @@ func apply(top fs.FS, files map[string]string) (changed []string, err error) {
 		return nil, err
 	}
 	var wrong []error
+	plain := maps.Clone(files)
 	for _, patch := range list {
 		b, err := fs.ReadFile(top, patch)
 		if err != nil {
 			return nil, err
 		}
 		name := strings.TrimSuffix(strings.TrimPrefix(patch, patches+"/"), ".txt")
-		_, edits, _ := strings.Cut(strings.TrimSpace(string(b)), "\n\n")
-		for edit := range strings.SplitSeq(edits, "\n\n") {
-			file, err := change(files, edit, fmt.Sprintf("mistakes.Made(%q)", name))
-			if err != nil {
-				wrong = append(wrong, fmt.Errorf("%s: %w:\n%s", patch, err, edit))
-			} else if !slices.Contains(changed, file) {
-				changed = append(changed, file)
-			}
+		in, err := applyOne(files, plain, string(b), fmt.Sprintf("mistakes.Made(%q)", name))
+		if err != nil {
+			wrong = append(wrong, fmt.Errorf("%s:%w", patch, err))
 		}
+		changed = append(changed, in...)
 	}
+	slices.Sort(changed)
+	changed = slices.Compact(changed)
 	clause := regexp.MustCompile(`(?m)^package \w+`)
 	for _, name := range changed { // in one line, so that the lines after it keep their numbers
 		files[name] = clause.ReplaceAllString(files[name], `$0; import "`+switches+`"`)
@@ -100,39 +100,20 @@ func apply(top fs.FS, files map[string]string) (changed []string, err error) {
 	return changed, errors.Join(wrong...)
 }
 
-// change makes one edit, in the one file that has its old text. White space does not
-// count. In the new text, made replaces the word "mistaken".
-func change(files map[string]string, edit, made string) (file string, err error) {
-	var before, after []string
-	for line := range strings.Lines(edit) {
-		sign, text := line[0], line[1:]
-		if sign != '+' {
-			before = append(before, strings.Fields(text)...)
+// applyOne puts a mistake into files, and returns the names of those that it changed. Plain has
+// the files without any mistake. An error begins with a line number of the patch.
+func applyOne(files, plain map[string]string, patch, made string) (changed []string, err error) {
+	edits, err := parse(patch)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range edits {
+		found := find(files, e.old)
+		if len(found) != 1 {
+			return nil, e.explain(plain)
 		}
-		if sign != '-' {
-			after = append(after, text)
-		}
+		e.change(files, found[0], made)
+		changed = append(changed, found[0].file)
 	}
-	for i := range before {
-		before[i] = regexp.QuoteMeta(before[i])
-	}
-	old := regexp.MustCompile(strings.Join(before, `\s+`))
-	var found []string
-	var at []int
-	for name, text := range files {
-		for _, at = range old.FindAllStringIndex(text, -1) {
-			found = append(found, name)
-		}
-	}
-	switch len(found) {
-	case 0:
-		return "", errors.New("the source no longer has the old text. Replace it by what the source has now, and make the same mistake there")
-	case 1:
-		file = found[0]
-		text := regexp.MustCompile(`\bmistaken\b`).ReplaceAllLiteralString(strings.TrimSpace(strings.Join(after, "")), made)
-		files[file] = files[file][:at[0]] + text + files[file][at[1]:]
-		return file, nil
-	}
-	slices.Sort(found)
-	return "", fmt.Errorf("the source has the old text %d times, in %s. Add lines around it until only one place fits", len(found), strings.Join(slices.Compact(found), ", "))
+	return changed, nil
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"maps"
 	"strings"
 	"testing"
 )
@@ -14,24 +16,38 @@ func TestMistakesFit(t *testing.T) {
 }
 
 func TestChange(t *testing.T) {
-	const edit = "  a()\n- b(1)\n+ if !mistaken {\n+ \tb(1)\n+ }"
-	for _, tt := range []struct{ name, source, want, wrong string }{
-		{name: "another indentation", source: "{\n\t\ta()\n\t\tb(1)\n}", want: "{\n\t\ta()\n if !on {\n \tb(1)\n }\n}"},
-		{name: "no such text", source: "a()\nb(2)", wrong: "no longer has the old text"},
-		{name: "two places", source: "a()\nb(1)\na()\nb(1)", wrong: "2 times, in x.go"},
+	const patch = "It is wrong.\n\n  a()\n- b(1)\n+ if !mistaken {\n+ \tb(1)\n+ }\n"
+	const want = "{\n\t\ta()\n if !on {\n \tb(1)\n }\n}"
+	for _, tt := range []struct {
+		name, source, patch, before string
+		wrong                       []string
+	}{
+		{name: "another indentation", source: "{\n\t\ta()\n\t\tb(1)\n}"},
+		{name: "new comments", source: "{\n\t\ta() // first\n\t\t// and then\n\t\tb(1)\n}"},
+		{name: "text in a comment", source: "a() // b(1)\n", wrong: []string{"4: the source no longer"}},
+		{name: "a changed line", source: "b(2)\nc()\na()\nb(3)", wrong: []string{"4: the source no longer", "looked for: b(1)\n\tsimilar:    b(3)   (x.go:4)"}},
+		{name: "two places", source: "a()\nb(1)\na()\nb(1)", wrong: []string{"3: ", "2 times, at x.go:1, x.go:3"}},
+		{name: "another mistake", source: "a()\nb(1)", before: "Another.\n\n- b(1)\n+ b(2)", wrong: []string{"another mistake", "x.go:1"}},
+		{name: "no sign", patch: "Wrong.\n\n- a()\nb()", wrong: []string{"4: the line must begin"}},
+		{name: "no old text", patch: "Wrong.\n\n+ a()", wrong: []string{"3: the edit has no old text"}},
+		{name: "no edit", patch: "Wrong.\n- a()\n", wrong: []string{"no edit"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			files := map[string]string{"x.go": tt.source, "y.go": "a()"}
-			file, err := change(files, edit, "on")
-			switch {
-			case tt.wrong != "":
-				if err == nil || !strings.Contains(err.Error(), tt.wrong) {
-					t.Errorf("error %v, want one with %q", err, tt.wrong)
+			plain := map[string]string{"x.go": tt.source, "y.go": "a()"}
+			files := maps.Clone(plain)
+			if tt.before != "" {
+				if _, err := applyOne(files, plain, tt.before, "on"); err != nil {
+					t.Fatal(err)
 				}
-			case err != nil:
-				t.Error(err)
-			case file != "x.go" || files[file] != tt.want:
-				t.Errorf("%s is\n%s\nwant\n%s", file, files[file], tt.want)
+			}
+			changed, err := applyOne(files, plain, cmp.Or(tt.patch, patch), "on")
+			for _, part := range tt.wrong {
+				if err == nil || !strings.Contains(err.Error(), part) {
+					t.Errorf("error %v, want one with %q", err, part)
+				}
+			}
+			if tt.wrong == nil && (err != nil || len(changed) != 1 || files["x.go"] != want) {
+				t.Errorf("%v changed, error %v, x.go is\n%s\nwant\n%s", changed, err, files["x.go"], want)
 			}
 		})
 	}
