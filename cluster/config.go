@@ -22,6 +22,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/typed"
 )
 
 // The defaults and limits of Config.
@@ -94,6 +95,10 @@ type Config struct {
 	// A cluster with too few nodes keeps fewer copies. Copies count towards Memory where
 	// they are kept.
 	Backups int
+	// Zone names what may fail together with this node: its availability zone, its rack or its machine.
+	// A backup is in another zone than its owner if there is one. So a zone with few nodes holds more
+	// entries on each. At most 128 bytes, printable; case does not matter. Default: unknown.
+	Zone string
 	// Memory is the budget in bytes for keys, values and a fixed overhead for each entry,
 	// copies included. A full node evicts. Default 256 MiB.
 	Memory int64
@@ -170,8 +175,12 @@ func (c Config) withDefaults() (Config, error) {
 			return c, fmt.Errorf("cluster: Name %q has the character %q: spaces, control characters and '/' are not allowed", c.Name, r)
 		}
 	}
-	if len(c.Cluster) > maxClusterName || strings.ContainsFunc(c.Cluster, func(r rune) bool { return !unicode.IsPrint(r) || r == '\uFFFD' }) {
+	if len(c.Cluster) > maxClusterName || strings.ContainsFunc(c.Cluster, notPrintable) {
 		return c, fmt.Errorf("cluster: Cluster is %q: it must be printable and have %d bytes at most", c.Cluster, maxClusterName)
+	}
+	c.Zone = strings.ToLower(typed.Trim(c.Zone))
+	if len(c.Zone) > roster.MaxZone || strings.ContainsFunc(c.Zone, notPrintable) {
+		return c, fmt.Errorf("cluster: Zone is %.200q: it must be printable and have %d bytes at most", c.Zone, roster.MaxZone)
 	}
 	c.Join, c.Advertise = address.Split(c.Join), strings.TrimSpace(c.Advertise)
 	c.Bind = cmp.Or(strings.TrimSpace(c.Bind), "127.0.0.1:0")
@@ -197,6 +206,8 @@ func (c Config) withDefaults() (Config, error) {
 	c.Backups = max(cmp.Or(c.Backups, DefaultBackups), 0)
 	return c.sizes()
 }
+
+func notPrintable(r rune) bool { return !unicode.IsPrint(r) || r == '\uFFFD' }
 
 func notInName(r rune) bool { return r == '/' || r <= ' ' || r == 0x7f || r == '\uFFFD' }
 

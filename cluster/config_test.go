@@ -34,6 +34,7 @@ func TestConfigMistakes(t *testing.T) {
 		{"short secret", Config{Secret: "short"}, []string{"Secret", "openssl rand -base64 32"}},
 		{"short old secret", Config{Secret: secret, OldSecrets: []string{"x"}}, []string{"OldSecrets[0]", "openssl rand -base64 32"}},
 		{"old secrets alone", Config{OldSecrets: []string{secret}}, []string{"OldSecrets", "Secret"}},
+		{"zone", Config{Zone: "a\nb"}, []string{"Zone", `"a\nb"`, "128 bytes"}},
 		{"cluster", Config{Cluster: "a\nb"}, []string{"Cluster", `"a\nb"`, "64 bytes"}},
 		{"backups", Config{Backups: 3}, []string{"Backups", "3", "limit is 2"}},
 		{"negative memory", Config{Memory: -1}, []string{"Memory", "-1"}},

@@ -17,6 +17,7 @@ type Member struct {
 	Peer   string `json:"peer"`
 	State  string `json:"state"` // "joining", "alive", "leaving" or "dead"
 	Self   bool   `json:"self"`
+	Zone   string `json:"zone,omitempty"` // see Config.Zone
 }
 
 var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", roster.Leaving: "leaving", roster.Left: "leaving"}
@@ -26,7 +27,7 @@ var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", 
 func (n *Node) Members() []Member {
 	list := members.Query(n.members, func(r *roster.Roster) (list []Member) {
 		add := func(rec *roster.Record, state string) {
-			list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == n.id})
+			list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == n.id, Zone: rec.Zone})
 		}
 		for _, rec := range append(r.Others(), r.Self()) {
 			add(&rec, stateNames[rec.State])

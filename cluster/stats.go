@@ -96,6 +96,9 @@ type Stats struct {
 	// SlotsWithoutBackup are the owned slots that no connected member is known to have a full copy
 	// of. If this node crashes now, their entries may be lost. On a single node these are all slots.
 	SlotsWithoutBackup int `json:"slots_without_backup"`
+	// SlotsInOneZone are the owned slots that no connected member of another zone is known to have a full
+	// copy of. If this node's zone fails now, their entries may be lost. It is 0 without Config.Zone.
+	SlotsInOneZone int `json:"slots_in_one_zone"`
 	// SlotsLost counts the slots that this node has taken over while no member had a copy. Their
 	// entries were lost: more nodes failed than there are backups, or the network was partitioned.
 	SlotsLost uint64 `json:"slots_lost"`
@@ -113,6 +116,7 @@ func (n *Node) Stats() Stats {
 		Dropped: n.peers.Dropped.Load(), Malformed: n.peers.Malformed.Load(), Copied: n.contents.Ahead.Load(),
 		Traffic: n.traffic(), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
 		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v), SlotsLost: n.slots.LostAllCopies(),
+		SlotsInOneZone: n.members.InOneZone(v),
 	}
 	for k := range n.peers.Messages {
 		if c := n.peers.Messages[k].Load(); c > 0 {

@@ -47,13 +47,15 @@ type slots struct {
 	Owned    int `json:"owned"`
 	Served   int `json:"served"`    // of these
 	BackedUp int `json:"backed_up"` // of these
+	// InOneZone is cluster.Stats.SlotsInOneZone.
+	InOneZone int `json:"in_one_zone"`
 }
 
 // report returns this node's report, with the points since a time.
 func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 	s, notReady := d.observe()
 	r := report{
-		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
+		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups,
 		Sampling: d.o.Sampler,
 	}

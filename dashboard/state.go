@@ -20,6 +20,7 @@ type state struct {
 	Troubles  []verdict              `json:"troubles"` // the others
 	Table     []cacheState           `json:"table"`
 	Safety    verdict                `json:"safety"`
+	Zones     verdict                `json:"zones"` // empty if no node has a zone
 	Freshness verdict                `json:"freshness"`
 	Wrong     []staleRead            `json:"wrong"`
 	Nodes     []nodeState            `json:"nodes"`
@@ -37,6 +38,7 @@ type nodeState struct {
 	Why     string         `json:"why,omitempty"`
 	Self    bool           `json:"self"`
 	Peer    string         `json:"peer"`
+	Zone    string         `json:"zone,omitempty"`
 	Backing map[string]int `json:"backing"` // how many of its slots each other node backs up
 	Calls   float64        `json:"calls"`   // a second
 	// Of the last minute, or nil if there was no such read:
@@ -60,7 +62,7 @@ func (d *dashboard) state(since float64) *state {
 	backing := d.backing()
 	var here []*member // those whose reports are up to date
 	for _, m := range d.node.Members() {
-		n := nodeState{Name: m.Name, State: m.State, Self: m.Self, Peer: m.Peer, Backing: backing[m.Name]}
+		n := nodeState{Name: m.Name, State: m.State, Self: m.Self, Peer: m.Peer, Zone: m.Zone, Backing: backing[m.Name]}
 		if m.State == "dead" {
 			n.State = "failed"
 		}
@@ -91,6 +93,7 @@ func (s *state) judge(now time.Time, members map[string]*member, here []*member)
 	if s.Safety.Level == "good" && r.slotsLost > 0 {
 		s.Safety.Text = "That holds for those that are left: others were lost " + s.ago(r.lostAt) + "."
 	}
+	s.Zones = s.zones(here)
 	s.Freshness, s.Wrong = freshness(members)
 	s.Headline = s.untroubled(r, here)
 	if list := s.troubles(r, members); len(list) > 0 {

@@ -14,7 +14,10 @@ const eventsInTable = 8
 func (s *state) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "peercache, as %s sees it at %s\n\n", s.Self, clock(s.Now))
-	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Freshness}) {
+	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Zones, s.Freshness}) {
+		if v.Title == "" {
+			continue
+		}
 		fmt.Fprintf(&b, "%s  %s. %s\n", map[string]string{"good": "ok ", "busy": "...", "warn": " ! ", "bad": "!!!", "off": " - "}[v.Level], printable(v.Title), printable(v.Text))
 	}
 	b.WriteString("\n")

@@ -98,6 +98,8 @@ var ofNode = []figure[cluster.Stats]{
 		slotsBackedUp),
 	node(gauge, "slots_without_backup", "Owned slots that no connected node is known to have a full copy of.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsWithoutBackup) }),
+	node(gauge, "slots_in_one_zone", "Owned slots that no connected node of another zone is known to have a full copy of.",
+		func(s *cluster.Stats) float64 { return float64(s.SlotsInOneZone) }),
 	node(counter, "slots_lost_total", "Slots that this node has taken over while no node had a copy. Their entries were lost.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsLost) }),
 	node(gauge, "slots_backing", "Slots of other nodes of which this node is a backup.",

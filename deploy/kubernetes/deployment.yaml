@@ -25,8 +25,14 @@ spec:
       securityContext:
         runAsNonRoot: true
         seccompProfile: { type: RuntimeDefault }
-      # An entry and its backup should not be lost with one machine.
+      # An entry and its backup should not be lost with one zone, or with one machine.
       topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: peercache
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
@@ -38,6 +44,7 @@ spec:
           image: registry.example.com/demo-node:1
           args:
             - -name=$(POD_NAME)
+            - -zone=$(ZONE),$(MACHINE) # the first that is not empty; remove ZONE if all machines are in one
             - -bind=$(POD_IP):7946 # with IPv6: [$(POD_IP)]:7946
             - -peer=$(POD_IP):7947
             - -http=:8080
@@ -51,6 +58,10 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            - name: ZONE # Kubernetes 1.35 and newer copy this label from the machine
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - name: MACHINE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             - { name: GOMEMLIMIT, value: 900MiB } # more than -memory, and less than the limit
           resources:
             requests: { cpu: 500m, memory: 1Gi }

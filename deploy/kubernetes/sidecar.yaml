@@ -28,8 +28,14 @@ spec:
       securityContext:
         runAsNonRoot: true
         seccompProfile: { type: RuntimeDefault }
-      # An entry and its backup should not be lost with one machine.
+      # An entry and its backup should not be lost with one zone, or with one machine.
       topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app: shop
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
@@ -44,6 +50,7 @@ spec:
           args:
             - -name=$(POD_NAME)
             - -cluster=shop
+            - -zone=$(ZONE),$(MACHINE) # the first that is not empty; remove ZONE if all machines are in one
             - -bind=$(POD_IP):7946 # with IPv6: [$(POD_IP)]:7946
             - -peer=$(POD_IP):7947
             - -join=shop-peers
@@ -59,6 +66,10 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            - name: ZONE # Kubernetes 1.35 and newer copy this label from the machine
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
+            - name: MACHINE
+              valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             - { name: GOMEMLIMIT, value: 1GiB } # more than -memory and 640 MiB of buffers, and less than the limit
           resources:
             requests: { cpu: 250m, memory: 640Mi }

@@ -20,9 +20,8 @@ import (
 // copyForJoin copies what this node will hold when it has joined. It returns false if the
 // members have changed meanwhile: then it has to be done again.
 func (m *Members) copyForJoin(ctx context.Context) bool {
-	v := m.View()
-	names := append([]string{m.Name}, v.Ring.Names()...)
-	m.copyAhead(ctx, v, m.Rings.Ring(names, max(m.Backups, v.Backups)))
+	v, self := m.View(), m.Self()
+	m.copyAhead(ctx, v, m.ringWith(v, &self))
 	return m.View().Ring == v.Ring
 }
 
@@ -52,8 +51,7 @@ func (m *Members) OnPrepare(from protocol.Member, timeout time.Duration, done fu
 		defer cancel()
 		v := m.View()
 		if p := m.Peers.Get(from); p != nil {
-			names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == p.Name })
-			m.copyAhead(ctx, v, m.Rings.Ring(names, v.Backups))
+			m.copyAhead(ctx, v, m.ringWithout(v, p.Name))
 		}
 		done()
 	})

@@ -27,10 +27,24 @@ func (m *Members) BackedUp(v *View) int {
 
 // WithoutBackup counts the owned slots that no connected member is known to have all of.
 func (m *Members) WithoutBackup(v *View) int {
+	return m.without(v, func(h *Holder) bool { return h.Peer != nil })
+}
+
+// InOneZone counts the owned slots that no connected member of another zone is known to have all of. It
+// returns 0 if this node has no zone.
+func (m *Members) InOneZone(v *View) int {
+	if m.Zone == "" {
+		return 0
+	}
+	return m.without(v, func(h *Holder) bool { return h.Zone != "" && h.Zone != m.Zone })
+}
+
+// without counts the owned slots that lack a full copy at a connected holder of some kind.
+func (m *Members) without(v *View, counts func(*Holder) bool) int {
 	there := v.connected()
 	count := v.Owned
 	for slot := range m.Slots.Safe() {
-		if slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return there[h] && v.Holders[h].Peer != nil }) {
+		if slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return there[h] && counts(&v.Holders[h]) }) {
 			count--
 		}
 	}

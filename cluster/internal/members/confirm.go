@@ -58,7 +58,8 @@ func (m *Members) OnDialFailed(p *peers.Peer, err error) {
 // that ends then. One at a time is enough.
 func (m *Members) suspect(p *peers.Peer) {
 	m.Tasks.Single(task{"suspect", p.ID}, func(ctx context.Context) {
-		m.ringAhead(p.Name, 0, true) // for the table without it
+		v := m.View()
+		m.Tasks.Go(func(context.Context) { m.ringWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
 		// A relay may have connected the two meanwhile.
 		if !m.refusesAgain(ctx, p) || m.Peers.OthersReach(ctx, p.ID) || p.Connected() || m.Peers.Reach(ctx, p.ID, p.Addr, peers.ConfirmFor) == nil {
 			return

@@ -53,6 +53,7 @@ import (
 type Config struct {
 	ID   protocol.Member
 	Name string
+	Zone string
 	roster.Settings
 	NearTTL, JoinWait time.Duration
 	MinMembers        int
@@ -102,7 +103,7 @@ type Members struct {
 
 // New returns the membership of a joining node that knows no other.
 func New(cfg Config) *Members {
-	self := roster.Record{Speaks: codec.Protocol, ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Near: cfg.NearTTL, Settings: cfg.Settings}
+	self := roster.Record{Speaks: codec.Protocol, ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
 	m := &Members{Config: cfg, roster: roster.New(self, cfg.Seeks), changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
 	m.reach.witnesses = make(map[string]*witness)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))

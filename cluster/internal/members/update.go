@@ -1,6 +1,7 @@
 package members
 
 import (
+	"context"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/authority"
@@ -59,7 +60,8 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	for i := range e.Found {
 		m.compareSettings(&e.Found[i])
 		if e.Found[i].State == roster.Joining {
-			m.ringAhead(e.Found[i].Name, e.Found[i].Backups, false)
+			v := m.View()
+			m.Tasks.Go(func(context.Context) { m.ringWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
 		}
 	}
 	if finish != nil {

@@ -1,7 +1,6 @@
 package members
 
 import (
-	"context"
 	"maps"
 	"slices"
 
@@ -23,12 +22,15 @@ type View struct {
 	Backups  int           // that the members want
 	MaxValue int           // the longest value that all members keep
 	Replaced chan struct{} // closed when there is a newer view
+
+	zones map[string]string // by name; nil: they do not count
 }
 
 // Holder is a member that owns slots or backs them up.
 type Holder struct {
 	ID   protocol.Member
 	Name string
+	Zone string
 	Peer *peers.Peer // nil: this node
 }
 
@@ -50,10 +52,13 @@ func (v *View) holds(slot int) bool {
 func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
 	v := &View{
 		Table: &t.Table, Backups: t.Backups, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
-		Ring: rings.Ring(slices.Collect(maps.Keys(t.Names)), t.Backups),
 	}
+	if t.ZonesCount {
+		v.zones = t.Zones
+	}
+	v.Ring = rings.InZones(slices.Collect(maps.Keys(t.Names)), v.zones, t.Backups)
 	for _, name := range v.Ring.Names() {
-		h := Holder{ID: t.Names[name], Name: name}
+		h := Holder{ID: t.Names[name], Name: name, Zone: t.Zones[name]}
 		if h.ID != self {
 			h.Peer = peer(h.ID)
 		}
@@ -72,13 +77,18 @@ func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer fun
 	return v
 }
 
-// ringAhead makes the ring that is needed when a joining member turns active, which
-// wants so many backups, or when an active one is gone. Its goroutine ends then.
-func (m *Members) ringAhead(member string, backups int, leaves bool) {
-	v := m.View()
-	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
-	if !leaves {
-		names = append(names, member)
+// ringWith returns the ring that follows v when a joining member turns active.
+func (m *Members) ringWith(v *View, joiner *roster.Record) *ring.Ring {
+	var zones map[string]string
+	if v.zones != nil && joiner.KnowsZones() {
+		zones = maps.Clone(v.zones)
+		zones[joiner.Name] = joiner.Zone
 	}
-	m.Tasks.Go(func(context.Context) { m.Rings.Ring(names, max(backups, v.Backups)) })
+	return m.Rings.InZones(append([]string{joiner.Name}, v.Ring.Names()...), zones, max(joiner.Backups, v.Backups))
+}
+
+// ringWithout returns the ring that follows v when a member leaves or is gone.
+func (m *Members) ringWithout(v *View, member string) *ring.Ring {
+	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
+	return m.Rings.InZones(names, v.zones, v.Backups)
 }

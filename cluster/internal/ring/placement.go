@@ -17,40 +17,69 @@ const (
 )
 
 // place returns width holders for each slot, one slot after the other. It gives all
-// slots their owners first, so that these do not depend on the backups.
+// slots their owners first, so that these depend neither on the backups nor on zones.
 //
 // It shares the slots out by consistent hashing with bounded loads (Mirrokni, Thorup and
 // Zadimoghaddam 2018). A slot walks the hash ring from its own point and passes members
 // that have reached their limit. A slot that a full member turned away is therefore where
 // it would be without that member, and stays there when that member leaves.
-func place(names []string, width int) []uint16 {
-	holders := make([]uint16, cache.Slots*width)
+func place(names []string, z *zoning, width int) []uint16 {
 	if len(names) < 2 {
-		return holders
+		return make([]uint16, cache.Slots*width)
 	}
-	points := pointsOf(names)
-	next := make([]int, cache.Slots) // by slot: the point from which it walks on
-	for slot := range next {
-		next[slot] = firstFrom(points, startOf(slot))
-	}
-	load := make([]int, len(names)) // by member: how often it is a holder so far
+	w := newWalk(names, width)
 	for level := range width {
+		if z != nil && level > 0 {
+			z.placeBackups(w, level)
+			continue
+		}
 		limit := limitOf(cache.Slots*(level+1), len(names))
 		for slot := range cache.Slots {
-			has := holders[slot*width:][:level+1]
+			has := w.holdersOf(slot)[:level]
 			for tries := 0; ; tries++ {
-				m := points[next[slot]%len(points)].member()
-				next[slot]++
+				m := w.step(slot)
 				// After a whole round, a member that is full is better than none.
-				if (load[m] < limit || tries > virtualNodes*len(names)) && !slices.Contains(has[:level], m) {
-					has[level] = m
-					load[m]++
+				if (w.load[m] < limit || tries > virtualNodes*len(names)) && !slices.Contains(has, m) {
+					w.give(slot, level, m)
 					break
 				}
 			}
 		}
 	}
-	return holders
+	return w.holders
+}
+
+// walk is a placement under way.
+type walk struct {
+	points  []point
+	next    []int // by slot: the point from which it walks on
+	load    []int // by member: how often it is a holder so far
+	width   int
+	holders []uint16
+}
+
+func newWalk(names []string, width int) *walk {
+	w := &walk{
+		points: pointsOf(names), next: make([]int, cache.Slots), load: make([]int, len(names)),
+		width: width, holders: make([]uint16, cache.Slots*width),
+	}
+	for slot := range w.next {
+		w.next[slot] = firstFrom(w.points, startOf(slot))
+	}
+	return w
+}
+
+func (w *walk) holdersOf(slot int) []uint16 { return part(w.holders, slot, w.width) }
+
+// step returns the next member on a slot's way round the hash ring.
+func (w *walk) step(slot int) uint16 {
+	w.next[slot]++
+	return w.points[(w.next[slot]-1)%len(w.points)].member()
+}
+
+func (w *walk) give(slot, level int, m uint16) {
+	w.holdersOf(slot)[level] = m
+	w.load[m]++
 }
 
 // point is a member's point on the hash ring. Points sort by their place. If two have the same place, the

@@ -18,9 +18,14 @@ const maxRecent = 8
 
 // Ring returns the ring that New makes. For the same members it is the same pointer,
 // as long as it is kept.
-func (r *Recent) Ring(names []string, backups int) *Ring {
+func (r *Recent) Ring(names []string, backups int) *Ring { return r.InZones(names, nil, backups) }
+
+// InZones is Ring with the members' zones, by their names. The owners are the same. The holders of a slot
+// are in as many zones as they can be.
+func (r *Recent) InZones(names []string, zones map[string]string, backups int) *Ring {
 	names = sorted(names)
-	key := fmt.Sprintf("%d %q", min(backups+1, len(names)), names)
+	z := zoningOf(names, zones)
+	key := fmt.Sprintf("%d %q %v", min(backups+1, len(names)), names, z)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.rings == nil {
@@ -28,7 +33,7 @@ func (r *Recent) Ring(names []string, backups int) *Ring {
 	}
 	ring, ok := r.rings.Get(key)
 	if !ok {
-		ring = New(names, backups)
+		ring = newRing(names, z, backups)
 		r.rings.Add(key, ring)
 	}
 	return ring

@@ -2,8 +2,8 @@
 // It is pure: the same names always make the same ring. So nodes that know the same
 // members agree on every holder without asking each other.
 //
-// ring.go has the result, placement.go makes it, recent.go keeps the last few, and
-// hash.go turns a key into a slot.
+// ring.go has the result, placement.go makes it, zones.go keeps backups out of their owner's zone,
+// recent.go keeps the last few, and hash.go turns a key into a slot.
 package ring
 
 import "slices"
@@ -23,9 +23,12 @@ type Ring struct {
 // matter. A slot gets as many backups as there are members for, and its owner does
 // not depend on their number.
 func New(names []string, backups int) *Ring {
-	names = sorted(names)
+	return newRing(sorted(names), nil, backups)
+}
+
+func newRing(names []string, z *zoning, backups int) *Ring {
 	width := min(max(backups, 0)+1, len(names))
-	return &Ring{names: names, width: width, holders: place(names, width)}
+	return &Ring{names: names, width: width, holders: place(names, z, width)}
 }
 
 func sorted(names []string) []string {

@@ -11,6 +11,7 @@ import (
 // Limits of what a record may say. Config has the same.
 const (
 	MaxName     = 128 // bytes
+	MaxZone     = 128 // bytes
 	MaxNearTTL  = 30 * time.Second
 	MaxBackups  = 2
 	MaxFence    = 1024
@@ -22,6 +23,7 @@ const (
 	MaxRecord  = 512
 	recordHead = 2 // bytes: the length of the rest
 	flagSeeks  = 1
+	zoneMinor  = 2 // records have a zone from this minor version on
 )
 
 // Append encodes a record with its length before it, so that later versions may add to it. signer
@@ -48,6 +50,9 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	b = append(b, flags)
 	for _, x := range []int{r.Backups, r.Fence, r.MaxValue} {
 		b = binary.AppendUvarint(b, uint64(x))
+	}
+	if r.KnowsZones() {
+		b = codec.AppendString(b, r.Zone)
 	}
 	if signer != nil {
 		b = appendProof(b, start+recordHead, signer)
@@ -90,7 +95,10 @@ func decodeFields(d *codec.Decoder) Record {
 	r.Near = d.Duration()
 	r.Seeks = d.Byte()&flagSeeks != 0
 	r.Backups, r.Fence, r.MaxValue = d.UpTo(MaxBackups), d.UpTo(MaxFence), d.UpTo(MaxMaxValue)
-	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || r.Near > MaxNearTTL {
+	if r.KnowsZones() {
+		r.Zone = d.String()
+	}
+	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL {
 		d.Fail()
 	}
 	return r

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRecordThereAndBack(t *testing.T) {
-	want := Record{Speaks: codec.Protocol, ID: 5, State: Leaving, Name: "n", Gossip: "10.0.0.1:7946", Peer: "10.0.0.1:7947", Near: 5 * time.Second, Seeks: true, Settings: Settings{Backups: 2, Fence: 3, MaxValue: 4}}
+	want := Record{Speaks: codec.Protocol, ID: 5, State: Leaving, Name: "n", Gossip: "10.0.0.1:7946", Peer: "10.0.0.1:7947", Near: 5 * time.Second, Seeks: true, Zone: "z", Settings: Settings{Backups: 2, Fence: 3, MaxValue: 4}}
 	b := want.Append(nil, nil)
 	d := codec.NewDecoder(b)
 	got := DecodeRecord(&d)
@@ -24,7 +24,7 @@ func TestRecordThereAndBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	longest := Record{Speaks: codec.Protocol, ID: 1, State: Active, Name: string(make([]byte, MaxName)), Gossip: longestAddr, Peer: longestAddr, Near: MaxNearTTL, Settings: Settings{Backups: MaxBackups, Fence: MaxFence, MaxValue: MaxMaxValue}}
+	longest := Record{Speaks: codec.Protocol, ID: 1, State: Active, Resets: 1 << 20, Name: string(make([]byte, MaxName)), Zone: string(make([]byte, MaxZone)), Gossip: longestAddr, Peer: longestAddr, Near: MaxNearTTL, Settings: Settings{Backups: MaxBackups, Fence: MaxFence, MaxValue: MaxMaxValue}}
 	if n := len(longest.Append(nil, signer)); n > MaxRecord {
 		t.Errorf("a record may have %d bytes, which is over gossip's %d", n, MaxRecord)
 	}

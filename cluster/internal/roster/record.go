@@ -32,12 +32,16 @@ type Record struct {
 	// Seeks: the member's Join names others that were never found, see missing.go.
 	Seeks bool
 	Settings
+	Zone string // members of one zone may fail together; empty: unknown
 
 	Raw string // as the member has written and signed it; empty: this node's own
 }
 
 // InTable reports whether a take asks the member.
 func (r *Record) InTable() bool { return r.State == Active || r.State == Leaving }
+
+// KnowsZones reports whether the member's version places backups by zones.
+func (r *Record) KnowsZones() bool { return r.Speaks.Minor >= zoneMinor }
 
 // replaces reports whether two records have one name and one address. Then the process
 // that the other record is about has ended.

@@ -20,6 +20,10 @@ type Table struct {
 	Names    map[string]protocol.Member
 	Backups  int // the highest count that an active member wants
 	MaxValue int // the longest value that all members keep
+	// Zones are those of the active members, by name. They count if ZonesCount: no member is so old that
+	// it places backups without them.
+	Zones      map[string]string
+	ZonesCount bool
 
 	// Anew: all slots have to be taken again, since members have served them apart or
 	// have dropped their copies.
@@ -66,14 +70,16 @@ func (r *Roster) newTable() *Table {
 	}
 	slices.SortFunc(members, func(a, b *Record) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	slices.SortFunc(joiners, func(a, b *Record) int { return cmp.Compare(a.ID, b.ID) })
-	t := &Table{Names: make(map[string]protocol.Member), MaxValue: math.MaxInt}
+	t := &Table{Names: make(map[string]protocol.Member), Zones: make(map[string]string), ZonesCount: true, MaxValue: math.MaxInt}
 	t.Digest = digest(members)
 	for _, m := range members {
 		t.Members = append(t.Members, m.ID)
+		t.ZonesCount = t.ZonesCount && m.KnowsZones()
 		if m.State == Active {
 			t.Active = append(t.Active, m.ID)
 			t.Backups = max(t.Backups, m.Backups)
 			t.Names[m.Name] = max(t.Names[m.Name], m.ID)
+			t.Zones[m.Name] = m.Zone // the highest incarnation comes last
 		}
 	}
 	t.Reach = slices.Clone(t.Members)

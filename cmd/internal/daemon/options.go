@@ -37,6 +37,7 @@ func (c *config) options() []option {
 		{"join", "", "members to join: host or host:port, separated by commas; a host may be a DNS name", list(&c.Join)},
 		{secretFlag, "", "file with the secret that all nodes share, made with: openssl rand -base64 32; the lines below are old secrets that still work; read again when it changes (or set " + secretVariable + " to the secret)", fileName(&c.secretFile)},
 		{"backups", strconv.Itoa(cluster.DefaultBackups), fmt.Sprintf("copies of each entry on other nodes, up to %d; the same on all nodes", cluster.MaxBackups), number(&c.Backups, 0, cluster.MaxBackups)},
+		{"zone", "", "what may fail together with this node, such as its availability zone or its machine; backups go to other zones; of a list with commas, the first that is not empty", firstOf(&c.Zone)},
 		{"memory", "256MiB", "memory for keys, values and their overhead; 512MiB, 512Mi and 512m are the same, and MB is 1000 kB", size(&c.Memory)},
 		{"near-ttl", cluster.DefaultNearTTL.String(), "how long the node keeps copies of other nodes' entries; 0 for none", duration(&c.NearTTL, 0, cluster.MaxNearTTL)},
 		{"fence", "0", "quorum: how many members, with this one, a node must reach to serve; more than half of all; 0 for no quorum", number(&c.Fence, 0, cluster.MaxFence)},

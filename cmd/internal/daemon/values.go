@@ -35,6 +35,18 @@ func label(to *string, ignored func(rune) bool) func(string) error {
 	}
 }
 
+// firstOf takes the first of some values that is not empty. So a manifest can name a variable and a fallback.
+func firstOf(to *string) func(string) error {
+	return func(v string) error {
+		for value := range strings.SplitSeq(typed.Trim(v), ",") {
+			if *to = typed.Trim(value); *to != "" {
+				break
+			}
+		}
+		return nil
+	}
+}
+
 func unprintable(r rune) bool { return !unicode.IsPrint(r) }
 
 // fileName takes the name of a file. It keeps blanks and quotes if that file exists.

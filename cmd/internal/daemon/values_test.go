@@ -22,6 +22,7 @@ func TestSettingsAsPeopleWriteThem(t *testing.T) {
 		{"LOG_FORMAT", "text", []string{"TEXT", "logfmt"}},
 		{"LOG_LEVEL", "warn", []string{"WARN", "Warning"}},
 		{"BACKUPS", "0", []string{"none", "off"}},
+		{"ZONE", "west", []string{",west", "west,machine", " , west"}},
 		{"FENCE", "2", []string{"2"}},
 		{"NEAR_TTL", "0", []string{"off", "None"}},
 		{"LEAVE_TIMEOUT", "90s", []string{"90S", "90 s", "90 seconds", "1.5min", "1m 30s"}},
