@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/peercache/peercache/internal/sim"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // threeZones puts n1 and n4 into zone 1, n2 and n5 into zone 2, and n3 and n6 into zone 0.
