@@ -24,7 +24,8 @@ type cacheState struct {
 
 	entries, bytes         atomic.Int64
 	evictions, expirations atomic.Uint64
-	_                      [32]byte
+	pinned                 atomic.Int64 // bytes of its owned pinned entries
+	_                      [24]byte
 }
 
 // of returns the state of a cache. Its number is below MaxCaches.

@@ -33,7 +33,7 @@
 // Near copies are evicted first: one request brings them back. Staged copies are next. Owned
 // entries are evicted last, because they cannot be fetched again. A near or staged copy never
 // evicts an owned entry, except for a staged copy within its cache's reserve. A cache with a reserve
-// loses no owned or staged entry while it takes less than that.
+// loses no owned or staged entry while it takes less than that. A pinned entry is never evicted.
 //
 // Entries that were not read again since they came are evicted before the others. So a scan
 // over many keys evicts little else. A hit takes no lock and only marks its record; the
@@ -60,7 +60,7 @@
 //   - tags.go ends what has a tag. tag_table.go finds invalidated tags, and tag_changes.go lists them
 //     for another store.
 //   - evict.go makes room, and sweep.go frees ended entries.
-//   - reserve.go keeps a part of the budget for a cache.
+//   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
 //   - decoded.go keeps a decoded value beside its bytes.
 //   - stats.go has the store's figures.

@@ -83,6 +83,9 @@ type Entry struct {
 	// before. If the store forgets that deletion, it still counts as possible (Store.Deletions). The
 	// tombstone of such a value has the mark too, if the value was cleared.
 	AfterDelete bool
+	// Pinned marks a value that is never evicted. Put takes it even beyond the budget, so ask
+	// [Store.Admits] first. Near copies and tombstones ignore it.
+	Pinned bool
 }
 
 // deletion reports whether the entry is what a Delete leaves. Those are in tombstones.go.

@@ -49,7 +49,7 @@ func (s *shard) evictFor(bytes int64, forKind Kind, keep *record) {
 // evict owned ones, their share of decoded forms, tombstones, and what a reserve protects.
 func (s *shard) fits(kind Kind, bytes int64) error {
 	spare := max(0, s.forms.bytes[Owned]-s.share/decodedShare)
-	taken := s.kinds[Owned].Bytes - spare + int64(s.kinds[Staged].tombstones)*tombstoneBytes + s.stagedInReserves()
+	taken := s.kinds[Owned].Bytes - spare + int64(s.kinds[Staged].tombstones)*tombstoneBytes + max(s.stagedInReserves(), s.pins.staged)
 	if kind == Owned || taken+bytes <= s.share {
 		return nil
 	}

@@ -21,7 +21,7 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 		return false
 	}
 	c := &s.caches[cacheNumber/pageLen].Load()[cacheNumber%pageLen] // as caches.of, but a cache with a record has its page
-	live := r.flags&^(flagRaisesFloor|flagTagged|flagAfterDelete) == uint8(kind) && r.generation >= c.generation.Load()
+	live := r.flags&^(flagRaisesFloor|flagTagged|flagAfterDelete|flagPinned) == uint8(kind) && r.generation >= c.generation.Load()
 	if live && r.flags&flagTagged != 0 {
 		live = !s.InvalidatedIn(cacheNumber, r.tags(), r.version)
 	}

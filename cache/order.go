@@ -25,6 +25,10 @@ const (
 // add adds a new record. If it has a ghost it is not new to the order: it was evicted too
 // early. Then the queue that gave it up gets more room, and the record counts as frequent.
 func (o *order) add(r *record) {
+	if r.pinned() {
+		o.push(pinned, r)
+		return
+	}
 	recents, frequents := float64(max(o.lens[recent], 1)), float64(max(o.lens[frequent], 1))
 	q := frequent
 	switch o.ghosts.take(r.hash, o.ghostLens()) {

@@ -8,7 +8,8 @@ const (
 	frequent              // read since they came
 	queueCount
 	// The queues after these have the records that reserves protect, see shard.nextUnprotected.
-	allQueues = queueCount + MaxReserves
+	pinned    = queueCount + MaxReserves // never evicted
+	allQueues = pinned + 1
 )
 
 // parked returns the queue of the reserve with that index.
@@ -83,11 +84,22 @@ func (s *queues) replace(old, r *record) {
 	r.element.Store(old.element.Load()) // with the touched bit
 	r.queue = old.queue
 	s.at(r.elementNumber()).r = r
-	if r.queue >= queueCount {
+	switch {
+	case r.pinned():
+		s.move(pinned, r)
+	case r.queue >= queueCount:
 		s.move(recent, r)
-		return
+	default:
+		s.move(r.queue, r)
 	}
-	s.move(r.queue, r)
+}
+
+// eachIn calls f with every record of a queue. f must not change the queue.
+func (s *queues) eachIn(q queue, f func(*record)) {
+	for n, left := uint32(q), s.lens[q]; left > 0; left-- {
+		n = s.at(n).next
+		f(s.at(n).r)
+	}
 }
 
 // each calls f with every record.

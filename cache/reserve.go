@@ -92,10 +92,10 @@ func (s *shard) reserveOf(cacheNumber uint32) int {
 	return -1
 }
 
-// rank returns the kind for which a new record makes room. That is Owned for a staged copy that fits
-// into its cache's reserve.
+// rank returns the kind for which a new record makes room. That is Owned for a staged copy that is
+// pinned, or fits into its cache's reserve.
 func (s *shard) rank(r *record) Kind {
-	if i := s.reserveOf(r.cache); i >= 0 && s.reserves[i].left(r.kind()) >= r.entryCost() {
+	if i := s.reserveOf(r.cache); r.pinned() || i >= 0 && s.reserves[i].left(r.kind()) >= r.entryCost() {
 		return Owned
 	}
 	return r.kind()

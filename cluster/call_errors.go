@@ -37,6 +37,8 @@ func (n *Node) answerError(a *protocol.Answer) error {
 		return ErrDeleted
 	case protocol.OutOfRange:
 		return errOutOfRange
+	case protocol.Full:
+		return ErrFull
 	case protocol.Fenced:
 		return errFenced
 	}

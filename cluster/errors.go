@@ -23,6 +23,9 @@ var (
 	ErrTooLarge = errors.New("cluster: too large")
 	// ErrOverloaded says that too many calls wait already. Nothing was done.
 	ErrOverloaded = errors.New("cluster: overloaded")
+	// ErrFull says that a cache with Options.NeverEvict has used up its Reserve on the key's owner.
+	// Nothing was stored.
+	ErrFull = errors.New("cluster: the cache is full: it has NeverEvict, and has used up its Reserve on the key's owner")
 	// ErrUnavailable says that the owner of a key, or one of its backups, did not answer
 	// before the deadline. A Set or a Delete that returned it may still take effect. The
 	// error is a context.DeadlineExceeded too if time ran out, and a context.Canceled if the

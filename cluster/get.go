@@ -20,6 +20,9 @@ func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 // function takes the place of Options.Load, and works like it: of all callers, on all nodes, one at
 // a time runs its load, and the others wait for the result.
 func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx context.Context) (V, error)) (V, error) {
+	if c.o.NeverEvict {
+		return *new(V), errNeverEvictLoads
+	}
 	var f found
 	return c.get(ctx, key, c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil), &f)
 }

@@ -56,6 +56,14 @@ type Options[V any] struct {
 	// all caches add up to over 0.75, they shrink in proportion. At most 16 caches can have one: a
 	// further one is logged, and has none. With 0, a reserve that another handle has set stays.
 	Reserve float64
+	// NeverEvict keeps each entry until it expires or is removed, on its owner and its backups, however
+	// full their memory is. It is for locks and counters. The entries live in the cache's Reserve, by
+	// default 1/64. When that is used up on a key's owner, a write of a new key returns ErrFull.
+	// Present keys can still be written and deleted. A larger value gets ErrFull at twice the Reserve.
+	//
+	// It holds for the values that are written through this handle. The cache cannot have a loader.
+	// While a member is older than protocol 5.2, all writes but deletions return errors.ErrUnsupported.
+	NeverEvict bool
 
 	// Load, if not nil, gets a value that no node has. It runs where it is called, once for all
 	// callers that wait, on all nodes. It may return ErrNotFound. The caller for which it runs gets
@@ -112,6 +120,8 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		return nil, fmt.Errorf("cluster: WriteTimeout is %v: the limit is %v", o.WriteTimeout, server.MaxWriteTimeout)
 	case !(o.Reserve >= 0 && o.Reserve <= 1):
 		return nil, fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
+	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil):
+		return nil, errNeverEvictLoads
 	case o.Fresh > 0 && o.Load == nil && o.LoadMany == nil:
 		return nil, errors.New("cluster: Fresh needs Load or LoadMany")
 	}
@@ -130,8 +140,13 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		}
 	}
 	o.warnOfUnits(n.log, name)
+	if o.NeverEvict {
+		o.Reserve = cmp.Or(o.Reserve, n.caches.OwnReserves()[name], neverEvictReserve)
+	}
 	if o.Reserve > 0 {
-		if err := n.caches.Reserve(name, o.Reserve, true); err != nil {
+		if err := n.caches.Reserve(name, o.Reserve, true); err != nil && o.NeverEvict {
+			return nil, fmt.Errorf("%w, and NeverEvict needs one", err)
+		} else if err != nil {
 			n.log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
 		}
 	}

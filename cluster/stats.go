@@ -43,6 +43,8 @@ type CacheStats struct {
 	// TagsForgotten counts invalidated tags that did not fit into this node's memory. The cache's
 	// older tagged entries are removed with them.
 	TagsForgotten uint64 `json:"tags_forgotten"`
+	// Full counts the writes that returned ErrFull. They are in FailedWrites too.
+	Full uint64 `json:"full"`
 	// Generation rises with each Clear of the cache, on any node. It is not a count.
 	Generation  uint64 `json:"generation"`
 	cache.Usage        // what this node has of the cache now
@@ -55,7 +57,7 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 		Loads: c.Loads.Load(), LoadFailures: c.LoadFailures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 		RefusedDeleted: c.RefusedDeleted.Load(), RefusedInDoubt: c.RefusedInDoubt.Load(),
-		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(),
+		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
 	}
 	s.HitsOwned, s.HitsNear = c.Hits.Sum()
 	if ns.Number != registry.Unlisted {

@@ -24,6 +24,7 @@ var outcomes = []struct {
 	{cluster.ErrUnavailable, "unavailable", "unavailable"},
 	{cluster.ErrClosed, "closed", "closed"},
 	{cluster.ErrTooLarge, "failed", "too_large"},
+	{cluster.ErrFull, "failed", "full"},
 	{cluster.ErrTooManyCaches, "failed", "too_many_caches"},
 	{cluster.ErrMaybeDeleted, "maybe deleted", "maybe_deleted"},
 	{cluster.ErrNotFound, "not found", ""},

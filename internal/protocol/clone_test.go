@@ -97,7 +97,7 @@ var known = map[string]string{
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
 	"waitFor":       "member until",
 	"joined":        "call value",
-	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On KeepsExpiry Reports Stamp Keep Deadline",
+	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On KeepsExpiry Reports Pinned Reserve Stamp Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting origin granted fetching newestEntries",
@@ -111,11 +111,11 @@ var known = map[string]string{
 	"syncing":       "nonce waiting freeing resend",
 	"deferredWrite": "write given",
 	"window":        "low seen",
-	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Tags",
+	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Pinned Tags",
 	"Answer":        "Call Status Lease Loaded Certain Value Tags Version Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
-	"Shared":        "Self Memory Generations Clock Serving Revoked Emptied MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
+	"Shared":        "Self Memory Generations Clock Serving Revoked Emptied Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
 	"Out":           "Messages Answers Fetches Again Differ",
 }
 

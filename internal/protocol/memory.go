@@ -95,6 +95,8 @@ type Shared struct {
 	Revoked func(took time.Duration)
 	// Emptied is told when this node takes over a slot of which no member has a copy any more. Optional.
 	Emptied func()
+	// Admits reports whether there is room for a pinned value. Only pinned writes need it.
+	Admits func(ref cache.Ref, valueBytes int) bool
 	// The limits of one slot:
 	MaxParked int // calls that wait until the slot is active
 	MaxQueued int // writes that wait for one key

@@ -36,6 +36,11 @@ type WriteCall struct {
 	KeepsExpiry bool
 	// Reports makes the answer to a Delete say whether there was a value. See Answer.Removed.
 	Reports bool
+	// Pinned stores a value that is never evicted. The write is refused if that does not fit.
+	Pinned bool
+	// Reserve is the part of the memory that the writer asks for its cache's pinned values. It is for an
+	// owner that has not opened the cache. The protocol does not read it.
+	Reserve float64
 	// Stamp lets the caller send a Set again that depends on nothing.
 	Stamp Stamp
 	// Keep is how long after a deletion the write is refused, unless it depends on a later read.

@@ -48,9 +48,11 @@ const (
 	Deleted
 	// OutOfRange: the result of an Add does not fit into 64 bits. Nothing was done.
 	OutOfRange
+	// Full: a pinned value does not fit into its cache's reserve. Nothing was done.
+	Full
 )
 
-var statusNames = [...]string{"none", "found", "missing", "written", "partial", "not mine", "not executed", "unavailable", "overloaded", "failed", "fenced", "your turn", "loading", "changed", "deleted", "out of range"}
+var statusNames = [...]string{"none", "found", "missing", "written", "partial", "not mine", "not executed", "unavailable", "overloaded", "failed", "fenced", "your turn", "loading", "changed", "deleted", "out of range", "full"}
 
 func (s Status) String() string {
 	if int(s) < len(statusNames) {

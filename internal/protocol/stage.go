@@ -91,7 +91,7 @@ func ItemOf(it cache.Item, now time.Duration) Item {
 	return Item{
 		Ref: it.Ref, Value: it.Entry.Value, Version: it.Entry.Version, Count: it.Entry.Generation,
 		Left: left(it.Entry.Expires, now), Tombstone: it.Entry.Tombstone, Negative: it.Entry.Negative,
-		RaisesFloor: it.Entry.RaisesFloor, AfterDelete: it.Entry.AfterDelete, Tags: it.Entry.Tags,
+		RaisesFloor: it.Entry.RaisesFloor, AfterDelete: it.Entry.AfterDelete, Pinned: it.Entry.Pinned, Tags: it.Entry.Tags,
 	}
 }
 
@@ -99,6 +99,6 @@ func (it *Item) entry(kind cache.Kind, now time.Duration) cache.Entry {
 	return cache.Entry{
 		Kind: kind, Version: it.Version, Generation: it.Count, Value: it.Value,
 		Expires: until(it.Left, now), Tombstone: it.Tombstone, Negative: it.Negative, RaisesFloor: it.RaisesFloor,
-		AfterDelete: it.AfterDelete, Tags: it.Tags,
+		AfterDelete: it.AfterDelete, Pinned: it.Pinned, Tags: it.Tags,
 	}
 }

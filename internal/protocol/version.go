@@ -45,6 +45,7 @@ func (s *Slot) version(w *write, now time.Duration) bool {
 	case c.KeepsExpiry && has:
 		e.Expires = old.Expires
 	}
+	e.Pinned = c.Pinned || c.Op > OpDelete && old.Pinned
 	e.RaisesFloor = c.Op == OpDelete || outlives(&old, &e)
 	e.AfterDelete = c.overrulesKeep() && s.afterDelete(c.Ref, c.Keep)
 	w.entry = e

@@ -83,7 +83,7 @@ func (c *coder) answer(a *protocol.Answer, digest *uint64) {
 		c.version(&a.Version)
 		c.rest(&a.Value)
 	case protocol.NotExecuted, protocol.Unavailable, protocol.Overloaded, protocol.Fenced,
-		protocol.Loading, protocol.Changed, protocol.Deleted, protocol.OutOfRange:
+		protocol.Loading, protocol.Changed, protocol.Deleted, protocol.OutOfRange, protocol.Full:
 	default:
 		c.check(false)
 	}

@@ -35,7 +35,7 @@ func (c *coder) items(l *[]protocol.Item) {
 // item encodes an entry. A deletion has neither cache nor key, only its hash.
 func (c *coder) item(it *protocol.Item) {
 	tagged := len(it.Tags) > 0
-	c.flags(&it.Tombstone, &it.Negative, &it.RaisesFloor, &tagged, &it.AfterDelete)
+	c.flags(&it.Tombstone, &it.Negative, &it.RaisesFloor, &tagged, &it.AfterDelete, &it.Pinned)
 	c.version(&it.Version)
 	c.duration(&it.Left)
 	if it.Deletion() {

@@ -90,7 +90,7 @@ func WithoutAuthority(s protocol.Status) protocol.Status {
 		return protocol.NotExecuted
 	case protocol.Partial, protocol.NotMine, protocol.NotExecuted, protocol.Overloaded, protocol.Failed, protocol.Fenced, protocol.Loading:
 		return s // these do not depend on what the node has in memory
-	case protocol.Changed, protocol.Deleted:
+	case protocol.Changed, protocol.Deleted, protocol.Full:
 		return s // these do, but only refuse something
 	}
 	return protocol.Unavailable // after a Written: the write may still take effect

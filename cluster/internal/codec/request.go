@@ -2,6 +2,7 @@ package codec
 
 import (
 	"encoding/binary"
+	"math"
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
@@ -114,6 +115,10 @@ const ReportsMinor = 1
 // cannot read a write that has one.
 const StampsMinor = 1
 
+// PinnedMinor is the first minor version that knows pinned values. Older owners cannot read a write of
+// one, and older members evict them.
+const PinnedMinor = 2
+
 // AppendWrite appends a Write.
 func AppendWrite(b []byte, cache, key string, w *protocol.WriteCall) []byte {
 	c, name, text := writer(b, nil), view(cache), view(key)
@@ -131,7 +136,14 @@ func DecodeWrite(b []byte) (w Write, err error) {
 func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	tagged, keeps, adds := len(w.Tags) > 0, w.Keep > 0, w.Delta != 0
 	stamped := w.Stamp.Version != 0
-	c.flags(&tagged, &keeps, &w.Depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped)
+	more := w.Pinned // a second byte of flags follows
+	c.flags(&tagged, &keeps, &w.Depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped, &more)
+	if more {
+		c.flags(&w.Pinned)
+	}
+	if w.Pinned {
+		c.part(&w.Reserve)
+	}
 	c.duration(&w.TTL)
 	if tagged {
 		c.tags(&w.Tags)
@@ -153,6 +165,14 @@ func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	}
 	c.key(cache, key)
 	c.rest(&w.Value)
+}
+
+// part encodes a number above 0 and up to 1.
+func (c *coder) part(p *float64) {
+	bits := math.Float64bits(*p)
+	fixed(c, &bits)
+	*p = math.Float64frombits(bits)
+	c.check(*p > 0 && *p <= 1)
 }
 
 func (c *coder) key(cache, key *[]byte) {

@@ -21,6 +21,7 @@ type View struct {
 	Backing  int           // slots that it is a backup of
 	Backups  int           // that the members want
 	MaxValue int           // the longest value that all members keep
+	Oldest   roster.Record // see roster.Table
 	Replaced chan struct{} // closed when there is a newer view
 
 	zones map[string]string // by name; nil: they do not count
@@ -51,7 +52,7 @@ func (v *View) holds(slot int) bool {
 // newView lays a table's slots out over its members. peer returns the way to a member.
 func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
 	v := &View{
-		Table: &t.Table, Backups: t.Backups, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
+		Table: &t.Table, Backups: t.Backups, Oldest: t.Oldest, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
 	}
 	if t.ZonesCount {
 		v.zones = t.Zones

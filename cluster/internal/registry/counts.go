@@ -19,6 +19,7 @@ type counters struct {
 	Writes, Clears, Refused, FailedWrites, Unconfirmed atomic.Uint64
 	Loads, LoadFailures, LoadsShared                   atomic.Uint64
 	RefusedDeleted, RefusedInDoubt                     atomic.Uint64
+	Full                                               atomic.Uint64
 	Mismatched, NotStored, TagsForgotten               atomic.Uint64
 }
 

@@ -18,8 +18,9 @@ type Table struct {
 	protocol.Table
 	// Names are the active members by their names. If two share a name, the higher incarnation wins.
 	Names    map[string]protocol.Member
-	Backups  int // the highest count that an active member wants
-	MaxValue int // the longest value that all members keep
+	Backups  int    // the highest count that an active member wants
+	MaxValue int    // the longest value that all members keep
+	Oldest   Record // a member or a joining one with the lowest version of the protocol
 	// Zones are those of the active members, by name. They count if ZonesCount: no member is so old that
 	// it places backups without them.
 	Zones      map[string]string
@@ -88,6 +89,9 @@ func (r *Roster) newTable() *Table {
 	}
 	for _, m := range slices.Concat(members, joiners) {
 		t.near = max(t.near, m.Near)
+		if t.Oldest.Name == "" || m.Speaks.Minor < t.Oldest.Speaks.Minor {
+			t.Oldest = *m
+		}
 		t.MaxValue = min(t.MaxValue, m.MaxValue)
 	}
 	t.MaxNear = max(t.near, r.table.near)

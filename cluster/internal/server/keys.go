@@ -99,6 +99,9 @@ func (s *Server) onWrite(c *wire.Conn, r wire.Request) error {
 	if w.Ref, w.Value, err = s.received(req.Cache, req.Key, w.Value); err != nil {
 		return err
 	}
+	if w.Pinned {
+		_ = s.Caches.Reserve(s.Caches.Name(w.Ref.Cache), w.Reserve, false) // without a reserve, the write is refused as Full
+	}
 	w.Op, w.Deadline = codec.OpOf(r.Kind), now+s.timeForWrite(r)
 	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, *w, now)
 	return nil
