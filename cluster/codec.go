@@ -36,15 +36,23 @@ func (c jsonCodec[V]) Append(dst []byte, v V) ([]byte, error) {
 	if err != nil {
 		return dst, fmt.Errorf("cluster: a value of type %v cannot be written as JSON: %w", reflect.TypeFor[V](), err)
 	}
+	if cap(dst) == 0 {
+		return b, nil
+	}
 	return append(dst, b...), nil
 }
 
 func (c jsonCodec[V]) Decode(b []byte) (V, error) {
-	var v V
-	if err := c.typ().Unmarshal(b, &v); err != nil {
-		return v, fmt.Errorf("cluster: what is in the cache is no JSON of a %v (%T)", reflect.TypeFor[V](), err)
+	v, _, err := c.read(b)
+	return v, err
+}
+
+// read is Decode. If b was written for another version of V, it also names a field that b lacks.
+func (c jsonCodec[V]) read(b []byte) (v V, lacks string, err error) {
+	if lacks, err = c.typ().Read(b, &v); err != nil {
+		err = fmt.Errorf("cluster: what is in the cache is no JSON of a %v (%T)", reflect.TypeFor[V](), err)
 	}
-	return v, nil
+	return v, lacks, err
 }
 
 // rawCodec is for values that are bytes already.

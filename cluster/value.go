@@ -40,7 +40,7 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 	}
 	m, ok := f.Decoded.(mismatched[V])
 	if !ok {
-		v, err := c.codec.Decode(f.Value)
+		v, mismatch, err := c.decode(f.Value)
 		if err != nil {
 			ns.Counts.Undecodable.Add(1)
 			c.told.Do(func() {
@@ -49,7 +49,7 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 			return none, err
 		}
 		ref := cache.Ref{Hash: hash, Cache: ns.Number, Key: key}
-		if !c.mismatches(f.Value) {
+		if !mismatch {
 			c.keep(ref, f, v)
 			return v, nil
 		}
@@ -73,13 +73,14 @@ func (c *Cache[V]) keep(ref cache.Ref, f *found, decoded any) {
 	c.n.store.KeepDecoded(ref, f.Version, decoded, heapsize.Of(decoded, len(f.Value)))
 }
 
-// mismatches reports whether b was written for another version of V, and logs the first such value.
-func (c *Cache[V]) mismatches(b []byte) bool {
+// decode also reports whether b was written for another version of V, and logs the first such value.
+func (c *Cache[V]) decode(b []byte) (v V, mismatch bool, err error) {
 	j, ok := c.codec.(jsonCodec[V])
 	if !ok || j.known == nil {
-		return false
+		v, err = c.codec.Decode(b)
+		return v, false, err
 	}
-	lacks := j.known.Mismatch(b)
+	v, lacks, err := j.read(b)
 	if lacks != "" {
 		j.told.Do(func() {
 			c.n.log.Warn("cluster: a value was written for another version of its type: it lacks a field and has an unknown one. "+
@@ -87,7 +88,7 @@ func (c *Cache[V]) mismatches(b []byte) bool {
 				"cache", c.Name(), "type", reflect.TypeFor[V]().String(), "field", lacks)
 		})
 	}
-	return lacks != ""
+	return v, lacks != "", err
 }
 
 // reloaded returns the result of a load that replaces an unusable value. A replica of another

@@ -9,12 +9,32 @@ import (
 // Unmarshal decodes b into p, which points to a zero value of the Type's type. Its error is that of
 // encoding/json, and may have a part of the value in its text.
 func (t *Type) Unmarshal(b []byte, p any) error {
-	exactly := t.root.has&interfaces != 0 && hasExactNumber(b)
-	err := unmarshal(b, p, exactly)
-	if err == nil && exactly {
-		settle(reflect.ValueOf(p).Elem(), t.root, true)
-	}
+	_, err := t.decode(b, p)
 	return err
+}
+
+// Read is Unmarshal, followed by Mismatch. Most values need no second pass for that.
+func (t *Type) Read(b []byte, p any) (lacks string, err error) {
+	unchecked, err := t.decode(b, p)
+	if err != nil || !unchecked {
+		return "", err
+	}
+	return t.Mismatch(b), nil
+}
+
+// decode is Unmarshal. If unchecked is false, no object has a field that its struct lacks.
+func (t *Type) decode(b []byte, p any) (unchecked bool, err error) {
+	v := reflect.ValueOf(p).Elem()
+	exactly := t.root.has&interfaces != 0 && hasExactNumber(b)
+	if !exactly {
+		if done, unchecked := t.decodeQuickly(b, v); done {
+			return unchecked, nil
+		}
+	}
+	if err = unmarshal(b, p, exactly); err == nil && exactly {
+		settle(v, t.root, true)
+	}
+	return true, err
 }
 
 // unmarshal is json.Unmarshal. If exactly is true, numbers in interfaces become json.Numbers.

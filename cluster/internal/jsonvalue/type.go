@@ -6,6 +6,7 @@
 //   - write.go visits the parts of a value that need a look, and replaces what would be written wrongly
 //     with a stand-in (standin.go). methods.go does that for types with marshalers and unmarshalers.
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
+//   - quick.go decodes the usual values in one pass, with the results of encoding/json. It reads with strict.go.
 //   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
 //
 // Errors name types and fields. They have no value and no key of a map.
@@ -47,6 +48,8 @@ type shape struct {
 	bigFloat        bool // see keepBigFloat
 	lostNumber      bool // defined as a number of math/big, which leaves its methods behind
 
+	decoding decoding
+
 	has traits // of the type, and of all types in it
 }
 
@@ -61,6 +64,8 @@ const (
 	interfaces
 	// structs: the decoder fills the fields of some struct.
 	structs
+	// oddities: the quick decoder does not know what encoding/json does with some part.
+	oddities
 )
 
 // shapeOf returns the shape of a type, which may be recursive.
@@ -91,6 +96,7 @@ func (all shapes) add(t reflect.Type) *shape {
 	}
 	s := &shape{t: t}
 	all[t] = s
+	defer s.chooseDecoding()
 	if t == reflect.TypeFor[time.Time]() { // common, and reads all that it writes
 		return s
 	}

@@ -1,0 +1,223 @@
+package jsonvalue
+
+import (
+	"encoding"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+// The quick decoder checks and decodes in one pass, where encoding/json takes two. It either gives
+// the result of encoding/json, or gives up. It gives up at every error, and at a repeated field. Then
+// encoding/json decodes the whole value again, so all errors are its own.
+
+// decoding says who decodes the values of a type.
+type decoding uint8
+
+const (
+	byQuick    decoding = iota
+	byMethod            // the type's UnmarshalJSON
+	byStandard          // encoding/json, which gets this part of the text
+)
+
+// maxFields is how many fields of a struct the quick decoder can keep track of.
+const maxFields = 64
+
+// chooseDecoding sets who decodes a type whose fields and element are known.
+func (s *shape) chooseDecoding() {
+	t, p := s.t, reflect.PointerTo(s.t)
+	switch kind := t.Kind(); {
+	case kind == reflect.Pointer:
+		if t.Name() != "" {
+			s.has |= oddities
+		}
+	case t.Name() == "" && p.NumMethod() > 0: // whether encoding/json calls these depends on what is around
+		s.has |= oddities
+	case is[json.Unmarshaler](p):
+		s.decoding = byMethod
+	case is[encoding.TextUnmarshaler](p), t == reflect.TypeFor[json.Number]():
+		s.decoding = byStandard
+	case kind == reflect.Struct:
+		for i := range s.fields {
+			if f := &s.fields[i]; f.quoted || f.indirect || !f.declared.IsExported() || i >= maxFields {
+				s.decoding = byStandard
+			}
+		}
+	case kind == reflect.Map && t.Key() == reflect.TypeFor[string](), kind == reflect.Slice && t.Elem().Kind() != reflect.Uint8:
+		if s.elem.decoding == byStandard { // one call for all elements
+			s.decoding = byStandard
+		}
+	case kind != reflect.String && kind > reflect.Float64:
+		s.decoding = byStandard
+	}
+}
+
+// quick is the state of the quick decoder. Its methods decode the next value into v, which is zero and
+// settable. They return false to give up.
+type quick struct {
+	strict
+	// unchecked says that an object may have a field that its struct lacks.
+	unchecked bool
+}
+
+// decodeQuickly decodes b into the zero value v. If it gives up, v is zero again.
+func (t *Type) decodeQuickly(b []byte, v reflect.Value) (done, unchecked bool) {
+	if t.root.has&oddities != 0 || t.root.decoding != byQuick {
+		return false, true
+	}
+	q := quick{strict: strict{text: b}}
+	if q.decode(v, t.root) && q.peek() == 0 && q.at == len(b) {
+		return true, q.unchecked
+	}
+	v.SetZero()
+	return false, true
+}
+
+func (q *quick) decode(v reflect.Value, s *shape) bool {
+	switch s.decoding {
+	case byMethod:
+		text := q.value()
+		return text != nil && v.Addr().Interface().(json.Unmarshaler).UnmarshalJSON(text) == nil
+	case byStandard:
+		q.unchecked = q.unchecked || s.has&structs != 0
+		text := q.value()
+		return text != nil && json.Unmarshal(text, v.Addr().Interface()) == nil
+	}
+	if q.peek() == 'n' {
+		return q.word("null")
+	}
+	switch v.Kind() {
+	case reflect.String:
+		text, ok := q.unquoted()
+		v.SetString(text)
+		return ok
+	case reflect.Bool:
+		v.SetBool(q.word("true"))
+		return v.Bool() || q.word("false")
+	case reflect.Pointer:
+		v.Set(reflect.New(s.elem.t))
+		return q.decode(v.Elem(), s.elem)
+	case reflect.Struct:
+		return q.object(v, s)
+	case reflect.Slice:
+		return q.slice(v, s)
+	case reflect.Map:
+		return q.entries(v, s)
+	}
+	return setNumber(v, string(q.number()))
+}
+
+func setNumber(v reflect.Value, number string) bool {
+	switch bits := v.Type().Bits(); {
+	case v.CanInt():
+		n, err := strconv.ParseInt(number, 10, bits)
+		v.SetInt(n)
+		return err == nil
+	case v.CanUint():
+		n, err := strconv.ParseUint(number, 10, bits)
+		v.SetUint(n)
+		return err == nil
+	default:
+		n, err := strconv.ParseFloat(number, bits)
+		v.SetFloat(n)
+		return err == nil
+	}
+}
+
+// unquoted moves past a string, and returns its content.
+func (q *quick) unquoted() (string, bool) {
+	quoted, plain := q.str()
+	if quoted == nil {
+		return "", false
+	}
+	if plain || !slices.Contains(quoted, '\\') && utf8.Valid(quoted) {
+		return string(quoted[1 : len(quoted)-1]), true
+	}
+	var text string
+	err := json.Unmarshal(quoted, &text)
+	return text, err == nil
+}
+
+func (q *quick) object(v reflect.Value, s *shape) bool {
+	var seen uint64
+	next := 0
+	return q.list('{', '}', func() bool {
+		name, _ := q.str()
+		if name == nil || !q.take(':') {
+			return false
+		}
+		i := s.fieldNamed(name, next)
+		if i < 0 {
+			q.unchecked = true
+			return q.value() != nil
+		}
+		if seen&(1<<i) != 0 { // encoding/json merges the two values
+			return false
+		}
+		seen, next = seen|1<<i, i+1
+		f := &s.fields[i]
+		return q.decode(v.FieldByIndex(f.declared.Index), f.shape)
+	})
+}
+
+func (q *quick) slice(v reflect.Value, s *shape) bool {
+	if s.elem.t == reflect.TypeFor[string]() && q.plainStrings(v) {
+		return true
+	}
+	n := 0
+	ok := q.list('[', ']', func() bool {
+		v.Grow(1)
+		n++
+		v.SetLen(n)
+		return q.decode(v.Index(n-1), s.elem)
+	})
+	if n == 0 {
+		v.Set(reflect.MakeSlice(s.t, 0, 0))
+	}
+	return ok
+}
+
+// maxShared limits the text that one string of a list keeps in memory.
+const maxShared = 4 << 10
+
+// plainStrings decodes a short list of plain strings, such as permissions, with one allocation for all of
+// them. If the list is of another kind, it returns false and does not move.
+func (q *quick) plainStrings(v reflect.Value) bool {
+	ahead, n := q.strict, 0
+	ok := ahead.list('[', ']', func() bool {
+		_, plain := ahead.str()
+		n++
+		return plain && ahead.at-q.at <= maxShared
+	})
+	if !ok || n < 2 || ahead.at-q.at > maxShared {
+		return false
+	}
+	rest := string(q.text[q.at:ahead.at])
+	v.Grow(n)
+	v.SetLen(n)
+	for i := range n {
+		rest = rest[strings.IndexByte(rest, '"')+1:]
+		end := strings.IndexByte(rest, '"')
+		v.Index(i).SetString(rest[:end])
+		rest = rest[end+1:]
+	}
+	q.at = ahead.at
+	return true
+}
+
+func (q *quick) entries(v reflect.Value, s *shape) bool {
+	v.Set(reflect.MakeMap(s.t))
+	key, elem := reflect.New(s.t.Key()).Elem(), reflect.New(s.elem.t).Elem()
+	return q.list('{', '}', func() bool {
+		name, ok := q.unquoted()
+		if elem.SetZero(); !ok || !q.take(':') || !q.decode(elem, s.elem) {
+			return false
+		}
+		key.SetString(name)
+		v.SetMapIndex(key, elem)
+		return true
+	})
+}
