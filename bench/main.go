@@ -38,6 +38,7 @@ type options struct {
 	out    string
 	atMost time.Duration
 	prof   string
+	update bool
 }
 
 func run() error {
@@ -46,9 +47,10 @@ func run() error {
 	flag.IntVar(&o.Rounds, "rounds", 0, "rounds; 0: 5, or with -quick 1")
 	flag.DurationVar(&o.Time, "time", 0, "how long a product is measured in a round; 0: 600ms, or with -quick 150ms")
 	flag.StringVar(&o.which, "bench", "", "measure only these, by name and with commas between: "+strings.Join(names(), ","))
-	flag.StringVar(&o.Only, "only", "", "measure products whose name contains this, and what they are compared with")
+	flag.StringVar(&o.Only, "only", "", "measure products whose name contains this, or one of several with | between")
 	flag.BoolVar(&o.Backups, "backups", true, "measure peercache with a backup of each entry as well, if it can have one")
 	flag.StringVar(&o.out, "out", "results", "the `folder` that latest.json, latest.md and the charts are written to")
+	flag.BoolVar(&o.update, "update", false, "keep what the folder of -out has of the benches that are not measured now")
 	flag.DurationVar(&o.atMost, "at-most", 40*time.Minute, "give up after this time")
 	flag.StringVar(&o.prof, "profiles", "", "write a CPU profile of each process into this `folder`")
 	flag.Parse()
@@ -123,7 +125,9 @@ type results struct {
 func measure(ctx context.Context, o options, chosen []bench.Bench) error {
 	start, load := time.Now(), report.Load()
 	var all results
+	var measured []string
 	for _, b := range chosen {
+		measured = append(measured, b.Name)
 		r := &bench.Run{Options: o.Options, Name: b.Name, Group: &proc.Group{}}
 		r.Log("%s", b.About)
 		err := b.Run(ctx, r)
@@ -138,10 +142,15 @@ func measure(ctx context.Context, o options, chosen []bench.Bench) error {
 	}
 	all.head = fmt.Sprintf("%s; load average before %s, after %s; %d rounds of %v; took %v.",
 		report.Machine(), load, report.Load(), o.Rounds, o.Time, time.Since(start).Round(time.Second))
-	if err := all.write(o.out); err != nil {
+	if err := all.print(os.Stdout); err != nil {
 		return err
 	}
-	if err := all.print(os.Stdout); err != nil {
+	if o.update {
+		if err := all.keepOthers(o.out, measured); err != nil {
+			return err
+		}
+	}
+	if err := all.write(o.out); err != nil {
 		return err
 	}
 	if len(all.failed) > 0 {

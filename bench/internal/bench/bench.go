@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/bench/internal/hang"
 	"github.com/peercache/peercache/bench/internal/proc"
+	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
@@ -25,7 +26,7 @@ type Options struct {
 	Warm time.Duration
 	// Quick leaves out what takes long: fewer entries, fewer nodes.
 	Quick bool
-	// Only names the products to measure, by a part of their names. Empty: all.
+	// Only names the products to measure, by parts of their names with | between. Empty: all.
 	Only string
 	// Backups is whether to measure with a backup of each entry.
 	Backups bool
@@ -49,7 +50,9 @@ func All() []Bench {
 		{"delete", "a delete that all nodes have confirmed", deletes},
 		{"update", "three processes update one key, 21 callers each", update},
 		{"many", "a hundred keys at once from three processes", many},
-		{"sessions", "three processes of a shop, 100,000 sessions", sessions},
+		{"sessions", "three processes of a shop, 100,000 sessions", shop{3, 100_000, []string{product.GroupcacheGo, product.Olric}}.measure},
+		{"two", "two processes of a shop, 100,000 sessions", shop{2, 100_000, nil}.measure},
+		{"tenfold", "three processes of a shop, 1,000,000 sessions", shop{3, 1_000_000, nil}.measure},
 		{"hang", "calls through scsstore on two replicas while the third is paused or slow", hanging},
 		{"redis", "redis-benchmark -t get,set -c 50 against cmd/peercache and redis-server", redisProtocol},
 		{"clear", "removing all sessions of a shop through the Redis protocol", clearSessions},
@@ -118,7 +121,9 @@ func (r *Run) Add(rows ...report.Row) {
 
 // wanted tells whether a product is to be measured.
 func (r *Run) wanted(name string) bool {
-	return r.Only == "" || strings.Contains(strings.ToLower(name), strings.ToLower(r.Only))
+	return slices.ContainsFunc(strings.Split(strings.ToLower(r.Only), "|"), func(part string) bool {
+		return strings.Contains(strings.ToLower(name), part)
+	})
 }
 
 // ask asks a child, and waits for atMost.

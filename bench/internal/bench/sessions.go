@@ -12,53 +12,53 @@ import (
 // slow is what the reference user takes for a miss.
 const slow = 50 * time.Millisecond
 
-// sessions measures three processes of a shop that share sessions. All
-// processors are for all of them, and are saturated.
-func sessions(ctx context.Context, r *Run) error {
-	count, perClient := 100_000, 22
+// withReplica is the case of Redis that has two copies, as peercache has. No set waits for the replica.
+const withReplica = "with a replica"
+
+// shop is processes that share sessions. All processors are for all of them, and are saturated.
+type shop struct {
+	replicas, sessions int
+	others             []string // rivals beside Redis
+}
+
+// measure takes Redis alone as the base for time, and Redis with a replica as the base for memory.
+func (s shop) measure(ctx context.Context, r *Run) error {
+	const perClient = 22
 	if r.Quick {
-		count = 10_000
+		s.sessions /= 10
 	}
-	backups := 0
-	kase := noBackup
-	if r.canBackup(ctx) {
-		backups, kase = 1, oneBackup
-	}
-	work := member.Work{Name: "sessions", Kind: member.Sessions, Keys: count}
+	work := member.Work{Name: "sessions", Kind: member.Sessions, Keys: s.sessions}
 	var field []*entrant
-	var placed []*deployment
-	for _, name := range []string{product.Peercache, product.RedisRueidis, product.GroupcacheGo, product.Olric} {
-		p := rival(name, false)
-		l := layout{clients: 3, near: true, sessions: count, callers: perClient}
-		own := ""
-		if !p.Embedded {
-			l.servers = 1
-		}
-		if name == product.Peercache {
-			l.backups, own = backups, kase
-		}
-		d := r.deployed(ctx, p, l)
-		if d == nil {
-			continue
-		}
-		if e := r.entrant(ctx, d, own, work); e != nil {
-			field, placed = append(field, e), append(placed, d)
-		}
+	enter := func(name, kase string, servers, backups int) {
+		l := layout{servers: servers, clients: s.replicas, backups: backups, near: true, sessions: s.sessions, callers: perClient}
+		field = append(field, present(r.enter(ctx, rival(name, false), l, kase, work))...)
+	}
+	if r.canBackup(ctx) {
+		enter(product.Peercache, oneBackup, 0, 1)
+	} else {
+		enter(product.Peercache, noBackup, 0, 0)
+	}
+	enter(product.RedisRueidis, "", 1, 0)
+	enter(product.RedisRueidis, withReplica, 2, 0)
+	for _, name := range s.others {
+		enter(name, "", 0, 0)
 	}
 	r.Time *= 4
 	r.Warm = r.Time // near copies of the last round have ended, and are fetched anew
-	callers := []int{perClient}
-	if err := r.contest(ctx, field, callers); err != nil {
+	if err := r.contest(ctx, field, []int{perClient}); err != nil {
 		return err
 	}
-	base := find(field, product.RedisRueidis, "", false)
-	for i, e := range field {
+	base, replicated := find(field, product.RedisRueidis, "", false), find(field, product.RedisRueidis, withReplica, false)
+	for _, e := range field {
 		if e.gone || len(e.got[perClient]) == 0 {
 			continue
 		}
 		row := e.row(perClient, base)
-		row.Callers *= len(placed[i].clients)
+		row.Callers *= s.replicas
 		row.Figures = sessionFigures(e, base, perClient)
+		if replicated != nil && !replicated.gone {
+			row.Figures["rss_ratio"] = row.Figures["rss_mb"] / sessionFigures(replicated, nil, perClient)["rss_mb"]
+		}
 		r.Add(row)
 	}
 	return nil

@@ -29,7 +29,7 @@ func newSessions(ctx context.Context, p *product.Part, w Work) (*work, error) {
 		return nil, err
 	}
 	tokens := load.Keys(0, w.Keys)
-	draws := load.ZipfDraws(w.Keys, 1<<20, 1)
+	draws := load.ZipfDraws(w.Keys, max(1<<20, 10*w.Keys), 1)
 	var next atomic.Uint64
 	next.Store(uint64(w.Share) * 7919)
 	var asked, missed atomic.Uint64
