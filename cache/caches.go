@@ -60,6 +60,7 @@ func raise(count *atomic.Uint64, to uint64) bool {
 func (s *Store) RaiseGeneration(cacheNumber uint32, generation uint64) {
 	if cacheNumber < MaxCaches && raise(&s.caches.of(cacheNumber).generation, generation) {
 		s.clears.Add(1)
+		s.changed(CacheTopic(cacheNumber))
 	}
 }
 

@@ -63,5 +63,6 @@
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
 //   - decoded.go keeps a decoded value beside its bytes.
+//   - changes.go tells of changes to callers that wait for one.
 //   - stats.go has the store's figures.
 package cache

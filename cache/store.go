@@ -55,6 +55,9 @@ type Config struct {
 	// for, and how many it has dropped. The cache may be AnyCache. It must return soon, and
 	// must not call the store.
 	ForgotTags func(cacheNumber uint32, count int)
+	// Changed, if not nil, is told when owned entries may have changed: it gets the hash of a key or
+	// of a tag, a CacheTopic, or AllTags. It must return soon, and must not call the store.
+	Changed func(topic uint64)
 }
 
 // Store is the memory of one node. Its methods are safe for concurrent use.
@@ -65,6 +68,7 @@ type Store struct {
 	budget        int64
 	maxValue      int
 	clock         func() time.Duration
+	onChange      func(topic uint64)
 	multiplier    uint64 // random and odd, see probe
 	maxTombstones int    // of each slot, kind and cache
 	allTombstones int    // of each slot and kind
@@ -101,7 +105,7 @@ func New(cfg Config) (*Store, error) {
 	}
 	s := &Store{
 		shards: make([]shard, n), mask: uint64(n - 1), shift: uint(bits.TrailingZeros(uint(n))),
-		budget: cfg.Budget, maxValue: cfg.MaxValue, clock: cfg.Clock, multiplier: rand.Uint64() | 1,
+		budget: cfg.Budget, maxValue: cfg.MaxValue, clock: cfg.Clock, onChange: cfg.Changed, multiplier: rand.Uint64() | 1,
 	}
 	tombstones := int(cfg.Budget / tombstoneShare / tombstoneBytes / Slots)
 	s.maxTombstones, s.allTombstones = max(minTombstones, tombstones), max(minTombstones, fullCaches*tombstones)

@@ -84,6 +84,7 @@ func (s *Store) InvalidateTagIn(cacheNumber uint32, tag, version uint64) bool {
 		s.forgetTags(largest, t.oldestQuarter(largest))
 	}
 	s.clears.Add(1)
+	s.changed(tag)
 	return true
 }
 
@@ -148,6 +149,7 @@ func (s *Store) forgetTags(cacheNumber uint32, upTo uint64) {
 	} else {
 		raise(&s.caches.of(cacheNumber).tags, upTo)
 	}
+	s.changed(AllTags)
 	t.changes++
 	t.watermarks[cacheNumber] = t.changes
 	shards := t.shards.Load()

@@ -32,8 +32,8 @@
 //     entry is lost.
 //   - Heals: after a network partition, both sides find each other and agree again. Of each key
 //     the newest version wins. What was deleted does not come back.
-//   - Bounded: every call ends with its context, or after Config.RequestTimeout. Update, Edit, a
-//     call that loads a value, and a write with Options.WriteTimeout may take longer than that.
+//   - Bounded: every call ends with its context, or after Config.RequestTimeout. Update, Edit, Wait,
+//     a call that loads a value, and a write with Options.WriteTimeout may take longer than that.
 //     Entries stay within Config.Memory.
 //   - Closed: a node on anything but loopback needs a secret, which encrypts everything
 //     between the nodes.
@@ -62,6 +62,7 @@
 //   - Count something, for instance to limit a rate: [Add].
 //   - Remove all values of one user: store them with [Tags], and call [Cache.InvalidateTags].
 //   - List the keys of a cache: [Cache.Keys], or [Cache.KeysPage] with a cursor.
+//   - Learn that a key has changed: [Cache.Wait], or [Cache.Watch] in a loop.
 //   - Keep a slow request from bringing back what was deleted: [Options].KeepDeleted.
 //
 // docs/guide.md shows how to use them, and docs/operations.md what to know before you go live.
@@ -97,6 +98,8 @@ package cluster
 //   - call_errors.go says what each outcome means to the application.
 //   - many.go sends one request to each owner for a GetMany.
 //   - keys.go lists the keys of a cache, and keys_round.go asks their owners for one page.
+//   - wait.go waits for a change. wait_look.go has the reads that waiters share, and wait_sleep.go parks a
+//     wait at the owner in between.
 //
 // A node that is not the owner by its own table answers "not mine". The two nodes then swap their
 // lists of members, and the caller tries again. No node forwards a call, so calls cannot go in

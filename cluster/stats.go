@@ -45,6 +45,13 @@ type CacheStats struct {
 	TagsForgotten uint64 `json:"tags_forgotten"`
 	// Full counts the writes that returned ErrFull. They are in FailedWrites too.
 	Full uint64 `json:"full"`
+	// Waiters are the calls of Wait and Watch that run now. WaitsWoken counts the changes that such calls
+	// have returned. WaitsInDoubt counts their reads that failed, and were repeated. WaitsPolled counts the
+	// reads that followed a pause, because the key's owner was too old or too full to park a wait.
+	Waiters      int    `json:"waiters"`
+	WaitsWoken   uint64 `json:"waits_woken"`
+	WaitsInDoubt uint64 `json:"waits_in_doubt"`
+	WaitsPolled  uint64 `json:"waits_polled"`
 	// Generation rises with each Clear of the cache, on any node. It is not a count.
 	Generation  uint64 `json:"generation"`
 	cache.Usage        // what this node has of the cache now
@@ -58,6 +65,7 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 		RefusedDeleted: c.RefusedDeleted.Load(), RefusedInDoubt: c.RefusedInDoubt.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
+		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),
 	}
 	s.HitsOwned, s.HitsNear = c.Hits.Sum()
 	if ns.Number != registry.Unlisted {

@@ -46,12 +46,13 @@ type Traffic struct {
 	Revocations  Latency `json:"revocations"`
 	Waiting      int     `json:"waiting"`       // calls made here that have no answer yet
 	WritingBytes int64   `json:"writing_bytes"` // of writes under way to keys of this node
+	WaitsParked  int     `json:"waits_parked"`  // of other members, for a change of a key of this node
 }
 
 func (n *Node) traffic() Traffic {
 	t := Traffic{
 		Latency: make(map[string]Latency), Peers: make(map[string]PeerStats), Revocations: latencyOf(&n.revoked),
-		Waiting: n.caches.UnlistedCalls.Calls(), WritingBytes: n.shared.Writes.Used(),
+		Waiting: n.caches.UnlistedCalls.Calls(), WritingBytes: n.shared.Writes.Used(), WaitsParked: n.server.ParkedWaits(),
 	}
 	for k := range n.peers.Took {
 		if l := latencyOf(&n.peers.Took[k]); l.Count > 0 {

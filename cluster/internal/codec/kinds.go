@@ -26,6 +26,7 @@ const (
 	KindReach
 	KindTags
 	KindKeys
+	KindWait
 
 	KindCount = iota + 1
 )
@@ -53,6 +54,7 @@ var kinds = [KindCount]kind{
 	KindLoaded:  {name: "loaded"},                 // the result of a loader
 	KindGetMany: {name: "get_many", always: true}, // but see WithoutAuthority
 	KindKeys:    {name: "keys", always: true},     // but without authority the answer is Stalled
+	KindWait:    {name: "wait", always: true},     // one-way, and only a reason to read
 	KindCopy:    {name: "copy", always: true},     // a joining node copies entries ahead
 	KindFetch:   {name: "fetch", always: true},    // a new holder gets the entries that it lacks
 	KindMembers: {name: "members", always: true},  // all that two nodes know of members and clears

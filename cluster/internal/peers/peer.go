@@ -55,6 +55,9 @@ func (p *Peer) start() {
 // Connected reports whether there is a connection.
 func (p *Peer) Connected() bool { return p.conn.Load() != nil }
 
+// Conn returns the connection, or nil.
+func (p *Peer) Conn() *wire.Conn { return p.conn.Load() }
+
 // Err returns why there is no connection, if a dial has failed.
 func (p *Peer) Err() error {
 	if err := p.failed.Load(); err != nil && !p.Connected() {

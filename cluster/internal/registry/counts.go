@@ -21,6 +21,8 @@ type counters struct {
 	RefusedDeleted, RefusedInDoubt                     atomic.Uint64
 	Full                                               atomic.Uint64
 	Mismatched, NotStored, TagsForgotten               atomic.Uint64
+	WaitsWoken, WaitsInDoubt, WaitsPolled              atomic.Uint64
+	Waiters                                            atomic.Int64
 }
 
 // Hits counts the reads of one cache that find a value in this node's memory, without a lock.

@@ -47,6 +47,8 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		err = s.onGetMany(from, c, r)
 	case codec.KindKeys:
 		s.onKeys(from, c, r)
+	case codec.KindWait:
+		err = s.onWait(from, c, r)
 	case codec.KindCopy:
 		s.onCopy(from, c, r)
 	case codec.KindFetch:

@@ -6,6 +6,7 @@
 //   - keys.go and many.go hand reads and writes to the slots.
 //   - memory.go answers simple reads without the slot's lock, for the application here too.
 //   - list.go lists the keys of slots, for the application here too.
+//   - wait.go keeps waits until their key changes, for the application here too.
 //   - batch.go hands one-way messages, such as revokes, to the slots.
 //   - act.go does what the slots ask for.
 //   - answers.go answers the callers, if this node has the authority.
@@ -28,6 +29,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/cluster/internal/wake"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -47,6 +49,7 @@ type Config struct {
 	Peers     *peers.Peers
 	Contents  *contents.Contents
 	Members   *members.Members
+	Topics    *wake.Topics // the store wakes those of its entries, and a slot that is lost wakes its number
 
 	// CheckValue refuses a value that is too long.
 	CheckValue func(size int) error
@@ -68,6 +71,8 @@ type Server struct {
 	manyCalls sync.Pool     // of *manyCall
 	traced    sync.Map      // by tracedRequest: the *tracedStep of a request that has no answer yet
 	slowBytes atomic.Int64  // of the slow requests that have a goroutine
+
+	parkedWaits atomic.Int64
 }
 
 // New returns a server.

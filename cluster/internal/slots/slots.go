@@ -49,6 +49,8 @@ type Config struct {
 	WakeBy func(time.Duration)
 	// Serving is told how many slots are served here when one more is. It does not wait.
 	Serving func(slots int)
+	// Stopped, if not nil, is told of a slot that is no longer served here. It does not wait.
+	Stopped func(slot int)
 }
 
 // Outcome is what an event asks the node to do.
@@ -93,6 +95,9 @@ func (s *Slots) onServing(slot int, on bool) {
 	s.serving[slot].Add(1)
 	if !on {
 		s.served.Add(-1)
+		if s.cfg.Stopped != nil {
+			s.cfg.Stopped(slot)
+		}
 		return
 	}
 	s.ever.Store(true)

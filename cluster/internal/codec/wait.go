@@ -1,0 +1,52 @@
+package codec
+
+import "time"
+
+// WaitMinor is the first minor version with KindWait.
+const WaitMinor = 2
+
+// WaitStep says what a Wait does.
+type WaitStep int
+
+const (
+	// WaitBegins asks an owner to say when a key no longer has a version.
+	WaitBegins WaitStep = iota
+	// WaitCancelled takes that back.
+	WaitCancelled
+	// WaitOver is the owner's word that the key may have changed, or that it no longer serves it.
+	WaitOver
+	// WaitRefused says that the owner has no room for the wait.
+	WaitRefused
+)
+
+// Wait is a one-way message about a wait for a change. All steps of a wait use one connection.
+type Wait struct {
+	Step WaitStep
+	ID   uint64 // chosen by the node that waits
+
+	// These are for WaitBegins.
+	Cache, Key string
+	Version    uint64        // 0: the key has no value
+	For        time.Duration // after this time the wait is over anyway
+}
+
+func (w *Wait) fields(c *coder) {
+	number(c, &w.Step)
+	c.check(w.Step >= WaitBegins && w.Step <= WaitRefused)
+	if fixed(c, &w.ID); w.Step != WaitBegins {
+		return
+	}
+	name, key := view(w.Cache), view(w.Key)
+	if c.key(&name, &key); !c.writes {
+		w.Cache, w.Key = string(name), string(key)
+	}
+	c.check(len(name) > 0 && len(name) <= MaxCacheName)
+	number(c, &w.Version)
+	c.duration(&w.For)
+}
+
+// AppendWait appends a Wait.
+func AppendWait(b []byte, w Wait) []byte { return write(b, &w, nil) }
+
+// DecodeWait reads a Wait. It shares no bytes with b.
+func DecodeWait(b []byte) (Wait, error) { return read[Wait](b, nil) }
