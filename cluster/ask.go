@@ -12,6 +12,7 @@ import (
 // Handle lets f answer what other members Ask this service, each request in a goroutine of
 // its own. The context ends after DefaultLoadTimeout, or when the node is closed. Close waits
 // for f until that deadline. For an answer longer than MaxValue the other member gets an error.
+// Nobody can ask a client.
 func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
 	n.handled.Store(service, &handler{f: f, running: make(chan struct{}, maxLoaders)})
 }

@@ -41,6 +41,9 @@ func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
 	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.Depends {
 		return nil
 	}
+	if o.behind {
+		return errBehind
+	}
 	if o.repeated {
 		w.Stamp.Within = max(o.writeTimeout, n.cfg.RequestTimeout)
 	} else {
@@ -71,6 +74,7 @@ func (n *Node) clearedSince(o *op, w *protocol.WriteCall, waited time.Duration) 
 	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.Depends || o.repeated {
 		return false
 	}
+	o.behind = w.Keep > 0 && n.members.Behind()
 	cleared := n.caches.Of(o.namespace.Number).Count
 	return cleared > 0 && n.clock.Age(cleared) < min(waited, w.Keep)
 }

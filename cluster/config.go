@@ -79,6 +79,14 @@ type Config struct {
 	// An entry that was never found may be a cluster that has missed a Clear. So for the first
 	// 24 hours, or until it is found, every cleared entry leaves 24 bytes in memory for 10 minutes.
 	Join []string
+	// Client makes the node a client of the members in Join, for workers, cron jobs and tools. It can make
+	// every call, but holds no entries and no near copies, so each read asks the key's owner. It opens no port,
+	// is in no table and counts for no quorum. No write waits for it, and it need not say goodbye.
+	//
+	// It never starts a cluster: if no member runs, Start fails after JoinWait. It ignores Bind, Peer,
+	// Advertise, Backups, Memory, NearTTL and Fence, so it can have the members' Config. Their fence
+	// holds for its calls too. One member at least must speak protocol 5.2. Each takes 512 clients.
+	Client bool
 	// Secret encrypts and authenticates everything between the nodes. It is the same on
 	// all of them: 32 random bytes in base64 or hex, as "openssl rand -base64 32" prints
 	// them.
@@ -117,7 +125,7 @@ type Config struct {
 	// Options.WriteTimeout. Default 1 s.
 	RequestTimeout time.Duration
 	// JoinWait is how long a node that finds no active member waits before it starts
-	// alone. Default 2 s. Without Join it does not wait.
+	// alone, or a Client before it gives up. Default 2 s. Without Join it does not wait.
 	JoinWait time.Duration
 	// Fence prevents old values while the network is split, or after a process was stopped
 	// for long. A node serves only while this many members, itself included, have answered
@@ -183,6 +191,12 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("cluster: Zone is %.200q: it must be printable and have %d bytes at most", c.Zone, roster.MaxZone)
 	}
 	c.Join, c.Advertise = address.Split(c.Join), strings.TrimSpace(c.Advertise)
+	if c.Client {
+		var err error
+		if c, err = c.forClient(); err != nil {
+			return c, err
+		}
+	}
 	c.Bind = cmp.Or(strings.TrimSpace(c.Bind), "127.0.0.1:0")
 	if err := checkAddr("Bind", c.Bind); err != nil {
 		return c, err

@@ -63,6 +63,7 @@
 //   - Remove all values of one user: store them with [Tags], and call [Cache.InvalidateTags].
 //   - List the keys of a cache: [Cache.Keys], or [Cache.KeysPage] with a cursor.
 //   - Learn that a key has changed: [Cache.Wait], or [Cache.Watch] in a loop.
+//   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
 //   - Keep a slow request from bringing back what was deleted: [Options].KeepDeleted.
 //
 // docs/guide.md shows how to use them, and docs/operations.md what to know before you go live.
@@ -77,6 +78,7 @@ package cluster
 //
 //   - config.go checks the Config, and node.go makes and connects the parts.
 //   - start.go opens the ports and joins. leave.go hands over and closes.
+//   - client.go has what differs on a client.
 //   - advertise.go finds the addresses that the node tells the others.
 //   - units.go warns of durations without a unit.
 //   - members.go, events.go and log.go tell the application about the members.

@@ -70,7 +70,8 @@ var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")
 // sees it gone and then back.
 //
 // After a Delete the key's owner goes on trying, as long as it lives. After a Clear or an
-// InvalidateTags this node does. To be sure, repeat the call until it returns nil.
+// InvalidateTags this node does, or for a client the member that it has asked. To be sure,
+// repeat the call until it returns nil.
 type PartialError struct {
 	Members []string // names of those that have not confirmed
 }

@@ -17,7 +17,11 @@ const (
 // logServing logs that this node serves, and from then on what happens to the members.
 func (n *Node) logServing() {
 	events, end := n.Events()
-	n.log.Info("cluster: serving", "name", n.cfg.Name, "gossip", n.GossipAddr(), "peer", n.PeerAddr(), "members", n.members.Active())
+	if n.cfg.Client {
+		n.log.Info("cluster: serving as a client", "name", n.cfg.Name, "members", n.members.Active())
+	} else {
+		n.log.Info("cluster: serving", "name", n.cfg.Name, "gossip", n.GossipAddr(), "peer", n.PeerAddr(), "members", n.members.Active())
+	}
 	n.tasks.Go(func(ctx context.Context) { // ends with the node
 		defer end()
 		n.logMembers(ctx, events)
@@ -88,13 +92,13 @@ func (n *Node) logLack(before bool) (lacks bool) {
 	what := ""
 	if err := n.members.Shortage(); err != nil {
 		what = err.Error()
-	} else if lost := n.dead(); len(lost) > 0 && n.members.Active() == 1 {
+	} else if lost := n.dead(); len(lost) > 0 && n.members.Active() == 1 && !n.cfg.Client {
 		what = fmt.Sprintf("cluster: alone: lost %s of %d members", and(lost), len(lost)+1)
 	}
 	switch {
 	case what != "" && !before:
 		n.log.Warn(what)
-	case what == "" && before && n.members.Active() > 1:
+	case what == "" && before && (n.members.Active() > 1 || n.cfg.Client):
 		n.log.Info("cluster: enough members again", "members", n.members.Active())
 	default:
 		return before

@@ -23,14 +23,17 @@ type Member struct {
 var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", roster.Leaving: "leaving", roster.Left: "leaving"}
 
 // Members lists all members by name, this node included. A member that was lost is listed as
-// dead for a minute, unless it is back.
+// dead for a minute, unless it is back. Clients are not listed.
 func (n *Node) Members() []Member {
 	list := members.Query(n.members, func(r *roster.Roster) (list []Member) {
 		add := func(rec *roster.Record, state string) {
 			list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == n.id, Zone: rec.Zone})
 		}
-		for _, rec := range append(r.Others(), r.Self()) {
+		for _, rec := range r.Others() {
 			add(&rec, stateNames[rec.State])
+		}
+		if self := r.Self(); !n.cfg.Client {
+			add(&self, stateNames[self.State])
 		}
 		for _, rec := range r.Lost(n.clock.Uptime()) {
 			add(&rec, "dead")
@@ -72,7 +75,7 @@ func (n *Node) Holders(slot int) []string {
 // is joining, leaving or closed, its process was stopped a moment ago, or too few members answer for
 // Config.Fence. It may also have found fewer members than Config.MinMembers, or be alone because the
 // others refuse it. Or other nodes cannot reach it at the addresses that it advertises, see
-// Config.Advertise. It takes some seconds to find that out.
+// Config.Advertise. It takes some seconds to find that out. A client is ready while a member serves it.
 func (n *Node) Ready() error {
 	switch {
 	case n.shut.Load():

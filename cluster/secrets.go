@@ -42,5 +42,5 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 	if err := n.peers.Credentials().Change(secret, old); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
-	return n.members.Gossip.SetKeys(keys)
+	return n.members.SetGossipKeys(keys)
 }

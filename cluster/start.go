@@ -21,7 +21,7 @@ const startFor = 30 * time.Second
 //
 // Start returns an error if a member refuses the node and no other lets it in, if one accepts
 // connections but does not answer, or if the DNS server fails. The error has the result for each
-// entry of Join.
+// entry of Join. A client returns when it has the members' table, and never starts alone.
 //
 // ctx bounds only the start, which takes 30 s at most. After an error nothing is left
 // running.
@@ -64,6 +64,9 @@ func listen(ctx context.Context, cfg Config) (*Node, error) {
 
 // open binds the ports and starts the node's goroutines.
 func (n *Node) open(ctx context.Context) error {
+	if n.cfg.Client {
+		return n.follow()
+	}
 	listen := n.cfg.listen
 	if listen == nil {
 		listen = new(net.ListenConfig).Listen
@@ -108,7 +111,11 @@ func (n *Node) open(ctx context.Context) error {
 
 // join returns when the node serves.
 func (n *Node) join(ctx context.Context) error {
-	if err := n.members.Join(ctx); err != nil {
+	join := n.members.Join
+	if n.cfg.Client {
+		join = n.members.AwaitTable
+	}
+	if err := join(ctx); err != nil {
 		return err
 	}
 	n.logServing() // first: a node that leaves says so only after it

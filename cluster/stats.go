@@ -112,6 +112,9 @@ type Stats struct {
 	// SlotsLost counts the slots that this node has taken over while no member had a copy. Their
 	// entries were lost: more nodes failed than there are backups, or the network was partitioned.
 	SlotsLost uint64 `json:"slots_lost"`
+	// Client says that this node is one, see Config.Client. Clients counts those that are connected to this member.
+	Client  bool `json:"client"`
+	Clients int  `json:"clients"`
 	Traffic
 }
 
@@ -128,6 +131,7 @@ func (n *Node) Stats() Stats {
 		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v), SlotsLost: n.slots.LostAllCopies(),
 		SlotsInOneZone: n.members.InOneZone(v),
 	}
+	s.Client, s.Clients = n.cfg.Client, n.members.Clients()
 	for k := range n.peers.Messages {
 		if c := n.peers.Messages[k].Load(); c > 0 {
 			s.Messages[protocol.Kind(k).String()] = c

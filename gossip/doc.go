@@ -15,6 +15,7 @@
 //   - search.go finds other nodes: through the names in Config.Join, and through the members that
 //     failed. It exchanges state with them, which makes both members of one cluster.
 //   - seeds.go keeps the outcome for each name, in plain words.
+//   - survey.go asks nodes for their members, without becoming one.
 //   - delegate.go has the methods that memberlist calls.
 //   - events.go keeps the members, also those that failed, and tells OnEvent of changes. If
 //     OnEvent is slow, it gets only the newest event of each member.

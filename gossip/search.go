@@ -72,27 +72,32 @@ func (g *Gossip) resolve(s *seed) {
 	if s.isAddr {
 		return
 	}
-	ctx, cancel := context.WithTimeout(g.ctx, resolveFor)
-	defer cancel()
-	found, err := g.cfg.Resolver.LookupNetIP(ctx, "ip", s.host)
+	now := s.lookUp(g.ctx, g.cfg.Resolver)
 	g.seedsMu.Lock()
 	defer g.seedsMu.Unlock()
-	var now []Seed
-	for _, a := range found {
-		addr := netip.AddrPortFrom(a.Unmap(), s.port).String()
-		if i := slices.IndexFunc(s.outcomes, func(o Seed) bool { return o.Addr == addr }); i >= 0 {
-			now = append(now, s.outcomes[i])
-		} else {
-			now = append(now, Seed{Entry: s.text, Addr: addr})
+	for j, at := range now {
+		if i := slices.IndexFunc(s.outcomes, func(o Seed) bool { return o.Addr == at.Addr }); i >= 0 && at.Addr != "" {
+			now[j] = s.outcomes[i]
 		}
 	}
-	if len(now) == 0 {
+	s.outcomes = now
+}
+
+// lookUp returns the addresses of a name, or one Seed that says why there is none.
+func (s *seed) lookUp(ctx context.Context, r Resolver) (list []Seed) {
+	ctx, cancel := context.WithTimeout(ctx, resolveFor)
+	defer cancel()
+	found, err := r.LookupNetIP(ctx, "ip", s.host)
+	for _, a := range found {
+		list = append(list, Seed{Entry: s.text, Addr: netip.AddrPortFrom(a.Unmap(), s.port).String()})
+	}
+	if len(list) == 0 {
 		var dns *net.DNSError
 		missing := err == nil || errors.As(err, &dns) && dns.IsNotFound
 		err = cmp.Or(err, fmt.Errorf("lookup %s: the name has no address", s.host))
-		now = []Seed{{Entry: s.text, Tried: true, MayRun: !missing, Err: err}}
+		list = []Seed{{Entry: s.text, Tried: true, MayRun: !missing, Err: err}}
 	}
-	s.outcomes = now
+	return list
 }
 
 // try asks the node at addr, unless that is this node or a member by now: joining one member

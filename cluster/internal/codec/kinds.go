@@ -27,6 +27,8 @@ const (
 	KindTags
 	KindKeys
 	KindWait
+	KindTable
+	KindClear
 
 	KindCount = iota + 1
 )
@@ -64,6 +66,8 @@ var kinds = [KindCount]kind{
 	KindRelay:   {name: "relay", always: true},    // whether the receiver can relay to a third member
 	KindPrepare: {name: "prepare", always: true},  // the sender is about to leave
 	KindAsk:     {name: "ask", always: true},      // a question between applications
+	KindTable:   {name: "table", always: true},    // a client follows the members
+	KindClear:   {name: "clear"},                  // a member clears for a client
 	KindTraced:  {name: "traced", always: true},   // another request: its own row counts
 	KindBatch:   {name: "batch", always: true},    // messages, which have no answer
 }

@@ -47,6 +47,7 @@ const (
 // OnDialFailed takes the error of a dial to a member.
 func (m *Members) OnDialFailed(p *peers.Peer, err error) {
 	switch {
+	case m.Client: // the members decide who is gone
 	case errors.Is(err, peers.ErrReplaced):
 		m.Tasks.Go(func(context.Context) { m.ProcessEnded(p.ID, "") }) // ends at once
 	case peers.Refused(err):

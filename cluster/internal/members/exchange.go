@@ -90,6 +90,9 @@ const exchangePause = 10 * time.Millisecond
 
 // ExchangeSoon starts an exchange with a member, unless one is under way or just was.
 func (m *Members) ExchangeSoon(id protocol.Member) {
+	if m.Client { // it would become a member, and it hears of each table anyway
+		return
+	}
 	m.Tasks.Single(task{"exchange", id}, func(ctx context.Context) {
 		p := m.Peers.Get(id)
 		if p == nil {

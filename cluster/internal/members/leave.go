@@ -19,7 +19,7 @@ const LeaveFor = 30 * time.Second
 // HandOver returns when the others have all entries of this node, and have freed its copies. A
 // node that is still joining has none. ctx must have a deadline.
 func (m *Members) HandOver(ctx context.Context) error {
-	if m.QuitJoining() {
+	if m.Client || m.QuitJoining() {
 		return nil
 	}
 	m.awaitJoiner(ctx)
@@ -59,6 +59,9 @@ const (
 
 // SayGoodbye tells all members, and then gossip, that this node has left. ctx must have a deadline.
 func (m *Members) SayGoodbye(ctx context.Context) {
+	if m.Client {
+		return
+	}
 	m.Advance(roster.Left)
 	end, _ := ctx.Deadline()
 	telling, cancel := context.WithTimeout(m.Tasks.Context(), max(leastGoodbye, min(goodbyeFor, time.Until(end)))) // also if ctx was canceled

@@ -21,6 +21,11 @@
 //   - reach.go finds out whether the others reach this node at the addresses that it advertises.
 //   - settings.go and opened.go log the settings that differ between members.
 //
+// # Clients
+//
+//   - seek.go finds members for a client, and follow.go keeps its table equal to theirs.
+//   - clients.go is the members' side of that.
+//
 // # Keeping the authority
 //
 //   - wake.go notices that the process was stopped, and asks the members what it missed.
@@ -47,6 +52,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // Config is what membership needs of the node. cluster.Config explains the settings.
@@ -58,6 +64,7 @@ type Config struct {
 	NearTTL, JoinWait time.Duration
 	MinMembers        int
 	Seeks             bool // the node has seeds
+	Client            bool
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group
@@ -82,7 +89,7 @@ type Config struct {
 // Members is one node's membership. Any goroutine may call its methods, except Tick and StartGossip.
 type Members struct {
 	Config
-	Gossip *gossip.Gossip // nil before StartGossip
+	Gossip *gossip.Gossip // nil before StartGossip, and on a client
 	view   atomic.Pointer[View]
 
 	// mu guards roster, lost, and writes to view. It is held while the slots switch tables, and
@@ -96,6 +103,8 @@ type Members struct {
 	nameTaken    atomic.Pointer[error] // see NameError
 	logged       loggedOnce
 	reach        reach
+	clients      clients
+	client       *follower     // nil on a member
 	spreading    chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed      chan struct{} // see progress
 	nextTick     time.Duration // only Tick uses it
@@ -106,6 +115,10 @@ func New(cfg Config) *Members {
 	self := roster.Record{Speaks: codec.Protocol, ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
 	m := &Members{Config: cfg, roster: roster.New(self, cfg.Seeks), changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
 	m.reach.witnesses = make(map[string]*witness)
+	m.clients.conns = make(map[*wire.Conn]bool)
+	if cfg.Client {
+		m.client = &follower{lost: make(chan struct{}, 1)}
+	}
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))
 	return m
 }

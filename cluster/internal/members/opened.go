@@ -30,6 +30,11 @@ func (m *Members) gossipState() []byte {
 		b = codec.AppendDuration(b, p.TTL)
 		b = codec.AppendString(b, p.Codec)
 	}
+	return m.appendReserves(b)
+}
+
+// appendReserves appends the rows of the reserves that the application here has asked for.
+func (m *Members) appendReserves(b []byte) []byte {
 	for name, part := range m.Caches.OwnReserves() {
 		b = codec.AppendString(b, "")
 		b = codec.AppendDuration(b, time.Duration(part*float64(time.Second)))

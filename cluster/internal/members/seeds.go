@@ -58,6 +58,9 @@ func (m *Members) seedResults(all bool) []string {
 
 // Unfound says for each entry of cluster.Config.Join that leads to no node how the attempt ended.
 func (m *Members) Unfound() (list []string) {
+	if m.Client {
+		return nil
+	}
 	seeds := m.Gossip.Seeds()
 	for _, s := range seeds {
 		if !slices.ContainsFunc(seeds, func(o gossip.Seed) bool { return o.Entry == s.Entry && o.Err == nil }) {
@@ -100,6 +103,12 @@ func (m *Members) notJoined(ctx context.Context) error {
 
 // Shortage returns an error if this node has too few members. Call it only after Join.
 func (m *Members) Shortage() error {
+	if m.Client {
+		if err := m.Unserved(); err != nil || m.Active() >= m.MinMembers {
+			return err
+		}
+		return fmt.Errorf("cluster: %d of %d members (MinMembers)", m.Active(), m.MinMembers)
+	}
 	if answering := m.Authority.Answering(m.Clock.Uptime()); answering < m.Fence {
 		return fmt.Errorf("cluster: below the fence: %d of %d members answer", answering, m.Fence)
 	}

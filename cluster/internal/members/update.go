@@ -42,7 +42,7 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	}
 	for _, d := range e.Departed {
 		var tooMany []string
-		if !d.Left {
+		if !d.Left && !m.Client { // a client may have missed tables in between
 			if m.lost = append(m.lost, d.Name); len(m.lost) == m.View().Backups+1 {
 				tooMany = m.lost
 			}
@@ -110,6 +110,7 @@ func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
 		t.Barred = t.Lost + authority.FenceFor + fenceMargin
 	}
 	v := newView(m.ID, t, m.Rings, m.Peers.Get)
+	v.outline = m.roster.Outline(m.Clock.Uptime())
 	m.view.Store(v)
 	m.Authority.SetTable(t.Members, m.ID)
 	finish = m.Slots.Switch(v.Table, t.Anew, forget, t.Ended)

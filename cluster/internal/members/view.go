@@ -16,13 +16,14 @@ import (
 type View struct {
 	Table    *protocol.Table
 	Ring     *ring.Ring
-	Holders  []Holder      // beside Ring.Names()
-	Owned    int           // slots that this node owns
-	Backing  int           // slots that it is a backup of
-	Backups  int           // that the members want
-	MaxValue int           // the longest value that all members keep
-	Oldest   roster.Record // see roster.Table
-	Replaced chan struct{} // closed when there is a newer view
+	Holders  []Holder       // beside Ring.Names()
+	Owned    int            // slots that this node owns
+	Backing  int            // slots that it is a backup of
+	Backups  int            // that the members want
+	MaxValue int            // the longest value that all members keep
+	Oldest   roster.Record  // see roster.Table
+	Replaced chan struct{}  // closed when there is a newer view
+	outline  roster.Outline // for clients
 
 	zones map[string]string // by name; nil: they do not count
 }

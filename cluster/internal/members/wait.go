@@ -37,6 +37,10 @@ func (m *Members) progress() {
 
 // OnConnected is told when a member has a connection.
 func (m *Members) OnConnected(p *peers.Peer) {
+	if m.Client {
+		m.client.connected(p)
+		return
+	}
 	m.witness(p.Name, func(w *witness, _ time.Duration) { w.weReached = true })
 	m.progress()
 	m.pings(p)

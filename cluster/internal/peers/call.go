@@ -53,6 +53,17 @@ func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 	return b, err
 }
 
+// Poll is Call for a request that the peer holds back on purpose. It is not timed, traced or counted as a failure.
+func (p *Peer) Poll(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
+	c := p.conn.Load()
+	if c == nil {
+		return nil, ErrNoConnection
+	}
+	p.peers.Requests[kind].Add(1)
+	b, _, err := c.Call(ctx, kind, body, timeout)
+	return b, err
+}
+
 // unanswered reports whether a call failed because of the peer or the way to it. A refusal is an
 // answer.
 func unanswered(err error) bool {

@@ -49,10 +49,16 @@ func SenderOf(hello []byte) protocol.Member {
 	return d.Member()
 }
 
-// nameOf reads a peer's name from its hello.
-func nameOf(hello []byte) string {
+// helloClient follows the hello of a client.
+const helloClient = 1
+
+// memberOf reads a peer's name from its hello. It is empty for a client.
+func memberOf(hello []byte) string {
 	d := codec.NewDecoder(hello)
 	_, _, name := d.Member(), d.String(), d.String()
+	if d.More() && d.Byte()&helloClient != 0 {
+		return ""
+	}
 	return name
 }
 

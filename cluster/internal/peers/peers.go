@@ -33,6 +33,7 @@ type Config struct {
 	ID          protocol.Member
 	Name        string
 	Label       string
+	Client      bool
 	Credentials *wire.Credentials // nil without a secret
 	Tasks       *tasks.Group
 	Caches      Caches
@@ -83,17 +84,21 @@ func New(cfg Config) *Peers {
 		Protocol: codec.Protocol, Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
 	}
+	if cfg.Client {
+		s.wire.Hello = append(s.wire.Hello, helloClient)
+	}
 	s.all.Store(&map[protocol.Member]*Peer{})
 	return s
 }
 
-// Listen accepts the connections of other nodes. accepted gets the name of each node that connects.
+// Listen accepts the connections of other nodes. accepted gets the name of each node that connects,
+// or "" for a client.
 func (s *Peers) Listen(ln net.Listener, accepted func(name string)) (*wire.Server, error) {
 	set := s.wire
 	set.Accept = func(hello []byte, identity ed25519.PublicKey) error {
 		err := s.Accept(hello, identity)
 		if err == nil {
-			accepted(nameOf(hello))
+			accepted(memberOf(hello))
 		}
 		return err
 	}

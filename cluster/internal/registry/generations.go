@@ -78,6 +78,19 @@ func (s *Namespace) mark(g protocol.Generation) uint64 {
 // from that of a node of protocol 5.0, which would then send all its tags with each piece of a slot.
 func (r *Registry) Digest() uint64 { return r.digest.Load() + r.store.TagDigest() }
 
+// ClearsDigest is Digest without the tags.
+func (r *Registry) ClearsDigest() uint64 { return r.digest.Load() }
+
+// Replace is MergeAll for a client, which has no entries. It also lowers generations.
+func (r *Registry) Replace(list []protocol.ScopeGeneration) {
+	r.mu.Lock()
+	for _, s := range r.All() {
+		r.set(s, protocol.Generation{})
+	}
+	r.mu.Unlock()
+	r.MergeAll(list)
+}
+
 // cleared is the last result of List, and the digest at that time.
 type cleared struct {
 	digest uint64

@@ -12,7 +12,7 @@
 // what it missed when its process was stopped. missing.go says whether a lost member may
 // come back with old entries. settings.go says whether members may serve together. list.go
 // answers questions about the members. encode.go and sign.go have the records that members
-// send each other.
+// send each other. client.go has the roster of a client.
 package roster
 
 import (

@@ -66,6 +66,11 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.serveSlow(from, c, r, s.Peers.OnReach)
 	case codec.KindRelay:
 		s.serveSlow(from, c, r, s.Peers.OnRelay)
+	case codec.KindTable:
+		id := r.ID
+		s.Members.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })
+	case codec.KindClear:
+		err = s.onClientsClear(c, r)
 	case codec.KindAsk:
 		id := r.ID
 		err = s.Ask(s.contextOf(c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })

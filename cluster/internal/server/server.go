@@ -7,6 +7,7 @@
 //   - memory.go answers simple reads without the slot's lock, for the application here too.
 //   - list.go lists the keys of slots, for the application here too.
 //   - wait.go keeps waits until their key changes, for the application here too.
+//   - clear.go clears a cache for a client.
 //   - batch.go hands one-way messages, such as revokes, to the slots.
 //   - act.go does what the slots ask for.
 //   - answers.go answers the callers, if this node has the authority.

@@ -1,0 +1,81 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// A client has the parts of a member, but is in no table. So every call goes to another node, on the
+// way that a member's call takes. It has no near copies, and therefore needs no revokes and no clears.
+
+// forClient returns c without the settings that only a member has.
+func (c Config) forClient() (Config, error) {
+	if len(c.Join) == 0 {
+		return c, errors.New("cluster: a Client needs Join, because it never starts a cluster of its own")
+	}
+	c.Bind, c.Peer, c.Advertise, c.NearTTL, c.Fence = "", "", "", -1, 0
+	if c.MaxValue == 0 {
+		c.MaxValue = maxValueLimit // that of the members counts
+	}
+	c.Memory = 0 // the store stays empty, but wants room for the longest value
+	return c, nil
+}
+
+// ownersDecide are the generations as a client's reads see them. It takes what an owner answers: what
+// it knows of clears may come from a cluster that is gone.
+type ownersDecide struct{ protocol.Generations }
+
+func (ownersDecide) Of(uint32) protocol.Generation { return protocol.Generation{} }
+
+// follow starts a client. It opens no port.
+func (n *Node) follow() (err error) {
+	n.authority.Awake(math.MaxInt64 / 2) // a pause cannot make it answer with an old value
+	cfg := gossip.Config{Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster), Resolver: n.cfg.resolver}
+	if n.cfg.Secret != "" {
+		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {
+			return err
+		}
+	}
+	return n.members.Follow(cfg, n.cfg.dial)
+}
+
+// errBehind holds back a Set of a client until it knows whether the cache was cleared, see clearedSince.
+var errBehind = fmt.Errorf("cluster: no member has told this client of the latest clears: %w", wire.ErrNotSent)
+
+// clearAtMember has a member clear a cache or invalidate a tag. If that member is lost, it asks
+// another. Like a second Delete, a second clear at worst removes newer values.
+func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag uint64, writeTimeout time.Duration) error {
+	request := codec.AppendClear(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag})
+	deadline := n.clock.Uptime() + n.timeoutWith(ctx, writeTimeout)
+	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
+		if err := n.check(ctx); err != nil {
+			return err
+		}
+		v := n.members.View()
+		if p := n.members.Coordinator(); p != nil {
+			var a protocol.Answer
+			switch err := n.ask(ctx, p, codec.KindClear, request, &a, deadline-n.clock.Uptime()); {
+			case err == nil && a.Status != protocol.NotExecuted:
+				return n.answerError(&a)
+			case err != nil && !errors.Is(err, wire.ErrNotSent) && !errors.Is(err, wire.ErrBroken):
+				return callError(err, p.Name)
+			}
+		}
+		if n.await(ctx, v, min(wait, deadline-n.clock.Uptime())); n.clock.Uptime() >= deadline {
+			if err := n.members.Unserved(); err != nil {
+				return fmt.Errorf("%w: %w: %w", ErrUnavailable, err, errTimeout)
+			}
+			return fmt.Errorf("%w: clearing: %w", ErrUnavailable, errTimeout)
+		}
+	}
+}

@@ -1,0 +1,22 @@
+package codec
+
+// ClientsMinor is the first minor version with KindTable and KindClear.
+const ClientsMinor = 2
+
+// Clear asks a member to clear a cache for a client. The answer is that of a write.
+type Clear struct {
+	Cache []byte
+	Tag   uint64 // if it is not 0, only this tag is invalidated
+}
+
+func (x *Clear) fields(c *coder) {
+	c.bytes(&x.Cache)
+	fixed(c, &x.Tag)
+	c.check(len(x.Cache) > 0 && len(x.Cache) <= MaxCacheName)
+}
+
+// AppendClear appends a Clear.
+func AppendClear(b []byte, x Clear) []byte { return write(b, &x, nil) }
+
+// DecodeClear reads a Clear.
+func DecodeClear(b []byte) (Clear, error) { return read[Clear](b, nil) }

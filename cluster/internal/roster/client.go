@@ -1,0 +1,74 @@
+package roster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// A client is in no roster, and decides nothing about the members. Its own roster only repeats what
+// they tell it. So it makes the same table, with the same code.
+
+// Outline is what a member tells a client of its roster.
+type Outline struct {
+	Records  []Record          // of the table's members, and of those that are joining
+	Goodbyes []protocol.Member // have left in order a short time ago
+}
+
+// Outline returns that of the table that Effects has just returned.
+func (r *Roster) Outline(now time.Duration) (o Outline) {
+	for i, id := range r.table.Reach {
+		rec := r.self
+		if id != r.self.ID {
+			rec = r.others[id].Record
+		}
+		if i >= len(r.table.Members) {
+			rec.State = Joining
+		}
+		rec.Raw = "" // it may be older than the fields
+		o.Records = append(o.Records, rec)
+	}
+	for id, g := range r.gone {
+		if g.goodbye && now < g.at+lostFor {
+			o.Goodbyes = append(o.Goodbyes, id)
+		}
+	}
+	return o
+}
+
+// Adopt makes a client's roster equal to an outline. The client also connects to the candidates,
+// which may know a better one.
+func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
+	old := r.others
+	r.others = make(map[protocol.Member]*other, len(o.Records))
+	r.out.Others = []Contact{}
+	for _, rec := range o.Records {
+		r.others[rec.ID] = &other{Record: rec}
+		delete(r.gone, rec.ID)
+		if rec.InTable() {
+			r.out.Others = append(r.out.Others, Contact{ID: rec.ID, Name: rec.Name, Addr: rec.Peer, Connect: true})
+			if was := old[rec.ID]; was == nil || !was.InTable() {
+				r.out.Joined = append(r.out.Joined, rec)
+			}
+		}
+	}
+	for _, rec := range candidates {
+		if is := r.others[rec.ID]; is == nil || !is.InTable() {
+			r.out.Others = append(r.out.Others, Contact{ID: rec.ID, Name: rec.Name, Addr: rec.Peer, Connect: true})
+		}
+	}
+	for id, g := range r.gone {
+		if now >= g.at+lostFor {
+			delete(r.gone, id)
+		}
+	}
+	for id, was := range old {
+		if is := r.others[id]; was.InTable() && (is == nil || !is.InTable()) {
+			left := slices.Contains(o.Goodbyes, id)
+			r.keep(now, &departed{Record: was.Record, goodbye: left})
+			r.out.Departed = append(r.out.Departed, Departure{Name: was.Name, Peer: was.Peer, Left: left, Why: "the members do not list it any more"})
+		}
+	}
+	r.nextTable.wanted = true
+}

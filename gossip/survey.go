@@ -1,0 +1,172 @@
+package gossip
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"math/rand/v2"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+)
+
+// A survey is a state exchange in which one side names no member, not even itself. So the other
+// side learns nothing, and forgets the stream when it ends.
+
+const (
+	// surveyFor bounds the question to one address.
+	surveyFor = 2 * time.Second
+	// surveyGap is how long an address may be silent before the next one is asked too.
+	surveyGap = 50 * time.Millisecond
+)
+
+// emptyState is a state exchange without members.
+var emptyState = append([]byte{msgPushPull}, "\x83\xa4Join\xc2\xa5Nodes\x00\xacUserStateLen\x00"...)
+
+// errNeedsKeys is the outcome of a seed that is not asked, because anybody could answer there.
+var errNeedsKeys = &strangerError{why: "it is on another host, and that needs a secret"}
+
+// Survey asks the nodes in cfg.Join for their members, without becoming one. It opens no port, and
+// uses only Join, Keys, Label, Foreign and Resolver. Without Keys it asks only loopback addresses.
+// dial makes the connections; nil means a net.Dialer.
+//
+// The sequence has the outcome for each address. With an answer come the members that are alive as
+// far as that node knows, itself included. The addresses are asked one after another, and a silent one
+// holds up the next for 50 ms. So a loop that ends at the first answer usually asks one node.
+func Survey(ctx context.Context, cfg Config, dial func(ctx context.Context, network, addr string) (net.Conn, error)) (iter.Seq2[Seed, []Member], error) {
+	cfg.ID, cfg.Advertise = "survey", ""
+	set, err := cfg.check()
+	if err != nil {
+		return nil, err
+	}
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	return func(yield func(Seed, []Member) bool) {
+		s := survey{settings: set, dial: dial, resolved: make(chan []Seed), answers: make(chan surveyed)}
+		s.run(ctx, yield)
+	}, nil
+}
+
+// survey is one round over the seeds.
+type survey struct {
+	settings
+	dial     func(ctx context.Context, network, addr string) (net.Conn, error)
+	resolved chan []Seed // the addresses of an entry
+	answers  chan surveyed
+}
+
+// surveyed is the outcome for one address.
+type surveyed struct {
+	Seed
+	members []Member
+}
+
+func (s *survey) run(ctx context.Context, yield func(Seed, []Member) bool) {
+	var running sync.WaitGroup // its goroutines end with ctx
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for _, entry := range s.seeds {
+		running.Go(func() { send(ctx, s.resolved, s.addresses(ctx, entry)) })
+	}
+	var waiting []Seed
+	var gap <-chan time.Time // nil: the next address may be asked
+	known := make(map[string]bool)
+	for open := len(s.seeds); open > 0; {
+		if gap == nil && len(waiting) > 0 {
+			next := waiting[0]
+			waiting, gap = waiting[1:], time.After(surveyGap)
+			running.Go(func() { send(ctx, s.answers, s.ask(ctx, next)) })
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-gap:
+			gap = nil
+		case list := <-s.resolved:
+			open--
+			for _, at := range list {
+				if at.Addr == "" || !known[at.Addr] {
+					known[at.Addr], waiting = true, append(waiting, at)
+					open++
+				}
+			}
+		case a := <-s.answers:
+			if open, gap = open-1, nil; !yield(a.Seed, a.members) {
+				return
+			}
+		}
+	}
+}
+
+func send[T any](ctx context.Context, to chan<- T, x T) {
+	select {
+	case to <- x:
+	case <-ctx.Done():
+	}
+}
+
+// addresses returns those of an entry in random order, or the outcome of a lookup that found none.
+func (s *survey) addresses(ctx context.Context, entry *seed) []Seed {
+	if entry.isAddr {
+		return entry.outcomes
+	}
+	list := entry.lookUp(ctx, s.Resolver)
+	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
+}
+
+func (s *survey) ask(ctx context.Context, at Seed) surveyed {
+	if at.Tried { // its name has no address
+		return surveyed{Seed: at}
+	}
+	members, err := s.exchange(ctx, at.Addr)
+	at.Tried, at.MayRun, at.Err = true, err != nil && !errors.As(err, new(*dialError)), inWords(err)
+	return surveyed{at, members}
+}
+
+func (s *survey) exchange(ctx context.Context, addr string) ([]Member, error) {
+	if len(s.Keys) == 0 && !onLoopback(addr) {
+		return nil, errNeedsKeys
+	}
+	ctx, cancel := context.WithTimeout(ctx, surveyFor)
+	defer cancel()
+	c, err := s.dial(ctx, "tcp", addr)
+	if err != nil {
+		return nil, &dialError{err}
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })() // makes reads and writes fail now
+	out, in, err := s.identity.greet(c)
+	if err == nil {
+		err = out.writeMessage(c, emptyState)
+	}
+	if err != nil {
+		return nil, err
+	}
+	state, err := in.readMessage(c, func(int) error { return nil })
+	if err == nil {
+		err = check(state, msgPushPull)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return livingIn(state), nil
+}
+
+// livingIn lists the members of a state exchange that are not dead. check has accepted it.
+func livingIn(state []byte) (list []Member) {
+	head, rest, _ := readMessage(state[1:])
+	for range head.Nodes {
+		var m message
+		m, rest, _ = readMessage(rest)
+		if s := memberlist.NodeStateType(m.State); (s == memberlist.StateAlive || s == memberlist.StateSuspect) && len(list) <= MaxMembers {
+			node := memberlist.Node{Addr: m.Addr, Port: m.Port}
+			list = append(list, Member{ID: m.Name, Addr: node.Address(), Meta: m.Meta})
+		}
+	}
+	return list
+}
