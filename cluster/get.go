@@ -121,6 +121,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 		}
 	}
 	r := c.n.readMany(ctx, ns, keys, c.loader)
+	defer r.release()
 	values := make(map[string]V, len(keys))
 	var unusable []int
 	for i, key := range keys {

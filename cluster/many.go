@@ -34,7 +34,7 @@ func each(count int, f func(i int)) {
 	_ = g.Wait()
 }
 
-// manyRead is a GetMany on this node. hashes, got and errs are beside keys.
+// manyRead is a GetMany on this node. hashes, got, errs and fills are beside keys.
 type manyRead struct {
 	n         *Node
 	namespace *registry.Namespace
@@ -43,6 +43,40 @@ type manyRead struct {
 	hashes    []uint64
 	got       []found
 	errs      []error
+	fills     []protocol.Fill
+}
+
+// keptKeys is for how many keys a manyRead may have room and be used again.
+const keptKeys = 1024
+
+// newManyRead returns a manyRead whose lists are zero. They take more memory than small values do, so
+// they are used again.
+func (n *Node) newManyRead(ns *registry.Namespace, keys []string, want codec.Want) *manyRead {
+	r, ok := n.many.Get().(*manyRead)
+	if !ok {
+		r = new(manyRead)
+	}
+	*r = manyRead{
+		n: n, namespace: ns, want: want, keys: keys,
+		hashes: zeros(r.hashes, len(keys)), got: zeros(r.got, len(keys)), errs: zeros(r.errs, len(keys)), fills: zeros(r.fills, len(keys)),
+	}
+	return r
+}
+
+// zeros returns count zero elements. All of spare's capacity is zero.
+func zeros[T any](spare []T, count int) []T { return slices.Grow(spare[:0], count)[:count] }
+
+// release ends the use of r and its lists.
+func (r *manyRead) release() {
+	if len(r.keys) > keptKeys {
+		return
+	}
+	clear(r.hashes)
+	clear(r.got)
+	clear(r.errs)
+	clear(r.fills)
+	r.keys = nil
+	r.n.many.Put(r)
 }
 
 // readMany gets several keys. It finds some in this node's memory. For the others it
@@ -52,10 +86,7 @@ type manyRead struct {
 // With a loader, the owners say at once which keys this node is to load. It loads them before
 // it waits for others, so two calls never wait for each other.
 func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader) *manyRead {
-	r := &manyRead{
-		n: n, namespace: ns, want: codec.Want{Near: n.cfg.NearTTL, Load: l != nil},
-		keys: keys, hashes: make([]uint64, len(keys)), got: make([]found, len(keys)), errs: make([]error, len(keys)),
-	}
+	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: l != nil})
 	missing := make([]int, 0, len(keys)) // in this node's memory
 	for i, key := range keys {
 		if r.hashes[i] = ns.Hasher.Hash(key); !n.hit(ns, r.hashes[i], key, &r.got[i].Hit) {
@@ -130,28 +161,47 @@ func (r *manyRead) ask(ctx context.Context, keys []int) {
 			})
 		}
 	}
+	askPart := func(p *manyPart) {
+		if p.owner != nil {
+			p.keys = r.askOwner(ctx, p.owner, p.keys)
+		}
+		askEach(p.keys)
+	}
+	parts := r.byOwner(keys)
+	var owners sync.WaitGroup // all calls have a deadline, and so its goroutines end
+	for i := 1; i < len(parts); i++ {
+		owners.Go(func() { askPart(&parts[i]) })
+	}
+	askPart(&parts[0])
+	owners.Wait()
+	_ = single.Wait()
+}
+
+// manyPart is the keys of one request. Without an owner, each needs a request of its own.
+type manyPart struct {
+	owner *members.Holder
+	keys  []int
+}
+
+// byOwner divides keys among requests.
+func (r *manyRead) byOwner(keys []int) (parts []manyPart) {
 	view, fenced := r.n.members.View(), r.n.authority.FencedOff()
-	byOwner := make(map[*members.Holder][]int) // nil: those that need a request of their own
+	room := min(2*len(keys)/max(len(view.Holders), 1), codec.MaxGetMany)
 	for _, i := range keys {
 		h := view.Owner(ring.SlotOf(r.hashes[i]))
 		if h == nil || h.Peer == nil || fenced || r.namespace.Number == registry.Unlisted {
 			h = nil
 		}
-		byOwner[h] = append(byOwner[h], i)
-	}
-	var owners sync.WaitGroup // all calls have a deadline, and so its goroutines end
-	for h, list := range byOwner {
-		for part := range slices.Chunk(list, codec.MaxGetMany) {
-			owners.Go(func() {
-				if h != nil {
-					part = r.askOwner(ctx, h, part)
-				}
-				askEach(part)
-			})
+		at := len(parts) - 1
+		for at >= 0 && parts[at].owner != h {
+			at--
 		}
+		if at < 0 || len(parts[at].keys) == codec.MaxGetMany {
+			at, parts = len(parts), append(parts, manyPart{h, make([]int, 0, room)})
+		}
+		parts[at].keys = append(parts[at].keys, i)
 	}
-	owners.Wait()
-	_ = single.Wait()
+	return parts
 }
 
 // askOwner gets keys from one owner, and returns those that need a request of their own.
@@ -164,26 +214,26 @@ func (r *manyRead) askOwner(ctx context.Context, h *members.Holder, part []int) 
 		return nil
 	}
 	defer ns.Waiting.Leave()
-	fills := make([]protocol.Fill, len(part))
 	buf := n.buffers.Take()
 	defer n.buffers.Give(buf)
 	now := n.clock.Uptime()
 	*buf = codec.AppendGetMany(*buf, ns.Name, r.want, len(part))
-	for j, i := range part {
-		fills[j] = n.slots.Begin(cache.Ref{Hash: r.hashes[i], Cache: ns.Number, Key: r.keys[i]}, r.want.Near, now)
+	for _, i := range part {
+		r.fills[i] = n.slots.Begin(cache.Ref{Hash: r.hashes[i], Cache: ns.Number, Key: r.keys[i]}, r.want.Near, now)
 		*buf = codec.AppendString(*buf, r.keys[i])
 	}
-	b, err := h.Peer.Call(ctx, codec.KindGetMany, *buf, n.timeout(ctx))
+	b, err := h.Peer.CallInto(ctx, codec.KindGetMany, *buf, *buf, n.timeout(ctx))
 	if err != nil {
 		return part
 	}
+	*buf = b // the next reply of this size has room
 	d := codec.NewDecoder(b)
-	for j, i := range part {
+	for _, i := range part {
 		var a protocol.Answer
 		err := n.decodeAnswer(d.Bytes(), &a, h.ID)
 		if err == nil {
-			a.Value = slices.Clip(bytes.Clone(a.Value)) // keeping it does not keep the whole reply
-			n.endRead(&fills[j], &a, r.want.Load)
+			a.Value = slices.Clip(bytes.Clone(a.Value)) // the reply's memory is used again
+			n.endRead(&r.fills[i], &a, r.want.Load)
 		}
 		if o := r.op(i); err != nil || o.again(&a, h) {
 			again = append(again, i)

@@ -21,6 +21,12 @@ import (
 //
 // After the last two, the other side may have carried out the request.
 func (c *Conn) Call(ctx context.Context, kind Kind, body []byte, timeout time.Duration) (reply []byte, took time.Duration, err error) {
+	return c.CallInto(ctx, kind, body, nil, timeout)
+}
+
+// CallInto is Call, but a reply that fits into the capacity of room may be put there. room may be body.
+// The connection does not use it after CallInto has returned.
+func (c *Conn) CallInto(ctx context.Context, kind Kind, body, room []byte, timeout time.Duration) (reply []byte, took time.Duration, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, 0, notSent(err)
 	}
@@ -30,7 +36,7 @@ func (c *Conn) Call(ctx context.Context, kind Kind, body []byte, timeout time.Du
 	if timeout <= 0 {
 		return nil, 0, notSent(ErrTimeout)
 	}
-	k, write, err := c.start(kind, body, timeout)
+	k, write, err := c.start(kind, body, room, timeout)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -44,21 +50,23 @@ func (c *Conn) Call(ctx context.Context, kind Kind, body []byte, timeout time.Du
 		case <-k.done:
 		case <-gone:
 			if c.forget(k) {
-				took = c.now() - k.began
+				took, k.body = c.now()-k.began, nil
 				c.records.Put(k)
 				return nil, took, notAnswered(ctx.Err())
 			}
 			<-k.done // another goroutine has taken the call and is about to send
 		}
 	}
-	reply, err, took = k.body, k.err, k.at-k.began
+	if err, took = k.err, k.at-k.began; err == nil {
+		reply = k.body
+	}
 	k.body, k.err = nil, nil
 	c.records.Put(k)
 	return reply, took, err
 }
 
 // start puts a request into the queue. If write is true, the caller must call flush.
-func (c *Conn) start(kind Kind, body []byte, timeout time.Duration) (k *call, write bool, err error) {
+func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration) (k *call, write bool, err error) {
 	size := headSize + timeoutSize + len(body)
 	k = c.records.Get().(*call)
 	k.began = c.now()
@@ -74,7 +82,7 @@ func (c *Conn) start(kind Kind, body []byte, timeout time.Duration) (k *call, wr
 		return nil, false, err
 	}
 	c.calls.add(k)
-	k.pos = c.added
+	k.pos, k.body = c.added, room[:0]
 	c.expect(k.over, k.began)
 	c.out = appendRequest(c.out, k.id, kind, timeout, body)
 	return k, c.appended(size), nil

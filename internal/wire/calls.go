@@ -11,7 +11,7 @@ type call struct {
 	began time.Duration // on the connection's clock, like the other times
 	over  time.Duration // its deadline
 
-	body []byte // written before the send on done, like the next two
+	body []byte // at first the caller's room; written before the send on done, like the next two
 	err  error
 	at   time.Duration // when the reply came, or the call failed
 }

@@ -82,7 +82,9 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 	if _, err := io.ReadFull(in, body); err != nil {
 		return err
 	}
-	c.deliver(f.id, body, nil)
+	if k := c.answered(f.id); k != nil {
+		c.deliver(k, body, nil)
+	}
 	return nil
 }
 
@@ -90,14 +92,18 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 func (c *Conn) handle(f *frame) {
 	switch f.typ {
 	case typeReply:
-		c.deliver(f.id, slices.Clip(bytes.Clone(f.body)), nil) // readers may share it, and append to it
+		if k := c.answered(f.id); k != nil {
+			c.deliver(k, copyInto(k.body, f.body), nil)
+		}
 	case typeKeepAlive:
 		_ = c.put(0, typeAlive, 0, nil) // if the queue is full, the peer gets other frames, which also show that this side lives
 	case typeAlive:
 	case typeRenewal:
 		c.renewed(f.body)
 	case typeFailure:
-		c.deliver(f.id, nil, &RemoteError{Code: f.kind, Message: string(f.body)})
+		if k := c.answered(f.id); k != nil {
+			c.deliver(k, nil, &RemoteError{Code: f.kind, Message: string(f.body)})
+		}
 	default:
 		if c.handler == nil || c.set.Known != nil && !c.set.Known(Kind(f.kind)) {
 			c.refuse(f)
@@ -120,14 +126,23 @@ func (c *Conn) refuse(f *frame) {
 	}
 }
 
-// deliver passes a reply to its caller, if that still waits.
-func (c *Conn) deliver(id uint32, body []byte, err error) {
-	c.mu.Lock()
-	k := c.calls.take(id)
-	c.mu.Unlock()
-	if k == nil {
-		return
+// copyInto copies a reply into room, or into new memory if it does not fit.
+func copyInto(room, reply []byte) []byte {
+	if room != nil && len(reply) <= cap(room) {
+		return append(room, reply...)
 	}
+	return slices.Clip(bytes.Clone(reply)) // readers may share it, and append to it
+}
+
+// answered takes the call with that number, if its caller still waits. deliver must follow.
+func (c *Conn) answered(id uint32) *call {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.calls.take(id)
+}
+
+// deliver passes a reply to its caller.
+func (c *Conn) deliver(k *call, body []byte, err error) {
 	if c.ear.heard == 0 {
 		c.ear.heard = c.now()
 	}

@@ -23,7 +23,10 @@ func many(ctx context.Context, r *Run) error {
 	if d := r.deployed(ctx, rival(product.Peercache, false), l); d != nil {
 		field = present(r.entrant(ctx, d, oneKey, get), r.entrant(ctx, d, manyKey, work))
 	}
-	l.servers = 1
+	if l.backups = 1; r.canBackup(ctx) {
+		field = append(field, present(r.enter(ctx, rival(product.Peercache, false), l, manyKey+", "+oneBackup, work))...)
+	}
+	l.servers, l.backups = 1, 0
 	for _, name := range []string{product.RedisRueidis, product.RedisGoRedis, product.MemcachedGo} {
 		field = append(field, present(r.enter(ctx, rival(name, false), l, manyKey, work))...)
 	}

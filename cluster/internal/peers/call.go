@@ -24,6 +24,11 @@ func (p *Peer) Speaks() (wire.Version, error) {
 
 // Call sends a request and waits for its answer.
 func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
+	return p.CallInto(ctx, kind, body, nil, timeout)
+}
+
+// CallInto is Call with room for the answer, see wire.Conn.CallInto.
+func (p *Peer) CallInto(ctx context.Context, kind wire.Kind, body, room []byte, timeout time.Duration) ([]byte, error) {
 	c := p.conn.Load()
 	if c == nil {
 		p.Failures.Add(1)
@@ -39,7 +44,7 @@ func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 			sent, body = codec.KindTraced, codec.AppendTraced(nil, kind, trace, body)
 		}
 	}
-	b, took, err := c.Call(ctx, sent, body, timeout)
+	b, took, err := c.CallInto(ctx, sent, body, room, timeout)
 	if end != nil {
 		end(err)
 	}
