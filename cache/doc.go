@@ -48,7 +48,7 @@
 //
 //   - store.go has the Store and the calls for one entry.
 //   - entry.go has what these calls take and return.
-//   - get.go is a hit without a lock.
+//   - get.go is a hit without a lock, and touch.go marks one of another member.
 //   - shard.go has the steps of a Put.
 //   - slot.go has the calls for a whole slot: list, compare, promote and drop.
 //   - keys.go lists the keys that a cache has in a slot.
@@ -62,7 +62,7 @@
 //   - evict.go makes room, and sweep.go frees ended entries.
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
-//   - decoded.go keeps a decoded value beside its bytes.
 //   - changes.go tells of changes to callers that wait for one.
+//   - decoded.go keeps a decoded value beside its bytes, and hot.go only while it is read often.
 //   - stats.go has the store's figures.
 package cache

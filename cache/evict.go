@@ -78,7 +78,7 @@ func (s *shard) evict(r *record) {
 		return
 	}
 	if r.kind() == Owned {
-		s.store.caches.of(r.cache).evictions.Add(1)
+		s.store.caches.of(r.cache()).evictions.Add(1)
 	}
 	s.slot(r.hash).forget(r.kind(), r.version, true)
 	if !r.negative() {

@@ -16,12 +16,12 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	if kind > Near {
 		return false
 	}
-	r := s.index[kind].Load().find(s.probe(hash), hash, cacheNumber, key)
+	r, f := s.index[kind].Load().find(s.probe(hash), hash, cacheNumber, key)
 	if r == nil {
 		return false
 	}
 	c := &s.caches[cacheNumber/pageLen].Load()[cacheNumber%pageLen] // as caches.of, but a cache with a record has its page
-	live := r.flags&^(flagRaisesFloor|flagTagged|flagAfterDelete|flagPinned) == uint8(kind) && r.generation >= c.generation.Load()
+	live := r.flags&^(flagRaisesFloor|flagTagged|flagAfterDelete|flagPinned|flagLarge) == uint8(kind) && r.generation >= c.generation.Load()
 	if live && r.flags&flagTagged != 0 {
 		live = !s.InvalidatedIn(cacheNumber, r.tags(), r.version)
 	}
@@ -34,7 +34,7 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 		if kind == Near { // it may get a new lease
 			return false
 		}
-		if r = s.getLocked(&Ref{Hash: hash, Cache: cacheNumber, Key: key}); r == nil {
+		if r, f = s.getLocked(&Ref{Hash: hash, Cache: cacheNumber, Key: key}); r == nil {
 			return false
 		}
 	}
@@ -45,8 +45,10 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	hit.Version = r.version
 	hit.Kind = kind
 	hit.Expires = r.expires
-	if x := r.extra.Load(); x != nil {
-		hit.Decoded = x.decoded
+	if f != nil {
+		if hit.Decoded = f.decoded; !f.used.Load() {
+			f.used.Store(true)
+		}
 	}
 	return true
 }
@@ -54,12 +56,12 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 // getLocked looks again with the shard locked, and removes an owned record that has ended.
 //
 //go:noinline
-func (s *Store) getLocked(ref *Ref) *record {
+func (s *Store) getLocked(ref *Ref) (*record, *form) {
 	sh := s.lock(ref.Hash)
 	defer sh.mu.Unlock()
 	r := sh.live(Owned, ref)
 	if r == nil || r.negative() {
-		return nil
+		return nil, nil
 	}
-	return r
+	return r, sh.formOf(r)
 }

@@ -13,7 +13,7 @@ func (s *Store) AppendKeys(dst []Ref, slot int, cacheNumber uint32) (keys []Ref,
 		return dst, 0
 	}
 	sh.each(slot, Owned, func(r *record) {
-		if r.cache == cacheNumber && !r.negative() && sh.ended(r) == live {
+		if r.cache() == cacheNumber && !r.negative() && sh.ended(r) == live {
 			dst = append(dst, r.ref())
 		}
 	})

@@ -41,7 +41,7 @@ func TestAppendKeys(t *testing.T) {
 	}
 	for _, r := range refs {
 		got = append(got, r.Key)
-		if s.index[Owned].Load().find(s.probe(r.Hash), r.Hash, r.Cache, r.Key).touched() {
+		if found, _ := s.index[Owned].Load().find(s.probe(r.Hash), r.Hash, r.Cache, r.Key); found.touched() {
 			t.Errorf("%q counts as used", r.Key)
 		}
 	}

@@ -13,9 +13,7 @@ func (s *shard) renewLease(ref *Ref, e *Entry) bool {
 	if r == nil || r.version != e.Version || r.generation != e.Generation || r.negative() || e.Tombstone || !bytes.Equal(r.bytes(), e.Value) {
 		return false
 	}
-	x := *r.more()
-	x.leaseEnd = max(x.leaseEnd, e.LeaseEnd)
-	r.setExtra(x, r.tags())
+	r.lease().Store(max(r.lease().Load(), int64(e.LeaseEnd)))
 	if s.ended(r) != live {
 		return false
 	}

@@ -20,7 +20,7 @@ const clearedFor = 10 * time.Minute
 
 func (s *shard) ended(r *record) end {
 	switch until := r.until(); {
-	case r.generation < s.store.caches.of(r.cache).generation.Load(), s.store.InvalidatedIn(r.cache, r.tags(), r.version):
+	case r.generation < s.store.caches.of(r.cache()).generation.Load(), s.store.InvalidatedIn(r.cache(), r.tags(), r.version):
 		return cleared
 	case until != never && s.now() >= until:
 		return expired
@@ -36,14 +36,14 @@ func (s *shard) removeEnded(r *record, why end) {
 	s.remove(r)
 	if why == expired {
 		k.Expirations++
-		s.store.caches.of(r.cache).expirations.Add(1)
+		s.store.caches.of(r.cache()).expirations.Add(1)
 		sl.forget(r.kind(), r.version, r.raisesFloor())
 		return
 	}
 	k.Cleared++
 	if s.olderElsewhere(r) && !s.deleted(Owned, r.hash, r.version) {
 		e := Entry{Version: r.version, Expires: s.now() + clearedFor}
-		s.addTombstone(sl, Owned, newTombstone(r.hash, r.cache, &e, s.now()))
+		s.addTombstone(sl, Owned, newTombstone(r.hash, r.cache(), &e, s.now()))
 	}
 }
 
@@ -52,5 +52,5 @@ func (s *shard) removeEnded(r *record, why end) {
 // (ClearedEverywhere). Nobody says when all members know of an invalidated tag. Only owned
 // records matter.
 func (s *shard) olderElsewhere(r *record) bool {
-	return r.kind() == Owned && (len(r.tags()) > 0 || s.store.keepDeletions.Load() || r.generation >= s.store.caches.of(r.cache).everywhere.Load())
+	return r.kind() == Owned && (len(r.tags()) > 0 || s.store.keepDeletions.Load() || r.generation >= s.store.caches.of(r.cache()).everywhere.Load())
 }

@@ -18,10 +18,10 @@ type pins struct {
 
 // countPinned is the part of count for a pinned record.
 func (s *shard) countPinned(r *record, n int) {
-	if bytes := int64(n) * r.entryCost(); r.kind() == Staged {
+	if bytes := int64(n) * r.cost(); r.kind() == Staged {
 		s.pins.staged += bytes
 	} else {
-		s.store.caches.of(r.cache).pinned.Add(bytes)
+		s.store.caches.of(r.cache()).pinned.Add(bytes)
 	}
 	if n > 0 {
 		s.pins.due = min(s.pins.due, r.until())

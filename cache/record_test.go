@@ -1,8 +1,12 @@
 package cache
 
 import (
+	"reflect"
+	"runtime"
+	"runtime/metrics"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestNilAndEmptyValuesStayApart(t *testing.T) {
@@ -44,5 +48,47 @@ func TestKeysOfAnyLength(t *testing.T) {
 	}
 	if n != 301 {
 		t.Errorf("%d keys, want 301", n)
+	}
+}
+
+// Each part of the body moves those behind it.
+func TestRecordKeepsItsParts(t *testing.T) {
+	text := strings.Repeat("0123456789abcdefg", 300)
+	for _, kind := range []Kind{Owned, Near} {
+		for _, tags := range [][]uint64{nil, {7}, {1, 2, 3}} {
+			for _, size := range []int{0, 1, 8, maxInline, maxInline + 1} {
+				for keyLen := range 18 {
+					ref := Ref{Hash: 1, Cache: MaxCaches - 1, Key: text[3:][:keyLen]}
+					e := Entry{Kind: kind, Version: 2, Generation: 3, Expires: 4, Value: []byte(text[:size]), Tags: tags}
+					if kind == Near {
+						e.LeaseEnd = 5
+					}
+					if r := newRecord(&ref, &e); r.ref() != ref || !reflect.DeepEqual(r.entry(), e) || cap(r.bytes()) != size {
+						t.Fatalf("a %s record with %d tags, a key of %d bytes and a value of %d has changed them", kind, len(tags), keyLen, size)
+					}
+				}
+			}
+		}
+	}
+}
+
+// The collector's work grows with the objects that it marks, and with the bytes that it reads.
+func TestEntriesAreCheapToCollect(t *testing.T) {
+	heap := func() (objects, scanned float64) {
+		runtime.GC()
+		samples := []metrics.Sample{{Name: "/gc/heap/objects:objects"}, {Name: "/gc/scan/heap:bytes"}}
+		metrics.Read(samples)
+		return float64(samples[0].Value.Uint64()), float64(samples[1].Value.Uint64())
+	}
+	const count = 50_000
+	s, _ := open(t, Config{})
+	put(t, s, Ref{}, Entry{Version: 1}) // allocates the index
+	objects, scanned := heap()
+	for i := range count {
+		put(t, s, numbered(1, i), Entry{Version: 1, Value: make([]byte, 400), Expires: time.Hour, Tags: []uint64{1}})
+	}
+	o, b := heap()
+	if objects, scanned = (o-objects)/count, (b-scanned)/count; objects > 1.1 || scanned > 30 {
+		t.Errorf("an entry adds %.2f objects and %.0f bytes to scan, want 1 and its element in a queue", objects, scanned)
 	}
 }

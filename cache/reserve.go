@@ -65,8 +65,8 @@ func (s *shard) setReserve(cacheNumber uint32, part float64) bool {
 		s.reserves = append(s.reserves, reserve{cache: cacheNumber})
 		for kind := range s.kinds {
 			s.kinds[kind].each(func(r *record) {
-				if r.cache == cacheNumber {
-					s.reserves[i].used[kind] += r.entryCost()
+				if r.cache() == cacheNumber {
+					s.reserves[i].used[kind] += r.cost()
 				}
 			})
 		}
@@ -95,7 +95,7 @@ func (s *shard) reserveOf(cacheNumber uint32) int {
 // rank returns the kind for which a new record makes room. That is Owned for a staged copy that is
 // pinned, or fits into its cache's reserve.
 func (s *shard) rank(r *record) Kind {
-	if i := s.reserveOf(r.cache); r.pinned() || i >= 0 && s.reserves[i].left(r.kind()) >= r.entryCost() {
+	if i := s.reserveOf(r.cache()); r.pinned() || i >= 0 && s.reserves[i].left(r.kind()) >= r.cost() {
 		return Owned
 	}
 	return r.kind()
@@ -127,7 +127,7 @@ func (s *shard) nextUnprotected(kind Kind, keep *record) *record {
 		if r == nil {
 			return nil
 		}
-		i := s.reserveOf(r.cache)
+		i := s.reserveOf(r.cache())
 		if i < 0 || s.reserves[i].left(kind) < 0 || s.ended(r) != live {
 			return r
 		}

@@ -13,8 +13,8 @@ func TestSizesFitCacheLines(t *testing.T) {
 	if n := unsafe.Sizeof(shard{}); n%64 != 0 {
 		t.Errorf("a shard has %d bytes, want a multiple of 64", n)
 	}
-	if n := unsafe.Sizeof(record{}); n != 64 {
-		t.Errorf("a record has %d bytes, want 64", n)
+	if n := unsafe.Sizeof(record{}); n != 48 {
+		t.Errorf("a record has %d bytes, want 48", n)
 	}
 	if n := unsafe.Sizeof(home{}); n != 64 {
 		t.Errorf("a home has %d bytes, want 64", n)

@@ -18,8 +18,8 @@ const (
 	// MaxCaches is the number of caches. Their numbers start at 0.
 	MaxCaches = 1 << 16
 	// Overhead is what an entry costs besides its key and its value, in bytes. The record takes
-	// 64, its element in a queue 16 to 17, and its place in the index 15 to 20. Go's allocator
-	// rounds up by about 16, and the rest is a part of what an empty store takes.
+	// 48, its element in a queue 16 to 17, and its place in the index 15 to 20. Go's allocator
+	// rounds up by about 32, and the rest is a part of what an empty store takes.
 	// BenchmarkHeapPerEntry measures the sum.
 	Overhead = 144
 	// DefaultBudget and DefaultMaxValue are in bytes.
@@ -79,6 +79,10 @@ type Store struct {
 	index         [kindCount]atomic.Pointer[index] // a slot's part is guarded by its shard's lock
 
 	reserving sync.Mutex // keeps the shards' lists of reserves alike; taken before their locks
+
+	_         [64]byte      // hits read what is above, and writes change what follows
+	formBytes atomic.Int64  // of all decoded forms
+	ticks     atomic.Uint32 // of the sweeper
 
 	stop    context.CancelFunc
 	sweeper sync.WaitGroup
@@ -156,8 +160,8 @@ func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 // nothing. If its time is over, Put still removes an older entry, as if it had come in time.
 // In all these cases it returns Older.
 //
-// Put keeps the value without a copy, so the caller must not change it. It should not be a part
-// of a larger slice, which would stay in memory. The key is copied.
+// Put may keep the value without a copy, so the caller must not change it. It should not be a part
+// of a larger slice, which could stay in memory. The key and the tags are copied.
 //
 // Put returns ErrTooLarge for a key over MaxKey or a value over MaxValue. It returns ErrFull
 // for a near or staged entry if owned entries leave no room. There is always room for an owned

@@ -29,7 +29,7 @@ func (c *Cache[V]) value(hash uint64, key string, l *loader, f *found) (v V, err
 	return v, nil
 }
 
-// decoded decodes a value. If this node has its bytes in memory, it keeps the decoded form too.
+// decoded decodes a value. If this node has its bytes in memory, it may keep the decoded form too.
 func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V, err error) {
 	ns := c.namespace()
 	if f.source.peer != "" {
@@ -65,12 +65,9 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 
 // keep puts the decoded form of a value beside its bytes, and charges the memory that it takes.
 func (c *Cache[V]) keep(ref cache.Ref, f *found, decoded any) {
-	if f.source.peer != "" {
-		if _, ok := c.n.store.Peek(ref, cache.Near); !ok { // most values from peers are not lent
-			return
-		}
+	if c.n.store.WantsDecoded(ref, f.Version) {
+		c.n.store.KeepDecoded(ref, f.Version, decoded, heapsize.Of(decoded, len(f.Value)))
 	}
-	c.n.store.KeepDecoded(ref, f.Version, decoded, heapsize.Of(decoded, len(f.Value)))
 }
 
 // decode also reports whether b was written for another version of V, and logs the first such value.

@@ -1,0 +1,9 @@
+package cache
+
+// Touch counts as a use of the owned entries with this hash, as a hit does. It is for reads that
+// another member has answered.
+func (s *Store) Touch(hash uint64) {
+	sh := s.lock(hash)
+	defer sh.mu.Unlock()
+	sh.withHash(Owned, hash, (*record).touch)
+}
