@@ -25,16 +25,17 @@ MISTAKES = $(GO) run ./tests/tools/mistakes/go
 .PHONY: test
 # With fewer collections, compiling and simulating take a sixth less time.
 test: export GOGC = 400
+test: export PEERCACHE_TESTS = slow
 test: ## everything that has to be green
 	GOFLAGS="$(GOFLAGS) -vet=all" $(GO) test -run . ./... # -vet=all: also what "go vet" finds
 	$(GO) test -race -timeout 20m -run . -skip '^TestModel$$' ./gossip \
 		$$($(GO) list ./... | grep -v -e /cluster$$ -e /ring$$ -e /protocol$$ -e /gossip$$) # gossip waits most, so it begins first
 	$(MAKE) -j2 alone
 	$(MISTAKES) test -timeout 20m -run TestSamplerFindsMistake ./dashboard
-	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v -p 1 -run 'TestBrowser|TestPromtool|TestDocument|TestNamespaces|Program$$|UnderLoad' \
-		./dashboard ./metrics ./cluster ./gossip # -v: they say what they skip, and why
-	cd examples/shop && PEERCACHE_PROCESSES=1 $(GO) test -count=1 -v
-	GOGC=100 PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 20m -run . -p 1 ./cmd/internal/daemon ./tests/demo ./tests/chaos
+	$(GO) test -count=1 -v -p 1 -run 'TestBrowser|TestPromtool|TestDocument|TestNamespaces|Program$$|UnderLoad' \
+		./dashboard ./metrics ./tests/docs ./tests/namespaces ./gossip # -v: they say what they skip, and why
+	cd examples/shop && $(GO) test -count=1 -v
+	GOGC=100 $(GO) test -count=1 -timeout 20m -run . -p 1 ./cmd/internal/daemon ./tests/demo ./tests/chaos
 
 # These use one processor each, so two run at a time. The longest come first. With "-cpu 1" a
 # simulation runs the same in a fifth less time; make sim uses all processors.
@@ -42,15 +43,15 @@ ALONE = race sim-long sim-seeds sim-mistakes sim-race search-short shop
 .PHONY: alone $(ALONE)
 alone: $(ALONE)
 race:
-	$(GO) test -race $(FEWSLOTS) -timeout 20m -run . -skip '^TestSim|^TestCosts|^TestIdleNode' ./cluster -coherence.for 1s
+	$(GO) test -race $(FEWSLOTS) -timeout 20m -run . -skip '^TestSim|^TestCosts|^TestIdleNode' ./cluster ./tests/cluster/...
 sim-long:
-	$(GO) test $(FEWSLOTS) -timeout 20m -cpu 1 -run '^TestSim|^TestWrongMessages|^TestInvented' -skip '^TestSim(Stops)?$$' ./cluster -long
+	PEERCACHE_TESTS=long $(GO) test $(FEWSLOTS) -timeout 20m -cpu 1 -run '^TestSim|^TestWrongMessages|^TestInvented' -skip '^TestSim(Stops)?$$' ./cluster ./tests/cluster/...
 sim-mistakes:
-	$(MISTAKES) test -timeout 20m -cpu 1 -run 'TestSimNeedsRules|TestSimFindsFaults|TestCoherenceNeedsRules' ./cluster
+	$(MISTAKES) test -timeout 20m -cpu 1 -run 'TestSimNeedsRules|TestSimFindsFaults|TestCoherenceNeedsRules' ./cluster ./tests/cluster/coherence
 sim-seeds:
-	$(GO) test $(FEWSLOTS) -timeout 20m -cpu 1 -run '^TestSim(Stops)?$$' ./cluster -sim.seeds 45
+	$(GO) test $(FEWSLOTS) -timeout 20m -cpu 1 -run '^TestSim(Stops)?$$' ./cluster ./tests/cluster/failures -sim.seeds 45
 sim-race:
-	$(GO) test -race $(FEWSLOTS) -timeout 20m -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' ./cluster -long -sim.seeds 2
+	PEERCACHE_TESTS=long $(GO) test -race $(FEWSLOTS) -timeout 20m -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' ./cluster ./tests/cluster/... -sim.seeds 2
 search-short:
 	$(GO) test -timeout 20m -run 'TestSearch$$|TestReductionsChangeNothing|TestFenceIsNeeded' ./internal/protocol -search.max 30000
 	$(MISTAKES) test -timeout 20m -run 'TestRulesNeeded|TestReductionsHideNothing' ./internal/protocol
@@ -66,7 +67,7 @@ test-clients: ## other people's Redis clients use two nodes, and random commands
 
 .PHONY: sim
 sim: ## whole clusters in simulation, SEEDS scenarios of each kind
-	$(GO) test $(FEWSLOTS) -count=1 -timeout 24h -v -run TestSim ./cluster -long -sim.from 0 -sim.seeds $(SEEDS) -sim.minutes $(MINUTES)
+	PEERCACHE_TESTS=long $(GO) test $(FEWSLOTS) -count=1 -timeout 24h -v -run TestSim ./cluster ./tests/cluster/... -sim.from 0 -sim.seeds $(SEEDS) -sim.minutes $(MINUTES)
 
 .PHONY: chaos
 chaos: ## real processes are killed, stopped, restarted and cut apart for MINUTES
@@ -91,11 +92,11 @@ search: ## the search through all interleavings, to the end or SEARCH_MAX states
 
 .PHONY: coherence
 coherence: ## random calls on nodes that come and go for COHERENCE_FOR, checked
-	$(GO) test -race -count=1 -timeout 2h -v -run 'TestCoherence$$' ./cluster -coherence.for $(COHERENCE_FOR)
+	$(GO) test -race -count=1 -timeout 2h -v -run 'TestCoherence$$' ./tests/cluster/coherence -coherence.for $(COHERENCE_FOR)
 
 .PHONY: commands
 commands: ## every command in the documents, also those that take long
-	PEERCACHE_PROCESSES=1 $(GO) test -count=1 -timeout 24h -v -run TestDocumentCommands ./cluster -long
+	PEERCACHE_TESTS=long $(GO) test -count=1 -timeout 24h -v -run TestDocumentCommands ./tests/docs
 
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME

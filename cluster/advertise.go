@@ -46,7 +46,7 @@ func (c Config) advertised(ctx context.Context) (advertised, error) {
 	gossip := cmp.Or(boundHost(c.Bind), peer)
 	if !gossip.IsValid() {
 		var err error
-		if gossip, err = address.Choose(ctx, c.resolver, c.Join); err != nil {
+		if gossip, err = address.Choose(ctx, c.env.Resolver, c.Join); err != nil {
 			return advertised{}, fmt.Errorf("cluster: %w", err)
 		}
 	}

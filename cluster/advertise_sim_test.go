@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -24,20 +26,20 @@ func (m misplaced) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 }
 
 // advertising sets Advertise, which must have a gossip port, and the log.
-func advertising(addr string, log *nodeLog) func(*Config) {
-	return func(c *Config) {
-		c.Advertise, c.Logger = addr, log.logger()
-		at, _ := parseAdvertise(addr)
-		open := c.transport
-		c.transport = func(bind string) (memberlist.Transport, error) {
+func advertising(addr string, log *harness.NodeLog) func(*cluster.Config) {
+	return func(c *cluster.Config) {
+		c.Advertise, c.Logger = addr, log.Logger()
+		at, _ := cluster.AdvertisedGossip(addr)
+		open := harness.Env(c).Transport
+		harness.Env(c).Transport = func(bind string) (memberlist.Transport, error) {
 			t, err := open(bind)
-			return misplaced{t, at.gossip}, err
+			return misplaced{t, at}, err
 		}
 	}
 }
 
 // blames waits until Ready says a text, and checks that the log says it once.
-func blames(t *testing.T, n *simNode, log *nodeLog, want string) {
+func blames(t *testing.T, n *harness.SimNode, log *harness.NodeLog, want string) {
 	t.Helper()
 	begin := time.Now()
 	says(t, n, want)
@@ -54,18 +56,18 @@ const checkPeer = ": check Advertise, and that the port of Peer is open"
 func TestSimUnreachableFirstNode(t *testing.T) {
 	for name, addr := range map[string]string{"silent": "127.9.9.9:7946,7947", "wrong peer port": "127.1.0.2:7946,7947"} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, 1, sim.LAN(), func(s *simulation) {
-				var log, otherLog nodeLog
-				bad := s.joinWith(s.host(), "bad", advertising(addr, &log))
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				var log, otherLog harness.NodeLog
+				bad := s.JoinWith(s.Host(), "bad", advertising(addr, &log))
 				time.Sleep(time.Minute)
 				says(t, bad, "") // nobody has tried
-				good := s.startOn(s.host(), "good", s.addrs(), func(c *Config) { c.Logger = otherLog.logger() })
-				s.use(good)
+				good := s.StartOn(s.Host(), "good", s.Addrs(), func(c *cluster.Config) { c.Logger = otherLog.Logger() })
+				s.Use(good)
 				blames(t, bad, &log, "good cannot reach this node at "+bad.PeerAddr()+checkPeer)
-				if got := otherLog.String(); strings.Count(got, `check its Advertise" member=bad`) != 1 || good.members.AddressError() != nil {
-					t.Errorf("the other node says %v, and logs:\n%s", good.members.AddressError(), got)
+				if got := otherLog.String(); strings.Count(got, `check its Advertise" member=bad`) != 1 || good.Inside().Members.AddressError() != nil {
+					t.Errorf("the other node says %v, and logs:\n%s", good.Inside().Members.AddressError(), got)
 				}
-				s.crash(false, good)
+				s.Crash(false, good)
 				time.Sleep(time.Minute)
 				says(t, bad, "")
 			})
@@ -77,17 +79,17 @@ func TestSimUnreachableFirstNode(t *testing.T) {
 func TestSimUnreachableJoiner(t *testing.T) {
 	for name, addr := range map[string]string{"silent": "127.9.9.9:7946,7947", "wrong peer port": "127.1.0.5:7946,7947"} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, 1, sim.LAN(), func(s *simulation) {
-				nodes := s.cluster(3)
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				nodes := s.Cluster(3)
 				stop := neverBlamed(s)
 				defer stop()
-				h := s.host()
-				cfg := s.config("bad", h, h.Process(), s.addrs())
-				advertising(addr, new(nodeLog))(&cfg)
-				bad, err := Start(context.Background(), cfg)
+				h := s.Host()
+				cfg := s.Config("bad", h, h.Process(), s.Addrs())
+				advertising(addr, new(harness.NodeLog))(&cfg)
+				bad, err := cluster.Start(context.Background(), cfg)
 				if err == nil {
 					defer bad.Close()
-					eventually(t, "it is not ready", func() bool { err = bad.Ready(); return err != nil })
+					harness.Eventually(t, "it is not ready", func() bool { err = bad.Ready(); return err != nil })
 				}
 				if t.Log(err); !strings.Contains(err.Error(), checkPeer) {
 					t.Errorf("it says %v", err)
@@ -102,22 +104,22 @@ func TestSimUnreachableJoiner(t *testing.T) {
 
 // Each of two nodes finds itself at the address that both advertise, as with docker0.
 func TestSimSameAddress(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		const shared = "127.17.0.1"
-		var logs [2]nodeLog
+		var logs [2]harness.NodeLog
 		for i, name := range []string{"a", "b"} {
-			h := s.host()
-			s.use(s.startOn(h, name, s.addrs(), func(c *Config) {
+			h := s.Host()
+			s.Use(s.StartOn(h, name, s.Addrs(), func(c *cluster.Config) {
 				advertising(shared+":7946,7947", &logs[i])(c)
-				dial := c.dial
+				dial := harness.Env(c).Dial
 				c.Peer = h.Addr() + ":7947"
-				c.dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+				harness.Env(c).Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 					return dial(ctx, network, strings.Replace(addr, shared, h.Addr(), 1))
 				}
 			}))
 		}
-		nodes := s.all()
-		waitActive(t, nodes[0].Node, nodes[1].Node)
+		nodes := s.All()
+		harness.WaitActive(t, nodes[0].Node, nodes[1].Node)
 		for i, other := range []string{"b", "a"} {
 			blames(t, nodes[i], &logs[i], "this node and "+other+" both advertise 127.17.0.1:7947, so that one cannot reach this one: check Advertise")
 		}
@@ -125,25 +127,25 @@ func TestSimSameAddress(t *testing.T) {
 }
 
 func TestSimUnreachableGossipPort(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		s.cluster(2)
-		var log nodeLog
-		h := s.host()
-		bad := s.joinWith(h, "bad", advertising(h.Addr()+":17946", &log))
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Cluster(2)
+		var log harness.NodeLog
+		h := s.Host()
+		bad := s.JoinWith(h, "bad", advertising(h.Addr()+":17946", &log))
 		blames(t, bad, &log, "no member reaches this node's gossip at "+h.Addr()+":17946: check Advertise, and that the port of Bind is open")
 	})
 }
 
 // neverBlamed fails the test if a node doubts its address before stop is called.
-func neverBlamed(s *simulation) (stop func()) {
+func neverBlamed(s *harness.Simulation) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() { // ended by stop
 		defer close(done)
 		for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-			for _, n := range s.all() {
-				if err := n.members.AddressError(); err != nil {
-					s.t.Errorf("%s: a false alarm: %v", n.Name(), err)
+			for _, n := range s.All() {
+				if err := n.Inside().Members.AddressError(); err != nil {
+					s.T.Errorf("%s: a false alarm: %v", n.Name(), err)
 					return
 				}
 			}
@@ -154,34 +156,34 @@ func neverBlamed(s *simulation) (stop func()) {
 
 // Each fault begins while a node starts, when it has no proof of its address yet.
 func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
-	faults := map[string]func(s *simulation, fresh *simNode, others []*simNode) (end func()){
-		"partition": func(s *simulation, fresh *simNode, _ []*simNode) func() {
-			s.isolate(fresh)
-			return s.net.Heal
+	faults := map[string]func(s *harness.Simulation, fresh *harness.SimNode, others []*harness.SimNode) (end func()){
+		"partition": func(s *harness.Simulation, fresh *harness.SimNode, _ []*harness.SimNode) func() {
+			s.Isolate(fresh)
+			return s.Net.Heal
 		},
-		"one-way partition": func(s *simulation, fresh *simNode, others []*simNode) func() {
+		"one-way partition": func(s *harness.Simulation, fresh *harness.SimNode, others []*harness.SimNode) func() {
 			for _, o := range others {
-				s.net.Cut(o.host.Name(), fresh.host.Name(), sim.BlackHole)
+				s.Net.Cut(o.Host.Name(), fresh.Host.Name(), sim.BlackHole)
 			}
-			return s.net.Heal
+			return s.Net.Heal
 		},
-		"relay": func(s *simulation, fresh *simNode, others []*simNode) func() {
-			s.net.Split([]string{fresh.host.Name()}, hostsOf(others[1:2]), sim.BlackHole)
-			return s.net.Heal
+		"relay": func(s *harness.Simulation, fresh *harness.SimNode, others []*harness.SimNode) func() {
+			s.Net.Split([]string{fresh.Host.Name()}, harness.HostsOf(others[1:2]), sim.BlackHole)
+			return s.Net.Heal
 		},
-		"it pauses": func(_ *simulation, fresh *simNode, _ []*simNode) func() {
-			fresh.freeze()
-			return fresh.thaw
+		"it pauses": func(_ *harness.Simulation, fresh *harness.SimNode, _ []*harness.SimNode) func() {
+			fresh.Freeze()
+			return fresh.Thaw
 		},
-		"its seed pauses": func(_ *simulation, _ *simNode, others []*simNode) func() {
-			others[0].freeze()
-			return others[0].thaw
+		"its seed pauses": func(_ *harness.Simulation, _ *harness.SimNode, others []*harness.SimNode) func() {
+			others[0].Freeze()
+			return others[0].Thaw
 		},
-		"rolling restart": func(s *simulation, fresh *simNode, others []*simNode) func() {
-			waitActive(s.t, fresh.Node)
+		"rolling restart": func(s *harness.Simulation, fresh *harness.SimNode, others []*harness.SimNode) func() {
+			harness.WaitActive(s.T, fresh.Node)
 			for _, o := range others {
-				s.leave(o)
-				s.joinOn(o.host, o.Name())
+				s.Leave(o)
+				s.JoinOn(o.Host, o.Name())
 			}
 			return func() {}
 		},
@@ -189,13 +191,13 @@ func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
 	for name, fault := range faults {
 		t.Run(name, func(t *testing.T) {
 			for _, after := range []time.Duration{0, 2 * time.Millisecond} {
-				simulate(t, 1, sim.LAN(), func(s *simulation) {
-					var log nodeLog
-					s.change = func(c *Config) { c.Logger = log.logger() }
-					others := s.cluster(2)
+				harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+					var log harness.NodeLog
+					s.Change = func(c *cluster.Config) { c.Logger = log.Logger() }
+					others := s.Cluster(2)
 					defer neverBlamed(s)()
-					fresh := s.startOn(s.host(), "fresh", s.addrs()[:1], nil)
-					s.use(fresh)
+					fresh := s.StartOn(s.Host(), "fresh", s.Addrs()[:1], nil)
+					s.Use(fresh)
 					time.Sleep(after)
 					end := fault(s, fresh, others)
 					time.Sleep(25 * time.Second)
@@ -215,20 +217,20 @@ func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
 func TestSimReachedOnlyBySome(t *testing.T) {
 	for name, servesApart := range map[string]bool{"joining": false, "serving": true} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, 1, sim.LAN(), func(s *simulation) {
-				nodes := s.cluster(2)
-				h := s.host()
-				far := s.startOn(h, "far", s.addrs(), func(c *Config) {
-					dial := c.dial
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				nodes := s.Cluster(2)
+				h := s.Host()
+				far := s.StartOn(h, "far", s.Addrs(), func(c *cluster.Config) {
+					dial := harness.Env(c).Dial
 					c.Peer = h.Addr() + ":7947"
-					c.dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
+					harness.Env(c).Dial = func(ctx context.Context, network, _ string) (net.Conn, error) {
 						if servesApart { // it finds itself there, so the members seem to be gone
 							return dial(ctx, network, c.Peer)
 						}
 						return dial(ctx, network, "127.9.9.9:7947")
 					}
 				})
-				s.use(far)
+				s.Use(far)
 				if !servesApart {
 					defer neverBlamed(s)()
 					time.Sleep(time.Minute)

@@ -33,15 +33,3 @@ func TestParseAdvertise(t *testing.T) {
 		}
 	}
 }
-
-func TestAddressesAsPeopleWriteThem(t *testing.T) {
-	a := startNode(t, "a", nil, func(c *Config) { c.Join = []string{"", " , "} })
-	if a.members.Seeks {
-		t.Error("a node with only empty entries in Join looks for others")
-	}
-	b := startNode(t, "b", nil, func(c *Config) {
-		c.Bind, c.Peer, c.Advertise = " 127.0.0.1:0\n", "\t127.0.0.1:0 ", " 127.0.0.1:0,0\r\n"
-		c.Join = []string{"", " " + a.GossipAddr() + ", " + a.GossipAddr() + ","}
-	})
-	waitAgreed(t, a, b)
-}

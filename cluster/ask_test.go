@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -6,12 +6,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-func TestAsk(t *testing.T) { virtual(t, testAsk) }
+func TestAsk(t *testing.T) { harness.Virtual(t, testAsk) }
 
-func testAsk(t *bubble) {
-	nodes := startNodes(t, 2, func(c *Config) { c.RequestTimeout = time.Second })
+func testAsk(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.RequestTimeout = time.Second })
 	asking, asked := nodes[0], nodes[1]
 	asked.Handle("echo", func(ctx context.Context, request string) ([]byte, error) {
 		switch request {
@@ -31,7 +34,7 @@ func testAsk(t *bubble) {
 		{asked.Name(), "echo", "panic", "the function for echo panicked with a string"},
 		{asked.Name(), "echo", "hang", "deadline exceeded"},
 		{asked.Name(), "other", "hello", `has no service "other"`},
-		{asked.Name(), "echo", strings.Repeat("x", asked.cfg.MaxValue+1), "too large"},
+		{asked.Name(), "echo", strings.Repeat("x", asked.Inside().Config.MaxValue+1), "too large"},
 		{"nobody", "echo", "hello", `no other active member is called "nobody"`},
 		{asking.Name(), "echo", "hello", "no other active member is called"},
 	} {
@@ -46,7 +49,7 @@ func testAsk(t *bubble) {
 	if err := asking.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := asking.Ask(context.Background(), asked.Name(), "echo", "hello"); !errors.Is(err, ErrClosed) {
+	if _, err := asking.Ask(context.Background(), asked.Name(), "echo", "hello"); !errors.Is(err, cluster.ErrClosed) {
 		t.Errorf("a closed node: error %v", err)
 	}
 }

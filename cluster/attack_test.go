@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/peers"
@@ -19,6 +20,8 @@ import (
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // An attacker that has the secret can read and write all entries. But it cannot speak for
@@ -38,7 +41,7 @@ type identity struct {
 
 func (i *identity) append(b []byte) []byte { return i.rec.Append(b, i.signer) }
 
-func newAttacker(t *testing.T, n *Node) *attacker {
+func newAttacker(t *testing.T, n *cluster.Node) *attacker {
 	t.Helper()
 	a := &attacker{identity: invented(t, "attacker", "127.0.0.1:1")}
 	var err error
@@ -52,25 +55,25 @@ func newAttacker(t *testing.T, n *Node) *attacker {
 // invented returns the record of a member that has a key and no process.
 func invented(t *testing.T, name, peer string) identity {
 	t.Helper()
-	c, err := wire.NewCredentials(testSecret, nil)
+	c, err := wire.NewCredentials(harness.TestSecret, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return identity{roster.Record{
 		Speaks: codec.Protocol, ID: roster.IDOf(c.Identity()), State: roster.Active, Name: name, Gossip: peer, Peer: peer,
-		Settings: roster.Settings{Backups: DefaultBackups, MaxValue: DefaultMaxValue},
+		Settings: roster.Settings{Backups: cluster.DefaultBackups, MaxValue: cluster.DefaultMaxValue},
 	}, c}
 }
 
 // dial connects to a node and claims an incarnation.
-func (a *attacker) dial(n *Node, id protocol.Member) (*wire.Conn, error) {
-	hello := peers.Hello(id, peers.Label(n.cfg.Cluster), n.Name())
+func (a *attacker) dial(n *cluster.Node, id protocol.Member) (*wire.Conn, error) {
+	hello := peers.Hello(id, peers.Label(n.Inside().Config.Cluster), n.Name())
 	accept := func([]byte, ed25519.PublicKey) error { return nil }
 	return wire.Dial(context.Background(), n.PeerAddr(), wire.Config{Protocol: codec.Protocol, Credentials: a.signer, Hello: hello, Accept: accept}, func(*wire.Conn, wire.Request) {})
 }
 
 // tells sends a node what the attacker claims to know about members and generations.
-func (a *attacker) tells(n *Node, gen uint64, others ...identity) error {
+func (a *attacker) tells(n *cluster.Node, gen uint64, others ...identity) error {
 	b := binary.AppendUvarint(nil, uint64(1+len(others)))
 	for _, r := range append([]identity{a.identity}, others...) {
 		b = r.append(b)
@@ -79,16 +82,16 @@ func (a *attacker) tells(n *Node, gen uint64, others ...identity) error {
 	if gen > 0 {
 		gens = []protocol.ScopeGeneration{{Generation: protocol.Generation{Count: gen, Raiser: 666}}}
 	}
-	b = roster.AppendMissing(codec.AppendGenerations(b, gens, n.caches), nil, 0)
-	_, _, err := a.Call(context.Background(), codec.KindMembers, b, slowest)
+	b = roster.AppendMissing(codec.AppendGenerations(b, gens, n.Inside().Caches), nil, 0)
+	_, _, err := a.Call(context.Background(), codec.KindMembers, b, harness.Slowest)
 	return err
 }
 
 // No Clear could raise a generation that is near the highest number.
 func TestImpossibleGenerations(t *testing.T) {
 	ctx := context.Background()
-	nodes := startNodes(t, 2, withSecret(testSecret))
-	caches := openAll(t, nodes, "c")
+	nodes := harness.StartNodes(t, 2, harness.WithSecret(harness.TestSecret))
+	caches := harness.OpenAll(t, nodes, "c")
 	a := newAttacker(t, nodes[0])
 	a.rec.State = roster.Joining
 	for _, count := range []uint64{math.MaxUint64, 1 << 63, uint64(time.Now().Add(time.Hour).UnixMicro())} {
@@ -115,41 +118,41 @@ func TestImpossibleGenerations(t *testing.T) {
 // Nobody can speak for another member: not on a connection, not with a record that it passes
 // on, and not by gossip.
 func TestNobodySpeaksForAnother(t *testing.T) {
-	nodes := startNodes(t, 2, withSecret(testSecret))
+	nodes := harness.StartNodes(t, 2, harness.WithSecret(harness.TestSecret))
 	victim := nodes[1]
 	a := newAttacker(t, nodes[0])
 	a.rec.State = roster.Joining
-	if c, err := a.dial(nodes[0], victim.id); err == nil {
-		_, _, err = c.Call(context.Background(), codec.KindMembers, nil, slowest)
+	if c, err := a.dial(nodes[0], victim.Inside().ID); err == nil {
+		_, _, err = c.Call(context.Background(), codec.KindMembers, nil, harness.Slowest)
 		c.Close()
 		t.Errorf("it connects as another, error %v", err)
 	} else if !strings.Contains(err.Error(), "accept") {
 		t.Error(err)
 	}
-	forged := identity{victim.members.Self(), a.signer}
+	forged := identity{victim.Inside().Members.Self(), a.signer}
 	forged.rec.State = roster.Left
 	if err := a.tells(nodes[0], 0, forged); err == nil {
 		t.Error("a goodbye in another's name is believed")
 	}
 	state := forged.append(nil)
 	for _, kind := range []gossip.Kind{gossip.Updated, gossip.Left} {
-		nodes[0].members.OnGossip(gossip.Event{Kind: kind, Member: gossip.Member{ID: members.GossipID(&forged.rec), Addr: forged.rec.Gossip, Meta: state}})
+		nodes[0].Inside().Members.OnGossip(gossip.Event{Kind: kind, Member: gossip.Member{ID: members.GossipID(&forged.rec), Addr: forged.rec.Gossip, Meta: state}})
 	}
-	own := victim.members.Self() // memberlist lets everybody say that somebody leaves
-	nodes[0].members.OnGossip(gossip.Event{Kind: gossip.Left, Member: gossip.Member{ID: members.GossipID(&own), Addr: own.Gossip, Meta: own.Append(nil, victim.peers.Credentials())}})
-	eventually(t, "it is found out that the victim lives", func() bool {
-		return !members.Query(nodes[0].members, func(r *roster.Roster) bool { return r.Suspects(victim.id) })
+	own := victim.Inside().Members.Self() // memberlist lets everybody say that somebody leaves
+	nodes[0].Inside().Members.OnGossip(gossip.Event{Kind: gossip.Left, Member: gossip.Member{ID: members.GossipID(&own), Addr: own.Gossip, Meta: own.Append(nil, victim.Inside().Peers.Credentials())}})
+	harness.Eventually(t, "it is found out that the victim lives", func() bool {
+		return !members.Query(nodes[0].Inside().Members, func(r *roster.Roster) bool { return r.Suspects(victim.Inside().ID) })
 	})
-	if nodes[0].peers.Get(victim.id) == nil {
+	if nodes[0].Inside().Peers.Get(victim.Inside().ID) == nil {
 		t.Error("the victim is taken for gone")
 	}
-	waitAgreed(t, nodes...)
+	harness.WaitAgreed(t, nodes...)
 }
 
 // An attacker can invent members. Nodes do not connect to them, keep a bounded number, and still
 // let others in.
 func TestInventedMembers(t *testing.T) {
-	needLong(t)
+	slow.Long(t)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -166,7 +169,7 @@ func TestInventedMembers(t *testing.T) {
 			_ = c.Close()
 		}
 	}()
-	n := startNodes(t, 1, withSecret(testSecret))[0]
+	n := harness.StartNodes(t, 1, harness.WithSecret(harness.TestSecret))[0]
 	a := newAttacker(t, n)
 	a.rec.State = roster.Joining
 	list := make([]identity, gossip.MaxMembers+100)
@@ -177,11 +180,11 @@ func TestInventedMembers(t *testing.T) {
 	if err := a.tells(n, 0, list...); err != nil {
 		t.Fatal(err)
 	}
-	if got := len(members.Query(n.members, (*roster.Roster).Others)); got > gossip.MaxMembers || got < gossip.MaxMembers/2 { // the attacker's port refuses, so it may be gone
+	if got := len(members.Query(n.Inside().Members, (*roster.Roster).Others)); got > gossip.MaxMembers || got < gossip.MaxMembers/2 { // the attacker's port refuses, so it may be gone
 		t.Errorf("it has %d members", got)
 	}
-	other := startNode(t, "other", []*Node{n}, withSecret(testSecret))
-	waitActive(t, other)
+	other := harness.StartNode(t, "other", []*cluster.Node{n}, harness.WithSecret(harness.TestSecret))
+	harness.WaitActive(t, other)
 	if got := dials.Load(); got > 0 {
 		t.Errorf("%d of them are connected to", got)
 	}
@@ -190,7 +193,7 @@ func TestInventedMembers(t *testing.T) {
 // Nodes tell each other all that they know of members in one frame. If somebody could make
 // that too long, nobody could join any more.
 func TestLongRecords(t *testing.T) {
-	n := startNodes(t, 1, withSecret(testSecret))[0]
+	n := harness.StartNodes(t, 1, harness.WithSecret(harness.TestSecret))[0]
 	a := newAttacker(t, n)
 	a.rec.State = roster.Joining
 	for i := range 2 {
@@ -202,8 +205,8 @@ func TestLongRecords(t *testing.T) {
 			t.Error("records of 60,000 bytes are taken")
 		}
 	}
-	if size := len(n.members.Knowledge()); size > peers.MaxFrame {
+	if size := len(n.Inside().Members.Knowledge()); size > peers.MaxFrame {
 		t.Errorf("what it knows has %d bytes, which is over the limit of %d", size, peers.MaxFrame)
 	}
-	waitActive(t, startNode(t, "other", []*Node{n}, withSecret(testSecret)))
+	harness.WaitActive(t, harness.StartNode(t, "other", []*cluster.Node{n}, harness.WithSecret(harness.TestSecret)))
 }

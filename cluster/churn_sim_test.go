@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -12,7 +12,9 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // TestSimChurn lets nodes start, leave and be killed within milliseconds of each other.
@@ -20,10 +22,10 @@ import (
 // A node is killed only when P2 allows it: when Stats has shown every slot backed up since
 // the last kill. No acknowledged entry may be lost.
 func TestSimChurn(t *testing.T) {
-	needLong(t)
-	eachSeed(t, 2, func(t *testing.T, seed uint64) {
-		simulate(t, seed, sim.LAN(), func(s *simulation) {
-			x := &churn{simulation: s, r: rand.New(rand.NewPCG(seed, 21)), leaving: make(map[*simNode]bool)}
+	slow.Long(t)
+	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+			x := &churn{Simulation: s, r: rand.New(rand.NewPCG(seed, 21)), leaving: make(map[*harness.SimNode]bool)}
 			x.run()
 		})
 	})
@@ -36,7 +38,7 @@ const (
 )
 
 type churn struct {
-	*simulation
+	*harness.Simulation
 	r      *rand.Rand
 	count  int            // nodes so far
 	killed int            // since every slot was last backed up
@@ -46,64 +48,64 @@ type churn struct {
 	story   []string
 	sets    int
 	acked   []string // keys
-	alive   []*simNode
-	leaving map[*simNode]bool
+	alive   []*harness.SimNode
+	leaving map[*harness.SimNode]bool
 }
 
 func (s *churn) run() {
-	s.near = []time.Duration{-1, 100 * time.Millisecond}[s.r.IntN(2)]
-	s.change = backups(churnBackups)
-	s.mayFail = true
+	s.Near = []time.Duration{-1, 100 * time.Millisecond}[s.r.IntN(2)]
+	s.Change = harness.Backups(churnBackups)
+	s.MayFail = true
 	for range 4 {
-		waitActive(s.t, s.launch().Node)
+		harness.WaitActive(s.T, s.launch().Node)
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
-	clients.Go(func() { s.client(ctx, 0) })
+	clients.Go(func() { s.Client(ctx, 0) })
 	for range 3 {
 		clients.Go(func() { s.write(ctx) })
 	}
 	for range churnRounds {
 		for range 2 + s.r.IntN(7) {
 			if s.happen() {
-				time.Sleep(between(s.r, 100*time.Microsecond, 100*time.Millisecond))
+				time.Sleep(harness.Between(s.r, 100*time.Microsecond, 100*time.Millisecond))
 			}
 		}
 		for len(s.living()) < churnBackups+2 {
 			s.launch()
 		}
-		eventually(s.t, "all is backed up after the changes", s.settled)
+		harness.Eventually(s.T, "all is backed up after the changes", s.settled)
 		s.say("settled")
-		if s.check(); s.t.Failed() {
-			s.t.Log(strings.Join(s.story[max(0, len(s.story)-40):], "\n"))
+		if s.check(); s.T.Failed() {
+			s.T.Log(strings.Join(s.story[max(0, len(s.story)-40):], "\n"))
 			break
 		}
 	}
 	stop()
 	clients.Wait()
-	s.closeAll()
+	s.CloseAll()
 	s.ending.Wait()
 }
 
 func (s *churn) say(format string, args ...any) {
 	s.churnMu.Lock()
 	defer s.churnMu.Unlock()
-	s.story = append(s.story, fmt.Sprintf("%12v ", time.Since(s.start).Round(time.Microsecond))+fmt.Sprintf(format, args...))
+	s.story = append(s.story, fmt.Sprintf("%12v ", time.Since(s.Start).Round(time.Microsecond))+fmt.Sprintf(format, args...))
 }
 
-func (s *churn) living() []*simNode {
+func (s *churn) living() []*harness.SimNode {
 	s.churnMu.Lock()
 	defer s.churnMu.Unlock()
 	return slices.Clone(s.alive)
 }
 
-// backedUp tells whether Stats allows a kill.
+// BackedUp tells whether Stats allows a kill.
 func (s *churn) backedUp() bool {
 	sum := 0
 	for _, n := range s.living() {
 		st := n.Stats()
 		sum += st.SlotsBackedUp
-		if n.members.Self().State != roster.Joining && st.Backups != churnBackups {
+		if n.Inside().Members.Self().State != roster.Joining && st.Backups != churnBackups {
 			return false
 		}
 	}
@@ -114,9 +116,9 @@ func (s *churn) backedUp() bool {
 func (s *churn) happen() bool {
 	nodes := s.living()
 	s.churnMu.Lock()
-	stay := slices.DeleteFunc(slices.Clone(nodes), func(n *simNode) bool { return s.leaving[n] })
+	stay := slices.DeleteFunc(slices.Clone(nodes), func(n *harness.SimNode) bool { return s.leaving[n] })
 	s.churnMu.Unlock()
-	serve := slices.DeleteFunc(slices.Clone(stay), func(n *simNode) bool { return n.members.Self().State != roster.Active })
+	serve := slices.DeleteFunc(slices.Clone(stay), func(n *harness.SimNode) bool { return n.Inside().Members.Self().State != roster.Active })
 	switch s.r.IntN(3) {
 	case 0:
 		if len(stay) == churnMost {
@@ -136,7 +138,7 @@ func (s *churn) happen() bool {
 			return false
 		}
 		n := nodes[s.r.IntN(len(nodes))]
-		if oneIn(s.r, 2) {
+		if harness.OneIn(s.r, 2) {
 			n = nodes[len(nodes)-1]
 			s.justActive(n)
 		}
@@ -145,10 +147,10 @@ func (s *churn) happen() bool {
 	return true
 }
 
-func (s *churn) launch() *simNode {
+func (s *churn) launch() *harness.SimNode {
 	s.count++
-	n := s.startOn(s.host(), fmt.Sprint("n", s.count), s.addrs(), nil)
-	s.use(n)
+	n := s.StartOn(s.Host(), fmt.Sprint("n", s.count), s.Addrs(), nil)
+	s.Use(n)
 	s.churnMu.Lock()
 	s.alive = append(s.alive, n)
 	s.churnMu.Unlock()
@@ -156,33 +158,33 @@ func (s *churn) launch() *simNode {
 	return n
 }
 
-func (s *churn) goodbye(n *simNode) {
+func (s *churn) goodbye(n *harness.SimNode) {
 	s.churnMu.Lock()
 	s.leaving[n] = true
 	s.churnMu.Unlock()
-	s.drop(n)
+	s.Drop(n)
 	s.say("%s leaves", n.Name())
 	s.ending.Go(func() { // ends when it has left or was killed
 		err := n.Leave(context.Background())
 		if s.remove(n) && err != nil {
-			s.errorf("%s leaves: %v", n.Name(), err)
+			s.Errorf("%s leaves: %v", n.Name(), err)
 		}
 		s.say("%s has left: %v", n.Name(), err)
 		_ = n.Close()
 	})
 }
 
-func (s *churn) kill(n *simNode) {
+func (s *churn) kill(n *harness.SimNode) {
 	s.killed++
 	s.remove(n)
-	s.drop(n)
+	s.Drop(n)
 	s.say("%s is killed", n.Name())
-	n.proc.Kill()
+	n.Proc.Kill()
 	s.ending.Go(func() { _ = n.Close() }) // what is left of it is only memory
 }
 
 // remove notes that a node is gone, and tells whether it was there.
-func (s *churn) remove(n *simNode) bool {
+func (s *churn) remove(n *harness.SimNode) bool {
 	s.churnMu.Lock()
 	defer s.churnMu.Unlock()
 	i := slices.Index(s.alive, n)
@@ -194,8 +196,8 @@ func (s *churn) remove(n *simNode) bool {
 
 // justActive waits until a node that starts has turned active, and a few milliseconds
 // more: it is taking its slots then.
-func (s *churn) justActive(n *simNode) {
-	for end := time.Now().Add(100 * time.Millisecond); n.members.Self().State == roster.Joining && time.Now().Before(end); {
+func (s *churn) justActive(n *harness.SimNode) {
+	for end := time.Now().Add(100 * time.Millisecond); n.Inside().Members.Self().State == roster.Joining && time.Now().Before(end); {
 		time.Sleep(100 * time.Microsecond)
 	}
 	time.Sleep(time.Duration(s.r.IntN(5000)) * time.Microsecond)
@@ -204,12 +206,12 @@ func (s *churn) justActive(n *simNode) {
 // write sets one key after another.
 func (s *churn) write(ctx context.Context) {
 	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		nodes := s.all()
+		nodes := s.All()
 		s.churnMu.Lock()
 		s.sets++
-		key, n := kept(s.sets), nodes[s.sets%len(nodes)]
+		key, n := harness.Kept(s.sets), nodes[s.sets%len(nodes)]
 		s.churnMu.Unlock()
-		if n.keep.Set(ctx, key, []byte(key)) == nil && slices.Contains(s.living(), n) {
+		if n.Keep.Set(ctx, key, []byte(key)) == nil && slices.Contains(s.living(), n) {
 			s.churnMu.Lock()
 			s.acked = append(s.acked, key)
 			s.churnMu.Unlock()
@@ -219,10 +221,10 @@ func (s *churn) write(ctx context.Context) {
 
 // settled tells whether nobody comes or goes, and every slot is backed up.
 func (s *churn) settled() bool {
-	nodes := s.all()
+	nodes := s.All()
 	for _, n := range nodes {
-		v := n.members.View()
-		if n.members.Self().State != roster.Active || len(v.Table.Active) != len(nodes) || len(v.Table.Members) != len(nodes) {
+		v := n.Inside().Members.View()
+		if n.Inside().Members.Self().State != roster.Active || len(v.Table.Active) != len(nodes) || len(v.Table.Members) != len(nodes) {
 			return false
 		}
 	}
@@ -234,17 +236,17 @@ func (s *churn) check() {
 	s.churnMu.Lock()
 	keys := slices.Clone(s.acked)
 	s.churnMu.Unlock()
-	for _, n := range s.all() {
-		if old := n.slots.Lost(); old > 0 {
-			s.errorf("%s: %d old copies are left", n.Name(), old)
+	for _, n := range s.All() {
+		if old := n.Inside().Slots.Lost(); old > 0 {
+			s.Errorf("%s: %d old copies are left", n.Name(), old)
 		}
-		got, err := n.keep.GetMany(context.Background(), keys)
+		got, err := n.Keep.GetMany(context.Background(), keys)
 		if err != nil {
-			s.errorf("reading all: %v", err)
+			s.Errorf("reading all: %v", err)
 		}
 		lost := slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return string(got[k]) == k })
 		if len(lost) > 0 {
-			s.errorf("%s: %d of %d entries are lost, for instance %v", n.Name(), len(lost), len(keys), lost[:min(len(lost), 5)])
+			s.Errorf("%s: %d of %d entries are lost, for instance %v", n.Name(), len(lost), len(keys), lost[:min(len(lost), 5)])
 		}
 	}
 }

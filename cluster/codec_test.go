@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -9,6 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 type user struct {
@@ -18,19 +21,19 @@ type user struct {
 
 // countingCodec counts how often it decodes.
 type countingCodec struct {
-	jsonCodec[user]
+	cluster.JSONCodec[user]
 	decoded *atomic.Int64
 }
 
 func (c countingCodec) Decode(b []byte) (user, error) {
 	c.decoded.Add(1)
-	return c.jsonCodec.Decode(b)
+	return c.JSONCodec.Decode(b)
 }
 
 // A cache refuses a type of which JSON would keep nothing, unless it has a codec.
 func TestTypesWithoutJSON(t *testing.T) {
 	type hidden struct{ _ string }
-	n := startNode(t, "solo", nil, nil)
+	n := harness.StartNode(t, "solo", nil, nil)
 	for _, c := range []struct {
 		err  error
 		want string // what the error says; empty for none
@@ -54,26 +57,26 @@ func TestTypesWithoutJSON(t *testing.T) {
 			t.Errorf("%s: error %v", c.want, c.err)
 		}
 	}
-	if _, err := NewCache(n, "hidden", Options[hidden]{Codec: jsonCodec[hidden]{}}); err != nil {
+	if _, err := cluster.NewCache(n, "hidden", cluster.Options[hidden]{Codec: cluster.JSONCodec[hidden]{}}); err != nil {
 		t.Errorf("with a codec: %v", err)
 	}
 }
 
 // opens returns the error of opening a cache of values of type V without a codec.
-func opens[V any](n *Node) error {
-	_, err := NewCache(n, reflect.TypeFor[V]().String(), Options[V]{})
+func opens[V any](n *cluster.Node) error {
+	_, err := cluster.NewCache(n, reflect.TypeFor[V]().String(), cluster.Options[V]{})
 	return err
 }
 
 // A hit does not decode again, wherever the bytes are.
-func TestDecodedOnce(t *testing.T) { virtual(t, testDecodedOnce) }
+func TestDecodedOnce(t *testing.T) { harness.Virtual(t, testDecodedOnce) }
 
-func testDecodedOnce(t *bubble) {
+func testDecodedOnce(t *harness.Bubble) {
 	ctx := context.Background()
-	nodes := startNodes(t, 2, nil)
+	nodes := harness.StartNodes(t, 2, nil)
 	for i, n := range nodes {
 		var decoded atomic.Int64
-		c, err := NewCache(n, "users", Options[user]{Codec: countingCodec{decoded: &decoded}})
+		c, err := cluster.NewCache(n, "users", cluster.Options[user]{Codec: countingCodec{decoded: &decoded}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,13 +99,13 @@ func testDecodedOnce(t *bubble) {
 	}
 }
 
-func TestClone(t *testing.T) { virtual(t, testClone) }
+func TestClone(t *testing.T) { harness.Virtual(t, testClone) }
 
-func testClone(t *bubble) {
+func testClone(t *harness.Bubble) {
 	ctx := context.Background()
-	n := startNode(t, "solo", nil, nil)
+	n := harness.StartNode(t, "solo", nil, nil)
 	clone := func(u user) user { return user{Name: u.Name, Roles: slices.Clone(u.Roles)} }
-	c, err := NewCache(n, "users", Options[user]{Clone: clone})
+	c, err := cluster.NewCache(n, "users", cluster.Options[user]{Clone: clone})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,56 +123,35 @@ func testClone(t *bubble) {
 	}
 }
 
-// Set copies the bytes that it is given.
-func TestSetCopies(t *testing.T) { virtual(t, testSetCopies) }
+func TestValuesThatDoNotDecode(t *testing.T) { harness.Virtual(t, testValuesThatDoNotDecode) }
 
-func testSetCopies(t *bubble) {
+func testValuesThatDoNotDecode(t *harness.Bubble) {
 	ctx := context.Background()
-	nodes := startNodes(t, 2, nil)
-	caches := openAll(t, nodes, "c")
-	for _, key := range []string{"a", "b", "c", "d"} {
-		b := []byte("value")
-		if err := caches[0].Set(ctx, key, b); err != nil {
-			t.Fatal(err)
-		}
-		copy(b, "XXXXX")
-		for _, c := range caches {
-			if v, err := c.Get(ctx, key); string(v) != "value" {
-				t.Errorf("%q, %v", v, err)
-			}
-		}
-	}
-}
-
-func TestValuesThatDoNotDecode(t *testing.T) { virtual(t, testValuesThatDoNotDecode) }
-
-func testValuesThatDoNotDecode(t *bubble) {
-	ctx := context.Background()
-	nodes := startNodes(t, 2, nil)
+	nodes := harness.StartNodes(t, 2, nil)
 	n := nodes[1]
-	raw, err := NewCache(nodes[0], "users", Options[string]{})
+	raw, err := cluster.NewCache(nodes[0], "users", cluster.Options[string]{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := raw.Set(ctx, "k", "{"); err != nil {
 		t.Fatal(err)
 	}
-	typed, err := NewCache(n, "users", Options[user]{})
+	typed, err := cluster.NewCache(n, "users", cluster.Options[user]{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := NewCache(n, "users", Options[string]{}); err == nil || !strings.Contains(err.Error(), "values of type cluster.user, not string") {
+	if _, err := cluster.NewCache(n, "users", cluster.Options[string]{}); err == nil || !strings.Contains(err.Error(), "values of type cluster.user, not string") {
 		t.Errorf("a second type on one node: error %v", err)
 	}
 	for range 3 {
-		if _, err = typed.Get(ctx, "k"); !errors.Is(err, ErrNotFound) {
+		if _, err = typed.Get(ctx, "k"); !errors.Is(err, cluster.ErrNotFound) {
 			t.Errorf("%v", err)
 		}
 	}
 	if got := typed.Stats().Undecodable; got != 3 {
 		t.Errorf("%d values that could not be decoded, want 3", got)
 	}
-	loading, err := NewCache(n, "users", Options[user]{Load: func(context.Context, string) (user, error) { return user{Name: "Ada"}, nil }})
+	loading, err := cluster.NewCache(n, "users", cluster.Options[user]{Load: func(context.Context, string) (user, error) { return user{Name: "Ada"}, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,7 +164,7 @@ func testValuesThatDoNotDecode(t *bubble) {
 		t.Errorf("%+v, %v after %d loads, want one that is stored", u, err, loading.Stats().Loads)
 	}
 	type job struct{ Run func() }
-	jobs, err := NewCache(n, "jobs", Options[job]{})
+	jobs, err := cluster.NewCache(n, "jobs", cluster.Options[job]{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"bufio"
@@ -19,6 +19,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 var recordCompatibility = flag.Bool("compatibility.record", false, "write "+compatibilityFile+" anew, as this version speaks")
@@ -41,7 +42,7 @@ func TestCompatibility(t *testing.T) {
 	if cache.Slots != 1<<12 {
 		t.Skip("both sides say how many slots there are")
 	}
-	n := startNodes(t, 1, nil)[0]
+	n := harness.StartNodes(t, 1, nil)[0]
 	nc, err := net.Dial("tcp", n.PeerAddr())
 	if err != nil {
 		t.Fatal(err)
@@ -197,7 +198,7 @@ func peerHello(id protocol.Member) []byte {
 
 // A node of another major version is refused with both versions, and no harm.
 func TestOtherMajorVersion(t *testing.T) {
-	n := startNodes(t, 1, nil)[0]
+	n := harness.StartNodes(t, 1, nil)[0]
 	set := wire.Config{Protocol: wire.Version{Major: codec.Protocol.Major + 1}, Hello: peerHello(7)}
 	_, err := wire.Dial(t.Context(), n.PeerAddr(), set, func(*wire.Conn, wire.Request) {})
 	if err == nil || !strings.Contains(err.Error(), codec.Protocol.String()) || !strings.Contains(err.Error(), set.Protocol.String()) {

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -14,14 +13,11 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/hashicorp/memberlist"
-
 	"github.com/peercache/peercache/cluster/internal/authority"
 	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/roster"
-	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/hook"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -148,18 +144,8 @@ type Config struct {
 	// Observer is told of the steps of calls, to trace them. Default: none.
 	Observer Observer
 
-	// These four replace the network, for simulations. Nil: the real one.
-	listen    func(ctx context.Context, network, addr string) (net.Listener, error)
-	dial      func(ctx context.Context, network, addr string) (net.Conn, error)
-	transport func(bind string) (memberlist.Transport, error)
-	resolver  gossip.Resolver
-	// stall is called by the goroutines that do something by themselves when it is
-	// time, for tests: as long as it does not return, the process seems to be stopped.
-	stall func()
-	// wall is the time of day, for simulations. Nil: the real one.
-	wall func() time.Time
-	// rings lets the nodes of simulations share their rings, to save time. Nil: the node has its own.
-	rings *ring.Recent
+	// env is replaced by simulations.
+	env hook.Env
 }
 
 // withDefaults returns c with every default filled in, or what is wrong with
@@ -247,8 +233,8 @@ func (c Config) sizes() (Config, error) {
 	c.MinMembers = cmp.Or(c.MinMembers, 1)
 	c.MaxValue = cmp.Or(c.MaxValue, DefaultMaxValue)
 	c.NearTTL = max(cmp.Or(c.NearTTL, DefaultNearTTL), 0)
-	if c.stall == nil {
-		c.stall = func() {}
+	if c.env.Stall == nil {
+		c.env.Stall = func() {}
 	}
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c, nil

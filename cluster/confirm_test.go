@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -6,18 +6,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/hlc"
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // A node whose process ends is out of every table at once, and its keys are served again. That
 // is long before gossip notices. Close looks the same: the port refuses connections.
-func TestCrashIsNoticedAtOnce(t *testing.T) { virtual(t, testCrashIsNoticedAtOnce) }
+func TestCrashIsNoticedAtOnce(t *testing.T) { harness.Virtual(t, testCrashIsNoticedAtOnce) }
 
-func testCrashIsNoticedAtOnce(t *bubble) {
-	nodes := startNodes(t, 5, nil)
-	caches := openAll(t, nodes, "c")
+func testCrashIsNoticedAtOnce(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 5, nil)
+	caches := harness.OpenAll(t, nodes, "c")
 	victim, rest := nodes[4], nodes[:4]
 	var keys []string
 	for i := 0; len(keys) < 50; i++ {
@@ -26,9 +28,9 @@ func testCrashIsNoticedAtOnce(t *bubble) {
 		}
 	}
 	begin := time.Now()
-	victim.listener.Close() // before its gossip, which takes its time
+	victim.Inside().Listener.Close() // before its gossip, which takes its time
 	for _, n := range rest {
-		eventually(t, "it is dropped", func() bool { return n.peers.Get(victim.id) == nil })
+		harness.Eventually(t, "it is dropped", func() bool { return n.Inside().Peers.Get(victim.Inside().ID) == nil })
 	}
 	dropped := time.Since(begin)
 	for i, key := range keys {
@@ -37,33 +39,33 @@ func testCrashIsNoticedAtOnce(t *bubble) {
 		}
 	}
 	t.Logf("dropped after %v, its keys are served again after %v", dropped, time.Since(begin))
-	waitAgreed(t, rest...)
+	harness.WaitAgreed(t, rest...)
 }
 
 // A member that was taken out and is back gets no answer to its pings until it has acted upon
 // that.
-func TestAnswersAfterADrop(t *testing.T) { virtual(t, testAnswersAfterADrop) }
+func TestAnswersAfterADrop(t *testing.T) { harness.Virtual(t, testAnswersAfterADrop) }
 
-func testAnswersAfterADrop(t *bubble) {
-	nodes := startNodes(t, 2, func(c *Config) { c.Fence = 1 })
+func testAnswersAfterADrop(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Fence = 1 })
 	a, b := nodes[0], nodes[1]
 	upholds := func(drops uint64) bool {
-		_, ok := a.members.ConfirmVersion(b.id, drops, 0)
+		_, ok := a.Inside().Members.ConfirmVersion(b.Inside().ID, drops, 0)
 		return ok
 	}
 	if !upholds(0) || upholds(1) {
 		t.Error("a member that was never taken out is answered")
 	}
-	a.takeForDead(b.id)
+	takeForDead(a, b.Inside().ID)
 	if upholds(0) || upholds(1) {
 		t.Error("a member that is not in the table is answered")
 	}
-	a.members.Heard(roster.FromGossip, b.members.Self())
-	waitAgreed(t, a, b)
+	a.Inside().Members.Heard(roster.FromGossip, b.Inside().Members.Self())
+	harness.WaitAgreed(t, a, b)
 	if upholds(0) || !upholds(1) {
 		t.Error("a member that is back is answered before it knows that it was dropped")
 	}
-	drops := members.Query(b.members, func(r *roster.Roster) uint64 { drops, _ := r.Seated(a.id); return drops })
+	drops := members.Query(b.Inside().Members, func(r *roster.Roster) uint64 { drops, _ := r.Seated(a.Inside().ID); return drops })
 	if drops != 1 {
 		t.Errorf("it knows of %d times", drops)
 	}
@@ -71,28 +73,28 @@ func testAnswersAfterADrop(t *bubble) {
 
 // A node has confirmed a version to a member. Its clock passes that version when it takes the
 // member out, and when it leaves itself. From then on it confirms no higher one.
-func TestConfirmedVersions(t *testing.T) { virtual(t, testConfirmedVersions) }
+func TestConfirmedVersions(t *testing.T) { harness.Virtual(t, testConfirmedVersions) }
 
-func testConfirmedVersions(t *bubble) {
+func testConfirmedVersions(t *harness.Bubble) {
 	for _, leaves := range []bool{false, true} {
-		nodes := startNodes(t, 2, func(c *Config) { c.Fence = 2 })
+		nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Fence = 2 })
 		a, b := nodes[0], nodes[1]
 		far := hlc.At(time.Now()) + 1<<40
-		if got, ok := a.members.ConfirmVersion(b.id, 0, far); got != far || !ok {
+		if got, ok := a.Inside().Members.ConfirmVersion(b.Inside().ID, 0, far); got != far || !ok {
 			t.Fatalf("%d is confirmed, %v", got, ok)
 		}
-		if a.clock.Now() >= far {
+		if a.Inside().Clock.Now() >= far {
 			t.Error("the clock is moved on by what is only confirmed")
 		}
 		if leaves {
-			a.members.Advance(roster.Leaving)
+			a.Inside().Members.Advance(roster.Leaving)
 		} else {
-			a.takeForDead(b.id)
+			takeForDead(a, b.Inside().ID)
 		}
-		if a.clock.Now() < far {
+		if a.Inside().Clock.Now() < far {
 			t.Errorf("leaving itself: %v; the clock is not moved on", leaves)
 		}
-		if got, ok := a.members.ConfirmVersion(b.id, 0, far+9); got > far || ok != leaves {
+		if got, ok := a.Inside().Members.ConfirmVersion(b.Inside().ID, 0, far+9); got > far || ok != leaves {
 			t.Errorf("leaving itself: %v; %d is confirmed after that, %v", leaves, got, ok)
 		}
 	}

@@ -1,9 +1,12 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
 	"fmt"
 	"testing"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // BenchmarkAdd has 64 callers on three nodes that all add to one key.
@@ -11,9 +14,9 @@ func BenchmarkAdd(b *testing.B) {
 	for _, backups := range []int{-1, 1} {
 		b.Run(fmt.Sprintf("backups=%d", max(backups, 0)), func(b *testing.B) {
 			ctx := context.Background()
-			var counters []*Cache[int]
-			for _, n := range startNodes(b, 3, func(c *Config) { c.Backups = backups }) {
-				c, err := NewCache(n, "numbers", Options[int]{})
+			var counters []*cluster.Cache[int]
+			for _, n := range harness.StartNodes(b, 3, func(c *cluster.Config) { c.Backups = backups }) {
+				c, err := cluster.NewCache(n, "numbers", cluster.Options[int]{})
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -26,7 +29,7 @@ func BenchmarkAdd(b *testing.B) {
 				go func() { // ends with its share of the Adds
 					var err error
 					for j := i; j < b.N && err == nil; j += callers {
-						_, err = Add(ctx, counters[i%3], "k", 1)
+						_, err = cluster.Add(ctx, counters[i%3], "k", 1)
 					}
 					done <- err
 				}()
@@ -47,10 +50,10 @@ func BenchmarkAdd(b *testing.B) {
 // BenchmarkTaggedHit is a hit of a value with no, one and three tags.
 func BenchmarkTaggedHit(b *testing.B) {
 	ctx := context.Background()
-	c := openBytes(b, startNodes(b, 1, nil)[0], "c")
+	c := harness.OpenBytes(b, harness.StartNodes(b, 1, nil)[0], "c")
 	for i, tags := range [][]string{nil, {"a"}, {"a", "b", "c"}} {
 		key := fmt.Sprint("k", i)
-		if err := c.Set(ctx, key, []byte("v"), Tags(tags...)); err != nil {
+		if err := c.Set(ctx, key, []byte("v"), cluster.Tags(tags...)); err != nil {
 			b.Fatal(err)
 		}
 		for i := range 1000 {

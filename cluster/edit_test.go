@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -7,30 +7,33 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // editor is the function of an Edit of a number.
-type editor = func(*Entry[int]) (bool, error)
+type editor = func(*cluster.Entry[int]) (bool, error)
 
-func addOne(e *Entry[int]) (bool, error) {
+func addOne(e *cluster.Entry[int]) (bool, error) {
 	e.Value, e.Found = e.Value+1, true
 	return true, nil
 }
 
-func deleteIt(e *Entry[int]) (bool, error) {
+func deleteIt(e *cluster.Entry[int]) (bool, error) {
 	e.Found = false
 	return true, nil
 }
 
 func expireAt(at time.Time) editor {
-	return func(e *Entry[int]) (bool, error) {
+	return func(e *cluster.Entry[int]) (bool, error) {
 		e.Expires = at
 		return true, nil
 	}
 }
 
 // editing returns a call of Edit for the key "k" that must succeed.
-func editing(t testing.TB, c *Cache[int], f editor) func() {
+func editing(t testing.TB, c *cluster.Cache[int], f editor) func() {
 	return func() {
 		if err := c.Edit(context.Background(), "k", f); err != nil {
 			t.Errorf("Edit returns %v", err)
@@ -39,32 +42,32 @@ func editing(t testing.TB, c *Cache[int], f editor) func() {
 }
 
 // editsInOneRound queues calls of Edit in their order, and then lets them run.
-func editsInOneRound(t testing.TB, c *Cache[int], editors ...editor) {
+func editsInOneRound(t testing.TB, c *cluster.Cache[int], editors ...editor) {
 	var calls []func()
 	for _, f := range editors {
 		calls = append(calls, editing(t, c, f))
 	}
-	inOneRoundOf(c, editsOf[int]{c}, calls)
+	inOneRoundOf(c, c.Inside().Edits(), calls)
 }
 
 // expectEntry checks what an Edit sees of the key "k".
-func expectEntry(t testing.TB, c *Cache[int], want Entry[int]) {
+func expectEntry(t testing.TB, c *cluster.Cache[int], want cluster.Entry[int]) {
 	t.Helper()
-	var got Entry[int]
-	editing(t, c, func(e *Entry[int]) (bool, error) { got = *e; return false, nil })()
+	var got cluster.Entry[int]
+	editing(t, c, func(e *cluster.Entry[int]) (bool, error) { got = *e; return false, nil })()
 	if got.Value != want.Value || got.Found != want.Found || got.Expires.Sub(want.Expires).Abs() > time.Millisecond {
 		t.Errorf("Edit sees %+v; want %+v", got, want)
 	}
 }
 
 // onEachNode runs a test at the owner of the key "k", at its backup and at a third node.
-func onEachNode(t *testing.T, o Options[int], f func(t *bubble, c *Cache[int])) {
+func onEachNode(t *testing.T, o cluster.Options[int], f func(t *harness.Bubble, c *cluster.Cache[int])) {
 	for i := range 3 {
-		virtual(t, func(t *bubble) { f(t, openEach(t, startNodes(t, 3, nil), "c", o)[i]) })
+		harness.Virtual(t, func(t *harness.Bubble) { f(t, harness.OpenEach(t, harness.StartNodes(t, 3, nil), "c", o)[i]) })
 	}
 }
 
-func mustSet(t testing.TB, c *Cache[int], v int, opts ...SetOption) {
+func mustSet(t testing.TB, c *cluster.Cache[int], v int, opts ...cluster.SetOption) {
 	t.Helper()
 	if err := c.Set(context.Background(), "k", v, opts...); err != nil {
 		t.Fatal(err)
@@ -73,57 +76,57 @@ func mustSet(t testing.TB, c *Cache[int], v int, opts ...SetOption) {
 
 func TestEditAndExpiry(t *testing.T) {
 	for _, ttl := range []time.Duration{0, time.Minute} {
-		onEachNode(t, Options[int]{TTL: ttl}, func(t *bubble, c *Cache[int]) {
+		onEachNode(t, cluster.Options[int]{TTL: ttl}, func(t *harness.Bubble, c *cluster.Cache[int]) {
 			byDefault := func() (at time.Time) {
 				if ttl > 0 {
 					at = time.Now().Add(ttl)
 				}
 				return at
 			}
-			expectEntry(t, c, Entry[int]{})
+			expectEntry(t, c, cluster.Entry[int]{})
 			editing(t, c, addOne)()
 			end := byDefault()
 			time.Sleep(time.Second)
 			editing(t, c, addOne)()
-			expectEntry(t, c, Entry[int]{2, true, end})
+			expectEntry(t, c, cluster.Entry[int]{2, true, end})
 
 			end = time.Now().Add(time.Hour)
 			editing(t, c, expireAt(end))()
-			expectEntry(t, c, Entry[int]{2, true, end})
+			expectEntry(t, c, cluster.Entry[int]{2, true, end})
 			editing(t, c, expireAt(time.Time{}))()
-			expectEntry(t, c, Entry[int]{2, true, byDefault()})
+			expectEntry(t, c, cluster.Entry[int]{2, true, byDefault()})
 			editing(t, c, expireAt(time.Now().AddDate(1000, 0, 0)))()
-			expectEntry(t, c, Entry[int]{2, true, time.Now().Add(maxTTL)})
+			expectEntry(t, c, cluster.Entry[int]{2, true, time.Now().Add(cluster.MaxTTL)})
 			editing(t, c, expireAt(time.Unix(0, 0)))()
-			expectEntry(t, c, Entry[int]{})
+			expectEntry(t, c, cluster.Entry[int]{})
 		})
 	}
 }
 
 func TestEditKeepsAValueWithoutEnd(t *testing.T) {
-	onEachNode(t, Options[int]{}, func(t *bubble, c *Cache[int]) {
+	onEachNode(t, cluster.Options[int]{}, func(t *harness.Bubble, c *cluster.Cache[int]) {
 		mustSet(t, c, 1)
-		editing(t, openEach(t, []*Node{c.n}, "c", Options[int]{TTL: time.Minute})[0], addOne)()
-		expectEntry(t, c, Entry[int]{Value: 2, Found: true})
+		editing(t, harness.OpenEach(t, []*cluster.Node{c.Inside().Node}, "c", cluster.Options[int]{TTL: time.Minute})[0], addOne)()
+		expectEntry(t, c, cluster.Entry[int]{Value: 2, Found: true})
 	})
 }
 
 func TestEditOfAValueThatExpiresMeanwhile(t *testing.T) {
-	onEachNode(t, Options[int]{}, func(t *bubble, c *Cache[int]) {
-		mustSet(t, c, 10, TTL(5*time.Millisecond))
-		editing(t, c, func(e *Entry[int]) (bool, error) {
+	onEachNode(t, cluster.Options[int]{}, func(t *harness.Bubble, c *cluster.Cache[int]) {
+		mustSet(t, c, 10, cluster.TTL(5*time.Millisecond))
+		editing(t, c, func(e *cluster.Entry[int]) (bool, error) {
 			time.Sleep(10 * time.Millisecond)
 			return addOne(e)
 		})()
-		expectEntry(t, c, Entry[int]{Value: 1, Found: true})
+		expectEntry(t, c, cluster.Entry[int]{Value: 1, Found: true})
 	})
 }
 
 func TestEditThatWritesNothing(t *testing.T) {
-	onEachNode(t, Options[int]{}, func(t *bubble, c *Cache[int]) {
+	onEachNode(t, cluster.Options[int]{}, func(t *harness.Bubble, c *cluster.Cache[int]) {
 		mustSet(t, c, 1)
 		for _, want := range []error{nil, errSoldOut} {
-			err := c.Edit(context.Background(), "k", func(e *Entry[int]) (bool, error) {
+			err := c.Edit(context.Background(), "k", func(e *cluster.Entry[int]) (bool, error) {
 				e.Value = 99
 				return want != nil, want
 			})
@@ -139,17 +142,17 @@ func TestEditThatWritesNothing(t *testing.T) {
 
 // The first caller takes a lock, but its write is refused. So the second must not find the lock taken.
 func TestEditWritesNothingOverALostValue(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		c := withValue(t, Options[int]{}, 0)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		c := withValue(t, cluster.Options[int]{}, 0)
 		rewrite := sync.OnceFunc(func() { mustSet(t, c, 5) })
 		var seen int
 		editsInOneRound(t, c,
-			func(e *Entry[int]) (bool, error) {
+			func(e *cluster.Entry[int]) (bool, error) {
 				defer rewrite()
 				e.Value++
 				return e.Value == 1, nil
 			},
-			func(e *Entry[int]) (bool, error) { seen = e.Value; return false, nil },
+			func(e *cluster.Entry[int]) (bool, error) { seen = e.Value; return false, nil },
 		)
 		if seen != 5 {
 			t.Errorf("the caller has seen %d, which was never stored", seen)
@@ -159,17 +162,17 @@ func TestEditWritesNothingOverALostValue(t *testing.T) {
 
 // The second caller keeps an end that the owner does not have yet.
 func TestEditsShareAWrite(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		c := withValue(t, Options[int]{}, 1)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		c := withValue(t, cluster.Options[int]{}, 1)
 		before, _ := c.Read(context.Background(), "k")
 		end := time.Now().Add(time.Hour)
-		editsInOneRound(t, c, addOne, expireAt(end), addOne, func(e *Entry[int]) (bool, error) {
+		editsInOneRound(t, c, addOne, expireAt(end), addOne, func(e *cluster.Entry[int]) (bool, error) {
 			if now, _ := c.Read(context.Background(), "k"); now.Version != before.Version || !e.Expires.Equal(end) {
 				t.Errorf("the key is %+v, and the function gets %+v", now, e)
 			}
 			return addOne(e)
 		})
-		expectEntry(t, c, Entry[int]{4, true, end})
+		expectEntry(t, c, cluster.Entry[int]{4, true, end})
 	})
 }
 
@@ -179,10 +182,10 @@ func TestEditLeavesATombstone(t *testing.T) {
 		"a value and a deletion": {addOne, deleteIt},
 		"an end that has passed": {expireAt(time.Unix(1, 0))},
 	} {
-		virtual(t, func(t *bubble) {
-			c := withValue(t, Options[int]{KeepDeleted: time.Minute}, 1)
+		harness.Virtual(t, func(t *harness.Bubble) {
+			c := withValue(t, cluster.Options[int]{KeepDeleted: time.Minute}, 1)
 			editsInOneRound(t, c, editors...)
-			if err := c.Set(context.Background(), "k", 7); err != ErrDeleted {
+			if err := c.Set(context.Background(), "k", 7); err != cluster.ErrDeleted {
 				t.Errorf("after %s a Set returns %v", name, err)
 			}
 		})
@@ -190,25 +193,25 @@ func TestEditLeavesATombstone(t *testing.T) {
 }
 
 func TestEditKeepsTags(t *testing.T) {
-	o := Options[int]{Tags: func(_ string, v int) []string { return []string{fmt.Sprint("is ", v)} }}
-	onEachNode(t, o, func(t *bubble, c *Cache[int]) {
+	o := cluster.Options[int]{Tags: func(_ string, v int) []string { return []string{fmt.Sprint("is ", v)} }}
+	onEachNode(t, o, func(t *harness.Bubble, c *cluster.Cache[int]) {
 		for tag, want := range map[string]int{"given": 0, "is 1": 41, "is 40": 41, "is 41": 0} {
-			mustSet(t, c, 1, Tags("given"))
+			mustSet(t, c, 1, cluster.Tags("given"))
 			for range 20 { // more than a value may have tags
 				editsInOneRound(t, c, addOne, addOne)
 			}
 			if err := c.InvalidateTags(context.Background(), tag); err != nil {
 				t.Fatal(err)
 			}
-			expectValue(t, c, want)
+			harness.ExpectValue(t, c, want)
 		}
 	})
 }
 
 func TestEditLoads(t *testing.T) {
 	var failure error
-	o := Options[int]{Load: func(context.Context, string) (int, error) { return 10, failure }}
-	onEachNode(t, o, func(t *bubble, c *Cache[int]) {
+	o := cluster.Options[int]{Load: func(context.Context, string) (int, error) { return 10, failure }}
+	onEachNode(t, o, func(t *harness.Bubble, c *cluster.Cache[int]) {
 		failure = errSoldOut
 		if err := c.Edit(context.Background(), "k", addOne); !errors.Is(err, errSoldOut) {
 			t.Errorf("Edit returns %v", err)
@@ -216,10 +219,10 @@ func TestEditLoads(t *testing.T) {
 		for _, step := range []struct {
 			loaded error
 			want   int
-		}{{nil, 11}, {ErrNotFound, 1}} {
+		}{{nil, 11}, {cluster.ErrNotFound, 1}} {
 			failure = step.loaded
 			editing(t, c, addOne)()
-			expectValue(t, c, step.want)
+			harness.ExpectValue(t, c, step.want)
 			editing(t, c, deleteIt)()
 		}
 	})
@@ -227,39 +230,25 @@ func TestEditLoads(t *testing.T) {
 
 // The loader's value does not fit. The result of the Edit still gets the cache's TTL.
 func TestEditOfALoadedValueThatWasNotStored(t *testing.T) {
-	o := Options[int]{
+	o := cluster.Options[int]{
 		TTL:  time.Minute,
 		Load: func(context.Context, string) (int, error) { return 17, nil },
 		Tags: func(_ string, v int) []string { return articleTags("", article{Tags: v}) },
 	}
-	onEachNode(t, o, func(t *bubble, c *Cache[int]) {
+	onEachNode(t, o, func(t *harness.Bubble, c *cluster.Cache[int]) {
 		end := time.Now().Add(time.Minute)
-		editing(t, c, func(e *Entry[int]) (bool, error) { e.Value -= 10; return true, nil })()
-		expectEntry(t, c, Entry[int]{7, true, end})
+		editing(t, c, func(e *cluster.Entry[int]) (bool, error) { e.Value -= 10; return true, nil })()
+		expectEntry(t, c, cluster.Entry[int]{7, true, end})
 	})
-}
-
-// As for a Get, a value of another version of the type is loaded anew.
-func TestEditLoadsOverAMismatch(t *testing.T) {
-	type user struct{ Name string }
-	ctx, n := context.Background(), startNodes(t, 1, nil)
-	c := openEach(t, n, "c", Options[user]{Load: func(context.Context, string) (user, error) { return user{"Ada"}, nil }})[0]
-	if err := openBytes(t, n[0], "c").Set(ctx, "k", []byte(`{"Login":"ada"}`)); err != nil {
-		t.Fatal(err)
-	}
-	var seen user
-	if err := c.Edit(ctx, "k", func(e *Entry[user]) (bool, error) { seen = e.Value; return false, nil }); err != nil || seen.Name != "Ada" {
-		t.Errorf("Edit sees %+v, and returns %v", seen, err)
-	}
 }
 
 // A value of another type counts as none, so its end does not pass to the new one.
 func TestEditOverAnUndecodableValue(t *testing.T) {
-	onEachNode(t, Options[int]{}, func(t *bubble, c *Cache[int]) {
-		if err := openBytes(t, c.n, "c").Set(context.Background(), "k", []byte("text"), TTL(time.Hour)); err != nil {
+	onEachNode(t, cluster.Options[int]{}, func(t *harness.Bubble, c *cluster.Cache[int]) {
+		if err := harness.OpenBytes(t, c.Inside().Node, "c").Set(context.Background(), "k", []byte("text"), cluster.TTL(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 		editing(t, c, addOne)()
-		expectEntry(t, c, Entry[int]{Value: 1, Found: true})
+		expectEntry(t, c, cluster.Entry[int]{Value: 1, Found: true})
 	})
 }

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -13,9 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -42,21 +44,21 @@ var lies = map[string]func(m *protocol.Message, n uint64){
 
 // A member sends messages with wrong numbers. Once it is gone, the others serve every slot.
 func TestWrongMessagesDoNoLastingHarm(t *testing.T) {
-	needLong(t)
+	slow.Long(t)
 	for name, lie := range lies {
-		t.Run(name, func(t *testing.T) { virtual(t, func(t *bubble) { tellLies(t, lie) }) })
+		t.Run(name, func(t *testing.T) { harness.Virtual(t, func(t *harness.Bubble) { tellLies(t, lie) }) })
 	}
 }
 
-func tellLies(t *bubble, lie func(*protocol.Message, uint64)) {
-	change := func(c *Config) { c.RequestTimeout = time.Second }
+func tellLies(t *harness.Bubble, lie func(*protocol.Message, uint64)) {
+	change := func(c *cluster.Config) { c.RequestTimeout = time.Second }
 	l := &liar{lie: lie, rng: rand.New(rand.NewPCG(1, 2))}
-	nodes := startNodes(t, 2, change)
-	t.wrap = func(c net.Conn) net.Conn { return &lyingConn{Conn: c, liar: l} }
-	nodes = append(nodes, startNode(t, "liar", nodes, change))
-	t.wrap = nil
-	waitAgreed(t, nodes...)
-	caches := openAll(t, nodes, "c")
+	nodes := harness.StartNodes(t, 2, change)
+	t.Wrap = func(c net.Conn) net.Conn { return &lyingConn{Conn: c, liar: l} }
+	nodes = append(nodes, harness.StartNode(t, "liar", nodes, change))
+	t.Wrap = nil
+	harness.WaitAgreed(t, nodes...)
+	caches := harness.OpenAll(t, nodes, "c")
 	keys := make([]string, 64)
 	for i := range keys {
 		keys[i] = fmt.Sprint("k", i)
@@ -71,7 +73,7 @@ func tellLies(t *bubble, lie func(*protocol.Message, uint64)) {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		_ = caches[round].Clear(ctx)
 		cancel()
-		other := beginNode(t, fmt.Sprint("other", round), nodes[:1], change)
+		other := harness.BeginNode(t, fmt.Sprint("other", round), nodes[:1], change)
 		time.Sleep(3 * time.Second)
 		_ = other.Close()
 		time.Sleep(3 * time.Second)
@@ -98,10 +100,10 @@ type liar struct {
 
 	mu   sync.Mutex // guards what follows
 	rng  *rand.Rand
-	node *Node // nil: it tells the truth still
+	node *cluster.Node // nil: it tells the truth still
 }
 
-func (l *liar) begin(n *Node) {
+func (l *liar) begin(n *cluster.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.node = n
@@ -143,10 +145,10 @@ func (l *liar) change(frame []byte) []byte {
 	out := append([]byte(nil), frame[:head]...)
 	for b := frame[head:]; len(b) > 0; {
 		size := 4 + binary.BigEndian.Uint32(b)
-		m, known, err := codec.DecodeMessage(b[4:size], l.node.caches)
+		m, known, err := codec.DecodeMessage(b[4:size], l.node.Inside().Caches)
 		if err == nil && known && l.rng.IntN(4) == 0 {
 			l.lie(&m, l.number())
-			out = codec.AppendMessage(out, &m, l.node.caches)
+			out = codec.AppendMessage(out, &m, l.node.Inside().Caches)
 		} else {
 			out = append(out, b[:size]...)
 		}
@@ -174,22 +176,22 @@ func TestImpossibleVersions(t *testing.T) {
 	slow.Test(t)
 	for _, fence := range []int{0, 2} {
 		for name, version := range map[string]uint64{"highest": 1<<63 - 2, "plausible": 1<<62 + 1<<59} {
-			t.Run(fmt.Sprint(name, " fence=", fence), func(t *testing.T) { virtual(t, func(t *bubble) { countAhead(t, fence, version) }) })
+			t.Run(fmt.Sprint(name, " fence=", fence), func(t *testing.T) { harness.Virtual(t, func(t *harness.Bubble) { countAhead(t, fence, version) }) })
 		}
 	}
 }
 
-func countAhead(t *bubble, fence int, version uint64) {
-	nodes := startNodes(t, 3, func(c *Config) { c.Fence = fence })
-	caches := openAll(t, nodes, "c")
-	set := func(c *Cache[[]byte], key, value string, timeout time.Duration) error {
+func countAhead(t *harness.Bubble, fence int, version uint64) {
+	nodes := harness.StartNodes(t, 3, func(c *cluster.Config) { c.Fence = fence })
+	caches := harness.OpenAll(t, nodes, "c")
+	set := func(c *cluster.Cache[[]byte], key, value string, timeout time.Duration) error {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		defer cancel()
 		return c.Set(ctx, key, []byte(value))
 	}
 	keys := strings.Split("abcdefgh", "")
-	nodes[2].clock.Raise(version)
-	nodes[2].clock.Next(version - 1) // also counts on from there above a floor that is not followed
+	nodes[2].Inside().Clock.Raise(version)
+	nodes[2].Inside().Clock.Next(version - 1) // also counts on from there above a floor that is not followed
 	for range 10 {
 		for _, key := range keys {
 			_ = set(caches[2], key, "old", 100*time.Millisecond)

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -10,18 +10,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // One node of the cluster at a time loads an old value anew. Meanwhile, and while the source is
 // down, that value is served without a wait.
 func TestSimFresh(t *testing.T) {
-	needLong(t)
-	for _, near := range []time.Duration{-1, DefaultNearTTL} {
+	slow.Long(t)
+	for _, near := range []time.Duration{-1, cluster.DefaultNearTTL} {
 		t.Run(fmt.Sprint(near), func(t *testing.T) {
-			simulate(t, 1, sim.LAN(), func(s *simulation) {
-				s.near = near
-				f := &refreshing{simulation: s}
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				s.Near = near
+				f := &refreshing{Simulation: s}
 				f.run()
 			})
 		})
@@ -30,7 +33,7 @@ func TestSimFresh(t *testing.T) {
 
 // refreshing is a cluster that reads one key all the time.
 type refreshing struct {
-	*simulation
+	*harness.Simulation
 	down        atomic.Bool // the source is
 	running     atomic.Int64
 	runs        atomic.Int64
@@ -41,12 +44,12 @@ type refreshing struct {
 func (f *refreshing) run() {
 	const fresh, takes = time.Second, 200 * time.Millisecond
 	var readers sync.WaitGroup
-	for i, n := range f.cluster(5) {
-		c, err := NewCache(n.Node, "fresh", Options[string]{Fresh: fresh, TTL: time.Minute, Load: func(context.Context, string) (string, error) {
+	for i, n := range f.Cluster(5) {
+		c, err := cluster.NewCache(n.Node, "fresh", cluster.Options[string]{Fresh: fresh, TTL: time.Minute, Load: func(context.Context, string) (string, error) {
 			return f.load(takes)
 		}})
 		if err != nil {
-			f.t.Fatal(err)
+			f.T.Fatal(err)
 		}
 		if i == 0 {
 			_, _ = c.Get(context.Background(), "k")
@@ -59,10 +62,10 @@ func (f *refreshing) run() {
 		runs  int64         // at most
 		age   time.Duration // of a value, at most
 	}{
-		{false, 12 * time.Second, 12, fresh + takes + patience},
+		{false, 12 * time.Second, 12, fresh + takes + cluster.Patience},
 		{true, 6 * time.Second, 6, 8 * time.Second},
-		{false, time.Second + takes + patience, 2, 9 * time.Second}, // until the next attempt
-		{false, 12 * time.Second, 12, fresh + takes + patience},
+		{false, time.Second + takes + cluster.Patience, 2, 9 * time.Second}, // until the next attempt
+		{false, 12 * time.Second, 12, fresh + takes + cluster.Patience},
 	} {
 		f.down.Store(phase.down)
 		f.runs.Store(0)
@@ -70,7 +73,7 @@ func (f *refreshing) run() {
 		time.Sleep(phase.lasts)
 		runs, age := f.runs.Load(), time.Duration(f.oldest.Load())
 		if runs > phase.runs || runs == 0 || age > phase.age {
-			f.errorf("in %v (source down: %v) the loader ran %d times, and a value was %v old", phase.lasts, phase.down, runs, age)
+			f.Errorf("in %v (source down: %v) the loader ran %d times, and a value was %v old", phase.lasts, phase.down, runs, age)
 		}
 	}
 	f.stopReading.Store(true)
@@ -81,10 +84,10 @@ func (f *refreshing) run() {
 func (f *refreshing) load(takes time.Duration) (string, error) {
 	f.runs.Add(1)
 	if f.running.Add(1) > 1 {
-		f.errorf("two loaders run at the same time")
+		f.Errorf("two loaders run at the same time")
 	}
 	defer f.running.Add(-1)
-	begun := time.Since(f.start)
+	begun := time.Since(f.Start)
 	time.Sleep(takes)
 	if f.down.Load() {
 		return "", errors.New("the source is down")
@@ -92,15 +95,15 @@ func (f *refreshing) load(takes time.Duration) (string, error) {
 	return strconv.Itoa(int(begun)), nil
 }
 
-func (f *refreshing) read(c *Cache[string]) {
+func (f *refreshing) read(c *cluster.Cache[string]) {
 	for !f.stopReading.Load() {
 		asked := time.Now()
 		v, err := c.Get(context.Background(), "k")
 		if took := time.Since(asked); err != nil || took > 10*time.Millisecond {
-			f.errorf("a Get took %v: %v", took, err)
+			f.Errorf("a Get took %v: %v", took, err)
 		}
 		loaded, _ := strconv.Atoi(v)
-		f.oldest.Store(max(f.oldest.Load(), int64(time.Since(f.start))-int64(loaded)))
+		f.oldest.Store(max(f.oldest.Load(), int64(time.Since(f.Start))-int64(loaded)))
 		time.Sleep(7 * time.Millisecond)
 	}
 }

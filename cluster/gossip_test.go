@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"bytes"
@@ -11,14 +11,15 @@ import (
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // A node uses a bounded amount of memory for what another one gossips about its caches.
 func TestGossipedStateTakesLittleMemory(t *testing.T) {
-	virtual(t, func(t *bubble) {
+	harness.Virtual(t, func(t *harness.Bubble) {
 		const size = 4 << 20
-		n := startNode(t, "n1", nil, nil)
-		if err := openBytes(t, n, "c").Set(t.Context(), "k", []byte("v")); err != nil {
+		n := harness.StartNode(t, "n1", nil, nil)
+		if err := harness.OpenBytes(t, n, "c").Set(t.Context(), "k", []byte("v")); err != nil {
 			t.Fatal(err)
 		}
 		generation := append([]byte{1, 'c', 0}, make([]byte, 8)...)
@@ -29,7 +30,7 @@ func TestGossipedStateTakesLittleMemory(t *testing.T) {
 		for name, state := range map[string][]byte{"generations": generations, "opened": opened} {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			n.members.OnGossipState(state)
+			n.Inside().Members.OnGossipState(state)
 			runtime.ReadMemStats(&after)
 			if used := after.TotalAlloc - before.TotalAlloc; used > size {
 				t.Errorf("%s: %d MiB were allocated for %d", name, used>>20, size>>20)
@@ -41,22 +42,22 @@ func TestGossipedStateTakesLittleMemory(t *testing.T) {
 // A member stays as long as it answers. That holds even if gossip was told that it left, and has
 // no room to let it in again.
 func TestMemberStaysWithoutGossip(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		nodes := startNodes(t, 3, nil)
-		own := nodes[1].members.Self()
-		goodbye := gossip.Event{Kind: gossip.Left, Member: gossip.Member{ID: members.GossipID(&own), Addr: own.Gossip, Meta: own.Append(nil, nodes[1].peers.Credentials())}}
-		nodes[0].members.OnGossip(goodbye)
-		nodes[2].members.OnGossip(goodbye)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes := harness.StartNodes(t, 3, nil)
+		own := nodes[1].Inside().Members.Self()
+		goodbye := gossip.Event{Kind: gossip.Left, Member: gossip.Member{ID: members.GossipID(&own), Addr: own.Gossip, Meta: own.Append(nil, nodes[1].Inside().Peers.Credentials())}}
+		nodes[0].Inside().Members.OnGossip(goodbye)
+		nodes[2].Inside().Members.OnGossip(goodbye)
 		for range 60 {
 			time.Sleep(time.Second)
 			for _, n := range nodes {
-				if !slices.Contains(n.members.View().Table.Active, own.ID) {
+				if !slices.Contains(n.Inside().Members.View().Table.Active, own.ID) {
 					t.Fatalf("%s has dropped it", n.Name())
 				}
 			}
 		}
 		_ = nodes[1].Close()
 		time.Sleep(5 * time.Second)
-		waitAgreed(t, nodes[0], nodes[2])
+		harness.WaitAgreed(t, nodes[0], nodes[2])
 	})
 }

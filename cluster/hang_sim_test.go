@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -18,19 +20,19 @@ const writesWithin = 8 * time.Second
 
 // hang is three nodes with a cache of sessions. The first node is the one that hangs.
 type hang struct {
-	*simulation
-	nodes  []*simNode
-	caches []*Cache[string]
+	*harness.Simulation
+	nodes  []*harness.SimNode
+	caches []*cluster.Cache[string]
 	calls  sync.WaitGroup
 }
 
-func simulateHang(t *testing.T, change func(*Config), f func(h *hang)) {
+func simulateHang(t *testing.T, change func(*cluster.Config), f func(h *hang)) {
 	t.Helper()
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		s.quiet, s.change = true, change
-		h := &hang{simulation: s, nodes: s.cluster(3)}
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Quiet, s.Change = true, change
+		h := &hang{Simulation: s, nodes: s.Cluster(3)}
 		for _, n := range h.nodes {
-			c, err := NewCache(n.Node, "sessions", Options[string]{TTL: time.Hour, KeepDeleted: time.Minute, WriteTimeout: writesWithin})
+			c, err := cluster.NewCache(n.Node, "sessions", cluster.Options[string]{TTL: time.Hour, KeepDeleted: time.Minute, WriteTimeout: writesWithin})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -46,40 +48,40 @@ func (h *hang) must(what string, call func(ctx context.Context) error) {
 	h.calls.Go(func() {
 		begun := time.Now()
 		if err := call(context.Background()); err != nil || time.Since(begun) > 6*time.Second {
-			h.errorf("%s has returned %v after %v", what, err, time.Since(begun))
+			h.Errorf("%s has returned %v after %v", what, err, time.Since(begun))
 		}
 	})
 }
 
-func (h *hang) store(c *Cache[string], key, value string) {
-	h.must("a Set", func(ctx context.Context) error { return c.Set(ctx, key, value, Tags(key)) })
+func (h *hang) store(c *cluster.Cache[string], key, value string) {
+	h.must("a Set", func(ctx context.Context) error { return c.Set(ctx, key, value, cluster.Tags(key)) })
 }
 
 // expect checks a key on some nodes. The value "" is a miss.
-func (h *hang) expect(caches []*Cache[string], key, want string) {
-	h.t.Helper()
+func (h *hang) expect(caches []*cluster.Cache[string], key, want string) {
+	h.T.Helper()
 	for _, c := range caches {
-		if got, err := c.Get(context.Background(), key); got != want || err != nil && !isMiss(err) {
-			h.errorf("%s is %q, %v on %s, want %q", key, got, err, c.n.Name(), want)
+		if got, err := c.Get(context.Background(), key); got != want || err != nil && !cluster.IsMiss(err) {
+			h.Errorf("%s is %q, %v on %s, want %q", key, got, err, c.Inside().Node.Name(), want)
 		}
 	}
 }
 
 // resume lets the first node go on, and waits until it is a member like the others.
 func (h *hang) resume() {
-	h.nodes[0].thaw()
+	h.nodes[0].Thaw()
 	time.Sleep(20 * time.Second)
-	h.agreed()
+	h.Agreed()
 }
 
 // The paused node is the owner of some keys, the backup of others, and has a lease on the rest.
 func TestSimWritesOutlastAPause(t *testing.T) {
-	for name, change := range map[string]func(*Config){
+	for name, change := range map[string]func(*cluster.Config){
 		"default": nil,
-		"fence":   func(c *Config) { c.Fence = 2 },
-		"skewed": func(c *Config) {
-			if wall := c.wall; c.Name == "n1" {
-				c.wall = func() time.Time { return wall().Add(-time.Minute) }
+		"fence":   func(c *cluster.Config) { c.Fence = 2 },
+		"skewed": func(c *cluster.Config) {
+			if wall := harness.Env(c).Wall; c.Name == "n1" {
+				harness.Env(c).Wall = func() time.Time { return wall().Add(-time.Minute) }
 			}
 		},
 	} {
@@ -94,7 +96,7 @@ func TestSimWritesOutlastAPause(t *testing.T) {
 						h.expect(h.caches[:2], fmt.Sprint(kind, i), "old")
 					}
 				}
-				h.nodes[0].freeze()
+				h.nodes[0].Freeze()
 				for i := range users {
 					key := func(kind, value string) string {
 						want[fmt.Sprint(kind, i)] = value
@@ -108,7 +110,7 @@ func TestSimWritesOutlastAPause(t *testing.T) {
 					h.must("a Remove", func(ctx context.Context) error {
 						found, err := c.Remove(ctx, remove)
 						if err == nil && !found {
-							return ErrNotFound
+							return cluster.ErrNotFound
 						}
 						return err
 					})
@@ -133,15 +135,15 @@ func TestSimWritesOutlastAPause(t *testing.T) {
 // An owner of protocol 5.0 knows no stamp, so only a Set whose owner hangs fails.
 func TestSimOldOwnersAndAPause(t *testing.T) {
 	simulateHang(t, asProtocol50, func(h *hang) {
-		keys, c := h.ownedBy(h.nodes[0], "sessions", 2), h.caches[1]
+		keys, c := h.OwnedBy(h.nodes[0], "sessions", 2), h.caches[1]
 		h.store(c, keys[0], "old")
 		h.calls.Wait()
-		h.nodes[0].freeze()
+		h.nodes[0].Freeze()
 		defer h.resume()
 		h.must("a Delete", func(ctx context.Context) error { return c.Delete(ctx, keys[0]) })
 		h.must("a Clear", c.Clear)
-		if err := c.Set(context.Background(), keys[1], "new"); !errors.Is(err, ErrUnavailable) {
-			h.errorf("a Set returns %v", err)
+		if err := c.Set(context.Background(), keys[1], "new"); !errors.Is(err, cluster.ErrUnavailable) {
+			h.Errorf("a Set returns %v", err)
 		}
 		h.calls.Wait()
 	})
@@ -152,34 +154,36 @@ func TestSimSetWhoseAnswerIsLost(t *testing.T) {
 	ctx := context.Background()
 	for _, tt := range []struct {
 		name string
-		then func(c *Cache[string], key string) error
+		then func(c *cluster.Cache[string], key string) error
 		want string
 	}{
-		{"nothing", func(*Cache[string], string) error { return nil }, "first"},
-		{"set", func(c *Cache[string], key string) error { return c.Set(ctx, key, "second") }, "second"},
-		{"delete", func(c *Cache[string], key string) error { return c.Delete(ctx, key) }, ""},
-		{"expiry", func(c *Cache[string], key string) error { return c.Set(ctx, key, "second", TTL(time.Millisecond)) }, ""},
+		{"nothing", func(*cluster.Cache[string], string) error { return nil }, "first"},
+		{"set", func(c *cluster.Cache[string], key string) error { return c.Set(ctx, key, "second") }, "second"},
+		{"delete", func(c *cluster.Cache[string], key string) error { return c.Delete(ctx, key) }, ""},
+		{"expiry", func(c *cluster.Cache[string], key string) error {
+			return c.Set(ctx, key, "second", cluster.TTL(time.Millisecond))
+		}, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			simulateHang(t, nil, func(h *hang) {
 				var key string
-				for _, k := range h.ownedBy(h.nodes[0], "sessions", 50) {
+				for _, k := range h.OwnedBy(h.nodes[0], "sessions", 50) {
 					if h.nodes[0].Where("sessions", k).Backups[0] == h.nodes[2].Name() {
 						key = k
 					}
 				}
-				h.net.SetLink(h.nodes[0].host.Name(), h.nodes[1].host.Name(), sim.Link{Cut: sim.BlackHole})
+				h.Net.SetLink(h.nodes[0].Host.Name(), h.nodes[1].Host.Name(), sim.Link{Cut: sim.BlackHole})
 				var err error
 				h.calls.Go(func() { err = h.caches[1].Set(ctx, key, "first") })
 				time.Sleep(50 * time.Millisecond)
 				h.expect(h.caches[2:], key, "first")
 				if err := tt.then(h.caches[2], key); err != nil {
-					h.errorf("%v", err)
+					h.Errorf("%v", err)
 				}
-				h.crash(true, h.nodes[0])
+				h.Crash(true, h.nodes[0])
 				h.calls.Wait()
-				if tt.want == "first" && err != nil || tt.want != "first" && !errors.Is(err, errUnproved) {
-					h.errorf("the Set returns %v", err)
+				if tt.want == "first" && err != nil || tt.want != "first" && !errors.Is(err, cluster.ErrUnproved) {
+					h.Errorf("the Set returns %v", err)
 				}
 				h.expect(h.caches[1:], key, tt.want)
 			})
@@ -190,23 +194,23 @@ func TestSimSetWhoseAnswerIsLost(t *testing.T) {
 // A Set that waits for a paused owner does not undo what another node removes meanwhile.
 func TestSimRepeatedSetAfterRemoval(t *testing.T) {
 	ctx := context.Background()
-	for name, remove := range map[string]func(c *Cache[string]) error{
-		"clear": func(c *Cache[string]) error { return c.Clear(ctx) },
-		"tag":   func(c *Cache[string]) error { return c.InvalidateTags(ctx, "user") },
+	for name, remove := range map[string]func(c *cluster.Cache[string]) error{
+		"clear": func(c *cluster.Cache[string]) error { return c.Clear(ctx) },
+		"tag":   func(c *cluster.Cache[string]) error { return c.InvalidateTags(ctx, "user") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateHang(t, nil, func(h *hang) {
-				c, err := NewCache(h.nodes[1].Node, "sessions", Options[string]{TTL: time.Hour, WriteTimeout: writesWithin}) // no KeepDeleted
+				c, err := cluster.NewCache(h.nodes[1].Node, "sessions", cluster.Options[string]{TTL: time.Hour, WriteTimeout: writesWithin}) // no KeepDeleted
 				if err != nil {
 					t.Fatal(err)
 				}
-				key := h.ownedBy(h.nodes[0], "sessions", 1)[0]
-				h.nodes[0].freeze()
-				h.calls.Go(func() { err = c.Set(ctx, key, "late", Tags("user")) })
+				key := h.OwnedBy(h.nodes[0], "sessions", 1)[0]
+				h.nodes[0].Freeze()
+				h.calls.Go(func() { err = c.Set(ctx, key, "late", cluster.Tags("user")) })
 				time.Sleep(50 * time.Millisecond)
 				h.must("the removal", func(context.Context) error { return remove(h.caches[2]) })
-				if h.calls.Wait(); !errors.Is(err, errUnproved) {
-					h.errorf("the Set returns %v", err)
+				if h.calls.Wait(); !errors.Is(err, cluster.ErrUnproved) {
+					h.Errorf("the Set returns %v", err)
 				}
 				h.resume()
 				h.expect(h.caches, key, "")
@@ -217,15 +221,15 @@ func TestSimRepeatedSetAfterRemoval(t *testing.T) {
 
 // KeepDeleted refuses Sets for 5 s after a clear. A Set that waits for a lease may take longer than that.
 func TestSimWaitingSetDoesNotOutlastAClear(t *testing.T) {
-	simulateHang(t, func(c *Config) { c.NearTTL = 7 * time.Second }, func(h *hang) {
+	simulateHang(t, func(c *cluster.Config) { c.NearTTL = 7 * time.Second }, func(h *hang) {
 		ctx := context.Background()
-		keys := append(h.ownedBy(h.nodes[1], "sessions", 10), h.ownedBy(h.nodes[2], "sessions", 10)...)
+		keys := append(h.OwnedBy(h.nodes[1], "sessions", 10), h.OwnedBy(h.nodes[2], "sessions", 10)...)
 		for _, key := range keys {
 			h.store(h.caches[2], key, "old")
 			h.calls.Wait()
 			h.expect(h.caches[:1], key, "old")
 		}
-		h.nodes[0].freeze()
+		h.nodes[0].Freeze()
 		for _, key := range keys {
 			h.calls.Go(func() { _ = h.caches[1].Set(ctx, key, "late") }) // nil if it comes before the clear
 		}
@@ -242,32 +246,32 @@ func TestSimWaitingSetDoesNotOutlastAClear(t *testing.T) {
 // Reads, Add, and callers with a deadline of their own do not wait for the failover.
 func TestSimWriteTimeoutHasLimits(t *testing.T) {
 	simulateHang(t, nil, func(h *hang) {
-		key, c := h.ownedBy(h.nodes[0], "sessions", 1)[0], h.caches[1]
-		counters, err := NewCache(h.nodes[1].Node, "counters", Options[int]{WriteTimeout: writesWithin})
+		key, c := h.OwnedBy(h.nodes[0], "sessions", 1)[0], h.caches[1]
+		counters, err := cluster.NewCache(h.nodes[1].Node, "counters", cluster.Options[int]{WriteTimeout: writesWithin})
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.nodes[0].freeze()
+		h.nodes[0].Freeze()
 		defer h.resume()
 		fails := func(what string, within time.Duration, call func(ctx context.Context) error) {
 			h.calls.Go(func() {
 				begun := time.Now()
-				if err := call(context.Background()); !errors.Is(err, ErrUnavailable) || time.Since(begun) > within+slack {
-					h.errorf("%s has returned %v after %v", what, err, time.Since(begun))
+				if err := call(context.Background()); !errors.Is(err, cluster.ErrUnavailable) || time.Since(begun) > within+slack {
+					h.Errorf("%s has returned %v after %v", what, err, time.Since(begun))
 				}
 			})
 		}
-		fails("a Get", DefaultRequestTimeout, func(ctx context.Context) error { _, err := c.Get(ctx, key); return err })
+		fails("a Get", cluster.DefaultRequestTimeout, func(ctx context.Context) error { _, err := c.Get(ctx, key); return err })
 		fails("a Set with a deadline", time.Second/2, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, time.Second/2)
 			defer cancel()
 			return c.Set(ctx, key, "new")
 		})
-		fails("a Delete in another cache", DefaultRequestTimeout, func(ctx context.Context) error {
-			return h.nodes[1].c.Delete(ctx, h.ownedBy(h.nodes[0], "c", 1)[0])
+		fails("a Delete in another cache", cluster.DefaultRequestTimeout, func(ctx context.Context) error {
+			return h.nodes[1].C.Delete(ctx, h.OwnedBy(h.nodes[0], "c", 1)[0])
 		})
 		fails("an Add", writesWithin, func(ctx context.Context) error {
-			_, err := Add(ctx, counters, h.ownedBy(h.nodes[0], "counters", 1)[0], 1)
+			_, err := cluster.Add(ctx, counters, h.OwnedBy(h.nodes[0], "counters", 1)[0], 1)
 			return err
 		})
 		h.calls.Wait()
@@ -277,20 +281,20 @@ func TestSimWriteTimeoutHasLimits(t *testing.T) {
 // Writes that wait for a failover do not take the room of reads.
 func TestSimWaitingWritesLeaveRoomForReads(t *testing.T) {
 	simulateHang(t, nil, func(h *hang) {
-		c, healthy := h.caches[1], h.ownedBy(h.nodes[2], "sessions", 1)[0]
+		c, healthy := h.caches[1], h.OwnedBy(h.nodes[2], "sessions", 1)[0]
 		h.store(h.caches[2], healthy, "old")
 		h.calls.Wait()
-		key := h.ownedBy(h.nodes[0], "sessions", 1)[0]
-		h.nodes[0].freeze()
+		key := h.OwnedBy(h.nodes[0], "sessions", 1)[0]
+		h.nodes[0].Freeze()
 		defer h.resume()
 		ctx, cancel := context.WithCancel(context.Background())
 		for range registry.CallsPerProcessor * runtime.GOMAXPROCS(0) {
 			h.calls.Go(func() { _ = c.Set(ctx, key, "new") })
 		}
-		time.Sleep(DefaultRequestTimeout)
+		time.Sleep(cluster.DefaultRequestTimeout)
 		h.expect(h.caches[1:2], healthy, "old")
-		if err := c.Set(ctx, key, "new"); !errors.Is(err, errCrowded) {
-			h.errorf("one more Set returns %v", err)
+		if err := c.Set(ctx, key, "new"); !errors.Is(err, cluster.ErrCrowded) {
+			h.Errorf("one more Set returns %v", err)
 		}
 		cancel()
 		h.calls.Wait()
@@ -300,12 +304,12 @@ func TestSimWaitingWritesLeaveRoomForReads(t *testing.T) {
 // A container that is throttled is paused for a part of every second.
 func TestSimThrottledReplica(t *testing.T) {
 	simulateHang(t, nil, func(h *hang) {
-		before := h.nodes[1].members.View().Table
+		before := h.nodes[1].Inside().Members.View().Table
 		for second := range 30 {
-			h.nodes[0].freeze()
+			h.nodes[0].Freeze()
 			for i := range 10 {
 				if i == 3 {
-					h.nodes[0].thaw()
+					h.nodes[0].Thaw()
 				}
 				key := fmt.Sprint(second, "/", i)
 				h.must("a login, a read and a logout", func(ctx context.Context) error {
@@ -315,8 +319,8 @@ func TestSimThrottledReplica(t *testing.T) {
 				})
 				time.Sleep(100 * time.Millisecond)
 				for _, n := range h.nodes {
-					if n.members.View().Table.Digest != before.Digest {
-						h.errorf("the table of %s has changed after %d s", n.Name(), second)
+					if n.Inside().Members.View().Table.Digest != before.Digest {
+						h.Errorf("the table of %s has changed after %d s", n.Name(), second)
 					}
 				}
 			}

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -11,6 +11,9 @@ import (
 	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 const hitKeys = 100_000
@@ -20,8 +23,8 @@ const hitKeys = 100_000
 // law has it.
 func BenchmarkHit(b *testing.B) {
 	ctx := context.Background()
-	nodes := startNodes(b, 2, func(c *Config) { c.NearTTL = MaxNearTTL })
-	caches := openAll(b, nodes, "c")
+	nodes := harness.StartNodes(b, 2, func(c *cluster.Config) { c.NearTTL = cluster.MaxNearTTL })
+	caches := harness.OpenAll(b, nodes, "c")
 	bare, err := lru.New[string, []byte](2 * hitKeys)
 	if err != nil {
 		b.Fatal(err)
@@ -84,12 +87,12 @@ func BenchmarkHit(b *testing.B) {
 // A hit allocates nothing, whether it is owned or near.
 func TestHitAllocatesNothing(t *testing.T) {
 	ctx := context.Background()
-	nodes := startNodes(t, 2, func(c *Config) { c.NearTTL = MaxNearTTL })
-	caches := openAll(t, nodes, "c")
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.NearTTL = cluster.MaxNearTTL })
+	caches := harness.OpenAll(t, nodes, "c")
 	seen := make(map[string]bool)
 	for i := range 20 {
 		key := fmt.Sprint("k", i)
-		if err := caches[0].Set(ctx, key, []byte("v"), TTL(time.Hour)); err != nil {
+		if err := caches[0].Set(ctx, key, []byte("v"), cluster.TTL(time.Hour)); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {

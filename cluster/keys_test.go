@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -10,14 +10,16 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // wantKeys compares all keys of a cache with a list, in any order.
-func wantKeys[V any](t testing.TB, c *Cache[V], want ...string) {
+func wantKeys[V any](t testing.TB, c *cluster.Cache[V], want ...string) {
 	t.Helper()
 	var got []string
 	for key, err := range c.Keys(context.Background()) {
@@ -38,7 +40,7 @@ func sameKeys(t testing.TB, got, want []string) {
 }
 
 // pagesOf lists a cache, each page on the next node.
-func pagesOf(t testing.TB, caches []*Cache[[]byte], count int) (pages [][]string) {
+func pagesOf(t testing.TB, caches []*cluster.Cache[[]byte], count int) (pages [][]string) {
 	t.Helper()
 	for cursor := uint64(0); len(pages) == 0 || cursor != 0; {
 		keys, next, err := caches[len(pages)%len(caches)].KeysPage(context.Background(), cursor, count)
@@ -50,18 +52,18 @@ func pagesOf(t testing.TB, caches []*Cache[[]byte], count int) (pages [][]string
 	return pages
 }
 
-func keysRequests(nodes []*Node) (sum uint64) {
+func keysRequests(nodes []*cluster.Node) (sum uint64) {
 	for _, n := range nodes {
-		sum += n.peers.Requests[codec.KindKeys].Load()
+		sum += n.Inside().Peers.Requests[codec.KindKeys].Load()
 	}
 	return sum
 }
 
 func TestKeysPagesOnAnyNode(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		nodes := startNodes(t, 3, nil)
-		caches := openAll(t, nodes, "c")
-		want := fillCache(t, caches[0], codec.MaxPageKeys+500)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes := harness.StartNodes(t, 3, nil)
+		caches := harness.OpenAll(t, nodes, "c")
+		want := harness.FillCache(t, caches[0], codec.MaxPageKeys+500)
 		before := caches[1].Stats()
 		for count, size := range map[int]int{10: 10, 0: 1000, 1 << 30: codec.MaxPageKeys} {
 			sent := keysRequests(nodes)
@@ -84,13 +86,13 @@ func TestKeysPagesOnAnyNode(t *testing.T) {
 }
 
 func TestKeysOfSmallCaches(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		nodes := startNodes(t, 3, nil)
-		fillCache(t, openBytes(t, nodes[0], "large"), 2000)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes := harness.StartNodes(t, 3, nil)
+		harness.FillCache(t, harness.OpenBytes(t, nodes[0], "large"), 2000)
 		for _, size := range []int{0, 1, 9} {
 			name := fmt.Sprint("small", size)
-			caches := openAll(t, nodes, name)
-			want := fillCache(t, caches[0], size)
+			caches := harness.OpenAll(t, nodes, name)
+			want := harness.FillCache(t, caches[0], size)
 			for i := range caches {
 				sent := keysRequests(nodes)
 				pages := pagesOf(t, caches[i:i+1], 10)
@@ -101,7 +103,7 @@ func TestKeysOfSmallCaches(t *testing.T) {
 			}
 		}
 		for _, n := range nodes {
-			if n.caches.Get("small0") != nil {
+			if n.Inside().Caches.Get("small0") != nil {
 				t.Errorf("listing has created a cache on %s", n.Name())
 			}
 		}
@@ -109,10 +111,10 @@ func TestKeysOfSmallCaches(t *testing.T) {
 }
 
 // storeKeys puts entries straight into the memory of their holders, which is faster than to Set them.
-func storeKeys(t testing.TB, nodes []*Node, name string, count int) {
+func storeKeys(t testing.TB, nodes []*cluster.Node, name string, count int) {
 	t.Helper()
 	for _, n := range nodes {
-		ns, err := n.caches.Add([]byte(name))
+		ns, err := n.Inside().Caches.Add([]byte(name))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -121,7 +123,7 @@ func storeKeys(t testing.TB, nodes []*Node, name string, count int) {
 			if !slices.Contains(n.Holders(ring.SlotOf(ref.Hash)), n.Name()) {
 				continue
 			}
-			if _, err := n.store.Put(ref, cache.Entry{Version: 1}); err != nil {
+			if _, err := n.Inside().Store.Put(ref, cache.Entry{Version: 1}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -130,31 +132,31 @@ func storeKeys(t testing.TB, nodes []*Node, name string, count int) {
 
 // One request does not go through all entries of a large cache to find those of a small one.
 func TestKeysBesideALargeCache(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		nodes := startNodes(t, 1, nil)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes := harness.StartNodes(t, 1, nil)
 		storeKeys(t, nodes, "large", 150_000)
-		c := openBytes(t, nodes[0], "small")
-		wantKeys(t, c, fillCache(t, c, 100)...)
+		c := harness.OpenBytes(t, nodes[0], "small")
+		wantKeys(t, c, harness.FillCache(t, c, 100)...)
 		x := codec.ListKeys{Cache: "small", Count: 1000}
 		for slot := range cache.Slots {
 			x.Slots = append(x.Slots, slot)
 		}
-		if p := nodes[0].server.ListKeys(x); p.Stalled || p.Next == codec.EndPosition {
+		if p := nodes[0].Inside().Server.ListKeys(x); p.Stalled || p.Next == codec.EndPosition {
 			t.Errorf("one request has come to %x, stalled: %v", p.Next, p.Stalled)
 		}
 	})
 }
 
 func TestKeysOnlyOfValues(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		nodes, ctx := startNodes(t, 3, nil), context.Background()
-		c, err := NewCache(nodes[0], "c", Options[[]byte]{
-			NegativeTTL: time.Hour, Load: func(context.Context, string) ([]byte, error) { return nil, ErrNotFound },
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes, ctx := harness.StartNodes(t, 3, nil), context.Background()
+		c, err := cluster.NewCache(nodes[0], "c", cluster.Options[[]byte]{
+			NegativeTTL: time.Hour, Load: func(context.Context, string) ([]byte, error) { return nil, cluster.ErrNotFound },
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		fillCache(t, c, 50)
+		harness.FillCache(t, c, 50)
 		if err := c.Clear(ctx); err != nil {
 			t.Fatal(err)
 		}
@@ -162,11 +164,11 @@ func TestKeysOnlyOfValues(t *testing.T) {
 		for i := range 10 { // so that each kind has keys at each owner
 			key := func(kind string) string { return fmt.Sprint(kind, i) }
 			want = append(want, key("\x00\xff stays"))
-			if _, err := c.Get(ctx, key("negative")); !errors.Is(err, ErrNotFound) {
+			if _, err := c.Get(ctx, key("negative")); !errors.Is(err, cluster.ErrNotFound) {
 				t.Fatal(err)
 			}
 			err := errors.Join(
-				c.Set(ctx, want[i], nil), c.Set(ctx, key("expired"), nil, TTL(time.Second)), c.Set(ctx, key("tagged"), nil, Tags("t")),
+				c.Set(ctx, want[i], nil), c.Set(ctx, key("expired"), nil, cluster.TTL(time.Second)), c.Set(ctx, key("tagged"), nil, cluster.Tags("t")),
 				c.Set(ctx, key("deleted"), nil), c.Delete(ctx, key("deleted")),
 			)
 			if err != nil {
@@ -177,18 +179,18 @@ func TestKeysOnlyOfValues(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		for _, c := range openAll(t, nodes, "c") {
+		for _, c := range harness.OpenAll(t, nodes, "c") {
 			wantKeys(t, c, want...)
 		}
 	})
 }
 
 func TestKeysPageIsBoundedInBytes(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		caches := openAll(t, startNodes(t, 2, nil), "c")
+	harness.Virtual(t, func(t *harness.Bubble) {
+		caches := harness.OpenAll(t, harness.StartNodes(t, 2, nil), "c")
 		var want []string
-		for i := range 3 * codec.MaxPageBytes / MaxKey {
-			want = append(want, fmt.Sprintf("%-*d", MaxKey, i))
+		for i := range 3 * codec.MaxPageBytes / cluster.MaxKey {
+			want = append(want, fmt.Sprintf("%-*d", cluster.MaxKey, i))
 			if err := caches[0].Set(context.Background(), want[i], nil); err != nil {
 				t.Fatal(err)
 			}
@@ -196,18 +198,18 @@ func TestKeysPageIsBoundedInBytes(t *testing.T) {
 		pages := pagesOf(t, caches, codec.MaxPageKeys)
 		sameKeys(t, slices.Concat(pages...), want)
 		for _, page := range pages {
-			if len(page)*MaxKey > codec.MaxPageBytes {
-				t.Errorf("a page has %d bytes", len(page)*MaxKey)
+			if len(page)*cluster.MaxKey > codec.MaxPageBytes {
+				t.Errorf("a page has %d bytes", len(page)*cluster.MaxKey)
 			}
 		}
 	})
 }
 
 func TestKeysRefuses(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		n, ctx := startNodes(t, 1, nil)[0], context.Background()
-		c := openBytes(t, n, "c")
-		fillCache(t, c, 3)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		n, ctx := harness.StartNodes(t, 1, nil)[0], context.Background()
+		c := harness.OpenBytes(t, n, "c")
+		harness.FillCache(t, c, 3)
 		refused := func(ctx context.Context, cursor uint64, count int, is error, text string) {
 			t.Helper()
 			keys, next, err := c.KeysPage(ctx, cursor, count)
@@ -224,10 +226,10 @@ func TestKeysRefuses(t *testing.T) {
 		cancel()
 		refused(cancelled, 5, 1, context.Canceled, "")
 
-		old := n.members.Self()
+		old := n.Inside().Members.Self()
 		old.ID, old.Name, old.Gossip, old.Peer = old.ID+1, "old", "127.0.0.1:1", "127.0.0.1:2"
 		old.Speaks = wire.Version{Major: codec.Protocol.Major}
-		n.members.Heard(roster.FromGossip, old)
+		n.Inside().Members.Heard(roster.FromGossip, old)
 		refused(ctx, 5, 1, errors.ErrUnsupported, "all members must be upgraded to list keys, and old speaks protocol 5.0")
 		if failed := c.Stats().FailedReads; failed != 3 {
 			t.Errorf("%d failures are counted, want 3", failed)
@@ -240,7 +242,7 @@ func TestKeysRefuses(t *testing.T) {
 		for _, err := range c.Keys(ctx) {
 			errs = append(errs, err)
 		}
-		if len(errs) != 1 || !errors.Is(errs[0], ErrClosed) {
+		if len(errs) != 1 || !errors.Is(errs[0], cluster.ErrClosed) {
 			t.Errorf("on a closed node: %v", errs)
 		}
 	})
@@ -248,10 +250,10 @@ func TestKeysRefuses(t *testing.T) {
 
 // BenchmarkKeys lists a million keys on three nodes.
 func BenchmarkKeys(b *testing.B) {
-	nodes := startNodes(b, 3, func(c *Config) { c.RequestTimeout = time.Minute })
+	nodes := harness.StartNodes(b, 3, func(c *cluster.Config) { c.RequestTimeout = time.Minute })
 	const keys = 1_000_000
 	storeKeys(b, nodes, "c", keys)
-	caches := openAll(b, nodes, "c")
+	caches := harness.OpenAll(b, nodes, "c")
 	for _, count := range []int{10, 1000, codec.MaxPageKeys} {
 		b.Run(fmt.Sprint("count=", count), func(b *testing.B) {
 			for b.Loop() {

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"crypto/ed25519"
@@ -7,14 +7,16 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // A node with another label is refused, and hears why.
 func TestOtherLabel(t *testing.T) {
-	n := startNodes(t, 1, func(c *Config) { c.Cluster = "shop" })[0]
+	n := harness.StartNodes(t, 1, func(c *cluster.Config) { c.Cluster = "shop" })[0]
 	mine := peers.Label("shop")
 	for theirs, want := range map[string]string{
 		mine: "",
@@ -33,7 +35,7 @@ func TestOtherLabel(t *testing.T) {
 		if (err == nil) != (want == "") {
 			t.Errorf("%q: %v", theirs, err)
 		}
-		if err := n.peers.Accept(hello, nil); want != "" && (err == nil || !strings.HasPrefix(err.Error(), "cluster: r2 ") || !strings.Contains(err.Error(), want)) {
+		if err := n.Inside().Peers.Accept(hello, nil); want != "" && (err == nil || !strings.HasPrefix(err.Error(), "cluster: r2 ") || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%q: %v, want %q", theirs, err, want)
 		}
 	}

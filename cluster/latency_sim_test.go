@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -10,13 +10,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // pauses makes calls while f changes the members. None of them may fail or take over 250 ms.
-func pauses(s *simulation, entries int, f func()) {
+func pauses(s *harness.Simulation, entries int, f func()) {
 	const longest = 250 * time.Millisecond
-	t := s.t
+	t := s.T
 	ctx, stop := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
 	var mu sync.Mutex // guards took
@@ -25,14 +28,14 @@ func pauses(s *simulation, entries int, f func()) {
 		begin := time.Now()
 		err := f()
 		d := time.Since(begin)
-		if errors.Is(err, ErrClosed) { // a node that leaves takes no more calls
+		if errors.Is(err, cluster.ErrClosed) { // a node that leaves takes no more calls
 			return
 		}
 		if err != nil {
 			t.Errorf("%s after %v: %v", what, d, err)
 		}
 		if d > longest {
-			t.Errorf("after %v: %s took %v, over %v", time.Since(s.start), what, d, longest)
+			t.Errorf("after %v: %s took %v, over %v", time.Since(s.Start), what, d, longest)
 		}
 		mu.Lock()
 		took = append(took, d)
@@ -40,20 +43,20 @@ func pauses(s *simulation, entries int, f func()) {
 	}
 	for w := range 8 {
 		clients.Go(func() {
-			r := rand.New(rand.NewPCG(s.seed, uint64(w)))
+			r := rand.New(rand.NewPCG(s.Seed, uint64(w)))
 			for ctx.Err() == nil {
-				n := s.pick(r)
-				key := kept(r.IntN(entries))
+				n := s.Pick(r)
+				key := harness.Kept(r.IntN(entries))
 				timed("Get", func() error {
-					v, err := n.keep.Get(context.Background(), key)
+					v, err := n.Keep.Get(context.Background(), key)
 					if err == nil && string(v) != key {
 						err = fmt.Errorf("%q", v)
 					}
 					return err
 				})
 				mine := fmt.Sprint("own", w, "/", r.IntN(500))
-				timed("Set", func() error { return n.keep.Set(context.Background(), mine, []byte(mine)) })
-				timed("Delete", func() error { return n.keep.Delete(context.Background(), mine) })
+				timed("Set", func() error { return n.Keep.Set(context.Background(), mine, []byte(mine)) })
+				timed("Delete", func() error { return n.Keep.Delete(context.Background(), mine) })
 				time.Sleep(time.Duration(r.IntN(5000)) * time.Microsecond)
 			}
 		})
@@ -61,45 +64,45 @@ func pauses(s *simulation, entries int, f func()) {
 	f()
 	stop()
 	clients.Wait()
-	s.noneLost(entries)
+	s.NoneLost(entries)
 	slices.Sort(took)
 	t.Logf("%d calls: median %v, 99th percentile %v, longest %v", len(took), took[len(took)/2], took[len(took)*99/100], took[len(took)-1])
 }
 
 // Calls stay quick while the cluster grows from 3 nodes to 5 and shrinks to 2.
 func TestSimCallsDuringJoinsAndLeaves(t *testing.T) {
-	needLong(t)
-	entries := count(20000)
-	simulate(t, 1, gigabit(), func(s *simulation) {
-		s.cluster(3)
-		s.fill(entries)
+	slow.Long(t)
+	entries := harness.Count(20000)
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		s.Cluster(3)
+		s.Fill(entries)
 		pauses(s, entries, func() {
-			s.join("n4")
-			s.join("n5")
-			s.agreed()
-			for _, n := range s.all()[2:] {
-				s.leave(n)
+			s.Join("n4")
+			s.Join("n5")
+			s.Agreed()
+			for _, n := range s.All()[2:] {
+				s.Leave(n)
 			}
-			s.agreed()
+			s.Agreed()
 		})
 	})
 }
 
 // Calls stay quick while all nodes are restarted one after another.
 func TestSimCallsDuringRollingRestart(t *testing.T) {
-	needLong(t)
-	entries := count(20000)
+	slow.Long(t)
+	entries := harness.Count(20000)
 	for _, b := range []int{0, 1, 2} {
 		t.Run(fmt.Sprint(b, " backups"), func(t *testing.T) {
-			simulate(t, 5, gigabit(), func(s *simulation) {
-				s.change = backups(b)
-				s.cluster(5)
-				s.fill(entries)
+			harness.Simulate(t, 5, harness.Gigabit(), func(s *harness.Simulation) {
+				s.Change = harness.Backups(b)
+				s.Cluster(5)
+				s.Fill(entries)
 				pauses(s, entries, func() {
-					for _, n := range s.all() {
-						s.leave(n)
-						s.joinOn(n.host, n.Name())
-						s.agreed()
+					for _, n := range s.All() {
+						s.Leave(n)
+						s.JoinOn(n.Host, n.Name())
+						s.Agreed()
 					}
 				})
 			})
@@ -109,17 +112,17 @@ func TestSimCallsDuringRollingRestart(t *testing.T) {
 
 // Calls take little longer while entries are copied between the same members.
 func TestSimCallsDuringCopies(t *testing.T) {
-	needLong(t)
+	slow.Long(t)
 	const entries, size, callers = 20_000, 4 << 10, 8
-	simulate(t, 1, gigabit(), func(s *simulation) {
-		s.near = -1
-		nodes := s.cluster(3)
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		s.Near = -1
+		nodes := s.Cluster(3)
 		var wg sync.WaitGroup
 		for w := range 16 {
 			wg.Go(func() {
 				for i := w; i < entries; i += 16 {
-					if err := nodes[w%3].keep.Set(context.Background(), kept(i), make([]byte, size)); err != nil {
-						s.errorf("%v", err)
+					if err := nodes[w%3].Keep.Set(context.Background(), harness.Kept(i), make([]byte, size)); err != nil {
+						s.Errorf("%v", err)
 					}
 				}
 			})
@@ -133,9 +136,9 @@ func TestSimCallsDuringCopies(t *testing.T) {
 				r := rand.New(rand.NewPCG(1, uint64(w)))
 				for ctx.Err() == nil {
 					begin := time.Now()
-					_, err := nodes[w%2].keep.Get(context.Background(), kept(r.IntN(entries)))
-					if err != nil && !errors.Is(err, ErrNotFound) {
-						s.errorf("%v", err)
+					_, err := nodes[w%2].Keep.Get(context.Background(), harness.Kept(r.IntN(entries)))
+					if err != nil && !errors.Is(err, cluster.ErrNotFound) {
+						s.Errorf("%v", err)
 					}
 					mu.Lock()
 					took = append(took, time.Since(begin))
@@ -159,10 +162,10 @@ func TestSimCallsDuringCopies(t *testing.T) {
 		n := nodes[2]
 		wg.Go(func() {
 			if err := n.Leave(context.Background()); err != nil {
-				s.errorf("%v", err)
+				s.Errorf("%v", err)
 			}
 		})
-		for n.members.Self().State != roster.Leaving {
+		for n.Inside().Members.Self().State != roster.Leaving {
 			time.Sleep(100 * time.Microsecond)
 		}
 		during, lasted := p99(), time.Since(begin)
@@ -170,7 +173,7 @@ func TestSimCallsDuringCopies(t *testing.T) {
 		wg.Wait()
 		t.Logf("p99 %v before, %v in the %v in which %d entries were copied", before, during, lasted, n.Stats().Copied)
 		if during > 3*before {
-			s.errorf("p99 %v while entries are copied, over three times %v", during, before)
+			s.Errorf("p99 %v while entries are copied, over three times %v", during, before)
 		}
 	})
 }

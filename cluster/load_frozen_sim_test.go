@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -10,30 +10,33 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // loading is a cluster whose cache has a loader that always has a value.
 type loading struct {
-	*simulation
-	nodes  []*simNode
-	caches []*Cache[string]
+	*harness.Simulation
+	nodes  []*harness.SimNode
+	caches []*cluster.Cache[string]
 	takes  time.Duration
 	runs   atomic.Int64
 }
 
-func newLoading(s *simulation, count int, takes time.Duration, o Options[string]) *loading {
-	l := &loading{simulation: s, nodes: s.cluster(count), takes: takes}
+func newLoading(s *harness.Simulation, count int, takes time.Duration, o cluster.Options[string]) *loading {
+	l := &loading{Simulation: s, nodes: s.Cluster(count), takes: takes}
 	for _, n := range l.nodes {
 		o.Load = func(_ context.Context, key string) (string, error) {
 			l.runs.Add(1)
 			time.Sleep(l.takes)
-			n.stall.wait()
+			n.Stall.Wait()
 			return "value of " + key, nil
 		}
-		c, err := NewCache(n.Node, "loaded", o)
+		c, err := cluster.NewCache(n.Node, "loaded", o)
 		if err != nil {
-			s.t.Fatal(err)
+			s.T.Fatal(err)
 		}
 		l.caches = append(l.caches, c)
 	}
@@ -41,7 +44,7 @@ func newLoading(s *simulation, count int, takes time.Duration, o Options[string]
 }
 
 // keys returns keys for which the first node has a part.
-func (l *loading) keys(count int, is func(w Where) bool) (list []string) {
+func (l *loading) keys(count int, is func(w cluster.Where) bool) (list []string) {
 	for i := 0; len(list) < count; i++ {
 		if key := fmt.Sprint("k", i); is(l.nodes[0].Where("loaded", key)) {
 			list = append(list, key)
@@ -62,7 +65,7 @@ func (l *loading) readElsewhere(keys []string) (longest time.Duration) {
 				calls.Go(func() {
 					v, err := c.Get(context.Background(), key)
 					if v != "value of "+key {
-						l.t.Errorf("%s at %s after %v: %q, %v", key, l.nodes[i+1].Name(), time.Since(begun), v, err)
+						l.T.Errorf("%s at %s after %v: %q, %v", key, l.nodes[i+1].Name(), time.Since(begun), v, err)
 					}
 					mu.Lock()
 					defer mu.Unlock()
@@ -77,11 +80,11 @@ func (l *loading) readElsewhere(keys []string) (longest time.Duration) {
 
 // Whatever part a frozen member has in a key, the others get the value of a healthy source.
 func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
-	needLong(t)
+	slow.Long(t)
 	const ttl, takes = 300 * time.Millisecond, 20 * time.Millisecond
 	get := func(l *loading, at int, key string) {
 		if _, err := l.caches[at].Get(context.Background(), key); err != nil {
-			l.t.Error(err)
+			l.T.Error(err)
 		}
 	}
 	begin := func(at int) func(*loading, string) {
@@ -97,24 +100,24 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 		before func(l *loading, key string) // at the member that is frozen then
 		within time.Duration                // takes not counted
 	}{
-		{"the owner", true, false, nil, patience},
-		{"the owner, after others have begun", true, false, begin(1), 2 * patience},
+		{"the owner", true, false, nil, cluster.Patience},
+		{"the owner, after others have begun", true, false, begin(1), 2 * cluster.Patience},
 		// The first result is not stored in time, and the next reader gets the turn. Rarely, another
 		// one waits for that as well.
-		{"a backup", false, true, nil, 3 * patience},
+		{"a backup", false, true, nil, 3 * cluster.Patience},
 		{"a lease holder", false, false, func(l *loading, key string) {
 			get(l, 0, key)
 			get(l, 0, key) // and keeps a near copy
-		}, 2 * patience},
+		}, 2 * cluster.Patience},
 		{"the reader that has the turn", false, false, begin(0), time.Second},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			simulate(t, 1, sim.LAN(), func(s *simulation) {
-				s.near = DefaultNearTTL
-				l := newLoading(s, 5, takes, Options[string]{TTL: ttl})
-				s.settled()
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				s.Near = cluster.DefaultNearTTL
+				l := newLoading(s, 5, takes, cluster.Options[string]{TTL: ttl})
+				s.Settled()
 				first := l.nodes[0]
-				keys := l.keys(20, func(w Where) bool {
+				keys := l.keys(20, func(w cluster.Where) bool {
 					return (w.Owner == first.Name()) == tt.owner && slices.Contains(w.Backups, first.Name()) == tt.backup
 				})
 				for _, key := range keys {
@@ -122,14 +125,14 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 						tt.before(l, key)
 					}
 				}
-				first.freeze()
+				first.Freeze()
 				longest := time.Duration(0)
 				for range 12 { // until it is taken for dead, and longer
 					longest = max(longest, l.readElsewhere(keys))
 					time.Sleep(ttl)
 				}
-				first.thaw()
-				s.agreed()
+				first.Thaw()
+				s.Agreed()
 				if longest > tt.within+takes+slack {
 					t.Errorf("a call took %v", longest)
 				}
@@ -141,11 +144,11 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 
 // However long a loader takes, it runs once for all readers of a cold key.
 func TestSimSlowLoadRunsOnce(t *testing.T) {
-	needLong(t)
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
+	slow.Long(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		const takes = 3 * time.Second
-		l := newLoading(s, 7, takes, Options[string]{})
-		for i, key := range l.keys(3, func(w Where) bool { return true }) {
+		l := newLoading(s, 7, takes, cluster.Options[string]{})
+		for i, key := range l.keys(3, func(w cluster.Where) bool { return true }) {
 			var calls sync.WaitGroup
 			begun := time.Now()
 			for _, c := range l.caches {
@@ -168,15 +171,15 @@ func TestSimSlowLoadRunsOnce(t *testing.T) {
 // While the owner is silent, the callers on one node share the runs of their loader. No caller gets
 // the result of a run that began before its call, and no result is stored.
 func TestSimLoadWithoutOwner(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		nodes := s.cluster(2)
-		s.settled()
-		owner, c := nodes[0], nodes[1].c
-		key := s.ownedBy(owner, "c", 1)[0]
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		s.Settled()
+		owner, c := nodes[0], nodes[1].C
+		key := s.OwnedBy(owner, "c", 1)[0]
 		var runs atomic.Int64
 		load := func(context.Context) ([]byte, error) {
 			run := runs.Add(1)
-			time.Sleep(2 * patience)
+			time.Sleep(2 * cluster.Patience)
 			return fmt.Append(nil, "run ", run), nil
 		}
 		var calls sync.WaitGroup
@@ -187,16 +190,16 @@ func TestSimLoadWithoutOwner(t *testing.T) {
 				}
 			})
 		}
-		owner.freeze()
+		owner.Freeze()
 		get("run 1")
-		eventually(t, "the first run has begun", func() bool { return runs.Load() == 1 })
+		harness.Eventually(t, "the first run has begun", func() bool { return runs.Load() == 1 })
 		for range 10 {
 			get("run 2")
 		}
 		calls.Wait()
-		owner.thaw()
-		s.settled()
-		if v, err := c.Get(context.Background(), key); !errors.Is(err, ErrNotFound) {
+		owner.Thaw()
+		s.Settled()
+		if v, err := c.Get(context.Background(), key); !errors.Is(err, cluster.ErrNotFound) {
 			t.Errorf("got %q, %v; want a miss", v, err)
 		}
 	})

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -9,6 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // hanging is a source whose first calls ignore their context, and return "late" when it is freed.
@@ -55,17 +58,17 @@ func afterTimeout(t testing.TB, runs time.Duration) context.Context {
 }
 
 // The first caller gets a timeout. One of the others loads for all, and the late result is dropped.
-func TestHungLoaderLosesItsTurn(t *testing.T) { virtual(t, testHungLoaderLosesItsTurn) }
+func TestHungLoaderLosesItsTurn(t *testing.T) { harness.Virtual(t, testHungLoaderLosesItsTurn) }
 
-func testHungLoaderLosesItsTurn(t *bubble) {
-	nodes := startNodes(t, 3, nil)
+func testHungLoaderLosesItsTurn(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 3, nil)
 	for i := range 6 { // on the owner and elsewhere, with Load and with LoadMany
 		h := newHanging(t, 1)
-		o, keys := Options[string]{LoadTimeout: hungFor, Load: h.load}, []string{fmt.Sprint("k", i/3)}
+		o, keys := cluster.Options[string]{LoadTimeout: hungFor, Load: h.load}, []string{fmt.Sprint("k", i/3)}
 		if i >= 3 {
 			o.Load, o.LoadMany, keys = nil, h.loadMany, append(keys, "other")
 		}
-		caches, ctx := openLoading(t, nodes, o), afterTimeout(t, 1)
+		caches, ctx := harness.OpenLoading(t, nodes, o), afterTimeout(t, 1)
 		if err := caches[0].Delete(ctx, keys...); err != nil {
 			t.Fatal(err)
 		}
@@ -77,7 +80,7 @@ func testHungLoaderLosesItsTurn(t *bubble) {
 				t.Errorf("%d: the first caller gets %v", i, err)
 			}
 		})
-		eventually(t, "the loader runs", func() bool { return h.runs.Load() == 1 })
+		harness.Eventually(t, "the loader runs", func() bool { return h.runs.Load() == 1 })
 		getAll := func() {
 			for _, c := range caches {
 				for range 5 {
@@ -101,13 +104,13 @@ func testHungLoaderLosesItsTurn(t *bubble) {
 }
 
 // If every run hangs, callers without a deadline do not wait for one run each.
-func TestAllLoadersHang(t *testing.T) { virtual(t, testAllLoadersHang) }
+func TestAllLoadersHang(t *testing.T) { harness.Virtual(t, testAllLoadersHang) }
 
-func testAllLoadersHang(t *bubble) {
-	nodes := startNodes(t, 3, nil)
-	ctx := afterTimeout(t, maxHung+1) // a caller may get the turn just before it would give up
+func testAllLoadersHang(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 3, nil)
+	ctx := afterTimeout(t, cluster.MaxHung+1) // a caller may get the turn just before it would give up
 	var calls sync.WaitGroup
-	for _, c := range openLoading(t, nodes, Options[string]{LoadTimeout: hungFor, Load: newHanging(t, 1000).load}) {
+	for _, c := range harness.OpenLoading(t, nodes, cluster.Options[string]{LoadTimeout: hungFor, Load: newHanging(t, 1000).load}) {
 		for range 20 {
 			calls.Go(func() {
 				if _, err := c.Get(ctx, "k"); err == nil || ctx.Err() != nil {
@@ -119,33 +122,33 @@ func testAllLoadersHang(t *bubble) {
 	calls.Wait()
 }
 
-func TestHungLoaderWithoutATurn(t *testing.T) { virtual(t, testHungLoaderWithoutATurn) }
+func TestHungLoaderWithoutATurn(t *testing.T) { harness.Virtual(t, testHungLoaderWithoutATurn) }
 
-func testHungLoaderWithoutATurn(t *bubble) {
+func testHungLoaderWithoutATurn(t *harness.Bubble) {
 	// One node is below the fence, so no owner gives it a turn.
-	n := beginNode(t, "n1", nil, func(c *Config) { c.Fence = 2 })
+	n := harness.BeginNode(t, "n1", nil, func(c *cluster.Config) { c.Fence = 2 })
 	h := newHanging(t, 1)
-	c := openLoading(t, []*Node{n}, Options[string]{LoadTimeout: hungFor, Load: h.load})[0]
+	c := harness.OpenLoading(t, []*cluster.Node{n}, cluster.Options[string]{LoadTimeout: hungFor, Load: h.load})[0]
 	var first sync.WaitGroup
 	first.Go(func() { _, _ = c.Get(afterTimeout(t, 1), "k") })
-	eventually(t, "the loader runs", func() bool { return h.runs.Load() == 1 })
+	harness.Eventually(t, "the loader runs", func() bool { return h.runs.Load() == 1 })
 	if v, err := c.Get(afterTimeout(t, 1), "k"); v != "new" || c.Stats().Entries != 0 {
 		t.Errorf("got %q, %v, and %d entries are stored", v, err, c.Stats().Entries)
 	}
 	first.Wait()
 }
 
-func TestHungRefresh(t *testing.T) { virtual(t, testHungRefresh) }
+func TestHungRefresh(t *testing.T) { harness.Virtual(t, testHungRefresh) }
 
-func testHungRefresh(t *bubble) {
+func testHungRefresh(t *harness.Bubble) {
 	ctx := context.Background()
-	nodes := startNodes(t, 2, nil)
+	nodes := harness.StartNodes(t, 2, nil)
 	for i := range nodes {
-		c := openLoading(t, nodes, Options[string]{LoadTimeout: hungFor, Fresh: time.Second, Load: newHanging(t, 1).load})[i]
+		c := harness.OpenLoading(t, nodes, cluster.Options[string]{LoadTimeout: hungFor, Fresh: time.Second, Load: newHanging(t, 1).load})[i]
 		if err := c.Set(ctx, "k", "old"); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the value is refreshed", func() bool {
+		harness.Eventually(t, "the value is refreshed", func() bool {
 			v, err := c.Get(ctx, "k")
 			if err != nil {
 				t.Fatal(err)
@@ -156,38 +159,38 @@ func testHungRefresh(t *bubble) {
 }
 
 // Loaders that were abandoned make room for others, but only up to a limit.
-func TestHungLoadersAreLimited(t *testing.T) { virtual(t, testHungLoadersAreLimited) }
+func TestHungLoadersAreLimited(t *testing.T) { harness.Virtual(t, testHungLoadersAreLimited) }
 
-func testHungLoadersAreLimited(t *bubble) {
-	nodes := startNodes(t, 1, nil)
-	h := newHanging(t, maxLoaders+maxAbandoned)
-	c := openLoading(t, nodes, Options[string]{LoadTimeout: time.Millisecond, Load: h.load})[0]
-	for round := range h.hangs / maxLoaders {
+func testHungLoadersAreLimited(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 1, nil)
+	h := newHanging(t, cluster.MaxLoaders+cluster.MaxAbandoned)
+	c := harness.OpenLoading(t, nodes, cluster.Options[string]{LoadTimeout: time.Millisecond, Load: h.load})[0]
+	for round := range h.hangs / cluster.MaxLoaders {
 		var calls sync.WaitGroup
-		for i := range maxLoaders {
+		for i := range cluster.MaxLoaders {
 			calls.Go(func() { _, _ = c.Get(afterTimeout(t, 1), fmt.Sprint(round, "/", i)) })
 			synctest.Wait()
 		}
 		calls.Wait()
 		synctest.Wait()
 	}
-	if _, err := c.Get(context.Background(), "one more"); !errors.Is(err, ErrOverloaded) || h.runs.Load() != h.hangs {
+	if _, err := c.Get(context.Background(), "one more"); !errors.Is(err, cluster.ErrOverloaded) || h.runs.Load() != h.hangs {
 		t.Errorf("after %d runs that hang: %v", h.runs.Load(), err)
 	}
 	h.free()
 	synctest.Wait()
-	if v, err := c.Get(context.Background(), "another"); v != "new" || len(c.running) > 1 || c.namespace().Abandoned.Load() != 0 {
+	if v, err := c.Get(context.Background(), "another"); v != "new" || len(c.Inside().Running) > 1 || c.Inside().Namespace().Abandoned.Load() != 0 {
 		t.Errorf("after they have returned: %q, %v", v, err)
 	}
 }
 
 // Close waits for a loader, and for a function of Handle, until its deadline and no longer.
-func TestCloseWithAHungFunction(t *testing.T) { virtual(t, testCloseWithAHungFunction) }
+func TestCloseWithAHungFunction(t *testing.T) { harness.Virtual(t, testCloseWithAHungFunction) }
 
-func testCloseWithAHungFunction(t *bubble) {
-	nodes := startNodes(t, 2, nil)
+func testCloseWithAHungFunction(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 2, nil)
 	h := newHanging(t, 2)
-	c := openLoading(t, nodes, Options[string]{Load: h.load})[0]
+	c := harness.OpenLoading(t, nodes, cluster.Options[string]{Load: h.load})[0]
 	nodes[1].Handle("hang", func(ctx context.Context, request string) ([]byte, error) {
 		_, err := h.load(ctx, request)
 		return nil, err
@@ -195,13 +198,13 @@ func testCloseWithAHungFunction(t *bubble) {
 	var calls sync.WaitGroup
 	calls.Go(func() { _, _ = c.Get(context.Background(), "k") })
 	calls.Go(func() { _, _ = nodes[0].Ask(context.Background(), "n2", "hang", "") })
-	eventually(t, "both functions run", func() bool { return h.runs.Load() == 2 })
+	harness.Eventually(t, "both functions run", func() bool { return h.runs.Load() == 2 })
 	defer time.AfterFunc(time.Minute, h.free).Stop()
 	begun := time.Now()
 	for _, n := range nodes {
 		calls.Go(func() {
 			err := n.Close()
-			if took := time.Since(begun); err != nil || (took-DefaultLoadTimeout).Abs() > time.Second {
+			if took := time.Since(begun); err != nil || (took-cluster.DefaultLoadTimeout).Abs() > time.Second {
 				t.Errorf("closing %s took %v: %v", n.Name(), took, err)
 			}
 		})

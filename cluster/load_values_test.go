@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -10,35 +10,10 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
-
-// openEach opens a cache on every node.
-func openEach[V any](t testing.TB, nodes []*Node, name string, o Options[V]) (list []*Cache[V]) {
-	t.Helper()
-	for _, n := range nodes {
-		c, err := NewCache(n, name, o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, c)
-	}
-	return list
-}
-
-func TestLoadersCallerGetsWhatAllGet(t *testing.T) { virtual(t, testLoadersCallerGetsWhatAllGet) }
-
-func testLoadersCallerGetsWhatAllGet(t *bubble) {
-	caches := openEach(t, startNodes(t, 2, nil), "c", Options[map[string]any]{
-		Load: func(context.Context, string) (map[string]any, error) { return map[string]any{"stock": 3}, nil },
-	})
-	for i := range 6 { // some keys are here, some elsewhere
-		for _, c := range caches {
-			if v, err := c.Get(context.Background(), fmt.Sprint("k", i)); v["stock"] != 3.0 {
-				t.Errorf("got a %T, %v; want a float64", v["stock"], err)
-			}
-		}
-	}
-}
 
 // article is a value that the cache may be unable to take.
 type article struct {
@@ -63,16 +38,16 @@ var unstorableArticles = map[string]article{
 }
 
 func TestUnstorableValueReachesAllCallers(t *testing.T) {
-	virtual(t, testUnstorableValueReachesAllCallers)
+	harness.Virtual(t, testUnstorableValueReachesAllCallers)
 }
 
-func testUnstorableValueReachesAllCallers(t *bubble) {
+func testUnstorableValueReachesAllCallers(t *harness.Bubble) {
 	ctx := context.Background()
-	var log nodeLog
-	nodes := startNodes(t, 3, func(c *Config) { c.MaxValue, c.Logger = articleLimit, log.logger() })
+	var log harness.NodeLog
+	nodes := harness.StartNodes(t, 3, func(c *cluster.Config) { c.MaxValue, c.Logger = articleLimit, log.Logger() })
 	for name, want := range unstorableArticles {
 		var runs atomic.Uint64
-		caches := openEach(t, nodes, name, Options[article]{Tags: articleTags, Load: func(context.Context, string) (article, error) {
+		caches := harness.OpenEach(t, nodes, name, cluster.Options[article]{Tags: articleTags, Load: func(context.Context, string) (article, error) {
 			runs.Add(1)
 			time.Sleep(100 * time.Millisecond)
 			return want, nil
@@ -93,7 +68,7 @@ func testUnstorableValueReachesAllCallers(t *bubble) {
 			}
 		}
 		calls.Wait()
-		var sum CacheStats
+		var sum cluster.CacheStats
 		for _, c := range caches {
 			s := c.Stats()
 			sum.NotStored += s.NotStored
@@ -103,21 +78,23 @@ func testUnstorableValueReachesAllCallers(t *bubble) {
 		if runs.Load() > 10 || sum.NotStored != runs.Load() || sum.LoadFailures != 0 || sum.Entries != 0 {
 			t.Errorf("%s: 120 callers took %d runs of the loader: %+v", name, runs.Load(), sum)
 		}
-		if log.count("is not stored", name) == 0 || log.count("secret key") > 0 {
+		if log.Count("is not stored", name) == 0 || log.Count("secret key") > 0 {
 			t.Errorf("%s: the log has\n%s", name, &log)
 		}
 	}
 }
 
 // The older value goes, and that does not count as a deletion.
-func TestUnstorableValueEndsTheOlderOne(t *testing.T) { virtual(t, testUnstorableValueEndsTheOlderOne) }
+func TestUnstorableValueEndsTheOlderOne(t *testing.T) {
+	harness.Virtual(t, testUnstorableValueEndsTheOlderOne)
+}
 
-func testUnstorableValueEndsTheOlderOne(t *bubble) {
+func testUnstorableValueEndsTheOlderOne(t *harness.Bubble) {
 	ctx := context.Background()
-	nodes := startNodes(t, 3, func(c *Config) { c.MaxValue = articleLimit })
+	nodes := harness.StartNodes(t, 3, func(c *cluster.Config) { c.MaxValue = articleLimit })
 	for name, want := range unstorableArticles {
-		raw := openAll(t, nodes, name)
-		caches := openEach(t, nodes, name, Options[article]{
+		raw := harness.OpenAll(t, nodes, name)
+		caches := harness.OpenEach(t, nodes, name, cluster.Options[article]{
 			Fresh: time.Second, KeepDeleted: time.Minute, Tags: articleTags,
 			Load: func(context.Context, string) (article, error) { return want, nil },
 		})
@@ -132,9 +109,9 @@ func testUnstorableValueEndsTheOlderOne(t *bubble) {
 					t.Errorf("%s over %s: %v", name, old, err)
 				}
 				for _, r := range raw {
-					eventually(t, "the older value is gone", func() bool {
+					harness.Eventually(t, "the older value is gone", func() bool {
 						item, err := r.Read(ctx, key)
-						return errors.Is(err, ErrNotFound) && !item.Deleted
+						return errors.Is(err, cluster.ErrNotFound) && !item.Deleted
 					})
 				}
 				if got, err := c.Get(ctx, key); got != want {
@@ -150,14 +127,14 @@ func testUnstorableValueEndsTheOlderOne(t *bubble) {
 
 // A write can depend on a value that was loaded and not stored, unless the key was deleted during
 // the load.
-func TestWriteOverAnUnstorableValue(t *testing.T) { virtual(t, testWriteOverAnUnstorableValue) }
+func TestWriteOverAnUnstorableValue(t *testing.T) { harness.Virtual(t, testWriteOverAnUnstorableValue) }
 
-func testWriteOverAnUnstorableValue(t *bubble) {
+func testWriteOverAnUnstorableValue(t *harness.Bubble) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	nodes := startNodes(t, 2, nil)
-	raw := openBytes(t, nodes[0], "c")
-	for i, c := range openEach(t, nodes, "c", Options[article]{Tags: articleTags, Load: func(ctx context.Context, key string) (article, error) {
+	nodes := harness.StartNodes(t, 2, nil)
+	raw := harness.OpenBytes(t, nodes[0], "c")
+	for i, c := range harness.OpenEach(t, nodes, "c", cluster.Options[article]{Tags: articleTags, Load: func(ctx context.Context, key string) (article, error) {
 		if key == "deleted" {
 			return article{Tags: 17}, raw.Delete(ctx, key)
 		}
@@ -171,23 +148,8 @@ func testWriteOverAnUnstorableValue(t *bubble) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.SetIf(ctx, "deleted", article{}, item.Version); !errors.Is(err, ErrChanged) {
+		if err := c.SetIf(ctx, "deleted", article{}, item.Version); !errors.Is(err, cluster.ErrChanged) {
 			t.Errorf("SetIf returns %v", err)
-		}
-	}
-}
-
-// A loader may pass on the miss of a cache that cannot tell. That is a failure, and no fact to remember.
-func TestLoaderInDoubtIsNotRemembered(t *testing.T) { virtual(t, testLoaderInDoubtIsNotRemembered) }
-
-func testLoaderInDoubtIsNotRemembered(t *bubble) {
-	errs := []error{errors.Join(ErrNotFound, ErrUnavailable), nil}
-	c := openLoading(t, startNodes(t, 1, nil), Options[string]{NegativeTTL: time.Minute, Load: func(context.Context, string) (string, error) {
-		return "v", errs[0]
-	}})[0]
-	for ; len(errs) > 0; errs = errs[1:] {
-		if _, err := c.Get(context.Background(), "k"); !errors.Is(err, errs[0]) {
-			t.Errorf("got %v, want %v", err, errs[0])
 		}
 	}
 }

@@ -1,76 +1,24 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
-
-// One key whose loader hangs, at whichever node, costs nobody the other keys: neither
-// those that are in the cache nor those that are loaded meanwhile.
-func TestSimGetManyWithAHangingLoader(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		ctx := context.Background()
-		var caches []*Cache[string]
-		for _, n := range s.cluster(3) {
-			c, err := NewCache(n.Node, "rows", Options[string]{Load: func(ctx context.Context, key string) (string, error) {
-				if strings.HasPrefix(key, "hangs") {
-					<-ctx.Done()
-					return "", ctx.Err()
-				}
-				time.Sleep(50 * time.Millisecond)
-				return "row " + key, nil
-			}})
-			if err != nil {
-				t.Fatal(err)
-			}
-			caches = append(caches, c)
-		}
-		for round := range 12 {
-			var keys []string
-			for i := range 20 {
-				keys = append(keys, fmt.Sprint("key", round, "/", i))
-				if i%2 == 0 {
-					if err := caches[0].Set(ctx, keys[i], "row "+keys[i]); err != nil {
-						t.Fatal(err)
-					}
-				}
-			}
-			hangs := fmt.Sprint("hangs", round)
-			asked := caches[round%3]
-			begin := time.Now()
-			limited, cancel := context.WithTimeout(ctx, time.Second)
-			got, err := asked.GetMany(limited, append(keys, hangs))
-			cancel()
-			took := time.Since(begin)
-			if !errors.Is(err, ErrUnavailable) || took > time.Second {
-				t.Errorf("round %d: after %v the error is %v", round, took, err)
-			}
-			for _, key := range keys {
-				if got[key] != "row "+key {
-					t.Errorf("round %d: %s is %q", round, key, got[key])
-				}
-			}
-			if len(got) != len(keys) {
-				t.Errorf("round %d: %d values, want %d", round, len(got), len(keys))
-			}
-		}
-	})
-}
 
 // Where many loaders hang, the keys that wait for their turn do not start more of them when
 // their time is over.
 func TestSimGetManyEndsInTime(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		var loads atomic.Int64
-		c, err := NewCache(s.join("n1").Node, "rows", Options[string]{Load: func(ctx context.Context, _ string) (string, error) {
+		c, err := cluster.NewCache(s.Join("n1").Node, "rows", cluster.Options[string]{Load: func(ctx context.Context, _ string) (string, error) {
 			loads.Add(1)
 			<-ctx.Done()
 			return "", ctx.Err()
@@ -86,25 +34,25 @@ func TestSimGetManyEndsInTime(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		got, err := c.GetMany(ctx, keys)
-		var failed *KeysError
+		var failed *cluster.KeysError
 		if took := time.Since(begin); took > time.Second || len(got) > 0 || !errors.As(err, &failed) || len(failed.ByKey()) != len(keys) {
 			t.Errorf("%d values after %v: %v", len(got), took, err)
 		}
-		time.Sleep(DefaultLoadTimeout)
-		if loads.Load() != keysAtATime {
-			t.Errorf("%d loaders were started, want %d", loads.Load(), keysAtATime)
+		time.Sleep(cluster.DefaultLoadTimeout)
+		if loads.Load() != cluster.KeysAtATime {
+			t.Errorf("%d loaders were started, want %d", loads.Load(), cluster.KeysAtATime)
 		}
 	})
 }
 
 // Keys of a GetMany may wait for their turn until its time is over. Then no loader runs for them.
 func TestSimEndedCallLoadsNothing(t *testing.T) {
-	simulate(t, 51, sim.LAN(), func(s *simulation) {
-		n := s.cluster(1)[0]
+	harness.Simulate(t, 51, sim.LAN(), func(s *harness.Simulation) {
+		n := s.Cluster(1)[0]
 		var loads atomic.Int64
-		c, err := NewCache(n.Node, "loaded", Options[[]byte]{Load: func(context.Context, string) ([]byte, error) {
+		c, err := cluster.NewCache(n.Node, "loaded", cluster.Options[[]byte]{Load: func(context.Context, string) ([]byte, error) {
 			loads.Add(1)
-			return nil, ErrNotFound
+			return nil, cluster.ErrNotFound
 		}})
 		if err != nil {
 			t.Fatal(err)
@@ -114,9 +62,7 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		ns := c.known()
-		o := reading(ns, ns.Hasher.Hash("a"), "a", codec.Want{Load: true})
-		if _, err := n.load(ctx, o, c.loader); !errors.Is(err, context.Canceled) {
+		if err := c.Inside().Load(ctx, "a"); !errors.Is(err, context.Canceled) {
 			t.Errorf("load: %v", err)
 		}
 		time.Sleep(time.Second)

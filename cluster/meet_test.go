@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // takeForDead drops a member that gossip reports dead.
-func (n *Node) takeForDead(id protocol.Member) {
-	n.members.Update(func(r *roster.Roster, now time.Duration) {
+func takeForDead(n *cluster.Node, id protocol.Member) {
+	n.Inside().Members.Update(func(r *roster.Roster, now time.Duration) {
 		r.Suspected(id)
 		r.Tried(now, id, false)
 	})
@@ -21,12 +23,12 @@ func (n *Node) takeForDead(id protocol.Member) {
 
 // falseAlarm lets a take b for dead while b lives, write to b's slots, and find out that b
 // lives. b never takes a for dead. After that both must have what a wrote.
-func falseAlarm(t testing.TB, a, b *Node, round string, meanwhile func()) {
+func falseAlarm(t testing.TB, a, b *cluster.Node, round string, meanwhile func()) {
 	t.Helper()
 	ctx := context.Background()
-	caches := openAll(t, []*Node{a, b}, "c")
-	a.takeForDead(b.id)
-	eventually(t, "a serves all", func() bool { return a.slots.Served() == cache.Slots })
+	caches := harness.OpenAll(t, []*cluster.Node{a, b}, "c")
+	takeForDead(a, b.Inside().ID)
+	harness.Eventually(t, "a serves all", func() bool { return a.Inside().Slots.Served() == cache.Slots })
 	for i := range 200 {
 		if err := caches[0].Set(ctx, fmt.Sprint("k", i), []byte(round)); err != nil {
 			t.Fatal(err)
@@ -35,8 +37,8 @@ func falseAlarm(t testing.TB, a, b *Node, round string, meanwhile func()) {
 	if meanwhile != nil {
 		meanwhile()
 	}
-	a.members.Heard(roster.FromGossip, b.members.Self())
-	waitAgreed(t, a, b)
+	a.Inside().Members.Heard(roster.FromGossip, b.Inside().Members.Self())
+	harness.WaitAgreed(t, a, b)
 	wrong := 0
 	for i := range 200 {
 		for _, c := range caches {
@@ -50,25 +52,25 @@ func falseAlarm(t testing.TB, a, b *Node, round string, meanwhile func()) {
 	if wrong > 0 {
 		t.Errorf("after the %s alarm %d of 400 reads are stale or find nothing", round, wrong)
 	}
-	eventually(t, "a has freed what b serves", func() bool { return a.slots.Lost() == 0 })
+	harness.Eventually(t, "a has freed what b serves", func() bool { return a.Inside().Slots.Lost() == 0 })
 }
 
 // Members take all slots anew each time that one of them was wrongly taken for dead.
-func TestFalseAlarms(t *testing.T) { virtual(t, testFalseAlarms) }
+func TestFalseAlarms(t *testing.T) { harness.Virtual(t, testFalseAlarms) }
 
-func testFalseAlarms(t *bubble) {
-	nodes := startNodes(t, 2, func(c *Config) { c.NearTTL = -1 })
+func testFalseAlarms(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.NearTTL = -1 })
 	for _, round := range []string{"first", "second", "third"} {
 		falseAlarm(t, nodes[0], nodes[1], round, nil)
 	}
 }
 
 // They do so however long ago that was.
-func TestLongFalseAlarm(t *testing.T) { virtual(t, testLongFalseAlarm) }
+func TestLongFalseAlarm(t *testing.T) { harness.Virtual(t, testLongFalseAlarm) }
 
-func testLongFalseAlarm(t *bubble) {
-	nodes := startNodes(t, 2, func(c *Config) { c.NearTTL = -1 })
+func testLongFalseAlarm(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.NearTTL = -1 })
 	falseAlarm(t, nodes[0], nodes[1], "first", func() {
-		nodes[0].members.Update(func(r *roster.Roster, now time.Duration) { r.Tick(now+24*time.Hour, false) })
+		nodes[0].Inside().Members.Update(func(r *roster.Roster, now time.Duration) { r.Tick(now+24*time.Hour, false) })
 	})
 }

@@ -1,6 +1,6 @@
 //go:build mistakes
 
-package cluster
+package cluster_test
 
 import (
 	"flag"
@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -76,13 +76,13 @@ func TestSimFindsFaults(t *testing.T) {
 			if *simHunt > 0 {
 				seeds = nil
 				for i := range *simHunt {
-					seeds = append(seeds, max(*simFrom, 1)+i)
+					seeds = append(seeds, max(*harness.SimFrom, 1)+i)
 				}
 			}
 			for range mistakeTries {
 				for _, seed := range seeds {
 					s := runWithFaults(t, seed, func(s *faultSim) {
-						s.expectsErrors = true
+						s.ExpectsErrors = true
 						if m.mistake != "ignores-fence" {
 							s.plan.fence = 0 // it hides many other mistakes
 						}
@@ -105,71 +105,21 @@ func TestSimFindsFaults(t *testing.T) {
 	t.Log("deliberate mistakes and what found them:\n" + strings.Join(table, "\n"))
 }
 
-// The calls of TestSimOrderly find these mistakes in the protocol. The others need crashes or splits, or only
-// the search finds them.
-func TestSimNeedsRules(t *testing.T) {
-	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "forgets-old-leases", "lends-during-write", "clear-does-not-wait", "takes-from-one", "depends-on-forgotten"} {
-		t.Run(mistake, func(t *testing.T) {
-			mistakes.Make("protocol/" + mistake)
-			defer mistakes.Make("")
-			const most = 100
-			for seed := range uint64(most) {
-				s := simulate(t, seed+1, sim.LAN(), func(s *simulation) {
-					s.expectsErrors = true
-					newOrderly(s).run()
-				})
-				if s.errorCount.Load() > 0 {
-					t.Logf("found with seed %d: %d faults", seed+1, s.errorCount.Load())
-					return
-				}
-			}
-			t.Errorf("found nothing wrong with %d seeds", most)
-		})
-	}
-}
-
 // The search has no time and no rounds. So the mistakes of testdata/mistakes/edit have simulations.
 func TestSimNeedsRulesOfEdit(t *testing.T) {
 	defer mistakes.Make("")
-	for mistake, run := range map[string]func(*simulation){
+	for mistake, run := range map[string]func(*harness.Simulation){
 		"sends-time-left":        editsKeepTheEnd,
 		"value-follows-deletion": deletionEndsTheRound,
 		"trusts-repeated-remove": removeLosesItsAnswer,
 	} {
 		mistakes.Make("edit/" + mistake)
-		s := simulate(t, 1, sim.LAN(), func(s *simulation) {
-			s.expectsErrors = true
+		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.ExpectsErrors = true
 			run(s)
 		})
-		if s.errorCount.Load() == 0 {
+		if s.ErrorCount.Load() == 0 {
 			t.Errorf("found nothing wrong with the mistake %s", mistake)
 		}
-	}
-}
-
-// What TestCoherence does finds these mistakes in the protocol: it sees a stale read. The other mistakes
-// need rarer interleavings, which the search in package protocol finds.
-func TestCoherenceNeedsRules(t *testing.T) {
-	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "forgets-old-leases", "lends-during-write", "clear-does-not-wait"} {
-		t.Run(mistake, func(t *testing.T) {
-			mistakes.Make("protocol/" + mistake)
-			defer mistakes.Make("")
-			var nodes []*Node
-			for i := range 3 {
-				nodes = append(nodes, startNode(t, fmt.Sprint("n", i+1), nodes, shortLeases))
-			}
-			const most = 180 // a round lasts a second, so a busy machine needs more of them
-			for round := range most {
-				w := newWorkload(t, nodes, shortLeases)
-				w.quiet = true
-				wrong := w.run(16, time.Second, 2, 4)
-				nodes = w.nodes
-				if len(wrong) > 0 {
-					t.Logf("found in round %d: %d keys, for instance %s:\n%s", round+1, len(wrong), wrong[0], w.history.tail(wrong[0], forEver, 6))
-					return
-				}
-			}
-			t.Errorf("found nothing wrong in %d rounds", most)
-		})
 	}
 }

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -6,20 +6,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A near copy that is renewed unchanged is not decoded again. A changed one is.
 func TestSimRenewedCopyIsNotDecodedAgain(t *testing.T) {
-	simulate(t, 3, sim.LAN(), func(s *simulation) {
-		s.near = 300 * time.Millisecond
-		nodes := s.cluster(2)
-		s.settled()
+	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
+		s.Near = 300 * time.Millisecond
+		nodes := s.Cluster(2)
+		s.Settled()
 		ctx := context.Background()
-		key := s.ownedBy(nodes[0], "users", 1)[0]
+		key := s.OwnedBy(nodes[0], "users", 1)[0]
 		var decoded atomic.Int64
-		open := func(n *simNode) *Cache[user] {
-			c, err := NewCache(n.Node, "users", Options[user]{Codec: countingCodec{decoded: &decoded}, TTL: time.Hour})
+		open := func(n *harness.SimNode) *cluster.Cache[user] {
+			c, err := cluster.NewCache(n.Node, "users", cluster.Options[user]{Codec: countingCodec{decoded: &decoded}, TTL: time.Hour})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -32,13 +34,13 @@ func TestSimRenewedCopyIsNotDecodedAgain(t *testing.T) {
 			}
 			for range 4 {
 				u, err := reader.Read(ctx, key)
-				if err != nil || u.Value.Name != name || u.Source.peer == "" {
+				if err != nil || u.Value.Name != name || cluster.PeerOf(u.Source) == "" {
 					t.Errorf("%+v, %v", u, err)
 				}
 				if u, _ = reader.Read(ctx, key); u.Source.String() != "near" {
 					t.Errorf("then from %v", u.Source)
 				}
-				time.Sleep(s.near)
+				time.Sleep(s.Near)
 			}
 			if got := decoded.Load(); got != int64(round)+1 {
 				t.Errorf("%s was decoded %d times", name, got-int64(round))

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -8,27 +8,29 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Only one node opens the cache. Pages fill every node, while members join, crash and leave.
 func TestSimNeverEvict(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
-		join := func(name string) *simNode {
-			return s.joinWith(s.host(), name, func(c *Config) { c.Memory = 8 << 20 })
+		join := func(name string) *harness.SimNode {
+			return s.JoinWith(s.Host(), name, func(c *cluster.Config) { c.Memory = 8 << 20 })
 		}
 		a, b, c := join("a"), join("b"), join("c")
-		s.settled()
-		locks := openEach(t, []*Node{a.Node}, "locks", Options[[]byte]{NeverEvict: true})[0]
+		s.Settled()
+		locks := harness.OpenEach(t, []*cluster.Node{a.Node}, "locks", cluster.Options[[]byte]{NeverEvict: true})[0]
 		var stored []string
 		const tries = 300
 		for i := range tries {
 			if err := locks.Set(ctx, fmt.Sprint(i), make([]byte, 1000)); err == nil {
 				stored = append(stored, fmt.Sprint(i))
-			} else if !errors.Is(err, ErrFull) {
+			} else if !errors.Is(err, cluster.ErrFull) {
 				t.Fatal(err)
 			}
 		}
@@ -36,29 +38,29 @@ func TestSimNeverEvict(t *testing.T) {
 		if full := locks.Stats().Full; len(stored) < 114 || len(stored) > 200 || int(full) != tries-len(stored) {
 			t.Fatalf("%d of %d entries are stored, and %d refusals counted", len(stored), tries, full)
 		}
-		for i, change := range []func(){func() { join("d") }, func() { s.crash(false, b) }, func() { s.leave(c) }} {
-			pages := openBytes(t, a.Node, "pages")
+		for i, change := range []func(){func() { join("d") }, func() { s.Crash(false, b) }, func() { s.Leave(c) }} {
+			pages := harness.OpenBytes(t, a.Node, "pages")
 			for page := range 800 {
 				if err := pages.Set(ctx, fmt.Sprint(i, "/", page), make([]byte, 20_000)); err != nil {
 					t.Fatal(err)
 				}
 			}
 			change()
-			s.settled()
-			eventually(t, fmt.Sprint("all entries have two copies after change ", i), func() bool {
+			s.Settled()
+			harness.Eventually(t, fmt.Sprint("all entries have two copies after change ", i), func() bool {
 				copies := 0
-				for _, n := range s.all() {
+				for _, n := range s.All() {
 					copies += n.Stats().Caches["locks"].Entries
 				}
 				return copies == 2*len(stored)
 			})
 		}
 		for _, key := range stored {
-			if err := errors.Join(locks.Touch(ctx, key, time.Hour), locks.Set(ctx, key, make([]byte, 1000), TTL(time.Minute))); err != nil {
+			if err := errors.Join(locks.Touch(ctx, key, time.Hour), locks.Set(ctx, key, make([]byte, 1000), cluster.TTL(time.Minute))); err != nil {
 				t.Fatalf("a present key cannot be written: %v", err)
 			}
 		}
-		if err := errors.Join(locks.Delete(ctx, stored[0]), locks.Set(ctx, "new", nil)); !errors.Is(err, ErrFull) {
+		if err := errors.Join(locks.Delete(ctx, stored[0]), locks.Set(ctx, "new", nil)); !errors.Is(err, cluster.ErrFull) {
 			t.Errorf("a new key gets %v while the nodes are over their reserve", err)
 		}
 		time.Sleep(time.Minute + time.Second)
@@ -69,22 +71,22 @@ func TestSimNeverEvict(t *testing.T) {
 }
 
 func TestNeverEvictRefuses(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		n, ctx := startNodes(t, 1, nil)[0], context.Background()
+	harness.Virtual(t, func(t *harness.Bubble) {
+		n, ctx := harness.StartNodes(t, 1, nil)[0], context.Background()
 		load := func(context.Context, string) (int, error) { return 1, nil }
-		if _, err := NewCache(n, "c", Options[int]{NeverEvict: true, Load: load}); !errors.Is(err, errNeverEvictLoads) {
+		if _, err := cluster.NewCache(n, "c", cluster.Options[int]{NeverEvict: true, Load: load}); !errors.Is(err, cluster.ErrNeverEvictLoads) {
 			t.Errorf("with Load: %v", err)
 		}
-		c := openEach(t, []*Node{n}, "c", Options[int]{NeverEvict: true})[0]
-		if _, err := c.GetOrLoad(ctx, "k", func(context.Context) (int, error) { return 1, nil }); !errors.Is(err, errNeverEvictLoads) {
+		c := harness.OpenEach(t, []*cluster.Node{n}, "c", cluster.Options[int]{NeverEvict: true})[0]
+		if _, err := c.GetOrLoad(ctx, "k", func(context.Context) (int, error) { return 1, nil }); !errors.Is(err, cluster.ErrNeverEvictLoads) {
 			t.Errorf("GetOrLoad: %v", err)
 		}
 
-		old := n.members.Self()
+		old := n.Inside().Members.Self()
 		old.ID, old.Name, old.Gossip, old.Peer, old.State = old.ID+1, "old", "127.0.0.1:1", "127.0.0.1:2", roster.Joining
 		old.Speaks = wire.Version{Major: 5, Minor: 1}
-		n.members.Heard(roster.FromGossip, old)
-		eventually(t, "a write is refused beside an older member", func() bool {
+		n.Inside().Members.Heard(roster.FromGossip, old)
+		harness.Eventually(t, "a write is refused beside an older member", func() bool {
 			err := c.Set(ctx, "k", 1)
 			return errors.Is(err, errors.ErrUnsupported) && strings.Contains(err.Error(), "old speaks protocol 5.1")
 		})

@@ -1,20 +1,25 @@
-package cluster
+package cluster_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
 
 // A name has one type on a node. Bytes are the exception, and opening them leaves nothing behind:
 // demo-node opens every name that a client asks for.
 func TestOneTypeAndBytes(t *testing.T) {
-	n := startNode(t, "n1", nil, nil)
-	raw := openBytes(t, n, "c")
-	if _, kept := n.types.Load("c"); kept {
+	n := harness.StartNode(t, "n1", nil, nil)
+	raw := harness.OpenBytes(t, n, "c")
+	if _, kept := n.Inside().Types.Load("c"); kept {
 		t.Error("the node remembers a name that was only opened as bytes")
 	}
-	numbers, err := NewCache(n, "c", Options[int]{})
+	numbers, err := cluster.NewCache(n, "c", cluster.Options[int]{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := NewCache(n, "c", Options[string]{}); err == nil {
+	if _, err := cluster.NewCache(n, "c", cluster.Options[string]{}); err == nil {
 		t.Error("a second type is accepted")
 	}
 	if err := numbers.Set(t.Context(), "k", 7); err != nil {

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -15,9 +15,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // stuckness says what a stuck member still does: its gossip lives, and its host accepts what is
@@ -97,7 +100,7 @@ type flood struct {
 	calls, done, named, unnamed, refused atomic.Int64
 }
 
-func (f *flood) run(s *simulation, count int, stuck []string, names bool, call func(ctx context.Context, i int) error) {
+func (f *flood) run(s *harness.Simulation, count int, stuck []string, names bool, call func(ctx context.Context, i int) error) {
 	const workers = 512
 	var wg sync.WaitGroup
 	for w := range workers {
@@ -105,30 +108,30 @@ func (f *flood) run(s *simulation, count int, stuck []string, names bool, call f
 			for i := w; i < count; i += workers {
 				begin := time.Now()
 				err := call(context.Background(), i)
-				if took := time.Since(begin); took > DefaultRequestTimeout+2*slots.TickEvery {
-					s.errorf("call %d took %v: %v", i, took, err)
+				if took := time.Since(begin); took > cluster.DefaultRequestTimeout+2*slots.TickEvery {
+					s.Errorf("call %d took %v: %v", i, took, err)
 				}
 				f.calls.Add(1)
-				var partial *PartialError
+				var partial *cluster.PartialError
 				switch {
-				case err == nil || errors.Is(err, ErrNotFound):
+				case err == nil || errors.Is(err, cluster.ErrNotFound):
 					f.done.Add(1)
-				case errors.Is(err, ErrOverloaded):
+				case errors.Is(err, cluster.ErrOverloaded):
 					f.refused.Add(1)
 					time.Sleep(time.Millisecond) // and tries something else
 				case errors.As(err, &partial):
 					f.named.Add(1)
 					for _, m := range partial.Members {
 						if !slices.Contains(stuck, m) {
-							s.errorf("call %d: %v", i, err)
+							s.Errorf("call %d: %v", i, err)
 						}
 					}
 				case slices.ContainsFunc(stuck, func(m string) bool { return strings.Contains(err.Error(), m) }):
 					f.named.Add(1)
-				case !names && errors.Is(err, ErrUnavailable):
+				case !names && errors.Is(err, cluster.ErrUnavailable):
 					f.unnamed.Add(1)
 				default:
-					s.errorf("call %d: nobody is named by %v", i, err)
+					s.Errorf("call %d: nobody is named by %v", i, err)
 				}
 			}
 		})
@@ -151,54 +154,54 @@ const (
 // A member does not answer, but gossip does not notice. Calls do not hang and memory does not grow,
 // whether the member has to confirm a Delete or to back up a Set.
 func TestSimUnresponsiveMember(t *testing.T) {
-	needLong(t)
+	slow.Long(t)
 	const count = 30_000
 	long := strings.Repeat("long", 250)
 	for _, how := range []unresponsiveness{silent, onlyKeepAlives} {
 		for _, backups := range []int{-1, 1} {
 			for _, what := range []string{"delete", "set"} {
 				t.Run(fmt.Sprintf("%d/%d/%s", how, backups, what), func(t *testing.T) {
-					simulate(t, 1, sim.LAN(), func(s *simulation) {
-						s.change = func(c *Config) { c.Backups, c.Memory = backups, floodMemory }
-						first := s.join("n1")
-						h, p := s.host(), atomic.Int32{}
-						stuck := s.startOn(h, "n2", s.addrs(), func(c *Config) {
-							listen := c.listen
-							c.listen = func(ctx context.Context, network, addr string) (net.Listener, error) {
+					harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+						s.Change = func(c *cluster.Config) { c.Backups, c.Memory = backups, floodMemory }
+						first := s.Join("n1")
+						h, p := s.Host(), atomic.Int32{}
+						stuck := s.StartOn(h, "n2", s.Addrs(), func(c *cluster.Config) {
+							listen := harness.Env(c).Listen
+							harness.Env(c).Listen = func(ctx context.Context, network, addr string) (net.Listener, error) {
 								ln, err := listen(ctx, network, addr)
 								return stuckListener{ln, &p}, err
 							}
 						})
-						s.use(stuck)
-						waitActive(t, stuck.Node)
-						s.agreed()
-						s.linked()
+						s.Use(stuck)
+						harness.WaitActive(t, stuck.Node)
+						s.Agreed()
+						s.Linked()
 						p.Store(int32(how))
-						before := heap()
+						before := harness.Heap()
 						var f flood
 						f.run(s, count, []string{"n2"}, what == "delete", func(ctx context.Context, i int) error {
 							if what == "set" {
-								return first.c.Set(ctx, fmt.Sprint(long, i), make([]byte, 1000))
+								return first.C.Set(ctx, fmt.Sprint(long, i), make([]byte, 1000))
 							}
-							return first.c.Delete(ctx, fmt.Sprint(long, i))
+							return first.C.Delete(ctx, fmt.Sprint(long, i))
 						})
-						grown := heap() - before
+						grown := harness.Heap() - before
 						t.Logf("%v; the heap has grown by %d KiB", &f, grown>>10)
 						if grown > floodGrows {
-							s.errorf("the heap has grown by %d bytes, over %d", grown, floodGrows)
+							s.Errorf("the heap has grown by %d bytes, over %d", grown, floodGrows)
 						}
 						if f.named.Load() == 0 {
-							s.errorf("no call had to wait for the member that is stuck")
+							s.Errorf("no call had to wait for the member that is stuck")
 						}
 						if backups > 0 && f.refused.Load() == 0 {
-							s.errorf("%d writes that are not confirmed, and none was refused", f.named.Load())
+							s.Errorf("%d writes that are not confirmed, and none was refused", f.named.Load())
 						}
 						if len(first.Members()) != 2 {
-							s.errorf("the member was dropped")
+							s.Errorf("the member was dropped")
 						}
 						p.Store(int32(responsive))
-						for _, n := range s.all() { // as at the end of every test
-							s.drop(n)
+						for _, n := range s.All() { // as at the end of every test
+							s.Drop(n)
 							_ = n.Close()
 						}
 					})
@@ -211,34 +214,34 @@ func TestSimUnresponsiveMember(t *testing.T) {
 // A node is cut off and gets very many Deletes, before and after it notices that it is alone. Calls
 // do not hang and memory does not grow.
 func TestSimDeletesOnIsolatedNode(t *testing.T) {
-	needLong(t)
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		s.change = func(c *Config) { c.Backups, c.Memory = 1, floodMemory }
-		nodes := s.cluster(3)
-		s.fill(1000)
+	slow.Long(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.Backups, c.Memory = 1, floodMemory }
+		nodes := s.Cluster(3)
+		s.Fill(1000)
 		for _, n := range nodes[1:] {
-			s.net.Split([]string{nodes[0].host.Name()}, []string{n.host.Name()}, sim.BlackHole)
+			s.Net.Split([]string{nodes[0].Host.Name()}, []string{n.Host.Name()}, sim.BlackHole)
 		}
-		before := heap()
+		before := harness.Heap()
 		var f flood
 		f.run(s, 1_000_000, []string{"n2", "n3"}, false, func(ctx context.Context, i int) error {
-			return nodes[0].c.Delete(ctx, fmt.Sprint("key", i))
+			return nodes[0].C.Delete(ctx, fmt.Sprint("key", i))
 		})
-		grown := heap() - before
+		grown := harness.Heap() - before
 		t.Logf("%v; the heap has grown by %d KiB", &f, grown>>10)
 		if grown > floodGrows {
-			s.errorf("the heap has grown by %d bytes, over %d", grown, floodGrows)
+			s.Errorf("the heap has grown by %d bytes, over %d", grown, floodGrows)
 		}
 		// When the first of the two is out, slots are taken anew. Until that is done, there is
 		// nothing that a member could confirm.
 		if f.unnamed.Load() > f.named.Load()/10 || f.done.Load() < f.calls.Load()/2 {
-			s.errorf("%v", &f)
+			s.Errorf("%v", &f)
 		}
-		s.net.Heal()
-		s.agreed()
+		s.Net.Heal()
+		s.Agreed()
 		for _, n := range nodes {
-			if err := n.c.Set(context.Background(), "after", []byte("all")); err != nil {
-				s.errorf("%v", err)
+			if err := n.C.Set(context.Background(), "after", []byte("all")); err != nil {
+				s.Errorf("%v", err)
 			}
 		}
 	})
@@ -247,14 +250,14 @@ func TestSimDeletesOnIsolatedNode(t *testing.T) {
 // If more callers wait than can be answered in time, the last ones are refused at once. Calls on
 // another cache are not.
 func TestSimTooManyCallersAreRefused(t *testing.T) {
-	needLong(t)
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		nodes := s.cluster(2)
+	slow.Long(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(2)
 		ctx := context.Background()
-		crowded, other := openBytes(t, nodes[0].Node, "crowded"), openBytes(t, nodes[0].Node, "other")
-		key := s.ownedBy(nodes[1], "crowded", 1)[0]
-		otherKey := s.ownedBy(nodes[0], "other", 1)[0]
-		s.net.Cut(nodes[1].host.Name(), nodes[0].host.Name(), sim.BlackHole) // its answers are lost
+		crowded, other := harness.OpenBytes(t, nodes[0].Node, "crowded"), harness.OpenBytes(t, nodes[0].Node, "other")
+		key := s.OwnedBy(nodes[1], "crowded", 1)[0]
+		otherKey := s.OwnedBy(nodes[0], "other", 1)[0]
+		s.Net.Cut(nodes[1].Host.Name(), nodes[0].Host.Name(), sim.BlackHole) // its answers are lost
 		const callers = 20_000
 		var refused, unanswered atomic.Int64
 		var wg sync.WaitGroup
@@ -269,16 +272,16 @@ func TestSimTooManyCallersAreRefused(t *testing.T) {
 				}
 				took := time.Since(begin)
 				switch {
-				case errors.Is(err, ErrOverloaded) && took == 0:
+				case errors.Is(err, cluster.ErrOverloaded) && took == 0:
 					refused.Add(1)
-				case errors.Is(err, ErrUnavailable) && took <= DefaultRequestTimeout+2*slots.TickEvery:
+				case errors.Is(err, cluster.ErrUnavailable) && took <= cluster.DefaultRequestTimeout+2*slots.TickEvery:
 					unanswered.Add(1)
 				default:
 					t.Errorf("after %v: %v", took, err)
 				}
 			})
 		}
-		if err := other.Set(ctx, otherKey, []byte("v")); errors.Is(err, ErrOverloaded) {
+		if err := other.Set(ctx, otherKey, []byte("v")); errors.Is(err, cluster.ErrOverloaded) {
 			t.Errorf("another cache: %v", err)
 		}
 		wg.Wait()

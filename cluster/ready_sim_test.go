@@ -1,15 +1,17 @@
-package cluster
+package cluster_test
 
 import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // says waits until Ready returns that text, or nil for none.
-func says(t *testing.T, n *simNode, want string) {
+func says(t *testing.T, n *harness.SimNode, want string) {
 	t.Helper()
 	var last error
 	defer func() {
@@ -17,7 +19,7 @@ func says(t *testing.T, n *simNode, want string) {
 			t.Logf("%s says: %v", n.Name(), last)
 		}
 	}()
-	eventually(t, n.Name()+" says "+want, func() bool {
+	harness.Eventually(t, n.Name()+" says "+want, func() bool {
 		last = n.Ready()
 		return want == "" && last == nil || last != nil && last.Error() == "cluster: "+want
 	})
@@ -26,55 +28,55 @@ func says(t *testing.T, n *simNode, want string) {
 // Ready says what a node lacks, and returns nil when it lacks nothing.
 func TestSimReady(t *testing.T) {
 	t.Run("fence", func(t *testing.T) {
-		simulate(t, 1, sim.LAN(), func(s *simulation) {
-			s.change = func(c *Config) { c.Fence = 2 }
-			alone := s.join("n1")
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.Change = func(c *cluster.Config) { c.Fence = 2 }
+			alone := s.Join("n1")
 			says(t, alone, "below the fence: 1 of 2 members answer")
-			nodes := []*simNode{alone, s.join("n2")}
+			nodes := []*harness.SimNode{alone, s.Join("n2")}
 			for _, n := range nodes {
 				says(t, n, "")
 			}
-			s.net.Split(hostsOf(nodes[:1]), hostsOf(nodes[1:]), sim.BlackHole)
+			s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[1:]), sim.BlackHole)
 			for _, n := range nodes {
 				says(t, n, "below the fence: 1 of 2 members answer")
 			}
-			s.net.Heal()
+			s.Net.Heal()
 			for _, n := range nodes {
 				says(t, n, "")
 			}
 		})
 	})
 	t.Run("stopped", func(t *testing.T) {
-		simulate(t, 1, sim.LAN(), func(s *simulation) {
-			n := s.cluster(2)[0]
-			n.freeze()
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			n := s.Cluster(2)[0]
+			n.Freeze()
 			says(t, n, "the process was stopped, and is asking the members what it missed")
-			n.thaw()
+			n.Thaw()
 			says(t, n, "")
 		})
 	})
 	t.Run("members", func(t *testing.T) {
-		simulate(t, 1, sim.LAN(), func(s *simulation) {
-			s.change = func(c *Config) { c.MinMembers = 2 }
-			n := s.startOn(s.host(), "n1", []string{"cahce.default.svc"}, func(c *Config) { c.resolver = &names{} })
-			s.use(n)
-			waitActive(t, n.Node)
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.Change = func(c *cluster.Config) { c.MinMembers = 2 }
+			n := s.StartOn(s.Host(), "n1", []string{"cahce.default.svc"}, func(c *cluster.Config) { harness.Env(c).Resolver = &harness.Names{} })
+			s.Use(n)
+			harness.WaitActive(t, n.Node)
 			says(t, n, "1 of 2 members (MinMembers); lookup cahce.default.svc: no such host")
-			other := s.join("n2")
+			other := s.Join("n2")
 			says(t, n, "")
-			s.leave(other)
+			s.Leave(other)
 			says(t, n, "1 of 2 members (MinMembers); lookup cahce.default.svc: no such host")
 		})
 	})
 	t.Run("secret", func(t *testing.T) {
-		simulate(t, 1, sim.LAN(), func(s *simulation) {
-			later := s.host()
-			seed := later.Addr() + simPort
-			n := s.startOn(s.host(), "n1", []string{seed}, func(c *Config) { c.Secret = wire.NewSecret() })
-			s.use(n)
-			waitActive(t, n.Node)
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			later := s.Host()
+			seed := later.Addr() + harness.SimPort
+			n := s.StartOn(s.Host(), "n1", []string{seed}, func(c *cluster.Config) { c.Secret = wire.NewSecret() })
+			s.Use(n)
+			harness.WaitActive(t, n.Node)
 			says(t, n, "")
-			s.use(s.startOn(later, "n2", nil, func(c *Config) { c.Secret = wire.NewSecret() }))
+			s.Use(s.StartOn(later, "n2", nil, func(c *cluster.Config) { c.Secret = wire.NewSecret() }))
 			time.Sleep(time.Minute)
 			says(t, n, seed+" refused this node: another secret")
 		})

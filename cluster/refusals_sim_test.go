@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -8,28 +8,20 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-// keeping opens a cache that keeps its deletions.
-func keeping(t *testing.T, n *simNode, name string) *Cache[string] {
-	t.Helper()
-	c, err := NewCache(n.Node, name, Options[string]{KeepDeleted: 10 * time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
 // refusals sets keys, and counts how many are refused for certain, and how many in doubt.
-func refusals(t *testing.T, c *Cache[string], prefix string, keys int) (counts [2]int) {
+func refusals(t *testing.T, c *cluster.Cache[string], prefix string, keys int) (counts [2]int) {
 	t.Helper()
 	for i := range keys {
 		switch err := c.Set(context.Background(), fmt.Sprint(prefix, i), "v"); {
-		case errors.Is(err, ErrMaybeDeleted):
+		case errors.Is(err, cluster.ErrMaybeDeleted):
 			counts[1]++
-		case errors.Is(err, ErrDeleted):
+		case errors.Is(err, cluster.ErrDeleted):
 			counts[0]++
 		case err != nil:
 			t.Fatal(err)
@@ -38,7 +30,7 @@ func refusals(t *testing.T, c *Cache[string], prefix string, keys int) (counts [
 	return counts
 }
 
-func deleteKeys(t *testing.T, c *Cache[string], prefix string, count int) {
+func deleteKeys(t *testing.T, c *cluster.Cache[string], prefix string, count int) {
 	t.Helper()
 	for i := range count {
 		if err := c.Delete(context.Background(), fmt.Sprint(prefix, i)); err != nil {
@@ -49,12 +41,12 @@ func deleteKeys(t *testing.T, c *Cache[string], prefix string, count int) {
 
 // Once a whole copy is back, new keys are stored, and the deleted ones are refused for certain.
 func TestSimNoRefusalAfterTrouble(t *testing.T) {
-	pause := func(s *simulation, n *simNode) func() { n.freeze(); return n.thaw }
-	partition := func(s *simulation, n *simNode) func() { s.isolate(n); return s.net.Heal }
+	pause := func(s *harness.Simulation, n *harness.SimNode) func() { n.Freeze(); return n.Thaw }
+	partition := func(s *harness.Simulation, n *harness.SimNode) func() { s.Isolate(n); return s.Net.Heal }
 	for _, tt := range []struct {
 		name         string
 		nodes, fence int
-		begin        func(*simulation, *simNode) (end func())
+		begin        func(*harness.Simulation, *harness.SimNode) (end func())
 	}{
 		{"pause", 3, 0, pause},
 		{"pause of one of two", 2, 0, pause},
@@ -63,21 +55,21 @@ func TestSimNoRefusalAfterTrouble(t *testing.T) {
 		{"partition with the fence", 3, 2, partition},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			simulate(t, 1, sim.LAN(), func(s *simulation) {
-				s.change = func(c *Config) { c.Fence = tt.fence }
-				nodes := s.cluster(tt.nodes)
-				s.backedUp(1)
-				c := keeping(t, nodes[1], "sessions")
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				s.Change = func(c *cluster.Config) { c.Fence = tt.fence }
+				nodes := s.Cluster(tt.nodes)
+				s.BackedUp(1)
+				c := harness.KeepingDeleted(t, nodes[1], "sessions")
 				deleteKeys(t, c, "before", 50)
 				end := tt.begin(s, nodes[0])
 				time.Sleep(20 * time.Second)
 				deleteKeys(t, c, "during", 50)
 				end()
-				s.agreed()
-				s.backedUp(1)
-				s.settled()
+				s.Agreed()
+				s.BackedUp(1)
+				s.Settled()
 				for i, n := range nodes {
-					c := keeping(t, n, "sessions")
+					c := harness.KeepingDeleted(t, n, "sessions")
 					got := [3][2]int{refusals(t, c, fmt.Sprint("new", i, "/"), 100), refusals(t, c, "before", 50), refusals(t, c, "during", 50)}
 					if got != [3][2]int{{0, 0}, {50, 0}, {50, 0}} {
 						t.Errorf("%s refuses (for certain, in doubt): new keys %v, deleted ones %v and %v", n.Name(), got[0], got[1], got[2])
@@ -90,12 +82,12 @@ func TestSimNoRefusalAfterTrouble(t *testing.T) {
 
 // A refusal after a Clear, or after a loss of all copies, is in doubt. It is counted and logged as that.
 func TestSimRefusalInDoubt(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		var log nodeLog
-		s.change = func(c *Config) { c.Logger = log.logger() }
-		nodes := s.cluster(3)
-		s.backedUp(1)
-		c := keeping(t, nodes[0], "sessions")
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		var log harness.NodeLog
+		s.Change = func(c *cluster.Config) { c.Logger = log.Logger() }
+		nodes := s.Cluster(3)
+		s.BackedUp(1)
+		c := harness.KeepingDeleted(t, nodes[0], "sessions")
 		deleteKeys(t, c, "deleted", 10)
 		if err := c.Clear(context.Background()); err != nil {
 			t.Fatal(err)
@@ -104,16 +96,16 @@ func TestSimRefusalInDoubt(t *testing.T) {
 		if st := c.Stats(); got != [2][2]int{{0, 20}, {10, 0}} || st.RefusedInDoubt != 20 || st.RefusedDeleted != 10 || st.Refused != 30 {
 			t.Errorf("after a Clear: %v, %+v", got, st)
 		}
-		if log.count("cannot be ruled out", "sessions") == 0 {
+		if log.Count("cannot be ruled out", "sessions") == 0 {
 			t.Errorf("the log says nothing:\n%s", &log)
 		}
 		time.Sleep(clearKeeps)
-		s.crash(false, nodes[1:]...)
-		s.agreed()
-		if got := refusals(t, c, "new", 100); got[0] != 0 || got[1] == 0 || got[1] > 60 || nodes[0].slots.LostAllCopies() == 0 {
-			t.Errorf("after two crashes: %v, and %d slots are lost", got, nodes[0].slots.LostAllCopies())
+		s.Crash(false, nodes[1:]...)
+		s.Agreed()
+		if got := refusals(t, c, "new", 100); got[0] != 0 || got[1] == 0 || got[1] > 60 || nodes[0].Inside().Slots.LostAllCopies() == 0 {
+			t.Errorf("after two crashes: %v, and %d slots are lost", got, nodes[0].Inside().Slots.LostAllCopies())
 		}
-		if _, err := c.Update(context.Background(), "new0", func(string, bool) (string, error) { return "v", nil }, Tags("user")); err != nil {
+		if _, err := c.Update(context.Background(), "new0", func(string, bool) (string, error) { return "v", nil }, cluster.Tags("user")); err != nil {
 			t.Errorf("an Update with a tag: %v", err)
 		}
 	})
@@ -132,48 +124,48 @@ func sameSlot(name string, slot, count int) (keys []string) {
 // Too many deletions in a slot concern only their own cache. There a late Set is still refused, also if the
 // key has a new value. Both hold on the next owner too.
 func TestSimTooManyDeletions(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		const slot, memory = 5, 8 << 20
 		const many = memory/256/cache.Slots + 10 // over twice the room
-		s.change = func(c *Config) { c.Memory = memory }
-		nodes := s.cluster(2)
+		s.Change = func(c *cluster.Config) { c.Memory = memory }
+		nodes := s.Cluster(2)
 		pages, sessions := sameSlot("pages", slot, many+2), sameSlot("sessions", slot, 4)
 		again, other := pages[many], pages[many+1]
-		c := keeping(t, nodes[0], "pages")
-		err := errors.Join(keeping(t, nodes[0], "sessions").Delete(ctx, sessions[0]), c.Delete(ctx, again), c.Set(ctx, other, "v"))
+		c := harness.KeepingDeleted(t, nodes[0], "pages")
+		err := errors.Join(harness.KeepingDeleted(t, nodes[0], "sessions").Delete(ctx, sessions[0]), c.Delete(ctx, again), c.Set(ctx, other, "v"))
 		_, updated := c.Update(ctx, again, func(string, bool) (string, error) { return "login", nil })
 		if err := errors.Join(err, updated, c.Delete(ctx, pages[:many]...)); err != nil {
 			t.Fatal(err)
 		}
 		for i := range 3 {
-			n := s.all()[len(s.all())-1]
-			c, kept := keeping(t, n, "pages"), keeping(t, n, "sessions")
-			if late, plain := c.Set(ctx, again, "late"), c.Set(ctx, other, "v"); !errors.Is(late, ErrMaybeDeleted) || plain != nil {
+			n := s.All()[len(s.All())-1]
+			c, kept := harness.KeepingDeleted(t, n, "pages"), harness.KeepingDeleted(t, n, "sessions")
+			if late, plain := c.Set(ctx, again, "late"), c.Set(ctx, other, "v"); !errors.Is(late, cluster.ErrMaybeDeleted) || plain != nil {
 				t.Errorf("%d: a late Set over a new value: %v; a Set of a key that was never deleted: %v", i, late, plain)
 			}
-			if late, plain := kept.Set(ctx, sessions[0], "late"), kept.Set(ctx, sessions[1+i], "v"); late != ErrDeleted || plain != nil {
+			if late, plain := kept.Set(ctx, sessions[0], "late"), kept.Set(ctx, sessions[1+i], "v"); late != cluster.ErrDeleted || plain != nil {
 				t.Errorf("%d: in the other cache, a late Set: %v; a new key: %v", i, late, plain)
 			}
-			s.join(fmt.Sprint("later", i))
-			s.leave(s.all()[0])
-			s.agreed()
+			s.Join(fmt.Sprint("later", i))
+			s.Leave(s.All()[0])
+			s.Agreed()
 		}
 	})
 }
 
 // The node that was cut off has a clock that is behind, and nothing was ever written.
 func TestSimNoRefusalWithWrongClock(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		first := s.host()
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		first := s.Host()
 		first.JumpClock(5 * time.Minute)
-		s.joinOn(first, "ahead")
-		nodes := s.cluster(2)
-		s.isolate(nodes[2])
-		s.apart(nodes[:2], nodes[2:])
-		s.net.Heal()
-		s.agreed()
-		if got := refusals(t, keeping(t, nodes[0], "sessions"), "new", 100); got != [2]int{} {
+		s.JoinOn(first, "ahead")
+		nodes := s.Cluster(2)
+		s.Isolate(nodes[2])
+		s.Apart(nodes[:2], nodes[2:])
+		s.Net.Heal()
+		s.Agreed()
+		if got := refusals(t, harness.KeepingDeleted(t, nodes[0], "sessions"), "new", 100); got != [2]int{} {
 			t.Errorf("new keys are refused (for certain, in doubt): %v", got)
 		}
 	})

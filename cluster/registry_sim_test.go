@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -6,21 +6,23 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // Nodes keep a bounded number of cache names. Reads of empty caches add none, on no node, even while
 // slots change hands. Entries are found all the same.
 func TestSimReadsAddNoCacheNames(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		s.cluster(2)
-		before := len(s.all()[0].caches.All())
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Cluster(2)
+		before := len(s.All()[0].Inside().Caches.All())
 		ctx := context.Background()
-		read := func(n *simNode, from, to int) {
+		read := func(n *harness.SimNode, from, to int) {
 			for i := from; i < to; i++ {
-				c := openBytes(t, n.Node, fmt.Sprint("unheard of ", i))
-				if _, err := c.Get(ctx, "k"); !errors.Is(err, ErrNotFound) {
+				c := harness.OpenBytes(t, n.Node, fmt.Sprint("unheard of ", i))
+				if _, err := c.Get(ctx, "k"); !errors.Is(err, cluster.ErrNotFound) {
 					t.Errorf("Get: %v", err)
 				}
 				if i%100 > 0 {
@@ -34,21 +36,21 @@ func TestSimReadsAddNoCacheNames(t *testing.T) {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			read(s.all()[0], 0, codec.MaxCaches)
+			read(s.All()[0], 0, codec.MaxCaches)
 		}()
-		s.join("n3")
+		s.Join("n3")
 		<-done
-		read(s.all()[2], codec.MaxCaches, codec.MaxCaches+100)
-		for _, n := range s.all() {
-			if known := len(n.caches.All()); known > before {
+		read(s.All()[2], codec.MaxCaches, codec.MaxCaches+100)
+		for _, n := range s.All() {
+			if known := len(n.Inside().Caches.All()); known > before {
 				t.Errorf("%s has taken in %d names", n.Name(), known-before)
 			}
 		}
 
-		writer := openBytes(t, s.all()[0].Node, "written")
-		var readers []*Cache[[]byte]
-		for _, n := range s.all() {
-			readers = append(readers, openBytes(t, n.Node, "written"))
+		writer := harness.OpenBytes(t, s.All()[0].Node, "written")
+		var readers []*cluster.Cache[[]byte]
+		for _, n := range s.All() {
+			readers = append(readers, harness.OpenBytes(t, n.Node, "written"))
 		}
 		for i := range 30 {
 			if err := writer.Set(ctx, fmt.Sprint("k", i), []byte("v")); err != nil {
@@ -60,7 +62,7 @@ func TestSimReadsAddNoCacheNames(t *testing.T) {
 				for _, want := range []string{"", "near"} { // of what another node owns the second read is a near copy
 					item, err := c.Read(ctx, fmt.Sprint("k", i))
 					if from := item.Source.String(); err != nil || string(item.Value) != "v" || want != "" && from != "near" && from != "owned" {
-						t.Errorf("%s: %q from %v, %v", c.n.Name(), item.Value, from, err)
+						t.Errorf("%s: %q from %v, %v", c.Inside().Node.Name(), item.Value, from, err)
 					}
 				}
 			}

@@ -1,18 +1,21 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // BenchmarkRemote is a call on a key that another node of this process owns,
 // without near copies.
 func BenchmarkRemote(b *testing.B) {
 	ctx := context.Background()
-	nodes := startNodes(b, 2, func(c *Config) { c.NearTTL = -1 })
-	c := openBytes(b, nodes[0], "c")
+	nodes := harness.StartNodes(b, 2, func(c *cluster.Config) { c.NearTTL = -1 })
+	c := harness.OpenBytes(b, nodes[0], "c")
 	var keys []string
 	for i := 0; len(keys) < 10_000; i++ {
 		key := fmt.Sprintf("%064x", i)
@@ -34,7 +37,7 @@ func BenchmarkRemote(b *testing.B) {
 		{"set", func(key string) error { return c.Set(ctx, key, value) }},
 		{"delete", func(key string) error { return c.Delete(ctx, key) }},
 		{"miss", func(key string) error {
-			if _, err := c.Get(ctx, key); !errors.Is(err, ErrNotFound) {
+			if _, err := c.Get(ctx, key); !errors.Is(err, cluster.ErrNotFound) {
 				return err
 			}
 			return nil

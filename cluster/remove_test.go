@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -7,9 +7,12 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-func expectRemoved(t testing.TB, c *Cache[int], key string, want bool) {
+func expectRemoved(t testing.TB, c *cluster.Cache[int], key string, want bool) {
 	t.Helper()
 	if found, err := c.Remove(context.Background(), key); found != want || err != nil {
 		t.Errorf("Remove returns %v, %v; want %v", found, err, want)
@@ -17,26 +20,26 @@ func expectRemoved(t testing.TB, c *Cache[int], key string, want bool) {
 }
 
 func TestRemove(t *testing.T) {
-	onEachNode(t, Options[int]{}, func(t *bubble, c *Cache[int]) {
+	onEachNode(t, cluster.Options[int]{}, func(t *harness.Bubble, c *cluster.Cache[int]) {
 		ctx := context.Background()
 		for _, tt := range []struct {
 			then func() error
 			want bool
 		}{
 			{func() error { return nil }, true},
-			{func() error { return openBytes(t, c.n, "c").Set(ctx, "k", []byte("no number")) }, true},
+			{func() error { return harness.OpenBytes(t, c.Inside().Node, "c").Set(ctx, "k", []byte("no number")) }, true},
 			{func() error { return c.Delete(ctx, "k") }, false},
 			{func() error { return c.Clear(ctx) }, false},
 			{func() error { return c.InvalidateTags(ctx, "tag") }, false},
 			{func() error { time.Sleep(2 * time.Second); return nil }, false},
 		} {
-			mustSet(t, c, 1, TTL(time.Second), Tags("tag"))
+			mustSet(t, c, 1, cluster.TTL(time.Second), cluster.Tags("tag"))
 			if err := tt.then(); err != nil {
 				t.Fatal(err)
 			}
 			expectRemoved(t, c, "k", tt.want)
 			expectRemoved(t, c, "k", false)
-			expectValue(t, c, 0)
+			harness.ExpectValue(t, c, 0)
 		}
 		if _, err := c.Remove(ctx, ""); err == nil {
 			t.Error("an empty key is accepted")
@@ -46,20 +49,20 @@ func TestRemove(t *testing.T) {
 
 // A logout stays although the session was not in the cache, and does not load it.
 func TestRemoveWithoutAValue(t *testing.T) {
-	o := Options[int]{KeepDeleted: time.Minute, Load: func(context.Context, string) (int, error) {
+	o := cluster.Options[int]{KeepDeleted: time.Minute, Load: func(context.Context, string) (int, error) {
 		t.Error("the loader runs")
 		return 1, nil
 	}}
-	onEachNode(t, o, func(t *bubble, c *Cache[int]) {
+	onEachNode(t, o, func(t *harness.Bubble, c *cluster.Cache[int]) {
 		expectRemoved(t, c, "k", false)
-		if err := c.Set(context.Background(), "k", 1); !errors.Is(err, ErrDeleted) {
+		if err := c.Set(context.Background(), "k", 1); !errors.Is(err, cluster.ErrDeleted) {
 			t.Errorf("a late Set returns %v", err)
 		}
 	})
 }
 
 // removeTogether removes a key through each cache several times at once.
-func removeTogether(caches []*Cache[int], key string, callers int) (found, failed int) {
+func removeTogether(caches []*cluster.Cache[int], key string, callers int) (found, failed int) {
 	var trues, errs atomic.Int32
 	var calls sync.WaitGroup
 	for i := range callers * len(caches) {
@@ -76,7 +79,7 @@ func removeTogether(caches []*Cache[int], key string, callers int) (found, faile
 }
 
 func TestRemoveFindsAValueOnce(t *testing.T) {
-	caches := openEach(t, startNodes(t, 3, func(c *Config) { c.RequestTimeout = time.Minute }), "c", Options[int]{})
+	caches := harness.OpenEach(t, harness.StartNodes(t, 3, func(c *cluster.Config) { c.RequestTimeout = time.Minute }), "c", cluster.Options[int]{})
 	for i := range 30 {
 		mustSet(t, caches[i%3], i)
 		if found, failed := removeTogether(caches, "k", 4); found != 1 || failed != 0 {

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"cmp"
@@ -11,7 +11,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // burst is a time in which all clients make calls.
@@ -35,7 +37,7 @@ const (
 // bursts chooses the bursts. Some come when a fault begins or ends, some soon after that, and the
 // others at any time.
 func (s *faultSim) bursts() []burst {
-	r := rand.New(rand.NewPCG(s.seed, 14))
+	r := rand.New(rand.NewPCG(s.Seed, 14))
 	var moments []time.Duration
 	for _, k := range s.plan.faults {
 		moments = append(moments, k.at, k.at+k.lasts)
@@ -45,7 +47,7 @@ func (s *faultSim) bursts() []burst {
 	for i := range s.plan.bursts {
 		b := burst{at: time.Duration(r.Int64N(int64(total))), lasts: burstFor}
 		if i%2 == 0 && len(moments) > 0 {
-			b.at = moments[r.IntN(len(moments))] + between(r, time.Millisecond, 6*time.Second)
+			b.at = moments[r.IntN(len(moments))] + harness.Between(r, time.Millisecond, 6*time.Second)
 		}
 		list = append(list, b)
 	}
@@ -63,21 +65,21 @@ func (s *faultSim) bursts() []burst {
 
 // calls makes a client's random calls.
 func (s *faultSim) calls(id int, bursts []burst, call func(id int, b burst, num int, r *rand.Rand)) {
-	r := rand.New(rand.NewPCG(s.seed, 100+uint64(id)))
+	r := rand.New(rand.NewPCG(s.Seed, 100+uint64(id)))
 	for num, b := range bursts {
-		wait := s.faultsFrom + b.at + time.Duration(r.IntN(100))*time.Millisecond - s.log.now()
+		wait := s.faultsFrom + b.at + time.Duration(r.IntN(100))*time.Millisecond - s.log.Now()
 		select {
 		case <-s.over:
 			return
 		case <-time.After(max(wait, 0)):
 		}
-		for begun := s.log.now(); s.log.now()-begun < b.lasts && (b.atFault || r.IntN(24) > 0); {
+		for begun := s.log.Now(); s.log.Now()-begun < b.lasts && (b.atFault || r.IntN(24) > 0); {
 			call(id, b, num, r)
 			pause := 50 * time.Microsecond
 			if b.atFault {
 				pause = 10 * time.Millisecond
 			}
-			time.Sleep(between(r, pause, 60*time.Millisecond))
+			time.Sleep(harness.Between(r, pause, 60*time.Millisecond))
 		}
 	}
 }
@@ -87,10 +89,10 @@ func (s *faultSim) calls(id int, bursts []burst, call func(id int, b burst, num 
 func (s *faultSim) pick(r *rand.Rand) *nodeRun {
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
-	now := s.log.now()
+	now := s.log.Now()
 	var can []*nodeRun
 	for _, a := range s.runs {
-		if !a.frozen && (a.killed == forEver && !a.left || a.left && now < a.leftAt+callAfterLeave) {
+		if !a.frozen && (a.killed == harness.ForEver && !a.left || a.left && now < a.leftAt+callAfterLeave) {
 			can = append(can, a)
 		}
 	}
@@ -122,12 +124,12 @@ const loadsWithin = 4 * time.Second
 func (s *faultSim) call(id int, b burst, num int, r *rand.Rand) {
 	a := s.pick(r)
 	key, key2 := s.randomKey(b, num, r), s.randomKey(b, num, r)
-	what, pad, short := r.IntN(1000), r.IntN(30<<10), between(r, 5*time.Millisecond, 500*time.Millisecond)
-	limited := oneIn(r, 6)
+	what, pad, short := r.IntN(1000), r.IntN(30<<10), harness.Between(r, 5*time.Millisecond, 500*time.Millisecond)
+	limited := harness.OneIn(r, 6)
 	if a == nil {
 		return
 	}
-	ctx, limit := context.Background(), DefaultRequestTimeout
+	ctx, limit := context.Background(), cluster.DefaultRequestTimeout
 	if limited {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, short)
@@ -136,12 +138,12 @@ func (s *faultSim) call(id int, b burst, num int, r *rand.Rand) {
 	} else if what%10 == 0 && what < 580 {
 		limit = loadsWithin
 	}
-	d := callRecord{client: id, node: a.Name(), call: s.log.now()}
-	cache, name := a.c, "c/"
+	d := harness.CallRecord{Client: id, Node: a.Name(), Call: s.log.Now()}
+	cache, name := a.C, "c/"
 	if what%10 == 0 {
 		cache, name = a.loading, "fill/"
 	}
-	off := a.authority.FencedOff()
+	off := a.Inside().Authority.FencedOff()
 	var got []byte
 	switch {
 	case what < 80:
@@ -152,41 +154,41 @@ func (s *faultSim) call(id int, b burst, num int, r *rand.Rand) {
 		}
 		for i, key := range keys { // two clients, because these are two operations
 			d := d
-			d.client += 100 * i
-			d.value = text(values[key], values[key] != nil)
-			if cache == a.c {
+			d.Client += 100 * i
+			d.Value = harness.Text(values[key], values[key] != nil)
+			if cache == a.C {
 				s.checkFenced(a, off, d, err)
 			}
 			s.record(a, name+key, d, limit, err)
 		}
 		return
 	case what < 580:
-		got, d.err = cache.Get(ctx, key)
-		d.value = text(got, d.err == nil)
+		got, d.Err = cache.Get(ctx, key)
+		d.Value = harness.Text(got, d.Err == nil)
 	case what < 850:
-		d.kind, d.value = callSet, s.log.next()
-		value := d.value
-		if s.plan.padded && oneIn(r, 4) {
+		d.Kind, d.Value = harness.CallSet, s.log.Next()
+		value := d.Value
+		if s.plan.padded && harness.OneIn(r, 4) {
 			value += ":" + strings.Repeat("x", pad)
 		}
-		d.err = cache.Set(ctx, key, []byte(value))
+		d.Err = cache.Set(ctx, key, []byte(value))
 	case what < 991:
-		d.kind = callDelete
-		d.err = cache.Delete(ctx, key)
+		d.Kind = harness.CallDelete
+		d.Err = cache.Delete(ctx, key)
 	default:
-		d.kind = callClear
-		d.err = cache.Clear(ctx)
+		d.Kind = harness.CallClear
+		d.Err = cache.Clear(ctx)
 	}
-	if cache == a.c || d.kind != callGet {
-		s.checkFenced(a, off, d, d.err)
+	if cache == a.C || d.Kind != harness.CallGet {
+		s.checkFenced(a, off, d, d.Err)
 	}
-	s.record(a, name+key, d, limit, d.err)
-	if d.kind == callSet && d.err == nil && oneIn(r, 2) { // another node reads it at once
+	s.record(a, name+key, d, limit, d.Err)
+	if d.Kind == harness.CallSet && d.Err == nil && harness.OneIn(r, 2) { // another node reads it at once
 		if b := s.pick(r); b != nil && b != a {
-			d := callRecord{client: id, node: b.Name(), call: s.log.now()}
-			got, err := b.c.Get(context.Background(), key)
-			d.value = text(got, err == nil)
-			s.record(b, "c/"+key, d, DefaultRequestTimeout, err)
+			d := harness.CallRecord{Client: id, Node: b.Name(), Call: s.log.Now()}
+			got, err := b.C.Get(context.Background(), key)
+			d.Value = harness.Text(got, err == nil)
+			s.record(b, "c/"+key, d, cluster.DefaultRequestTimeout, err)
 		}
 	}
 }
@@ -195,19 +197,19 @@ func (s *faultSim) call(id int, b burst, num int, r *rand.Rand) {
 // it. Other nodes write these keys meanwhile.
 func (s *faultSim) callAfterLeave(a *nodeRun, r *rand.Rand) {
 	const client = 99
-	for _, key := range s.log.recent("c") {
+	for _, key := range s.log.Recent("c") {
 		living := s.living()
 		if len(living) == 0 {
 			return
 		}
 		o := living[r.IntN(len(living))]
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
-		d := callRecord{client: client, node: o.Name(), kind: callSet, value: s.log.next(), call: s.log.now()}
-		err := o.c.Set(ctx, key, []byte(d.value))
+		d := harness.CallRecord{Client: client, Node: o.Name(), Kind: harness.CallSet, Value: s.log.Next(), Call: s.log.Now()}
+		err := o.C.Set(ctx, key, []byte(d.Value))
 		s.record(o, "c/"+key, d, 100*time.Millisecond, err)
-		d = callRecord{client: client, node: a.Name(), call: s.log.now()}
-		got, err := a.c.Get(ctx, key)
-		d.value = text(got, err == nil)
+		d = harness.CallRecord{Client: client, Node: a.Name(), Call: s.log.Now()}
+		got, err := a.C.Get(ctx, key)
+		d.Value = harness.Text(got, err == nil)
 		s.record(a, "c/"+key, d, 100*time.Millisecond, err)
 		cancel()
 	}
@@ -217,7 +219,7 @@ func (s *faultSim) callAfterLeave(a *nodeRun, r *rand.Rand) {
 func (s *faultSim) setBeforeFreeze(a *nodeRun) (keys []string) {
 	const client, count = 98, 8
 	for range count {
-		key := "stop" + s.log.next()
+		key := "stop" + s.log.Next()
 		keys = append(keys, key)
 		s.setBriefly(a, client, key)
 	}
@@ -239,8 +241,8 @@ const briefly = 50 * time.Millisecond
 func (s *faultSim) setBriefly(a *nodeRun, client int, key string) {
 	ctx, cancel := context.WithTimeout(context.Background(), briefly)
 	defer cancel()
-	d := callRecord{client: client, node: a.Name(), kind: callSet, value: s.log.next(), call: s.log.now()}
-	s.record(a, "keep/"+key, d, briefly, a.keep.Set(ctx, key, []byte(d.value)))
+	d := harness.CallRecord{Client: client, Node: a.Name(), Kind: harness.CallSet, Value: s.log.Next(), Call: s.log.Now()}
+	s.record(a, "keep/"+key, d, briefly, a.Keep.Set(ctx, key, []byte(d.Value)))
 }
 
 // getAfterThaw reads the keys at the node that was frozen, again and again.
@@ -252,9 +254,9 @@ func (s *faultSim) getAfterThaw(a *nodeRun, keys []string) {
 			calls.Go(func() { // ends with the call
 				ctx, cancel := context.WithTimeout(context.Background(), briefly)
 				defer cancel()
-				d := callRecord{client: client + len(keys)*round + i, node: a.Name(), call: s.log.now()}
-				got, err := a.keep.Get(ctx, key)
-				d.value = text(got, err == nil)
+				d := harness.CallRecord{Client: client + len(keys)*round + i, Node: a.Name(), Call: s.log.Now()}
+				got, err := a.Keep.Get(ctx, key)
+				d.Value = harness.Text(got, err == nil)
 				s.record(a, "keep/"+key, d, briefly, err)
 			})
 		}
@@ -265,17 +267,17 @@ func (s *faultSim) getAfterThaw(a *nodeRun, keys []string) {
 
 // checkFenced checks a call on a node that had no quorum all the while: a read finds nothing, a
 // write is refused, and both return at once.
-func (s *faultSim) checkFenced(a *nodeRun, off bool, d callRecord, err error) {
-	if !off || !a.authority.FencedOff() || errors.Is(err, ErrClosed) {
+func (s *faultSim) checkFenced(a *nodeRun, off bool, d harness.CallRecord, err error) {
+	if !off || !a.Inside().Authority.FencedOff() || errors.Is(err, cluster.ErrClosed) {
 		return
 	}
-	faultTotals.add("calls without a quorum", 1)
-	wrong := d.value != "" || err != nil && !errors.Is(err, ErrNotFound)
-	if d.kind != callGet {
-		wrong = !errors.Is(err, ErrUnavailable)
+	harness.FaultTotals.Add("calls without a quorum", 1)
+	wrong := d.Value != "" || err != nil && !errors.Is(err, cluster.ErrNotFound)
+	if d.Kind != harness.CallGet {
+		wrong = !errors.Is(err, cluster.ErrUnavailable)
 	}
-	if took := s.log.now() - d.call; wrong || took > 0 {
-		s.broken("P4", "without a quorum a %v at %s at %v took %v and returned %q, %v", d.kind, a.Name(), d.call, took, d.value, err)
+	if took := s.log.Now() - d.Call; wrong || took > 0 {
+		s.broken("P4", "without a quorum a %v at %s at %v took %v and returned %q, %v", d.Kind, a.Name(), d.Call, took, d.Value, err)
 	}
 }
 
@@ -283,24 +285,24 @@ func (s *faultSim) checkFenced(a *nodeRun, off bool, d callRecord, err error) {
 const slack = 4 * slots.TickEvery
 
 // record adds a call to the log, and checks that it returned in time.
-func (s *faultSim) record(a *nodeRun, key string, d callRecord, limit time.Duration, err error) {
-	d.ret = s.log.now()
-	d.ended(err)
+func (s *faultSim) record(a *nodeRun, key string, d harness.CallRecord, limit time.Duration, err error) {
+	d.Ret = s.log.Now()
+	d.Ended(err)
 	s.stateMu.Lock()
-	killed := a.killed <= d.ret
-	wasFrozen := a.wasFrozen(span{d.call, d.ret})
+	killed := a.killed <= d.Ret
+	wasFrozen := a.wasFrozen(harness.Span{From: d.Call, To: d.Ret})
 	s.stateMu.Unlock()
 	if killed {
-		d.pending = true // its caller is gone
+		d.Pending = true // its caller is gone
 	}
-	if took := d.ret - d.call; took > limit+slack && !killed && !wasFrozen {
-		s.broken("P4", "a %v at %s at %v took %v, want %v at most: %v", d.kind, a.Name(), d.call, took, limit, err)
+	if took := d.Ret - d.Call; took > limit+slack && !killed && !wasFrozen {
+		s.broken("P4", "a %v at %s at %v took %v, want %v at most: %v", d.Kind, a.Name(), d.Call, took, limit, err)
 	}
-	if d.kind == callGet && (killed || s.loads.fresh(d.value, d.call)) {
+	if d.Kind == harness.CallGet && (killed || s.loads.fresh(d.Value, d.Call)) {
 		return
 	}
-	if in := cacheOf(key); d.kind == callSet && (in == "fill" || in == "fresh") {
-		d.tags |= tagsOf(d.value)
+	if in := harness.CacheOf(key); d.Kind == harness.CallSet && (in == "fill" || in == "fresh") {
+		d.Tags |= tagsOf(d.Value)
 	}
-	s.log.add(key, d)
+	s.log.Add(key, d)
 }

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // durability knows which entries must not be lost. Each is set once.
@@ -55,7 +57,7 @@ func (k *durability) wentOn(a *nodeRun) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for slot := range k.dropped {
-		k.dropped[slot] = max(k.dropped[slot], a.store.Floor(slot))
+		k.dropped[slot] = max(k.dropped[slot], a.Inside().Store.Floor(slot))
 	}
 }
 
@@ -91,17 +93,13 @@ func (s *faultSim) keepWriting(r *rand.Rand) {
 			continue
 		}
 		key := fmt.Sprint("keep", i)
-		begun := s.log.now()
-		var set writeOp
-		err := a.keep.setting(context.Background(), key, []byte(key), nil, &set)
+		begun := s.log.Now()
+		hash, answer, err := a.Keep.Inside().Set(context.Background(), key, []byte(key))
 		if err != nil {
 			continue
 		}
-		if err := a.write(context.Background(), &set); err != nil {
-			continue
-		}
 		s.kept.mu.Lock()
-		s.kept.acked[key] = ackedEntry{begun, ring.SlotOf(set.hash), set.answer.Version}
+		s.kept.acked[key] = ackedEntry{begun, ring.SlotOf(hash), answer.Version}
 		s.kept.mu.Unlock()
 	}
 }
@@ -115,22 +113,22 @@ const (
 // checkCluster checks P2 and P3 when the faults are over.
 func (s *faultSim) checkCluster() {
 	s.say("the faults are over")
-	begun := s.log.now()
+	begun := s.log.Now()
 	// watchTables must have noted the end of the last split. No entry from after that time may be lost.
 	if !s.await(agreeWithin, func() bool { return s.allActive() && allAgree(s.living()) && !s.splits.open() }) {
 		s.broken("P3", "the nodes do not agree within %v: %s", agreeWithin, s.state())
 		return
 	}
-	s.agreedAfter = s.log.now() - begun
+	s.agreedAfter = s.log.Now() - begun
 	living := s.living()
 	s.say("all %d nodes agree", len(living))
-	begun = s.log.now()
+	begun = s.log.Now()
 	keys := s.someKeys()
 	var different string
 	if !s.await(sameWithin, func() bool { different = s.compareAnswers(living, keys); return different == "" }) {
 		s.broken("P3", "not all nodes give the same answers within %v: %s%s", sameWithin, different, s.state())
 	}
-	s.sameAfter = s.log.now() - begun
+	s.sameAfter = s.log.Now() - begun
 	s.checkNoneIsBack(living[0], keys)
 	s.checkNoneIsLost(living)
 	s.checkNoneIsRefused(living[0])
@@ -140,12 +138,12 @@ func (s *faultSim) checkCluster() {
 // someKeys lists up to 300 keys of the cache c.
 func (s *faultSim) someKeys() []string {
 	var keys []string
-	for _, key := range s.log.keys() {
-		if cacheOf(key) == "c" {
+	for _, key := range s.log.Keys() {
+		if harness.CacheOf(key) == "c" {
 			keys = append(keys, key[len("c/"):])
 		}
 	}
-	r := rand.New(rand.NewPCG(s.seed, 15))
+	r := rand.New(rand.NewPCG(s.Seed, 15))
 	r.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
 	return keys[:min(len(keys), 300)]
 }
@@ -155,23 +153,23 @@ func (s *faultSim) someKeys() []string {
 func (s *faultSim) compareAnswers(living []*nodeRun, keys []string) string {
 	answers := make([]map[string][]byte, len(living))
 	for i, a := range living {
-		d := callRecord{client: 200 + i, node: a.Name(), call: s.log.now()}
+		d := harness.CallRecord{Client: 200 + i, Node: a.Name(), Call: s.log.Now()}
 		var err error
-		answers[i], err = a.c.GetMany(context.Background(), keys)
+		answers[i], err = a.C.GetMany(context.Background(), keys)
 		if err != nil {
 			return fmt.Sprintf("%s: %.200v", a.Name(), err)
 		}
 		for _, key := range keys {
 			d := d
-			d.value = text(answers[i][key], answers[i][key] != nil)
-			s.record(a, "c/"+key, d, DefaultRequestTimeout, nil)
+			d.Value = harness.Text(answers[i][key], answers[i][key] != nil)
+			s.record(a, "c/"+key, d, cluster.DefaultRequestTimeout, nil)
 		}
 	}
 	for _, key := range keys {
 		for i := range living {
 			if string(answers[i][key]) != string(answers[0][key]) {
 				return fmt.Sprintf("%s has %.20q at %s and %.20q at %s:\n%s", key, answers[0][key], living[0].Name(),
-					answers[i][key], living[i].Name(), s.log.tail("c/"+key, forEver, 20))
+					answers[i][key], living[i].Name(), s.log.Tail("c/"+key, harness.ForEver, 20))
 			}
 		}
 	}
@@ -180,18 +178,18 @@ func (s *faultSim) compareAnswers(living []*nodeRun, keys []string) string {
 
 // checkNoneIsBack checks that no key has a value that was overwritten, deleted or cleared.
 func (s *faultSim) checkNoneIsBack(a *nodeRun, keys []string) {
-	got, err := a.c.GetMany(context.Background(), keys)
+	got, err := a.C.GetMany(context.Background(), keys)
 	if err != nil {
 		s.broken("P3", "reading at the end: %v", err)
 	}
-	clears := s.log.clearsOf("c")
+	clears := s.log.ClearsOf("c")
 	for _, key := range keys {
 		if got[key] == nil {
 			continue
 		}
-		value := text(got[key], true)
-		if d := s.removedBy(value, s.log.on("c/"+key), clears); d != nil {
-			s.broken("P3", "%s has %s at %s, but at %v a %v of %q had replaced it:\n%s", key, value, a.Name(), d.ret, d.kind, d.value, s.log.tail("c/"+key, forEver, 20))
+		value := harness.Text(got[key], true)
+		if d := s.removedBy(value, s.log.On("c/"+key), clears); d != nil {
+			s.broken("P3", "%s has %s at %s, but at %v a %v of %q had replaced it:\n%s", key, value, a.Name(), d.Ret, d.Kind, d.Value, s.log.Tail("c/"+key, harness.ForEver, 20))
 		}
 	}
 }
@@ -206,18 +204,18 @@ const maxClockDifference = 10 * time.Millisecond
 // Then the newer one wins only if clocks are right. Clears are ordered by their number, not by
 // a clock. The side with more Clears wins: its values from after its last Clear stay, even if the
 // other side's Clear or Set came later.
-func (s *faultSim) removedBy(value string, records, clears []callRecord) *callRecord {
-	i := slices.IndexFunc(records, func(d callRecord) bool { return d.kind == callSet && d.value == value })
-	if i < 0 || records[i].pending {
+func (s *faultSim) removedBy(value string, records, clears []harness.CallRecord) *harness.CallRecord {
+	i := slices.IndexFunc(records, func(d harness.CallRecord) bool { return d.Kind == harness.CallSet && d.Value == value })
+	if i < 0 || records[i].Pending {
 		return nil // it may have taken effect at any time
 	}
 	set := &records[i]
 	for i := range records {
 		d := &records[i]
-		if d.kind == callGet || d.pending || d.call <= set.ret+maxClockDifference || d.kind == callInvalidate && d.tags&set.tags == 0 {
+		if d.Kind == harness.CallGet || d.Pending || d.Call <= set.Ret+maxClockDifference || d.Kind == harness.CallInvalidate && d.Tags&set.Tags == 0 {
 			continue
 		}
-		between := span{set.call, d.ret + 1}
+		between := harness.Span{From: set.Call, To: d.Ret + 1}
 		if s.splits.overlap(between) && (s.plan.skewed || s.splits.hadOtherClear(between, clears, d)) {
 			continue
 		}
@@ -228,7 +226,7 @@ func (s *faultSim) removedBy(value string, records, clears []callRecord) *callRe
 
 // forgetAfter is how long every node remembers a deletion. If two sides were apart for longer,
 // they drop what may have been deleted.
-const forgetAfter = tombstone - 30*time.Second
+const forgetAfter = cluster.Tombstone - 30*time.Second
 
 // keptInSplit is the part of the entries from before a split that must be there after it.
 const keptInSplit = 0.95
@@ -247,7 +245,7 @@ func (s *faultSim) checkNoneIsLost(living []*nodeRun) {
 		switch {
 		case e.at > max(s.kept.lostUntil, s.kept.splitUntil):
 			sure = append(sure, key)
-		case e.at > s.kept.lostUntil && e.version > s.kept.dropped[e.slot] && s.splits.longest(s.log.now()) < forgetAfter:
+		case e.at > s.kept.lostUntil && e.version > s.kept.dropped[e.slot] && s.splits.longest(s.log.Now()) < forgetAfter:
 			fromSplit = append(fromSplit, key)
 		}
 	}
@@ -264,8 +262,8 @@ func (s *faultSim) checkNoneIsLost(living []*nodeRun) {
 		}
 		if a == living[0] {
 			s.checkCounters(a, limit)
-			faultTotals.add("entries from before a split", len(fromSplit))
-			faultTotals.add("of these lost", len(lost))
+			harness.FaultTotals.Add("entries from before a split", len(fromSplit))
+			harness.FaultTotals.Add("of these lost", len(lost))
 		}
 	}
 }
@@ -273,7 +271,7 @@ func (s *faultSim) checkNoneIsLost(living []*nodeRun) {
 // lostKeys lists the entries that a node does not find, and when they were set.
 func (s *faultSim) lostKeys(a *nodeRun, keys []string) []string {
 	slices.Sort(keys)
-	got, err := a.keep.GetMany(context.Background(), keys)
+	got, err := a.Keep.GetMany(context.Background(), keys)
 	if err != nil {
 		s.broken("P3", "%s cannot read the entries that must be there: %.200v", a.Name(), err)
 	}
@@ -291,29 +289,29 @@ func (s *faultSim) lostKeys(a *nodeRun, keys []string) []string {
 
 // checkReads checks P1. It runs after the simulation, as it only takes processor time.
 func (s *faultSim) checkReads(t *testing.T) {
-	s.t = t
+	s.T = t
 	periods := s.staleAllowed.between()
-	s.checked = s.log.callsIn(periods)
-	for key, in := range s.log.stale(t, periods) {
-		s.broken("P1", "%s: a stale read %v:\n%s", key, in, s.log.tail(key, in.to, 40))
+	s.checked = s.log.CallsIn(periods)
+	for key, in := range s.log.Stale(t, periods) {
+		s.broken("P1", "%s: a stale read %v:\n%s", key, in, s.log.Tail(key, in.To, 40))
 	}
 	s.checkDeletions(periods)
-	for key, d := range s.log.invented() {
-		s.broken("P1", "%s: at %v %s returned %s, which nobody had set:\n%s", key, d.call, d.node, d.value, s.log.tail(key, d.ret, 20))
+	for key, d := range s.log.Invented() {
+		s.broken("P1", "%s: at %v %s returned %s, which nobody had set:\n%s", key, d.Call, d.Node, d.Value, s.log.Tail(key, d.Ret, 20))
 	}
 }
 
 // checkDeletions checks what the cache with KeepDeleted promises.
-func (s *faultSim) checkDeletions(periods []span) {
+func (s *faultSim) checkDeletions(periods []harness.Span) {
 	lostUntil := max(s.kept.lostUntil, s.kept.splitUntil)
-	for _, key := range s.log.keys() {
-		if cacheOf(key) != "deleting" || s.plan.skewed { // how old a deletion is depends on the clocks
+	for _, key := range s.log.Keys() {
+		if harness.CacheOf(key) != "deleting" || s.plan.skewed { // how old a deletion is depends on the clocks
 			continue
 		}
-		records := s.log.on(key)
+		records := s.log.On(key)
 		for _, in := range periods {
 			if d := revived(records, in, keepsFor, lostUntil); d != nil {
-				s.broken("P1", "%s: at %v %s returned %s, whose Set had to be refused:\n%s", key, d.call, d.node, d.value, s.log.tail(key, d.ret, 20))
+				s.broken("P1", "%s: at %v %s returned %s, whose Set had to be refused:\n%s", key, d.Call, d.Node, d.Value, s.log.Tail(key, d.Ret, 20))
 			}
 		}
 	}

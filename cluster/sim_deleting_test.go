@@ -1,19 +1,22 @@
-package cluster
+package cluster_test
 
 import (
 	"slices"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // clearKeeps is for how long a Clear is kept at most.
 const clearKeeps = 5 * time.Second
 
 // keeps returns for how long a call keeps a plain Set with these tags from being stored.
-func (d *callRecord) keeps(keepDeleted time.Duration, tags tagSet) time.Duration {
+func keeps(d *harness.CallRecord, keepDeleted time.Duration, tags harness.TagSet) time.Duration {
 	switch {
-	case d.kind == callDelete, d.kind == callInvalidate && d.tags&tags != 0:
+	case d.Kind == harness.CallDelete, d.Kind == harness.CallInvalidate && d.Tags&tags != 0:
 		return keepDeleted
-	case d.kind == callClear:
+	case d.Kind == harness.CallClear:
 		return min(keepDeleted, clearKeeps)
 	}
 	return 0
@@ -25,26 +28,26 @@ func (d *callRecord) keeps(keepDeleted time.Duration, tags tagSet) time.Duration
 //
 // Deletions from before lostUntil may have been lost with all copies. Then such a Set is refused
 // only while the key has no value.
-func revived(records []callRecord, in span, keepDeleted, lostUntil time.Duration) *callRecord {
-	o := operations{in: in}
+func revived(records []harness.CallRecord, in harness.Span, keepDeleted, lostUntil time.Duration) *harness.CallRecord {
+	o := harness.Operations{In: in}
 	for i := range records {
 		read := &records[i]
-		if read.kind != callGet || read.value == "" || !o.within(read) {
+		if read.Kind != harness.CallGet || read.Value == "" || !o.Within(read) {
 			continue
 		}
-		at := slices.IndexFunc(records, func(d callRecord) bool { return d.kind == callSet && d.value == read.value })
-		if at < 0 || records[at].after != nil || records[at].call < in.from {
+		at := slices.IndexFunc(records, func(d harness.CallRecord) bool { return d.Kind == harness.CallSet && d.Value == read.Value })
+		if at < 0 || records[at].After != nil || records[at].Call < in.From {
 			continue
 		}
 		set := &records[at]
-		over := set.ret
-		if set.pending { // then the owner may not begin with it after its deadline
-			over = set.call + DefaultRequestTimeout + slack
+		over := set.Ret
+		if set.Pending { // then the owner may not begin with it after its deadline
+			over = set.Call + cluster.DefaultRequestTimeout + slack
 		}
-		if slices.ContainsFunc(records, func(d callRecord) bool {
-			keeps := d.keeps(keepDeleted, set.tags)
-			return keeps > 0 && o.within(&d) && d.ret < read.call && over < d.call+keeps-maxClockDifference &&
-				(d.call > lostUntil || !storedAgain(records, d.call, over))
+		if slices.ContainsFunc(records, func(d harness.CallRecord) bool {
+			keeps := keeps(&d, keepDeleted, set.Tags)
+			return keeps > 0 && o.Within(&d) && d.Ret < read.Call && over < d.Call+keeps-maxClockDifference &&
+				(d.Call > lostUntil || !storedAgain(records, d.Call, over))
 		}) {
 			return read
 		}
@@ -53,8 +56,8 @@ func revived(records []callRecord, in span, keepDeleted, lostUntil time.Duration
 }
 
 // storedAgain reports whether a SetIf may have given the key a value in a span of time.
-func storedAgain(records []callRecord, from, to time.Duration) bool {
-	return slices.ContainsFunc(records, func(d callRecord) bool {
-		return d.kind == callSet && d.after != nil && !d.refused() && d.call < to && (d.pending || d.ret > from)
+func storedAgain(records []harness.CallRecord, from, to time.Duration) bool {
+	return slices.ContainsFunc(records, func(d harness.CallRecord) bool {
+		return d.Kind == harness.CallSet && d.After != nil && !d.Refused() && d.Call < to && (d.Pending || d.Ret > from)
 	})
 }

@@ -1,28 +1,29 @@
-package cluster
+package cluster_test
 
 import (
 	"math/rand/v2"
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // sleep waits until the time is over or the faults have to end. It returns false for the latter.
 func (s *faultSim) sleep(d time.Duration) bool {
-	left := s.plan.lasts - s.log.now()
+	left := s.plan.lasts - s.log.Now()
 	time.Sleep(max(min(d, left), 0))
 	return d < left
 }
 
 // random returns a source of random numbers for a fault.
 func (s *faultSim) random(k *fault) *rand.Rand {
-	return rand.New(rand.NewPCG(s.seed, uint64(k.at)))
+	return rand.New(rand.NewPCG(s.Seed, uint64(k.at)))
 }
 
 // inject waits for a fault's time, makes it happen, and ends it.
 func (s *faultSim) inject(k *fault) {
-	s.sleep(s.faultsFrom + k.at - s.log.now())
+	s.sleep(s.faultsFrom + k.at - s.log.Now())
 	s.say("%v", k)
 	switch k.kind {
 	case faultCrash, faultLeave:
@@ -56,8 +57,8 @@ func (s *faultSim) inject(k *fault) {
 		defer undo()
 		s.sleep(k.lasts)
 	case faultClock:
-		until := s.log.now() + k.lasts
-		for by := k.ahead; s.log.now() < until && s.sleep(k.every); by = -by {
+		until := s.log.Now() + k.lasts
+		for by := k.ahead; s.log.Now() < until && s.sleep(k.every); by = -by {
 			s.replica(k.nodes[0]).host.JumpClock(by)
 		}
 	}
@@ -122,56 +123,56 @@ func (s *faultSim) freeze(k *fault) {
 	}
 	keys := s.setBeforeFreeze(a)
 	if k.lasts >= countsAsCrash {
-		s.kept.killed(s.log.now(), len(s.living()), s.plan.backups, s.splits.open())
+		s.kept.killed(s.log.Now(), len(s.living()), s.plan.backups, s.splits.open())
 	}
 	s.stateMu.Lock()
 	a.frozen = true
-	a.freezes = append(a.freezes, span{s.log.now(), forEver})
+	a.freezes = append(a.freezes, harness.Span{From: s.log.Now(), To: harness.ForEver})
 	s.stateMu.Unlock()
-	a.freeze()
+	a.Freeze()
 	s.sleep(k.lasts)
 	r := s.random(k)
-	slow := oneIn(r, 2)
+	slow := harness.OneIn(r, 2)
 	s.setWhileFrozen(keys, r)
 	if slow { // it hears late what it has missed
-		late := between(r, 50*time.Millisecond, 500*time.Millisecond)
+		late := harness.Between(r, 50*time.Millisecond, 500*time.Millisecond)
 		s.say("%s goes on, and all its links have %v more latency", a.Name(), late)
-		_, undo := s.changeLinks(slower(a.host.Name(), sim.Link{Latency: late}))
+		_, undo := s.changeLinks(slower(a.Host.Name(), sim.Link{Latency: late}))
 		defer undo()
 	}
-	a.proc.Thaw()
+	a.Proc.Thaw()
 	s.stateMu.Lock()
 	a.frozen = false // an application may go on sooner than its node
 	s.stateMu.Unlock()
 	s.ending.Go(func() { s.getAfterThaw(a, keys) }) // ends soon
 	time.Sleep(time.Duration(r.IntN(30)) * time.Millisecond)
 	s.stateMu.Lock()
-	a.freezes[len(a.freezes)-1].to = s.log.now()
+	a.freezes[len(a.freezes)-1].To = s.log.Now()
 	s.stateMu.Unlock()
-	a.stall.resume()
+	a.Stall.Resume()
 	if s.cutOffFromLost(a) {
-		s.splitSince(s.log.now(), false)
+		s.splitSince(s.log.Now(), false)
 	}
 	time.Sleep(time.Second) // now the node has noticed a long stop
 	s.ending.Go(func() { s.catchUp(a) })
-	stops, _ := a.authority.Stops()
-	faultTotals.add("freezes", 1)
-	faultTotals.add("freezes that the node noticed", int(min(stops, 1)))
+	stops, _ := a.Inside().Authority.Stops()
+	harness.FaultTotals.Add("freezes", 1)
+	harness.FaultTotals.Add("freezes that the node noticed", int(min(stops, 1)))
 }
 
 // catchUp waits until a node that goes on knows what it has missed. If the members that have served
 // its slots seem to be gone, it has dropped all its entries by then.
 func (s *faultSim) catchUp(a *nodeRun) {
 	s.await(agreeWithin, func() bool {
-		_, stopped := a.authority.Stops()
-		return !stopped || a.shut.Load()
+		_, stopped := a.Inside().Authority.Stops()
+		return !stopped || a.Inside().Shut.Load()
 	})
 	s.kept.wentOn(a)
 }
 
 // wasFrozen reports whether a node was frozen in a part of a span. It is called with stateMu held.
-func (a *nodeRun) wasFrozen(in span) bool {
-	return slices.ContainsFunc(a.freezes, func(f span) bool { return f.from <= in.to && in.from <= f.to })
+func (a *nodeRun) wasFrozen(in harness.Span) bool {
+	return slices.ContainsFunc(a.freezes, func(f harness.Span) bool { return f.From <= in.To && in.From <= f.To })
 }
 
 // cutOff cuts some nodes off from the others, once or again and again.
@@ -191,8 +192,8 @@ func (s *faultSim) cutOff(k *fault) {
 		s.sleep(k.lasts)
 		return
 	}
-	until := s.log.now() + k.lasts
-	for s.log.now() < until && s.sleep(k.every) {
+	until := s.log.Now() + k.lasts
+	for s.log.Now() < until && s.sleep(k.every) {
 		s.stateMu.Lock()
 		x.off = !x.off
 		s.setLinks()
@@ -203,8 +204,8 @@ func (s *faultSim) cutOff(k *fault) {
 // resetStreams resets all connections between two hosts, again and again.
 func (s *faultSim) resetStreams(k *fault) {
 	a, b := s.replica(k.nodes[0]).host.Name(), s.replica(k.nodes[1]).host.Name()
-	until := s.log.now() + k.lasts
-	for s.log.now() < until && s.sleep(k.every) {
-		s.net.ResetStreams(a, b)
+	until := s.log.Now() + k.lasts
+	for s.log.Now() < until && s.sleep(k.every) {
+		s.Net.ResetStreams(a, b)
 	}
 }

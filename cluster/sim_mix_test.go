@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -7,6 +7,9 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // mixers is how many clients make calls that depend on others.
@@ -28,15 +31,15 @@ func (s *faultSim) openMixed(a *nodeRun) {
 	fresh := s.loads.options(s, a, "fresh/")
 	fresh.Fresh = freshFor
 	a.fresh = openWith(s, a, "fresh", fresh)
-	a.deleting = openWith(s, a, "deleting", Options[[]byte]{KeepDeleted: keepsFor})
-	a.patient = openWith(s, a, "patient", Options[[]byte]{WriteTimeout: writesWithin})
-	a.counts = openWith(s, a, "counts", Options[int64]{})
+	a.deleting = openWith(s, a, "deleting", cluster.Options[[]byte]{KeepDeleted: keepsFor})
+	a.patient = openWith(s, a, "patient", cluster.Options[[]byte]{WriteTimeout: writesWithin})
+	a.counts = openWith(s, a, "counts", cluster.Options[int64]{})
 }
 
-func openWith[V any](s *faultSim, a *nodeRun, name string, o Options[V]) *Cache[V] {
-	c, err := NewCache(a.Node, name, o)
+func openWith[V any](s *faultSim, a *nodeRun, name string, o cluster.Options[V]) *cluster.Cache[V] {
+	c, err := cluster.NewCache(a.Node, name, o)
 	if err != nil {
-		s.t.Error(err)
+		s.T.Error(err)
 	}
 	return c
 }
@@ -47,14 +50,14 @@ func (s *faultSim) mix(id int, b burst, num int, r *rand.Rand) {
 	if a == nil {
 		return
 	}
-	ctx, limit := context.Background(), DefaultRequestTimeout
-	if oneIn(r, 6) {
-		limit = between(r, 5*time.Millisecond, 500*time.Millisecond)
+	ctx, limit := context.Background(), cluster.DefaultRequestTimeout
+	if harness.OneIn(r, 6) {
+		limit = harness.Between(r, 5*time.Millisecond, 500*time.Millisecond)
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, limit)
 		defer cancel()
 	}
-	in, name, off := a.c, "c/", a.authority.FencedOff()
+	in, name, off := a.C, "c/", a.Inside().Authority.FencedOff()
 	switch r.IntN(8) {
 	case 0, 1, 2:
 	case 3, 4:
@@ -65,7 +68,7 @@ func (s *faultSim) mix(id int, b burst, num int, r *rand.Rand) {
 		s.count(ctx, a, key, id, limit, r)
 		return
 	}
-	s.log.randomCall(ctx, in, key, id, r, func(key string, d callRecord, err error) {
+	s.log.RandomCall(ctx, a.Name(), in, key, id, r, func(key string, d harness.CallRecord, err error) {
 		s.checkFenced(a, off, d, err)
 		s.record(a, name+key, d, limit, err)
 	})
@@ -77,45 +80,45 @@ func (s *faultSim) insist(id int, b burst, num int, r *rand.Rand) {
 	if a == nil {
 		return
 	}
-	end := func(key string, d callRecord, err error) {
+	end := func(key string, d harness.CallRecord, err error) {
 		limit := writesWithin
-		if d.kind == callGet {
-			limit = DefaultRequestTimeout
-		} else if errors.Is(err, errUnproved) {
-			faultTotals.add("writes that were sent again and refused", 1)
-		} else if err == nil && s.log.now()-d.call > DefaultRequestTimeout {
-			faultTotals.add("writes that outlasted RequestTimeout", 1)
+		if d.Kind == harness.CallGet {
+			limit = cluster.DefaultRequestTimeout
+		} else if errors.Is(err, cluster.ErrUnproved) {
+			harness.FaultTotals.Add("writes that were sent again and refused", 1)
+		} else if err == nil && s.log.Now()-d.Call > cluster.DefaultRequestTimeout {
+			harness.FaultTotals.Add("writes that outlasted RequestTimeout", 1)
 		}
 		s.record(a, "patient/"+key, d, limit, err)
 	}
-	ctx, d := context.Background(), callRecord{client: id, node: a.Name(), call: s.log.now()}
+	ctx, d := context.Background(), harness.CallRecord{Client: id, Node: a.Name(), Call: s.log.Now()}
 	switch {
-	case oneIn(r, 2):
-		d.kind, d.value = callSet, s.log.next()
-		end(key, d, a.patient.Set(ctx, key, []byte(d.value)))
+	case harness.OneIn(r, 2):
+		d.Kind, d.Value = harness.CallSet, s.log.Next()
+		end(key, d, a.patient.Set(ctx, key, []byte(d.Value)))
 	case s.plan.memory == smallMemory: // it has no room for the tombstones of a further cache
 		v, err := a.patient.Get(ctx, key)
-		d.value = text(v, err == nil)
+		d.Value = harness.Text(v, err == nil)
 		end(key, d, err)
 	default:
-		s.log.randomCall(ctx, a.patient, key, id, r, end)
+		s.log.RandomCall(ctx, a.Name(), a.patient, key, id, r, end)
 	}
 }
 
 // count adds to a counter, or reads it.
 func (s *faultSim) count(ctx context.Context, a *nodeRun, key string, id int, limit time.Duration, r *rand.Rand) {
-	d := callRecord{client: id, node: a.Name(), kind: callAdd, delta: s.log.nextAdd(key), call: s.log.now()}
-	off := a.authority.FencedOff()
+	d := harness.CallRecord{Client: id, Node: a.Name(), Kind: harness.CallAdd, Delta: s.log.NextAdd(key), Call: s.log.Now()}
+	off := a.Inside().Authority.FencedOff()
 	var n int64
 	var err error
-	if d.delta == 0 || oneIn(r, 3) {
-		d.kind, d.delta = callGet, 0
+	if d.Delta == 0 || harness.OneIn(r, 3) {
+		d.Kind, d.Delta = harness.CallGet, 0
 		n, err = a.counts.Get(ctx, key)
 	} else {
-		n, err = Add(ctx, a.counts, key, d.delta)
+		n, err = cluster.Add(ctx, a.counts, key, d.Delta)
 	}
 	if err == nil {
-		d.value = strconv.FormatInt(n, 10)
+		d.Value = strconv.FormatInt(n, 10)
 	}
 	s.checkFenced(a, off, d, err)
 	s.record(a, "counts/"+key, d, limit, err)
@@ -124,14 +127,14 @@ func (s *faultSim) count(ctx context.Context, a *nodeRun, key string, id int, li
 // checkCounters checks that counters have all Adds that began after a moment: P2. While the cluster
 // is split, each side has its own sum, and only one stays.
 func (s *faultSim) checkCounters(a *nodeRun, since time.Duration) {
-	for _, key := range s.log.keys() {
-		if cacheOf(key) != "counts" {
+	for _, key := range s.log.Keys() {
+		if harness.CacheOf(key) != "counts" {
 			continue
 		}
 		want := int64(0)
-		for _, d := range s.log.on(key) {
-			if d.kind == callAdd && !d.pending && d.call > since && !s.splits.overlap(span{d.call, d.ret + 1}) {
-				want |= d.delta
+		for _, d := range s.log.On(key) {
+			if d.Kind == harness.CallAdd && !d.Pending && d.Call > since && !s.splits.overlap(harness.Span{From: d.Call, To: d.Ret + 1}) {
+				want |= d.Delta
 			}
 		}
 		if want == 0 {
@@ -139,7 +142,7 @@ func (s *faultSim) checkCounters(a *nodeRun, since time.Duration) {
 		}
 		got, err := a.counts.Get(context.Background(), key[len("counts/"):])
 		if got&want != want {
-			s.broken("P2", "%s is %b, %v at %s, and has not all of %b, which were added after %v:\n%s", key, got, err, a.Name(), want, since, s.log.tail(key, forEver, 20))
+			s.broken("P2", "%s is %b, %v at %s, and has not all of %b, which were added after %v:\n%s", key, got, err, a.Name(), want, since, s.log.Tail(key, harness.ForEver, 20))
 		}
 	}
 }
@@ -155,39 +158,39 @@ type loaders struct {
 }
 
 // options returns those of a cache with a loader. Prefix is that of its keys in the log.
-func (l *loaders) options(s *faultSim, a *nodeRun, prefix string) Options[[]byte] {
+func (l *loaders) options(s *faultSim, a *nodeRun, prefix string) cluster.Options[[]byte] {
 	load := func(ctx context.Context, key string) ([]byte, error) {
-		v := s.log.next()
-		start := callRecord{client: -1, node: a.Name(), call: s.log.now()}
-		start.ret = start.call
+		v := s.log.Next()
+		start := harness.CallRecord{Client: -1, Node: a.Name(), Call: s.log.Now()}
+		start.Ret = start.Call
 		set := start
-		set.kind, set.value, set.tags, set.after, set.pending = callSet, v, tagsOf(v), &start, true
-		s.log.add(prefix+key, set)
+		set.Kind, set.Value, set.Tags, set.After, set.Pending = harness.CallSet, v, tagsOf(v), &start, true
+		s.log.Add(prefix+key, set)
 		l.mu.Lock()
 		if l.begun == nil {
 			l.begun = make(map[string]time.Duration)
 		}
-		l.begun[v] = start.call
+		l.begun[v] = start.Call
 		l.mu.Unlock()
-		h := s.log.values.Load() % 7
+		h := s.log.Values.Load() % 7
 		select {
 		case <-time.After(time.Duration(1<<h) * time.Millisecond):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		a.stall.wait()
+		a.Stall.Wait()
 		if h == 3 {
-			return nil, ErrNotFound
+			return nil, cluster.ErrNotFound
 		}
 		return []byte(v), nil
 	}
-	return Options[[]byte]{Load: load, Tags: func(_ string, v []byte) []string { return tagsOf(text(v, true)).names() }}
+	return cluster.Options[[]byte]{Load: load, Tags: func(_ string, v []byte) []string { return tagsOf(harness.Text(v, true)).Names() }}
 }
 
 // tagsOf returns the tags of a value in a cache with a loader.
-func tagsOf(value string) tagSet {
+func tagsOf(value string) harness.TagSet {
 	n, _ := strconv.Atoi(value)
-	return tagSet(n % 8)
+	return harness.TagSet(n % 8)
 }
 
 // fresh reports whether a value's load began after a call.

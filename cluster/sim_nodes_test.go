@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -19,19 +21,19 @@ type replica struct {
 
 // nodeRun is a node from its start to its end.
 type nodeRun struct {
-	*simNode
-	loading  *Cache[[]byte] // it has a loader
-	fresh    *Cache[[]byte] // its values are refreshed
-	deleting *Cache[[]byte] // it keeps deletions
-	patient  *Cache[[]byte] // it has a WriteTimeout
-	counts   *Cache[int64]
+	*harness.SimNode
+	loading  *cluster.Cache[[]byte] // it has a loader
+	fresh    *cluster.Cache[[]byte] // its values are refreshed
+	deleting *cluster.Cache[[]byte] // it keeps deletions
+	patient  *cluster.Cache[[]byte] // it has a WriteTimeout
+	counts   *cluster.Cache[int64]
 
 	// faultSim.stateMu guards what follows.
-	killed  time.Duration // forEver: it was not
+	killed  time.Duration // ForEver: it was not
 	left    bool          // Leave has returned
 	leftAt  time.Duration
 	frozen  bool
-	freezes []span
+	freezes []harness.Span
 }
 
 // living lists the nodes whose process runs and that have not left.
@@ -42,7 +44,7 @@ func (s *faultSim) living() []*nodeRun {
 }
 
 // up is called with stateMu held.
-func (a *nodeRun) up() bool { return a.killed == forEver && !a.left && !a.shut.Load() }
+func (a *nodeRun) up() bool { return a.killed == harness.ForEver && !a.left && !a.Inside().Shut.Load() }
 
 func (s *faultSim) isUp(a *nodeRun) bool {
 	s.stateMu.Lock()
@@ -52,7 +54,7 @@ func (s *faultSim) isUp(a *nodeRun) bool {
 
 func (a *nodeRun) isActive() bool {
 	select {
-	case <-a.joined:
+	case <-harness.Joined(a.Node):
 		return true
 	default:
 		return false
@@ -82,8 +84,8 @@ func (s *faultSim) addReplica(i int, r *rand.Rand) *replica {
 	defer s.stateMu.Unlock()
 	for len(s.replicas) <= i {
 		name := nodeName(len(s.replicas))
-		p := &replica{name: name, host: s.net.Host("host of "+name, s.newAddr())}
-		if s.plan.skewed && !oneIn(r, 3) {
+		p := &replica{name: name, host: s.Net.Host("host of "+name, s.newAddr())}
+		if s.plan.skewed && !harness.OneIn(r, 3) {
 			p.host.SetClock(skew(r), (r.Float64()-0.5)/100)
 		}
 		s.replicas = append(s.replicas, p)
@@ -103,17 +105,17 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 	s.stateMu.Lock()
 	var join []string
 	for _, o := range s.replicas {
-		join = append(join, o.host.Addr()+simPort)
+		join = append(join, o.host.Addr()+harness.SimPort)
 	}
 	s.stateMu.Unlock()
-	a := &nodeRun{killed: forEver}
-	a.simNode = s.startOn(p.host, p.name, join, func(c *Config) {
+	a := &nodeRun{killed: harness.ForEver}
+	a.SimNode = s.StartOn(p.host, p.name, join, func(c *cluster.Config) {
 		c.NearTTL, c.Memory, c.Backups, c.Fence = s.plan.near, s.plan.memory, s.plan.backups, s.plan.fence
 		if c.Memory < 64<<20 {
 			c.MaxValue = smallValue
 		}
 		if s.plan.secret {
-			c.Secret = testSecret
+			c.Secret = harness.TestSecret
 		}
 		if c.Backups == 0 {
 			c.Backups = -1
@@ -121,7 +123,7 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 	})
 	s.openMixed(a)
 	events, _ := a.Events()
-	s.use(a.simNode)
+	s.Use(a.SimNode)
 	s.stateMu.Lock()
 	p.run = a
 	s.runs = append(s.runs, a)
@@ -133,14 +135,14 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 // killRun ends a node's process at once, or its host loses its power.
 func (s *faultSim) killRun(a *nodeRun, power bool) {
 	s.stateMu.Lock()
-	a.killed = s.log.now()
+	a.killed = s.log.Now()
 	s.stateMu.Unlock()
-	s.kept.killed(s.log.now(), len(s.living())+1, s.plan.backups, s.splits.open())
-	s.drop(a.simNode)
+	s.kept.killed(s.log.Now(), len(s.living())+1, s.plan.backups, s.splits.open())
+	s.Drop(a.SimNode)
 	if power {
-		a.host.Crash()
+		a.Host.Crash()
 	} else {
-		a.proc.Kill()
+		a.Proc.Kill()
 	}
 	s.ending.Go(func() { _ = a.Close() }) // what is left of it is only memory
 }
@@ -154,25 +156,25 @@ const (
 
 // leaveRun lets a node leave.
 func (s *faultSim) leaveRun(a *nodeRun) {
-	begun := s.log.now()
-	table := a.members.View().Table.Members
+	begun := s.log.Now()
+	table := a.Inside().Members.View().Table.Members
 	// A node hands over to members that it knows. Others may have started just now, or be cut off.
-	alone := !slices.ContainsFunc(s.living(), func(b *nodeRun) bool { return b != a && slices.Contains(table, b.id) })
+	alone := !slices.ContainsFunc(s.living(), func(b *nodeRun) bool { return b != a && slices.Contains(table, b.Inside().ID) })
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
 	defer cancel()
 	err := a.Leave(ctx)
-	now := s.log.now()
+	now := s.log.Now()
 	s.stateMu.Lock()
 	a.left, a.leftAt = true, now
 	s.stateMu.Unlock()
-	s.drop(a.simNode)
+	s.Drop(a.SimNode)
 	if took := now - begun; took > leaveWithin+closeWithin {
 		s.broken("P4", "%s took %v to leave, want %v at most", a.Name(), took, leaveWithin+closeWithin)
 	}
 	if err != nil {
 		s.say("%s left after %v: %v", a.Name(), now-begun, err)
 	}
-	if err != nil || s.splits.overlap(span{begun, now + 1}) || len(s.living()) == 0 || alone {
+	if err != nil || s.splits.overlap(harness.Span{From: begun, To: now + 1}) || len(s.living()) == 0 || alone {
 		s.kept.mayLose(now)
 	}
 	s.ending.Go(func() { _ = a.Close() }) // Leave may have given up
@@ -214,8 +216,8 @@ func (s *faultSim) setLinks() {
 					x.apply(from, to, &l)
 				}
 			}
-			if l != s.net.Link(from, to) {
-				s.net.SetLink(from, to, l)
+			if l != s.Net.Link(from, to) {
+				s.Net.SetLink(from, to, l)
 			}
 		}
 	}
@@ -229,7 +231,7 @@ func (s *faultSim) plannedLink(from, to string) sim.Link {
 	for _, c := range []byte(from + ">" + to) {
 		h = h*31 + uint64(c)
 	}
-	return uneven(rand.New(rand.NewPCG(s.seed, h)))()
+	return harness.Uneven(rand.New(rand.NewPCG(s.Seed, h)))()
 }
 
 // restoreLinks takes all changes back. By then each fault has done so; this makes sure.

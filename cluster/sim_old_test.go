@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"bytes"
@@ -6,15 +6,17 @@ import (
 	"encoding/binary"
 	"net"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // asProtocol50 makes the other members seem to speak protocol 5.0, as far as Edit and Remove can tell.
 // The node must have no secret.
-func asProtocol50(c *Config) {
-	dial := c.dial
-	c.dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+func asProtocol50(c *cluster.Config) {
+	dial := harness.Env(c).Dial
+	harness.Env(c).Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		nc, err := dial(ctx, network, addr)
 		if err != nil {
 			return nil, err

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"cmp"
@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -143,42 +145,34 @@ func (p *plan) String() string {
 	return s
 }
 
-// between returns a random duration. Each order of magnitude is equally likely.
-func between(r *rand.Rand, low, high time.Duration) time.Duration {
-	d := time.Duration(float64(low) * math.Pow(float64(high)/float64(low), r.Float64()))
-	return d.Round(max(low/100, time.Microsecond))
-}
-
-func oneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
-
 func newPlan(seed uint64) *plan {
 	r := rand.New(rand.NewPCG(seed, 11))
 	p := &plan{
 		nodes:    []int{1, 2, 2, 3, 3, 3, 4, 4, 5, 5, 6, 7, 9}[r.IntN(13)],
 		backups:  r.IntN(maxBackups + 1),
-		near:     []time.Duration{-1, 100 * time.Millisecond, time.Second, DefaultNearTTL}[r.IntN(4)],
+		near:     []time.Duration{-1, 100 * time.Millisecond, time.Second, cluster.DefaultNearTTL}[r.IntN(4)],
 		memory:   64 << 20,
-		secret:   oneIn(r, 8),
-		uneven:   oneIn(r, 3),
-		together: oneIn(r, 3),
-		skewed:   oneIn(r, 2),
-		padded:   oneIn(r, 6),
+		secret:   harness.OneIn(r, 8),
+		uneven:   harness.OneIn(r, 3),
+		together: harness.OneIn(r, 3),
+		skewed:   harness.OneIn(r, 2),
+		padded:   harness.OneIn(r, 6),
 		clients:  2 + r.IntN(4),
 	}
-	p.lasts = between(r, 15*time.Second, time.Minute)
+	p.lasts = harness.Between(r, 15*time.Second, time.Minute)
 	switch r.IntN(16) {
 	case 0:
-		p.lasts = between(r, 4*time.Minute, 11*time.Minute)
+		p.lasts = harness.Between(r, 4*time.Minute, 11*time.Minute)
 	case 1, 2, 3:
-		p.lasts = between(r, time.Minute, 3*time.Minute)
+		p.lasts = harness.Between(r, time.Minute, 3*time.Minute)
 	}
 	if *simMinutes > 0 {
 		p.lasts = time.Duration(*simMinutes * float64(time.Minute))
 	}
-	if oneIn(r, 8) && !p.padded {
+	if harness.OneIn(r, 8) && !p.padded {
 		p.memory = smallMemory
 	}
-	if oneIn(r, 50) {
+	if harness.OneIn(r, 50) {
 		p.nodes, p.lasts, p.near = 30, min(p.lasts, 40*time.Second), time.Second
 	}
 	p.most = p.nodes
@@ -191,12 +185,12 @@ func newPlan(seed uint64) *plan {
 
 // drawLink breaks a link in some plans.
 func (p *plan) drawLink(r *rand.Rand) {
-	if p.nodes < 3 || oneIn(r, 2) {
+	if p.nodes < 3 || harness.OneIn(r, 2) {
 		return
 	}
 	at := time.Duration(r.Int64N(int64(p.lasts))).Round(time.Millisecond)
-	k := fault{kind: faultLink, at: at, lasts: between(r, time.Second, max(p.lasts-at, 2*time.Second)), nodes: r.Perm(p.nodes)[:2], cut: sim.BlackHole}
-	if oneIn(r, 3) {
+	k := fault{kind: faultLink, at: at, lasts: harness.Between(r, time.Second, max(p.lasts-at, 2*time.Second)), nodes: r.Perm(p.nodes)[:2], cut: sim.BlackHole}
+	if harness.OneIn(r, 3) {
 		k.cut = sim.Refuse
 	}
 	p.faults = append(p.faults, k)
@@ -209,7 +203,7 @@ func (p *plan) sortFaults() {
 
 // drawFence gives some plans a fence, if the first nodes are enough for it.
 func (p *plan) drawFence(r *rand.Rand) {
-	if majority := p.most/2 + 1; oneIn(r, 4) && p.nodes > majority {
+	if majority := p.most/2 + 1; harness.OneIn(r, 4) && p.nodes > majority {
 		p.fence = majority
 	}
 }
@@ -227,19 +221,19 @@ func (p *plan) drawFaults(r *rand.Rand) {
 	}
 	slices.Sort(times)
 	for i := range times[1:] {
-		if oneIn(r, 3) { // one follows another soon
-			times[i+1] = min(times[i]+between(r, time.Millisecond, time.Second), p.lasts-1)
+		if harness.OneIn(r, 3) { // one follows another soon
+			times[i+1] = min(times[i]+harness.Between(r, time.Millisecond, time.Second), p.lasts-1)
 		}
 	}
 	slices.Sort(times)
 	freeFrom := make([]time.Duration, p.nodes) // by node
 	for _, at := range times {
 		k := fault{kind: faultKind(r.IntN(int(faultKinds))), at: at, cut: []sim.Cut{sim.BlackHole, sim.BlackHole, sim.Refuse}[r.IntN(3)]}
-		if oneIn(r, 2) {
+		if harness.OneIn(r, 2) {
 			k.oneWay = uint8(r.IntN(3))
 		}
-		k.lasts = between(r, time.Second, max(p.lasts-at, 2*time.Second))
-		if oneIn(r, 4) {
+		k.lasts = harness.Between(r, time.Second, max(p.lasts-at, 2*time.Second))
+		if harness.OneIn(r, 4) {
 			k.lasts = p.lasts - at
 		}
 		var free []int
@@ -257,8 +251,8 @@ func (p *plan) drawFaults(r *rand.Rand) {
 		}
 		switch k.kind {
 		case faultCrash, faultLeave:
-			k.lasts = between(r, 10*time.Millisecond, min(time.Minute, p.lasts))
-			k.power, k.moved, k.never = oneIn(r, 3), oneIn(r, 3), oneIn(r, 6)
+			k.lasts = harness.Between(r, 10*time.Millisecond, min(time.Minute, p.lasts))
+			k.power, k.moved, k.never = harness.OneIn(r, 3), harness.OneIn(r, 3), harness.OneIn(r, 6)
 			if !one() {
 				continue
 			}
@@ -276,24 +270,24 @@ func (p *plan) drawFaults(r *rand.Rand) {
 				freeFrom = append(freeFrom, at+5*time.Second)
 			}
 		case faultFreeze:
-			k.lasts = between(r, time.Second, 90*time.Second)
+			k.lasts = harness.Between(r, time.Second, 90*time.Second)
 			if !one() {
 				continue
 			}
 			freeFrom[k.nodes[0]] = at + k.lasts
 		case faultSplit, faultFlap:
-			k.every = between(r, 100*time.Millisecond, 10*time.Second)
+			k.every = harness.Between(r, 100*time.Millisecond, 10*time.Second)
 			if p.nodes < 2 {
 				continue
 			}
 			side := 1
-			if oneIn(r, 2) {
+			if harness.OneIn(r, 2) {
 				side = 1 + r.IntN(p.nodes-1)
 			}
 			k.nodes = r.Perm(p.nodes)[:side]
 			slices.Sort(k.nodes)
 		case faultReset:
-			k.every = between(r, 20*time.Millisecond, time.Second)
+			k.every = harness.Between(r, 20*time.Millisecond, time.Second)
 			k.lasts = min(k.lasts, 20*time.Second)
 			if p.nodes < 2 {
 				continue
@@ -303,15 +297,15 @@ func (p *plan) drawFaults(r *rand.Rand) {
 			k.loss = 0.3 * r.Float64() * r.Float64()
 		case faultSlow:
 			k.nodes = []int{r.IntN(p.nodes)}
-			k.link.Latency = between(r, time.Millisecond, 300*time.Millisecond)
+			k.link.Latency = harness.Between(r, time.Millisecond, 300*time.Millisecond)
 			k.link.Jitter = k.link.Latency
-			k.link.Bandwidth = int(between(r, 1<<20, 64<<20))
+			k.link.Bandwidth = int(harness.Between(r, 1<<20, 64<<20))
 		case faultClock:
 			if !p.skewed {
 				continue
 			}
 			k.nodes = []int{r.IntN(p.nodes)}
-			k.ahead, k.every = skew(r), between(r, 200*time.Millisecond, 10*time.Second)
+			k.ahead, k.every = skew(r), harness.Between(r, 200*time.Millisecond, 10*time.Second)
 		}
 		p.faults = append(p.faults, k)
 	}
@@ -320,8 +314,8 @@ func (p *plan) drawFaults(r *rand.Rand) {
 
 // skew returns a random error of a wall clock.
 func skew(r *rand.Rand) time.Duration {
-	d := between(r, time.Second, 10*time.Minute)
-	if oneIn(r, 2) {
+	d := harness.Between(r, time.Second, 10*time.Minute)
+	if harness.OneIn(r, 2) {
 		return -d
 	}
 	return d

@@ -1,15 +1,17 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/peercache/peercache/cluster"
 )
 
 // checkNoneIsRefused sets new keys in a cache in which nothing was ever deleted. KeepDeleted may refuse
 // them only if slots were lost, and then only in doubt.
 func (s *faultSim) checkNoneIsRefused(a *nodeRun) {
-	c := openWith(s, a, "logins", Options[string]{KeepDeleted: maxKeepDeleted})
+	c := openWith(s, a, "logins", cluster.Options[string]{KeepDeleted: cluster.MaxKeepDeleted})
 	s.kept.mu.Lock()
 	lost := s.kept.lostUntil > 0
 	s.kept.mu.Unlock()
@@ -19,7 +21,7 @@ func (s *faultSim) checkNoneIsRefused(a *nodeRun) {
 	}
 	for i := range 30 {
 		err := c.Set(context.Background(), fmt.Sprint(i), "new")
-		if errors.Is(err, ErrDeleted) && !(lost && errors.Is(err, ErrMaybeDeleted)) {
+		if errors.Is(err, cluster.ErrDeleted) && !(lost && errors.Is(err, cluster.ErrMaybeDeleted)) {
 			s.broken("P1", "a key that was never deleted is refused: %v", err)
 			return
 		}

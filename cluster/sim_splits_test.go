@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"slices"
@@ -6,51 +6,30 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
-
-// A cluster is split while living nodes disagree about its members. Without the fence, P1
-// cannot hold then. TestSim does not guess from the faults when that is. It looks at the
-// nodes. A split begins
-//
-//   - with the simulation, and ends when the first nodes have found each other;
-//   - when a living owner of slots drops another living owner, because it takes it for dead;
-//   - when a node turns active and does not know a living node that has been active for a
-//     second: it has started alone.
-//
-// A split ends when all living, active nodes have the same table, the table has all of them,
-// and every slot is served. P1 holds again when the near copies of that moment have expired:
-// one side may have lent them, and the other does not know of them.
-//
-// At all other times P1 is checked, whatever crashes, freezes, loses packets or is cut off.
-// With the fence P1 is checked all the time. Calls that began before such a period or ended
-// after it do not count, nor do reads of a process that was killed before it answered.
-
-// forEver is the end of a span that has not ended.
-const forEver = time.Duration(never)
-
-// always is the period in which P1 is promised if the cluster is never split.
-var always = []span{{0, forEver}}
 
 // periods are spans of time. They do not overlap, and only the last one can be open.
 type periods struct {
 	mu    sync.Mutex // guards spans
-	spans []span
+	spans []harness.Span
 }
 
 // begin starts a period, or goes on with the last one. It returns false if one was open.
 func (p *periods) begin(at time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := len(p.spans); n > 0 && at <= p.spans[n-1].to {
-		fresh := p.spans[n-1].to != forEver
-		p.spans[n-1].to = forEver
+	if n := len(p.spans); n > 0 && at <= p.spans[n-1].To {
+		fresh := p.spans[n-1].To != harness.ForEver
+		p.spans[n-1].To = harness.ForEver
 		return fresh
 	}
-	p.spans = append(p.spans, span{at, forEver})
+	p.spans = append(p.spans, harness.Span{From: at, To: harness.ForEver})
 	return true
 }
 
@@ -58,32 +37,32 @@ func (p *periods) open() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n := len(p.spans)
-	return n > 0 && p.spans[n-1].to == forEver
+	return n > 0 && p.spans[n-1].To == harness.ForEver
 }
 
 // end ends the open period, if there is one.
 func (p *periods) end(at time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := len(p.spans); n > 0 && p.spans[n-1].to == forEver {
-		p.spans[n-1].to = at
+	if n := len(p.spans); n > 0 && p.spans[n-1].To == harness.ForEver {
+		p.spans[n-1].To = at
 	}
 }
 
 // between lists the times outside of all periods.
-func (p *periods) between() []span {
+func (p *periods) between() []harness.Span {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var list []span
+	var list []harness.Span
 	from := time.Duration(0)
 	for _, s := range p.spans {
-		if s.from > from {
-			list = append(list, span{from, s.from})
+		if s.From > from {
+			list = append(list, harness.Span{From: from, To: s.From})
 		}
-		from = s.to
+		from = s.To
 	}
-	if from != forEver {
-		list = append(list, span{from, forEver})
+	if from != harness.ForEver {
+		list = append(list, harness.Span{From: from, To: harness.ForEver})
 	}
 	return list
 }
@@ -93,25 +72,25 @@ func (p *periods) longest(now time.Duration) time.Duration {
 	defer p.mu.Unlock()
 	longest := time.Duration(0)
 	for _, s := range p.spans {
-		longest = max(longest, min(s.to, now)-s.from)
+		longest = max(longest, min(s.To, now)-s.From)
 	}
 	return longest
 }
 
 // overlap reports whether a period has a part of the span.
-func (p *periods) overlap(in span) bool {
+func (p *periods) overlap(in harness.Span) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.ContainsFunc(p.spans, func(s span) bool { return s.from < in.to && in.from < s.to })
+	return slices.ContainsFunc(p.spans, func(s harness.Span) bool { return s.From < in.To && in.From < s.To })
 }
 
 // hadOtherClear reports whether a Clear other than c happened in a period that overlaps the span.
-func (p *periods) hadOtherClear(in span, records []callRecord, c *callRecord) bool {
+func (p *periods) hadOtherClear(in harness.Span, records []harness.CallRecord, c *harness.CallRecord) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.ContainsFunc(p.spans, func(s span) bool {
-		return s.from < in.to && in.from < s.to && slices.ContainsFunc(records, func(d callRecord) bool {
-			return (d.client != c.client || d.call != c.call) && d.kind == callClear && d.call < s.to && (d.pending || s.from < d.ret)
+	return slices.ContainsFunc(p.spans, func(s harness.Span) bool {
+		return s.From < in.To && in.From < s.To && slices.ContainsFunc(records, func(d harness.CallRecord) bool {
+			return (d.Client != c.Client || d.Call != c.Call) && d.Kind == harness.CallClear && d.Call < s.To && (d.Pending || s.From < d.Ret)
 		})
 	})
 }
@@ -122,7 +101,7 @@ func (p *periods) hadOtherClear(in span, records []callRecord, c *callRecord) bo
 // the others before it answers again. Clocks must be right for that, because they show that
 // its entries are older.
 func (s *faultSim) splitSince(at time.Duration, wasFrozen bool) bool {
-	s.kept.split(s.log.now())
+	s.kept.split(s.log.Now())
 	if s.plan.fence == 0 && (!wasFrozen || s.plan.skewed) {
 		s.staleAllowed.begin(at)
 	}
@@ -132,16 +111,16 @@ func (s *faultSim) splitSince(at time.Duration, wasFrozen bool) bool {
 // cutOffFromLost reports whether a node had dropped a living member, and a fault cuts the link to
 // it. Then the node cannot ask that member after a stop, and the split goes on.
 func (s *faultSim) cutOffFromLost(a *nodeRun) bool {
-	lost := members.Query(a.members, func(r *roster.Roster) []roster.Absence { return r.Missing(a.clock.Uptime()) })
+	lost := members.Query(a.Inside().Members, func(r *roster.Roster) []roster.Absence { return r.Missing(a.Inside().Clock.Uptime()) })
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
 	return a.up() && slices.ContainsFunc(s.runs, func(b *nodeRun) bool {
 		var link sim.Link
 		for _, x := range s.changes { // also those that come and go
-			x.apply(a.host.Name(), b.host.Name(), &link)
-			x.apply(b.host.Name(), a.host.Name(), &link)
+			x.apply(a.Host.Name(), b.Host.Name(), &link)
+			x.apply(b.Host.Name(), a.Host.Name(), &link)
 		}
-		return link.Cut != sim.Open && b.up() && slices.ContainsFunc(lost, func(o roster.Absence) bool { return o.ID == b.id })
+		return link.Cut != sim.Open && b.up() && slices.ContainsFunc(lost, func(o roster.Absence) bool { return o.ID == b.Inside().ID })
 	})
 }
 
@@ -149,18 +128,18 @@ func (s *faultSim) cutOffFromLost(a *nodeRun) bool {
 func (s *faultSim) wasFrozen(a *nodeRun, at time.Duration) bool {
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
-	return a.wasFrozen(span{at, at})
+	return a.wasFrozen(harness.Span{From: at, To: at})
 }
 
 // watchEvents looks for splits in a node's events, until the node is closed.
-func (s *faultSim) watchEvents(a *nodeRun, events <-chan Event) {
+func (s *faultSim) watchEvents(a *nodeRun, events <-chan cluster.Event) {
 	for e := range events {
-		if e.Kind != MemberFailed || e.Why == roster.Replaced {
+		if e.Kind != cluster.MemberFailed || e.Why == roster.Replaced {
 			continue
 		}
 		for _, b := range s.living() {
 			if b != a && b.Name() == e.Name && b.PeerAddr() == e.Peer && b.inTable() && s.isUp(a) {
-				at := e.Time.Sub(s.start)
+				at := e.Time.Sub(s.Start)
 				if s.splitSince(at, s.wasFrozen(b, at)) {
 					s.say("split: %s takes %s for dead", a.Name(), b.Name())
 				}
@@ -171,7 +150,7 @@ func (s *faultSim) watchEvents(a *nodeRun, events <-chan Event) {
 
 // inTable reports whether the node owns slots or has owned some.
 func (a *nodeRun) inTable() bool {
-	me := a.members.Self()
+	me := a.Inside().Members.Self()
 	return me.InTable()
 }
 
@@ -189,7 +168,7 @@ func (s *faultSim) watchTables(over <-chan struct{}) {
 			return
 		case <-tick.C:
 		}
-		now := s.log.now()
+		now := s.log.Now()
 		living := s.living()
 		for _, a := range living {
 			if _, seen := activeSince[a]; seen || !a.inTable() {
@@ -198,7 +177,7 @@ func (s *faultSim) watchTables(over <-chan struct{}) {
 			activeSince[a] = now
 			for _, b := range living {
 				since, active := activeSince[b]
-				if !active || now-since <= time.Second || !b.inTable() || slices.Contains(a.members.View().Table.Members, b.id) {
+				if !active || now-since <= time.Second || !b.inTable() || slices.Contains(a.Inside().Members.View().Table.Members, b.Inside().ID) {
 					continue
 				}
 				if s.splitSince(now-watchEvery, s.wasFrozen(b, now)) {
@@ -232,20 +211,20 @@ func allAgree(living []*nodeRun) bool {
 		if !a.inTable() {
 			continue
 		}
-		v := a.members.View()
+		v := a.Inside().Members.View()
 		if len(in) > 0 && v.Table.Digest != digest {
 			return false
 		}
 		digest = v.Table.Digest
-		in = append(in, a.id)
-		served += a.slots.Served()
+		in = append(in, a.Inside().ID)
+		served += a.Inside().Slots.Served()
 	}
 	for _, a := range living {
 		if !a.inTable() {
 			continue
 		}
 		for _, id := range in {
-			if !slices.Contains(a.members.View().Table.Members, id) {
+			if !slices.Contains(a.Inside().Members.View().Table.Members, id) {
 				return false
 			}
 		}
@@ -256,7 +235,7 @@ func allAgree(living []*nodeRun) bool {
 // checkMemory checks that no node holds more than its budget.
 func (s *faultSim) checkMemory(living []*nodeRun) {
 	for _, a := range living {
-		if b := a.store.Stats().Bytes; b > s.plan.memory {
+		if b := a.Inside().Store.Stats().Bytes; b > s.plan.memory {
 			s.broken("P4", "%s holds %d bytes, over its budget of %d", a.Name(), b, s.plan.memory)
 		}
 	}

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"fmt"
@@ -8,22 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// A simulation runs a cluster of real nodes in one process, on a network in memory and in
-// virtual time: a minute passes as soon as no goroutine has anything to do.
-//
-//	sim_harness_test.go   starts, stops, freezes and kills nodes
-//	sim_waits_test.go     waits until the nodes agree, or are connected or backed up
-//	sim_clients_test.go   fills caches, looks for lost entries, makes random calls
-//	sim_record_test.go    keeps what calls returned, and finds stale reads in it
-//	sim_register_test.go  says which results of calls on a key are right
-//	sim_counter_test.go   the same for counters
-//	sim_seeds_test.go     repeats a simulation with other seeds, and counts what was done
-//
-// Most simulations tell one story; they are in the files X_sim_test.go. TestSim makes up its
-// own story from a seed: the cluster, the calls, and the faults.
+// Most simulations tell one story. TestSim makes up its own story from a seed:
+// the cluster, the calls, and the faults.
 //
 //	sim_test.go           runs it
 //	sim_plan_test.go      chooses the cluster and its faults
@@ -36,9 +27,9 @@ import (
 
 // faultSim is a run of TestSim.
 type faultSim struct {
-	*simulation
+	*harness.Simulation
 	plan         *plan
-	log          *callLog
+	log          *harness.CallLog
 	splits       periods
 	staleAllowed periods // when P1 is not promised
 	kept         durability
@@ -70,8 +61,8 @@ type faultSim struct {
 // and memberlist's choice of members. A second run therefore has the same faults but not the
 // same messages. If a failure is rare, -sim.again repeats the seed.
 func TestSim(t *testing.T) {
-	eachSeed(t, faultSeeds, func(t *testing.T, seed uint64) {
-		for range *simAgain {
+	harness.EachSeed(t, faultSeeds, func(t *testing.T, seed uint64) {
+		for range *harness.SimAgain {
 			runWithFaults(t, seed, nil)
 			if t.Failed() {
 				return
@@ -83,7 +74,7 @@ func TestSim(t *testing.T) {
 // In these plans a link breaks again while two sides meet, and all slots are moving then. That once
 // lost a third of the entries.
 func TestSimSplitWhileMeeting(t *testing.T) {
-	needLong(t)
+	slow.Long(t)
 	for _, seed := range []uint64{166098462134, 767869998399} {
 		runWithFaults(t, seed, nil)
 	}
@@ -98,25 +89,25 @@ func runWithFaults(t *testing.T, seed uint64, change func(*faultSim)) *faultSim 
 			t.Log("what happened:\n" + strings.Join(f.story, "\n"))
 		}
 	}()
-	simulate(t, seed, sim.LAN(), func(s *simulation) {
+	harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 		f = &faultSim{
-			simulation: s, plan: newPlan(seed), log: newCallLog(), over: make(chan struct{}), failures: make(map[string]int),
+			Simulation: s, plan: newPlan(seed), log: harness.NewCallLog(), over: make(chan struct{}), failures: make(map[string]int),
 		}
-		s.quiet = true
+		s.Quiet = true
 		if change != nil {
 			change(f)
 		}
 		f.run()
 	})
 	f.checkReads(t)
-	if !f.expectsErrors {
+	if !f.ExpectsErrors {
 		f.report(t)
 	}
 	return f
 }
 
 func (s *faultSim) run() {
-	r := rand.New(rand.NewPCG(s.seed, 12))
+	r := rand.New(rand.NewPCG(s.Seed, 12))
 	s.splitSince(0, false)
 	for i := range s.plan.nodes {
 		s.addReplica(i, r)
@@ -132,8 +123,8 @@ func (s *faultSim) run() {
 	if !s.await(30*time.Second, func() bool { return allAgree(s.living()) && s.allActive() }) {
 		s.broken("P3", "the first nodes have not become one cluster within 30 s: %s", s.state())
 	}
-	s.plan.lasts += s.log.now() // faults begin now
-	s.faultsFrom = s.log.now()
+	s.plan.lasts += s.log.Now() // faults begin now
+	s.faultsFrom = s.log.Now()
 	var clients sync.WaitGroup
 	bursts := s.bursts()
 	for i := range s.plan.clients {
@@ -142,24 +133,24 @@ func (s *faultSim) run() {
 	for i := range mixers {
 		clients.Go(func() { s.calls(400+i, bursts, s.mix) })
 	}
-	if !s.expectsErrors { // the seeds that find mistakes are older than these clients
+	if !s.ExpectsErrors { // the seeds that find mistakes are older than these clients
 		for i := range patients {
 			clients.Go(func() { s.calls(500+i, bursts, s.insist) })
 		}
 	}
-	clients.Go(func() { s.keepWriting(rand.New(rand.NewPCG(s.seed, 13))) })
+	clients.Go(func() { s.keepWriting(rand.New(rand.NewPCG(s.Seed, 13))) })
 	var faults sync.WaitGroup
 	for i := range s.plan.faults {
 		faults.Go(func() { s.inject(&s.plan.faults[i]) })
 	}
 	faults.Wait()
-	time.Sleep(s.plan.lasts - min(s.log.now(), s.plan.lasts))
+	time.Sleep(s.plan.lasts - min(s.log.Now(), s.plan.lasts))
 	s.restoreLinks()
 	close(s.over)
 	clients.Wait()
 	s.checkCluster()
 	close(watched)
-	s.closeAll()
+	s.CloseAll()
 	s.ending.Wait()
 }
 
@@ -179,7 +170,7 @@ func (s *faultSim) await(atMost time.Duration, f func() bool) bool {
 func (s *faultSim) say(format string, args ...any) {
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
-	s.story = append(s.story, fmt.Sprintf("%10v ", s.log.now().Round(time.Millisecond))+fmt.Sprintf(format, args...))
+	s.story = append(s.story, fmt.Sprintf("%10v ", s.log.Now().Round(time.Millisecond))+fmt.Sprintf(format, args...))
 }
 
 // broken reports a broken promise.
@@ -192,8 +183,8 @@ func (s *faultSim) broken(promise, format string, args ...any) {
 		s.first = text
 	}
 	s.stateMu.Unlock()
-	if count <= 3 || s.expectsErrors {
-		s.errorf("%s", text)
+	if count <= 3 || s.ExpectsErrors {
+		s.Errorf("%s", text)
 	}
 }
 
@@ -201,29 +192,29 @@ func (s *faultSim) broken(promise, format string, args ...any) {
 func (s *faultSim) state() string {
 	text := ""
 	for _, a := range s.living() {
-		v := a.members.View()
+		v := a.Inside().Members.View()
 		var names []string
 		for _, h := range v.Holders {
 			names = append(names, h.Name)
 		}
-		text += fmt.Sprintf("\n  %s (Ready: %v) has the table %x of %d members with %s, and serves %d of its %d slots", a.Name(), a.Ready(), v.Table.Digest&0xffff, len(v.Table.Members), strings.Join(names, ", "), a.slots.Served(), v.Owned)
+		text += fmt.Sprintf("\n  %s (Ready: %v) has the table %x of %d members with %s, and serves %d of its %d slots", a.Name(), a.Ready(), v.Table.Digest&0xffff, len(v.Table.Members), strings.Join(names, ", "), a.Inside().Slots.Served(), v.Owned)
 	}
 	return text
 }
 
 // report logs how much the run has checked.
 func (s *faultSim) report(t *testing.T) {
-	simTotals.calls.Add(int64(s.log.count))
-	faultTotals.add("faults", len(s.plan.faults))
-	faultTotals.add("calls", s.log.count)
-	faultTotals.add("calls where P1 is promised", s.checked)
-	faultTotals.add("entries that had to be there", s.keptCount)
-	faultTotals.add("splits", len(s.splits.spans))
-	faultTotals.most("longest until all agree, ms", int(s.agreedAfter.Milliseconds()))
-	faultTotals.most("longest until all answer the same, ms", int(s.sameAfter.Milliseconds()))
-	if *simSeeds > 1 {
+	harness.SimTotals.Calls.Add(int64(s.log.Count))
+	harness.FaultTotals.Add("faults", len(s.plan.faults))
+	harness.FaultTotals.Add("calls", s.log.Count)
+	harness.FaultTotals.Add("calls where P1 is promised", s.checked)
+	harness.FaultTotals.Add("entries that had to be there", s.keptCount)
+	harness.FaultTotals.Add("splits", len(s.splits.spans))
+	harness.FaultTotals.Most("longest until all agree, ms", int(s.agreedAfter.Milliseconds()))
+	harness.FaultTotals.Most("longest until all answer the same, ms", int(s.sameAfter.Milliseconds()))
+	if *harness.SimSeeds > 1 {
 		return
 	}
 	t.Logf("seed %d: %d nodes, %d faults in %v; %d calls, P1 is promised for %d; %d splits, of %v at most; after the faults all agreed in %v and answered the same in %v; %d entries had to be there",
-		s.seed, s.plan.nodes, len(s.plan.faults), s.plan.lasts.Round(time.Second), s.log.count, s.checked, len(s.splits.spans), s.splits.longest(s.plan.lasts).Round(time.Millisecond), s.agreedAfter, s.sameAfter, s.keptCount)
+		s.Seed, s.plan.nodes, len(s.plan.faults), s.plan.lasts.Round(time.Second), s.log.Count, s.checked, len(s.splits.spans), s.splits.longest(s.plan.lasts).Round(time.Millisecond), s.agreedAfter, s.sameAfter, s.keptCount)
 }

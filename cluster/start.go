@@ -67,7 +67,7 @@ func (n *Node) open(ctx context.Context) error {
 	if n.cfg.Client {
 		return n.follow()
 	}
-	listen := n.cfg.listen
+	listen := n.cfg.env.Listen
 	if listen == nil {
 		listen = new(net.ListenConfig).Listen
 	}
@@ -88,7 +88,7 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	cfg := gossip.Config{
 		Bind: n.cfg.Bind, Advertise: at.gossip.String(), Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
-		Transport: n.cfg.transport, Resolver: n.cfg.resolver,
+		Transport: n.cfg.env.Transport, Resolver: n.cfg.env.Resolver,
 	}
 	if n.cfg.Secret != "" {
 		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {
@@ -100,7 +100,7 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	n.tasks.Go(func(ctx context.Context) { // ends with the node
 		n.alarm.Run(ctx, n.clock.Uptime, slots.TickEvery, func() {
-			n.cfg.stall()
+			n.cfg.env.Stall()
 			n.slots.Tick(n.clock.Uptime())
 			n.members.Tick()
 			n.events.handedOver(n.slots.HandedOver())

@@ -22,6 +22,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/internal/hook"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -99,7 +100,7 @@ func (d *desk) join() {
 	d.made++
 	cfg, err := Config{
 		Name: fmt.Sprint("n", d.made),
-		dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no network") },
+		env:  hook.Env{Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no network") }},
 	}.withDefaults()
 	if err != nil {
 		d.t.Fatal(err)

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -8,31 +8,32 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // A node looks at its slots before any slot's timer is due. Here writes set timers, because they
 // wait for a frozen lease holder.
 func TestSimNoTimerIsMissed(t *testing.T) {
-	simulate(t, 51, sim.LAN(), func(s *simulation) {
-		nodes := s.cluster(3)
-		s.settled()
+	harness.Simulate(t, 51, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		s.Settled()
 		silent := nodes[2]
-		keys := s.ownedBy(nodes[0], "c", 20)
+		keys := s.OwnedBy(nodes[0], "c", 20)
 		for _, key := range keys {
-			if err := nodes[1].c.Set(context.Background(), key, []byte("v")); err != nil {
+			if err := nodes[1].C.Set(context.Background(), key, []byte("v")); err != nil {
 				t.Error(err)
 			}
-			if _, err := silent.c.Get(context.Background(), key); err != nil {
+			if _, err := silent.C.Get(context.Background(), key); err != nil {
 				t.Error(err)
 			}
 		}
-		silent.proc.Freeze()
+		silent.Proc.Freeze()
 		var writing sync.WaitGroup
 		for i, key := range keys {
 			writing.Go(func() { // ends with its calls
 				time.Sleep(time.Duration(i) * 25 * time.Millisecond)
-				_ = nodes[i%2].c.Set(context.Background(), key, []byte("new")) // it may not be confirmed
+				_ = nodes[i%2].C.Set(context.Background(), key, []byte("new")) // it may not be confirmed
 			})
 		}
 		busy := 0
@@ -40,7 +41,7 @@ func TestSimNoTimerIsMissed(t *testing.T) {
 			time.Sleep(3 * time.Millisecond)
 			synctest.Wait()
 			for _, n := range nodes[:2] {
-				first, due := n.alarm.Due(), n.slots.Due()
+				first, due := n.Inside().Alarm.Due(), n.Inside().Slots.Due()
 				if due < math.MaxInt64 {
 					busy++
 				}
@@ -53,8 +54,8 @@ func TestSimNoTimerIsMissed(t *testing.T) {
 			t.Error("no slot has had a timer")
 		}
 		writing.Wait()
-		silent.proc.Thaw()
-		s.agreed()
+		silent.Proc.Thaw()
+		s.Agreed()
 		time.Sleep(10 * time.Second) // memberlist's probes keep their time again, see gossip's linger
 	})
 }

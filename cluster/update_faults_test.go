@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -21,14 +23,14 @@ type appends struct {
 }
 
 // add makes one call, whose function or context may be slow, short or failing.
-func (a *appends) add(c *Cache[string], key, word string, r *rand.Rand) {
+func (a *appends) add(c *cluster.Cache[string], key, word string, r *rand.Rand) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond<<r.IntN(13))
 	defer cancel()
 	var seen string
 	refuses := r.IntN(4) == 0
 	v, err := c.Update(ctx, key, func(old string, _ bool) (string, error) {
 		if r.IntN(20) == 0 {
-			time.Sleep(time.Duration(r.IntN(int(2 * quickFor))))
+			time.Sleep(time.Duration(r.IntN(int(2 * cluster.QuickFor))))
 		}
 		if seen = old; refuses {
 			return "", errSoldOut
@@ -42,7 +44,7 @@ func (a *appends) add(c *Cache[string], key, word string, r *rand.Rand) {
 		a.current = append(a.current, v)
 	case errors.Is(err, errSoldOut):
 		a.current = append(a.current, seen)
-	case !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrClosed) && ctx.Err() == nil:
+	case !errors.Is(err, cluster.ErrUnavailable) && !errors.Is(err, cluster.ErrClosed) && ctx.Err() == nil:
 		a.dropped = append(a.dropped, word)
 	}
 }
@@ -50,11 +52,11 @@ func (a *appends) add(c *Cache[string], key, word string, r *rand.Rand) {
 // The text only grows. So each text that a call has reported is the beginning of the last one.
 func TestSimUpdateWhileTheOwnerGoes(t *testing.T) {
 	for seed := range uint64(6) {
-		simulate(t, seed, sim.LAN(), func(s *simulation) {
-			nodes := s.cluster(3)
-			s.settled()
-			caches := openEach(s.t, []*Node{nodes[0].Node, nodes[1].Node, nodes[2].Node}, "texts", Options[string]{})
-			key := s.ownedBy(nodes[0], "texts", 1)[0]
+		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+			nodes := s.Cluster(3)
+			s.Settled()
+			caches := harness.OpenEach(s.T, []*cluster.Node{nodes[0].Node, nodes[1].Node, nodes[2].Node}, "texts", cluster.Options[string]{})
+			key := s.OwnedBy(nodes[0], "texts", 1)[0]
 			var a appends
 			var calls sync.WaitGroup
 			for i := range 15 {
@@ -67,25 +69,25 @@ func TestSimUpdateWhileTheOwnerGoes(t *testing.T) {
 			}
 			time.Sleep(100*time.Millisecond + time.Duration(seed)*37*time.Millisecond)
 			if seed%3 == 0 {
-				s.leave(nodes[0])
+				s.Leave(nodes[0])
 			} else {
-				s.crash(seed%3 == 1, nodes[0])
+				s.Crash(seed%3 == 1, nodes[0])
 			}
 			calls.Wait()
-			s.settled()
+			s.Settled()
 			last, err := caches[1].Get(context.Background(), key)
 			if err != nil || len(a.current) < 100 {
-				s.errorf("%v, and %d calls have a result", err, len(a.current))
+				s.Errorf("%v, and %d calls have a result", err, len(a.current))
 			}
 			for _, text := range a.current {
 				if !strings.HasPrefix(last, text) {
-					s.errorf("a text that ends with %q was never stored", text[max(len(text)-20, 0):])
+					s.Errorf("a text that ends with %q was never stored", text[max(len(text)-20, 0):])
 				}
 			}
 			count := make(map[string]int)
 			for _, word := range append(strings.SplitAfter(last, " "), a.dropped...) {
 				if count[word]++; count[word] > 1 {
-					s.errorf("%q was stored twice, or after its error", word)
+					s.Errorf("%q was stored twice, or after its error", word)
 				}
 			}
 		})

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -11,14 +11,16 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // inOneRound queues calls of Update for the key "k" in their order, and then lets them run.
-func inOneRound[V any](c *Cache[V], calls ...func()) { inOneRoundOf(c, c, calls) }
+func inOneRound[V any](c *cluster.Cache[V], calls ...func()) { inOneRoundOf(c, c, calls) }
 
-func inOneRoundOf[V any](c *Cache[V], scope any, calls []func()) {
-	ns, _ := c.register()
+func inOneRoundOf[V any](c *cluster.Cache[V], scope any, calls []func()) {
+	ns, _ := c.Inside().Register()
 	q, _ := ns.Updates.Join(tasks.QueueKey{Scope: scope, Key: "k"})
 	var running sync.WaitGroup
 	for _, call := range calls {
@@ -30,8 +32,8 @@ func inOneRoundOf[V any](c *Cache[V], scope any, calls []func()) {
 }
 
 // withValue returns a cache on one of two nodes in which "k" has a value.
-func withValue[V any](t *bubble, o Options[V], v V) *Cache[V] {
-	c := openEach(t, startNodes(t, 2, nil), "c", o)[0]
+func withValue[V any](t *harness.Bubble, o cluster.Options[V], v V) *cluster.Cache[V] {
+	c := harness.OpenEach(t, harness.StartNodes(t, 2, nil), "c", o)[0]
 	if err := c.Set(context.Background(), "k", v); err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +41,7 @@ func withValue[V any](t *bubble, o Options[V], v V) *Cache[V] {
 }
 
 // expectUpdate returns a call of Update that must have a result, or an error.
-func expectUpdate(ctx context.Context, t testing.TB, c *Cache[int], f func(int, bool) (int, error), want int, wantErr error, opts ...SetOption) func() {
+func expectUpdate(ctx context.Context, t testing.TB, c *cluster.Cache[int], f func(int, bool) (int, error), want int, wantErr error, opts ...cluster.SetOption) func() {
 	return func() {
 		if v, err := c.Update(ctx, "k", f, opts...); !errors.Is(err, wantErr) || err == nil && v != want {
 			t.Errorf("Update returns %d, %v; want %d, %v", v, err, want, wantErr)
@@ -47,32 +49,25 @@ func expectUpdate(ctx context.Context, t testing.TB, c *Cache[int], f func(int, 
 	}
 }
 
-func expectValue(t testing.TB, c *Cache[int], want int) {
-	t.Helper()
-	if v, err := c.Get(context.Background(), "k"); v != want {
-		t.Errorf("the value is %d, %v; want %d", v, err, want)
-	}
-}
-
 var errSoldOut = errors.New("sold out")
 
 // Each caller has its own result and error. The value gets the options of the last one that writes.
-func TestUpdatesShareAWrite(t *testing.T) { virtual(t, testUpdatesShareAWrite) }
+func TestUpdatesShareAWrite(t *testing.T) { harness.Virtual(t, testUpdatesShareAWrite) }
 
-func testUpdatesShareAWrite(t *bubble) {
+func testUpdatesShareAWrite(t *harness.Bubble) {
 	ctx := context.Background()
-	c := withValue(t, Options[int]{Tags: func(_ string, v int) []string { return []string{fmt.Sprint("is ", v)} }}, 10)
+	c := withValue(t, cluster.Options[int]{Tags: func(_ string, v int) []string { return []string{fmt.Sprint("is ", v)} }}, 10)
 	refuse := func(int, bool) (int, error) { return 99, errSoldOut }
 	inOneRound(c,
 		expectUpdate(ctx, t, c, refuse, 0, errSoldOut),
-		expectUpdate(ctx, t, c, increment, 11, nil, TTL(time.Second), Tags("first")),
+		expectUpdate(ctx, t, c, increment, 11, nil, cluster.TTL(time.Second), cluster.Tags("first")),
 		expectUpdate(ctx, t, c, refuse, 0, errSoldOut),
-		expectUpdate(ctx, t, c, increment, 0, ErrTooLarge, Tags(articleTags("", article{Tags: 16})...)),
+		expectUpdate(ctx, t, c, increment, 0, cluster.ErrTooLarge, cluster.Tags(articleTags("", article{Tags: 16})...)),
 		expectUpdate(ctx, t, c, func(n int, _ bool) (int, error) {
-			expectValue(t, c, 10) // the first result is not stored yet
+			harness.ExpectValue(t, c, 10) // the first result is not stored yet
 			return n + 1, nil
-		}, 12, nil, TTL(time.Hour)),
-		expectUpdate(ctx, t, c, refuse, 0, errSoldOut, TTL(time.Second)),
+		}, 12, nil, cluster.TTL(time.Hour)),
+		expectUpdate(ctx, t, c, refuse, 0, errSoldOut, cluster.TTL(time.Second)),
 	)
 	if s := c.Stats(); s.Writes != 4 || s.FailedWrites != 1 {
 		t.Errorf("%d writes were counted, %d failed; want 4 and 1", s.Writes, s.FailedWrites)
@@ -85,16 +80,16 @@ func testUpdatesShareAWrite(t *bubble) {
 		if err := c.InvalidateTags(ctx, step.tag); err != nil {
 			t.Fatal(err)
 		}
-		expectValue(t, c, step.want)
+		harness.ExpectValue(t, c, step.want)
 	}
 }
 
 // An error of f counts only if the value that f has seen is stored.
-func TestUpdateErrorOverALostValue(t *testing.T) { virtual(t, testUpdateErrorOverALostValue) }
+func TestUpdateErrorOverALostValue(t *testing.T) { harness.Virtual(t, testUpdateErrorOverALostValue) }
 
-func testUpdateErrorOverALostValue(t *bubble) {
+func testUpdateErrorOverALostValue(t *harness.Bubble) {
 	ctx := context.Background()
-	c := withValue(t, Options[int]{}, 1)
+	c := withValue(t, cluster.Options[int]{}, 1)
 	restock := sync.OnceValue(func() error { return c.Set(ctx, "k", 10) })
 	sell := func() {
 		if _, err := c.Update(ctx, "k", func(n int, _ bool) (int, error) {
@@ -107,15 +102,15 @@ func testUpdateErrorOverALostValue(t *bubble) {
 		}
 	}
 	inOneRound(c, sell, sell)
-	expectValue(t, c, 8)
+	harness.ExpectValue(t, c, 8)
 }
 
 // A caller does not get a value that was read before its call began.
-func TestUpdateSeesAnEarlierSet(t *testing.T) { virtual(t, testUpdateSeesAnEarlierSet) }
+func TestUpdateSeesAnEarlierSet(t *testing.T) { harness.Virtual(t, testUpdateSeesAnEarlierSet) }
 
-func testUpdateSeesAnEarlierSet(t *bubble) {
+func testUpdateSeesAnEarlierSet(t *harness.Bubble) {
 	ctx := context.Background()
-	c := withValue(t, Options[int]{}, 1)
+	c := withValue(t, cluster.Options[int]{}, 1)
 	var later sync.WaitGroup
 	expectUpdate(ctx, t, c, func(int, bool) (int, error) {
 		err := c.Set(ctx, "k", 2)
@@ -132,32 +127,32 @@ func testUpdateSeesAnEarlierSet(t *bubble) {
 }
 
 // The first value of a key is refused if its tag was invalidated meanwhile, whatever follows it.
-func TestUpdateOfAMissHasItsOwnTags(t *testing.T) { virtual(t, testUpdateOfAMissHasItsOwnTags) }
+func TestUpdateOfAMissHasItsOwnTags(t *testing.T) { harness.Virtual(t, testUpdateOfAMissHasItsOwnTags) }
 
-func testUpdateOfAMissHasItsOwnTags(t *bubble) {
+func testUpdateOfAMissHasItsOwnTags(t *harness.Bubble) {
 	ctx := context.Background()
-	c := openEach(t, startNodes(t, 2, nil), "c", Options[int]{})[0]
+	c := harness.OpenEach(t, harness.StartNodes(t, 2, nil), "c", cluster.Options[int]{})[0]
 	source := 100
 	logOut := sync.OnceValue(func() error {
 		source = 0
 		return c.InvalidateTags(ctx, "user")
 	})
-	update := func(f func(int, bool) (int, error), opts ...SetOption) func() {
+	update := func(f func(int, bool) (int, error), opts ...cluster.SetOption) func() {
 		return func() { _, _ = c.Update(ctx, "k", f, opts...) }
 	}
 	inOneRound(c, update(func(n int, _ bool) (int, error) {
 		n += source
 		return n, logOut()
-	}, Tags("user")), update(increment))
-	expectValue(t, c, 1)
+	}, cluster.Tags("user")), update(increment))
+	harness.ExpectValue(t, c, 1)
 }
 
 // A function gets the result of the one before as a Get would, and shares no memory with its caller.
-func TestUpdateGetsADecodedValue(t *testing.T) { virtual(t, testUpdateGetsADecodedValue) }
+func TestUpdateGetsADecodedValue(t *testing.T) { harness.Virtual(t, testUpdateGetsADecodedValue) }
 
-func testUpdateGetsADecodedValue(t *bubble) {
+func testUpdateGetsADecodedValue(t *harness.Bubble) {
 	ctx := context.Background()
-	c := withValue(t, Options[map[string]any]{}, nil)
+	c := withValue(t, cluster.Options[map[string]any]{}, nil)
 	inOneRound(c, func() {
 		_, _ = c.Update(ctx, "k", func(map[string]any, bool) (map[string]any, error) { return map[string]any{"stock": 3}, nil })
 	}, func() {
@@ -166,7 +161,7 @@ func testUpdateGetsADecodedValue(t *bubble) {
 			t.Errorf("got a %T, %v; want a float64", v["stock"], err)
 		}
 	})
-	raw := openEach(t, []*Node{c.n}, "raw", Options[[]byte]{Clone: slices.Clone[[]byte]})[0]
+	raw := harness.OpenEach(t, []*cluster.Node{c.Inside().Node}, "raw", cluster.Options[[]byte]{Clone: slices.Clone[[]byte]})[0]
 	if err := raw.Set(ctx, "k", nil); err != nil {
 		t.Fatal(err)
 	}
@@ -182,12 +177,12 @@ func testUpdateGetsADecodedValue(t *bubble) {
 
 // A panic reaches the caller of f, and the other callers go on.
 func TestUpdateWhoseFunctionDoesNotReturn(t *testing.T) {
-	virtual(t, testUpdateWhoseFunctionDoesNotReturn)
+	harness.Virtual(t, testUpdateWhoseFunctionDoesNotReturn)
 }
 
-func testUpdateWhoseFunctionDoesNotReturn(t *bubble) {
+func testUpdateWhoseFunctionDoesNotReturn(t *harness.Bubble) {
 	ctx := context.Background()
-	c := withValue(t, Options[int]{}, 0)
+	c := withValue(t, cluster.Options[int]{}, 0)
 	ends := func(how func(), want any) func() {
 		return func() {
 			defer func() {
@@ -205,16 +200,16 @@ func testUpdateWhoseFunctionDoesNotReturn(t *bubble) {
 	begun := time.Now()
 	inOneRound(c, ends(runtime.Goexit, nil), expectUpdate(ctx, t, c, increment, 1, nil),
 		ends(func() { panic("boom") }, "boom"), expectUpdate(ctx, t, c, increment, 2, nil))
-	if took := time.Since(begun); took >= quickFor {
+	if took := time.Since(begun); took >= cluster.QuickFor {
 		t.Errorf("the others took %v", took)
 	}
 }
 
 // The end of a context affects only its own call.
-func TestUpdateWhoseContextEnds(t *testing.T) { virtual(t, testUpdateWhoseContextEnds) }
+func TestUpdateWhoseContextEnds(t *testing.T) { harness.Virtual(t, testUpdateWhoseContextEnds) }
 
-func testUpdateWhoseContextEnds(t *bubble) {
-	c := withValue(t, Options[int]{}, 0)
+func testUpdateWhoseContextEnds(t *harness.Bubble) {
+	c := withValue(t, cluster.Options[int]{}, 0)
 	queued, cancelQueued := context.WithCancel(context.Background())
 	inside, cancelInside := context.WithCancel(context.Background())
 	writer, cancelWriter := context.WithCancel(context.Background())
@@ -233,15 +228,15 @@ func testUpdateWhoseContextEnds(t *bubble) {
 			return 0, errSoldOut
 		}, 0, errSoldOut),
 	)
-	expectValue(t, c, 2)
+	harness.ExpectValue(t, c, 2)
 }
 
 // The others do not wait for a slow function. Its result is stored if the key has not changed.
-func TestSlowUpdate(t *testing.T) { virtual(t, testSlowUpdate) }
+func TestSlowUpdate(t *testing.T) { harness.Virtual(t, testSlowUpdate) }
 
-func testSlowUpdate(t *bubble) {
+func testSlowUpdate(t *harness.Bubble) {
 	ctx := context.Background()
-	c := withValue(t, Options[int]{}, 0)
+	c := withValue(t, cluster.Options[int]{}, 0)
 	runs := 0
 	slow := func(n int, _ bool) (int, error) {
 		runs++
@@ -249,7 +244,7 @@ func testSlowUpdate(t *bubble) {
 		return n + 10, nil
 	}
 	inOneRound(c, expectUpdate(ctx, t, c, increment, 1, nil), expectUpdate(ctx, t, c, slow, 11, nil))
-	soon, cancel := context.WithTimeout(ctx, 2*quickFor)
+	soon, cancel := context.WithTimeout(ctx, 2*cluster.QuickFor)
 	defer cancel()
 	inOneRound(c, expectUpdate(soon, t, c, increment, 12, nil), expectUpdate(ctx, t, c, slow, 23, nil), expectUpdate(soon, t, c, increment, 13, nil))
 	if runs != 3 {
@@ -258,11 +253,11 @@ func testSlowUpdate(t *bubble) {
 }
 
 // A function that takes longer than the others wait at first still gets through among quick ones.
-func TestSlowUpdateAmongQuickOnes(t *testing.T) { virtual(t, testSlowUpdateAmongQuickOnes) }
+func TestSlowUpdateAmongQuickOnes(t *testing.T) { harness.Virtual(t, testSlowUpdateAmongQuickOnes) }
 
-func testSlowUpdateAmongQuickOnes(t *bubble) {
+func testSlowUpdateAmongQuickOnes(t *harness.Bubble) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	c := withValue(t, Options[int]{}, 0)
+	c := withValue(t, cluster.Options[int]{}, 0)
 	takes := func(d time.Duration) error {
 		_, err := c.Update(ctx, "k", func(n int, _ bool) (int, error) {
 			time.Sleep(d)
@@ -275,18 +270,18 @@ func testSlowUpdateAmongQuickOnes(t *bubble) {
 		for takes(time.Millisecond) == nil {
 		}
 	})
-	if err := takes(3 * quickFor); err != nil {
+	if err := takes(3 * cluster.QuickFor); err != nil {
 		t.Error(err)
 	}
 	cancel()
 	quick.Wait()
 }
 
-func TestUpdateInsideUpdate(t *testing.T) { virtual(t, testUpdateInsideUpdate) }
+func TestUpdateInsideUpdate(t *testing.T) { harness.Virtual(t, testUpdateInsideUpdate) }
 
-func testUpdateInsideUpdate(t *bubble) {
+func testUpdateInsideUpdate(t *harness.Bubble) {
 	ctx := context.Background()
-	c := withValue(t, Options[int]{}, 0)
+	c := withValue(t, cluster.Options[int]{}, 0)
 	inner := sync.OnceFunc(expectUpdate(ctx, t, c, increment, 1, nil))
 	expectUpdate(ctx, t, c, func(n int, _ bool) (int, error) {
 		inner()
@@ -294,40 +289,40 @@ func testUpdateInsideUpdate(t *bubble) {
 	}, 11, nil)()
 }
 
-func TestUpdateBelowTheFence(t *testing.T) { virtual(t, testUpdateBelowTheFence) }
+func TestUpdateBelowTheFence(t *testing.T) { harness.Virtual(t, testUpdateBelowTheFence) }
 
-func testUpdateBelowTheFence(t *bubble) {
-	c := openEach(t, []*Node{beginNode(t, "n1", nil, func(c *Config) { c.Fence = 2 })}, "c", Options[int]{})[0]
-	expectUpdate(context.Background(), t, c, func(int, bool) (int, error) { return 0, errSoldOut }, 0, ErrUnavailable)()
+func testUpdateBelowTheFence(t *harness.Bubble) {
+	c := harness.OpenEach(t, []*cluster.Node{harness.BeginNode(t, "n1", nil, func(c *cluster.Config) { c.Fence = 2 })}, "c", cluster.Options[int]{})[0]
+	expectUpdate(context.Background(), t, c, func(int, bool) (int, error) { return 0, errSoldOut }, 0, cluster.ErrUnavailable)()
 }
 
 // A full queue refuses further calls, and Close ends those that wait.
-func TestUpdateQueueIsBounded(t *testing.T) { virtual(t, testUpdateQueueIsBounded) }
+func TestUpdateQueueIsBounded(t *testing.T) { harness.Virtual(t, testUpdateQueueIsBounded) }
 
-func testUpdateQueueIsBounded(t *bubble) {
+func testUpdateQueueIsBounded(t *harness.Bubble) {
 	ctx := context.Background()
-	c := openEach(t, startNodes(t, 1, nil), "c", Options[int]{Load: func(ctx context.Context, _ string) (int, error) {
+	c := harness.OpenEach(t, harness.StartNodes(t, 1, nil), "c", cluster.Options[int]{Load: func(ctx context.Context, _ string) (int, error) {
 		<-ctx.Done()
 		return 0, ctx.Err()
 	}})[0]
 	var calls sync.WaitGroup
 	for range 1 + tasks.MaxQueued {
-		calls.Go(expectUpdate(ctx, t, c, increment, 0, ErrClosed))
+		calls.Go(expectUpdate(ctx, t, c, increment, 0, cluster.ErrClosed))
 	}
 	synctest.Wait()
-	expectUpdate(ctx, t, c, increment, 0, ErrOverloaded)()
-	if err := c.n.Close(); err != nil {
+	expectUpdate(ctx, t, c, increment, 0, cluster.ErrOverloaded)()
+	if err := c.Inside().Node.Close(); err != nil {
 		t.Error(err)
 	}
 	calls.Wait()
 }
 
-func TestMalformedRequestForAPermit(t *testing.T) { virtual(t, testMalformedRequestForAPermit) }
+func TestMalformedRequestForAPermit(t *testing.T) { harness.Virtual(t, testMalformedRequestForAPermit) }
 
-func testMalformedRequestForAPermit(t *bubble) {
-	nodes := startNodes(t, 2, nil)
+func testMalformedRequestForAPermit(t *harness.Bubble) {
+	nodes := harness.StartNodes(t, 2, nil)
 	for _, request := range []string{"", "\x01short", "\x09 has no known first byte"} {
-		if _, err := nodes[0].Ask(context.Background(), "n2", permitService, request); err == nil {
+		if _, err := nodes[0].Ask(context.Background(), "n2", cluster.PermitService, request); err == nil {
 			t.Errorf("%q was accepted", request)
 		}
 	}

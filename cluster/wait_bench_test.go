@@ -1,6 +1,6 @@
 //go:build unix
 
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -11,6 +11,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // processorTime is what this process has used so far, with all its nodes.
@@ -23,24 +26,24 @@ func processorTime(b *testing.B) time.Duration {
 }
 
 // startWaiters lets calls wait for so many keys, until the benchmark ends.
-func startWaiters(b *testing.B, c *Cache[[]byte], count int) {
+func startWaiters(b *testing.B, c *cluster.Cache[[]byte], count int) {
 	var waiters sync.WaitGroup
 	b.Cleanup(waiters.Wait)
 	for i := range count {
-		waiters.Go(func() { _, _ = c.Wait(b.Context(), fmt.Sprint("watched", i), Version{}) })
+		waiters.Go(func() { _, _ = c.Wait(b.Context(), fmt.Sprint("watched", i), cluster.Version{}) })
 	}
-	eventually(b, "all wait", func() bool { return c.Stats().Waiters == count })
+	harness.Eventually(b, "all wait", func() bool { return c.Stats().Waiters == count })
 	time.Sleep(2 * time.Second)
 }
 
 // BenchmarkWaitWakes measures from the call of a Set until a waiter on another node has the value.
 func BenchmarkWaitWakes(b *testing.B) {
-	caches := openAll(b, startNodes(b, 3, nil), "c")
+	caches := harness.OpenAll(b, harness.StartNodes(b, 3, nil), "c")
 	var took []time.Duration
 	for i := 0; b.Loop(); i++ {
 		key, woke := fmt.Sprint(i), make(chan time.Time)
 		go func() {
-			_, _ = caches[0].Wait(b.Context(), key, Version{})
+			_, _ = caches[0].Wait(b.Context(), key, cluster.Version{})
 			woke <- time.Now()
 		}()
 		time.Sleep(5 * time.Millisecond)
@@ -60,7 +63,7 @@ func BenchmarkWaitWakes(b *testing.B) {
 func BenchmarkWaitIdle(b *testing.B) {
 	for _, count := range []int{0, 10_000} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) {
-			startWaiters(b, openAll(b, startNodes(b, 3, nil), "c")[0], count)
+			startWaiters(b, harness.OpenAll(b, harness.StartNodes(b, 3, nil), "c")[0], count)
 			before := processorTime(b)
 			for b.Loop() {
 				time.Sleep(time.Second)
@@ -78,8 +81,8 @@ func BenchmarkWaitIdle(b *testing.B) {
 func BenchmarkWaitBesideWrites(b *testing.B) {
 	for _, count := range []int{0, 10_000} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) {
-			c := openAll(b, startNodes(b, 1, nil), "c")[0]
-			keys := fillCache(b, c, 1000)
+			c := harness.OpenAll(b, harness.StartNodes(b, 1, nil), "c")[0]
+			keys := harness.FillCache(b, c, 1000)
 			startWaiters(b, c, count)
 			b.ReportAllocs()
 			before := processorTime(b)

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -8,27 +8,29 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/server"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestWaitRefusals(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		n, ctx := startNodes(t, 1, nil)[0], t.Context()
-		c := openBytes(t, n, "c")
-		if _, err := c.Wait(ctx, "", Version{}); err == nil || !strings.Contains(err.Error(), "empty") {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		n, ctx := harness.StartNodes(t, 1, nil)[0], t.Context()
+		c := harness.OpenBytes(t, n, "c")
+		if _, err := c.Wait(ctx, "", cluster.Version{}); err == nil || !strings.Contains(err.Error(), "empty") {
 			t.Errorf("an empty key: %v", err)
 		}
 		yields := 0
-		for _, err := range c.Watch(ctx, strings.Repeat("k", MaxKey+1)) {
-			if yields++; !errors.Is(err, ErrTooLarge) {
+		for _, err := range c.Watch(ctx, strings.Repeat("k", cluster.MaxKey+1)) {
+			if yields++; !errors.Is(err, cluster.ErrTooLarge) {
 				t.Errorf("a long key: %v", err)
 			}
 		}
-		n.waits.waiters.Store(maxWaiters)
-		if _, err := c.Wait(ctx, "key", Version{}); !errors.Is(err, ErrOverloaded) || !strings.Contains(err.Error(), "100000") {
+		n.Inside().Waiters.Store(cluster.MaxWaiters)
+		if _, err := c.Wait(ctx, "key", cluster.Version{}); !errors.Is(err, cluster.ErrOverloaded) || !strings.Contains(err.Error(), "100000") {
 			t.Errorf("over the limit: %v", err)
 		}
 		if got := c.Stats(); yields != 1 || got.FailedReads != 3 || got.Waiters != 0 {
@@ -39,19 +41,19 @@ func TestWaitRefusals(t *testing.T) {
 
 // A value that cannot be decoded is a miss with a version of its own, so a loop does not spin on it.
 func TestWaitRunsNoLoaderAndSleepsOnUndecodable(t *testing.T) {
-	virtual(t, func(t *bubble) {
-		n := startNodes(t, 1, nil)[0]
+	harness.Virtual(t, func(t *harness.Bubble) {
+		n := harness.StartNodes(t, 1, nil)[0]
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		c, err := NewCache(n, "c", Options[int]{Load: func(context.Context, string) (int, error) { return 1, nil }})
-		if err = errors.Join(err, openBytes(t, n, "c").Set(ctx, "key", []byte("no number"), TTL(time.Second))); err != nil {
+		c, err := cluster.NewCache(n, "c", cluster.Options[int]{Load: func(context.Context, string) (int, error) { return 1, nil }})
+		if err = errors.Join(err, harness.OpenBytes(t, n, "c").Set(ctx, "key", []byte("no number"), cluster.TTL(time.Second))); err != nil {
 			t.Fatal(err)
 		}
 		var got []error
 		for _, err := range c.Watch(ctx, "key") {
 			got = append(got, err)
 		}
-		if len(got) != 3 || !isMiss(got[0]) || !isMiss(got[1]) || !errors.Is(got[2], context.DeadlineExceeded) || c.Stats().Loads != 0 {
+		if len(got) != 3 || !cluster.IsMiss(got[0]) || !cluster.IsMiss(got[1]) || !errors.Is(got[2], context.DeadlineExceeded) || c.Stats().Loads != 0 {
 			t.Errorf("%v, and %d loads", got, c.Stats().Loads)
 		}
 	})
@@ -59,11 +61,11 @@ func TestWaitRunsNoLoaderAndSleepsOnUndecodable(t *testing.T) {
 
 // An owner without room for more waits still answers calls, and further waiters poll it.
 func TestSimWaitAtFullOwner(t *testing.T) {
-	simulate(t, 6, sim.LAN(), func(s *simulation) {
-		t, nodes := s.t, s.cluster(2)
-		c, conn := nodes[0].c, nodes[0].peers.Get(nodes[1].id).Conn()
+	harness.Simulate(t, 6, sim.LAN(), func(s *harness.Simulation) {
+		t, nodes := s.T, s.Cluster(2)
+		c, conn := nodes[0].C, nodes[0].Inside().Peers.Get(nodes[1].Inside().ID).Conn()
 		key := "0"
-		for i := 1; nodes[0].members.View().Owner(ring.SlotOf(c.known().Hasher.Hash(key))).Peer == nil; i++ {
+		for i := 1; nodes[0].Inside().Members.View().Owner(ring.SlotOf(c.Inside().Known().Hasher.Hash(key))).Peer == nil; i++ {
 			key = fmt.Sprint(i)
 		}
 		for id := range uint64(server.MaxParkedWaits + 1) {
@@ -79,7 +81,7 @@ func TestSimWaitAtFullOwner(t *testing.T) {
 		if err := c.Set(t.Context(), key, []byte("new")); err != nil {
 			t.Fatal(err)
 		}
-		wantWoken(t, "Set", w, "new", time.Now().Add(shortestPoll+10*time.Millisecond))
-		eventually(t, "no wait is parked", func() bool { return nodes[1].Stats().WaitsParked == 0 })
+		wantWoken(t, "Set", w, "new", time.Now().Add(cluster.ShortestPoll+10*time.Millisecond))
+		harness.Eventually(t, "no wait is parked", func() bool { return nodes[1].Stats().WaitsParked == 0 })
 	})
 }

@@ -1,4 +1,4 @@
-package cluster
+package cluster_test
 
 import (
 	"context"
@@ -8,18 +8,20 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // threeZones puts n1 and n4 into zone 1, n2 and n5 into zone 2, and n3 and n6 into zone 0.
-func threeZones(c *Config) { c.Zone = fmt.Sprint("zone", (c.Name[1]-'0')%3) }
+func threeZones(c *cluster.Config) { c.Zone = fmt.Sprint("zone", (c.Name[1]-'0')%3) }
 
-func nodesIn(s *simulation, zone string) []*simNode {
-	return slices.DeleteFunc(s.all(), func(n *simNode) bool { return n.cfg.Zone != zone })
+func nodesIn(s *harness.Simulation, zone string) []*harness.SimNode {
+	return slices.DeleteFunc(s.All(), func(n *harness.SimNode) bool { return n.Inside().Config.Zone != zone })
 }
 
-func slotsInOneZone(s *simulation) (sum int) {
-	for _, n := range s.all() {
+func slotsInOneZone(s *harness.Simulation) (sum int) {
+	for _, n := range s.All() {
 		sum += n.Stats().SlotsInOneZone
 	}
 	return sum
@@ -27,26 +29,26 @@ func slotsInOneZone(s *simulation) (sum int) {
 
 // Of six nodes in three zones, two zones fail one after the other, under calls. Nothing is lost.
 func TestSimZoneFails(t *testing.T) {
-	eachSeed(t, 2, func(t *testing.T, seed uint64) {
-		simulate(t, seed, sim.LAN(), func(s *simulation) {
+	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			const entries = 1000
-			s.change, s.mayFail = threeZones, true
-			s.cluster(6)
+			s.Change, s.MayFail = threeZones, true
+			s.Cluster(6)
 			ctx, stop := context.WithCancel(context.Background())
 			var clients sync.WaitGroup
-			clients.Go(func() { s.client(ctx, 0) })
+			clients.Go(func() { s.Client(ctx, 0) })
 			for i, zone := range rand.New(rand.NewPCG(seed, 1)).Perm(3)[:2] {
-				eventually(s.t, "a zone may fail", func() bool { return slotsInOneZone(s) == 0 })
-				s.fill(entries)
-				s.crash((int(seed)+i)%2 == 0, nodesIn(s, fmt.Sprint("zone", zone))...)
-				s.agreed()
-				s.noneLost(entries)
+				harness.Eventually(s.T, "a zone may fail", func() bool { return slotsInOneZone(s) == 0 })
+				s.Fill(entries)
+				s.Crash((int(seed)+i)%2 == 0, nodesIn(s, fmt.Sprint("zone", zone))...)
+				s.Agreed()
+				s.NoneLost(entries)
 			}
 			stop()
 			clients.Wait()
-			s.backedUp(1)
-			if got, all := slotsInOneZone(s), s.all()[0].Stats().Slots; got != all {
-				s.errorf("one zone is left, and %d of %d slots count as being in one", got, all)
+			s.BackedUp(1)
+			if got, all := slotsInOneZone(s), s.All()[0].Stats().Slots; got != all {
+				s.Errorf("one zone is left, and %d of %d slots count as being in one", got, all)
 			}
 		})
 	})
@@ -54,21 +56,21 @@ func TestSimZoneFails(t *testing.T) {
 
 // Nodes get their zones in a rolling restart. It loses nothing, and at its end a zone may fail.
 func TestSimZonesArriveOneByOne(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		const entries = 500
-		s.cluster(5)
-		s.fill(entries)
-		for i, n := range s.all() {
-			s.leave(n)
-			s.joinWith(s.host(), n.Name(), threeZones)
-			s.agreed()
-			s.backedUp(1)
+		s.Cluster(5)
+		s.Fill(entries)
+		for i, n := range s.All() {
+			s.Leave(n)
+			s.JoinWith(s.Host(), n.Name(), threeZones)
+			s.Agreed()
+			s.BackedUp(1)
 			if exposed := slotsInOneZone(s); (exposed == 0) != (i == 4) {
-				s.errorf("%d of 5 nodes have a zone, and %d slots are in one", i+1, exposed)
+				s.Errorf("%d of 5 nodes have a zone, and %d slots are in one", i+1, exposed)
 			}
 		}
-		s.crash(false, nodesIn(s, "zone1")...)
-		s.agreed()
-		s.noneLost(entries)
+		s.Crash(false, nodesIn(s, "zone1")...)
+		s.Agreed()
+		s.NoneLost(entries)
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,6 +14,8 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/browser"
 	"github.com/peercache/peercache/tests/tools/fleet"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 var screenshots = flag.String("screenshots", "", "where TestBrowser leaves its screenshots")
@@ -27,9 +28,7 @@ func rowOf(node string) string {
 // A browser shows three real nodes. One of them is killed. The page says so within three seconds,
 // and no read is stale meanwhile.
 func TestBrowser(t *testing.T) {
-	if os.Getenv("PEERCACHE_PROCESSES") == "" {
-		t.Skip("starts a browser and real processes: run make test")
-	}
+	slow.Programs(t)
 	b := browser.Start(t)
 	nodes := startFleet(t)
 	home := nodes[0].URL + "/"

@@ -3,7 +3,6 @@ package gossip
 import (
 	"fmt"
 	"math"
-	"os"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -86,9 +85,7 @@ func startMany(t *testing.T) (took time.Duration) {
 
 // On a real network, no node is declared dead while all processors are busy.
 func TestNoFalseAlarmUnderLoad(t *testing.T) {
-	if os.Getenv("PEERCACHE_PROCESSES") == "" {
-		t.Skip("takes three seconds of all processors: run make test")
-	}
+	slow.Programs(t)
 	all := starts(t, 5)
 	stop := make(chan struct{})
 	defer close(stop)

@@ -1,19 +1,18 @@
 package main
 
 import (
-	"os"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/browser"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A user logs in on one replica, is known on the next, and logs out on the third. A slow request, which
 // began before, brings nothing back.
 func TestBrowser(t *testing.T) {
-	if os.Getenv("PEERCACHE_PROCESSES") == "" {
-		t.Skip("starts a browser: run make test")
-	}
+	slow.Programs(t)
 	b := browser.Start(t)
 	all := start(t)
 	open := func(r *replica, form string) {

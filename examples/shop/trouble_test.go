@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -17,14 +16,14 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/peercache/peercache/cluster"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The shop runs as three processes, and users log in and out all the time. Whatever happens to the
 // replicas, every login that has succeeded is known on all of them, and every such logout holds.
 func TestLoginsAndLogoutsHoldInTrouble(t *testing.T) {
-	if os.Getenv("PEERCACHE_PROCESSES") == "" {
-		t.Skip("starts processes: run make test")
-	}
+	slow.Programs(t)
 	s := &site{crowd: newCrowd(t), t: t, database: quickDatabase(t)}
 	for i := range s.replicas {
 		s.start(i)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -22,9 +24,7 @@ const needSplit = "CHAOS_NEED_SPLIT"
 // Nothing may be lost or wrong, and no call may fail that must not. Times are not judged
 // here: the simulations of package cluster do that.
 func TestChaos(t *testing.T) {
-	if os.Getenv("PEERCACHE_PROCESSES") == "" {
-		t.Skip("starts real processes: run make test")
-	}
+	slow.Programs(t)
 	goTool, err := exec.LookPath("go")
 	if err != nil {
 		t.Fatal(err)

@@ -4,26 +4,18 @@ import (
 	"bytes"
 	"context"
 	"flag"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestMain(m *testing.M) {
 	_ = flag.Set("test.parallel", "8") // most tests only wait
 	goleak.VerifyTestMain(m)
-}
-
-// needProcesses skips a test that starts real processes. Their speed depends on the load of
-// the machine, so only "make test" runs them.
-func needProcesses(t *testing.T) {
-	t.Helper()
-	if os.Getenv("PEERCACHE_PROCESSES") == "" {
-		t.Skip("starts real processes: run make test")
-	}
 }
 
 // leftBehind returns a check that the demo has removed its directory.
@@ -41,7 +33,7 @@ func leftBehind(t *testing.T) func() {
 
 // The whole story, on real processes.
 func TestDemo(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	check := leftBehind(t)
 	var out, stderr bytes.Buffer
 	t.Setenv("PEERCACHE_NAME", "not this")
@@ -57,7 +49,7 @@ func TestDemo(t *testing.T) {
 
 // An interrupted demo says so and leaves nothing behind.
 func TestDemoInterrupted(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	check := leftBehind(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -90,7 +82,7 @@ func (w *watched) Write(b []byte) (int, error) {
 }
 
 func TestUp(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	check := leftBehind(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

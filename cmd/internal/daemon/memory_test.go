@@ -5,12 +5,14 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // An idle node takes at most 15 MB of a process. The test compares processes with a node to one
 // that only asks for the status of another.
 func TestProcessMemory(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	t.Setenv("GOGC", "100") // the limit is for the default, and make test sets another
 	const limit = 15_000_000
 	var nodes []*program

@@ -6,11 +6,13 @@ import (
 
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/browser"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The page of a node with a token asks for it, also again after a wrong one.
 func TestPageAsksForToken(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	b := browser.Start(t)
 	s := startTestNode(t, "n1")
 	token := wire.NewSecret()

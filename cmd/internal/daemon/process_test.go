@@ -15,16 +15,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
-)
 
-// needProcesses skips a test that starts real processes. Their speed depends on the load of
-// the machine, so only "make test" runs them.
-func needProcesses(t *testing.T) {
-	t.Helper()
-	if os.Getenv("PEERCACHE_PROCESSES") == "" {
-		t.Skip("starts real processes: run make test")
-	}
-}
+	"github.com/peercache/peercache/tests/tools/slow"
+)
 
 // program is this test binary as a process of its own, running as one of the programs.
 type program struct {
@@ -97,7 +90,7 @@ func (p *program) ends(t *testing.T) int {
 var freePorts = []string{"-bind", "127.0.0.1:0", "-http", "127.0.0.1:0"}
 
 func TestProcessStartsAndLeaves(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	for _, s := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT} {
 		p := startProgram(t, append(freePorts, "-name", "n1")...).accepts(t)
 		if p.line.Name != "n1" {
@@ -139,7 +132,7 @@ func TestProcessStartsAndLeaves(t *testing.T) {
 
 // A failed start prints one line with the reason, and the exit status is 1.
 func TestProcessStartFails(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -175,7 +168,7 @@ func TestProcessStartFails(t *testing.T) {
 
 // The peer port is the next free one after the gossip port.
 func TestProcessPeerPort(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	bind, next := portsInARow(t)
 	p := startProgram(t, "-bind", bind, "-http", "127.0.0.1:0").accepts(t)
 	_, port, err := net.SplitHostPort(p.line.Peer)

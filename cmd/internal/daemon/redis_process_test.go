@@ -19,6 +19,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // sidecarArgs leave entries without a backup, so that only a handover keeps them. The times are
@@ -85,7 +87,7 @@ func (c *redisClient) wantKeys() {
 
 // A node answers until it has left. Each write that it has confirmed is on the other node then.
 func TestProcessRedisSurvivesSIGTERM(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	socket := socketPath(t)
 	n1 := startSidecar(t).accepts(t)
 	n2 := startSidecar(t, "-join", n1.line.Gossip, "-redis", "unix://"+socket).accepts(t)
@@ -118,7 +120,7 @@ func TestProcessRedisSurvivesSIGTERM(t *testing.T) {
 
 // A leave that waits for the other node does not keep clients waiting, not even new ones.
 func TestProcessAnswersWhileItLeaves(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	n1 := startSidecar(t).accepts(t)
 	n2 := startSidecar(t, "-join", n1.line.Gossip).accepts(t)
 	n1.signal(t, syscall.SIGSTOP)
@@ -132,7 +134,7 @@ func TestProcessAnswersWhileItLeaves(t *testing.T) {
 // The child outlasts Ctrl-C and a closed terminal. When its parent is killed, all three pipes
 // break, and it hands its entries over.
 func TestProcessLeavesWithStdin(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	n1 := startSidecar(t).accepts(t)
 	n2, stdin, stderr := startChild(t, "-join", n1.line.Gossip)
 	c := dialRedis(t, n2.accepts(t).line.Redis)
@@ -149,7 +151,7 @@ func TestProcessLeavesWithStdin(t *testing.T) {
 
 // A parent may close the input and also send SIGTERM. That is not the second signal.
 func TestProcessStdinIsNoSignal(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	n1 := startSidecar(t).accepts(t)
 	n2, stdin, _ := startChild(t, "-join", n1.line.Gossip)
 	dialRedis(t, n2.accepts(t).line.Redis).setKeys()
@@ -161,7 +163,7 @@ func TestProcessStdinIsNoSignal(t *testing.T) {
 
 // A node whose parent is killed at once still gives back what it takes over in its start.
 func TestProcessParentDiesDuringStart(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	n1 := startSidecar(t).accepts(t)
 	c := dialRedis(t, n1.line.Redis)
 	c.setKeys()
@@ -181,7 +183,7 @@ func TestProcessParentDiesDuringStart(t *testing.T) {
 
 // A start that hangs does not keep an orphan alive.
 func TestProcessStdinEndsAHangingStart(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -201,7 +203,7 @@ func TestProcessStdinEndsAHangingStart(t *testing.T) {
 
 // A client that connects while the node joins gets its answer afterwards, from the whole cluster.
 func TestProcessClientWaitsForTheJoin(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	socket := socketPath(t)
 	n1 := startSidecar(t).accepts(t)
 	dialRedis(t, n1.line.Redis).setKeys()
@@ -241,7 +243,7 @@ func writeCertificate(t *testing.T, file string) *tls.Config {
 }
 
 func TestProcessTLSAndPassword(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	const password = "Xq7#hunter2"
 	file := filepath.Join(t.TempDir(), "pair.pem")
 	trust := writeCertificate(t, file)
@@ -287,7 +289,7 @@ func TestProcessTLSAndPassword(t *testing.T) {
 
 // A pattern makes a client's key the session that the HTTP interface has, as Go would.
 func TestProcessPattern(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	n1 := startSidecar(t, "-http", "127.0.0.1:0").accepts(t)
 	n2 := startSidecar(t, "-join", n1.line.Gossip, "-http", "127.0.0.1:0", "-redis-cache", "a:*=pages", "-redis-cache", "s:*=vendure-session-cache,keep-deleted=1m").accepts(t)
 	c := dialRedis(t, n2.line.Redis)

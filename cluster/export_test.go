@@ -1,0 +1,135 @@
+package cluster
+
+import (
+	"context"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/authority"
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/hlc"
+	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/server"
+	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// The harness imports this package, so a test that uses the harness is in package cluster_test.
+// This file gives it the insides.
+
+const (
+	KeysAtATime    = keysAtATime
+	MaxAbandoned   = maxAbandoned
+	MaxHung        = maxHung
+	MaxKeepDeleted = maxKeepDeleted
+	MaxLoaders     = maxLoaders
+	MaxTTL         = maxTTL
+	MaxTallied     = maxTallied
+	Patience       = patience
+	PermitService  = permitService
+	QuickFor       = quickFor
+	ShortestPoll   = shortestPoll
+	MaxWaiters     = maxWaiters
+	StartFor       = startFor
+	TallyFor       = tallyFor
+	Tombstone      = tombstone
+)
+
+var (
+	ErrCrowded         = errCrowded
+	ErrHung            = errHung
+	ErrNeverEvictLoads = errNeverEvictLoads
+	ErrNoFence         = errFenced
+	ErrNoReturn        = errNoReturn
+	ErrUncounted       = errUncounted
+	ErrUnproved        = errUnproved
+
+	Each   = each
+	IsMiss = isMiss
+)
+
+type JSONCodec[V any] = jsonCodec[V]
+
+// NodeInside has the parts of a Node.
+type NodeInside struct {
+	Config    *Config
+	ID        protocol.Member
+	Alarm     *tasks.Alarm
+	Clock     *hlc.Clock
+	Authority *authority.Authority
+	Store     *cache.Store
+	Caches    *registry.Registry
+	Slots     *slots.Slots
+	Peers     *peers.Peers
+	Members   *members.Members
+	Server    *server.Server
+	Listener  *wire.Server
+	Hot       *atomic.Pointer[tally]
+	Types     *sync.Map
+	Shut      *atomic.Bool
+	Waiters   *atomic.Int64
+}
+
+func (n *Node) Inside() NodeInside {
+	return NodeInside{
+		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.server, n.listener,
+		&n.hot, &n.types, &n.shut, &n.waits.waiters,
+	}
+}
+
+// CacheInside has the parts of a Cache.
+type CacheInside[V any] struct {
+	Node    *Node
+	Running chan struct{}
+	c       *Cache[V]
+}
+
+func (c *Cache[V]) Inside() CacheInside[V] { return CacheInside[V]{c.n, c.running, c} }
+
+func (i CacheInside[V]) Namespace() *registry.Namespace         { return i.c.namespace() }
+func (i CacheInside[V]) Known() *registry.Namespace             { return i.c.known() }
+func (i CacheInside[V]) Register() (*registry.Namespace, error) { return i.c.register() }
+
+// Edits returns the scope of the queues of Edit.
+func (i CacheInside[V]) Edits() any { return editsOf[V]{i.c} }
+
+// AwaitPermit takes the permit for a key, and never gives it back.
+func (i CacheInside[V]) AwaitPermit(ctx context.Context, key string) {
+	ns, _ := i.c.register()
+	i.Node.awaitPermit(ctx, ns, ns.Hasher.Hash(key))
+}
+
+// Load asks the key's owner for the value, or for the turn to load it.
+func (i CacheInside[V]) Load(ctx context.Context, key string) error {
+	ns := i.c.known()
+	_, err := i.Node.load(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Load: true}), i.c.loader)
+	return err
+}
+
+// Set is Cache.Set, and returns the hash of the key and the owner's answer.
+func (i CacheInside[V]) Set(ctx context.Context, key string, v V) (uint64, protocol.Answer, error) {
+	var o writeOp
+	err := i.c.setting(ctx, key, v, nil, &o)
+	if err == nil {
+		err = i.Node.write(ctx, &o)
+	}
+	return o.hash, o.answer, err
+}
+
+// PeerOf returns the name of the member that has answered, if one has.
+func PeerOf(s Source) string { return s.peer }
+
+// AdvertisedGossip returns the gossip address in a Config.Advertise.
+func AdvertisedGossip(advertise string) (netip.AddrPort, error) {
+	at, err := parseAdvertise(advertise)
+	return at.gossip, err
+}
+
+// NewLoadError returns the error that a caller gets from the loader of another.
+func NewLoadError(err error) *LoadError { return &LoadError{err.Error()} }

@@ -1,0 +1,53 @@
+// Package hook lets the test harness reach a few unexported parts of package cluster.
+//
+// Package cluster imports this package. So a cluster.Config and a cluster.Node are of type any here.
+package hook
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/peercache/peercache/internal/address"
+)
+
+// Cluster is set once, when package cluster is initialized.
+var Cluster interface {
+	// Env returns the environment in a *cluster.Config.
+	Env(config any) *Env
+	// Begin is cluster.Start, but returns while the node is joining.
+	Begin(ctx context.Context, config any) (node any, err error)
+	// Probe looks into a *cluster.Node.
+	Probe(node any) Probe
+	// NewRings returns a value for Env.Rings.
+	NewRings() any
+}
+
+// Env is what a node takes from its host. A simulation replaces it. Where a field is nil, the
+// node uses the real thing.
+type Env struct {
+	Listen    func(ctx context.Context, network, addr string) (net.Listener, error)
+	Dial      func(ctx context.Context, network, addr string) (net.Conn, error)
+	Transport func(bind string) (memberlist.Transport, error)
+	Resolver  address.Resolver
+	// Wall is the time of day.
+	Wall func() time.Time
+	// Stall is called by the goroutines that act on a timer. While it blocks, the process seems paused.
+	Stall func()
+	// Rings lets nodes share the rings that they compute, to save time.
+	Rings any
+}
+
+// Probe tells how far a node has come with joining.
+type Probe interface {
+	// Joined is closed when the node first serves.
+	Joined() <-chan struct{}
+	// Table returns the digest of the node's table, and the number of active members in it.
+	Table() (digest uint64, active int)
+	// Served returns how many slots the node serves.
+	Served() int
+	// Connected returns to how many members the node has a connection.
+	Connected() int
+}

@@ -1,0 +1,194 @@
+package calls
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// Options.Tags gives every value its tags, however it is stored. So an Update does not lose them.
+func TestTagsOfValues(t *testing.T) { harness.Virtual(t, testTagsOfValues) }
+
+func testTagsOfValues(t *harness.Bubble) {
+	ctx := context.Background()
+	c, err := cluster.NewCache(harness.StartNodes(t, 2, nil)[0], "c", cluster.Options[string]{Tags: func(_, user string) []string { return []string{user} }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ada := func() (string, error) { return "Ada", nil }
+	for name, store := range map[string]func() error{
+		"Set":   func() error { return c.Set(ctx, "k", "Ada", cluster.Tags("more")) },
+		"SetIf": func() error { return c.SetIf(ctx, "k", "Ada", cluster.Version{}) },
+		"Update": func() error {
+			_, err := c.Update(ctx, "k", func(string, bool) (string, error) { return ada() })
+			return err
+		},
+		"GetOrLoad": func() error {
+			_, err := c.GetOrLoad(ctx, "k", func(context.Context) (string, error) { return ada() })
+			return err
+		},
+	} {
+		if err := store(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		if err := c.InvalidateTags(ctx, "Ada"); err != nil {
+			t.Fatal(err)
+		}
+		if v, err := c.Get(ctx, "k"); !errors.Is(err, cluster.ErrNotFound) {
+			t.Errorf("%s: its tag was invalidated, and there is %q, %v", name, v, err)
+		}
+	}
+}
+
+// What was deleted is not brought back by a caller that had read before.
+func TestKeepDeleted(t *testing.T) { harness.Virtual(t, testKeepDeleted) }
+
+func testKeepDeleted(t *harness.Bubble) {
+	ctx := context.Background()
+	var caches []*cluster.Cache[string]
+	for _, n := range harness.StartNodes(t, 3, nil) {
+		c, err := cluster.NewCache(n, "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		caches = append(caches, c)
+	}
+	for _, tt := range []struct {
+		name string
+		end  func(key string) error
+		lets time.Duration // after this time a Set is accepted again
+	}{
+		{"delete", func(key string) error { return caches[1].Delete(ctx, key) }, time.Minute},
+		{"clear", func(string) error { return caches[1].Clear(ctx) }, 5 * time.Second},
+		{"tag", func(string) error { return caches[1].InvalidateTags(ctx, "user") }, time.Minute},
+	} {
+		for i := range 6 {
+			key := fmt.Sprint(tt.name, i)
+			before, err := caches[0].Read(ctx, key)
+			if !errors.Is(err, cluster.ErrNotFound) {
+				t.Fatal(err)
+			}
+			if err := tt.end(key); err != nil {
+				t.Fatal(err)
+			}
+			late := func() [2]error {
+				return [2]error{caches[2].Set(ctx, key, "late", cluster.Tags("user")), caches[0].SetIf(ctx, key, "late", before.Version, cluster.Tags("user"))}
+			}
+			if errs := late(); !errors.Is(errs[0], cluster.ErrDeleted) || !errors.Is(errs[1], cluster.ErrChanged) {
+				t.Errorf("%s: late writes return %v", key, errs)
+			}
+			item, _ := caches[2].Read(ctx, key)
+			if err := caches[2].SetIf(ctx, key, "new", item.Version, cluster.Tags("user")); err != nil {
+				t.Errorf("%s: a write that depends on a later read: %v", key, err)
+			}
+			if errs := late(); !errors.Is(errs[0], cluster.ErrDeleted) || !errors.Is(errs[1], cluster.ErrChanged) {
+				t.Errorf("%s: late writes over a new value return %v", key, errs)
+			}
+			time.Sleep(tt.lets + time.Second)
+			if err := caches[0].Set(ctx, key, "later"); err != nil {
+				t.Errorf("%s: after %v: %v", key, tt.lets, err)
+			}
+		}
+	}
+}
+
+// A Clear does not count as a Delete of the keys that had a value. One that was deleted before or
+// after it stays deleted.
+func TestKeepDeletedAcrossClear(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		ctx := context.Background()
+		c, err := cluster.NewCache(harness.StartNodes(t, 3, nil)[0], "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		each := func(f func(key string) error) {
+			for i := range 20 {
+				if err := f(fmt.Sprint(i)); err != nil {
+					t.Errorf("key %d: %v", i, err)
+				}
+			}
+		}
+		again := func(string, bool) (string, error) { return "again", nil }
+		each(func(key string) error {
+			return errors.Join(c.Set(ctx, "value"+key, "v"), c.Set(ctx, "after"+key, "v"), c.Delete(ctx, "before"+key))
+		})
+		each(func(key string) error {
+			_, err := c.Update(ctx, "before"+key, again)
+			return err
+		})
+		if err := c.Clear(ctx); err != nil {
+			t.Fatal(err)
+		}
+		each(func(key string) error { return c.Delete(ctx, "after"+key) })
+		time.Sleep(5*time.Second + time.Millisecond)
+		each(func(key string) error {
+			for _, deleted := range []string{"before" + key, "after" + key} {
+				if err := c.Set(ctx, deleted, "late"); !errors.Is(err, cluster.ErrDeleted) {
+					return fmt.Errorf("a late Set after a Delete returns %v", err)
+				}
+			}
+			return c.Set(ctx, "value"+key, "new")
+		})
+	})
+}
+
+// So it is if nothing was written for a long time.
+func TestKeepDeletedAfterSilence(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		ctx := context.Background()
+		c, err := cluster.NewCache(harness.StartNodes(t, 1, nil)[0], "sessions", cluster.Options[string]{KeepDeleted: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Minute)
+		if err := c.InvalidateTags(ctx, "user"); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Set(ctx, "k", "late", cluster.Tags("user")); !errors.Is(err, cluster.ErrDeleted) {
+			t.Errorf("a late Set returns %v", err)
+		}
+	})
+}
+
+// A Set at the very moment of an InvalidateTags or a Clear is refused, or its value is removed.
+// This needs real goroutines: they meet between two instructions.
+func TestKeepDeletedAtTheSameTime(t *testing.T) {
+	ctx := context.Background()
+	n := harness.StartNode(t, "n1", nil, nil)
+	for i := range 4000 {
+		c, err := cluster.NewCache(n, fmt.Sprint(i), cluster.Options[string]{KeepDeleted: time.Minute})
+		if err != nil {
+			t.Fatal(err)
+		}
+		invalidate := func() error { return c.InvalidateTags(ctx, "user") }
+		if i%2 == 0 {
+			invalidate = func() error { return c.Clear(ctx) }
+		}
+		var begun atomic.Int32
+		together := func(f func() error) func() {
+			return func() {
+				for begun.Add(1); begun.Load() < 2; {
+					runtime.Gosched()
+				}
+				if err := f(); err != nil && !errors.Is(err, cluster.ErrDeleted) {
+					t.Error(err)
+				}
+			}
+		}
+		var calls sync.WaitGroup
+		calls.Go(together(func() error { return c.Set(ctx, "k", "late", cluster.Tags("user")) }))
+		calls.Go(together(invalidate))
+		calls.Wait()
+		if v, err := c.Get(ctx, "k"); !errors.Is(err, cluster.ErrNotFound) {
+			t.Fatalf("after %d rounds there is %q, %v", i, v, err)
+		}
+	}
+}

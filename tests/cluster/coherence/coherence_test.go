@@ -1,0 +1,204 @@
+package coherence
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+var (
+	coherenceFor  = flag.Duration("coherence.for", 300*time.Millisecond, "how long each coherence test runs")
+	coherenceSeed = flag.Uint64("coherence.seed", 0, "its seed; 0: a new one")
+)
+
+// workload makes random calls from many goroutines on nodes that come and go.
+type workload struct {
+	t       testing.TB
+	seed    uint64
+	history *harness.CallLog
+	change  func(*cluster.Config) // of nodes that join
+	quiet   bool                  // calls may fail
+	epoch   atomic.Uint64         // part of the hot keys' names, so that histories stay short
+
+	mu    sync.RWMutex // held for reading by a call, for writing to change nodes
+	nodes []*cluster.Node
+	cache []*cluster.Cache[[]byte]
+}
+
+func (w *workload) add(n *cluster.Node) {
+	c := harness.OpenBytes(w.t, n, "c")
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.nodes = append(w.nodes, n)
+	w.cache = append(w.cache, c)
+}
+
+// pick returns the name and the cache of a random node.
+func (w *workload) pick(r *rand.Rand) (string, *cluster.Cache[[]byte]) {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	i := r.IntN(len(w.cache))
+	return w.nodes[i].Name(), w.cache[i]
+}
+
+// remove takes a random node out of use and returns it.
+func (w *workload) remove(r *rand.Rand) *cluster.Node {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	i := r.IntN(len(w.nodes))
+	n := w.nodes[i]
+	w.nodes = append(w.nodes[:i:i], w.nodes[i+1:]...)
+	w.cache = append(w.cache[:i:i], w.cache[i+1:]...)
+	return n
+}
+
+// key returns a hot key of the moment, a warm one that lives on while slots
+// change hands, or one of many cold ones.
+func (w *workload) key(r *rand.Rand) string {
+	epoch := w.epoch.Load()
+	switch p := r.IntN(100); {
+	case p < 50:
+		return fmt.Sprintf("hot%d/%d", r.IntN(6), epoch)
+	case p < 80:
+		return fmt.Sprintf("warm%d/%d", r.IntN(30), epoch/25)
+	}
+	return fmt.Sprintf("cold%d/%d", r.IntN(200), epoch/8)
+}
+
+// client makes calls until the context ends.
+func (w *workload) client(ctx context.Context, id int) {
+	r := rand.New(rand.NewPCG(w.seed, uint64(id)))
+	for ctx.Err() == nil {
+		node, c := w.pick(r)
+		w.history.RandomCall(context.Background(), node, c, w.key(r), id, r, w.end)
+	}
+}
+
+// clearer clears the cache in bursts. Between them, near copies can outlive a change of owner.
+func (w *workload) clearer(ctx context.Context, id int) {
+	r := rand.New(rand.NewPCG(w.seed, uint64(id)))
+	tick := time.NewTicker(30 * time.Millisecond)
+	defer tick.Stop()
+	for i := 0; ; i++ {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if i%30 >= 10 {
+			continue
+		}
+		d := harness.CallRecord{Client: id, Kind: harness.CallClear, Call: w.history.Now()}
+		_, c := w.pick(r)
+		w.end("", d, c.Clear(context.Background()))
+	}
+}
+
+// end notes a call that is over.
+func (w *workload) end(key string, d harness.CallRecord, err error) {
+	w.history.End("c/"+key, d, err)
+	if d.Failed(err) && !d.MayFail(err) {
+		w.failed(d.Kind.String(), err)
+	}
+}
+
+// failed reports a call that should not have failed. A node that has left
+// refuses.
+func (w *workload) failed(what string, err error) {
+	if err != nil && !errors.Is(err, cluster.ErrClosed) && !w.quiet {
+		w.t.Errorf("%s: %v", what, err)
+	}
+}
+
+// churn lets nodes join and leave in order, between least and most.
+func (w *workload) churn(ctx context.Context, least, most int) {
+	r := rand.New(rand.NewPCG(w.seed, 1<<32))
+	for i := 0; ctx.Err() == nil; i++ {
+		w.mu.RLock()
+		nodes := append([]*cluster.Node(nil), w.nodes...)
+		w.mu.RUnlock()
+		if len(nodes) < most && (len(nodes) <= least || r.IntN(2) == 0) {
+			w.add(harness.StartNode(w.t, fmt.Sprintf("late%d-%x", i, w.seed&0xffff), nodes, w.change))
+			continue
+		}
+		n := w.remove(r)
+		w.failed("Leave", n.Leave(context.Background()))
+	}
+}
+
+// run runs the workload and returns the keys whose history is wrong.
+func (w *workload) run(clients int, lasts time.Duration, least, most int) []string {
+	ctx, cancel := context.WithTimeout(context.Background(), lasts)
+	defer cancel()
+	var wg sync.WaitGroup
+	for i := range clients {
+		wg.Go(func() { w.client(ctx, i) })
+	}
+	wg.Go(func() { w.clearer(ctx, clients) })
+	wg.Go(func() { w.churn(ctx, least, most) })
+	wg.Go(func() {
+		tick := time.NewTicker(20 * time.Millisecond)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+				w.epoch.Add(1)
+			}
+		}
+	})
+	wg.Wait()
+	return slices.Collect(maps.Keys(w.history.Stale(w.t, harness.Always)))
+}
+
+func newWorkload(t testing.TB, nodes []*cluster.Node, change func(*cluster.Config)) *workload {
+	seed := *coherenceSeed
+	if seed == 0 {
+		seed = rand.Uint64()
+	}
+	t.Logf("seed %d", seed)
+	w := &workload{t: t, seed: seed, change: change, history: harness.NewCallLog()}
+	w.history.Expires = true
+	for _, n := range nodes {
+		w.add(n)
+	}
+	return w
+}
+
+// shortLeases makes leases so short that new owners soon stop to revoke at
+// everybody, and so long that they outlive a change of owner.
+func shortLeases(c *cluster.Config) { c.NearTTL = 400 * time.Millisecond }
+
+// P1: while nodes join and leave in order, no read finds anything but the
+// newest value or nothing.
+func TestCoherence(t *testing.T) {
+	slow.Test(t)
+	for _, tt := range []struct{ nodes, backups int }{{3, 0}, {3, 1}, {7, 1}} {
+		nodes := tt.nodes
+		t.Run(fmt.Sprint(nodes, "/", tt.backups), func(t *testing.T) {
+			change := func(c *cluster.Config) {
+				shortLeases(c)
+				harness.Backups(tt.backups)(c)
+			}
+			w := newWorkload(t, harness.StartNodes(t, nodes, change), change)
+			wrong := w.run(16, *coherenceFor, nodes-1, nodes+1)
+			for _, key := range wrong {
+				t.Errorf("%s: a stale read:\n%s", key, w.history.Tail(key, harness.ForEver, 40))
+			}
+			t.Logf("%d calls on %d keys", w.history.Count, len(w.history.ByKey))
+		})
+	}
+}

@@ -1,0 +1,64 @@
+//go:build mistakes
+
+package coherence
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// The calls of TestSimOrderly find these mistakes in the protocol. The others need crashes or splits, or only
+// the search finds them.
+func TestSimNeedsRules(t *testing.T) {
+	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "forgets-old-leases", "lends-during-write", "clear-does-not-wait", "takes-from-one", "depends-on-forgotten"} {
+		t.Run(mistake, func(t *testing.T) {
+			mistakes.Make("protocol/" + mistake)
+			defer mistakes.Make("")
+			const most = 100
+			for seed := range uint64(most) {
+				s := harness.Simulate(t, seed+1, sim.LAN(), func(s *harness.Simulation) {
+					s.ExpectsErrors = true
+					newOrderly(s).run()
+				})
+				if s.ErrorCount.Load() > 0 {
+					t.Logf("found with seed %d: %d faults", seed+1, s.ErrorCount.Load())
+					return
+				}
+			}
+			t.Errorf("found nothing wrong with %d seeds", most)
+		})
+	}
+}
+
+// What TestCoherence does finds these mistakes in the protocol: it sees a stale read. The other mistakes
+// need rarer interleavings, which the search in package protocol finds.
+func TestCoherenceNeedsRules(t *testing.T) {
+	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "forgets-old-leases", "lends-during-write", "clear-does-not-wait"} {
+		t.Run(mistake, func(t *testing.T) {
+			mistakes.Make("protocol/" + mistake)
+			defer mistakes.Make("")
+			var nodes []*cluster.Node
+			for i := range 3 {
+				nodes = append(nodes, harness.StartNode(t, fmt.Sprint("n", i+1), nodes, shortLeases))
+			}
+			const most = 180 // a round lasts a second, so a busy machine needs more of them
+			for round := range most {
+				w := newWorkload(t, nodes, shortLeases)
+				w.quiet = true
+				wrong := w.run(16, time.Second, 2, 4)
+				nodes = w.nodes
+				if len(wrong) > 0 {
+					t.Logf("found in round %d: %d keys, for instance %s:\n%s", round+1, len(wrong), wrong[0], w.history.Tail(wrong[0], harness.ForEver, 6))
+					return
+				}
+			}
+			t.Errorf("found nothing wrong in %d rounds", most)
+		})
+	}
+}

@@ -1,0 +1,271 @@
+package failures
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// n1 and n2 cannot reach each other, and n3 reaches both. After 3 s everything works: calls, clears,
+// changes of members, and a stop of a process.
+func TestSimBrokenLink(t *testing.T) {
+	slow.Long(t)
+	for how, cut := range map[string]func(n *sim.Network, a, b string){
+		"dropped":         func(n *sim.Network, a, b string) { n.Split([]string{a}, []string{b}, sim.BlackHole) },
+		"refused":         func(n *sim.Network, a, b string) { n.Split([]string{a}, []string{b}, sim.Refuse) },
+		"refused one way": func(n *sim.Network, a, b string) { n.Cut(a, b, sim.Refuse) },
+	} {
+		t.Run(how, func(t *testing.T) {
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				s.Change = harness.Backups(1)
+				nodes := s.Cluster(3)
+				ctx := context.Background()
+				rounds := 0
+				round := func(what string) { // every node writes every key, and all nodes read that
+					rounds++
+					for i := range 30 {
+						key := fmt.Sprint("k", i)
+						for _, n := range s.All() {
+							value := fmt.Sprint(n.Name(), "/", rounds)
+							if err := n.C.Set(ctx, key, []byte(value)); err != nil {
+								t.Fatalf("%s: %s writes a key of %s: %v", what, n.Name(), n.Where("c", key).Owner, err)
+							}
+							for _, r := range s.All() {
+								if v, err := r.C.Get(ctx, key); err != nil || string(v) != value {
+									t.Fatalf("%s: %s reads a key of %s: %q, %v; want %q", what, r.Name(), r.Where("c", key).Owner, v, err, value)
+								}
+							}
+						}
+					}
+					for _, n := range s.All() {
+						if err := n.Keep.Clear(ctx); err != nil {
+							t.Fatalf("%s: %s clears: %v", what, n.Name(), err)
+						}
+					}
+				}
+				round("before")
+				keys := make(map[*harness.SimNode][]string)
+				for _, n := range nodes {
+					keys[n] = s.OwnedBy(n, "keep", 10)
+				}
+				cut(s.Net, nodes[0].Host.Name(), nodes[1].Host.Name())
+				if took := reads(s, keys); took > 3*time.Second {
+					t.Errorf("a third node relays after %v", took)
+				}
+				round("broken")
+				late := s.Join("n4")
+				s.Settled()
+				round("a member has joined")
+				s.Kill(late)
+				s.Settled()
+				round("a member was killed")
+				for _, stopped := range nodes { // the third one relays
+					for _, lasts := range []time.Duration{1500 * time.Millisecond, 3 * time.Second, 10 * time.Second} {
+						stopped.Freeze()
+						time.Sleep(lasts)
+						stopped.Thaw()
+						s.Settled()
+						round(fmt.Sprintf("%s was stopped for %v", stopped.Name(), lasts))
+					}
+				}
+				s.Net.Heal()
+				harness.Eventually(t, "the two talk directly", func() bool {
+					return !nodes[0].Stats().Peers["n2"].Relayed && !nodes[1].Stats().Peers["n1"].Relayed
+				})
+				round("healed")
+			})
+		})
+	}
+}
+
+// A node that reaches only one of seven others stays a member, and another node joins within seconds.
+func TestSimOneLinkLeft(t *testing.T) {
+	slow.Long(t)
+	for _, cut := range []sim.Cut{sim.BlackHole, sim.Refuse} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			nodes := s.Cluster(8)
+			events, stop := nodes[1].Events()
+			defer stop()
+			s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[1:7]), cut)
+			time.Sleep(time.Minute)
+			s.Net.ResetStreams(nodes[0].Host.Name(), nodes[7].Host.Name())
+			s.Linked()
+			h := s.Host()
+			s.Net.Split(harness.HostsOf(nodes[:1]), []string{h.Name()}, cut)
+			begin := time.Now()
+			s.JoinOn(h, "late")
+			if took := time.Since(begin); took > 5*time.Second {
+				t.Errorf("joining took %v", took)
+			}
+			s.Settled()
+			for len(events) > 0 {
+				if e := <-events; e.Kind == cluster.MemberFailed {
+					t.Errorf("%s was lost: %s", e.Name, e.Why)
+				}
+			}
+		})
+	}
+}
+
+// A member's dials to a newcomer get no answer. A relay is there before a call times out.
+func TestSimBlockedNewcomer(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes, h := s.Cluster(3), s.Host()
+		s.Net.Split(harness.HostsOf(nodes[2:]), []string{h.Name()}, sim.BlackHole)
+		begin := time.Now()
+		s.JoinOn(h, "late")
+		s.Linked()
+		if took := time.Since(begin); took > time.Second {
+			t.Errorf("all are connected after %v", took)
+		}
+	})
+}
+
+// The first handshakes with a slow newcomer time out. Nobody searches for a relay: in a large
+// cluster these searches made the nodes slower still, until it fell apart.
+func TestSimSlowNewcomer(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes, h := s.Cluster(3), s.Host()
+		for _, other := range harness.HostsOf(nodes) {
+			s.Net.SetLink(h.Name(), other, sim.Link{Latency: 150 * time.Millisecond})
+		}
+		late := s.JoinOn(h, "late")
+		s.Linked()
+		for _, n := range append(nodes, late) {
+			if asked := n.Stats().Requests["relay"]; asked > 0 {
+				t.Errorf("%s has asked for a relay %d times", n.Name(), asked)
+			}
+		}
+	})
+}
+
+// Joins and leaves end in time and lose nothing while connections between members break, or
+// their packets are dropped for a moment.
+func TestSimBrokenConnections(t *testing.T) {
+	slow.Long(t)
+	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+		harness.Simulate(t, seed, sim.LAN(), brokenConnections)
+	})
+}
+
+func brokenConnections(s *harness.Simulation) {
+	const entries, rounds, faultsEach = 300, 2, 4
+	r := rand.New(rand.NewPCG(s.Seed, 3))
+	s.Near = 100 * time.Millisecond
+	s.Cluster(3)
+	s.Fill(entries)
+	var faults sync.WaitGroup
+	strike := func() {
+		hosts := s.Net.Hosts()
+		r.Shuffle(len(hosts), func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
+		a, b := hosts[:1], hosts[1:2]
+		what, when, lasts := r.IntN(3), time.Duration(r.IntN(60000))*time.Microsecond, time.Duration(r.IntN(20000))*time.Microsecond
+		faults.Go(func() {
+			time.Sleep(when)
+			switch what {
+			case 0:
+				s.Net.ResetStreams(a[0], b[0])
+				return
+			case 1:
+				s.Net.Split(a, b, sim.BlackHole)
+			case 2:
+				s.Net.Split(a, b, sim.Refuse)
+			}
+			time.Sleep(lasts)
+			s.Net.Split(a, b, sim.Open)
+		})
+	}
+	timely := func(what string, f func()) {
+		begin := time.Now()
+		for range faultsEach {
+			strike()
+		}
+		f()
+		if took := time.Since(begin); took > 10*time.Second {
+			s.Errorf("%s took %v", what, took)
+		}
+		faults.Wait()
+		s.Agreed()
+		s.Linked()
+		s.NoneLost(entries)
+	}
+	for i := range rounds {
+		h := s.Host()
+		timely("joining", func() { s.JoinOn(h, fmt.Sprint("late", i)) })
+		timely("leaving", func() { s.Leave(s.Pick(r)) })
+	}
+	s.T.Logf("%+v", s.Net.Stats())
+}
+
+// stallWithin is how long calls may fail after a connection has gone dead without
+// a word: until that is noticed, and a new one made.
+const stallWithin = wire.MaxSilence*5/4 + 100*time.Millisecond
+
+// reads tells how long it takes until every node reads every other's keys from
+// there. No call may outlive its deadline meanwhile.
+func reads(s *harness.Simulation, keys map[*harness.SimNode][]string) time.Duration {
+	s.T.Helper()
+	begin := time.Now()
+	for _, from := range s.All() {
+		for _, list := range keys {
+			for _, key := range list {
+				for {
+					called := time.Now()
+					_, err := from.Keep.Get(context.Background(), key)
+					if took := time.Since(called); took > cluster.DefaultRequestTimeout {
+						s.Errorf("a call took %v", took)
+					}
+					if err == nil || errors.Is(err, cluster.ErrNotFound) {
+						break
+					}
+					if time.Since(begin) > time.Minute {
+						s.Errorf("%s cannot read %q: %v", from.Name(), key, err)
+						return time.Since(begin)
+					}
+				}
+			}
+		}
+	}
+	return time.Since(begin)
+}
+
+// A connection that has died silently is noticed and replaced, whether calls use it or not.
+func TestSimDeadConnections(t *testing.T) {
+	for _, idle := range []time.Duration{0, 10 * time.Second} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.Near = -1
+			nodes := s.Cluster(3)
+			keys := make(map[*harness.SimNode][]string)
+			for _, n := range nodes {
+				keys[n] = s.OwnedBy(n, "keep", 10)
+			}
+			s.Linked()
+			for _, n := range nodes[1:] {
+				s.Net.ForgetStreams(nodes[0].Host.Name(), n.Host.Name())
+			}
+			time.Sleep(idle)
+			within := stallWithin
+			if idle > stallWithin {
+				within = 100 * time.Millisecond
+			}
+			if took := reads(s, keys); took > within {
+				s.Errorf("after %v: %v until all can be read, over %v", idle, took, within)
+			}
+			for _, n := range nodes {
+				if len(n.Members()) != 3 {
+					s.Errorf("%s has members %v", n.Name(), n.Members())
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,105 @@
+package failures
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// A silent host is out of every table within 5 s. So is a process that was stopped, although
+// its host accepts connections for it.
+func TestSimSilentHost(t *testing.T) {
+	slow.Long(t)
+	for name, silence := range map[string]func(*harness.Simulation, *harness.SimNode){
+		"host gone": func(s *harness.Simulation, victim *harness.SimNode) {
+			s.Drop(victim)
+			victim.Host.Crash()
+			s.Cleanup(victim)
+		},
+		"process stopped": func(_ *harness.Simulation, victim *harness.SimNode) { victim.Proc.Freeze() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			longest := time.Duration(0)
+			for seed := range uint64(4) {
+				harness.Simulate(t, 70+seed, sim.LAN(), func(s *harness.Simulation) {
+					nodes := s.Cluster(5)
+					s.Settled()
+					victim := nodes[2]
+					others := slices.DeleteFunc(s.All(), func(n *harness.SimNode) bool { return n == victim })
+					theirs := s.OwnedBy(victim, "c", 20)
+					begin := time.Now()
+					silence(s, victim)
+					for i, key := range theirs {
+						for others[i%4].C.Set(context.Background(), key, []byte("v")) != nil {
+							if time.Since(begin) > 10*time.Second {
+								t.Fatalf("%s is not served", key)
+							}
+						}
+					}
+					served := time.Since(begin)
+					if served > 5*time.Second {
+						t.Errorf("its keys were served after %v", served)
+					}
+					longest = max(longest, served)
+					victim.Proc.Thaw()
+					s.Agreed()
+				})
+			}
+			t.Logf("its keys were served after %v at most", longest)
+		})
+	}
+}
+
+// A member refuses new connections of two others, and only one reaches it. It stays, and so do its near
+// copies: a write waits until they are revoked.
+func TestSimRefusedByTwo(t *testing.T) {
+	harness.Simulate(t, 52, sim.LAN(), func(s *harness.Simulation) {
+		ctx := context.Background()
+		nodes := s.Cluster(4)
+		s.Settled()
+		reader := nodes[1]
+		slow := s.Net.Link(nodes[3].Host.Name(), nodes[0].Host.Name())
+		slow.Latency = 10 * time.Millisecond // so the other one says first that it is connected
+		s.Net.SetLink(nodes[3].Host.Name(), nodes[0].Host.Name(), slow)
+		keys := s.OwnedBy(nodes[0], "c", 20)
+		for _, value := range []string{"old", "new"} {
+			for _, key := range keys {
+				if err := nodes[0].C.Set(ctx, key, []byte(value)); err != nil {
+					t.Fatal(err)
+				}
+				if v, err := reader.C.Get(ctx, key); string(v) != value {
+					t.Errorf("%s: %q, %v", key, v, err)
+				}
+			}
+			s.Net.Cut(nodes[2].Host.Name(), reader.Host.Name(), sim.Refuse) // its connection stays
+			s.Net.Cut(nodes[0].Host.Name(), reader.Host.Name(), sim.Refuse)
+			s.Net.ResetStreams(nodes[0].Host.Name(), reader.Host.Name())
+			time.Sleep(200 * time.Millisecond)
+		}
+		s.Net.Heal()
+		s.Agreed()
+	})
+}
+
+// The address may be the same too: the members notice that another process answers there.
+func TestSimRestartInPlace(t *testing.T) {
+	harness.Simulate(t, 11, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		s.Settled()
+		old := nodes[1]
+		s.Kill(old)
+		begin := time.Now()
+		n := s.JoinOn(old.Host, old.Name())
+		s.Agreed()
+		t.Logf("in its place after %v", time.Since(begin))
+		if !slices.ContainsFunc(nodes[0].Members(), func(m cluster.Member) bool { return m.Peer == n.PeerAddr() && m.State == "alive" }) {
+			t.Errorf("%+v", nodes[0].Members())
+		}
+	})
+}

@@ -1,0 +1,54 @@
+package failures
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// A Delete repeats itself while the key's owner hangs, until the others have taken over. After
+// the owner goes on, no node has the value.
+func TestSimDeleteWhileTheOwnerHangs(t *testing.T) {
+	harness.Simulate(t, 71, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.RequestTimeout = 8 * time.Second }
+		ctx := context.Background()
+		var x harness.Stall
+		nodes := s.Cluster(2)
+		owner := s.StartOn(s.Host(), "owner", s.Addrs(), func(c *cluster.Config) { harness.Env(c).Stall = x.Wait })
+		s.Use(owner)
+		harness.WaitActive(t, owner.Node)
+		s.Agreed()
+		keys := s.OwnedBy(owner, "c", 20)
+		for i, key := range keys {
+			if err := nodes[i%2].C.Set(ctx, key, []byte("session")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		x.Stop()
+		owner.Proc.Freeze()
+		for i, key := range keys {
+			begin := time.Now()
+			if err := nodes[i%2].C.Delete(ctx, key); err != nil {
+				t.Errorf("Delete fails after %v: %v", time.Since(begin), err)
+			}
+			if i == 0 {
+				t.Logf("the first Delete took %v", time.Since(begin))
+			}
+		}
+		owner.Proc.Thaw()
+		x.Resume()
+		s.Agreed()
+		for _, n := range s.All() {
+			for _, key := range keys {
+				if v, err := n.C.Get(ctx, key); !errors.Is(err, cluster.ErrNotFound) {
+					t.Errorf("%s: %s after its Delete: %q, %v", n.Name(), key, v, err)
+				}
+			}
+		}
+	})
+}

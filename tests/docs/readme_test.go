@@ -1,0 +1,300 @@
+package docs
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"go/parser"
+	"go/token"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// The README's program runs as it stands there. A second run of it joins the first and
+// finds what that one has written.
+func TestReadmeProgram(t *testing.T) {
+	slow.Programs(t)
+	binary := buildProgram(t, "../../README.md")
+	first := startProgram(t, binary)
+	first.expect(t, " cluster: not found", "<nil>", "Now run in another terminal: go run . ")
+	address := first.last[strings.LastIndex(first.last, " ")+1:]
+	second := startProgram(t, binary, address)
+	second.expect(t, "Ada <nil>", "<nil>")
+	for _, p := range []*program{first, second} {
+		if _, err := io.WriteString(p.input, "\n"); err != nil {
+			t.Error(err)
+		}
+		if err := p.cmd.Wait(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// The complete program of the operations page answers HTTP requests, and leaves in order when
+// it gets SIGTERM.
+func TestOperationsProgram(t *testing.T) {
+	slow.Programs(t)
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	addr := ln.Addr().String()
+	_ = ln.Close()
+	t.Setenv("HTTP_ADDR", addr)
+	p := startProgram(t, buildProgram(t, "../../docs/operations.md"))
+	p.expect(t, "cluster: serving")
+	for _, c := range []struct{ method, path, want string }{
+		{http.MethodPut, "/users/42?name=Ada", ""},
+		{http.MethodGet, "/users/42", `{"Name":"Ada","Mail":""}`},
+		{http.MethodGet, "/users/43", "cluster: not found"},
+		{http.MethodGet, "/readyz", ""}, // the last survivor must get requests
+	} {
+		if got := httpCall(t, c.method, "http://"+addr+c.path); strings.TrimSpace(got) != c.want {
+			t.Errorf("%s %s: %q, want %q", c.method, c.path, got, c.want)
+		}
+	}
+	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	p.expect(t, "cluster: left")
+	if err := p.cmd.Wait(); err != nil {
+		t.Error(err)
+	}
+}
+
+// The manifest of the operations page sets the variables that its program reads, and no others.
+func TestOperationsManifest(t *testing.T) {
+	_, rest, _ := strings.Cut(readText(t, "../../docs/operations.md"), "```go\n")
+	program, rest, _ := strings.Cut(rest, "```")
+	_, rest, _ = strings.Cut(rest, "```yaml\n")
+	manifest, _, _ := strings.Cut(rest, "```")
+	names := func(pattern, text string) (all []string) {
+		for _, found := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
+			all = append(all, found[1])
+		}
+		slices.Sort(all)
+		return all
+	}
+	read, set := names(`Getenv\("(\w+)"\)`, program), names(`name: ([A-Z_]+)\b`, manifest)
+	if len(read) == 0 || !slices.Equal(read, set) {
+		t.Errorf("the program reads %q, and the manifest sets %q", read, set)
+	}
+}
+
+// httpCall makes an HTTP request to a program that may not listen yet, and returns the body.
+func httpCall(t *testing.T, method, url string) string {
+	t.Helper()
+	r, err := http.NewRequest(method, url, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer http.DefaultClient.CloseIdleConnections()
+	for range 200 {
+		res, err := http.DefaultClient.Do(r)
+		if err != nil {
+			time.Sleep(50 * time.Millisecond)
+			continue
+		}
+		defer res.Body.Close()
+		body, err := io.ReadAll(res.Body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(body)
+	}
+	t.Fatalf("%s does not answer", url)
+	return ""
+}
+
+// Every Go code block of the README and of the documents compiles. The blocks of a document that
+// are no programs are one package together, so later ones may use what earlier ones declare.
+func TestDocumentCode(t *testing.T) {
+	slow.Programs(t)
+	documents, err := filepath.Glob("../../docs/*.md")
+	if err != nil || len(documents) == 0 {
+		t.Fatalf("%d documents, %v", len(documents), err)
+	}
+	for _, document := range append(documents, "../../README.md") {
+		text, err := os.ReadFile(document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var rest strings.Builder
+		for _, block := range regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(text, -1) {
+			source := string(block[1])
+			switch _, err := parser.ParseFile(token.NewFileSet(), "", "package doc\n"+source, parser.SkipObjectResolution); {
+			case strings.HasPrefix(source, "package "):
+				vet(t, document, source)
+			case err == nil:
+				rest.WriteString(source)
+			default: // statements
+				rest.WriteString("func _(ctx context.Context, node *cluster.Node) {\n" + source + "}\n")
+			}
+		}
+		if rest.Len() > 0 {
+			vet(t, document, withImports(rest.String()))
+		}
+	}
+}
+
+// The lines that CONTRIBUTING.md tells you to delete are still there.
+func TestContributingCode(t *testing.T) {
+	_, rest, _ := strings.Cut(readText(t, "../../CONTRIBUTING.md"), "```go\n")
+	lines, _, found := strings.Cut(rest, "```")
+	if !found || !strings.Contains(readText(t, "../../internal/protocol/lease.go"), lines) {
+		t.Errorf("internal/protocol/lease.go has no\n%s", lines)
+	}
+}
+
+// withImports makes a file of declarations, and imports the packages that they name.
+func withImports(source string) string {
+	imports := ""
+	for _, path := range []string{
+		"context", "database/sql", "errors", "expvar", "fmt", "log/slog", "net/http", "slices", "testing", "time",
+		"github.com/peercache/peercache/cluster", "github.com/peercache/peercache/clustertest",
+		"github.com/peercache/peercache/metrics", "github.com/peercache/peercache/tracing", "go.opentelemetry.io/otel",
+		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
+		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront",
+	} {
+		if regexp.MustCompile(`\b` + filepath.Base(path) + `\.`).MatchString(source) {
+			imports += fmt.Sprintf("import %q\n", path)
+		}
+	}
+	return "package doc\n" + imports + source
+}
+
+// vet compiles a file and vets it. It has no tests, and "go test" already has what it needs to know of
+// the imports. "go vet" would look at all of them again.
+func vet(t *testing.T, document, source string) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "code.go")
+	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command("go", "test", file).CombinedOutput(); err != nil {
+		t.Errorf("the code of %s: %v\n%s", document, err, out)
+	}
+}
+
+func readText(t *testing.T, file string) string {
+	t.Helper()
+	b, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// allDocuments are the paths of all documents.
+func allDocuments(t *testing.T) (all []string) {
+	t.Helper()
+	for _, pattern := range []string{"../../*.md", "../../docs/*.md", "../../bench/*.md", "../../deploy/*.md", "../../examples/*/*.md", "../../testdata/*/*.md"} {
+		list, err := filepath.Glob(pattern)
+		if err != nil || len(list) == 0 {
+			t.Fatalf("%s: %d documents, %v", pattern, len(list), err)
+		}
+		all = append(all, list...)
+	}
+	return all
+}
+
+// Every link from one document to a file of the repository leads somewhere.
+func TestDocumentLinks(t *testing.T) {
+	link := regexp.MustCompile(`\]\(([^)#\s]+)[^)]*\)`)
+	for _, document := range allDocuments(t) {
+		text, err := os.ReadFile(document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range link.FindAllSubmatch(text, -1) {
+			to := string(found[1])
+			if strings.Contains(to, "://") {
+				continue
+			}
+			if _, err := os.Stat(filepath.Join(filepath.Dir(document), to)); err != nil {
+				t.Errorf("%s has a link to %s, which is not there", document, to)
+			}
+		}
+	}
+}
+
+// buildProgram builds the first Go program of a document and returns the binary's path.
+func buildProgram(t *testing.T, document string) string {
+	t.Helper()
+	text, err := os.ReadFile(document)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, opened := strings.Cut(string(text), "```go\n")
+	source, _, closed := strings.Cut(rest, "```")
+	if !opened || !closed || !strings.Contains(source, "func main()") {
+		t.Fatalf("%s has no program", document)
+	}
+	dir := t.TempDir()
+	file, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "program")
+	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command("go", "build", "-o", binary, file).CombinedOutput(); err != nil {
+		t.Fatalf("building the program of %s: %v\n%s", document, err, out)
+	}
+	return binary
+}
+
+// program is a running program whose output a test reads.
+type program struct {
+	cmd   *exec.Cmd
+	input io.Writer
+	lines *bufio.Scanner // of standard output and standard error
+	last  string         // the line that was expected last
+}
+
+// startProgram starts a program. It is killed after a minute, or at the end of the test.
+func startProgram(t *testing.T, binary string, args ...string) *program {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	t.Cleanup(cancel)
+	cmd := exec.CommandContext(ctx, binary, args...)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HTTP_ADDR=" + os.Getenv("HTTP_ADDR")}
+	output, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd.Stderr = cmd.Stdout
+	input, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	return &program{cmd: cmd, input: input, lines: bufio.NewScanner(output)}
+}
+
+// expect reads the output until each of the texts was seen, in this order.
+func (p *program) expect(t *testing.T, texts ...string) {
+	t.Helper()
+	var output strings.Builder
+	for p.lines.Scan() {
+		output.WriteString(p.lines.Text() + "\n")
+		if strings.Contains(p.lines.Text(), texts[0]) {
+			p.last, texts = p.lines.Text(), texts[1:]
+		}
+		if len(texts) == 0 {
+			return
+		}
+	}
+	t.Fatalf("the program ended before it printed %q:\n%s", texts[0], output.String())
+}

@@ -1,0 +1,181 @@
+package harness
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"runtime"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// WaitBackedUp waits until Stats says that every slot has all its backups.
+func WaitBackedUp(t testing.TB, backups int, nodes ...*cluster.Node) {
+	t.Helper()
+	Eventually(t, "every slot is backed up", func() bool {
+		sum := 0
+		for _, n := range nodes {
+			s := n.Stats()
+			if s.Backups != backups || s.SlotsBackedUp > s.SlotsOwned {
+				return false
+			}
+			sum += s.SlotsBackedUp
+		}
+		return sum == cache.Slots
+	})
+}
+
+// Elsewhere returns a key that another node owns.
+func Elsewhere(n *cluster.Node, cacheName string) string {
+	for i := 0; ; i++ {
+		if key := fmt.Sprint("k", i); n.Where(cacheName, key).Owner != n.Name() {
+			return key
+		}
+	}
+}
+
+// OpenLoading opens a cache with a loader on every node.
+func OpenLoading(t testing.TB, nodes []*cluster.Node, o cluster.Options[string]) []*cluster.Cache[string] {
+	t.Helper()
+	var list []*cluster.Cache[string]
+	for _, n := range nodes {
+		c, err := cluster.NewCache(n, "loaded", o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+// OpenEach opens a cache on every node.
+func OpenEach[V any](t testing.TB, nodes []*cluster.Node, name string, o cluster.Options[V]) (list []*cluster.Cache[V]) {
+	t.Helper()
+	for _, n := range nodes {
+		c, err := cluster.NewCache(n, name, o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+// Heap returns the bytes of live heap.
+func Heap() int64 {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// Keeping opens a cache that keeps its deletions.
+func KeepingDeleted(t *testing.T, n *SimNode, name string) *cluster.Cache[string] {
+	t.Helper()
+	c, err := cluster.NewCache(n.Node, name, cluster.Options[string]{KeepDeleted: 10 * time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+var TestSecret = wire.NewSecret()
+
+func WithSecret(secret string, old ...string) func(*cluster.Config) {
+	return func(c *cluster.Config) { c.Secret, c.OldSecrets = secret, old }
+}
+
+// Names is a resolver that knows one name from some time on.
+type Names struct {
+	mu   sync.Mutex // guards addr and fail
+	addr []netip.Addr
+	Fail error // what every look-up ends with, if not nil
+}
+
+func (n *Names) Set(a netip.Addr) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.addr, n.Fail = []netip.Addr{a}, nil
+}
+
+func (n *Names) LookupNetIP(_ context.Context, _, host string) ([]netip.Addr, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.Fail != nil {
+		return nil, n.Fail
+	}
+	if n.addr == nil {
+		return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+	}
+	return n.addr, nil
+}
+
+func LogTo(l *NodeLog) func(*cluster.Config) {
+	return func(c *cluster.Config) { c.Logger = l.Logger() }
+}
+
+// Between returns a random duration. Each order of magnitude is equally likely.
+func Between(r *rand.Rand, low, high time.Duration) time.Duration {
+	d := time.Duration(float64(low) * math.Pow(float64(high)/float64(low), r.Float64()))
+	return d.Round(max(low/100, time.Microsecond))
+}
+
+func OneIn(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
+
+// A cluster is split while living nodes disagree about its members. Without the fence, P1
+// cannot hold then. TestSim does not guess from the faults when that is. It looks at the
+// nodes. A split begins
+//
+//   - with the simulation, and ends when the first nodes have found each other;
+//   - when a living owner of slots drops another living owner, because it takes it for dead;
+//   - when a node turns active and does not know a living node that has been active for a
+//     second: it has started alone.
+//
+// A split ends when all living, active nodes have the same table, the table has all of them,
+// and every slot is served. P1 holds again when the near copies of that moment have expired:
+// one side may have lent them, and the other does not know of them.
+//
+// At all other times P1 is checked, whatever crashes, freezes, loses packets or is cut off.
+// With the fence P1 is checked all the time. Calls that began before such a period or ended
+// after it do not count, nor do reads of a process that was killed before it answered.
+
+// ForEver is the end of a span that has not ended.
+const ForEver = time.Duration(never)
+
+// Always is the period in which P1 is promised if the cluster is never split.
+var Always = []Span{{0, ForEver}}
+
+// OwnedKey returns a key that a node owns, or one that it does not.
+func OwnedKey(n *cluster.Node, cacheName string, owned bool) string {
+	for i := 0; ; i++ {
+		if key := fmt.Sprint("k", i); (n.Where(cacheName, key).Owner == n.Name()) == owned {
+			return key
+		}
+	}
+}
+
+// MoveAway gives the links of a node another latency, unless that is zero.
+func (s *Simulation) MoveAway(n *SimNode, latency time.Duration) {
+	for _, o := range s.All() {
+		if o != n && latency > 0 {
+			s.Net.SetLink(n.Host.Name(), o.Host.Name(), sim.Link{Latency: latency})
+			s.Net.SetLink(o.Host.Name(), n.Host.Name(), sim.Link{Latency: latency})
+		}
+	}
+}
+
+func ExpectValue(t testing.TB, c *cluster.Cache[int], want int) {
+	t.Helper()
+	if v, err := c.Get(context.Background(), "k"); v != want {
+		t.Errorf("the value is %d, %v; want %d", v, err, want)
+	}
+}
