@@ -62,6 +62,7 @@
 //   - Count something, for instance to limit a rate: [Add].
 //   - Remove all values of one user: store them with [Tags], and call [Cache.InvalidateTags].
 //   - List the keys of a cache: [Cache.Keys], or [Cache.KeysPage] with a cursor.
+//   - List the keys that have a tag, such as the sessions of a user: [Cache.KeysWithTag].
 //   - Learn that a key has changed: [Cache.Wait], or [Cache.Watch] in a loop.
 //   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
 //   - Keep a slow request from bringing back what was deleted: [Options].KeepDeleted.
@@ -100,6 +101,7 @@ package cluster
 //   - call_errors.go says what each outcome means to the application.
 //   - many.go sends one request to each owner for a GetMany.
 //   - keys.go lists the keys of a cache, and keys_round.go asks their owners for one page.
+//   - keys_tagged.go lists those with a tag, and keys_backfill.go tags the values that have none.
 //   - wait.go waits for a change. wait_look.go has the reads that waiters share, and wait_sleep.go parks a
 //     wait at the owner in between.
 //

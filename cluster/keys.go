@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/registry"
 )
 
 // defaultPageKeys is the count of a KeysPage that names none.
@@ -19,20 +20,25 @@ const defaultPageKeys = 1000
 // an error the list is incomplete, and the loop ends.
 func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
-		for cursor := uint64(0); ; {
-			keys, next, err := c.KeysPage(ctx, cursor, codec.MaxPageKeys)
-			if err != nil {
-				yield("", err)
+		eachKey(yield, func(cursor uint64) ([]string, uint64, error) { return c.KeysPage(ctx, cursor, codec.MaxPageKeys) })
+	}
+}
+
+// eachKey yields the keys of all pages, up to the first error.
+func eachKey(yield func(string, error) bool, page func(cursor uint64) (keys []string, next uint64, err error)) {
+	for cursor := uint64(0); ; {
+		keys, next, err := page(cursor)
+		if err != nil {
+			yield("", err)
+			return
+		}
+		for _, key := range keys {
+			if !yield(key, nil) {
 				return
 			}
-			for _, key := range keys {
-				if !yield(key, nil) {
-					return
-				}
-			}
-			if cursor = next; cursor == 0 {
-				return
-			}
+		}
+		if cursor = next; cursor == 0 {
+			return
 		}
 	}
 }
@@ -52,9 +58,14 @@ func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
 // ErrUnavailable. If a member is too old to list keys, it is an errors.ErrUnsupported. After an error,
 // next is the cursor that was given, so the call can be repeated.
 func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {
+	return c.page(ctx, cursor, count, nil)
+}
+
+// page is KeysPage. With a filter it is a page of KeysWithTag.
+func (c *Cache[V]) page(ctx context.Context, cursor uint64, count int, filter *codec.TagFilter) (keys []string, next uint64, err error) {
 	ns := c.known()
-	ctx, end := c.n.observe(ctx, StepCall, codec.KindName(codec.KindKeys), ns.Name)
-	l := listing{n: c.n, namespace: ns, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys)}
+	l := listing{n: c.n, namespace: ns, filter: filter, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys)}
+	ctx, end := c.n.observe(ctx, StepCall, codec.KindName(l.kind()), ns.Name)
 	l.page.Next = codec.Position(cursor)
 	switch {
 	case l.page.Next >= codec.EndPosition:
@@ -66,14 +77,19 @@ func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys
 	}
 	end.with(err)
 	if err != nil {
-		if !errors.Is(err, context.Canceled) {
-			ns.Counts.FailedReads.Add(1)
-		}
-		return nil, cursor, err
+		return nil, cursor, failedListing(ns, err)
 	}
 	keys = make([]string, len(l.page.Keys))
 	for i, k := range l.page.Keys {
 		keys[i] = strings.Clone(k.Key) // it would keep an entry or a whole answer in memory
 	}
 	return keys, uint64(l.page.Next % codec.EndPosition), nil
+}
+
+// failedListing counts the error of a listing, if there is one, and returns it.
+func failedListing(ns *registry.Namespace, err error) error {
+	if err != nil && !errors.Is(err, context.Canceled) {
+		ns.Counts.FailedReads.Add(1)
+	}
+	return err
 }

@@ -18,20 +18,30 @@ import (
 // listing fills one page of keys, in rounds. A round takes the next slots, and sends one request to
 // each of their owners. The page then grows up to the first position that an owner has not covered.
 // So exactly one answer counts for each position, whatever happens to the table between rounds.
+// With a filter, a round asks every member for all its slots, and all their answers count.
 type listing struct {
 	n         *Node
 	namespace *registry.Namespace
+	filter    *codec.TagFilter // nil: all keys
 	count     int
 	page      codec.KeyPage
 	full      bool
 }
 
-// share is what one owner is asked in a round, and what it answers.
+// kind returns the kind of the listing's requests.
+func (l *listing) kind() wire.Kind {
+	if l.filter != nil {
+		return codec.KindTaggedKeys
+	}
+	return codec.KindKeys
+}
+
+// share is what one member is asked in a round, and what it answers.
 type share struct {
-	owner *members.Holder
-	ask   codec.ListKeys
-	piece codec.KeysPiece // after an error it is stalled at ask.From
-	err   error
+	member *members.Holder
+	ask    codec.ListKeys
+	piece  codec.KeysPiece // after an error it is stalled at ask.From
+	err    error
 }
 
 // widen is by how much the slots of a round multiply if those of the last did not fill the page.
@@ -48,7 +58,7 @@ func (l *listing) fill(ctx context.Context) error {
 	timeout := n.timeout(ctx)
 	deadline := n.clock.Uptime() + timeout
 	for wait, slots := firstRetry, l.guessSlots(); ; {
-		if err := n.mayList(ctx); err != nil {
+		if err := l.possible(ctx); err != nil {
 			return err
 		}
 		v := n.members.View()
@@ -67,8 +77,9 @@ func (l *listing) fill(ctx context.Context) error {
 	}
 }
 
-// mayList returns an error if a listing cannot be complete now.
-func (n *Node) mayList(ctx context.Context) error {
+// possible returns an error if a listing cannot be complete now.
+func (l *listing) possible(ctx context.Context) error {
+	n := l.n
 	if err := n.check(ctx); err != nil {
 		return err
 	}
@@ -76,7 +87,8 @@ func (n *Node) mayList(ctx context.Context) error {
 		return errFenced
 	}
 	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
-		if m.State == roster.Active && m.Speaks.Minor < codec.KeysMinor {
+		old := m.State == roster.Active && m.Speaks.Minor < codec.KeysMinor
+		if old || l.filter != nil && (m.State == roster.Active || m.State == roster.Leaving) && m.Speaks.Minor < codec.TaggedKeysMinor {
 			return fmt.Errorf("cluster: all members must be upgraded to list keys, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
 		}
 	}
@@ -88,7 +100,7 @@ func (n *Node) mayList(ctx context.Context) error {
 func (l *listing) guessSlots() int {
 	v := l.n.members.View()
 	entries := int64(l.n.store.Usage(l.namespace.Number).Entries)
-	if entries == 0 {
+	if entries == 0 || l.filter != nil {
 		return cache.Slots
 	}
 	keys := int64(l.count + l.count/4 + 8) // the margin saves most second rounds
@@ -100,9 +112,9 @@ func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout
 	end := min(l.page.Next.Slot()+slots, cache.Slots)
 	shares := l.divide(v, end)
 	if len(shares) == 1 {
-		l.n.askForKeys(ctx, shares[0], timeout)
+		l.ask(ctx, v, shares[0], timeout)
 	} else {
-		each(len(shares), func(i int) { l.n.askForKeys(ctx, shares[i], timeout) })
+		each(len(shares), func(i int) { l.ask(ctx, v, shares[i], timeout) })
 	}
 	next := codec.SlotStart(end)
 	for _, s := range shares {
@@ -110,6 +122,9 @@ func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout
 		if s.piece.Next < next {
 			next, stalled = s.piece.Next, s
 		}
+	}
+	if l.filter != nil {
+		l.page.Keys = distinct(l.page.Keys)
 	}
 	l.page.Next = next
 	l.page.Cut(l.count)
@@ -122,12 +137,15 @@ func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout
 
 // divide groups the slots from the end of the page up to end by their owners.
 func (l *listing) divide(v *members.View, end int) (shares []*share) {
+	if l.filter != nil {
+		return l.shareWithAll(v, end)
+	}
 	byOwner := make(map[*members.Holder]*share)
 	for slot := l.page.Next.Slot(); slot < end; slot++ {
 		h := v.Owner(slot)
 		s := byOwner[h]
 		if s == nil {
-			s = &share{owner: h, ask: codec.ListKeys{
+			s = &share{member: h, ask: codec.ListKeys{
 				Cache: l.namespace.Name, From: max(l.page.Next, codec.SlotStart(slot)), Count: l.count - len(l.page.Keys),
 			}}
 			byOwner[h], shares = s, append(shares, s)
@@ -137,20 +155,28 @@ func (l *listing) divide(v *members.View, end int) (shares []*share) {
 	return shares
 }
 
-// askForKeys gets the answer to a share from its owner, which may be this node.
-func (n *Node) askForKeys(ctx context.Context, s *share, timeout time.Duration) {
+// ask gets the answer to a share from its member, which may be this node.
+func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout time.Duration) {
+	n := l.n
 	switch {
-	case s.owner == nil:
+	case s.member == nil:
 		s.err = peers.ErrNoConnection
-	case s.owner.Peer == nil:
+	case s.member.Peer == nil && l.filter != nil:
+		s.piece = n.server.ListTagged(l.tagged(v, s))
+	case s.member.Peer == nil:
 		s.piece = n.server.ListKeys(s.ask)
 	default:
 		var b []byte
-		if b, s.err = s.owner.Peer.Call(ctx, codec.KindKeys, codec.AppendListKeys(nil, s.ask), timeout); s.err == nil {
+		if l.filter != nil {
+			b = codec.AppendListTagged(nil, l.tagged(v, s))
+		} else {
+			b = codec.AppendListKeys(nil, s.ask)
+		}
+		if b, s.err = s.member.Peer.Call(ctx, l.kind(), b, timeout); s.err == nil {
 			s.piece, s.err = codec.DecodeKeysPiece(b, s.ask)
 		}
 		if s.piece.Stalled && s.piece.Digest != n.members.View().Table.Digest {
-			n.members.ExchangeSoon(s.owner.ID)
+			n.members.ExchangeSoon(s.member.ID)
 		}
 	}
 	if s.err != nil {
@@ -163,7 +189,7 @@ func (l *listing) pause(ctx context.Context, v *members.View, s *share, wait, de
 	n := l.n
 	again := s.err == nil || errors.Is(s.err, wire.ErrNotSent) || errors.Is(s.err, wire.ErrBroken)
 	if !again && n.check(ctx) == nil {
-		return callError(s.err, s.owner.Name)
+		return callError(s.err, s.member.Name)
 	}
 	n.await(ctx, v, min(wait, deadline-n.clock.Uptime()))
 	why := ctx.Err()
@@ -174,12 +200,12 @@ func (l *listing) pause(ctx context.Context, v *members.View, s *share, wait, de
 	case n.clock.Uptime() < deadline:
 		return nil
 	case errors.Is(s.err, wire.ErrOverloaded):
-		return callError(s.err, s.owner.Name)
+		return callError(s.err, s.member.Name)
 	default:
 		why = errTimeout
 	}
-	if s.owner == nil {
+	if s.member == nil {
 		return fmt.Errorf("%w: no member owns the keys: %w", ErrUnavailable, why)
 	}
-	return fmt.Errorf("%w: %s has not listed its keys: %w", ErrUnavailable, s.owner.Name, why)
+	return fmt.Errorf("%w: %s has not listed its keys: %w", ErrUnavailable, s.member.Name, why)
 }

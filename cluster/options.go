@@ -89,6 +89,11 @@ type Options[V any] struct {
 	// Tags, if not nil, returns the tags of a value that is stored or loaded, in addition to those
 	// that the call names. Add does not use it. See Cache.InvalidateTags.
 	Tags func(key string, v V) []string
+	// BackfillTags is for values that were stored before the application had Tags. KeysWithTag then reads
+	// each value that has no tag, and stores it again with its tags and the same end. It deletes a key
+	// that only a backup or a near copy still has. Tags should return a tag for every value, or each
+	// listing reads that value again.
+	BackfillTags bool
 
 	// Clone, if not nil, copies a value for each caller of Get. Without it all callers on
 	// the node share the value, and must not change it.
@@ -124,6 +129,8 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		return nil, errNeverEvictLoads
 	case o.Fresh > 0 && o.Load == nil && o.LoadMany == nil:
 		return nil, errors.New("cluster: Fresh needs Load or LoadMany")
+	case o.BackfillTags && o.Tags == nil:
+		return nil, errors.New("cluster: BackfillTags needs Tags")
 	}
 	if err := checkName(len(name)); err != nil {
 		return nil, err

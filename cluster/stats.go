@@ -52,6 +52,10 @@ type CacheStats struct {
 	WaitsWoken   uint64 `json:"waits_woken"`
 	WaitsInDoubt uint64 `json:"waits_in_doubt"`
 	WaitsPolled  uint64 `json:"waits_polled"`
+	// TagListings counts calls of KeysWithTag. One that fails is in FailedReads or FailedWrites too.
+	TagListings uint64 `json:"tag_listings"`
+	// TagsBackfilled counts values that such a call has tagged: see Options.BackfillTags.
+	TagsBackfilled uint64 `json:"tags_backfilled"`
 	// Generation rises with each Clear of the cache, on any node. It is not a count.
 	Generation  uint64 `json:"generation"`
 	cache.Usage        // what this node has of the cache now
@@ -64,6 +68,7 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 		Loads: c.Loads.Load(), LoadFailures: c.LoadFailures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 		RefusedDeleted: c.RefusedDeleted.Load(), RefusedInDoubt: c.RefusedInDoubt.Load(),
+		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
 		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),
 	}

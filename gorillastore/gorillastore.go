@@ -47,6 +47,12 @@
 // CacheStats.RefusedDeleted counts that. Otherwise it returns [ErrGone]. A slow request that calls Renew
 // makes a new session, and no store can tell that from a login.
 //
+// # A user's sessions
+//
+// With Store.User, a Store lists and ends the sessions of one user: see [Store.Sessions] and
+// [Store.EndSessions]. That includes sessions from before User was set. The first call reads and tags them
+// all, so it takes longer. While a member is too old, the error is an errors.ErrUnsupported.
+//
 // # When the cache is unavailable
 //
 // While a replica hangs, Save and Renew wait for up to 8 s, until the others have taken over: see
@@ -81,13 +87,20 @@ type Store struct {
 	// BrowserTTL is how long a session lives after its last Save, at most, if its cookie ends with the
 	// browser. The default is DefaultBrowserTTL. Change it before the first request.
 	BrowserTTL time.Duration
+	// User returns the user to whom a session's values belong, or "" for nobody. Use an ID that never
+	// changes. Sessions, EndSessions and their like need it. Set it before the first request, on every replica.
+	User func(values map[any]any) string
 
 	c      *cluster.Cache[[]byte]
-	codecs []securecookie.Codec // of the cookies
+	byUser *cluster.Cache[[]byte] // the same cache, for listings
+	codecs []securecookie.Codec   // of the cookies
 	unread *unread
 }
 
 var _ sessions.Store = (*Store)(nil)
+
+// writeTimeout outlasts a replica that hangs.
+const writeTimeout = 8 * time.Second
 
 // New returns a store on a node. The caller still has to call the node's Leave.
 //
@@ -102,12 +115,18 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 	if _, err := securecookie.EncodeMulti(name, "", codecs...); err != nil {
 		return nil, fmt.Errorf("gorillastore: the keys cannot protect a cookie: %w", err)
 	}
-	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: 8 * time.Second})
+	options := cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: writeTimeout}
+	c, err := cluster.NewCache(node, name, options)
 	if err != nil {
 		return nil, err
 	}
 	o := &sessions.Options{Path: "/", MaxAge: 30 * 24 * 60 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
-	return &Store{Options: o, c: c, codecs: codecs, unread: new(unread)}, nil
+	s := &Store{Options: o, c: c, codecs: codecs, unread: new(unread)}
+	options.Tags, options.BackfillTags = s.tagsOf, true
+	if s.byUser, err = cluster.NewCache(node, name, options); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 // Get returns the session of that name. All calls for a request return the same one.

@@ -48,9 +48,9 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 		return err
 	}
 	if session.ID == "" {
-		err = s.c.Set(r.Context(), id, b, cluster.TTL(ttl))
+		err = s.c.Set(r.Context(), id, b, cluster.TTL(ttl), s.tagged(session.Values))
 	} else {
-		err = s.replace(r.Context(), id, b, cluster.TTL(ttl))
+		err = s.replace(r.Context(), id, b, cluster.TTL(ttl), s.tagged(session.Values))
 	}
 	switch {
 	case errors.Is(err, cluster.ErrDeleted):
@@ -65,13 +65,13 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 
 // replace stores a session that exists. Otherwise it counts a refusal, and returns ErrGone, or
 // cluster.ErrDeleted if the deletion is certain.
-func (s *Store) replace(ctx context.Context, id string, b []byte, lives cluster.SetOption) error {
+func (s *Store) replace(ctx context.Context, id string, b []byte, opts ...cluster.SetOption) error {
 	_, err := s.c.Update(ctx, id, func(_ []byte, found bool) ([]byte, error) {
 		if !found {
 			return nil, ErrGone
 		}
 		return b, nil
-	}, lives)
+	}, opts...)
 	if !errors.Is(err, ErrGone) {
 		return err
 	}

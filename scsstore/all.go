@@ -23,7 +23,7 @@ func (s *Store) AllCtx(ctx context.Context) (map[string][]byte, error) {
 		}
 		now := time.Now()
 		for token, b := range sessions {
-			s.seen.add(token, now) // so a Commit of it does not count as a login
+			s.found(token, now)
 			all[token] = b
 		}
 		if cursor = next; cursor == 0 {

@@ -33,11 +33,19 @@
 // that error. To tell new sessions, a Store remembers in 2 MiB which tokens it has seen. So commit a
 // session to the Store that has found it.
 //
-// # Ending all sessions of a user
+// # A user's sessions
+//
+// With Options.User, a Store lists and ends the sessions of one user: see [Store.Sessions] and
+// [Store.EndSessions]. That includes sessions from before User was set. The first call reads and tags them
+// all, so it takes longer. While a member is too old, the error is an errors.ErrUnsupported.
+//
+// With User, Commit also returns cluster.ErrMaybeDeleted for a user's session that has reached its idle
+// timeout or was evicted during the request. The user may have logged out everywhere meanwhile.
+//
+// # All sessions
 //
 // SessionManager.Iterate visits the sessions of all replicas, and its function may call Destroy. It
-// reads every session into memory first. If that is too slow, keep the sessions in a cluster.Cache
-// with tags.
+// reads every session into memory first.
 //
 // With SessionManager.HashTokenInStore, scs 2.9 hashes the tokens of Iterate a second time, with any
 // store. Destroy then returns nil, and the session stays.
@@ -66,6 +74,7 @@ import (
 	"github.com/alexedwards/scs/v2"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/usersessions"
 )
 
 // Options configure a Store. They must be the same on every replica.
@@ -82,12 +91,21 @@ type Options struct {
 	// WriteTimeout is how long Commit and Delete may take while a replica hangs: see
 	// cluster.Options.WriteTimeout. The default is 8 s. A negative value turns it off.
 	WriteTimeout time.Duration
+	// User returns the user to whom a session's values belong, or "" for nobody. Use an ID that never
+	// changes. Sessions, EndSessions and their like need it. With it, each Commit decodes its session.
+	User func(values map[string]any) string
+	// Codec decodes sessions for User. It must be the SessionManager's. The default is scs.GobCodec.
+	Codec scs.Codec
 }
 
 // Store keeps sessions in the caches of all replicas.
 type Store struct {
 	c    *cluster.Cache[[]byte]
 	seen *seen
+	o    Options
+	// These are nil without Options.User.
+	byUser *cluster.Cache[[]byte] // the same cache, for listings
+	held   *usersessions.Recent   // the tokens that were found or stored here
 }
 
 var (
@@ -104,13 +122,23 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if o.KeepDeleted == 0 {
 		o.KeepDeleted = time.Minute
 	}
-	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{
-		KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: max(cmp.Or(o.WriteTimeout, 8*time.Second), 0),
-	})
+	if o.Codec == nil {
+		o.Codec = scs.GobCodec{}
+	}
+	o.WriteTimeout = max(cmp.Or(o.WriteTimeout, 8*time.Second), 0)
+	options := cluster.Options[[]byte]{KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: o.WriteTimeout}
+	c, err := cluster.NewCache(node, o.Name, options)
 	if err != nil {
 		return nil, err
 	}
-	return &Store{c, newSeen(time.Now())}, nil
+	s := &Store{c: c, seen: newSeen(time.Now()), o: o}
+	if o.User != nil {
+		s.held, options.Tags, options.BackfillTags = usersessions.NewRecent(o.KeepDeleted), s.tagsOf, true
+		if s.byUser, err = cluster.NewCache(node, o.Name, options); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
 }
 
 // FindCtx returns the data of a session.
@@ -120,21 +148,45 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 	}
 	b, err = s.c.Get(ctx, token)
 	switch {
-	case errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable):
+	case isMiss(err):
 		return nil, false, nil
 	case err != nil:
 		return nil, false, err
 	}
-	s.seen.add(token, time.Now())
+	s.found(token, time.Now())
 	return b, true, nil
+}
+
+// isMiss reports whether an error says for certain that the cache has no such session.
+func isMiss(err error) bool {
+	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
+}
+
+// found notes that a request has a session, so that its Commit does not count as a login.
+func (s *Store) found(token string, now time.Time) {
+	s.seen.add(token, now)
+	if s.held != nil {
+		s.held.Add(token, now)
+	}
 }
 
 // CommitCtx stores a session until expiry. If the session was deleted for certain, it stores nothing
 // and returns nil. If the session is gone and may have been deleted, it returns cluster.ErrMaybeDeleted.
 func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
+	if s.o.User != nil {
+		return s.commitTagged(ctx, token, b, expiry)
+	}
+	return s.set(ctx, token, b, lives(expiry))
+}
+
+func lives(expiry time.Time) cluster.SetOption {
+	return cluster.TTL(max(time.Until(expiry), 1)) // 1: it has ended
+}
+
+// set stores a session that may be new.
+func (s *Store) set(ctx context.Context, token string, b []byte, opts ...cluster.SetOption) error {
 	known := s.seen.add(token, time.Now())
-	lives := cluster.TTL(max(time.Until(expiry), 1)) // 1: it has ended
-	err := s.c.Set(ctx, token, b, lives)
+	err := s.c.Set(ctx, token, b, opts...)
 	switch {
 	case errors.Is(err, cluster.ErrMaybeDeleted):
 		_, err = s.c.Update(ctx, token, func(_ []byte, found bool) ([]byte, error) {
@@ -142,7 +194,7 @@ func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry ti
 				return nil, errGone
 			}
 			return b, nil
-		}, lives)
+		}, opts...)
 	case errors.Is(err, cluster.ErrDeleted):
 		return nil
 	}

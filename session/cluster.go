@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/usersessions"
 )
 
 // The defaults of Options.
@@ -50,6 +51,9 @@ type Cluster struct {
 	ttl time.Duration // 0: no limit
 	log *slog.Logger
 	now func() time.Time
+
+	writeTimeout time.Duration
+	missed       *usersessions.Recent // tokens that a request may fill; nil without KeepDeleted
 }
 
 var _ Strategy = (*Cluster)(nil)
@@ -62,15 +66,18 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	ttl := orDefault(o.TTL, DefaultTTL)
+	ttl, keep, writeTimeout := orDefault(o.TTL, DefaultTTL), orDefault(o.KeepDeleted, DefaultKeepDeleted), orDefault(o.WriteTimeout, DefaultWriteTimeout)
 	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{
-		Codec: codec{}, TTL: ttl, KeepDeleted: orDefault(o.KeepDeleted, DefaultKeepDeleted), Reserve: orDefault(o.Reserve, DefaultReserve),
-		WriteTimeout: orDefault(o.WriteTimeout, DefaultWriteTimeout),
+		Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve), WriteTimeout: writeTimeout,
 	})
 	if err != nil {
 		return nil, wrap("new", err)
 	}
-	return &Cluster{c: c, ttl: ttl, log: o.Logger, now: o.Now}, nil
+	sessions := &Cluster{c: c, ttl: ttl, log: o.Logger, now: o.Now, writeTimeout: writeTimeout}
+	if keep > 0 {
+		sessions.missed = usersessions.NewRecent(keep)
+	}
+	return sessions, nil
 }
 
 // orDefault returns the default if d is 0, and 0 if d is negative.
@@ -94,21 +101,25 @@ func (c *Cluster) Store(ctx context.Context, s CachedSession) error {
 	if s.Token == "" {
 		return ErrNoToken
 	}
-	var opts []cluster.SetOption
+	err := c.put(ctx, &s)
+	if errors.Is(err, ErrInvalid) {
+		return err
+	}
+	return wrap("set", err)
+}
+
+// setOptions returns the time to live and the tag of a session.
+func (c *Cluster) setOptions(s *CachedSession) (opts []cluster.SetOption) {
 	if !s.Expires.IsZero() {
 		// A session that has ended replaces an older one, and is gone at once.
 		if left := max(s.Expires.Sub(c.now()), 1); c.ttl == 0 || left < c.ttl {
 			opts = append(opts, cluster.TTL(left))
 		}
 	}
-	if s.User != nil && s.User.ID.String() != "" {
-		opts = append(opts, cluster.Tags(s.User.ID.String()))
+	if user := s.userID(); user != "" {
+		opts = append(opts, cluster.Tags(user))
 	}
-	err := c.c.Set(ctx, s.Token, &s, opts...)
-	if errors.Is(err, ErrInvalid) {
-		return err
-	}
-	return wrap("set", err)
+	return opts
 }
 
 // Get returns a copy of the session with this token. The error is ErrNotFound or ErrNoToken.
@@ -135,6 +146,9 @@ func (c *Cluster) Lookup(ctx context.Context, token string) (s CachedSession, fr
 		return s, "", ErrNoToken
 	}
 	item, err := c.c.Read(ctx, token)
+	if err != nil {
+		c.noteMiss(token)
+	}
 	switch {
 	case isMiss(err), err == nil && item.Value.Expired(c.now()):
 		return s, "", ErrNotFound
@@ -164,6 +178,7 @@ func (c *Cluster) Delete(ctx context.Context, token string) error {
 // DeleteUser signs a user out everywhere: it removes all sessions with this user.id. Otherwise it
 // is like Delete. New sessions of the user are not stored either until KeepDeleted is over, and the
 // shop reads its database for them. A cached session without a user stays, so sign in with a new token.
+// EndSessions takes longer, and lets new sessions in at once.
 func (c *Cluster) DeleteUser(ctx context.Context, userID string) error {
 	return wrap("delete user", c.c.InvalidateTags(ctx, userID))
 }

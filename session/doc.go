@@ -33,12 +33,18 @@
 // meanwhile. The same happens if the session of an API key is deleted and made anew under the same
 // token.
 //
+// # A user's sessions
+//
+// [Cluster.Sessions] lists the cached sessions of a user, without their tokens. [Cluster.EndSessions],
+// [Cluster.EndOtherSessions] and [Cluster.EndSession] end them. While a member is too old, the error is
+// an errors.ErrUnsupported. DeleteUser works with all members.
+//
 // # When the cache is unavailable
 //
 // A request must not fail because the cache does. So Get and Set only log a failure, and the
 // cache counts it. Get then misses, and Set may leave the older session. Lookup and Store return the failure.
 //
-// Delete, DeleteUser and Clear return a failure, because somebody may still be
+// Delete, DeleteUser, Clear and the calls that end sessions return a failure, because somebody may still be
 // signed in. Every call ends with its context. A read also ends after the node's RequestTimeout, and a
 // write after Options.WriteTimeout. That is long enough to outlast a replica that hangs.
 //

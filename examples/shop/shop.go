@@ -25,6 +25,7 @@ type shop struct {
 	db       *sql.DB
 	users    *cluster.Cache[user]
 	sessions *scs.SessionManager
+	store    *scsstore.Store // of the sessions
 }
 
 func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
@@ -32,14 +33,17 @@ func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
 	if err != nil {
 		return nil, err
 	}
-	store, err := scsstore.New(node, scsstore.Options{KeepDeleted: time.Minute}) // longer than any request
+	store, err := scsstore.New(node, scsstore.Options{
+		KeepDeleted: time.Minute, // longer than any request
+		User:        userOf,
+	})
 	if err != nil {
 		return nil, err
 	}
 	sessions := scs.New() // its cookies are HttpOnly and SameSite=Lax
 	sessions.Store = store
 	sessions.Cookie.Secure = false // true behind HTTPS
-	return &shop{node.Name(), db, users, sessions}, nil
+	return &shop{node.Name(), db, users, sessions, store}, nil
 }
 
 func (s *shop) handler() http.Handler {
@@ -48,6 +52,7 @@ func (s *shop) handler() http.Handler {
 	mux.HandleFunc("POST /login", s.login)
 	mux.HandleFunc("POST /profile", s.profile)
 	mux.HandleFunc("POST /logout", s.logout)
+	s.handleDevices(mux)
 	h := s.sessions.LoadAndSave(http.MaxBytesHandler(mux, 64<<10))
 	h = http.NewCrossOriginProtection().Handler(h) // refuses forms of other sites
 	return http.TimeoutHandler(h, 20*time.Second, "This took too long. Please try again.")
@@ -84,6 +89,7 @@ func (s *shop) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.sessions.Put(ctx, "login", login)
+	s.noteDevice(r)
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 

@@ -11,6 +11,7 @@
 //	item.go     cache entries on their way to another node
 //	copy.go     copies of whole slots, piece by piece
 //	keys.go     listings of keys, and the positions that order them
+//	keys_tagged.go  listings of the keys with a tag
 //	caches.go   names of caches, keys, and when caches were cleared
 //	deletions.go  to which cache a deletion belongs, and which ones a copy may lack
 //	tags.go     invalidated tags on their way to another node

@@ -29,6 +29,7 @@ const (
 	KindWait
 	KindTable
 	KindClear
+	KindTaggedKeys
 
 	KindCount = iota + 1
 )
@@ -70,6 +71,8 @@ var kinds = [KindCount]kind{
 	KindClear:   {name: "clear"},                  // a member clears for a client
 	KindTraced:  {name: "traced", always: true},   // another request: its own row counts
 	KindBatch:   {name: "batch", always: true},    // messages, which have no answer
+
+	KindTaggedKeys: {name: "tagged_keys", always: true}, // like KindKeys
 }
 
 // Known reports whether a node handles a kind.

@@ -20,6 +20,7 @@ type counters struct {
 	Loads, LoadFailures, LoadsShared                   atomic.Uint64
 	RefusedDeleted, RefusedInDoubt                     atomic.Uint64
 	Full                                               atomic.Uint64
+	TagListings, TagsBackfilled                        atomic.Uint64
 	Mismatched, NotStored, TagsForgotten               atomic.Uint64
 	WaitsWoken, WaitsInDoubt, WaitsPolled              atomic.Uint64
 	Waiters                                            atomic.Int64

@@ -23,10 +23,59 @@ func (s *Server) onKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
 	})
 }
 
+// onTaggedKeys answers a ListTagged of another member.
+func (s *Server) onTaggedKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
+	s.serveSlow(from, c, r, func(_ protocol.Member, body []byte) ([]byte, error) {
+		x, err := codec.DecodeListTagged(body)
+		if err != nil {
+			return nil, err
+		}
+		return codec.AppendKeysPiece(nil, s.ListTagged(x)), nil
+	})
+}
+
 // ListKeys lists keys as the owner of their slots. It stops when the piece is full, at a slot that it
 // does not serve, or after maxExamined entries. It locks one slot at a time. The keys share
 // the memory of their entries.
 func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
+	return s.list(x, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
+		// As in ReadMemory, the keys count only if this node has served the slot all the while, and
+		// still has its authority afterwards. The cache's name may have come with the slot.
+		before := s.Slots.Serving(slot)
+		if ns := s.Caches.Get(x.Cache); ns != nil {
+			refs, examined = s.Store.AppendKeys(refs, slot, ns.Number)
+		}
+		return refs, examined, s.servedSince(slot, before)
+	})
+}
+
+// ListTagged is like ListKeys for the keys with a tag, in this node's copies of any role. The caller asks
+// all members of its table. If they have that table and the owner serves, no copy is on its way between them.
+func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
+	return s.list(x.ListKeys, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
+		before := s.Slots.Serving(slot)
+		if ns := s.Caches.Get(x.Cache); ns != nil {
+			refs, examined = s.Store.AppendTagged(refs, slot, ns.Number, x.Tag, x.OrNone)
+		}
+		v := s.Members.View()
+		switch owner := v.Owner(slot); {
+		case v.Table.Digest != x.Digest || owner == nil:
+			return refs, examined, false
+		case owner.ID == s.ID:
+			return refs, examined, s.servedSince(slot, before)
+		}
+		return refs, examined, s.Authority.MayAnswer()
+	})
+}
+
+// servedSince reports whether this node has served a slot since Slots.Serving returned before, and has
+// its authority now.
+func (s *Server) servedSince(slot int, before uint32) bool {
+	return before&1 == 1 && s.Slots.Serving(slot) == before && s.Authority.MayAnswer()
+}
+
+// list makes a piece of the keys that scan appends for each slot. It stalls where they are not valid.
+func (s *Server) list(x codec.ListKeys, scan func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool)) codec.KeysPiece {
 	p := codec.KeysPiece{Digest: s.Members.View().Table.Digest}
 	p.Next = codec.EndPosition
 	bytes, examined := 0, 0
@@ -36,13 +85,8 @@ func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 			p.Next = codec.SlotStart(slot)
 			break
 		}
-		// As in ReadMemory, the keys count only if this node has served the slot all the while, and
-		// still has its authority afterwards. The cache's name may have come with the slot.
-		before, work := s.Slots.Serving(slot), 0
-		if ns := s.Caches.Get(x.Cache); ns != nil {
-			refs, work = s.Store.AppendKeys(refs[:0], slot, ns.Number)
-		}
-		if examined += work; before&1 == 0 || s.Slots.Serving(slot) != before || !s.Authority.MayAnswer() {
+		found, work, valid := scan(refs[:0], slot)
+		if refs, examined = found, examined+work; !valid {
 			p.Next, p.Stalled = max(codec.SlotStart(slot), x.From), true
 			break
 		}

@@ -49,6 +49,8 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.onKeys(from, c, r)
 	case codec.KindWait:
 		err = s.onWait(from, c, r)
+	case codec.KindTaggedKeys:
+		s.onTaggedKeys(from, c, r)
 	case codec.KindCopy:
 		s.onCopy(from, c, r)
 	case codec.KindFetch:

@@ -1,0 +1,31 @@
+package codec
+
+// TaggedKeysMinor is the first minor version with KindTaggedKeys.
+const TaggedKeysMinor = 2
+
+// TagFilter selects the values of a listing.
+type TagFilter struct {
+	Tag    uint64
+	OrNone bool // also those without any tag
+}
+
+// ListTagged asks a member for the keys with a tag, in all copies that it has of some slots. A KeysPiece
+// answers it.
+type ListTagged struct {
+	ListKeys
+	TagFilter
+	Digest uint64 // of the caller's table. With another table the member answers Stalled.
+}
+
+func (x *ListTagged) fields(c *coder) {
+	c.flags(&x.OrNone)
+	fixed(c, &x.Tag)
+	fixed(c, &x.Digest)
+	x.ListKeys.fields(c)
+}
+
+// AppendListTagged appends a ListTagged.
+func AppendListTagged(b []byte, x ListTagged) []byte { return write(b, &x, nil) }
+
+// DecodeListTagged reads a ListTagged.
+func DecodeListTagged(b []byte) (ListTagged, error) { return read[ListTagged](b, nil) }

@@ -1,0 +1,91 @@
+package session
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/peercache/peercache/clustertest"
+)
+
+// All tests share one cluster.
+func TestUsers(t *testing.T) {
+	s := &shop{nodes: clustertest.Start(t, 3)}
+	t.Run("list and end", s.listAndEnd)
+	t.Run("fills", s.fills)
+	t.Run("without KeepDeleted", s.endWithoutKeep)
+}
+
+// docOf returns a session. Its ID tells its versions apart.
+func docOf(token string, id, user int) string {
+	return fmt.Sprintf(`{"token":%q,"id":%d,"user":{"id":%d}}`, token, id, user)
+}
+
+func (s *shop) listAndEnd(t *testing.T) {
+	ctx, all := t.Context(), s.open(t, Options{})
+	for i, token := range []string{"secret-0", "secret-1", "secret-2"} {
+		s.set(all[i], docOf(token, i, 1))
+		s.want(all, token, docOf(token, i, 1))
+	}
+	s.set(all[0], docOf("bob", 3, 2))
+	list, err := all[1].Sessions(ctx, "1", "secret-2")
+	if err != nil || len(list) != 3 || strings.Contains(fmt.Sprintf("%#v", list), "secret") {
+		t.Fatalf("listed %v, error %v", list, err)
+	}
+	for _, listed := range list {
+		if listed.Current != (listed.DatabaseID == NumberID(2)) {
+			t.Errorf("listed %v", listed)
+		}
+		s.must(all[0].EndSession(ctx, "2", listed.ID)) // of another user
+		if listed.DatabaseID == NumberID(0) {
+			s.must(all[0].EndSession(ctx, "1", listed.ID))
+		}
+	}
+	s.want(all, "secret-0", "")
+	s.want(all, "secret-1", docOf("secret-1", 1, 1))
+
+	s.must(all[0].EndOtherSessions(ctx, "1", "secret-2"))
+	s.set(all[2], docOf("secret-1", 1, 1)) // a slow request
+	s.want(all, "secret-1", "")
+	s.want(all, "secret-2", docOf("secret-2", 2, 1))
+
+	s.must(all[0].EndSessions(ctx, "1"))
+	s.want(all, "secret-2", "")
+	s.set(all[1], docOf("new", 4, 1))
+	s.want(all, "new", docOf("new", 4, 1))
+	s.want(all, "bob", docOf("bob", 3, 2))
+
+	_, err = all[0].Sessions(ctx, "", "")
+	if !errors.Is(err, errNoUser) || !errors.Is(all[0].EndSessions(ctx, ""), errNoUser) {
+		t.Errorf("without a user: %v", err)
+	}
+}
+
+// Requests miss the cache, and read the database.
+func (s *shop) fills(t *testing.T) {
+	ctx, all := t.Context(), s.open(t, Options{})
+	for _, token := range []string{"mine", "filled", "slow"} {
+		s.want(all, token, "")
+	}
+	s.set(all[0], docOf("mine", 1, 1))
+	s.set(all[0], docOf("filled", 2, 1))
+	s.must(all[2].EndOtherSessions(ctx, "1", "mine"))
+	s.want(all, "mine", docOf("mine", 1, 1))
+
+	s.set(all[0], docOf("filled", 2, 1))
+	s.set(all[1], docOf("slow", 3, 1))
+	s.set(all[1], docOf("slow", 3, 1))
+	s.set(all[1], docOf("mine", 4, 1))
+	s.want(all, "filled", "")
+	s.want(all, "slow", "")
+	s.want(all, "mine", docOf("mine", 4, 1))
+}
+
+func (s *shop) endWithoutKeep(t *testing.T) {
+	all := s.open(t, Options{KeepDeleted: -1})
+	s.want(all, "t", "")
+	s.set(all[0], docOf("t", 1, 1))
+	s.must(all[1].EndSessions(t.Context(), "1"))
+	s.want(all, "t", "")
+}
