@@ -5,6 +5,7 @@
 // This starts three replicas, and a proxy that sends each request to the next one.
 //
 //   - shop.go has the pages: login, profile and logout.
+//   - ended.go tells an open page that its session has ended.
 //   - users.go reads the users from the database, through the cache.
 //   - replica.go is what your program would do: it starts a node and a web server, and ends them in order.
 //   - main.go does that three times in one process, so that one command is enough.

@@ -50,6 +50,7 @@ func startReplica(ctx context.Context, name, database string, join []string) (*r
 func (r *replica) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 25*time.Second)
 	defer cancel()
+	r.shop.endings.stop()
 	return errors.Join(r.server.Shutdown(ctx), r.node.Leave(ctx), r.db.Close())
 }
 

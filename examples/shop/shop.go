@@ -26,6 +26,7 @@ type shop struct {
 	users    *cluster.Cache[user]
 	sessions *scs.SessionManager
 	store    *scsstore.Store // of the sessions
+	endings  *endings
 }
 
 func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
@@ -43,7 +44,7 @@ func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
 	sessions := scs.New() // its cookies are HttpOnly and SameSite=Lax
 	sessions.Store = store
 	sessions.Cookie.Secure = false // true behind HTTPS
-	return &shop{node.Name(), db, users, sessions, store}, nil
+	return &shop{node.Name(), db, users, sessions, store, newEndings(store)}, nil
 }
 
 func (s *shop) handler() http.Handler {
@@ -55,7 +56,8 @@ func (s *shop) handler() http.Handler {
 	s.handleDevices(mux)
 	h := s.sessions.LoadAndSave(http.MaxBytesHandler(mux, 64<<10))
 	h = http.NewCrossOriginProtection().Handler(h) // refuses forms of other sites
-	return http.TimeoutHandler(h, 20*time.Second, "This took too long. Please try again.")
+	h = http.TimeoutHandler(h, 20*time.Second, "This took too long. Please try again.")
+	return s.endings.before(h, s.sessions.Cookie.Name)
 }
 
 // home shows the login or the profile.

@@ -1,0 +1,27 @@
+package gorillastore
+
+import (
+	"context"
+	"weak"
+
+	"github.com/gorilla/sessions"
+)
+
+// WaitEnd returns nil once a session is no longer stored: after a logout on any replica, after Renew, or when
+// it has expired or was evicted. Use it to close a websocket. A request that only changes the session does not
+// end the call, and nor does a replica that fails. The errors are those of cluster.Cache.Wait, and that of Get if
+// it could not read the session.
+func (s *Store) WaitEnd(ctx context.Context, session *sessions.Session) (err error) {
+	if why, unread := s.unread.why.Load(weak.Make(session)); unread {
+		return why.(error)
+	}
+	if session.ID == "" {
+		return nil
+	}
+	for _, err = range s.c.Watch(ctx, session.ID) {
+		if isMiss(err) {
+			return nil
+		}
+	}
+	return err
+}
