@@ -106,7 +106,7 @@ var known = map[string]string{
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open",
 	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp tag",
-	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait",
+	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait",
 	"repeat":        "at wait",
 	"syncing":       "nonce waiting freeing resend",
 	"deferredWrite": "write given",

@@ -282,6 +282,7 @@ func (e *encoder) take(t *take) {
 		e.num(g.Writes)
 		e.digest(g.Have)
 		e.num(g.Floor)
+		e.unseen(g.Unseen)
 		e.origin(g.Origin)
 		e.bit(g.shrunk) // fetched and highest matter only between pieces, and the search has one
 	}
@@ -310,6 +311,7 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Clears)
 	e.digest(m.Have)
 	e.num(m.Floor)
+	e.unseen(m.Unseen)
 	e.num(uint64(len(m.Deletions)))
 	for _, w := range m.Deletions {
 		e.num(w.Version)

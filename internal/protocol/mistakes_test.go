@@ -90,6 +90,8 @@ var shows = []struct{ mistake, scenario string }{
 	{"first-attempt-lands-late", "repeated set, set"},
 	{"first-attempt-outlasts-move", "repeated set, delete, A->B->A"},
 	{"repeats-on-fetched-copy", "repeated set, set, expiry, A->B"},
+	{"grant-hides-forgotten", "repeated set, set, expiry, crash of the owner, the backup is not the next"},
+	{"grant-hides-unseen", "repeated set, set, expiry, a new backup, crash of the owner, the backup is not the next"},
 	{"repeats-on-synced-copy", "repeated set, set, expiry, the backup moves, crash of the owner"},
 }
 

@@ -67,3 +67,12 @@ func (s *Slot) stored(c *WriteCall, now time.Duration) uint64 {
 func (s *Slot) hasSeenAll(count []grant) bool {
 	return len(count) > 0 && !slices.ContainsFunc(count, func(g grant) bool { return g.Term != s.term })
 }
+
+// unseenIn returns the version up to which the copy that a take fetches may lack writes. If an entry is
+// lost between the grant and the fetch, promote raises the floor. A giver before protocol 5.2 does not tell.
+func (s *Slot) unseenIn(count []grant) uint64 {
+	if len(count) == 1 && count[0].Unseen != 0 {
+		return count[0].Unseen
+	}
+	return s.shared.Clock.Now()
+}

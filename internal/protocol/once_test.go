@@ -28,6 +28,13 @@ func stampOf(b Basis, repeated bool) Stamp {
 	return t
 }
 
+// unseen writes what only matters to a Set with a stamp.
+func (e *encoder) unseen(version uint64) {
+	if e.stamps {
+		e.num(version)
+	}
+}
+
 func onceCases() []scenario {
 	seq := [4][]int{{0}, {0, 1}, {0, 1}}
 	crashed := [4][]need{nil, {hasCrashed}, {hasCrashed}}
@@ -43,6 +50,8 @@ func onceCases() []scenario {
 		{name: "repeated set, set, expiry, crash of the owner, its clock was ahead", tabs: []tab{ownAB, bcBC}, seq: seq, need: crashed, kinds: "os", who: inC, crash: 1, expire: 1, ahead: inA},
 		{name: "repeated set, delete, crash of the owner without a backup", tabs: []tab{ownA, bcB}, seq: seq, need: crashed, kinds: "od", who: inC, crash: 1},
 		{name: "repeated set, set, expiry, the backup moves, crash of the owner", tabs: []tab{ownAB, ownAC, {members: inBC, owner: 2}}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, kinds: "os", who: inB, crash: 1, expire: 1},
+		{name: "repeated set, set, expiry, crash of the owner, the backup is not the next", tabs: []tab{ownAB, {members: inBC, owner: 2, backups: inB}}, seq: seq, need: crashed, kinds: "os", who: inC, crash: 1, expire: 1, ahead: inC},
+		{name: "repeated set, set, expiry, a new backup, crash of the owner, the backup is not the next", tabs: []tab{ownA, ownAC, bcB}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, kinds: "os", who: inB, crash: 1, expire: 1, ahead: inB},
 		{name: "repeated set, delete, the owner was paused", tabs: []tab{ownAB, bcBC, ownAB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{{wasOut}}, kinds: "od", who: inC, strange: inABC, stopped: inA, split: inBC},
 	}
 	for i := range cases {

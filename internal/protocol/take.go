@@ -143,7 +143,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 		}
 	}
 	if !s.hasSeenAll(t.grants) {
-		s.unseenUpTo = s.shared.Clock.Now()
+		s.unseenUpTo = max(s.unseenUpTo, s.unseenIn(t.grants))
 	}
 	t.origin = s.originOf(all)
 	if len(t.grants) == 0 && t.origin.Lost && s.shared.Emptied != nil {

@@ -38,6 +38,9 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.copied(m)
 		c.duration(&m.Wait)
 		c.history(m)
+		if c.extended() {
+			c.version(&m.Unseen)
+		}
 	case protocol.Sync:
 		c.copied(m)
 		c.items(&m.Content)

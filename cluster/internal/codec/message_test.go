@@ -42,7 +42,7 @@ func testMessages() []protocol.Message {
 		{Kind: protocol.Take, Slot: cache.Slots - 1, Nonce: 7, Digest: 1 << 63, Clears: 1 << 62},
 		{
 			Kind: protocol.Grant, Slot: 1, Nonce: 7, Digest: 8, Known: 12, Writes: 13, Merged: merged,
-			Term: protocol.Term{Count: 11, Raiser: 3}, Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Version: 1 << 60, Wait: time.Second,
+			Term: protocol.Term{Count: 11, Raiser: 3}, Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Unseen: 100, Version: 1 << 60, Wait: time.Second,
 		},
 		{Kind: protocol.Done, Slot: 5, Digest: 6, Term: protocol.Term{Count: 1, Raiser: 2}},
 		{Kind: protocol.Held, Slot: 5, Digest: 6, Term: protocol.Term{Count: 7, Raiser: 8}},
@@ -95,7 +95,10 @@ func TestMessagesThereAndBack(t *testing.T) {
 		if !reflect.DeepEqual(got, m) {
 			t.Errorf("%v:\n got %+v\nwant %+v", m.Kind, got, m)
 		}
-		older := 0 // a message may end where it does in protocol 5.0
+		older := 0 // a message may end where it does in protocol 5.0, and a Grant where it does in 5.1
+		if m.Kind == protocol.Grant {
+			older--
+		}
 		for cut := range len(b) - 4 {
 			if _, _, err := DecodeMessage(b[4:4+cut], r); err == nil && cut > 0 {
 				if older++; older > 1 || !extends(&m) {
