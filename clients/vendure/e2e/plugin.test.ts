@@ -29,9 +29,10 @@ describe('two servers and a worker with the plugin', () => {
         await shop.stop();
     });
 
-    /** Waits until the running instances are one cluster that survives a crash. */
+    /** Waits until the running instances are one cluster that survives a crash, and the worker is its client. */
     function settle(): Promise<void> {
-        return untilBackedUp([...http].filter(([instance]) => instance.child.running).map(([, address]) => address));
+        const running = [...http].filter(([instance]) => instance.child.running);
+        return untilBackedUp(running.map(([, address]) => address), 1);
     }
 
     async function nodeOf(instance: Instance): Promise<number> {

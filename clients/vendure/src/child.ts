@@ -14,6 +14,7 @@ import { within } from './time';
 /** A node that serves. */
 export interface Started {
     name: string;
+    /** Empty for a client. */
     gossip: string;
     target: Target;
 }
@@ -41,6 +42,8 @@ export class Child {
     readonly ended: Promise<string>;
     /** The number of members in the node's last log line that had one. */
     members = 1;
+    /** The node is a client, and its log says that no member serves it. */
+    isUnserved = false;
 
     readonly #process: ChildProcessWithoutNullStreams;
     #complaint = ''; // the first lines outside the log: why the start failed, or a panic
@@ -101,6 +104,9 @@ export class Child {
         }
         if (typeof record.members === 'number') {
             this.members = record.members;
+        }
+        if (/^cluster: (no member serves this client|enough members again)/.test(String(record.msg))) {
+            this.isUnserved = record.level === 'WARN';
         }
         const details = Object.entries(record)
             .filter(([name]) => !['time', 'level', 'msg'].includes(name))

@@ -8,7 +8,7 @@ import { ignore, type Limits, within } from './time';
 export interface Row {
     id: string;
     host: string;
-    /** The address of its node. It is empty while that starts, and with `connect`. */
+    /** The address of its node. It is empty while that starts, for a client, and with `connect`. */
     gossip: string;
     /** Its last heartbeat, which it wrote to its cluster first. */
     beat: number;

@@ -4,6 +4,8 @@ import { type Settings, variableOf } from './options';
 /** What differs between the processes that run one configuration. */
 export interface Place {
     isWorker: boolean;
+    /** The node is a client, which holds no entries. */
+    isClient?: boolean;
     /** Identifies the shop's database. */
     database: string;
     /** How many times the ports were taken by another instance on this host. */
@@ -37,6 +39,7 @@ export function nodeEnv(settings: Settings, place: Place, inherited: NodeJS.Proc
         bind: bind.replace(/:0$/, /:\d+$/.exec(place.keep ?? '')?.[0] ?? ':0'),
         peer: settings.peer ? shifted(settings.peer, shift) : /:0$/.test(bind) ? bind : undefined,
         http: shifted(settings.http ?? 'off', shift),
+        client: place.isClient ? 'on' : env.PEERCACHE_CLIENT,
         log_level: /debug/i.test(env.PEERCACHE_LOG_LEVEL ?? '') ? 'debug' : 'info', // Vendure's logger filters
     };
     for (const [name, value] of Object.entries(values)) {

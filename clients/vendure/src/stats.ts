@@ -20,7 +20,7 @@ export interface PeercacheStats {
     cache: StrategyStats;
     /** How often the node's process has ended by itself. */
     nodeRestarts: number;
-    /** The nodes in the cluster. It is 0 while the node is down, and absent with `connect`. */
+    /** The members of the cluster, without clients. It is 0 while the node is down, and absent with `connect`. */
     members?: number;
     /** Instances that use the same database but another cluster. While there are any, every get misses. */
     instancesApart: number;

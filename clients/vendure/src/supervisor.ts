@@ -5,7 +5,7 @@ import { type Level, type Log, reason } from './log';
 import { nodeEnv, type Place } from './node-env';
 import type { Settings } from './options';
 import type { Target } from './pool';
-import { backoff, type Limits } from './time';
+import { backoff, ignore, type Limits } from './time';
 
 const maxShift = 32;
 const maxPauseMs = 10_000;
@@ -33,6 +33,7 @@ export class Supervisor {
     #failures = 0;
     #restartTimer?: NodeJS.Timeout;
     #aloneTimer?: NodeJS.Timeout;
+    #clientTimer?: NodeJS.Timeout;
 
     constructor(
         settings: Settings,
@@ -62,6 +63,7 @@ export class Supervisor {
         this.#stopped = true;
         clearTimeout(this.#restartTimer);
         clearInterval(this.#aloneTimer);
+        clearInterval(this.#clientTimer);
         await this.#child?.stop();
     }
 
@@ -72,6 +74,9 @@ export class Supervisor {
     async #launch(): Promise<void> {
         const place = this.#place;
         place.seeds = await this.instances.publish('');
+        if (await this.#launchClient()) {
+            return;
+        }
         for (let round = 1; ; round++) {
             const child = await this.#spawn();
             const { gossip, target } = await child.started;
@@ -85,6 +90,47 @@ export class Supervisor {
             await child.stop();
             place.seeds = seeds;
         }
+    }
+
+    /**
+     * A worker is a client of the servers. If none serves it, as when it runs alone or they are too old, it
+     * becomes a member: the result is false.
+     */
+    async #launchClient(): Promise<boolean> {
+        const place = this.#place;
+        const hasSeeds = place.seeds.length > 0 || this.#settings.join !== undefined;
+        place.isClient = place.isWorker && hasSeeds && !process.env.PEERCACHE_CLIENT?.trim();
+        if (!place.isClient) {
+            return false;
+        }
+        try {
+            const child = await this.#spawn();
+            const { gossip, target } = await child.started;
+            if (gossip === '') {
+                this.#serve(child, target);
+                this.#watchClient(child);
+                return true;
+            }
+            await child.stop(); // an older `binary` has no clients
+        } catch (error) {
+            if (!/no member serves this client|all members must be upgraded/.test(reason(error))) {
+                throw error;
+            }
+            this.log('info', `the worker's node starts as a member: ${reason(error)}`);
+        }
+        place.isClient = false;
+        return false;
+    }
+
+    /** Ends a client that no member serves at two looks in a row. The next node gets the addresses that the database has then. */
+    #watchClient(child: Child): void {
+        let looks = 0;
+        this.#clientTimer = setInterval(() => {
+            looks = child.isUnserved ? looks + 1 : 0;
+            if (looks === 2) {
+                child.stop().catch(ignore);
+            }
+        }, this.limits.beatMs).unref();
     }
 
     /** Starts a process. If another instance on this host has its ports, it takes the next ones. */
@@ -125,7 +171,10 @@ export class Supervisor {
         void child.ended.catch(reason).then(how => {
             this.#serving = false;
             this.onTarget(undefined);
-            if (!this.#stopped) {
+            clearInterval(this.#clientTimer);
+            if (!this.#stopped && child.isUnserved) {
+                this.#restart('no server serves the worker\'s node', 'warn');
+            } else if (!this.#stopped) {
                 this.restarts++;
                 this.#failures = performance.now() - since > stableMs ? 0 : this.#failures;
                 this.#restart(`the node has ended: ${how}`);
@@ -133,9 +182,9 @@ export class Supervisor {
         });
     }
 
-    #restart(why: string): void {
+    #restart(why: string, level: Level = 'error'): void {
         const pause = backoff(this.#failures++, maxPauseMs);
-        this.log('error', `${why}. It starts again in ${pause} ms, and until then every get misses`);
+        this.log(level, `${why}. It starts again in ${pause} ms, and until then every get misses`);
         this.#restartTimer = setTimeout(() => {
             this.#launch().catch((error: unknown) => {
                 if (!this.#stopped) {
@@ -149,7 +198,7 @@ export class Supervisor {
     #watchForLoneliness(): void {
         let looks = this.members === 1 ? 1 : 0;
         this.#aloneTimer = setInterval(() => {
-            looks = this.members === 1 ? looks + 1 : 0;
+            looks = this.members === 1 && !this.#place.isClient ? looks + 1 : 0;
             if (looks === 2) {
                 this.log('warn', `the node is alone, although "join" is ${this.#settings.join}. If other nodes run, check the address and the ports`);
             }

@@ -3,8 +3,8 @@ import { hostname } from 'node:os';
 import { test } from 'node:test';
 import { Instance, MemoryTable, runningNode, session, takePort, until } from './harness';
 
-async function assertOneCluster(instances: Instance[]): Promise<void> {
-    await until('all are members', () => instances.every(i => i.client.stats().members === instances.length));
+async function assertOneCluster(instances: Instance[], members = instances.length): Promise<void> {
+    await until('all know the members', () => instances.every(i => i.client.stats().members === members));
     for (const [n, writer] of instances.entries()) {
         await until('all have the value', async () => {
             await writer.cache.set('shared', n);
@@ -25,7 +25,41 @@ test('a worker and two servers share a configuration with a fixed port and name'
     for (const isWorker of [true, false]) {
         instances.push(await new Instance(options).start(t, table, isWorker));
     }
-    await assertOneCluster(instances);
+    await assertOneCluster(instances, 2);
+});
+
+test('a worker is a client, and finds the next server when its own is gone', async t => {
+    const table = new MemoryTable();
+    const first = await new Instance({}).start(t, table);
+    const worker = await new Instance({}, { beatMs: 1000 }).start(t, table, true);
+    await assertOneCluster([first, worker], 1);
+    // This one reads no rows and starts alone, so the worker's node cannot hear of it.
+    const next = await new Instance({}).start(t, { write: row => table.write(row), read: () => Promise.resolve([]), remove: id => table.remove(id) });
+    await first.client.stop();
+    await until('the node has started again', () => worker.logged(/serving as a client/).length === 2);
+    await assertOneCluster([next, worker], 1);
+    assert.equal(worker.client.stats().nodeRestarts, 0);
+});
+
+test('a worker that no server serves is a member', async t => {
+    const table = new MemoryTable();
+    const server = await new Instance({}).start(t, table);
+    const worker = await new Instance({}, { beatMs: 200 }).start(t, table, true);
+    await server.client.stop();
+    await until('it serves itself', () => worker.logged(/cluster: serving name/).length);
+    await assertOneCluster([worker]);
+    await assertOneCluster([worker, await new Instance({}).start(t, table)]);
+});
+
+test('a worker starts although the only row is that of a crashed server', async t => {
+    const table = new MemoryTable();
+    const server = await new Instance({}).start(t, table);
+    const gossip = table.firstAddress();
+    await server.client.stop();
+    await table.write({ id: 'crashed', host: hostname(), gossip, beat: 9, at: Date.now() });
+    const worker = await new Instance({}).start(t, table, true);
+    assert.equal(worker.logged(/^info: the worker's node starts as a member/).length, 1);
+    await assertOneCluster([worker]);
 });
 
 test('an instance starts while the node of an ended one still has the port', async t => {

@@ -1,19 +1,21 @@
 import { until } from './until';
 
 interface Stats {
+    client: boolean;
     members: number;
     slots: number;
     slots_backed_up: number;
     slots_without_backup: number;
 }
 
-/** Waits until the nodes with these HTTP addresses are one cluster, in which every slot has its backup. */
-export async function untilBackedUp(addresses: string[]): Promise<void> {
+/** Waits until the nodes with these HTTP addresses are one cluster with so many clients, in which every slot has its backup. */
+export async function untilBackedUp(addresses: string[], clients = 0): Promise<void> {
     await until('every slot has its backup', async () => {
         // A node that starts refuses the connection, or answers without these fields.
         const all = await Promise.all(addresses.map(stats)).catch(() => undefined);
         return (
-            all?.every(node => node.members === addresses.length && node.slots_without_backup === 0) &&
+            all?.every(node => node.members === addresses.length - clients && node.slots_without_backup === 0) &&
+            all.filter(node => node.client).length === clients &&
             all.reduce((sum, node) => sum + node.slots_backed_up, 0) === all[0].slots
         );
     });
