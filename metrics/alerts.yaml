@@ -15,7 +15,7 @@ groups:
             between all nodes, and that all have the same Secret.
 
       - alert: PeercacheMembersDisagree
-        expr: min by (job) (peercache_members{state="alive"}) < count by (job) (peercache_ready)
+        expr: min by (job) (peercache_members{state="alive"}) < count by (job) (peercache_ready unless peercache_client == 1)
         for: 2m
         labels: { severity: critical }
         annotations:

@@ -42,6 +42,10 @@ tests:
       - { series: 'peercache_members{job="shop", instance="a", state="dead"}', values: "0x29" }
       - { series: 'peercache_ready{job="small", instance="c"}', values: "1x29" }
       - { series: 'peercache_members{job="small", instance="c", state="alive"}', values: "1x29" }
+      - { series: 'peercache_ready{job="small", instance="worker"}', values: "1x29" }
+      - { series: 'peercache_client{job="small", instance="worker"}', values: "1x29" }
+      - { series: 'peercache_client{job="shop", instance="a"}', values: "0x29" }
+      - { series: 'peercache_members{job="small", instance="worker", state="alive"}', values: "1x29" }
     promql_expr_test:
       - { expr: *firing, eval_time: 11m, exp_samples: [] }
       - expr: *firing

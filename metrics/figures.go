@@ -100,6 +100,15 @@ func node(kind prometheus.ValueType, name, help string, value func(*cluster.Stat
 var ofNode = []figure[cluster.Stats]{
 	node(gauge, "caches", "Caches that the cluster knows. The limit is 4,096.",
 		func(s *cluster.Stats) float64 { return float64(len(s.Caches)) }),
+	node(gauge, "client", "1 on a client, which holds no entries, and 0 on a member.",
+		func(s *cluster.Stats) float64 {
+			if s.Client {
+				return 1
+			}
+			return 0
+		}),
+	node(gauge, "clients_connected", "Clients that are connected to this member. The limit is 512.",
+		func(s *cluster.Stats) float64 { return float64(s.Clients) }),
 	node(gauge, "memory_bytes", "Memory that entries take.",
 		func(s *cluster.Stats) float64 { return float64(s.Store.Bytes) }),
 	node(gauge, "memory_limit_bytes", "Config.Memory.",

@@ -7,6 +7,10 @@
 // It has all flags of demo-node, and its HTTP interface, web page and command "status". Each flag
 // is also an environment variable; -h lists both. docs/redis.md is the manual.
 //
+// The commands get, set, delete, keys, clear and invalidate work on a cache of a running cluster:
+//
+//	peercache get -join 127.0.0.1:7946 users 42
+//
 // When the node serves, it prints one line on standard output
 //
 //	{"name":"n1","gossip":"127.0.0.1:7946","peer":"127.0.0.1:7947","redis":"127.0.0.1:6380"}

@@ -50,6 +50,8 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		return config{}, err
 	case err != nil:
 		return config{}, fmt.Errorf("%w: %s-h lists the flags", err, flagHint(err, options))
+	case prog.command(fs.Args()) != nil:
+		return config{}, fmt.Errorf("the command comes before its flags: %s %s -h lists them", prog, fs.Arg(0))
 	case fs.NArg() > 0 && prog == Peercache: // it may be a password, or a URL with one
 		return config{}, fmt.Errorf("argument %d is not a flag: -h lists the flags", len(args)-fs.NArg()+1)
 	case fs.NArg() > 0:
@@ -74,6 +76,9 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		if err := c.redis.complete(env, given[passwordFlag]); err != nil {
 			return config{}, err
 		}
+	}
+	if c.Client && len(c.Join) == 0 {
+		return config{}, errors.New("-client needs -join, because a client never starts a cluster of its own")
 	}
 	c.token = env(tokenVariable)
 	if c.secret = env(secretVariable); typed.Trim(c.secret) == "" {

@@ -24,7 +24,7 @@ func startNode(ctx context.Context, cfg config, secrets []string, log *slog.Logg
 	}
 	host, port, _ := net.SplitHostPort(c.Bind) // parseConfig has checked it
 	gossip, _ := strconv.Atoi(port)
-	if c.Peer != "" || gossip == 0 {
+	if c.Client || c.Peer != "" || gossip == 0 {
 		return cluster.Start(ctx, c)
 	}
 	for p := gossip + 1; p <= min(gossip+peerTries, 65535); p++ {

@@ -14,6 +14,8 @@ import (
 	"github.com/peercache/peercache/internal/typed"
 )
 
+const clientFlag = "client"
+
 // option is a flag that is also an environment variable.
 type option struct {
 	flag, defaultValue, help string
@@ -35,6 +37,7 @@ func (c *config) options() []option {
 		{"http", "127.0.0.1:8080", "host:port for HTTP; any address but loopback needs a token", httpAddr(&c.http)},
 		{tokenFlag, "", "file with the token that HTTP clients must send, made with: openssl rand -base64 32 (or set " + tokenVariable + " to the token)", fileName(&c.tokenFile)},
 		{"join", "", "members to join: host or host:port, separated by commas; a host may be a DNS name", list(&c.Join)},
+		{clientFlag, "off", "on or off: be a client of the members in -join, which holds no entries and opens no port for the cluster", oneOf(&c.Client, switches, "on or off")},
 		{secretFlag, "", "file with the secret that all nodes share, made with: openssl rand -base64 32; the lines below are old secrets that still work; read again when it changes (or set " + secretVariable + " to the secret)", fileName(&c.secretFile)},
 		{"backups", strconv.Itoa(cluster.DefaultBackups), fmt.Sprintf("copies of each entry on other nodes, up to %d; the same on all nodes", cluster.MaxBackups), number(&c.Backups, 0, cluster.MaxBackups)},
 		{"zone", "", "what may fail together with this node, such as its availability zone or its machine; backups go to other zones; of a list with commas, the first that is not empty", firstOf(&c.Zone)},
@@ -67,6 +70,12 @@ func (prog Program) printUsage(w io.Writer) {
 	}
 	fmt.Fprint(tw, "  -version\t\tprint the version and end\n")
 	_ = tw.Flush() // nothing to do if the terminal is gone
+	if prog == Peercache {
+		fmt.Fprint(w, "\nThese commands work on a cache of a running cluster, and then end. Each has its own -h.\n\n")
+		for _, c := range commands {
+			fmt.Fprintf(w, "  %s %s %s\n", prog, c.name, c.form)
+		}
+	}
 	fmt.Fprint(w, "\nThe web page at the -http address shows the cluster. ", prog, " status -h says how to print the same.\n",
 		"\nAfter SIGTERM or SIGINT the node leaves the cluster and ends. A second signal ends it at once.\n")
 }

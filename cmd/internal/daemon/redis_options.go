@@ -45,13 +45,14 @@ func (c *config) withSidecarOptions(common []option) []option {
 	}, common...)
 }
 
-// withValues gives -leave-with-stdin a value if it has none. Package flag knows only flags that
-// always take the next argument, and flags that never do.
+// withValues gives -client and -leave-with-stdin a value if they have none. Package flag knows only flags
+// that always take the next argument, and flags that never do.
 func (prog Program) withValues(args []string) []string {
 	args = slices.Clone(args)
 	for i, arg := range args {
 		bare := i+1 == len(args) || strings.HasPrefix(args[i+1], "-")
-		if prog == Peercache && bare && (arg == "-"+stdinFlag || arg == "--"+stdinFlag) {
+		is := func(flag string) bool { return arg == "-"+flag || arg == "--"+flag }
+		if bare && (is(clientFlag) || prog == Peercache && is(stdinFlag)) {
 			args[i] += "=on"
 		}
 	}

@@ -33,6 +33,9 @@ func (prog Program) run(args []string, env func(string) string, stdout, stderr i
 	if len(args) > 0 && args[0] == "status" {
 		return prog.runStatus(stop, args[1:], env, stdout, stderr)
 	}
+	if c := prog.command(args); c != nil {
+		return c.run(stop, args[1:], env, newConsole(stdout, stderr))
+	}
 	cfg, err := prog.parseConfig(args, env)
 	switch {
 	case errors.Is(err, flag.ErrHelp):

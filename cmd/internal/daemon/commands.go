@@ -1,0 +1,230 @@
+package daemon
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// command is a subcommand of peercache that works on one cache.
+type command struct {
+	name, form  string
+	least, most int    // arguments
+	tag         string // the help of -tag; empty if the command has none
+	asks        bool
+	do          func(*tool, context.Context) error
+	help        string
+}
+
+var commands = []*command{
+	{name: "get", form: "CACHE KEY", least: 2, most: 2, do: (*tool).get, help: `
+Prints the value as it is stored, which is JSON for most Go applications. It runs no loader.
+A terminal gets a line end after it, and a value with control characters in quotes.`},
+	{name: "set", form: "CACHE KEY [VALUE]", least: 2, most: 3, do: (*tool).set, tag: "a tag of the value; repeat the flag for more", help: `
+Stores VALUE, or without one all of standard input, with its last line end.
+
+A cache's options belong to the application, and the members do not apply them here:
+  - Give the value in the application's encoding, usually JSON. Otherwise it is a miss there.
+  - Without -ttl the value has no end, and without -tag no invalidation removes it.
+  - Without -keep-deleted it brings back what was just deleted, such as a session.
+  - The value can be evicted, even in a cache with NeverEvict.`},
+	{name: "delete", form: "CACHE [KEY...]", least: 1, most: math.MaxInt, do: (*tool).delete, help: `
+Deletes the keys on all members. Without a KEY it reads them from standard input, as "keys" prints them.
+A key without a value is no error. An application with KeepDeleted cannot set the keys again for that time.`},
+	{name: "keys", form: "CACHE", least: 1, most: 1, do: (*tool).keys, help: `
+Prints the keys that have a value, one on each line and in no useful order. A key with control
+characters is in quotes. The keys of sessions are passwords.`},
+	{name: "clear", form: "CACHE", least: 1, most: 1, asks: true, do: (*tool).clear, help: `
+Removes every value of the cache on all members. It asks first.`},
+	{name: "invalidate", form: "CACHE TAG...", least: 2, most: math.MaxInt, asks: true, do: (*tool).invalidate, help: `
+Removes every value that the application has stored with one of the tags, on all members. It asks first.`},
+}
+
+// command returns the subcommand that the arguments begin with, or nil.
+func (prog Program) command(args []string) *command {
+	for _, c := range commands {
+		if prog == Peercache && len(args) > 0 && args[0] == c.name {
+			return c
+		}
+	}
+	return nil
+}
+
+var (
+	errNoValue    = errors.New("the key has no value")
+	errNoTerminal = errors.New("there is no terminal to ask on: give -yes")
+	errDeclined   = errors.New("nothing was removed")
+)
+
+// maxValue is the highest limit that a cluster can have.
+const maxValue = 16 << 20
+
+func (t *tool) get(ctx context.Context) error {
+	value, err := t.cache.Get(ctx, t.args[1])
+	switch {
+	case errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable):
+		return errNoValue
+	case err != nil:
+	case !t.outTerminal:
+		_, err = t.out.Write(value)
+	case printable(strings.NewReplacer("\n", "", "\t", "").Replace(string(value))):
+		_, err = fmt.Fprintln(t.out, strings.TrimSuffix(string(value), "\n"))
+	default:
+		_, err = fmt.Fprintf(t.out, "%q\n", value)
+	}
+	return err
+}
+
+func printable(text string) bool {
+	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+}
+
+func (t *tool) set(ctx context.Context) (err error) {
+	var value []byte
+	if len(t.args) > 2 {
+		value = []byte(t.args[2])
+	} else if value, err = t.readValue(ctx); err != nil {
+		return err
+	}
+	return t.cache.Set(ctx, t.args[1], value, cluster.Tags(t.tags...))
+}
+
+func (t *tool) readValue(ctx context.Context) ([]byte, error) {
+	if t.inTerminal {
+		t.say("type the value, and end it with Ctrl-D")
+	}
+	value, err := interruptible(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(t.in, maxValue+1)) })
+	if len(value) > maxValue {
+		return nil, fmt.Errorf("standard input is over the limit of %d bytes", maxValue)
+	}
+	return value, err
+}
+
+// interruptible reads from standard input. A signal ends the wait, and the read ends with the process.
+func interruptible[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	var got, none T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		got, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return got, err
+	case <-ctx.Done():
+		return none, context.Cause(ctx)
+	}
+}
+
+func (t *tool) delete(ctx context.Context) error {
+	keys, lines := t.args[1:], bufio.NewScanner(t.in)
+	if len(keys) == 0 && t.inTerminal {
+		return errors.New("no key is given: want " + t.form + ", or keys in a pipe")
+	}
+	count, found := 0, 0
+	for ; len(keys) == 0 || count < len(keys); count++ {
+		var key string
+		var err error
+		if len(keys) > 0 {
+			key = keys[count]
+		} else if key, err = interruptible(ctx, func() (string, error) { return nextKey(lines) }); errors.Is(err, io.EOF) {
+			break
+		}
+		had := false
+		if err == nil {
+			had, err = t.cache.Remove(ctx, key)
+		}
+		if err != nil {
+			return fmt.Errorf("key %d, after all before it were deleted: %w", count+1, err)
+		} else if had {
+			found++
+		}
+	}
+	if found < count {
+		t.say("%d of %d keys had no value", count-found, count)
+	}
+	return nil
+}
+
+// nextKey reads the next line that is not empty, or returns io.EOF.
+func nextKey(lines *bufio.Scanner) (string, error) {
+	for lines.Scan() {
+		if key, err := strconv.Unquote(lines.Text()); err == nil && strings.HasPrefix(lines.Text(), `"`) {
+			return key, nil
+		} else if lines.Text() != "" {
+			return lines.Text(), nil
+		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return "", fmt.Errorf("the line is over the limit of a key, %d bytes", cluster.MaxKey)
+	} else if lines.Err() != nil {
+		return "", lines.Err()
+	}
+	return "", io.EOF
+}
+
+func (t *tool) keys(ctx context.Context) error {
+	out := bufio.NewWriter(t.out)
+	for key, err := range t.cache.Keys(ctx) {
+		if err != nil {
+			return errors.Join(fmt.Errorf("the list is incomplete: %w", err), out.Flush())
+		}
+		if !printable(key) || strings.HasPrefix(key, `"`) {
+			key = strconv.Quote(key)
+		}
+		if _, err := fmt.Fprintln(out, key); err != nil {
+			return err
+		}
+	}
+	return out.Flush()
+}
+
+func (t *tool) clear(ctx context.Context) error {
+	if err := t.confirm(ctx, "ALL values"); err != nil {
+		return err
+	}
+	return t.cache.Clear(ctx)
+}
+
+func (t *tool) invalidate(ctx context.Context) error {
+	if err := t.confirm(ctx, fmt.Sprintf("all values with one of the tags %q", t.args[1:])); err != nil {
+		return err
+	}
+	return t.cache.InvalidateTags(ctx, t.args[1:]...)
+}
+
+// confirm asks before values are removed. It names the members, so that a wrong cluster is noticed. A
+// mistyped name of a cache is no error, so it also says if the cache is empty.
+func (t *tool) confirm(ctx context.Context, what string) error {
+	looking, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if keys, next, err := t.cache.KeysPage(looking, 0, 1); err == nil && len(keys) == 0 && next == 0 {
+		t.say("the cache %q has no values now", t.args[0])
+	}
+	if t.yes {
+		return nil
+	}
+	names := slices.Sorted(maps.Keys(t.node.Ring()))
+	if len(names) > 5 {
+		names = append(names[:4], fmt.Sprint(len(names)-4, " more"))
+	}
+	fmt.Fprintf(t.err, "Remove %s from the cache %q, on %s? [y/N] ", what, t.args[0], strings.Join(names, ", "))
+	answer, err := interruptible(ctx, func() (string, error) { return bufio.NewReader(io.LimitReader(t.in, 256)).ReadString('\n') })
+	if err != nil || word(answer) != "y" && word(answer) != "yes" {
+		return errDeclined
+	}
+	return nil
+}

@@ -1,0 +1,239 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// The further exit statuses of the commands.
+const (
+	exitNotFound = 3
+	exitRefused  = 4
+)
+
+// localJoin is where a command looks for a member unless it is told.
+const localJoin = "127.0.0.1:7946"
+
+// console is where a command reads and writes.
+type console struct {
+	in                      io.Reader
+	out, err                io.Writer
+	inTerminal, outTerminal bool
+}
+
+func newConsole(stdout, stderr io.Writer) console {
+	out, _ := stdout.(*os.File)
+	return console{in: os.Stdin, out: stdout, err: stderr, inTerminal: isTerminal(os.Stdin), outTerminal: isTerminal(out)}
+}
+
+// isTerminal takes every device but the null device for one.
+func isTerminal(f *os.File) bool {
+	info, err := f.Stat() // fails for nil
+	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
+		return false
+	}
+	null, err := os.Stat(os.DevNull)
+	return err != nil || !os.SameFile(info, null)
+}
+
+// tool is one run of a command. It is a client of the cluster.
+type tool struct {
+	console
+	*command
+	cfg          config
+	args         []string // the cache's name comes first
+	timeout, ttl time.Duration
+	keepDeleted  time.Duration
+	tags         listFlag
+	yes          bool
+
+	node  *cluster.Node
+	cache *cluster.Cache[[]byte]
+}
+
+// run runs a command, and returns the exit status.
+func (c *command) run(ctx context.Context, args []string, env func(string) string, con console) int {
+	t := &tool{console: con, command: c}
+	switch err := t.parse(args, env); {
+	case errors.Is(err, flag.ErrHelp):
+		t.printUsage()
+		return exitOK
+	case err != nil:
+		t.say("%v", err)
+		return exitUsage
+	}
+	err := errNoTerminal
+	if !c.asks || t.yes || t.inTerminal {
+		if err = t.connect(ctx); err == nil {
+			defer t.node.Close()
+			err = c.do(t, ctx)
+		}
+	}
+	if err != nil {
+		t.say("%v", err)
+	}
+	return statusOf(err)
+}
+
+func statusOf(err error) int {
+	switch {
+	case err == nil:
+		return exitOK
+	case errors.Is(err, errNoValue):
+		return exitNotFound
+	case errors.Is(err, errNoTerminal), errors.Is(err, errDeclined), errors.Is(err, cluster.ErrDeleted):
+		return exitRefused
+	}
+	return exitFailed
+}
+
+func (t *tool) say(format string, args ...any) {
+	fmt.Fprintf(t.err, "%s %s: %s\n", Peercache, t.name, fmt.Sprintf(format, args...))
+}
+
+// clusterFlags are the flags of a node that a command has too. Only these are variables as well.
+var clusterFlags = []string{"join", "cluster", secretFlag}
+
+// options returns the command's flags that take one value.
+func (t *tool) options() []option {
+	list := []option{
+		{"join", "", "members to ask: host or host:port, separated by commas (default " + localJoin + ")", nil},
+		{"cluster", "", "name of the cluster", nil},
+		{secretFlag, "", "file with the cluster's secret (or set " + secretVariable + " to the secret)", nil},
+		{"timeout", "10s", "how long it may take to connect, and how long each call", duration(&t.timeout, time.Millisecond, time.Minute)},
+	}
+	if t.name == "set" {
+		list = append(list,
+			option{"ttl", "off", "how long the value lives", duration(&t.ttl, 0, 100*365*24*time.Hour)},
+			option{"keep-deleted", "off", "store nothing if the key was deleted within this time", duration(&t.keepDeleted, 0, 10*time.Minute)})
+	}
+	return list
+}
+
+// parse reads the flags, which may also follow the arguments. No error quotes an argument: it may be a key.
+func (t *tool) parse(args []string, env func(string) string) (err error) {
+	fs := flag.NewFlagSet(t.name, flag.ContinueOnError)
+	fs.SetOutput(io.Discard)
+	for _, o := range t.options() {
+		fs.String(o.flag, o.defaultValue, "")
+	}
+	if t.tag != "" {
+		fs.Var(&t.tags, "tag", "")
+	}
+	if t.asks {
+		fs.BoolVar(&t.yes, "yes", false, "")
+		fs.BoolVar(&t.yes, "y", false, "")
+	}
+	if t.args, err = arguments(fs, args); errors.Is(err, flag.ErrHelp) {
+		return err
+	} else if err != nil {
+		return fmt.Errorf("a flag is unknown or lacks its value: %s-h lists the flags, and -- ends them", flagHint(err, t.options()))
+	}
+	switch count := len(t.args); {
+	case count < t.least || count > t.most:
+		return fmt.Errorf("got %d arguments: want %s", count, t.form)
+	case slices.Contains(t.args[:t.least], "") || t.name != "set" && slices.Contains(t.args, "") || slices.Contains(t.tags, ""):
+		return fmt.Errorf("an argument is empty: want %s", t.form)
+	case t.name == "keys" && len(t.tags) > 1:
+		return errors.New("-tag is given more than once")
+	}
+	return t.setOptions(fs, env)
+}
+
+// arguments parses the flags, and returns what stands between them.
+func arguments(fs *flag.FlagSet, args []string) (list []string, err error) {
+	var literal []string
+	if i := slices.Index(args, "--"); i >= 0 {
+		args, literal = args[:i], args[i+1:]
+	}
+	for {
+		if err := fs.Parse(args); err != nil || fs.NArg() == 0 {
+			return append(list, literal...), err
+		}
+		list, args = append(list, fs.Arg(0)), fs.Args()[1:]
+	}
+}
+
+// setOptions reads the values of the flags. Those that lead to the cluster are read as a node reads them.
+func (t *tool) setOptions(fs *flag.FlagSet, env func(string) string) (err error) {
+	var given []string
+	fs.Visit(func(f *flag.Flag) {
+		if slices.Contains(clusterFlags, f.Name) {
+			given = append(given, "-"+f.Name+"="+f.Value.String())
+		}
+	})
+	variables := []string{secretVariable}
+	for _, o := range t.options() {
+		if value := fs.Lookup(o.flag).Value.String(); slices.Contains(clusterFlags, o.flag) {
+			variables = append(variables, o.variable())
+		} else if err := o.set(value); err != nil {
+			return fmt.Errorf("-%s %q: %w", o.flag, value, err)
+		}
+	}
+	t.cfg, err = Peercache.parseConfig(given, func(name string) string {
+		if slices.Contains(variables, name) {
+			return env(name)
+		}
+		return ""
+	})
+	return err
+}
+
+// connect starts the client, and opens the cache.
+func (t *tool) connect(ctx context.Context) error {
+	secrets, err := t.cfg.readSecrets()
+	if err = cmp.Or(err, t.cfg.checkSecrets(secrets)); err != nil {
+		return err
+	}
+	cfg := t.cfg
+	cfg.Client, cfg.RequestTimeout, cfg.JoinWait = true, t.timeout, time.Millisecond
+	if len(cfg.Join) == 0 {
+		cfg.Join = []string{localJoin}
+	}
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	if t.node, err = startNode(ctx, cfg, secrets, slog.New(slog.DiscardHandler)); err != nil {
+		return err
+	}
+	t.cache, err = cluster.NewCache(t.node, t.args[0], cluster.Options[[]byte]{TTL: t.ttl, KeepDeleted: t.keepDeleted, WriteTimeout: t.timeout})
+	if err != nil {
+		return errors.Join(err, t.node.Close())
+	}
+	return nil
+}
+
+func (t *tool) printUsage() {
+	fmt.Fprintf(t.out, "%s %s [flags] %s\n\n%s\n\n", Peercache, t.name, t.form, strings.TrimSpace(t.help))
+	tw := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
+	for _, o := range t.options() {
+		variable, help := "", o.help
+		if slices.Contains(clusterFlags, o.flag) {
+			variable = o.variable()
+		}
+		if o.defaultValue != "" {
+			help += " (default " + o.defaultValue + ")"
+		}
+		fmt.Fprintf(tw, "  -%s\t%s\t%s\n", o.flag, variable, help)
+	}
+	if t.tag != "" {
+		fmt.Fprintf(tw, "  -tag\t\t%s\n", t.tag)
+	}
+	if t.asks {
+		fmt.Fprint(tw, "  -yes, -y\t\tdo not ask; without a terminal the command needs it\n")
+	}
+	_ = tw.Flush() // nothing to do if the terminal is gone
+	fmt.Fprint(t.out, "\nExit status: 0 done; 1 failed, and a write may still take effect; 2 wrong arguments;\n",
+		"3 the key has no value; 4 refused or not confirmed, so nothing was done.\n")
+}
