@@ -55,7 +55,7 @@ var errBehind = fmt.Errorf("cluster: no member has told this client of the lates
 // clearAtMember has a member clear a cache or invalidate a tag. If that member is lost, it asks
 // another. Like a second Delete, a second clear at worst removes newer values.
 func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag uint64, writeTimeout time.Duration) error {
-	request := codec.AppendClear(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag})
+	request := codec.AppendClear(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: n.clock.Now()})
 	deadline := n.clock.Uptime() + n.timeoutWith(ctx, writeTimeout)
 	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
 		if err := n.check(ctx); err != nil {

@@ -7,11 +7,13 @@ const ClientsMinor = 2
 type Clear struct {
 	Cache []byte
 	Tag   uint64 // if it is not 0, only this tag is invalidated
+	Seen uint64 // the newest version that the client has seen
 }
 
 func (x *Clear) fields(c *coder) {
 	c.bytes(&x.Cache)
 	fixed(c, &x.Tag)
+	c.version(&x.Seen)
 	c.check(len(x.Cache) > 0 && len(x.Cache) <= MaxCacheName)
 }
 

@@ -24,6 +24,7 @@ func (s *Server) onClientsClear(c *wire.Conn, r wire.Request) error {
 	} else if x.Tag == 0 {
 		return err
 	}
+	s.Clock.Observe(x.Seen) // the owner of such a version may be away, and its clock ahead
 	s.Slots.Clear(slots.Caller{Waiter: c, Number: r.ID}, scope, s.Clock.Uptime()+s.timeForWrite(r))
 	return nil
 }

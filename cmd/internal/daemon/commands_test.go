@@ -155,8 +155,9 @@ func TestNullDeviceIsNoTerminal(t *testing.T) {
 
 // With -client the program serves HTTP and Redis clients from the members' memory.
 func TestProcessAsClient(t *testing.T) {
-	member := startSidecar(t, "-http", "127.0.0.1:0")
-	client := startSidecar(t, "-http", "127.0.0.1:0", "-client", "-join", member.line.Gossip)
+	needProcesses(t)
+	member := startSidecar(t, "-http", "127.0.0.1:0").accepts(t)
+	client := startSidecar(t, "-http", "127.0.0.1:0", "-client", "-join", member.line.Gossip).accepts(t)
 	dialRedis(t, client.line.Redis).setKeys()
 	if stats := httpGet(t, member, "/v1/stats"); !strings.Contains(stats, `"clients":1`) || !strings.Contains(stats, `"members":1`) {
 		t.Errorf("the member's stats: %s", stats)
