@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // shell runs commands against one cluster.
@@ -155,7 +156,7 @@ func TestNullDeviceIsNoTerminal(t *testing.T) {
 
 // With -client the program serves HTTP and Redis clients from the members' memory.
 func TestProcessAsClient(t *testing.T) {
-	needProcesses(t)
+	slow.Programs(t)
 	member := startSidecar(t, "-http", "127.0.0.1:0").accepts(t)
 	client := startSidecar(t, "-http", "127.0.0.1:0", "-client", "-join", member.line.Gossip).accepts(t)
 	dialRedis(t, client.line.Redis).setKeys()
