@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/peercache/peercache/internal/jsonscan"
 )
 
 // The quick decoder checks and decodes in one pass, where encoding/json takes two. It either gives
@@ -58,7 +60,7 @@ func (s *shape) chooseDecoding() {
 // quick is the state of the quick decoder. Its methods decode the next value into v, which is zero and
 // settable. They return false to give up.
 type quick struct {
-	strict
+	jsonscan.Scanner
 	// unchecked says that an object may have a field that its struct lacks.
 	unchecked bool
 }
@@ -68,8 +70,8 @@ func (t *Type) decodeQuickly(b []byte, v reflect.Value) (done, unchecked bool) {
 	if t.root.has&oddities != 0 || t.root.decoding != byQuick {
 		return false, true
 	}
-	q := quick{strict: strict{text: b}}
-	if q.decode(v, t.root) && q.peek() == 0 && q.at == len(b) {
+	q := quick{Scanner: jsonscan.Scanner{Text: b}}
+	if q.decode(v, t.root) && q.AtEnd() {
 		return true, q.unchecked
 	}
 	v.SetZero()
@@ -79,15 +81,15 @@ func (t *Type) decodeQuickly(b []byte, v reflect.Value) (done, unchecked bool) {
 func (q *quick) decode(v reflect.Value, s *shape) bool {
 	switch s.decoding {
 	case byMethod:
-		text := q.value()
+		text := q.Value()
 		return text != nil && v.Addr().Interface().(json.Unmarshaler).UnmarshalJSON(text) == nil
 	case byStandard:
 		q.unchecked = q.unchecked || s.has&structs != 0
-		text := q.value()
+		text := q.Value()
 		return text != nil && json.Unmarshal(text, v.Addr().Interface()) == nil
 	}
-	if q.peek() == 'n' {
-		return q.word("null")
+	if q.Peek() == 'n' {
+		return q.Word("null")
 	}
 	switch v.Kind() {
 	case reflect.String:
@@ -95,8 +97,8 @@ func (q *quick) decode(v reflect.Value, s *shape) bool {
 		v.SetString(text)
 		return ok
 	case reflect.Bool:
-		v.SetBool(q.word("true"))
-		return v.Bool() || q.word("false")
+		v.SetBool(q.Word("true"))
+		return v.Bool() || q.Word("false")
 	case reflect.Pointer:
 		v.Set(reflect.New(s.elem.t))
 		return q.decode(v.Elem(), s.elem)
@@ -107,7 +109,7 @@ func (q *quick) decode(v reflect.Value, s *shape) bool {
 	case reflect.Map:
 		return q.entries(v, s)
 	}
-	return setNumber(v, string(q.number()))
+	return setNumber(v, string(q.Number()))
 }
 
 func setNumber(v reflect.Value, number string) bool {
@@ -129,7 +131,7 @@ func setNumber(v reflect.Value, number string) bool {
 
 // unquoted moves past a string, and returns its content.
 func (q *quick) unquoted() (string, bool) {
-	quoted, plain := q.str()
+	quoted, plain := q.Str()
 	if quoted == nil {
 		return "", false
 	}
@@ -144,15 +146,15 @@ func (q *quick) unquoted() (string, bool) {
 func (q *quick) object(v reflect.Value, s *shape) bool {
 	var seen uint64
 	next := 0
-	return q.list('{', '}', func() bool {
-		name, _ := q.str()
-		if name == nil || !q.take(':') {
+	return q.List('{', '}', func() bool {
+		name, _ := q.Str()
+		if name == nil || !q.Take(':') {
 			return false
 		}
 		i := s.fieldNamed(name, next)
 		if i < 0 {
 			q.unchecked = true
-			return q.value() != nil
+			return q.Value() != nil
 		}
 		if seen&(1<<i) != 0 { // encoding/json merges the two values
 			return false
@@ -168,7 +170,7 @@ func (q *quick) slice(v reflect.Value, s *shape) bool {
 		return true
 	}
 	n := 0
-	ok := q.list('[', ']', func() bool {
+	ok := q.List('[', ']', func() bool {
 		v.Grow(1)
 		n++
 		v.SetLen(n)
@@ -186,16 +188,16 @@ const maxShared = 4 << 10
 // plainStrings decodes a short list of plain strings, such as permissions, with one allocation for all of
 // them. If the list is of another kind, it returns false and does not move.
 func (q *quick) plainStrings(v reflect.Value) bool {
-	ahead, n := q.strict, 0
-	ok := ahead.list('[', ']', func() bool {
-		_, plain := ahead.str()
+	ahead, n := q.Scanner, 0
+	ok := ahead.List('[', ']', func() bool {
+		_, plain := ahead.Str()
 		n++
-		return plain && ahead.at-q.at <= maxShared
+		return plain && ahead.At-q.At <= maxShared
 	})
-	if !ok || n < 2 || ahead.at-q.at > maxShared {
+	if !ok || n < 2 || ahead.At-q.At > maxShared {
 		return false
 	}
-	rest := string(q.text[q.at:ahead.at])
+	rest := string(q.Text[q.At:ahead.At])
 	v.Grow(n)
 	v.SetLen(n)
 	for i := range n {
@@ -204,16 +206,16 @@ func (q *quick) plainStrings(v reflect.Value) bool {
 		v.Index(i).SetString(rest[:end])
 		rest = rest[end+1:]
 	}
-	q.at = ahead.at
+	q.At = ahead.At
 	return true
 }
 
 func (q *quick) entries(v reflect.Value, s *shape) bool {
 	v.Set(reflect.MakeMap(s.t))
 	key, elem := reflect.New(s.t.Key()).Elem(), reflect.New(s.elem.t).Elem()
-	return q.list('{', '}', func() bool {
+	return q.List('{', '}', func() bool {
 		name, ok := q.unquoted()
-		if elem.SetZero(); !ok || !q.take(':') || !q.decode(elem, s.elem) {
+		if elem.SetZero(); !ok || !q.Take(':') || !q.decode(elem, s.elem) {
 			return false
 		}
 		key.SetString(name)

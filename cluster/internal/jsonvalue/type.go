@@ -6,7 +6,7 @@
 //   - write.go visits the parts of a value that need a look, and replaces what would be written wrongly
 //     with a stand-in (standin.go). methods.go does that for types with marshalers and unmarshalers.
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
-//   - quick.go decodes the usual values in one pass, with the results of encoding/json. It reads with strict.go.
+//   - quick.go decodes the usual values in one pass, with the results of encoding/json.
 //   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
 //
 // Errors name types and fields. They have no value and no key of a map.
