@@ -160,17 +160,18 @@ func (c *Clears) onCleared(from Member, m *Message, now time.Duration, out *Out)
 	if c.confirms(m, x) {
 		x.wait = without(x.wait, from)
 	}
-	c.send(x, x.uninformed(from, x.asked[known:], raised), out)
+	c.send(x, x.uninformed(from, m.Generation != x.gen, x.asked[known:], raised), out)
 	c.finish(x, out)
 }
 
 // uninformed lists the members that need a Clear after an answer: newly named ones, and those that
 // lack the current generation. For a tag it skips members whose first answer is pending, because a
-// second Clear would make them raise the version again.
-func (x *clearing) uninformed(from Member, named []Member, raised bool) []Member {
+// second Clear would make them raise the version again. A member that has the generation and another
+// table is left to Tick: it would answer the same at once, and so on without a pause.
+func (x *clearing) uninformed(from Member, behind bool, named []Member, raised bool) []Member {
 	tag := x.scope.Tag != 0
 	return slices.DeleteFunc(slices.Clone(x.wait), func(m Member) bool {
-		knows := !raised && (!tag || m != from) || tag && slices.Contains(x.first, m)
+		knows := !raised && (!tag || m != from || !behind) || tag && slices.Contains(x.first, m)
 		return knows && !slices.Contains(named, m)
 	})
 }
