@@ -105,15 +105,19 @@ func TestSimFindsFaults(t *testing.T) {
 	t.Log("deliberate mistakes and what found them:\n" + strings.Join(table, "\n"))
 }
 
-// The search has no time and no rounds. So the mistakes of testdata/mistakes/edit have simulations.
-func TestSimNeedsRulesOfEdit(t *testing.T) {
+// The search has no time and no rounds, and plays the node around the protocol itself. So the mistakes of
+// testdata/mistakes/edit and node have simulations.
+func TestSimNeedsRulesOfTheNode(t *testing.T) {
 	defer mistakes.Make("")
 	for mistake, run := range map[string]func(*harness.Simulation){
-		"sends-time-left":        editsKeepTheEnd,
-		"value-follows-deletion": deletionEndsTheRound,
-		"trusts-repeated-remove": removeLosesItsAnswer,
+		"node/write-sent-twice":       setLosesItsAnswer,
+		"cluster/counts-twice":        addLosesItsAnswer,
+		"node/tags-stay":              joinerKnowsTags,
+		"edit/sends-time-left":        editsKeepTheEnd,
+		"edit/value-follows-deletion": deletionEndsTheRound,
+		"edit/trusts-repeated-remove": removeLosesItsAnswer,
 	} {
-		mistakes.Make("edit/" + mistake)
+		mistakes.Make(mistake)
 		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			s.ExpectsErrors = true
 			run(s)

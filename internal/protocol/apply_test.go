@@ -80,12 +80,12 @@ func (r *runner) makeCall(w *world, st step) {
 		r.startRead(w, x, false)
 	case startWrite:
 		r.starts(w, x, y)
-		if r.sc.kinds[y-1] != 'c' {
+		if !isClear(r.sc.kinds[y-1]) {
 			r.sendWrite(w, x, y, r.fuses())
 			return
 		}
 		w.ops[y] = op{state: waiting, client: x, target: x, known: r.sc.sides(w.nodes[x], x)}
-		r.local(w, x, clears, uint32(y), func(n *node) { n.clears.Start(writeCall(y), Scope{Cache: ref.Cache}, never, now, &r.out) })
+		r.local(w, x, clears, uint32(y), func(n *node) { n.clears.Start(writeCall(y), scopeOf(r.sc.kinds[y-1]), never, now, &r.out) })
 	case sendOn:
 		r.sendWrite(w, x, y, r.fuses())
 	case sendNow, sendAhead:
@@ -196,6 +196,10 @@ func (w *world) drop(p *packet) {
 // readHere reads x's own entry and its near copy.
 func (r *runner) readHere(w *world, x uint8) {
 	served, near := r.reads(w, x)
+	if r.enc.adds {
+		w.know[0].seen |= served | near
+		return
+	}
 	for k := range w.know {
 		set := uint8(0)
 		if r.sc.sides(w.nodes[x], x)>>k&1 == 1 {
@@ -314,12 +318,12 @@ func (s *Slot) setDeadline(c Call) {
 		}
 	}
 	for i := range s.deferredWrites {
-		if s.deferredWrites[i].call.Call == c {
+		if s.deferredWrites[i].has(c) {
 			s.deferredWrites[i].call.Deadline = now
 		}
 	}
 	if k := s.keys.get(ref); k != nil {
-		if k.write != nil && k.write.call.Call == c {
+		if k.write != nil && k.write.has(c) {
 			k.write.call.Deadline = now
 		}
 		for _, w := range k.queue {
@@ -403,6 +407,9 @@ func (r *runner) deliver(w *world, p *packet) {
 		switch p.kind {
 		case aMessage:
 			m := *p.msg
+			if p.tag != 0 {
+				n.gen.mergeTag(p.tag)
+			}
 			if m.Kind == Clear || m.Kind == Cleared || m.Kind == Forget {
 				n.clears.Handle(from, &m, now, &r.out)
 			} else {

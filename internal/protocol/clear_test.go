@@ -139,23 +139,23 @@ func TestInvalidationIsAboveEarlierReads(t *testing.T) {
 	for _, next := range []func(int) int{func(int) int { return 0 }, func(n int) int { return n - 1 }} {
 		nodes := clearers(3)
 		for i, n := range nodes {
-			n.gen.now.Count = uint64(5 * i)
+			n.clock.last = uint64(5 * i)
 		}
 		var out Out
 		nodes[0].clears.Start(1, Scope{Tag: 7}, never, now, &out)
 		clear := sent(&out, Clear)[0]
 		b := nodes[index(clear.To)]
-		before := b.gen.now.Count
+		before := b.clock.last
 		b.clears.Handle(member(0), &clear.Message, now, new(Out))
-		if b.gen.now.Count <= before {
-			t.Errorf("the tag has version %d, and there was a read at %d", b.gen.now.Count, before)
+		if b.mem.tag <= before {
+			t.Errorf("the tag has version %d, and there was a read at %d", b.mem.tag, before)
 		}
 		if got := pass(nodes, &out, 0, next); got[1] != Written {
 			t.Fatalf("the invalidation ended with %v", got)
 		}
 		for _, n := range nodes {
-			if n.gen.now != nodes[0].gen.now || n.gen.now.Count <= 10 {
-				t.Errorf("generations %+v and %+v, want the same and above 10", n.gen.now, nodes[0].gen.now)
+			if n.mem.tag != nodes[0].mem.tag || n.mem.tag <= 10 {
+				t.Errorf("the tag has the versions %d and %d, want the same and above 10", n.mem.tag, nodes[0].mem.tag)
 			}
 		}
 	}

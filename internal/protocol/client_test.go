@@ -8,11 +8,13 @@ type op struct {
 	partial  bool   // the answer was Partial; the write goes on
 	known    uint8  // of a clear: the sides that knew of the client's actions when it began
 	basis    uint16 // of a set that depends on a read: its number in store.bases, + 1
-	on       uint8  // the value that was read
-	later    uint8  // see learnt
+	on       uint8  // the value that was read; of an Add: the oracle's seen when it began
+	later    uint8  // see learnt; of an Add: the oracle's stale when it began
 	doomed   bool   // it must not take effect (condition_test.go)
 	repeated bool   // of a set with a stamp: an earlier attempt may have been executed (once_test.go)
 	removed  bool   // its answer says that it has removed a value (report_test.go)
+	spared   bool   // it began after every write that removes values had returned (tags_test.go)
+	sum      uint8  // of an Add: the Adds in its answer (adds_test.go)
 }
 
 type opState uint8
@@ -74,7 +76,8 @@ func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
 		arg |= 1 << 31
 	}
 	r.local(w, y, writes, arg, func(n *node) {
-		c := WriteCall{Call: call, Ref: ref, Value: values[id], Deadline: never}
+		c := WriteCall{Call: call, Ref: ref, Value: values[id], Tags: r.sc.tagsOf(id), Deadline: never}
+		r.sc.asAdd(&c, id)
 		if call&^0xff == callAgain || r.sc.kinds[id-1] == 'd' {
 			c.Op, c.Value = OpDelete, nil
 		}
@@ -197,6 +200,7 @@ func (r *runner) hear(w *world, x, y uint8, a *Answer, known uint8, p *packet) {
 		}
 		r.hearWrite(w, uint8(a.Call&0xff), a.Status, known)
 		r.hearReport(w, uint8(a.Call&0xff), a)
+		r.hearAdd(w, uint8(a.Call&0xff), a)
 	case callGet:
 		r.hearGet(w, x, y, a, known, p)
 	case callAgain:
@@ -257,6 +261,10 @@ func (r *runner) hearGet(w *world, x, y uint8, a *Answer, known uint8, p *packet
 	}
 	if hit {
 		r.count.hits++
+		if isSum(a.Value) {
+			r.readSum(w, &g, a.Value)
+			return
+		}
 		v := a.Value[0]
 		if cur := w.nodes[y].served; cur != 0 && cur != 1<<v {
 			r.count.old++
@@ -331,7 +339,7 @@ func (r *runner) serveLoaded(w *world, y, x uint8, turn uint32, v uint8) {
 	r.local(w, y, loaded, turn<<8|uint32(x)<<4|uint32(v), func(n *node) {
 		res := Loaded{From: member(x), Ref: ref, Turn: uint64(turn), Err: errLoad, Deadline: never}
 		if v != 0 {
-			res.Value, res.Err = values[v], nil
+			res.Value, res.Tags, res.Err = values[v], r.sc.tagsOf(v), nil
 		}
 		n.slot.Loaded(&res, now, &r.out)
 	})

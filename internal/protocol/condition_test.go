@@ -21,7 +21,7 @@ func (sc *scenario) depends() bool {
 // forgot reports whether a value may be gone although a read comes after its write.
 func (r *runner) forgot(w *world) bool {
 	for id := range len(r.sc.kinds) {
-		if k := r.sc.kinds[id]; (k == 'd' || k == 'c') && w.ops[id+1].state != unborn {
+		if k := r.sc.kinds[id]; (k == 'd' || isClear(k)) && w.ops[id+1].state != unborn {
 			return true
 		}
 	}
@@ -67,9 +67,16 @@ func (r *runner) learn(w *world, x uint8, g *reading, a *Answer) {
 
 // starts begins a write of x, and notes whether it may take effect.
 func (r *runner) starts(w *world, x, id uint8) {
-	w.begun(id)
 	o := &w.ops[id]
 	o.basis, o.on, o.later, o.doomed = 0, 0, 0, false
+	if r.sc.kinds[id-1] == 'a' { // it overwrites nothing
+		o.on, o.later, o.spared = w.know[0].seen, w.know[0].stale, r.spares(w)
+		return
+	}
+	w.begun(id)
+	if r.enc.tags {
+		r.startsWithTags(w, id)
+	}
 	if r.sc.kinds[id-1] == 'i' {
 		l := w.sides[x].learnt
 		o.basis, o.on, o.later = l.basis, l.value, l.later
@@ -88,7 +95,7 @@ func (r *runner) forbids(w *world, u, id uint8) bool {
 	case u == id || u == 0 || id == 0 || int(id) > len(r.sc.kinds):
 		return false
 	case r.sc.kinds[id-1] == 's':
-		return r.sc.keeps && r.sc.kinds[u-1] == 'd' && o.state == unborn
+		return r.sc.keeps && (r.sc.kinds[u-1] == 'd' || r.sc.kinds[u-1] == 't') && o.state == unborn
 	case o.on != 0: // it is certain that u came after the value that was read
 		return w.know[0].before[u]>>o.on&1 == 1
 	default:

@@ -18,6 +18,8 @@ type encoder struct {
 	values  uint8 // the values that it has written
 	keeps   bool  // the scenario keeps deletions
 	stamps  bool  // the scenario has sets with a stamp
+	tags    bool  // the scenario has a tag
+	adds    bool  // the scenario has Adds
 }
 
 func (e *encoder) sum() uint64 { return xxhash.Sum64(e.b) }
@@ -105,6 +107,7 @@ func (e *encoder) items(list []Item) {
 		e.bit(it.Negative)
 		e.bit(it.RaisesFloor)
 		e.bit(e.keeps && it.AfterDelete)
+		e.bit(len(it.Tags) > 0)
 	}
 }
 
@@ -142,6 +145,7 @@ func (e *encoder) slot(s *Slot) {
 	for _, h := range s.deferredWrites {
 		e.call(h.call.Call)
 		e.value(h.value)
+		e.joined(h.joined)
 		e.num(h.entry.Version)
 		e.num(h.entry.Generation)
 		e.bit(h.given)
@@ -241,6 +245,8 @@ func (e *encoder) write(w *write) {
 		e.bit(w.entry.Tombstone)
 		e.bit(w.entry.Negative)
 		e.bit(e.keeps && w.entry.AfterDelete)
+		e.bit(len(w.entry.Tags) > 0)
+		e.joined(w.joined)
 	}
 	e.members = e.members[:0]
 	for _, x := range w.wait {
@@ -288,7 +294,6 @@ func (e *encoder) take(t *take) {
 	}
 }
 
-// get leaves out late, which only matters with tags: the search has none.
 func (e *encoder) get(g *Get) {
 	e.call(g.Call)
 	e.num(uint64(g.From))
@@ -296,6 +301,7 @@ func (e *encoder) get(g *Get) {
 	e.bit(g.Load)
 	e.bit(g.Wait)
 	e.num(g.Over)
+	e.bit(e.tags && g.late)
 }
 
 func (e *encoder) message(m *Message) {
@@ -308,6 +314,8 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Known)
 	e.value([]byte(m.Ref.Key))
 	e.num(m.Prior)
+	e.num(m.Scope.Tag)
+	e.num(m.Limit)
 	e.num(m.Clears)
 	e.digest(m.Have)
 	e.num(m.Floor)
@@ -335,6 +343,7 @@ func (e *encoder) answer(a *Answer) {
 	e.bit(a.Loaded)
 	e.bit(a.Status == Deleted && a.Certain)
 	e.value(a.Value)
+	e.bit(len(a.Tags) > 0)
 	e.num(a.Version)
 	e.num(a.Taken)
 	e.num(a.Turn)
@@ -360,6 +369,9 @@ func (e *encoder) clears(c *Clears) {
 		e.set(x.wait)
 		e.bit(x.after > now)
 		e.bit(x.gaveUp)
+		e.num(x.tag.limit)
+		e.num(uint64(x.tag.slack))
+		e.num(uint64(min(x.tag.unanswered, 8))) // a partition makes it grow without end
 	}
 }
 
@@ -375,9 +387,11 @@ func (e *encoder) memory(m *memory) {
 			e.bit(x.Negative)
 			e.bit(x.RaisesFloor)
 			e.bit(e.keeps && x.AfterDelete)
+			e.bit(len(x.Tags) > 0)
 		}
 	}
 	e.num(m.floor)
+	e.num(m.tag)
 	if m.tracks {
 		e.num(m.forgotten)
 		e.num(m.deletions)

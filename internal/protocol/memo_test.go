@@ -92,7 +92,7 @@ type runner struct {
 func newRunner(sc *scenario) *runner { return newRunnerIn(sc, newStore()) }
 
 func newRunnerIn(sc *scenario, st *store) *runner {
-	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps, stamps: sc.stamps()}, memo: make(map[uint64]*effect)}
+	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds()}, memo: make(map[uint64]*effect)}
 }
 
 // effect is the result of a step at a node.
@@ -163,7 +163,7 @@ func (r *runner) work(n *node, x uint8, f func(n *node)) *effect {
 		if len(m.Content) == 0 {
 			m.Content = nil // as it arrives at the other side
 		}
-		eff.sends = append(eff.sends, r.packet(packet{from: x, to: index(r.out.Messages[i].To), kind: aMessage, msg: &m}))
+		eff.sends = append(eff.sends, r.packet(packet{from: x, to: index(r.out.Messages[i].To), kind: aMessage, msg: &m, tag: r.sc.tagBefore(c, &m)}))
 	}
 	for _, p := range r.extra {
 		eff.sends = append(eff.sends, r.packet(p))
@@ -186,11 +186,11 @@ func (r *runner) settle(n *node) *node {
 	e.node(n)
 	n.hash, n.values = e.sum(), e.values
 	n.served, n.near, n.wrong = 0, 0, ""
-	if v, ok := n.readable(0); ok {
-		n.served = 1 << v
+	if _, ok := n.readable(0); ok {
+		n.served = writesIn(n.mem.entries[0].Value)
 	}
-	if v, ok := n.readable(1); ok {
-		n.near = 1 << v
+	if _, ok := n.readable(1); ok {
+		n.near = writesIn(n.mem.entries[1].Value)
 	}
 	if n.alive {
 		n.wrong = n.slot.miscounts()
@@ -221,6 +221,7 @@ func (r *runner) packet(p packet) *packet {
 	e.bit(p.replaced)
 	e.num(p.floor)
 	e.num(p.deletion)
+	e.num(p.tag)
 	p.hash, p.values = e.sum(), e.values
 	if p.kind == aWrite || p.kind == aLoaded {
 		p.values |= 1 << p.w

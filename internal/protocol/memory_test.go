@@ -27,6 +27,7 @@ type memory struct {
 	entries [3]cache.Entry // by kind
 	has     [3]bool
 	floor   uint64
+	tag     uint64 // the version of the tag (tags_test.go)
 	// These matter only if the search has writes that depend on reads, or keeps deletions.
 	tracks    bool
 	forgotten uint64
@@ -46,7 +47,7 @@ func (m *memory) live(kind cache.Kind) bool {
 }
 
 func (m *memory) dead(e *cache.Entry) bool {
-	return e.Generation < m.gens.now.Count && (!e.Tombstone || e.Negative)
+	return (e.Generation < m.gens.now.Count || m.InvalidatedIn(0, e.Tags, e.Version)) && (!e.Tombstone || e.Negative)
 }
 
 // remembers reports whether a clear has removed an owned entry that no call has come
@@ -203,12 +204,15 @@ func (m *memory) Promote(int) {
 	m.deleted[cache.Owned] = max(m.deleted[cache.Owned], deleted)
 }
 
-// Deletions is as in cache.Store. There are no tags.
-func (m *memory) Deletions(_ cache.Ref, _ []uint64, lost uint64) cache.Deletions {
+// Deletions is as in cache.Store.
+func (m *memory) Deletions(_ cache.Ref, tags []uint64, lost uint64) cache.Deletions {
 	m.bury(cache.Owned)
 	e, d := &m.entries[cache.Owned], cache.Deletions{Known: m.deleted[cache.Owned]}
 	if e.Tombstone && !e.Negative && e.RaisesFloor {
 		d.Known = e.Version
+	}
+	if len(tags) > 0 {
+		d.Known = max(d.Known, m.tag)
 	}
 	if !m.has[cache.Owned] || e.Tombstone || e.AfterDelete {
 		d.Possible = max(m.deletions, lost)
@@ -237,11 +241,10 @@ func (m *memory) crowdOut() {
 	m.deletions, m.deleted[cache.Owned] = max(m.deletions, m.deleted[cache.Owned]), 0
 }
 
-func (m *memory) Forgotten(int) uint64                        { return max(m.forgotten, m.floor) }
-func (m *memory) InvalidatedIn(uint32, []uint64, uint64) bool { return false }
-func (m *memory) DropSlot(_ int, kinds cache.Kinds)           { m.remove(kinds) }
-func (m *memory) Floor(int) uint64                            { return m.floor }
-func (m *memory) RaiseFloor(_ int, version uint64)            { m.floor = max(m.floor, version) }
+func (m *memory) Forgotten(int) uint64              { return max(m.forgotten, m.floor) }
+func (m *memory) DropSlot(_ int, kinds cache.Kinds) { m.remove(kinds) }
+func (m *memory) Floor(int) uint64                  { return m.floor }
+func (m *memory) RaiseFloor(_ int, version uint64)  { m.floor = max(m.floor, version) }
 
 // miss says that a member may come back that has not heard of clears.
 func (m *memory) miss() { m.misses = true }
@@ -262,14 +265,18 @@ func (m *memory) evict() {
 
 // generations is a Generations with one cache.
 type generations struct {
-	now  Generation
-	self Member
-	mem  *memory
+	now   Generation
+	self  Member
+	mem   *memory
+	clock *logical
 }
 
 func (g *generations) Of(uint32) Generation { return g.now }
 
-func (g *generations) Latest(Scope) Generation {
+func (g *generations) Latest(s Scope) Generation {
+	if s.Tag != 0 {
+		return g.latestTag()
+	}
 	latest := g.now
 	for kind, has := range g.mem.has {
 		if has {
@@ -279,9 +286,17 @@ func (g *generations) Latest(Scope) Generation {
 	return latest
 }
 
-func (g *generations) Merge(_ Scope, x Generation) Generation { return g.set(g.now.Merge(x)) }
+func (g *generations) Merge(s Scope, x Generation) Generation {
+	if s.Tag != 0 {
+		return g.mergeTag(x.Count)
+	}
+	return g.set(g.now.Merge(x))
+}
 
-func (g *generations) Raise(_ Scope, above Generation) Generation {
+func (g *generations) Raise(s Scope, above Generation) Generation {
+	if s.Tag != 0 {
+		return g.raiseTag(above)
+	}
 	return g.set(Generation{Count: max(g.now.Count, above.Count) + 1, Raiser: g.self})
 }
 
@@ -295,7 +310,10 @@ func (g *generations) set(x Generation) Generation {
 	return x
 }
 
-func (g *generations) Forget(_ Scope, x Generation) bool {
+func (g *generations) Forget(s Scope, x Generation) bool {
+	if s.Tag != 0 {
+		return false
+	}
 	if g.forgets(x) {
 		deleted := g.mem.deleted[cache.Owned]
 		g.mem.remove(cache.OwnedOnly)
@@ -307,10 +325,11 @@ func (g *generations) Forget(_ Scope, x Generation) bool {
 // forgets reports whether there is anything to forget: an owned entry that this clear has
 // removed and no call has come across. No older entry arrives any more.
 func (g *generations) forgets(x Generation) bool {
-	return !g.mem.misses && g.mem.remembers() && g.mem.entries[cache.Owned].Generation < x.Count
+	e := &g.mem.entries[cache.Owned]
+	return !g.mem.misses && g.mem.remembers() && e.Generation < x.Count && len(e.Tags) == 0
 }
 
-func (g *generations) Digest() uint64 { return g.now.Count<<8 | uint64(g.now.Raiser) }
+func (g *generations) Digest() uint64 { return g.mem.tag<<32 | g.now.Count<<8 | uint64(g.now.Raiser) }
 
 func (g *generations) List() []ScopeGeneration {
 	if g.now.Count == 0 {

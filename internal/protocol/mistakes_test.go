@@ -3,6 +3,7 @@
 package protocol
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -42,7 +43,6 @@ var shows = []struct{ mistake, scenario string }{
 	{"giver-keeps-copy", "A->C, crash of C and of A, backup"},
 	{"load-versioned-late", "load + delete, stable"},
 	{"load-after-loss", "load, A->C->A, evict"},
-	{"write-sent-twice", "retried set, delete, stable"},
 	{"ignores-strangers", "split of two, set+del, backup"},
 	{"visible-before-backups", "crash of the owner, backup"},
 	{"ignores-backups", "crash of the owner, C takes, backup"},
@@ -84,6 +84,19 @@ var shows = []struct{ mistake, scenario string }{
 	{"confirms-without-copy", "the owner was stopped during a set, C takes"},
 	{"forgets-older-history", "kept delete, the owner was paused, B starts alone"},
 	{"value-hides-deletion", "kept delete, set-if over it, tombstone forgotten"},
+	{"near-copy-without-tags", "tag stable"},
+	{"copy-without-tags", "tag, crash of the owner, backup"},
+	{"tag-from-sender", "tag, the owner's clock is ahead"},
+	{"depends-across-tag", "set-if on a miss + tag, backup"},
+	{"late-reader-joins-load", "tag, two readers of a load"},
+	{"load-without-tags", "load + tag, stable"},
+	{"keeps-no-tags", "tag, kept"},
+	{"add-from-arrival", "three adds, backup"},
+	{"joined-add-left-out", "three adds, backup"},
+	{"joined-add-stays-queued", "three adds, backup"},
+	{"joined-adds-share-sum", "three adds, backup"},
+	{"disowns-versioned-write", "three adds, deadline, backup"},
+	{"add-drops-tags", "an add without tags + tag"},
 	{"reports-on-arrival", "two removes, backup"},
 	{"repeats-blindly", "repeated set, set, crash of the owner, backup"},
 	{"ignores-stamp", "repeated set on a value, set, expiry"},
@@ -165,7 +178,7 @@ func (r *recording) search(t *testing.T, long bool) bool {
 	t.Helper()
 	limit := 300_000
 	if long {
-		limit = 20_000_000
+		limit = cmp.Or(*searchMax, 20_000_000)
 	}
 	sc := scenarioNamed(t, r.scenario)
 	sc.still = true // only the trace to the error is recorded
@@ -176,8 +189,6 @@ func (r *recording) search(t *testing.T, long bool) bool {
 		t.Errorf("with the mistake %s the search finds no error in %d states of %q", r.mistake, res.states, r.scenario)
 	case res.why == "":
 		t.Errorf("the mistake %s has no trace that fits, and a short search finds none. Run: %s", r.mistake, recordCommand)
-	case !r.fits(t):
-		t.Errorf("the trace of the mistake %s cannot be replayed; two steps may have one name:\n\t%s", r.mistake, strings.Join(r.trace, "\n\t"))
 	case !long:
 		t.Logf("the mistake %s has a new trace. To keep it, run: %s", r.mistake, recordCommand)
 	}

@@ -85,7 +85,7 @@ func backupsName(set uint8) string {
 }
 
 func kindWord(k byte) string {
-	return map[byte]string{'s': "set", 'd': "delete", 'c': "clear", 'l': "load", 'i': "set-if", 'r': "remove", 'o': "stamped set"}[k]
+	return map[byte]string{'s': "set", 'd': "delete", 'c': "clear", 'l': "load", 'i': "set-if", 'r': "remove", 'o': "stamped set", 't': "invalidation", 'a': "add"}[k]
 }
 
 func (r *runner) packetName(p *packet) string {
@@ -99,6 +99,9 @@ func (r *runner) packetName(p *packet) string {
 		if p.msg.Kind == Clear || p.msg.Kind == Cleared || p.msg.Kind == Forget {
 			s += fmt.Sprintf(" generation %d/%d", p.msg.Generation.Count, p.msg.Generation.Raiser)
 		}
+		if p.msg.Scope.Tag != 0 {
+			s += fmt.Sprintf(" of the tag, limit %d", p.msg.Limit)
+		}
 		return s
 	case aGet:
 		return "read by " + from
@@ -109,7 +112,7 @@ func (r *runner) packetName(p *packet) string {
 	case anAnswer:
 		s := fmt.Sprintf("answer %x from %s: %s", uint64(p.answer.Call), from, p.answer.Status)
 		if p.answer.Status == Found {
-			s += fmt.Sprintf(" %d", p.answer.Value[0])
+			s += " " + valueName(p.answer.Value)
 		}
 		if p.answer.Lease {
 			s += ", lent"
@@ -136,5 +139,5 @@ func itemName(items []Item) string {
 	if items[0].Tombstone {
 		return fmt.Sprintf("tombstone v%d", items[0].Version)
 	}
-	return fmt.Sprintf("%d v%d", items[0].Value[0], items[0].Version)
+	return fmt.Sprintf("%s v%d", valueName(items[0].Value), items[0].Version)
 }

@@ -54,7 +54,7 @@ func newNode(id Member, limits Shared, sweeps bool) *node {
 
 func (n *node) wire() {
 	n.shared.Memory, n.shared.Generations, n.shared.Clock = &n.mem, &n.gen, &n.clock
-	n.mem.gens, n.gen.mem = &n.gen, &n.mem
+	n.mem.gens, n.gen.mem, n.gen.clock = &n.gen, &n.mem, &n.clock
 }
 
 func (n *node) clone() *node {

@@ -34,7 +34,7 @@ import (
 //   - A near copy ends when something waits for its end. For the protocol it makes no
 //     difference, and one more read forbids more values.
 //
-// With a stamp or the mistake write-sent-twice, a write may be on its way twice, and the part about
+// With a stamp or a careless client, a write may be on its way twice, and the part about
 // writes does not hold. TestReductionsChangeNothing compares with a search that leaves
 // nothing out. TestRulesNeeded shows that the search still finds every mistake.
 
@@ -42,7 +42,7 @@ import (
 func (r *runner) reduces() bool { return !r.sc.plain }
 
 // fuses reports whether a write arrives when it is sent, and its answer too.
-func (r *runner) fuses() bool { return !r.sc.plain && !r.enc.stamps }
+func (r *runner) fuses() bool { return !r.sc.plain && !r.enc.stamps && !r.sc.careless }
 
 // readAll reads every value that is readable without asking the owner.
 func (r *runner) readAll(w *world) {
@@ -85,7 +85,7 @@ func (r *runner) hastens(w *world, p *packet) bool {
 	}
 	n, m, from := w.nodes[p.to], p.msg, member(p.from)
 	x := n.clears.open[m.Nonce]
-	if x == nil || n.shared.Fenced || !n.clears.confirms(m, x) || slices.Contains(x.first, from) && m.Prior > x.prior || n.mem.remembers() {
+	if x == nil || x.tag.unanswered > 0 || n.shared.Fenced || !n.clears.confirms(m, x) || slices.Contains(x.first, from) && m.Prior > x.prior || n.mem.remembers() {
 		return false // after the last answer the node may forget tombstones
 	}
 	return !slices.ContainsFunc(m.Members, func(other Member) bool {
@@ -131,7 +131,7 @@ func (r *runner) first(w *world, id uint8) bool {
 
 // forget removes from c, the core of w, all that can no longer lead to an error.
 func (r *runner) forget(w *world, c *core) {
-	if r.sc.depends() {
+	if r.sc.depends() || r.enc.adds {
 		return // what a write depends on matters for as long as it can take effect
 	}
 	live := uint8(0)

@@ -56,7 +56,7 @@ func checkAtOnce(t *testing.T, r *runner, w *world, p *packet, steps []step) {
 		}
 		if st.p == p { // it arrives twice
 			before.dup--
-			if other := r.apply(r.apply(w, st), come); !before.covers(other) {
+			if other := r.apply(r.apply(w, st), come); !before.covers(other, r.enc.adds) {
 				t.Errorf("%s: the world has more if %s arrives twice", r.sc.name, r.name(w, come))
 			}
 			before.dup++
@@ -70,7 +70,7 @@ func checkAtOnce(t *testing.T, r *runner, w *world, p *packet, steps []step) {
 		if slices.Contains(other.packets, p) {
 			other = r.apply(other, come)
 		}
-		if !one.covers(other) {
+		if !one.covers(other, r.enc.adds) {
 			t.Errorf("%s: the world has less if %s arrives before %s\n%+v\n%+v", r.sc.name, r.name(w, come), r.name(w, st), one.core, other.core)
 		}
 	}
@@ -115,7 +115,7 @@ func TestReductionsChangeNothing(t *testing.T) {
 }
 
 // covers reports whether every error in o, or after it, is also one in w.
-func (w *world) covers(o *world) bool {
+func (w *world) covers(o *world, adds bool) bool {
 	has := func(a, b uint8) bool { return b&^a == 0 }
 	if w.nodes != o.nodes || !slices.Equal(w.packets, o.packets) {
 		return false
@@ -151,7 +151,13 @@ func (w *world) covers(o *world) bool {
 		if !has(a.later, b.later) || b.doomed && !a.doomed {
 			return false
 		}
-		a.later, b.later, a.doomed, b.doomed = 0, 0, false, false
+		if adds && !has(a.on, b.on) || b.spared && !a.spared {
+			return false
+		}
+		if adds {
+			a.on, b.on = 0, 0
+		}
+		a.later, b.later, a.doomed, b.doomed, a.spared, b.spared = 0, 0, false, false, false, false
 	}
 	c.know, d.know = oracles{}, oracles{}
 	return c == d

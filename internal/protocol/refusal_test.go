@@ -3,10 +3,10 @@ package protocol
 // A cache that keeps deletions must not refuse a key that nobody has deleted. It may do so in doubt
 // while a partition lasts, and after all copies of the slot were lost.
 
-// hasDeleted reports whether a delete has begun.
+// hasDeleted reports whether a delete or an invalidation of the tag has begun.
 func (r *runner) hasDeleted(w *world) bool {
 	for id := range len(r.sc.kinds) {
-		if r.sc.kinds[id] == 'd' && w.ops[id+1].state != unborn {
+		if k := r.sc.kinds[id]; (k == 'd' || k == 't') && w.ops[id+1].state != unborn {
 			return true
 		}
 	}

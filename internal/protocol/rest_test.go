@@ -122,6 +122,9 @@ func (r *runner) atRest(w *world, owner *node) string {
 	if r.sc.p2 && (w.evict == r.sc.evict || r.sc.evicts != 0) && w.loses() {
 		return lost
 	}
+	if r.losesSpared(w, owner) {
+		return lost
+	}
 	for id, o := range w.ops {
 		if !o.partial {
 			continue

@@ -14,7 +14,7 @@ type scenario struct {
 	seq   [4][]int  // the tables that each member goes through
 	need  [4][]need // what must happen before it leaves each table
 
-	kinds   string // one letter for each write: set, delete, clear, load
+	kinds   string // one letter for each write: see kindWord
 	pre     bool   // write 1 is done at the start
 	nearPre uint8  // members with a near copy at the start
 	who     uint8  // members that may write
@@ -34,7 +34,7 @@ type scenario struct {
 	evicts    uint8 // members that may evict; 0: all. With p2, the others must keep the entry
 	floors    uint8 // how many evictions of other keys may raise a floor
 	expire    uint8 // how many entries may expire
-	retry     uint8 // how many writes a client may send again (with a stamp, or the mistake write-sent-twice)
+	retry     uint8 // how many writes a client may send again (with a stamp, or if it is careless)
 	deadlines uint8 // how many deadlines may pass
 	turns     uint8 // how many loaders may lose their turn because they are silent
 	lose, dup uint8 // how many messages may be lost, or arrive twice
@@ -59,6 +59,11 @@ type scenario struct {
 	slow      bool  // no message arrives at once
 	p2        bool  // a confirmed Set must be readable at the end
 	keeps     bool  // sets that do not depend on a read are refused after a delete (WriteCall.Keep)
+
+	untagged uint8 // writes whose values lack the tag (tags_test.go)
+	spares   bool  // a Set that begins after the tag was invalidated must be readable at the end
+	tagsStay bool  // a connection does not bring the tag before a Grant or a Sync
+	careless bool  // a client sends any write again, although it may have been executed
 
 	tables []*Table
 }
@@ -201,7 +206,9 @@ func (r *runner) begin() *world {
 		w.begun(1)
 		w.ops[1] = op{state: waiting, client: owner, target: owner}
 		setup(owner, func(n *node) {
-			n.slot.Write(WriteCall{Call: writeCall(1), Ref: ref, Value: values[1], Deadline: never}, now, &r.out)
+			c := WriteCall{Call: writeCall(1), Ref: ref, Value: values[1], Tags: sc.tagsOf(1), Deadline: never}
+			sc.asAdd(&c, 1)
+			n.slot.Write(c, now, &r.out)
 		})
 		if w.ops[1].state != acked {
 			panic(fmt.Sprintf("%s: the first write failed", sc.name))

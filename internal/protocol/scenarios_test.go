@@ -15,6 +15,8 @@ var groups = []struct {
 	{"kept deletes after pauses and partitions", refusalCases},
 	{"deletes that report", reportCases},
 	{"sets that are sent again", onceCases},
+	{"tags", tagCases},
+	{"adds", addCases},
 	{"crashes and restarts", crashCases},
 	{"evictions", evictCases},
 	{"copying ahead", copyCases},

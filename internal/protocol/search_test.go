@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,8 @@ import (
 //	apply_test.go      what an event does
 //	client_test.go     the callers, and how the node serves them
 //	split_test.go      splits and the fence
+//	tags_test.go       the tag, and its invalidation
+//	adds_test.go       Adds, and what a sum must have
 //	oracle_test.go     what a read must not return
 //	memory_test.go     the store, the generations and the clock, for one key
 //	clone_test.go      copies of a node, because each step changes a copy
@@ -215,11 +218,14 @@ func retrace(sc *scenario, way []uint64, rest bool) (names []string) {
 			return append(names, "?")
 		}
 	}
-	f := &following{}
+	f, passed := &following{}, map[uint64]int{}
 	for range mostSteps {
 		st, ok := r.lead(w, f)
 		if !rest || !ok || w.why != "" {
 			break
+		}
+		if passed[r.hash(w)]++; passed[r.hash(w)] > 4*mostRounds {
+			return append(names, "and so on")
 		}
 		names = append(names, "then "+r.name(w, st))
 		w = r.apply(w, st)
@@ -231,23 +237,28 @@ func retrace(sc *scenario, way []uint64, rest bool) (names []string) {
 // the end, if any.
 func replay(sc *scenario, trace []string) (steps int, why string) {
 	r := newRunner(sc)
-	w := r.begin()
-	for i, want := range trace {
-		found := false
-		for _, st := range r.next(w) {
-			if r.name(w, st) == want {
-				w, found = r.apply(w, st), true
-				break
-			}
-		}
-		switch {
-		case !found:
-			return i, ""
-		case w.why != "":
-			return i + 1, w.why
-		}
+	return r.follow(r.begin(), trace)
+}
+
+// follow replays a trace from a world. If two steps have one name, it tries both.
+func (r *runner) follow(w *world, trace []string) (steps int, why string) {
+	switch {
+	case w.why != "":
+		return 0, w.why
+	case len(trace) == 0:
+		return 0, r.rest(w)
 	}
-	return len(trace), r.rest(w)
+	for _, st := range slices.Clone(r.next(w)) {
+		if r.name(w, st) != trace[0] {
+			continue
+		}
+		n, why := r.follow(r.apply(w, st), trace[1:])
+		if why != "" {
+			return n + 1, why
+		}
+		steps = max(steps, n+1)
+	}
+	return steps, ""
 }
 
 // searchAll searches scenarios and prints a table.

@@ -180,7 +180,7 @@ func (r *runner) nextCalls(w *world, x uint8) {
 		case o.state == unborn && sc.who>>x&1 == 1:
 			switch {
 			case r.reduces() && !r.first(w, id):
-			case kind != 'c':
+			case !isClear(kind):
 				call(startWrite, sendNow, id)
 			case w.switching == 0:
 				r.add(startWrite, x, id, nil)
@@ -188,7 +188,7 @@ func (r *runner) nextCalls(w *world, x uint8) {
 		case o.client != x:
 		case o.state == idle:
 			call(sendOn, sendNow, id)
-		case o.state == waiting && kind == 'o' && w.retry > 0 && w.switching == 0:
+		case o.state == waiting && (kind == 'o' || sc.careless && !isClear(kind)) && w.retry > 0 && w.switching == 0:
 			r.add(sendTwice, x, id, nil)
 		}
 	}
@@ -284,7 +284,7 @@ func (s *Slot) hasCall(c Call) bool {
 		}
 	}
 	for _, h := range s.deferredWrites {
-		if h.call.Call == c {
+		if h.has(c) {
 			return true
 		}
 	}
@@ -292,7 +292,7 @@ func (s *Slot) hasCall(c Call) bool {
 	if k == nil {
 		return false
 	}
-	return k.write != nil && k.write.call.Call == c || slices.ContainsFunc(k.queue, func(w *write) bool { return w.call.Call == c })
+	return k.write != nil && k.write.has(c) || slices.ContainsFunc(k.queue, func(w *write) bool { return w.call.Call == c })
 }
 
 // loaded reports whether a reader has the turn to load the key.

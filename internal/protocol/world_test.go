@@ -70,6 +70,7 @@ type packet struct {
 	replaced bool   // fetched: the giver no longer has that copy
 	floor    uint64 // fetched: the giver's floor
 	deletion uint64 // fetched: the newest deletion that the giver has forgotten early
+	tag      uint64 // the version of the tag that arrives before the message
 
 	id     uint32 // in its store
 	hash   uint64
@@ -168,7 +169,8 @@ func (r *runner) hash(w *world) uint64 {
 		e.bit(o.doomed)
 		e.bit(o.removed)
 		e.bit(o.repeated)
-		e.b = append(e.b, o.known, o.on, o.later)
+		e.bit(o.spared)
+		e.b = append(e.b, o.known, o.on, o.later, o.sum)
 		r.encodeBasis(o.basis)
 	}
 	for i := range c.sides {
@@ -193,6 +195,7 @@ func (r *runner) hash(w *world) uint64 {
 	e.bit(c.lostOne)
 	e.bit(c.cut)
 	e.bit(c.healed)
+	e.bit(w.why != "") // the rest of a wrong world may equal one that was visited
 	return max(e.sum(), 1)
 }
 
@@ -276,6 +279,9 @@ func (r *runner) check(w *world) {
 		}
 		if r.refusesFalsely(w, x) {
 			w.why = refused
+		}
+		if r.enc.adds {
+			r.checkSumsAt(w, x)
 		}
 		served, near := r.reads(w, x)
 		if w.dooms(served | near) {

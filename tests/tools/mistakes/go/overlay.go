@@ -115,5 +115,12 @@ func applyOne(files, plain map[string]string, patch, made string) (changed []str
 		e.change(files, found[0], made)
 		changed = append(changed, found[0].file)
 	}
+	if !slices.ContainsFunc(changed, inProduct) {
+		return nil, fmt.Errorf("%d: the mistake changes only tests: %s", edits[0].old[0].number, strings.Join(changed, ", "))
+	}
 	return changed, nil
+}
+
+func inProduct(file string) bool {
+	return !strings.HasSuffix(file, "_test.go") && !strings.HasPrefix(file, "tests/")
 }

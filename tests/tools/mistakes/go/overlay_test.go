@@ -28,12 +28,13 @@ func TestChange(t *testing.T) {
 		{name: "a changed line", source: "b(2)\nc()\na()\nb(3)", wrong: []string{"4: the source no longer", "looked for: b(1)\n\tsimilar:    b(3)   (x.go:4)"}},
 		{name: "two places", source: "a()\nb(1)\na()\nb(1)", wrong: []string{"3: ", "2 times, at x.go:1, x.go:3"}},
 		{name: "another mistake", source: "a()\nb(1)", before: "Another.\n\n- b(1)\n+ b(2)", wrong: []string{"another mistake", "x.go:1"}},
+		{name: "only a test", patch: "Wrong.\n\n- check()\n+ skip()", wrong: []string{"changes only tests: x_test.go"}},
 		{name: "no sign", patch: "Wrong.\n\n- a()\nb()", wrong: []string{"4: the line must begin"}},
 		{name: "no old text", patch: "Wrong.\n\n+ a()", wrong: []string{"3: the edit has no old text"}},
 		{name: "no edit", patch: "Wrong.\n- a()\n", wrong: []string{"no edit"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			plain := map[string]string{"x.go": tt.source, "y.go": "a()"}
+			plain := map[string]string{"x.go": tt.source, "y.go": "a()", "x_test.go": "check()"}
 			files := maps.Clone(plain)
 			if tt.before != "" {
 				if _, err := applyOne(files, plain, tt.before, "on"); err != nil {
