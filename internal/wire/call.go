@@ -82,7 +82,8 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration) (k *ca
 		return nil, false, err
 	}
 	c.calls.add(k)
-	k.pos, k.body = c.added, room[:0]
+	k.body = room[:0]
+	k.pos = c.added
 	c.expect(k.over, k.began)
 	c.out = appendRequest(c.out, k.id, kind, timeout, body)
 	return k, c.appended(size), nil
