@@ -102,44 +102,63 @@ func (c *Cluster) noteMiss(token string) {
 }
 
 // put stores a session, as a fill if it is one.
-func (c *Cluster) put(ctx context.Context, s *CachedSession) error {
-	opts, user := c.setOptions(s), s.userID()
-	if user == "" || c.missed == nil || !c.missed.Has(s.Token) {
-		return c.c.Set(ctx, s.Token, s, opts...)
+func (c *Cluster) put(ctx context.Context, s *CachedSession) (err error) {
+	missed := c.missed != nil && c.missed.Has(s.Token)
+	if missed && s.userID() != "" {
+		err = c.fill(ctx, s)
+	} else {
+		err = c.c.Set(ctx, s.Token, s, c.setOptions(s)...)
 	}
-	err := c.c.Set(ctx, s.Token, s, append(opts, cluster.Tags(fillTag(user)))...)
-	if errors.Is(err, cluster.ErrDeleted) { // the session may be the one that was spared, or a new one
-		if again := c.replace(ctx, s.Token, user, func(*CachedSession) *CachedSession { return s }, opts); !isMiss(again) {
-			err = again
-		}
-	}
-	if err == nil {
+	if missed && err == nil {
 		c.missed.Remove(s.Token)
 	}
 	return err
 }
 
+// fill stores a session with the tag of a fill. If another request was faster, it replaces the session
+// without that tag, because an EndOtherSessions may be about to spare it.
+func (c *Cluster) fill(ctx context.Context, s *CachedSession) error {
+	if c.writeTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.writeTimeout)
+		defer cancel()
+	}
+	opts := c.setOptions(s)
+	asFill := append(slices.Clip(opts), cluster.Tags(fillTag(s.userID())))
+	err := c.c.SetIf(ctx, s.Token, s, cluster.Version{}, asFill...)
+	if errors.Is(err, cluster.ErrUnavailable) && c.writeTimeout > 0 && ctx.Err() == nil { // unlike a Set, it is not sent to the next owner
+		err = c.c.SetIf(ctx, s.Token, s, cluster.Version{}, asFill...)
+	}
+	if !errors.Is(err, cluster.ErrChanged) {
+		return err
+	}
+	if err := c.replace(ctx, s, opts); !isMiss(err) {
+		return err
+	}
+	return c.c.Set(ctx, s.Token, s, asFill...)
+}
+
 // refuseFills invalidates the tag of a user's fills. It first takes that tag from the session that stays.
 func (c *Cluster) refuseFills(ctx context.Context, userID, spared string) error {
 	if spared != "" && len(spared) <= cluster.MaxKey {
-		s, err := c.c.Get(ctx, spared)
-		if err == nil {
-			err = c.replace(ctx, spared, userID, func(old *CachedSession) *CachedSession { return old }, c.setOptions(s))
+		item, err := c.c.Read(ctx, spared)
+		if err == nil && item.Value.userID() == userID {
+			err = c.c.SetIf(ctx, spared, item.Value, item.Version, c.setOptions(item.Value)...)
 		}
-		if err != nil && !isMiss(err) {
+		if err != nil && !isMiss(err) && !errors.Is(err, cluster.ErrChanged) { // a write that was faster has taken the tag
 			return err
 		}
 	}
 	return c.c.InvalidateTags(ctx, fillTag(userID))
 }
 
-// replace stores what f makes of a cached session of a user. It returns ErrNotFound if there is none.
-func (c *Cluster) replace(ctx context.Context, token, userID string, f func(old *CachedSession) *CachedSession, opts []cluster.SetOption) error {
-	_, err := c.c.Update(ctx, token, func(old *CachedSession, found bool) (*CachedSession, error) {
-		if !found || old.userID() != userID {
+// replace stores a session if the cache has one with its token and its user. Otherwise it returns ErrNotFound.
+func (c *Cluster) replace(ctx context.Context, s *CachedSession, opts []cluster.SetOption) error {
+	_, err := c.c.Update(ctx, s.Token, func(old *CachedSession, found bool) (*CachedSession, error) {
+		if !found || old.userID() != s.userID() {
 			return nil, ErrNotFound
 		}
-		return f(old), nil
+		return s, nil
 	}, opts...)
 	return err
 }

@@ -3,13 +3,13 @@ package main
 import (
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/browser"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // named is a transport that says which device it is.
@@ -49,9 +49,7 @@ func TestDevicesShowsNoToken(t *testing.T) {
 
 // A user logs out one device, then the others, and then all. Each step is on another replica.
 func TestDevicesInBrowser(t *testing.T) {
-	if os.Getenv("PEERCACHE_PROCESSES") == "" {
-		t.Skip("starts a browser: run make test")
-	}
+	slow.Programs(t)
 	b, all := browser.Start(t), start(t)
 	const patience, markup = 30 * time.Second, "<img src=x>"
 	click := func(selector string) {
