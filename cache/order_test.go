@@ -10,13 +10,19 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
+type testOrder struct {
+	order
+	made madeRecords
+}
+
 // orderOf returns an order with n records, and the records in the order in which they came.
 // Their hashes start at 1.
-func orderOf(n int) (*order, []*record) {
-	o := new(order)
+func orderOf(n int) (*testOrder, []*record) {
+	o := &testOrder{made: madeRecords{}}
+	o.find = o.made.find
 	list := make([]*record, n)
 	for i := range list {
-		list[i] = newRecord(&Ref{Hash: uint64(i + 1)}, &Entry{Version: 1})
+		list[i] = o.made.add(uint64(i + 1))
 		o.add(list[i])
 	}
 	return o, list
@@ -64,7 +70,7 @@ func TestScansDoNotEvictFrequentRecords(t *testing.T) {
 	touch(wanted...)
 	for i := range 10_000 {
 		o.evict()
-		o.add(newRecord(&Ref{Hash: uint64(1000 + i)}, &Entry{Version: 1}))
+		o.add(o.made.add(uint64(1000 + i)))
 	}
 	for _, r := range wanted {
 		if r.queue == recent || !o.has(r) {
@@ -81,7 +87,7 @@ func TestOrderEvictsRecordsNoLongerRead(t *testing.T) {
 	for i := range 2000 {
 		touch(still...)
 		o.evict()
-		r := newRecord(&Ref{Hash: uint64(1000 + i)}, &Entry{Version: 1})
+		r := o.made.add(uint64(1000 + i))
 		o.add(r)
 		touch(r)
 	}
@@ -100,7 +106,7 @@ func TestOrderAdapts(t *testing.T) {
 		o.promote(r)
 	}
 	comesBack := func(r *record) {
-		again := newRecord(&Ref{Hash: r.hash}, &Entry{Version: 2})
+		again := o.made.add(r.hash)
 		o.add(again)
 		if again.queue != frequent {
 			t.Fatal("a record that returned was added as a new one")

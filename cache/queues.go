@@ -20,23 +20,29 @@ func parked(reserve int) queue { return queueCount + queue(reserve) }
 // another queue, and leaves it to the record that replaces it. So none of this needs a look-up
 // or an allocation.
 //
+// An element has its record's hash and no pointer to it, which the collector would follow in each cycle.
+//
 // Each list is a ring. Its sentinel is the element whose number is that of the queue.
 type queues struct {
+	// find returns the record with that hash and element.
+	find func(hash uint64, element uint32) *record
+
 	chunks []*[chunkLen]element
 	free   uint32 // first of the free elements, linked by next; 0 if there is none
 	lens   [allQueues]int
 }
 
 type element struct {
-	r          *record
+	hash       uint64
 	next, prev uint32
 }
 
-// chunkLen elements and the allocator's header fill 1 KiB. With chunks of 512 bytes or less, Go's
-// collector takes longer to mark the records.
-const chunkLen = 63
+// chunkLen elements fill 1 KiB.
+const chunkLen = 64
 
 func (s *queues) at(n uint32) *element { return &s.chunks[n/chunkLen][n%chunkLen] }
+
+func (s *queues) record(n uint32) *record { return s.find(s.at(n).hash, n) }
 
 // push adds a record at the end of a queue.
 func (s *queues) push(q queue, r *record) {
@@ -45,7 +51,7 @@ func (s *queues) push(q queue, r *record) {
 	}
 	n := s.free
 	s.free = s.at(n).next
-	s.at(n).r = r
+	s.at(n).hash = r.hash
 	r.setElementNumber(n)
 	s.link(n, q, r)
 }
@@ -78,12 +84,11 @@ func (s *queues) move(q queue, r *record) {
 	s.link(n, q, r)
 }
 
-// replace puts a record in the place of another, and moves it to the end of the queue. A parked
-// record returns to the recent queue.
+// replace puts a record in the place of another with its hash, and moves it to the end of the queue. A
+// parked record returns to the recent queue.
 func (s *queues) replace(old, r *record) {
 	r.element.Store(old.element.Load()) // with the touched bit
 	r.queue = old.queue
-	s.at(r.elementNumber()).r = r
 	switch {
 	case r.pinned():
 		s.move(pinned, r)
@@ -98,18 +103,14 @@ func (s *queues) replace(old, r *record) {
 func (s *queues) eachIn(q queue, f func(*record)) {
 	for n, left := uint32(q), s.lens[q]; left > 0; left-- {
 		n = s.at(n).next
-		f(s.at(n).r)
+		f(s.record(n))
 	}
 }
 
 // each calls f with every record.
 func (s *queues) each(f func(*record)) {
-	for _, chunk := range s.chunks {
-		for i := range chunk {
-			if r := chunk[i].r; r != nil {
-				f(r)
-			}
-		}
+	for q := range allQueues {
+		s.eachIn(q, f)
 	}
 }
 
@@ -118,7 +119,7 @@ func (s *queues) first(q queue) *record {
 	if s.lens[q] == 0 {
 		return nil
 	}
-	return s.at(s.at(uint32(q)).next).r
+	return s.record(s.at(uint32(q)).next)
 }
 
 func (s *queues) link(n uint32, q queue, r *record) {

@@ -10,7 +10,8 @@ import (
 // same way.
 func TestQueues(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
-	var s queues
+	made := madeRecords{}
+	s := queues{find: made.find}
 	var want [queueCount][]*record
 	most := 0
 	for step := range 6_000 {
@@ -21,7 +22,7 @@ func TestQueues(t *testing.T) {
 		}
 		most = max(most, n)
 		if n == 0 || rnd.IntN(1400) < 1400-n {
-			r := newRecord(&Ref{Hash: uint64(step)}, &Entry{})
+			r := made.add(uint64(step + 1))
 			s.push(q, r)
 			want[q] = append(want[q], r)
 			continue
@@ -40,7 +41,7 @@ func TestQueues(t *testing.T) {
 				t.Fatal("a removed record still has its element")
 			}
 		case 1:
-			x := newRecord(&Ref{Hash: uint64(step)}, &Entry{})
+			x := made.add(r.hash)
 			if step%2 == 0 {
 				r.touch()
 			}
@@ -75,7 +76,7 @@ func (s *queues) list(q queue) (list []*record) {
 		return nil
 	}
 	for n := s.at(uint32(q)).next; n != uint32(q); n = s.at(n).next {
-		list = append(list, s.at(n).r)
+		list = append(list, s.record(n))
 	}
 	return list
 }
@@ -83,5 +84,15 @@ func (s *queues) list(q queue) (list []*record) {
 // has reports whether a record has an element here.
 func (s *queues) has(r *record) bool {
 	n := r.elementNumber()
-	return n >= uint32(queueCount) && int(n/chunkLen) < len(s.chunks) && s.at(n).r == r
+	return n >= uint32(queueCount) && int(n/chunkLen) < len(s.chunks) && s.at(n).hash == r.hash && s.record(n) == r
 }
+
+// madeRecords stands in for the index. It has the latest record of each hash.
+type madeRecords map[uint64]*record
+
+func (m madeRecords) add(hash uint64) *record {
+	m[hash] = newRecord(&Ref{Hash: hash}, &Entry{Version: 1})
+	return m[hash]
+}
+
+func (m madeRecords) find(hash uint64, _ uint32) *record { return m[hash] }

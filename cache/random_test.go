@@ -49,6 +49,11 @@ type modelMode struct {
 func runModel(t *testing.T, mode modelMode, seed uint64) uint64 {
 	share, sameOf := mode.share, mode.sameOf
 	m := &model{maxTombstones: minTombstones, share: share, now: 1000, generations: make(map[uint32]uint64), everywhere: make(map[uint32]uint64), floors: make(map[int]uint64)}
+	for kind := range Kind(kindCount) {
+		m.orders[kind].find = func(_ uint64, element uint32) *record {
+			return m.entries[slices.IndexFunc(m.entries, func(x *modelEntry) bool { return x.e.Kind == kind && x.record.elementNumber() == element })].record
+		}
+	}
 	s, _ := open(t, Config{Budget: share, MaxValue: 300, Clock: func() time.Duration { return m.now }})
 	s.Close()                                    // the model has no sweeper
 	s.allTombstones = fullCaches * minTombstones // nor a limit for all caches

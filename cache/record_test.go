@@ -88,7 +88,7 @@ func TestEntriesAreCheapToCollect(t *testing.T) {
 		put(t, s, numbered(1, i), Entry{Version: 1, Value: make([]byte, 400), Expires: time.Hour, Tags: []uint64{1}})
 	}
 	o, b := heap()
-	if objects, scanned = (o-objects)/count, (b-scanned)/count; objects > 1.1 || scanned > 30 {
-		t.Errorf("an entry adds %.2f objects and %.0f bytes to scan, want 1 and its element in a queue", objects, scanned)
+	if objects, scanned = (o-objects)/count, (b-scanned)/count; objects > 1.1 || scanned > 8 {
+		t.Errorf("an entry adds %.2f objects and %.0f bytes to scan, want 1 and next to none", objects, scanned)
 	}
 }

@@ -116,6 +116,9 @@ func New(cfg Config) (*Store, error) {
 	s.tags.multiplier, s.tags.room, s.tags.forgot = s.multiplier, max(MaxTags*4/3+1, int(cfg.Budget/bytesPerTag)), cfg.ForgotTags
 	for i := range s.shards {
 		s.shards[i].store, s.shards[i].share, s.shards[i].slots = s, cfg.Budget/int64(n), make([]slot, Slots/n)
+		for kind := range Kind(kindCount) {
+			s.shards[i].kinds[kind].find = s.shards[i].finder(kind)
+		}
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s.stop = stop

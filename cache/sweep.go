@@ -43,7 +43,7 @@ func (s *Store) sweepSlot(slot int) {
 	for i := range sh.kinds {
 		// Queues keep the elements of removed records, so an empty kind starts with new ones.
 		if k := &sh.kinds[i]; k.Entries == 0 {
-			k.order = order{}
+			k.order = order{queues: queues{find: k.find}}
 		}
 	}
 }
