@@ -65,8 +65,19 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 
 // keep puts the decoded form of a value beside its bytes, and charges the memory that it takes.
 func (c *Cache[V]) keep(ref cache.Ref, f *found, decoded any) {
-	if c.n.store.WantsDecoded(ref, f.Version) {
-		c.n.store.KeepDecoded(ref, f.Version, decoded, heapsize.Of(decoded, len(f.Value)))
+	if !c.n.store.WantsDecoded(ref, f.Version) {
+		return
+	}
+	encoded := f.Value
+	size, ok := heapsize.Of(decoded, len(encoded), func() any {
+		v, _ := c.codec.Decode(encoded) // after an error, the size stays unknown
+		if _, ok := decoded.(mismatched[V]); ok {
+			return mismatched[V]{v}
+		}
+		return v
+	})
+	if ok {
+		c.n.store.KeepDecoded(ref, f.Version, decoded, size)
 	}
 }
 
