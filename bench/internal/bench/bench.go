@@ -57,6 +57,8 @@ func All() []Bench {
 		{"redis", "redis-benchmark -t get,set -c 50 against cmd/peercache and redis-server", redisProtocol},
 		{"clear", "removing all sessions of a shop through the Redis protocol", clearSessions},
 		{"memory", "what entries of 400 bytes take, and the collector's share", memory},
+		{"collector", "one garbage collection beside a million entries with a time to live", collector},
+		{"resident", "a process whose budget is full of sessions that were read", resident},
 		{"growth", "messages, bytes and time by the number of nodes", growth},
 		{"copy", "copying when a process joins or leaves", copying},
 	}

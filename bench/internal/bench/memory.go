@@ -19,7 +19,7 @@ func newMemory() (map[string]proc.Handler, func()) { return footprint.New() }
 // values is the heap that lives less these. It is done once: nothing but the
 // collector's time depends on the machine.
 func memory(ctx context.Context, r *Run) error {
-	q := footprint.Question{Entries: 1_000_000}
+	q := footprint.Question{Entries: 1_000_000, KeyLen: load.KeyLen}
 	w := footprint.Writes{Rate: 10_000, For: 5 * time.Second}
 	if r.Quick {
 		q.Entries, w.For = 100_000, 2*time.Second
@@ -68,4 +68,29 @@ func (r *Run) footprint(ctx context.Context, q footprint.Question, w footprint.W
 		row.Figures["heap_percent_of_budget"] = 100 * float64(f.Heap) / float64(f.Budget)
 	}
 	return row, nil
+}
+
+// resident measures a process whose budget is full of sessions that were read. The sizing in the guide
+// and the manifests follow from it.
+func resident(ctx context.Context, r *Run) error {
+	b := footprint.Budget{Memory: 256 << 20}
+	if r.Quick {
+		b.Memory /= 4
+	}
+	b.Limit = b.Memory * 7 / 4
+	c, err := r.Group.Start(memoryRole, proc.Options{Name: footprint.Peercache})
+	if err != nil {
+		return err
+	}
+	defer c.Stop()
+	var got footprint.Resident
+	if err := ask(ctx, c, footprint.DoSessions, b, &got, 20*time.Minute); err != nil {
+		return err
+	}
+	const mib = 1 << 20
+	r.Add(report.Row{Product: footprint.Peercache, Rounds: 1, Figures: map[string]float64{
+		"entries": float64(got.Entries), "memory_mib": float64(b.Memory) / mib, "heap_mib": float64(got.Heap) / mib,
+		"gomemlimit_mib": float64(b.Limit) / mib, "rss_with_limit_mib": float64(got.Limited) / mib, "rss_without_limit_mib": float64(got.Free) / mib,
+	}})
+	return nil
 }

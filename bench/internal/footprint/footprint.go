@@ -5,9 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"runtime"
-	"runtime/metrics"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,14 +24,24 @@ import (
 
 // The questions that the process answers.
 const (
-	DoFill  = "fill"  // Question: Filled
-	DoWrite = "write" // Writes: Collected
+	DoFill    = "fill"    // Question: Filled
+	DoWrite   = "write"   // Writes: Collected
+	DoCollect = "collect" // nothing: the processor time of one collection
+	DoChurn   = "churn"   // nothing: nothing; it overwrites as many random entries as there are
 )
 
 // Question says what to fill.
 type Question struct {
-	Name    string `json:"name"`
-	Entries int    `json:"entries"`
+	Name    string        `json:"name"`
+	Entries int           `json:"entries"`
+	KeyLen  int           `json:"key_len"` // up to load.KeyLen
+	TTL     time.Duration `json:"ttl"`     // for peercache and otter; 0: none
+}
+
+// entry makes the key and the value of a number.
+func (q *Question) entry(i int) (string, []byte) {
+	key := strings.Clone(load.Key(i)[load.KeyLen-q.KeyLen:])
+	return key, load.Value(key)
 }
 
 // Filled is what a full cache takes.
@@ -89,8 +100,8 @@ const (
 func Names() []string { return []string{Map, Peercache, Full, LRU, Otter, Ristretto} }
 
 type process struct {
-	store   *store
-	entries int
+	store  *store
+	filled Question
 }
 
 // New is the process's proc.Role.
@@ -101,10 +112,13 @@ func New() (map[string]proc.Handler, func()) {
 			p.store.close()
 		}
 	}
-	return map[string]proc.Handler{DoFill: proc.Handle(p.fill), DoWrite: proc.Handle(p.write)}, end
+	return map[string]proc.Handler{
+		DoFill: proc.Handle(p.fill), DoWrite: proc.Handle(p.write), DoChurn: proc.Handle(p.churn), DoSessions: proc.Handle(resident),
+		DoCollect: proc.Handle(func(struct{}) (time.Duration, error) { return collect(), nil }),
+	}, end
 }
 
-func open(name string, entries int) (*store, error) {
+func open(name string, entries int, ttl time.Duration) (*store, error) {
 	switch name {
 	case Map:
 		var mu sync.RWMutex // guards values
@@ -116,14 +130,18 @@ func open(name string, entries int) (*store, error) {
 			return nil
 		}, count: func() int { return len(values) }}, nil
 	case Peercache:
-		return openPeercache(int64(entries) * 1000)
+		return openPeercache(int64(entries)*1000, ttl)
 	case Full:
-		return openPeercache(int64(entries) * 300) // less than half of what it gets
+		return openPeercache(int64(entries)*300, ttl) // less than half of what it gets
 	case LRU:
 		c, err := lru.New[string, []byte](entries)
 		return &store{set: func(key string, v []byte) error { c.Add(key, v); return nil }, count: c.Len}, err
 	case Otter:
-		c, err := otter.New(&otter.Options[string, []byte]{MaximumSize: entries})
+		o := &otter.Options[string, []byte]{MaximumSize: entries}
+		if ttl > 0 {
+			o.ExpiryCalculator = otter.ExpiryWriting[string, []byte](ttl)
+		}
+		c, err := otter.New(o)
 		return &store{set: func(key string, v []byte) error { c.Set(key, v); return nil }, count: c.EstimatedSize}, err
 	case Ristretto:
 		c, err := ristretto.NewCache(&ristretto.Config[string, []byte]{
@@ -140,12 +158,12 @@ func open(name string, entries int) (*store, error) {
 	return nil, fmt.Errorf("footprint: there is no %q", name)
 }
 
-func openPeercache(budget int64) (*store, error) {
+func openPeercache(budget int64, ttl time.Duration) (*store, error) {
 	n, err := cluster.Start(context.Background(), cluster.Config{Memory: budget, Backups: -1})
 	if err != nil {
 		return nil, err
 	}
-	c, err := cluster.NewCache(n, "footprint", cluster.Options[[]byte]{})
+	c, err := cluster.NewCache(n, "footprint", cluster.Options[[]byte]{TTL: ttl})
 	if err != nil {
 		_ = n.Close()
 		return nil, err
@@ -161,13 +179,12 @@ func openPeercache(budget int64) (*store, error) {
 func (p *process) fill(q Question) (Filled, error) {
 	before := live()
 	var err error
-	if p.store, err = open(q.Name, q.Entries); err != nil {
+	if p.store, err = open(q.Name, q.Entries, q.TTL); err != nil {
 		return Filled{}, err
 	}
-	p.entries = q.Entries
+	p.filled = q
 	for i := range q.Entries {
-		key := load.Key(i)
-		if err := p.store.set(key, load.Value(key)); err != nil {
+		if err := p.store.set(q.entry(i)); err != nil {
 			return Filled{}, err
 		}
 	}
@@ -190,7 +207,7 @@ func live() int64 {
 
 func (p *process) write(w Writes) (Collected, error) {
 	if p.store == nil {
-		return Collected{}, errors.New("footprint: nothing is filled")
+		return Collected{}, errEmpty
 	}
 	const tick = 5 * time.Millisecond
 	var before, after runtime.MemStats
@@ -200,8 +217,7 @@ func (p *process) write(w Writes) (Collected, error) {
 	start, done := time.Now(), 0
 	for time.Since(start) < w.For {
 		for due := int(time.Since(start).Seconds() * float64(w.Rate)); done < due; done++ {
-			key := load.Key(done % p.entries)
-			if err := p.store.set(key, load.Value(key)); err != nil {
+			if err := p.store.set(p.filled.entry(done % p.filled.Entries)); err != nil {
 				return Collected{}, err
 			}
 		}
@@ -211,19 +227,34 @@ func (p *process) write(w Writes) (Collected, error) {
 	runtime.ReadMemStats(&after)
 	c := Collected{Rate: float64(done) / took, Allocated: float64(after.TotalAlloc-before.TotalAlloc) / took}
 	const cycles = 3
-	used := collector()
+	collect() // frees the garbage of the writes
 	for range cycles {
-		runtime.GC()
+		c.Cycle += collect() / cycles
 	}
-	c.Cycle = (collector() - used) / cycles
 	runtime.ReadMemStats(&after)
 	c.Heap = float64(after.HeapAlloc)
 	return c, nil
 }
 
-// collector returns the processor time that collections have taken.
-func collector() time.Duration {
-	s := []metrics.Sample{{Name: "/cpu/classes/gc/total:cpu-seconds"}}
-	metrics.Read(s)
-	return time.Duration(s[0].Value.Float64() * float64(time.Second))
+var errEmpty = errors.New("footprint: nothing is filled")
+
+func (p *process) churn(struct{}) (any, error) {
+	if p.store == nil {
+		return nil, errEmpty
+	}
+	for range p.filled.Entries {
+		if err := p.store.set(p.filled.entry(rand.IntN(p.filled.Entries))); err != nil {
+			return nil, err
+		}
+	}
+	collect()
+	return nil, nil
+}
+
+// collect returns the processor time of one collection, with its sweep. The runtime's own figure for
+// that is real time, which counts the waits for a processor too.
+func collect() time.Duration {
+	before := load.CPU()
+	runtime.GC()
+	return load.CPU() - before
 }
