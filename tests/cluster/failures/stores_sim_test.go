@@ -1,0 +1,104 @@
+package failures
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gorilla/sessions"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/gorillastore"
+	"github.com/peercache/peercache/redisfront"
+	"github.com/peercache/peercache/scsstore"
+	"github.com/peercache/peercache/session"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// A paused node has a near copy for 30 s. So a delete cannot be confirmed, and shows how much time it has.
+func TestSimDefaultTimeOfWrites(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Quiet = true
+		s.Change = func(c *cluster.Config) { c.NearTTL, c.Backups = 30*time.Second, -1 }
+		nodes := s.Cluster(2)
+		time.Sleep(time.Minute) // the leases of earlier owners end
+		n, ctx := nodes[0], context.Background()
+		shop, err1 := session.New(n.Node, session.Options{Name: "session"})
+		scs, err2 := scsstore.New(n.Node, scsstore.Options{Name: "scs"})
+		gorilla, err3 := gorillastore.New(n.Node, "gorilla", make([]byte, 32))
+		front, err4 := redisfront.New(n.Node, redisfront.Options{Password: "password", Patterns: []redisfront.Pattern{{Match: "*", Cache: "pattern"}}})
+		listener, err5 := n.Proc.Listen(ctx, "tcp", n.Host.Addr()+":7000")
+		if err := errors.Join(err1, err2, err3, err4, err5); err != nil {
+			t.Fatal(err)
+		}
+		defer front.Close()
+		go func() { _ = front.Serve(listener) }() // ends with Close
+
+		const stores = 8 * time.Second
+		cases := []struct {
+			cache  string
+			want   time.Duration
+			delete func(key string) error
+		}{
+			{"session", stores, func(key string) error { return shop.Delete(ctx, key) }},
+			{"scs", stores, scs.Delete},
+			{"gorilla", stores, func(key string) error { return gorilla.Renew(new(http.Request), &sessions.Session{ID: key}) }},
+			{"pattern", stores, func(key string) error { return redisDelete(n, 0, key) }},
+			{"redis-1", stores, func(key string) error { return redisDelete(n, 1, key) }},
+			{"other", cluster.DefaultRequestTimeout, func(key string) error { return harness.OpenBytes(t, n.Node, "other").Delete(ctx, key) }},
+		}
+		keys := make(map[string]string)
+		for _, c := range cases {
+			keys[c.cache] = s.OwnedBy(n, c.cache, 1)[0]
+			lend(t, harness.OpenBytes(t, nodes[1].Node, c.cache), keys[c.cache])
+		}
+		nodes[1].Freeze()
+		defer nodes[1].Thaw()
+		var calls sync.WaitGroup
+		for _, c := range cases {
+			calls.Go(func() {
+				begun := time.Now()
+				err := c.delete(keys[c.cache])
+				if took := time.Since(begun); err == nil || took < c.want*8/10 || took > c.want*105/100 {
+					s.Errorf("a delete in %s has returned %v after %v, want an error after %v", c.cache, err, took, c.want)
+				}
+			})
+		}
+		calls.Wait()
+	})
+}
+
+// lend stores a key, and reads it until the reader has a near copy.
+func lend(t *testing.T, c *cluster.Cache[[]byte], key string) {
+	t.Helper()
+	if err := c.Set(context.Background(), key, []byte("value")); err != nil {
+		t.Fatal(err)
+	}
+	harness.Eventually(t, "a near copy", func() bool {
+		item, err := c.Read(context.Background(), key)
+		return err == nil && item.Source.String() == "near"
+	})
+}
+
+func redisDelete(n *harness.SimNode, db int, key string) error {
+	c, err := n.Proc.Dial(context.Background(), "tcp", n.Host.Addr()+":7000")
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	in := bufio.NewReader(c)
+	for _, command := range []string{"AUTH password", fmt.Sprint("SELECT ", db), "DEL " + key} {
+		fmt.Fprint(c, command, "\r\n")
+		if reply, err := in.ReadString('\n'); err != nil || strings.HasPrefix(reply, "-") {
+			return errors.Join(err, errors.New(reply))
+		}
+	}
+	return nil
+}
