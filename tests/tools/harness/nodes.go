@@ -191,9 +191,9 @@ func OpenAll(t testing.TB, nodes []*cluster.Node, name string) []*cluster.Cache[
 // a busy machine changes nothing. StartNode and what builds on it see to that.
 type Bubble struct {
 	*testing.T
-	host  *sim.Host
+	Host  *sim.Host
 	Wrap  func(net.Conn) net.Conn // what nodes dial, if not nil
-	mu    sync.Mutex              // guards procs while nodes start together
+	mu    sync.Mutex              // guards Procs while nodes start together
 	Procs map[string]*sim.Process // by the names of the nodes; the latest of each
 }
 
@@ -202,13 +202,13 @@ func Virtual(t *testing.T, f func(t *Bubble)) {
 	synctest.Test(t, func(t *testing.T) {
 		net := sim.New(sim.Config{})
 		t.Cleanup(net.Close) // runs last: after the nodes are closed
-		f(&Bubble{T: t, host: net.Host("localhost", "127.0.0.1"), Procs: make(map[string]*sim.Process)})
+		f(&Bubble{T: t, Host: net.Host("localhost", "127.0.0.1"), Procs: make(map[string]*sim.Process)})
 	})
 }
 
 // settle makes a node a process of its own on the bubble's one host.
 func (b *Bubble) settle(cfg *cluster.Config) {
-	p := b.host.Process()
+	p := b.Host.Process()
 	b.mu.Lock()
 	b.Procs[cfg.Name] = p
 	b.mu.Unlock()

@@ -1,0 +1,12 @@
+// Package tests has no code. Its folders hold the tests that belong to no single package, and the
+// tools that tests share. Nothing below it is API: it may change in any version.
+//
+//   - cluster has the tests of whole clusters that need only the public API, by subject.
+//   - docs checks the documents: their links, code and commands, and the layers of the packages.
+//   - namespaces runs nodes in network namespaces.
+//   - chaos kills, pauses and upgrades real processes.
+//   - demo plays the story of make demo, and checks it.
+//   - tools has what the tests of any package may import. Begin with tools/harness.
+//
+// CONTRIBUTING.md says how to run the tests, and where a new one belongs.
+package tests
