@@ -22,7 +22,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-var recordCompatibility = flag.Bool("compatibility.record", false, "write "+compatibilityFile+" anew, as this version speaks")
+var recordCompatibility = flag.Bool("record", false, "write "+compatibilityFile+" anew, as this version speaks")
 
 // compatibilityFile has what a peer of protocol version 5.0 sends (>) and what a node answers
 // (<), byte by byte. The bytes ?? are random, or depend on the clock or on the node's minor

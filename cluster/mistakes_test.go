@@ -3,7 +3,6 @@
 package cluster_test
 
 import (
-	"flag"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -19,8 +18,6 @@ import (
 // (testdata/mistakes) and need
 //
 //	go run ./tests/tools/mistakes/go test -run ... ./cluster
-
-var simHunt = flag.Uint64("sim.hunt", 0, "how many seeds TestSimFindsFaults tries for each mistake, from -sim.from on; 0: only those that are known to find it")
 
 const mistakeTries = 60
 
@@ -61,7 +58,8 @@ var mistakeSeeds = []struct {
 	{"refreshes-blindly", []uint64{2}},
 }
 
-// TestSim finds each mistake in the code around the protocol.
+// TestSim finds each mistake in the code around the protocol. With -seeds, it tries that many seeds
+// instead of the known ones.
 func TestSimFindsFaults(t *testing.T) {
 	files, err := filepath.Glob("../testdata/mistakes/cluster/*.txt")
 	if err != nil || len(files) != len(mistakeSeeds) {
@@ -73,10 +71,10 @@ func TestSimFindsFaults(t *testing.T) {
 			mistakes.Make("cluster/" + m.mistake)
 			defer mistakes.Make("")
 			seeds := m.seeds
-			if *simHunt > 0 {
+			if *harness.Seeds > 0 {
 				seeds = nil
-				for i := range *simHunt {
-					seeds = append(seeds, max(*harness.SimFrom, 1)+i)
+				for i := range *harness.Seeds {
+					seeds = append(seeds, max(*harness.Seed, 1)+i)
 				}
 			}
 			for range mistakeTries {
@@ -95,7 +93,7 @@ func TestSimFindsFaults(t *testing.T) {
 						return
 					}
 				}
-				if *simHunt > 0 {
+				if *harness.Seeds > 0 {
 					break
 				}
 			}

@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -15,9 +14,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-var simMinutes = flag.Float64("sim.minutes", 0, "for how many virtual minutes TestSim injects faults; 0: the seed decides")
-
-// faultSeeds is how many seeds TestSim runs without -sim.seeds.
+// faultSeeds is how many seeds TestSim runs without -seeds.
 const faultSeeds = 4
 
 // maxBackups is the most backups that a plan asks for.
@@ -166,8 +163,8 @@ func newPlan(seed uint64) *plan {
 	case 1, 2, 3:
 		p.lasts = harness.Between(r, time.Minute, 3*time.Minute)
 	}
-	if *simMinutes > 0 {
-		p.lasts = time.Duration(*simMinutes * float64(time.Minute))
+	if *harness.For > 0 {
+		p.lasts = *harness.For
 	}
 	if harness.OneIn(r, 8) && !p.padded {
 		p.memory = smallMemory

@@ -53,21 +53,16 @@ type faultSim struct {
 }
 
 // TestSim checks the promises while random faults happen to a cluster. A failure prints the
-// plan. To repeat it, give its seed to -sim.seed.
+// plan. To repeat it, give its seed to -seed.
 //
 // The seed determines the plan, the calls that each client tries, the clocks, and the latency
 // and loss of each packet on a link. It does not determine which goroutine runs first when
 // several can run at the same virtual time. Nor does it determine incarnations, certificates
 // and memberlist's choice of members. A second run therefore has the same faults but not the
-// same messages. If a failure is rare, -sim.again repeats the seed.
+// same messages. If a failure is rare, -count repeats the seed.
 func TestSim(t *testing.T) {
 	harness.EachSeed(t, faultSeeds, func(t *testing.T, seed uint64) {
-		for range *harness.SimAgain {
-			runWithFaults(t, seed, nil)
-			if t.Failed() {
-				return
-			}
-		}
+		runWithFaults(t, seed, nil)
 	})
 }
 
@@ -212,7 +207,7 @@ func (s *faultSim) report(t *testing.T) {
 	harness.FaultTotals.Add("splits", len(s.splits.spans))
 	harness.FaultTotals.Most("longest until all agree, ms", int(s.agreedAfter.Milliseconds()))
 	harness.FaultTotals.Most("longest until all answer the same, ms", int(s.sameAfter.Milliseconds()))
-	if *harness.SimSeeds > 1 {
+	if *harness.Seeds > 1 {
 		return
 	}
 	t.Logf("seed %d: %d nodes, %d faults in %v; %d calls, P1 is promised for %d; %d splits, of %v at most; after the faults all agreed in %v and answered the same in %v; %d entries had to be there",

@@ -4,6 +4,7 @@ package docs
 
 import (
 	"context"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,18 +17,21 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
+var allCommands = flag.Bool("all", false, "also run the commands of the documents that take long")
+
 // commandStart is how a command begins.
 const commandStart = `(?:[A-Z_]+=\S+ )*(?:apt-get|cd|curl|demo-node|docker|git|go|kubectl|make|openssl|promtool) `
 
 // documentCommand matches a block of indented lines, or code in a sentence.
 var documentCommand = regexp.MustCompile("(?m)^    (" + commandStart + ".+(?:\n    .+)*)|`(" + commandStart + "[^`]+)`")
 
-// Every command in the documents works. Those that take long run only in a long run.
+// Every command in the documents works. Those that take long run only with -all.
 // testdata/command.sh says which these are, and prepares what a command needs.
 func TestDocumentCommands(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	limit, withLong := 2*time.Minute, ""
-	if slow.IsLong() {
+	if *allCommands {
 		limit, withLong = time.Hour, "yes"
 	}
 	script, err := filepath.Abs("../../testdata/command.sh")

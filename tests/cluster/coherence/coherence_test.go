@@ -1,9 +1,9 @@
 package coherence
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -16,11 +16,6 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
-)
-
-var (
-	coherenceFor  = flag.Duration("coherence.for", 300*time.Millisecond, "how long each coherence test runs")
-	coherenceSeed = flag.Uint64("coherence.seed", 0, "its seed; 0: a new one")
 )
 
 // workload makes random calls from many goroutines on nodes that come and go.
@@ -165,7 +160,7 @@ func (w *workload) run(clients int, lasts time.Duration, least, most int) []stri
 }
 
 func newWorkload(t testing.TB, nodes []*cluster.Node, change func(*cluster.Config)) *workload {
-	seed := *coherenceSeed
+	seed := *harness.Seed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
@@ -194,7 +189,7 @@ func TestCoherence(t *testing.T) {
 				harness.Backups(tt.backups)(c)
 			}
 			w := newWorkload(t, harness.StartNodes(t, nodes, change), change)
-			wrong := w.run(16, *coherenceFor, nodes-1, nodes+1)
+			wrong := w.run(16, cmp.Or(*harness.For, 300*time.Millisecond), nodes-1, nodes+1)
 			for _, key := range wrong {
 				t.Errorf("%s: a stale read:\n%s", key, w.history.Tail(key, harness.ForEver, 40))
 			}

@@ -1,9 +1,9 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,17 +16,16 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-var simGrowth = flag.Int("sim.growth", 10, "with up to how many nodes TestSimGrowth tells what things cost")
-
 // TestSimGrowth measures what calls, joins and gossip cost with more and more nodes. Virtual time
 // has the latencies of a LAN, but not the time that processors need. Each call takes as many
 // messages as docs/scaling.md says.
 func TestSimGrowth(t *testing.T) {
 	slow.Long(t)
+	most := cmp.Or(*harness.Nodes, 10)
 	var b strings.Builder
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Change, s.Near = harness.Backups(0), -1
-		for i := range *simGrowth {
+		for i := range most {
 			began := time.Now()
 			n := s.StartOn(s.Host(), fmt.Sprint("n", i), s.Addrs(), nil)
 			s.Use(n)
@@ -46,7 +45,7 @@ func TestSimGrowth(t *testing.T) {
 				time.Sleep(time.Millisecond)
 			}
 			everyone := time.Since(began)
-			if count := i + 1; count == *simGrowth || slices.Contains([]int{1, 3, 10, 30, 100}, count) {
+			if count := i + 1; count == most || slices.Contains([]int{1, 3, 10, 30, 100}, count) {
 				fmt.Fprintf(&b, "| %d | %v | %v | %v |", count, ms(took-owned), ms(took), ms(everyone))
 				costs(s, &b, uint64(count))
 			}
@@ -134,15 +133,14 @@ func sent(s *harness.Simulation) (sum uint64) {
 	return sum
 }
 
-var simNodes = flag.Int("sim.nodes", 40, "how many nodes TestSimManyNodes starts")
-
 // Many nodes join one after another, each in little time, and in the end all agree.
 func TestSimManyNodes(t *testing.T) {
 	slow.Long(t)
+	count := cmp.Or(*harness.Nodes, 40)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = harness.Backups(1)
 		var longest time.Duration
-		for i := range *simNodes {
+		for i := range count {
 			begin := time.Now()
 			s.Join(fmt.Sprint("n", i))
 			longest = max(longest, time.Since(begin))
@@ -150,7 +148,7 @@ func TestSimManyNodes(t *testing.T) {
 		s.Agreed()
 		s.Fill(1000)
 		s.NoneLost(1000)
-		t.Logf("%d nodes; a join took %v at most", *simNodes, longest)
+		t.Logf("%d nodes; a join took %v at most", count, longest)
 		if longest > 500*time.Millisecond {
 			s.Errorf("a join took %v", longest)
 		}

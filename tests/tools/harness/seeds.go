@@ -1,9 +1,9 @@
 package harness
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -16,29 +16,22 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
+// The flags of all tests of whole clusters. With 0, a test uses its own value.
 var (
-	simSeed  = flag.Uint64("sim.seed", 0, "run the simulations with this seed only")
-	SimSeeds = flag.Uint64("sim.seeds", 0, "how many seeds each simulation runs; 0: a few, or one in a short run")
-	SimAgain = flag.Int("sim.again", 1, "how often TestSim repeats each seed")
-	SimFrom  = flag.Uint64("sim.from", 2, "the first seed; 0: a random one") // seed 1 takes long
+	Seed  = flag.Uint64("seed", 0, "the only seed of a random test, or the first of -seeds")
+	Seeds = flag.Uint64("seeds", 0, "how many seeds a random test runs")
+	For   = flag.Duration("for", 0, "how long a random test makes calls or faults; in a simulation, this is virtual time")
+	Nodes = flag.Int("nodes", 0, "how many nodes a test of scaling starts")
 )
 
-// EachSeed runs a simulation with a few seeds, or with -sim.seeds. It runs one on each processor
-// at a time, and starts no more when one has failed.
+// EachSeed runs a simulation with one seed, in a long run with a few, or as -seed and -seeds say. It runs
+// one on each processor at a time, and starts no more when one has failed.
 func EachSeed(t *testing.T, few uint64, run func(*testing.T, uint64)) {
-	first := *SimFrom
-	if first == 0 {
-		first = 1 + rand.Uint64()>>24
-	}
-	if !slow.IsLong() {
+	if !slow.IsLong() || *Seed != 0 {
 		few = 1
 	}
-	if *SimSeeds > 0 {
-		few = *SimSeeds
-	}
-	if *simSeed != 0 {
-		first, few = *simSeed, 1
-	}
+	first := cmp.Or(*Seed, 2) // seed 1 takes long
+	few = cmp.Or(*Seeds, few)
 	var next atomic.Uint64
 	var failed atomic.Bool
 	var workers sync.WaitGroup
@@ -76,7 +69,7 @@ func repeat(test string, seed uint64) string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		pkg += strings.TrimSuffix(strings.TrimPrefix(info.Path, info.Main.Path), ".test")
 	}
-	return fmt.Sprintf("%s=%s go test %s-run '^%s$' %s -sim.seed %d", slow.Switch, os.Getenv(slow.Switch), overlay, test, pkg, seed)
+	return fmt.Sprintf("%s=%s go test %s-run '^%s$' %s -seed %d", slow.Switch, os.Getenv(slow.Switch), overlay, test, pkg, seed)
 }
 
 // Tallies count what all runs of TestSim have done.

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-var seedFlag = flag.Uint64("sim.seed", 0, "seed of all networks; 0 means a random one")
+var seedFlag = flag.Uint64("seed", 0, "seed of all networks; 0 means a random one")
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
