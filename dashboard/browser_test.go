@@ -28,6 +28,7 @@ func rowOf(node string) string {
 // A browser shows three real nodes. One of them is killed. The page says so within three seconds,
 // and no read is stale meanwhile.
 func TestBrowser(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	b := browser.Start(t)
 	nodes := startFleet(t)

@@ -85,6 +85,7 @@ func startMany(t *testing.T) (took time.Duration) {
 
 // On a real network, no node is declared dead while all processors are busy.
 func TestNoFalseAlarmUnderLoad(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	all := starts(t, 5)
 	stop := make(chan struct{})

@@ -237,7 +237,7 @@ func placeOf(at int) time.Duration { return now + time.Duration(2*at) }
 // members, or without announced versions.
 func TestFenceIsNeeded(t *testing.T) {
 	if *searchMax == 0 {
-		t.Skip("takes long: make test")
+		t.Skip("takes long: make search-short")
 	}
 	for what, leave := range map[string]func(*scenario){
 		"the fence": func(sc *scenario) { sc.unfenced = true },

@@ -36,6 +36,7 @@ var namespaceCount atomic.Int32
 // testdata/node, built from this tree.
 func needNamespaces(t *testing.T) string {
 	t.Helper()
+	slow.Long(t)
 	slow.Programs(t)
 	if _, err := exec.LookPath("nft"); err != nil {
 		t.Skip("needs the nft command")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Every mistake in testdata/mistakes still fits the source. That it compiles shows when make test
+// Every mistake in testdata/mistakes still fits the source. That it compiles shows when make test-long
 // uses the mistakes.
 func TestMistakesFit(t *testing.T) {
 	if _, err := write("../../../..", t.TempDir()); err != nil {
