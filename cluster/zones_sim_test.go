@@ -78,25 +78,25 @@ func TestSimZonesArriveOneByOne(t *testing.T) {
 
 // With zones, the next owner of a slot is often not its backup. A Set outlasts a paused owner all the same.
 func TestSimSetsOutlastAPauseInZones(t *testing.T) {
-	simulate(t, 1, sim.LAN(), func(s *simulation) {
-		s.change = threeZones
-		nodes := s.cluster(6)
-		c, err := NewCache(nodes[1].Node, "sessions", Options[string]{WriteTimeout: 8 * time.Second})
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = threeZones
+		nodes := s.Cluster(6)
+		c, err := cluster.NewCache(nodes[1].Node, "sessions", cluster.Options[string]{WriteTimeout: 8 * time.Second})
 		if err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(6 * time.Second) // the leases of earlier owners end
-		nodes[0].freeze()
+		nodes[0].Freeze()
 		var logins sync.WaitGroup
 		for i := range 300 {
 			logins.Go(func() {
 				if err := c.Set(context.Background(), fmt.Sprint("user", i), "v"); err != nil {
-					s.errorf("login %d: %v", i, err)
+					s.Errorf("login %d: %v", i, err)
 				}
 			})
 		}
 		logins.Wait()
-		nodes[0].thaw()
-		s.agreed()
+		nodes[0].Thaw()
+		s.Agreed()
 	})
 }
