@@ -126,6 +126,7 @@ func TestSimEditsWhileTheOwnerGoes(t *testing.T) {
 			}
 			calls.Wait()
 			s.Settled()
+			time.Sleep(3 * time.Second) // the backup lease of a silent host ends
 			last, err := caches[1].Read(context.Background(), key)
 			if n := len(r.results); err != nil || last.Value < max(n, r.seen) || last.Value > n+r.doubts || last.Expires.Sub(end).Abs() > 20*time.Millisecond {
 				s.Errorf("after %d updates and %d in doubt the key is %+v, %v; a call saw %d", n, r.doubts, last, err, r.seen)

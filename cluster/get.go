@@ -35,7 +35,7 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v 
 		ns = c.known()
 	}
 	hash := ns.Hasher.Hash(key)
-	if !c.n.hit(ns, hash, key, &f.Hit) {
+	if !c.n.hit(ns, hash, key, f) {
 		if err = c.ask(ctx, ns, hash, key, l, f); err != nil {
 			return v, err
 		}

@@ -23,7 +23,7 @@ const hitKeys = 100_000
 // law has it.
 func BenchmarkHit(b *testing.B) {
 	ctx := context.Background()
-	nodes := harness.StartNodes(b, 2, func(c *cluster.Config) { c.NearTTL = cluster.MaxNearTTL })
+	nodes := harness.StartNodes(b, 2, func(c *cluster.Config) { c.NearTTL, c.Backups = cluster.MaxNearTTL, -1 })
 	caches := harness.OpenAll(b, nodes, "c")
 	bare, err := lru.New[string, []byte](2 * hitKeys)
 	if err != nil {
@@ -87,10 +87,11 @@ func BenchmarkHit(b *testing.B) {
 // A hit allocates nothing, whether it is owned or near.
 func TestHitAllocatesNothing(t *testing.T) {
 	ctx := context.Background()
-	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.NearTTL = cluster.MaxNearTTL })
+	nodes := harness.StartNodes(t, 3, func(c *cluster.Config) { c.NearTTL = cluster.MaxNearTTL })
+	harness.BackupsRead(t, nodes...)
 	caches := harness.OpenAll(t, nodes, "c")
 	seen := make(map[string]bool)
-	for i := range 20 {
+	for i := range 40 {
 		key := fmt.Sprint("k", i)
 		if err := caches[0].Set(ctx, key, []byte("v"), cluster.TTL(time.Hour)); err != nil {
 			t.Fatal(err)
@@ -110,7 +111,7 @@ func TestHitAllocatesNothing(t *testing.T) {
 			t.Errorf("a hit on %s allocates %v times", key, n)
 		}
 	}
-	if !seen["owned"] || !seen["near"] {
-		t.Errorf("not both kinds of hits were seen: %v", seen)
+	if !seen["owned"] || !seen["backup"] || !seen["near"] {
+		t.Errorf("not all kinds of hits were seen: %v", seen)
 	}
 }

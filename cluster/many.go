@@ -89,7 +89,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: l != nil})
 	missing := make([]int, 0, len(keys)) // in this node's memory
 	for i, key := range keys {
-		if r.hashes[i] = ns.Hasher.Hash(key); !n.hit(ns, r.hashes[i], key, &r.got[i].Hit) {
+		if r.hashes[i] = ns.Hasher.Hash(key); !n.hit(ns, r.hashes[i], key, &r.got[i]) {
 			r.got[i] = found{}
 			missing = append(missing, i)
 		}
@@ -163,7 +163,7 @@ func (r *manyRead) ask(ctx context.Context, keys []int) {
 	}
 	askPart := func(p *manyPart) {
 		if p.owner != nil {
-			p.keys = r.askOwner(ctx, p.owner, p.keys)
+			p.keys = r.askHedged(ctx, p.owner, p.keys)
 		}
 		askEach(p.keys)
 	}

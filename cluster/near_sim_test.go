@@ -15,6 +15,7 @@ import (
 func TestSimRenewedCopyIsNotDecodedAgain(t *testing.T) {
 	harness.Simulate(t, 3, sim.LAN(), func(s *harness.Simulation) {
 		s.Near = 300 * time.Millisecond
+		s.Change = func(c *cluster.Config) { c.Backups = -1 } // a backup needs no near copy
 		nodes := s.Cluster(2)
 		s.Settled()
 		ctx := context.Background()

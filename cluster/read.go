@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -20,10 +21,11 @@ type Source struct {
 
 var (
 	sourceOwned  = Source{kind: "owned"}
+	sourceBackup = Source{kind: "backup"}
 	sourceLoaded = Source{kind: "loaded"}
 )
 
-// String returns "owned", "near", "peer NAME", "loaded", or "none".
+// String returns "owned", "backup", "near", "peer NAME", "loaded", or "none".
 func (s Source) String() string {
 	if s.peer != "" {
 		return "peer " + s.peer
@@ -32,12 +34,17 @@ func (s Source) String() string {
 }
 
 // hit looks into this node's memory for the application, and counts a hit.
-func (n *Node) hit(ns *registry.Namespace, hash uint64, key string, hit *cache.Hit) bool {
-	// Writes do not wait for the near copies of a node that has said goodbye.
-	if !n.server.ReadMemory(ns, hash, key, hit) || n.shut.Load() {
+func (n *Node) hit(ns *registry.Namespace, hash uint64, key string, f *found) bool {
+	place := n.server.Find(ns, hash, key, &f.Hit)
+	if place == 0 || n.shut.Load() { // writes do not wait for the copies of a node that has said goodbye
 		return false
 	}
-	ns.Counts.Hits.Add(hit.Kind)
+	if place == server.AsBackup {
+		f.source = sourceBackup
+		ns.Counts.Hits.AddBackup()
+	} else {
+		ns.Counts.Hits.Add(f.Kind)
+	}
 	n.noteRead(ns.Name, key)
 	return true
 }

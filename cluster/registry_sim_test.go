@@ -61,7 +61,7 @@ func TestSimReadsAddNoCacheNames(t *testing.T) {
 			for _, c := range readers {
 				for _, want := range []string{"", "near"} { // of what another node owns the second read is a near copy
 					item, err := c.Read(ctx, fmt.Sprint("k", i))
-					if from := item.Source.String(); err != nil || string(item.Value) != "v" || want != "" && from != "near" && from != "owned" {
+					if from := item.Source.String(); err != nil || string(item.Value) != "v" || want != "" && from != "near" && from != "owned" && from != "backup" {
 						t.Errorf("%s: %q from %v, %v", c.Inside().Node.Name(), item.Value, from, err)
 					}
 				}

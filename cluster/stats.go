@@ -12,7 +12,7 @@ import (
 // of the application here is a hit of one source, a miss, or failed. So the hit ratio is
 // (HitsOwned + HitsNear + HitsPeer) / (the same + Misses).
 type CacheStats struct {
-	HitsOwned    uint64 `json:"hits_owned"`    // values that this node owns
+	HitsOwned    uint64 `json:"hits_owned"`    // values that this node has as their owner or backup
 	HitsNear     uint64 `json:"hits_near"`     // near copies here
 	HitsPeer     uint64 `json:"hits_peer"`     // values that another node had
 	Misses       uint64 `json:"misses"`        // no node had the value, whether it was loaded or not
@@ -22,6 +22,12 @@ type CacheStats struct {
 	LoadFailures uint64 `json:"load_failures"` // of these, with an error other than ErrNotFound
 	LoadsShared  uint64 `json:"loads_shared"`  // reads that got the result of another read's loader
 	Clears       uint64 `json:"clears"`        // Clears called here
+	// HitsBackup are those of HitsOwned that this node has as their backup.
+	HitsBackup uint64 `json:"hits_backup"`
+	// Hedged are reads for which this node has also asked the key's backup, because the owner was slow.
+	// HedgesWon are those of them that the backup has answered.
+	Hedged    uint64 `json:"hedged"`
+	HedgesWon uint64 `json:"hedges_won"`
 	// FailedReads are reads with an error other than a plain ErrNotFound, unless the caller has given
 	// up. A miss below the fence is one.
 	FailedReads uint64 `json:"failed_reads"`
@@ -73,6 +79,8 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),
 	}
 	s.HitsOwned, s.HitsNear = c.Hits.Sum()
+	s.HitsBackup, s.HedgesWon, s.Hedged = c.Hits.Backup(), c.HedgesWon.Load(), c.Hedged.Load()
+	s.HitsOwned += s.HitsBackup
 	if ns.Number != registry.Unlisted {
 		s.Usage, s.Generation = n.store.Usage(ns.Number), n.caches.Of(ns.Number).Count
 	}
@@ -114,6 +122,8 @@ type Stats struct {
 	// SlotsInOneZone are the owned slots that no connected member of another zone is known to have a full
 	// copy of. If this node's zone fails now, their entries may be lost. It is 0 without Config.Zone.
 	SlotsInOneZone int `json:"slots_in_one_zone"`
+	// SlotsReadable are those of SlotsBacking that this node answers reads of now.
+	SlotsReadable int `json:"slots_readable"`
 	// SlotsLost counts the slots that this node has taken over while no member had a copy. Their
 	// entries were lost: more nodes failed than there are backups, or the network was partitioned.
 	SlotsLost uint64 `json:"slots_lost"`
@@ -137,6 +147,9 @@ func (n *Node) Stats() Stats {
 		SlotsInOneZone: n.members.InOneZone(v),
 	}
 	s.Client, s.Clients = n.cfg.Client, n.members.Clients()
+	if n.clock.Uptime() < n.leases.Held() {
+		s.SlotsReadable = n.slots.Backed()
+	}
 	for k := range n.peers.Messages {
 		if c := n.peers.Messages[k].Load(); c > 0 {
 			s.Messages[protocol.Kind(k).String()] = c

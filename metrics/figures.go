@@ -27,19 +27,24 @@ func ofCache(kind prometheus.ValueType, name, help string, value func(*cluster.C
 }
 
 func hits(source string, value func(*cluster.CacheStats) float64) figure[cluster.CacheStats] {
-	d := prometheus.NewDesc("peercache_hits_total", "Reads that found a value, by where it was: in the memory of this node, which owns it (owned) or has a near copy (near), or on another node (peer).", []string{"cache"}, prometheus.Labels{"source": source})
+	d := prometheus.NewDesc("peercache_hits_total", "Reads that found a value, by where it was: in the memory of this node, which owns it (owned), is its backup (backup) or has a near copy (near), or on another node (peer).", []string{"cache"}, prometheus.Labels{"source": source})
 	return figure[cluster.CacheStats]{d, counter, value}
 }
 
 // ofCaches are the metrics with the label cache.
 var ofCaches = []figure[cluster.CacheStats]{
-	hits("owned", func(s *cluster.CacheStats) float64 { return float64(s.HitsOwned) }),
+	hits("owned", func(s *cluster.CacheStats) float64 { return float64(s.HitsOwned - s.HitsBackup) }),
+	hits("backup", func(s *cluster.CacheStats) float64 { return float64(s.HitsBackup) }),
 	hits("near", func(s *cluster.CacheStats) float64 { return float64(s.HitsNear) }),
 	hits("peer", func(s *cluster.CacheStats) float64 { return float64(s.HitsPeer) }),
 	ofCache(counter, "misses_total", "Reads that found no value on any node, whether it was loaded then or not.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Misses) }),
 	ofCache(counter, "reads_failed_total", "Reads that returned an error. A missing value is none.",
 		func(s *cluster.CacheStats) float64 { return float64(s.FailedReads) }),
+	ofCache(counter, "reads_hedged_total", "Reads that also went to the key's backup, because its owner was slow.",
+		func(s *cluster.CacheStats) float64 { return float64(s.Hedged) }),
+	ofCache(counter, "reads_hedged_won_total", "Hedged reads that the backup has answered.",
+		func(s *cluster.CacheStats) float64 { return float64(s.HedgesWon) }),
 	ofCache(counter, "undecodable_total", "Reads of values that the Codec of this node cannot decode. The caller gets a miss.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Undecodable) }),
 	ofCache(counter, "mismatched_total", "Reads of JSON that was written for another version of the type.",
@@ -127,6 +132,8 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.SlotsLost) }),
 	node(gauge, "slots_backing", "Slots of other nodes of which this node is a backup.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsBacking) }),
+	node(gauge, "slots_readable", "Slots of other nodes that this node answers reads of now, as their backup.",
+		func(s *cluster.Stats) float64 { return float64(s.SlotsReadable) }),
 	node(counter, "copied_entries_total", "Entries copied to or from this node for a join or a leave.",
 		func(s *cluster.Stats) float64 { return float64(s.Copied) }),
 	node(gauge, "leases", "Near copies that other nodes may have of entries of this node.",

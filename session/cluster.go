@@ -136,7 +136,7 @@ func (c *Cluster) Get(ctx context.Context, token string) (CachedSession, error) 
 }
 
 // Lookup is Get, but it returns a failure of the cache too. It returns ErrInvalid if the entry
-// is not a session, or has another token. It also says where the session came from: "owned" and
+// is not a session, or has another token. It also says where the session came from: "owned", "backup" and
 // "near" are this node's memory, and "peer NAME" is another node's.
 //
 // Below cluster.Config.Fence the error is both ErrNotFound and cluster.ErrUnavailable: other

@@ -105,6 +105,8 @@ func samplesEverywhere(t *testing.T, nodes []*cluster.Node) {
 				switch {
 				case owner == nodes[i].Name():
 					wantFrom = "owned"
+				case from == "backup" && nodes[i].Where(t.Name(), want.Token).Backups[0] == nodes[i].Name():
+					wantFrom = from
 				case round == 0:
 					wantFrom = "peer " + owner
 					fromPeers++

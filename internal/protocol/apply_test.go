@@ -41,6 +41,8 @@ func (r *runner) make(w *world, st step) {
 		r.makeCall(w, st)
 	case switchTable, cutApart, heal, barredEnds, waitEnds, leave, crash, restart, toldGone:
 		r.makeChange(w, st)
+	case backupLease, backupLeaseEnds, backupFenced:
+		r.makeLease(w, st)
 	case evictIt:
 		w.evict--
 		r.local(w, x, falls, uint32(evictIt), func(n *node) { n.mem.evict() })
@@ -175,7 +177,7 @@ func (r *runner) switchTable(w *world, x uint8) {
 			n.slot.Forget(&r.out)
 		}
 		n.slot.Switch(t, strange, now, &r.out)
-		n.clears.Switch(t, &r.out)
+		n.clears.Switch(t, now, &r.out)
 	})
 }
 
@@ -184,7 +186,7 @@ func (r *runner) firstTable(x uint8) func(n *node) {
 	return func(n *node) {
 		t := r.sc.tableOf(x, 0, false)
 		n.slot.Switch(t, false, now, &r.out)
-		n.clears.Switch(t, &r.out)
+		n.clears.Switch(t, now, &r.out)
 	}
 }
 
@@ -193,8 +195,9 @@ func (w *world) drop(p *packet) {
 	w.packets = slices.Delete(w.packets, i, i+1)
 }
 
-// readHere reads x's own entry and its near copy.
+// readHere reads x's own entry, its near copy and its backup copy.
 func (r *runner) readHere(w *world, x uint8) {
+	r.readBackup(w, x)
 	served, near := r.reads(w, x)
 	if r.enc.adds {
 		w.know[0].seen |= served | near

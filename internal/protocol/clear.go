@@ -29,6 +29,7 @@ type Clears struct {
 	table  *Table
 	next   uint64
 	open   map[uint64]*clearing
+	former []lease // removed members that may still read as backups
 }
 
 type clearing struct {
@@ -73,8 +74,8 @@ func (c *Clears) Start(call Call, scope Scope, deadline, now time.Duration, out 
 	c.open[x.number] = x
 	if c.table != nil {
 		c.ask(x, c.table.Reach)
-		if c.table.Barred > now {
-			x.after = c.table.Barred
+		if c.barred() > now {
+			x.after = c.barred()
 		}
 	}
 	x.resend.start(now, c.shared.Resend)
@@ -120,8 +121,11 @@ func (c *Clears) Handle(from Member, m *Message, now time.Duration, out *Out) {
 		if c.table != nil && m.Digest != sumOf(c.table.Reach) {
 			answer.Members = c.table.Reach
 		}
+		if c.table != nil {
+			answer.Wait = max(c.barred()-now, 0)
+		}
 		if c.table != nil && c.shared.Fenced {
-			answer.Digest, answer.Wait = c.table.Digest, max(c.table.Barred-now, 0)
+			answer.Digest = c.table.Digest
 		}
 		out.send(from, answer)
 	case Cleared:
@@ -198,17 +202,26 @@ func (c *Clears) finish(x *clearing, out *Out) {
 	}
 }
 
-// Switch gives the clears a new table. A clear does not wait for members that are no longer in it.
+// Switch gives the clears a new table. A clear does not wait for members that are no longer in it,
+// but for the end of their backup leases.
 //
 // If Shared.Fenced is set, all members confirm again with the new table. Another member may still
 // name one that was removed. Then the clear waits for that one too.
-func (c *Clears) Switch(t *Table, out *Out) {
+func (c *Clears) Switch(t *Table, now time.Duration, out *Out) {
 	old := c.table
 	c.table = t
 	if old == nil {
 		return
 	}
+	for _, m := range old.Members {
+		if !c.shared.Fenced && !slices.Contains(t.Members, m) {
+			c.former = c.shared.addFormer(c.former, m, now)
+		}
+	}
 	for _, x := range c.open {
+		if c.barred() > now {
+			x.after = max(x.after, c.barred())
+		}
 		for _, m := range old.Reach {
 			switch {
 			case slices.Contains(t.Reach, m):
@@ -221,11 +234,15 @@ func (c *Clears) Switch(t *Table, out *Out) {
 		if c.shared.Fenced {
 			c.ask(x, t.Reach)
 			x.wait = append(x.wait[:0], x.asked...)
-			x.after = max(x.after, t.Barred)
 			c.send(x, x.wait, out)
 		}
 		c.finish(x, out)
 	}
+}
+
+// barred returns until when a removed member may answer reads, as far as this node knows.
+func (c *Clears) barred() time.Duration {
+	return max(c.table.Barred, c.shared.readUntil(c.former, c.table.Reach))
 }
 
 // Gone says that a member's process has ended.
@@ -255,7 +272,11 @@ func (x *clearing) drop(m Member) {
 func (c *Clears) Tick(now time.Duration, out *Out) {
 	for _, x := range c.open {
 		if now >= x.deadline && x.call != 0 {
-			out.answer(Answer{Call: x.call, Status: Partial, Unconfirmed: slices.Clone(x.wait)})
+			a := Answer{Call: x.call, Status: Partial, Unconfirmed: slices.Clone(x.wait)}
+			if len(x.wait) == 0 {
+				a.Unconfirmed = c.shared.reading(c.former, now)
+			}
+			out.answer(a)
 			x.call = 0
 		}
 		if now >= x.after {

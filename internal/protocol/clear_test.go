@@ -12,7 +12,7 @@ func clearers(count uint8) []*node {
 	var list []*node
 	for x := range count {
 		n := newNode(member(x), sc.limits(), false)
-		n.clears.Switch(sc.tables[0], &Out{})
+		n.clears.Switch(sc.tables[0], now, &Out{})
 		list = append(list, n)
 	}
 	return list
@@ -81,7 +81,7 @@ func TestClearAsksMembersThatOthersKnow(t *testing.T) {
 	nodes := clearers(2)
 	third := clearers(3)
 	nodes = append(nodes, third[2])
-	nodes[1].clears.Switch(third[0].clears.table, &Out{}) // B knows C, A does not
+	nodes[1].clears.Switch(third[0].clears.table, now, &Out{}) // B knows C, A does not
 	var out Out
 	nodes[0].clears.Start(1, Scope{Cache: ref.Cache}, never, now, &out)
 	if got := pass(nodes, &out, 0, func(int) int { return 0 }); got[1] != Written {
@@ -101,7 +101,7 @@ func TestClearedNamesOthersOnly(t *testing.T) {
 	clear := sent(&out, Clear)[0].Message
 	for want, n := range []*node{nodes[1], nodes[2]} {
 		if want > 0 {
-			n.clears.Switch(fewer, &Out{})
+			n.clears.Switch(fewer, now, &Out{})
 		}
 		var answer Out
 		n.clears.Handle(member(0), &clear, now, &answer)
@@ -180,7 +180,7 @@ func TestClearDeadlineAndGone(t *testing.T) {
 	wantStatus(t, &out, nil)
 	n.clears.Gone(member(1), &out)
 	wantStatus(t, &out, nil)
-	n.clears.Switch(clearers(2)[0].clears.table, &out) // without C
+	n.clears.Switch(clearers(2)[0].clears.table, now, &out) // without C
 	wantStatus(t, &out, map[Call]Status{2: Written})
 }
 

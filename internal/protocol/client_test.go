@@ -233,6 +233,9 @@ func (r *runner) hearWrite(w *world, id uint8, status Status, known uint8) {
 		if status == Deleted && !r.mayRefuse(w) {
 			w.why = refused
 		}
+		if r.refusedAgain(w, o) {
+			w.why = loops
+		}
 		o.state = failed
 		r.count.refused++
 	default:

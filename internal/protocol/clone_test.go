@@ -29,6 +29,7 @@ func cloneSlot(s *Slot, sh *Shared) Slot {
 		t.newestEntries = maps.Clone(t.newestEntries)
 		c.take = &t
 	}
+	c.former = slices.Clone(s.former)
 	c.askers = slices.Clone(s.askers)
 	c.stagers = slices.Clone(s.stagers)
 	c.holders = slices.Clone(s.holders)
@@ -68,6 +69,7 @@ func cloneWrite(w *write) *write {
 func cloneClears(x *Clears, sh *Shared) Clears {
 	c := *x
 	c.shared = sh
+	c.former = slices.Clone(x.former)
 	c.open = make(map[uint64]*clearing, len(x.open))
 	for number, o := range x.open {
 		o = copyOf(o)
@@ -91,7 +93,7 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained take sync term writes origin merged known taken askers shared holders open stagers incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo keys parked",
+	"Slot":          "table owner backups num epoch backup active drained readable take sync term writes origin merged known taken askers shared holders open stagers former incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
@@ -104,7 +106,7 @@ var known = map[string]string{
 	"grant":         "Message from bit shrunk fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
-	"Clears":        "shared table next open",
+	"Clears":        "shared table next open former",
 	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp tag",
 	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait",
 	"repeat":        "at wait",
@@ -115,7 +117,7 @@ var known = map[string]string{
 	"Answer":        "Call Status Lease Loaded Certain Value Tags Version Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
-	"Shared":        "Self Memory Generations Clock Serving Revoked Emptied Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
+	"Shared":        "Self Memory Generations Clock Readers Serving Revoked Emptied Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
 	"Out":           "Messages Answers Fetches Again Differ",
 }
 

@@ -25,7 +25,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 		out.answer(Answer{Call: g.Call, Status: NotMine})
 		return
 	}
-	if !s.active {
+	if !s.active || s.HoldsBack(g.Ref) {
 		held := g
 		s.park(parked{g.Call, g.Deadline, costOf(g.Ref, 0), &held, nil}, out)
 		return

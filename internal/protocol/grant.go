@@ -46,7 +46,7 @@ func (s *Slot) onTake(from Member, m *Message, now time.Duration, out *Out) {
 		return
 	}
 	g, sh := s.copy(), s.shared
-	g.Nonce, g.Digest, g.Version, g.Wait = m.Nonce, m.Digest, sh.Clock.Now(), max(s.table.Barred-now, 0)
+	g.Nonce, g.Digest, g.Version, g.Wait = m.Nonce, m.Digest, sh.Clock.Now(), max(s.barred()-now, 0)
 	if m.Clears != sh.Generations.Digest() {
 		g.Generations = sh.Generations.List()
 	}

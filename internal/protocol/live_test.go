@@ -86,6 +86,9 @@ func (r *runner) lead(w *world, f *following) (step, bool) {
 			return step{kind: waitEnds, x: x}, true
 		}
 	}
+	if x, ok := r.awaitedReader(w); ok {
+		return step{kind: backupLeaseEnds, x: x}, true
+	}
 	for x := range uint8(4) {
 		if st, ok := r.leadAt(w, x); ok {
 			return st, true

@@ -186,6 +186,7 @@ func (r *runner) settle(n *node) *node {
 	e.node(n)
 	n.hash, n.values = e.sum(), e.values
 	n.served, n.near, n.wrong = 0, 0, ""
+	n.backed = n.asBackup()
 	if _, ok := n.readable(0); ok {
 		n.served = writesIn(n.mem.entries[0].Value)
 	}

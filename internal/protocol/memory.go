@@ -88,6 +88,8 @@ type Shared struct {
 	Memory      Memory
 	Generations Generations
 	Clock       Clock
+	// Readers is safe for concurrent use too. Without it no backup answers reads.
+	Readers Readers
 	// Serving is called when this node starts or stops serving a slot, before anything else
 	// happens.
 	Serving func(slot int, active bool)

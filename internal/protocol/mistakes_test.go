@@ -106,6 +106,18 @@ var shows = []struct{ mistake, scenario string }{
 	{"grant-hides-forgotten", "repeated set, set, expiry, crash of the owner, the backup is not the next"},
 	{"grant-hides-unseen", "repeated set, set, expiry, a new backup, crash of the owner, the backup is not the next"},
 	{"repeats-on-synced-copy", "repeated set, set, expiry, the backup moves, crash of the owner"},
+	{"reads-former-slot", "a second backup comes, backups read"},
+	{"reads-as-one-of-two", "a second backup comes, backups read"},
+	{"reads-after-meeting", "fence, B dropped, set, backups read"},
+	{"reads-beside-backup", "stable, backup, backups read"},
+	{"confirms-beside-dropped", "B dropped, set, backups read"},
+	{"writes-beside-dropped", "B dropped, set, backups read"},
+	{"takes-beside-dropped", "B dropped, crash of A, C takes, backups read"},
+	{"grant-hides-dropped", "B dropped, C joins and takes, backups read"},
+	{"clears-beside-dropped", "B dropped, clear, backups read"},
+	{"cleared-hides-dropped", "B dropped, C joins and clears, backups read"},
+	{"load-trusts-cleared", "load + clear, swept, backups read"},
+	{"leaves-lost-value", "set-if, the owner evicts, backups read"},
 }
 
 // recording is such a trace.

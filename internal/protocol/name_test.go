@@ -71,6 +71,12 @@ func (r *runner) name(w *world, st step) string {
 		return x + ": its answers end for whom it took out"
 	case waitEnds:
 		return x + ": has waited for who was taken out"
+	case backupLease:
+		return x + ": gets a backup lease"
+	case backupLeaseEnds:
+		return x + ": its backup lease ends"
+	case backupFenced:
+		return x + ": knows that " + y + " has lost its quorum"
 	case copyAhead:
 		return x + ": copies ahead from " + y
 	}

@@ -25,6 +25,7 @@ type node struct {
 	mem    memory
 	gen    generations
 	clock  logical
+	leases backupLeases
 
 	alive  bool
 	at     uint8 // the place of its table in scenario.seq
@@ -35,6 +36,7 @@ type node struct {
 	id           uint32
 	hash         uint64
 	served, near uint8  // the value that a read finds here, as a set
+	backed       uint8  // the same for its copy as a backup
 	values       uint8  // the values that it has or must write
 	wrong        string // a wrong count, if there is one
 }
@@ -53,6 +55,9 @@ func newNode(id Member, limits Shared, sweeps bool) *node {
 }
 
 func (n *node) wire() {
+	if n.shared.Readers != nil {
+		n.shared.Readers = &n.leases
+	}
 	n.shared.Memory, n.shared.Generations, n.shared.Clock = &n.mem, &n.gen, &n.clock
 	n.mem.gens, n.gen.mem, n.gen.clock = &n.gen, &n.mem, &n.clock
 }
@@ -67,7 +72,7 @@ func (n *node) clone() *node {
 
 // readable returns the value that a read finds here without asking the owner.
 func (n *node) readable(kind cache.Kind) (w uint8, ok bool) {
-	if kind == cache.Owned && !n.slot.active || !n.alive {
+	if kind == cache.Owned && (!n.slot.active || n.slot.HoldsBack(ref)) || !n.alive {
 		return 0, false
 	}
 	e := &n.mem.entries[kind]
@@ -87,6 +92,7 @@ func (e *encoder) node(n *node) {
 	e.bit(n.slot.table != nil)
 	e.slot(&n.slot)
 	e.clears(&n.clears)
+	e.leases(n)
 	e.memory(&n.mem)
 	e.generation(n.gen.now)
 	e.num(n.clock.last)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// parked is a call that arrived before the slot was active. It waits until the slot is
-// active or another member's, or until its deadline.
+// parked is a call that arrived before the slot was active, or a read that a write holds back. It waits
+// until that is over, the slot is another member's, or its deadline has passed.
 type parked struct {
 	call     Call
 	deadline time.Duration

@@ -52,6 +52,7 @@ func (r *runner) readAll(w *world) {
 			if n := w.nodes[x]; n.served|n.near != 0 && r.sc.getWho>>x&1 == 1 {
 				r.readHere(w, x)
 			}
+			r.readBackup(w, x)
 		}
 		if w.know == before {
 			return

@@ -8,6 +8,9 @@ func (r *runner) rest(w *world) string {
 	if len(w.packets) > 0 || w.lostOne && r.mayResend(w) {
 		return ""
 	}
+	if _, ok := r.awaitedReader(w); ok {
+		return ""
+	}
 	var owner *node
 	at := uint8(0)
 	for x, n := range w.nodes {

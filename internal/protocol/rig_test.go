@@ -22,7 +22,7 @@ func serving(t *testing.T, limits func(*Shared)) *node {
 	n := newNode(member(0), sh, false)
 	var out Out
 	n.slot.Switch(sc.tables[0], false, now, &out)
-	n.clears.Switch(sc.tables[0], &out)
+	n.clears.Switch(sc.tables[0], now, &out)
 	for _, e := range sent(&out, Take) {
 		n.slot.Handle(e.To, &Message{Kind: Grant, Nonce: e.Message.Nonce}, now, &out)
 	}

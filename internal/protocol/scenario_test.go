@@ -65,6 +65,12 @@ type scenario struct {
 	tagsStay bool  // a connection does not bring the tag before a Grant or a Sync
 	careless bool  // a client sends any write again, although it may have been executed
 
+	// See reader_test.go.
+	backupReads bool    // backups answer reads
+	renewals    uint8   // how many leases may be given after the first
+	rereads     bool    // the caller of a refused write must not find the same value again
+	lax         laxness // a condition for a lease that is left out
+
 	tables []*Table
 }
 
@@ -148,6 +154,9 @@ func (sc *scenario) limits() Shared {
 		sh.MaxParked, sh.MaxQueued, sh.MaxLeases = sc.max, sc.max, sc.max
 	}
 	sh.Fenced = sc.fence > 0
+	if sc.backupReads {
+		sh.Readers = new(backupLeases) // each node puts its own here
+	}
 	if sc.large {
 		sh.SyncBytes = 0
 	}
@@ -169,7 +178,7 @@ func (r *runner) begin() *world {
 	w := &world{core: core{
 		gets: sc.gets, evict: sc.evict, floors: sc.floors, expire: sc.expire, retry: sc.retry,
 		deadlines: sc.deadlines, lose: sc.lose, dup: sc.dup, turns: sc.turns,
-		lostOne: sc.split != 0,
+		lostOne: sc.split != 0, renewals: sc.renewals,
 	}}
 	for x := range w.nodes {
 		w.nodes[x] = nobody
@@ -221,6 +230,11 @@ func (r *runner) begin() *world {
 		w.know[0], w.know[1] = w.know[0].with(&w.know[1]), w.know[1].with(&w.know[0])
 	}
 	w = r.readBefore(w)
+	for x := range uint8(4) {
+		if sc.backupReads && !joins(x) {
+			r.lease(w, x)
+		}
+	}
 	for x := range uint8(4) {
 		if w.nodes[x].alive && joins(x) {
 			r.local(w, x, atOnce, 0, r.firstTable(x))

@@ -27,6 +27,7 @@ var groups = []struct {
 	{"changes heard of in different orders", changeCases},
 	{"splits, false suspicion", splitCases},
 	{"the fence", fenceCases},
+	{"reads at backups", readerCases},
 }
 
 // scenarios lists the small cases that the search visits.

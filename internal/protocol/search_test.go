@@ -24,6 +24,7 @@ import (
 //	split_test.go      splits and the fence
 //	tags_test.go       the tag, and its invalidation
 //	adds_test.go       Adds, and what a sum must have
+//	reader_test.go     reads at backups, and their leases
 //	oracle_test.go     what a read must not return
 //	memory_test.go     the store, the generations and the clock, for one key
 //	clone_test.go      copies of a node, because each step changes a copy

@@ -220,7 +220,7 @@ func (n *node) waits() bool {
 // outwaits reports whether x waits for that and may go on: no removed member still counts
 // an answer of a member in x's table.
 func (r *runner) outwaits(w *world, x uint8) bool {
-	if !w.nodes[x].waits() {
+	if !w.nodes[x].waits() || !r.outwaitsReaders(w, x) {
 		return false
 	}
 	for y, m := range w.nodes {

@@ -49,7 +49,10 @@ const (
 	heal
 	barredEnds // members that x has removed no longer count its answers
 	waitEnds   // x has waited until no removed member can serve
-	told       // a version is announced: part of other steps
+	backupLease
+	backupLeaseEnds
+	backupFenced // x knows that y has lost its quorum
+	told         // a version is announced: part of other steps
 )
 
 // next lists the steps that are possible in a world. The list is valid until the next call.
@@ -61,6 +64,7 @@ func (r *runner) next(w *world) []step {
 	}
 	for x := range uint8(4) {
 		r.nextOf(w, x)
+		r.nextLeases(w, x)
 	}
 	if r.sc.cuts && !w.cut {
 		r.add(cutApart, 0, 0, nil)
@@ -164,6 +168,9 @@ func (r *runner) nextCalls(w *world, x uint8) {
 		if kind != startGet && w.switching == 0 && r.fuses() && r.mayCrash(w, x) {
 			r.add(sendAhead, x, id, nil)
 		}
+	}
+	if n.backed != 0 && !r.reduces() {
+		r.add(readHere, x, 0, nil)
 	}
 	if sc.getWho>>x&1 == 1 {
 		served, near := r.reads(w, x)

@@ -136,6 +136,7 @@ func (s *Slot) onSynced(from Member, m *Message, now time.Duration, out *Out) {
 	switch {
 	case m.Term.held():
 		y.waiting = without(y.waiting, from)
+		s.stoppedReading(from)
 		s.continueSync(now, out)
 	case m.Known == 0: // it is not about the term: the member has a copy that this node has not seen
 		s.retake(now, out)
@@ -173,6 +174,7 @@ func (s *Slot) continueSync(now time.Duration, out *Out) {
 func (s *Slot) oldHolders() (list []Member) {
 	for _, m := range s.table.Members {
 		holds := slices.ContainsFunc(s.merged, func(c Copy) bool { return c.Holder == m }) || s.active && slices.Contains(s.holders, m)
+		holds = holds || slices.ContainsFunc(s.former, func(l lease) bool { return l.holder == m })
 		if holds && m != s.shared.Self && !slices.Contains(s.backups, m) {
 			list = append(list, m)
 		}

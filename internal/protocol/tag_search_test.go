@@ -166,7 +166,7 @@ func searchTags(most int) (why, trace string, states int) {
 		w := tagWorld{clears: *NewClears(nil)}
 		w.members = [3]tagMember{{wall: 10, last: 5, earlier: 5}, {wall: 10 + ahead, last: 5 + ahead, earlier: 5 + ahead}, {wall: 10}}
 		open = append(open, w.at(0, "invalidates", func(_ *tagWorld, c *Clears, out *Out) {
-			c.Switch(&Table{Reach: membersOf(inABC)}, out)
+			c.Switch(&Table{Reach: membersOf(inABC)}, now, out)
 			c.Start(1, Scope{Tag: 7}, never, now, out)
 		}))
 	}

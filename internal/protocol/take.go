@@ -49,7 +49,7 @@ func (t *take) giver(m Member) *grant {
 // startTake asks every member of the table for the slot.
 func (s *Slot) startTake(now time.Duration, out *Out) {
 	s.nonces++
-	s.take = &take{nonce: s.nonces, after: s.table.Barred, waiting: without(slices.Clone(s.table.Members), s.shared.Self)}
+	s.take = &take{nonce: s.nonces, after: s.barred(), waiting: without(slices.Clone(s.table.Members), s.shared.Self)}
 	s.take.resend.start(now, s.shared.Resend)
 	s.sendTakes(out)
 	s.tryActivate(now, out)
@@ -102,6 +102,7 @@ func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {
 		return
 	}
 	t.waiting = without(t.waiting, from)
+	s.stoppedReading(from)
 	if m.Wait > 0 {
 		t.after = max(t.after, now+m.Wait)
 	}
@@ -142,6 +143,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 			s.holders = append(s.holders, g.from)
 		}
 	}
+	s.readable = s.readable && len(t.grants) == 1 && t.grants[0].from == s.shared.Self // a merge passes through old values
 	if !s.hasSeenAll(t.grants) {
 		s.unseenUpTo = max(s.unseenUpTo, s.unseenIn(t.grants))
 	}
@@ -162,6 +164,7 @@ func (s *Slot) activate(now time.Duration, out *Out) {
 	s.take, s.merged = nil, nil
 	s.oldLeasesEnd = now + s.table.MaxNear
 	s.active = true
+	s.readable = false
 	s.activated = now
 	s.shared.Serving(s.num, true)
 	s.sendDone(s.table.Members, out)

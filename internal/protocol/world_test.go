@@ -19,6 +19,8 @@ type core struct {
 
 	gets, evict, floors, expire, retry, deadlines, lose, dup, turns uint8 // how many more may happen
 
+	renewals uint8 // of backup leases
+
 	crashed, crashed2, restarted, left, lostOne bool
 	cut, healed                                 bool
 	switching                                   uint8 // the member that must switch its table next, + 1
@@ -157,7 +159,7 @@ func (r *runner) hash(w *world) uint64 {
 	if r.reduces() {
 		r.forget(w, &c)
 	}
-	e.b = append(e.b, c.gets, c.evict, c.floors, c.expire, c.retry, c.deadlines, c.lose, c.dup, c.turns, c.switching)
+	e.b = append(e.b, c.gets, c.evict, c.floors, c.expire, c.retry, c.deadlines, c.lose, c.dup, c.turns, c.renewals, c.switching)
 	for k := range c.know {
 		e.b = append(e.b, c.know[k].stale, c.know[k].seen)
 		e.b = append(e.b, c.know[k].before[:]...)
@@ -283,6 +285,7 @@ func (r *runner) check(w *world) {
 		if r.enc.adds {
 			r.checkSumsAt(w, x)
 		}
+		r.checkBackup(w, x)
 		served, near := r.reads(w, x)
 		if w.dooms(served | near) {
 			w.why = revived

@@ -129,7 +129,7 @@ func (st *story) readAll(ctx context.Context) {
 				default:
 					remote++
 				}
-				if r := st.find(ctx, n, s); r.From != want {
+				if r := st.find(ctx, n, s); r.From != want && r.From != "backup" {
 					st.must(fmt.Errorf("%s: the session of %s came from %q, want %q", n.Name, s.user, r.From, want))
 				}
 			}

@@ -13,6 +13,9 @@ const (
 	EntryPing   = 0xfe
 	EntryPong   = 0xfd
 	EntryClears = 0xfc // generations, which messages after it need
+
+	EntryAskLease = 0xfb // see Lease
+	EntryLease    = 0xfa
 )
 
 const lengthBytes = 4

@@ -5,11 +5,7 @@ import "slices"
 // complete reports whether this node serves and backs up all that its table gives it. The caller
 // holds mu.
 func (m *Members) complete() bool {
-	safe := 0
-	for range m.Slots.Safe() {
-		safe++
-	}
-	return safe == m.View().Owned && m.Slots.Lost() == 0
+	return m.Slots.SafeCount() == m.View().Owned && m.Slots.Lost() == 0
 }
 
 // BackedUp counts the slots that are served here and whose backups have all of

@@ -30,6 +30,7 @@
 //
 //   - wake.go notices that the process was stopped, and asks the members what it missed.
 //   - fence.go sends and answers the pings of Config.Fence.
+//   - lease.go asks for and gives the leases under which backups answer reads.
 package members
 
 import (
@@ -71,6 +72,7 @@ type Config struct {
 	Alarm     *tasks.Alarm // calls Tick
 	Clock     *hlc.Clock
 	Authority *authority.Authority
+	Leases    *authority.Leases
 	Store     *cache.Store
 	Caches    *registry.Registry
 	Rings     *ring.Recent
@@ -92,11 +94,12 @@ type Members struct {
 	Gossip *gossip.Gossip // nil before StartGossip, and on a client
 	view   atomic.Pointer[View]
 
-	// mu guards roster, lost, and writes to view. It is held while the slots switch tables, and
+	// mu guards roster, lost, leased, and writes to view. It is held while the slots switch tables, and
 	// taken before any lock of the slots. It is never held across the network.
 	mu     sync.Mutex
 	roster *roster.Roster
 	lost   []string // the members lost since this node was complete
+	leased *View    // the last table for which this node has had a backup lease
 
 	knowsClears  atomic.Bool           // see AwaitClears
 	wantsVersion atomic.Bool           // see WantVersion
@@ -105,6 +108,7 @@ type Members struct {
 	reach        reach
 	clients      clients
 	client       *follower     // nil on a member
+	read         backupReads
 	spreading    chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed      chan struct{} // see progress
 	nextTick     time.Duration // only Tick uses it

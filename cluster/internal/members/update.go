@@ -113,6 +113,7 @@ func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
 	v.outline = m.roster.Outline(m.Clock.Uptime())
 	m.view.Store(v)
 	m.Authority.SetTable(t.Members, m.ID)
+	m.switchLeases(t, v)
 	finish = m.Slots.Switch(v.Table, t.Anew, forget, t.Ended)
 	if t.Anew { // revocations that were sent meanwhile did not reach this node
 		m.dropNear()

@@ -38,6 +38,7 @@ type Peer struct {
 
 	Reads    latency.Histogram // how long requests for keys took, the failed ones included
 	Failures atomic.Uint64     // requests without an answer, for want of a connection too
+	Slow     atomic.Bool       // a backup has answered a read before this member did, and it has been silent since
 	Relayed  atomic.Bool       // see relayed.go
 
 	warned string             // the last warning; empty while the direct way is open. Only run and dialDirectly use it, in turn.

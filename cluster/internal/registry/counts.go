@@ -21,6 +21,7 @@ type counters struct {
 	RefusedDeleted, RefusedInDoubt                     atomic.Uint64
 	Full                                               atomic.Uint64
 	TagListings, TagsBackfilled                        atomic.Uint64
+	Hedged, HedgesWon                                  atomic.Uint64
 	Mismatched, NotStored, TagsForgotten               atomic.Uint64
 	WaitsWoken, WaitsInDoubt, WaitsPolled              atomic.Uint64
 	Waiters                                            atomic.Int64
@@ -36,19 +37,35 @@ type Hits struct{ stripes atomic.Pointer[stripes] }
 
 type stripes [1 << stripeBits]struct {
 	byKind [cache.Near + 1]atomic.Uint64
-	_      [128 - 16]byte // processors fetch cache lines in pairs
+	backup atomic.Uint64
+	_      [128 - 24]byte // processors fetch cache lines in pairs
 }
 
 const stripeBits = 6
 
 // Add counts a hit.
-func (h *Hits) Add(kind cache.Kind) {
+func (h *Hits) Add(kind cache.Kind) { h.all()[stripe()].byKind[kind].Add(1) }
+
+// AddBackup counts a hit in a backup copy.
+func (h *Hits) AddBackup() { h.all()[stripe()].backup.Add(1) }
+
+func (h *Hits) all() *stripes {
 	s := h.stripes.Load()
 	if s == nil {
 		h.stripes.CompareAndSwap(nil, new(stripes))
 		s = h.stripes.Load()
 	}
-	s[stripe()].byKind[kind].Add(1)
+	return s
+}
+
+// Backup returns the hits in backup copies. They are not part of Sum.
+func (h *Hits) Backup() (sum uint64) {
+	if s := h.stripes.Load(); s != nil {
+		for i := range s {
+			sum += s[i].backup.Load()
+		}
+	}
+	return sum
 }
 
 func stripe() uint64 {

@@ -158,5 +158,12 @@ func (r *Roster) MayReturn(id protocol.Member) bool {
 	return g.gossiped
 }
 
+// AnswersNoMore reports whether a member that is gone can answer no more reads. The fence accepts only its
+// goodbye as a proof.
+func (r *Roster) AnswersNoMore(id protocol.Member) bool {
+	g := r.gone[id]
+	return g != nil && (g.goodbye || r.self.Fence == 0 && (g.ended || g.refused))
+}
+
 // Gone reports whether a member is known to be gone.
 func (r *Roster) Gone(id protocol.Member) bool { return r.gone[id] != nil }

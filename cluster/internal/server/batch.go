@@ -62,6 +62,11 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 		s.Members.OnPing(x.from, x.conn, entry[1:])
 	case codec.EntryPong:
 		s.Members.OnPong(x.from, entry[1:])
+	case codec.EntryAskLease:
+		x.flush(s)
+		s.Members.OnAskLease(x.from, x.conn, entry[1:])
+	case codec.EntryLease:
+		s.Members.OnLease(x.from, entry[1:])
 	default:
 		s.onMessage(x, entry)
 	}
@@ -76,7 +81,7 @@ func (s *Server) onMessage(x *batch, entry []byte) {
 	if err != nil || !known {
 		return
 	}
-	m.Wait = min(m.Wait, maxWait)
+	m.Wait = min(m.Wait, max(maxWait, authority.LeaseFor))
 	part := slots.Part(&m)
 	if has := len(x.list); has > 0 && (part != slots.Part(&x.list[0]) || has == maxTogether) {
 		x.handle(s)

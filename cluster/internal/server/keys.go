@@ -54,7 +54,7 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 	switch {
 	case ns == nil:
 		a = s.UnheardOf(codec.Text(g.Cache), codec.Text(key))
-	case g.Near <= 0 && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
+	case s.lendsNot(ns, g, key) && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
 		s.deliver(c, &a, nil) // ReadMemory has checked the authority
 		return
 	case g.Load && !s.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
@@ -67,6 +67,12 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 		return
 	}
 	s.answer(c, &a, nil)
+}
+
+// lendsNot reports whether a read needs neither a lease nor tags: it wants none, or this node is not yet
+// the owner or only the backup.
+func (s *Server) lendsNot(ns *registry.Namespace, g *codec.Get, key []byte) bool {
+	return g.Near <= 0 || g.Near != protocol.NoLease && s.Slots.Access(ring.SlotOf(ns.Hasher.Hash(codec.Text(key))))&slots.Backing != 0
 }
 
 // UnheardOf answers a read of a cache that has no number here: this node has no entries of

@@ -44,6 +44,7 @@ type Config struct {
 	Tasks     *tasks.Group
 	Clock     *hlc.Clock
 	Authority *authority.Authority
+	Leases    *authority.Leases
 	Store     *cache.Store
 	Caches    *registry.Registry
 	Slots     *slots.Slots

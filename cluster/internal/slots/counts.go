@@ -6,11 +6,6 @@ import (
 	"sync/atomic"
 )
 
-// Serving returns a number that is odd while the slot is served here. It changes whenever
-// that begins or ends. So a reader that finds the same odd number before and after it has
-// looked into the store knows that the slot was served all the while.
-func (s *Slots) Serving(num int) uint32 { return s.serving[num].Load() }
-
 // Served returns how many slots are served here.
 func (s *Slots) Served() int { return int(s.served.Load()) }
 
@@ -36,6 +31,9 @@ func (s *Slots) count(mask func(*part) *atomic.Uint64) (count int) {
 	}
 	return count
 }
+
+// SafeCount returns how many slots Safe lists.
+func (s *Slots) SafeCount() int { return int(s.safe.Load()) }
 
 // Safe lists the slots that are served here and that all their backups have.
 func (s *Slots) Safe() iter.Seq[int] {

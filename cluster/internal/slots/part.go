@@ -86,14 +86,22 @@ func (s *Slots) update(p *part, num int) {
 	}
 	set(&p.holds, bit, slot.Holds())
 	set(&p.lost, bit, slot.Lost())
-	set(&p.safe, bit, slot.Safe())
+	switch changed := set(&p.safe, bit, slot.Safe()); {
+	case changed && slot.Safe():
+		s.safe.Add(1)
+	case changed:
+		s.safe.Add(-1)
+	}
+	s.setAccess(num, accessTo(slot))
 }
 
-// set sets or clears a bit of a mask. The part's lock is held.
-func set(mask *atomic.Uint64, bit uint64, on bool) {
-	if was := mask.Load(); was&bit != 0 != on {
+// set sets or clears a bit of a mask, and reports whether it has changed. The part's lock is held.
+func set(mask *atomic.Uint64, bit uint64, on bool) (changed bool) {
+	was := mask.Load()
+	if changed = was&bit != 0 != on; changed {
 		mask.Store(was ^ bit)
 	}
+	return changed
 }
 
 // Part returns the number of the part that a message is for, or -1 if it is about a clear.

@@ -11,6 +11,7 @@
 //	timers.go  which slots have timers, and when the next one is due
 //	clears.go  clears of whole caches, under a lock of their own
 //	calls.go   the callers that wait
+//	access.go  which slots may be read without a lock
 //	counts.go  how many slots are served, held, lost and backed up
 //
 // # Locks
@@ -65,9 +66,9 @@ type Slots struct {
 	parts    [partCount]part
 	clears   clears
 	outcomes sync.Pool // of *Outcome
-	// serving has a number for each slot, which is odd while the slot is served here. It
-	// changes whenever that begins or ends.
-	serving [cache.Slots]atomic.Uint32
+	// access has each slot's Access. It is written under the lock of the slot's part.
+	access  [cache.Slots]atomic.Uint32
+	safe    atomic.Int64  // see SafeCount
 	served  atomic.Int64  // slots that are served here
 	ever    atomic.Bool   // a slot was ever served here
 	moved   atomic.Int64  // slots that went to other owners, see HandedOver
@@ -92,14 +93,15 @@ func New(cfg Config) *Slots {
 // onServing is called by the protocol when a slot begins or ends to be served, before
 // anything else can follow from that.
 func (s *Slots) onServing(slot int, on bool) {
-	s.serving[slot].Add(1)
 	if !on {
+		s.setAccess(slot, 0)
 		s.served.Add(-1)
 		if s.cfg.Stopped != nil {
 			s.cfg.Stopped(slot)
 		}
 		return
 	}
+	s.setAccess(slot, Served)
 	s.ever.Store(true)
 	s.cfg.Serving(int(s.served.Add(1)))
 }

@@ -19,7 +19,7 @@ func (s *Slots) Switch(t *protocol.Table, stranger, forget bool, gone []protocol
 		for _, m := range gone {
 			c.Gone(m, out)
 		}
-		c.Switch(t, out)
+		c.Switch(t, now, out)
 	})}
 	self, moved := s.cfg.Protocol.Self, int64(0)
 	o := s.outcomes.Get().(*Outcome)

@@ -173,10 +173,13 @@ func sessionCalls(t *testing.T, all []*testNode) {
 		if g.body != doc || g.header.Get("Content-Type") != "application/json" {
 			t.Errorf("n%d: %s", i+1, g.body)
 		}
-		owner := n.node.Where("vendure-session-cache", "a/b c").Owner
-		want, again := "peer "+owner, "near"
-		if owner == n.node.Name() {
+		where := n.node.Where("vendure-session-cache", "a/b c")
+		want, again := "peer "+where.Owner, "near"
+		switch n.node.Name() {
+		case where.Owner:
 			want, again = "owned", "owned"
+		case where.Backups[0]:
+			continue // it answers by itself from when it has its lease
 		}
 		g2 := n.want(200, "GET", "/v1/sessions/a%2Fb%20c", "")
 		if from, from2 := g.header.Get(fromHeader), g2.header.Get(fromHeader); from != want || from2 != again {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -61,7 +62,12 @@ func costs(t testing.TB, backups uint64) {
 			owner = i
 		}
 	}
-	other := func(i int) *cluster.Cache[[]byte] { return caches[(owner+i)%len(caches)] }
+	order := []int{owner, (owner + 1) % 4, (owner + 2) % 4, (owner + 3) % 4}
+	if backups == 1 { // it comes last, because its reads send nothing
+		at := slices.IndexFunc(order, func(i int) bool { return nodes[i].Name() == nodes[0].Where("c", key).Backups[0] })
+		order[at], order[3] = order[3], order[at]
+	}
+	other := func(i int) *cluster.Cache[[]byte] { return caches[order[i]] }
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

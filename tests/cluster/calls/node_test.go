@@ -57,6 +57,7 @@ func TestThreeNodes(t *testing.T) { harness.Virtual(t, testThreeNodes) }
 func testThreeNodes(t *harness.Bubble) {
 	ctx := context.Background()
 	nodes := harness.StartNodes(t, 3, nil)
+	harness.BackupsRead(t, nodes...)
 	caches := harness.OpenAll(t, nodes, "c")
 	for i := range 300 {
 		key := fmt.Sprintf("k%d", i)
@@ -74,6 +75,8 @@ func testThreeNodes(t *harness.Bubble) {
 				switch {
 				case owner == nodes[j].Name():
 					want = "owned"
+				case nodes[j].Where("c", key).Backups[0] == nodes[j].Name():
+					want = "backup"
 				case round == 0:
 					want = "peer " + owner
 				}

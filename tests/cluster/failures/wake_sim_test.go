@@ -159,7 +159,7 @@ func TestSimFrozenInTurn(t *testing.T) {
 				s.BackedUp(1)
 				s.Fill(count)
 				nodes[0].Freeze()
-				time.Sleep(4 * time.Second)
+				time.Sleep(5 * time.Second) // a Delete waits for the rest of its backup lease
 				for i := range count {
 					if err := nodes[1+i%2].Keep.Delete(context.Background(), harness.Kept(i)); err != nil {
 						s.Errorf("%v", err)

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -83,4 +84,17 @@ func HostsOf(nodes []*SimNode) (names []string) {
 		names = append(names, n.Host.Name())
 	}
 	return names
+}
+
+// BackupsRead waits until the nodes answer reads of all slots that they back up.
+func BackupsRead(t testing.TB, nodes ...*cluster.Node) {
+	t.Helper()
+	Eventually(t, "backups answer reads", func() bool {
+		for _, n := range nodes {
+			if st := n.Stats(); st.SlotsReadable != st.SlotsBacking {
+				return false
+			}
+		}
+		return true
+	})
 }

@@ -1,0 +1,168 @@
+package authority
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+const (
+	// LeaseFor is how long a backup lease lasts. It outlasts an owner that hangs until the others drop that
+	// one, which takes 2 to 5 s. A write that waits it out for a hanging backup still ends within 6 s.
+	LeaseFor = 5250 * time.Millisecond
+	// RenewEvery is the time between two renewals.
+	RenewEvery = 500 * time.Millisecond
+	// silentAfter is when a member that has not asked again seems to hang.
+	silentAfter = RenewEvery * 3 / 2
+)
+
+// Leases are the backup lease that this node holds, and those that it has given. Package protocol says what
+// they are for (reader.go). The holder counts from before it asked, and the giver from its answer.
+//
+// All methods may be called from any goroutine, also under a slot's lock. The zero value has no leases.
+type Leases struct {
+	_     [64]byte     // every hit at a backup reads until
+	until atomic.Int64 // of the lease that this node holds
+	any   atomic.Bool
+	_     [64]byte
+
+	mu      sync.Mutex // guards what follows, and the writing of until
+	given   map[protocol.Member]time.Duration
+	members map[protocol.Member]*lender // the others in the table
+	since   time.Duration               // when the table came
+}
+
+// lender is what another member has done under the present table.
+type lender struct {
+	answered time.Duration // when this node sent the last request that it has answered
+	asked    time.Duration // when it last asked for a lease with this table; 0: never
+}
+
+// Held returns the end of this node's lease.
+func (l *Leases) Held() time.Duration { return time.Duration(l.until.Load()) }
+
+// End ends this node's lease.
+func (l *Leases) End() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.until.Store(0)
+}
+
+// SetTable names the other members of a new table. Answers to earlier requests do not count any more.
+// The lease that this node holds goes on.
+func (l *Leases) SetTable(others []protocol.Member, now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.since, l.members = now, make(map[protocol.Member]*lender, len(others))
+	for _, m := range others {
+		l.members[m] = new(lender)
+	}
+	for m, until := range l.given {
+		if until <= now {
+			delete(l.given, m)
+		}
+	}
+}
+
+// Lacking lists the members that have answered no request since that time.
+func (l *Leases) Lacking(since time.Duration) (list []protocol.Member) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for m, x := range l.members {
+		if x.answered == 0 || x.answered < since {
+			list = append(list, m)
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// Answered notes that a member has answered the request of that time. It returns the end of the lease
+// that all members have given under the present table, or 0.
+func (l *Leases) Answered(m protocol.Member, sent time.Duration) (until time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := l.members[m]
+	if x == nil || sent < l.since {
+		return 0
+	}
+	x.answered = max(x.answered, sent)
+	for _, x := range l.members {
+		if x.answered == 0 {
+			return 0
+		}
+		sent = min(sent, x.answered)
+	}
+	return sent + LeaseFor
+}
+
+// Hold begins or renews this node's lease.
+func (l *Leases) Hold(until time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.until.Store(max(l.until.Load(), int64(until)))
+}
+
+// Give notes that a member gets a lease now.
+func (l *Leases) Give(m protocol.Member, now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.given == nil {
+		l.given = make(map[protocol.Member]time.Duration)
+	}
+	l.given[m] = now + LeaseFor
+	l.any.Store(true)
+}
+
+// Asked notes that a member has the present table. It reports whether it is the last one to show that.
+func (l *Leases) Asked(m protocol.Member, now time.Duration) (all bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := l.members[m]
+	if x == nil {
+		return false
+	}
+	before := x.asked
+	if x.asked = now; before != 0 {
+		return false
+	}
+	for _, x := range l.members {
+		if x.asked == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// Shorten ends the leases of some nodes at that time, because they cannot answer after it. Members of the
+// table keep theirs. which is called under the lock.
+func (l *Leases) Shorten(to time.Duration, which func(protocol.Member) bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for m, until := range l.given {
+		if l.members[m] == nil && which(m) {
+			l.given[m] = min(until, to)
+		}
+	}
+}
+
+// Until returns when the lease ends that this node has given to a member, or 0.
+func (l *Leases) Until(m protocol.Member) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.given[m]
+}
+
+// Silent reports whether a member has a lease, and is late in renewing it.
+func (l *Leases) Silent(m protocol.Member, now time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := l.members[m]
+	return x != nil && x.asked != 0 && now > x.asked+silentAfter && now < l.given[m]
+}
+
+// Any reports whether this node has ever given a lease.
+func (l *Leases) Any() bool { return l.any.Load() }

@@ -1,0 +1,32 @@
+package codec
+
+// BackupReadsMinor is the first minor version whose backups answer reads, and whose owners wait for that.
+const BackupReadsMinor = 2
+
+// MaxRead is how many reads one Lease may report.
+const MaxRead = 1 << 13
+
+// Lease asks a member for a backup lease. Its answer is the same, without Read.
+type Lease struct {
+	Sent   uint64   // the time at the node that asks
+	Digest uint64   // of its table
+	Read   []uint64 // hashes of the receiver's keys that the node has read as their backup
+}
+
+func (l *Lease) fields(c *coder) {
+	number(c, &l.Sent)
+	fixed(c, &l.Digest)
+	read := list(c, &l.Read, 8, MaxRead)
+	for i := range read {
+		fixed(c, &read[i])
+	}
+}
+
+// AppendLease appends an entry of the kind EntryAskLease or EntryLease.
+func AppendLease(b []byte, kind byte, l Lease) []byte {
+	b, start := OpenEntry(b, kind)
+	return CloseEntry(write(b, &l, nil), start)
+}
+
+// DecodeLease reads what follows the kind of such an entry.
+func DecodeLease(b []byte) (Lease, error) { return read[Lease](b, nil) }

@@ -1,0 +1,126 @@
+package protocol
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// The only backup of a slot answers reads from its copy, with hits alone. It needs a backup lease, one
+// for all its slots, which every member of its table must give. A member gives it only to a node with the
+// same table, and only while all its own slots are Safe. So the copy has every confirmed write when the
+// lease begins. These rules keep it so:
+//
+//   - A backup stops reading a slot whose holders change. Only if it is the new owner does it go on.
+//   - Every member remembers the former backups of each slot whose leases still run. No write takes effect
+//     and no take ends until such a member has confirmed a later table, or its lease is over.
+//   - A backup shows a write before the owner does. So the owner holds back reads of that key meanwhile.
+
+// Readers knows the backup leases that this node has given.
+type Readers interface {
+	// Until returns when a member stops reading as a backup at the latest. It is 0 if the member has no
+	// lease, or its process has ended.
+	Until(m Member) time.Duration
+	// Any reports whether this node has ever given such a lease.
+	Any() bool
+	// Silent reports whether a member has a lease, and is late in renewing it.
+	Silent(m Member, now time.Duration) bool
+}
+
+// Readable reports whether this node may answer with hits from its copy as a backup, while its lease runs.
+func (s *Slot) Readable() bool { return s.readable }
+
+// Leased says that all members have given this node a backup lease for its present table.
+func (s *Slot) Leased() {
+	s.readable = s.backup && len(s.backups) == 1
+}
+
+// changeHolders is called before the slot gets other holders. A backup that takes the slot goes on
+// reading, because nobody else can confirm a write without it.
+func (s *Slot) changeHolders(owner Member, now time.Duration) {
+	s.readable = s.readable && owner == s.shared.Self
+	if len(s.backups) == 1 {
+		s.former = s.shared.addFormer(s.former, s.backups[0], now)
+	}
+}
+
+// addFormer adds m's lease to a list, and removes the leases that have ended.
+func (sh *Shared) addFormer(list []lease, m Member, now time.Duration) []lease {
+	if sh.Readers == nil {
+		return nil
+	}
+	list = slices.DeleteFunc(list, func(l lease) bool { return l.holder == m || l.until <= now })
+	if until := sh.Readers.Until(m); until > now {
+		list = append(list, lease{m, until})
+	}
+	return list
+}
+
+// readUntil returns when the last lease of a list ends, without those of some members.
+func (sh *Shared) readUntil(list []lease, except []Member) (until time.Duration) {
+	for _, l := range list {
+		if !slices.Contains(except, l.holder) {
+			until = max(until, min(l.until, sh.Readers.Until(l.holder)))
+		}
+	}
+	return until
+}
+
+// barred returns until when a node that is no member may answer for the slot, as its owner or as its backup.
+func (s *Slot) barred() time.Duration {
+	return max(s.table.Barred, s.shared.readUntil(s.former, s.table.Members))
+}
+
+// reading returns the holders of those leases of a list that still run.
+func (sh *Shared) reading(list []lease, now time.Duration) (holders []Member) {
+	for i, l := range list {
+		if sh.readUntil(list[i:i+1], nil) > now {
+			holders = append(holders, l.holder)
+		}
+	}
+	return holders
+}
+
+// stoppedReading notes that a member has answered under this node's table. So it reads no old copy.
+func (s *Slot) stoppedReading(m Member) {
+	s.former = slices.DeleteFunc(s.former, func(l lease) bool { return l.holder == m })
+}
+
+// stopsWaiting reports whether a write no longer waits for a backup, because that was removed from the
+// table. An owner that still serves waits until the backup's lease is over.
+func (s *Slot) stopsWaiting(backup Member, now time.Duration) bool {
+	return !slices.Contains(s.table.Members, backup) && !(s.active && slices.Contains(s.shared.reading(s.former, now), backup))
+}
+
+// Replicating reports whether a write waits for backups. Otherwise HoldsBack is false for every key.
+func (s *Slot) Replicating() bool { return len(s.open) > 0 }
+
+// HoldsBack reports whether reads of a key must wait, because the backup may already answer with a value
+// that is not visible here yet.
+func (s *Slot) HoldsBack(ref cache.Ref) bool {
+	k := s.keys.get(ref)
+	if k == nil || k.write == nil || k.write.load || !k.write.versioned() {
+		return false
+	}
+	return len(k.write.wait) == 1 && s.backupsRead()
+}
+
+// silentBackup reports whether the only backup seems to hang. A write then waits before it takes its version,
+// where it holds back no reads.
+func (s *Slot) silentBackup(now time.Duration) bool {
+	return len(s.backups) == 1 && s.backupsRead() && s.shared.Readers.Silent(s.backups[0], now)
+}
+
+func (s *Slot) backupsRead() bool { return s.shared.Readers != nil && s.shared.Readers.Any() }
+
+// onlyAtBackup reports whether a write depends on a value that this owner has lost, and that its backup may
+// still serve. The caller would read that value again and again. So the write removes it there, as the
+// start of a load does, and is refused then.
+func (s *Slot) onlyAtBackup(k *key, c *WriteCall) bool {
+	if !c.Depends || c.On.Entry == 0 || len(s.backups) != 1 || len(k.loads) > 0 || !s.backupsRead() {
+		return false
+	}
+	_, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)
+	return !ok
+}
