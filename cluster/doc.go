@@ -65,6 +65,7 @@
 //   - List the keys that have a tag, such as the sessions of a user: [Cache.KeysWithTag].
 //   - Learn that a key has changed: [Cache.Wait], or [Cache.Watch] in a loop.
 //   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
+//   - Let one replica at a time do something: package lock.
 //   - Keep a slow request from bringing back what was deleted: [Options].KeepDeleted.
 //
 // docs/guide.md shows how to use them, and docs/operations.md what to know before you go live.

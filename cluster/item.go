@@ -103,7 +103,7 @@ func (c *Cache[V]) SetIf(ctx context.Context, key string, v V, read Version, opt
 }
 
 // Version is what a read has learnt of a key, for SetIf and DeleteIf. A key without a value has one
-// too. Versions can only be compared for equality. They are of no use once all nodes have stopped.
+// too. Compare versions for equality, or by their Number. They are of no use once all nodes have stopped.
 //
 // The zero Version stands for a key without a value, whatever happened to it before. Only a
 // deletion within Options.KeepDeleted still counts.
@@ -125,3 +125,7 @@ func (v *Version) UnmarshalText(text []byte) error {
 	}
 	return nil
 }
+
+// Number returns a positive number for the version of a value, and 0 for that of a miss. A later value of
+// the key has a higher number, so package lock uses it as a token. docs/promises.md has the exceptions.
+func (v Version) Number() int64 { return int64(v.on.Entry) }

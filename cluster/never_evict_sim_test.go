@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -90,6 +91,13 @@ func TestNeverEvictRefuses(t *testing.T) {
 			err := c.Set(ctx, "k", 1)
 			return errors.Is(err, errors.ErrUnsupported) && strings.Contains(err.Error(), "old speaks protocol 5.1")
 		})
+		locks, err := lock.New(n, lock.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := locks.Lock(ctx, "k"); !errors.Is(err, errors.ErrUnsupported) {
+			t.Errorf("a Lock beside an older member: %v", err)
+		}
 		if err := c.Delete(ctx, "k"); err != nil {
 			t.Errorf("a Delete beside an older member: %v", err)
 		}

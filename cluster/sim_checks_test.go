@@ -133,6 +133,7 @@ func (s *faultSim) checkCluster() {
 	s.checkNoneIsLost(living)
 	s.checkNoneIsRefused(living[0])
 	s.checkMemory(living)
+	s.checkWatchers(living)
 }
 
 // someKeys lists up to 300 keys of the cache c.

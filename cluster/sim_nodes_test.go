@@ -27,6 +27,7 @@ type nodeRun struct {
 	deleting *cluster.Cache[[]byte] // it keeps deletions
 	patient  *cluster.Cache[[]byte] // it has a WriteTimeout
 	counts   *cluster.Cache[int64]
+	watchers []*watcher
 
 	// faultSim.stateMu guards what follows.
 	killed  time.Duration // ForEver: it was not
@@ -122,6 +123,7 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 		}
 	})
 	s.openMixed(a)
+	s.startWatchers(a)
 	events, _ := a.Events()
 	s.Use(a.SimNode)
 	s.stateMu.Lock()

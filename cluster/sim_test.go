@@ -22,6 +22,7 @@ import (
 //	sim_faults_test.go    makes the faults happen
 //	sim_calls_test.go     makes the calls
 //	sim_mix_test.go       makes calls that depend on others, in caches of all kinds
+//	sim_watch_test.go     watches keys through all faults
 //	sim_splits_test.go    finds out when the nodes disagree about the members
 //	sim_checks_test.go    checks the promises P1 to P4 of docs/promises.md
 

@@ -59,7 +59,7 @@ func BenchmarkWaitWakes(b *testing.B) {
 }
 
 // BenchmarkWaitIdle measures three nodes while calls wait on one of them. An operation is one second, and
-// a wait is renewed within 60, so use -benchtime 90x.
+// a wait is renewed within 120, so use -benchtime 180x.
 func BenchmarkWaitIdle(b *testing.B) {
 	for _, count := range []int{0, 10_000} {
 		b.Run(fmt.Sprint(count), func(b *testing.B) {

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // woken is how a Wait has ended.
@@ -142,6 +143,7 @@ func TestSimWaitSeesEviction(t *testing.T) {
 
 // Faults, handoffs and changes of other keys wake no waiter. A change right after each fault is seen.
 func TestSimWaitAcrossFaults(t *testing.T) {
+	slow.Test(t)
 	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			t := s.T
@@ -219,6 +221,7 @@ func keyInSlotOf(c *cluster.Cache[[]byte], key string) string {
 
 // A node below the fence reports no change. It says so when its time is over, and sees the change later.
 func TestSimWaitBelowFence(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 21, sim.LAN(), func(s *harness.Simulation) {
 		t := s.T
 		nodes, ctx := newFenced(s, 3).All(), t.Context()
@@ -287,7 +290,7 @@ func TestSimWaitersShareAndEnd(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		parked := nodes[1].Stats().WaitsParked
-		time.Sleep(70 * time.Second)
+		time.Sleep(130 * time.Second)
 		got := nodes[0].Stats()
 		if now := nodes[1].Stats().WaitsParked; parked == 0 || parked > 10 || now > parked || got.Requests["wait"] < uint64(2*parked) || got.Waiting != 0 {
 			t.Errorf("%d waits were parked, and then %d; %d were sent; %d calls count as waiting", parked, now, got.Requests["wait"], got.Waiting)

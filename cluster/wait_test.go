@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestWaitRefusals(t *testing.T) {
@@ -61,6 +62,7 @@ func TestWaitRunsNoLoaderAndSleepsOnUndecodable(t *testing.T) {
 
 // An owner without room for more waits still answers calls, and further waiters poll it.
 func TestSimWaitAtFullOwner(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 6, sim.LAN(), func(s *harness.Simulation) {
 		t, nodes := s.T, s.Cluster(2)
 		c, conn := nodes[0].C, nodes[0].Inside().Peers.Get(nodes[1].Inside().ID).Conn()

@@ -77,7 +77,7 @@ func TestDocsListAllMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, list, _ := strings.Cut(string(b), "## All metrics")
-	list, _, _ = strings.Cut(list, "\n## ") // package redismetrics checks its own section
+	list, _, _ = strings.Cut(list, "\n## ") // packages redismetrics and lockmetrics check their own sections
 	listed := make(map[string]bool)
 	for _, name := range metricName.FindAllString(list, -1) {
 		listed[name] = true

@@ -166,7 +166,7 @@ func withImports(source string) string {
 		"github.com/peercache/peercache/cluster", "github.com/peercache/peercache/clustertest",
 		"github.com/peercache/peercache/metrics", "github.com/peercache/peercache/tracing", "go.opentelemetry.io/otel",
 		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
-		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront",
+		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront", "github.com/peercache/peercache/lock",
 	} {
 		if regexp.MustCompile(`\b` + filepath.Base(path) + `\.`).MatchString(source) {
 			imports += fmt.Sprintf("import %q\n", path)

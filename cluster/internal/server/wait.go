@@ -22,7 +22,7 @@ const (
 	// MaxParkedWaits is how many waits of other members a node keeps. Each has a goroutine.
 	MaxParkedWaits = 1 << 15
 	// LongestWait is how long a wait stays parked at most.
-	LongestWait = time.Minute
+	LongestWait = 2 * time.Minute
 )
 
 // WaitTopic returns the topic that a step of a wait wakes at its receiver.

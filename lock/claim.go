@@ -1,0 +1,132 @@
+package lock
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// claim is one call that takes a lock. Each of its writes stores a random ID, and when that write began.
+// So a read shows what has become of a write whose answer was lost, and how long its entry lives at least.
+type claim struct {
+	*Locker
+	name  string
+	id    string
+	begun time.Time
+}
+
+func (l *Locker) newClaim(name string) *claim {
+	return &claim{Locker: l, name: name, id: rand.Text() + " ", begun: time.Now()}
+}
+
+// entry is a lock as a claim has read it.
+type entry struct {
+	version    cluster.Version
+	free, mine bool
+	written    time.Time // if it is mine: when the write began. The entry lives for the TTL from then on.
+}
+
+// parse returns the entry of a read. Its error is nil for a miss too.
+func (c *claim) parse(item cluster.Item[string], err error) (entry, error) {
+	if errors.Is(err, cluster.ErrNotFound) { // Wait and Watch return that only for certain
+		return entry{version: item.Version, free: true}, nil
+	}
+	e := entry{version: item.Version}
+	if rest, ok := strings.CutPrefix(item.Value, c.id); ok {
+		after, _ := strconv.ParseInt(rest, 10, 64) // 0 would only be too early
+		e.mine, e.written = true, c.begun.Add(time.Duration(after))
+	}
+	return e, err
+}
+
+// read reads the lock at its owner, and waits through a failover. A Read would leave a near copy, and
+// each write of the lock would have to wait for this node.
+func (c *claim) read(ctx context.Context) (e entry, err error) {
+	for item, why := range c.c.Watch(ctx, c.name) {
+		e, err = c.parse(item, why)
+		break
+	}
+	return e, err
+}
+
+// next waits until the lock is no longer e.
+func (c *claim) next(ctx context.Context, e entry) (entry, error) {
+	return c.parse(c.c.Wait(ctx, c.name, e.version))
+}
+
+// write replaces e by an entry of this claim. It returns when the write began.
+func (c *claim) write(ctx context.Context, e entry) (time.Time, error) {
+	now := time.Now()
+	value := c.id + strconv.FormatInt(int64(now.Sub(c.begun)), 10)
+	return now, c.c.SetIf(ctx, c.name, value, e.version, cluster.TTL(c.ttl))
+}
+
+// passing reports whether a later call may succeed after this error.
+func passing(err error) bool {
+	return errors.Is(err, cluster.ErrUnavailable) || errors.Is(err, cluster.ErrOverloaded)
+}
+
+// acquire takes the lock. If it fails after a write, it removes what that may have stored.
+func (c *claim) acquire(ctx context.Context, wait bool) (*Lock, error) {
+	var wrote bool    // a write may have taken effect
+	var failure error // of the last write
+	e, err := c.read(ctx)
+	for err == nil {
+		switch {
+		case e.mine && time.Since(e.written) < c.ttl/3:
+			return c.hold(ctx, e), nil
+		case e.mine, e.free: // an own entry that has come late is renewed first
+			if wait && e.free && c.turns.yield(ctx, c.name) {
+				break
+			}
+			_, failure = c.write(ctx, e)
+			wrote = wrote || failure == nil || errors.Is(failure, cluster.ErrUnavailable)
+			if passing(failure) {
+				sleep(ctx, retryAfter)
+			} else if failure != nil && !errors.Is(failure, cluster.ErrChanged) {
+				err = failure
+				continue
+			}
+		case wait:
+			failure = nil
+			e, err = c.next(ctx, e)
+			continue
+		default:
+			return nil, ErrHeld // the writes so far depend on older versions, so none can take effect
+		}
+		e, err = c.read(ctx)
+	}
+	if wrote {
+		go func() { _, _ = c.release(ctx) }() // ends within the TTL, and so does the entry
+	}
+	if passing(failure) && ctx.Err() != nil {
+		err = fmt.Errorf("%w, after %w", err, failure)
+	}
+	return nil, err
+}
+
+// release removes the entry of this claim. It goes on after ctx has ended, for the TTL at most. found says
+// whether it has seen that entry.
+func (c *claim) release(ctx context.Context) (found bool, err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), c.ttl)
+	defer cancel()
+	for {
+		e, err := c.read(ctx)
+		if found = found || e.mine; err != nil || !e.mine && (!e.free || found) {
+			return found, err
+		}
+		// The deletion of a free lock comes after a write that is in flight, or makes the owner refuse that.
+		switch err := c.c.DeleteIf(ctx, c.name, e.version); {
+		case passing(err):
+			sleep(ctx, retryAfter)
+		case !errors.Is(err, cluster.ErrChanged):
+			return found, err
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package lock_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/lock"
+)
+
+func Example() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+	locks, err := lock.New(node, lock.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	first, err := locks.Lock(ctx, "invoices")
+	if err != nil {
+		log.Fatal(err)
+	}
+	_, err = locks.TryLock(ctx, "invoices") // on any replica
+	fmt.Println("held:", errors.Is(err, lock.ErrHeld))
+	if err := first.Unlock(ctx); err != nil {
+		log.Fatal(err)
+	}
+
+	second, err := locks.Lock(ctx, "invoices")
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("the first context has ended:", first.Context().Err() != nil)
+	fmt.Println("the token has risen:", second.Token() > first.Token())
+	if err := second.Unlock(ctx); err != nil {
+		log.Fatal(err)
+	}
+	// Output:
+	// held: true
+	// the first context has ended: true
+	// the token has risen: true
+}

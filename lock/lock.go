@@ -1,0 +1,187 @@
+package lock
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// Lock is a lock that was taken. Its methods may be called from any goroutine.
+type Lock struct {
+	claim *claim
+	token int64
+	ctx   context.Context
+	end   context.CancelCauseFunc
+
+	mu      sync.Mutex // guards what follows
+	until   time.Time  // the context ends then, a tenth of the TTL before the entry can
+	timer   *time.Timer
+	failure error // of the last renewal
+
+	released chan struct{} // closed when err is set
+	err      error         // of the release
+}
+
+var (
+	errUnlocked = fmt.Errorf("lock: the lock was released: %w", context.Canceled)
+	errGone     = fmt.Errorf("%w: the cluster no longer has it", ErrLost)
+)
+
+// hold begins to hold a lock whose entry was read.
+func (c *claim) hold(ctx context.Context, e entry) *Lock {
+	k := &Lock{claim: c, token: e.version.Number(), until: c.safeUntil(e.written), released: make(chan struct{})}
+	k.ctx, k.end = context.WithCancelCause(context.WithoutCancel(ctx))
+	k.timer = time.AfterFunc(time.Until(k.until), k.endIfLate)
+	c.held.Add(1)
+	go k.run(e) // ends within the TTL after the context
+	return k
+}
+
+// safeUntil returns until when an entry counts. The margin is for late timers and clocks of different speeds.
+func (c *claim) safeUntil(written time.Time) time.Time { return written.Add(c.ttl - c.ttl/10) }
+
+// Token returns a number that is higher than that of every earlier holder of the lock. Send it with each
+// write, and let the database refuse a token below the highest that it has seen. Only that protects
+// against a holder that was paused.
+//
+// Tokens keep rising after a release, an expiry and a failover. If all copies of a lock are lost, they rise
+// as far as the nodes' clocks agree. They need 63 bits, so a float64 does not hold them.
+func (k *Lock) Token() int64 { return k.token }
+
+// Context returns a context that ends before anybody else can get the lock: at Unlock, or when the lock could
+// not be renewed in time. Then context.Cause returns an ErrLost. The package's documentation has the exceptions.
+// The context has the values of the one that Lock was given.
+func (k *Lock) Context() context.Context { return holding{k.ctx, k} }
+
+// holding is the context of a lock. It reads the clock itself, because after a pause the holder may run
+// before the timer does.
+type holding struct {
+	context.Context
+	k *Lock
+}
+
+func (h holding) Done() <-chan struct{} {
+	h.k.endIfLate()
+	return h.Context.Done()
+}
+
+func (h holding) Err() error {
+	h.k.endIfLate()
+	return h.Context.Err()
+}
+
+// endIfLate ends the context if the entry may soon expire.
+func (k *Lock) endIfLate() {
+	k.mu.Lock()
+	late, failure := !time.Now().Before(k.until), k.failure
+	k.mu.Unlock()
+	switch {
+	case !late || k.ctx.Err() != nil:
+	case failure == nil:
+		k.end(fmt.Errorf("%w: it was not renewed in time", ErrLost))
+	default:
+		k.end(fmt.Errorf("%w: it was not renewed in time: %w", ErrLost, failure))
+	}
+}
+
+// Unlock ends the lock's context, and then releases the lock. It returns ErrLost if the lock had ended before,
+// and never releases that of another holder. If ctx ends first, the release goes on in the background. After
+// any other error the lock is free when its TTL is over. Unlock may be called several times.
+func (k *Lock) Unlock(ctx context.Context) error {
+	k.endIfLate()
+	k.end(errUnlocked)
+	if cause := context.Cause(k.ctx); errors.Is(cause, ErrLost) {
+		return cause
+	}
+	select {
+	case <-k.released:
+		return k.err
+	case <-ctx.Done():
+		return fmt.Errorf("lock: the release is not confirmed yet, and goes on: %w", ctx.Err())
+	}
+}
+
+// run renews the lock until its context ends, and then releases it.
+func (k *Lock) run(e entry) {
+	c := k.claim
+	defer close(k.released)
+	k.keep(e)
+	k.timer.Stop()
+	c.held.Add(-1)
+	if cause := context.Cause(k.ctx); errors.Is(cause, ErrLost) {
+		c.noteLost(cause)
+		_, _ = c.release(k.ctx) // a late renewal may keep the others waiting
+		return
+	}
+	c.turns.releasing(c.name)
+	found, err := c.release(k.ctx)
+	if err != nil {
+		k.err = fmt.Errorf("lock: the lock may stay taken for its TTL: %w", err)
+	} else if !found && time.Now().Before(k.until) { // only keep changes until
+		k.err = errGone
+		c.noteLost(errGone)
+	}
+}
+
+func (c *claim) noteLost(cause error) {
+	if count := c.lost.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
+		c.log.Warn("lock: a lock was lost before its Unlock", "cache", c.c.Name(), "count", count, "err", cause)
+	}
+}
+
+// keep renews the lock until its context ends. In between it waits for a change of the entry. So it learns the
+// version of each renewal, and notices at once if the entry is gone.
+func (k *Lock) keep(e entry) {
+	c := k.claim
+	for due := e.written.Add(c.ttl / 3); k.ctx.Err() == nil; {
+		waiting, cancel := context.WithDeadline(k.ctx, due)
+		next, err := c.next(waiting, e)
+		switch {
+		case err == nil && !next.mine:
+			k.end(errGone)
+		case err == nil:
+			e = next
+			k.extend(e.written)
+			due = e.written.Add(c.ttl / 3)
+		case errors.Is(err, cluster.ErrClosed):
+			k.end(fmt.Errorf("%w: %w", ErrLost, err))
+		default:
+			if <-waiting.Done(); k.ctx.Err() == nil {
+				due = k.renew(e)
+			}
+		}
+		cancel()
+	}
+}
+
+// renew replaces the entry by one that lives longer. It returns when to try again, unless the entry changes.
+func (k *Lock) renew(e entry) (again time.Time) {
+	c := k.claim
+	written, err := c.write(k.ctx, e)
+	switch {
+	case err == nil:
+		k.extend(written)
+	case errors.Is(err, cluster.ErrChanged): // the next read says why, and may be slow
+	case k.ctx.Err() == nil:
+		c.renewalsFailed.Add(1)
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.failure = err
+		return time.Now().Add(retryAfter)
+	}
+	return time.Now().Add(c.ttl / 3)
+}
+
+// extend notes that an entry was stored by a write that began at that time.
+func (k *Lock) extend(written time.Time) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if until := k.claim.safeUntil(written); until.After(k.until) {
+		k.until, k.failure = until, nil
+		k.timer.Reset(time.Until(until))
+	}
+}

@@ -1,0 +1,135 @@
+package lock
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+var (
+	// ErrHeld says that somebody else holds the lock.
+	ErrHeld = errors.New("lock: somebody else holds the lock")
+	// ErrLost says that a lock has ended before its Unlock. Somebody else may hold it.
+	ErrLost = errors.New("lock: the lock is lost")
+)
+
+// Options configure a Locker. The zero value works.
+type Options struct {
+	// Name is the name of the cache on the node. The default is "locks". Use that cache for nothing else.
+	Name string
+	// TTL is how long a lock stays taken after its last renewal, as when its holder has crashed. It is renewed
+	// after a third of that, and lost after nine tenths. The default is 15 s, which outlasts a replica that
+	// hangs. The minimum is 1 s.
+	TTL time.Duration
+	// Reserve is the part of each node's memory for the locks: see cluster.Options.NeverEvict. The default is 1/64.
+	Reserve float64
+	// Logger is told of lost locks, without their names. The default is slog.Default.
+	Logger *slog.Logger
+}
+
+const (
+	defaultTTL = 15 * time.Second
+	minTTL     = time.Second
+	// retryAfter is the pause after a failed call.
+	retryAfter = 50 * time.Millisecond
+)
+
+// Locker gives out locks by name. Its methods may be called from any goroutine.
+type Locker struct {
+	c     *cluster.Cache[string]
+	ttl   time.Duration
+	log   *slog.Logger
+	turns turns
+
+	held, waiting                          atomic.Int64
+	acquired, failed, lost, renewalsFailed atomic.Uint64
+}
+
+// New returns a locker on a node. Unlock its locks before the node's Leave, or they stay taken for their TTL.
+func New(node *cluster.Node, o Options) (*Locker, error) {
+	if o.TTL = cmp.Or(o.TTL, defaultTTL); o.TTL < minTTL {
+		return nil, fmt.Errorf("lock: TTL is %v: it must be at least %v", o.TTL, minTTL)
+	}
+	c, err := cluster.NewCache(node, cmp.Or(o.Name, "locks"), cluster.Options[string]{NeverEvict: true, Reserve: o.Reserve})
+	if err != nil {
+		return nil, fmt.Errorf("lock: %w", err)
+	}
+	return &Locker{c: c, ttl: o.TTL, log: cmp.Or(o.Logger, slog.Default())}, nil
+}
+
+// Lock waits until it has the lock of that name, also through a failover. ctx only ends the waiting: the lock
+// is held until Unlock. A lock is not reentrant. The callers of a Locker get it in the order of their calls,
+// and among replicas chance decides.
+//
+// After an error the caller holds nothing. The error is that of ctx, cluster.ErrFull if there is no room for
+// another lock, or another error of package cluster that waiting does not cure.
+func (l *Locker) Lock(ctx context.Context, name string) (*Lock, error) {
+	l.waiting.Add(1)
+	defer l.waiting.Add(-1)
+	leave, err := l.turns.enter(ctx, name)
+	if err != nil {
+		return l.counted(nil, err)
+	}
+	defer leave()
+	return l.counted(l.newClaim(name).acquire(ctx, true))
+}
+
+// TryLock is like Lock, but returns ErrHeld if somebody holds the lock. If the cluster cannot say, it keeps
+// asking until ctx ends or Options.TTL is over. Then the error is a cluster.ErrUnavailable.
+func (l *Locker) TryLock(ctx context.Context, name string) (*Lock, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.ttl)
+	defer cancel()
+	return l.counted(l.newClaim(name).acquire(ctx, false))
+}
+
+// counted counts the result of a Lock or a TryLock.
+func (l *Locker) counted(k *Lock, err error) (*Lock, error) {
+	switch {
+	case err == nil:
+		l.acquired.Add(1)
+		return k, nil
+	case errors.Is(err, ErrHeld):
+		return nil, err
+	case errors.Is(err, context.Canceled):
+	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, cluster.ErrUnavailable): // it was held all the while
+	default:
+		l.failed.Add(1)
+	}
+	return nil, fmt.Errorf("lock: %w", err)
+}
+
+// Stats are what a Locker has counted. Package metrics/lockmetrics gives them to Prometheus.
+type Stats struct {
+	Name     string // Options.Name
+	Held     int    // locks that are held now
+	Waiting  int    // calls of Lock that wait now
+	Acquired uint64 // locks that were taken
+	// Failed counts calls of Lock and TryLock with an error, unless the lock was held or the caller has canceled.
+	Failed         uint64
+	Lost           uint64 // locks that have ended with ErrLost
+	RenewalsFailed uint64 // they are repeated until the lock is lost
+}
+
+// Stats returns the locker's counters.
+func (l *Locker) Stats() Stats {
+	return Stats{
+		Name: l.c.Name(), Held: int(l.held.Load()), Waiting: int(l.waiting.Load()),
+		Acquired: l.acquired.Load(), Failed: l.failed.Load(), Lost: l.lost.Load(), RenewalsFailed: l.renewalsFailed.Load(),
+	}
+}
+
+// sleep waits for d, or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,27 @@
+package lockmetrics_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/lock"
+	"github.com/peercache/peercache/metrics/lockmetrics"
+)
+
+func ExampleNewCollector() {
+	node, err := cluster.Start(context.Background(), cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+	locks, err := lock.New(node, lock.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println(prometheus.NewRegistry().Register(lockmetrics.NewCollector(locks)))
+	// Output: <nil>
+}
