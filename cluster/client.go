@@ -32,7 +32,7 @@ func (c Config) forClient() (Config, error) {
 }
 
 // ownersDecide are the generations as a client's reads see them. It takes what an owner answers: what
-// it knows of clears may come from a cluster that is gone.
+// it knows of clears may come from a member that is gone.
 type ownersDecide struct{ protocol.Generations }
 
 func (ownersDecide) Of(uint32) protocol.Generation { return protocol.Generation{} }

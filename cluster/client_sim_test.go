@@ -128,7 +128,7 @@ func TestSimHundredClientsComeAndGo(t *testing.T) {
 				s.Cleanup(c)
 			}
 		}
-		harness.Eventually(t, "the members have no clients", func() bool {
+		harness.Eventually(s.T, "the members have no clients", func() bool {
 			return !slices.ContainsFunc(nodes, func(n *harness.SimNode) bool { return n.Stats().Clients > 0 })
 		})
 		stop()
@@ -161,6 +161,9 @@ func TestSimClientOutlivesItsMembers(t *testing.T) {
 	slow.Test(t)
 	for _, fence := range []int{0, 3} {
 		t.Run(fmt.Sprint("fence ", fence), func(t *testing.T) {
+			if fence > 0 {
+				slow.Long(t)
+			}
 			harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 				harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 					s.Secret, s.Change = harness.TestSecret, func(c *cluster.Config) { c.Fence = fence }
@@ -223,7 +226,7 @@ func TestSimClientInFailover(t *testing.T) {
 				victim := nodes[slices.IndexFunc(nodes, func(n *harness.SimNode) bool { return n.Inside().ID == client.Inside().Members.Coordinator().ID })]
 				key := s.OwnedBy(victim, "c", 1)[0]
 				if err := c.Set(ctx, key, []byte("v")); err != nil {
-					t.Fatal(err)
+					s.T.Fatal(err)
 				}
 				s.Drop(victim)
 				if how == "silent" {
@@ -250,43 +253,46 @@ func TestSimClientInFailover(t *testing.T) {
 	}
 }
 
-// A client's clear waits for a member that hangs with a near copy, and names it.
+// A client's clear waits for a member that hangs, and names it.
 func TestSimClientsClearWaitsForAllMembers(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		ctx, nodes := context.Background(), s.Cluster(3)
-		client := startClient(s, "worker", s.Addrs())
-		for _, n := range nodes[:2] {
-			s.Net.Split([]string{n.Host.Name()}, []string{nodes[2].Host.Name()}, sim.BlackHole)
-		}
-		nodes[2].Freeze()
-		defer nodes[2].Thaw()
-		time.Sleep(600 * time.Millisecond) // the others have answered since
-		var calling sync.WaitGroup
-		for _, call := range []func() error{func() error { return client.C.Clear(ctx) }, func() error { return client.C.InvalidateTags(ctx, "a") }} {
-			calling.Go(func() {
-				var partial *cluster.PartialError
-				if err := call(); !errors.As(err, &partial) || !slices.Equal(partial.Members, []string{"n3"}) {
-					t.Errorf("got %v, want that n3 has not confirmed", err)
-				}
-			})
-		}
-		calling.Wait()
-	})
+	harness.Simulate(t, 1, sim.LAN(), clientsClearWaitsForAll)
+}
+
+func clientsClearWaitsForAll(s *harness.Simulation) {
+	ctx, nodes := context.Background(), s.Cluster(3)
+	client := startClient(s, "worker", s.Addrs())
+	for _, n := range nodes[:2] {
+		s.Net.Split([]string{n.Host.Name()}, []string{nodes[2].Host.Name()}, sim.BlackHole)
+	}
+	nodes[2].Freeze()
+	defer nodes[2].Thaw()
+	time.Sleep(600 * time.Millisecond) // the others have answered since
+	var calling sync.WaitGroup
+	for _, call := range []func() error{func() error { return client.C.Clear(ctx) }, func() error { return client.C.InvalidateTags(ctx, "a") }} {
+		calling.Go(func() {
+			var partial *cluster.PartialError
+			if err := call(); !errors.As(err, &partial) || !slices.Equal(partial.Members, []string{"n3"}) {
+				s.Errorf("got %v, want that n3 has not confirmed", err)
+			}
+		})
+	}
+	calling.Wait()
 }
 
 // A client is no part of a quorum. It gets nothing from members below their fence, and finds the larger side.
 func TestSimClientAndTheFence(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Fence = 2 }
 		ctx, nodes := context.Background(), s.Cluster(3)
 		client := startClient(s, "worker", s.Addrs()[:1])
 		key := s.OwnedBy(nodes[0], "c", 1)[0]
 		if err := client.C.Set(ctx, key, []byte("old")); err != nil {
-			t.Fatal(err)
+			s.T.Fatal(err)
 		}
 		s.Net.Split([]string{nodes[0].Host.Name(), client.Host.Name()}, harness.HostsOf(nodes[1:]), sim.BlackHole)
-		harness.Eventually(t, "the larger side writes", func() bool { return nodes[1].C.Set(ctx, key, []byte("new")) == nil })
-		harness.Eventually(t, "the smaller side is alone", func() bool { return len(client.Ring()) == 1 })
+		harness.Eventually(s.T, "the larger side writes", func() bool { return nodes[1].C.Set(ctx, key, []byte("new")) == nil })
+		harness.Eventually(s.T, "the smaller side is alone", func() bool { return len(client.Ring()) == 1 })
 		v, err := client.C.Get(ctx, key)
 		for _, err := range []error{err, client.C.Set(ctx, key, v), client.C.Clear(ctx), client.C.InvalidateTags(ctx, "a")} {
 			if !errors.Is(err, cluster.ErrUnavailable) {
@@ -305,52 +311,68 @@ func TestSimClientAndTheFence(t *testing.T) {
 	})
 }
 
+// Without a fence a client follows the larger side, also if its seed is on the other.
+func TestSimClientFollowsTheLargerSide(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		client := startClient(s, "worker", s.Addrs()[:1])
+		s.Isolate(nodes[0])
+		s.Apart(nodes[:1], nodes[1:])
+		follows(s, client, nodes[1:]...)
+	})
+}
+
 // When all members are gone, a client says so. It finds the next cluster, and brings it none of the old clears.
 func TestSimClientFindsANewCluster(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		ctx, old, next := context.Background(), s.Cluster(2), s.Host()
-		client := startClient(s, "worker", []string{old[0].Host.Addr(), next.Addr()})
-		if err := client.Keep.Clear(ctx); err != nil {
-			t.Fatal(err)
-		}
-		harness.Eventually(t, "the client knows of the clear", func() bool { return client.Keep.Stats().Generation > 0 })
-		s.Crash(false, old...)
-		harness.Eventually(t, "the client is not ready", func() bool { return client.Ready() != nil })
-		if err := client.C.Set(ctx, "k", nil); !errors.Is(err, cluster.ErrUnavailable) {
-			t.Errorf("without members: %v", err)
-		}
-		n := s.JoinOn(next, "new")
-		s.Fill(20)
-		follows(s, client, n)
-		if lost := s.Lost(client, 20) + s.Lost(n, 20); lost > 0 || client.Keep.Stats().Generation != 0 {
-			t.Errorf("%d misses, generation %d", lost, client.Keep.Stats().Generation)
-		}
-	})
+	harness.Simulate(t, 1, sim.LAN(), clientFindsANewCluster)
+}
+
+func clientFindsANewCluster(s *harness.Simulation) {
+	ctx, old, next := context.Background(), s.Cluster(2), s.Host()
+	client := startClient(s, "worker", []string{old[0].Host.Addr(), next.Addr()})
+	if err := client.Keep.Clear(ctx); err != nil {
+		s.T.Fatal(err)
+	}
+	harness.Eventually(s.T, "the client knows of the clear", func() bool { return client.Keep.Stats().Generation > 0 })
+	s.Crash(false, old...)
+	harness.Eventually(s.T, "the client is not ready", func() bool { return client.Ready() != nil })
+	if err := client.C.Set(ctx, "k", nil); !errors.Is(err, cluster.ErrUnavailable) {
+		s.Errorf("without members: %v", err)
+	}
+	n := s.JoinOn(next, "new")
+	s.Fill(20)
+	follows(s, client, n)
+	if lost := s.Lost(client, 20) + s.Lost(n, 20); lost > 0 || client.Keep.Stats().Generation != 0 {
+		s.Errorf("%d misses, generation %d", lost, client.Keep.Stats().Generation)
+	}
 }
 
 // A Set that has waited across a clear is refused, also if the client was cut off and could not hear of the clear.
 func TestSimClientsSetWaitsAcrossAClear(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		ctx, nodes := context.Background(), s.Cluster(2)
-		client := startClient(s, "worker", s.Addrs())
-		c, _ := cluster.NewCache(client.Node, "c", cluster.Options[[]byte]{KeepDeleted: time.Minute, WriteTimeout: time.Minute})
-		s.Net.Split([]string{client.Host.Name()}, harness.HostsOf(nodes), sim.BlackHole)
-		time.Sleep(4 * time.Second) // its connections end
-		result := make(chan error)
-		go func() { result <- c.Set(ctx, "k", []byte("late")) }()
-		time.Sleep(time.Second)
-		if err := nodes[0].C.Clear(ctx); err != nil {
-			t.Error(err)
-		}
-		time.Sleep(10 * time.Second)
-		client.Stall.Stop() // it connects, and does not ask for the table yet
-		s.Net.Heal()
-		time.Sleep(5 * time.Second)
-		client.Stall.Resume()
-		if err := <-result; !errors.Is(err, cluster.ErrMaybeDeleted) {
-			t.Errorf("got %v", err)
-		}
-	})
+	harness.Simulate(t, 1, sim.LAN(), clientsSetWaitsAcrossAClear)
+}
+
+func clientsSetWaitsAcrossAClear(s *harness.Simulation) {
+	ctx, nodes := context.Background(), s.Cluster(2)
+	client := startClient(s, "worker", s.Addrs())
+	c, _ := cluster.NewCache(client.Node, "c", cluster.Options[[]byte]{KeepDeleted: time.Minute, WriteTimeout: time.Minute})
+	s.Net.Split([]string{client.Host.Name()}, harness.HostsOf(nodes), sim.BlackHole)
+	time.Sleep(4 * time.Second) // its connections end
+	result := make(chan error)
+	go func() { result <- c.Set(ctx, "k", []byte("late")) }()
+	time.Sleep(time.Second)
+	if err := nodes[0].C.Clear(ctx); err != nil {
+		s.Errorf("Clear: %v", err)
+	}
+	time.Sleep(10 * time.Second)
+	client.Stall.Stop() // it connects, and does not ask for the table yet
+	s.Net.Heal()
+	time.Sleep(5 * time.Second)
+	client.Stall.Resume()
+	if err := <-result; !errors.Is(err, cluster.ErrMaybeDeleted) {
+		s.Errorf("got %v", err)
+	}
 }
 
 // A client that cannot start says why, and soon.
@@ -402,7 +424,7 @@ func TestSimClientAmongOlderMembers(t *testing.T) {
 		s.Fill(50)
 		client, err := tryClient(s, s.Host(), "worker", s.Addrs()[:1], func(c *cluster.Config) { oldPeers(c, nodes[:2]) })
 		if err != nil {
-			t.Fatal(err)
+			s.T.Fatal(err)
 		}
 		if lost := s.Lost(client, 50); lost > 0 {
 			t.Errorf("%d misses", lost)

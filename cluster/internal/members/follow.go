@@ -135,8 +135,8 @@ func (m *Members) choose(newCandidates bool) {
 	if best.outline == f.adopted.outline && !newCandidates {
 		return
 	}
-	if best.seated && !slices.ContainsFunc(best.Records, func(rec roster.Record) bool { return m.View().has(rec.ID) }) {
-		m.Caches.Replace(best.generations) // this cluster may know nothing of the last one's clears
+	if best.outline != f.adopted.outline {
+		m.Caches.Replace(best.generations) // a member that is gone may have been the only one to know of a clear
 	}
 	f.adopted = best
 	f.remember(best.Records)

@@ -83,12 +83,15 @@ func (r *Registry) ClearsDigest() uint64 { return r.digest.Load() }
 
 // Replace is MergeAll for a client, which has no entries. It also lowers generations.
 func (r *Registry) Replace(list []protocol.ScopeGeneration) {
-	r.mu.Lock()
-	for _, s := range r.All() {
-		r.set(s, protocol.Generation{})
+	known := make(map[protocol.Scope]protocol.Generation, len(list))
+	for _, g := range list {
+		known[g.Scope] = g.Generation
 	}
-	r.mu.Unlock()
-	r.MergeAll(list)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.All() {
+		r.set(s, known[protocol.Scope{Cache: s.Number}])
+	}
 }
 
 // cleared is the last result of List, and the digest at that time.

@@ -43,7 +43,7 @@ A cache's options belong to the application, and the members do not apply them h
 	{name: "delete", form: "CACHE [KEY...]", least: 1, most: math.MaxInt, do: (*tool).delete, help: `
 Deletes the keys on all members. Without a KEY it reads them from standard input, as "keys" prints them.
 A key without a value is no error. An application with KeepDeleted cannot set the keys again for that time.`},
-	{name: "keys", form: "CACHE", least: 1, most: 1, do: (*tool).keys, help: `
+	{name: "keys", form: "CACHE", least: 1, most: 1, do: (*tool).keys, tag: "list only the keys whose values have this tag", help: `
 Prints the keys that have a value, one on each line and in no useful order. A key with control
 characters is in quotes. The keys of sessions are passwords.`},
 	{name: "clear", form: "CACHE", least: 1, most: 1, asks: true, do: (*tool).clear, help: `
@@ -177,8 +177,11 @@ func nextKey(lines *bufio.Scanner) (string, error) {
 }
 
 func (t *tool) keys(ctx context.Context) error {
-	out := bufio.NewWriter(t.out)
-	for key, err := range t.cache.Keys(ctx) {
+	out, keys := bufio.NewWriter(t.out), t.cache.Keys(ctx)
+	if len(t.tags) > 0 {
+		keys = t.cache.KeysWithTag(ctx, t.tags[0])
+	}
+	for key, err := range keys {
 		if err != nil {
 			return errors.Join(fmt.Errorf("the list is incomplete: %w", err), out.Flush())
 		}

@@ -95,6 +95,9 @@ func TestCommandsAskBeforeTheyClear(t *testing.T) {
 	s, _ := newShell(t)
 	s.run(exitOK, "", "", "set", "c", "a", "1", "-tag", "x", "-tag", "y")
 	s.run(exitOK, "", "", "set", "c", "b", "2")
+	if got := s.run(exitOK, "", "", "keys", "c", "-tag", "x"); got != "a\n" {
+		t.Errorf("keys with a tag: %q", got)
+	}
 	s.run(exitRefused, "give -yes", "y\n", "clear", "c")
 	s.run(exitRefused, "give -yes", "y\n", "invalidate", "c", "y")
 	s.terminal = true
