@@ -7,7 +7,7 @@ const ClientsMinor = 2
 type Clear struct {
 	Cache []byte
 	Tag   uint64 // if it is not 0, only this tag is invalidated
-	Seen uint64 // the newest version that the client has seen
+	Seen  uint64 // the newest version that the client has seen
 }
 
 func (x *Clear) fields(c *coder) {

@@ -18,11 +18,8 @@ import (
 // client always has one request for the table open. The member answers when its table changes, or after holdFor.
 //
 // The request has the two marks of the last answer, and the client's reserves. The answer has
-//
-//	flags     1: the member is in its table; 2: it has authority; 4: an outline follows; 8: generations follow
-//	digest    of the table
-//	marks     of the outline and of the generations; each is sent only if its mark has changed
-//	clock     the newest version that the member has seen
+// flags, the table's digest, the new marks and the member's clock. The outline and the generations
+// follow, each only if its mark has changed.
 
 const (
 	holdFor = 500 * time.Millisecond
@@ -31,8 +28,8 @@ const (
 )
 
 const (
-	flagSeated = 1 << iota
-	flagServes
+	flagSeated = 1 << iota // the member is in its table
+	flagServes             // and has authority
 	flagOutline
 	flagClears
 )
