@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // A read whose owner is slow also goes to the key's backup (Dean and Barroso, The Tail at Scale, 2013). The
@@ -36,34 +37,60 @@ func (o *op) hedgesAt(v *members.View) *members.Holder {
 // goroutine. When one of them returns true, the other's context ends. Both have returned when hedge does.
 // The result says whether second has made up for first.
 func hedge(ctx context.Context, owner *peers.Peer, first, second func(context.Context) bool) (won bool) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	wait := hedgeAfter
-	if owner.Slow.Load() {
-		wait = 0
+	h := &hedging{Context: ctx, second: second}
+	if ctx = h; owner.Slow.Load() {
+		ctx = h.Slow()
 	}
-	result := make(chan bool, 1)
-	t := time.AfterFunc(wait, func() { // ends with its request
-		won := second(ctx)
-		if result <- won; won {
-			cancel()
-		}
-	})
 	answered := first(ctx)
-	switch early := t.Stop(); {
-	case early && answered:
+	if answered && h.racing == nil {
 		return false
-	case early:
-		t.Reset(0)
-	case answered:
-		cancel()
 	}
-	limit := time.AfterFunc(lastRetry, cancel) // the backup may hang, and there may be a new owner to ask
+	h.Slow()
+	defer h.cancel()
+	if answered {
+		h.cancel()
+	}
+	limit := time.AfterFunc(lastRetry, h.cancel) // the backup may hang, and there may be a new owner to ask
 	defer limit.Stop()
-	if won = <-result && !answered; won || answered {
+	if won = <-h.result && !answered; won || answered {
 		owner.Slow.Store(won)
 	}
 	return won
+}
+
+// hedging is the context of the request to an owner, and a wire.Impatient. Only the caller's goroutine uses it.
+// Most owners answer in time, so all that the second request needs is made in Slow.
+type hedging struct {
+	context.Context
+	second func(context.Context) bool
+
+	racing context.Context // of both requests, once the second has begun
+	cancel context.CancelFunc
+	result chan bool
+}
+
+func (h *hedging) Value(key any) any {
+	if key == (wire.ImpatientKey{}) {
+		return h
+	}
+	return h.Context.Value(key)
+}
+
+func (*hedging) Patience() time.Duration { return hedgeAfter }
+
+// Slow begins the second request, unless that has begun.
+func (h *hedging) Slow() context.Context {
+	if h.racing == nil {
+		h.racing, h.cancel = context.WithCancel(h.Context)
+		h.result = make(chan bool, 1)
+		go func() { // ends with its request
+			won := h.second(h.racing)
+			if h.result <- won; won {
+				h.cancel()
+			}
+		}()
+	}
+	return h.racing
 }
 
 // readHedged reads a key at its owner or at its backup, and returns which of them has answered.

@@ -36,41 +36,33 @@ func (c *Conn) CallInto(ctx context.Context, kind Kind, body, room []byte, timeo
 	if timeout <= 0 {
 		return nil, 0, notSent(ErrTimeout)
 	}
-	k, write, err := c.start(kind, body, room, timeout)
+	caller, _ := ctx.Value(ImpatientKey{}).(Impatient)
+	k, write, err := c.start(kind, body, room, timeout, caller)
 	if err != nil {
 		return nil, 0, err
 	}
 	if write {
 		c.flush(true)
 	}
-	if gone := ctx.Done(); gone == nil { // cheaper than a select
-		<-k.done
-	} else {
-		select {
-		case <-k.done:
-		case <-gone:
-			if c.forget(k) {
-				took, k.body = c.now()-k.began, nil
-				c.records.Put(k)
-				return nil, took, notAnswered(ctx.Err())
-			}
-			<-k.done // another goroutine has taken the call and is about to send
-		}
+	if err := c.await(ctx, k, caller); err != nil {
+		k.err, k.at = notAnswered(err), c.now()
 	}
 	if err, took = k.err, k.at-k.began; err == nil {
 		reply = k.body
 	}
-	k.body, k.err = nil, nil
-	c.records.Put(k)
+	c.recycle(k)
 	return reply, took, err
 }
 
 // start puts a request into the queue. If write is true, the caller must call flush.
-func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration) (k *call, write bool, err error) {
+func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller Impatient) (k *call, write bool, err error) {
 	size := headSize + timeoutSize + len(body)
 	k = c.records.Get().(*call)
 	k.began = c.now()
 	k.over = k.began + timeout
+	if k.slowAt = never; caller != nil {
+		k.slowAt = k.began + caller.Patience()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	err = c.room(size)
@@ -84,7 +76,7 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration) (k *ca
 	c.calls.add(k)
 	k.body = room[:0]
 	k.pos = c.added
-	c.expect(k.over, k.began)
+	c.expect(min(k.over, k.slowAt), k.began)
 	c.out = appendRequest(c.out, k.id, kind, timeout, body)
 	return k, c.appended(size), nil
 }

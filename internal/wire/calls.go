@@ -11,12 +11,15 @@ type call struct {
 	began time.Duration // on the connection's clock, like the other times
 	over  time.Duration // its deadline
 
+	slow   chan struct{} // gets one notice at slowAt, under Conn.mu, if the call is still in flight
+	slowAt time.Duration // never, unless the caller is Impatient
+
 	body []byte // at first the caller's room; written before the send on done, like the next two
 	err  error
 	at   time.Duration // when the reply came, or the call failed
 }
 
-func newCall() *call { return &call{done: make(chan struct{}, 1)} }
+func newCall() *call { return &call{done: make(chan struct{}, 1), slow: make(chan struct{}, 1)} }
 
 // calls are the calls in flight. Conn.mu guards it. It is a ring because a map is slower with many
 // callers.

@@ -34,17 +34,22 @@ func (c *Conn) expect(over, now time.Duration) {
 	}
 }
 
-// overdue ends the calls whose deadline has passed.
+// overdue ends the calls whose deadline has passed, and tells Impatient callers of slow ones.
 func (c *Conn) overdue() {
 	c.mu.Lock()
 	now, next := c.now(), never
+	slow := false
 	late := c.calls.takeAll(func(k *call) bool {
+		if k.slowAt <= now {
+			k.slowAt, slow = never, true
+			k.slow <- struct{}{}
+		}
 		if k.over > now {
-			next = min(next, k.over)
+			next = min(next, k.over, k.slowAt)
 		}
 		return k.over <= now
 	})
-	if len(late) > 0 {
+	if len(late) > 0 || slow {
 		next = max(next, now+dueApart)
 	}
 	c.due.at = never
