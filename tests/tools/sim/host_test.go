@@ -118,3 +118,20 @@ func TestFreeze(t *testing.T) {
 		read(t, y, "ping")
 	})
 }
+
+// A frozen process has not noticed that its stream was reset. Its reader ends all the same when it is killed.
+func TestKillWakesAFrozenReader(t *testing.T) {
+	simulated(t, LAN(), func(t *testing.T, _ *Network, a, b *Process) {
+		_, y := connect(t, a, b)
+		b.Freeze()
+		ended := make(chan struct{})
+		go func() {
+			defer close(ended)
+			fails(t, y, net.ErrClosed)
+		}()
+		a.Kill()
+		time.Sleep(time.Second)
+		b.Kill()
+		<-ended
+	})
+}

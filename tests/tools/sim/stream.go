@@ -211,6 +211,7 @@ func (c *conn) discard() {
 	c.closed = true
 	c.fail(net.ErrClosed)
 	c.forgetIfDone()
+	c.notify() // fail does not if the stream was broken before
 }
 
 // sendReset breaks the peer's side, unless the route to it is cut when the reset arrives.
