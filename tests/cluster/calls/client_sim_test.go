@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
@@ -131,6 +132,47 @@ func TestSimClientWaits(t *testing.T) {
 			if got := <-changes; got != value || err != nil || time.Since(begin) > 10*time.Millisecond {
 				t.Errorf("got %q after %v, want %q: %v", got, time.Since(begin), value, err)
 			}
+		}
+	})
+}
+
+// A client's lock is renewed while it runs, and goes to a member when it has crashed.
+func TestSimClientLocks(t *testing.T) {
+	withClient(t, func(t *harness.Bubble, nodes []*cluster.Node) {
+		job, _ := lock.New(nodes[0], lock.Options{})
+		replica, _ := lock.New(nodes[1], lock.Options{})
+		held, err := job.Lock(t.Context(), "report")
+		if err != nil {
+			t.Fatal(err)
+		}
+		waiting, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		if _, err := replica.Lock(waiting, "report"); err == nil || held.Context().Err() != nil {
+			t.Fatalf("the member: %v; the client: %v", err, held.Context().Err())
+		}
+		t.Procs["client"].Kill()
+		next, err := replica.Lock(t.Context(), "report")
+		if err != nil || next.Token() <= held.Token() || held.Context().Err() == nil {
+			t.Fatalf("the member: %v; the client: %v", err, held.Context().Err())
+		}
+		if err := next.Unlock(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestSimClientReadsAtTheBackup(t *testing.T) {
+	withClient(t, func(t *harness.Bubble, nodes []*cluster.Node) {
+		c, key := harness.OpenBytes(t, nodes[0], "c"), harness.OwnedKey(nodes[1], "c", true)
+		if err := c.Set(t.Context(), key, []byte("v")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second) // the backup gets its lease
+		t.Procs[nodes[1].Name()].Freeze()
+		defer t.Procs[nodes[1].Name()].Thaw()
+		begin := time.Now()
+		if v, err := c.Get(t.Context(), key); string(v) != "v" || time.Since(begin) > 50*time.Millisecond {
+			t.Errorf("got %q, %v after %v", v, err, time.Since(begin))
 		}
 	})
 }
