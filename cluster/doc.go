@@ -92,7 +92,7 @@ package cluster
 // owner.
 //
 //   - options.go opens a Cache. Its methods are in get.go, cache.go, item.go, update.go, edit.go,
-//     remove.go and counter.go.
+//     remove.go and counter.go. never_evict.go has the conditions of Options.NeverEvict.
 //   - check.go refuses keys and values that are over their limits. codec.go encodes values.
 //   - value.go decodes them, and reloads those that a caller cannot use.
 //   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.

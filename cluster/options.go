@@ -96,7 +96,7 @@ type Options[V any] struct {
 	BackfillTags bool
 
 	// Clone, if not nil, copies a value for each caller of Get. Without it all callers on
-	// the node share the value, and must not change it.
+	// the node may share the value, and must not change it.
 	Clone func(V) V
 }
 

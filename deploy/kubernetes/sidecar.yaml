@@ -72,7 +72,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
             - { name: GOMEMLIMIT, value: 1GiB } # more than -memory and 640 MiB of buffers, and less than the limit
           resources:
-            requests: { cpu: 250m, memory: 640Mi }
+            requests: { cpu: 250m, memory: 640Mi } # 2.5 times -memory: see Sizing in the guide
             limits: { memory: 1280Mi } # none for the processor: it would stop the node again and again
           ports:
             - { name: gossip, containerPort: 7946 }

@@ -64,7 +64,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - name: MACHINE
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-            - { name: GOMEMLIMIT, value: 900MiB } # more than -memory, and less than the limit
+            - { name: GOMEMLIMIT, value: 900MiB } # 1.75 times -memory, and the limit twice: see Sizing in the guide
           resources:
             requests: { cpu: 500m, memory: 1Gi }
             limits: { memory: 1Gi } # none for the processor: it would stop the node again and again

@@ -16,8 +16,9 @@ const maxDepth = 10_000
 // That is at least encoded, the length of its bytes, because a short string may keep a copy of them alive.
 //
 // A decoder may give a value pointers to what the whole program shares, and others may change that
-// meanwhile. So if v has a lock, or a map in an unexported field, Of calls decodeAgain to tell what is v's own:
-// see twins.go. ok is false if the size cannot be known, as that of a closure.
+// meanwhile. So if v has a lock, or a map in an unexported field, Of calls decodeAgain (see twins.go).
+//
+// ok is false if the size cannot be known, as for a closure.
 func Of(v any, encoded int, decodeAgain func() any) (bytes int64, ok bool) {
 	var w walk
 	if w.all(v, nil); w.hidden {

@@ -8,8 +8,8 @@ import (
 	"unsafe"
 )
 
-// A second walk has a twin beside each value: the same place in a second result of the decoder. What both
-// point to is shared with the program. All else is the value's own, and no other goroutine has it yet. So
+// A second walk has a twin beside each value: the same place in a second result of the decoder. If both
+// point to the same memory, the program shares it. All else is the value's own, and no other goroutine has it yet. So
 // this walk may look behind locks and unexported fields.
 
 // open returns v as an addressable value that does not count as unexported. It is addressable or exported

@@ -57,7 +57,7 @@ func TestManifests(t *testing.T) {
 			}
 			limit, err1 := typed.Size(find(manifestLimit) + "iB")
 			goMemory, err2 := typed.Size(find(manifestGoMem))
-			if err1 != nil || err2 != nil || c.Memory+c.Memory/8+buffers >= goMemory || goMemory >= limit {
+			if err1 != nil || err2 != nil || c.Memory+c.Memory/8+buffers >= goMemory || goMemory >= limit || goMemory < c.Memory*7/4 || limit < 2*c.Memory {
 				t.Errorf("-memory %d, GOMEMLIMIT %d, limit %d, errors %v, %v", c.Memory, goMemory, limit, err1, err2)
 			}
 		})
