@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
@@ -11,7 +12,9 @@ import (
 
 // A backup confirms a Sync to the member that its term names. If that is nobody, the answer is
 // dropped.
-func TestSyncOfNobody(t *testing.T) {
+func TestSyncOfNobody(t *testing.T) { harness.Virtual(t, testSyncOfNobody) }
+
+func testSyncOfNobody(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, nil)
 	owner, backup := nodes[0], nodes[1]
 	v := backup.Inside().Members.View()
@@ -27,5 +30,16 @@ func TestSyncOfNobody(t *testing.T) {
 			Kind: protocol.Sync, Slot: slot, Nonce: 1<<40 + nonce, Digest: v.Table.Digest, Term: protocol.Term{Count: 1<<40 + nonce},
 		}, backup.Inside().Caches)
 	}
+	synctest.Wait()
+	confirmed := &backup.Inside().Peers.Messages[protocol.Synced]
+	before := confirmed.Load()
 	backup.Inside().Server.OnBatch(owner.Inside().ID, nil, frame)
+	backup.Inside().Slots.Look(slot, func(s *protocol.Slot) {
+		if want := (protocol.Term{Count: 1<<40 + 1}); s.Term() != want {
+			t.Errorf("the backup has the term %+v, want %+v", s.Term(), want)
+		}
+	})
+	if sent := confirmed.Load() - before; sent != 0 {
+		t.Errorf("%d confirmations were sent", sent)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -17,6 +18,10 @@ const secretKey, secretValue = "a1b2c3d4e5f6a7b8c9d0", "the value that nobody ma
 // Every node shows the whole cluster, and none shows a value or a whole key.
 func TestState(t *testing.T) {
 	slow.Test(t)
+	harness.Virtual(t, testState)
+}
+
+func testState(t *harness.Bubble) {
 	nodes, all := start(t, 3, Options{})
 	sessions, err := cluster.NewCache(nodes[0], "sessions", cluster.Options[string]{})
 	if err != nil {
@@ -67,9 +72,18 @@ func TestState(t *testing.T) {
 // A node that crashes is shown as failed, and its last minutes stay.
 func TestCrash(t *testing.T) {
 	slow.Test(t)
+	harness.Virtual(t, testCrash)
+}
+
+func testCrash(t *harness.Bubble) {
 	nodes, all := start(t, 3, Options{})
 	await(t, all[0], "a chart", func(s *state) bool { return len(s.Series) == 3 })
 	_ = nodes[2].Close()
+	crashed := time.Now()
+	await(t, all[0], "the failed node", func(s *state) bool { return s.Nodes[2].State == "failed" })
+	if took := time.Since(crashed); took > 2*time.Second {
+		t.Errorf("the crash shows after %v", took)
+	}
 	s := await(t, all[0], "the crash", func(s *state) bool { return s.Nodes[2].State == "failed" && s.Safety.Level == "good" })
 	if e := s.Events[len(s.Events)-1]; e.Kind != "failed" || e.Name != "n3" || e.Why == "" {
 		t.Errorf("the last event is %+v", e)
@@ -83,13 +97,11 @@ func TestCrash(t *testing.T) {
 }
 
 // A node without a dashboard is listed, with the reason why it has no figures.
-func TestNodeWithoutDashboard(t *testing.T) {
+func TestNodeWithoutDashboard(t *testing.T) { harness.Virtual(t, testNodeWithoutDashboard) }
+
+func testNodeWithoutDashboard(t *harness.Bubble) {
 	nodes, all := start(t, 1, Options{})
-	n, err := cluster.Start(context.Background(), cluster.Config{Name: "old", Join: []string{nodes[0].GossipAddr()}, Memory: 64 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
+	harness.StartNode(t, "old", nodes, small)
 	s := all[0].state(0)
 	if len(s.Nodes) != 2 || s.Nodes[1].State != "silent" || !strings.Contains(s.Nodes[1].Why, "no dashboard") || s.Safety.Level == "good" {
 		t.Errorf("it sees %+v, %+v", s.Nodes, s.Safety)
@@ -99,6 +111,10 @@ func TestNodeWithoutDashboard(t *testing.T) {
 // While nobody looks at a page, the nodes ask each other nothing.
 func TestUnopenedPage(t *testing.T) {
 	slow.Test(t)
+	harness.Virtual(t, testUnopenedPage)
+}
+
+func testUnopenedPage(t *harness.Bubble) {
 	nodes, all := start(t, 2, Options{})
 	for i, n := range nodes {
 		end := time.Now().Add(20 * time.Second)

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-func open[V any](t *testing.T, n *cluster.Node, name string, o cluster.Options[V]) *cluster.Cache[V] {
+func open[V any](t testing.TB, n *cluster.Node, name string, o cluster.Options[V]) *cluster.Cache[V] {
 	t.Helper()
 	c, err := cluster.NewCache(n, name, o)
 	if err != nil {
@@ -37,7 +37,9 @@ func (s *state) row(name string) cacheState {
 }
 
 // The page of one node shows the trouble of another.
-func TestTroubleOfAnotherNode(t *testing.T) {
+func TestTroubleOfAnotherNode(t *testing.T) { harness.Virtual(t, testTroubleOfAnotherNode) }
+
+func testTroubleOfAnotherNode(t *harness.Bubble) {
 	nodes, all := start(t, 2, Options{})
 	ctx := t.Context()
 	_, _ = open(t, nodes[1], "unwritten", cluster.Options[string]{}).Get(ctx, "k")
@@ -74,6 +76,10 @@ func TestTroubleOfAnotherNode(t *testing.T) {
 // The last of three nodes does not say that all is well.
 func TestDoubleCrash(t *testing.T) {
 	slow.Test(t)
+	harness.Virtual(t, testDoubleCrash)
+}
+
+func testDoubleCrash(t *harness.Bubble) {
 	nodes, all := start(t, 3, Options{})
 	await(t, all[0], "backups", func(s *state) bool { return s.Headline.Level == "good" })
 	go nodes[1].Close()
@@ -88,11 +94,7 @@ func TestDoubleCrash(t *testing.T) {
 		t.Errorf("it says:\n%s", s)
 	}
 
-	n, err := cluster.Start(t.Context(), cluster.Config{Name: "n4", Join: []string{nodes[0].GossipAddr()}, Memory: 64 << 20})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer n.Close()
+	n := harness.StartNode(t, "n4", nodes[:1], small)
 	s = await(t, New(n, Options{}).(*dashboard), "new backups", func(s *state) bool { return s.Safety.Level == "good" })
 	if s.Headline.Title != "Entries were lost" || !strings.Contains(s.Safety.Text, "others were lost") {
 		t.Errorf("a node that has joined since says:\n%s", s)
@@ -100,9 +102,10 @@ func TestDoubleCrash(t *testing.T) {
 }
 
 // Below the fence a node is not ready, and the sampler takes its misses for no answer.
-func TestBelowTheFence(t *testing.T) {
-	t.Parallel()
-	n := clustertest.Start(t, 1, func(c *cluster.Config) { c.Fence = 2 })[0]
+func TestBelowTheFence(t *testing.T) { harness.Virtual(t, testBelowTheFence) }
+
+func testBelowTheFence(t *harness.Bubble) {
+	n := harness.StartNode(t, "n1", nil, func(c *cluster.Config) { c.Fence = 2 })
 	d := New(n, Options{}).(*dashboard)
 	if h := d.state(0).Headline; h.Level != "bad" || h.Title != "n1 is not ready" || !strings.Contains(h.Text, "fence") {
 		t.Errorf("the headline is %+v", h)
@@ -113,7 +116,9 @@ func TestBelowTheFence(t *testing.T) {
 }
 
 // A node of the last release reports no health. Its figures are shown, and the headline is not green.
-func TestOlderMember(t *testing.T) {
+func TestOlderMember(t *testing.T) { harness.Virtual(t, testOlderMember) }
+
+func testOlderMember(t *harness.Bubble) {
 	nodes, all := start(t, 2, Options{})
 	nodes[1].Handle("peercache/dashboard/report", func(ctx context.Context, _ string) ([]byte, error) {
 		r, _ := all[1].report(ctx, 0)
@@ -127,7 +132,9 @@ func TestOlderMember(t *testing.T) {
 }
 
 // The name of a cache cannot steer a terminal.
-func TestNamesInText(t *testing.T) {
+func TestNamesInText(t *testing.T) { harness.Virtual(t, testNamesInText) }
+
+func testNamesInText(t *harness.Bubble) {
 	nodes, all := start(t, 1, Options{})
 	_ = open(t, nodes[0], "a\x1b[2J\n\xff\u202eb", cluster.Options[string]{}).Set(t.Context(), "", "v")
 	if got := all[0].state(0).String(); strings.Count(got, "a·[2J·\uFFFD·b") != 2 || strings.Contains(got, "\x1b") {

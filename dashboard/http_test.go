@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // The page works under any prefix, and asks no other host for anything.
-func TestPage(t *testing.T) {
+func TestPage(t *testing.T) { harness.Virtual(t, testPage) }
+
+func testPage(t *harness.Bubble) {
 	_, all := start(t, 1, Options{})
 	d := all[0]
 	for _, h := range []http.Handler{d, http.StripPrefix("/debug/cache", d)} {
@@ -35,7 +38,9 @@ func TestPage(t *testing.T) {
 }
 
 // Any node finds a key, and may delete it only with the option.
-func TestFindAndDelete(t *testing.T) {
+func TestFindAndDelete(t *testing.T) { harness.Virtual(t, testFindAndDelete) }
+
+func testFindAndDelete(t *harness.Bubble) {
 	nodes, all := start(t, 3, Options{AllowDelete: true})
 	ctx := context.Background()
 	c, err := cluster.NewCache(nodes[0], "c", cluster.Options[string]{})
@@ -83,7 +88,9 @@ func TestFindAndDelete(t *testing.T) {
 }
 
 // Bad input gets an error that says what is wrong.
-func TestBadInput(t *testing.T) {
+func TestBadInput(t *testing.T) { harness.Virtual(t, testBadInput) }
+
+func testBadInput(t *harness.Bubble) {
 	_, all := start(t, 1, Options{AllowDelete: true})
 	for _, c := range []struct {
 		method, path, body string

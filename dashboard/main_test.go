@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"encoding/json"
-	"flag"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -13,20 +12,21 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // All goroutines end with the nodes.
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "8") // most tests only wait
 	goleak.VerifyTestMain(m)
 }
 
-// start starts a cluster with a dashboard on every node.
-func start(t *testing.T, nodes int, o Options) ([]*cluster.Node, []*dashboard) {
+func small(c *cluster.Config) { c.Memory = 64 << 20 }
+
+// start starts a cluster with a dashboard on every node. It lives in virtual time, because a dashboard
+// waits less than a second for a member. TestBrowser has real nodes.
+func start(t *harness.Bubble, nodes int, o Options) ([]*cluster.Node, []*dashboard) {
 	t.Helper()
-	t.Parallel() // these tests mostly wait
-	list := clustertest.Start(t, nodes)
+	list := harness.StartNodes(t, nodes, small)
 	var all []*dashboard
 	for _, n := range list {
 		all = append(all, New(n, o).(*dashboard))
@@ -48,7 +48,7 @@ func browse(h http.Handler, method, path, body string, headers ...string) *http.
 	return w.Result()
 }
 
-func text(t *testing.T, r *http.Response) string {
+func text(t testing.TB, r *http.Response) string {
 	t.Helper()
 	b, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -58,7 +58,7 @@ func text(t *testing.T, r *http.Response) string {
 }
 
 // read decodes an answer that must have the status 200.
-func read(t *testing.T, r *http.Response, into any) {
+func read(t testing.TB, r *http.Response, into any) {
 	t.Helper()
 	b := text(t, r)
 	if r.StatusCode != http.StatusOK {
@@ -70,7 +70,7 @@ func read(t *testing.T, r *http.Response, into any) {
 }
 
 // await waits until a dashboard's state is as it should be.
-func await(t *testing.T, d *dashboard, what string, ok func(s *state) bool) *state {
+func await(t testing.TB, d *dashboard, what string, ok func(s *state) bool) *state {
 	t.Helper()
 	for end := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
 		s := d.state(0)

@@ -5,13 +5,16 @@ package dashboard
 import (
 	"testing"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
 )
 
 // The sampler finds out when a write leaves old near copies behind. It needs
 //
 //	go run ./tests/tools/mistakes/go test -run ... ./dashboard
-func TestSamplerFindsMistake(t *testing.T) {
+func TestSamplerFindsMistake(t *testing.T) { harness.Virtual(t, testSamplerFindsMistake) }
+
+func testSamplerFindsMistake(t *harness.Bubble) {
 	mistakes.Make("protocol/writes-without-revoking")
 	defer mistakes.Make("")
 	_, all := start(t, 3, Options{Sampler: true})

@@ -6,12 +6,17 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The sampler finds nothing wrong, also while a node crashes.
 func TestSampler(t *testing.T) {
 	slow.Test(t)
+	harness.Virtual(t, testSampler)
+}
+
+func testSampler(t *harness.Bubble) {
 	nodes, all := start(t, 3, Options{Sampler: true})
 	const some = 30
 	checked := func(s *state) (n float64) {
@@ -40,6 +45,10 @@ func TestSampler(t *testing.T) {
 // A stale read is counted, described and logged.
 func TestStaleRead(t *testing.T) {
 	slow.Test(t)
+	harness.Virtual(t, testStaleRead)
+}
+
+func testStaleRead(t *harness.Bubble) {
 	_, all := start(t, 1, Options{})
 	var log bytes.Buffer
 	d := all[0]

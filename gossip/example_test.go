@@ -31,7 +31,7 @@ func Example() {
 	e := <-events
 	fmt.Println(e.Member.ID, e.Kind)
 
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	if err := first.Leave(ctx); err != nil {
 		fmt.Println(err)

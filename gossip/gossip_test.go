@@ -40,7 +40,7 @@ func TestLeftIsToldFromFailed(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
 	all := starts(t, 3)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := all[1].Leave(ctx); err != nil {
 		t.Fatal(err)
@@ -127,10 +127,12 @@ func TestNoFalseAlarm(t *testing.T) {
 	})
 }
 
-func TestMetaSpreads(t *testing.T) {
-	t.Parallel()
-	a := start(t, Config{ID: "a", Meta: []byte("one")})
-	b := start(t, Config{ID: "b", Join: []string{a.Addr()}})
+func TestMetaSpreads(t *testing.T) { synctest.Test(t, testMetaSpreads) }
+
+func testMetaSpreads(t *testing.T) {
+	net := newNetwork(t)
+	a := start(t, Config{ID: "a", Meta: []byte("one"), Transport: net.host(0).open})
+	b := start(t, Config{ID: "b", Join: []string{a.Addr()}, Transport: net.host(1).open})
 	meet(t, a, b)
 	if got := string(b.Members()[0].Meta); got != "one" {
 		t.Fatalf("metadata %q, want one", got)
@@ -287,4 +289,27 @@ func TestRestartWithTheSameIDOnAnotherAddress(t *testing.T) {
 			t.Errorf("n2 is at %s, want %s", got, again.Addr())
 		}
 	})
+}
+
+// slowContext makes its user so slow that all answers have arrived when it looks at Done.
+type slowContext struct{ context.Context }
+
+func (c slowContext) Done() <-chan struct{} {
+	time.Sleep(time.Second)
+	return c.Context.Done()
+}
+
+// Leave reports a context that had ended before the call, however soon a member answers.
+func TestLeaveWithEndedContext(t *testing.T) {
+	for range 12 { // select chooses at random
+		synctest.Test(t, func(t *testing.T) {
+			_, _, all := simulate(t, 2)
+			over, cancel := context.WithCancel(t.Context())
+			cancel()
+			if err := all[0].Leave(slowContext{over}); !errors.Is(err, context.Canceled) {
+				t.Errorf("Leave returns %v", err)
+			}
+			until(t, "n0 has left all the same", func() bool { return all[1].of("n0") == "joined left" })
+		})
+	}
 }

@@ -61,7 +61,9 @@ func TestKeysAreChanged(t *testing.T) {
 
 // A key is removed. Streams whose other end knows only that key end, whether a message has
 // begun or not.
-func TestRemovedKeyEndsStreams(t *testing.T) {
+func TestRemovedKeyEndsStreams(t *testing.T) { synctest.Test(t, testRemovedKeyEndsStreams) }
+
+func testRemovedKeyEndsStreams(t *testing.T) {
 	tr, h, _ := pipes(t, identityWith(t, key(1)))
 	idle, _ := dialMember(t, h, identityWith(t, key(1)))
 	begun, s := dialMember(t, h, identityWith(t, key(1)))

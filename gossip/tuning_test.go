@@ -105,10 +105,18 @@ func TestNoFalseAlarmUnderLoad(t *testing.T) {
 			}
 		}()
 	}
-	end := time.After(3 * time.Second)
-	<-end
+	// Other programs may starve this process. Then its nodes are silent indeed, and the alarm is not false.
+	var starved time.Duration
+	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); {
+		asleep := time.Now()
+		time.Sleep(10 * time.Millisecond)
+		starved = max(starved, time.Since(asleep))
+	}
 	for _, p := range all {
 		for _, e := range p.all() {
+			if e.Kind == Failed && starved > 300*time.Millisecond {
+				t.Skipf("%s was told that %s failed, but a goroutine has waited %v for a processor", p.cfg.ID, e.Member.ID, starved)
+			}
 			if e.Kind == Failed {
 				t.Errorf("%s was told that %s failed", p.cfg.ID, e.Member.ID)
 			}

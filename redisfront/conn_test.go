@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -94,9 +95,11 @@ func TestSilentClientsAreClosed(t *testing.T) {
 	serve(t, node, Options{}).dial().talk("GET k => nil")
 }
 
-func TestIdleClientStays(t *testing.T) {
-	f := startOne(t, Options{ClientTimeout: time.Millisecond})
-	idle, silent := f.dial(), f.dial()
+func TestIdleClientStays(t *testing.T) { harness.Virtual(t, testIdleClientStays) }
+
+func testIdleClientStays(t *harness.Bubble) {
+	f := startVirtual(t, Options{ClientTimeout: time.Millisecond})
+	idle, silent := f.dialInMemory(), f.dialInMemory()
 	idle.talk("PING => +PONG")
 	silent.send("*")
 	silent.expect("half a command", silent.next(), "closed")
@@ -205,7 +208,11 @@ func TestGuestsCannotKeepClientsOut(t *testing.T) {
 }
 
 func TestGuestGetsNoQueueForItsReplies(t *testing.T) {
-	f := startOne(t, Options{Password: "secret", ClientTimeout: 100 * time.Millisecond})
+	harness.Virtual(t, testGuestGetsNoQueueForItsReplies)
+}
+
+func testGuestGetsNoQueueForItsReplies(t *harness.Bubble) {
+	f := startVirtual(t, Options{Password: "secret", ClientTimeout: 100 * time.Millisecond})
 	c := f.dialInMemory()
 	for sent := 0; ; sent++ {
 		if _, err := c.Write([]byte("PING\r\n")); err != nil {
@@ -239,4 +246,14 @@ func TestTenThousandConnections(t *testing.T) {
 		t.Errorf("%d connections take %d bytes each", f.Stats().Connections, each)
 	}
 	f.dial().talk("PING => +PONG")
+}
+
+// startVirtual is startOne in virtual time, for tests in which a short ClientTimeout must not run out.
+func startVirtual(t *harness.Bubble, o Options) *front {
+	node := harness.StartNode(t, "n1", nil, nil)
+	l, err := t.Procs["n1"].Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return serveOn(t, node, o, l)
 }

@@ -26,7 +26,7 @@ func TestStoryCountsLateAnswers(t *testing.T) {
 	if err := st.play(context.Background()); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
-	if !strings.Contains(out.String(), "took longer than 1s: 1.") {
+	if late := st.c.Late(); late == 0 || !strings.Contains(out.String(), "took longer than 1s: "+number(late)+".") {
 		t.Errorf("the late answer is not mentioned:\n%s", out.String())
 	}
 }

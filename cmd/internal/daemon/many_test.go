@@ -3,7 +3,7 @@ package daemon
 import (
 	"encoding/json"
 	"fmt"
-	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // FuzzParseKeys checks that a list is refused or read exactly.
@@ -32,13 +33,40 @@ func FuzzParseKeys(f *testing.F) {
 }
 
 // Large answers are written in parts. Four answers of 32 MiB need less memory than one of them.
-func TestLargeListsTakeLittleMemory(t *testing.T) {
-	s := startTestNode(t, "n1")
+func TestLargeListsTakeLittleMemory(t *testing.T) { harness.Virtual(t, testLargeListsTakeLittleMemory) }
+
+// counting is an answer that only counts its bytes.
+type counting struct {
+	*httptest.ResponseRecorder
+	bytes int
+}
+
+func (c *counting) Write(b []byte) (int, error) {
+	c.bytes += len(b)
+	return len(b), nil
+}
+
+// It runs in virtual time, since a busy machine would exceed the time limits of the server.
+func testLargeListsTakeLittleMemory(t *harness.Bubble) {
+	n := harness.StartNode(t, "n1", nil, nil)
+	a, err := DemoNode.newAPI(n, "", false, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	serve := func(method, path, body string) *counting {
+		w := &counting{ResponseRecorder: httptest.NewRecorder()}
+		r := httptest.NewRequest(method, "http://127.0.0.1"+path, strings.NewReader(body))
+		r.Header.Set("Content-Type", "application/json")
+		a.ServeHTTP(w, r)
+		return w
+	}
 	const values = 32
 	var keys []string
 	for i := range values {
 		keys = append(keys, fmt.Sprint("k", i))
-		s.want(204, "PUT", "/v1/caches/c/"+keys[i], strings.Repeat("x", cluster.DefaultMaxValue))
+		if w := serve("PUT", "/v1/caches/c/"+keys[i], strings.Repeat("x", cluster.DefaultMaxValue)); w.Code != http.StatusNoContent {
+			t.Fatalf("PUT: %d", w.Code)
+		}
 	}
 	body, _ := json.Marshal(keys)
 	var before, after runtime.MemStats
@@ -46,15 +74,9 @@ func TestLargeListsTakeLittleMemory(t *testing.T) {
 	var all sync.WaitGroup
 	for range 4 {
 		all.Go(func() {
-			res, err := s.srv.Client().Post(s.srv.URL+"/v1/caches/c", "application/json", strings.NewReader(string(body)))
-			if err != nil {
-				t.Error(err)
-				return
-			}
-			defer res.Body.Close()
-			n, err := io.Copy(io.Discard, res.Body)
-			if want := int64(values * cluster.DefaultMaxValue * 4 / 3); err != nil || n < want {
-				t.Errorf("%d bytes, want %d: %v", n, want, err)
+			w := serve("POST", "/v1/caches/c", string(body))
+			if want := values * cluster.DefaultMaxValue * 4 / 3; w.Code != http.StatusOK || w.bytes < want {
+				t.Errorf("%d with %d bytes, want %d", w.Code, w.bytes, want)
 			}
 		})
 	}

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -49,10 +48,26 @@ func TestStatus(t *testing.T) {
 			t.Errorf("%v: exit status %d, want %d with %q:\n%s", c.args, status, c.status, c.says, out.String())
 		}
 	}
-	var out bytes.Buffer
 	signals := make(chan os.Signal, 1)
-	time.AfterFunc(watchEvery+watchEvery/2, func() { signals <- syscall.SIGINT })
-	if status := DemoNode.run([]string{"status", "-watch", "-http", at}, variables(tokenVariable, token), &out, &out, signals); status != exitOK || strings.Count(out.String(), "as n1 sees it") != 2 {
+	out := twoScreens{signals: signals}
+	if status := DemoNode.run([]string{"status", "-watch", "-http", at}, variables(tokenVariable, token), &out, &out, signals); status != exitOK || out.screens() < 2 {
 		t.Errorf("-watch: exit status %d:\n%s", status, out.String())
 	}
+}
+
+// twoScreens is the output of a program that is interrupted when it has drawn two screens.
+type twoScreens struct {
+	text    strings.Builder
+	signals chan os.Signal
+}
+
+func (o *twoScreens) String() string { return o.text.String() }
+func (o *twoScreens) screens() int   { return strings.Count(o.String(), "as n1 sees it") }
+
+func (o *twoScreens) Write(b []byte) (int, error) {
+	before := o.screens()
+	if o.text.Write(b); before < 2 && o.screens() >= 2 {
+		o.signals <- syscall.SIGINT
+	}
+	return len(b), nil
 }

@@ -83,7 +83,7 @@ func TestRandomBytesOnThePorts(t *testing.T) {
 					{"tcp", nodes[0].GossipAddr()},
 					{"udp", nodes[0].GossipAddr()},
 				} {
-					c, err := net.DialTimeout(to.network, to.addr, time.Second)
+					c, err := net.DialTimeout(to.network, to.addr, harness.Slowest)
 					if err != nil {
 						t.Fatalf("%s %s: %v", to.network, to.addr, err)
 					}
