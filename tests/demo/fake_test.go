@@ -102,6 +102,9 @@ func (f *fakeCluster) serve(name string, w http.ResponseWriter, r *http.Request)
 	path := r.URL.Path
 	switch {
 	case path == "/readyz":
+		if f.refuse > 0 { // the trouble lasts for that many calls, however slow the machine is
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
 	case path == "/v1/where":
 		f.answer(w, map[string]string{"owner": f.entries[sessionsPath+"/"+r.FormValue("key")].owner})
 	case path == "/v1/stats":
