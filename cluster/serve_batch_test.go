@@ -35,11 +35,11 @@ func testSyncOfNobody(t *harness.Bubble) {
 	before := confirmed.Load()
 	backup.Inside().Server.OnBatch(owner.Inside().ID, nil, frame)
 	backup.Inside().Slots.Look(slot, func(s *protocol.Slot) {
-		if want := (protocol.Term{Count: 1<<40 + 1}); s.Term() != want {
+		if want := (protocol.Term{Count: 1 << 40}); s.Term() != want {
 			t.Errorf("the backup has the term %+v, want %+v", s.Term(), want)
 		}
 	})
-	if sent := confirmed.Load() - before; sent != 0 {
-		t.Errorf("%d confirmations were sent", sent)
+	if sent := confirmed.Load() - before; sent != 1 {
+		t.Errorf("%d answers were sent, want only the refusal of the second Sync", sent)
 	}
 }
