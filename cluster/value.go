@@ -31,7 +31,7 @@ func (c *Cache[V]) value(hash uint64, key string, l *loader, f *found) (v V, err
 
 // decoded decodes a value. If this node has its bytes in memory, it may keep the decoded form too.
 func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V, err error) {
-	ns := c.namespace()
+	ns := c.known() // the read may have brought this node's first entry of the cache
 	if f.source.peer != "" {
 		f.Decoded = c.n.store.Decoded(cache.Near, hash, ns.Number, key, f.Value)
 	}
