@@ -49,31 +49,32 @@ func (st *story) overwrite(ctx context.Context) {
 	}
 }
 
-// expire tries again if the machine was too slow to read the entry before its end.
+// expire tries again with twice the time if the machine was too slow to read the entry before its end.
 func (st *story) expire(ctx context.Context) {
 	const path = demoPath + "offer"
-	for range 5 {
+	const longest = 20 * time.Second
+	for ttl := st.ttl; ttl < longest; ttl *= 2 {
 		begin := time.Now()
-		took := st.put(ctx, st.nodes[0], path+"?ttl="+st.ttl.String(), []byte("today only"))
+		took := st.put(ctx, st.nodes[0], path+"?ttl="+ttl.String(), []byte("today only"))
 		written := time.Now()
 		early := fleet.Run(func() {
 			for _, n := range st.nodes {
 				st.get(ctx, n, path, []byte("today only"))
 			}
 		})
-		if early != nil && time.Since(begin) >= st.ttl {
+		if early != nil && time.Since(begin) >= ttl {
 			continue
 		}
 		st.must(early)
-		st.s.line("n1", "write an entry for "+st.ttl.String(), "found on all nodes", took)
-		fleet.Pause(ctx, time.Until(written.Add(st.ttl+20*time.Millisecond)))
+		st.s.line("n1", "write an entry for "+ttl.String(), "found on all nodes", took)
+		fleet.Pause(ctx, time.Until(written.Add(ttl+20*time.Millisecond)))
 		for _, n := range st.nodes {
 			st.miss(ctx, n, path)
 		}
 		st.s.line("", "wait, and read it on all nodes", "not found", time.Since(written))
 		return
 	}
-	st.must(fmt.Errorf("this machine is too slow for a write and three reads in %v", st.ttl))
+	st.must(fmt.Errorf("this machine is too slow for a write and three reads in %v", longest/2))
 }
 
 func (st *story) clear(ctx context.Context) {
