@@ -8,21 +8,21 @@ func (s *Store) AppendTagged(dst []Ref, slot int, cacheNumber uint32, tag uint64
 	if cacheNumber >= MaxCaches {
 		return dst, 0
 	}
-	sh, sl := s.lockSlot(slot)
+	sh, _ := s.lockSlot(slot)
 	defer sh.mu.Unlock()
 	if s.caches.of(cacheNumber).entries.Load() == 0 { // this shard's part of the sum is exact under its lock
 		return dst, 0
 	}
+	// Each record is a miss in the processor's cache. In a short loop of their own, these misses overlap.
+	records := make([]*record, 0, 512)
 	for kind := range (OwnedOnly | NearOnly).each {
-		examined += int(sl.digests[kind].Count)
-		sh.each(slot, kind, func(r *record) {
-			if r.cache() != cacheNumber || r.negative() {
-				return
-			}
-			if tags := r.tags(); (orNone && len(tags) == 0 || slices.Contains(tags, tag)) && sh.ended(r) == live {
-				dst = append(dst, r.ref())
-			}
-		})
+		sh.each(slot, kind, func(r *record) { records = append(records, r) })
+	}
+	examined = len(records)
+	for _, r := range slices.DeleteFunc(records, func(r *record) bool { return r.cache() != cacheNumber }) {
+		if tags := r.tags(); (orNone && len(tags) == 0 || slices.Contains(tags, tag)) && !r.negative() && sh.ended(r) == live {
+			dst = append(dst, r.ref())
+		}
 	}
 	return dst, examined
 }
