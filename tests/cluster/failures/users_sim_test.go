@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // userCodec stores only the user of a session. It is cheaper than gob.
@@ -121,6 +122,7 @@ func (a *accounts) round(r *rand.Rand, user string, number int) {
 
 // Users log out their other devices while members join, leave, crash and pause.
 func TestSimEndOtherSessionsWhileMembersChange(t *testing.T) {
+	slow.Test(t)
 	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			a := newAccounts(s, s.Cluster(2))
