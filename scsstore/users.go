@@ -149,7 +149,10 @@ func (s *Store) replace(ctx context.Context, token string, b []byte, opts []clus
 	if !errors.Is(err, errGone) {
 		return err
 	}
-	if item, _ := s.c.Read(ctx, token); item.Deleted { // after a failure the doubt stays
+	switch item, err := s.c.Read(ctx, token); {
+	case err != nil && !isMiss(err):
+		return err
+	case item.Deleted:
 		s.c.CountRefused(cluster.ErrDeleted)
 		return nil
 	}

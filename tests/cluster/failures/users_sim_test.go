@@ -72,6 +72,17 @@ func (a *accounts) save(store int, token, user string) {
 	a.until("saving "+token, func() error { return a.stores[store].Commit(token, []byte(user), time.Now().Add(time.Hour)) })
 }
 
+// saveLate is save for a session that may have ended. A store in doubt about that stores nothing, and says so.
+func (a *accounts) saveLate(store int, token, user string) {
+	a.until("saving "+token, func() error {
+		err := a.stores[store].Commit(token, []byte(user), time.Now().Add(time.Hour))
+		if token != user && errors.Is(err, cluster.ErrMaybeDeleted) {
+			return nil
+		}
+		return err
+	})
+}
+
 func (a *accounts) want(token string, want bool) {
 	for _, store := range a.stores {
 		a.until("reading "+token, func() error {
@@ -97,7 +108,7 @@ func (a *accounts) round(r *rand.Rand, user string, number int) {
 		store, after := r.IntN(len(a.stores)), harness.Between(r, 0, 5*time.Millisecond)
 		requests.Go(func() {
 			time.Sleep(after)
-			a.save(store, token, user)
+			a.saveLate(store, token, user)
 		})
 	}
 	requests.Go(func() { a.want(user, true) })
@@ -108,7 +119,7 @@ func (a *accounts) round(r *rand.Rand, user string, number int) {
 	}
 	requests.Wait()
 	for _, token := range tokens {
-		a.save(r.IntN(len(a.stores)), token, user)
+		a.saveLate(r.IntN(len(a.stores)), token, user)
 		a.want(token, false)
 	}
 	a.until("listing", func() error {
