@@ -14,10 +14,12 @@ import (
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // Only one node opens the cache. Pages fill every node, while members join, crash and leave.
 func TestSimNeverEvict(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		join := func(name string) *harness.SimNode {
