@@ -49,6 +49,7 @@ func TestDemo(t *testing.T) {
 
 // An interrupted demo says so and leaves nothing behind.
 func TestDemoInterrupted(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	check := leftBehind(t)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -82,6 +83,7 @@ func (w *watched) Write(b []byte) (int, error) {
 }
 
 func TestUp(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	check := leftBehind(t)
 	ctx, cancel := context.WithCancel(context.Background())

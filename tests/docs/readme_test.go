@@ -121,6 +121,7 @@ func httpCall(t *testing.T, method, url string) string {
 // Every Go code block of the README and of the documents compiles. The blocks of a document that
 // are no programs are one package together, so later ones may use what earlier ones declare.
 func TestDocumentCode(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	documents, err := filepath.Glob("../../docs/*.md")
 	if err != nil || len(documents) == 0 {
