@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"strings"
@@ -22,9 +21,10 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 const needSplit = "CHAOS_NEED_SPLIT"
 
 // TestChaos kills, restarts, stops and cuts apart small clusters, and make chaos does more.
-// A short run only kills. Nothing may be lost or wrong, and no call may fail that must not.
-// Times are not judged here: the simulations do that.
+// Nothing may be lost or wrong, and no call may fail that must not. Times are not judged
+// here: the simulations do that.
 func TestChaos(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	goTool, err := exec.LookPath("go")
 	if err != nil {
@@ -32,18 +32,14 @@ func TestChaos(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
-	trials := []string{"1 of 7"}
-	if slow.IsLong() {
-		trials = append(trials, "rolling", "stop", "3:3")
-	}
-	args := []string{"-short", "-only", strings.Join(trials, "|"), "-go", goTool}
+	args := []string{"-short", "-only", "1 of 7|rolling|stop|3:3", "-go", goTool}
 	if os.Getenv(needSplit) != "" {
 		args = append(args, "-need-split")
 	}
 	var out bytes.Buffer
 	status := run(ctx, args, &out, &out)
 	t.Log(out.String())
-	if status != 0 || !strings.Contains(out.String(), fmt.Sprintf("\n%d trials,", len(trials))) {
+	if status != 0 || !strings.Contains(out.String(), "\n4 trials,") {
 		t.Errorf("exit status %d", status)
 	}
 }

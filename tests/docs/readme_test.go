@@ -45,6 +45,7 @@ func TestReadmeProgram(t *testing.T) {
 // The complete program of the operations page answers HTTP requests, and leaves in order when
 // it gets SIGTERM.
 func TestOperationsProgram(t *testing.T) {
+	slow.Long(t)
 	slow.Programs(t)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

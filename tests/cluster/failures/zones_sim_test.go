@@ -1,4 +1,4 @@
-package cluster_test
+package failures
 
 import (
 	"context"
@@ -15,10 +15,12 @@ import (
 )
 
 // threeZones puts n1 and n4 into zone 1, n2 and n5 into zone 2, and n3 and n6 into zone 0.
-func threeZones(c *cluster.Config) { c.Zone = fmt.Sprint("zone", (c.Name[1]-'0')%3) }
+func threeZones(c *cluster.Config) { c.Zone = zoneOf(c.Name) }
+
+func zoneOf(name string) string { return fmt.Sprint("zone", (name[1]-'0')%3) }
 
 func nodesIn(s *harness.Simulation, zone string) []*harness.SimNode {
-	return slices.DeleteFunc(s.All(), func(n *harness.SimNode) bool { return n.Inside().Config.Zone != zone })
+	return slices.DeleteFunc(s.All(), func(n *harness.SimNode) bool { return zoneOf(n.Name()) != zone })
 }
 
 func slotsInOneZone(s *harness.Simulation) (sum int) {
