@@ -11,6 +11,8 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
@@ -270,5 +272,29 @@ func TestSimTwoBackupsAnswerNoReads(t *testing.T) {
 		if got := h.from(2, key); got != "v from peer "+h.nodes[1].Name() {
 			h.Errorf("a backup reads %s", got)
 		}
+	})
+}
+
+// An older member would not wait for a backup lease when it takes a slot.
+func TestSimOlderMemberEndsBackupReads(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		key := h.heldBy(1, 2, 1)[0]
+		h.set(key, "v")
+		old := h.nodes[0].Inside().Members.Self()
+		old.ID, old.Name, old.State, old.Speaks.Minor = 1, "old", roster.Joining, 1
+		old.Gossip, old.Peer = "192.0.2.1:1", "192.0.2.1:2"
+		for _, n := range h.nodes {
+			n.Inside().Members.Heard(roster.FromItself, old)
+		}
+		for range 2 {
+			if st := h.nodes[2].Stats(); st.SlotsReadable != 0 || h.from(2, key) == "v from backup" {
+				h.Errorf("%d slots are read at the backup", st.SlotsReadable)
+			}
+			time.Sleep(time.Second)
+		}
+		for _, n := range h.nodes {
+			n.Inside().Members.ProcessEnded(old.ID, "")
+		}
+		harness.BackupsRead(t, h.nodes[0].Node, h.nodes[1].Node, h.nodes[2].Node)
 	})
 }

@@ -95,6 +95,9 @@ type Config struct {
 	// all of them have it, so this many nodes may crash at once without a loss. Stats tells
 	// when the next ones may. Default 1, at most 2; negative: none.
 	//
+	// A single backup also answers reads: those of its own application, and those of other nodes
+	// while the owner is slow. With 2, only the owner does.
+	//
 	// The highest value of all nodes counts. To change it, restart one node after another.
 	// A cluster with too few nodes keeps fewer copies. Copies count towards Memory where
 	// they are kept.

@@ -97,6 +97,7 @@ package cluster
 //   - value.go decodes them, and reloads those that a caller cannot use.
 //   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.
 //   - call.go brings the call to the owner, and tries again until its deadline.
+//   - call_hedge.go also asks a key's backup when its owner is slow.
 //   - call_repeat.go says when a write with Options.WriteTimeout is sent again.
 //   - call_here.go is for slots that this node owns itself.
 //   - call_errors.go says what each outcome means to the application.
@@ -137,7 +138,8 @@ package cluster
 //
 // These goroutines run as long as the node:
 //
-//   - one for timers, one for the log, and one that notices when the process was paused,
+//   - one for timers, one for the log, one that renews the backup lease, and one that notices when the
+//     process was paused,
 //   - one for each other member, which keeps the connection to it,
 //   - a reader, a writer and one that notices silence for each connection,
 //   - those of gossip.

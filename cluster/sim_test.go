@@ -205,6 +205,11 @@ func (s *faultSim) report(t *testing.T) {
 	harness.FaultTotals.Add("calls", s.log.Count)
 	harness.FaultTotals.Add("calls where P1 is promised", s.checked)
 	harness.FaultTotals.Add("entries that had to be there", s.keptCount)
+	for _, a := range s.runs {
+		c := a.C.Inside().Namespace().Counts
+		harness.FaultTotals.Add("hits in backup copies", int(c.Hits.Backup()))
+		harness.FaultTotals.Add("hedged reads that a backup answered", int(c.HedgesWon.Load()))
+	}
 	harness.FaultTotals.Add("splits", len(s.splits.spans))
 	harness.FaultTotals.Most("longest until all agree, ms", int(s.agreedAfter.Milliseconds()))
 	harness.FaultTotals.Most("longest until all answer the same, ms", int(s.sameAfter.Milliseconds()))
