@@ -50,13 +50,17 @@ func (n *node) asBackup() uint8 {
 	if !n.alive || n.leases.held == 0 || !n.slot.Readable() || !n.mem.live(cache.Owned) || e.Tombstone {
 		return 0
 	}
-	return 1 << e.Value[0]
+	return writesIn(e.Value)
 }
 
 // readBackup reads x's backup copy.
 func (r *runner) readBackup(w *world, x uint8) {
 	n := w.nodes[x]
 	if n.backed == 0 || !r.mayAnswer(w, x) {
+		return
+	}
+	if r.enc.adds {
+		w.know[0].seen |= n.backed
 		return
 	}
 	for k := range w.know {
@@ -72,6 +76,9 @@ func (r *runner) checkBackup(w *world, x uint8) {
 	n := w.nodes[x]
 	if n.backed == 0 || !r.mayAnswer(w, x) {
 		return
+	}
+	if r.enc.adds {
+		r.checkSum(w, n.backed, w.know[0].stale, w.know[0].seen)
 	}
 	if w.dooms(n.backed) {
 		w.why = revived
@@ -294,6 +301,7 @@ func readerCases() (list []scenario) {
 		scenario{
 			name: "backup moves B->C, one set", tabs: []tab{ownAB, ownAC}, seq: all(0, 1), kinds: "ss", pre: true, who: inA, none: true, p2: true,
 		},
+		scenario{name: "three adds", tabs: []tab{ownAB}, seq: all(0), kinds: "aaa", who: inC, none: true},
 		scenario{name: "tag, set", tabs: []tab{ownAB}, seq: all(0), kinds: "sts", pre: true, who: inC, none: true},
 		dropped("B dropped, tag", "st", acAC, ownAB, 0),
 		scenario{
