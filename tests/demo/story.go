@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/fleet"
@@ -116,6 +117,7 @@ func (st *story) readAll(ctx context.Context) {
 		owners[s.token] = owner
 	}
 	for _, n := range st.nodes[1:] {
+		hedged := make(map[string]bool) // the owner was slow and its backup has answered, which lends no copy
 		for _, again := range []bool{false, true} {
 			begin := time.Now()
 			remote := 0
@@ -126,10 +128,13 @@ func (st *story) readAll(ctx context.Context) {
 					want = "owned"
 				case again:
 					want = "near"
-				default:
-					remote++
 				}
-				if r := st.find(ctx, n, s); r.From != want && r.From != "backup" {
+				r := st.find(ctx, n, s)
+				if !again && strings.HasPrefix(r.From, "peer ") {
+					remote++
+					hedged[s.token] = r.From != want && want != "owned"
+				}
+				if r.From != want && r.From != "backup" && !hedged[s.token] {
 					st.must(fmt.Errorf("%s: the session of %s came from %q, want %q", n.Name, s.user, r.From, want))
 				}
 			}

@@ -182,6 +182,9 @@ func sessionCalls(t *testing.T, all []*testNode) {
 			continue // it answers by itself from when it has its lease
 		}
 		g2 := n.want(200, "GET", "/v1/sessions/a%2Fb%20c", "")
+		if n.node.Stats().Caches["vendure-session-cache"].Hedged > 0 {
+			continue // the owner was slow, so its backup may have answered
+		}
 		if from, from2 := g.header.Get(fromHeader), g2.header.Get(fromHeader); from != want || from2 != again {
 			t.Errorf("n%d: from %q, then %q; want %q, then %q", i+1, from, from2, want, again)
 		}

@@ -282,7 +282,7 @@ func TestLoadWithoutALoaderAtTheOwner(t *testing.T) {
 }
 
 func testLoadWithoutALoaderAtTheOwner(t *harness.Bubble) {
-	nodes := harness.StartNodes(t, 2, nil)
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Backups = -1 })
 	var runs atomic.Int64
 	here := harness.OpenLoading(t, nodes[:1], cluster.Options[string]{Load: func(context.Context, string) (string, error) {
 		runs.Add(1)
