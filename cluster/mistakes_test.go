@@ -84,6 +84,7 @@ func TestSimFindsFaults(t *testing.T) {
 						if m.mistake != "ignores-fence" {
 							s.plan.fence = 0 // it hides many other mistakes
 						}
+						s.plan.zones = 0
 						s.plan.faults = slices.DeleteFunc(s.plan.faults, func(k fault) bool { return k.kind == faultLink }) // the seeds are older
 					})
 					if s.first != "" {

@@ -33,6 +33,7 @@ type plan struct {
 	most     int // with those that join later
 	backups  int
 	fence    int // 0: none
+	zones    int // 0: none
 	near     time.Duration
 	memory   int64 // of each node
 	secret   bool
@@ -133,8 +134,8 @@ func (k *fault) String() string {
 }
 
 func (p *plan) String() string {
-	s := fmt.Sprintf("%d nodes with %d backups and a fence of %d, near copies for %v, %d KiB; secret %v, uneven links %v, wrong clocks %v, long values %v; starting %s; %d clients, %d bursts of calls, %v of faults:",
-		p.nodes, p.backups, p.fence, p.near, p.memory>>10, p.secret, p.uneven, p.skewed, p.padded,
+	s := fmt.Sprintf("%d nodes in %d zones with %d backups and a fence of %d, near copies for %v, %d KiB; secret %v, uneven links %v, wrong clocks %v, long values %v; starting %s; %d clients, %d bursts of calls, %v of faults:",
+		p.nodes, p.zones, p.backups, p.fence, p.near, p.memory>>10, p.secret, p.uneven, p.skewed, p.padded,
 		map[bool]string{true: "all together", false: "one by one"}[p.together], p.clients, p.bursts, p.lasts)
 	for i := range p.faults {
 		s += "\n  " + p.faults[i].String()
@@ -177,6 +178,7 @@ func newPlan(seed uint64) *plan {
 	p.drawFaults(r)
 	p.drawFence(rand.New(rand.NewPCG(seed, 16)))
 	p.drawLink(rand.New(rand.NewPCG(seed, 17)))
+	p.zones = []int{0, 0, 2, 3}[rand.New(rand.NewPCG(seed, 18)).IntN(4)]
 	return p
 }
 
