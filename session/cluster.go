@@ -145,10 +145,14 @@ func (c *Cluster) Lookup(ctx context.Context, token string) (s CachedSession, fr
 	if token == "" {
 		return s, "", ErrNoToken
 	}
-	item, err := c.c.Read(ctx, token)
-	if err != nil {
-		c.noteMiss(token)
+	if s, from, err = c.lookup(ctx, token); err != nil {
+		c.noteMiss(token) // whatever the reason, the request reads the database now
 	}
+	return s, from, err
+}
+
+func (c *Cluster) lookup(ctx context.Context, token string) (s CachedSession, from string, err error) {
+	item, err := c.c.Read(ctx, token)
 	switch {
 	case isMiss(err), err == nil && item.Value.Expired(c.now()):
 		return s, "", ErrNotFound

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/clustertest"
 )
@@ -14,6 +15,7 @@ func TestUsers(t *testing.T) {
 	s := &shop{nodes: clustertest.Start(t, 3)}
 	t.Run("list and end", s.listAndEnd)
 	t.Run("fills", s.fills)
+	t.Run("fills after an unusable entry", s.fillsAfterUnusable)
 	t.Run("without KeepDeleted", s.endWithoutKeep)
 }
 
@@ -80,6 +82,23 @@ func (s *shop) fills(t *testing.T) {
 	s.want(all, "filled", "")
 	s.want(all, "slow", "")
 	s.want(all, "mine", docOf("mine", 4, 1))
+}
+
+// Get also misses if the cache has an entry that it must not return. The request then reads the database too.
+func (s *shop) fillsAfterUnusable(t *testing.T) {
+	ctx, now := t.Context(), time.Now()
+	all := s.open(t, Options{Now: func() time.Time { return now }})
+	s.must(all[0].c.Set(ctx, "foreign", &CachedSession{Token: "another"}))
+	s.must(all[0].Store(ctx, CachedSession{Token: "ended", Expires: now.Add(time.Hour)}))
+	now = now.Add(2 * time.Hour)
+	for _, token := range []string{"foreign", "ended"} {
+		mustMiss(t, all[1], token)
+	}
+	s.must(all[0].EndSessions(ctx, "1"))
+	for _, token := range []string{"foreign", "ended"} {
+		s.set(all[1], docOf(token, 1, 1)) // a slow request
+		mustMiss(t, all[2], token)
+	}
 }
 
 func (s *shop) endWithoutKeep(t *testing.T) {
