@@ -40,7 +40,7 @@ func (c *Cache[V]) backfill(ctx context.Context, keys []string, tag uint64) ([]s
 
 // backfillKey returns the tags of a key's value, after it has tagged a value that had none.
 //
-// If the owner has no value, another member may have a copy that nobody can read. Nothing tells which
+// If the owner has no value, another member may still have a copy. Nothing tells which
 // tags that should have, so it is deleted.
 func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.n.cfg.RequestTimeout+c.n.timeoutWith(ctx, c.o.WriteTimeout))

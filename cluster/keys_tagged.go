@@ -17,7 +17,7 @@ import (
 // member scans its entries in pages, so the time grows with the entries of all caches.
 //
 // It also lists a key that its owner has evicted, if a backup or a near copy still has the value. A Get
-// misses such a key now, and may find it after a failover. So a loop that deletes the listed keys leaves no
+// may find such a key there, or after a failover. So a loop that deletes the listed keys leaves no
 // copy behind. Unlike InvalidateTags, the loop can spare a key, and Options.KeepDeleted refuses no new
 // key afterwards.
 //
