@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -179,4 +180,32 @@ func TestUnconfirmedDeletionIsAnError(t *testing.T) {
 func TestNextWriteDoesNotHideAValueOverTheLimit(t *testing.T) {
 	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 20000 })[0], Options{})
 	f.dialInMemory().pipe("SET k " + strings.Repeat("v", 20001) + " => -ERR …over the limit of 20000 \n SET k small => +OK")
+}
+
+func TestDeletionOfWhatOnlyTheBackupHas(t *testing.T) {
+	nodes := startNodes(t, 2, func(c *cluster.Config) {
+		if c.MaxValue = 16 << 10; c.Name == "n1" {
+			c.Memory = 1 << 20
+		}
+	})
+	owner, c := nodes[0], serve(t, nodes[1], Options{}).dial()
+	var keys []string
+	for i := 0; len(keys) < 2; i++ {
+		if key := fmt.Sprint("k", i); owner.Where(databaseCache(0), key).Owner == owner.Name() {
+			keys = append(keys, key)
+			c.talk("SET " + key + " v => +OK")
+		}
+	}
+	for i, key := range keys {
+		for j := 0; owner.Where(databaseCache(0), key).Held != nil && !t.Failed(); j++ {
+			c.expect("SET", c.do("SET", fmt.Sprint("filler", i, "-", j), strings.Repeat("x", 8<<10)), "+OK")
+		}
+	}
+	harness.BackupsRead(t, nodes...)
+	c.do("GETDEL", keys[0])
+	c.talk(fmt.Sprintf("MULTI => +OK \n GET %[1]s => +QUEUED \n DEL %[1]s => +QUEUED", keys[1]))
+	c.do("EXEC")
+	for _, key := range keys {
+		c.talk("GET " + key + " => nil")
+	}
 }

@@ -137,7 +137,8 @@ func (u unit) edit(ctx context.Context) error {
 			} else if r.ExpiryChanged {
 				e.Expires = time.UnixMilli(now).Add(timeToLive(r, now))
 			}
-			return r.Changed || r.ExpiryChanged || space.KeepDeleted && !r.Exists && u.has(Removes), nil
+			// The backup may still serve a value that the owner has evicted, so a deletion is always written.
+			return r.Changed || r.ExpiryChanged || !r.Exists && u.has(Removes), nil
 		})
 		if err != nil || !creates {
 			return err
