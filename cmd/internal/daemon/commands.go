@@ -162,10 +162,14 @@ func (t *tool) delete(ctx context.Context) error {
 // nextKey reads the next line that is not empty, or returns io.EOF.
 func nextKey(lines *bufio.Scanner) (string, error) {
 	for lines.Scan() {
-		if key, err := strconv.Unquote(lines.Text()); err == nil && strings.HasPrefix(lines.Text(), `"`) {
+		line := strings.TrimPrefix(lines.Text(), "\uFEFF") // a key with a byte order mark is listed in quotes
+		if strings.HasPrefix(line, "\xff\xfe") || strings.HasPrefix(line, "\xfe\xff") {
+			return "", errors.New("standard input is UTF-16: want UTF-8")
+		}
+		if key, err := strconv.Unquote(line); err == nil && strings.HasPrefix(line, `"`) {
 			return key, nil
-		} else if lines.Text() != "" {
-			return lines.Text(), nil
+		} else if line != "" {
+			return line, nil
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
