@@ -167,6 +167,10 @@ func parseEntry(text string) (*seed, error) {
 	bad := func(why string) (*seed, error) {
 		return nil, fmt.Errorf("gossip: Join entry %q: %s: want host or host:port", text, why)
 	}
+	if at := strings.LastIndex(text, "@"); at >= 0 && strings.Contains(text[:at], ":") {
+		text = "..." + text[at:] // it may be a URL with a password
+		return bad("not a host name or an address")
+	}
 	s := &seed{text: text, host: text, port: DefaultPort, outcomes: []Seed{{Entry: text}}}
 	if host, service, err := net.SplitHostPort(text); err == nil {
 		port, err := strconv.ParseUint(service, 10, 16)

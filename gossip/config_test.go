@@ -164,6 +164,14 @@ func TestParseEntry(t *testing.T) {
 	}
 }
 
+func TestJoinEntryHidesAPassword(t *testing.T) {
+	for _, entry := range []string{"redis://user:hunter2@cache:6379", "redis://:hunter2@cache", "redis://hunter2@cache", "user:hunter2@cache", "user:p@hunter2@cache:1"} {
+		if _, err := parseEntry(entry); err == nil || strings.Contains(err.Error(), "hunter2") || !strings.Contains(err.Error(), "@cache") {
+			t.Errorf("%q: %v, want an error with the host and without the password", entry, err)
+		}
+	}
+}
+
 func FuzzParseEntry(f *testing.F) {
 	for _, s := range []string{"cache", "cache:1", "[::1]:80", "::1", "", ":", "[", "a:b:c"} {
 		f.Add(s)
