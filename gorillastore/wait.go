@@ -2,6 +2,7 @@ package gorillastore
 
 import (
 	"context"
+	"errors"
 	"weak"
 
 	"github.com/gorilla/sessions"
@@ -12,6 +13,9 @@ import (
 // end the call, and nor does a replica that fails. The errors are those of cluster.Cache.Wait, and that of Get if
 // it could not read the session.
 func (s *Store) WaitEnd(ctx context.Context, session *sessions.Session) (err error) {
+	if session == nil { // Get returns that for a name that no cookie can have
+		return errors.New("gorillastore: WaitEnd needs a session")
+	}
 	if why, unread := s.unread.why.Load(weak.Make(session)); unread {
 		return why.(error)
 	}

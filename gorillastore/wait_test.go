@@ -41,4 +41,8 @@ func TestWaitEnd(t *testing.T) {
 	if err := here.WaitEnd(ctx, unread); !errors.Is(err, cluster.ErrClosed) {
 		t.Errorf("a session that could not be read: %v", err)
 	}
+	none, _ := here.Get(r, "no name of a cookie")
+	if err := here.WaitEnd(ctx, none); err == nil {
+		t.Error("WaitEnd returns nil without a session")
+	}
 }
