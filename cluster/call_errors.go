@@ -42,6 +42,9 @@ func (n *Node) answerError(a *protocol.Answer) error {
 	case protocol.Fenced:
 		return errFenced
 	}
+	if a.HeldBack {
+		return errHeldBack
+	}
 	return fmt.Errorf("%w: the owner did not become active, or not all backups have acknowledged: %w", ErrUnavailable, errTimeout)
 }
 
@@ -73,5 +76,7 @@ var (
 )
 
 var errTimeout = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
+
+var errHeldBack = fmt.Errorf("%w: a write of the key waits for a backup: %w", ErrUnavailable, errTimeout)
 
 var errCrowded = fmt.Errorf("%w: more than %d calls for each processor wait", ErrOverloaded, registry.CallsPerProcessor)

@@ -68,6 +68,7 @@ type Answer struct {
 	Lease       bool // the caller's node may keep a near copy as long as it asked for
 	Loaded      bool // the value, or that there is none, comes from a loader
 	Certain     bool // Missing, Deleted: the owner knows of a Delete of the key, or of an invalidation of a tag
+	HeldBack    bool // NotExecuted, Unavailable: the read has waited for a write of its key, see Slot.HoldsBack
 	Value       []byte
 	Tags        []uint64
 	Version     uint64        // of the value, or of what was written. Missing: see Basis.Newest

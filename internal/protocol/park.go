@@ -15,9 +15,15 @@ type parked struct {
 	write    *WriteCall
 }
 
+// park lets a call wait. A read that is held back and finds no room is sent again by its caller, because it
+// would be a hit without that write.
 func (s *Slot) park(p parked, out *Out) {
 	if len(s.parked) >= s.shared.MaxParked || s.shared.Writes.full() {
-		out.answer(Answer{Call: p.call, Status: Overloaded})
+		a := Answer{Call: p.call, Status: Overloaded}
+		if s.active {
+			a.Status, a.HeldBack = NotExecuted, true
+		}
+		out.answer(a)
 		return
 	}
 	s.shared.Writes.charge(p.cost)
@@ -49,7 +55,7 @@ func (s *Slot) tickParked(now time.Duration, out *Out) {
 		over := now >= p.deadline
 		if over {
 			s.shared.Writes.release(p.cost)
-			out.answer(Answer{Call: p.call, Status: Unavailable})
+			out.answer(Answer{Call: p.call, Status: Unavailable, HeldBack: s.active})
 		}
 		return over
 	})
