@@ -122,6 +122,8 @@ type Stats struct {
 	// SlotsInOneZone are the owned slots that no connected member of another zone is known to have a full
 	// copy of. If this node's zone fails now, their entries may be lost. It is 0 without Config.Zone.
 	SlotsInOneZone int `json:"slots_in_one_zone"`
+	// Fence is Config.Fence.
+	Fence int `json:"fence"`
 	// SlotsReadable are those of SlotsBacking that this node answers reads of now.
 	SlotsReadable int `json:"slots_readable"`
 	// SlotsLost counts the slots that this node has taken over while no member had a copy. Their
@@ -144,7 +146,7 @@ func (n *Node) Stats() Stats {
 		Dropped: n.peers.Dropped.Load(), Malformed: n.peers.Malformed.Load(), Copied: n.contents.Ahead.Load(),
 		Traffic: n.traffic(), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
 		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v), SlotsLost: n.slots.LostAllCopies(),
-		SlotsInOneZone: n.members.InOneZone(v),
+		SlotsInOneZone: n.members.InOneZone(v), Fence: n.cfg.Fence,
 	}
 	s.Client, s.Clients = n.cfg.Client, n.members.Clients()
 	if n.clock.Uptime() < n.leases.Held() {

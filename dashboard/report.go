@@ -19,6 +19,7 @@ type report struct {
 	figures
 	Now      int64       `json:"now"` // by its clock, Unix time in milliseconds
 	Backups  int         `json:"backups"`
+	Fence    int         `json:"fence"`
 	Sampling bool        `json:"sampling"`
 	Wrong    []staleRead `json:"wrong"`
 	Hot      []hotRead   `json:"hot"`
@@ -56,7 +57,7 @@ func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 	s, notReady := d.observe()
 	r := report{
 		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
-		Now:     time.Now().UnixMilli(), Backups: s.Backups,
+		Now:     time.Now().UnixMilli(), Backups: s.Backups, Fence: s.Fence,
 		Sampling: d.o.Sampler,
 	}
 	for _, k := range d.node.HotKeys() {
