@@ -107,7 +107,7 @@ type Members struct {
 	logged       loggedOnce
 	reach        reach
 	clients      clients
-	client       *follower     // nil on a member
+	client       *follower // nil on a member
 	read         backupReads
 	spreading    chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed      chan struct{} // see progress
