@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/internal/begun"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -27,6 +28,26 @@ func (n *Node) timeoutWith(ctx context.Context, writeTimeout time.Duration) time
 		t = min(t, time.Until(d))
 	}
 	return t
+}
+
+// resume moves the start and the deadline of a call back, if it is part of a write that has begun earlier.
+// It returns an error if the call must not be sent any more.
+func (n *Node) resume(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, start, deadline *time.Duration) error {
+	waited := begun.Since(ctx)
+	if waited == 0 {
+		return nil
+	}
+	limit := max(n.cfg.RequestTimeout, o.writeTimeout)
+	*start -= waited
+	*deadline = min(*deadline, *start+limit)
+	switch {
+	case waited >= limit:
+		return unanswered(nil, errTimeout)
+	case n.clearedSince(o, w, waited):
+		a.Status = protocol.Deleted
+		return ErrMaybeDeleted
+	}
+	return nil
 }
 
 // onlyOnce reports whether the owners execute a write once at most, however often it is sent. A write

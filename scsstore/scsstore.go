@@ -172,6 +172,7 @@ func (s *Store) found(token string, now time.Time) {
 
 // CommitCtx stores a session until expiry. If the session was deleted for certain, it stores nothing
 // and returns nil. If the session is gone and may have been deleted, it returns cluster.ErrMaybeDeleted.
+// If the tag of its user was invalidated within KeepDeleted, a new session gets cluster.ErrDeleted.
 func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
 	if s.o.User != nil {
 		return s.commitTagged(ctx, token, b, expiry)
@@ -195,6 +196,8 @@ func (s *Store) set(ctx context.Context, token string, b []byte, opts ...cluster
 			}
 			return b, nil
 		}, opts...)
+	case errors.Is(err, cluster.ErrDeleted) && s.o.User != nil:
+		return s.refused(ctx, token)
 	case errors.Is(err, cluster.ErrDeleted):
 		return nil
 	}

@@ -159,3 +159,17 @@ func (s *Store) replace(ctx context.Context, token string, b []byte, opts []clus
 	s.c.CountRefused(cluster.ErrMaybeDeleted)
 	return errGone
 }
+
+var errInvalidated = fmt.Errorf("scsstore: the session was not stored; its user's tag may have been invalidated within KeepDeleted: %w", cluster.ErrDeleted)
+
+// refused returns the result of a Commit with a tag that KeepDeleted has refused. That is nil only after a logout
+// of this very session. An invalidation of the tag refuses new logins too.
+func (s *Store) refused(ctx context.Context, token string) error {
+	switch item, err := s.c.Read(ctx, token); {
+	case err != nil && !isMiss(err):
+		return err
+	case item.Deleted:
+		return nil
+	}
+	return errInvalidated
+}

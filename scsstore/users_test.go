@@ -58,6 +58,7 @@ func TestUsers(t *testing.T) {
 			listAndEnd(t, a, b, old)
 		},
 		"without tags": withoutTags, "slow request": slowRequest, "undecodable": undecodable, "refusals": refusals,
+		"invalidated tag": invalidatedTag,
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := Options{User: userOf}
@@ -190,4 +191,16 @@ func refusals(t *testing.T, a, _, old replica) {
 	if err := a.store.EndSessions(late, "Ada"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("after the deadline: %v", err)
 	}
+}
+
+// After an invalidation of a user's tag, KeepDeleted refuses her logins. That is no logout, so Commit says it.
+func invalidatedTag(t *testing.T, a, b, _ replica) {
+	a.must(a.store.c.InvalidateTags(t.Context(), "user:Ada"))
+	login := b.begin("")
+	for range 2 { // a handler may commit before the middleware does
+		if _, err := b.save(login, "Ada"); !errors.Is(err, cluster.ErrDeleted) {
+			t.Errorf("error %v, want ErrDeleted", err)
+		}
+	}
+	a.want(b.login("", "Bob"), "Bob")
 }

@@ -53,7 +53,9 @@ type Cluster struct {
 	now func() time.Time
 
 	writeTimeout time.Duration
-	missed       *usersessions.Recent // tokens that a request may fill; nil without KeepDeleted
+	// These are the tokens that a request may fill. Both are nil without KeepDeleted.
+	missed *usersessions.Recent // not found, and not stored since
+	held   *usersessions.Recent // found, or stored after a miss
 }
 
 var _ Strategy = (*Cluster)(nil)
@@ -75,7 +77,7 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 	}
 	sessions := &Cluster{c: c, ttl: ttl, log: o.Logger, now: o.Now, writeTimeout: writeTimeout}
 	if keep > 0 {
-		sessions.missed = usersessions.NewRecent(keep)
+		sessions.missed, sessions.held = usersessions.NewRecent(keep), usersessions.NewRecent(keep)
 	}
 	return sessions, nil
 }
@@ -145,9 +147,8 @@ func (c *Cluster) Lookup(ctx context.Context, token string) (s CachedSession, fr
 	if token == "" {
 		return s, "", ErrNoToken
 	}
-	if s, from, err = c.lookup(ctx, token); err != nil {
-		c.noteMiss(token) // whatever the reason, the request reads the database now
-	}
+	s, from, err = c.lookup(ctx, token)
+	c.noteGet(token, err == nil) // after any error the request reads the database
 	return s, from, err
 }
 

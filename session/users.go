@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/begun"
 	"github.com/peercache/peercache/internal/usersessions"
 )
 
@@ -53,9 +54,9 @@ func (c *Cluster) Sessions(ctx context.Context, userID, current string) ([]UserS
 // EndSessions signs a user out everywhere. Delete the sessions in the database first. Once it has returned
 // nil, no replica serves a session that the user had. After an error some may be left: call it again.
 //
-// Unlike after DeleteUser, the Set of a new sign-in is stored at once. A Set that follows a miss of its token
-// may be that of a slow request. So it is not stored until KeepDeleted is over, and the shop reads its
-// database meanwhile.
+// Unlike after DeleteUser, the Set of a new sign-in is stored at once. A Set that follows a Get of its token
+// may be that of a slow request. So until KeepDeleted is over it only replaces a cached session, and the shop
+// reads its database for the others.
 func (c *Cluster) EndSessions(ctx context.Context, userID string) error {
 	return c.EndOtherSessions(ctx, userID, "")
 }
@@ -87,16 +88,21 @@ func (c *Cluster) end(ctx context.Context, userID string, ends func(token string
 	return usersessions.End(ctx, c.c, userID, c.writeTimeout, ends)
 }
 
-// A fill is a Set that follows a miss of its token: the request has read the database in between. No
-// listing can find that session while the request is on its way. So a fill has a second tag, which
-// EndSessions invalidates. KeepDeleted then refuses fills, and nothing else.
+// A fill is a Set of a session that is not cached, after a Get of its token. The request has missed it and
+// read the database, or the session has gone since. No listing can find that session while the request is on
+// its way. So a fill has a second tag, which EndSessions invalidates. KeepDeleted then refuses fills, and
+// nothing else.
 
 // fillTag returns the second tag of a user's fills. No ID in a database begins like it.
 func fillTag(userID string) string { return "\x00fill:" + userID }
 
-// noteMiss remembers that a request may fill a token.
-func (c *Cluster) noteMiss(token string) {
-	if c.missed != nil {
+// noteGet remembers that a request may fill a token.
+func (c *Cluster) noteGet(token string, found bool) {
+	switch {
+	case c.missed == nil:
+	case found:
+		c.held.Add(token, time.Now())
+	default:
 		c.missed.Add(token, time.Now())
 	}
 }
@@ -104,38 +110,33 @@ func (c *Cluster) noteMiss(token string) {
 // put stores a session, as a fill if it is one.
 func (c *Cluster) put(ctx context.Context, s *CachedSession) (err error) {
 	missed := c.missed != nil && c.missed.Has(s.Token)
-	if missed && s.userID() != "" {
-		err = c.fill(ctx, s)
+	if s.userID() != "" && (missed || c.held != nil && c.held.Has(s.Token)) {
+		err = c.replaceOrFill(ctx, s, missed)
 	} else {
 		err = c.c.Set(ctx, s.Token, s, c.setOptions(s)...)
 	}
 	if missed && err == nil {
+		c.held.Add(s.Token, time.Now())
 		c.missed.Remove(s.Token)
 	}
 	return err
 }
 
-// fill stores a session with the tag of a fill. If another request was faster, it replaces the session
-// without that tag, because an EndOtherSessions may be about to spare it.
-func (c *Cluster) fill(ctx context.Context, s *CachedSession) error {
-	if c.writeTimeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.writeTimeout)
-		defer cancel()
-	}
-	opts := c.setOptions(s)
-	asFill := append(slices.Clip(opts), cluster.Tags(fillTag(s.userID())))
-	err := c.c.SetIf(ctx, s.Token, s, cluster.Version{}, asFill...)
-	if errors.Is(err, cluster.ErrUnavailable) && c.writeTimeout > 0 && ctx.Err() == nil { // unlike a Set, it is not sent to the next owner
-		err = c.c.SetIf(ctx, s.Token, s, cluster.Version{}, asFill...)
-	}
-	if !errors.Is(err, cluster.ErrChanged) {
+// replaceOrFill replaces a cached session without the tag of a fill, because an EndOtherSessions may be
+// about to spare it. After a miss it must be of the same user. After a hit, a new user is a sign-in.
+func (c *Cluster) replaceOrFill(ctx context.Context, s *CachedSession, missed bool) error {
+	ctx, opts, cached := begun.Now(ctx), c.setOptions(s), false
+	_, err := c.c.Update(ctx, s.Token, func(old *CachedSession, found bool) (*CachedSession, error) {
+		if cached = found && (!missed || old.userID() == s.userID()); !cached {
+			return nil, ErrNotFound
+		}
+		return s, nil
+	}, opts...)
+	if cached {
 		return err
 	}
-	if err := c.replace(ctx, s, opts); !isMiss(err) {
-		return err
-	}
-	return c.c.Set(ctx, s.Token, s, asFill...)
+	// A fill is safe after a failed read too. Unlike a SetIf, a plain Set can be repeated at the next owner.
+	return c.c.Set(ctx, s.Token, s, append(opts, cluster.Tags(fillTag(s.userID())))...)
 }
 
 // refuseFills invalidates the tag of a user's fills. It first takes that tag from the session that stays.
@@ -150,17 +151,6 @@ func (c *Cluster) refuseFills(ctx context.Context, userID, spared string) error 
 		}
 	}
 	return c.c.InvalidateTags(ctx, fillTag(userID))
-}
-
-// replace stores a session if the cache has one with its token and its user. Otherwise it returns ErrNotFound.
-func (c *Cluster) replace(ctx context.Context, s *CachedSession, opts []cluster.SetOption) error {
-	_, err := c.c.Update(ctx, s.Token, func(old *CachedSession, found bool) (*CachedSession, error) {
-		if !found || old.userID() != s.userID() {
-			return nil, ErrNotFound
-		}
-		return s, nil
-	}, opts...)
-	return err
 }
 
 // userID returns the tag of the session's user, or "".

@@ -1,12 +1,14 @@
 package session
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 )
 
@@ -16,6 +18,7 @@ func TestUsers(t *testing.T) {
 	t.Run("list and end", s.listAndEnd)
 	t.Run("fills", s.fills)
 	t.Run("fills after an unusable entry", s.fillsAfterUnusable)
+	t.Run("login in a visitor's session", s.loginInPlace)
 	t.Run("without KeepDeleted", s.endWithoutKeep)
 }
 
@@ -107,4 +110,50 @@ func (s *shop) endWithoutKeep(t *testing.T) {
 	s.set(all[0], docOf("t", 1, 1))
 	s.must(all[1].EndSessions(t.Context(), "1"))
 	s.want(all, "t", "")
+}
+
+// A new login works at once, also if it keeps the token of the visitor.
+func (s *shop) loginInPlace(t *testing.T) {
+	all := s.open(t, Options{})
+	s.set(all[0], `{"token":"t"}`)
+	s.want(all, "t", `{"token":"t"}`)
+	s.must(all[0].EndSessions(t.Context(), "1"))
+	for id := range 2 {
+		s.set(all[1], docOf("t", id, 1))
+		s.want(all, "t", docOf("t", id, 1))
+	}
+}
+
+// beforeInvalidation is an Observer that runs a function before each InvalidateTags.
+type beforeInvalidation func()
+
+func (f beforeInvalidation) Begin(ctx context.Context, s *cluster.Step) (context.Context, func(error)) {
+	if s.Kind == cluster.StepCall && s.Name == "invalidate_tag" {
+		f()
+	}
+	return ctx, nil
+}
+
+// A session that is filled after the first listing gets no tombstone. The requests that hold it do not bring it back.
+func TestFillWhileSessionsEnd(t *testing.T) {
+	var during func()
+	nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.Observer = beforeInvalidation(func() { during() }) })
+	s := &shop{nodes: nodes}
+	all := s.open(t, Options{})
+	mustMiss(t, all[0], "t")
+	mustMiss(t, all[0], "mine")
+	s.set(all[0], docOf("mine", 1, 1))
+	during = func() {
+		s.set(all[0], docOf("t", 1, 1))
+		mustFind(t, all[1], "t")
+		s.set(all[0], docOf("mine", 2, 1))
+	}
+	s.must(all[0].EndOtherSessions(t.Context(), "1", "mine"))
+	for i, c := range all { // one has filled it, and one has found it
+		if err := c.Store(t.Context(), read(t, docOf("t", 1, 1))); !errors.Is(err, cluster.ErrDeleted) {
+			t.Errorf("n%d: error %v, want ErrDeleted", i+1, err)
+		}
+	}
+	s.want(all, "t", "")
+	s.want(all, "mine", docOf("mine", 2, 1))
 }

@@ -49,7 +49,10 @@ characters is in quotes. The keys of sessions are passwords.`},
 	{name: "clear", form: "CACHE", least: 1, most: 1, asks: true, do: (*tool).clear, help: `
 Removes every value of the cache on all members. It asks first.`},
 	{name: "invalidate", form: "CACHE TAG...", least: 2, most: math.MaxInt, asks: true, do: (*tool).invalidate, help: `
-Removes every value that the application has stored with one of the tags, on all members. It asks first.`},
+Removes every value that the application has stored with one of the tags, on all members. It asks first.
+An application with KeepDeleted cannot set values with these tags for that time. So after
+"invalidate scs user:alice" her logins fail, by default for a minute. To log her out without that, pass
+the output of "keys scs -tag user:alice" to "delete scs".`},
 }
 
 // command returns the subcommand that the arguments begin with, or nil.

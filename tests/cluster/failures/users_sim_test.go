@@ -76,7 +76,7 @@ func (a *accounts) save(store int, token, user string) {
 func (a *accounts) saveLate(store int, token, user string) {
 	a.until("saving "+token, func() error {
 		err := a.stores[store].Commit(token, []byte(user), time.Now().Add(time.Hour))
-		if token != user && errors.Is(err, cluster.ErrMaybeDeleted) {
+		if token != user && errors.Is(err, cluster.ErrDeleted) {
 			return nil
 		}
 		return err
