@@ -81,7 +81,7 @@ type Config struct {
 	Contents  *contents.Contents
 
 	// Joined and Departed are told of changes under the roster's lock, so they must not wait. When
-	// the losses first exceed the backups, tooMany names the lost members.
+	// the losses first exceed the backups and one zone, tooMany names the lost members.
 	Joined   func(roster.Record)
 	Departed func(d roster.Departure, tooMany []string)
 	// Stall lets a test hold up a goroutine, as if the process were stopped.
@@ -98,8 +98,8 @@ type Members struct {
 	// taken before any lock of the slots. It is never held across the network.
 	mu     sync.Mutex
 	roster *roster.Roster
-	lost   []string // the members lost since this node was complete
-	leased *View    // the last table for which this node has had a backup lease
+	lost   losses // the members lost since this node was complete
+	leased *View  // the last table for which this node has had a backup lease
 
 	knowsClears  atomic.Bool           // see AwaitClears
 	wantsVersion atomic.Bool           // see WantVersion

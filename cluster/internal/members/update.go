@@ -37,15 +37,14 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	if e.Others != nil {
 		m.Peers.Set(e.Others)
 	}
+	old := m.View()
 	if e.Table != nil {
 		finish = m.switchTable(e.Table, e.Forget)
 	}
 	for _, d := range e.Departed {
 		var tooMany []string
 		if !d.Left && !m.Client { // a client may have missed tables in between
-			if m.lost = append(m.lost, d.Name); len(m.lost) == m.View().Backups+1 {
-				tooMany = m.lost
-			}
+			tooMany = m.lost.add(d.Name, old, m.View().Backups)
 		}
 		m.Departed(d, tooMany)
 	}
@@ -104,7 +103,7 @@ func (m *Members) warn(e *roster.Effects) {
 func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
 	old := m.View()
 	if m.complete() {
-		m.lost = nil
+		m.lost = losses{}
 	}
 	if t.Lost >= 0 && m.Fence > 0 {
 		t.Barred = t.Lost + authority.FenceFor + fenceMargin

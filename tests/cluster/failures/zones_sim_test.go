@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -55,6 +56,31 @@ func TestSimZoneFails(t *testing.T) {
 			}
 		})
 	})
+}
+
+// The loss of one zone of several loses no entries, so the log does not say so. Other double crashes do.
+func TestSimLogOfALostZone(t *testing.T) {
+	for _, c := range []struct {
+		zones    string // of n1, n2 and so on; the last two crash
+		warnings int
+	}{{"abb", 0}, {"abc", 1}, {"aaa", 1}} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			var log harness.NodeLog
+			s.Change = func(cfg *cluster.Config) {
+				if cfg.Zone = string(c.zones[cfg.Name[1]-'1']); cfg.Name == "n1" {
+					cfg.Logger = log.Logger()
+				}
+			}
+			nodes := s.Cluster(3)
+			s.BackedUp(1)
+			s.Crash(false, nodes[1], nodes[2])
+			s.Agreed()
+			time.Sleep(time.Second)
+			if got := log.Next(); strings.Count(got, "member lost") != 2 || strings.Count(got, "entries are missing") != c.warnings {
+				s.Errorf("zones %s: want %d warnings of missing entries in\n%s", c.zones, c.warnings, got)
+			}
+		})
+	}
 }
 
 // Nodes get their zones in a rolling restart. It loses nothing, and at its end a zone may fail.
