@@ -31,11 +31,11 @@ test: ## every layer in a short form
 	GOFLAGS="$(GOFLAGS) -vet=all" $(GO) test -count=1 ./...
 	$(MISTAKES) test -vet=off -run TestRulesNeeded ./internal/protocol
 
-test-long: test ## that, and its parts below
+test-long: test ## make test, and the long tests below
 	$(MAKE) -j2 alone
 	$(MAKE) long
 
-test-vendure: test-vendure-package ## the plugin's lint and tests, and two real shops; needs Node and PostgreSQL
+test-vendure: test-vendure-package ## the plugin's lint and tests, and a real shop; needs Node and PostgreSQL
 	$(MAKE) test-vendure-shop
 
 test-clients: ## other people's Redis clients use two nodes, and random commands are compared with redis-server
@@ -97,7 +97,7 @@ long: ## the other long tests, a package at a time: real processes, browsers, ne
 SEEDS ?= 100
 SEED ?= $(shell date +%s)
 MINUTES ?= 0
-sim: ## SEEDS seeds of each simulation from SEED on, with MINUTES virtual minutes of faults (0: as the seed says)
+sim: ## SEEDS (100) seeds of each simulation from SEED on, with MINUTES virtual minutes of faults (0: as the seed says)
 	$(GO) test $(FEWSLOTS) -count=1 -timeout 24h -v -run TestSim $(CLUSTERS) -seed $(SEED) -seeds $(SEEDS) -for $(MINUTES)m
 
 chaos: ## real processes are killed, paused, restarted and partitioned for MINUTES (0: every trial once)

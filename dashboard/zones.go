@@ -31,9 +31,9 @@ func (s *state) zones(here []*member) verdict {
 	case without != "":
 		return verdict{Level: "warn", Title: no, Text: without + " has no zone, or an older version. See Config.Zone."}
 	case len(sizes) == 1:
-		return verdict{Level: "warn", Title: no, Text: "All nodes are in " + largest + "."}
+		return verdict{Level: "warn", Title: no, Text: "All nodes are in zone " + largest + "."}
 	case nodes-sizes[largest] < fence:
-		return verdict{Level: "warn", Title: largest + " may not fail", Text: fmt.Sprintf("The other nodes are fewer than Config.Fence, %d, and would serve nothing.", fence)}
+		return verdict{Level: "warn", Title: "Zone " + largest + " may not fail", Text: fmt.Sprintf("The other nodes are fewer than Config.Fence, %d, and would serve nothing.", fence)}
 	case s.Safety.Level != "good":
 		return verdict{Level: s.Safety.Level, Title: no, Text: "First every entry needs a backup."}
 	case exposed > 0:

@@ -18,7 +18,7 @@ func TestZoneVerdict(t *testing.T) {
 	}{
 		{"- - -", "good", 0, 0, " "},
 		{"a a b b c", "good", 0, 0, "good Any one of the 3 zones may fail now"},
-		{"a a b b", "good", 0, 3, "warn a may not fail"},
+		{"a a b b", "good", 0, 3, "warn Zone a may not fail"},
 		{"a b c", "good", 0, 2, "good Any one of the 3 zones may fail now"},
 		{"a b -", "good", 0, 0, "warn No zone may fail now"},
 		{"a a !b", "good", 0, 0, "warn No zone may fail now"},

@@ -222,7 +222,7 @@ func (t *tool) confirm(ctx context.Context, what string) error {
 	looking, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	if keys, next, err := t.cache.KeysPage(looking, 0, 1); err == nil && len(keys) == 0 && next == 0 {
-		t.say("the cache %q has no values now", t.args[0])
+		t.say("the cache %q is empty: check its name", t.args[0])
 	}
 	if t.yes {
 		return nil

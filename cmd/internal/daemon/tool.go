@@ -235,5 +235,5 @@ func (t *tool) printUsage() {
 	}
 	_ = tw.Flush() // nothing to do if the terminal is gone
 	fmt.Fprint(t.out, "\nExit status: 0 done; 1 failed, and a write may still take effect; 2 wrong arguments;\n",
-		"3 the key has no value; 4 refused or not confirmed, so nothing was done.\n")
+		"3 the key has no value; 4 refused, or the question got no yes, so nothing was done.\n")
 }

@@ -106,8 +106,8 @@ func costs(t testing.TB, backups uint64) {
 				t.Fatal(err)
 			}
 		}, map[string]uint64{"get": 1}},
-		// In a node's first minute nothing is forgotten (missing.go; TestSimGrowth counts later).
-		{"a Clear", func() { must(caches[(owner+1)%4].Clear(ctx)) }, map[string]uint64{"clear": 3, "cleared": 3}},
+		// In the first minute of a node with Join nothing is forgotten (missing.go; TestSimGrowth counts later).
+		{"a Clear", func() { must(caches[1].Clear(ctx)) }, map[string]uint64{"clear": 3, "cleared": 3}},
 	} {
 		before := traffic(nodes)
 		c.do()
