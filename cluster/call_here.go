@@ -28,7 +28,8 @@ func (n *Node) tryHere(ctx context.Context, o *op, w *protocol.WriteCall, a *pro
 	start := func(c slots.Caller) protocol.Call {
 		if w == nil {
 			return n.slots.Get(c, protocol.Get{
-				From: n.id, Ref: o.ref(), Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over, Deadline: deadline - slots.Margin(deadline-now),
+				From: n.id, Ref: o.ref(), Near: o.want.Near, Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over,
+				Deadline: deadline - slots.Margin(deadline-now),
 			}, now)
 		}
 		call := *w

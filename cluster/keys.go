@@ -50,6 +50,7 @@ func eachKey(yield func(string, error) bool, page func(cursor uint64) (keys []st
 // The pages have each key exactly once that has a value from the first call to the last. That holds
 // while members join, leave and crash. A key that is set or removed meanwhile is listed once or not at
 // all. A listing sends no values, runs no loader, and does not count as a use of the entries.
+// It omits a key that its owner has evicted, although the backup's node may still find that.
 //
 // A page has at most count keys: 1,000 if count is 0, and never over 10,000 or 1 MiB. Only keys whose
 // hashes agree in 48 bits can exceed that, because they stay together.

@@ -67,11 +67,12 @@ func counted(ns *registry.Namespace, f *found, err error) error {
 // found is the result of a read.
 type found struct {
 	cache.Hit
-	basis   protocol.Basis // if there is no value
-	deleted bool           // if there is no value: see Item.Deleted
-	source  Source         // zero: this node's memory
-	turn    *turn          // this node loads the value
-	loading bool           // another reader does
+	basis    protocol.Basis // if there is no value
+	deleted  bool           // if there is no value: see Item.Deleted
+	atBackup bool           // if there is no value: see protocol.Answer.AtBackup
+	source   Source         // zero: this node's memory
+	turn     *turn          // this node loads the value
+	loading  bool           // another reader does
 }
 
 // read asks a key's owner for its value. *f is zero before.
@@ -88,7 +89,7 @@ func (n *Node) heard(o *op, h *members.Holder, a *protocol.Answer, err error, f 
 		return errFencedMiss
 	case a.Status == protocol.Missing && a.Taken != 0:
 		f.basis = protocol.Basis{Newest: a.Version, Count: a.Generation.Count, Owner: h.ID, Taken: a.Taken}
-		f.deleted = a.Certain
+		f.deleted, f.atBackup = a.Certain, a.AtBackup
 	case !o.want.Load && (a.Status == protocol.YourTurn || a.Status == protocol.Loading):
 		return fmt.Errorf("%w: %s speaks of a loader, and this call has none", ErrUnavailable, h.Name)
 	case a.Status == protocol.YourTurn:

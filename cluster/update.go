@@ -84,8 +84,13 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 		return v, begun || u.rereads(ctx, err), err
 	}
 	tentative := r.write != nil // old is not stored yet
-	w := new(result)
+	atBackup, w := r.atBackup, new(result)
 	v, holds, err := u.apply(ctx, r, old, w)
+	if err != nil && !tentative && atBackup {
+		if err := u.confirmMiss(ctx, r, holds); err != nil {
+			return v, false, u.c.unsent(err)
+		}
+	}
 	if holds {
 		u.leave(ctx, r, w, err == nil)
 	}
@@ -188,7 +193,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	}
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
 	if isMiss(err) {
-		err = nil
+		err, r.atBackup = nil, f.atBackup
 	} else if errors.Is(err, errFenced) {
 		err = errFenced // without ErrNotFound, which callers may take for "nothing to change"
 	}

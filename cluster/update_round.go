@@ -31,6 +31,7 @@ type round struct {
 	state                  // what the next function gets
 	version  Version       // of the read, and of the write once that has succeeded
 	readTook time.Duration // in a round of Edit
+	atBackup bool          // its read was a miss, and the backup may still serve a value
 
 	write  *result         // the last result of a function; nil: there is none
 	traced context.Context // of that caller

@@ -165,15 +165,6 @@ func (w *waits) gateOf(slot int) chan struct{} {
 	return w.gates[0]
 }
 
-// dropAtBackup removes the value that this node serves as the backup, if the owner has none. An owner does
-// that before it refuses a write that depends on a value. No value has the version 1.
-func (n *Node) dropAtBackup(ctx context.Context, o *op) {
-	if n.server.Find(o.namespace, o.hash, o.key, new(cache.Hit)) == server.AsBackup {
-		never := &protocol.WriteCall{Depends: true, On: protocol.Basis{Entry: 1}}
-		_, _ = n.do(ctx, &op{kind: codec.KindDelete, namespace: o.namespace, key: o.key, hash: o.hash}, never, new(protocol.Answer))
-	}
-}
-
 var errNotServed = errors.New("no owner serves the key")
 
 // readOnce makes one attempt to read a key at its owner. Unlike Node.do it does not count towards the
@@ -193,7 +184,9 @@ func (n *Node) readOnce(ctx context.Context, o *op, f *found) error {
 	}
 	if err = n.heard(o, h, &a, n.answerError(&a), f); isMiss(err) && o.namespace.Number != registry.Unlisted {
 		n.store.Drop(o.ref(), cache.NearOnly) // the owner may have evicted it, and the next Read must agree
-		n.dropAtBackup(ctx, o)
+		if n.server.Find(o.namespace, o.hash, o.key, new(cache.Hit)) == server.AsBackup {
+			_ = n.dropAtBackup(ctx, o)
+		}
 	}
 	return err
 }

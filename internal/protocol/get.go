@@ -47,6 +47,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 	}
 	a := s.missing(&g, &e)
 	a.Loaded = ok && e.Negative
+	a.AtBackup = g.Near == NoLease && s.mayBeAtBackup(g.Ref)
 	out.answer(a)
 }
 

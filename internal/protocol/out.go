@@ -69,6 +69,7 @@ type Answer struct {
 	Loaded      bool // the value, or that there is none, comes from a loader
 	Certain     bool // Missing, Deleted: the owner knows of a Delete of the key, or of an invalidation of a tag
 	HeldBack    bool // NotExecuted, Unavailable: the read has waited for a write of its key, see Slot.HoldsBack
+	AtBackup    bool // Missing: the backup may still serve a value that the owner has evicted
 	Value       []byte
 	Tags        []uint64
 	Version     uint64        // of the value, or of what was written. Missing: see Basis.Newest

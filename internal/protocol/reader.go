@@ -114,6 +114,16 @@ func (s *Slot) silentBackup(now time.Duration) bool {
 
 func (s *Slot) backupsRead() bool { return s.shared.Readers != nil && s.shared.Readers.Any() }
 
+// mayBeAtBackup reports whether the backup may serve a value of a key that has no entry here. It cannot if the
+// slot has never lost an entry.
+func (s *Slot) mayBeAtBackup(ref cache.Ref) bool {
+	if len(s.backups) != 1 || !s.backupsRead() {
+		return false
+	}
+	_, ok := s.shared.Memory.Peek(ref, cache.Owned) // first, so that an entry evicted in between counts as forgotten
+	return !ok && s.shared.Memory.Forgotten(s.num) != 0
+}
+
 // onlyAtBackup reports whether a write depends on a value that this owner has lost, and that its backup may
 // still serve. The caller would read that value again and again. So the write removes it there, as the
 // start of a load does, and is refused then.
