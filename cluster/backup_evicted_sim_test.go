@@ -8,6 +8,8 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // evictedAtOwner returns a key that its backup, node 2, serves, and that its owner, node 1, has lost.
@@ -41,19 +43,22 @@ var callsOnAMiss = map[string]func(c *cluster.Cache[string], key string) error{
 }
 
 func TestSimMissOfTheOwnerHoldsAtTheBackup(t *testing.T) {
-	simulateHang(t, nil, func(h *hang) {
-		keys := h.heldBy(1, 2, len(callsOnAMiss)*len(h.caches))
-		for name, call := range callsOnAMiss {
-			for i, c := range h.caches {
-				key := h.evictedAtOwner(keys[0])
-				keys = keys[1:]
-				if err := call(c, key); !errors.Is(err, cluster.ErrNotFound) {
-					h.Errorf("%s on node %d returns %v", name, i, err)
-				}
-				h.expect(h.caches, key, "")
+	harness.Simulate(t, 1, sim.LAN(), missHoldsAtTheBackup)
+}
+
+func missHoldsAtTheBackup(s *harness.Simulation) {
+	h := newHang(s)
+	keys := h.heldBy(1, 2, len(callsOnAMiss)*len(h.caches))
+	for name, call := range callsOnAMiss {
+		for i, c := range h.caches {
+			key := h.evictedAtOwner(keys[0])
+			keys = keys[1:]
+			if err := call(c, key); !errors.Is(err, cluster.ErrNotFound) {
+				h.Errorf("%s on node %d returns %v", name, i, err)
 			}
+			h.expect(h.caches, key, "")
 		}
-	})
+	}
 }
 
 // Only a slot that has forgotten something needs its backup for a miss.

@@ -29,18 +29,23 @@ type hang struct {
 func simulateHang(t *testing.T, change func(*cluster.Config), f func(h *hang)) {
 	t.Helper()
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		s.Quiet, s.Change = true, change
-		h := &hang{Simulation: s, nodes: s.Cluster(3)}
-		for _, n := range h.nodes {
-			c, err := cluster.NewCache(n.Node, "sessions", cluster.Options[string]{TTL: time.Hour, KeepDeleted: time.Minute, WriteTimeout: writesWithin})
-			if err != nil {
-				t.Fatal(err)
-			}
-			h.caches = append(h.caches, c)
-		}
-		time.Sleep(6 * time.Second) // the leases of earlier owners end
-		f(h)
+		s.Change = change
+		f(newHang(s))
 	})
+}
+
+func newHang(s *harness.Simulation) *hang {
+	s.Quiet = true
+	h := &hang{Simulation: s, nodes: s.Cluster(3)}
+	for _, n := range h.nodes {
+		c, err := cluster.NewCache(n.Node, "sessions", cluster.Options[string]{TTL: time.Hour, KeepDeleted: time.Minute, WriteTimeout: writesWithin})
+		if err != nil {
+			s.T.Fatal(err)
+		}
+		h.caches = append(h.caches, c)
+	}
+	time.Sleep(6 * time.Second) // the leases of earlier owners end
+	return h
 }
 
 // must makes a call in the background that has to succeed within 6 s.

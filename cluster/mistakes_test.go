@@ -115,6 +115,7 @@ func TestSimNeedsRulesOfTheNode(t *testing.T) {
 		"edit/sends-time-left":        editsKeepTheEnd,
 		"edit/value-follows-deletion": deletionEndsTheRound,
 		"edit/trusts-repeated-remove": removeLosesItsAnswer,
+		"edit/miss-stays-at-owner":    missHoldsAtTheBackup,
 	} {
 		mistakes.Make(mistake)
 		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
