@@ -51,6 +51,8 @@ func (s *Store) Sessions(ctx context.Context, user, current string) ([]Session, 
 // EndSessions logs a user out everywhere. Once it has returned nil, no replica knows a session that the
 // user had, and a slow request brings none back. A new login works at once. After an error some
 // sessions may be left: call it again. It goes on if the client does not wait, until the deadline of ctx.
+//
+// A RenewToken in the same request is a new login, so the user stays logged in. Call Destroy instead.
 func (s *Store) EndSessions(ctx context.Context, user string) error {
 	return s.end(ctx, user, func(string) bool { return true })
 }
