@@ -91,12 +91,24 @@ type Options struct {
 	// WriteTimeout is how long Commit and Delete may take while a replica hangs: see
 	// cluster.Options.WriteTimeout. The default is 8 s. A negative value turns it off.
 	WriteTimeout time.Duration
-	// User returns the user to whom a session's values belong, or "" for nobody. Use an ID that never
-	// changes. Sessions, EndSessions and their like need it. With it, each Commit decodes its session.
-	User func(values map[string]any) string
+	// User names the user of a session: see UserFunc. Sessions, EndSessions and their like need it. With it,
+	// each Commit decodes its session.
+	User UserNamer
 	// Codec decodes sessions for User. It must be the SessionManager's. The default is scs.GobCodec.
 	Codec scs.Codec
 }
+
+// UserNamer names the user of a session. It is an interface so that Options can be compared.
+type UserNamer interface {
+	// UserOf returns the user of a session's values, or "" for nobody. Use an ID that never changes.
+	UserOf(values map[string]any) string
+}
+
+// UserFunc makes a UserNamer of a function.
+type UserFunc func(values map[string]any) string
+
+// UserOf calls f.
+func (f UserFunc) UserOf(values map[string]any) string { return f(values) }
 
 // Store keeps sessions in the caches of all replicas.
 type Store struct {

@@ -40,7 +40,7 @@ func (s *Store) Sessions(ctx context.Context, user, current string) ([]Session, 
 		} else if err != nil {
 			return nil, fmt.Errorf("scsstore: listing a user's sessions: %w", err)
 		}
-		if values, ok := s.decode(item.Value); !ok || s.o.User(values) == user { // another user may have logged in since
+		if values, ok := s.decode(item.Value); !ok || s.o.User.UserOf(values) == user { // another user may have logged in since
 			list = append(list, Session{usersessions.ID(key), isKeyOf(key, current), item.Expires, values})
 		}
 	}
@@ -114,7 +114,7 @@ func (s *Store) decode(b []byte) (values map[string]any, ok bool) {
 // tagsOf returns the tag of a session that was stored without one.
 func (s *Store) tagsOf(_ string, b []byte) []string {
 	if values, ok := s.decode(b); ok {
-		return []string{usersessions.Tag(s.o.User(values))}
+		return []string{usersessions.Tag(s.o.User.UserOf(values))}
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (s *Store) commitTagged(ctx context.Context, token string, b []byte, expiry
 	if !ok {
 		return errUndecodable
 	}
-	user := s.o.User(values)
+	user := s.o.User.UserOf(values)
 	opts := []cluster.SetOption{lives(expiry), cluster.Tags(usersessions.Tag(user))}
 	if user != "" && s.held.Has(token) && time.Now().Before(expiry) {
 		return s.replace(ctx, token, b, opts)

@@ -19,10 +19,10 @@ func ExampleStore_EndOtherSessions() {
 		log.Fatal(err)
 	}
 	defer node.Leave(ctx)
-	store, err := scsstore.New(node, scsstore.Options{User: func(values map[string]any) string {
+	store, err := scsstore.New(node, scsstore.Options{User: scsstore.UserFunc(func(values map[string]any) string {
 		user, _ := values["user"].(string)
 		return user
-	}})
+	})})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -61,7 +61,7 @@ func TestUsers(t *testing.T) {
 		"invalidated tag": invalidatedTag,
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := Options{User: userOf}
+			o := Options{User: UserFunc(userOf)}
 			test(t, replicaWith(t, nodes[0], o), replicaWith(t, nodes[1], o), replicaWith(t, nodes[2], Options{}))
 		})
 	}

@@ -36,7 +36,7 @@ func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
 	}
 	store, err := scsstore.New(node, scsstore.Options{
 		KeepDeleted: time.Minute, // longer than any request
-		User:        userOf,
+		User:        scsstore.UserFunc(userOf),
 	})
 	if err != nil {
 		return nil, err

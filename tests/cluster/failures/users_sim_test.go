@@ -43,7 +43,7 @@ func newAccounts(s *harness.Simulation, nodes []*harness.SimNode) *accounts {
 	for i, n := range []*harness.SimNode{nodes[0], nodes[1], nodes[1]} {
 		o := scsstore.Options{Codec: userCodec{}}
 		if i < 2 {
-			o.User = func(values map[string]any) string { return values["user"].(string) }
+			o.User = scsstore.UserFunc(func(values map[string]any) string { return values["user"].(string) })
 		}
 		store, err := scsstore.New(n.Node, o)
 		if err != nil {
