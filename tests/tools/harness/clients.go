@@ -12,9 +12,14 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-// Fill sets entries that must not be lost, from all nodes.
+// Fill sets entries that must not be lost, from all nodes. After the crash of a host, writes wait
+// for its backup lease, and so does Fill.
 func (s *Simulation) Fill(count int) {
 	s.T.Helper()
+	s.mu.RLock()
+	wait := time.Until(s.leasesEnd)
+	s.mu.RUnlock()
+	time.Sleep(wait)
 	nodes := s.All()
 	var wg sync.WaitGroup
 	const writers = 32

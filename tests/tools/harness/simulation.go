@@ -39,8 +39,10 @@ type Simulation struct {
 
 	Closing sync.WaitGroup // of nodes that were killed
 
-	mu    sync.RWMutex // guards nodes
+	mu    sync.RWMutex // guards nodes and leasesEnd
 	nodes []*SimNode   // those that calls may be made on
+	// leasesEnd is when the backup lease of the last host that crashed is over.
+	leasesEnd time.Time
 }
 
 // SimNode is a node, its process and its host.
@@ -280,6 +282,9 @@ func (s *Simulation) Crash(silent bool, nodes ...*SimNode) {
 		s.Drop(n)
 		if silent {
 			n.Host.Crash()
+			s.mu.Lock()
+			s.leasesEnd = time.Now().Add(5500 * time.Millisecond)
+			s.mu.Unlock()
 		} else {
 			n.Proc.Kill()
 		}
