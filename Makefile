@@ -28,7 +28,7 @@ up: ## the same three nodes, kept running, with a web page that shows them
 ## Test (CI runs all of these)
 
 test: ## every layer in a short form
-	GOFLAGS="$(GOFLAGS) -vet=all" $(GO) test -count=1 ./...
+	$(GO) test -vet=off -count=1 ./...
 	$(MISTAKES) test -vet=off -run TestRulesNeeded ./internal/protocol
 
 test-long: test ## make test, and the long tests below
@@ -61,7 +61,7 @@ LONG = $(filter-out ./cluster/ ./tests/cluster/%,$(sort $(dir $(call files,slow\
 MUTATING = $(filter-out ./internal/protocol/%,$(call files,^//go:build mistakes))
 tests = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9]*\).*/\1/p' $(1) | paste -sd'|' -))$$'
 
-alone: race sim-long sim-seeds sim-mistakes sim-race search-short shop ## the parts that can run two at a time
+alone: race sim-long sim-seeds sim-mistakes sim-race search-short vet ## the parts that can run two at a time
 
 sim-long: ## the long tests of whole clusters
 	$(TEST) $(FEWSLOTS) -cpu 1 -skip '^TestSim(Stops)?$$' $(CLUSTERS)
@@ -84,8 +84,11 @@ search-short: ## the model checker, for 30,000 states of each case
 	$(TEST) -run 'TestSearch$$|TestReductionsChangeNothing|TestFenceIsNeeded' ./internal/protocol -search.max 30000
 	$(MISTAKES) test -timeout 20m -run $(call tests,internal/protocol/*mistakes_test.go) ./internal/protocol
 
-shop: ## compiles and vets the example shop
+vet: ## go vet, also on the example shop
+	$(GO) vet ./...
 	cd examples/shop && $(GO) vet ./...
+
+shop: vet
 
 # -v: these tests say what they skip, and why.
 long: ## the other long tests, a package at a time: real processes, browsers, network namespaces

@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // misplaced is a simulated transport that advertises another address.
@@ -156,6 +157,7 @@ func neverBlamed(s *harness.Simulation) (stop func()) {
 
 // Each fault begins while a node starts, when it has no proof of its address yet.
 func TestSimNoFalseAlarmOfAddresses(t *testing.T) {
+	slow.Test(t)
 	faults := map[string]func(s *harness.Simulation, fresh *harness.SimNode, others []*harness.SimNode) (end func()){
 		"partition": func(s *harness.Simulation, fresh *harness.SimNode, _ []*harness.SimNode) func() {
 			s.Isolate(fresh)

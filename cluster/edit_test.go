@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // editor is the function of an Edit of a number.
@@ -75,6 +76,7 @@ func mustSet(t testing.TB, c *cluster.Cache[int], v int, opts ...cluster.SetOpti
 }
 
 func TestEditAndExpiry(t *testing.T) {
+	slow.Test(t)
 	for _, ttl := range []time.Duration{0, time.Minute} {
 		onEachNode(t, cluster.Options[int]{TTL: ttl}, func(t *harness.Bubble, c *cluster.Cache[int]) {
 			byDefault := func() (at time.Time) {

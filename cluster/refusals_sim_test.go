@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // refusals sets keys, and counts how many are refused for certain, and how many in doubt.
@@ -41,6 +42,7 @@ func deleteKeys(t *testing.T, c *cluster.Cache[string], prefix string, count int
 
 // Once a whole copy is back, new keys are stored, and the deleted ones are refused for certain.
 func TestSimNoRefusalAfterTrouble(t *testing.T) {
+	slow.Test(t)
 	pause := func(s *harness.Simulation, n *harness.SimNode) func() { n.Freeze(); return n.Thaw }
 	partition := func(s *harness.Simulation, n *harness.SimNode) func() { s.Isolate(n); return s.Net.Heal }
 	for _, tt := range []struct {
@@ -124,6 +126,7 @@ func sameSlot(name string, slot, count int) (keys []string) {
 // Too many deletions in a slot concern only their own cache. There a late Set is still refused, also if the
 // key has a new value. Both hold on the next owner too.
 func TestSimTooManyDeletions(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		const slot, memory = 5, 8 << 20
@@ -156,6 +159,7 @@ func TestSimTooManyDeletions(t *testing.T) {
 
 // The node that was cut off has a clock that is behind, and nothing was ever written.
 func TestSimNoRefusalWithWrongClock(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		first := s.Host()
 		first.JumpClock(5 * time.Minute)

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // bothProtocols runs a simulation with owners that report, and with owners of protocol 5.0.
@@ -41,6 +42,7 @@ func expectGone(s *harness.Simulation, caches []*cluster.Cache[int], key string)
 
 // One call finds each value. If none does, one has failed.
 func TestSimRemoveFindsAValueOnce(t *testing.T) {
+	slow.Test(t)
 	for name, fault := range map[string]func(s *harness.Simulation, nodes []*harness.SimNode){
 		"none":  func(*harness.Simulation, []*harness.SimNode) {},
 		"join":  func(s *harness.Simulation, _ []*harness.SimNode) { s.Join("new") },

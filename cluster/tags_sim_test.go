@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // setTagged sets 100 keys with a tag.
@@ -105,6 +106,7 @@ func TestSimTooManyTags(t *testing.T) {
 
 // Tags reach a node that was cut off, and outlast a restart of all nodes.
 func TestSimTagsTravel(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		ctx := context.Background()
 		nodes := s.Cluster(3)

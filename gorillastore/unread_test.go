@@ -33,7 +33,7 @@ func beginUnread(t *testing.T, stores []*Store, cookie *http.Cookie) (*Store, *r
 
 // gorilla's own example ignores the error of Get.
 func TestSaveAfterFailedGet(t *testing.T) {
-	nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.NearTTL = -1 })
+	nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.NearTTL, c.Backups = -1, -1 }) // only the owner has a copy
 	for _, c := range []struct {
 		name         string
 		storesMaxAge int

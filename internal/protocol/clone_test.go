@@ -114,7 +114,7 @@ var known = map[string]string{
 	"deferredWrite": "write given",
 	"window":        "low seen",
 	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Pinned Tags",
-	"Answer":        "Call Status Lease Loaded Certain Value Tags Version Taken Turn Count Left Generation Unconfirmed Err",
+	"Answer":        "Call Status Lease Loaded Certain HeldBack AtBackup Value Tags Version Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
 	"Shared":        "Self Memory Generations Clock Readers Serving Revoked Emptied Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",

@@ -341,7 +341,7 @@ func (e *encoder) answer(a *Answer) {
 	e.u8(uint8(a.Status))
 	e.bit(a.Lease)
 	e.bit(a.Loaded)
-	e.bit(a.Status == Deleted && a.Certain)
+	e.bit(a.Status == Deleted && a.Certain) // the callers of the search do not look at HeldBack and AtBackup
 	e.value(a.Value)
 	e.bit(len(a.Tags) > 0)
 	e.num(a.Version)
