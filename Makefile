@@ -72,9 +72,9 @@ sim-seeds: ## 45 seeds of the simulations that make up their own faults
 sim-mistakes: ## simulations and the dashboard find their deliberate mistakes
 	$(MISTAKES) test -timeout 20m -cpu 1 -run $(call tests,$(MUTATING)) $(sort $(dir $(MUTATING)))
 
-# The model checker and TestModel use one goroutine, and so does the ring.
+# The model checker, TestModel and TestHitRatio use one goroutine, and so does the ring.
 race: ## the race detector, on all but the simulations
-	$(TEST) -race -skip '^TestModel$$' $$($(GO) list ./... | grep -vE '/(cluster|tests/cluster/.*|protocol|ring)$$')
+	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' $$($(GO) list ./... | grep -vE '/(cluster|tests/cluster/.*|protocol|ring)$$')
 	$(TEST) -race $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) -for 1s
 
 sim-race: ## the race detector, on the simulations with the most calls

@@ -126,15 +126,18 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 					}
 				}
 				first.Freeze()
-				longest := time.Duration(0)
+				var rounds []time.Duration
 				for range 12 { // until it is taken for dead, and longer
-					longest = max(longest, l.readElsewhere(keys))
+					rounds = append(rounds, l.readElsewhere(keys))
 					time.Sleep(ttl)
 				}
 				first.Thaw()
 				s.Agreed()
-				if longest > tt.within+takes+slack {
-					t.Errorf("a call took %v", longest)
+				// At the failover a reader may get the turn just as it gives up. The next one gets it a second later.
+				slices.Sort(rounds)
+				longest, limit := rounds[11], tt.within+takes+slack
+				if rounds[10] > limit || longest > limit+time.Second {
+					t.Errorf("the longest calls of the rounds took %v", rounds)
 				}
 				t.Logf("the longest call took %v", longest)
 			})
