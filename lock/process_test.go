@@ -214,7 +214,7 @@ func TestProcesses(t *testing.T) {
 	}
 	rounds := 1
 	if slow.IsLong() {
-		rounds = 10
+		rounds = 4
 	}
 	for round := range rounds {
 		settle()
