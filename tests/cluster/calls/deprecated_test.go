@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 These tests are about the deprecated names.
+
 package calls
 
 import (
