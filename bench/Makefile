@@ -3,7 +3,7 @@ BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
 .PHONY: bench bench-quick one build micro scale scale-together scale-restart scale-gib vet
 
-bench: build ## everything, 5 rounds (under 20 minutes); writes results/
+bench: build ## everything, 5 rounds; writes results/
 	$(BIN)/bench $(ARGS)
 
 bench-quick: build ## one short round of everything (2 minutes); writes results/quick/
