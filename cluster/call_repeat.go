@@ -76,7 +76,7 @@ func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
 		if err != nil {
 			return err
 		}
-		if stamps = v.Minor >= codec.StampsMinor; !stamps && o.repeated {
+		if stamps = codec.HasStamps.In(v); !stamps && o.repeated {
 			return errNoStamps
 		}
 	}

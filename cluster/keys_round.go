@@ -87,8 +87,8 @@ func (l *listing) possible(ctx context.Context) error {
 		return errFenced
 	}
 	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
-		old := m.State == roster.Active && m.Speaks.Minor < codec.KeysMinor
-		if old || l.filter != nil && (m.State == roster.Active || m.State == roster.Leaving) && m.Speaks.Minor < codec.TaggedKeysMinor {
+		asked := m.State == roster.Active || l.filter != nil && m.State == roster.Leaving
+		if asked && !codec.HasKeys.In(m.Speaks) {
 			return fmt.Errorf("cluster: all members must be upgraded to list keys, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
 		}
 	}

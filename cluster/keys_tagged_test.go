@@ -93,10 +93,10 @@ func TestKeysWithTagRefuses(t *testing.T) {
 
 		old := in.Members.Self()
 		old.ID, old.Name, old.Gossip, old.Peer = old.ID+1, "old", "127.0.0.1:1", "127.0.0.1:2"
-		old.Speaks = wire.Version{Major: codec.Protocol.Major, Minor: 1}
+		old.Speaks = wire.Version{Major: codec.Protocol.Major, Minor: 0}
 		in.Members.Heard(roster.FromGossip, old)
 		_, err := usersessions.Keys(context.Background(), c, "a")
-		if !errors.Is(err, errors.ErrUnsupported) || !strings.Contains(err.Error(), "all members must be upgraded to list keys, and old speaks protocol 5.1") {
+		if !errors.Is(err, errors.ErrUnsupported) || !strings.Contains(err.Error(), "all members must be upgraded to list keys, and old speaks protocol 5.0") {
 			t.Errorf("beside an older member: %v", err)
 		}
 		if failed := c.Stats().FailedReads; failed != 2 {

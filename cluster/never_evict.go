@@ -19,7 +19,7 @@ var errNeverEvictLoads = errors.New("cluster: a cache with NeverEvict cannot hav
 
 // mayPin returns an error if a member would evict pinned entries.
 func mayPin(v *members.View) error {
-	if m := v.Oldest; m.Name != "" && m.Speaks.Minor < codec.PinnedMinor {
+	if m := v.Oldest; m.Name != "" && !codec.HasPinnedValues.In(m.Speaks) {
 		return fmt.Errorf("cluster: all members must be upgraded for NeverEvict, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
 	}
 	return nil

@@ -87,11 +87,11 @@ func TestNeverEvictRefuses(t *testing.T) {
 
 		old := n.Inside().Members.Self()
 		old.ID, old.Name, old.Gossip, old.Peer, old.State = old.ID+1, "old", "127.0.0.1:1", "127.0.0.1:2", roster.Joining
-		old.Speaks = wire.Version{Major: 5, Minor: 1}
+		old.Speaks = wire.Version{Major: 5, Minor: 0}
 		n.Inside().Members.Heard(roster.FromGossip, old)
 		harness.Eventually(t, "a write is refused beside an older member", func() bool {
 			err := c.Set(ctx, "k", 1)
-			return errors.Is(err, errors.ErrUnsupported) && strings.Contains(err.Error(), "old speaks protocol 5.1")
+			return errors.Is(err, errors.ErrUnsupported) && strings.Contains(err.Error(), "old speaks protocol 5.0")
 		})
 		locks, err := lock.New(n, lock.Options{})
 		if err != nil {

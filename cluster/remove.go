@@ -59,7 +59,7 @@ func (n *Node) remove(ctx context.Context, o *writeOp) (bool, error) {
 // mayReport returns an error unless a member can answer a Delete that reports.
 func mayReport(p *peers.Peer) error {
 	v, err := p.Speaks()
-	if err == nil && v.Minor < codec.ReportsMinor {
+	if err == nil && !codec.HasReports.In(v) {
 		return errNoReports
 	}
 	return err

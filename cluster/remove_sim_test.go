@@ -17,7 +17,7 @@ import (
 
 // bothProtocols runs a simulation with owners that report, and with owners of protocol 5.0.
 func bothProtocols(t *testing.T, seed uint64, f func(s *harness.Simulation, old bool)) {
-	for name, old := range map[string]bool{"5.1": false, "5.0": true} {
+	for name, old := range map[string]bool{"now": false, "5.0": true} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 				s.Near, s.Change = time.Second, func(c *cluster.Config) {

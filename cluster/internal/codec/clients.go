@@ -1,8 +1,5 @@
 package codec
 
-// ClientsMinor is the first minor version with KindTable and KindClear.
-const ClientsMinor = 2
-
 // Clear asks a member to clear a cache for a client. The answer is that of a write.
 type Clear struct {
 	Cache []byte

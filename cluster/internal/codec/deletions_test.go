@@ -9,12 +9,12 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// extends reports whether protocol 5.1 adds to a message.
+// extends reports whether protocol 5.2 adds to a message.
 func extends(m *protocol.Message) bool {
 	return m.NeedsClears() || m.Scope.Tag != 0 || slices.ContainsFunc(m.Content, func(it protocol.Item) bool { return it.Deletion() })
 }
 
-// Without the fields of protocol 5.1, every doubt counts for all caches.
+// Without the fields of protocol 5.2, every doubt counts for all caches.
 func TestMessagesOfProtocol50(t *testing.T) {
 	deletion := protocol.Item{Ref: cache.Ref{Hash: 5, Cache: 1}, Version: 5, Tombstone: true}
 	anyDeletion := deletion

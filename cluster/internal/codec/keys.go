@@ -9,8 +9,6 @@ import (
 )
 
 const (
-	// KeysMinor is the first minor version with KindKeys.
-	KeysMinor = 1
 	// MaxPageKeys and MaxPageBytes limit a page of keys.
 	MaxPageKeys  = 10_000
 	MaxPageBytes = 1 << 20

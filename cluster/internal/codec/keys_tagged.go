@@ -1,8 +1,5 @@
 package codec
 
-// TaggedKeysMinor is the first minor version with KindTaggedKeys.
-const TaggedKeysMinor = 2
-
 // TagFilter selects the values of a listing.
 type TagFilter struct {
 	Tag    uint64

@@ -1,8 +1,5 @@
 package codec
 
-// BackupReadsMinor is the first minor version whose backups answer reads, and whose owners wait for that.
-const BackupReadsMinor = 2
-
 // MaxRead is how many reads one Lease may report.
 const MaxRead = 1 << 13
 

@@ -108,17 +108,6 @@ type Write struct {
 	Call  protocol.WriteCall // without Call, Op, Ref and Deadline
 }
 
-// ReportsMinor is the first minor version whose owners know protocol.WriteCall.Reports.
-const ReportsMinor = 1
-
-// StampsMinor is the first minor version whose owners know protocol.WriteCall.Stamp. Older ones
-// cannot read a write that has one.
-const StampsMinor = 1
-
-// PinnedMinor is the first minor version that knows pinned values. Older owners cannot read a write of
-// one, and older members evict them.
-const PinnedMinor = 2
-
 // AppendWrite appends a Write.
 func AppendWrite(b []byte, cache, key string, w *protocol.WriteCall) []byte {
 	c, name, text := writer(b, nil), view(cache), view(key)

@@ -2,9 +2,6 @@ package codec
 
 import "github.com/peercache/peercache/cache"
 
-// TagsMinor is the first minor version with KindTags.
-const TagsMinor = 1
-
 // Tags brings invalidated tags to a member. With Compare, the answer has the digests of that member's
 // tags afterwards. Otherwise it is empty.
 type Tags struct {

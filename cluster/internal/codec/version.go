@@ -4,10 +4,30 @@ import "github.com/peercache/peercache/internal/wire"
 
 // Protocol is the version of the messages between nodes. Nodes of different major versions
 // never become members of one cluster.
-//
-// 5.1 adds KindTags, KindKeys, a flag to answers and to items, and fields at the end of some messages. A node
-// of 5.0 skips the flags and the fields, and gets the tags in an EntryClears. It gets no write
-// with a stamp.
-//
-// docs/protocol.md lists what 5.2 adds. A node uses it only with members that speak it.
-var Protocol = wire.Version{Major: 5, Minor: 2}
+var Protocol = wire.Version{Major: 5, Minor: uint8(minor3)}
+
+// A Feature is something that a node uses only with members that know it. Its value is the first minor version that does.
+type Feature uint8
+
+// The minor versions after 5.0, which v0.1.0 speaks. 5.1 was never released, and counts as 5.0.
+const (
+	minor2 Feature = 2 // v0.2.0
+	minor3 Feature = 3
+)
+
+// What each version allows, in order. A released row never changes. docs/protocol.md says what a node does beside an older one.
+const (
+	HasTagRequests  = minor2 // KindTags
+	HasKeys         = minor2 // KindKeys and KindTaggedKeys
+	HasCertainty    = minor2 // protocol.Answer.Certain
+	HasReports      = minor2 // protocol.WriteCall.Reports
+	HasStamps       = minor2 // protocol.WriteCall.Stamp; older owners cannot read such a write
+	HasPinnedValues = minor2 // older owners cannot read a write of one, and older members evict them
+	HasWaits        = minor2 // KindWait
+	HasClients      = minor2 // KindTable and KindClear
+	HasZones        = minor2 // records have a zone, and backups are placed by it
+	HasBackupReads  = minor2 // backups answer reads, and owners wait for their leases
+)
+
+// In reports whether a member of that version knows the feature.
+func (f Feature) In(v wire.Version) bool { return v.Minor >= uint8(f) }

@@ -2,9 +2,6 @@ package codec
 
 import "time"
 
-// WaitMinor is the first minor version with KindWait.
-const WaitMinor = 2
-
 // WaitStep says what a Wait does.
 type WaitStep int
 

@@ -80,7 +80,7 @@ func (m *Members) askOnce(ctx context.Context, p *peers.Peer, last report) (repo
 	m.Stall()
 	if v, err := p.Speaks(); err != nil {
 		return report{}, cmp.Or(p.Err(), err)
-	} else if v.Minor < codec.ClientsMinor {
+	} else if !codec.HasClients.In(v) {
 		return report{}, errTooOld(p.Name, v)
 	}
 	last.at = m.Clock.Uptime()

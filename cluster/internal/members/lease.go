@@ -24,7 +24,7 @@ const firstAskAgain = 5 * time.Millisecond
 // BackupsRead reports whether backups answer reads under this table. An older member would not wait
 // for their leases when it takes a slot.
 func (v *View) BackupsRead() bool {
-	return v.Ring.Backups() == 1 && v.Oldest.Speaks.Minor >= codec.BackupReadsMinor
+	return v.Ring.Backups() == 1 && codec.HasBackupReads.In(v.Oldest.Speaks)
 }
 
 // Backup returns the backup that answers reads of a slot, or nil.
@@ -152,7 +152,7 @@ func (m *Members) switchLeases(t *roster.Table, v *View) {
 	others := slices.DeleteFunc(slices.Clone(t.Members), func(id protocol.Member) bool { return id == m.ID })
 	m.Leases.SetTable(others, m.Clock.Uptime())
 	m.Leases.Shorten(0, m.roster.AnswersNoMore)
-	if t.Anew || v.Oldest.Speaks.Minor < codec.BackupReadsMinor {
+	if t.Anew || !codec.HasBackupReads.In(v.Oldest.Speaks) {
 		m.Leases.End()
 	}
 }

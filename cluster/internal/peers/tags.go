@@ -97,7 +97,7 @@ func (t *tagSender) send(ctx context.Context) bool {
 	changes, sent := t.peer.peers.cfg.Store.TagChanges(), t.sent.Load()
 	switch {
 	case changes == sent:
-	case t.conn.PeerVersion().Minor < codec.TagsMinor:
+	case !codec.HasTagRequests.In(t.conn.PeerVersion()):
 		if !t.sendList() {
 			return false
 		}

@@ -23,7 +23,6 @@ const (
 	MaxRecord  = 512
 	recordHead = 2 // bytes: the length of the rest
 	flagSeeks  = 1
-	zoneMinor  = 2 // records have a zone from this minor version on
 )
 
 // Append encodes a record with its length before it, so that later versions may add to it. signer

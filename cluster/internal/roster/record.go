@@ -3,6 +3,7 @@ package roster
 import (
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -41,7 +42,7 @@ type Record struct {
 func (r *Record) InTable() bool { return r.State == Active || r.State == Leaving }
 
 // KnowsZones reports whether the member's version places backups by zones.
-func (r *Record) KnowsZones() bool { return r.Speaks.Minor >= zoneMinor }
+func (r *Record) KnowsZones() bool { return codec.HasZones.In(r.Speaks) }
 
 // replaces reports whether two records have one name and one address. Then the process
 // that the other record is about has ended.

@@ -47,7 +47,7 @@ func (s *Server) Guard(a *protocol.Answer) {
 
 // reply answers a request of another member.
 func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
-	a.Certain = a.Certain && c.PeerVersion().Minor > 0 // protocol 5.0 does not have it
+	a.Certain = a.Certain && codec.HasCertainty.In(c.PeerVersion())
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
 	s.replyWith(c, id, *buf)
