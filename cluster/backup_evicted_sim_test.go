@@ -1,8 +1,10 @@
 package cluster_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"testing"
 	"time"
 
@@ -85,4 +87,35 @@ func TestSimMissWhileTheBackupHangs(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The tombstone of an earlier Delete stays at the owner when the next value is evicted.
+func TestSimEvictedValueOverATombstone(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		ctx := context.Background()
+		calls := maps.Clone(callsOnAMiss)
+		calls["an Update"] = func(c *cluster.Cache[string], key string) error {
+			runs := 0
+			_, err := c.Update(ctx, key, func(string, bool) (string, error) {
+				if runs++; runs > 10 {
+					return "", errors.New("it does not end")
+				}
+				return "new", nil
+			})
+			return cmp.Or(err, c.Delete(ctx, key), cluster.ErrNotFound)
+		}
+		keys := h.heldBy(1, 2, len(calls))
+		if err := h.caches[0].Delete(ctx, keys...); err != nil {
+			h.Errorf("the Delete returns %v", err)
+		}
+		time.Sleep(61 * time.Second) // KeepDeleted ends
+		for name, call := range calls {
+			key := keys[0]
+			keys = keys[1:]
+			if err := call(h.caches[2], h.evictedAtOwner(key)); !errors.Is(err, cluster.ErrNotFound) {
+				h.Errorf("%s returns %v", name, err)
+			}
+			h.expect(h.caches, key, "")
+		}
+	})
 }

@@ -120,8 +120,14 @@ func (s *Slot) mayBeAtBackup(ref cache.Ref) bool {
 	if len(s.backups) != 1 || !s.backupsRead() {
 		return false
 	}
-	_, ok := s.shared.Memory.Peek(ref, cache.Owned) // first, so that an entry evicted in between counts as forgotten
-	return !ok && s.shared.Memory.Forgotten(s.num) != 0
+	return s.mayHaveLost(ref) && s.shared.Memory.Forgotten(s.num) != 0
+}
+
+// mayHaveLost reports whether this node may lack the last write of a key. A tombstone stays under a later value,
+// and shows again when that is evicted. So it counts only if the slot has forgotten nothing newer.
+func (s *Slot) mayHaveLost(ref cache.Ref) bool {
+	e, ok := s.shared.Memory.Peek(ref, cache.Owned) // first, so that an entry evicted in between counts as forgotten
+	return !ok || e.Tombstone && !e.Negative && s.newest(&e) > e.Version
 }
 
 // onlyAtBackup reports whether a write depends on a value that this owner has lost, and that its backup may
@@ -131,6 +137,5 @@ func (s *Slot) onlyAtBackup(k *key, c *WriteCall) bool {
 	if !c.Depends || c.On.Entry == 0 || len(s.backups) != 1 || len(k.loads) > 0 || !s.backupsRead() {
 		return false
 	}
-	_, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)
-	return !ok
+	return s.mayHaveLost(c.Ref)
 }
