@@ -15,7 +15,11 @@ func ExampleConfig_client() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer replica.Close()
+	defer func() {
+		if err := replica.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 
 	job, err := cluster.Start(ctx, cluster.Config{Client: true, Join: []string{replica.GossipAddr()}})
 	if err != nil {

@@ -14,7 +14,11 @@
 //	if err != nil {
 //		return err
 //	}
-//	defer node.Leave(context.Background()) // hands its entries to the others
+//	defer func() { // hands its entries to the others, also after ctx has ended
+//		if err := node.Leave(context.Background()); err != nil {
+//			log.Print(err)
+//		}
+//	}()
 //
 //	users, err := cluster.NewCache(node, "users", cluster.Options[User]{TTL: time.Hour})
 //	if err != nil {

@@ -17,7 +17,11 @@ func ExampleOptions_neverEvict() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	attempts, err := cluster.NewCache(node, "attempts", cluster.Options[int]{TTL: time.Hour, NeverEvict: true, Reserve: 0.0001})
 	if err != nil {
 		log.Fatal(err)

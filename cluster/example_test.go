@@ -18,12 +18,20 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer a.Close()
+	defer func() {
+		if err := a.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	b, err := cluster.Start(ctx, cluster.Config{Name: "b", Join: []string{a.GossipAddr()}})
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer b.Leave(ctx)
+	defer func() {
+		if err := b.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 
 	type user struct{ Name string }
 	onA, err := cluster.NewCache(a, "users", cluster.Options[user]{TTL: time.Hour})

@@ -69,11 +69,26 @@ func (n *Node) logEvent(e *Event) {
 	}
 }
 
-// logLeaving logs that this node leaves or has left. A node that never served logs nothing.
-func (n *Node) logLeaving(what string, err error) {
+// hasServed reports whether the node has ever served.
+func (n *Node) hasServed() bool {
 	select {
 	case <-n.joined:
+		return true
 	default:
+		return false
+	}
+}
+
+// logGivenUp logs how many entries a leaving node still has, as their owner or their backup.
+func (n *Node) logGivenUp() {
+	if count := n.store.Stats().Owned.Entries; count > 0 && n.hasServed() {
+		n.log.Warn("cluster: entries were not handed over, and are lost unless another node has a copy", "name", n.cfg.Name, "entries", count)
+	}
+}
+
+// logLeaving logs that this node leaves or has left. A node that never served logs nothing.
+func (n *Node) logLeaving(what string, err error) {
+	if !n.hasServed() {
 		return
 	}
 	if err != nil {

@@ -17,7 +17,11 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	store, err := gorillastore.New(node, "sessions", []byte("a key of 32 random bytes"))
 	if err != nil {
 		log.Fatal(err)

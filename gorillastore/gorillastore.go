@@ -8,7 +8,11 @@
 //	if err != nil {
 //		return err
 //	}
-//	defer node.Leave(context.Background())
+//	defer func() { // hands its entries to the others, also after ctx has ended
+//		if err := node.Leave(context.Background()); err != nil {
+//			log.Print(err)
+//		}
+//	}()
 //	store, err := gorillastore.New(node, "sessions", []byte(os.Getenv("SESSION_KEY")))
 //	if err != nil {
 //		return err

@@ -20,7 +20,11 @@ func ExampleStore_EndOtherSessions() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	store, err := gorillastore.New(node, "sessions", securecookie.GenerateRandomKey(32))
 	if err != nil {
 		log.Fatal(err)

@@ -19,7 +19,11 @@ func ExampleRegister() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	groupcachepeers.Register(node)
 
 	greetings := groupcache.NewGroup("greetings", 64<<20, groupcache.GetterFunc(

@@ -102,11 +102,16 @@ func (c *claim) acquire(ctx context.Context, wait bool) (*Lock, error) {
 		}
 		e, err = c.read(ctx)
 	}
-	if wrote {
-		go func() { _, _ = c.release(ctx) }() // ends within the TTL, and so does the entry
-	}
 	if passing(failure) && ctx.Err() != nil {
 		err = fmt.Errorf("%w, after %w", err, failure)
+	}
+	if wrote {
+		released := make(chan struct{})
+		go func() { // ends within the TTL, and so does the entry
+			defer close(released)
+			_, _ = c.release(ctx)
+		}()
+		awaitRelease(ctx, released)
 	}
 	return nil, err
 }

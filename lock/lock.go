@@ -89,19 +89,38 @@ func (k *Lock) endIfLate() {
 }
 
 // Unlock ends the lock's context, and then releases the lock. It returns ErrLost if the lock had ended before,
-// and never releases that of another holder. If ctx ends first, the release goes on in the background. After
-// any other error the lock is free when its TTL is over. Unlock may be called several times.
+// and never releases that of another holder. Unlock may be called several times.
+//
+// Unlock waits for the release until ctx ends, but at least a second. So it also works with a context that
+// has ended. If the cluster needs longer, the release goes on in the background while the node runs. After
+// any other error the lock is free when its TTL is over.
 func (k *Lock) Unlock(ctx context.Context) error {
 	k.endIfLate()
 	k.end(errUnlocked)
 	if cause := context.Cause(k.ctx); errors.Is(cause, ErrLost) {
 		return cause
 	}
-	select {
-	case <-k.released:
-		return k.err
-	case <-ctx.Done():
+	if !awaitRelease(ctx, k.released) {
 		return fmt.Errorf("lock: the release is not confirmed yet, and goes on: %w", ctx.Err())
+	}
+	return k.err
+}
+
+// awaitRelease waits until released is closed, and reports whether it was. It gives up when ctx has
+// ended and releaseFor has passed.
+func awaitRelease(ctx context.Context, released <-chan struct{}) bool {
+	least := time.NewTimer(releaseFor)
+	defer least.Stop()
+	select {
+	case <-released:
+		return true
+	case <-least.C:
+	}
+	select {
+	case <-released:
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 

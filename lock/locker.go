@@ -38,6 +38,8 @@ const (
 	minTTL     = time.Second
 	// retryAfter is the pause after a failed call.
 	retryAfter = 50 * time.Millisecond
+	// releaseFor is how long a call waits for a release although its context has ended. The node may end next.
+	releaseFor = time.Second
 )
 
 // Locker gives out locks by name. Its methods may be called from any goroutine.
@@ -68,7 +70,8 @@ func New(node *cluster.Node, o Options) (*Locker, error) {
 // and among replicas chance decides.
 //
 // After an error the caller holds nothing. The error is that of ctx, cluster.ErrFull if there is no room for
-// another lock, or another error of package cluster that waiting does not cure.
+// another lock, or another error of package cluster that waiting does not cure. If ctx ends during
+// the write that takes the lock, Lock waits up to a second more to undo that write.
 func (l *Locker) Lock(ctx context.Context, name string) (*Lock, error) {
 	l.waiting.Add(1)
 	defer l.waiting.Add(-1)

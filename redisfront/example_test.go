@@ -19,7 +19,11 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 
 	server, err := redisfront.New(node, redisfront.Options{
 		Patterns: []redisfront.Pattern{{Match: "greeting:*", Cache: "greetings"}},

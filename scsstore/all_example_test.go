@@ -18,7 +18,11 @@ func ExampleStore_AllCtx() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	manager := scs.New()
 	if manager.Store, err = scsstore.New(node, scsstore.Options{}); err != nil {
 		log.Fatal(err)

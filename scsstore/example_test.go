@@ -19,7 +19,11 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	store, err := scsstore.New(node, scsstore.Options{})
 	if err != nil {
 		log.Fatal(err)

@@ -18,7 +18,11 @@ func ExampleStore_EndOtherSessions() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	store, err := scsstore.New(node, scsstore.Options{User: scsstore.UserFunc(func(values map[string]any) string {
 		user, _ := values["user"].(string)
 		return user

@@ -46,7 +46,11 @@ func ExampleNew() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	sessions, err := session.New(node, session.Options{})
 	if err != nil {
 		log.Fatal(err)
@@ -111,7 +115,11 @@ func ExampleCluster_DeleteUser() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	sessions, err := session.New(node, session.Options{})
 	if err != nil {
 		log.Fatal(err)

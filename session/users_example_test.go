@@ -15,7 +15,11 @@ func ExampleCluster_EndOtherSessions() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	sessions, err := session.New(node, session.Options{})
 	if err != nil {
 		log.Fatal(err)

@@ -17,7 +17,11 @@ func ExampleNewCollector() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	locks, err := lock.New(node, lock.Options{})
 	if err != nil {
 		log.Fatal(err)

@@ -17,7 +17,11 @@ func ExampleNewCollector() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	server, err := redisfront.New(node, redisfront.Options{})
 	if err != nil {
 		log.Fatal(err)

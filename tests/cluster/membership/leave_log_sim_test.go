@@ -1,0 +1,50 @@
+package membership
+
+import (
+	"context"
+	"testing"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// A Leave that gives up entries has logged how many when it returns, since the process may end next.
+func TestSimLeaveLogsWhatItGivesUp(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		nodes        int
+		ended, warns bool
+	}{
+		{name: "handed over", nodes: 2},
+		{name: "the context has ended", nodes: 2, ended: true, warns: true},
+		{name: "the last node", nodes: 1, warns: true},
+		{name: "the last node, and the context has ended", nodes: 1, ended: true, warns: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				var log harness.NodeLog
+				s.Change = func(cfg *cluster.Config) { cfg.Logger, cfg.Backups = log.Logger(), 1 }
+				n := s.Cluster(c.nodes)[0]
+				s.Fill(30)
+				ctx, cancel := context.WithCancel(context.Background())
+				defer cancel()
+				if c.ended {
+					cancel()
+				}
+				check := func(when string) {
+					all, right := log.Count("not handed over"), log.Count("level=WARN", "not handed over", "entries=30")
+					if all != right || all > 1 || all == 1 != c.warns {
+						t.Errorf("%s the log has:\n%s", when, &log)
+					}
+				}
+				if err := n.Leave(ctx); err != nil && !c.ended {
+					t.Error(err)
+				}
+				check("after Leave")
+				_ = n.Leave(context.Background()) // waits for the first
+				check("in the end")
+			})
+		})
+	}
+}
