@@ -1,8 +1,8 @@
 # "make help" lists the targets. CONTRIBUTING.md says which tests run when.
 
 GO ?= go
-# The commit that counts as released. Its programs keep working, and its clusters can be upgraded.
-RELEASED ?= 2a4b806
+# The commits of the releases, oldest first. Their programs keep working, and their clusters can be upgraded.
+RELEASED ?= 2a4b806 edcd6f76
 
 # The go command, with the deliberate mistakes of testdata/mistakes built in.
 MISTAKES = $(GO) run ./tests/tools/mistakes/go
@@ -43,8 +43,8 @@ test-clients: ## other people's Redis clients use two nodes, and random commands
 		then npm ci --no-audit --no-fund --loglevel error; fi
 	cd clients/compat && $(GO) test -vet=all -count=1 -timeout 20m -parallel 3 -v . $(ARGS)
 
-upgrade: ## three processes change from RELEASED to this version and back, one by one, under calls
-	$(GO) run ./tests/chaos -go "$(GO)" -from $(RELEASED) $(ARGS)
+upgrade: ## three processes change from each of RELEASED to this version and back, one by one, under calls
+	for commit in $(RELEASED); do $(GO) run ./tests/chaos -go "$(GO)" -from $$commit $(ARGS) || exit; done
 
 ## The parts of test-long
 

@@ -52,6 +52,10 @@ func (l *lab) run(ctx context.Context, from *release, needSplit bool) (err error
 	defer l.c.Close()
 	defer l.f.KillAll()
 	if l.trial.program != "" {
+		if !from.has(l.trial.program) {
+			l.tab.skipped(l.trial.name, from.commit+" has no "+l.trial.program)
+			return nil
+		}
 		if l.released, l.next, err = from.build(ctx, l.trial.program); err != nil {
 			return err
 		}

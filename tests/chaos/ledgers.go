@@ -3,12 +3,10 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/peercache/peercache/tests/chaos/call"
@@ -16,9 +14,8 @@ import (
 )
 
 const (
-	quietCalls = 200                  // that fill a quiet cache
-	manyTags   = 500                  // invalidated in one call at each stage
-	busyPause  = 5 * time.Millisecond // between two calls of a busy cache
+	quietCalls = 200 // that fill a quiet cache
+	manyTags   = 500 // invalidated in one call at each stage
 )
 
 // model makes up calls, and knows their right results: a ledger, or logins.
@@ -34,20 +31,11 @@ type model interface {
 // all the time. Quiet caches are filled at one stage of an upgrade and audited at all later ones,
 // so every mix of versions reads what every earlier mix has written.
 type ledgers struct {
+	callers
 	c     *fleet.Client
 	rng   *rand.Rand
 	busy  []model // each belongs to its worker while that runs
 	quiet []model
-
-	quit    chan struct{} // closed by stop; nil without workers
-	running sync.WaitGroup
-
-	calling sync.RWMutex // guards nodes, and is held for reading during a call
-	nodes   []*fleet.Node
-
-	mu      sync.Mutex // guards the fields below
-	seen    fleet.Results
-	longest time.Duration
 }
 
 func newLedgers(l *lab) workload {
@@ -69,32 +57,9 @@ func eachKind(name string, rng *rand.Rand) []*ledger {
 	}
 }
 
-func (w *ledgers) use(nodes []*fleet.Node) {
-	w.calling.Lock()
-	defer w.calling.Unlock()
-	w.nodes = slices.Clone(nodes)
-}
-
 func (w *ledgers) start(ctx context.Context) {
-	w.quit = make(chan struct{})
 	for _, l := range w.busy {
-		w.running.Go(func() { // ends with stop, with ctx, or at its first mistake
-			for w.onAnyNode(ctx, l, l.next()) {
-				select {
-				case <-time.After(busyPause):
-				case <-w.quit:
-					return
-				}
-			}
-		})
-	}
-}
-
-func (w *ledgers) stop() {
-	if w.quit != nil {
-		close(w.quit)
-		w.running.Wait()
-		w.quit = nil
+		w.repeat(func() bool { return w.onAnyNode(ctx, l, l.next()) })
 	}
 }
 
@@ -139,9 +104,7 @@ func (w *ledgers) fill(ctx context.Context, l *ledger) {
 }
 
 func (w *ledgers) onAnyNode(ctx context.Context, l model, c call.Call) bool {
-	w.calling.RLock()
-	defer w.calling.RUnlock()
-	return w.send(ctx, l, w.nodes[rand.IntN(len(w.nodes))], c)
+	return w.onAny(func(n *fleet.Node) bool { return w.send(ctx, l, n, c) })
 }
 
 // send makes calls on a node, and reports whether all results were right.
@@ -154,22 +117,7 @@ func (w *ledgers) send(ctx context.Context, l model, n *fleet.Node, calls ...cal
 	for i := 0; err == nil && i < len(calls); i++ {
 		err = l.record(calls[i], results[i])
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.seen.Calls += len(calls)
-	w.longest = max(w.longest, took/time.Duration(max(len(calls), 1)))
-	switch {
-	case err == nil:
-		return true
-	case errors.Is(err, errLost):
-		w.seen.Lost++
-	case errors.Is(err, errWrong):
-		w.seen.Wrong++
-	default:
-		w.seen.Failed++
-	}
-	w.seen.Notes = append(w.seen.Notes, fmt.Sprintf("%s %s: %v", time.Now().Format("15:04:05.000"), n.Name, err))
-	return false
+	return w.note(n, len(calls), took, err)
 }
 
 func (w *ledgers) post(ctx context.Context, n *fleet.Node, calls []call.Call, results *[]call.Result) (time.Duration, error) {
@@ -182,10 +130,4 @@ func (w *ledgers) post(ctx context.Context, n *fleet.Node, calls []call.Call, re
 		return 0, err
 	}
 	return r.Took, json.Unmarshal(r.Body, results)
-}
-
-func (w *ledgers) results() (fleet.Results, time.Duration) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.seen, w.longest
 }

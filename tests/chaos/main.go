@@ -22,7 +22,7 @@
 //   - networks.go cuts the network, and table.go prints the results.
 //   - upgrade.go replaces the nodes with another version, which release.go builds.
 //   - ledgers.go calls the program replica during an upgrade. ledger.go and logins.go judge
-//     its answers.
+//     its answers. redis.go and redis_model.go do both for Redis clients, and callers.go runs the workers.
 //
 // Package fleet starts the nodes, calls them and judges the answers.
 package main

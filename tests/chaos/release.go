@@ -45,6 +45,12 @@ func checkOut(ctx context.Context, goTool, commit, dir string) (*release, error)
 	return r, nil
 }
 
+// has reports whether the release has a package.
+func (r *release) has(pkg string) bool {
+	_, err := os.Stat(filepath.Join(r.dir, "source", pkg))
+	return !errors.Is(err, os.ErrNotExist)
+}
+
 // build builds a package of the module from the release and from this version.
 func (r *release) build(ctx context.Context, pkg string) (released, next build, err error) {
 	released = build{r.commit, filepath.Join(r.dir, "released-"+path.Base(pkg))}

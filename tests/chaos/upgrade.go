@@ -17,6 +17,7 @@ func upgradeTrials() []trial {
 		{name: "upgrade demo-node", program: "cmd/demo-node", args: args, nodes: 3, keys: 5000, rate: 500, play: upgrade(newKeys, inOrder)},
 		{name: "upgrade with tags, clears, logins", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, inOrder)},
 		{name: "upgrade by kill -9", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, byKill)},
+		{name: "upgrade with Redis clients", program: "cmd/peercache", args: slices.Concat(args, redisArgs), nodes: 3, play: upgrade(newRedisClients, inOrder)},
 	}
 }
 

@@ -51,6 +51,7 @@ type Node struct {
 	Name    string          `json:"name"`
 	Gossip  string          `json:"gossip"`
 	HTTP    string          `json:"http"`
+	Redis   string          `json:"redis"`
 	URL     string          `json:"-"`
 	Process *os.Process     `json:"-"` // nil in tests
 	Ended   <-chan struct{} `json:"-"` // closed after the process has ended

@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+
+	"github.com/peercache/peercache/tests/tools/fleet"
+)
+
+// redisPrefix is that of the nodes' pattern.
+const redisPrefix = "app:"
+
+var redisArgs = []string{"-redis", "127.0.0.1:0", "-redis-cache", redisPrefix + "*=app"}
+
+// redisClients is the workload for the program peercache. As with ledgers, busy keys are changed all
+// the time, and quiet keys are written at one stage and audited at all later ones.
+type redisClients struct {
+	callers
+	busy, quiet []*redisClient
+}
+
+// redisClient has its own keys and connections. Only one goroutine may use it at a time.
+type redisClient struct {
+	keys  []*redisKey
+	rng   *rand.Rand
+	conns map[*fleet.Node]redis.Conn
+}
+
+func newRedisClient(name string) *redisClient {
+	return &redisClient{keys: newRedisKeys(name, 60), rng: rand.New(rand.NewPCG(rand.Uint64(), 0)), conns: map[*fleet.Node]redis.Conn{}}
+}
+
+func newRedisClients(*lab) workload {
+	w := &redisClients{}
+	for i := range 6 {
+		w.busy = append(w.busy, newRedisClient(fmt.Sprint("busy", i)))
+	}
+	return w
+}
+
+func (w *redisClients) start(ctx context.Context) {
+	for _, c := range w.busy {
+		w.repeat(func() bool { return w.step(ctx, c) })
+	}
+}
+
+// step changes a key through one node, and reads it through another.
+func (w *redisClients) step(ctx context.Context, c *redisClient) bool {
+	k := c.keys[c.rng.IntN(len(c.keys))]
+	return w.onAny(func(n *fleet.Node) bool {
+		return w.send(ctx, c, n, func(conn redis.Conn) error { return k.change(conn, c.rng) })
+	}) && w.onAny(func(n *fleet.Node) bool { return w.send(ctx, c, n, k.audit) })
+}
+
+func (w *redisClients) check(ctx context.Context) {
+	fresh := newRedisClient(fmt.Sprint("quiet", len(w.quiet)))
+	w.quiet = append(w.quiet, fresh)
+	for i := 0; i < quietCalls && w.step(ctx, fresh); i++ {
+	}
+	for _, list := range [][]*redisClient{w.busy, w.quiet} {
+		for _, c := range list {
+			w.running.Go(func() { w.audit(ctx, c) }) // ends after its calls
+		}
+	}
+	w.running.Wait()
+}
+
+// audit reads all keys of a client on every node, and closes its connections.
+func (w *redisClients) audit(ctx context.Context, c *redisClient) {
+	defer func() {
+		for n, conn := range c.conns {
+			_ = conn.Close() // its node may be gone
+			delete(c.conns, n)
+		}
+	}()
+	for _, n := range w.nodes {
+		for _, k := range c.keys {
+			if !w.send(ctx, c, n, k.audit) {
+				return
+			}
+		}
+	}
+}
+
+// send runs commands on a node, and reports whether their results were right.
+func (w *redisClients) send(ctx context.Context, c *redisClient, n *fleet.Node, commands func(redis.Conn) error) bool {
+	begin := time.Now()
+	if c.conns[n] == nil {
+		conn, err := redis.DialContext(ctx, "tcp", n.Redis, redis.DialReadTimeout(15*time.Second), redis.DialWriteTimeout(15*time.Second))
+		if err != nil {
+			return w.note(n, 1, time.Since(begin), err)
+		}
+		c.conns[n] = conn
+	}
+	err := commands(c.conns[n])
+	return w.note(n, 1, time.Since(begin), err)
+}
