@@ -4,7 +4,7 @@
 //	peercache -name n1 -bind 127.0.0.1:7946 -http off -redis 127.0.0.1:6380
 //	peercache -name n2 -bind 127.0.0.1:7956 -http off -redis unix:/run/peercache.sock -join 127.0.0.1:7946
 //
-// It has all flags of demo-node, and its HTTP interface, web page and command "status". Each flag
+// It has all flags of demo-node, and its HTTP interface, web page and commands "status" and "health". Each flag
 // is also an environment variable; -h lists both. docs/program.md and docs/redis.md are the manual.
 //
 // The commands get, set, delete, keys, clear and invalidate work on a cache of a running cluster:
@@ -19,7 +19,8 @@
 // connects earlier waits until then.
 //
 // After SIGTERM or SIGINT the node hands its entries over and leaves the cluster. Until then it
-// answers its clients. A second signal ends the process at once. With -leave-with-stdin the node
+// answers its clients. A second signal ends the process at once. SIGHUP is ignored.
+// With -leave-with-stdin the node
 // also leaves when its standard input ends, so that it does not outlive its parent.
 //
 // The exit status is 0 after an orderly leave, 1 if the start or the leave failed, and 2 for

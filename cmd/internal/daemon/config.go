@@ -49,13 +49,9 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	case errors.Is(err, flag.ErrHelp):
 		return config{}, err
 	case err != nil:
-		return config{}, fmt.Errorf("%w: %s-h lists the flags", err, flagHint(err, options))
-	case prog.command(fs.Args()) != nil:
-		return config{}, fmt.Errorf("the command comes before its flags: %s %s -h lists them", prog, fs.Arg(0))
-	case fs.NArg() > 0 && prog == Peercache: // it may be a password, or a URL with one
-		return config{}, fmt.Errorf("argument %d is not a flag: -h lists the flags", len(args)-fs.NArg()+1)
+		return config{}, prog.unknownFlag(err, options)
 	case fs.NArg() > 0:
-		return config{}, fmt.Errorf("argument %q is not a flag: -h lists the flags", fs.Arg(0))
+		return config{}, prog.strayArgument(fs.Arg(0), len(args)-fs.NArg()+1)
 	case *version:
 		return config{}, errVersion
 	}

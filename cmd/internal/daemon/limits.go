@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"sync"
@@ -15,12 +16,17 @@ import (
 // maxIdle is the most connections without a request.
 const maxIdle = 1024
 
-// conns limits the connections that are idle. A connection is idle until a request on it is
+// httpLimits are the most connections without a request, and with one.
+type httpLimits struct{ idle, busy int }
+
+// conns limits the connections. A connection is idle until a request on it is
 // admitted. So strangers with slow requests cannot keep others out.
 type conns struct {
-	mu     sync.Mutex // guards idle and places
+	limits httpLimits
+	mu     sync.Mutex // guards all below
+	busy   int
 	idle   crowd.Crowd
-	places map[net.Conn]*crowd.Place // in idle
+	places map[net.Conn]*crowd.Place // in idle; nil for a busy connection
 }
 
 // admittedKey is the key of a function in a request's context, which admitted calls.
@@ -28,14 +34,38 @@ type admittedKey struct{}
 
 // context is the server's ConnContext.
 func (c *conns) context(ctx context.Context, nc net.Conn) context.Context {
-	return context.WithValue(ctx, admittedKey{}, func() { c.state(nc, http.StateActive) })
+	return context.WithValue(ctx, admittedKey{}, func() error { return c.admit(nc) })
 }
 
-// admitted marks the connection of a request as not idle.
-func admitted(r *http.Request) {
-	if f, ok := r.Context().Value(admittedKey{}).(func()); ok {
-		f()
+// admitted marks the connection of a request as busy, or returns an error if too many are.
+func admitted(r *http.Request) error {
+	if f, ok := r.Context().Value(admittedKey{}).(func() error); ok {
+		return f()
 	}
+	return nil
+}
+
+func (c *conns) admit(nc net.Conn) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.busy >= c.limits.busy {
+		message := fmt.Sprintf("%d requests are in progress, which is the most that the limit of open files allows", c.busy)
+		return &problem{status: http.StatusServiceUnavailable, Code: "overloaded", Message: message}
+	}
+	c.forget(nc)
+	c.places[nc] = nil
+	c.busy++
+	return nil
+}
+
+// forget frees the place of a connection. The caller holds mu.
+func (c *conns) forget(nc net.Conn) {
+	place, known := c.places[nc]
+	if known && place == nil {
+		c.busy--
+	}
+	c.idle.Leave(place)
+	delete(c.places, nc)
 }
 
 // changed is the server's ConnState. The server calls a connection active before its request is admitted.
@@ -49,10 +79,9 @@ func (c *conns) changed(nc net.Conn, s http.ConnState) {
 func (c *conns) state(nc net.Conn, s http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.idle.Leave(c.places[nc])
-	delete(c.places, nc)
+	c.forget(nc)
 	if s == http.StateNew || s == http.StateIdle {
-		c.places[nc] = c.idle.Enter(nc, maxIdle)
+		c.places[nc] = c.idle.Enter(nc, c.limits.idle)
 	}
 }
 

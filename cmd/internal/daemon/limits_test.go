@@ -54,7 +54,7 @@ func TestSlowStrangers(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				ln := &pipes{conns: make(chan net.Conn)}
 				log := slog.New(slog.DiscardHandler)
-				srv := newServer(&api{token: wire.NewSecret(), log: log, bodies: semaphore.NewWeighted(1), answers: semaphore.NewWeighted(1)}, log)
+				srv := newServer(&api{token: wire.NewSecret(), log: log, bodies: semaphore.NewWeighted(1), answers: semaphore.NewWeighted(1)}, usualHTTP, log)
 				go func() { _ = srv.Serve(ln) }() // ends with srv
 				var strangers []net.Conn
 				for range maxIdle {
@@ -111,7 +111,7 @@ func TestShares(t *testing.T) {
 
 // A new connection replaces the oldest idle one, and never one with a request.
 func TestConnectionsAreBounded(t *testing.T) {
-	c := &conns{places: make(map[net.Conn]*crowd.Place)}
+	c := &conns{limits: usualHTTP, places: make(map[net.Conn]*crowd.Place)}
 	open := func() (here, there net.Conn) {
 		here, there = net.Pipe()
 		c.state(there, http.StateNew)
@@ -119,7 +119,9 @@ func TestConnectionsAreBounded(t *testing.T) {
 	}
 	busy, there := open()
 	r, _ := http.NewRequestWithContext(c.context(t.Context(), there), http.MethodGet, "/", nil)
-	admitted(r)
+	if err := admitted(r); err != nil {
+		t.Fatal(err)
+	}
 	idle, _ := open()
 	for range maxIdle {
 		open()

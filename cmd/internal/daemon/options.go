@@ -1,10 +1,8 @@
 package daemon
 
 import (
-	"cmp"
 	"fmt"
 	"io"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -31,10 +29,10 @@ func (c *config) options() []option {
 	options := []option{
 		{"name", "", "name of the node, the same after a restart (default: host name and a random suffix)", label(&c.Name, typed.Blank)},
 		{"cluster", "", "name of the cluster; nodes with different names never join each other", label(&c.Cluster, unprintable)},
-		{"bind", "127.0.0.1:7946", "host:port for gossip, TCP and UDP; port 0 means any free port", addr(&c.Bind)},
-		{"peer", "", "host:port for requests of other nodes (default: the host of -bind and the next free port)", addr(&c.Peer, "")},
+		{"bind", "127.0.0.1:7946", "host:port for gossip, TCP and UDP; port 0 means any free port", c.setBind},
+		{"peer", "", "host:port for requests of other nodes (default: the host of -bind and the next free port)", c.setPeer},
 		{"advertise", "", "ip, ip:gossipPort or ip:gossipPort,peerPort at which other nodes reach this one (default: the host of -bind, or the address that reaches -join)", text(&c.Advertise)},
-		{"http", "127.0.0.1:8080", "host:port for HTTP; any address but loopback needs a token", httpAddr(&c.http)},
+		{"http", defaultHTTP, "host:port for HTTP, or a port on loopback; any address but loopback needs a token", httpAddr(&c.http)},
 		{tokenFlag, "", "file with the token that HTTP clients must send, made with: openssl rand -base64 32 (or set " + tokenVariable + " to the token)", fileName(&c.tokenFile)},
 		{"join", "", "members to join: host or host:port, separated by commas; a host may be a DNS name", list(&c.Join)},
 		{clientFlag, "off", "on or off: be a client of the members in -join, which holds no entries and opens no port for the cluster", oneOf(&c.Client, switches, "on or off")},
@@ -76,14 +74,12 @@ func (prog Program) printUsage(w io.Writer) {
 			fmt.Fprintf(w, "  %s %s %s\n", prog, c.name, c.form)
 		}
 	}
-	fmt.Fprint(w, "\nThe web page at the -http address shows the cluster. ", prog, " status -h says how to print the same.\n",
-		"\nAfter SIGTERM or SIGINT the node leaves the cluster and ends. A second signal ends it at once.\n")
-}
+	fmt.Fprintf(w, `
+These commands ask the node at -http, where a web page shows the cluster.
 
-// printVersion prints the version of the module and that of Go. The go command knows the first from
-// the tag or the commit. Without these it is "(devel)".
-func (prog Program) printVersion(w io.Writer) {
-	if info, ok := debug.ReadBuildInfo(); ok { // false if it was built without modules
-		fmt.Fprintln(w, prog, cmp.Or(info.Main.Version, "(devel)"), info.GoVersion)
-	}
+  %[1]s status    prints that page as text
+  %[1]s health    fails unless the node is ready
+
+After SIGTERM or SIGINT the node leaves the cluster and ends. A second signal ends it at once. SIGHUP is ignored.
+`, prog)
 }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"syscall"
 	"time"
 )
 
@@ -19,10 +18,9 @@ var errStdinEnded = errors.New("standard input ended")
 // starting is for the node's start. It lasts for grace after the input has ended, because a node
 // whose start is cancelled cannot hand back what it has already taken over.
 func followParent(signalled context.Context, stdin *os.File, grace time.Duration) (starting, stop context.Context) {
-	signal.Ignore(syscall.SIGPIPE) // the output of a killed parent's child is a broken pipe
 	if info, err := stdin.Stat(); err == nil && info.Mode()&os.ModeCharDevice == 0 {
-		// A terminal sends these to the parent too, which needs the node for its last requests.
-		signal.Ignore(os.Interrupt, syscall.SIGHUP)
+		// A terminal sends it to the parent too, which needs the node for its last requests.
+		signal.Ignore(os.Interrupt)
 	}
 	starting, giveUp := context.WithCancelCause(signalled)
 	stop, leave := context.WithCancelCause(signalled)

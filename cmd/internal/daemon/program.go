@@ -11,9 +11,12 @@
 // # The process
 //
 //   - run.go starts and ends it, and node.go starts the node.
-//   - options.go lists the flags, config.go reads them, and values.go and units.go parse their values.
+//   - options.go lists the flags, config.go reads them, and values.go parses their values.
 //   - typos.go warns of settings that are probably mistyped.
-//   - watch.go is "demo-node status".
+//   - help.go has the version, and the hints for wrong arguments.
+//   - watch.go and health.go are the commands status and health, and local.go finds their node.
+//   - supervisor.go outlasts a closed terminal, and notifies systemd.
+//   - files.go divides the limit of open files.
 //   - secrets.go reads the cluster's secrets.
 //
 // # What only peercache has

@@ -30,7 +30,7 @@ type redisListener struct {
 
 // listenRedis checks the settings and opens the address. It runs before the node joins, so that a
 // mistake moves no entries. Clients wait in the system's queue until serve is called.
-func listenRedis(ctx context.Context, cfg redisConfig, log *slog.Logger) (*redisListener, error) {
+func listenRedis(ctx context.Context, cfg redisConfig, clients int, log *slog.Logger) (*redisListener, error) {
 	if cfg.addr == "" {
 		return nil, nil
 	}
@@ -38,7 +38,7 @@ func listenRedis(ctx context.Context, cfg redisConfig, log *slog.Logger) (*redis
 	if err != nil {
 		return nil, err
 	}
-	r := &redisListener{options: redisfront.Options{Password: password, Patterns: cfg.patterns, Logger: log}}
+	r := &redisListener{options: redisfront.Options{Password: password, Patterns: cfg.patterns, MaxConnections: clients, Logger: log}}
 	if cfg.certFile != "" {
 		r.cert = &certificate{certFile: cfg.certFile, keyFile: cfg.keyFile}
 		if _, err := r.cert.load(); err != nil {

@@ -41,7 +41,7 @@ func (c *config) withSidecarOptions(common []option) []option {
 		{certFlag, "", "PEM file with the certificate chain for Redis clients on TCP; read again when it changes", pemFile(&r.certFile)},
 		{keyFlag, "", "PEM file with the certificate's private key", pemFile(&r.keyFile)},
 		{patternFlag, "", "keep the keys with a prefix in a named cache: PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH][,reserve=0.5]; repeat the flag, or separate patterns by semicolons", patterns(&r.patterns)},
-		{stdinFlag, "off", "on or off: leave when standard input ends, for a node that is the child of an application; if that input is a pipe, SIGINT and SIGHUP are ignored", oneOf(&c.leaveWithStdin, switches, "on or off")},
+		{stdinFlag, "off", "on or off: leave when standard input ends, for a node that is the child of an application; if that input is a pipe, SIGINT is ignored", oneOf(&c.leaveWithStdin, switches, "on or off")},
 	}, common...)
 }
 

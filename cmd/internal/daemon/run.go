@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/dashboard"
 )
 
 // Exit statuses.
@@ -30,8 +31,12 @@ const drainTimeout = 2 * time.Second
 func (prog Program) run(args []string, env func(string) string, stdout, stderr io.Writer, signals <-chan os.Signal) int {
 	stop, halt, end := untilSignals(signals)
 	defer end()
+	args = prog.asFlags(args)
 	if len(args) > 0 && args[0] == "status" {
 		return prog.runStatus(stop, args[1:], env, stdout, stderr)
+	}
+	if len(args) > 0 && args[0] == "health" {
+		return prog.runHealth(stop, args[1:], env, stdout, stderr)
 	}
 	if c := prog.command(args); c != nil {
 		return c.run(stop, args[1:], env, newConsole(stdout, stderr))
@@ -48,7 +53,12 @@ func (prog Program) run(args []string, env func(string) string, stdout, stderr i
 		fmt.Fprintf(stderr, "%s: %v\n", prog, err)
 		return exitUsage
 	}
-	starting := stop
+	return prog.runNode(stop, halt, cfg, env, stdout, stderr)
+}
+
+// runNode runs a node until stop ends, and lets it leave until halt ends.
+func (prog Program) runNode(stop, halt context.Context, cfg config, env func(string) string, stdout, stderr io.Writer) int {
+	hangUps, starting := outlastHangUps(), stop
 	if cfg.leaveWithStdin {
 		starting, stop = followParent(stop, os.Stdin, cfg.leaveTimeout)
 	}
@@ -60,15 +70,17 @@ func (prog Program) run(args []string, env func(string) string, stdout, stderr i
 		if starting.Err() != nil {
 			err = fmt.Errorf("%w while the node was starting", context.Cause(stop))
 		}
-		fmt.Fprintf(stderr, "%s: %v\n", prog, err)
+		fmt.Fprintf(stderr, "%s: %s\n", prog, tame(err.Error()))
 		return exitFailed
 	}
-	if err = p.announce(stdout); err != nil {
-		log.Error(prog.says("cannot print the addresses"), "err", err)
-	} else {
-		p.wait(stop, cfg)
+	if err := p.announce(stdout); err != nil {
+		log.Warn(prog.says("cannot print the addresses"), "err", err)
 	}
-	if !p.leave(halt, cfg.leaveTimeout) || err != nil {
+	systemd := newNotifier(cfg, env, log)
+	systemd.tell("READY=1") // also below the fence, or the first node of a cluster could never start
+	p.wait(stop, cfg, hangUps)
+	systemd.tell("STOPPING=1")
+	if !p.leave(halt, cfg.leaveTimeout) {
 		return exitFailed
 	}
 	return exitOK
@@ -116,14 +128,16 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 		return nil, err
 	}
 	p := &process{program: cfg.program, secrets: secrets, log: log}
-	if p.redis, err = listenRedis(ctx, cfg.redis, log); err != nil {
+	files := shareFiles(openFiles(), cfg.redis.addr != "", cfg.http != "")
+	if p.redis, err = listenRedis(ctx, cfg.redis, files.redis, log); err != nil {
 		return nil, err
 	}
 	h := new(startingHandler)
-	if err := p.serveHTTP(ctx, cfg.http, token, h); err != nil {
+	if err := p.serveHTTP(ctx, cfg.http, token, files.http, h); err != nil {
 		p.redis.stop(ctx)
 		return nil, err
 	}
+	files.warn(cfg.program, log)
 	if p.node, err = startNode(ctx, cfg, secrets, log); err == nil {
 		if err = p.serve(cfg, token, h); err == nil {
 			return p, nil
@@ -140,7 +154,7 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 }
 
 // serveHTTP starts the HTTP server, unless the address is empty.
-func (p *process) serveHTTP(ctx context.Context, addr, token string, h http.Handler) error {
+func (p *process) serveHTTP(ctx context.Context, addr, token string, limits httpLimits, h http.Handler) error {
 	if addr == "" {
 		return nil
 	}
@@ -152,7 +166,7 @@ func (p *process) serveHTTP(ctx context.Context, addr, token string, h http.Hand
 	if err := checkOpen(ln, token); err != nil {
 		return errors.Join(fmt.Errorf("-http %s: %w", addr, err), ln.Close())
 	}
-	p.server, p.listener, p.served = newServer(h, p.log), ln, make(chan error, 1)
+	p.server, p.listener, p.served = newServer(h, limits, p.log), ln, make(chan error, 1)
 	go func() { p.served <- p.server.Serve(ln) }() // ended and awaited by stopHTTP
 	return nil
 }
@@ -160,8 +174,12 @@ func (p *process) serveHTTP(ctx context.Context, addr, token string, h http.Hand
 // serve lets the clients use the node, which has joined.
 func (p *process) serve(cfg config, token string, h *startingHandler) error {
 	collectors, err := p.redis.serve(p.node)
-	if err != nil || p.server == nil {
+	if err != nil {
 		return err
+	}
+	if p.server == nil { // the pages of the other nodes ask this one for its figures
+		dashboard.New(p.node, dashboard.Options{Sampler: cfg.sampler, Logger: p.log})
+		return nil
 	}
 	a, err := p.program.newAPI(p.node, token, cfg.sampler, p.log, collectors...)
 	h.api.Store(a)
@@ -184,7 +202,7 @@ func (p *process) announce(w io.Writer) error {
 }
 
 // wait returns when the process must end.
-func (p *process) wait(stop context.Context, cfg config) {
+func (p *process) wait(stop context.Context, cfg config, hangUps <-chan os.Signal) {
 	tick := time.NewTicker(secretInterval)
 	defer tick.Stop()
 	for {
@@ -192,6 +210,8 @@ func (p *process) wait(stop context.Context, cfg config) {
 		case <-tick.C:
 			p.renewSecrets(cfg)
 			p.redis.renewCertificate()
+		case <-hangUps:
+			p.log.Info(p.program.says("SIGHUP is ignored: secrets and certificates are read again when they change, and SIGTERM ends the node"))
 		case <-stop.Done():
 			p.log.Info(p.program.says("leaving"), "signal", context.Cause(stop))
 			return

@@ -216,12 +216,13 @@ func TestRunSecondSignal(t *testing.T) {
 	}
 }
 
-// If the program cannot print its addresses, the start has failed.
+// A node that cannot print its addresses says so, and runs until its signal.
 func TestRunWithoutOutput(t *testing.T) {
-	var log bytes.Buffer
-	if status := DemoNode.run(freePorts, variables(), brokenWriter{}, &log, nil); status != exitFailed || !strings.Contains(log.String(), "cannot print the addresses") {
-		t.Errorf("exit status %d: %s", status, log.String())
-	}
+	p := &inProcess{t: t, signals: make(chan os.Signal, 2), status: make(chan int, 1)}
+	go func() { p.status <- DemoNode.run(freePorts, variables(), brokenWriter{}, &p.log, p.signals) }() // ends with the signal
+	p.until("logged", func() bool { return strings.Contains(p.log.String(), "cannot print the addresses") })
+	p.signals <- syscall.SIGTERM
+	p.ends(exitOK)
 }
 
 type brokenWriter struct{}

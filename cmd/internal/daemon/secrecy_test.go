@@ -24,7 +24,7 @@ func TestSecrecy(t *testing.T) {
 	}
 	n.srv.Close()
 	n.srv = httptest.NewUnstartedServer(nil)
-	n.srv.Config = newServer(a, log)
+	n.srv.Config = newServer(a, usualHTTP, log)
 	n.srv.Start()
 	defer n.srv.Close()
 	n.want(204, "PUT", "/v1/caches/"+session.DefaultName+"/"+mark, mark) // not a session

@@ -70,8 +70,8 @@ func (d *startingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // newServer returns a server with limits, so that a slow or greedy client costs only a
 // connection for a while.
-func newServer(h http.Handler, log *slog.Logger) *http.Server {
-	c := &conns{places: make(map[net.Conn]*crowd.Place)}
+func newServer(h http.Handler, limits httpLimits, log *slog.Logger) *http.Server {
+	c := &conns{limits: limits, places: make(map[net.Conn]*crowd.Place)}
 	s := &http.Server{
 		Handler:           h,
 		ConnState:         c.changed,
@@ -114,7 +114,9 @@ func (a *api) serve(w http.ResponseWriter, r *request) error {
 		if err := a.admit(r.Request); err != nil {
 			return err
 		}
-		admitted(r.Request)
+		if err := admitted(r.Request); err != nil {
+			return err
+		}
 	}
 	found, args, err := find(segments)
 	if err != nil {

@@ -67,7 +67,7 @@ func startTestNodeWith(t testing.TB, cfg cluster.Config) *testNode {
 		t.Fatal(err)
 	}
 	s := &testNode{t: t, node: n, srv: httptest.NewUnstartedServer(nil)}
-	s.srv.Config = newServer(a, log)
+	s.srv.Config = newServer(a, usualHTTP, log)
 	s.srv.Start()
 	t.Cleanup(s.srv.Close)
 	return s

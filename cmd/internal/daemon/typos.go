@@ -12,6 +12,8 @@ import (
 const (
 	variablePrefix = "PEERCACHE_"
 	maxTypo        = 2 // edits; two swapped letters are two
+	// undefinedFlag begins an error of package flag.
+	undefinedFlag = "flag provided but not defined: -"
 )
 
 var (
@@ -65,7 +67,7 @@ func (c config) warnOfNames(log *slog.Logger) {
 
 // flagHint names the flag that was probably meant, if an error of package flag is about an unknown one.
 func flagHint(err error, options []option) string {
-	name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: -")
+	name, unknown := strings.CutPrefix(err.Error(), undefinedFlag)
 	var known []string
 	for _, o := range options {
 		known = append(known, o.flag)

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -112,11 +111,31 @@ func level(to *slog.Level) func(string) error {
 	}
 }
 
-// addr takes an address, or one of the other values.
-func addr(to *string, others ...string) func(string) error {
+const loopback = "127.0.0.1"
+
+func (c *config) setBind(v string) error {
+	err := addr(&c.Bind, loopback)(v)
+	if err != nil && c.program == Peercache { // redis-server has a flag of this name
+		err = fmt.Errorf("%w; it is for other nodes, and Redis clients connect at -redis", err)
+	}
+	return err
+}
+
+// setPeer follows setBind.
+func (c *config) setPeer(v string) error {
+	if typed.Trim(v) == "" {
+		return nil
+	}
+	host, _, _ := net.SplitHostPort(c.Bind)
+	return addr(&c.Peer, host)(v)
+}
+
+// addr takes an address, or a port on a host.
+func addr(to *string, host string) func(string) error {
 	return func(v string) error {
-		if v = typed.Trim(v); slices.Contains(others, v) {
-			return nil
+		v = typed.Trim(v)
+		if _, err := strconv.ParseUint(v, 10, 16); err == nil {
+			v = net.JoinHostPort(host, v)
 		}
 		_, port, err := net.SplitHostPort(v)
 		if err == nil {
@@ -133,7 +152,7 @@ func addr(to *string, others ...string) func(string) error {
 // httpAddr takes an address, also as a browser shows it.
 func httpAddr(to *string) func(string) error {
 	return func(v string) error {
-		return addr(to)(strings.TrimSuffix(strings.TrimPrefix(typed.Trim(v), "http://"), "/"))
+		return addr(to, loopback)(strings.TrimSuffix(strings.TrimPrefix(typed.Trim(v), "http://"), "/"))
 	}
 }
 

@@ -2,8 +2,6 @@ package daemon
 
 import (
 	"context"
-	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,41 +9,29 @@ import (
 	"time"
 )
 
-const (
-	watchEvery    = time.Second
-	statusTimeout = 5 * time.Second
-	maxStatus     = 1 << 20 // bytes
-)
+const watchEvery = time.Second
 
-// runStatus is "demo-node status". It prints what the web page of a node shows, as text.
+// runStatus is "peercache status". It prints what the web page of a node shows, as text.
 func (prog Program) runStatus(ctx context.Context, args []string, env func(string) string, stdout, stderr io.Writer) int {
-	fs := flag.NewFlagSet(prog.String()+" status", flag.ContinueOnError)
-	fs.SetOutput(stderr)
-	at := fs.String("http", "127.0.0.1:8080", "host:port of a node, or the address of any dashboard")
+	fs := prog.nodeFlags("status", "Prints the dashboard of a node or an application as text. It succeeds whatever that says: for a health check, use \""+prog.String()+" health\".", stdout)
 	watch := fs.Bool("watch", false, "print it again every second")
-	tokenFile := fs.String(tokenFlag, "", "file with the node's token (or set "+tokenVariable+" to the token)")
-	switch err := fs.Parse(args); {
-	case errors.Is(err, flag.ErrHelp):
-		return exitOK
-	case err != nil:
-		return exitUsage
-	case fs.NArg() > 0:
-		fmt.Fprintf(stderr, "%s: argument %q is not a flag: -h lists the flags\n", fs.Name(), fs.Arg(0))
-		return exitUsage
+	tokenFile := fs.String(tokenFlag, "", "file with the node's token; also "+tokenVariable+"_FILE (or set "+tokenVariable+" to the token)")
+	if status, ok := fs.parse(args, env, stderr); !ok {
+		return status
 	}
-	token, err := config{tokenFile: *tokenFile, token: env(tokenVariable)}.readToken()
+	cfg := config{token: env(tokenVariable)}
+	_ = fileName(&cfg.tokenFile)(*tokenFile) // it takes any text
+	token, err := cfg.readToken()
 	if err != nil {
-		fmt.Fprintf(stderr, "%s: %v\n", fs.Name(), err)
-		return exitFailed
+		return fs.fail(stderr, err)
 	}
 	for {
-		text, err := readStatus(ctx, *at, token)
+		text, err := readStatus(ctx, fs.at, token)
 		switch {
 		case !*watch && err != nil:
-			fmt.Fprintf(stderr, "%s: %v\n", fs.Name(), err)
-			return exitFailed
+			return fs.fail(stderr, err)
 		case !*watch:
-			fmt.Fprint(stdout, text)
+			fmt.Fprint(stdout, tame(text))
 			return exitOK
 		case ctx.Err() != nil:
 			return exitOK
@@ -53,7 +39,7 @@ func (prog Program) runStatus(ctx context.Context, args []string, env func(strin
 			text = err.Error() + "\n"
 		}
 		// From the top of the screen, each line over the old one, and nothing below.
-		fmt.Fprint(stdout, "\x1b[H"+strings.ReplaceAll(text, "\n", "\x1b[K\n")+"\x1b[J")
+		fmt.Fprint(stdout, "\x1b[H"+strings.ReplaceAll(tame(text), "\n", "\x1b[K\n")+"\x1b[J")
 		select {
 		case <-time.After(watchEvery):
 		case <-ctx.Done():
@@ -64,30 +50,9 @@ func (prog Program) runStatus(ctx context.Context, args []string, env func(strin
 
 // readStatus gets the text from a node.
 func readStatus(ctx context.Context, at, token string) (string, error) {
-	if !strings.Contains(at, "://") {
-		at = "http://" + at
+	code, body, err := fetch(ctx, http.DefaultClient, at, "/status", token)
+	if err == nil && code != http.StatusOK {
+		err = fmt.Errorf("%s answered %d %s: %.200s", at, code, http.StatusText(code), body)
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(at, "/")+"/status", nil)
-	if err != nil {
-		return "", err
-	}
-	req.Close = true
-	if token != "" {
-		req.Header.Set("Authorization", "Bearer "+token)
-	}
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return "", err
-	}
-	defer res.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(res.Body, maxStatus+1))
-	if len(b) > maxStatus {
-		return "", fmt.Errorf("the answer of %s is over the limit of %d bytes", at, maxStatus)
-	}
-	if err == nil && res.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s answered %s: %.200s", at, res.Status, b)
-	}
-	return string(b), err
+	return string(body), err
 }

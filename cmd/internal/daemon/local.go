@@ -1,0 +1,116 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/peercache/peercache/internal/typed"
+)
+
+const (
+	defaultHTTP   = "127.0.0.1:8080"
+	statusTimeout = 5 * time.Second
+	maxStatus     = 1 << 20 // bytes
+)
+
+// nodeFlagSet has the flags of a command that asks one node over HTTP.
+type nodeFlagSet struct {
+	*flag.FlagSet
+	about string
+	help  io.Writer
+	at    string // an address or a URL
+}
+
+func (prog Program) nodeFlags(command, about string, help io.Writer) *nodeFlagSet {
+	fs := &nodeFlagSet{FlagSet: flag.NewFlagSet(prog.String()+" "+command, flag.ContinueOnError), about: about, help: help}
+	fs.SetOutput(io.Discard)
+	fs.StringVar(&fs.at, "http", defaultHTTP, "host:port of the node, or a URL; also "+option{flag: "http"}.variable())
+	return fs
+}
+
+// parse reads the flags. For one that is not given, it reads the variable of the node's flag with that
+// name. It returns false and the exit status if the command must end.
+func (fs *nodeFlagSet) parse(args []string, env func(string) string, stderr io.Writer) (status int, ok bool) {
+	for _, o := range DemoNode.options() {
+		if f, value := fs.Lookup(o.flag), env(o.variable()); f != nil && typed.Trim(value) != "" {
+			_ = f.Value.Set(value) // these flags take any text
+		}
+	}
+	switch err := fs.Parse(args); {
+	case errors.Is(err, flag.ErrHelp):
+		fmt.Fprintf(fs.help, "%s [flags]\n\n%s\n\n", fs.Name(), fs.about)
+		fs.SetOutput(fs.help)
+		fs.PrintDefaults()
+		return exitOK, false
+	case err != nil:
+		fs.fail(stderr, fmt.Errorf("%w: -h lists the flags", err))
+		return exitUsage, false
+	case fs.NArg() > 0:
+		fs.fail(stderr, fmt.Errorf("argument %q is not a flag: -h lists the flags", fs.Arg(0)))
+		return exitUsage, false
+	case isOff(fs.at) && word(fs.at) != "0":
+		return fs.fail(stderr, errors.New("-http is off, so the node cannot be asked: give the node an address, such as "+defaultHTTP)), false
+	}
+	if httpAddr(&fs.at)(fs.at) == nil {
+		fs.at = reachable(fs.at)
+	}
+	return exitOK, true
+}
+
+func (fs *nodeFlagSet) fail(stderr io.Writer, err error) int {
+	fmt.Fprintf(stderr, "%s: %s\n", fs.Name(), tame(err.Error()))
+	return exitFailed
+}
+
+// reachable returns where this host reaches a listener at host:port.
+func reachable(addr string) string {
+	if host, port, _ := net.SplitHostPort(addr); host == "" || net.ParseIP(host).IsUnspecified() {
+		return net.JoinHostPort(loopback, port) // a listener at [::] takes IPv4 too
+	}
+	return addr
+}
+
+// fetch gets a path below an address or a URL.
+func fetch(ctx context.Context, client *http.Client, at, path, token string) (code int, body []byte, err error) {
+	if at = typed.Trim(at); !strings.Contains(at, "://") {
+		at = "http://" + at
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(at, "/")+path, nil)
+	if err != nil {
+		return 0, nil, err
+	}
+	req.Close = true
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	res, err := client.Do(req)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer res.Body.Close()
+	if body, err = io.ReadAll(io.LimitReader(res.Body, maxStatus+1)); len(body) > maxStatus {
+		return 0, nil, fmt.Errorf("the answer of %s is over the limit of %d bytes", at, maxStatus)
+	}
+	return res.StatusCode, body, err
+}
+
+// tame replaces all that a terminal would act on, but for line ends. Other nodes choose their own names,
+// and those are in many texts.
+func tame(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r == '\n' || unicode.IsPrint(r) {
+			return r
+		}
+		return '·'
+	}, text)
+}
