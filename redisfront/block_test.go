@@ -38,7 +38,7 @@ func TestMulti(t *testing.T) {
 		EXEC           => -EXECABORT …
 		MULTI          => +OK
 		DEL a          => +QUEUED
-		ZADD z 1 m     => -ERR unknown command …
+		ZADD z 1 m     => -UNSUPPORTED unknown command …
 		EXEC           => -EXECABORT …
 		MULTI          => +OK
 		DEL a          => +QUEUED
@@ -92,12 +92,12 @@ func TestBlockOverItsLimitChangesNothing(t *testing.T) {
 	f.dial().talk(`
 		MULTI               => +OK
 		SET a ` + value + ` => +QUEUED
-		SET b ` + value + ` => -ERR too large: a MULTI block may have 65536 bytes…
+		SET b ` + value + ` => -TOOLARGE a MULTI block may have 65536 bytes…
 		SET c v             => +QUEUED
 		EXEC                => -EXECABORT …
 		MULTI               => +OK
 		SET a v             => +QUEUED
-		SET b ` + value + value + ` => -ERR too large: a command may have 65536 bytes…
+		SET b ` + value + value + ` => -TOOLARGE a command may have 65536 bytes…
 		EXEC                => -EXECABORT …
 		DBSIZE              => :0`)
 }
@@ -117,7 +117,7 @@ func TestKeepDeletedRefusesEveryLateWrite(t *testing.T) {
 		b.pipe(script + "\n EXISTS s:k => :0")
 	}
 	for _, command := range refused {
-		b.pipe(command + " => -ERR deleted: … \n EXISTS s:k => :0")
+		b.pipe(command + " => -DELETED … \n EXISTS s:k => :0")
 	}
 	if got := b.front.Stats().RefusedDeleted; got != uint64(len(dropped)) {
 		t.Errorf("%d late writes are counted, want %d", got, len(dropped))
@@ -155,7 +155,7 @@ func TestWriteInDoubtIsAnError(t *testing.T) {
 	c := f.dial()
 	await(t, "a write follows a clear soon enough", func() bool {
 		c.talk("PEERCACHE.CLEAR s:* => +OK")
-		return strings.HasPrefix(c.do("SET", "s:k", "v"), "-TRYAGAIN maybe deleted")
+		return strings.HasPrefix(c.do("SET", "s:k", "v"), "-MAYBEDELETED maybe deleted")
 	})
 	c.talk("GET s:k => nil")
 	f.expectErrors("maybe_deleted", 1)

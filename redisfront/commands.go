@@ -17,10 +17,12 @@ type command struct {
 	add func(c *conn, args [][]byte)
 	// run returns the reply. In a pipeline, all commands before it have run.
 	run func(c *conn, args [][]byte) resp.Reply
-	// subs has the arity of each subcommand. It is 0 for one that is not served.
+	// subs has the arity of each subcommand that is served.
 	subs map[string]int
-	// refused says what peercache does not serve, of the command or of its subcommands.
+	// refused says what peercache does not serve, if that is the whole command.
 	refused string
+	// refusedSubs says the same of subcommands.
+	refusedSubs map[string]string
 }
 
 type flags uint8
@@ -41,15 +43,18 @@ func commandTable() map[string]*command {
 		c, _ := keyop.Lookup([]byte(name))
 		table[name] = &command{name: name, arity: c.Arity, add: oneKey(name)}
 	}
+	for _, c := range ownCommands() {
+		c.refusedSubs = make(map[string]string)
+		table[c.name] = &c
+	}
 	for why, names := range refusals() {
 		for name := range strings.FieldsSeq(names) {
-			if table[name] == nil {
+			if name, sub, ok := strings.Cut(name, "|"); ok {
+				table[name].refusedSubs[sub] = why
+			} else if table[name] == nil {
 				table[name] = &command{name: name, arity: -1, refused: why}
 			}
 		}
-	}
-	for _, c := range ownCommands() {
-		table[c.name] = &c
 	}
 	return table
 }
@@ -83,8 +88,8 @@ func ownCommands() []command {
 		{name: "evalsha", arity: -3, add: (*conn).addScript},
 		{name: "eval_ro", arity: -3, add: (*conn).addScript},
 		{name: "evalsha_ro", arity: -3, add: (*conn).addScript},
-		{name: "script", arity: -2, run: (*conn).script, subs: map[string]int{"load": 3, "exists": -3, "flush": -2, "help": 2, "kill": 0, "debug": 0}, refused: "it: a script ends with its budget"},
-		{name: "function", arity: -2, run: flushFunctions, subs: map[string]int{"flush": -2, "load": 0, "list": 0, "delete": 0}, refused: "functions: use EVAL"},
+		{name: "script", arity: -2, run: (*conn).script, subs: map[string]int{"load": 3, "exists": -3, "flush": -2, "help": 2}},
+		{name: "function", arity: -2, run: flushFunctions, subs: map[string]int{"flush": -2}},
 
 		{name: "auth", arity: -2, flags: forGuests, run: (*conn).auth},
 		{name: "hello", arity: -1, flags: forGuests, run: (*conn).hello},
@@ -92,34 +97,17 @@ func ownCommands() []command {
 		{name: "reset", arity: 1, flags: forGuests | unqueued, run: (*conn).reset},
 		{name: "select", arity: 2, run: (*conn).selectDB},
 		{name: "client", arity: -2, run: (*conn).client, subs: map[string]int{
-			"id": 2, "getname": 2, "setname": 3, "info": 2, "list": -2, "setinfo": 4, "no-evict": 3, "help": 2, "tracking": 0, "caching": 0,
-		}, refused: "CLIENT TRACKING, because a client cannot confirm an invalidation: turn client-side caching off"},
+			"id": 2, "getname": 2, "setname": 3, "info": 2, "list": -2, "setinfo": 4, "no-evict": 3, "help": 2,
+		}},
 		{name: "ping", arity: -1, run: ping},
 		{name: "echo", arity: 2, run: ping},
 		{name: "time", arity: 1, run: clock},
 		{name: "info", arity: -1, run: (*conn).info},
-		{name: "config", arity: -2, run: (*conn).config, subs: map[string]int{"get": -3, "help": 2, "set": 0, "rewrite": 0, "resetstat": 0}, refused: "changes of its settings"},
+		{name: "config", arity: -2, run: (*conn).config, subs: map[string]int{"get": -3, "help": 2}},
 		{name: "command", arity: -1, run: (*conn).describe, subs: map[string]int{"count": 2, "list": 2, "info": -2, "docs": -2, "help": 2}},
 
 		{name: "post", flags: fromHTTP},
 		{name: "host:", flags: fromHTTP},
-	}
-}
-
-// refusals lists the commands of Redis that are not served, by their reason.
-func refusals() map[string]string {
-	return map[string]string{
-		"lists": `blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem
-			lset ltrim rpop rpoplpush rpush rpushx`,
-		"sorted sets": `bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore
-			zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem
-			zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore
-			zunion zunionstore`,
-		"streams": "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim",
-		"pub/sub": "psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe",
-		"WATCH: a script on one key can check and set":                         "watch",
-		"functions: use EVAL":                                                  "fcall fcall_ro",
-		"Redis Cluster or Sentinel: connect to any node as to a single server": "asking cluster readonly readwrite sentinel",
 	}
 }
 
@@ -146,13 +134,13 @@ func (c *command) isServed() bool { return c != nil && (c.add != nil || c.run !=
 func (s *Server) checkSubcommand(cmd *command, args [][]byte) resp.Reply {
 	sub := word(args[1])
 	switch arity, known := cmd.subs[sub]; {
+	case cmd.refusedSubs[sub] != "":
+		return s.notServed(cmd.name+" "+sub, cmd.refusedSubs[sub])
 	case !known:
 		if sub != "maint_notifications" { // most clients ask, and go on without it
 			s.count(causeUnsupported)
 		}
 		return errorf("ERR unknown subcommand '%s'. Try %s HELP.", quote(args[1]), strings.ToUpper(cmd.name))
-	case arity == 0:
-		return s.notServed(cmd.name+" "+sub, cmd.refused)
 	case !(keyop.Command{Arity: arity}).Accepts(len(args)):
 		return keyop.WrongArity(cmd.name + "|" + sub)
 	}

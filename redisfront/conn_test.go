@@ -64,10 +64,10 @@ func TestCommandOverTheLimitKeepsTheConnection(t *testing.T) {
 	f := startOne(t, Options{MaxCommand: 64 << 10})
 	f.dial().pipe(`
 		SET k old => +OK
-		SET k ` + strings.Repeat("v", 1<<20) + ` EX 10 => -ERR too large: a command may have 65536 bytes…
+		SET k ` + strings.Repeat("v", 1<<20) + ` EX 10 => -TOOLARGE a command may have 65536 bytes…
 		GET k     => old
 		SET k ` + strings.Repeat("v", 40<<10) + ` => +OK
-		MGET k k  => -ERR too large: a reply may have 65536 bytes
+		MGET k k  => -TOOLARGE a reply may have 65536 bytes
 		PING      => +PONG`)
 	f.expectErrors("too_large", 2)
 }

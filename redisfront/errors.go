@@ -36,31 +36,33 @@ func quote(arg []byte) []byte {
 	return arg
 }
 
-// failure counts an error of the cluster, and returns its reply. Clients repeat a command after
-// TRYAGAIN, so a write that may have taken effect gets ERR.
+// failure counts an error of the cluster, and returns its reply.
+//
+// Its first word is a code that Redis does not have. Clients act on those of Redis: phpredis turns ERR
+// into false, which looks like a miss, and go-redis sends a whole pipeline again after TRYAGAIN.
 func (s *Server) failure(err error) resp.Reply {
-	why := causeOther
+	why, code := causeOther, "FAILED"
 	switch {
 	case errors.Is(err, keyspace.ErrNoMemory):
 		return s.noMemory()
 	case errors.Is(err, cluster.ErrMaybeDeleted):
 		s.count(causeMaybeDeleted)
-		return resp.Error("TRYAGAIN maybe deleted: nothing was stored, because a recent deletion of the key cannot be ruled out")
+		return resp.Error("MAYBEDELETED maybe deleted: nothing was stored, because a recent deletion of the key cannot be ruled out")
 	case errors.Is(err, cluster.ErrDeleted):
 		s.count(causeDeleted)
-		return resp.Error("ERR deleted: nothing was stored, because the key was deleted or a tag invalidated within the keep-deleted time of its pattern")
+		return resp.Error("DELETED nothing was stored, because the key was deleted or a tag invalidated within the keep-deleted time of its pattern")
 	case errors.Is(err, cluster.ErrTooLarge):
-		why = causeTooLarge
+		why, code = causeTooLarge, "TOOLARGE"
 	case errors.Is(err, cluster.ErrOverloaded):
-		why = causeOverloaded
+		why, code = causeOverloaded, "OVERLOADED"
 	case errors.As(err, new(*cluster.PartialError)):
-		why = causeUnconfirmed
+		why, code = causeUnconfirmed, "UNCONFIRMED"
 	case errors.Is(err, cluster.ErrUnavailable), errors.Is(err, cluster.ErrClosed), errors.Is(err, context.DeadlineExceeded):
-		why = causeUnavailable
+		why, code = causeUnavailable, "UNAVAILABLE"
 	}
 	s.count(why)
 	s.log.Warn("redisfront: a command has failed: "+causeNames[why], "err", err)
-	return resp.Error("ERR " + err.Error())
+	return resp.Error(code + " " + err.Error())
 }
 
 // done returns OK, or the reply for an error of the cluster.
@@ -74,7 +76,7 @@ func (s *Server) done(err error) resp.Reply {
 func (s *Server) tooLarge(limit string) resp.Reply {
 	s.count(causeTooLarge)
 	s.log.Warn("redisfront: a command has failed: too_large", "limit", limit)
-	return resp.Error("ERR too large: " + limit)
+	return resp.Error("TOOLARGE " + limit)
 }
 
 func (s *Server) noMemory() resp.Reply {
@@ -83,11 +85,15 @@ func (s *Server) noMemory() resp.Reply {
 	return errorf("OOM the buffers are full: all connections may hold %d bytes, and each one half of that", s.o.MaxBuffers)
 }
 
-// notServed refuses a command that Redis has.
+// notServed refuses a command that Redis has. Some clients look for the words "unknown command".
 func (s *Server) notServed(name, why string) resp.Reply {
 	s.count(causeUnsupported)
 	s.log.Info("redisfront: a client has sent a command that is not served", "command", name)
-	return errorf("ERR unknown command '%s': peercache does not serve %s", name, why)
+	code := "UNSUPPORTED"
+	if isProbe(strings.ToLower(name)) {
+		code = "ERR"
+	}
+	return errorf("%s unknown command '%s': peercache does not serve %s", code, name, why)
 }
 
 // unknown has the words of Redis. A mistyped command may be a secret, so it is not logged.

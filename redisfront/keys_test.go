@@ -98,11 +98,11 @@ func TestKeyAndValueOverTheCachesLimit(t *testing.T) {
 	f := serve(t, startNodes(t, 2, func(c *cluster.Config) { c.MaxValue = 2000 })[0], Options{})
 	c, key, value := f.dial(), strings.Repeat("k", cluster.MaxKey+1), strings.Repeat("v", 2001)
 	c.pipe(`
-		SET ` + key + ` v   => -ERR …over the limit of 4096
+		SET ` + key + ` v   => -TOOLARGE …over the limit of 4096
 		GET ` + key + `     => nil
 		DEL ` + key + `     => :0
 		SET k old           => +OK
-		SET k ` + value + ` => -ERR …over the limit of 2000
+		SET k ` + value + ` => -TOOLARGE …over the limit of 2000
 		GET k               => old`)
 	f.expectErrors("too_large", 2)
 }
@@ -179,7 +179,7 @@ func TestUnconfirmedDeletionIsAnError(t *testing.T) {
 
 func TestNextWriteDoesNotHideAValueOverTheLimit(t *testing.T) {
 	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 20000 })[0], Options{})
-	f.dialInMemory().pipe("SET k " + strings.Repeat("v", 20001) + " => -ERR …over the limit of 20000 \n SET k small => +OK")
+	f.dialInMemory().pipe("SET k " + strings.Repeat("v", 20001) + " => -TOOLARGE …over the limit of 20000 \n SET k small => +OK")
 }
 
 func TestDeletionOfWhatOnlyTheBackupHas(t *testing.T) {

@@ -154,7 +154,7 @@ func TestNewKeyWithAnInvalidatedTagIsAnError(t *testing.T) {
 		DEL s:out                   => :1
 		PEERCACHE.INVALIDATE s:* 7  => +OK`)
 	b.talk(`
-		SET s:new {"user":7}        => -ERR deleted: nothing was stored…
+		SET s:new {"user":7}        => -DELETED nothing was stored…
 		SET s:out {"user":7}        => +OK
 		SET s:other {"user":8}      => +OK
 		EXISTS s:new s:out s:other  => :1`)

@@ -54,7 +54,7 @@ func (c *conn) rename(args [][]byte) resp.Reply {
 		value = now
 	}
 	c.count(causeOther)
-	return resp.Error("ERR the old key has kept changing during RENAME: both keys have a value")
+	return resp.Error("FAILED the old key has kept changing during RENAME: both keys have a value")
 }
 
 // deleteIfSame deletes a key if it has that value. *left gets what remains of the key.

@@ -71,7 +71,7 @@ func TestBadScan(t *testing.T) {
 		SCAN 0 COUNT 9223372036854775807           => [0 []]
 		SET ` + strings.Repeat("a", 4000) + ` v    => +OK
 		KEYS ` + strings.Repeat("*a", 500) + `b    => []
-		KEYS ` + strings.Repeat("*a", 1000) + `    => -ERR too large: a pattern may have 1024 bytes`)
+		KEYS ` + strings.Repeat("*a", 1000) + `    => -TOOLARGE a pattern may have 1024 bytes`)
 }
 
 func TestDatabasesAreSeparate(t *testing.T) {

@@ -34,7 +34,7 @@ func TestScripts(t *testing.T) {
 		GET k                       => +QUEUED
 		EXEC                        => [+OK :6 :1 6]
 		DEL s:k                     => :0
-		EVALSHA `+sha+` 1 s:k       => -ERR deleted: …
+		EVALSHA `+sha+` 1 s:k       => -DELETED …
 		SCRIPT FLUSH                => +OK
 		EVALSHA `+sha+` 1 k         => -NOSCRIPT …`)
 }
@@ -53,8 +53,8 @@ func TestScriptIsAtomicForItsKey(t *testing.T) {
 func TestStoppedScriptIsCounted(t *testing.T) {
 	f := startOne(t, Options{})
 	f.dial().talk(`
-		EVAL return(string.rep('a',2^32)) 0  => -ERR the script exceeded its budget…
-		EVAL redis.call('get','other') 1 k   => -ERR a script may touch only one key…
+		EVAL return(string.rep('a',2^32)) 0  => -STOPPED the script exceeded its budget…
+		EVAL redis.call('get','other') 1 k   => -STOPPED a script may touch only one key…
 		EVAL error('its_own') 1 k            => -ERR …`)
 	f.expectErrors("script", 2)
 }

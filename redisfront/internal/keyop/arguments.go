@@ -15,7 +15,7 @@ var (
 	errNotInteger = resp.Error("ERR value is not an integer or out of range")
 	errOverflow   = resp.Error("ERR increment or decrement would overflow")
 	errWrongType  = resp.Error("WRONGTYPE Operation against a key holding the wrong kind of value")
-	errUnreadable = resp.Error("ERR the stored value is damaged, or has the format of a newer peercache")
+	errUnreadable = resp.Error("FAILED the stored value is damaged, or has the format of a newer peercache")
 )
 
 // WrongArity returns Redis's error for a wrong number of arguments. name is in lower case.

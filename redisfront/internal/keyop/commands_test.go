@@ -133,7 +133,7 @@ func TestLimitsOfReadsAreNamed(t *testing.T) {
 		"SRANDMEMBER k -100000":                       "16777216 bytes",
 		"SSCAN k 0 MATCH " + strings.Repeat("*", 257): "256 bytes",
 	} {
-		if got := do(t, r, command); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, limit) {
+		if got := do(t, r, command); !strings.HasPrefix(got, "-TOOLARGE") || !strings.Contains(got, limit) {
 			t.Errorf("%.30s: %.100s", command, got)
 		}
 	}

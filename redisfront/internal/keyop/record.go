@@ -59,7 +59,7 @@ type Op struct {
 // checkSize returns an error if a value of size bytes is over the limit.
 func (r *Record) checkSize(typeName string, size int64) resp.Reply {
 	if limit := cmp.Or(r.Limit, redisLimit); size > int64(limit) {
-		return resp.Error(fmt.Sprintf("ERR %s exceeds maximum allowed size (no value may be over %d bytes)", typeName, limit))
+		return resp.Error(fmt.Sprintf("TOOLARGE %s exceeds maximum allowed size (no value may be over %d bytes)", typeName, limit))
 	}
 	return resp.Reply{}
 }

@@ -77,7 +77,7 @@ func scanPattern(options [][]byte) ([]byte, resp.Reply) {
 		}
 	}
 	if len(pattern) > maxScanPattern {
-		return nil, resp.Error(fmt.Sprintf("ERR the pattern is over the limit of %d bytes", maxScanPattern))
+		return nil, resp.Error(fmt.Sprintf("TOOLARGE the pattern is over the limit of %d bytes", maxScanPattern))
 	}
 	return pattern, resp.Reply{}
 }

@@ -66,13 +66,13 @@ func drawDistinct(members [][]byte, count int) resp.Reply {
 
 func drawWithRepeats(members [][]byte, count int64) resp.Reply {
 	if count > maxDraws {
-		return resp.Error(fmt.Sprintf("ERR value is out of range: a negative count may ask for %d members at most", maxDraws))
+		return resp.Error(fmt.Sprintf("TOOLARGE a negative count may ask for %d members at most", maxDraws))
 	}
 	drawn, size := make([]resp.Reply, count), 0
 	for i := range drawn {
 		drawn[i] = resp.Bulk(members[rand.IntN(len(members))])
 		if size += len(drawn[i].Bytes); size > maxDrawBytes {
-			return resp.Error(fmt.Sprintf("ERR value is out of range: a negative count may ask for %d bytes at most", maxDrawBytes))
+			return resp.Error(fmt.Sprintf("TOOLARGE a negative count may ask for %d bytes at most", maxDrawBytes))
 		}
 	}
 	return resp.Array(drawn...)

@@ -89,7 +89,7 @@ func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Re
 		if c.engine.OnStop != nil {
 			c.engine.OnStop(c.script.SHA, m.stopped)
 		}
-		return resp.Error("ERR " + m.stopped + ". The script changed nothing. script: " + c.script.SHA)
+		return resp.Error("STOPPED " + m.stopped + ". The script changed nothing. script: " + c.script.SHA)
 	}
 	if record != nil && (!failed || !m.unserved) {
 		*record = m.record

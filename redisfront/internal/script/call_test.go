@@ -37,7 +37,7 @@ func wantStopped(t *testing.T, e *Engine, source, reason string) {
 	before := keyop.Record{Exists: true, Stored: []byte("old"), Expires: testNow + 5}
 	r := before
 	got := eval(t, e, &r, `redis.call("set", KEYS[1], "new") `+source, "2 k other")
-	if !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, reason) || !reflect.DeepEqual(r, before) {
+	if !strings.HasPrefix(got, "-STOPPED") || !strings.Contains(got, reason) || !reflect.DeepEqual(r, before) {
 		t.Errorf("%s\ngot %.200s and the value %.20q, want %q and the old value", source, got, r.Stored, reason)
 	}
 }

@@ -122,7 +122,7 @@ func (e *Engine) acquire(ctx context.Context) error {
 func (e *Engine) release() { <-e.permits }
 
 func notStarted(err error) resp.Reply {
-	return resp.Error("ERR the script did not start: " + err.Error())
+	return resp.Error("STOPPED the script did not start: " + err.Error())
 }
 
 func (e *Engine) takeMachine() *machine {

@@ -120,7 +120,7 @@ func (m *machine) command(L *lua.LState) resp.Reply {
 	c, ok := keyop.Lookup(args[0])
 	if !ok {
 		m.unserved = true
-		return resp.Error("ERR Unknown Redis command called from script: '" + oneLine(name) + "' is not served in scripts")
+		return resp.Error("UNSUPPORTED Unknown Redis command called from script: '" + oneLine(name) + "' is not served in scripts")
 	}
 	if !c.Accepts(len(args)) {
 		return wrongArity()

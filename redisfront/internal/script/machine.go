@@ -3,6 +3,8 @@ package script
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
+	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 
@@ -15,6 +17,9 @@ const (
 	maxPcallDepth  = 16
 
 	readOnlyError = "Attempt to modify a readonly table"
+
+	// missingGlobals are those that only Redis has.
+	missingGlobals = "bit struct cmsgpack coroutine load loadstring getfenv setfenv collectgarbage"
 )
 
 // machine is an interpreter. One goroutine uses it at a time. No script can change it: a script
@@ -55,6 +60,10 @@ func newMachine() *machine {
 	m := &machine{threads: []*lua.LState{L}, proxies: map[*lua.LTable]bool{}, null: L.NewUserData()}
 	m.globals = m.table(m.baseLibrary(), m.operators())
 	m.globals.Metatable = m.table(library{"__index": func(L *lua.LState) int {
+		if name := describe(L.Get(2)); slices.Contains(strings.Fields(missingGlobals), name) {
+			m.unserved = true
+			m.throw(L, m.tagged("err", lua.LString("UNSUPPORTED peercache does not serve the global variable '"+name+"' in scripts")))
+		}
 		L.RaiseError("Script attempted to access nonexistent global variable '%s'", describe(L.Get(2)))
 		return 0
 	}})

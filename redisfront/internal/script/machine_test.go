@@ -12,7 +12,7 @@ func TestNothingReachesTheProcess(t *testing.T) {
 	e := New()
 	for _, name := range strings.Fields(`dofile loadfile load loadstring require module package os io print debug
 		collectgarbage coroutine channel getfenv setfenv newproxy _printregs`) {
-		if got := eval(t, e, nil, "return "+name, "0"); !strings.Contains(got, "nonexistent global variable '"+name+"'") {
+		if got := eval(t, e, nil, "return "+name, "0"); !strings.Contains(got, "global variable '"+name+"'") {
 			t.Errorf("%s: %s", name, got)
 		}
 	}

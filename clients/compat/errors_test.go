@@ -1,0 +1,68 @@
+package compat
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+)
+
+const sessionPattern = "sess:*=logins,keep-deleted=10m"
+
+// phpredis returns false for a reply that begins with ERR, and applications take that for a miss.
+func TestPHPThrowsForEveryFailure(t *testing.T) {
+	t.Parallel()
+	onlyPeercache(t)
+	need(t, "install the Debian packages php-cli and php-redis", "php", "--ri", "redis")
+	startPair(t, "-redis-cache", sessionPattern).expect(t, "UNSUPPORTED UNSUPPORTED TOOLARGE DELETED STOPPED UNSUPPORTED",
+		"php", "php/errors.php", "REDIS_A", "zcount", "incrbyfloat", "large", "deleted", "endless", "zadd-in-script")
+	fenced := startNode(t, []string{"-fence", "2"})
+	pair{a: fenced.Redis}.expect(t, "UNAVAILABLE UNAVAILABLE UNAVAILABLE", "php", "php/errors.php", "REDIS_A", "get", "incr", "del")
+}
+
+// go-redis sends a whole pipeline again if its first reply has one of several codes.
+func TestGoRedisRepeatsNoPipeline(t *testing.T) {
+	t.Parallel()
+	onlyPeercache(t)
+	p, ctx := startPair(t, "-redis-cache", sessionPattern), t.Context()
+	c := redis.NewClient(&redis.Options{Addr: p.a, Password: password, DialTimeout: patience, ReadTimeout: patience})
+	defer c.Close()
+	for code, first := range map[string][]any{
+		"MAYBEDELETED": {"set", "sess:k", "v"},
+		"TOOLARGE":     {"set", "k", strings.Repeat("v", 2<<20)},
+		"UNSUPPORTED":  {"spop", "k"},
+	} {
+		// A clear leaves doubt for some seconds only.
+		waitFor(t, "a refusal with "+code, func() bool {
+			check(t, c.FlushDB(ctx).Err())
+			pipe := c.Pipeline()
+			pipe.Do(ctx, first...)
+			pipe.Incr(ctx, "count")
+			_, err := pipe.Exec(ctx)
+			if count := c.Get(ctx, "count").Val(); count != "1" || err != nil && !strings.HasPrefix(err.Error(), code+" ") {
+				t.Fatalf("the reply is %v, want %s, and one INCR behind it has counted to %q", err, code, count)
+			}
+			return err != nil
+		})
+	}
+}
+
+// Only what clients probe at their start may look like a command that Redis does not have.
+func TestNoCommandOfRedisIsUnknown(t *testing.T) {
+	t.Parallel()
+	onlyPeercache(t)
+	probes := []string{"asking", "cluster", "readonly", "readwrite", "client|tracking", "client|caching"}
+	addr, nodes := startRedis(t), startPair(t)
+	names, err := newClient(t, addr).CommandList(t.Context(), nil).Result()
+	if err != nil || len(names) < 300 {
+		t.Fatalf("Redis lists %d commands: %v", len(names), err)
+	}
+	for _, name := range names {
+		words := strings.Split(name, "|")
+		reply := lastReply(t, nodes, []command{newCommand(words...)})
+		if isProbe := slices.Contains(probes, name) || slices.Contains(probes, words[0]); strings.HasPrefix(reply, "-ERR unknown") != isProbe {
+			t.Errorf("%s gets %s", name, reply)
+		}
+	}
+}

@@ -1,0 +1,31 @@
+<?php
+
+// Prints the code of each exception of phpredis. Usage: errors.php REDIS_A|REDIS_B METHOD...
+
+declare(strict_types=1);
+
+$node = parse_url(getenv($argv[1]));
+$redis = new Redis();
+$redis->connect($node['host'], $node['port']);
+$redis->auth($node['pass']);
+
+$calls = [
+    'get' => fn () => $redis->get('k'),
+    'incr' => fn () => $redis->incr('k'),
+    'del' => fn () => $redis->del('k'),
+    'zcount' => fn () => $redis->zCount('k', '-inf', '+inf'),
+    'incrbyfloat' => fn () => $redis->incrByFloat('k', 0.5),
+    'large' => fn () => $redis->set('k', str_repeat('v', 2 << 20)),
+    'deleted' => fn () => [$redis->del('sess:k'), $redis->incr('sess:k')],
+    'endless' => fn () => $redis->eval('while true do end'),
+    'zadd-in-script' => fn () => $redis->eval("return redis.call('zadd', KEYS[1], 1, 'm')", ['k'], 1),
+];
+$results = [];
+foreach (array_slice($argv, 2) as $name) {
+    try {
+        $results[] = json_encode($calls[$name]());
+    } catch (RedisException $e) {
+        $results[] = strtok($e->getMessage(), ' ');
+    }
+}
+echo implode(' ', $results);

@@ -1,0 +1,47 @@
+package redisfront
+
+// refusals lists the commands of Redis that are not served, by their reason. It has those of versions
+// after 7.0 too, because an application may come from there. A subcommand follows a bar.
+func refusals() map[string]string {
+	return map[string]string{
+		"lists": `blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem
+			lset ltrim rpop rpoplpush rpush rpushx`,
+		"sorted sets": `bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore
+			zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem
+			zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore
+			zunion zunionstore`,
+		"streams": `xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange
+			xsetid xtrim`,
+		"pub/sub":     "psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe",
+		"set algebra": "sdiff sdiffstore sinter sintercard sinterstore smove sunion sunionstore",
+		"bitmaps":     "bitcount bitfield bitfield_ro bitop bitpos getbit setbit",
+		"HyperLogLog": "pfadd pfcount pfdebug pfmerge pfselftest",
+		"geospatial indexes": `geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch
+			geosearchstore`,
+		"a time to live for the fields of a hash": `hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime
+			hpttl hsetex httl`,
+		"it": `copy delex digest dump hgetdel hincrbyfloat hrandfield hstrlen incrbyfloat lcs lolwut move msetex object randomkey
+			renamenx restore smismember sort sort_ro spop swapdb command|getkeys command|getkeysandflags`,
+		"the administration of Redis": `acl bgrewriteaof bgsave debug failover lastsave latency memory migrate module monitor psync
+			replconf replicaof restore-asking role save shutdown slaveof slowlog sync wait waitaof
+			client|kill client|pause client|reply client|unblock client|unpause`,
+		"functions: use EVAL": `fcall fcall_ro function|delete function|dump function|help function|kill function|list function|load
+			function|restore function|stats`,
+		"CLIENT TRACKING, because a client cannot confirm an invalidation: turn client-side caching off": `client|caching
+			client|getredir client|tracking client|trackinginfo`,
+		"it: a script ends with its budget":                                    "script|debug script|kill",
+		"changes of its settings":                                              "config|resetstat config|rewrite config|set",
+		"WATCH: a script on one key can check and set":                         "watch",
+		"Redis Cluster or Sentinel: connect to any node as to a single server": "asking cluster readonly readwrite sentinel",
+	}
+}
+
+// isProbe reports whether clients send a command at their start, to learn what the server can do.
+// They expect ERR from a server that lacks it.
+func isProbe(name string) bool {
+	switch name {
+	case "asking", "cluster", "readonly", "readwrite", "sentinel", "client tracking", "client caching":
+		return true
+	}
+	return false
+}
