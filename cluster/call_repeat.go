@@ -59,7 +59,7 @@ func (o *op) onlyOnce(w *protocol.WriteCall) bool {
 // stamp prepares an attempt of a plain Set at another member, or at this node if p is nil. A call
 // at this node cannot lose its answer. It needs a stamp only if it repeats an attempt, or for clearedSince.
 func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
-	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.Depends {
+	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.FollowsRead() {
 		return nil
 	}
 	if o.behind {
@@ -92,7 +92,7 @@ func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
 // clearedSince reports whether KeepDeleted refuses the next attempt of a plain Set, because the cache was
 // cleared while the call has waited. The owner refuses only for 5 s after a clear, and a call may take longer.
 func (n *Node) clearedSince(o *op, w *protocol.WriteCall, waited time.Duration) bool {
-	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.Depends || o.repeated {
+	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.FollowsRead() || o.repeated {
 		return false
 	}
 	o.behind = w.Keep > 0 && n.members.Behind()
@@ -107,7 +107,7 @@ func (n *Node) insists(o *op, w *protocol.WriteCall, a *protocol.Answer, deadlin
 	}
 	switch a.Status {
 	case protocol.Changed: // if it is about the stamp of a first attempt, a plain Set will do
-		o.unstamped = w.Stamp.Version != 0 && !o.repeated
+		o.unstamped = w.Stamp.Version != 0 && !o.repeated && !a.Certain
 		return o.unstamped
 	case protocol.Unavailable, protocol.Partial: // an owner of protocol 5.0 waits only for its RequestTimeout
 		left := deadline - n.clock.Uptime()

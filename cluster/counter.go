@@ -20,6 +20,9 @@ func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V,
 	if _, ok := c.codec.(jsonCodec[V]); !ok {
 		return 0, c.unsent(errors.New("cluster: Add needs a cache without a Codec"))
 	}
+	if err := noCondition(opts); err != nil {
+		return 0, c.unsent(err)
+	}
 	var o writeOp
 	if err := c.writing(ctx, codec.KindAdd, key, opts, &o); err != nil {
 		return 0, err

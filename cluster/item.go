@@ -94,12 +94,7 @@ func (n *Node) readWhole(ctx context.Context, ns *registry.Namespace, hash uint6
 // tell: when the value was evicted, or a key without a value has moved to another node. Then read
 // again.
 func (c *Cache[V]) SetIf(ctx context.Context, key string, v V, read Version, opts ...SetOption) error {
-	var o writeOp
-	if err := c.setting(ctx, key, v, opts, &o); err != nil {
-		return err
-	}
-	o.write.Depends, o.write.On = true, read.on
-	return c.n.write(ctx, &o)
+	return c.set(ctx, key, v, IfVersion(read).only, opts)
 }
 
 // Version is what a read has learnt of a key, for SetIf and DeleteIf. A key without a value has one

@@ -10,11 +10,12 @@ import (
 	"github.com/peercache/peercache/cluster/internal/registry"
 )
 
-// SetOption says how to store one value. See TTL and Tags.
+// SetOption says how to store one value. See TTL, Tags, IfAbsent, IfPresent and IfVersion.
 type SetOption struct {
 	ttl    time.Duration
 	hasTTL bool
 	tags   []string
+	only   condition
 }
 
 // TTL is how long the value lives, instead of Options.TTL. It must be above zero.

@@ -28,6 +28,9 @@ import (
 // After an ErrUnavailable the value may be stored or not, as with Set. Update does not try
 // again then.
 func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found bool) (V, error), opts ...SetOption) (v V, err error) {
+	if err := noCondition(opts); err != nil {
+		return v, c.unsent(err)
+	}
 	u := update[V]{c: c, key: key, f: f, opts: opts}
 	return u.run(ctx)
 }

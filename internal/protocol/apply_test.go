@@ -100,7 +100,7 @@ func (r *runner) makeCall(w *world, st step) {
 		r.sendWrite(w, x, y, false)
 	case sendTwice:
 		w.retry--
-		w.ops[y].repeated = r.sc.kinds[y-1] == 'o'
+		w.ops[y].repeated = r.sc.stamped(y)
 		r.sendWrite(w, x, y, false)
 	case sendDelete:
 		r.sendAgain(w, x)

@@ -84,7 +84,8 @@ func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
 		if id != 0 && r.sc.kinds[id-1] == 'r' {
 			c.Op, c.Value, c.Reports = OpDelete, nil, true
 		}
-		if id != 0 && r.sc.kinds[id-1] == 'o' {
+		if id != 0 && r.sc.stamped(id) {
+			c.Present, c.Depends = r.sc.kinds[id-1] == 'p', r.sc.kinds[id-1] == 'n'
 			c.Stamp = stampOf(r.store.basis(basis), repeated)
 		} else if basis != 0 {
 			c.Depends, c.On = true, r.store.basis(basis)
@@ -157,6 +158,7 @@ func (r *runner) answered(w *world, y uint8, a *answering) {
 	switch a.Call &^ 0xff {
 	case callWrite:
 		client = w.ops[a.Call&0xff].client
+		r.answerCondition(w, uint8(a.Call&0xff), &a.Answer)
 	case callGet:
 		client = uint8(a.Call>>4) & 3
 	case callAgain:
@@ -198,6 +200,7 @@ func (r *runner) hear(w *world, x, y uint8, a *Answer, known uint8, p *packet) {
 		if a.Status == Deleted && a.Certain && !r.hasDeleted(w) {
 			w.why = refused
 		}
+		r.hearCondition(w, uint8(a.Call&0xff), a)
 		r.hearWrite(w, uint8(a.Call&0xff), a.Status, known)
 		r.hearReport(w, uint8(a.Call&0xff), a)
 		r.hearAdd(w, uint8(a.Call&0xff), a)

@@ -29,9 +29,12 @@ func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 	}
 	return Answer{
 		Call: g.Call, Status: Missing, Version: newest, Taken: s.taken, Generation: s.shared.Generations.Of(g.Ref.Cache),
-		Certain: e.Tombstone && !e.Negative && e.RaisesFloor,
+		Certain: isDeletion(e),
 	}
 }
+
+// isDeletion reports whether an entry is the tombstone of a Delete.
+func isDeletion(e *cache.Entry) bool { return e.Tombstone && !e.Negative && e.RaisesFloor }
 
 // Missing answers a read of a key in a cache that this node has never heard of.
 func (s *Slot) Missing(ref cache.Ref) Answer { return s.missing(&Get{Ref: ref}, &cache.Entry{}) }
@@ -46,7 +49,7 @@ func (s *Slot) newest(e *cache.Entry) uint64 {
 // write that depends on a miss needs the same owner, take and generation as the miss. The slot must
 // also have forgotten nothing newer, because that may have been a value of this key.
 func (s *Slot) refusal(c *WriteCall) Status {
-	if !c.Depends && c.Keep == 0 && c.Op <= OpDelete && c.Stamp.Version == 0 {
+	if !c.Depends && !c.Present && c.Keep == 0 && c.Op <= OpDelete && c.Stamp.Version == 0 {
 		return 0
 	}
 	sh := s.shared
@@ -60,6 +63,10 @@ func (s *Slot) refusal(c *WriteCall) Status {
 		return OutOfRange
 	case c.Stamp.Version != 0 && s.mayRepeat(c, &e):
 		return Changed
+	case c.Present && !found:
+		return Missing
+	case c.Present: // it cannot undo a deletion
+		return 0
 	case !c.Depends:
 	case c.On.Entry != 0:
 		if !found || e.Version != c.On.Entry || c.On.Newest != 0 && s.invalidated(c) {
@@ -80,6 +87,21 @@ func (s *Slot) refusal(c *WriteCall) Status {
 		}
 	}
 	return 0
+}
+
+// explain adds to a refusal what the owner knows of its cause.
+func (s *Slot) explain(c *WriteCall, a *Answer) {
+	e, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)
+	switch {
+	case a.Status == Deleted:
+		_, a.Certain = s.deleted(c)
+	case a.Status == Missing && c.Present:
+		refused, certain := s.deleted(c)
+		a.InDoubt = c.Keep > 0 && refused && !certain
+		a.Certain = isDeletion(&e) && !a.InDoubt
+	case a.Status == Changed && c.Absent() && c.Stamp.Version != 0: // the value may be that of an earlier attempt
+		a.Certain = ok && !e.Tombstone && !s.mayRepeat(c, &e)
+	}
 }
 
 // invalidated reports whether a tag of a new value was invalidated since the read that the write

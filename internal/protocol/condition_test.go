@@ -81,7 +81,7 @@ func (r *runner) starts(w *world, x, id uint8) {
 		l := w.sides[x].learnt
 		o.basis, o.on, o.later = l.basis, l.value, l.later
 	}
-	if r.sc.kinds[id-1] == 'o' {
+	if r.sc.stamped(id) {
 		r.stamp(w, x, id)
 	}
 	for u := range w.ops {
@@ -96,6 +96,8 @@ func (r *runner) forbids(w *world, u, id uint8) bool {
 		return false
 	case r.sc.kinds[id-1] == 's':
 		return r.sc.keeps && (r.sc.kinds[u-1] == 'd' || r.sc.kinds[u-1] == 't') && o.state == unborn
+	case r.sc.kinds[id-1] == 'p': // its scenarios store no value after these
+		return r.sc.kinds[u-1] == 'd' || isClear(r.sc.kinds[u-1])
 	case o.on != 0: // it is certain that u came after the value that was read
 		return w.know[0].before[u]>>o.on&1 == 1
 	default:
@@ -141,7 +143,7 @@ func (w *world) dooms(set uint8) bool {
 func conditionCases() []scenario {
 	seq := [4][]int{{0}, {0, 1}, {0, 1}}
 	crashed := [4][]need{nil, {hasCrashed}, {hasCrashed}}
-	return []scenario{
+	return append(presenceCases(), []scenario{
 		{name: "set-if, stable", tabs: []tab{ownA}, seq: all(0), kinds: "sii", who: inBC, gets: 2, none: true},
 		{name: "set-if on a value", tabs: []tab{ownA}, seq: all(0), kinds: "sii", pre: true, who: inBC, gets: 2},
 		{name: "set-if + delete", tabs: []tab{ownA}, seq: all(0), kinds: "sid", who: inBC, gets: 1, none: true},
@@ -174,5 +176,5 @@ func conditionCases() []scenario {
 		{name: "kept delete, set-if over it, backup, expiry, crash of the owner", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "dis", who: inC, gets: 1, none: true, keeps: true, crash: 1, expire: 1},
 		{name: "kept delete, crash of the owner, the next one joins", tabs: []tab{{members: inA, owner: 0}, abA, {members: inBC, owner: 2}}, seq: [4][]int{{0, 1}, {1, 2}, {2}}, need: [4][]need{nil, {hasCrashed}}, kinds: "ds", who: inB, gets: 1, none: true, keeps: true, joiner: inBC, crash: 1},
 		{name: "kept delete, crash of the owner without a backup", tabs: []tab{ownA, bcB}, seq: seq, need: crashed, kinds: "ds", who: inC, gets: 1, none: true, keeps: true, crash: 1},
-	}
+	}...)
 }

@@ -212,6 +212,7 @@ func (e *encoder) key(k *key) {
 func (e *encoder) writeCall(c *WriteCall) {
 	e.call(c.Call)
 	e.bit(c.Depends)
+	e.bit(c.Present)
 	if e.stamps {
 		e.num(c.Stamp.Version)
 		e.num(c.Stamp.Count)
@@ -341,7 +342,7 @@ func (e *encoder) answer(a *Answer) {
 	e.u8(uint8(a.Status))
 	e.bit(a.Lease)
 	e.bit(a.Loaded)
-	e.bit(a.Status == Deleted && a.Certain) // the callers of the search do not look at HeldBack and AtBackup
+	e.bit(a.Status != Missing && a.Certain) // the callers of the search do not look at HeldBack and AtBackup
 	e.value(a.Value)
 	e.bit(len(a.Tags) > 0)
 	e.num(a.Version)

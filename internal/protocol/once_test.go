@@ -10,7 +10,10 @@ import (
 // often as scenario.retry says. Each earlier attempt may still arrive at any time.
 
 // stamps reports whether the scenario has such writes.
-func (sc *scenario) stamps() bool { return strings.Contains(sc.kinds, "o") }
+func (sc *scenario) stamps() bool { return strings.ContainsAny(sc.kinds, "opn") }
+
+// stamped reports whether a write has a stamp. Those of presence_test.go have one too.
+func (sc *scenario) stamped(id uint8) bool { return strings.ContainsAny(sc.kinds[id-1:id], "opn") }
 
 // stamp gives a write of x its stamp. The store keeps it as a Basis.
 func (r *runner) stamp(w *world, x, id uint8) {
@@ -72,6 +75,7 @@ func TestRepeatedSetFindsItsValue(t *testing.T) {
 		{"the same", func(*WriteCall) {}, Written},
 		{"another value", func(c *WriteCall) { c.Value = values[2] }, Changed},
 		{"other tags", func(c *WriteCall) { c.Tags = nil }, Changed},
+		{"only if absent", func(c *WriteCall) { c.Depends = true }, Changed},
 		{"no end", func(c *WriteCall) { c.TTL = 0 }, Changed},
 		{"an earlier end", func(c *WriteCall) { c.TTL = ttl / 2 }, Changed},
 		{"a later end", func(c *WriteCall) { c.TTL = 2 * ttl }, Changed},

@@ -31,6 +31,8 @@ type WriteCall struct {
 	// only that there must be no value.
 	Depends bool
 	On      Basis
+	// Present makes a Set replace a value, whichever it is, and never create one. It excludes Depends.
+	Present bool
 	// KeepsExpiry makes a Set that depends on a value end when that value would have ended. The time
 	// left would not do: it is counted anew when the write arrives, so each write would move the end.
 	KeepsExpiry bool
@@ -41,7 +43,7 @@ type WriteCall struct {
 	// Reserve is the part of the memory that the writer asks for its cache's pinned values. It is for an
 	// owner that has not opened the cache. The protocol does not read it.
 	Reserve float64
-	// Stamp lets the caller send a Set again that depends on nothing.
+	// Stamp lets the caller send a Set again that depends on no read.
 	Stamp Stamp
 	// Keep is how long after a deletion the write is refused, unless it depends on a later read.
 	Keep     time.Duration
@@ -51,3 +53,9 @@ type WriteCall struct {
 // goesOn reports whether the write continues after its deadline even without a version. Only an
 // unconditional Delete does.
 func (c *WriteCall) goesOn() bool { return c.Op == OpDelete && !c.Depends }
+
+// Absent reports whether the write's condition is that the key has no value.
+func (c *WriteCall) Absent() bool { return c.Depends && c.On == Basis{} }
+
+// FollowsRead reports whether the write's condition is that nothing has changed since a read.
+func (c *WriteCall) FollowsRead() bool { return c.Depends && !c.Absent() }

@@ -67,7 +67,8 @@ type Answer struct {
 	Status      Status
 	Lease       bool // the caller's node may keep a near copy as long as it asked for
 	Loaded      bool // the value, or that there is none, comes from a loader
-	Certain     bool // Missing, Deleted: the owner knows of a Delete of the key, or of an invalidation of a tag
+	Certain     bool // Missing, Deleted: the owner knows of a Delete of the key, or of an invalidation of a tag. Changed: see Slot.explain
+	InDoubt     bool // Missing, to a write: the owner cannot rule out a deletion within WriteCall.Keep
 	HeldBack    bool // NotExecuted, Unavailable: the read has waited for a write of its key, see Slot.HoldsBack
 	AtBackup    bool // Missing: the backup may still serve a value that the owner has evicted
 	Value       []byte

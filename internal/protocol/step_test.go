@@ -195,7 +195,7 @@ func (r *runner) nextCalls(w *world, x uint8) {
 		case o.client != x:
 		case o.state == idle:
 			call(sendOn, sendNow, id)
-		case o.state == waiting && (kind == 'o' || sc.careless && !isClear(kind)) && w.retry > 0 && w.switching == 0:
+		case o.state == waiting && (r.sc.stamped(id) || sc.careless && !isClear(kind)) && w.retry > 0 && w.switching == 0:
 			r.add(sendTwice, x, id, nil)
 		}
 	}

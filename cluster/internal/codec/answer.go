@@ -10,7 +10,7 @@ import (
 // AppendAnswer appends an answer to a call on a key. A NotMine needs digest, that of the
 // answering node's table.
 func AppendAnswer(b []byte, a *protocol.Answer, digest uint64) []byte {
-	b = append(b, byte(a.Status), flags(a.Lease, a.Loaded, len(a.Tags) > 0, a.Certain, a.HeldBack, a.AtBackup))
+	b = append(b, byte(a.Status), flags(a.Lease, a.Loaded, len(a.Tags) > 0, a.Certain, a.HeldBack, a.AtBackup, a.InDoubt))
 	if a.Status == protocol.Found {
 		return appendFound(b, a)
 	}
@@ -26,6 +26,7 @@ func DecodeAnswer(b []byte, a *protocol.Answer) (digest uint64, err error) {
 	flags := c.Byte()
 	a.Lease, a.Loaded, a.Certain = flags&1 != 0, flags&2 != 0, flags&8 != 0
 	a.HeldBack, a.AtBackup = flags&16 != 0, flags&32 != 0
+	a.InDoubt = flags&64 != 0
 	if a.Status == protocol.Found {
 		c.found(a, flags&4 != 0)
 	} else {

@@ -125,10 +125,11 @@ func DecodeWrite(b []byte) (w Write, err error) {
 func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	tagged, keeps, adds := len(w.Tags) > 0, w.Keep > 0, w.Delta != 0
 	stamped := w.Stamp.Version != 0
-	more := w.Pinned // a second byte of flags follows
+	more := w.Pinned || w.Present // a second byte of flags follows
 	c.flags(&tagged, &keeps, &w.Depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped, &more)
 	if more {
-		c.flags(&w.Pinned)
+		c.flags(&w.Pinned, &w.Present)
+		c.check(!w.Present || !w.Depends)
 	}
 	if w.Pinned {
 		c.part(&w.Reserve)

@@ -27,6 +27,8 @@ const (
 	HasClients      = minor2 // KindTable and KindClear
 	HasZones        = minor2 // records have a zone, and backups are placed by it
 	HasBackupReads  = minor2 // backups answer reads, and owners wait for their leases
+
+	HasConditions = minor3 // protocol.WriteCall.Present, which older owners ignore, and a stamp on a write that needs no value
 )
 
 // In reports whether a member of that version knows the feature.

@@ -31,7 +31,7 @@ var commands = byName([]Command{
 	{"set", -3, Edits, parseSet},
 	{"setex", 4, Overwrites, parseSetFor("setex", seconds)},
 	{"psetex", 4, Overwrites, parseSetFor("psetex", milliseconds)},
-	{"setnx", 3, Edits, with(setNX)},
+	{"setnx", 3, Edits, parseSetNX},
 	{"getset", 3, Edits, with(getSet)},
 	{"getdel", 2, Edits, plain(getDel)},
 	{"getex", -2, Edits, parseGetEx},

@@ -47,10 +47,21 @@ const (
 	Edits
 )
 
+// Need is the condition of NX or XX.
+type Need uint8
+
+// The key must have no value, or must have one.
+const (
+	NeedsAbsent Need = iota + 1
+	NeedsPresent
+)
+
 // Op is a command on one key, with checked arguments.
 type Op struct {
 	Key    []byte
 	Access Access
+	// Needs is not 0 if the command is an Overwrites with a condition. It looks only at Record.Exists then.
+	Needs Need
 	// Run changes the record and returns the reply. now is in milliseconds since 1970. It may run
 	// several times. If the reply is an error, the record is unchanged.
 	Run func(r *Record, now int64) resp.Reply

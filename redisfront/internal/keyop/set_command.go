@@ -84,8 +84,13 @@ func (o setOptions) op(command string, value []byte) (Op, resp.Reply) {
 	}
 	op := Op{Access: Overwrites, Run: func(r *Record, now int64) resp.Reply { return o.set(r, command, value, now) }}
 	// An absolute time may have passed, and then the command deletes.
-	if o.nx || o.xx || o.get || o.keepTTL || o.unit.absolute() {
+	switch {
+	case o.get || o.keepTTL || o.unit.absolute():
 		op.Access = Edits
+	case o.nx:
+		op.Access, op.Needs = Edits, NeedsAbsent
+	case o.xx:
+		op.Access, op.Needs = Edits, NeedsPresent
 	}
 	return op, resp.Reply{}
 }
@@ -114,6 +119,12 @@ func (o setOptions) set(r *Record, command string, value []byte, now int64) resp
 		r.persist()
 	}
 	return done
+}
+
+func parseSetNX(args [][]byte) (Op, resp.Reply) {
+	op, problem := with(setNX)(args)
+	op.Needs = NeedsAbsent
+	return op, problem
 }
 
 func setNX(r *Record, value []byte) resp.Reply {

@@ -30,6 +30,8 @@ func (u unit) run(ctx context.Context) error {
 		return u.read(ctx)
 	case u.first.op.Access == keyop.Overwrites:
 		return u.overwrite(ctx)
+	case u.first.op.Needs != 0 && u.first.next == u.end:
+		return u.overwriteIf(ctx)
 	case u.first.kind&OnlyRemoves == OnlyRemoves && u.first.next == u.end:
 		found, err := u.first.space.Cache.Remove(ctx, u.first.key)
 		_, _ = u.apply(keyop.Record{Exists: found}, 0) // a number always has room
@@ -108,6 +110,28 @@ func (u unit) overwrite(ctx context.Context) error {
 		return u.edit(ctx)
 	}
 	return nil
+}
+
+// overwriteIf is a Set with the condition of NX or XX, which the key's owner decides.
+func (u unit) overwriteIf(ctx context.Context) error {
+	now, present, only := time.Now().UnixMilli(), u.first.op.Needs == keyop.NeedsPresent, cluster.IfAbsent()
+	if present {
+		only = cluster.IfPresent()
+	}
+	r, err := u.apply(keyop.Record{Exists: present}, now)
+	if err != nil {
+		return err
+	}
+	if u.first.Reply.Type != resp.TypeError {
+		err = u.first.space.Cache.Set(ctx, u.first.key, r.Stored, expiry(r, now)[0], only)
+	}
+	switch {
+	case u.first.Reply.Type == resp.TypeError, errors.Is(err, cluster.ErrTooLarge): // that is no error if the condition fails
+		return u.edit(ctx)
+	case isMiss(err), errors.Is(err, cluster.ErrChanged):
+		_, err = u.apply(keyop.Record{Exists: !present}, now)
+	}
+	return err
 }
 
 // edit writes what the steps make of the present value.
