@@ -53,9 +53,9 @@ function main([outArgument, ...chosen]: string[]): void {
         for (const part of ['build/src', 'README.md']) {
             cpSync(join(home, part), join(directory, part), { recursive: true });
         }
-        // The checkout's package.json lacks these, so that npm ci does not look for them in the registry.
-        const optionalDependencies = Object.fromEntries(names.map(platform => [packageOf(platform).name, plugin.version]));
-        pack(directory, { ...plugin, private: undefined, scripts: undefined, devDependencies: undefined, optionalDependencies }, out);
+        // For a dependency, even an optional one, npm would ask the registry. This only lets pnpm and Yarn find the packages.
+        const peerDependenciesMeta = Object.fromEntries(all.map(platform => [packageOf(platform).name, { optional: true }]));
+        pack(directory, { ...plugin, private: undefined, scripts: undefined, devDependencies: undefined, peerDependenciesMeta }, out);
     } finally {
         rmSync(stage, { recursive: true, force: true });
     }

@@ -22,6 +22,6 @@ export function findBinary(platform = `${process.platform}-${process.arch}`): st
     try {
         return require.resolve(`${name}/${file}`);
     } catch {
-        throw new Error(`the package ${name} is missing: install its file from "make vendure-packages", without --omit=optional, or ${other}`);
+        throw new Error(`the package ${name} is missing: install its file from "make vendure-packages" beside the plugin, without --omit=optional, or ${other}`);
     }
 }

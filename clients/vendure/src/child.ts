@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -9,7 +9,8 @@ import { parseObject } from './json';
 import type { Level, Log } from './log';
 import { patternFlags } from './patterns';
 import type { Target } from './pool';
-import { within } from './time';
+import { type Outcome, probe } from './probe';
+import { ignore, within } from './time';
 
 /** A node that serves. */
 export interface Started {
@@ -45,12 +46,14 @@ export class Child {
     /** The node is a client, and its log says that no member serves it. */
     isUnserved = false;
 
+    /** The path of the node's socket. Without one it listens on loopback. */
+    readonly socket?: string;
+
     readonly #process: ChildProcessWithoutNullStreams;
     #complaint = ''; // the first lines outside the log: why the start failed, or a panic
 
-    constructor(binary: string, env: NodeJS.ProcessEnv, private readonly log: Log) {
-        // On Windows, Node has no Unix sockets.
-        const socket = process.platform === 'win32' ? undefined : socketPath();
+    constructor(binary: string, env: NodeJS.ProcessEnv, hasSocket: boolean, private readonly log: Log) {
+        const socket = (this.socket = hasSocket ? socketPath() : undefined);
         const password = randomBytes(32).toString('hex');
         const flags = ['-redis', socket ? `unix:${socket}` : '127.0.0.1:0', '-leave-with-stdin', 'true', '-log-format', 'json'];
         this.#process = spawn(binary, [...flags, ...patternFlags], {
@@ -71,7 +74,7 @@ export class Child {
                 const how = signal ? `signal ${signal}` : `exit status ${status}`;
                 resolve(this.#complaint ? `${this.#complaint.trim()} (${how})` : how);
             });
-        }).finally(() => socket && rmSync(dirname(socket), { recursive: true, force: true }));
+        }).finally(() => socket && rm(dirname(socket), { recursive: true, force: true }).catch(ignore));
         const announced = new Promise<string>((resolve, reject) => {
             createInterface(stdout).once('line', resolve);
             this.ended.then(how => reject(new Error(how)), reject);
@@ -82,6 +85,16 @@ export class Child {
         });
     }
 
+    /** Finds out whether the node still answers on a new connection. Any reply counts. */
+    async probe(ms: number): Promise<Outcome> {
+        const { address, password } = (await this.started).target;
+        return probe(this.socket ?? address.replace('redis://', ''), ms, `AUTH ${password}\r\n`);
+    }
+
+    kill(): void {
+        this.#process.kill('SIGKILL');
+    }
+
     /** Lets the node hand its entries over, and waits for its end. */
     async stop(): Promise<void> {
         this.#process.stdin.end();
@@ -89,7 +102,7 @@ export class Child {
             await within(leaveMs, this.ended);
         } catch {
             this.log('error', `the node has not left within ${leaveMs} ms, and is killed`);
-            this.#process.kill('SIGKILL');
+            this.kill();
             await within(leaveMs, this.ended);
         }
     }

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Instances, type Table } from './instances';
 import { type Log, reason } from './log';
-import type { Settings } from './options';
+import { type Settings, unquoted } from './options';
 import { cachePrefix, checkPatterns, sessionPrefix, UnfitError } from './patterns';
 import { Pool } from './pool';
 import type { PeercacheStats } from './stats';
@@ -92,7 +92,7 @@ export class Client {
 
     /** Waits for the node, since a sidecar may start after the shop. */
     async #connect(address: string): Promise<void> {
-        this.#pool.use({ address, password: process.env.PEERCACHE_REDIS_PASSWORD?.trim(), check: checkPatterns });
+        this.#pool.use({ address, password: unquoted(process.env.PEERCACHE_REDIS_PASSWORD ?? ''), check: checkPatterns });
         const end = performance.now() + this.limits.connectMs;
         for (let attempt = 0; ; attempt++) {
             try {

@@ -1,7 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Log, quiet } from './log';
 import type { Pool } from './pool';
+import { probe } from './probe';
 import { ignore, type Limits, within } from './time';
 
 /** What an instance of the shop tells the others through the database. */
@@ -29,7 +31,7 @@ export interface Table {
 // script that forgets app.close() still ends.
 const idleBeats = 8;
 const deadBeats = 30;
-const staleMs = 60_000; // an older row is not joined
+const staleMs = 60_000; // an older row is joined only after it has changed
 const keyTtlMs = 300_000;
 const keyPrefix = 'peercache-vendure:instance:';
 
@@ -53,6 +55,7 @@ export class Instances {
     readonly #apart = new Set<string>();
     #seen?: Map<string, Seen>;
     #others: Row[] = [];
+    #live = new Set<string>(); // the rows of #others that were fresh, or have changed. A dead one is removed from the table.
     #published = false;
     #turn: Promise<unknown> = Promise.resolve(); // calls of the table run one after another
     #timer?: NodeJS.Timeout;
@@ -75,15 +78,18 @@ export class Instances {
     /** Publishes this node's address, and returns those of the others. Only the first call needs the database. */
     async publish(gossip: string): Promise<string[]> {
         this.#row.gossip = gossip;
-        await this.#exchange().catch((error: unknown) => {
-            if (!this.#published) {
-                throw error;
-            }
-        });
-        const isReachable = (row: Row): boolean => row.host === this.#row.host || !/^(127\.|\[::1\])/.test(row.gossip);
-        return this.#recent()
-            .filter(row => !row.ended && row.gossip !== '' && row.gossip !== gossip && isReachable(row))
-            .map(row => row.gossip);
+        if (this.#published) {
+            await this.#exchange().catch(ignore);
+        } else {
+            await this.#exchange();
+            await this.#awaitOldRows();
+        }
+        return this.#joinable(this.#recent()).map(row => row.gossip);
+    }
+
+    /** Returns the addresses of the instances that run in another cluster. */
+    addressesApart(): string[] {
+        return this.#joinable(this.#recent().filter(row => this.#apart.has(row.id))).map(row => row.gossip);
     }
 
     /** An instance that has ended counts too, because its node keeps its ports while it leaves. */
@@ -121,7 +127,35 @@ export class Instances {
     }
 
     #recent(): Row[] {
-        return this.#others.filter(row => Date.now() - row.at < staleMs);
+        return this.#others.filter(row => this.#live.has(row.id));
+    }
+
+    #joinable(rows: Row[]): Row[] {
+        const isReachable = (row: Row): boolean => row.host === this.#row.host || !/^(127\.|\[::1\])/.test(row.gossip);
+        return rows.filter(row => !row.ended && row.gossip !== '' && row.gossip !== this.#row.gossip && isReachable(row));
+    }
+
+    /**
+     * The row of a running instance looks old after an outage of the database, or if the clocks differ. But an old row may
+     * also be in a copy of another shop's database, whose cluster must not be joined. Only the first kind changes.
+     */
+    async #awaitOldRows(): Promise<void> {
+        const known = this.#joinable(this.#recent()).map(row => row.gossip);
+        const old = this.#joinable(this.#others).filter(row => !known.includes(row.gossip));
+        const probes = Promise.all(old.map(row => probe(row.gossip, this.limits.callMs)));
+        const outcomes = await within(2 * this.limits.callMs, probes).catch(() => []); // its timer keeps the process alive
+        const listening = old.filter((_, i) => outcomes[i] === 'alive');
+        if (listening.length === 0) {
+            return;
+        }
+        const ms = (idleBeats + 2) * this.limits.beatMs;
+        const hosts = listening.map(row => row.host).join(', ');
+        this.log('info', `waiting up to ${ms} ms for a sign of life from ${hosts}, which has an old row in the database`);
+        const end = performance.now() + ms;
+        while (performance.now() < end && !this.#stopped && !listening.some(row => this.#live.has(row.id))) {
+            await sleep(this.limits.beatMs / 4);
+            await this.#exchange().catch(ignore);
+        }
     }
 
     #inTurn(call: () => Promise<void>): Promise<void> {
@@ -134,7 +168,11 @@ export class Instances {
         return this.#inTurn(async () => {
             if (!this.#stopped) {
                 await this.table.write({ ...this.#row, at: Date.now() });
+                const before = new Map(this.#others.map(row => [row.id, row.at]));
                 this.#others = (await this.table.read()).filter(row => row.id !== this.#row.id);
+                const isLive = ({ id, at }: Row): boolean =>
+                    this.#live.has(id) || Date.now() - at < staleMs || (this.#published && before.get(id) !== at);
+                this.#live = new Set(this.#others.filter(isLive).map(row => row.id));
                 this.#published = true;
             }
         });

@@ -30,7 +30,8 @@ export function nodeEnv(settings: Settings, place: Place, inherited: NodeJS.Proc
     const { shift } = place;
     const bind = shifted(settings.bind ?? (hasSecret ? ':7946' : '127.0.0.1:0'), shift);
     const values = {
-        secret: settings.secret,
+        // The file wins over the variable, so that a rotation can add it to a running shop.
+        secret: env.PEERCACHE_SECRET_FILE?.trim() ? undefined : settings.secret,
         advertise: settings.advertise,
         memory: settings.memory,
         cluster: settings.cluster ?? (isLocal ? localCluster : undefined),
@@ -46,6 +47,22 @@ export function nodeEnv(settings: Settings, place: Place, inherited: NodeJS.Proc
         env[variableOf(name)] = value;
     }
     return env;
+}
+
+/**
+ * Nodes compare their cluster's names before their secrets, and nodeEnv makes up a name for a node without a secret.
+ * This puts the real cause into a message of the node that has the environment `env`.
+ */
+export function explainSecret(message: string, env: NodeJS.ProcessEnv): string {
+    const isMadeUp = (name: string): boolean => /^vendure-[0-9a-f]{12}$/.test(name);
+    const hasSecret = Boolean(env.PEERCACHE_SECRET ?? env.PEERCACHE_SECRET_FILE?.trim());
+    return message.replace(/belongs to cluster \\?"(.*?)\\?", not \\?"(.*?)\\?"/g, (text, theirs: string, ours: string) => {
+        if (hasSecret) {
+            return isMadeUp(theirs) ? 'has no secret, and this node has one' : text;
+        }
+        const other = 'or else it has one of the options "bind", "join" and "cluster"';
+        return isMadeUp(ours) && !isMadeUp(theirs) ? `has a secret, and this node has none (${other})` : text;
+    });
 }
 
 /** Moves a port up in steps of two, since a node uses two ports. Port 0 stays. */

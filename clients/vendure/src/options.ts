@@ -73,9 +73,29 @@ function textOf(value: unknown): string {
     throw new Error(`peercache: an option has the type ${typeof value}: want a string`);
 }
 
+/** Strips blanks and one pair of quotes, as the node does with its variables. */
+export function unquoted(text: string): string {
+    return text.trim().replace(/^(?:"(.*)"|'(.*)'|“(.*)”|‘(.*)’)$/s, '$1$2$3$4').trim();
+}
+
+/** A generated password has characters like "/", which end the password in a URL. One that is encoded already stays so. */
+function withEncodedPassword(text: string): string {
+    const [, scheme = 'redis://', user, password, rest] = /^(?:(rediss?:\/\/)|(?!\w+:\/\/))([^:/@[]*):(.*)@([^@]+)$/s.exec(text) ?? [];
+    if (password === undefined || /[?&]password=/.test(password)) {
+        return text;
+    }
+    let plain = password;
+    try {
+        plain = decodeURIComponent(password);
+    } catch {
+        // It has a "%" that encodes nothing.
+    }
+    return `${scheme}${user}:${encodeURIComponent(plain)}@${rest}`;
+}
+
 /** Returns a URL or a socket's path. Errors do not quote the text, which may have a password. */
 function addressOf(connect: string): string {
-    const text = connect.replace(/^(["'])(.*)\1$/, '$2').replace(/^unix:(\/\/)?/, '');
+    const text = withEncodedPassword(unquoted(connect).replace(/^unix:(\/\/)?/, ''));
     if (/^rediss?:\/\//.test(text) && URL.canParse(text)) {
         return text;
     }

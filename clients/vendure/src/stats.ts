@@ -18,7 +18,7 @@ export interface StrategyStats {
 export interface PeercacheStats {
     sessions: StrategyStats;
     cache: StrategyStats;
-    /** How often the node's process has ended by itself. */
+    /** How often the node's process has ended by itself, hung, or lost its socket. */
     nodeRestarts: number;
     /** The members of the cluster, without clients. It is 0 while the node is down, and absent with `connect`. */
     members?: number;

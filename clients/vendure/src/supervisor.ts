@@ -1,8 +1,9 @@
+import { existsSync } from 'node:fs';
 import { findBinary } from './binary';
 import { Child } from './child';
 import type { Instances } from './instances';
 import { type Level, type Log, reason } from './log';
-import { nodeEnv, type Place } from './node-env';
+import { explainSecret, nodeEnv, type Place } from './node-env';
 import type { Settings } from './options';
 import type { Target } from './pool';
 import { backoff, ignore, type Limits } from './time';
@@ -10,6 +11,19 @@ import { backoff, ignore, type Limits } from './time';
 const maxShift = 32;
 const maxPauseMs = 10_000;
 const stableMs = 30_000; // a node that has run for so long is restarted at once
+
+/** Why a running node is replaced. An error counts as a restart. */
+interface Fault {
+    why: string;
+    level: Level;
+}
+
+const faults = {
+    closed: { why: "the node's socket is gone, perhaps by a cleaner of the temporary folder", level: 'error' },
+    silent: { why: 'the node does not answer, and was killed', level: 'error' },
+    unserved: { why: "no server serves the worker's node", level: 'warn' },
+    apart: { why: 'the node has left, to join the instances that it did not find at its start', level: 'warn' },
+} satisfies Record<string, Fault>;
 
 /** Returns the level for a line of the node's log. Two of its warnings are ordinary in a shop. */
 export function levelOf(level: Level, message: string, join = ''): Level {
@@ -31,9 +45,10 @@ export class Supervisor {
     #serving = false;
     #stopped = false;
     #failures = 0;
+    #hasSocket = process.platform !== 'win32'; // there Node has no Unix sockets
     #restartTimer?: NodeJS.Timeout;
     #aloneTimer?: NodeJS.Timeout;
-    #clientTimer?: NodeJS.Timeout;
+    #watchTimer?: NodeJS.Timeout;
 
     constructor(
         settings: Settings,
@@ -53,6 +68,9 @@ export class Supervisor {
 
     /** Returns when the node serves. */
     async start(): Promise<void> {
+        if (process.env.PEERCACHE_SECRET_FILE?.trim() && !nodeEnv(this.#settings, this.#place, process.env).PEERCACHE_SECRET_FILE) {
+            this.log('warn', 'PEERCACHE_SECRET_FILE has no effect, because the option "secret" is set');
+        }
         await this.#launch();
         if (this.#settings.join) {
             this.#watchForLoneliness();
@@ -63,7 +81,7 @@ export class Supervisor {
         this.#stopped = true;
         clearTimeout(this.#restartTimer);
         clearInterval(this.#aloneTimer);
-        clearInterval(this.#clientTimer);
+        clearTimeout(this.#watchTimer);
         await this.#child?.stop();
     }
 
@@ -108,7 +126,6 @@ export class Supervisor {
             const { gossip, target } = await child.started;
             if (gossip === '') {
                 this.#serve(child, target);
-                this.#watchClient(child);
                 return true;
             }
             await child.stop(); // an older `binary` has no clients
@@ -122,27 +139,17 @@ export class Supervisor {
         return false;
     }
 
-    /** Ends a client that no member serves at two looks in a row. The next node gets the addresses that the database has then. */
-    #watchClient(child: Child): void {
-        let looks = 0;
-        this.#clientTimer = setInterval(() => {
-            looks = child.isUnserved ? looks + 1 : 0;
-            if (looks === 2) {
-                child.stop().catch(ignore);
-            }
-        }, this.limits.beatMs).unref();
-    }
-
     /** Starts a process. If another instance on this host has its ports, it takes the next ones. */
     async #spawn(): Promise<Child> {
         const place = this.#place;
         const binary = this.#settings.binary ?? findBinary();
-        const log: Log = (level, message) => this.log(levelOf(level, message, this.#settings.join), message);
         for (;;) {
             if (this.#stopped) {
                 throw new Error('the shop is ending');
             }
-            const child = (this.#child = new Child(binary, nodeEnv(this.#settings, place, process.env), log));
+            const env = nodeEnv(this.#settings, place, process.env);
+            const log: Log = (level, message) => this.log(levelOf(level, message, this.#settings.join), explainSecret(message, env));
+            const child = (this.#child = new Child(binary, env, this.#hasSocket, log));
             try {
                 await child.started;
                 return child;
@@ -150,7 +157,10 @@ export class Supervisor {
                 await child.stop();
                 const isTaken = /address already in use|only one usage of each socket/i.test(reason(error));
                 const isPublished = /[\d\]]:\d+(,\d+)?$/.test(this.#settings.advertise ?? ''); // those ports cannot move
-                if (isTaken && place.keep) {
+                if (child.socket && reason(error).includes(child.socket)) {
+                    this.#hasSocket = false;
+                    this.log('info', `the node listens on loopback, with a password, because it cannot have a socket: ${reason(error)}`);
+                } else if (isTaken && place.keep) {
                     place.keep = undefined;
                 } else if (isTaken && !isPublished && place.shift < maxShift && (await this.instances.sharesHost())) {
                     place.shift++;
@@ -158,7 +168,7 @@ export class Supervisor {
                 } else if (!this.#settings.secret && reason(error).includes('listens on loopback only')) {
                     throw new Error(`other instances run on other hosts, so this one needs their "secret": ${reason(error)}`);
                 } else {
-                    throw error;
+                    throw new Error(explainSecret(reason(error), env));
                 }
             }
         }
@@ -166,20 +176,60 @@ export class Supervisor {
 
     #serve(child: Child, target: Target): void {
         const since = performance.now();
+        let fault: Fault | undefined;
         this.#serving = true;
         this.onTarget(target);
+        this.#watch(child, undefined, found => {
+            fault = found;
+            if (fault === faults.silent) {
+                child.kill();
+            } else {
+                child.stop().catch(ignore);
+            }
+        });
         void child.ended.catch(reason).then(how => {
             this.#serving = false;
             this.onTarget(undefined);
-            clearInterval(this.#clientTimer);
-            if (!this.#stopped && child.isUnserved) {
-                this.#restart('no server serves the worker\'s node', 'warn');
-            } else if (!this.#stopped) {
-                this.restarts++;
+            clearTimeout(this.#watchTimer);
+            if (!this.#stopped) {
+                const { why, level } = fault ?? { why: `the node has ended: ${how}`, level: 'error' };
+                this.restarts += level === 'error' ? 1 : 0;
                 this.#failures = performance.now() - since > stableMs ? 0 : this.#failures;
-                this.#restart(`the node has ended: ${how}`);
+                this.#restart(why, level);
             }
         });
+    }
+
+    /** Looks at the node while it serves, until it has a fault. The next node gets the addresses that the database has then. */
+    #watch(child: Child, last: Fault | undefined, onFault: (fault: Fault) => void): void {
+        const look = async (): Promise<void> => {
+            const fault = await this.#faultOf(child);
+            if (this.#stopped || !this.#serving || child !== this.#child) {
+                return;
+            }
+            // The other faults may pass, as when the whole machine was paused.
+            if (fault && (fault === last || fault === faults.closed)) {
+                onFault(fault);
+            } else {
+                this.#watch(child, fault, onFault);
+            }
+        };
+        this.#watchTimer = setTimeout(() => void look(), this.limits.beatMs).unref();
+    }
+
+    async #faultOf(child: Child): Promise<Fault | undefined> {
+        const outcome = await child.probe(this.limits.silentMs);
+        if (outcome === 'silent') {
+            return faults.silent;
+        }
+        if (outcome === 'closed' && child.socket && !existsSync(child.socket)) {
+            return faults.closed;
+        }
+        if (child.isUnserved) {
+            return faults.unserved;
+        }
+        // A node goes on looking for the addresses that it started with, so those need no new start.
+        return this.instances.addressesApart().some(address => !this.#place.seeds.includes(address)) ? faults.apart : undefined;
     }
 
     #restart(why: string, level: Level = 'error'): void {

@@ -12,6 +12,8 @@ export const defaultLimits = {
     flushMs: 5_000,
     /** How often a busy instance compares the database's instances with the cluster. */
     beatMs: 2_000,
+    /** How long the instance's own node may be silent. If it is twice in a row, it is replaced. */
+    silentMs: 10_000,
     /** How long a node with `join` may be alone without a warning. */
     aloneMs: 30_000,
     /** How many unconfirmed removals each strategy keeps. */

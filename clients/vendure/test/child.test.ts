@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, renameSync, statSync } from 'node:fs';
+import { existsSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { defer, directory, Instance, MemoryTable, notingBinary, session, takePort, until } from './harness';
+import { assertOneCluster, defer, directory, Instance, MemoryTable, notingBinary, session, setEnv, takePort, until } from './harness';
 
 function socketDirectory(args: string): string {
     return dirname(/unix:(\S+)/.exec(args)?.[1] ?? assert.fail('there is no socket'));
@@ -51,6 +51,43 @@ test('the first node is killed, starts again, rejoins, and delivers the logout f
     assert.equal(a.client.stats().nodeRestarts, 1);
     assert.equal(a.logged(/^error: the node has ended: signal SIGKILL/).length, 1);
     assert.ok(!existsSync(socketDirectory(args)));
+});
+
+test('the shop starts although its temporary folder cannot be written', async t => {
+    const file = join(directory(t), 'file'); // not even root can write into that
+    writeFileSync(file, '');
+    setEnv(t, { TMPDIR: file });
+    const a = await new Instance({}).start(t);
+    await a.sessions.set(session('token'));
+    assert.ok(await a.sessions.get('token'));
+    assert.deepEqual(a.logged(/^error/), []);
+});
+
+test('a cleaner removes the socket: the node starts again, and every logout arrives', async t => {
+    const [node, table] = [notingBinary(t), new MemoryTable()];
+    const a = await new Instance({ binary: node.path }).start(t, table);
+    const b = await new Instance({}).start(t, table);
+    const tokens = Array.from({ length: 30 }, (_, i) => `token ${i}`);
+    await Promise.all(['stays', ...tokens].map(token => b.sessions.set(session(token))));
+    rmSync(socketDirectory(node.last().args), { recursive: true });
+    await Promise.all(tokens.map(token => a.sessions.delete(token)));
+    await until('it has started again', () => a.client.stats().nodeRestarts === 1 && a.client.stats().members === 2);
+    await until('the logouts are confirmed', () => a.client.stats().sessions.pendingRemovals === 0);
+    assert.deepEqual((await Promise.all(tokens.map(token => b.sessions.get(token)))).filter(Boolean), []);
+    assert.ok(await b.sessions.get('stays'));
+    assert.equal(a.logged(/^error: the node's socket is gone/).length, 1);
+});
+
+test('a node that hangs is replaced', async t => {
+    const node = notingBinary(t);
+    const a = await new Instance({ binary: node.path }, { beatMs: 100 }).start(t);
+    const { pid } = node.last();
+    process.kill(pid, 'SIGSTOP');
+    a.limits.silentMs = 100;
+    await until('it is noticed', () => a.logged(/^error: the node does not answer/).length);
+    a.limits.silentMs = 60_000;
+    await assertOneCluster([a]);
+    assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
 });
 
 for (const ending of ['SIGKILL', 'Ctrl-C', 'by itself']) {

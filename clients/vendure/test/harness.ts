@@ -22,7 +22,7 @@ export const binary = resolve(__dirname, '../peercache');
 
 // A busy machine must not fail a call.
 process.env.PEERCACHE_REQUEST_TIMEOUT = '30s';
-const patient: Limits = { ...defaultLimits, callMs: 60_000, replyMs: 60_000, flushMs: 60_000 };
+const patient: Limits = { ...defaultLimits, callMs: 60_000, replyMs: 60_000, flushMs: 60_000, silentMs: 60_000 };
 
 const cleanups = new WeakMap<TestContext, Array<() => unknown>>();
 
@@ -43,6 +43,15 @@ export function directory(t: TestContext): string {
     const path = mkdtempSync(join(tmpdir(), 'pcv-'));
     defer(t, () => rmSync(path, { recursive: true, force: true }));
     return path;
+}
+
+/** Sets variables until the test ends. */
+export function setEnv(t: TestContext, values: Record<string, string>): void {
+    for (const [name, value] of Object.entries(values)) {
+        const before = process.env[name];
+        process.env[name] = value;
+        defer(t, () => (before === undefined ? Reflect.deleteProperty(process.env, name) : (process.env[name] = before)));
+    }
 }
 
 export async function until(what: string, holds: () => unknown): Promise<void> {
@@ -120,21 +129,30 @@ export class Instance {
     }
 }
 
+export async function assertOneCluster(instances: Instance[], members = instances.length): Promise<void> {
+    await until('all know the members', () => instances.every(i => i.client.stats().members === members));
+    for (const [n, writer] of instances.entries()) {
+        await until('all have the value', async () => {
+            await writer.cache.set('shared', n);
+            return (await Promise.all(instances.map(i => i.cache.get('shared')))).every(value => value === n);
+        });
+    }
+}
+
 /** Starts two instances on one database. */
 export async function pair(t: TestContext): Promise<[Instance, Instance]> {
     const table = new MemoryTable();
     return [await new Instance({}).start(t, table), await new Instance({}).start(t, table)];
 }
 
-/** Starts a node that no plugin has started, and returns its socket. */
-export async function runningNode(t: TestContext, flags = patternFlags): Promise<string> {
-    const socket = join(directory(t), 'node.sock');
-    const args = ['-bind', '127.0.0.1:0', '-http', 'off', '-redis', `unix:${socket}`, '-leave-with-stdin', 'true', ...flags];
+/** Starts a node that no plugin has started, and returns the address for Redis clients. */
+export async function runningNode(t: TestContext, flags = patternFlags, redis = `unix:${join(directory(t), 'node.sock')}`): Promise<string> {
+    const args = ['-bind', '127.0.0.1:0', '-http', 'off', '-redis', redis, '-leave-with-stdin', 'true', ...flags];
     const child = spawn(binary, args, { stdio: ['pipe', 'pipe', 'ignore'] });
     const ended = once(child, 'exit');
     defer(t, () => child.stdin.end() && ended);
-    await Promise.race([once(child.stdout, 'data'), ended.then(() => assert.fail('the node has ended'))]);
-    return socket;
+    const line: unknown[] = await Promise.race([once(child.stdout, 'data'), ended.then(() => assert.fail('the node has ended'))]);
+    return (JSON.parse(String(line[0])) as { redis: string }).redis;
 }
 
 /** Takes a free port on loopback until the test ends, and returns its address. */

@@ -1,17 +1,7 @@
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import { test } from 'node:test';
-import { Instance, MemoryTable, runningNode, session, takePort, until } from './harness';
-
-async function assertOneCluster(instances: Instance[], members = instances.length): Promise<void> {
-    await until('all know the members', () => instances.every(i => i.client.stats().members === members));
-    for (const [n, writer] of instances.entries()) {
-        await until('all have the value', async () => {
-            await writer.cache.set('shared', n);
-            return (await Promise.all(instances.map(i => i.cache.get('shared')))).every(value => value === n);
-        });
-    }
-}
+import { assertOneCluster, Instance, MemoryTable, runningNode, session, takePort, until } from './harness';
 
 test('instances without options that start at once form one cluster', async t => {
     const table = new MemoryTable();

@@ -18,7 +18,8 @@ test('wrong options are named', () => {
 });
 
 test('connect takes an address as people type it', () => {
-    const typed = { '"redis://h:1"': 'redis://h:1', 'h:1': 'redis://h:1', 'unix:/a/b': '/a/b', 'unix:///a/b': '/a/b', 'n.sock': 'n.sock' };
+    const typed = { '"redis://h:1"': 'redis://h:1', 'h:1': 'redis://h:1', 'unix:/a/b': '/a/b', 'unix:///a/b': '/a/b', 'n.sock': 'n.sock',
+        'rediss://:a/b@[::1]:1/2': 'rediss://:a%2Fb@[::1]:1/2', 'redis://h:1?password=a@b': 'redis://h:1?password=a@b', '/run/a:b@c.sock': '/run/a:b@c.sock' };
     for (const [connect, want] of Object.entries(typed)) {
         assert.equal(readSettings({ connect }, {}).connect, want);
     }

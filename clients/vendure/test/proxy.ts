@@ -8,6 +8,8 @@ import { defer, directory } from './harness';
 export class Proxy {
     /** Gets an error that quotes the command, as Redis's errors may. */
     fail?: RegExp;
+    /** How that error begins. */
+    error = 'ERR out of order';
     /** Loses its connection. */
     cut?: RegExp;
     /** Waits for release(). */
@@ -43,7 +45,7 @@ export class Proxy {
             const command = data.toString().split('\r\n').filter((_, i) => i > 0 && i % 2 === 0).join(' ');
             this.seen.push(command);
             if (this.fail?.test(command)) {
-                client.write(`-ERR out of order, with args beginning with: ${command}\r\n`);
+                client.write(`-${this.error}, with args beginning with: ${command}\r\n`);
             } else if (this.cut?.test(command)) {
                 client.destroy();
             } else if (this.hold?.test(command)) {
