@@ -98,6 +98,14 @@ type Options[V any] struct {
 	// Clone, if not nil, copies a value for each caller of Get. Without it all callers on
 	// the node may share the value, and must not change it.
 	Clone func(V) V
+	// Weigher, if not nil, returns how many bytes of memory a decoded value takes, without what it shares
+	// with the rest of the program. A node charges that to Config.Memory while it keeps the decoded value
+	// beside its bytes. With a negative result it does not keep it. Weigher is called from many goroutines.
+	//
+	// By default the node measures what encoding/json has made. It never looks into what a Codec or an
+	// unmarshaler has made, and charges four times the encoded size for that. So set Weigher if your values
+	// are much larger, as with a Codec that compresses. It is not used for []byte and string without a Codec.
+	Weigher func(V) int64
 }
 
 // maxKeepDeleted is how long deletions are remembered at least.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/heapsize"
+	"github.com/peercache/peercache/cluster/internal/jsonvalue"
 )
 
 // mismatched is the decoded form of a value that was written for another version of V. It is no V,
@@ -48,13 +48,10 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 			})
 			return none, err
 		}
-		ref := cache.Ref{Hash: hash, Cache: ns.Number, Key: key}
-		if !mismatch {
-			c.keep(ref, f, v)
+		if c.keep(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}, f, v, mismatch); !mismatch {
 			return v, nil
 		}
 		m.value = v
-		c.keep(ref, f, m)
 	}
 	ns.Counts.Mismatched.Add(1)
 	if l != nil || c.o.MissOnMismatch {
@@ -63,22 +60,29 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 	return m.value, nil
 }
 
-// keep puts the decoded form of a value beside its bytes, and charges the memory that it takes.
-func (c *Cache[V]) keep(ref cache.Ref, f *found, decoded any) {
+// keep puts the decoded form of the value v beside its bytes, and charges the memory that it takes.
+func (c *Cache[V]) keep(ref cache.Ref, f *found, v V, mismatch bool) {
 	if !c.n.store.WantsDecoded(ref, f.Version) {
 		return
 	}
-	encoded := f.Value
-	size, ok := heapsize.Of(decoded, len(encoded), func() any {
-		v, _ := c.codec.Decode(encoded) // after an error, the size stays unknown
-		if _, ok := decoded.(mismatched[V]); ok {
-			return mismatched[V]{v}
-		}
-		return v
-	})
-	if ok {
-		c.n.store.KeepDecoded(ref, f.Version, decoded, size)
+	switch size := c.weigh(v, len(f.Value)); {
+	case size < 0:
+	case mismatch:
+		c.n.store.KeepDecoded(ref, f.Version, mismatched[V]{v}, size)
+	default:
+		c.n.store.KeepDecoded(ref, f.Version, v, size)
 	}
+}
+
+// weigh returns the memory that a value takes, which was just decoded from that many bytes.
+func (c *Cache[V]) weigh(v V, encoded int) int64 {
+	if c.o.Weigher != nil {
+		return c.o.Weigher(v)
+	}
+	if j, ok := c.codec.(jsonCodec[V]); ok && j.known != nil {
+		return j.known.Size(&v, encoded)
+	}
+	return jsonvalue.Estimate(reflect.TypeFor[V](), encoded)
 }
 
 // decode also reports whether b was written for another version of V, and logs the first such value.

@@ -8,6 +8,7 @@
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
 //   - quick.go decodes the usual values in one pass, with the results of encoding/json.
 //   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
+//   - size.go says how much memory a decoded value takes.
 //
 // Errors name types and fields. They have no value and no key of a map.
 package jsonvalue
@@ -47,6 +48,8 @@ type shape struct {
 	keyMethods      bool // a map whose keys have a marshaler or an unmarshaler
 	bigFloat        bool // see keepBigFloat
 	lostNumber      bool // defined as a number of math/big, which leaves its methods behind
+	raw             bool // json.RawMessage
+	flat            bool // its values point to nothing
 
 	decoding decoding
 
@@ -94,13 +97,13 @@ func (all shapes) add(t reflect.Type) *shape {
 	if s := all[t]; s != nil {
 		return s
 	}
-	s := &shape{t: t}
+	s := &shape{t: t, raw: t == reflect.TypeFor[json.RawMessage](), flat: isFlat(t)}
 	all[t] = s
 	defer s.chooseDecoding()
 	if t == reflect.TypeFor[time.Time]() { // common, and reads all that it writes
 		return s
 	}
-	if s.findMethods(); t == reflect.TypeFor[json.RawMessage]() { // so does this
+	if s.findMethods(); s.raw { // so does this
 		s.has = longNumbers
 		return s
 	}
