@@ -29,12 +29,13 @@ type Authority struct {
 	quorum      int          // members that have to answer, this node included; 0: no fence
 	quorumUntil atomic.Int64 // until when their answers count
 
-	mu         sync.Mutex    // guards what follows, and the writing of until and quorumUntil
-	awakeUntil time.Duration // the process surely was not stopped until then
-	stopped    bool          // it was, and does not know yet what it missed
-	stops      uint64        // how often
-	inTable    bool          // this node is in its own table
-	others     map[protocol.Member]pong
+	mu          sync.Mutex    // guards what follows, and the writing of until and quorumUntil
+	awakeUntil  time.Duration // the process surely was not stopped until then
+	stopped     bool          // it was, and does not know yet what it missed
+	wakingUntil time.Duration // see waking
+	stops       uint64        // how often
+	inTable     bool          // this node is in its own table
+	others      map[protocol.Member]pong
 }
 
 // New returns the authority of a node that has no table yet. The clock calls wantVersion when a

@@ -12,7 +12,8 @@ import (
 const (
 	// FenceFor is how long a member's answer to a ping counts.
 	FenceFor = 2 * time.Second
-	// headroom is how far ahead of its clock a node announces versions.
+	// headroom is how far ahead of the time of day a node announces versions. A departure may make
+	// durations that much longer: docs/operations.md states the margin.
 	headroom = 2 * FenceFor
 )
 
@@ -22,9 +23,11 @@ type pong struct {
 	upTo uint64        // the version up to which it lets this node count, see package hlc
 }
 
-// FencedOff reports whether fewer members answer than the fence asks for.
+// FencedOff reports whether fewer members answer than the fence asks for. A pause ends the quorum
+// too, but says nothing about the members. So until they have had the time to answer again, the node
+// only lacks its authority, and calls wait as they do without the fence.
 func (a *Authority) FencedOff() bool {
-	return a.quorum > 0 && int64(a.clock.Uptime()) >= a.quorumUntil.Load()
+	return a.quorum > 0 && int64(a.clock.Uptime()) >= a.quorumUntil.Load() && !a.waking()
 }
 
 // count finds out until when a quorum has answered, and up to which version it lets this

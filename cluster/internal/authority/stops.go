@@ -28,6 +28,14 @@ func (a *Authority) Behind() bool {
 	return a.stopped || a.clock.Uptime() > a.awakeUntil
 }
 
+// waking reports whether the node is behind, or has caught up less than FenceFor ago.
+func (a *Authority) waking() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := a.clock.Uptime()
+	return a.stopped || now > a.awakeUntil || now < a.wakingUntil
+}
+
 // Suspend ends the node's authority until CaughtUp, and returns the number of the stop.
 func (a *Authority) Suspend() uint64 {
 	a.mu.Lock()
@@ -45,7 +53,7 @@ func (a *Authority) CaughtUp(stop uint64) bool {
 	if a.stops != stop {
 		return false
 	}
-	a.stopped = false
+	a.stopped, a.wakingUntil = false, a.clock.Uptime()+FenceFor
 	a.publish()
 	return true
 }

@@ -28,7 +28,8 @@ const (
 	HasZones        = minor2 // records have a zone, and backups are placed by it
 	HasBackupReads  = minor2 // backups answer reads, and owners wait for their leases
 
-	HasConditions = minor3 // protocol.WriteCall.Present, which older owners ignore, and a stamp on a write that needs no value
+	HasConditions  = minor3 // protocol.WriteCall.Present, which older owners ignore, and a stamp on a write that needs no value
+	HasClientClock = minor3 // a client's request for the table has its time of day
 )
 
 // In reports whether a member of that version knows the feature.

@@ -17,7 +17,7 @@ import (
 // This is the member's side of a client. All that a member keeps of a client is its connection. On it the
 // client always has one request for the table open. The member answers when its table changes, or after holdFor.
 //
-// The request has the two marks of the last answer, and the client's reserves. The answer has
+// The request has the two marks of the last answer, the client's time of day, and its reserves. The answer has
 // flags, the table's digest, the new marks and the member's clock. The outline and the generations
 // follow, each only if its mark has changed.
 
@@ -85,10 +85,15 @@ func (m *Members) answered(c *wire.Conn) {
 func (m *Members) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) {
 	d := codec.NewDecoder(body)
 	had := marks{outline: d.Uint64(), clears: d.Uint64()}
+	clock := m.Clock.Present() // the stamps of an older client have moved this clock to its own
+	if codec.HasClientClock.In(c.PeerVersion()) && d.More() {
+		clock = d.Uvarint()
+	}
 	if m.compareOpened("", &d); d.Failed() {
 		done(nil, codec.ErrMalformed)
 		return
 	}
+	m.Clock.ExpectFrom(clock)
 	held, err := m.admit(c)
 	if err != nil {
 		m.Log.Warn("cluster: a client is refused", "limit", maxClients)

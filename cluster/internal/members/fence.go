@@ -85,6 +85,7 @@ func (m *Members) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	if !ok {
 		return
 	}
+	m.Clock.Expect(p.UpTo)
 	if err := c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{Sent: p.Sent, UpTo: confirmed})); err != nil {
 		m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
 	}

@@ -3,6 +3,7 @@ package members
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/hlc"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/gossip"
@@ -78,13 +80,19 @@ func (m *Members) ask(ctx context.Context, p *peers.Peer, s *source) {
 
 func (m *Members) askOnce(ctx context.Context, p *peers.Peer, last report) (report, error) {
 	m.Stall()
-	if v, err := p.Speaks(); err != nil {
+	v, err := p.Speaks()
+	if err != nil {
 		return report{}, cmp.Or(p.Err(), err)
-	} else if !codec.HasClients.In(v) {
+	}
+	if !codec.HasClients.In(v) {
 		return report{}, errTooOld(p.Name, v)
 	}
+	request := last.append(nil)
+	if codec.HasClientClock.In(v) {
+		request = binary.AppendUvarint(request, hlc.At(m.Clock.Wall()))
+	}
 	last.at = m.Clock.Uptime()
-	b, err := p.Poll(ctx, codec.KindTable, m.appendReserves(last.append(nil)), reportFor)
+	b, err := p.Poll(ctx, codec.KindTable, m.appendReserves(request), reportFor)
 	if err != nil {
 		return report{}, err
 	}

@@ -1,0 +1,80 @@
+package failures
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+var patient = cluster.Options[string]{WriteTimeout: 10 * time.Second}
+
+// A process that goes on after a pause has lost its quorum, and gets it back in a moment. Its calls wait for that.
+func TestSimFenceCallsWaitAfterPause(t *testing.T) {
+	slow.Test(t)
+	for _, pause := range []time.Duration{2100 * time.Millisecond, 10 * time.Second} {
+		harness.EachSeed(t, 1, func(t *testing.T, seed uint64) {
+			harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+				s.Near, s.Change = -1, fenceOfTwo
+				ctx, n := context.Background(), s.Cluster(3)[0]
+				open := func(name string) *cluster.Cache[string] {
+					return harness.OpenEach(s.T, []*cluster.Node{n.Node}, name, patient)[0]
+				}
+				c, cleared := open("patient"), open("cleared")
+				own, other := harness.OwnedKey(n.Node, "patient", true), harness.OwnedKey(n.Node, "patient", false)
+				if err := errors.Join(c.Set(ctx, "read", "v"), cleared.Set(ctx, "k", "v")); err != nil {
+					s.T.Fatal(err)
+				}
+				n.Freeze()
+				time.Sleep(pause)
+				n.Thaw()
+				var calls sync.WaitGroup
+				for name, call := range map[string]func() error{
+					"Set of its own key":   func() error { return c.Set(ctx, own, "v") },
+					"Set of another's key": func() error { return c.Set(ctx, other, "v") },
+					"Delete":               func() error { return c.Delete(ctx, "deleted") },
+					"Clear":                func() error { return cleared.Clear(ctx) },
+					"InvalidateTags":       func() error { return c.InvalidateTags(ctx, "tag") },
+					"Update": func() error {
+						_, err := c.Update(ctx, "updated", func(string, bool) (string, error) { return "v", nil })
+						return err
+					},
+				} {
+					calls.Go(func() {
+						if err := call(); err != nil {
+							s.Errorf("%s after a pause of %v: %v", name, pause, err)
+						}
+					})
+				}
+				calls.Wait()
+			})
+		})
+	}
+}
+
+// If the process goes on in a partition, its writes do not succeed, and soon fail at once again.
+func TestSimFencePausedIntoPartition(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = fenceOfTwo
+		ctx, n := context.Background(), s.Cluster(3)[0]
+		c := harness.OpenEach(s.T, []*cluster.Node{n.Node}, "patient", patient)[0]
+		own := harness.OwnedKey(n.Node, "patient", true)
+		n.Freeze()
+		s.Isolate(n)
+		time.Sleep(5 * time.Second)
+		n.Thaw()
+		for _, within := range []time.Duration{patient.WriteTimeout, 0} {
+			begin := time.Now()
+			if err := c.Set(ctx, own, "v"); !errors.Is(err, cluster.ErrUnavailable) || time.Since(begin) > within {
+				s.Errorf("after %v: %v", time.Since(begin), err)
+			}
+		}
+	})
+}
