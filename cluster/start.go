@@ -17,7 +17,8 @@ const startFor = 30 * time.Second
 
 // Start starts a node and returns when it serves. Without Join that is at once.
 // With Join it first finds the others and takes over its share. If none of them runs, or their
-// name does not exist, it starts alone after JoinWait.
+// name does not exist, it starts alone after JoinWait. It waits 5 s for an address that accepts
+// connections and hangs up, as a proxy does for a node that has not started.
 //
 // Start returns an error if a member refuses the node and no other lets it in, if one accepts
 // connections but does not answer, or if the DNS server fails. The error has the result for each

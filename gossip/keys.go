@@ -150,10 +150,13 @@ func readGreeting(r io.Reader) (greeting, error) {
 // greet exchanges greetings on a stream that this side has opened.
 func (id *identity) greet(s io.ReadWriter) (out, in sealer, err error) {
 	mine := id.greeting(id.keys[:min(len(id.keys), maxKeys)], nil)
-	if err := mine.write(s); err != nil {
-		return out, in, err
+	var theirs greeting
+	if err = mine.write(s); err == nil {
+		theirs, err = readGreeting(s)
 	}
-	theirs, err := readGreeting(s)
+	if theirs.text == nil && closedByPeer(err) {
+		err = errHungUp
+	}
 	if err != nil {
 		return out, in, err
 	}

@@ -23,6 +23,9 @@ type Seed struct {
 	// accepted the connection, or the lookup of the entry's name failed. It is false for a name
 	// that does not exist.
 	MayRun bool
+	// HungUp means that the connection was accepted, and closed without a greeting. A proxy does that
+	// for a node that has not started. MayRun is true then.
+	HungUp bool
 	// Err says in plain words why the seed did not answer. It is nil if it did.
 	Err error
 }
@@ -49,6 +52,12 @@ func (s Seed) String() string {
 		return at + ": " + s.Err.Error()
 	}
 	return at + ": it answered"
+}
+
+// note takes the result of an attempt.
+func (s *Seed) note(err error) {
+	s.Tried, s.Err = true, inWords(err)
+	s.MayRun, s.HungUp = err != nil && !errors.As(err, new(*dialError)), errors.Is(err, errHungUp)
 }
 
 // Refused reports whether a node answered that belongs to another cluster.
@@ -92,7 +101,7 @@ type seed struct {
 func (g *Gossip) tried(addr string, err error) (news bool) {
 	now := Seed{Addr: addr, Tried: true}
 	if now.Self = errors.Is(err, errSelf); !now.Self {
-		now.MayRun, now.Err = err != nil && !errors.As(err, new(*dialError)), inWords(err)
+		now.note(err)
 	}
 	g.seedsMu.Lock()
 	defer g.seedsMu.Unlock()
@@ -130,6 +139,14 @@ func (e *dialError) Unwrap() error { return e.err }
 // whichPort helps if a seed names another port of a member, or of its host.
 const whichPort = " (is this the gossip port, Bind?)"
 
+// errHungUp means that the other side ended a stream instead of greeting.
+var errHungUp = errors.New("it accepted the connection and closed it without an answer" + whichPort)
+
+// closedByPeer reports whether a stream has failed because the other side closed it.
+func closedByPeer(err error) bool {
+	return errors.Is(err, io.EOF) || address.IsErrno(err, syscall.ECONNRESET) || address.IsErrno(err, syscall.EPIPE)
+}
+
 // inWords says in plain words why a seed did not answer, without the names of system calls.
 func inWords(err error) error {
 	var number syscall.Errno
@@ -141,8 +158,8 @@ func inWords(err error) error {
 		return errors.New("it did not accept the connection in time")
 	case late:
 		return errors.New("it accepted the connection but did not answer in time" + whichPort)
-	case !dialing && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || address.IsErrno(err, syscall.ECONNRESET) || address.IsErrno(err, syscall.EPIPE)):
-		return errors.New("it accepted the connection and closed it without an answer" + whichPort)
+	case !dialing && (closedByPeer(err) || errors.Is(err, io.ErrUnexpectedEOF)):
+		return errors.New("it began to answer and closed the connection")
 	case errors.As(err, &number):
 		return number
 	}

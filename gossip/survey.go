@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"math/rand/v2"
 	"net"
@@ -124,7 +123,7 @@ func (s *survey) ask(ctx context.Context, at Seed) surveyed {
 		return surveyed{Seed: at}
 	}
 	members, err := s.exchange(ctx, at.Addr)
-	at.Tried, at.MayRun, at.Err = true, err != nil && !errors.As(err, new(*dialError)), inWords(err)
+	at.note(err)
 	return surveyed{at, members}
 }
 

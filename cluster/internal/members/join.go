@@ -20,6 +20,7 @@ func (m *Members) Join(ctx context.Context) error {
 	if m.Seeks && !m.findMembers(ctx) {
 		return m.notJoined(ctx)
 	}
+	m.warnOfHangUps()
 	for ctx.Err() == nil {
 		if err := Query(m, (*roster.Roster).Disagreement); err != nil {
 			return err
@@ -53,6 +54,7 @@ func (m *Members) AwaitClears(ctx context.Context) bool {
 // ctx.
 func (m *Members) findMembers(ctx context.Context) bool {
 	start, told := m.Clock.Uptime(), false
+	hangUpsUntil := max(m.JoinWait, hangUpWait)
 	for ctx.Err() == nil {
 		alone, lowest := m.alone()
 		waited := m.Clock.Uptime() - start
@@ -70,7 +72,19 @@ func (m *Members) findMembers(ctx context.Context) bool {
 			if refused {
 				return false
 			}
-			if absent && (lowest == m.ID || waited >= 2*m.JoinWait) {
+			wait := m.JoinWait
+			if len(m.hangUps()) > 0 {
+				wait = hangUpsUntil
+			}
+			if lowest != m.ID { // that node starts first
+				wait += m.JoinWait
+			}
+			if absent && waited >= wait {
+				if m.namesPeerPort(ctx) {
+					hangUpsUntil = waited + hangUpWait
+					told = told || m.logNotJoined()
+					continue
+				}
 				if why := m.seedResults(false); len(why) > 0 && len(m.Peers.All()) == 0 {
 					m.Log.Warn("cluster: starting alone: " + strings.Join(why, "; "))
 				}

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/gossip"
 )
@@ -15,14 +17,41 @@ import (
 
 // askedSeeds reports whether a seed refuses this node, and whether none of
 // them runs. A member that accepts connections and does not answer may run, in a cluster
-// that has entries. So may one whose name could not be looked up.
+// that has entries. So may one whose name could not be looked up. One that hangs up counts as absent.
 func (m *Members) askedSeeds() (refused, absent bool) {
 	absent = true
 	for _, s := range m.Gossip.Seeds() {
 		refused = refused || s.Refused()
-		absent = absent && s.Tried && !s.MayRun
+		absent = absent && s.Tried && (!s.MayRun || s.HungUp)
 	}
 	return refused, absent
+}
+
+// hangUpWait is how long a node waits for seeds that accept a connection and hang up. The proxy of a
+// service mesh does that while its node has not started, and for a moment also when that node is busy.
+const hangUpWait = 5 * time.Second
+
+// hangUps returns the seeds that accept a connection and hang up.
+func (m *Members) hangUps() []gossip.Seed {
+	return slices.DeleteFunc(m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.HungUp })
+}
+
+// namesPeerPort reports whether a seed hangs up because it is the Peer port of a node that runs.
+func (m *Members) namesPeerPort(ctx context.Context) bool {
+	return slices.ContainsFunc(m.hangUps(), func(s gossip.Seed) bool {
+		return errors.Is(m.Peers.ReachDirectly(ctx, m.ID, s.Addr, peers.DialFor), peers.ErrReplaced)
+	})
+}
+
+// warnOfHangUps logs the seeds that hang up when this node goes on without them.
+func (m *Members) warnOfHangUps() {
+	var list []string
+	for _, s := range m.hangUps() {
+		list = append(list, s.String())
+	}
+	if len(list) > 0 {
+		m.Log.Warn("cluster: starting without the seeds that hang up, and still looking for them: " + strings.Join(list, "; "))
+	}
 }
 
 // needsBind reports whether a seed is on another host. It could not reach this one,
