@@ -89,7 +89,7 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	cfg := gossip.Config{
 		Bind: n.cfg.Bind, Advertise: at.gossip.String(), Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
-		Transport: n.cfg.env.Transport, Resolver: n.cfg.env.Resolver,
+		History: n.cfg.history(), Transport: n.cfg.env.Transport, Resolver: n.cfg.env.Resolver,
 	}
 	if n.cfg.Secret != "" {
 		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {
@@ -108,6 +108,14 @@ func (n *Node) open(ctx context.Context) error {
 		})
 	})
 	return nil
+}
+
+// history returns what tells this cluster from others, or nil if its name does that.
+func (c Config) history() *gossip.History {
+	if c.Cluster != "" {
+		return nil
+	}
+	return new(gossip.History)
 }
 
 // join returns when the node serves.

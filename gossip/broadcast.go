@@ -21,15 +21,15 @@ var (
 )
 
 const (
-	castHeader = 1 + 8                           // the hops that are left, and a random ID
-	maxSmall   = packetSize - packetOverhead - 5 // memberlist adds 5 bytes to a broadcast in a packet
-	maxHops    = 16                              // ends a broadcast even if members forget its ID
-	repeats    = 12                              // packets in which each member sends a broadcast
-	maxSeen    = 4096                            // IDs
-	maxQueued  = 256                             // small broadcasts to send; also broadcasts in the inbox
-	maxLarge   = 64                              // large broadcasts in flight
-	maxSending = 8                               // streams that carry them
-	maxHeld    = 16 << 20                        // bytes of large broadcasts in flight; also bytes in the inbox
+	castHeader = 1 + 8                                               // the hops that are left, and a random ID
+	maxSmall   = packetSize - packetOverhead - addressedOverhead - 5 // memberlist adds 5 bytes to a broadcast in a packet
+	maxHops    = 16                                                  // ends a broadcast even if members forget its ID
+	repeats    = 12                                                  // packets in which each member sends a broadcast
+	maxSeen    = 4096                                                // IDs
+	maxQueued  = 256                                                 // small broadcasts to send; also broadcasts in the inbox
+	maxLarge   = 64                                                  // large broadcasts in flight
+	maxSending = 8                                                   // streams that carry them
+	maxHeld    = 16 << 20                                            // bytes of large broadcasts in flight; also bytes in the inbox
 )
 
 // broadcasts has the messages that this node still has to send or to deliver.

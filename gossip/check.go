@@ -93,8 +93,8 @@ func highestIncarnation() uint64 {
 
 // checkPacket checks the messages of a packet.
 func checkPacket(b []byte) error {
-	if len(b) > 5 && b[0] == msgCRC {
-		b = b[5:] // memberlist compares the checksum
+	if len(b) > crcHead && b[0] == msgCRC {
+		b = b[crcHead:] // memberlist compares the checksum
 	}
 	if len(b) < 2 || b[0] != msgCompound {
 		return check(b, inPackets...)

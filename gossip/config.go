@@ -62,6 +62,13 @@ type Config struct {
 	// Foreign explains another node's label in errors and log lines, in words that follow
 	// "it". Default: `has the label "…"`.
 	Foreign func(label string) string
+	// History keeps clusters with the same Keys and Label apart when an address passes from one to the
+	// other. At a lost member's address, the node then accepts only a node that shares its history, one
+	// that Join names, a lone one that waits for no other cluster, and one without a History.
+	// Give each node a new one. Default: it accepts any node there.
+	History *History
+	// Former are the addresses of lost members. Only Survey uses them: it asks there too.
+	Former []string
 	// Logger gets this package's log lines and memberlist's. Default: no logging.
 	Logger *slog.Logger
 

@@ -15,12 +15,14 @@
 //   - search.go finds other nodes: through the names in Config.Join, and through the members that
 //     failed. It exchanges state with them, which makes both members of one cluster.
 //   - seeds.go keeps the outcome for each name, in plain words.
+//   - history.go and addressee.go keep out another cluster's node that has a lost member's address.
 //   - survey.go asks nodes for their members, without becoming one.
 //   - delegate.go has the methods that memberlist calls.
 //   - events.go keeps the members, also those that failed, and tells OnEvent of changes. If
 //     OnEvent is slow, it gets only the newest event of each member.
 //   - broadcast.go sends broadcasts, passes small ones on, and gives them to OnMessage.
 //   - transport.go stands between memberlist and the network, and sockets.go is the network.
+//     endpoint.go is memberlist's side of it.
 //   - stream.go is a connection as memberlist sees it, with its encrypted messages.
 //   - keys.go encrypts packets, and proves at the start of a stream that both ends have the same
 //     key.

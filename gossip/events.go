@@ -48,14 +48,22 @@ type members struct {
 
 	mu   sync.Mutex // guards all below
 	now  map[string]Member
-	news map[string]Event     // for each member what OnEvent has not received yet, as one event
-	lost map[string]time.Time // when members failed, by their addresses
+	news map[string]Event      // for each member what OnEvent has not received yet, as one event
+	lost map[string]lostMember // by their addresses
+	any  bool                  // there has been a member
+}
+
+// lostMember is a member that failed.
+type lostMember struct {
+	id      string
+	since   time.Time
+	refused uint64 // the last node that was refused at its address, see hashID
 }
 
 func newMembers() *members {
 	return &members{
 		wake: make(chan struct{}, 1),
-		now:  make(map[string]Member), news: make(map[string]Event), lost: make(map[string]time.Time),
+		now:  make(map[string]Member), news: make(map[string]Event), lost: make(map[string]lostMember),
 	}
 }
 
@@ -66,14 +74,14 @@ func (ms *members) happened(kind Kind, m Member) {
 	if _, here := ms.now[m.ID]; !here && kind != Joined {
 		return
 	}
-	ms.now[m.ID] = m
+	ms.now[m.ID], ms.any = m, true
 	delete(ms.lost, m.Addr)
 	if kind == Failed {
 		if len(ms.lost) == maxLost {
-			oldest := slices.MinFunc(slices.Collect(maps.Keys(ms.lost)), func(a, b string) int { return ms.lost[a].Compare(ms.lost[b]) })
+			oldest := slices.MinFunc(slices.Collect(maps.Keys(ms.lost)), func(a, b string) int { return ms.lost[a].since.Compare(ms.lost[b].since) })
 			delete(ms.lost, oldest)
 		}
-		ms.lost[m.Addr] = time.Now()
+		ms.lost[m.Addr] = lostMember{id: m.ID, since: time.Now()}
 	}
 	gone := kind == Left || kind == Failed
 	if gone {
@@ -117,8 +125,44 @@ func (ms *members) hasRoomFor(id string) bool {
 func (ms *members) lostAddrs() []string {
 	ms.mu.Lock()
 	defer ms.mu.Unlock()
-	maps.DeleteFunc(ms.lost, func(_ string, since time.Time) bool { return time.Since(since) > lostFor })
+	maps.DeleteFunc(ms.lost, func(_ string, m lostMember) bool { return time.Since(m.since) > lostFor })
 	return slices.Collect(maps.Keys(ms.lost))
+}
+
+// hadAny reports whether this node has ever had a member.
+func (ms *members) hadAny() bool {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	return ms.any
+}
+
+// at returns the IDs of the present and the lost members with an address.
+func (ms *members) at(addr string) (ids []string) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	for id, m := range ms.now {
+		if m.Addr == addr {
+			ids = append(ids, id)
+		}
+	}
+	if m, ok := ms.lost[addr]; ok {
+		ids = append(ids, m.id)
+	}
+	return ids
+}
+
+// refuse notes that a node was refused at a lost member's address, and reports whether that is news.
+// The search goes on there, because the address may come back to this cluster.
+func (ms *members) refuse(addr string, node uint64) bool {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	m, ok := ms.lost[addr]
+	if !ok || m.refused == node {
+		return false
+	}
+	m.refused = node
+	ms.lost[addr] = m
+	return true
 }
 
 // forget drops the lost member that was at addr.

@@ -22,13 +22,21 @@ type identity struct {
 	keys    keys
 	node    string // random, so no other node has it
 
+	member    uint64              // the hash of Config.ID
+	history   *History            // nil: this node introduces itself to nobody
+	introduce func() introduction // needed with history
+
 	ctx context.Context // ends when other keys replace these; see transport
 	end context.CancelFunc
 }
 
 func newIdentity(c Config) (identity, error) {
 	ks, err := newKeys(c.Keys)
-	return identity{label: c.Label, foreign: c.Foreign, secret: byte(min(len(c.Keys), 1)), keys: ks, node: rand.Text()}, err
+	id := identity{label: c.Label, foreign: c.Foreign, secret: byte(min(len(c.Keys), 1)), keys: ks, node: rand.Text()}
+	if c.History != nil {
+		id.node, id.member, id.history = string(introduces)+id.node[1:], hashID(c.ID), c.History
+	}
+	return id, err
 }
 
 // keys are the keys that a node knows. A node without a secret uses a well-known key, so messages

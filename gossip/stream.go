@@ -128,12 +128,15 @@ type sealer struct {
 	key    cipher.AEAD
 	stream []byte // the random names of both sides
 	count  uint64 // of what was sent
+	// introduced: both sides have a History, so introductions come before the messages.
+	introduced bool
 }
 
 // sealers returns a sealer for each direction of a stream, the opener's first.
 func sealers(key cipher.AEAD, opener, answerer greeting) (there, back sealer) {
 	stream := slices.Concat(opener.random(), answerer.random())
-	return sealer{key, stream, 0}, sealer{key, stream, 1 << 63}
+	both := opener.random()[0] == introduces && answerer.random()[0] == introduces
+	return sealer{key, stream, 0, both}, sealer{key, stream, 1 << 63, both}
 }
 
 // next returns the associated data of the next part, which is unique to its stream and position.

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,7 +29,8 @@ var emptyState = append([]byte{msgPushPull}, "\x83\xa4Join\xc2\xa5Nodes\x00\xacU
 var errNeedsKeys = &strangerError{why: "it is on another host, and that needs a secret"}
 
 // Survey asks the nodes in cfg.Join for their members, without becoming one. It opens no port, and
-// uses only Join, Keys, Label, Foreign and Resolver. Without Keys it asks only loopback addresses.
+// uses only Join, Former, History, Keys, Label, Foreign and Resolver. The surveys of one cluster
+// share one History. Without Keys it asks only loopback addresses.
 // dial makes the connections; nil means a net.Dialer.
 //
 // The sequence has the outcome for each address. With an answer come the members that are alive as
@@ -36,10 +38,13 @@ var errNeedsKeys = &strangerError{why: "it is on another host, and that needs a 
 // holds up the next for 50 ms. So a loop that ends at the first answer usually asks one node.
 func Survey(ctx context.Context, cfg Config, dial func(ctx context.Context, network, addr string) (net.Conn, error)) (iter.Seq2[Seed, []Member], error) {
 	cfg.ID, cfg.Advertise = "survey", ""
+	cfg.Former = slices.DeleteFunc(slices.Clone(cfg.Former), func(addr string) bool { return slices.Contains(cfg.Join, addr) })
+	cfg.Join = slices.Concat(cfg.Join, cfg.Former)
 	set, err := cfg.check()
 	if err != nil {
 		return nil, err
 	}
+	set.identity.introduce = func() introduction { return introduction{} } // it has no part in the history
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
@@ -73,7 +78,11 @@ func (s *survey) run(ctx context.Context, yield func(Seed, []Member) bool) {
 	}
 	var waiting []Seed
 	var gap <-chan time.Time // nil: the next address may be asked
-	known := make(map[string]bool)
+	type question struct {
+		addr   string
+		former bool // if Join leads there too, any node may answer
+	}
+	known := make(map[question]bool)
 	for open := len(s.seeds); open > 0; {
 		if gap == nil && len(waiting) > 0 {
 			next := waiting[0]
@@ -88,8 +97,8 @@ func (s *survey) run(ctx context.Context, yield func(Seed, []Member) bool) {
 		case list := <-s.resolved:
 			open--
 			for _, at := range list {
-				if at.Addr == "" || !known[at.Addr] {
-					known[at.Addr], waiting = true, append(waiting, at)
+				if q := (question{at.Addr, s.doubts(at)}); at.Addr == "" || !known[q] {
+					known[q], waiting = true, append(waiting, at)
 					open++
 				}
 			}
@@ -122,24 +131,39 @@ func (s *survey) ask(ctx context.Context, at Seed) surveyed {
 	if at.Tried { // its name has no address
 		return surveyed{Seed: at}
 	}
-	members, err := s.exchange(ctx, at.Addr)
+	members, err := s.exchange(ctx, at)
 	at.note(err)
 	return surveyed{at, members}
 }
 
-func (s *survey) exchange(ctx context.Context, addr string) ([]Member, error) {
-	if len(s.Keys) == 0 && !onLoopback(addr) {
+// doubts reports whether a node of another cluster must be refused at an address.
+func (s *survey) doubts(at Seed) bool { return s.History != nil && slices.Contains(s.Former, at.Entry) }
+
+// accept is Gossip.accept for a survey.
+func (s *survey) accept(at Seed, node introduction) error {
+	ours := func(addr string) bool { return slices.Contains(s.Join, addr) }
+	if s.doubts(at) && !s.History.includes(node, ours) {
+		return errNoHistory
+	}
+	return nil
+}
+
+func (s *survey) exchange(ctx context.Context, at Seed) ([]Member, error) {
+	if len(s.Keys) == 0 && !onLoopback(at.Addr) {
 		return nil, errNeedsKeys
 	}
 	ctx, cancel := context.WithTimeout(ctx, surveyFor)
 	defer cancel()
-	c, err := s.dial(ctx, "tcp", addr)
+	c, err := s.dial(ctx, "tcp", at.Addr)
 	if err != nil {
 		return nil, &dialError{err}
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })() // makes reads and writes fail now
 	out, in, err := s.identity.greet(c)
+	if err == nil {
+		err = s.identity.meet(c, &out, &in, func(node introduction) error { return s.accept(at, node) })
+	}
 	if err == nil {
 		err = out.writeMessage(c, emptyState)
 	}

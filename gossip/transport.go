@@ -110,10 +110,12 @@ func (t *transport) pump(ctx context.Context) {
 
 func (t *transport) takePacket(p *memberlist.Packet) {
 	var err error
-	if p.Buf, err = t.id.Load().open(p.Buf); err == nil {
+	id := t.id.Load()
+	if p.Buf, err = id.open(p.Buf); err == nil {
 		err = checkPacket(p.Buf)
 	}
 	switch {
+	case err == nil && id.history != nil && forAnother(p.Buf, id.member):
 	case err == nil:
 		t.reached.Store(true)
 		select {
@@ -130,6 +132,9 @@ func (t *transport) serve(s *stream) {
 	_ = s.SetDeadline(time.Now().Add(greetFor))
 	var err error
 	if s.out, s.in, err = s.id.answer(s.Conn); err == nil {
+		err = s.id.welcome(s.Conn, &s.out, &s.in)
+	}
+	if err == nil {
 		err = s.receive()
 	}
 	if err == nil {
@@ -148,8 +153,13 @@ func (t *transport) serve(s *stream) {
 	}
 }
 
-// DialTimeout opens a stream. ask gets the error.
-func (t *transport) DialTimeout(addr string, timeout time.Duration) (_ net.Conn, err error) {
+// DialTimeout opens a stream to whichever node answers.
+func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	return t.dial(addr, timeout, acceptAny)
+}
+
+// dial opens a stream, if accept returns nil for the other side's introduction. ask gets the error.
+func (t *transport) dial(addr string, timeout time.Duration, accept func(introduction) error) (_ net.Conn, err error) {
 	defer func() { t.asks.CompareAndSwap(addr, nil, err) }()
 	if !t.use() {
 		return nil, net.ErrClosed
@@ -163,7 +173,10 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (_ net.Conn,
 	s := t.newStream(c)
 	s.addr = addr
 	_ = s.SetDeadline(until)
-	if s.out, s.in, err = s.id.greet(c); err != nil {
+	if s.out, s.in, err = s.id.greet(c); err == nil {
+		err = s.id.meet(c, &s.out, &s.in, accept)
+	}
+	if err != nil {
 		_ = s.Close()
 		return nil, err
 	}

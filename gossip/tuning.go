@@ -54,7 +54,7 @@ func tune() *memberlist.Config {
 	// This limits memberlist's part of a stream. A stranger's never gets that far: see greetFor.
 	c.TCPTimeout = 5 * time.Second
 
-	c.UDPBufferSize = packetSize - packetOverhead
+	c.UDPBufferSize = packetSize - packetOverhead - addressedOverhead
 	// In a LAN it costs more than it saves.
 	c.EnableCompression = false
 	return c

@@ -88,7 +88,7 @@ func (m *Members) survey(ctx context.Context) {
 	f := m.client
 	f.mu.Lock()
 	cfg, join := f.seeds, f.seeds.Join
-	cfg.Join = slices.Concat(join, slices.DeleteFunc(slices.Clone(f.known), func(addr string) bool { return slices.Contains(join, addr) }))
+	cfg.Former = slices.Clone(f.known)
 	f.mu.Unlock()
 	answers, err := gossip.Survey(ctx, cfg, f.dial)
 	if err != nil { // Follow has checked all but the addresses that members have told
@@ -103,6 +103,8 @@ func (m *Members) survey(ctx context.Context) {
 	for seed, list := range answers {
 		if slices.Contains(join, seed.Entry) {
 			outcomes = append(outcomes, seed)
+		} else if seed.Refused() && m.logged.first("refused at "+seed.Addr) {
+			m.Log.Warn("cluster: the node at a lost member's address is refused: "+seed.Err.Error(), "addr", seed.Addr)
 		}
 		before := len(named)
 		if named = m.appendNamed(named, list); len(named) > before {

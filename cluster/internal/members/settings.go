@@ -31,7 +31,7 @@ func (m *Members) compareSettings(o *roster.Record) {
 	})
 }
 
-// loggedOnce are the differences that have been logged.
+// loggedOnce are the differences and refusals that have been logged.
 type loggedOnce struct {
 	list  sync.Map
 	count atomic.Int32
@@ -40,16 +40,24 @@ type loggedOnce struct {
 // maxDifferences is how many are logged.
 const maxDifferences = 256
 
+// first notes a line, and reports whether it has to be logged.
+func (l *loggedOnce) first(line any) bool {
+	if l.count.Load() >= maxDifferences {
+		return false
+	}
+	_, told := l.list.LoadOrStore(line, nil)
+	if !told {
+		l.count.Add(1)
+	}
+	return !told
+}
+
 // logDifferences logs the settings that differ, each once.
 func (m *Members) logDifferences(list []difference) {
 	for _, d := range list {
-		if d.theirs == d.own || m.logged.count.Load() >= maxDifferences {
+		if d.theirs == d.own || !m.logged.first(d) {
 			continue
 		}
-		if _, told := m.logged.list.LoadOrStore(d, nil); told {
-			continue
-		}
-		m.logged.count.Add(1)
 		args := []any{"setting", d.setting, "member", d.member, "there", d.theirs, "here", d.own, "counts", d.counts}
 		if d.cache != "" {
 			args = append(args, "cache", d.cache)
