@@ -24,8 +24,9 @@ type cacheState struct {
 
 	entries, bytes         atomic.Int64
 	evictions, expirations atomic.Uint64
-	pinned                 atomic.Int64 // bytes of its owned pinned entries
-	_                      [24]byte
+	pinned                 atomic.Int64             // bytes of its owned pinned entries
+	byTag                  atomic.Pointer[tagIndex] // nil until the cache is listed by tag
+	_                      [16]byte
 }
 
 // of returns the state of a cache. Its number is below MaxCaches.

@@ -51,7 +51,7 @@
 //   - get.go is a hit without a lock, and touch.go marks one of another member.
 //   - shard.go has the steps of a Put.
 //   - slot.go has the calls for a whole slot: list, compare, promote and drop.
-//   - keys.go lists the keys that a cache has in a slot.
+//   - keys.go lists the keys that a cache has in a slot, and keys_tagged.go those with a tag, with tag_index.go.
 //   - record.go lays out an entry in memory.
 //   - index.go finds records.
 //   - life.go decides whether an entry has ended, and lease.go renews a near copy's lease.

@@ -14,7 +14,7 @@ import (
 )
 
 // KeysWithTag lists the keys whose values have a tag, with the promises and the errors of Keys. Every
-// member scans its entries in pages, so the time grows with the entries of all caches.
+// member is asked. The first call for a cache makes each build an index of its tags, and later calls are quick.
 //
 // It also lists a key that its owner has evicted, if a backup or a near copy still has the value. A Get
 // may find such a key there, or after a failover. So a loop that deletes the listed keys leaves no

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -212,9 +213,32 @@ func BenchmarkKeysWithTag(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	for b.Loop() {
-		if keys, err := usersessions.Keys(context.Background(), all[0], "7"); len(keys) != sessions/users {
-			b.Fatalf("%d keys, error %v", len(keys), err)
+	list := func(b *testing.B, user int) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		if keys, err := usersessions.Keys(ctx, all[user%len(all)], fmt.Sprint(user)); len(keys) != sessions/users {
+			b.Errorf("%d keys, error %v", len(keys), err)
 		}
 	}
+	atOnce := func(b *testing.B) {
+		var listings sync.WaitGroup
+		for user := range 200 {
+			listings.Go(func() { list(b, user) })
+		}
+		listings.Wait()
+	}
+	begin := time.Now()
+	atOnce(b)
+	first := time.Since(begin) // these build the index
+	b.Run("one", func(b *testing.B) {
+		for b.Loop() {
+			list(b, 7)
+		}
+	})
+	b.Run("200 at once", func(b *testing.B) {
+		for b.Loop() {
+			atOnce(b)
+		}
+		b.ReportMetric(float64(first.Nanoseconds()), "ns/first")
+	})
 }

@@ -1,0 +1,89 @@
+package cache
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// The index follows every way in which an entry comes and goes: listings equal a scan of the slot.
+func TestTagIndexFollowsEntries(t *testing.T) {
+	const slots, tags = 3, 6
+	s, err := New(Config{Budget: 20_000, MaxValue: 100, Clock: func() time.Duration { return 0 }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	rng := rand.New(rand.NewPCG(1, 2))
+	for version := uint64(1); version < 20_000; version++ {
+		key, slot := rng.IntN(40), rng.IntN(slots)
+		ref := Ref{Hash: uint64(key*Slots + slot), Cache: uint32(rng.IntN(2)), Key: fmt.Sprint(key)}
+		e := Entry{Kind: Kind(rng.IntN(kindCount)), Version: version, Generation: version, LeaseEnd: time.Hour, Value: make([]byte, 100)}
+		for range rng.IntN(3) {
+			e.Tags = append(e.Tags, uint64(1+rng.IntN(tags))<<(32*rng.IntN(2))) // some have the bits of no tag
+		}
+		switch draw := rng.IntN(200); {
+		case draw == 0:
+			s.DropSlot(slot, OwnedOnly|NearOnly)
+		case draw == 1:
+			s.RaiseGeneration(ref.Cache, version)
+		case draw < 10:
+			s.Promote(slot)
+		case draw < 30:
+			s.Drop(ref, OwnedOnly|NearOnly)
+		default:
+			e.Tombstone = draw < 50
+			e.Negative = draw < 40
+			_, _ = s.Put(ref, e) // a copy may find no room
+		}
+		tag, orNone := uint64(1+rng.IntN(tags))<<(32*rng.IntN(2)), rng.IntN(2) == 0
+		var got, want []string
+		refs, _ := s.AppendTagged(nil, slot, ref.Cache, tag, orNone)
+		for _, r := range refs {
+			got = append(got, r.Key)
+		}
+		for _, it := range s.AppendSlot(nil, slot, OwnedOnly|NearOnly) {
+			if it.Ref.Cache == ref.Cache && !it.Entry.Tombstone && (slices.Contains(it.Entry.Tags, tag) || orNone && len(it.Entry.Tags) == 0) {
+				want = append(want, it.Ref.Key)
+			}
+		}
+		slices.Sort(got)
+		if slices.Sort(want); !slices.Equal(got, want) {
+			t.Fatalf("at version %d, the listing is %q, want %q", version, got, want)
+		}
+	}
+	if s.Usage(0).Evictions == 0 {
+		t.Error("nothing was evicted")
+	}
+}
+
+func TestListingReadsOnlySlotsWithItsTag(t *testing.T) {
+	s, err := New(Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	ref := Ref{Hash: 5, Key: "k"}
+	if _, err := s.Put(ref, Entry{Version: 1, Tags: []uint64{7}}); err != nil {
+		t.Fatal(err)
+	}
+	if s.caches.of(0).byTag.Load() != nil {
+		t.Error("a cache that was never listed has an index")
+	}
+	examines := func(when string, tag uint64, want int) {
+		t.Helper()
+		if _, examined := s.AppendTagged(nil, 5, 0, tag, true); examined != want {
+			t.Errorf("%s: examined %d entries, want %d", when, examined, want)
+		}
+	}
+	examines("the first listing", 8, 1)
+	examines("the second", 8, 0)
+	examines("the entry's tag", 7, 1)
+	if _, err := s.Put(ref, Entry{Version: 2, Tags: []uint64{8}}); err != nil {
+		t.Fatal(err)
+	}
+	examines("the tag that it has lost", 7, 0)
+	examines("its new tag", 8, 1)
+}
