@@ -8,7 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
-	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/cluster/internal/retry"
 	"github.com/peercache/peercache/internal/begun"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -32,7 +32,7 @@ func (n *Node) timeoutWith(ctx context.Context, writeTimeout time.Duration) time
 
 // resume moves the start and the deadline of a call back, if it is part of a write that has begun earlier.
 // It returns an error if the call must not be sent any more.
-func (n *Node) resume(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, start, deadline *time.Duration) error {
+func (n *Node) resume(ctx context.Context, o *op, start, deadline *time.Duration) error {
 	waited := begun.Since(ctx)
 	if waited == 0 {
 		return nil
@@ -40,20 +40,10 @@ func (n *Node) resume(ctx context.Context, o *op, w *protocol.WriteCall, a *prot
 	limit := max(n.cfg.RequestTimeout, o.writeTimeout)
 	*start -= waited
 	*deadline = min(*deadline, *start+limit)
-	switch {
-	case waited >= limit:
+	if waited >= limit {
 		return unanswered(nil, errTimeout)
-	case n.clearedSince(o, w, waited):
-		a.Status = protocol.Deleted
-		return ErrMaybeDeleted
 	}
 	return nil
-}
-
-// onlyOnce reports whether the owners execute a write once at most, however often it is sent. A write
-// that depends on a value replaces that value's version.
-func (o *op) onlyOnce(w *protocol.WriteCall) bool {
-	return o.writeTimeout > 0 && (w.Stamp.Version != 0 || w.Depends && w.On.Entry != 0)
 }
 
 // stamp prepares an attempt of a plain Set at another member, or at this node if p is nil. A call
@@ -62,10 +52,7 @@ func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
 	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.FollowsRead() {
 		return nil
 	}
-	if o.behind {
-		return errBehind
-	}
-	if o.repeated {
+	if o.past == retry.InDoubt {
 		w.Stamp.Within = max(o.writeTimeout, n.cfg.RequestTimeout)
 	} else {
 		w.Stamp = protocol.Stamp{}
@@ -76,11 +63,11 @@ func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
 		if err != nil {
 			return err
 		}
-		if stamps = codec.HasStamps.In(v); !stamps && o.repeated {
+		if stamps = codec.HasStamps.In(v); !stamps && o.past == retry.InDoubt {
 			return errNoStamps
 		}
 	}
-	if !stamps || o.repeated || o.unstamped {
+	if !stamps || o.past != retry.Nothing {
 		return nil
 	}
 	if version, ok := n.clock.Next(0); ok {
@@ -89,41 +76,25 @@ func (n *Node) stamp(o *op, w *protocol.WriteCall, p *peers.Peer) error {
 	return nil
 }
 
-// clearedSince reports whether KeepDeleted refuses the next attempt of a plain Set, because the cache was
+// clearedSince returns ErrMaybeDeleted if KeepDeleted refuses the next attempt of a plain Set, because the cache was
 // cleared while the call has waited. The owner refuses only for 5 s after a clear, and a call may take longer.
-func (n *Node) clearedSince(o *op, w *protocol.WriteCall, waited time.Duration) bool {
-	if o.writeTimeout == 0 || o.kind != codec.KindSet || w.FollowsRead() || o.repeated {
-		return false
+// It returns errBehind on a client that cannot know that yet.
+func (n *Node) clearedSince(o *op, w *protocol.WriteCall, waited time.Duration) error {
+	if waited == 0 || o.writeTimeout == 0 || o.kind != codec.KindSet || w.FollowsRead() || o.past == retry.InDoubt {
+		return nil
 	}
-	o.behind = w.Keep > 0 && n.members.Behind()
-	cleared := n.caches.Of(o.namespace.Number).Count
-	return cleared > 0 && n.clock.Age(cleared) < min(waited, w.Keep)
+	behind := w.Keep > 0 && n.members.Behind()
+	if cleared := n.caches.Of(o.namespace.Number).Count; cleared > 0 && n.clock.Age(cleared) < min(waited, w.Keep) {
+		return ErrMaybeDeleted
+	} else if behind {
+		return errBehind
+	}
+	return nil
 }
-
-// insists reports whether a write is sent again after an answer that would end it without a WriteTimeout.
-func (n *Node) insists(o *op, w *protocol.WriteCall, a *protocol.Answer, deadline time.Duration) bool {
-	if o.writeTimeout == 0 {
-		return false
-	}
-	switch a.Status {
-	case protocol.Changed: // if it is about the stamp of a first attempt, a plain Set will do
-		o.unstamped = w.Stamp.Version != 0 && !o.repeated && !a.Certain
-		return o.unstamped
-	case protocol.Unavailable, protocol.Partial: // an owner of protocol 5.0 waits only for its RequestTimeout
-		left := deadline - n.clock.Uptime()
-		if (o.onlyOnce(w) || o.plainDelete(w)) && left > lastRetry+slots.Margin(o.writeTimeout) {
-			o.repeated = true
-			return true
-		}
-	}
-	return false
-}
-
-func (o *op) plainDelete(w *protocol.WriteCall) bool { return o.kind == codec.KindDelete && !w.Depends }
 
 // inDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
 func (o *op) inDoubt(a *protocol.Answer, err error) error {
-	if err == nil || o.writeTimeout == 0 || !o.repeated || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrClosed) || a.Status == protocol.Partial {
+	if err == nil || o.writeTimeout == 0 || o.past != retry.InDoubt || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrClosed) || a.Status == protocol.Partial {
 		return err
 	}
 	*a = protocol.Answer{Status: protocol.Unavailable}

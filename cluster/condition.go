@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/retry"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -79,7 +80,7 @@ var errNoConditions = errors.New("cluster: the key's owner speaks a protocol bef
 // mayDecide returns an error unless a member can decide the condition of a write. An older one knows
 // IfAbsent, but cannot answer it with a stamp.
 func (o *op) mayDecide(w *protocol.WriteCall, p *peers.Peer) error {
-	if !w.Present && !(w.Absent() && o.kind == codec.KindSet && o.writeTimeout > 0 && !o.unstamped) {
+	if !w.Present && !(w.Absent() && o.kind == codec.KindSet && o.writeTimeout > 0 && o.past != retry.StampRefused) {
 		return nil
 	}
 	v, err := p.Speaks()
@@ -105,7 +106,7 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp, begun time.Durat
 			return errFenced // without ErrNotFound
 		case !has && !isMiss(err):
 			return o.inDoubt(&o.answer, err)
-		case o.repeated && (!has || f.Version > o.write.Stamp.Version): // an attempt at a former owner may be the cause
+		case o.past == retry.InDoubt && (!has || f.Version > o.write.Stamp.Version): // an attempt at a former owner may be the cause
 			return errUnproved
 		case !has && o.write.Present:
 			o.answer = protocol.Answer{Status: protocol.Missing, Certain: f.deleted, AtBackup: f.atBackup}
@@ -115,7 +116,7 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp, begun time.Durat
 			return ErrChanged
 		}
 		next := writeOp{op: o.op, write: o.write}
-		next.repeated, next.unstamped, next.write.Stamp = false, true, protocol.Stamp{}
+		next.past, next.write.Stamp = retry.StampRefused, protocol.Stamp{}
 		next.write.Present, next.write.Depends, next.write.On = false, true, protocol.Basis{Entry: f.Version}
 		_, err = n.do(ctx, &next.op, &next.write, &next.answer)
 		if err = next.inDoubt(&next.answer, err); !errors.Is(err, ErrChanged) {

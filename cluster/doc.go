@@ -102,7 +102,7 @@ package cluster
 //   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.
 //   - call.go brings the call to the owner, and tries again until its deadline.
 //   - call_hedge.go also asks a key's backup when its owner is slow.
-//   - call_repeat.go says when a write with Options.WriteTimeout is sent again.
+//   - call_repeat.go stamps a write with Options.WriteTimeout, so that package retry may send it again.
 //   - call_here.go is for slots that this node owns itself.
 //   - call_errors.go says what each outcome means to the application.
 //   - many.go sends one request to each owner for a GetMany.

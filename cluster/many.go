@@ -235,7 +235,7 @@ func (r *manyRead) askOwner(ctx context.Context, h *members.Holder, part []int) 
 			a.Value = slices.Clip(bytes.Clone(a.Value)) // the reply's memory is used again
 			n.endRead(&r.fills[i], &a, r.want.Load)
 		}
-		if o := r.op(i); err != nil || o.again(&a, h) {
+		if o := r.op(i); err != nil || n.again(&o, nil, &a, h, nil, 0) {
 			again = append(again, i)
 		} else {
 			r.errs[i] = n.heard(&o, h, &a, n.answerError(&a), &r.got[i])

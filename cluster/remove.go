@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
+	"github.com/peercache/peercache/cluster/internal/retry"
 )
 
 // Remove is a Delete of one key that also reports whether the key had a value. Of all calls that
@@ -50,7 +51,7 @@ func (n *Node) remove(ctx context.Context, o *writeOp) (bool, error) {
 	switch {
 	case err != nil:
 		return false, err
-	case !known || o.repeated && !removed:
+	case !known || o.past == retry.InDoubt && !removed:
 		return false, fmt.Errorf("%w: the owner's answer was lost", errUncounted)
 	}
 	return removed, nil

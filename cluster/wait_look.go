@@ -179,7 +179,7 @@ func (n *Node) readOnce(ctx context.Context, o *op, f *found) error {
 	switch {
 	case err != nil:
 		return unanswered(h, err)
-	case o.again(&a, h):
+	case n.again(o, nil, &a, h, nil, 0):
 		return unanswered(h, errNotServed)
 	}
 	if err = n.heard(o, h, &a, n.answerError(&a), f); isMiss(err) && o.namespace.Number != registry.Unlisted {

@@ -1,0 +1,75 @@
+// Package retry decides whether a call on one key is sent again. It knows no node, no clock and no connection.
+package retry
+
+import (
+	"errors"
+
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// Call says what a second execution of a call would do.
+type Call uint8
+
+const (
+	// Write would do harm: a second Set brings an old value back, and a second Add counts twice.
+	Write Call = iota
+	// Read would do nothing.
+	Read
+	// Load is a read whose caller can run a loader instead.
+	Load
+	// Delete has no condition. At worst it removes a newer value, and that is a miss.
+	Delete
+	// Stamped is a Set that the owners execute once at most, because of its stamp.
+	Stamped
+	// Replacement depends on a value, and gives it a new version. So it is executed once at most.
+	Replacement
+)
+
+// Past is what the earlier attempts of a call have done. It only rises.
+type Past uint8
+
+const (
+	// Nothing means that none was executed.
+	Nothing Past = iota
+	// StampRefused means that none was executed, and that the next one goes without a stamp.
+	StampRefused
+	// InDoubt means that one may have been executed.
+	InDoubt
+)
+
+// Attempt is one attempt of a call, and how it has ended.
+type Attempt struct {
+	Call     Call
+	Past     Past
+	Lasting  bool // the call is a write with a WriteTimeout
+	TimeLeft bool // enough for another attempt to be answered
+	Remote   bool // the owner is another node
+
+	Err     error           // why there is no answer
+	Status  protocol.Status // of the answer
+	Certain bool            // of the answer: a refusal is about the call's own condition
+}
+
+// Again reports whether the call is sent again, and what the next attempt must know of the earlier ones.
+func (a Attempt) Again() (bool, Past) {
+	harmless := a.Call != Write && (a.Call != Replacement || a.Lasting)
+	switch {
+	case errors.Is(a.Err, wire.ErrNotSent):
+		return true, a.Past
+	case errors.Is(a.Err, wire.ErrBroken) && harmless:
+		return true, InDoubt
+	case a.Err != nil:
+	case a.Status == protocol.NotMine, a.Status == protocol.NotExecuted:
+		return true, a.Past
+	case a.Status == protocol.Fenced: // a read waits for a new owner, or until this one has its quorum back
+		return a.Call == Read && a.Remote, a.Past
+	case a.Status == protocol.Changed && a.Call == Stamped && !a.Certain && a.Past != InDoubt: // only the stamp is refused
+		return true, StampRefused
+	case a.Status == protocol.Unavailable, a.Status == protocol.Partial: // an owner of protocol 5.0 waits only for its RequestTimeout
+		if harmless && a.Lasting && a.TimeLeft {
+			return true, InDoubt
+		}
+	}
+	return false, a.Past
+}
