@@ -21,6 +21,7 @@ func (s *state) troubles(r *recent, members map[string]*member) []verdict {
 			"No copy was left of %s, last %s. More nodes failed than there are backups, or the network was partitioned.",
 			plural(float64(r.slotsLost), "slot"), s.ago(r.lostAt))})
 	}
+	list = append(list, s.ofPatterns(members)...)
 	list = append(list, s.ofNodes(r, members)...)
 	list = append(list, s.ofCaches(r)...)
 	if len(r.failures) > 0 {

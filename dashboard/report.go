@@ -26,6 +26,7 @@ type report struct {
 	Caches   []string    `json:"caches"`
 	Points   series      `json:"points"`
 	Health   *health     `json:"health"` // nil from an older version
+	Patterns *verdict    `json:"patterns,omitempty"`
 }
 
 // figures are the figures of a report that the page shows as they are.
@@ -53,20 +54,20 @@ type slots struct {
 }
 
 // report returns this node's report, with the points since a time.
-func (d *dashboard) report(_ context.Context, since float64) (report, error) {
+func (d *dashboard) report(ctx context.Context, since float64) (report, error) {
 	s, notReady := d.observe()
 	r := report{
 		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups, Fence: s.Fence,
-		Sampling: d.o.Sampler,
+		Sampling: d.o.Sampler, Patterns: d.patternTrouble(ctx, &s),
 	}
 	for _, k := range d.node.HotKeys() {
-		if k.Cache != probeCache && len(r.Hot) < maxHot {
+		if !isOwnCache(k.Cache) && len(r.Hot) < maxHot {
 			r.Hot = append(r.Hot, hotRead{k.Cache, []byte(k.Key), k.Reads})
 		}
 	}
 	names := slices.Sorted(maps.Keys(s.Caches))
-	names = slices.DeleteFunc(names, func(name string) bool { return name == probeCache })
+	names = slices.DeleteFunc(names, isOwnCache)
 	r.Caches = names[:min(len(names), maxCaches)]
 	d.recorder.mu.Lock()
 	defer d.recorder.mu.Unlock()

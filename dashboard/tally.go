@@ -110,12 +110,12 @@ type period struct {
 	lost   uint64
 }
 
-// applicationCaches returns all caches of a node but that of the sampler.
+// applicationCaches returns all caches of a node but those of peercache itself.
 func applicationCaches(s *cluster.Stats) map[string]cluster.CacheStats {
 	all := make(map[string]cluster.CacheStats, len(s.Caches)+len(s.Unwritten))
 	maps.Copy(all, s.Caches)
 	maps.Copy(all, s.Unwritten)
-	delete(all, probeCache)
+	maps.DeleteFunc(all, func(name string, _ cluster.CacheStats) bool { return isOwnCache(name) })
 	return all
 }
 

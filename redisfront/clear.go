@@ -31,6 +31,11 @@ func (c *conn) flush(options [][]byte, spaces []*keyspace.Space) resp.Reply {
 	if !isFlushMode(options) {
 		return errSyntax
 	}
+	for _, s := range spaces {
+		if err := c.agreement.undisputed(s.DB, nil); err != nil {
+			return c.failure(err)
+		}
+	}
 	errs := make([]error, len(spaces))
 	var all sync.WaitGroup
 	for i, s := range spaces {
@@ -46,7 +51,11 @@ func (c *conn) patternSpace(match []byte) (*keyspace.Space, resp.Reply) {
 	if i < 0 {
 		return nil, errorf("ERR unknown pattern '%s' in database %d: see PEERCACHE.PATTERNS", quote(match), c.db)
 	}
-	return c.database().Find([]byte(c.patterns[i].prefix())), resp.Reply{}
+	prefix := []byte(c.patterns[i].prefix())
+	if err := c.agreement.undisputed(c.db, prefix); err != nil {
+		return nil, c.failure(err)
+	}
+	return c.database().Find(prefix), resp.Reply{}
 }
 
 func (c *conn) clearPattern(args [][]byte) resp.Reply {

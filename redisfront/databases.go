@@ -28,7 +28,7 @@ func (s *Server) openDatabases() error {
 			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
 		}
 		all[p.DB] = append(all[p.DB], &keyspace.Space{
-			Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0,
+			DB: p.DB, Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0,
 			ReportsTags: p.Tags != nil && p.Cache != session.DefaultName, // the shop has its database behind that cache
 		})
 	}
@@ -41,7 +41,7 @@ func (s *Server) openDatabases() error {
 				return d
 			}
 			cache, _ := cluster.NewCache(s.node, databaseCache(db), cluster.Options[[]byte]{WriteTimeout: keyspace.WriteTimeout}) // the name and the options are valid
-			return append(d, &keyspace.Space{Cache: cache})
+			return append(d, &keyspace.Space{DB: db, Cache: cache})
 		})
 	}
 	return nil

@@ -17,4 +17,5 @@
 // server.go accepts a connection, and conn.go reads its commands. dispatch.go finds a command in the
 // table of commands.go. A command on keys becomes steps of a batch (keys.go), which
 // internal/keyspace runs when the input is used up. errors.go turns failures into replies.
+// agreement.go keeps the servers of a cluster from using different patterns for one key.
 package redisfront

@@ -51,6 +51,8 @@ func (s *Server) failure(err error) resp.Reply {
 	case errors.Is(err, cluster.ErrDeleted):
 		s.count(causeDeleted)
 		return resp.Error("DELETED nothing was stored, because the key was deleted or a tag invalidated within the keep-deleted time of its pattern")
+	case errors.Is(err, keyspace.ErrConflict):
+		why, code = causeConflict, "CONFLICT"
 	case errors.Is(err, cluster.ErrTooLarge):
 		why, code = causeTooLarge, "TOOLARGE"
 	case errors.Is(err, cluster.ErrOverloaded):

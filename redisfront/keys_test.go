@@ -139,7 +139,7 @@ func TestOneOfTwoMSetNXWins(t *testing.T) {
 
 func TestRenameCopiesAWriteThatOverlapsIt(t *testing.T) {
 	nodes := startNodes(t, 1)
-	other := serve(t, nodes[0], Options{}).dial()
+	other := serve(t, nodes[0], patterns(t, "p:*=p")).dial()
 	var once sync.Once
 	overlap := func(string, []byte) []string { // runs when RENAME writes the new key
 		once.Do(func() { other.talk(`INCR old => :2`) })

@@ -16,7 +16,8 @@ type Options struct {
 	Password string
 	// TLS, if not nil, encrypts all connections but those of Unix sockets.
 	TLS *tls.Config
-	// Patterns put keys into named caches. They must be the same on all nodes.
+	// Patterns put keys into named caches. They must be the same on all nodes. While two servers
+	// have different caches for a key, its commands fail. A key whose cache has changed has no value.
 	Patterns []Pattern
 	// Logger gets the server's log, which has no key and no value. Default: nothing is logged.
 	Logger *slog.Logger

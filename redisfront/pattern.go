@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/layout"
 	"github.com/peercache/peercache/internal/typed"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/session"
@@ -46,6 +47,7 @@ type Pattern struct {
 const (
 	patternForm    = "PREFIX*=CACHE[,db=N][,keep-deleted=1m][,ttl=24h][,tags=JSON.PATH][,reserve=0.5]"
 	noTags         = "none"
+	funcTags       = "(func)" // a function of the application
 	maxKeepDeleted = 10 * time.Minute
 	maxCacheName   = 255
 )
@@ -154,7 +156,15 @@ func (p Pattern) withDefaults() Pattern {
 	return p
 }
 
-// text returns the form that ParsePattern reads. A function of the application shows as "(func)".
+// tagsSource returns what follows "tags=" in the text form, or "".
+func (p *Pattern) tagsSource() string {
+	if p.Tags == nil {
+		return ""
+	}
+	return cmp.Or(p.tagsText, funcTags)
+}
+
+// text returns the form that ParsePattern reads.
 func (p *Pattern) text() string {
 	text := p.Match + "=" + p.Cache
 	if p.DB != 0 {
@@ -167,7 +177,7 @@ func (p *Pattern) text() string {
 		text += fmt.Sprintf(",ttl=%dms", p.TTL.Milliseconds())
 	}
 	if p.Tags != nil {
-		text += ",tags=" + cmp.Or(p.tagsText, "(func)")
+		text += ",tags=" + p.tagsSource()
 	}
 	if p.Reserve != 0 {
 		text += fmt.Sprintf(",reserve=%v", p.reserve())
@@ -199,7 +209,7 @@ func (p *Pattern) check() error {
 // checkPatterns gives each cache one user. Otherwise two keys would share a value, and FLUSHDB would
 // reach into another database.
 func checkPatterns(patterns []Pattern) error {
-	users := make(map[string]string)
+	users := map[string]string{layout.Cache: "the listener itself"}
 	var matches [databases]map[string]bool
 	for db := range databases {
 		users[databaseCache(db)], matches[db] = fmt.Sprintf("database %d", db), make(map[string]bool)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/redisfront/internal/glob"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -27,6 +28,9 @@ const (
 func (c *conn) page(cursor uint64, pattern []byte, count int) (keys [][]byte, next uint64, problem resp.Reply) {
 	if len(pattern) > maxGlob {
 		return nil, 0, c.tooLarge(fmt.Sprintf("a pattern may have %d bytes", maxGlob))
+	}
+	if err := c.agreement.undisputed(c.db, glob.Prefix(pattern)); err != nil {
+		return nil, 0, c.failure(err)
 	}
 	ctx, cancel := context.WithTimeout(c.runner.Context(), pageTimeout)
 	defer cancel()

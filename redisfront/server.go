@@ -30,6 +30,7 @@ type Server struct {
 	password  [sha256.Size]byte // its hash, so that a comparison does not show its length
 	patterns  []Pattern
 	databases [databases]func() keyspace.Database
+	agreement *agreement
 	runner    *keyspace.Runner
 	scripts   *script.Engine
 	buffers   budget.Pool
@@ -49,6 +50,9 @@ type Server struct {
 
 // New returns a server for a node's caches. It listens nowhere until Serve. End it with Shutdown
 // or Close, before the node leaves.
+//
+// New tells the other servers of the cluster its patterns. If these are new to the cluster, it waits
+// some seconds for their answer.
 func New(node *cluster.Node, o Options) (*Server, error) {
 	if node == nil {
 		return nil, errors.New("redisfront: New needs a node")
@@ -70,7 +74,12 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 	if err := s.openDatabases(); err != nil {
 		return nil, err
 	}
+	var err error
+	if s.agreement, err = s.agree(); err != nil {
+		return nil, err
+	}
 	s.runner = keyspace.NewRunner(node)
+	s.runner.Guard = s.agreement
 	s.pipelines.New = func() any { return &pipeline{batch: keyspace.Batch{Runner: s.runner}} }
 	return s, nil
 }
@@ -176,6 +185,7 @@ func (s *Server) Close() error {
 	s.abort()
 	s.running.Wait()
 	s.runner.Wait()
+	s.agreement.close()
 	return nil
 }
 

@@ -27,6 +27,7 @@ type Stats struct {
 	//	protocol       a connection was closed for bad input, HTTP or a failed TLS handshake
 	//	timeout        a connection was closed after Options.ClientTimeout
 	//	connections    a connection was refused, or lost its place before AUTH
+	//	conflict       the nodes have different patterns for a key
 	//	other          any other error of the cluster
 	Errors map[string]uint64 `json:"errors"`
 }
@@ -46,13 +47,14 @@ const (
 	causeProtocol
 	causeTimeout
 	causeConnections
+	causeConflict
 	causeOther
 	causes
 )
 
 var causeNames = [causes]string{
 	"unavailable", "unconfirmed", "overloaded", "deleted", "maybe_deleted", "too_large",
-	"memory", "unsupported", "script", "protocol", "timeout", "connections", "other",
+	"memory", "unsupported", "script", "protocol", "timeout", "connections", "conflict", "other",
 }
 
 type counts struct {

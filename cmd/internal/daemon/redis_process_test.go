@@ -290,8 +290,9 @@ func TestProcessTLSAndPassword(t *testing.T) {
 // A pattern makes a client's key the session that the HTTP interface has, as Go would.
 func TestProcessPattern(t *testing.T) {
 	slow.Programs(t)
-	n1 := startSidecar(t, "-http", "127.0.0.1:0").accepts(t)
-	n2 := startSidecar(t, "-join", n1.line.Gossip, "-http", "127.0.0.1:0", "-redis-cache", "a:*=pages", "-redis-cache", "s:*=vendure-session-cache,keep-deleted=1m").accepts(t)
+	flags := []string{"-http", "127.0.0.1:0", "-redis-cache", "a:*=pages", "-redis-cache", "s:*=vendure-session-cache,keep-deleted=1m"}
+	n1 := startSidecar(t, flags...).accepts(t)
+	n2 := startSidecar(t, append(flags, "-join", n1.line.Gossip)...).accepts(t)
 	c := dialRedis(t, n2.line.Redis)
 	c.want("SET a:home welcome", "+OK")
 	c.want(`SET s:t1 {"token":"t1","id":7}`, "+OK")

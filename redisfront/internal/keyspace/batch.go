@@ -3,6 +3,7 @@ package keyspace
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,7 +97,15 @@ func (b *Batch) Run(atomic bool) {
 		return
 	}
 	b.ran, b.atomic = len(b.Steps), atomic
-	if len(steps) == 1 {
+	certain := b.refuseDisputed(steps)
+	b.run(steps)
+	if !certain && slices.ContainsFunc(steps, func(s Step) bool { return s.Err == nil }) {
+		b.refuseDisputed(steps) // the node was cut off, and the patterns may have changed meanwhile
+	}
+}
+
+func (b *Batch) run(steps []Step) {
+	if len(steps) == 1 && steps[0].Err == nil {
 		b.call(&steps[0], nil)
 		return
 	}
@@ -122,6 +131,9 @@ func (b *Batch) group(steps []Step) {
 	}
 	for i := range steps {
 		s := &steps[i]
+		if s.Err != nil {
+			continue
+		}
 		if before := b.last[s.place]; before != nil {
 			before.next = s
 		} else {

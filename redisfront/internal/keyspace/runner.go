@@ -15,6 +15,9 @@ const workersPerProcessor = 512
 
 // Runner runs the batches of all connections.
 type Runner struct {
+	// Guard, if not nil, is asked before each batch.
+	Guard Guard
+
 	node *cluster.Node
 	// ctx ends with Close. ended has ended already, so a read with it asks no other node.
 	ctx, ended context.Context

@@ -2,7 +2,8 @@
 //
 // space.go finds the cache of a key. batch.go groups commands by key, and runs the groups at the
 // same time. unit.go runs the commands of one key on its record, and run.go makes that one call of
-// the cache. scan.go lists keys.
+// the cache. scan.go lists keys, and purge.go deletes some of them. guard.go refuses the keys for
+// which the nodes have different caches.
 package keyspace
 
 import (
@@ -16,6 +17,7 @@ const MaxSpaces = 32
 
 // Space is a cache that has the keys with one prefix.
 type Space struct {
+	DB          int
 	Prefix      string // the cache's keys do not have it
 	Cache       *cluster.Cache[[]byte]
 	KeepDeleted bool

@@ -1,0 +1,27 @@
+package layout
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// A node without Join starts alone, and writes a record of its own. Either may win when the others find it.
+func TestOlderRecordOutlivesAMerge(t *testing.T) {
+	for winner := range 2 {
+		now := time.Unix(1e9, 0)
+		parties := []*Party{{ID: "old", Layout: places("sess:=x")}, {ID: "lone", Layout: places("t=y")}}
+		var records []*Record
+		for _, p := range parties {
+			now = now.Add(time.Second)
+			records = append(records, p.See(p.Next(p.See(nil, now), now), now))
+		}
+		r := records[winner]
+		for _, p := range slices.Repeat(parties, 2) {
+			r = p.Next(p.See(r, now), now)
+		}
+		if !slices.Equal(r.InForce, parties[0].Layout) || !slices.Equal(r.Used, []Text{"x", "y"}) || len(r.Claims) != 2 {
+			t.Errorf("the record of %s has become %s", parties[winner].ID, r.Encode())
+		}
+	}
+}

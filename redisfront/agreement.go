@@ -1,0 +1,225 @@
+package redisfront
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
+)
+
+const (
+	// disputedPoll is how often the record is read while keys are disputed.
+	disputedPoll = 100 * time.Millisecond
+	// recordReserve is the part of the memory that the record may take.
+	recordReserve = 1.0 / 256
+)
+
+// agreement takes a server's part in the record of package layout. It is the server's keyspace.Guard.
+type agreement struct {
+	*Server
+	pinned, plain *cluster.Cache[[]byte] // both have the record
+	stop          context.CancelFunc
+	running       sync.WaitGroup
+	reading       atomic.Pointer[reading]
+	asks          chan chan struct{} // run closes each after a round that began later
+	ended         <-chan struct{}
+
+	// Only the goroutine of run uses these.
+	party  layout.Party
+	record *layout.Record // the last one that was read or written
+	purge  purge
+	told   string // the difference that the log has
+}
+
+// reading is what a round has found out.
+type reading struct {
+	at       time.Time // when the round began
+	disputes layout.Disputes
+	waits    bool  // the disputes will end, because no other listener opposes this one
+	err      error // no round has succeeded yet
+}
+
+// agree returns when the server's patterns are in force or opposed, or after a write's timeout.
+func (s *Server) agree() (*agreement, error) {
+	a := &agreement{Server: s, asks: make(chan chan struct{})}
+	a.party = layout.Party{ID: rand.Text(), Node: layout.Text(s.node.Name()), Layout: layoutOf(s.patterns)}
+	var err error
+	if a.pinned, err = cluster.NewCache(s.node, layout.Cache, cluster.Options[[]byte]{NeverEvict: true, Reserve: recordReserve}); err != nil {
+		return nil, fmt.Errorf("redisfront: %w", err)
+	}
+	a.plain, _ = cluster.NewCache(s.node, layout.Cache, cluster.Options[[]byte]{}) // the name is valid
+	a.reading.Store(&reading{err: cluster.ErrClosed})
+	ctx, stop := context.WithCancel(context.Background())
+	a.stop, a.ended = stop, ctx.Done()
+	a.running.Go(func() { a.run(ctx) }) // ends with close
+	a.ask()
+	for end := time.Now().Add(keyspace.WriteTimeout); a.reading.Load().waits && time.Now().Before(end); a.ask() {
+		time.Sleep(disputedPoll)
+	}
+	return a, nil
+}
+
+// close ends the goroutines, and takes the server's claim back.
+func (a *agreement) close() {
+	a.stop()
+	a.running.Wait()
+}
+
+// Disputes implements keyspace.Guard.
+func (a *agreement) Disputes(again bool) (layout.Disputes, bool, error) {
+	r := a.reading.Load()
+	if !again && time.Since(r.at) < layout.Trust {
+		return r.disputes, true, nil
+	}
+	a.ask()
+	r = a.reading.Load()
+	return r.disputes, time.Since(r.at) < layout.Trust, r.err
+}
+
+// undisputed returns an error if any key with a prefix is disputed.
+func (a *agreement) undisputed(db int, prefix []byte) error {
+	for _, again := range []bool{false, true} {
+		if d, _, err := a.Disputes(again); err != nil || !d.HasPrefix(db, prefix) {
+			return err
+		}
+	}
+	return keyspace.ErrConflict
+}
+
+// ask waits for a new round.
+func (a *agreement) ask() {
+	done := make(chan struct{})
+	select {
+	case a.asks <- done:
+		<-done
+	case <-a.ended:
+	}
+}
+
+func (a *agreement) run(ctx context.Context) {
+	defer a.withdraw()
+	for pause := layout.Renew; ; {
+		var askers []chan struct{}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		case first := <-a.asks:
+			askers = append(askers, first)
+		}
+		for more := true; more; {
+			select {
+			case next := <-a.asks:
+				askers = append(askers, next)
+			default:
+				more = false
+			}
+		}
+		began := time.Now()
+		a.round(ctx, began)
+		for _, done := range askers {
+			close(done)
+		}
+		if pause = layout.Renew - time.Since(began); len(a.reading.Load().disputes) > 0 {
+			pause = disputedPoll
+		}
+	}
+}
+
+// round reads the record, and writes it if this server has something to change.
+func (a *agreement) round(ctx context.Context, began time.Time) {
+	timeout := layout.Renew
+	if a.record == nil { // no command can run yet
+		timeout = keyspace.WriteTimeout
+	}
+	call, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	wasReady := a.node.Ready() == nil
+	stored, err := a.plain.Get(call, layout.Key)
+	if errors.Is(err, cluster.ErrUnavailable) || err != nil && !errors.Is(err, cluster.ErrNotFound) {
+		a.unread(err, began, wasReady)
+		return
+	}
+	found := layout.Decode(stored)
+	r := a.party.See(found, time.Now())
+	if found != nil {
+		a.publish(r, began)
+	}
+	a.purge.collect(&a.party)
+	if !bytes.Equal(a.party.Next(r, time.Now()).Encode(), stored) {
+		written, err := a.change(call, a.party.Next)
+		switch {
+		case err == nil:
+			r = a.party.See(written, time.Now())
+		case found == nil && errors.Is(err, cluster.ErrUnavailable): // another listener may have been first
+			a.unread(err, began, wasReady)
+			return
+		case ctx.Err() == nil:
+			a.log.Warn("redisfront: the other nodes cannot be told this node's patterns", "err", err)
+		}
+		a.publish(r, began)
+	}
+	a.followPurge(ctx, r)
+}
+
+// unread keeps the last reading. If the node itself is well, it renews that. Otherwise a failure of the
+// record's nodes would delay the commands on all keys.
+func (a *agreement) unread(err error, began time.Time, wasReady bool) {
+	r := *a.reading.Load()
+	if a.record == nil {
+		r.err = err
+	} else if wasReady && a.node.Ready() == nil {
+		r.at = began
+	}
+	a.reading.Store(&r)
+}
+
+// change writes what f makes of the record.
+func (a *agreement) change(ctx context.Context, f func(*layout.Record, time.Time) *layout.Record) (r *layout.Record, err error) {
+	edit := func(e *cluster.Entry[[]byte]) (bool, error) {
+		now := time.Now()
+		r = f(a.party.See(layout.Decode(e.Value), now), now)
+		e.Value, e.Found = r.Encode(), true
+		return true, nil
+	}
+	err = a.pinned.Edit(ctx, layout.Key, edit)
+	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, cluster.ErrFull) { // a member runs v0.1.0, or has little memory
+		err = a.plain.Edit(ctx, layout.Key, edit)
+	}
+	return r, err
+}
+
+func (a *agreement) publish(r *layout.Record, at time.Time) {
+	a.record = r
+	d := r.Disputes(a.party.Layout)
+	a.reading.Store(&reading{at: at, disputes: d, waits: len(d) > 0 && !a.party.Opposed(r)})
+	text, conflict := r.Difference()
+	switch {
+	case text == a.told:
+	case conflict:
+		a.o.Logger.Error("redisfront: the nodes have different patterns, so the commands on their keys fail", "difference", text)
+	case text != "":
+		a.o.Logger.Warn("redisfront: the nodes have different options for a pattern", "difference", text)
+	default:
+		a.o.Logger.Info("redisfront: all nodes have the same patterns again")
+	}
+	a.told = text
+}
+
+// withdraw saves the other listeners the wait for this server's claim to lapse.
+func (a *agreement) withdraw() {
+	a.purge.end()
+	if a.record != nil && a.party.Own(a.record).ID != "" {
+		ctx, cancel := context.WithTimeout(context.Background(), layout.Renew)
+		defer cancel()
+		_, _ = a.change(ctx, func(r *layout.Record, _ time.Time) *layout.Record { return a.party.Without(r) }) // or it lapses
+	}
+}

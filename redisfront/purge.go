@@ -1,0 +1,82 @@
+package redisfront
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/layout"
+)
+
+// purge removes old values before this server's patterns come into force. A place may still have what
+// it had when it was last in force, and the key may have been deleted elsewhere since.
+type purge struct {
+	attempt int64 // the Purge of the server's claim; 0: none runs
+	cancel  context.CancelFunc
+	result  chan error
+}
+
+// collect tells the party if the purge has succeeded.
+func (p *purge) collect(party *layout.Party) {
+	select {
+	case err := <-p.result:
+		if err == nil {
+			party.Purged = p.attempt
+		}
+		p.cancel()
+		*p = purge{}
+	default:
+	}
+}
+
+// end stops the purge, and waits for it.
+func (p *purge) end() {
+	if p.attempt != 0 {
+		p.cancel()
+		<-p.result
+		*p = purge{}
+	}
+}
+
+// followPurge runs a purge exactly while the server's claim says so. That keeps other servers from
+// purging, and from putting patterns into force.
+func (a *agreement) followPurge(ctx context.Context, r *layout.Record) {
+	attempt := a.party.Own(r).Purge
+	if attempt == a.purge.attempt {
+		return
+	}
+	if a.purge.end(); attempt == 0 || attempt == a.party.Purged {
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	result, own := make(chan error, 1), a.party.Layout
+	a.purge = purge{attempt, cancel, result}
+	go func() { // collect or end waits for it
+		err := a.removeOldValues(ctx, r, own)
+		if err != nil && ctx.Err() == nil {
+			a.log.Warn("redisfront: the old values of changed patterns cannot be removed yet", "err", err)
+			select { // the next attempt follows at once
+			case <-time.After(layout.Renew):
+			case <-ctx.Done():
+			}
+		}
+		result <- err
+	}()
+}
+
+func (s *Server) removeOldValues(ctx context.Context, r *layout.Record, own layout.Layout) error {
+	moved := layout.Compare(r.InForce, own)
+	for _, place := range moved.Places(own) {
+		var err error
+		d := s.databases[place.DB]()
+		space := d.Find([]byte(place.Prefix))
+		if whole, part := r.Stale(place); whole {
+			err = space.Cache.Clear(ctx)
+		} else if part {
+			err = d.Purge(ctx, space, func(key []byte) bool { return moved.Has(place.DB, key) })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
