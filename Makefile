@@ -43,6 +43,12 @@ test-clients: ## other people's Redis clients use two nodes, and random commands
 		then npm ci --no-audit --no-fund --loglevel error; fi
 	cd clients/compat && $(GO) test -vet=all -count=1 -timeout 20m -parallel 3 -v . $(ARGS)
 
+# Since 1.27, encoding/json runs on encoding/json/v2. The go command fetches that version from the module proxy.
+NEXT_GO ?= go1.27.3
+test-next-go: ## the packages that encode values, with the Go version NEXT_GO
+	GOTOOLCHAIN=$(NEXT_GO) $(GO) test -vet=off -count=1 ./cluster/internal/jsonvalue ./session ./redisfront/internal/script
+	GOTOOLCHAIN=$(NEXT_GO) $(GO) test -vet=off -count=1 -run $(call tests,$(addprefix tests/cluster/calls/,value_test.go codec_test.go weight_test.go)) ./tests/cluster/calls
+
 upgrade: ## three processes change from each of RELEASED to this version and back, one by one, under calls
 	for commit in $(RELEASED); do $(GO) run ./tests/chaos -go "$(GO)" -from $$commit $(ARGS) || exit; done
 
@@ -52,7 +58,7 @@ upgrade: ## three processes change from each of RELEASED to this version and bac
 # take a sixth less time. With "-cpu 1" a simulation takes a fifth less, so two parts run at a time.
 test race sim-seeds sim-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
 sim-long sim-race long sim: export PEERCACHE_TESTS = long
-test test-long: export GOGC = 400
+test test-long test-next-go: export GOGC = 400
 TEST = $(GO) test -vet=off -timeout 20m
 
 # The parts find their tests by what the files contain, so a new test needs no line here.

@@ -15,13 +15,13 @@ type field struct {
 	shape    *shape
 
 	tagged, omitEmpty, omitZero, quoted bool
+	unusual, reshapes                   bool // see optionTraits
 
 	indirect bool // behind an embedded pointer
 	sealed   bool // behind an embedded pointer to an unexported type, which the decoder cannot set
 }
 
-// fieldsOf lists the fields of a struct by the rules of encoding/json, in the order in which it
-// writes them.
+// fieldsOf lists the fields of a struct by the rules of encoding/json, also those that others hide.
 func fieldsOf(t reflect.Type) []field {
 	var all []field
 	visited := make(map[reflect.Type]bool)
@@ -45,7 +45,7 @@ func fieldsOf(t reflect.Type) []field {
 		}
 		level = next
 	}
-	return visible(all)
+	return all
 }
 
 // members returns the fields of t, which is the type of outer, and the structs that it embeds.
@@ -59,16 +59,20 @@ func (outer *field) members(t reflect.Type) (named, embedded []field) {
 		}
 		d.Index = append(slices.Clone(outer.declared.Index), i)
 		parts := strings.Split(tag, ",")
-		options, pointer := parts[1:], d.Type.Kind() == reflect.Pointer
+		name, options, pointer := parts[0], parts[1:], d.Type.Kind() == reflect.Pointer
+		if name != "" && !validName(name) {
+			name = nameInTag(name)
+		}
 		f := field{
-			declared: d, name: d.Name, tagged: validName(parts[0]),
+			declared: d, name: d.Name, tagged: name != "",
 			omitEmpty: slices.Contains(options, "omitempty"), omitZero: slices.Contains(options, "omitzero"),
 			quoted:   slices.Contains(options, "string") && (kind >= reflect.Bool && kind <= reflect.Float64 || kind == reflect.String),
 			indirect: outer.indirect, sealed: outer.sealed || pointer && !d.IsExported(),
 		}
+		f.unusual, f.reshapes = optionTraits(options, embeds && !f.tagged)
 		switch {
 		case f.tagged:
-			f.name = parts[0]
+			f.name = name
 		case embeds:
 			f.indirect = f.indirect || pointer
 			embedded = append(embedded, f)
@@ -80,7 +84,7 @@ func (outer *field) members(t reflect.Type) (named, embedded []field) {
 }
 
 // visible drops the fields that others of the same name hide. The least nested one wins, and among
-// these the one with a tag. A tie hides both.
+// these the one with a tag. A tie hides both. The rest is in the order in which encoding/json writes it.
 func visible(all []field) []field {
 	rank := func(f *field) int {
 		if f.tagged {
@@ -108,8 +112,9 @@ func pointee(t reflect.Type) reflect.Type {
 	return t
 }
 
+// validName reports whether every version of encoding/json takes a name as it is.
 func validName(name string) bool {
-	return name != "" && !strings.ContainsFunc(name, func(r rune) bool {
+	return !strings.ContainsFunc(name, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", r)
 	})
 }

@@ -26,7 +26,7 @@ func (t *Type) Mismatch(b []byte) string {
 // match moves past a value, unless it finds a mismatch. addressable is as when the value is written.
 func (s *scanner) match(of *shape, addressable bool) *refusal {
 	switch c, kind := s.peek(), of.t.Kind(); {
-	case of.has&structs == 0 || of.unmarshals || of.marshalsAt(addressable):
+	case of.has&structs == 0 || of.reshaped || of.unmarshals || of.marshalsAt(addressable):
 	case kind == reflect.Pointer:
 		return s.match(of.elem, true)
 	case kind == reflect.Struct && c == '{':

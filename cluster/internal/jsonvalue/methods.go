@@ -145,7 +145,7 @@ func readBack(text []byte, s *shape, at place) (back reflect.Value, r *refusal) 
 		into, text = newBox(at.declared, at.quoted), slices.Concat([]byte(boxStart), text, []byte("}"))
 		back = into.Field(0)
 	}
-	exactly := s.has&interfaces != 0 && hasExactNumber(text)
+	exactly := s.has&(interfaces|streams) == interfaces && hasExactNumber(text)
 	if err := unmarshal(text, into.Addr().Interface(), exactly); err != nil {
 		return back, refuse("is a %v that cannot read what it writes (%T)", s.t, err)
 	}

@@ -38,13 +38,15 @@ func (s *shape) chooseDecoding() {
 		}
 	case t.Name() == "" && p.NumMethod() > 0: // whether encoding/json calls these depends on what is around
 		s.has |= oddities
+	case s.readsStream, s.unusual:
+		s.decoding = byStandard
 	case is[json.Unmarshaler](p):
 		s.decoding = byMethod
 	case is[encoding.TextUnmarshaler](p), t == reflect.TypeFor[json.Number]():
 		s.decoding = byStandard
 	case kind == reflect.Struct:
 		for i := range s.fields {
-			if f := &s.fields[i]; f.quoted || f.indirect || !f.declared.IsExported() || i >= maxFields {
+			if f := &s.fields[i]; f.quoted || f.indirect || !f.declared.IsExported() || i >= maxFields || s.foldsAcrossLevels(f) {
 				s.decoding = byStandard
 			}
 		}
@@ -55,6 +57,14 @@ func (s *shape) chooseDecoding() {
 	case kind != reflect.String && kind > reflect.Float64:
 		s.decoding = byStandard
 	}
+}
+
+// foldsAcrossLevels reports whether a field at another level of embedding has the name of f in another
+// case. The versions of encoding/json differ in which of the two they prefer.
+func (s *shape) foldsAcrossLevels(f *field) bool {
+	return slices.ContainsFunc(s.fields, func(other field) bool {
+		return len(other.declared.Index) != len(f.declared.Index) && strings.EqualFold(other.name, f.name)
+	})
 }
 
 // quick is the state of the quick decoder. Its methods decode the next value into v, which is zero and

@@ -43,8 +43,8 @@ func (m *maker) typ(depth int) reflect.Type {
 	}
 	fields := make([]reflect.StructField, 1+m.IntN(4))
 	for i := range fields {
-		name := pick(m, "", "", fmt.Sprint("f", i), fmt.Sprint("é&", i))
-		tag := fmt.Sprintf(`json:"%s%s"`, name, pick(m, "", "", "", ",omitempty", ",omitzero", ",string"))
+		name := pick(m, "", "", fmt.Sprint("f", i), fmt.Sprint("é&", i), fmt.Sprint("price€", i), fmt.Sprint("a", i, "'b"))
+		tag := fmt.Sprintf(`json:"%s%s"`, name, pick(m, "", "", "", ",omitempty", ",omitzero", ",string", ",case:strict", ",required"))
 		fields[i] = reflect.StructField{Name: fmt.Sprint("F", i), Type: m.typ(m.IntN(depth)), Tag: reflect.StructTag(tag)}
 	}
 	return reflect.StructOf(fields)

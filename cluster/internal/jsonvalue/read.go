@@ -31,10 +31,48 @@ func (t *Type) decode(b []byte, p any) (unchecked bool, err error) {
 			return unchecked, nil
 		}
 	}
-	if err = unmarshal(b, p, exactly); err == nil && exactly {
-		settle(v, t.root, true)
+	if err = unmarshal(b, p, exactly); err != nil || !exactly {
+		return true, err
 	}
-	return true, err
+	settle(v, t.root, true)
+	if t.root.has&streams != 0 {
+		if plain := reflect.New(t.root.t); json.Unmarshal(b, plain.Interface()) == nil {
+			copyStreamed(v, plain.Elem(), t.root)
+		}
+	}
+	return true, nil
+}
+
+// copyStreamed gives v the parts of plain that an unmarshaler of encoding/json/v2 has made. For v that
+// unmarshaler has inherited the wish for json.Numbers, and settle must leave its work alone.
+func copyStreamed(v, plain reflect.Value, s *shape) {
+	switch kind := v.Kind(); {
+	case s.has&streams == 0 || !v.IsValid() || !plain.IsValid():
+	case s.unmarshals:
+		if v.CanSet() {
+			v.Set(plain)
+		}
+	case kind == reflect.Pointer:
+		copyStreamed(v.Elem(), plain.Elem(), s.elem)
+	case kind == reflect.Slice, kind == reflect.Array:
+		for i := range v.Len() {
+			copyStreamed(v.Index(i), plain.Index(i), s.elem)
+		}
+	case kind == reflect.Map:
+		for key, value := range v.Seq2() {
+			if other := plain.MapIndex(key); other.IsValid() {
+				value = addressable(value)
+				copyStreamed(value, other, s.elem)
+				v.SetMapIndex(key, value)
+			}
+		}
+	case kind == reflect.Struct:
+		for i := range s.fields {
+			value, _ := v.FieldByIndexErr(s.fields[i].declared.Index) // invalid behind a nil pointer
+			other, _ := plain.FieldByIndexErr(s.fields[i].declared.Index)
+			copyStreamed(value, other, s.fields[i].shape)
+		}
+	}
 }
 
 // unmarshal is json.Unmarshal. If exactly is true, numbers in interfaces become json.Numbers.
@@ -48,10 +86,10 @@ func unmarshal(b []byte, p any, exactly bool) error {
 }
 
 // settle gives the json.Numbers in the interfaces of v their types. It leaves alone what an
-// unmarshaler has made. v is addressable. The unmarshaler of an unnamed struct runs only if the decoder
-// has a pointer to that.
+// unmarshaler has made. v is addressable. Before v2, the unmarshaler of an unnamed struct runs only if
+// the decoder has a pointer to that.
 func settle(v reflect.Value, s *shape, pointedTo bool) {
-	if s.has&interfaces == 0 || s.unmarshals && (pointedTo || s.t.Name() != "") {
+	if s.has&interfaces == 0 || s.unmarshals && (onV2 || pointedTo || s.t.Name() != "") {
 		return
 	}
 	switch v.Kind() {

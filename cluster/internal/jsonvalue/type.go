@@ -2,7 +2,7 @@
 // back as another number, or never. Such a value is kept exactly or refused. The bytes are always
 // plain JSON, so a node that only uses encoding/json reads them too.
 //
-//   - type.go and fields.go learn once how encoding/json treats a type.
+//   - type.go and fields.go learn once how encoding/json treats a type. versions.go has what differs in Go 1.27.
 //   - write.go visits the parts of a value that need a look, and replaces what would be written wrongly
 //     with a stand-in (standin.go). methods.go does that for types with marshalers and unmarshalers.
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
@@ -44,8 +44,11 @@ type shape struct {
 	marshals        bool // the value has a marshaler
 	pointerMarshals bool // the pointer has another one, which encoding/json calls only if the value is addressable
 	unmarshals      bool
+	readsStream     bool // the unmarshaler is that of encoding/json/v2
+	unusual         bool // a struct with an option in a tag that only encoding/json knows
+	reshaped        bool // with such an option, its JSON may have other fields than are listed here
 	hides           bool // a struct with a field that only a marshaler can write
-	keyMethods      bool // a map whose keys have a marshaler or an unmarshaler
+	keyMethods      bool // a map whose keys have a marshaler or an unmarshaler, or are no strings or integers
 	bigFloat        bool // see keepBigFloat
 	lostNumber      bool // defined as a number of math/big, which leaves its methods behind
 	raw             bool // json.RawMessage
@@ -69,6 +72,8 @@ const (
 	structs
 	// oddities: the quick decoder does not know what encoding/json does with some part.
 	oddities
+	// streams: some part has the unmarshaler of encoding/json/v2, which inherits the decoder's options.
+	streams
 )
 
 // shapeOf returns the shape of a type, which may be recursive.
@@ -103,22 +108,21 @@ func (all shapes) add(t reflect.Type) *shape {
 	if t == reflect.TypeFor[time.Time]() { // common, and reads all that it writes
 		return s
 	}
-	if s.findMethods(); s.raw { // so does this
+	if t == reflect.TypeFor[json.Number]() { // encoding/json's own, whichever methods it has
+		s.has = longNumbers
+		return s
+	}
+	if s.findMethods(); s.raw { // reads all that it writes, too
 		s.has = longNumbers
 		return s
 	}
 	switch t.Kind() {
 	case reflect.Int, reflect.Int64, reflect.Uint, reflect.Uint64, reflect.Uintptr:
 		s.has |= longNumbers
-	case reflect.String:
-		if t == reflect.TypeFor[json.Number]() {
-			s.has |= longNumbers
-		}
 	case reflect.Interface:
 		s.has |= doubts | interfaces
 	case reflect.Map:
-		key := reflect.PointerTo(t.Key())
-		s.keyMethods = is[encoding.TextMarshaler](t.Key()) || is[encoding.TextUnmarshaler](key)
+		s.keyMethods = !isPlainKey(t.Key())
 		fallthrough
 	case reflect.Pointer, reflect.Slice, reflect.Array:
 		s.elem = all.add(t.Elem())
@@ -131,8 +135,20 @@ func (all shapes) add(t reflect.Type) *shape {
 	return s
 }
 
+// isPlainKey reports whether every version of encoding/json reads all keys of a type as it has written them.
+func isPlainKey(t reflect.Type) bool {
+	if is[encoding.TextMarshaler](t) || onV2 && is[encoding.TextAppender](t) || is[encoding.TextUnmarshaler](reflect.PointerTo(t)) {
+		return false
+	}
+	return t.Kind() == reflect.String || t.Kind() >= reflect.Int && t.Kind() <= reflect.Uintptr
+}
+
 func (all shapes) addFields(s *shape) {
 	s.fields = fieldsOf(s.t)
+	for _, f := range s.fields {
+		s.unusual, s.reshaped = s.unusual || f.unusual, s.reshaped || f.reshapes
+	}
+	s.fields = visible(s.fields)
 	s.standIn = sync.OnceValue(func() reflect.Type { return standInFor(s.fields) })
 	s.hides = slices.ContainsFunc(reflect.VisibleFields(s.t), func(f reflect.StructField) bool {
 		return !f.IsExported() && !f.Anonymous || f.Tag.Get("json") == "-"
@@ -156,9 +172,12 @@ func (s *shape) findMethods() {
 		return
 	}
 	p := reflect.PointerTo(s.t)
-	s.marshals = is[json.Marshaler](s.t) || is[encoding.TextMarshaler](s.t)
-	s.pointerMarshals = is[json.Marshaler](p) && !is[json.Marshaler](s.t) || is[encoding.TextMarshaler](p) && !s.marshals
-	s.unmarshals = is[json.Unmarshaler](p) || is[encoding.TextUnmarshaler](p)
+	s.marshals = marshalerRank(s.t) > 0
+	s.pointerMarshals = marshalerRank(p) > marshalerRank(s.t)
+	if s.readsStream = readsStream(p); s.readsStream {
+		s.has |= streams
+	}
+	s.unmarshals = s.readsStream || is[json.Unmarshaler](p) || is[encoding.TextUnmarshaler](p)
 }
 
 func (s *shape) hasMethods() bool { return s.marshals || s.pointerMarshals || s.unmarshals }
@@ -186,7 +205,7 @@ func (t *Type) shapeIn(held reflect.Type) *shape {
 // It does not look at the types of fields and elements: these may always be nil or left out.
 func Check(t reflect.Type) error {
 	s := shape{t: t}
-	if s.findMethods(); is[json.Marshaler](t) || is[encoding.TextMarshaler](t) || s.pointerMarshals && s.unmarshals {
+	if s.findMethods(); marshalerRank(t) > 0 || s.pointerMarshals && s.unmarshals {
 		return nil
 	}
 	if t.Kind() == reflect.Pointer {

@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+	"strings"
 )
 
-// maxNesting is how deep encoding/json lets arrays and objects be nested when it reads. It writes
-// deeper ones.
+// maxNesting is how deep encoding/json lets arrays and objects be nested when it reads. Before v2,
+// it writes deeper ones.
 const maxNesting = 10000
 
 // Marshal returns the JSON of v, which has the Type's type. It returns an error if Unmarshal could
@@ -27,6 +28,9 @@ func (t *Type) Marshal(v any) ([]byte, error) {
 	if err != nil {
 		if _, r := t.walk(v, true); r != nil {
 			return nil, r
+		}
+		if strings.HasSuffix(err.Error(), "exceeded max depth") { // v2 has no value for this error
+			return nil, tooDeep()
 		}
 		return nil, refuse("makes encoding/json fail with a %T", err)
 	}
@@ -233,6 +237,9 @@ func (w walker) object(v reflect.Value, s *shape, at place) (any, *refusal) {
 		standIn, r := w.visit(value, f.shape, in)
 		if r != nil {
 			return nil, r.in("." + f.declared.Name)
+		}
+		if standIn != nil && s.reshaped {
+			return nil, refuse("needs another form than encoding/json gives it, and its struct has a tag with an option like embed").in("." + f.declared.Name)
 		}
 		if standIn != nil {
 			if standIns == nil {

@@ -134,14 +134,14 @@ func TestRefusals(t *testing.T) {
 		deep = &chain{deep}
 	}
 	third := new(big.Float).SetPrec(200).SetRat(big.NewRat(1, 3))
-	for want, p := range map[string]trip{
+	refused := map[string]trip{
 		"field Items[].Price is not a finite":       of(struct{ Items map[string]item }{map[string]item{"secret": {math.NaN()}}}),
 		"element [][] is not a finite":              of[any](map[string]any{"secret": []float32{float32(math.Inf(1))}}),
 		"it is of the interface type fmt.Stringer":  of[fmt.Stringer](time.Second),
 		"field Err is of the interface type error":  of(struct{ Err error }{fmt.Errorf("secret")}),
 		"field Run is a func()":                     of(struct{ Run func() }{}),
 		"field N is a json.Number":                  of(struct{ N json.Number }{"secret"}),
-		"field Raw is a json.RawMessage":            of(struct{ Raw json.RawMessage }{[]byte("secret")}),
+		"field Raw is a json":                       of(struct{ Raw json.RawMessage }{[]byte("secret")}),
 		"field At is a time.Time":                   of(struct{ At time.Time }{time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)}),
 		"field C is a jsonvalue.color that cannot":  of(struct{ C color }{1}),
 		"element [] is a jsonvalue.shown that":      of([]shown{{1}}),
@@ -153,14 +153,24 @@ func TestRefusals(t *testing.T) {
 		"field M has keys of type jsonvalue.color":  of(struct{ M map[color]int }{map[color]int{1: 1}}),
 		"it has keys of type jsonvalue.upper":       of(map[upper]int{"secret": 1}),
 		"it has keys of type jsonvalue.code":        of(map[code]int{1001: 1}),
-		"it has keys of type float64":               of(map[float64]int{1001: 1}),
 		"field A is behind an embedded pointer":     of(struct{ *inner }{&inner{}}),
 		"whose unmarshaler panics":                  of(struct{ *big.Int }{big.NewInt(1001)}),
-		"field T is a struct { time.Time } that":    of(struct{ T struct{ time.Time } }{}),
 		"Next.Next… contains itself":                of(ring),
 		"[][]… contains itself":                     of(loop),
 		"it contains itself, or is nested":          of(deep),
+	}
+	for want, v := range map[string]any{
+		"it has keys of type float64":            map[float64]int{1001: 1},
+		"field T is a struct { time.Time } that": struct{ T struct{ time.Time } }{},
 	} {
+		p := trip{reflect.TypeOf(v), v}
+		if !onV2 {
+			refused[want] = p
+		} else if got, err := p.back(); err != nil || !reflect.DeepEqual(got, v) {
+			t.Errorf("%v comes back as %v, %v", v, got, err)
+		}
+	}
+	for want, p := range refused {
 		_, err := p.back()
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "1001") {
 			t.Errorf("%v: error %v, want %q and no value", p.t, err, want)
