@@ -47,7 +47,8 @@ const FenceFor = authority.FenceFor // 2 s
 type Config struct {
 	// Name places the node on the ring. It must differ from every other node's. Keep it
 	// over restarts, so that the node gets the same keys again. At most 128 bytes,
-	// printable, without '/'. Default: the host's name with a random suffix.
+	// printable, without '/'. Default: the host's name with a random suffix, which
+	// DataDir keeps for the next start.
 	Name string
 	// Cluster is the name of the cluster. Nodes with different names never join each
 	// other. If several clusters share a network, give each its own name. It is no
@@ -142,6 +143,20 @@ type Config struct {
 	// of two, one crash makes the other unready. Members must be able to find each other before
 	// they are ready. Default 1.
 	MinMembers int
+	// DataDir is a folder of this node alone. If all nodes have one, an orderly stop of all of them loses nothing: the
+	// last ones to Leave save their entries, and the next Start restores them. Nothing is written while the node
+	// serves, so a crash of all nodes still empties the cache. A file is not used if another node has served since it
+	// was made. docs/restart.md has the rules. A client ignores it. Default: none.
+	DataDir string
+	// DataWait is how long Start waits for the nodes that stopped with this one, in addition to its 30 s. After that
+	// the node serves without its file. Default 1 min.
+	DataWait time.Duration
+	// DataMaxAge is how old a file may be. Default 24 h.
+	DataMaxAge time.Duration
+	// DataOverride names a file as the log does. That file and those of the same stop are used although needed nodes
+	// are missing. If one of these has served since, what it has deleted comes back. It works once, because the
+	// next file has another name.
+	DataOverride string
 	// Logger gets the node's log. Default: nothing is logged.
 	Logger *slog.Logger
 	// Observer is told of the steps of calls, to trace them. Default: none.
@@ -207,6 +222,10 @@ func (c Config) withDefaults() (Config, error) {
 		return c, fmt.Errorf("cluster: Backups is %d: the limit is %d", c.Backups, MaxBackups)
 	}
 	c.Backups = max(cmp.Or(c.Backups, DefaultBackups), 0)
+	c, err := c.withDataDefaults()
+	if err != nil {
+		return c, err
+	}
 	return c.sizes()
 }
 

@@ -83,7 +83,8 @@ package cluster
 // # The life of a node
 //
 //   - config.go checks the Config, and node.go makes and connects the parts.
-//   - start.go opens the ports and joins. leave.go hands over and closes.
+//   - start.go opens the ports and joins. leave.go hands over and closes. datadir.go opens the data
+//     folder, and saves to it.
 //   - client.go has what differs on a client.
 //   - advertise.go finds the addresses that the node tells the others.
 //   - units.go warns of durations without a unit.

@@ -7,12 +7,19 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
+// folderKeys is the label of the keys of the data folder.
+const folderKeys = "peercache data folder"
+
 // gossipKeys derives the keys of gossip from the secrets. It returns an error if one of them can
 // be guessed.
 func gossipKeys(secret string, old []string) ([][]byte, error) {
+	return deriveKeys("peercache gossip", secret, old)
+}
+
+func deriveKeys(label, secret string, old []string) ([][]byte, error) {
 	var keys [][]byte
 	for i, s := range append([]string{secret}, old...) {
-		key, err := wire.DeriveKey(s, "peercache gossip")
+		key, err := wire.DeriveKey(s, label)
 		if err != nil {
 			field := "Secret"
 			if i > 0 {
@@ -41,6 +48,10 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 	defer n.setting.Unlock()
 	if err := n.peers.Credentials().Change(secret, old); err != nil {
 		return fmt.Errorf("cluster: %w", err)
+	}
+	if n.folder != nil {
+		derived, _ := deriveKeys(folderKeys, secret, old) // gossipKeys has checked them
+		n.folder.SetSecrets(derived)
 	}
 	return n.members.SetGossipKeys(keys)
 }

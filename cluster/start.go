@@ -24,10 +24,10 @@ const startFor = 30 * time.Second
 // connections but does not answer, or if the DNS server fails. The error has the result for each
 // entry of Join. A client returns when it has the members' table, and never starts alone.
 //
-// ctx bounds only the start, which takes 30 s at most. After an error nothing is left
-// running.
+// ctx bounds only the start, which takes 30 s at most, and with a DataDir as much longer as DataWait.
+// After an error nothing is left running.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
-	ctx, cancel := context.WithTimeout(ctx, startFor)
+	ctx, cancel := context.WithTimeout(ctx, cfg.startTime())
 	defer cancel()
 	n, err := listen(ctx, cfg)
 	if err != nil {
@@ -48,12 +48,18 @@ func listen(ctx context.Context, cfg Config) (*Node, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
+	named := cfg.Name != ""
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	n, err := newNode(cfg)
+	folder, err := cfg.openFolder(named)
 	if err != nil {
+		return nil, err
+	}
+	n, err := newNode(cfg, folder)
+	if err != nil {
+		folder.Close()
 		return nil, err
 	}
 	if err := n.open(ctx); err != nil {

@@ -132,6 +132,11 @@ type Stats struct {
 	// Client says that this node is one, see Config.Client. Clients counts those that are connected to this member.
 	Client  bool `json:"client"`
 	Clients int  `json:"clients"`
+	// Restored is how many values this node has got from its file in Config.DataDir, as their owner or backup.
+	Restored int `json:"restored"`
+	// NotRestored is one word for why it serves without that file, such as "damaged". docs/restart.md lists these
+	// causes. It is empty if the file was used, or if there had to be none.
+	NotRestored string `json:"not_restored"`
 	Traffic
 }
 
@@ -147,6 +152,10 @@ func (n *Node) Stats() Stats {
 		Traffic: n.traffic(), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
 		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v), SlotsLost: n.slots.LostAllCopies(),
 		SlotsInOneZone: n.members.InOneZone(v), Fence: n.cfg.Fence,
+	}
+	restart := n.members.Restart()
+	if s.Restored = restart.Restored; restart.Fault != nil {
+		s.NotRestored = string(restart.Fault.Cause)
 	}
 	s.Client, s.Clients = n.cfg.Client, n.members.Clients()
 	if n.clock.Uptime() < n.leases.Held() {

@@ -105,7 +105,7 @@ func (d *desk) join() {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	n, err := newNode(cfg)
+	n, err := newNode(cfg, nil)
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -56,6 +56,9 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 func (c *Collector) collectNode(s *cluster.Stats, out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(info, gauge, 1, valid(s.Name))
 	out <- prometheus.MustNewConstMetric(ready, gauge, number(c.node.Ready() == nil))
+	if s.NotRestored != "" {
+		out <- prometheus.MustNewConstMetric(notRestored, gauge, 1, s.NotRestored)
+	}
 	states := map[string]int{"joining": 0, "alive": 0, "leaving": 0, "dead": 0}
 	for _, m := range c.node.Members() {
 		states[m.State]++

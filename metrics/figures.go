@@ -136,6 +136,8 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.SlotsReadable) }),
 	node(counter, "copied_entries_total", "Entries copied to or from this node for a join or a leave.",
 		func(s *cluster.Stats) float64 { return float64(s.Copied) }),
+	node(gauge, "restored_entries", "Entries that this node has restored from its data folder at its start.",
+		func(s *cluster.Stats) float64 { return float64(s.Restored) }),
 	node(gauge, "leases", "Near copies that other nodes may have of entries of this node.",
 		func(s *cluster.Stats) float64 { return float64(s.Leases) }),
 	node(gauge, "calls_waiting", "Calls of this node's application that wait for an answer.",
@@ -163,6 +165,7 @@ var (
 	info          = desc("node_info", "Always 1. The label has the name by which other nodes know this one.", "node")
 	ready         = desc("ready", "1 if Node.Ready returns nil.")
 	members       = desc("members", "Members that this node knows: joining, alive, leaving, or lost within the last minute (dead).", "state")
+	notRestored   = desc("not_restored", "1 if this node has started without the entries of its data folder. The label says why.", "cause")
 	messages      = desc("messages_total", "Messages without an answer of their own that were sent to other nodes.", "kind")
 	revocations   = desc("revocation_duration_seconds", "How long writes have waited until no node had an older near copy.")
 	requests      = desc("request_duration_seconds", "How long requests to other nodes took, the failed ones included.", "kind")
@@ -172,5 +175,5 @@ var (
 	peerQueued    = desc("peer_queued_bytes", "Messages that wait for the connection to the other node.", "peer")
 	peerReads     = desc("peer_read_duration_seconds", "How long the other node took to answer reads.", "peer")
 
-	others = []*prometheus.Desc{info, ready, members, messages, revocations, requests, peerConnected, peerRelayed, peerFailures, peerQueued, peerReads}
+	others = []*prometheus.Desc{info, ready, members, notRestored, messages, revocations, requests, peerConnected, peerRelayed, peerFailures, peerQueued, peerReads}
 )

@@ -36,6 +36,8 @@ type Env struct {
 	Wall func() time.Time
 	// Stall is called by the goroutines that act on a timer. While it blocks, the process seems paused.
 	Stall func()
+	// Disk is called before each step in the data folder. An error makes that step fail.
+	Disk func(step string) error
 	// Rings lets nodes share the rings that they compute, to save time.
 	Rings any
 }

@@ -30,6 +30,7 @@ const (
 	KindTable
 	KindClear
 	KindTaggedKeys
+	KindFolder
 
 	KindCount = iota + 1
 )
@@ -73,6 +74,7 @@ var kinds = [KindCount]kind{
 	KindBatch:   {name: "batch", always: true},    // messages, which have no answer
 
 	KindTaggedKeys: {name: "tagged_keys", always: true}, // like KindKeys
+	KindFolder:     {name: "folder", always: true},      // what a starting node has found in its data folder
 }
 
 // Known reports whether a node handles a kind.

@@ -29,6 +29,7 @@ const (
 	HasBackupReads  = minor2 // backups answer reads, and owners wait for their leases
 
 	HasConditions  = minor3 // protocol.WriteCall.Present, which older owners ignore, and a stamp on a write that needs no value
+	HasFolders     = minor3 // records name a data folder, and KindFolder
 	HasClientClock = minor3 // a client's request for the table has its time of day
 )
 

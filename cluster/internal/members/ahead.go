@@ -46,6 +46,7 @@ func (m *Members) prepareOthers(ctx context.Context) {
 // OnPrepare copies what this node will hold when the sender has left, and then calls done.
 // Its goroutine ends then.
 func (m *Members) OnPrepare(from protocol.Member, timeout time.Duration, done func()) {
+	m.noteLeaving(from)
 	started := m.Tasks.Single(task{"prepare", from}, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, min(timeout, LeaveFor))
 		defer cancel()

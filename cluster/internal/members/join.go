@@ -34,7 +34,13 @@ func (m *Members) Join(ctx context.Context) error {
 	}
 	m.knowsClears.Store(true)
 	m.outliveAnswers(ctx)
+	if again, err := m.openWithFolder(ctx); err != nil {
+		return err
+	} else if again {
+		return m.Join(ctx)
+	}
 	m.Advance(roster.Active)
+	m.until(ctx, func() bool { return slices.Contains(m.View().Table.Members, m.ID) || m.Self().State == roster.Left })
 	m.until(ctx, func() bool { return m.Slots.Served() >= m.View().Owned })
 	if ctx.Err() != nil || m.Self().State == roster.Left {
 		return m.notJoined(ctx)
@@ -76,7 +82,7 @@ func (m *Members) findMembers(ctx context.Context) bool {
 			if len(m.hangUps()) > 0 {
 				wait = hangUpsUntil
 			}
-			if lowest != m.ID { // that node starts first
+			if lowest != m.ID && !m.expectsOthers() { // that node starts first
 				wait += m.JoinWait
 			}
 			if absent && waited >= wait {
@@ -85,7 +91,7 @@ func (m *Members) findMembers(ctx context.Context) bool {
 					told = told || m.logNotJoined()
 					continue
 				}
-				if why := m.seedResults(false); len(why) > 0 && len(m.Peers.All()) == 0 {
+				if why := m.seedResults(false); len(why) > 0 && len(m.Peers.All()) == 0 && !m.expectsOthers() {
 					m.Log.Warn("cluster: starting alone: " + strings.Join(why, "; "))
 				}
 				return true

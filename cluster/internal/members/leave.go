@@ -22,8 +22,12 @@ func (m *Members) HandOver(ctx context.Context) error {
 	if m.Client || m.QuitJoining() {
 		return nil
 	}
-	m.awaitJoiner(ctx)
-	m.prepareOthers(ctx)
+	if m.Folder != nil {
+		m.prepareWithFolder(ctx)
+	} else {
+		m.awaitJoiner(ctx)
+		m.prepareOthers(ctx)
+	}
 	m.Advance(roster.Leaving)
 	done := func() bool {
 		return m.nobodyActive() || m.Slots.Held() == 0 && m.Slots.Lost() == 0

@@ -12,6 +12,9 @@
 // A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
 // waits until the new owners have freed all its copies, and says goodbye.
 //
+// With a data folder, a node first waits for those that stopped with it (folder_start.go). It keeps
+// track of whom it would need after the next stop (folder.go).
+//
 // # Learning about members
 //
 //   - gossip.go takes the events of gossip, and identity.go checks who wrote a record.
@@ -44,6 +47,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/authority"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/contents"
+	"github.com/peercache/peercache/cluster/internal/datadir"
 	"github.com/peercache/peercache/cluster/internal/hlc"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/registry"
@@ -66,6 +70,8 @@ type Config struct {
 	MinMembers        int
 	Seeks             bool // the node has seeds
 	Client            bool
+	Folder            *datadir.Folder // nil without one
+	DataWait          time.Duration
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group
@@ -94,12 +100,13 @@ type Members struct {
 	Gossip *gossip.Gossip // nil before StartGossip, and on a client
 	view   atomic.Pointer[View]
 
-	// mu guards roster, lost, leased, and writes to view. It is held while the slots switch tables, and
+	// mu guards roster, lost, leased, folder, and writes to view. It is held while the slots switch tables, and
 	// taken before any lock of the slots. It is never held across the network.
 	mu     sync.Mutex
 	roster *roster.Roster
 	lost   losses // the members lost since this node was complete
 	leased *View  // the last table for which this node has had a backup lease
+	folder folder
 
 	knowsClears  atomic.Bool           // see AwaitClears
 	wantsVersion atomic.Bool           // see WantVersion
@@ -117,7 +124,9 @@ type Members struct {
 // New returns the membership of a joining node that knows no other.
 func New(cfg Config) *Members {
 	self := roster.Record{Speaks: codec.Protocol, ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
-	m := &Members{Config: cfg, roster: roster.New(self, cfg.Seeks), changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
+	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
+	m.folder.open(&cfg, &self)
+	m.roster = roster.New(self, cfg.Seeks)
 	m.reach.witnesses = make(map[string]*witness)
 	m.clients.conns = make(map[*wire.Conn]bool)
 	if cfg.Client {

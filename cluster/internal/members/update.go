@@ -164,7 +164,10 @@ func (m *Members) Tick() {
 	if now := m.Clock.Uptime(); now >= m.nextTick {
 		m.nextTick = now + roster.TickEvery
 		seeks := m.Gossip.Sought()
-		m.Update(func(r *roster.Roster, now time.Duration) { r.Tick(now, seeks) })
+		m.Update(func(r *roster.Roster, now time.Duration) {
+			m.trackFolders(now)
+			r.Tick(now, seeks)
+		})
 	}
 	m.Alarm.By(m.nextTick)
 }

@@ -53,6 +53,9 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.KnowsZones() {
 		b = codec.AppendString(b, r.Zone)
 	}
+	if codec.HasFolders.In(r.Speaks) {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, r.Folder), r.Run)
+	}
 	if signer != nil {
 		b = appendProof(b, start+recordHead, signer)
 	}
@@ -96,6 +99,9 @@ func decodeFields(d *codec.Decoder) Record {
 	r.Backups, r.Fence, r.MaxValue = d.UpTo(MaxBackups), d.UpTo(MaxFence), d.UpTo(MaxMaxValue)
 	if r.KnowsZones() {
 		r.Zone = d.String()
+	}
+	if codec.HasFolders.In(r.Speaks) {
+		r.Folder, r.Run = d.Uvarint(), d.Uvarint()
 	}
 	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL {
 		d.Fail()

@@ -34,6 +34,8 @@ type Record struct {
 	Seeks bool
 	Settings
 	Zone string // members of one zone may fail together; empty: unknown
+	// Folder is the random number of the member's data folder, or 0. Run counts the runs from that folder, with this one.
+	Folder, Run uint64
 
 	Raw string // as the member has written and signed it; empty: this node's own
 }

@@ -12,7 +12,7 @@
 // what it missed when its process was stopped. missing.go says whether a lost member may
 // come back with old entries. settings.go says whether members may serve together. list.go
 // answers questions about the members. encode.go and sign.go have the records that members
-// send each other. client.go has the roster of a client.
+// send each other. client.go has the roster of a client, and resume.go what a data folder needs.
 package roster
 
 import (
@@ -38,6 +38,8 @@ type Roster struct {
 	lostAt time.Duration
 	ended  []protocol.Member // see Table.Ended
 	stop   stop
+	// awaited are members that have to be in the first table of this node, see resume.go.
+	awaited []protocol.Member
 
 	// seeks: this node's Join names a member that was never found.
 	seeks     bool
@@ -143,7 +145,7 @@ func (r *Roster) Effects(overdue bool) Effects {
 	if r.stop.over && !overdue {
 		r.goOn()
 	}
-	if r.nextTable.wanted && r.stop.number == 0 && !overdue {
+	if r.nextTable.wanted && r.stop.number == 0 && !overdue && !r.awaits() {
 		r.out.Table = r.switchTable()
 	}
 	for _, o := range r.others {

@@ -64,6 +64,8 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.Members.OnPrepare(from, r.Timeout, func() { s.replyWith(c, id, nil) })
 	case codec.KindMeet:
 		s.serveSlow(from, c, r, s.Members.OnMeet)
+	case codec.KindFolder:
+		s.serveSlow(from, c, r, s.Members.OnFolder)
 	case codec.KindReach:
 		s.serveSlow(from, c, r, s.Peers.OnReach)
 	case codec.KindRelay:

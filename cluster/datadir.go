@@ -1,0 +1,123 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster/internal/datadir"
+	"github.com/peercache/peercache/internal/typed"
+)
+
+// The defaults of Config.DataWait and Config.DataMaxAge.
+const (
+	DefaultDataWait   = time.Minute
+	DefaultDataMaxAge = 24 * time.Hour
+)
+
+// withDataDefaults is withDefaults for the settings of the data folder.
+func (c Config) withDataDefaults() (Config, error) {
+	if c.Client {
+		c.DataDir = ""
+	}
+	if err := cmp.Or(notNegative("DataWait", c.DataWait), notNegative("DataMaxAge", c.DataMaxAge)); err != nil {
+		return c, err
+	}
+	c.DataWait, c.DataMaxAge = cmp.Or(c.DataWait, DefaultDataWait), cmp.Or(c.DataMaxAge, DefaultDataMaxAge)
+	c.DataOverride = strings.ToLower(typed.Trim(c.DataOverride))
+	if c.DataOverride != "" && (len(c.DataOverride) != 16 || strings.Trim(c.DataOverride, "0123456789abcdef") != "") {
+		return c, fmt.Errorf("cluster: DataOverride is %.40q: it must be the 16 hex digits with which the log names a file", c.DataOverride)
+	}
+	return c, nil
+}
+
+// startTime is how long Start may take.
+func (c *Config) startTime() time.Duration {
+	if c.DataDir == "" || c.Client {
+		return startFor
+	}
+	return max(startFor+cmp.Or(c.DataWait, DefaultDataWait), c.DataWait, startFor) // the sum may overflow
+}
+
+// openFolder opens DataDir, if there is one. A node that was not given a name gets that of its last run.
+func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
+	if c.DataDir == "" {
+		return nil, nil
+	}
+	cfg := datadir.Config{
+		Path: c.DataDir, Keys: datadir.Keys{Cluster: c.Cluster}, MaxAge: c.DataMaxAge, Override: c.DataOverride,
+		Wall: c.env.Wall, Disk: c.env.Disk,
+	}
+	if cfg.Wall == nil {
+		cfg.Wall = time.Now
+	}
+	var err error
+	if c.Secret != "" {
+		if cfg.Keys.Secrets, err = deriveKeys(folderKeys, c.Secret, c.OldSecrets); err != nil {
+			return nil, err
+		}
+	}
+	folder, err := datadir.Open(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: DataDir %s: %w", c.DataDir, err)
+	}
+	warnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
+	warnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
+	note, _ := folder.Found()
+	if !named {
+		c.Name = cmp.Or(note.Name, c.Name)
+	}
+	if c.DataOverride != "" && !note.Overridden {
+		c.Logger.Warn("cluster: DataOverride has no effect: the folder has no such file that could be used", "file", c.DataOverride)
+	}
+	return folder, nil
+}
+
+var errNotLast = errors.New("cluster: entries were neither handed over nor saved: another member may still serve")
+
+// leaveWithFolder does the rest of leaving after the handover, whose error it gets. The last nodes save what they have
+// when no other node reaches them any more. It calls warn unless the entries are saved.
+func (n *Node) leaveWithFolder(ctx context.Context, handover error, warn func()) {
+	needs, last := n.members.Farewell(ctx)
+	n.shut.Store(true)
+	n.members.SayGoodbye(ctx)
+	hungUp := n.hangUp()
+	var memory *datadir.Memory
+	if last {
+		m := n.members.Memory()
+		memory, handover = &m, nil
+	} else if handover == nil && n.hasServed() && n.slots.Held() > 0 {
+		handover = errNotLast
+	}
+	saved, err := n.folder.Leave(n.cfg.Name, needs, memory)
+	n.folder.Close()
+	if err != nil {
+		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", n.cfg.DataDir, err)
+	}
+	if last && err == nil {
+		n.logSaved(saved, needs)
+	} else {
+		warn()
+	}
+	err = errors.Join(handover, err)
+	n.handoverErr.Store(&err)
+	n.logLeaving("cluster: left", errors.Join(err, hungUp))
+}
+
+func (n *Node) logSaved(saved datadir.Result, needs []datadir.Need) {
+	var all, lost []string
+	for _, x := range needs {
+		if all = append(all, x.Name); x.Fate == datadir.MayServe {
+			lost = append(lost, x.Name)
+		}
+	}
+	slices.Sort(all)
+	n.log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
+	if len(lost) > 0 {
+		n.log.Warn("cluster: the file will be used only with an override: lost members may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
+	}
+}

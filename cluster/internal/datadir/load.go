@@ -1,0 +1,134 @@
+package datadir
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// copiedUpTo is the longest value that the store copies. It would keep a longer one, and with it the frame's buffer.
+const copiedUpTo = 4000
+
+// Image is a file whose entries are in the store. No slot counts them as its copy before Restore.
+type Image struct {
+	memory  Memory
+	slots   [cache.Slots]protocol.Saved
+	caches  []uint32 // this node's numbers, by those of the file
+	tags    []uint64 // of the last entry
+	savedAt time.Duration
+
+	TooLarge int // values over this node's MaxValue
+}
+
+// Restore makes the entries the copies of their slots. It returns how many values the node has.
+func (im *Image) Restore() (values int) {
+	for num, state := range &im.slots {
+		im.memory.Slots.Visit(num, func(s *protocol.Slot, _ *protocol.Out) { s.Restore(state) })
+	}
+	return int(im.memory.Store.Stats().Owned.Entries)
+}
+
+// Drop removes all entries from the store. Clears and invalidated tags stay, because they have happened.
+func (im *Image) Drop() {
+	for num := range cache.Slots {
+		im.memory.Store.DropSlot(num, cache.AllKinds)
+	}
+}
+
+// read reads the file of that name, which was made age ago.
+func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time.Duration) *Fault {
+	im.caches, im.savedAt = []uint32{cache.AnyCache}, im.memory.Clock.Uptime()-age
+	for first := true; ctx.Err() == nil; first = false {
+		b, failed := r.read()
+		if failed != nil || len(b) == 0 && !first {
+			return failed
+		}
+		d := codec.NewDecoder(b)
+		if first {
+			if d.Uvarint() != recordFile || d.Uvarint() != file {
+				return fault(Damaged, "the file %q is not the one that the note names", r.name)
+			}
+			im.memory.Clock.Observe(d.Uvarint())
+		}
+		for d.More() {
+			im.record(&d)
+		}
+		if d.Failed() {
+			return r.damaged()
+		}
+	}
+	return fault(Interrupted, "the start ended while the node read the file")
+}
+
+func (im *Image) record(d *codec.Decoder) {
+	m := &im.memory
+	switch d.Uvarint() {
+	case recordCache:
+		g := protocol.Generation{Count: d.Uvarint(), Raiser: protocol.Member(d.Uvarint())}
+		ns, err := m.Caches.Add(d.Bytes())
+		if err != nil {
+			d.Fail()
+			return
+		}
+		im.caches = append(im.caches, ns.Number)
+		m.Caches.Merge(protocol.Scope{Cache: ns.Number}, g)
+	case recordTag:
+		m.Caches.MergeTags([]cache.CacheTag{{Cache: im.cache(d), Tag: cache.Tag{Hash: d.Uvarint(), Version: d.Uvarint()}}})
+	case recordEntry:
+		im.entry(d)
+	case recordSlot:
+		im.slot(d)
+	default:
+		d.Fail()
+	}
+}
+
+func (im *Image) cache(d *codec.Decoder) uint32 { return im.caches[d.UpTo(len(im.caches)-1)] }
+
+func (im *Image) entry(d *codec.Decoder) {
+	var e cache.Entry
+	unpack(d.Uvarint(), &e.Tombstone, &e.Negative, &e.RaisesFloor, &e.AfterDelete, &e.Pinned)
+	ref, left := cache.Ref{Cache: im.cache(d)}, time.Duration(d.Uvarint())
+	ref.Hash, e.Version, e.Generation = d.Uint64(), d.Uint64(), d.Uint64()
+	im.tags = im.tags[:0]
+	for range d.UpTo(codec.MaxTags) {
+		im.tags = append(im.tags, d.Uvarint())
+	}
+	e.Tags, ref.Key, e.Value = im.tags, codec.Text(d.Bytes()), d.Bytes()
+	if d.Failed() {
+		return
+	}
+	if len(e.Value) > copiedUpTo {
+		e.Value = bytes.Clone(e.Value)
+	}
+	if left != 0 {
+		e.Expires = im.savedAt + left
+	}
+	store := im.memory.Store
+	im.memory.Clock.Observe(e.Version)
+	if left == 0 || e.Expires > 0 { // or it has ended before this node started
+		result, err := store.Put(ref, e)
+		if err != nil {
+			im.TooLarge++
+		} else if result == cache.Stored {
+			return
+		}
+	}
+	store.RaiseFloor(int(ref.Hash%cache.Slots), e.Version) // another file may have an older value
+}
+
+func (im *Image) slot(d *codec.Decoder) {
+	num := d.UpTo(cache.Slots - 1)
+	im.slots[num] = protocol.Saved{
+		Term: protocol.Term{Count: d.Uvarint(), Raiser: protocol.Member(d.Uvarint())}, Known: d.Uvarint(),
+		Origin: protocol.Origin{Since: d.Uvarint(), Lost: d.Uvarint() != 0},
+	}
+	im.memory.Store.RaiseFloor(num, d.Uvarint())
+	for range d.UpTo(cache.MaxWatermarks + 1) {
+		im.memory.Store.RaiseWatermarks(num, []cache.Watermark{{Cache: im.cache(d), Version: d.Uvarint()}})
+	}
+}

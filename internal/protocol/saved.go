@@ -1,0 +1,33 @@
+package protocol
+
+import "github.com/peercache/peercache/cache"
+
+// When all members stop, each saves its copies, and the next run of each restores them. That is like a pause in which all
+// owners were replaced. The first takes then ask all members, as always.
+
+// Saved describes a copy that outlasts its node. The zero Term means that there is none.
+type Saved struct {
+	Term   Term
+	Known  uint64
+	Origin Origin
+}
+
+// Save appends the entries of this node's copy to a list. The slot must have no owner. A write that waits for its backups
+// is among the entries, because it may still be confirmed.
+func (s *Slot) Save(list []cache.Item) (Saved, []cache.Item) {
+	for k := range s.keys.all {
+		if w := k.write; w != nil && w.versioned() && !w.load {
+			s.put(k.ref, w.entry)
+		}
+	}
+	if s.term.held() {
+		list = s.shared.Memory.AppendSlot(list, s.num, cache.OwnedOnly)
+	}
+	return Saved{s.term, s.known, s.origin}, list
+}
+
+// Restore makes the slot's entries in memory this node's copy. The node must not be in a table yet.
+func (s *Slot) Restore(x Saved) {
+	s.term, s.known, s.origin = x.Term, max(s.known, x.Known), x.Origin
+	s.unseenUpTo = s.shared.Clock.Present()
+}

@@ -1,0 +1,230 @@
+package restart
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// pair runs f with two nodes that serve the entries of fill.
+func pair(t *testing.T, f func(s *site, a, b *machine)) {
+	t.Helper()
+	slow.Test(t)
+	simulate(t, 2, func(s *site, all ...*machine) {
+		s.filled(all...)
+		f(s, all[0], all[1])
+	})
+}
+
+func TestSimLateNodeRevivesNothing(t *testing.T) {
+	for name, apart := range map[string]time.Duration{"stopped at once": 0, "the first has handed everything over": inTurn} {
+		for name2, together := range map[string]bool{"alone": false, "with the other": true} {
+			t.Run(name+", "+name2, func(t *testing.T) {
+				pair(t, func(s *site, a, b *machine) {
+					s.stopApart(apart, a, b)
+					if took := s.start(a); took < time.Minute || took > time.Minute+3*time.Second {
+						t.Errorf("a has waited for %v", took)
+					}
+					s.logged(a, "waiting for the nodes", "nodes=b")
+					s.without(a, "incomplete", "have not come: b")
+					s.must(a.cache().Delete(ctx, key(0)))
+					kill(a)
+					if together {
+						s.start(a, b)
+						s.without(b, "outdated", "a has served since")
+					} else {
+						s.start(b)
+						s.without(b, "incomplete", "have not come: a")
+					}
+					s.has(0, b)
+				})
+			})
+		}
+	}
+}
+
+// A node that has given up still needs the other for its next file.
+func TestSimNextFileNeedsTheLateNode(t *testing.T) {
+	pair(t, func(s *site, a, b *machine) {
+		s.stop(a, b)
+		s.start(a)
+		s.fill(a)
+		s.stop(a)
+		s.start(b)
+		s.must(b.cache().Delete(ctx, key(0)))
+		kill(b)
+		s.start(a)
+		s.has(0, a)
+	})
+}
+
+func TestSimFileIsUsedOnce(t *testing.T) {
+	pair(t, func(s *site, a, b *machine) {
+		s.stop(a, b)
+		s.start(a, b)
+		s.has(keys, a)
+		kill(a, b)
+		if took := s.start(a, b); took > 5*time.Second {
+			t.Errorf("the start after a crash took %v", took)
+		}
+		s.without(a, "crashed", "did not leave in order")
+		s.has(0, a, b)
+	})
+}
+
+func TestSimNodeJoinsAServingClusterAtOnce(t *testing.T) {
+	pair(t, func(s *site, a, b *machine) {
+		s.stop(a, b)
+		s.start(a)
+		if took := s.start(b); took > time.Second {
+			t.Errorf("b has waited for %v", took)
+		}
+		s.without(b, "outdated", "a serves already")
+		s.has(0, a, b)
+		s.fill(a)
+		s.stop(b)
+		if took := s.start(b); took > time.Second || b.node().Stats().NotRestored != "" {
+			t.Errorf("a rolling restart took %v, and reports %q", took, b.node().Stats().NotRestored)
+		}
+		s.has(keys, b)
+	})
+}
+
+func TestSimNodeThatLeftLongBeforeIsNotNeeded(t *testing.T) {
+	pair(t, func(s *site, a, b *machine) {
+		s.stopApart(10*time.Minute+5*time.Second, a, b)
+		if took := s.start(b); took > 3*time.Second {
+			t.Errorf("b has waited for %v", took)
+		}
+		s.has(keys, b)
+	})
+}
+
+// c has never met a, and hears of it from b.
+func TestSimNeedsPassToLaterMembers(t *testing.T) {
+	slow.Test(t)
+	simulate(t, 3, func(s *site, all ...*machine) {
+		a, b, c := all[0], all[1], all[2]
+		s.filled(a, b)
+		s.stop(a)
+		s.start(c)
+		s.stopApart(inTurn, b, c)
+		s.logged(c, "entries are saved", "needs=a,b")
+		s.start(a, b, c)
+		s.has(keys, a)
+	})
+}
+
+func TestSimNewNodeWaitsWithTheOthers(t *testing.T) {
+	slow.Test(t)
+	simulate(t, 3, func(s *site, all ...*machine) {
+		s.filled(all[0], all[2])
+		s.stop(all[0], all[2])
+		s.startApart(10*time.Second, all...)
+		s.has(keys, all...)
+	})
+}
+
+func TestSimOverride(t *testing.T) {
+	slow.Test(t)
+	simulate(t, 3, func(s *site, all ...*machine) {
+		a, b := all[0], all[1]
+		s.filled(all...)
+		s.stop(all...)
+		file := a.file()
+		a.change = func(cfg *cluster.Config) { cfg.DataOverride = file }
+		b.begin()
+		if took := s.start(a); took > 5*time.Second {
+			t.Errorf("a has waited for %v", took)
+		}
+		s.serve(b)
+		s.has(keys, a, b) // with the backups in both files
+
+		s.stop(a, b)
+		s.start(a, b) // c is not needed any more
+		s.has(keys, a)
+
+		s.stop(a, b)
+		s.start(a)
+		s.logged(a, "DataOverride has no effect")
+		s.without(a, "incomplete", "have not come: b")
+	})
+}
+
+func TestSimMemberThatWasKilledBeforeTheStop(t *testing.T) {
+	pair(t, func(s *site, a, b *machine) {
+		kill(b)
+		s.agreed(a)
+		s.stop(a)
+		s.start(a, b)
+		s.has(keys, a, b)
+	})
+}
+
+func TestSimLostMemberMayHaveServed(t *testing.T) {
+	pair(t, func(s *site, a, b *machine) {
+		s.Net.Split([]string{a.host.Name()}, []string{b.host.Name()}, sim.BlackHole)
+		s.agreed(a)
+		s.agreed(b)
+		time.Sleep(11 * time.Minute)
+		s.stop(a)
+		s.logged(a, "only with an override", "lost=b")
+		s.must(b.cache().Delete(ctx, key(0)))
+		kill(b)
+		s.Net.Heal()
+		s.start(a, b)
+		s.without(a, "outdated", "b was lost")
+		s.has(0, a)
+	})
+}
+
+func TestSimQuorumRulesOutALostMember(t *testing.T) {
+	slow.Test(t)
+	simulate(t, 3, func(s *site, all ...*machine) {
+		a, b, c := all[0], all[1], all[2]
+		s.Change = func(cfg *cluster.Config) { cfg.Fence = 2 }
+		s.filled(all...)
+		s.Net.Split([]string{a.host.Name(), b.host.Name()}, []string{c.host.Name()}, sim.BlackHole)
+		time.Sleep(30 * time.Second)
+		kill(c)
+		s.stop(a, b)
+		s.Net.Heal()
+		s.start(all...)
+		s.agreed(all...)
+		s.has(keys, all...)
+	})
+}
+
+func TestSimStartThatEndsWhileItWaitsKeepsTheFile(t *testing.T) {
+	pair(t, func(s *site, a, b *machine) {
+		s.stop(a, b)
+		r := a.begin()
+		time.Sleep(20 * time.Second)
+		r.cancel()
+		if <-r.started; !errors.Is(r.err, context.Canceled) || r.err.Error() != "cluster: the node still waits for b: context canceled" {
+			t.Errorf("Start returns %v", r.err)
+		}
+		kill(a)
+		s.start(a, b)
+		if s.has(keys, a); a.node().Stats().Restored != keys {
+			t.Errorf("a has restored %d entries", a.node().Stats().Restored)
+		}
+	})
+}
+
+func TestSimMemberWithoutAFolderIsNotNeeded(t *testing.T) {
+	slow.Test(t)
+	simulate(t, 2, func(s *site, all ...*machine) {
+		a, b := all[0], all[1]
+		a.change = func(cfg *cluster.Config) { cfg.DataDir = "" }
+		s.filled(a, b)
+		s.stopApart(inTurn, a, b)
+		s.startApart(5*time.Second, b, a)
+		s.has(keys, a, b)
+	})
+}
