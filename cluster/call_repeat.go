@@ -9,7 +9,6 @@ import (
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/retry"
-	"github.com/peercache/peercache/internal/begun"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -28,22 +27,6 @@ func (n *Node) timeoutWith(ctx context.Context, writeTimeout time.Duration) time
 		t = min(t, time.Until(d))
 	}
 	return t
-}
-
-// resume moves the start and the deadline of a call back, if it is part of a write that has begun earlier.
-// It returns an error if the call must not be sent any more.
-func (n *Node) resume(ctx context.Context, o *op, start, deadline *time.Duration) error {
-	waited := begun.Since(ctx)
-	if waited == 0 {
-		return nil
-	}
-	limit := max(n.cfg.RequestTimeout, o.writeTimeout)
-	*start -= waited
-	*deadline = min(*deadline, *start+limit)
-	if waited >= limit {
-		return unanswered(nil, errTimeout)
-	}
-	return nil
 }
 
 // stamp prepares an attempt of a plain Set at another member, or at this node if p is nil. A call

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/internal/miss"
 )
 
 // The errors of this package. Test for them with errors.Is, because a call adds details to them.
@@ -16,7 +17,7 @@ var (
 	// ErrNotFound says that the cache has no such entry. It may have forgotten it. A node below
 	// Config.Fence cannot know, so there the error of a read is an ErrUnavailable too. If a miss
 	// means "nothing to do", as in a logout, test for ErrUnavailable first.
-	ErrNotFound = errors.New("cluster: not found")
+	ErrNotFound = miss.ErrNotFound
 	// ErrClosed says that the node has left or was closed.
 	ErrClosed = errors.New("cluster: node is closed")
 	// ErrTooLarge says that a key, a value or a name is over its limit.
@@ -30,7 +31,7 @@ var (
 	// before the deadline. A Set or a Delete that returned it may still take effect. The
 	// error is a context.DeadlineExceeded too if time ran out, and a context.Canceled if the
 	// context was cancelled.
-	ErrUnavailable = errors.New("cluster: unavailable")
+	ErrUnavailable = miss.ErrUnavailable
 	// ErrChanged says that a SetIf found another version of the key than the caller had read, or
 	// that this cannot be ruled out. Nothing was stored.
 	ErrChanged = errors.New("cluster: the key has changed since it was read")
@@ -61,7 +62,7 @@ func (maybeDeleted) Unwrap() error { return ErrDeleted }
 var errFencedMiss = fmt.Errorf("%w, but other nodes may have it: %w", ErrNotFound, errFenced)
 
 // isMiss reports whether an error says for certain that a key has no value.
-func isMiss(err error) bool { return errors.Is(err, ErrNotFound) && !errors.Is(err, ErrUnavailable) }
+func isMiss(err error) bool { return miss.Is(err) }
 
 var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")
 

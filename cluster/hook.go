@@ -2,14 +2,16 @@ package cluster
 
 import (
 	"context"
+	"time"
 
+	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/internal/hook"
 )
 
 func init() { hook.Cluster = hooks{} }
 
-// hooks is all that the test harness can do beyond the public API.
+// hooks is all that the test harness and the session stores can do beyond the public API.
 type hooks struct{}
 
 func (hooks) Env(config any) *hook.Env  { return &config.(*Config).env }
@@ -41,4 +43,23 @@ func (p probe) Connected() (count int) {
 		}
 	}
 	return count
+}
+
+func (hooks) Cache(c any) hook.Cache { return c.(interface{ hooked() hook.Cache }).hooked() }
+
+func (c *Cache[V]) hooked() hook.Cache { return hookedCache[V]{c} }
+
+type hookedCache[V any] struct{ c *Cache[V] }
+
+func (h hookedCache[V]) WriteTimeout() time.Duration {
+	return max(h.c.n.cfg.RequestTimeout, h.c.o.WriteTimeout)
+}
+
+func (h hookedCache[V]) ClearedWithin(d time.Duration) bool {
+	ns := h.c.known()
+	if ns.Number == registry.Unlisted {
+		return false
+	}
+	cleared := h.c.n.caches.Of(ns.Number).Count
+	return cleared > 0 && h.c.n.clock.Age(cleared) < d || h.c.n.members.Behind()
 }

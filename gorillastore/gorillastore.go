@@ -83,6 +83,7 @@ import (
 	"github.com/gorilla/sessions"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/usersessions"
 )
 
 // Store keeps sessions in the caches of all replicas. A cookie has only the session's ID.
@@ -95,8 +96,8 @@ type Store struct {
 	// changes. Sessions, EndSessions and their like need it. Set it before the first request, on every replica.
 	User func(values map[any]any) string
 
-	c      *cluster.Cache[[]byte]
-	byUser *cluster.Cache[[]byte] // the same cache, for listings
+	kept   *usersessions.Store[[]byte]
+	c      *cluster.Cache[[]byte] // that of kept
 	codecs []securecookie.Codec   // of the cookies
 	unread *unread
 }
@@ -119,17 +120,15 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 	if _, err := securecookie.EncodeMulti(name, "", codecs...); err != nil {
 		return nil, fmt.Errorf("gorillastore: the keys cannot protect a cookie: %w", err)
 	}
-	options := cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: writeTimeout}
-	c, err := cluster.NewCache(node, name, options)
+	o := &sessions.Options{Path: "/", MaxAge: 30 * 24 * 60 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
+	s := &Store{Options: o, codecs: codecs, unread: new(unread)}
+	kept, err := usersessions.Open(node, usersessions.Config[[]byte]{
+		Name: name, Options: cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: writeTimeout}, UserOf: s.userOf,
+	})
 	if err != nil {
 		return nil, err
 	}
-	o := &sessions.Options{Path: "/", MaxAge: 30 * 24 * 60 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
-	s := &Store{Options: o, c: c, codecs: codecs, unread: new(unread)}
-	options.Tags, options.BackfillTags = s.tagsOf, true
-	if s.byUser, err = cluster.NewCache(node, name, options); err != nil {
-		return nil, err
-	}
+	s.kept, s.c = kept, kept.Cache
 	return s, nil
 }
 
@@ -148,17 +147,15 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 	if id == "" {
 		return session, nil
 	}
-	item, err := s.c.Read(r.Context(), id)
-	switch {
-	case isMiss(err):
-		return session, nil
-	case err != nil:
+	item, found, err := s.kept.Find(r.Context(), id, nil)
+	if err != nil {
 		s.unread.add(session, err)
+	}
+	if !found {
 		return session, err
 	}
-	values, err := decode(item.Value)
-	if err != nil {
-		s.c.CountUndecodable(err)
+	values, ok := s.values(item.Value)
+	if !ok {
 		return session, nil
 	}
 	session.ID, session.IsNew, session.Values = id, false, values
@@ -176,11 +173,6 @@ func (s *Store) idInCookie(r *http.Request, name string) (id string) {
 	return id
 }
 
-// isMiss reports whether an error says for certain that the cache has no such session.
-func isMiss(err error) bool {
-	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
-}
-
 // errUndecodable replaces the error of gob, which may have a part of a value.
 var errUndecodable = errors.New("gorillastore: gob cannot decode a session: was a type in it renamed, changed or not registered?")
 
@@ -192,6 +184,15 @@ func decode(b []byte) (map[any]any, error) {
 	return values, nil
 }
 
+// values decodes a session, or counts that it cannot.
+func (s *Store) values(b []byte) (values map[any]any, ok bool) {
+	values, err := decode(b)
+	if err != nil {
+		s.c.CountUndecodable(err)
+	}
+	return values, err == nil
+}
+
 // Renew deletes a session on all replicas and keeps its values, so that the next Save stores them
 // under a new ID. Call it at every login: somebody else may know the cookie from before (session
 // fixation). It goes on if the client does not wait for it.
@@ -201,7 +202,7 @@ func (s *Store) Renew(r *http.Request, session *sessions.Session) error {
 		id = s.idInCookie(r, session.Name())
 	}
 	if id != "" {
-		if err := s.c.Delete(context.WithoutCancel(r.Context()), id); err != nil {
+		if err := s.kept.Delete(context.WithoutCancel(r.Context()), id); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/gorilla/sessions"
+
+	"github.com/peercache/peercache/internal/miss"
 )
 
 // DefaultBrowserTTL is the default of Store.BrowserTTL. gorilla's CookieStore accepts a cookie as long.
@@ -74,7 +76,7 @@ func (s *Store) isLogout(ctx context.Context, session *sessions.Session) (bool, 
 	// 0 is the store's default, so only the stored session tells whether it had another MaxAge.
 	b, err := s.c.Get(context.WithoutCancel(ctx), session.ID)
 	switch {
-	case isMiss(err):
+	case miss.Is(err):
 		return false, nil // Save finds out why it is gone
 	case err != nil:
 		return false, err

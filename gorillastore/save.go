@@ -1,7 +1,6 @@
 package gorillastore
 
 import (
-	"context"
 	"crypto/rand"
 	"errors"
 	"net/http"
@@ -9,7 +8,7 @@ import (
 	"github.com/gorilla/securecookie"
 	"github.com/gorilla/sessions"
 
-	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/usersessions"
 )
 
 // ErrGone says that Save has stored nothing, because the session has gone since the request read it.
@@ -47,43 +46,21 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	if err != nil {
 		return err
 	}
-	if session.ID == "" {
-		err = s.c.Set(r.Context(), id, b, cluster.TTL(ttl), s.tagged(session.Values))
-	} else {
-		err = s.replace(r.Context(), id, b, cluster.TTL(ttl), s.tagged(session.Values))
+	save := usersessions.Save[[]byte]{Token: id, Value: b, TTL: ttl, Found: session.ID != ""}
+	if s.User != nil {
+		save.User, save.Tagged = s.User(session.Values), true
 	}
-	switch {
-	case errors.Is(err, cluster.ErrDeleted):
+	switch err := s.kept.Save(r.Context(), save); {
+	case errors.Is(err, usersessions.ErrLoggedOut):
 		return nil
+	case errors.Is(err, usersessions.ErrGone):
+		return ErrGone
 	case err != nil:
 		return err
 	}
 	session.ID = id
 	http.SetCookie(w, sessions.NewCookie(session.Name(), cookie, &options))
 	return nil
-}
-
-// replace stores a session that exists. Otherwise it counts a refusal, and returns ErrGone, or
-// cluster.ErrDeleted if the deletion is certain.
-func (s *Store) replace(ctx context.Context, id string, b []byte, opts ...cluster.SetOption) error {
-	_, err := s.c.Update(ctx, id, func(_ []byte, found bool) ([]byte, error) {
-		if !found {
-			return nil, ErrGone
-		}
-		return b, nil
-	}, opts...)
-	if !errors.Is(err, ErrGone) {
-		return err
-	}
-	switch item, err := s.c.Read(ctx, id); {
-	case err != nil && !isMiss(err):
-		return err
-	case item.Deleted:
-		s.c.CountRefused(cluster.ErrDeleted)
-		return cluster.ErrDeleted
-	}
-	s.c.CountRefused(cluster.ErrMaybeDeleted)
-	return ErrGone
 }
 
 // logout deletes a session, and then its cookie.

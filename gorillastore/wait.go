@@ -12,7 +12,7 @@ import (
 // it has expired or was evicted. Use it to close a websocket. A request that only changes the session does not
 // end the call, and nor does a replica that fails. The errors are those of cluster.Cache.Wait, and that of Get if
 // it could not read the session.
-func (s *Store) WaitEnd(ctx context.Context, session *sessions.Session) (err error) {
+func (s *Store) WaitEnd(ctx context.Context, session *sessions.Session) error {
 	if session == nil { // Get returns that for a name that no cookie can have
 		return errors.New("gorillastore: WaitEnd needs a session")
 	}
@@ -22,10 +22,5 @@ func (s *Store) WaitEnd(ctx context.Context, session *sessions.Session) (err err
 	if session.ID == "" {
 		return nil
 	}
-	for _, err = range s.c.Watch(ctx, session.ID) {
-		if isMiss(err) {
-			return nil
-		}
-	}
-	return err
+	return s.kept.WaitEnd(ctx, session.ID)
 }

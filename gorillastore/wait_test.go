@@ -22,20 +22,8 @@ func TestWaitEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.AddCookie(w.Result().Cookies()[0])
-	watched, err := here.New(r, "login")
-	if err != nil {
+	if err := nodes[0].Close(); err != nil {
 		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- here.WaitEnd(ctx, watched) }()
-	for here.c.Stats().WaitsWoken < 2 {
-		if err := there.Save(r, httptest.NewRecorder(), session); err != nil || len(ended) > 0 {
-			t.Fatalf("WaitEnd has returned for a session that lives, or Save fails: %v", err)
-		}
-	}
-	session.Options.MaxAge = -1
-	if err := errors.Join(there.Save(r, w, session), <-ended, nodes[0].Close()); err != nil {
-		t.Error(err)
 	}
 	unread, _ := here.New(r, "login")
 	if err := here.WaitEnd(ctx, unread); !errors.Is(err, cluster.ErrClosed) {

@@ -1,9 +1,6 @@
 package scsstore
 
-import (
-	"context"
-	"time"
-)
+import "context"
 
 // pageSize is how many sessions AllCtx reads at a time. Each page has its own RequestTimeout.
 const pageSize = 256
@@ -21,9 +18,8 @@ func (s *Store) AllCtx(ctx context.Context) (map[string][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		now := time.Now()
 		for token, b := range sessions {
-			s.found(token, now)
+			s.sessions.Hold(token)
 			all[token] = b
 		}
 		if cursor = next; cursor == 0 {

@@ -34,7 +34,7 @@
 //
 // Sometimes the cache cannot tell whether a session was deleted: see cluster.ErrMaybeDeleted. Then a
 // new session is stored, and so is one that still exists. For a session that is gone, Commit returns
-// that error. To tell new sessions, a Store remembers in 2 MiB which tokens it has seen. So commit a
+// that error. To tell new sessions, a Store remembers which tokens it has seen. So commit a
 // session to the Store that has found it.
 //
 // # A user's sessions
@@ -72,7 +72,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/alexedwards/scs/v2"
@@ -116,12 +115,9 @@ func (f UserFunc) UserOf(values map[string]any) string { return f(values) }
 
 // Store keeps sessions in the caches of all replicas.
 type Store struct {
-	c    *cluster.Cache[[]byte]
-	seen *seen
-	o    Options
-	// These are nil without Options.User.
-	byUser *cluster.Cache[[]byte] // the same cache, for listings
-	held   *usersessions.Recent   // the tokens that were found or stored here
+	sessions *usersessions.Store[[]byte]
+	c        *cluster.Cache[[]byte] // that of sessions
+	o        Options
 }
 
 var (
@@ -142,97 +138,71 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 		o.Codec = scs.GobCodec{}
 	}
 	o.WriteTimeout = max(cmp.Or(o.WriteTimeout, 8*time.Second), 0)
-	options := cluster.Options[[]byte]{KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: o.WriteTimeout}
-	c, err := cluster.NewCache(node, o.Name, options)
-	if err != nil {
+	s := &Store{o: o}
+	cfg := usersessions.Config[[]byte]{
+		Name:    o.Name,
+		Options: cluster.Options[[]byte]{KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: o.WriteTimeout},
+	}
+	if o.User != nil {
+		cfg.UserOf = s.userOf
+	}
+	var err error
+	if s.sessions, err = usersessions.Open(node, cfg); err != nil {
 		return nil, err
 	}
-	s := &Store{c: c, seen: newSeen(time.Now()), o: o}
-	if o.User != nil {
-		s.held, options.Tags, options.BackfillTags = usersessions.NewRecent(o.KeepDeleted), s.tagsOf, true
-		if s.byUser, err = cluster.NewCache(node, o.Name, options); err != nil {
-			return nil, err
-		}
-	}
+	s.c = s.sessions.Cache
 	return s, nil
 }
 
 // FindCtx returns the data of a session.
 func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool, err error) {
-	if !possible(token) {
+	if !usersessions.Possible(token) {
 		return nil, false, nil
 	}
-	b, err = s.c.Get(ctx, token)
-	switch {
-	case isMiss(err):
-		return nil, false, nil
-	case err != nil:
-		return nil, false, err
-	}
-	s.found(token, time.Now())
-	return b, true, nil
-}
-
-// isMiss reports whether an error says for certain that the cache has no such session.
-func isMiss(err error) bool {
-	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
-}
-
-// found notes that a request has a session, so that its Commit does not count as a login.
-func (s *Store) found(token string, now time.Time) {
-	s.seen.add(token, now)
-	if s.held != nil {
-		s.held.Add(token, now)
-	}
+	item, found, err := s.sessions.Find(ctx, token, nil)
+	return item.Value, found, err
 }
 
 // CommitCtx stores a session until expiry. If the session was deleted for certain, it stores nothing
 // and returns nil. If the session is gone and may have been deleted, it returns cluster.ErrMaybeDeleted.
 // If the tag of its user was invalidated within KeepDeleted, a new session gets cluster.ErrDeleted.
 func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
+	save := usersessions.Save[[]byte]{Token: token, Value: b, TTL: max(time.Until(expiry), usersessions.Ended)}
 	if s.o.User != nil {
-		return s.commitTagged(ctx, token, b, expiry)
+		if save.User, save.Tagged = s.userOf(b); !save.Tagged {
+			return errUndecodable
+		}
 	}
-	return s.set(ctx, token, b, lives(expiry))
-}
-
-func lives(expiry time.Time) cluster.SetOption {
-	return cluster.TTL(max(time.Until(expiry), 1)) // 1: it has ended
-}
-
-// set stores a session that may be new.
-func (s *Store) set(ctx context.Context, token string, b []byte, opts ...cluster.SetOption) error {
-	known := s.seen.add(token, time.Now())
-	err := s.c.Set(ctx, token, b, opts...)
-	switch {
-	case errors.Is(err, cluster.ErrMaybeDeleted):
-		_, err = s.c.Update(ctx, token, func(_ []byte, found bool) ([]byte, error) {
-			if known && !found { // only a token that scs has just made cannot have been deleted
-				return nil, errGone
-			}
-			return b, nil
-		}, opts...)
-	case errors.Is(err, cluster.ErrDeleted) && s.o.User != nil:
-		return s.refused(ctx, token)
-	case errors.Is(err, cluster.ErrDeleted):
+	err := s.sessions.Save(ctx, save)
+	if errors.Is(err, usersessions.ErrLoggedOut) {
 		return nil
 	}
 	return err
 }
 
-var errGone = fmt.Errorf("scsstore: the session is gone, and was not stored again: %w", cluster.ErrMaybeDeleted)
-
 // DeleteCtx removes a session from all replicas, also if the client does not wait for it.
 func (s *Store) DeleteCtx(ctx context.Context, token string) error {
-	if !possible(token) { // a new session has no token yet
+	if !usersessions.Possible(token) { // a new session has no token yet
 		return nil
 	}
-	s.seen.add(token, time.Now())
-	return s.c.Delete(context.WithoutCancel(ctx), token)
+	return s.sessions.Delete(context.WithoutCancel(ctx), token)
 }
 
-// possible reports whether there can be a session with this token. Clients may send anything.
-func possible(token string) bool { return token != "" && len(token) <= cluster.MaxKey }
+// WaitEnd returns nil once there is no session with this token: after a logout on any replica, after
+// RenewToken, or when it has expired or was evicted. Use it to close a websocket. A request that only changes
+// the session does not end the call, and nor does a replica that fails. The errors are those of
+// cluster.Cache.Wait.
+//
+// The token is that of the cookie, as SessionManager.Token returns it.
+func (s *Store) WaitEnd(ctx context.Context, token string) error {
+	if !usersessions.Possible(token) {
+		return nil
+	}
+	if err := s.sessions.WaitEnd(ctx, token); err != nil {
+		return err
+	}
+	return s.sessions.WaitEnd(ctx, hashed(token))
+}
 
 // Find is FindCtx without a context.
 func (s *Store) Find(token string) ([]byte, bool, error) {

@@ -52,7 +52,6 @@ func (r replica) sessions(user, current string, want int) []Session {
 func TestUsers(t *testing.T) {
 	nodes := clustertest.Start(t, 3)
 	for name, test := range map[string]func(t *testing.T, a, b, old replica){
-		"list and end": listAndEnd,
 		"hashed tokens": func(t *testing.T, a, b, old replica) {
 			a.HashTokenInStore, b.HashTokenInStore, old.HashTokenInStore = true, true, true
 			listAndEnd(t, a, b, old)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/usersessions"
 )
 
@@ -47,15 +48,11 @@ type Options struct {
 
 // Cluster is a Strategy in the memory of all nodes.
 type Cluster struct {
-	c   *cluster.Cache[*CachedSession]
-	ttl time.Duration // 0: no limit
-	log *slog.Logger
-	now func() time.Time
-
-	writeTimeout time.Duration
-	// These are the tokens that a request may fill. Both are nil without KeepDeleted.
-	missed *usersessions.Recent // not found, and not stored since
-	held   *usersessions.Recent // found, or stored after a miss
+	kept *usersessions.Store[*CachedSession]
+	c    *cluster.Cache[*CachedSession] // that of kept
+	ttl  time.Duration                  // 0: no limit
+	log  *slog.Logger
+	now  func() time.Time
 }
 
 var _ Strategy = (*Cluster)(nil)
@@ -69,17 +66,16 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 		o.Now = time.Now
 	}
 	ttl, keep, writeTimeout := orDefault(o.TTL, DefaultTTL), orDefault(o.KeepDeleted, DefaultKeepDeleted), orDefault(o.WriteTimeout, DefaultWriteTimeout)
-	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{
-		Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve), WriteTimeout: writeTimeout,
+	kept, err := usersessions.Open(node, usersessions.Config[*CachedSession]{
+		Name: o.Name, Database: true, UserOf: func(s *CachedSession) (string, bool) { return s.userID(), true },
+		Options: cluster.Options[*CachedSession]{
+			Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve), WriteTimeout: writeTimeout,
+		},
 	})
 	if err != nil {
 		return nil, wrap("new", err)
 	}
-	sessions := &Cluster{c: c, ttl: ttl, log: o.Logger, now: o.Now, writeTimeout: writeTimeout}
-	if keep > 0 {
-		sessions.missed, sessions.held = usersessions.NewRecent(keep), usersessions.NewRecent(keep)
-	}
-	return sessions, nil
+	return &Cluster{kept: kept, c: kept.Cache, ttl: ttl, log: o.Logger, now: o.Now}, nil
 }
 
 // orDefault returns the default if d is 0, and 0 if d is negative.
@@ -103,25 +99,16 @@ func (c *Cluster) Store(ctx context.Context, s CachedSession) error {
 	if s.Token == "" {
 		return ErrNoToken
 	}
-	err := c.put(ctx, &s)
+	save := usersessions.Save[*CachedSession]{Token: s.Token, Value: &s, User: s.userID()}
+	save.Tagged = save.User != ""
+	if left := max(s.Expires.Sub(c.now()), usersessions.Ended); !s.Expires.IsZero() && (c.ttl == 0 || left < c.ttl) {
+		save.TTL = left
+	}
+	err := c.kept.Save(ctx, save)
 	if errors.Is(err, ErrInvalid) {
 		return err
 	}
 	return wrap("set", err)
-}
-
-// setOptions returns the time to live and the tag of a session.
-func (c *Cluster) setOptions(s *CachedSession) (opts []cluster.SetOption) {
-	if !s.Expires.IsZero() {
-		// A session that has ended replaces an older one, and is gone at once.
-		if left := max(s.Expires.Sub(c.now()), 1); c.ttl == 0 || left < c.ttl {
-			opts = append(opts, cluster.TTL(left))
-		}
-	}
-	if user := s.userID(); user != "" {
-		opts = append(opts, cluster.Tags(user))
-	}
-	return opts
 }
 
 // Get returns a copy of the session with this token. The error is ErrNotFound or ErrNoToken.
@@ -130,7 +117,7 @@ func (c *Cluster) Get(ctx context.Context, token string) (CachedSession, error) 
 		return CachedSession{}, ErrNotFound
 	}
 	s, _, err := c.Lookup(ctx, token)
-	if err != nil && !isMiss(err) && !errors.Is(err, ErrNoToken) {
+	if err != nil && !miss.Is(err) && !errors.Is(err, ErrNoToken) {
 		c.goOn(ctx, "get", err)
 		err = ErrNotFound
 	}
@@ -147,28 +134,32 @@ func (c *Cluster) Lookup(ctx context.Context, token string) (s CachedSession, fr
 	if token == "" {
 		return s, "", ErrNoToken
 	}
-	s, from, err = c.lookup(ctx, token)
-	c.noteGet(token, err == nil) // after any error the request reads the database
-	return s, from, err
-}
-
-func (c *Cluster) lookup(ctx context.Context, token string) (s CachedSession, from string, err error) {
-	item, err := c.c.Read(ctx, token)
+	foreign := false
+	item, found, err := c.kept.Find(ctx, token, func(s *CachedSession) bool {
+		ended := s.Expired(c.now())
+		foreign = !ended && s.Token != token
+		return !ended && !foreign
+	})
 	switch {
-	case isMiss(err), err == nil && item.Value.Expired(c.now()):
-		return s, "", ErrNotFound
+	case found:
+		return item.Value.Clone(), item.Source.String(), nil
 	case err != nil:
 		return s, "", wrap("get", err)
-	case item.Value.Token != token:
+	case foreign:
 		c.c.CountUndecodable(errForeign)
 		return s, "", errForeign
 	}
-	return item.Value.Clone(), item.Source.String(), nil
+	return s, "", ErrNotFound
 }
 
-// isMiss reports whether an error says for certain that the cache has no such session.
-func isMiss(err error) bool {
-	return errors.Is(err, ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
+// WaitEnd returns nil once the cache has no session with this token: after a Delete or a Clear on any replica,
+// or when it has expired or was evicted. The shop's database says whether the user is signed out. A Set does
+// not end the call, and nor does a replica that fails. The errors are ErrNoToken and those of cluster.Cache.Wait.
+func (c *Cluster) WaitEnd(ctx context.Context, token string) error {
+	if token == "" {
+		return ErrNoToken
+	}
+	return wrap("wait", c.kept.WaitEnd(ctx, token))
 }
 
 // Delete signs out: it removes the session with this token. Once it has returned nil, no replica
@@ -177,7 +168,7 @@ func (c *Cluster) Delete(ctx context.Context, token string) error {
 	if token == "" {
 		return ErrNoToken
 	}
-	return wrap("delete", c.c.Delete(ctx, token))
+	return wrap("delete", c.kept.Delete(ctx, token))
 }
 
 // DeleteUser signs a user out everywhere: it removes all sessions with this user.id. Otherwise it
@@ -185,6 +176,8 @@ func (c *Cluster) Delete(ctx context.Context, token string) error {
 // shop reads its database for them. A cached session without a user stays, so sign in with a new token.
 // EndSessions takes longer, and lets new sessions in at once.
 func (c *Cluster) DeleteUser(ctx context.Context, userID string) error {
+	ctx, cancel := usersessions.Detach(ctx)
+	defer cancel()
 	return wrap("delete user", c.c.InvalidateTags(ctx, userID))
 }
 

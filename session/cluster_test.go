@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/tests/tools/logintest"
 )
 
@@ -117,7 +118,7 @@ func TestClusterBelowFence(t *testing.T) {
 	if _, _, err := c.Lookup(t.Context(), "t"); !errors.Is(err, cluster.ErrUnavailable) || !errors.Is(err, ErrNotFound) {
 		t.Errorf("Lookup: error %v", err)
 	}
-	if _, err := c.Get(t.Context(), "t"); !isMiss(err) || !strings.Contains(log.String(), "Fence") {
+	if _, err := c.Get(t.Context(), "t"); !miss.Is(err) || !strings.Contains(log.String(), "Fence") {
 		t.Errorf("Get: error %v, logged %q", err, &log)
 	}
 	if err := c.Delete(t.Context(), "t"); !errors.Is(err, cluster.ErrUnavailable) {

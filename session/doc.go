@@ -45,7 +45,8 @@
 // cache counts it. Get then misses, and Set may leave the older session. Lookup and Store return the failure.
 //
 // Delete, DeleteUser, Clear and the calls that end sessions return a failure, because somebody may still be
-// signed in. Every call ends with its context. A read also ends after the node's RequestTimeout, and a
+// signed in. Every call ends with the deadline of its context. If the context is only canceled, as when the
+// client has left, a call that signs a user out goes on. A read also ends after the node's RequestTimeout, and a
 // write after Options.WriteTimeout. That is long enough to outlast a replica that hangs.
 //
 // A token is as good as a password, so this package never logs one.

@@ -15,7 +15,7 @@ import (
 // All tests share one cluster.
 func TestUsers(t *testing.T) {
 	s := &shop{nodes: clustertest.Start(t, 3)}
-	t.Run("list and end", s.listAndEnd)
+	t.Run("list", s.list)
 	t.Run("fills", s.fills)
 	t.Run("fills after an unusable entry", s.fillsAfterUnusable)
 	t.Run("login in a visitor's session", s.loginInPlace)
@@ -27,7 +27,7 @@ func docOf(token string, id, user int) string {
 	return fmt.Sprintf(`{"token":%q,"id":%d,"user":{"id":%d}}`, token, id, user)
 }
 
-func (s *shop) listAndEnd(t *testing.T) {
+func (s *shop) list(t *testing.T) {
 	ctx, all := t.Context(), s.open(t, Options{})
 	for i, token := range []string{"secret-0", "secret-1", "secret-2"} {
 		s.set(all[i], docOf(token, i, 1))
@@ -42,28 +42,9 @@ func (s *shop) listAndEnd(t *testing.T) {
 		if listed.Current != (listed.DatabaseID == NumberID(2)) {
 			t.Errorf("listed %v", listed)
 		}
-		s.must(all[0].EndSession(ctx, "2", listed.ID)) // of another user
-		if listed.DatabaseID == NumberID(0) {
-			s.must(all[0].EndSession(ctx, "1", listed.ID))
-		}
 	}
-	s.want(all, "secret-0", "")
-	s.want(all, "secret-1", docOf("secret-1", 1, 1))
-
-	s.must(all[0].EndOtherSessions(ctx, "1", "secret-2"))
-	s.set(all[2], docOf("secret-1", 1, 1)) // a slow request
-	s.want(all, "secret-1", "")
-	s.want(all, "secret-2", docOf("secret-2", 2, 1))
-
-	s.must(all[0].EndSessions(ctx, "1"))
-	s.want(all, "secret-2", "")
-	s.set(all[1], docOf("new", 4, 1))
-	s.want(all, "new", docOf("new", 4, 1))
-	s.want(all, "bob", docOf("bob", 3, 2))
-
-	_, err = all[0].Sessions(ctx, "", "")
-	if !errors.Is(err, errNoUser) || !errors.Is(all[0].EndSessions(ctx, ""), errNoUser) {
-		t.Errorf("without a user: %v", err)
+	if !errors.Is(all[0].WaitEnd(ctx, ""), ErrNoToken) {
+		t.Error("WaitEnd takes an empty token")
 	}
 }
 

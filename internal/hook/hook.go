@@ -1,4 +1,4 @@
-// Package hook lets the test harness reach a few unexported parts of package cluster.
+// Package hook lets the test harness and the session stores reach a few unexported parts of package cluster.
 //
 // Package cluster imports this package. So a cluster.Config and a cluster.Node are of type any here.
 package hook
@@ -21,6 +21,8 @@ var Cluster interface {
 	Begin(ctx context.Context, config any) (node any, err error)
 	// Probe looks into a *cluster.Node.
 	Probe(node any) Probe
+	// Cache looks into a *cluster.Cache.
+	Cache(cache any) Cache
 	// NewRings returns a value for Env.Rings.
 	NewRings() any
 }
@@ -52,4 +54,13 @@ type Probe interface {
 	Served() int
 	// Connected returns to how many members the node has a connection.
 	Connected() int
+}
+
+// Cache is what package usersessions needs of a cache beyond its public methods.
+type Cache interface {
+	// WriteTimeout returns how long a write may take.
+	WriteTimeout() time.Duration
+	// ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a
+	// client that may have missed one.
+	ClearedWithin(d time.Duration) bool
 }

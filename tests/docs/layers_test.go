@@ -18,6 +18,9 @@ var layers = []string{
 }
 
 func layerOf(dir string) int {
+	if dir == "internal/usersessions" { // it builds on cluster
+		dir = "."
+	}
 	for !slices.Contains(layers, dir) {
 		dir = path.Dir(dir)
 	}

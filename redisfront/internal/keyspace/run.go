@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -40,11 +41,6 @@ func (u unit) run(ctx context.Context) error {
 	return u.edit(ctx)
 }
 
-// isMiss reports whether the key has no value for certain. A node below its fence cannot know.
-func isMiss(err error) bool {
-	return errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable)
-}
-
 // isLate reports whether a write that KeepDeleted has refused for certain may be dropped. If only its
 // tag was invalidated, it may be a new login.
 func (u unit) isLate(ctx context.Context) bool {
@@ -52,12 +48,12 @@ func (u unit) isLate(ctx context.Context) bool {
 		return true
 	}
 	item, err := u.first.space.Cache.Read(ctx, u.first.key)
-	return isMiss(err) && item.Deleted
+	return miss.Is(err) && item.Deleted
 }
 
 func (u unit) get(ctx context.Context) error {
 	value, err := u.first.space.Cache.Get(ctx, u.first.key)
-	if err != nil && !isMiss(err) {
+	if err != nil && !miss.Is(err) {
 		return err
 	}
 	_, err = u.apply(keyop.Record{Exists: err == nil, Stored: value}, 0)
@@ -66,7 +62,7 @@ func (u unit) get(ctx context.Context) error {
 
 func (u unit) read(ctx context.Context) error {
 	item, err := u.first.space.Cache.Read(ctx, u.first.key)
-	if err != nil && !isMiss(err) {
+	if err != nil && !miss.Is(err) {
 		return err
 	}
 	_, err = u.apply(recordOf(&cluster.Entry[[]byte]{Value: item.Value, Found: err == nil, Expires: item.Expires}))
@@ -128,7 +124,7 @@ func (u unit) overwriteIf(ctx context.Context) error {
 	switch {
 	case u.first.Reply.Type == resp.TypeError, errors.Is(err, cluster.ErrTooLarge): // that is no error if the condition fails
 		return u.edit(ctx)
-	case isMiss(err), errors.Is(err, cluster.ErrChanged):
+	case miss.Is(err), errors.Is(err, cluster.ErrChanged):
 		_, err = u.apply(keyop.Record{Exists: !present}, now)
 	}
 	return err

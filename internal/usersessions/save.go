@@ -1,0 +1,163 @@
+package usersessions
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/miss"
+)
+
+// Save is a session that a request stores.
+type Save[V any] struct {
+	Token string
+	Value V
+	TTL   time.Duration // 0: that of the cache; Ended: the session replaces an older one, and is gone at once
+	// User is the session's user, or "". The session gets the user's tag if Tagged is set.
+	User   string
+	Tagged bool
+	// Found says that the request has found the session. A caller that cannot know leaves it to the store.
+	Found bool
+}
+
+// Ended is the TTL of a session whose end has passed.
+const Ended time.Duration = 1
+
+// Only a store without a database returns these errors.
+var (
+	// ErrLoggedOut says that nothing was stored, because the session was deleted for certain.
+	ErrLoggedOut = errors.New("the session was deleted")
+	// ErrGone says that nothing was stored, because the session has gone since the request found it.
+	ErrGone = fmt.Errorf("the session is gone, and was not stored again: %w", cluster.ErrMaybeDeleted)
+
+	errInvalidated = fmt.Errorf("the session was not stored; its user's tag may have been invalidated within KeepDeleted: %w", cluster.ErrDeleted)
+)
+
+// Save stores a session, unless that would undo a logout.
+//
+// No listing finds a session that has expired, was evicted, or is on its way from the database. So ending a
+// user's sessions leaves no tombstone for it, and a request that holds it must not store it as a new one.
+func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
+	before := s.tokens.of(w.Token)
+	switch {
+	case s.cfg.Database:
+		return s.saveCopy(ctx, &w, before)
+	case w.Found, before.held && w.User != "" && w.TTL != Ended:
+		return s.replace(ctx, &w)
+	}
+	return s.create(ctx, &w)
+}
+
+func (s *Store[V]) options(w *Save[V], more ...cluster.SetOption) []cluster.SetOption {
+	if w.TTL > 0 {
+		more = append(more, cluster.TTL(w.TTL))
+	}
+	if w.Tagged {
+		more = append(more, cluster.Tags(s.tag(w.User)))
+	}
+	return more
+}
+
+// replace stores a session if it still exists, and counts a refusal otherwise.
+func (s *Store[V]) replace(ctx context.Context, w *Save[V]) error {
+	switch err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w, cluster.IfPresent())...); {
+	case isDeleted(err):
+		s.Cache.CountRefused(cluster.ErrDeleted)
+		return ErrLoggedOut
+	case miss.Is(err), errors.Is(err, cluster.ErrMaybeDeleted):
+		s.Cache.CountRefused(cluster.ErrMaybeDeleted)
+		return ErrGone
+	default:
+		return err
+	}
+}
+
+// isDeleted reports whether a write was refused for certain because of a deletion.
+func isDeleted(err error) bool {
+	return errors.Is(err, cluster.ErrDeleted) && !errors.Is(err, cluster.ErrMaybeDeleted)
+}
+
+// create stores a session that may be new. KeepDeleted refuses it after a logout.
+func (s *Store[V]) create(ctx context.Context, w *Save[V]) error {
+	_, known := s.tokens.note(w.Token, time.Now(), seen{})
+	err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w)...)
+	switch inDoubt := errors.Is(err, cluster.ErrMaybeDeleted); {
+	case inDoubt && known:
+		if err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, cluster.IfPresent())...); miss.Is(err) {
+			return ErrGone
+		}
+	case inDoubt: // a token that was just made cannot have been deleted
+		_, err = s.Cache.Update(ctx, w.Token, func(V, bool) (V, error) { return w.Value, nil }, s.options(w)...)
+	case isDeleted(err) && w.Tagged:
+		return s.whyRefused(ctx, w.Token)
+	case isDeleted(err):
+		return ErrLoggedOut
+	}
+	if err == nil {
+		s.Hold(w.Token)
+	}
+	return err
+}
+
+// whyRefused tells a logout from an invalidation of the user's tag, which refuses new logins too.
+func (s *Store[V]) whyRefused(ctx context.Context, token string) error {
+	switch item, err := s.Cache.Read(ctx, token); {
+	case err != nil && !miss.Is(err):
+		return err
+	case item.Deleted:
+		return ErrLoggedOut
+	}
+	return errInvalidated
+}
+
+// saveCopy stores the copy of a session that is in a database.
+func (s *Store[V]) saveCopy(ctx context.Context, w *Save[V], before seen) (err error) {
+	missed := before.misses > 0
+	if w.User != "" && (missed || before.held) {
+		err = s.replaceOrFill(ctx, w, missed)
+	} else {
+		err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w)...)
+	}
+	if missed && err == nil {
+		s.Hold(w.Token)
+		s.tokens.filled(w.Token)
+	}
+	return err
+}
+
+// fillTag returns the second tag of a fill: a session that was not cached, and whose request had looked for it.
+// Ending a user's sessions invalidates that tag, so KeepDeleted then refuses fills, and nothing else. No ID
+// in a database begins like it.
+func fillTag(user string) string { return "\x00fill:" + user }
+
+// replaceOrFill replaces a cached session without the tag of a fill, because EndOthers may be about to spare
+// it. After a miss it must be of the same user. After a hit, a new user is a login.
+func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (err error) {
+	if s.cfg.Options.WriteTimeout > 0 { // both writes share it
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.inside.WriteTimeout())
+		defer cancel()
+	}
+	begin, cached := time.Now(), false
+	if missed {
+		_, err = s.Cache.Update(ctx, w.Token, func(old V, found bool) (V, error) {
+			if cached = found && s.isOf(old, w.User); !cached {
+				return old, cluster.ErrNotFound
+			}
+			return w.Value, nil
+		}, s.options(w)...)
+	} else {
+		err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, cluster.IfPresent())...)
+		cached = !miss.Is(err)
+	}
+	switch {
+	case cached:
+		return err
+	case s.inside.ClearedWithin(time.Since(begin)): // the owner refuses for only 5 s after a clear
+		s.Cache.CountRefused(cluster.ErrMaybeDeleted)
+		return cluster.ErrMaybeDeleted
+	}
+	return s.Cache.Set(ctx, w.Token, w.Value, s.options(w, cluster.Tags(fillTag(w.User)))...) // safe after a failed read too
+}

@@ -1,0 +1,110 @@
+// Package usersessions has the rules for sessions. The packages scsstore, gorillastore and session
+// only translate between their callers and a [Store].
+//
+//   - store.go opens the cache, and finds, deletes and watches one session.
+//   - save.go decides which write a save is, so that a slow request brings no session back.
+//   - tokens.go remembers the tokens that requests of this process may hold.
+//   - users.go lists and ends the sessions of one user.
+package usersessions
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Config is what the three stores differ in.
+type Config[V any] struct {
+	Name    string             // of the cache
+	Options cluster.Options[V] // of the cache
+	// Database says that the sessions are a cache of a database. A request may then store a session that
+	// it has missed, and a refusal does no harm.
+	Database bool
+	// UserOf returns the user of a session, or false if it cannot be decoded. Without a database, a listing
+	// tags the older sessions with it, and it may be nil if the store lists none.
+	UserOf func(V) (user string, ok bool)
+}
+
+// Store keeps sessions by their token. Its methods may be called from any goroutine.
+type Store[V any] struct {
+	Cache *cluster.Cache[V]
+
+	cfg    Config[V]
+	inside hook.Cache
+	byUser *cluster.Cache[V] // the same cache, for listings
+	tokens *tokens           // nil without KeepDeleted
+}
+
+// Open returns a store on a node.
+func Open[V any](node *cluster.Node, cfg Config[V]) (*Store[V], error) {
+	c, err := cluster.NewCache(node, cfg.Name, cfg.Options)
+	if err != nil {
+		return nil, err
+	}
+	s := &Store[V]{Cache: c, cfg: cfg, inside: hook.Cluster.Cache(c), byUser: c}
+	if keep := cfg.Options.KeepDeleted; keep > 0 && cfg.Database {
+		s.tokens = newTokens(keep)
+	} else if keep > 0 {
+		s.tokens = newTokens(protocol.MaxKeep) // a forgotten token counts as a login
+	}
+	if cfg.UserOf != nil && !cfg.Database {
+		cfg.Options.Tags, cfg.Options.BackfillTags = s.tagsOf, true
+		if s.byUser, err = cluster.NewCache(node, cfg.Name, cfg.Options); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Possible reports whether there can be a session with this token. Clients may send anything.
+func Possible(token string) bool { return token != "" && len(token) <= cluster.MaxKey }
+
+// Find returns the session of a request. If there is none for certain, it returns no error. If usable
+// is not nil, a session that it rejects counts as none.
+func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) (item cluster.Item[V], found bool, err error) {
+	item, err = s.Cache.Read(ctx, token)
+	if err == nil && (usable == nil || usable(item.Value)) {
+		s.Hold(token)
+		return item, true, nil
+	}
+	if s.cfg.Database { // the request reads the database, also after a failure
+		s.tokens.note(token, time.Now(), seen{misses: 1})
+	}
+	if miss.Is(err) {
+		err = nil
+	}
+	return cluster.Item[V]{}, false, err
+}
+
+// Hold notes that a request has the session with this token. So its save is no login.
+func (s *Store[V]) Hold(token string) { s.tokens.note(token, time.Now(), seen{held: true}) }
+
+// Delete removes a session from all replicas. It goes on if the client does not wait, until the deadline of ctx.
+func (s *Store[V]) Delete(ctx context.Context, token string) error {
+	ctx, cancel := Detach(ctx)
+	defer cancel()
+	s.tokens.note(token, time.Now(), seen{})
+	return s.Cache.Delete(ctx, token)
+}
+
+// WaitEnd returns nil once there is no session with this token.
+func (s *Store[V]) WaitEnd(ctx context.Context, token string) (err error) {
+	for _, err = range s.Cache.Watch(ctx, token) {
+		if miss.Is(err) {
+			return nil
+		}
+	}
+	return err
+}
+
+// Detach returns a context that keeps the deadline of ctx, but goes on if the client does not wait.
+func Detach(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	}
+	return context.WithCancel(context.WithoutCancel(ctx))
+}

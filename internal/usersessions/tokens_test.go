@@ -1,0 +1,41 @@
+package usersessions
+
+import (
+	"strconv"
+	"testing"
+	"time"
+)
+
+func TestTokensAreKeptForTheirTime(t *testing.T) {
+	start, m := time.Now(), newTokens(time.Minute)
+	m.note("first", start, seen{})
+	m.note("slow", start.Add(59*time.Second), seen{held: true})
+	m.note("other", start.Add(time.Minute), seen{})
+	if _, known := m.note("new", start.Add(119*time.Second), seen{}); known || !m.of("slow").held {
+		t.Errorf("a new token is known: %v; the slow request has %+v", known, m.of("slow"))
+	}
+	if m.note("other", start.Add(2*time.Minute), seen{}); m.of("slow").held {
+		t.Error("a token is never forgotten")
+	}
+}
+
+func TestTokensAreBounded(t *testing.T) {
+	now, m := time.Now(), newTokens(time.Minute)
+	for i := range 2*maxTokens + 1 {
+		m.note(strconv.Itoa(i), now, seen{held: true})
+	}
+	if size := len(m.current) + len(m.previous); size > 2*maxTokens || !m.of(strconv.Itoa(maxTokens)).held {
+		t.Errorf("%d tokens are kept, or a recent one is not", size)
+	}
+}
+
+func TestEachFillTakesBackOneMiss(t *testing.T) {
+	now, m := time.Now(), newTokens(time.Minute)
+	m.note("t", now, seen{misses: 1})
+	m.note("t", now.Add(time.Minute), seen{misses: 1})
+	for _, want := range []int32{1, 0, 0} {
+		if m.filled("t"); m.of("t").misses != want {
+			t.Errorf("%d misses are left, want %d", m.of("t").misses, want)
+		}
+	}
+}

@@ -1,0 +1,187 @@
+package usersessions
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"iter"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/miss"
+)
+
+// Each session has a tag that names its user. To end them, a store lists the keys with that tag and
+// deletes each one. So nothing records the end but the usual tombstones, a session can be spared, and
+// a new login is a new key like any other.
+
+// ErrNoUser is the error of a call for the sessions of the user "".
+var ErrNoUser = errors.New("the user is empty")
+
+// tag returns the tag of a user's sessions. Without a database, sessions of nobody have a tag too, because
+// a listing has to read every session that has none.
+func (s *Store[V]) tag(user string) string {
+	if s.cfg.Database {
+		return user
+	}
+	return "user:" + user
+}
+
+// tagsOf returns the tag of a session that was stored without one.
+func (s *Store[V]) tagsOf(_ string, v V) []string {
+	if user, ok := s.cfg.UserOf(v); ok {
+		return []string{s.tag(user)}
+	}
+	return nil
+}
+
+func (s *Store[V]) isOf(v V, user string) bool {
+	of, ok := s.cfg.UserOf(v)
+	return ok && of == user
+}
+
+// ID returns a name for the session with this key that is safe to show. It differs from the plain
+// SHA-256 of the key, which some applications use as a key too.
+func ID(key string) string {
+	sum := sha256.Sum256([]byte("peercache session ID\x00" + key))
+	return hex.EncodeToString(sum[:16])
+}
+
+// Listed is a session with a user's tag. Another user may have logged in since the tag was found.
+type Listed[V any] struct {
+	Token string
+	cluster.Item[V]
+}
+
+// readsAtATime is how many sessions List reads at once.
+const readsAtATime = 16
+
+// List returns the sessions with a user's tag, the one that expires last first.
+func (s *Store[V]) List(ctx context.Context, user string) ([]Listed[V], error) {
+	if user == "" {
+		return nil, ErrNoUser
+	}
+	tokens, err := Keys(ctx, s.byUser, s.tag(user))
+	if err != nil {
+		return nil, err
+	}
+	list := make([]Listed[V], len(tokens))
+	g, ctx := errgroup.WithContext(ctx) // its goroutines end with their reads
+	g.SetLimit(readsAtATime)
+	for i, token := range tokens {
+		g.Go(func() error {
+			item, err := s.Cache.Read(ctx, token)
+			if miss.Is(err) {
+				return nil
+			}
+			list[i] = Listed[V]{token, item}
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	list = slices.DeleteFunc(list, func(l Listed[V]) bool { return l.Token == "" })
+	slices.SortFunc(list, func(a, b Listed[V]) int { return b.Expires.Compare(a.Expires) })
+	return list, nil
+}
+
+// EndOne ends the session with this ID, if it is the user's.
+func (s *Store[V]) EndOne(ctx context.Context, user, id string) error {
+	return s.end(ctx, user, func(token string) bool { return ID(token) == id })
+}
+
+// EndOthers ends all sessions of a user, except those with the spared tokens.
+func (s *Store[V]) EndOthers(ctx context.Context, user string, spared ...string) error {
+	others := func(token string) bool { return !slices.Contains(spared, token) }
+	if err := s.end(ctx, user, others); err != nil || !s.cfg.Database || s.tokens == nil {
+		return err
+	}
+	// The invalidation leaves no tombstones, so the sessions are deleted before it. They are listed again
+	// after it, because one that was filled meanwhile may have lost its tag in another save.
+	if err := s.refuseFills(ctx, user, spared); err != nil {
+		return err
+	}
+	return s.end(ctx, user, others)
+}
+
+// end deletes sessions of a user. It goes on if the client does not wait, until the deadline of ctx.
+func (s *Store[V]) end(ctx context.Context, user string, ends func(token string) bool) error {
+	if user == "" {
+		return ErrNoUser
+	}
+	ctx, cancel := Detach(ctx)
+	defer cancel()
+	return End(ctx, s.byUser, s.tag(user), s.cfg.Options.WriteTimeout, ends)
+}
+
+// refuseFills invalidates the tag of a user's fills. It first takes that tag from the sessions that stay.
+func (s *Store[V]) refuseFills(ctx context.Context, user string, spared []string) error {
+	ctx, cancel := Detach(ctx)
+	defer cancel()
+	for _, token := range spared {
+		if !Possible(token) {
+			continue
+		}
+		item, err := s.Cache.Read(ctx, token)
+		if err == nil && s.isOf(item.Value, user) {
+			w := Save[V]{User: user, Tagged: true}
+			if !item.Expires.IsZero() {
+				w.TTL = max(time.Until(item.Expires), Ended)
+			}
+			err = s.Cache.Set(ctx, token, item.Value, s.options(&w, cluster.IfVersion(item.Version))...)
+		}
+		if err != nil && !miss.Is(err) && !errors.Is(err, cluster.ErrChanged) { // a write that was faster has taken the tag
+			return err
+		}
+	}
+	return s.Cache.InvalidateTags(ctx, fillTag(user))
+}
+
+// Cache is the part of a cluster.Cache that Keys and End need.
+type Cache interface {
+	KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error]
+	Delete(ctx context.Context, keys ...string) error
+}
+
+// Keys returns the keys with a tag. With an error they are incomplete.
+func Keys(ctx context.Context, c Cache, tag string) (keys []string, err error) {
+	for key, err := range c.KeysWithTag(ctx, tag) {
+		if err != nil {
+			return keys, err
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
+// deletesAtATime is how many deletions share one timeout.
+const deletesAtATime = 256
+
+// End deletes the keys with a tag for which ends returns true. If a member hangs, End repeats the listing
+// for the time of patience, so that the others can take over. If the listing fails, End still deletes what
+// it has found.
+func End(ctx context.Context, c Cache, tag string, patience time.Duration, ends func(key string) bool) error {
+	for begin := time.Now(); ; {
+		keys, failure := Keys(ctx, c, tag)
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !ends(key) })
+		for part := range slices.Chunk(keys, deletesAtATime) {
+			if err := c.Delete(ctx, part...); err != nil {
+				return errors.Join(failure, err)
+			}
+		}
+		if !errors.Is(failure, context.DeadlineExceeded) || time.Since(begin) >= patience || ended(ctx) {
+			return failure
+		}
+	}
+}
+
+// ended reports whether a context has ended, or is about to notice that its deadline has passed.
+func ended(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || ok && time.Until(deadline) <= 0
+}
