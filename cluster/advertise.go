@@ -13,7 +13,10 @@ import (
 )
 
 // advertised is where the other nodes reach this one. Port 0 means the port that it listens on.
-type advertised struct{ gossip, peer netip.AddrPort }
+type advertised struct {
+	gossip, peer netip.AddrPort
+	guessed      bool // no setting names the host
+}
 
 // parseAdvertise reads "ip", "ip:gossip" or "ip:gossip,peer".
 func parseAdvertise(text string) (advertised, error) {
@@ -31,7 +34,7 @@ func parseAdvertise(text string) (advertised, error) {
 	if err != nil || host.IsUnspecified() || host.IsMulticast() || host.Zone() != "" {
 		return advertised{}, fmt.Errorf(`cluster: Advertise %q is not the IP address of one host: want "ip", "ip:gossipPort" or "ip:gossipPort,peerPort"`, text)
 	}
-	return advertised{netip.AddrPortFrom(host, gossip.Port()), netip.AddrPortFrom(host, uint16(peer))}, nil
+	return advertised{gossip: netip.AddrPortFrom(host, gossip.Port()), peer: netip.AddrPortFrom(host, uint16(peer))}, nil
 }
 
 // advertised returns the addresses that Config.Advertise says, or their defaults.
@@ -44,13 +47,14 @@ func (c Config) advertised(ctx context.Context) (advertised, error) {
 		peer = netip.Addr{}
 	}
 	gossip := cmp.Or(boundHost(c.Bind), peer)
-	if !gossip.IsValid() {
+	guessed := !gossip.IsValid()
+	if guessed {
 		var err error
 		if gossip, err = address.Choose(ctx, c.env.Resolver, c.Join); err != nil {
 			return advertised{}, fmt.Errorf("cluster: %w", err)
 		}
 	}
-	return advertised{netip.AddrPortFrom(gossip, 0), netip.AddrPortFrom(cmp.Or(peer, gossip), 0)}, nil
+	return advertised{netip.AddrPortFrom(gossip, 0), netip.AddrPortFrom(cmp.Or(peer, gossip), 0), guessed}, nil
 }
 
 // boundHost returns the address in a host:port. It is invalid if that means all addresses.

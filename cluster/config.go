@@ -67,7 +67,8 @@ type Config struct {
 	//
 	// Default: the address in Bind or Peer. If they name none, it is the address from which the
 	// host reaches the nodes in Join. Without such a node it is that of the default route, but a
-	// private address comes before a public one. A bridge like docker0 comes last.
+	// private address comes before a public one. A bridge like docker0 comes last. The node
+	// corrects that guess if Join gets an address, or a node joins it at another one, before it has had a member.
 	Advertise string
 	// Join names members to join: "host", "host:port", or a DNS name with any number of
 	// addresses. The default port is 7946. The node goes on looking for them as long as it

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/address"
 )
 
 // startFor bounds Start where its context does not.
@@ -96,6 +97,9 @@ func (n *Node) open(ctx context.Context) error {
 	cfg := gossip.Config{
 		Bind: n.cfg.Bind, Advertise: at.gossip.String(), Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
 		History: n.cfg.history(), Transport: n.cfg.env.Transport, Resolver: n.cfg.env.Resolver,
+	}
+	if at.guessed {
+		cfg.Readvertise = address.ChooseFor
 	}
 	if n.cfg.Secret != "" {
 		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {

@@ -47,6 +47,11 @@ type Config struct {
 	// means the bound one. Default: the address in Bind. If Bind names none, it is the address
 	// from which the host reaches the nodes in Join, or else that of its default route.
 	Advertise string
+	// Readvertise chooses the host of the advertised address again, until the node has its first member.
+	// hints are the addresses in Join, and the own one at which another node has come to join. An invalid
+	// result changes nothing. It may call SetMeta. Default: the rule of Advertise, if neither that nor Bind
+	// names a host. Otherwise the address stays.
+	Readvertise func(hints []netip.Addr) netip.Addr
 	// Join names nodes to find: "host", "host:port" or a DNS name with many addresses. The
 	// default port is 7946. The list may contain this node's own address, and names that do
 	// not resolve yet. Commas and white space separate entries too, and empty ones are ignored.
@@ -161,6 +166,12 @@ func (s *settings) bindAddr(ctx context.Context) (string, error) {
 	}
 	first := max(slices.IndexFunc(found, func(a netip.Addr) bool { return a.Unmap().Is4() }), 0)
 	return net.JoinHostPort(found[first].Unmap().String(), port), nil
+}
+
+// bindsAll reports whether a host:port means all addresses.
+func bindsAll(bind string) bool {
+	host, _, _ := net.SplitHostPort(bind)
+	return host == "" || net.ParseIP(host).IsUnspecified()
 }
 
 func errMeta(n int) error {

@@ -1,7 +1,9 @@
 package gossip
 
 import (
+	"errors"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -11,8 +13,31 @@ import (
 // or a stream is for.
 type endpoint struct {
 	*transport
-	g *Gossip
+	g       *Gossip
+	at      netip.AddrPort // invalid: the network's address
+	streams chan net.Conn
 }
+
+// newEndpoint returns the endpoint that gets all streams from now on.
+func (g *Gossip) newEndpoint(at netip.AddrPort) *endpoint {
+	e := &endpoint{g.transport, g, at, make(chan net.Conn)}
+	g.transport.receiver.Store(&receiver{e.streams, g.beforeJoin})
+	return e
+}
+
+// FinalAdvertiseAddr returns where others reach this node.
+func (e *endpoint) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
+	if !e.at.IsValid() {
+		return e.transport.FinalAdvertiseAddr(ip, port)
+	}
+	return e.at.Addr().AsSlice(), int(e.at.Port()), nil
+}
+
+// StreamCh returns the streams on which another member has sent a message.
+func (e *endpoint) StreamCh() <-chan net.Conn { return e.streams }
+
+// Shutdown leaves the transport to the next memberlist. Gossip.Shut ends it.
+func (*endpoint) Shutdown() error { return nil }
 
 // WriteToAddress sends a packet.
 func (e *endpoint) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
@@ -24,5 +49,9 @@ func (e *endpoint) WriteToAddress(b []byte, to memberlist.Address) (time.Time, e
 
 // DialAddressTimeout opens a stream.
 func (e *endpoint) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	return e.dial(to.Addr, timeout, func(node introduction) error { return e.g.accept(to.Addr, to.Name, node) })
+	c, err := e.dial(to.Addr, timeout, func(node introduction) error { return e.g.accept(to.Addr, to.Name, node) })
+	if err == nil && !e.g.commit(e) {
+		return nil, errors.Join(errors.New("this node has just changed its address"), c.Close())
+	}
+	return c, err
 }

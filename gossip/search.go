@@ -34,6 +34,7 @@ const maxTries = 16 // names or addresses that are tried at a time
 func (g *Gossip) search() {
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		inParallel(g.seeds, g.resolve)
+		g.reconsider(netip.Addr{})
 		addrs := g.members.lostAddrs()
 		for _, s := range g.Seeds() {
 			if s.Addr != "" {
@@ -105,10 +106,10 @@ func (s *seed) lookUp(ctx context.Context, r Resolver) (list []Seed) {
 func (g *Gossip) try(addr string) {
 	var err error
 	switch {
-	case addr == g.addr:
+	case addr == g.Addr():
 		err = g.tryOwn()
 	case slices.ContainsFunc(g.Members(), func(m Member) bool { return m.Addr == addr }):
-	case onLoopback(g.addr) && !onLoopback(addr):
+	case onLoopback(g.Addr()) && !onLoopback(addr):
 		err = ErrLoopback
 	default:
 		if err = g.ask(addr); errors.Is(err, errSelf) && !g.owns(addr) {
@@ -168,7 +169,7 @@ var errLoop error = &dialError{errors.New("it leads back to this node")}
 func (g *Gossip) owns(addr string) bool {
 	a, err := netip.ParseAddrPort(addr)
 	port := ":" + strconv.Itoa(int(a.Port()))
-	return err == nil && (strings.HasSuffix(g.addr, port) || strings.HasSuffix(g.cfg.Bind, port)) && address.IsOwn(a.Addr())
+	return err == nil && (strings.HasSuffix(g.Addr(), port) || strings.HasSuffix(g.cfg.Bind, port)) && address.IsOwn(a.Addr())
 }
 
 // tryOwn returns errSelf for the address that this node advertises, unless another node answers
@@ -179,7 +180,7 @@ func (g *Gossip) tryOwn() error {
 	if !host.IsValid() || address.IsOwn(host) || strings.HasPrefix(g.cfg.Bind, net.JoinHostPort(host.String(), "")) {
 		return errSelf
 	}
-	if err := g.ask(g.addr); err == nil || isStranger(err) {
+	if err := g.ask(g.Addr()); err == nil || isStranger(err) {
 		return err
 	}
 	return errSelf

@@ -36,6 +36,7 @@ type stream struct {
 
 	out, in sealer
 	msg     *bytes.Reader // nil until the other end's message is here
+	joins   bool          // that message is an exchange of state, and no survey
 
 	place *crowd.Place // guarded by t.mu; nil if this node opened the stream
 	held  int          // bytes of the message, guarded by t.mu
@@ -51,7 +52,7 @@ func (s *stream) receive() error {
 		err = checkStream(msg, s.place != nil)
 	}
 	if err == nil {
-		s.msg = bytes.NewReader(msg)
+		s.msg, s.joins = bytes.NewReader(msg), msg[0] == msgPushPull && !bytes.Equal(msg, emptyState)
 		if msg[0] == msgPing { // probes go to the advertised address
 			s.t.reached.Store(true)
 		}

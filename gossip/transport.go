@@ -35,7 +35,7 @@ type transport struct {
 
 	*life    // each stream is a use, also while it is dialed
 	packets  chan *memberlist.Packet
-	incoming chan net.Conn
+	receiver atomic.Pointer[receiver]
 	quit     context.CancelFunc // ends pump
 	running  sync.WaitGroup     // pump, and a goroutine for each stream that memberlist has not got yet
 
@@ -45,11 +45,18 @@ type transport struct {
 	bytes     int         // of messages in all streams
 }
 
+// receiver is the memberlist that gets the incoming streams.
+type receiver struct {
+	streams    chan net.Conn
+	beforeJoin func(local net.Addr) // may replace the receiver
+}
+
 func newTransport(l *life, network memberlist.Transport, id identity, warn func(error)) *transport {
 	t := &transport{
 		Transport: network, warn: warn, life: l,
-		packets: make(chan *memberlist.Packet), incoming: make(chan net.Conn),
+		packets: make(chan *memberlist.Packet),
 	}
+	t.receiver.Store(&receiver{make(chan net.Conn), func(net.Addr) {}})
 	t.setIdentity(id)
 	ctx, quit := context.WithCancel(context.Background())
 	t.quit = quit
@@ -83,7 +90,7 @@ func (t *transport) WriteTo(b []byte, addr string) (at time.Time, err error) {
 func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
 // StreamCh gives memberlist the streams on which another member has sent a message.
-func (t *transport) StreamCh() <-chan net.Conn { return t.incoming }
+func (t *transport) StreamCh() <-chan net.Conn { return t.receiver.Load().streams }
 
 // pump receives packets and streams. It must outlive the network, whose Shutdown waits until they
 // are received.
@@ -138,9 +145,13 @@ func (t *transport) serve(s *stream) {
 		err = s.receive()
 	}
 	if err == nil {
+		if s.joins {
+			t.receiver.Load().beforeJoin(s.LocalAddr())
+		}
 		select {
-		case t.incoming <- s:
+		case t.receiver.Load().streams <- s:
 			return
+		case <-time.After(greetFor): // that memberlist has been replaced
 		case <-t.ctx.Done():
 		}
 	}

@@ -32,6 +32,15 @@ func Choose(ctx context.Context, r Resolver, join []string) (netip.Addr, error) 
 	return host{own, sourceFor}.choose(resolve(ctx, r, join))
 }
 
+// ChooseFor is Choose for seeds that are addresses. The result is invalid if there is none.
+func ChooseFor(seeds []netip.Addr) netip.Addr {
+	own, _ := interfaces()
+	seeds = slices.Clone(seeds)
+	slices.SortStableFunc(seeds, func(a, b netip.Addr) int { return falseFirst(a.Is6(), b.Is6()) })
+	chosen, _ := host{own, sourceFor}.choose(seeds)
+	return chosen
+}
+
 // host is what the choice needs to know about this machine.
 type host struct {
 	own []local

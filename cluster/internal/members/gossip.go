@@ -2,6 +2,8 @@ package members
 
 import (
 	"fmt"
+	"net"
+	"net/netip"
 	"strconv"
 	"time"
 
@@ -20,6 +22,14 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 	cfg.LocalState = func(bool) []byte { return m.gossipState() }
 	cfg.MergeState = func(b []byte, _ bool) { m.OnGossipState(b) }
 	cfg.OnEvent = m.OnGossip
+	if choose := cfg.Readvertise; choose != nil {
+		started := make(chan struct{})
+		defer close(started)
+		cfg.Readvertise = func(hints []netip.Addr) netip.Addr {
+			<-started
+			return m.moveTo(choose(hints))
+		}
+	}
 	g, err := gossip.Start(cfg)
 	if err != nil {
 		return fmt.Errorf("cluster: %w", err) // names the field
@@ -31,6 +41,20 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 	m.Tasks.Go(m.renewLease)
 	m.Tasks.Go(m.watchReach)
 	return nil
+}
+
+// moveTo changes the host of both advertised addresses, and returns it. No member knows this node yet.
+func (m *Members) moveTo(host netip.Addr) netip.Addr {
+	self := m.Self()
+	at := func(addr string) string {
+		_, port, _ := net.SplitHostPort(addr)
+		return net.JoinHostPort(host.String(), port)
+	}
+	if host.IsValid() && at(self.Gossip) != self.Gossip {
+		m.Update(func(r *roster.Roster, _ time.Duration) { r.Move(at(self.Gossip), at(self.Peer)) })
+		m.Log.Info("cluster: advertising another address, in the network of the other nodes", "gossip", at(self.Gossip), "peer", at(self.Peer))
+	}
+	return host
 }
 
 // GossipID is the name that a member has in gossip: another one in each run.

@@ -12,6 +12,12 @@ func (r *Roster) Self() Record { return r.self }
 // SetAddrs notes this node's addresses.
 func (r *Roster) SetAddrs(gossip, peer string) { r.self.Gossip, r.self.Peer = gossip, peer }
 
+// Move is SetAddrs for a node that has told its addresses to no member. Clients get them with a new table.
+func (r *Roster) Move(gossip, peer string) {
+	r.SetAddrs(gossip, peer)
+	r.nextTable.wanted, r.nextTable.moved, r.out.Spread = true, true, true
+}
+
 // Table returns the last table.
 func (r *Roster) Table() *Table { return r.table }
 

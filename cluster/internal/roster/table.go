@@ -39,6 +39,7 @@ type Table struct {
 type nextTable struct {
 	wanted   bool
 	anew     bool // see Table.Anew
+	moved    bool // see Move
 	replaced bool // a member may have served this node's slots, see stopped.go
 }
 
@@ -46,8 +47,9 @@ type nextTable struct {
 func (r *Roster) switchTable() *Table {
 	t := r.newTable()
 	t.Anew, t.Ended = r.nextTable.anew, r.ended
+	moved := r.nextTable.moved
 	r.nextTable, r.ended = nextTable{}, nil
-	if !t.Anew && t.Ended == nil && t.Digest == r.table.Digest && slices.Equal(t.Reach, r.table.Reach) {
+	if !moved && !t.Anew && t.Ended == nil && t.Digest == r.table.Digest && slices.Equal(t.Reach, r.table.Reach) {
 		return nil
 	}
 	r.table = t
