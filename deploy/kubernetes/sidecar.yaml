@@ -25,17 +25,18 @@ spec:
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       enableServiceLinks: false # Kubernetes might add variables that begin with PEERCACHE_ too
-      securityContext:
-        runAsNonRoot: true
-        seccompProfile: { type: RuntimeDefault }
       # An entry and its backup should not be lost with one zone, or with one machine.
+      # The zone is no spread constraint: the scheduler would ignore all of them on a machine without that label.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app: shop
       topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app: shop
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
@@ -90,7 +91,9 @@ spec:
             httpGet: { path: /healthz, port: peercache }
             periodSeconds: 10
             timeoutSeconds: 5
-          securityContext:
+          securityContext: # here and not for the pod, because the application's image may need root
+            runAsNonRoot: true
+            seccompProfile: { type: RuntimeDefault }
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
@@ -104,9 +107,6 @@ spec:
           lifecycle:
             preStop: # until no new requests arrive
               sleep: { seconds: 5 }
-          securityContext:
-            allowPrivilegeEscalation: false
-            capabilities: { drop: [ALL] }
       volumes:
         - name: secrets
           secret: { secretName: peercache }

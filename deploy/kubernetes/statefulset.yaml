@@ -27,13 +27,17 @@ spec:
         runAsNonRoot: true
         seccompProfile: { type: RuntimeDefault }
       # An entry and its backup should not be lost with one zone, or with one machine.
+      # The zone is no spread constraint: the scheduler would ignore all of them on a machine without that label.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app: peercache
       topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app: peercache
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway

@@ -1,0 +1,49 @@
+package docs
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// blocks returns what is indented below each line of a manifest that begins with key.
+func blocks(t *testing.T, file, key string) (text string) {
+	t.Helper()
+	b, err := os.ReadFile("../../deploy/kubernetes/" + file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	depth := len(key) - len(strings.TrimLeft(key, " "))
+	for _, block := range regexp.MustCompile(fmt.Sprintf(`(?m)^%s.*\n( {%d,}.*\n)*`, key, depth+1)).FindAll(b, -1) {
+		text += string(block)
+	}
+	return text
+}
+
+// The scheduler gives a machine no score for spreading if it lacks the label of any constraint. Only
+// the label with the machine's name is always there.
+func TestManifestsSpreadWithoutZones(t *testing.T) {
+	for _, file := range []string{"deployment.yaml", "statefulset.yaml", "sidecar.yaml"} {
+		spread := blocks(t, file, "      topologySpreadConstraints:")
+		if strings.Count(spread, "topologyKey:") != 1 || !strings.Contains(spread, "topologyKey: kubernetes.io/hostname") {
+			t.Errorf("%s: want one constraint, for machines:\n%s", file, spread)
+		}
+		zones := blocks(t, file, "      affinity:")
+		if !strings.Contains(zones, "topologyKey: topology.kubernetes.io/zone") || strings.Contains(zones, "required") {
+			t.Errorf("%s: want a preference for other zones:\n%s", file, zones)
+		}
+	}
+}
+
+// Many images start as root, and need its capabilities to change their user.
+func TestSidecarRestrictsOnlyItself(t *testing.T) {
+	const file = "sidecar.yaml"
+	if others := blocks(t, file, "      securityContext:") + blocks(t, file, "      containers:"); strings.Contains(others, "securityContext") {
+		t.Errorf("the application's container is restricted:\n%s", others)
+	}
+	if node := blocks(t, file, "      initContainers:"); !strings.Contains(node, "runAsNonRoot: true") {
+		t.Errorf("the node may run as root:\n%s", node)
+	}
+}
