@@ -56,6 +56,7 @@ func TestBrowser(t *testing.T) {
 		t.Errorf("the page says %q", verdict)
 	}
 
+	troubleACache(t, b, nodes[0])
 	dir := *screenshots
 	if dir == "" {
 		dir = t.TempDir()
@@ -66,6 +67,10 @@ func TestBrowser(t *testing.T) {
 			var wide int
 			if b.Eval(`document.documentElement.scrollWidth`, &wide); wide > width {
 				t.Errorf("the page is %d pixels wide on a screen of %d", wide, width)
+			}
+			var hidden []string
+			if b.Eval(troublesOffScreen, &hidden); len(hidden) > 0 {
+				t.Errorf("on a screen of %d pixels, these troubles are out of sight: %q", width, hidden)
 			}
 			b.Screenshot(filepath.Join(dir, fmt.Sprintf("%d-%s.png", width, scheme)))
 		}
@@ -79,6 +84,23 @@ func TestBrowser(t *testing.T) {
 			t.Errorf("the page has asked for %s", url)
 		}
 	}
+}
+
+const troublesOffScreen = `[...document.querySelectorAll('#table td.trouble')]
+	.filter(td => !td.offsetWidth || td.getBoundingClientRect().right > document.documentElement.clientWidth).map(td => 'column ' + td.cellIndex)`
+
+// troubleACache reads a session that cannot be decoded, and waits until the table shows that.
+func troubleACache(t *testing.T, b *browser.Browser, n *fleet.Node) {
+	t.Helper()
+	c := fleet.NewClient()
+	defer c.Close()
+	if _, err := c.Want(t.Context(), http.StatusNoContent, n, http.MethodPut, "/v1/caches/vendure-session-cache/t", []byte("no JSON")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Want(t.Context(), http.StatusNotFound, n, http.MethodGet, "/v1/sessions/t", nil); err != nil {
+		t.Fatal(err)
+	}
+	b.Await(time.Minute, `!!document.querySelector('#table td.trouble')`)
 }
 
 // startFleet starts three nodes as processes.

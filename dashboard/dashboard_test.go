@@ -96,14 +96,14 @@ func testCrash(t *harness.Bubble) {
 	}
 }
 
-// A node without a dashboard is listed, with the reason why it has no figures.
+// A node without a dashboard is listed as alive, with the reason why it has no figures.
 func TestNodeWithoutDashboard(t *testing.T) { harness.Virtual(t, testNodeWithoutDashboard) }
 
 func testNodeWithoutDashboard(t *harness.Bubble) {
 	nodes, all := start(t, 1, Options{})
 	harness.StartNode(t, "old", nodes, small)
 	s := all[0].state(0)
-	if len(s.Nodes) != 2 || s.Nodes[1].State != "silent" || !strings.Contains(s.Nodes[1].Why, "no dashboard") || s.Safety.Level == "good" {
+	if len(s.Nodes) != 2 || s.Nodes[1].State != "alive" || !strings.Contains(s.Nodes[1].Why, "no dashboard") || s.Safety.Level != "off" {
 		t.Errorf("it sees %+v, %+v", s.Nodes, s.Safety)
 	}
 }

@@ -23,13 +23,28 @@ func (s *state) troubles(r *recent, members map[string]*member) []verdict {
 	}
 	list = append(list, s.ofPatterns(members)...)
 	list = append(list, s.ofNodes(r, members)...)
-	list = append(list, s.ofCaches(r)...)
-	if len(r.failures) > 0 {
-		list = append(list, s.ofFailures(r.failures))
-	}
 	levels := []string{"bad", "warn", "off"}
-	slices.SortStableFunc(list, func(a, b verdict) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) })
+	byLevel := func(a, b verdict) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) }
+	slices.SortStableFunc(list, byLevel)
+	ofCaches, badByFailure := s.ofCaches(r)
+	if len(r.failures) > 0 { // a cause comes before what follows from it
+		v := s.ofFailures(r.failures)
+		if badByFailure {
+			v.Level = "bad"
+		}
+		afterBad, _ := slices.BinarySearchFunc(list, verdict{Level: "warn"}, byLevel)
+		list = slices.Insert(list, afterBad, v)
+	}
+	list = append(list, ofCaches...)
+	slices.SortStableFunc(list, byLevel)
 	return list
+}
+
+// failureExplains reports whether a node that fails causes a count, and one has failed about when it last rose.
+func (r *recent) failureExplains(kind int) bool {
+	return (kind == failed || kind == unconfirmed || kind == inDoubt) && slices.ContainsFunc(r.failures, func(e event) bool {
+		return (time.Duration(r.last[kind]-e.At) * time.Millisecond).Abs() < time.Minute
+	})
 }
 
 // ofFailures names the members that have failed, and describes the last failure.
@@ -52,10 +67,10 @@ func (s *state) ofNodes(r *recent, members map[string]*member) (list []verdict) 
 			serving++
 		}
 		switch m := members[n.Name]; {
-		case n.State == "silent" && n.Why == noAnswer:
+		case n.State == "silent":
 			list = append(list, verdict{Level: "bad", Title: n.Name + " does not answer", Text: "Calls for its keys wait or fail."})
-		case n.State != "alive" && n.State != "silent": // a node is not ready while it joins or leaves
-		case n.State == "silent" || m == nil || m.Health == nil:
+		case n.State != "alive": // a node is not ready while it joins or leaves
+		case n.Why != "" || m == nil || m.Health == nil:
 			unknown = append(unknown, n.Name)
 		default:
 			h := m.Health
@@ -101,8 +116,9 @@ var cacheTroubles = []struct {
 	{loadFailed, 0.01, "load", "failed", "The loader returned an error, or took too long."},
 }
 
-// ofCaches lists the troubles that were counted, each with the caches that have most of it.
-func (s *state) ofCaches(r *recent) (list []verdict) {
+// ofCaches lists the troubles that were counted, each with the caches that have most of it. It also reports
+// whether a node's failure explains a bad one.
+func (s *state) ofCaches(r *recent) (list []verdict, badByFailure bool) {
 	for _, t := range cacheTroubles {
 		count := func(name string) uint64 { return r.caches[name].Counts[t.kind] }
 		names := slices.DeleteFunc(slices.Collect(maps.Keys(r.caches)), func(name string) bool { return count(name) == 0 })
@@ -119,8 +135,9 @@ func (s *state) ofCaches(r *recent) (list []verdict) {
 		}
 		v.Text = fmt.Sprintf("In %s, last %s. %s", few(names), s.ago(r.last[t.kind]), t.text)
 		list = append(list, v)
+		badByFailure = badByFailure || v.Level == "bad" && r.failureExplains(t.kind)
 	}
-	return list
+	return list, badByFailure
 }
 
 // untroubled is the headline if there is no trouble. It speaks only of the time that a node has watched.

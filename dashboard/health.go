@@ -154,7 +154,7 @@ func (r *recent) add(h *health, here bool) {
 		if !here {
 			c.Entries, c.Bytes = 0, 0
 		}
-		if here || c != (row{}) {
+		if c != (row{}) { // a program may open caches that nobody uses
 			r.caches.add(printable(name), c)
 		}
 	}

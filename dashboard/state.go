@@ -122,11 +122,12 @@ const noAnswer = "does not answer"
 
 // fill takes the figures of a member's last report.
 func (n *nodeState) fill(m *member) {
-	if m.err != nil {
+	switch {
+	case errors.Is(m.err, cluster.ErrUnavailable), errors.Is(m.err, cluster.ErrOverloaded):
 		n.State, n.Why = "silent", noAnswer
-		if !errors.Is(m.err, cluster.ErrUnavailable) {
-			n.Why = "has no dashboard, or refuses: " + m.err.Error()
-		}
+	case m.err != nil: // a refusal is an answer
+		n.Why = "has no dashboard, or refuses: " + m.err.Error()
+		return
 	}
 	n.figures = m.figures
 	if now := m.points.last(5 * step); len(now) > 0 {

@@ -13,7 +13,7 @@ const eventsInTable = 8
 // String returns the page as text for a terminal.
 func (s *state) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "peercache, as %s sees it at %s\n\n", s.Self, clock(s.Now))
+	fmt.Fprintf(&b, "peercache, as %s sees it at %s\n\n", printable(s.Self), clock(s.Now))
 	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Zones, s.Freshness}) {
 		if v.Title == "" {
 			continue
@@ -23,7 +23,7 @@ func (s *state) String() string {
 	b.WriteString("\n")
 	rows := [][]string{{"node", "state", "slots", "backed up", "entries", "hits", "latency", "calls/s", "memory"}}
 	for _, n := range s.Nodes {
-		row := []string{n.Name, n.State, "-", "-", "-", "-", "-", "-", "-"}
+		row := []string{printable(n.Name), printable(n.State), "-", "-", "-", "-", "-", "-", "-"}
 		if n.Budget > 0 {
 			row = append(row[:2], number(n.Slots.Served), number(n.Slots.BackedUp), number(n.Entries), "-", "-", number(int(n.Calls+0.5)), size(n.Bytes)+" of "+size(n.Budget))
 		}
@@ -44,7 +44,7 @@ func (s *state) String() string {
 		b.WriteString("\n")
 	}
 	for _, e := range s.Events[max(0, len(s.Events)-eventsInTable):] {
-		fmt.Fprintf(&b, "%s  %s\n", clock(e.At), e)
+		fmt.Fprintf(&b, "%s  %s\n", clock(e.At), printable(e.String()))
 	}
 	return b.String()
 }

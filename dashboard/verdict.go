@@ -15,6 +15,8 @@ type verdict struct {
 	Part  float64 `json:"part"` // how much is done, if it is busy
 }
 
+const unknownBackups = "So nobody knows whether all entries have a backup."
+
 // safety says whether a node may crash without a loss.
 func (s *state) safety(here []*member) verdict {
 	backedUp, served, copies := 0, 0, 0
@@ -23,17 +25,22 @@ func (s *state) safety(here []*member) verdict {
 		served += m.Slots.Served
 		copies = max(copies, m.Backups)
 	}
-	serving := 0
+	serving, unknown := 0, ""
 	for _, n := range s.Nodes {
 		if n.State == "silent" {
-			return verdict{Level: "bad", Title: n.Name + " gives no figures", Text: "So nobody knows whether all entries have a backup."}
+			return verdict{Level: "bad", Title: n.Name + " gives no figures", Text: unknownBackups}
 		}
 		if n.State == "alive" {
 			serving++
 		}
+		if n.Why != "" {
+			unknown = n.Name
+		}
 	}
 	part := float64(backedUp) / float64(s.Slots)
 	switch {
+	case unknown != "":
+		return verdict{Level: "off", Title: unknown + " gives no figures", Text: unknownBackups}
 	case serving < 2:
 		return verdict{Level: "off", Title: "One node, no backups", Text: "If it crashes, its entries are gone. Start another node."}
 	case copies == 0:

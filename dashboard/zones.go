@@ -34,6 +34,8 @@ func (s *state) zones(here []*member) verdict {
 		return verdict{Level: "warn", Title: no, Text: "All nodes are in zone " + largest + "."}
 	case nodes-sizes[largest] < fence:
 		return verdict{Level: "warn", Title: "Zone " + largest + " may not fail", Text: fmt.Sprintf("The other nodes are fewer than Config.Fence, %d, and would serve nothing.", fence)}
+	case s.Safety.Text == unknownBackups:
+		return verdict{Level: s.Safety.Level, Title: "Nobody knows whether a zone may fail", Text: s.Safety.Title + "."}
 	case s.Safety.Level != "good":
 		return verdict{Level: s.Safety.Level, Title: no, Text: "First every entry needs a backup."}
 	case exposed > 0:

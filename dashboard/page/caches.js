@@ -19,12 +19,17 @@ function showHeadline(s) {
 }
 
 const plainColumns = ['entries', 'bytes', 'hits', 'misses', 'evictions', 'refused']
-const cacheColumns = [...document.querySelectorAll('#table th[data-of]')].map(th => th.dataset.of)
+const cacheHeads = [...document.querySelectorAll('#table th[data-of]')]
+const cacheColumns = cacheHeads.map(th => th.dataset.of)
 
 function showTable(s) {
   const caches = s.table ?? []
   list($('#table tbody'), caches, c => c.name, c => {
-    const cells = cacheColumns.map(() => make('td', { className: 'num' }))
+    const cells = cacheHeads.map(th => {
+      const e = make('td', { className: 'num' })
+      e.dataset.label = th.textContent // for small screens, where the head of the table is hidden
+      return e
+    })
     const name = make('th', { scope: 'row', className: c.name ? '' : 'soft', textContent: c.name || '(others)' })
     return [make('tr', {}, name, ...cells), c => cacheColumns.forEach((column, i) => {
       text(cells[i], column === 'bytes' ? size(c.bytes) : number(c[column]))
@@ -35,5 +40,5 @@ function showTable(s) {
   $('#table .scroll').hidden = !caches.length
   text($('#table .note'), caches.length
     ? 'Entries and memory are those of now, with backups and near copies. The other columns count the last 15 minutes.'
-    : s.headline ? 'No cache is open.' : olderNode.text)
+    : s.headline ? 'No cache has entries, or has had a call in the last 15 minutes.' : olderNode.text)
 }

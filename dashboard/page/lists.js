@@ -21,7 +21,7 @@ function showNodes(s) {
       const known = n.budget > 0
       const done = n.slots.owned ? n.slots.backed_up / n.slots.owned : 1
       row.className = known && n.state !== 'silent' ? '' : 'gone'
-      text(state, n.state === 'alive' ? n.peer + (n.zone ? ', zone ' + n.zone : '') + (n.self ? ', this page' : '') : n.why || n.state)
+      text(state, n.state === 'alive' && !n.why ? n.peer + (n.zone ? ', zone ' + n.zone : '') + (n.self ? ', this page' : '') : n.why || n.state)
       state.classList.toggle('trouble', n.state === 'failed' || n.state === 'silent')
       const values = known
         ? [number(n.slots.served), number(n.entries), n.hits === null ? '–' : percent(n.hits), n.latency === null ? '–' : milliseconds(n.latency), number(n.calls), `${size(n.bytes)} of ${size(n.budget)}`]
