@@ -87,9 +87,9 @@ package cluster
 //     folder, and saves to it.
 //   - client.go has what differs on a client.
 //   - advertise.go finds the addresses that the node tells the others.
-//   - units.go warns of durations without a unit.
+//   - units.go warns of durations without a unit, and of a Memory that does not fit.
 //   - members.go, events.go and log.go tell the application about the members.
-//   - secrets.go changes the secret, and ask.go carries requests between applications.
+//   - secrets.go changes the secret, and ask.go carries requests between applications. cache_names.go lists the caches.
 //
 // # The way of a call
 //

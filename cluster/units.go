@@ -3,6 +3,8 @@ package cluster
 import (
 	"log/slog"
 	"time"
+
+	"github.com/peercache/peercache/internal/memlimit"
 )
 
 // lacksUnit reports whether a duration looks like a number of seconds or milliseconds that was
@@ -18,5 +20,15 @@ func warnOfUnit(log *slog.Logger, setting string, d time.Duration, attrs ...any)
 	if lacksUnit(d) {
 		log.Warn("cluster: "+setting+" is very short: a time.Duration counts nanoseconds, so multiply the number by a unit, like time.Second",
 			append([]any{"duration", d, "nanoseconds", int64(d)}, attrs...)...)
+	}
+}
+
+// warnOfMemory logs a budget that the process has no room for. Nothing else shows that until the cache is full.
+func warnOfMemory(log *slog.Logger, cfg *Config) {
+	if cfg.Client {
+		return
+	}
+	if err := memlimit.OfProcess().Check(cfg.Memory); err != nil {
+		log.Warn("cluster: Memory does not fit: "+err.Error(), "memory_mib", cfg.Memory>>20)
 	}
 }

@@ -31,6 +31,7 @@ const (
 	HasConditions  = minor3 // protocol.WriteCall.Present, which older owners ignore, and a stamp on a write that needs no value
 	HasFolders     = minor3 // records name a data folder, and KindFolder
 	HasClientClock = minor3 // a client's request for the table has its time of day
+	HasCacheNames  = minor3 // the service of KindAsk that lists caches
 )
 
 // In reports whether a member of that version knows the feature.

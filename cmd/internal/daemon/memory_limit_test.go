@@ -1,0 +1,26 @@
+//go:build unix
+
+package daemon
+
+import (
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// The warning is the library's. It needs a process of its own, since GOMEMLIMIT holds for a whole one.
+func TestProcessWarnsOfMemoryThatDoesNotFit(t *testing.T) {
+	slow.Programs(t)
+	member := startSidecar(t).accepts(t)
+	for args, warns := range map[string]bool{"-memory 256MiB": true, "-memory 64MiB": false, "-client -join " + member.line.Gossip: false} {
+		p := startAs(t, Peercache, func(cmd *exec.Cmd) { cmd.Env = append(cmd.Env, "GOMEMLIMIT=200MiB") }, sidecarArgs(strings.Fields(args)...)...)
+		p.accepts(t).signal(t, syscall.SIGTERM)
+		p.endsWith(t, exitOK)
+		if log := p.stderr.String(); strings.Contains(log, "Memory does not fit: GOMEMLIMIT is 200 MiB") != warns {
+			t.Errorf("%s: want a warning: %v\n%s", args, warns, log)
+		}
+	}
+}
