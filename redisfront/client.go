@@ -70,8 +70,11 @@ func (c *conn) auth(args [][]byte) resp.Reply {
 
 // authenticate checks a password in constant time. As in Redis, a server without one accepts any.
 func (c *conn) authenticate(user, password []byte) resp.Reply {
-	hash := sha256.Sum256(password)
-	if right := subtle.ConstantTimeCompare(hash[:], c.password[:]) == 1; !right && c.o.Password != "" || string(user) != "default" {
+	hash, right := sha256.Sum256(password), 0
+	for _, known := range c.passwords {
+		right |= subtle.ConstantTimeCompare(hash[:], known[:])
+	}
+	if right == 0 && c.o.Password != "" || string(user) != "default" {
 		c.counts.refusedAuths.Add(1)
 		c.log.Warn("redisfront: a client has sent a wrong user or password", "client", c.socket.RemoteAddr())
 		return resp.Error("WRONGPASS invalid username-password pair or user is disabled.")

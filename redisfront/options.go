@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 )
 
@@ -14,6 +15,8 @@ type Options struct {
 	// Password is what clients send with AUTH or HELLO, for the user "default". If it is set, all
 	// listeners ask for it. Without it, Serve accepts only loopback addresses and Unix sockets.
 	Password string
+	// OtherPasswords work too, for example while clients change to a new Password. They need a Password.
+	OtherPasswords []string
 	// TLS, if not nil, encrypts all connections but those of Unix sockets.
 	TLS *tls.Config
 	// Patterns put keys into named caches. They must be the same on all nodes. While two servers
@@ -52,6 +55,8 @@ func (o Options) Validate() error {
 		return fmt.Errorf("redisfront: ClientTimeout is %v: it must be at least 1ms", o.ClientTimeout)
 	case len(o.Password) > maxPassword:
 		return fmt.Errorf("redisfront: Password has %d bytes: the limit is %d", len(o.Password), maxPassword)
+	case len(o.OtherPasswords) > 0 && o.Password == "", slices.ContainsFunc(o.OtherPasswords, func(p string) bool { return p == "" || len(p) > maxPassword }):
+		return fmt.Errorf("redisfront: OtherPasswords need a Password, and 1 to %d bytes each", maxPassword)
 	case o.TLS != nil && len(o.TLS.Certificates) == 0 && o.TLS.GetCertificate == nil && o.TLS.GetConfigForClient == nil:
 		return errors.New("redisfront: TLS has no certificate")
 	}

@@ -27,7 +27,7 @@ type Server struct {
 	node      *cluster.Node
 	o         Options
 	log       *slog.Logger
-	password  [sha256.Size]byte // its hash, so that a comparison does not show its length
+	passwords [][sha256.Size]byte // their hashes, so that a comparison does not show a length
 	patterns  []Pattern
 	databases [databases]func() keyspace.Database
 	agreement *agreement
@@ -62,9 +62,12 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 	}
 	o = o.withDefaults()
 	s := &Server{
-		node: node, o: o, log: quietlog.New(o.Logger, 3, quietlog.Message), password: sha256.Sum256([]byte(o.Password)),
+		node: node, o: o, log: quietlog.New(o.Logger, 3, quietlog.Message),
 		commands: commandTable(), scripts: script.New(), started: time.Now(),
 		listeners: make(map[*net.Listener]struct{}), conns: make(map[*conn]struct{}),
+	}
+	for _, password := range append([]string{o.Password}, o.OtherPasswords...) {
+		s.passwords = append(s.passwords, sha256.Sum256([]byte(password)))
 	}
 	s.buffers.Limit = o.MaxBuffers
 	s.scripts.OnStop = s.scriptStopped

@@ -7,7 +7,7 @@
 // It has all flags of demo-node, and its HTTP interface, web page and commands "status" and "health". Each flag
 // is also an environment variable; -h lists both. docs/program.md and docs/redis.md are the manual.
 //
-// The commands get, set, delete, keys, clear and invalidate work on a cache of a running cluster:
+// The commands get, set, delete, keys, caches, clear and invalidate work on the caches of a running cluster:
 //
 //	peercache get -join 127.0.0.1:7946 users 42
 //

@@ -2,8 +2,12 @@ package daemon
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"log/slog"
+	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/peercache/peercache/internal/typed"
 )
@@ -13,6 +17,10 @@ type certificate struct {
 	certFile, keyFile string
 	last              string // the files as they were last read, or why that failed; only load uses it
 	current           atomic.Pointer[tls.Certificate]
+
+	// Only the goroutine that calls load uses these:
+	chain  []*x509.Certificate // of current
+	warned string              // the last warning about its dates
 }
 
 // load reads the files. It returns false and nil if they are as before, also if they were wrong
@@ -37,7 +45,40 @@ func (c *certificate) load() (changed bool, err error) {
 		return true, fmt.Errorf("-%s %s and -%s %s: %w", certFlag, c.certFile, keyFlag, c.keyFile, err)
 	}
 	c.current.Store(&pair)
+	c.chain, c.warned = nil, ""
+	for _, der := range pair.Certificate {
+		if cert, err := x509.ParseCertificate(der); err == nil { // a client may understand what Go does not
+			c.chain = append(c.chain, cert)
+		}
+	}
 	return true, nil
+}
+
+// expiresSoon is how long before its end a certificate gets a warning. One with a short life is renewed
+// later, so it gets the warning in the last tenth of that life.
+const expiresSoon = 7 * 24 * time.Hour
+
+// warnOfDates logs once that clients refuse the chain, or soon will. The node serves anyway, as redis-server
+// does, because clients may not check the dates.
+func (c *certificate) warnOfDates(log *slog.Logger, now time.Time) {
+	for _, fault := range []struct {
+		text string
+		of   func(*x509.Certificate) bool
+	}{
+		{"has expired", func(c *x509.Certificate) bool { return now.After(c.NotAfter) }},
+		{"is not valid yet", func(c *x509.Certificate) bool { return now.Before(c.NotBefore) }},
+		{"expires soon", func(c *x509.Certificate) bool {
+			return c.NotAfter.Sub(now) < min(expiresSoon, c.NotAfter.Sub(c.NotBefore)/10)
+		}},
+	} {
+		if i := slices.IndexFunc(c.chain, fault.of); i >= 0 {
+			if cert := c.chain[i]; c.warned != fault.text {
+				log.Warn(Peercache.says("a certificate "+fault.text), "file", c.certFile, "subject", cert.Subject.String(), "not_before", cert.NotBefore, "not_after", cert.NotAfter)
+			}
+			c.warned = fault.text
+			return
+		}
+	}
 }
 
 func (c *certificate) config() *tls.Config {

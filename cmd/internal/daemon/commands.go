@@ -12,8 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/peercache/peercache/cluster"
 )
@@ -30,8 +28,9 @@ type command struct {
 
 var commands = []*command{
 	{name: "get", form: "CACHE KEY", least: 2, most: 2, do: (*tool).get, help: `
-Prints the value as it is stored, which is JSON for most Go applications. It runs no loader.
-A terminal gets a line end after it, and a value with control characters in quotes.`},
+Prints the value, which is JSON for most Go applications. It runs no loader.
+A terminal gets a line end after it, and a value with control characters in quotes.
+A hash or a set of a Redis client has each field, value or member on a line, as in redis-cli.`},
 	{name: "set", form: "CACHE KEY [VALUE]", least: 2, most: 3, do: (*tool).set, tag: "a tag of the value; repeat the flag for more", help: `
 Stores VALUE, or without one all of standard input, with its last line end.
 
@@ -46,6 +45,9 @@ A key without a value is no error. An application with KeepDeleted cannot set th
 	{name: "keys", form: "CACHE", least: 1, most: 1, do: (*tool).keys, tag: "list only the keys whose values have this tag", help: `
 Prints the keys that have a value, one on each line and in no useful order. A key with control
 characters is in quotes. The keys of sessions are passwords.`},
+	{name: "caches", do: (*tool).caches, help: `
+Prints the names of the caches that have entries, one on each line. The keys of Redis clients are in
+redis-0 to redis-15, unless a pattern puts them elsewhere. "peercache status" has the figures of each.`},
 	{name: "clear", form: "CACHE", least: 1, most: 1, asks: true, do: (*tool).clear, help: `
 Removes every value of the cache on all members. It asks first.`},
 	{name: "invalidate", form: "CACHE TAG...", least: 2, most: math.MaxInt, asks: true, do: (*tool).invalidate, help: `
@@ -73,26 +75,6 @@ var (
 
 // maxValue is the highest limit that a cluster can have.
 const maxValue = 16 << 20
-
-func (t *tool) get(ctx context.Context) error {
-	value, err := t.cache.Get(ctx, t.args[1])
-	switch {
-	case errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable):
-		return errNoValue
-	case err != nil:
-	case !t.outTerminal:
-		_, err = t.out.Write(value)
-	case printable(strings.NewReplacer("\n", "", "\t", "").Replace(string(value))):
-		_, err = fmt.Fprintln(t.out, strings.TrimSuffix(string(value), "\n"))
-	default:
-		_, err = fmt.Fprintf(t.out, "%q\n", value)
-	}
-	return err
-}
-
-func printable(text string) bool {
-	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
-}
 
 func (t *tool) set(ctx context.Context) (err error) {
 	var value []byte
@@ -183,25 +165,6 @@ func nextKey(lines *bufio.Scanner) (string, error) {
 	return "", io.EOF
 }
 
-func (t *tool) keys(ctx context.Context) error {
-	out, keys := bufio.NewWriter(t.out), t.cache.Keys(ctx)
-	if len(t.tags) > 0 {
-		keys = t.cache.KeysWithTag(ctx, t.tags[0])
-	}
-	for key, err := range keys {
-		if err != nil {
-			return errors.Join(fmt.Errorf("the list is incomplete: %w", err), out.Flush())
-		}
-		if !printable(key) || strings.HasPrefix(key, `"`) {
-			key = strconv.Quote(key)
-		}
-		if _, err := fmt.Fprintln(out, key); err != nil {
-			return err
-		}
-	}
-	return out.Flush()
-}
-
 func (t *tool) clear(ctx context.Context) error {
 	if err := t.confirm(ctx, "ALL values"); err != nil {
 		return err
@@ -231,7 +194,7 @@ func (t *tool) confirm(ctx context.Context, what string) error {
 	if len(names) > 5 {
 		names = append(names[:4], fmt.Sprint(len(names)-4, " more"))
 	}
-	fmt.Fprintf(t.err, "Remove %s from the cache %q, on %s? [y/N] ", what, t.args[0], strings.Join(names, ", "))
+	fmt.Fprintf(t.err, "Remove %s from the cache %q, on %s? [y/N] ", what, t.args[0], tame(strings.Join(names, ", ")))
 	answer, err := interruptible(ctx, func() (string, error) { return bufio.NewReader(io.LimitReader(t.in, 256)).ReadString('\n') })
 	if err != nil || word(answer) != "y" && word(answer) != "yes" {
 		return errDeclined

@@ -73,7 +73,7 @@ func (prog Program) printUsage(w io.Writer) {
 	fmt.Fprint(tw, "  -version\t\tprint the version and end\n")
 	_ = tw.Flush() // nothing to do if the terminal is gone
 	if prog == Peercache {
-		fmt.Fprint(w, "\nThese commands work on a cache of a running cluster, and then end. Each has its own -h.\n\n")
+		fmt.Fprint(w, "\nThese commands work on the caches of a running cluster, and then end. Each has its own -h.\n\n")
 		for _, c := range commands {
 			fmt.Fprintf(w, "  %s %s %s\n", prog, c.name, c.form)
 		}

@@ -24,6 +24,7 @@
 //   - redis_options.go has the flags, and redis_values.go parses their values.
 //   - redis.go runs the Redis listener, and certificate.go renews its certificate.
 //   - commands.go has get, set and the other subcommands, and tool.go their flags and their client.
+//     commands_print.go has those that print.
 //   - parent.go ends the process with its parent.
 package daemon
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -38,12 +39,14 @@ func listenRedis(ctx context.Context, cfg redisConfig, clients int, log *slog.Lo
 	if err != nil {
 		return nil, err
 	}
-	r := &redisListener{options: redisfront.Options{Password: password, Patterns: cfg.patterns, MaxConnections: clients, Logger: log}}
+	r := &redisListener{options: redisfront.Options{Patterns: cfg.patterns, MaxConnections: clients, Logger: log}}
+	r.options.Password, r.options.OtherPasswords = passwordForms(password)
 	if cfg.certFile != "" {
 		r.cert = &certificate{certFile: cfg.certFile, keyFile: cfg.keyFile}
 		if _, err := r.cert.load(); err != nil {
 			return nil, err
 		}
+		r.cert.warnOfDates(log, time.Now())
 		r.options.TLS = r.cert.config()
 	}
 	if path, socket := strings.CutPrefix(cfg.addr, unixScheme); socket && os.Mkdir(filepath.Dir(path), 0o700) == nil {
@@ -104,6 +107,7 @@ func (r *redisListener) renewCertificate() {
 	} else if changed {
 		r.options.Logger.Info(Peercache.says("using a new certificate"))
 	}
+	r.cert.warnOfDates(r.options.Logger, time.Now())
 }
 
 // stop closes the listener, and reports whether it had run until then. Commands in flight may take

@@ -61,7 +61,9 @@ func (prog Program) withValues(args []string) []string {
 
 // complete reads the password's variable, and checks that the settings fit together.
 func (r *redisConfig) complete(env func(string) string, fileIsFlag bool) error {
-	r.password = typed.Trim(env(passwordVariable))
+	if given := env(passwordVariable); typed.Trim(given) != "" {
+		r.password = given
+	}
 	socket := strings.HasPrefix(r.addr, unixScheme)
 	switch {
 	case r.password != "" && r.passwordFile != "" && !fileIsFlag:
@@ -78,7 +80,7 @@ func (r *redisConfig) complete(env func(string) string, fileIsFlag bool) error {
 	return nil
 }
 
-// readPassword returns the password, or "". Unlike a secret it may have any character, because
+// readPassword returns the password as it was given, or "". Unlike a secret it may have any character, because
 // the clients have it already. No error has the file's name, which may be the password itself.
 func (r redisConfig) readPassword() (string, error) {
 	if r.passwordFile == "" {
@@ -91,7 +93,8 @@ func (r redisConfig) readPassword() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("-%s: %w: want the name of a file that has the password", passwordFlag, err)
 	}
-	switch password := typed.Trim(typed.Decode(string(b))); {
+	given := strings.TrimRight(typed.Decode(string(b)), "\r\n")
+	switch password := typed.Trim(given); {
 	case password == "":
 		return "", fmt.Errorf("-%s: the file is empty", passwordFlag)
 	case !utf8.ValidString(password) || strings.ContainsRune(password, 0):
@@ -99,6 +102,15 @@ func (r redisConfig) readPassword() (string, error) {
 	case strings.ContainsAny(password, "\r\n"):
 		return "", fmt.Errorf("-%s: the file has several lines: want only the password", passwordFlag)
 	default:
-		return password, nil
+		return given, nil
 	}
+}
+
+// passwordForms returns a password without blanks and quotes around it, and as it was given if that differs. Nobody
+// can tell which of the two a client has: it may read the same variable, or have the password in a file of its own.
+func passwordForms(given string) (plain string, others []string) {
+	if plain = typed.Trim(given); plain != given {
+		others = []string{given}
+	}
+	return plain, others
 }

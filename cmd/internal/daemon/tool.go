@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/typed"
 )
 
 // The further exit statuses of the commands.
@@ -57,7 +58,7 @@ type tool struct {
 	timeout, ttl time.Duration
 	keepDeleted  time.Duration
 	tags         listFlag
-	yes          bool
+	yes, raw     bool
 
 	node  *cluster.Node
 	cache *cluster.Cache[[]byte]
@@ -100,7 +101,7 @@ func statusOf(err error) int {
 }
 
 func (t *tool) say(format string, args ...any) {
-	fmt.Fprintf(t.err, "%s %s: %s\n", Peercache, t.name, fmt.Sprintf(format, args...))
+	fmt.Fprintf(t.err, "%s %s: %s\n", Peercache, t.name, tame(fmt.Sprintf(format, args...)))
 }
 
 // clusterFlags are the flags of a node that a command has too. Only these are variables as well.
@@ -109,7 +110,7 @@ var clusterFlags = []string{"join", "cluster", secretFlag}
 // options returns the command's flags that take one value.
 func (t *tool) options() []option {
 	list := []option{
-		{"join", "", "members to ask: host or host:port, separated by commas (default " + localJoin + ")", nil},
+		{"join", "", "members to ask: host or host:port, separated by commas (default: the node at PEERCACHE_BIND, or " + localJoin + ")", nil},
 		{"cluster", "", "name of the cluster", nil},
 		{secretFlag, "", "file with the cluster's secret (or set " + secretVariable + " to the secret)", nil},
 		{"timeout", "10s", "how long it may take to connect, and how long each call", duration(&t.timeout, time.Millisecond, time.Minute)},
@@ -132,6 +133,9 @@ func (t *tool) parse(args []string, env func(string) string) (err error) {
 	if t.tag != "" {
 		fs.Var(&t.tags, "tag", "")
 	}
+	if t.name == "get" {
+		fs.BoolVar(&t.raw, "raw", false, "")
+	}
 	if t.asks {
 		fs.BoolVar(&t.yes, "yes", false, "")
 		fs.BoolVar(&t.yes, "y", false, "")
@@ -143,7 +147,7 @@ func (t *tool) parse(args []string, env func(string) string) (err error) {
 	}
 	switch count := len(t.args); {
 	case count < t.least || count > t.most:
-		return fmt.Errorf("got %d arguments: want %s", count, t.form)
+		return fmt.Errorf("got %d arguments: want %s", count, cmp.Or(t.form, "none"))
 	case slices.Contains(t.args[:t.least], "") || t.name != "set" && slices.Contains(t.args, "") || slices.Contains(t.tags, ""):
 		return fmt.Errorf("an argument is empty: want %s", t.form)
 	case t.name == "keys" && len(t.tags) > 1:
@@ -175,6 +179,11 @@ func (t *tool) setOptions(fs *flag.FlagSet, env func(string) string) (err error)
 		}
 	})
 	variables := []string{secretVariable}
+	bind := option{flag: "bind"}.variable()
+	beside := typed.Trim(env(bind)) != "" && !slices.ContainsFunc(given, func(f string) bool { return strings.HasPrefix(f, "-join=") })
+	if beside {
+		variables = append(variables, bind, option{flag: clientFlag}.variable())
+	}
 	for _, o := range t.options() {
 		if value := fs.Lookup(o.flag).Value.String(); slices.Contains(clusterFlags, o.flag) {
 			variables = append(variables, o.variable())
@@ -188,6 +197,9 @@ func (t *tool) setOptions(fs *flag.FlagSet, env func(string) string) (err error)
 		}
 		return ""
 	})
+	if beside && !t.cfg.Client && !strings.HasSuffix(t.cfg.Bind, ":0") { // the first node has no -join, and that of another may be down
+		t.cfg.Join = append([]string{reachable(t.cfg.Bind)}, t.cfg.Join...)
+	}
 	return err
 }
 
@@ -204,7 +216,7 @@ func (t *tool) connect(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	if t.node, err = startNode(ctx, cfg, secrets, slog.New(slog.DiscardHandler)); err != nil {
+	if t.node, err = startNode(ctx, cfg, secrets, slog.New(slog.DiscardHandler)); err != nil || len(t.args) == 0 {
 		return err
 	}
 	t.cache, err = cluster.NewCache(t.node, t.args[0], cluster.Options[[]byte]{TTL: t.ttl, KeepDeleted: t.keepDeleted, WriteTimeout: t.timeout})
@@ -229,6 +241,9 @@ func (t *tool) printUsage() {
 	}
 	if t.tag != "" {
 		fmt.Fprintf(tw, "  -tag\t\t%s\n", t.tag)
+	}
+	if t.name == "get" {
+		fmt.Fprint(tw, "  -raw\t\tprint the bytes as they are stored, also those of a hash or a set\n")
 	}
 	if t.asks {
 		fmt.Fprint(tw, "  -yes, -y\t\tdo not ask; without a terminal the command needs it\n")

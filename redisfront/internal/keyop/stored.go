@@ -66,6 +66,17 @@ func AsString(stored []byte) ([]byte, bool) {
 	return nil, false
 }
 
+// Items returns a string as one item, the fields and values of a hash, or the members of a set. It returns
+// false for what it cannot read.
+func Items(stored []byte) ([][]byte, bool) {
+	k, body := open(stored)
+	if k == kindString {
+		return [][]byte{body}, true
+	}
+	items, ok := decodeItems(body)
+	return items, ok && len(items) > 0 && (k == kindSet || len(items)%2 == 0)
+}
+
 // TypeOf returns what TYPE says of a stored value: "string", "hash" or "set". It returns "unknown"
 // for a format that this version cannot read.
 func TypeOf(stored []byte) string {
