@@ -18,7 +18,7 @@ var useRedis = flag.Bool("redis", false, "test against a redis-server, to check 
 // patience bounds each wait. Only a test that fails waits that long.
 const patience = 2 * time.Minute
 
-// buildNode builds cmd/peercache once, and returns the path of the program.
+// buildNode builds cmd/peercache once, and returns the path of the program. PEERCACHE_PROGRAM names an installed one instead.
 var buildNode func() (string, error)
 
 func TestMain(m *testing.M) {
@@ -29,6 +29,9 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(dir)
 	buildNode = sync.OnceValues(func() (string, error) {
+		if installed := os.Getenv("PEERCACHE_PROGRAM"); installed != "" {
+			return installed, nil
+		}
 		program := filepath.Join(dir, "peercache")
 		if out, err := exec.Command("go", "build", "-C", "../..", "-o", program, "./cmd/peercache").CombinedOutput(); err != nil {
 			return "", fmt.Errorf("go build: %w\n%s", err, out)

@@ -106,6 +106,7 @@ func TestLint(t *testing.T) {
 		"install the Debian packages nodejs and npm, and run npm ci": {"node_modules/.bin/eslint", "--max-warnings=0", "."},
 		"install the Debian package flake8":                          {"/usr/bin/flake8", "python"},
 		"install the Debian package php-cli":                         {"php", "-l", "php/session.php"},
+		"install the Debian package php-cli, for the logins":         {"php", "-l", "php/logins.php"},
 		"install the Debian package rubocop":                         {"rubocop", "--cache=false", "ruby"},
 	} {
 		t.Run(filepath.Base(command[0]), func(t *testing.T) {

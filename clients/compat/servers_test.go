@@ -62,7 +62,7 @@ func startNode(t *testing.T, flags []string) (at addresses) {
 	return at
 }
 
-func startRedis(t *testing.T) string {
+func startRedis(t *testing.T, settings ...string) string {
 	t.Helper()
 	need(t, "install the Debian package redis-server", "redis-server", "--version")
 	// Redis cannot choose a port. Another process may take a free one before Redis does.
@@ -76,7 +76,7 @@ func startRedis(t *testing.T) string {
 			"redis-server", "--bind", host, "--port", port, "--requirepass", password, "--save", "", "--dir", t.TempDir(),
 			"--hash-max-listpack-value", "1mb", // HSCAN returns such a hash in one page
 		}
-		if _, ok := startServer(t, command, "Ready to accept connections"); ok {
+		if _, ok := startServer(t, append(command, settings...), "Ready to accept connections"); ok {
 			return addr
 		}
 	}

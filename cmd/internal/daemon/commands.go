@@ -55,6 +55,8 @@ Removes every value that the application has stored with one of the tags, on all
 An application with KeepDeleted cannot set values with these tags for that time. So after
 "invalidate scs user:alice" her logins fail, by default for a minute. To log her out without that, pass
 the output of "keys scs -tag user:alice" to "delete scs".`},
+	{name: "import", form: "URL", least: 1, most: 1, do: (*tool).transfer, help: importHelp},
+	{name: "export", form: "URL", least: 1, most: 1, do: (*tool).transfer, help: exportHelp},
 }
 
 // command returns the subcommand that the arguments begin with, or nil.

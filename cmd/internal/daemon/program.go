@@ -25,6 +25,7 @@
 //   - redis.go runs the Redis listener, and certificate.go renews its certificate.
 //   - commands.go has get, set and the other subcommands, and tool.go their flags and their client.
 //     commands_print.go has those that print.
+//   - transfer.go runs import and export, and transfer_options.go has their flags.
 //   - parent.go ends the process with its parent.
 package daemon
 

@@ -86,21 +86,29 @@ func (r redisConfig) readPassword() (string, error) {
 	if r.passwordFile == "" {
 		return r.password, nil
 	}
-	b, err := readSmall(r.passwordFile)
+	return readPassword(passwordFlag, r.passwordFile)
+}
+
+// readPassword reads the file that a flag names, if it names one.
+func readPassword(flag, file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	b, err := readSmall(file)
 	if named := (*fs.PathError)(nil); errors.As(err, &named) {
 		err = named.Err
 	}
 	if err != nil {
-		return "", fmt.Errorf("-%s: %w: want the name of a file that has the password", passwordFlag, err)
+		return "", fmt.Errorf("-%s: %w: want the name of a file that has the password", flag, err)
 	}
 	given := strings.TrimRight(typed.Decode(string(b)), "\r\n")
 	switch password := typed.Trim(given); {
 	case password == "":
-		return "", fmt.Errorf("-%s: the file is empty", passwordFlag)
+		return "", fmt.Errorf("-%s: the file is empty", flag)
 	case !utf8.ValidString(password) || strings.ContainsRune(password, 0):
-		return "", fmt.Errorf("-%s: the file has binary data: want text, made with: openssl rand -hex 32", passwordFlag)
+		return "", fmt.Errorf("-%s: the file has binary data: want text, made with: openssl rand -hex 32", flag)
 	case strings.ContainsAny(password, "\r\n"):
-		return "", fmt.Errorf("-%s: the file has several lines: want only the password", passwordFlag)
+		return "", fmt.Errorf("-%s: the file has several lines: want only the password", flag)
 	default:
 		return given, nil
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/cmd/internal/transfer"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -22,6 +23,7 @@ import (
 const (
 	exitNotFound = 3
 	exitRefused  = 4
+	exitMissing  = 5
 )
 
 // localJoin is where a command looks for a member unless it is told.
@@ -32,11 +34,13 @@ type console struct {
 	in                      io.Reader
 	out, err                io.Writer
 	inTerminal, outTerminal bool
+	errTerminal             bool
 }
 
 func newConsole(stdout, stderr io.Writer) console {
 	out, _ := stdout.(*os.File)
-	return console{in: os.Stdin, out: stdout, err: stderr, inTerminal: isTerminal(os.Stdin), outTerminal: isTerminal(out)}
+	log, _ := stderr.(*os.File)
+	return console{in: os.Stdin, out: stdout, err: stderr, inTerminal: isTerminal(os.Stdin), outTerminal: isTerminal(out), errTerminal: isTerminal(log)}
 }
 
 // isTerminal takes every device but the null device for one.
@@ -59,6 +63,7 @@ type tool struct {
 	keepDeleted  time.Duration
 	tags         listFlag
 	yes, raw     bool
+	copy         copyConfig
 
 	node  *cluster.Node
 	cache *cluster.Cache[[]byte]
@@ -94,8 +99,10 @@ func statusOf(err error) int {
 		return exitOK
 	case errors.Is(err, errNoValue):
 		return exitNotFound
-	case errors.Is(err, errNoTerminal), errors.Is(err, errDeclined), errors.Is(err, cluster.ErrDeleted):
+	case errors.Is(err, errNoTerminal), errors.Is(err, errDeclined), errors.Is(err, cluster.ErrDeleted), errors.Is(err, transfer.ErrNotEmpty):
 		return exitRefused
+	case errors.Is(err, errMissing):
+		return exitMissing
 	}
 	return exitFailed
 }
@@ -120,6 +127,9 @@ func (t *tool) options() []option {
 			option{"ttl", "off", "how long the value lives", duration(&t.ttl, 0, 100*365*24*time.Hour)},
 			option{"keep-deleted", "off", "store nothing if the key was deleted within this time", duration(&t.keepDeleted, 0, 10*time.Minute)})
 	}
+	if t.copies() {
+		list = append(list, t.copy.options()...)
+	}
 	return list
 }
 
@@ -140,6 +150,9 @@ func (t *tool) parse(args []string, env func(string) string) (err error) {
 		fs.BoolVar(&t.yes, "yes", false, "")
 		fs.BoolVar(&t.yes, "y", false, "")
 	}
+	if t.copies() {
+		t.copy.addFlags(fs)
+	}
 	if t.args, err = arguments(fs, args); errors.Is(err, flag.ErrHelp) {
 		return err
 	} else if err != nil {
@@ -153,7 +166,10 @@ func (t *tool) parse(args []string, env func(string) string) (err error) {
 	case t.name == "keys" && len(t.tags) > 1:
 		return errors.New("-tag is given more than once")
 	}
-	return t.setOptions(fs, env)
+	if err := t.setOptions(fs, env); err != nil || !t.copies() {
+		return err
+	}
+	return t.copy.complete(t.args[0], env)
 }
 
 // arguments parses the flags, and returns what stands between them.
@@ -187,7 +203,9 @@ func (t *tool) setOptions(fs *flag.FlagSet, env func(string) string) (err error)
 	for _, o := range t.options() {
 		if value := fs.Lookup(o.flag).Value.String(); slices.Contains(clusterFlags, o.flag) {
 			variables = append(variables, o.variable())
-		} else if err := o.set(value); err != nil {
+		} else if err := o.set(value); errors.As(err, new(discreetError)) {
+			return fmt.Errorf("-%s: %w", o.flag, err)
+		} else if err != nil {
 			return fmt.Errorf("-%s %q: %w", o.flag, value, err)
 		}
 	}
@@ -216,7 +234,7 @@ func (t *tool) connect(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	if t.node, err = startNode(ctx, cfg, secrets, slog.New(slog.DiscardHandler)); err != nil || len(t.args) == 0 {
+	if t.node, err = startNode(ctx, cfg, secrets, slog.New(slog.DiscardHandler)); err != nil || len(t.args) == 0 || t.copies() {
 		return err
 	}
 	t.cache, err = cluster.NewCache(t.node, t.args[0], cluster.Options[[]byte]{TTL: t.ttl, KeepDeleted: t.keepDeleted, WriteTimeout: t.timeout})
@@ -248,7 +266,15 @@ func (t *tool) printUsage() {
 	if t.asks {
 		fmt.Fprint(tw, "  -yes, -y\t\tdo not ask; without a terminal the command needs it\n")
 	}
+	if t.copies() {
+		printCopyFlags(tw)
+	}
 	_ = tw.Flush() // nothing to do if the terminal is gone
+	if t.copies() {
+		fmt.Fprint(t.out, "\nExit status: 0 nothing is missing; 1 failed, and a part may be copied; 2 wrong arguments;\n",
+			"4 the target has keys, so nothing was done; 5 some keys could not be copied.\n")
+		return
+	}
 	fmt.Fprint(t.out, "\nExit status: 0 done; 1 failed, and a write may still take effect; 2 wrong arguments;\n",
 		"3 the key has no value; 4 refused, or the question got no yes, so nothing was done.\n")
 }

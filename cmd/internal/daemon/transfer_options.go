@@ -1,0 +1,108 @@
+package daemon
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/peercache/peercache/cmd/internal/transfer"
+	"github.com/peercache/peercache/internal/typed"
+)
+
+// cliPassword is the variable from which redis-cli takes its password.
+const cliPassword = "REDISCLI_AUTH"
+
+// copyConfig has the settings of import and export.
+type copyConfig struct {
+	transfer.Options
+	redis                     transfer.Address
+	passwordFile              string
+	caFile, certFile, keyFile string
+}
+
+// options returns the flags that take one value.
+func (c *copyConfig) options() []option {
+	return []option{
+		{"db", "", "copy only these databases, separated by commas (default: that of the URL, or else all)", c.setDatabases},
+		{"password-file", "", "file with the password of Redis (or set " + cliPassword + " to the password)", fileName(&c.passwordFile)},
+		{"tls-ca", "", "PEM file with the authority that has signed the certificate of Redis (default: those of the system)", pemFile(&c.caFile)},
+		{"tls-cert", "", "PEM file with a client certificate, if Redis asks for one", pemFile(&c.certFile)},
+		{"tls-key", "", "PEM file with the client certificate's private key", pemFile(&c.keyFile)},
+	}
+}
+
+// addFlags adds the other flags.
+func (c *copyConfig) addFlags(fs *flag.FlagSet) {
+	fs.Func("prefix", "", func(v string) error {
+		c.Prefixes = append(c.Prefixes, strings.TrimSuffix(v, "*")) // as in a pattern
+		return nil
+	})
+	fs.BoolVar(&c.DryRun, "dry-run", false, "")
+	fs.BoolVar(&c.Merge, "merge", false, "")
+	fs.BoolVar(&c.Overwrite, "overwrite", false, "")
+}
+
+func printCopyFlags(w io.Writer) {
+	fmt.Fprint(w, "  -prefix\t\tcopy only the keys that begin with this text; repeat the flag for more\n",
+		"  -dry-run\t\tcount what would be copied, and write nothing\n",
+		"  -merge\t\tcopy although the target has keys; these stay as they are\n",
+		"  -overwrite\t\tlike -merge, but replace the keys that both have\n")
+}
+
+func (c *copyConfig) setDatabases(v string) error {
+	for text := range strings.FieldsFuncSeq(typed.Trim(v), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
+		db, err := strconv.Atoi(text)
+		if err != nil || db < 0 {
+			return errors.New("want numbers of databases, like 0 or 0,1")
+		} else if !slices.Contains(c.Databases, db) {
+			c.Databases = append(c.Databases, db)
+		}
+	}
+	return nil
+}
+
+// complete reads the URL, and the files that belong to it.
+func (c *copyConfig) complete(url string, env func(string) string) (err error) {
+	if c.redis, err = transfer.ParseAddress(url); err != nil {
+		return err
+	}
+	if len(c.Databases) == 0 && c.redis.Database >= 0 {
+		c.Databases = []int{c.redis.Database}
+	}
+	password, err := readPassword("password-file", c.passwordFile)
+	if err != nil {
+		return err
+	}
+	c.redis.Password = cmp.Or(password, c.redis.Password, env(cliPassword))
+	switch {
+	case c.redis.TLS == nil && c.caFile+c.certFile+c.keyFile != "":
+		return errors.New("there are flags for TLS: want a URL that begins with rediss://")
+	case (c.certFile == "") != (c.keyFile == ""):
+		return errors.New("only one of -tls-cert and -tls-key is given: want both, also if they are one file")
+	case c.certFile != "":
+		cert, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
+		if err != nil {
+			return fmt.Errorf("-tls-cert and -tls-key: %w", err)
+		}
+		c.redis.TLS.Certificates = []tls.Certificate{cert}
+	}
+	if c.caFile != "" {
+		pem, err := os.ReadFile(c.caFile)
+		if err != nil {
+			return fmt.Errorf("-tls-ca: %w", err)
+		}
+		if c.redis.TLS.RootCAs = x509.NewCertPool(); !c.redis.TLS.RootCAs.AppendCertsFromPEM([]byte(typed.Decode(string(pem)))) {
+			return errors.New("-tls-ca: the file has no certificate: want PEM text")
+		}
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package transfer
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+)
+
+// outcome is what became of a key.
+type outcome struct {
+	verdict verdict
+	reason  string
+}
+
+type verdict int
+
+const (
+	done verdict = iota + 1
+	needless
+	missing
+)
+
+var (
+	copied       = outcome{done, "copied"}
+	replaced     = outcome{done, "copied over a key of the target"}
+	kept         = outcome{needless, "not copied: the target has the key"}
+	ended        = outcome{needless, "not copied: expired or deleted at the source meanwhile"}
+	deleted      = outcome{needless, "not copied: deleted at the target a short time ago"}
+	maybeDeleted = outcome{missing, "the target cannot rule out a recent deletion; try again later"}
+	tooLarge     = outcome{missing, "the key or the value is over the limit of its size"}
+	noDatabase   = outcome{missing, "the target has no database with that number"}
+	changing     = outcome{missing, "its type changed while it was read"}
+	evicted      = outcome{missing, "copied, and gone again; the target may have too little memory"}
+	failed       = outcome{missing, "the write failed, and may still take effect"}
+)
+
+func ofType(kind string) outcome {
+	return outcome{missing, "the type " + strconv.Quote(kind) + " is not served"}
+}
+
+// Report counts the keys by what became of them. The zero Report has none.
+type Report struct{ counts map[outcome]int }
+
+func (r *Report) add(o outcome, keys int) {
+	if r.counts == nil {
+		r.counts = make(map[outcome]int)
+	}
+	r.counts[o] += keys
+}
+
+func (r *Report) sum(of ...verdict) (keys int) {
+	for o, count := range r.counts {
+		if slices.Contains(of, o.verdict) {
+			keys += count
+		}
+	}
+	return keys
+}
+
+// Seen returns how many keys were read.
+func (r *Report) Seen() int { return r.sum(done, needless, missing) }
+
+// Missing returns how many keys the target should have, and has not.
+func (r *Report) Missing() int { return r.sum(missing) }
+
+// Print writes a line for each outcome. It names no key.
+func (r *Report) Print(w io.Writer) {
+	r.add(copied, 0)
+	for _, o := range slices.SortedFunc(maps.Keys(r.counts), func(a, b outcome) int {
+		return cmp.Or(cmp.Compare(a.verdict, b.verdict), cmp.Compare(a.reason, b.reason))
+	}) {
+		if count := r.counts[o]; count > 0 && o.verdict == missing {
+			fmt.Fprintf(w, "%9d  MISSING: %s\n", count, o.reason)
+		} else if count > 0 || o == copied {
+			fmt.Fprintf(w, "%9d  %s\n", count, o.reason)
+		}
+	}
+}
