@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/layout"
 	"github.com/peercache/peercache/redisfront"
 )
 
@@ -66,13 +68,16 @@ func (t *tool) keys(ctx context.Context) error {
 	return out.Flush()
 }
 
+// ownCaches are those that the Redis listener and the dashboard keep for themselves.
+var ownCaches = []string{layout.Cache, "peercache-dashboard"}
+
 func (t *tool) caches(ctx context.Context) error {
 	names, err := t.node.CacheNames(ctx)
 	if err != nil {
 		err = fmt.Errorf("the list is incomplete: %w", err)
 	}
 	out := bufio.NewWriter(t.out)
-	for _, name := range names {
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return slices.Contains(ownCaches, name) }) {
 		_ = printLine(out, name) // Flush returns the error
 	}
 	return errors.Join(err, out.Flush())

@@ -75,7 +75,7 @@ func (prog Program) printUsage(w io.Writer) {
 	if prog == Peercache {
 		fmt.Fprint(w, "\nThese commands work on the caches of a running cluster, and then end. Each has its own -h.\n\n")
 		for _, c := range commands {
-			fmt.Fprintf(w, "  %s %s %s\n", prog, c.name, c.form)
+			fmt.Fprintf(w, "  %s %s\n", prog, strings.TrimSpace(c.name+" "+c.form))
 		}
 	}
 	fmt.Fprintf(w, `

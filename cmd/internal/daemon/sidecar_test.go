@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -137,6 +138,19 @@ func TestCommandListsCaches(t *testing.T) {
 	s.run(exitNotFound, "no value", "", "get", "unwritten", "k")
 	if got, want := s.run(exitOK, "", "", "caches"), "c\n\"odd\\x1b\"\n"; got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// The listener and the sampler have caches for themselves, which nobody should clear.
+func TestCommandListsNoOwnCaches(t *testing.T) {
+	p, _ := startHere(t, variables(), "-sampler", "on")
+	dialRedis(t, p.redis.addr()).want("SET k v", "+OK")
+	(&inProcess{t: t}).until("written by the listener and the sampler", func() bool {
+		names, _ := p.node.CacheNames(t.Context()) // there is no other member to fail
+		return slices.Equal(names, append(slices.Sorted(slices.Values(ownCaches)), "redis-0"))
+	})
+	if got := (&shell{t: t, env: variables("PEERCACHE_JOIN", p.node.GossipAddr())}).run(exitOK, "", "", "caches"); got != "redis-0\n" {
+		t.Errorf("it lists %q", got)
 	}
 }
 
