@@ -48,9 +48,9 @@ type Config struct {
 	// from which the host reaches the nodes in Join, or else that of its default route.
 	Advertise string
 	// Readvertise chooses the host of the advertised address again, until the node has its first member.
-	// hints are the addresses in Join, and the own one at which another node has come to join. An invalid
-	// result changes nothing. It may call SetMeta. Default: the rule of Advertise, if neither that nor Bind
-	// names a host. Otherwise the address stays.
+	// Its hints are the addresses in Join. If another node comes to join, the address that it has reached
+	// is one too. An invalid result changes nothing. It may call SetMeta. Default: the rule of Advertise,
+	// if neither that nor Bind names a host. Otherwise the address stays.
 	Readvertise func(hints []netip.Addr) netip.Addr
 	// Join names nodes to find: "host", "host:port" or a DNS name with many addresses. The
 	// default port is 7946. The list may contain this node's own address, and names that do
@@ -68,8 +68,8 @@ type Config struct {
 	// "it". Default: `has the label "…"`.
 	Foreign func(label string) string
 	// History keeps clusters with the same Keys and Label apart when an address passes from one to the
-	// other. At a lost member's address, the node then accepts only a node that shares its history, one
-	// that Join names, a lone one that waits for no other cluster, and one without a History.
+	// other. At a lost member's address, the node then refuses a node with another history. It still accepts
+	// a node that Join names, a lone one that waits for no other cluster, and one without a History.
 	// Give each node a new one. Default: it accepts any node there.
 	History *History
 	// Former are the addresses of lost members. Only Survey uses them: it asks there too.

@@ -45,38 +45,40 @@ func TestSimFenceRestartsKeepDurations(t *testing.T) {
 	slow.Test(t)
 	for _, how := range []string{"leave", "kill"} {
 		t.Run(how, func(t *testing.T) {
-			harness.Simulate(t, 7, sim.LAN(), func(s *harness.Simulation) {
-				s.Near, s.Change = -1, fenceOfTwo
-				s.Cluster(3)
-				defer startClient(s, s.Host()).Close()
-				for range 4 {
-					n := s.All()[0]
-					if how == "kill" {
-						s.Kill(n)
-					} else {
-						s.Leave(n)
-					}
-					s.Join(n.Name())
-					s.Agreed()
-					s.BackedUp(1)
-				}
-				s.Leave(s.All()[0]) // the margin is at its largest now
-				s.Agreed()
-				ctx, n := context.Background(), harness.OnlyNodes(s.All()[:1])
-				brief := harness.OpenEach(s.T, n, "brief", cluster.Options[string]{KeepDeleted: time.Second})[0]
-				long := harness.OpenEach(s.T, n, "long", cluster.Options[string]{KeepDeleted: time.Minute})[0]
-				if err := errors.Join(brief.Delete(ctx, "k"), long.Clear(ctx)); err != nil {
-					s.T.Fatal(err)
-				}
-				deleted := refusedFor(s.T, brief, "k")
-				if deleted < 900*time.Millisecond || deleted > time.Second+fenceMargin {
-					s.Errorf("a KeepDeleted of 1 s lasted %v", deleted)
-				}
-				if cleared := deleted + refusedFor(s.T, long, "new"); cleared > 5*time.Second+fenceMargin {
-					s.Errorf("a Clear refused new keys for %v", cleared)
-				}
-			})
+			harness.Simulate(t, 7, sim.LAN(), func(s *harness.Simulation) { restartsKeepDurations(s, how) })
 		})
+	}
+}
+
+func restartsKeepDurations(s *harness.Simulation, how string) {
+	s.Near, s.Change = -1, fenceOfTwo
+	s.Cluster(3)
+	defer startClient(s, s.Host()).Close()
+	for range 4 {
+		n := s.All()[0]
+		if how == "kill" {
+			s.Kill(n)
+		} else {
+			s.Leave(n)
+		}
+		s.Join(n.Name())
+		s.Agreed()
+		s.BackedUp(1)
+	}
+	s.Leave(s.All()[0]) // the margin is at its largest now
+	s.Agreed()
+	ctx, n := context.Background(), harness.OnlyNodes(s.All()[:1])
+	brief := harness.OpenEach(s.T, n, "brief", cluster.Options[string]{KeepDeleted: time.Second})[0]
+	long := harness.OpenEach(s.T, n, "long", cluster.Options[string]{KeepDeleted: time.Minute})[0]
+	if err := errors.Join(brief.Delete(ctx, "k"), long.Clear(ctx)); err != nil {
+		s.T.Fatal(err)
+	}
+	deleted := refusedFor(s.T, brief, "k")
+	if deleted < 900*time.Millisecond || deleted > time.Second+fenceMargin {
+		s.Errorf("a KeepDeleted of 1 s lasted %v", deleted)
+	}
+	if cleared := deleted + refusedFor(s.T, long, "new"); cleared > 5*time.Second+fenceMargin {
+		s.Errorf("a Clear refused new keys for %v", cleared)
 	}
 }
 
@@ -84,23 +86,27 @@ func TestSimFenceRestartsKeepDurations(t *testing.T) {
 func TestSimFenceFollowsClientsClock(t *testing.T) {
 	slow.Test(t)
 	for _, ahead := range []time.Duration{3990 * time.Millisecond, time.Minute} {
-		link := sim.Link{Latency: 10 * time.Millisecond}
-		harness.Simulate(t, 8, link, func(s *harness.Simulation) {
-			s.Near, s.Change = -1, fenceOfTwo
-			s.Cluster(3)
-			h := s.Host()
-			h.SetClock(ahead, 0)
-			client := startClient(s, h)
-			defer client.Close()
-			c := harness.OpenEach(s.T, []*cluster.Node{client.Node}, "stamped", cluster.Options[string]{WriteTimeout: 5 * time.Second})[0]
-			const warmUp = 30 // the first stamps are news to the members
-			for i := range 150 {
-				begin := time.Now()
-				err := c.Set(context.Background(), fmt.Sprint("k", i), "v")
-				if took := time.Since(begin); err != nil || i >= warmUp && took > 5*link.Latency {
-					s.T.Fatalf("clock %v ahead: Set %d took %v, and two round trips take %v: %v", ahead, i, took, 4*link.Latency, err)
-				}
-			}
-		})
+		harness.Simulate(t, 8, distant, func(s *harness.Simulation) { clientIsAhead(s, ahead) })
+	}
+}
+
+var distant = sim.Link{Latency: 10 * time.Millisecond}
+
+func clientIsAhead(s *harness.Simulation, ahead time.Duration) {
+	s.Near, s.Change = -1, fenceOfTwo
+	s.Cluster(3)
+	h := s.Host()
+	h.SetClock(ahead, 0)
+	client := startClient(s, h)
+	defer client.Close()
+	c := harness.OpenEach(s.T, []*cluster.Node{client.Node}, "stamped", cluster.Options[string]{WriteTimeout: 5 * time.Second})[0]
+	const warmUp = 30 // the first stamps are news to the members
+	for i := range 150 {
+		begin := time.Now()
+		err := c.Set(context.Background(), fmt.Sprint("k", i), "v")
+		if took := time.Since(begin); err != nil || i >= warmUp && took > 5*distant.Latency {
+			s.Errorf("clock %v ahead: Set %d took %v, and two round trips take %v: %v", ahead, i, took, 4*distant.Latency, err)
+			return
+		}
 	}
 }

@@ -52,37 +52,40 @@ func TestSimEnvironmentsStayApart(t *testing.T) {
 		"alone":                           {after: 6 * time.Second, alone: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 11, sim.LAN(), func(s *harness.Simulation) {
-				s.Secret = harness.TestSecret
-				var log harness.NodeLog
-				ctx, production := context.Background(), star(s, "production", 3, harness.LogTo(&log))
-				staging, seed := []*harness.SimNode{}, s.Host()
-				if !c.alone {
-					staging = append(staging, startWith(s, seed, "staging0", nil))
-				}
-				s.Crash(false, production[2])
-				time.Sleep(c.after)
-				heir := s.StartOn(production[2].Host, "staging1", []string{seed.Addr() + harness.SimPort}, nil)
-				s.Use(heir)
-				// A join gives production news to spread, also to that address.
-				production[2] = startWith(s, s.Host(), "production3", nil, production[0].Host)
-				harness.WaitActive(s.T, heir.Node)
-				if err := heir.Keep.Set(ctx, "price", []byte("staging")); err != nil {
-					s.T.Fatal(err)
-				}
-				time.Sleep(35 * time.Second)
-				for _, n := range production {
-					if v, err := n.Keep.Get(ctx, "price"); !errors.Is(err, cluster.ErrNotFound) {
-						s.T.Fatalf("%s reads %q, %v", n.Name(), v, err)
-					}
-				}
-				harness.WaitAgreed(s.T, harness.OnlyNodes(production)...)
-				harness.WaitAgreed(s.T, harness.OnlyNodes(append(staging, heir))...)
-				if log.Count("level=WARN", refusalLine, heir.GossipAddr()) != 2 {
-					s.Errorf("want one warning from each node that knew the lost member:\n%s", &log)
-				}
-			})
+			harness.Simulate(t, 11, sim.LAN(), func(s *harness.Simulation) { addressPasses(s, c.after, c.alone) })
 		})
+	}
+}
+
+func addressPasses(s *harness.Simulation, after time.Duration, alone bool) {
+	s.Secret = harness.TestSecret
+	var log harness.NodeLog
+	ctx, production := context.Background(), star(s, "production", 3, harness.LogTo(&log))
+	staging, seed := []*harness.SimNode{}, s.Host()
+	if !alone {
+		staging = append(staging, startWith(s, seed, "staging0", nil))
+	}
+	s.Crash(false, production[2])
+	time.Sleep(after)
+	heir := s.StartOn(production[2].Host, "staging1", []string{seed.Addr() + harness.SimPort}, nil)
+	s.Use(heir)
+	// A join gives production news to spread, also to that address.
+	production[2] = startWith(s, s.Host(), "production3", nil, production[0].Host)
+	harness.WaitActive(s.T, heir.Node)
+	if err := heir.Keep.Set(ctx, "price", []byte("staging")); err != nil {
+		s.T.Fatal(err)
+	}
+	time.Sleep(35 * time.Second)
+	for _, n := range production {
+		if v, err := n.Keep.Get(ctx, "price"); !errors.Is(err, cluster.ErrNotFound) {
+			s.Errorf("%s reads %q, %v", n.Name(), v, err)
+			return
+		}
+	}
+	harness.WaitAgreed(s.T, harness.OnlyNodes(production)...)
+	harness.WaitAgreed(s.T, harness.OnlyNodes(append(staging, heir))...)
+	if log.Count("level=WARN", refusalLine, heir.GossipAddr()) != 2 {
+		s.Errorf("want one warning from each node that knew the lost member:\n%s", &log)
 	}
 }
 
