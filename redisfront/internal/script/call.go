@@ -13,8 +13,9 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// A machine that has used more memory is dropped, since its stacks may still refer to that memory.
-const maxReusedMemory = 256 << 10
+// A machine that has used more memory or steps is dropped. Its stacks may still refer to that memory, or
+// may have grown.
+const maxReusedMemory, maxReusedSteps = 256 << 10, 20_000
 
 // Call is a script with its keys and arguments.
 type Call struct {
@@ -94,7 +95,7 @@ func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Re
 	if record != nil && (!failed || !m.unserved) {
 		*record = m.record
 	}
-	if m.memory <= maxReusedMemory {
+	if m.memory <= maxReusedMemory && m.steps <= maxReusedSteps {
 		m.reset()
 		c.engine.keepMachine(m)
 	}
@@ -122,7 +123,8 @@ func (m *machine) execute() (reply resp.Reply, failed bool) {
 
 // protect calls the function on L's stack, and returns what it raised, or nil.
 func (m *machine) protect(L *lua.LState, args, results int) lua.LValue {
-	err := L.PCall(args, results, nil)
+	L.Insert(m.caller, 1)
+	err := L.PCall(args+1, results, nil)
 	if err == nil {
 		return nil
 	}
@@ -131,6 +133,28 @@ func (m *machine) protect(L *lua.LState, args, results int) lua.LValue {
 		m.stop(internalError)
 	}
 	return raised.Object
+}
+
+// callUntraced calls its first argument with the others. It keeps PCall from making a traceback of an
+// error, which takes seconds on a deep stack.
+func callUntraced(L *lua.LState) int {
+	defer func() {
+		if raised := recover(); raised != nil {
+			if e, ok := raised.(*lua.ApiError); ok {
+				e.StackTrace = "none"
+			}
+			panic(raised) // PCall recovers it
+		}
+	}()
+	defer func() {
+		if raised := recover(); raised == "lua callstack overflow" { // of a stack that grows
+			L.RaiseError("stack overflow")
+		} else if raised != nil {
+			panic(raised)
+		}
+	}()
+	L.Call(L.GetTop()-1, lua.MultRet)
+	return L.GetTop()
 }
 
 func (m *machine) list(items [][]byte) *lua.LTable {

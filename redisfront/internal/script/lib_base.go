@@ -23,7 +23,7 @@ func (m *machine) baseLibrary() library {
 		"type":         func(L *lua.LState) int { return results(L, lua.LString(L.CheckAny(1).Type().String())) },
 		"getmetatable": func(L *lua.LState) int { return results(L, L.GetMetatable(L.CheckAny(1))) },
 		"rawequal":     func(L *lua.LState) int { return results(L, lua.LBool(L.CheckAny(1) == L.CheckAny(2))) },
-		"rawget":       func(L *lua.LState) int { return results(L, L.CheckTable(1).RawGet(L.CheckAny(2))) },
+		"rawget":       func(L *lua.LState) int { return results(L, rawGet(L.CheckTable(1), L.CheckAny(2))) },
 		"rawset": func(L *lua.LState) int {
 			m.rawSet(L, L.CheckTable(1), L.CheckAny(2), L.CheckAny(3))
 			return results(L, L.Get(1))
@@ -96,7 +96,7 @@ func (m *machine) try(L *lua.LState, function lua.LValue, first int) lua.LValue 
 	}
 	m.spend(thread.GetTop())
 	if raised := m.protect(thread, thread.GetTop()-1, lua.MultRet); raised != nil {
-		// gopher-lua has made a traceback, and perhaps a long message.
+		// A panic is slow, and its message may be long.
 		m.spend(100)
 		m.allocate(1, len(raised.String()))
 		return raised
@@ -136,7 +136,7 @@ func (m *machine) xpcall(L *lua.LState) int {
 }
 
 func next(L *lua.LState) int {
-	key, value := L.CheckTable(1).Next(L.Get(2))
+	key, value := rawNext(L.CheckTable(1), L.Get(2))
 	if key == lua.LNil {
 		return results(L, lua.LNil)
 	}
@@ -145,7 +145,7 @@ func next(L *lua.LState) int {
 
 func nextElement(L *lua.LState) int {
 	index := L.CheckNumber(2) + 1
-	if value := L.CheckTable(1).RawGet(index); value != lua.LNil {
+	if value := rawGet(L.CheckTable(1), index); value != lua.LNil {
 		return results(L, index, value)
 	}
 	return 0
@@ -175,7 +175,7 @@ func (m *machine) unpack(L *lua.LState) int {
 	}
 	m.spend(count)
 	for i := first; i <= last; i++ {
-		L.Push(t.RawGet(lua.LNumber(i)))
+		L.Push(rawGet(t, lua.LNumber(i)))
 	}
 	return count
 }

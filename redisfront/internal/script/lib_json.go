@@ -60,19 +60,19 @@ func (m *machine) encode(L *lua.LState, out *builder, value lua.LValue, depth in
 
 // encodeTable writes an array if all keys are indexes. An empty table is an object.
 func (m *machine) encodeTable(L *lua.LState, out *builder, t *lua.LTable, depth int) {
-	count, isArray := 0, true
+	count, length, isArray := 0, 0, true
 	for key := range m.entries(t) {
-		count, isArray = count+1, isArray && arrayIndex(key) > 0
+		count, length, isArray = count+1, max(length, arrayIndex(key)), isArray && arrayIndex(key) > 0
 	}
 	separator := ""
-	if length := t.Len(); isArray && count > 0 {
+	if isArray && count > 0 {
 		if length > 10 && length > 2*count {
 			L.RaiseError("Cannot serialise table: excessively sparse array")
 		}
 		out.add("[")
 		for i := range length {
 			out.add(separator)
-			m.encode(L, out, t.RawGetInt(i+1), depth)
+			m.encode(L, out, rawGet(t, lua.LNumber(i+1)), depth)
 			separator = ","
 		}
 		out.add("]")

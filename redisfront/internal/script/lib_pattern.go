@@ -121,7 +121,7 @@ func (x *matcher) replace(out *builder, with lua.LValue, start, end int) {
 	whole, values := x.subject[start:end], x.values(start, end)
 	switch with.Type() {
 	case lua.LTTable:
-		with = x.L.GetTable(with, values[0])
+		with = index(x.L, with, values[0])
 	case lua.LTFunction:
 		with = callOne(x.L, with, values...)
 	default:

@@ -154,6 +154,7 @@ func (m *machine) onKey(args ...[]byte) resp.Reply {
 	}
 	before := len(m.record.Stored)
 	reply := op.Run(&m.record, m.now)
+	m.unserved = m.unserved || reply.Type == resp.TypeError && bytes.HasPrefix(reply.Bytes, []byte("TOOLARGE "))
 	m.read(max(before, len(m.record.Stored)))
 	return reply
 }

@@ -21,7 +21,7 @@ func (m *machine) join(L *lua.LState) int {
 	out := builder{budget: &m.budget}
 	for i, last := m.optionalInteger(L, 3, 1), m.optionalInteger(L, 4, t.Len()); i <= last; i++ {
 		m.spend(1)
-		element := t.RawGet(lua.LNumber(i))
+		element := rawGet(t, lua.LNumber(i))
 		if !lua.LVCanConvToString(element) {
 			L.RaiseError("invalid value (%s) at index %d in table for 'concat'", element.Type(), i)
 		}
@@ -45,6 +45,7 @@ func (m *machine) insert(L *lua.LState) int {
 		m.read((end - place) * 4)
 		m.allocate(1, elementSize)
 		t.Insert(place, L.Get(-1))
+		m.extend(t, end, end)
 	} else {
 		m.rawSet(L, t, lua.LNumber(place), L.Get(-1))
 	}
@@ -95,7 +96,7 @@ func (m *machine) maxIndex(L *lua.LState) int {
 // entries yields a table's keys and values in the order of pairs.
 func (m *machine) entries(t *lua.LTable) func(func(key, value lua.LValue) bool) {
 	return func(yield func(key, value lua.LValue) bool) {
-		for key, value := t.Next(lua.LNil); key != lua.LNil && yield(key, value); key, value = t.Next(key) {
+		for key, value := rawNext(t, lua.LNil); key != lua.LNil && yield(key, value); key, value = rawNext(t, key) {
 			m.spend(1)
 		}
 	}

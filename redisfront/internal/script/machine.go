@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	maxCallDepth   = 256
-	maxStackValues = 32 << 10
+	maxCallDepth   = 20_000 // as in Redis
+	maxStackValues = 256 << 10
 	maxPcallDepth  = 16
 
 	readOnlyError = "Attempt to modify a readonly table"
@@ -31,6 +31,7 @@ type machine struct {
 	proxies map[*lua.LTable]bool
 	// targetMeta is the metatable of the values that m.target returns.
 	targetMeta *lua.LTable
+	caller     *lua.LFunction // callUntraced
 	null       *lua.LUserData // cjson.null
 
 	run
@@ -44,7 +45,7 @@ type run struct {
 	now    int64
 
 	resp3      bool
-	unserved   bool // the script has called a command that is not served
+	unserved   bool // the script has met something that only Redis serves
 	pcallDepth int
 	errorLine  int // of the last error whose text has no line
 	random     *rand.Rand
@@ -54,10 +55,10 @@ type library = map[string]lua.LGFunction
 
 func newMachine() *machine {
 	L := lua.NewState(lua.Options{
-		SkipOpenLibs: true, CallStackSize: maxCallDepth,
-		RegistrySize: 256, RegistryGrowStep: 1024, RegistryMaxSize: maxStackValues,
+		SkipOpenLibs: true, CallStackSize: maxCallDepth, MinimizeStackMemory: true,
+		RegistrySize: 256, RegistryGrowStep: 4096, RegistryMaxSize: maxStackValues,
 	})
-	m := &machine{threads: []*lua.LState{L}, proxies: map[*lua.LTable]bool{}, null: L.NewUserData()}
+	m := &machine{threads: []*lua.LState{L}, proxies: map[*lua.LTable]bool{}, null: L.NewUserData(), caller: L.NewFunction(callUntraced)}
 	m.globals = m.table(m.baseLibrary(), m.operators())
 	m.globals.Metatable = m.table(library{"__index": func(L *lua.LState) int {
 		if name := describe(L.Get(2)); slices.Contains(strings.Fields(missingGlobals), name) {

@@ -13,6 +13,8 @@ const (
 	opTarget   = "(target)"   // the t of t[k] = v
 	opMade     = "(made)"     // a new table or closure, after its size
 	opKey      = "(key)"      // the k of {[k] = v}
+	opKeyed    = "(keyed)"    // a new table with such a k
+	opIndex    = "(index)"    // t[k], unless k is a string
 	opElements = "(elements)" // of {a, f()}: the table {a}, its length, and the values of f()
 	opBound    = "(bound)"    // a number of a for loop
 )
@@ -26,8 +28,20 @@ func (m *machine) operators() library {
 			return results(L, L.Get(2))
 		},
 		opKey: func(L *lua.LState) int {
-			m.allocate(arrayIndex(L.Get(1)), elementSize)
+			if index := arrayIndex(L.Get(1)); index > 0 {
+				return results(L, sparse(index))
+			}
 			return results(L, L.Get(1))
+		},
+		opKeyed: func(L *lua.LState) int {
+			t := L.CheckTable(1)
+			m.spend(t.Len())
+			m.extend(t, 1, t.Len())
+			return results(L, t)
+		},
+		opIndex: func(L *lua.LState) int {
+			m.steps -= 3 // the call takes four instructions at least, in place of one
+			return results(L, index(L, L.Get(1), L.Get(2)))
 		},
 		opElements: func(L *lua.LState) int {
 			t, before := m.writable(L, L.CheckTable(1)), max(0, m.integer(L, 2))
@@ -106,7 +120,7 @@ func (m *machine) assign(L *lua.LState) int {
 		t, isTable := object.(*lua.LTable)
 		handler := L.GetMetaField(object, "__newindex")
 		switch {
-		case isTable && (handler == lua.LNil || t.RawGet(key) != lua.LNil):
+		case isTable && (handler == lua.LNil || rawGet(t, key) != lua.LNil):
 			m.rawSet(L, t, key, value)
 			return 0
 		case handler == lua.LNil:
@@ -118,29 +132,6 @@ func (m *machine) assign(L *lua.LState) int {
 		object = handler
 	}
 	L.RaiseError("loop in settable")
-	return 0
-}
-
-// rawSet pays for a new entry. gopher-lua fills an array up to any index that it gets.
-func (m *machine) rawSet(L *lua.LState, t *lua.LTable, key, value lua.LValue) {
-	if m.writable(L, t).RawGet(key) == lua.LNil && key != lua.LNil {
-		if value == lua.LNil {
-			return
-		}
-		if index := arrayIndex(key); index > 0 {
-			m.allocate(max(0, index-t.Len()), elementSize)
-		} else {
-			m.allocate(1, fieldSize)
-		}
-	}
-	L.RawSet(t, key, value)
-}
-
-// arrayIndex returns key if gopher-lua keeps it in a table's array, or else 0.
-func arrayIndex(key lua.LValue) int {
-	if n, ok := key.(lua.LNumber); ok && n >= 1 && n < lua.LNumber(lua.MaxArrayIndex) && n == lua.LNumber(int(n)) {
-		return int(n)
-	}
 	return 0
 }
 

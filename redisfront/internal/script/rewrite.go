@@ -59,13 +59,12 @@ func definedFunction(s ast.Stmt) (f *ast.FunctionExpr) {
 func (r *rewriter) statement(s ast.Stmt) {
 	switch s := s.(type) {
 	case *ast.AssignStmt:
-		r.list(s.Lhs)
-		r.list(s.Rhs)
 		for _, target := range s.Lhs {
 			if field, ok := target.(*ast.AttrGetExpr); ok {
-				field.Object = operator(opTarget, field, field.Object)
+				field.Object, field.Key = operator(opTarget, field, r.expr(field.Object)), r.expr(field.Key)
 			}
 		}
+		r.list(s.Rhs)
 	case *ast.LocalAssignStmt:
 		r.list(s.Exprs)
 	case *ast.FuncCallStmt:
@@ -112,6 +111,9 @@ func (r *rewriter) expr(e ast.Expr) ast.Expr {
 		}
 	case *ast.AttrGetExpr:
 		e.Object, e.Key = r.expr(e.Object), r.expr(e.Key)
+		if _, named := e.Key.(*ast.StringExpr); !named {
+			return operator(opIndex, e, e.Object, e.Key)
+		}
 	case *ast.FuncCallExpr:
 		e.Func, e.Receiver = r.expr(e.Func), r.expr(e.Receiver)
 		r.list(e.Args)
@@ -157,7 +159,7 @@ func (r *rewriter) concat(e *ast.StringConcatOpExpr) ast.Expr {
 
 // constructor pays for a table. The values of a call at its end are added by opElements.
 func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
-	size, elements := objectSize, 0
+	size, elements, keyed := objectSize, 0, false
 	var spread ast.Expr
 	for i, f := range e.Fields {
 		adjusted := adjustment(f.Value)
@@ -167,7 +169,7 @@ func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
 		case f.Key != nil:
 			size += fieldSize
 			if _, named := f.Key.(*ast.StringExpr); !named {
-				f.Key = operator(opKey, e, r.expr(f.Key))
+				f.Key, keyed = operator(opKey, e, r.expr(f.Key)), true
 			}
 		case i == len(e.Fields)-1 && adjusted != nil && !*adjusted:
 			spread, e.Fields = f.Value, e.Fields[:i]
@@ -180,12 +182,14 @@ func (r *rewriter) constructor(e *ast.TableExpr) ast.Expr {
 	}
 	settleFields(e, elements)
 	table := operator(opMade, e, constant(e, size), e)
-	if spread == nil {
-		return table
+	if spread != nil {
+		table = operator(opElements, e, table, constant(e, elements))
+		table.Args = append(table.Args, spread)
 	}
-	filled := operator(opElements, e, table, constant(e, elements))
-	filled.Args = append(filled.Args, spread)
-	return filled
+	if keyed {
+		table = operator(opKeyed, e, table)
+	}
+	return table
 }
 
 // single cuts e to one value.
