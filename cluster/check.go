@@ -27,9 +27,13 @@ func (n *Node) check(ctx context.Context, keys ...string) error {
 	return nil
 }
 
+// MaxValue returns the longest value that the cluster takes now: the lowest Config.MaxValue of this
+// node and all members.
+func (n *Node) MaxValue() int { return min(n.cfg.MaxValue, n.members.View().MaxValue) }
+
 // checkValue refuses a value that not all members keep.
 func (n *Node) checkValue(size int) error {
-	if longest := min(n.cfg.MaxValue, n.members.View().MaxValue); size > longest {
+	if longest := n.MaxValue(); size > longest {
 		return tooLarge("a value", size, longest)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 )
 
@@ -144,7 +145,11 @@ func (a *agreement) round(ctx context.Context, began time.Time) {
 	defer cancel()
 	wasReady := a.node.Ready() == nil
 	stored, err := a.plain.Get(call, layout.Key)
-	if errors.Is(err, cluster.ErrUnavailable) || err != nil && !errors.Is(err, cluster.ErrNotFound) {
+	if errors.Is(err, cluster.ErrClosed) { // the server ends with its node
+		a.stopReading()
+		a.stop()
+	}
+	if err != nil && !miss.Is(err) {
 		a.unread(err, began, wasReady)
 		return
 	}

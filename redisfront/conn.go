@@ -3,7 +3,6 @@ package redisfront
 import (
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -69,6 +68,9 @@ func (c *conn) serve() {
 		if err = c.in.Fill(c.stream); err == nil {
 			err = c.answer()
 		}
+	}
+	if c.closing.Load() && (err == nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+		err = c.answerRest()
 	}
 	c.close(err)
 }
@@ -140,7 +142,7 @@ func (c *conn) answer() error {
 func (c *conn) badInput(err error) {
 	switch {
 	case errors.Is(err, resp.ErrTooLarge):
-		c.refuse(c.tooLarge(fmt.Sprintf("a command may have %d bytes and %d arguments", c.o.MaxCommand, resp.MaxArgs)))
+		c.refuseSkipped(c.in.Skipped())
 	case errors.Is(err, resp.ErrNoMemory):
 		c.refuse(c.noMemory())
 	default:

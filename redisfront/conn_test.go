@@ -65,7 +65,7 @@ func TestCommandOverTheLimitKeepsTheConnection(t *testing.T) {
 	f.dial().pipe(`
 		SET k old => +OK
 		SET k ` + strings.Repeat("v", 1<<20) + ` EX 10 => -TOOLARGE a command may have 65536 bytes…
-		GET k     => old
+		GET k     => nil
 		SET k ` + strings.Repeat("v", 40<<10) + ` => +OK
 		MGET k k  => -TOOLARGE a reply may have 65536 bytes
 		PING      => +PONG`)

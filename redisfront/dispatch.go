@@ -200,7 +200,9 @@ func (c *conn) check(steps []keyspace.Step) (problem resp.Reply) {
 		case s.Err != nil:
 			problem = c.failure(s.Err)
 		case failed(s.Reply):
-			problem = s.Reply
+			if problem = s.Reply; bytes.HasPrefix(problem.Bytes, []byte("TOOLARGE ")) {
+				c.count(causeTooLarge)
+			}
 		}
 	}
 	return problem

@@ -60,7 +60,9 @@ func (s *Server) failure(err error) resp.Reply {
 	case errors.As(err, new(*cluster.PartialError)):
 		why, code = causeUnconfirmed, "UNCONFIRMED"
 	case errors.Is(err, cluster.ErrUnavailable), errors.Is(err, cluster.ErrClosed), errors.Is(err, context.DeadlineExceeded):
-		why, code = causeUnavailable, "UNAVAILABLE"
+		if why, code = causeUnavailable, "UNAVAILABLE"; errors.Is(err, cluster.ErrClosed) && !s.closing.Load() {
+			s.stopReading()
+		}
 	}
 	s.count(why)
 	s.log.Warn("redisfront: a command has failed: "+causeNames[why], "err", err)

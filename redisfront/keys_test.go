@@ -103,7 +103,7 @@ func TestKeyAndValueOverTheCachesLimit(t *testing.T) {
 		DEL ` + key + `     => :0
 		SET k old           => +OK
 		SET k ` + value + ` => -TOOLARGE …over the limit of 2000
-		GET k               => old`)
+		GET k               => nil`)
 	f.expectErrors("too_large", 2)
 }
 
@@ -163,10 +163,10 @@ func TestFailureOfTheClusterIsNeverNilOrZero(t *testing.T) {
 		"RENAME k l", "MSETNX k 1 l 2", "SCAN 0", "KEYS *", "DBSIZE", "FLUSHDB",
 	} {
 		before := f.Stats().Errors["unavailable"]
-		c.talk(command + " => -ERR …unavailable…")
+		c.talk(command + " => -UNAVAILABLE …unavailable…")
 		f.expectErrors("unavailable", before+1)
 	}
-	c.pipe("MULTI => +OK \n GET k => +QUEUED \n EXEC => [-ERR …unavailable…]")
+	c.pipe("MULTI => +OK \n GET k => +QUEUED \n EXEC => [-UNAVAILABLE …unavailable…]")
 }
 
 func TestUnconfirmedDeletionIsAnError(t *testing.T) {

@@ -1,7 +1,6 @@
 package redisfront
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -38,6 +37,7 @@ type Server struct {
 	pipelines sync.Pool
 	counts    counts
 	started   time.Time
+	unhook    func() // takes leave back from the node
 
 	closing atomic.Bool // is set under mu
 	running sync.WaitGroup
@@ -49,7 +49,8 @@ type Server struct {
 }
 
 // New returns a server for a node's caches. It listens nowhere until Serve. End it with Shutdown
-// or Close, before the node leaves.
+// or Close. If the node leaves before that, the server answers what it has begun, and closes its
+// listeners and connections.
 //
 // New tells the other servers of the cluster its patterns. If these are new to the cluster, it waits
 // some seconds for their answer.
@@ -83,12 +84,13 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 	}
 	s.runner = keyspace.NewRunner(node)
 	s.runner.Guard = s.agreement
+	s.unhook = node.OnLeave(s.leave)
 	s.pipelines.New = func() any { return &pipeline{batch: keyspace.Batch{Runner: s.runner}} }
 	return s, nil
 }
 
-// Serve accepts clients until Shutdown or Close, and returns nil then. It always closes the
-// listener. A server may serve several listeners at once. Without Options.Password, Serve refuses
+// Serve accepts clients until Shutdown, Close or the end of the node, and returns nil then. It always
+// closes the listener. A server may serve several listeners at once. Without Options.Password, Serve refuses
 // a listener that other hosts can reach.
 func (s *Server) Serve(l net.Listener) error {
 	defer l.Close()
@@ -166,50 +168,5 @@ func (s *Server) welcome(c *conn) {
 		defer s.mu.Unlock()
 		s.guests.Leave(c.place)
 		c.place = nil
-	}
-}
-
-// Shutdown closes the listeners. It finishes and answers the commands that it has read, and then
-// closes their connections. If ctx ends before that, it does what Close does, and returns an error.
-func (s *Server) Shutdown(ctx context.Context) error {
-	s.stop(func(c net.Conn) error { return c.SetReadDeadline(time.Unix(1, 0)) })
-	cutOff := context.AfterFunc(ctx, s.abort)
-	s.running.Wait()
-	orderly := cutOff()
-	if _ = s.Close(); !orderly {
-		return fmt.Errorf("redisfront: commands may be left without a reply: %w", ctx.Err())
-	}
-	return nil
-}
-
-// Close closes all listeners and connections at once. A write in flight may still take effect.
-// Close does not close the node, and always returns nil.
-func (s *Server) Close() error {
-	s.abort()
-	s.running.Wait()
-	s.runner.Wait()
-	s.agreement.close()
-	return nil
-}
-
-func (s *Server) abort() {
-	s.stop(net.Conn.Close)
-	s.runner.Cancel()
-}
-
-// stop closes the listeners, and calls end for each connection.
-func (s *Server) stop(end func(net.Conn) error) {
-	s.mu.Lock()
-	s.closing.Store(true)
-	var sockets []net.Conn
-	for c := range s.conns {
-		sockets = append(sockets, c.socket)
-	}
-	for l := range s.listeners {
-		_ = (*l).Close() // Serve gets the error
-	}
-	s.mu.Unlock()
-	for _, socket := range sockets {
-		_ = end(socket) // it may be closed already
 	}
 }

@@ -32,7 +32,7 @@ var commands = byName([]Command{
 	{"setex", 4, Overwrites, parseSetFor("setex", seconds)},
 	{"psetex", 4, Overwrites, parseSetFor("psetex", milliseconds)},
 	{"setnx", 3, Edits, parseSetNX},
-	{"getset", 3, Edits, with(getSet)},
+	{"getset", 3, Edits, parseGetSet},
 	{"getdel", 2, Edits, plain(getDel)},
 	{"getex", -2, Edits, parseGetEx},
 	{"getrange", 4, Reads, parseGetRange},

@@ -83,9 +83,9 @@ func TestAccessIsTheCheapestThatWorks(t *testing.T) {
 func TestValueCannotGrowPastTheLimit(t *testing.T) {
 	long := strings.Repeat("x", 20)
 	for grow, first := range map[string]string{
-		"SET k x" + long + " EX 5": "SET k v", "APPEND k " + long: "SET k v", "SETRANGE k 20 x": "SET k v",
+		"APPEND k " + long: "SET k v", "SETRANGE k 20 x": "SET k v",
 		"HSET k b " + long: "HSET k a 1", "HMSET k a " + long: "HSET k a 1", "HINCRBY k " + long + " 1": "HSET k a 1",
-		"SADD k b " + long: "SADD k a", "SETNX k x" + long: "DEL k",
+		"SADD k b " + long: "SADD k a",
 	} {
 		r := &Record{Limit: len(long)}
 		do(t, r, first)
@@ -93,7 +93,7 @@ func TestValueCannotGrowPastTheLimit(t *testing.T) {
 			t.Errorf("%s: %s", grow, got)
 		}
 	}
-	if got := do(t, &Record{Limit: len(long)}, "SET k "+long); got != "+OK" {
+	if got := do(t, &Record{Limit: len(long)}, "APPEND k "+long); got != "20" {
 		t.Errorf("a value at the limit: %s", got)
 	}
 }

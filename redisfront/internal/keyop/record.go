@@ -26,8 +26,10 @@ type Record struct {
 	// them and never changes them.
 	Stored  []byte
 	Expires int64 // in milliseconds since 1970; 0: never
-	// Limit is the longest Stored that a command may write. 0: no limit but Redis's own.
+	// Limit is the longest Stored that a command may build. 0: no limit but Redis's own.
 	Limit int
+	// MaxValue is the longest that the cache will take, if that is less. Errors name it.
+	MaxValue int
 
 	Changed       bool // a command has written or deleted the key
 	ExpiryChanged bool // a command has set or removed Expires
@@ -62,6 +64,8 @@ type Op struct {
 	Access Access
 	// Needs is not 0 if the command is an Overwrites with a condition. It looks only at Record.Exists then.
 	Needs Need
+	// Replaces says that the command is a SET or its like, which overwrites any value that the key has.
+	Replaces bool
 	// Run changes the record and returns the reply. now is in milliseconds since 1970. It may run
 	// several times. If the reply is an error, the record is unchanged.
 	Run func(r *Record, now int64) resp.Reply
@@ -70,7 +74,7 @@ type Op struct {
 // checkSize returns an error if a value of size bytes is over the limit.
 func (r *Record) checkSize(typeName string, size int64) resp.Reply {
 	if limit := cmp.Or(r.Limit, redisLimit); size > int64(limit) {
-		return resp.Error(fmt.Sprintf("TOOLARGE %s exceeds maximum allowed size (no value may be over %d bytes)", typeName, limit))
+		return resp.Error(fmt.Sprintf("TOOLARGE %s exceeds maximum allowed size (no value may be over %d bytes)", typeName, cmp.Or(r.MaxValue, limit)))
 	}
 	return resp.Reply{}
 }

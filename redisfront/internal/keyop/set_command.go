@@ -82,7 +82,7 @@ func (o setOptions) op(command string, value []byte) (Op, resp.Reply) {
 	if _, problem := o.end(command, 0); failed(problem) {
 		return Op{}, problem
 	}
-	op := Op{Access: Overwrites, Run: func(r *Record, now int64) resp.Reply { return o.set(r, command, value, now) }}
+	op := Op{Access: Overwrites, Replaces: !o.nx, Run: func(r *Record, now int64) resp.Reply { return o.set(r, command, value, now) }}
 	// An absolute time may have passed, and then the command deletes.
 	switch {
 	case o.get || o.keepTTL || o.unit.absolute():
@@ -110,9 +110,7 @@ func (o setOptions) set(r *Record, command string, value []byte, now int64) resp
 	if o.nx && r.Exists || o.xx && !r.Exists {
 		return refused
 	}
-	if done = r.write(StoreString(value), done); failed(done) {
-		return done
-	}
+	r.Exists, r.Stored, r.Changed = true, StoreString(value), true // it builds nothing, so the cache checks the size
 	if end != 0 {
 		r.expireAt(end, now)
 	} else if !o.keepTTL {
@@ -135,9 +133,7 @@ func setNX(r *Record, value []byte) resp.Reply {
 	return boolean(reply.Type != resp.TypeNull)
 }
 
-func getSet(r *Record, value []byte) resp.Reply {
-	return setOptions{get: true}.set(r, "getset", value, 0)
-}
+func parseGetSet(args [][]byte) (Op, resp.Reply) { return setOptions{get: true}.op("getset", args[2]) }
 
 func parseGetEx(args [][]byte) (Op, resp.Reply) {
 	o, ok := parseSetOptions(args[2:])

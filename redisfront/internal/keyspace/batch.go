@@ -38,9 +38,12 @@ const (
 	// Alone shares no write with other commands of a pipeline.
 	Alone
 	ignoresValue
+	dropsValue
 
 	// OnlyRemoves is DEL. It needs to know only whether the key has a value.
 	OnlyRemoves = Removes | ignoresValue
+	// OnlyDrops stands for a write that was refused for its size. Its Op does not run.
+	OnlyDrops = Alone | dropsValue
 )
 
 // Step is a command on one key.
@@ -57,6 +60,7 @@ type Step struct {
 	kind   Kind
 	next   *Step        // of the same key
 	held   int          // bytes of Reply in the batch's Memory
+	room   int64        // bytes of Runner.large, for the unit that begins here
 	record keyop.Record // of the unit that begins here
 }
 
@@ -188,7 +192,7 @@ func (b *Batch) endOfUnit(first *Step) *Step {
 func (b *Batch) call(first, end *Step) {
 	u, err := unit{b, first, end}, errNotRun
 	if at := b.giveUp.Load(); at == 0 || int64(time.Since(b.Runner.start)) < at {
-		err = u.run(b.Runner.ctx)
+		err = u.runInBudget(b.Runner.ctx)
 	}
 	first.record = keyop.Record{} // its value is in no budget
 	switch {
@@ -200,6 +204,8 @@ func (b *Batch) call(first, end *Step) {
 			b.call(s, s.next)
 		}
 		return
+	case errors.Is(err, cluster.ErrTooLarge) && u.replaces():
+		err = u.dropOld(b.Runner.ctx, err)
 	case errors.Is(err, cluster.ErrUnavailable), errors.As(err, new(*cluster.PartialError)):
 		b.giveUp.CompareAndSwap(0, int64(time.Since(b.Runner.start)+patience))
 	case errors.Is(err, cluster.ErrDeleted) && !errors.Is(err, cluster.ErrMaybeDeleted) && !u.has(Decides) && u.isLate(b.Runner.ctx):

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/peercache/peercache/cluster"
 )
 
@@ -27,6 +29,9 @@ type Runner struct {
 	room    chan struct{}
 	workers sync.WaitGroup
 
+	large      *semaphore.Weighted // the bytes of large writes in flight
+	largeLimit int64
+
 	decoding chan struct{} // has an element for each command that runs on a large hash or set
 
 	alone      atomic.Bool
@@ -39,6 +44,8 @@ func NewRunner(node *cluster.Node) *Runner {
 	r := &Runner{node: node, work: make(chan *Batch), start: time.Now()}
 	r.room = make(chan struct{}, workersPerProcessor*runtime.GOMAXPROCS(0))
 	r.decoding = make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8))
+	r.largeLimit = max(node.Stats().Store.Budget/largeShare, 1)
+	r.large = semaphore.NewWeighted(r.largeLimit)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var end context.CancelFunc
 	r.ended, end = context.WithCancel(context.Background())

@@ -50,7 +50,7 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 	u.dropReplies() // of an earlier try
 	record := &u.first.record
 	*record = r
-	record.Limit = maxValue
+	record.Limit, record.MaxValue = maxValue, u.batch.Runner.node.MaxValue()
 	var worked, before time.Duration
 	if u.first.next != u.end {
 		before = time.Since(u.batch.Runner.start)
@@ -63,7 +63,7 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 			detach(&s.Reply)
 		}
 		if s.next == u.end {
-			return record, nil
+			return record, u.takeRoom()
 		}
 		after := time.Since(u.batch.Runner.start)
 		if worked, before = worked+min(after-before, maxStep), after; worked > maxWork {

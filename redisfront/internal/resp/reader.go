@@ -57,14 +57,23 @@ type Reader struct {
 	need    int   // bytes from start that it has at least
 	skipped error // why it is skipped, or nil
 	discard int   // bytes to drop before its next header
+
+	kept     [][]byte // see Skipped
+	keptHeld int      // what Memory has reserved for kept
 }
 
 // Partial reports whether a part of a command has arrived. Call it after Next has returned nothing.
 func (r *Reader) Partial() bool { return r.start < r.end || r.skipped != nil }
 
+// Full reports whether the last Fill has filled the buffer. Then more has probably arrived.
+func (r *Reader) Full() bool { return r.end > 0 && r.end == len(r.buf) }
+
 // Next returns the next command, or nil and no error if it needs Fill first. The arguments are
 // valid until Fill.
 func (r *Reader) Next() (args [][]byte, err error) {
+	if r.kept != nil && r.skipped == nil {
+		r.releaseKept()
+	}
 	for {
 		start := r.start
 		switch {
@@ -194,31 +203,6 @@ func number(b []byte) (n int64, size int, ok bool) {
 	return 0, 0, true
 }
 
-// beginSkip drops what is checked of the present array, and makes Next drop the rest.
-func (r *Reader) beginSkip(why error) {
-	r.start, r.scanned, r.need, r.skipped = r.start+r.scanned, 0, 0, why
-}
-
-// skip drops the bytes of a command as they arrive. At its end it returns the reason.
-func (r *Reader) skip() error {
-	for {
-		n := min(r.discard, r.end-r.start)
-		if r.start, r.discard = r.start+n, r.discard-n; r.discard > 0 {
-			return nil
-		}
-		if r.left == 0 {
-			why := r.skipped
-			r.skipped = nil
-			return why
-		}
-		length, header, err := bulkHeader(r.buf[r.start:r.end])
-		if header == 0 {
-			return err
-		}
-		r.discard, r.left = header+length+2, r.left-1
-	}
-}
-
 // Fill reads once. Call it after Next has returned nothing.
 func (r *Reader) Fill(from io.Reader) error {
 	r.releaseArgs()
@@ -279,6 +263,6 @@ func (r *Reader) releaseArgs() {
 
 // Close returns the reader's memory to its account.
 func (r *Reader) Close() {
-	r.Memory.Give(len(r.buf) + r.argsHeld)
+	r.Memory.Give(len(r.buf) + r.argsHeld + r.keptHeld)
 	*r = Reader{}
 }

@@ -1,0 +1,100 @@
+package keyspace
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/miss"
+)
+
+const (
+	// A key's owner lets writes wait for its backups up to an eighth of its memory. The large writes
+	// of one server may take this part of the memory, so that several servers fit.
+	largeShare = 32
+	// smallWrite is the size up to which Width is limit enough.
+	smallWrite = 4 << 10
+	// dropTTL is the shortest time to live for which the cache suspects no mistake.
+	dropTTL = time.Millisecond
+)
+
+// errNoRoom ends a try that would write a large value, while too many others are in flight.
+var errNoRoom = errors.New("no room for a large write")
+
+// runInBudget is run, but a large write waits until there is room for it. Only a first try shows the size.
+func (u unit) runInBudget(ctx context.Context) error {
+	if u.has(dropsValue) {
+		return u.drop(ctx)
+	}
+	defer u.releaseRoom()
+	if err := u.run(ctx); !errors.Is(err, errNoRoom) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
+	defer cancel()
+	room := u.roomNeeded()
+	if err := u.batch.Runner.large.Acquire(ctx, room); err != nil {
+		return fmt.Errorf("%w: the command was not run, because other large writes have not ended: %w", cluster.ErrUnavailable, err)
+	}
+	u.first.room = room
+	return u.run(ctx)
+}
+
+func (u unit) roomNeeded() int64 {
+	return min(int64(len(u.first.record.Stored)), u.batch.Runner.largeLimit)
+}
+
+// takeRoom reserves room for the record that the steps have left. It must not wait, because Edit runs the
+// functions of several callers before it writes.
+func (u unit) takeRoom() error {
+	if r := &u.first.record; !r.Changed || len(r.Stored) <= smallWrite || u.first.room > 0 {
+		return nil
+	}
+	if !u.batch.Runner.large.TryAcquire(u.roomNeeded()) {
+		return errNoRoom
+	}
+	u.first.room = u.roomNeeded()
+	return nil
+}
+
+func (u unit) releaseRoom() {
+	if u.first.room > 0 {
+		u.batch.Runner.large.Release(u.first.room)
+		u.first.room = 0
+	}
+}
+
+// replaces reports whether a step would have overwritten the key.
+func (u unit) replaces() bool {
+	for s := u.first; s != u.end; s = s.next {
+		if s.op.Replaces {
+			return true
+		}
+	}
+	return false
+}
+
+// dropOld removes the value that a refused write would have replaced, and returns the refusal. Many
+// clients go on after it, and would read the old value for ever.
+func (u unit) dropOld(ctx context.Context, refusal error) error {
+	if err := u.drop(ctx); err != nil {
+		return fmt.Errorf("%w: %v", refusal, err)
+	}
+	return refusal
+}
+
+// drop lets the value expire, because a deletion would make KeepDeleted refuse the next write.
+func (u unit) drop(ctx context.Context) error {
+	if len(u.first.key) > cluster.MaxKey {
+		return nil
+	}
+	switch err := u.first.space.Cache.Touch(ctx, u.first.key, dropTTL); {
+	case err == nil:
+		time.Sleep(dropTTL)
+	case !miss.Is(err):
+		return fmt.Errorf("the key may still have its old value: %w", err)
+	}
+	return nil
+}
