@@ -190,3 +190,12 @@ func onLoopback(addr string) bool {
 	a, err := netip.ParseAddrPort(addr)
 	return err == nil && a.Addr().IsLoopback()
 }
+
+// Search ends the pause before the next search for the nodes in Config.Join, and makes the pauses short again. Call it
+// while such a node is expected. It does not wait.
+func (g *Gossip) Search() {
+	select {
+	case g.missing <- struct{}{}:
+	default:
+	}
+}

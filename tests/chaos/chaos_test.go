@@ -32,14 +32,14 @@ func TestChaos(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
-	args := []string{"-short", "-only", "1 of 7|rolling|stop|3:3", "-go", goTool}
+	args := []string{"-short", "-only", "1 of 7|rolling|stop|3:3|reboot of 3$", "-go", goTool}
 	if os.Getenv(needSplit) != "" {
 		args = append(args, "-need-split")
 	}
 	var out bytes.Buffer
 	status := run(ctx, args, &out, &out)
 	t.Log(out.String())
-	if status != 0 || !strings.Contains(out.String(), "\n4 trials,") {
+	if status != 0 || !strings.Contains(out.String(), "\n5 trials,") {
 		t.Errorf("exit status %d", status)
 	}
 }

@@ -18,6 +18,7 @@ type trial struct {
 	keys  int
 	rate  int // calls a second
 	split bool
+	saves bool // the nodes have data folders
 	play  func(ctx context.Context, l *lab)
 
 	program string // the package that an upgrade runs; its nodes begin with the release
@@ -41,6 +42,7 @@ type lab struct {
 
 func newLab(f *fleet.Fleet, tab *table, rng *rand.Rand, t trial) *lab {
 	f.Args, f.Wrap = t.args, nil
+	f.UseFolders(t.saves)
 	c := fleet.NewClient()
 	l := &lab{Load: fleet.NewLoad(c, t.keys), c: c, f: f, tab: tab, rng: rng, trial: t, row: row{name: t.name}}
 	l.measure = keys{l}.results

@@ -88,3 +88,22 @@ func busy(duration time.Duration) func(context.Context, *lab) {
 		}
 	}
 }
+
+// stopAll stops all nodes while clients write, and starts them again. They have data folders, so nothing may be lost.
+func stopAll(ctx context.Context, l *lab) {
+	l.notef("SIGTERM of all, 0 to 2 s apart")
+	l.row.mayFail = true // calls to nodes that have ended
+	for _, within := range []time.Duration{0, 20 * time.Millisecond, 2 * time.Second} {
+		l.Start(ctx, l.rng, l.trial.rate)
+		fleet.Pause(ctx, 500*time.Millisecond)
+		hit := l.pick(len(l.nodes))
+		err := l.f.StopAll(ctx, hit, within/time.Duration(len(hit)-1))
+		l.Stop()
+		fleet.Must(err)
+		l.nodes, err = l.f.StartAll(ctx, hit)
+		fleet.Must(err)
+		l.c.AwaitReady(ctx, l.nodes)
+		l.Use(l.nodes)
+		l.checkAll(ctx)
+	}
+}

@@ -18,6 +18,8 @@ func trials(short bool) []trial {
 		{name: "kill 2 of 7, backups 2", args: []string{"-backups", "2"}, nodes: 7, keys: many, play: killBackups(2)},
 		{name: fmt.Sprintf("rolling restart of %d", restarts), nodes: restarts, keys: many, rate: 2000, play: underLoad(rollingRestart)},
 		{name: fmt.Sprintf("from 1 to %d and back to 1", most), nodes: 1, keys: some, rate: 2000, play: underLoad(scaleOutAndIn(most))},
+		{name: "reboot of 3", nodes: 3, keys: many, rate: 2000, saves: true, play: stopAll},
+		{name: "reboot of 3, fence 2", args: []string{"-fence", "2"}, nodes: 3, keys: some, rate: 1000, saves: true, play: stopAll},
 		{name: "kill 1 of 5 under load", nodes: 5, keys: many, rate: 2000, play: underLoad(killOne)},
 		{name: "stop 1 of 5 and wake it", nodes: 5, keys: some, rate: 1000, play: underLoad(freeze(long))},
 		{name: "busy machine, 5 nodes", nodes: 5, keys: some, rate: 500, play: underLoad(busy(long))},

@@ -27,8 +27,9 @@ func (st *story) crash(ctx context.Context) {
 	})
 }
 
-// restartAll restarts the nodes one after another, as a rolling update does.
+// restartAll restarts the nodes one after another, as a rolling update does. The update gives each a data folder.
 func (st *story) restartAll(ctx context.Context) {
+	st.p.UseFolders(true)
 	st.withClients(ctx, st.nodes[1:], func(l *fleet.Load) int {
 		for range len(st.nodes) {
 			n := st.nodes[0]

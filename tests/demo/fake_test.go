@@ -89,6 +89,24 @@ func (f *fakeCluster) Kill(n *fleet.Node) {
 	f.killed = n.Name
 }
 
+func (f *fakeCluster) UseFolders(bool) {}
+
+func (f *fakeCluster) StopAll(context.Context, []*fleet.Node, time.Duration) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch f.wrong {
+	case "lost in a reboot":
+		clear(f.entries)
+	case "revived in a reboot":
+		f.entries[f.deleted] = fakeEntry{}
+	}
+	return nil
+}
+
+func (f *fakeCluster) StartAll(_ context.Context, ended []*fleet.Node) ([]*fleet.Node, error) {
+	return ended, nil
+}
+
 func (f *fakeCluster) serve(name string, w http.ResponseWriter, r *http.Request) {
 	if f.wrong == "late" && r.Method == http.MethodDelete && r.URL.Path == sessionsPath {
 		time.Sleep(fleet.LateAfter + 10*time.Millisecond)

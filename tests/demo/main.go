@@ -15,6 +15,7 @@
 //   - changes.go has the steps in which one node changes something that all must see.
 //   - late.go has a request that is too late.
 //   - join.go and crash.go have the steps in which nodes come and go while clients call the others.
+//   - reboot.go stops all nodes at once.
 //   - calls.go has the calls that all steps use, each with its only right answer.
 //   - sessions.go reads the sessions of a real shop.
 //   - up.go is the flag -up.
@@ -107,6 +108,7 @@ func play(ctx context.Context, s *screen, goTool string, up bool, keys int) (err
 		if err := tell(ctx, s, f, goTool, keys); err != nil || !s.watched {
 			return err
 		}
+		f.UseFolders(false)
 		s.title("Now look at three nodes yourself")
 	}
 	return fleet.Run(func() { keepUp(ctx, s, f) })

@@ -15,6 +15,9 @@ type processes interface {
 	Start(ctx context.Context, name string, join []*fleet.Node) (*fleet.Node, error)
 	Stop(ctx context.Context, n *fleet.Node) error
 	Kill(n *fleet.Node)
+	UseFolders(on bool)
+	StopAll(ctx context.Context, nodes []*fleet.Node, apart time.Duration) error
+	StartAll(ctx context.Context, ended []*fleet.Node) ([]*fleet.Node, error)
 }
 
 // story plays its steps on three nodes, and fails at the first wrong answer.
@@ -72,6 +75,7 @@ func (st *story) tell(ctx context.Context) {
 		{"One node joins and another leaves, while clients read and write", st.joinAndLeave},
 		{"A node crashes, while clients read and write", st.crash},
 		{"All nodes restart in turn, while clients read and write", st.restartAll},
+		{"All nodes stop at once, as in a reboot: their data folders keep the sessions", st.reboot},
 		{"Stop the nodes", st.stop},
 	} {
 		st.s.step(step.title)
@@ -104,7 +108,7 @@ func (st *story) write(ctx context.Context) {
 	for _, s := range st.sessions {
 		st.put(ctx, st.nodes[0], sessionsPath, s.doc)
 	}
-	st.s.line("n1", fmt.Sprintf("write %d sessions", len(st.sessions)), "stored, each on the node that owns it", time.Since(begin))
+	st.s.line(st.nodes[0].Name, fmt.Sprintf("write %d sessions", len(st.sessions)), "stored, each on the node that owns it", time.Since(begin))
 }
 
 // readAll reads every session twice. The first time, most come from their owners. The

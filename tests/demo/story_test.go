@@ -55,6 +55,8 @@ func TestStoryFindsMistakes(t *testing.T) {
 
 		"refused in a restart":  "answered 503",
 		"refused after a crash": "answered 503",
+		"lost in a reboot":      "answered 404, want 200",
+		"revived in a reboot":   "answered 200, want 404",
 	} {
 		t.Run(wrong, func(t *testing.T) {
 			t.Parallel()

@@ -19,16 +19,19 @@ import (
 // The last step of a node with a folder before it turns active: it asks all others that have one for their status, and
 // does what datadir.Decide says, until that lets it go on.
 
-// askEvery is the time between two rounds of questions.
-const askEvery = 50 * time.Millisecond
+const (
+	askEvery    = 50 * time.Millisecond // between two rounds of questions
+	searchEvery = 2 * time.Second       // between two searches for the seeds
+)
 
 var errNoFolder = errors.New("cluster: this node has no data folder")
 
 // restart is the state of openWithFolder.
 type restart struct {
 	*Members
-	image   *datadir.Image
-	missing []string // as last logged
+	image    *datadir.Image
+	missing  []string // as last logged
+	searched time.Duration
 }
 
 // expectsOthers reports whether this node's folder makes it wait, so that it need not wait for another to start first.
@@ -50,6 +53,10 @@ func (m *Members) openWithFolder(ctx context.Context) (again bool, err error) {
 		case datadir.Wait:
 			prepared = false
 			r.logWait(d.Missing)
+			if now := m.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
+				r.searched = now
+				m.Gossip.Search()
+			}
 			tasks.Sleep(ctx, askEvery)
 		case datadir.Refuse:
 			r.refuse(d.Fault)

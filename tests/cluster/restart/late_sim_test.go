@@ -120,6 +120,18 @@ func TestSimNeedsPassToLaterMembers(t *testing.T) {
 	})
 }
 
+// The first node of a cluster often has no Join, so the others have to find it in time.
+func TestSimLateNodeWithoutJoinIsFound(t *testing.T) {
+	pair(t, func(s *site, a, b *machine) {
+		a.change = func(cfg *cluster.Config) { cfg.Join = nil }
+		for range 3 { // the pauses of the search are random
+			s.stop(a, b)
+			s.startApart(59*time.Second, b, a)
+			s.has(keys, a)
+		}
+	})
+}
+
 func TestSimNewNodeWaitsWithTheOthers(t *testing.T) {
 	slow.Test(t)
 	simulate(t, 3, func(s *site, all ...*machine) {

@@ -42,10 +42,12 @@ type run struct {
 	proc    *sim.Process
 	cancel  func()
 	killed  atomic.Bool
+	steps   atomic.Int64  // if it is above 0, the process dies at that step on the disk
 	started chan struct{} // closed when Start has returned, and the fields below are set
 	node    *cluster.Node
 	err     error
-	c       *cluster.Cache[string]
+	c       *cluster.Cache[string] // keeps its deletions
+	plain   *cluster.Cache[[]byte]
 }
 
 var errKilled = errors.New("the process is killed")
@@ -88,8 +90,8 @@ func (m *machine) begin() *run {
 	cfg.DataDir, cfg.Logger = m.dir, m.log.Logger()
 	m.run.Store(r)
 	harness.Env(&cfg).Disk = func(step string) error {
-		if r.killed.Load() {
-			return errKilled
+		if r.killed.Load() || r.steps.Add(-1) == 0 {
+			return r.die()
 		}
 		if disk != nil {
 			return disk(step)
@@ -105,6 +107,7 @@ func (m *machine) begin() *run {
 		defer close(r.started)
 		if r.node, r.err = cluster.Start(starting, cfg); r.err == nil {
 			r.c, r.err = cluster.NewCache(r.node, "sessions", cluster.Options[string]{KeepDeleted: 10 * time.Minute})
+			r.plain, _ = cluster.NewCache(r.node, "plain", cluster.Options[[]byte]{}) // it fails only if the other does
 		}
 	}()
 	return r

@@ -1,7 +1,7 @@
 // Package fleet runs demo nodes as processes on this machine, and calls them over HTTP. The
 // demo and the chaos tests use it.
 //
-//   - fleet.go starts and stops nodes.
+//   - fleet.go starts and stops nodes, and restart.go all of them at once.
 //   - client.go calls a node.
 //   - load.go calls the nodes with many workers, and register.go judges the answers.
 //   - split.go chooses the node for a call, also while the network is cut.
@@ -43,6 +43,7 @@ type Fleet struct {
 	Program, SecretFile string // paths
 
 	dir, secret string
+	folders     bool    // see UseFolders
 	nodes       []*Node // also those that have ended
 }
 
@@ -79,6 +80,15 @@ func New(ctx context.Context, goTool string) (*Fleet, error) {
 
 // Start starts a node on free ports, and returns when it serves.
 func (f *Fleet) Start(ctx context.Context, name string, join []*Node) (*Node, error) {
+	n, err := f.launch(ctx, name, 0, join)
+	if err == nil {
+		f.nodes = append(f.nodes, n)
+	}
+	return n, err
+}
+
+// launch is Start with a port for gossip. It changes nothing in the Fleet, so several calls may run at once.
+func (f *Fleet) launch(ctx context.Context, name string, port int, join []*Node) (*Node, error) {
 	command, bind := []string(nil), "127.0.0.1"
 	if f.Wrap != nil {
 		command, bind = f.Wrap(name)
@@ -87,17 +97,19 @@ func (f *Fleet) Start(ctx context.Context, name string, join []*Node) (*Node, er
 	for _, n := range join {
 		addrs = append(addrs, n.Gossip)
 	}
-	command = append(command, f.Program, "-name", name, "-bind", bind+":0", "-http", bind+":0",
+	command = append(command, f.Program, "-name", name, "-bind", fmt.Sprint(bind, ":", port), "-http", bind+":0",
 		"-secret-file", f.SecretFile, "-leave-timeout", "20s", "-join", strings.Join(addrs, ","))
 	if f.Wrap != nil { // outside the loopback address a node wants a token
 		command = append(command, "-http-token-file", f.SecretFile)
+	}
+	if f.folders {
+		command = append(command, "-data-dir", filepath.Join(f.dir, "data", name))
 	}
 	n, err := start(ctx, filepath.Join(f.dir, name+".log"), append(command, f.Args...)...)
 	if err != nil {
 		return nil, fmt.Errorf("starting %s: %w", name, err)
 	}
 	n.URL, n.token = "http://"+n.HTTP, f.secret
-	f.nodes = append(f.nodes, n)
 	return n, nil
 }
 
@@ -174,12 +186,13 @@ func (n *Node) kill() {
 	<-n.Ended
 }
 
-// KillAll kills all nodes that still run, and removes all logs.
+// KillAll kills all nodes that still run, and removes all logs and data folders.
 func (f *Fleet) KillAll() {
 	for _, n := range f.nodes {
 		n.kill()
 	}
 	f.nodes = nil
+	_ = os.RemoveAll(filepath.Join(f.dir, "data")) // Close says if that failed
 	for _, path := range f.logs() {
 		_ = os.Remove(path) // Close says if that failed
 	}
