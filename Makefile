@@ -49,6 +49,9 @@ test-next-go: ## the packages that encode values, with the Go version NEXT_GO
 	GOTOOLCHAIN=$(NEXT_GO) $(GO) test -vet=off -count=1 ./cluster/internal/jsonvalue ./session ./redisfront/internal/script
 	GOTOOLCHAIN=$(NEXT_GO) $(GO) test -vet=off -count=1 -run $(call tests,$(addprefix tests/cluster/calls/,value_test.go codec_test.go weight_test.go)) ./tests/cluster/calls
 
+test-dist: ## make dist for this machine's platform, and its packages in use; needs Linux, and what test-clients needs
+	GO="$(GO)" tests/dist/run.sh
+
 upgrade: ## three processes change from each of RELEASED to this version and back, one by one, under calls
 	for commit in $(RELEASED); do $(GO) run ./tests/chaos -go "$(GO)" -from $$commit $(ARGS) || exit; done
 
@@ -144,6 +147,11 @@ lint: ## needs gofumpt, staticcheck and govulncheck
 	staticcheck ./...
 	for module in bench examples/shop clients/compat; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
 	govulncheck ./...
+
+## Release
+
+dist: vendure-build ## archives, Debian packages, images and npm packages in dist, for all PLATFORMS or a list like "linux-x64"
+	deploy/dist.sh
 
 ## The plugin for Vendure
 

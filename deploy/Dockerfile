@@ -1,15 +1,30 @@
-# An image with demo-node, which is its entry point, and peercache.
-# Run in the root of the repository:
+# Two images. Run in the root of the repository:
 #
+#	docker build -f deploy/Dockerfile --target peercache -t peercache .
 #	docker build -f deploy/Dockerfile -t demo-node .
 
+# "make dist" replaces this stage by a folder with the program that it has built.
 FROM golang:1.25 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /out/ ./cmd/demo-node ./cmd/peercache
+RUN CGO_ENABLED=0 go build -trimpath -o /out/ ./cmd/demo-node ./cmd/peercache && mkdir /data
 
+# A node for Redis clients. It listens on loopback until it gets a secret and a password.
+FROM scratch AS peercache
+COPY --from=build /out/peercache /peercache
+COPY --from=build --chown=65532:65532 /data /data
+LABEL org.opencontainers.image.source=https://github.com/peercache/peercache
+ENV PATH=/ PEERCACHE_REDIS=127.0.0.1:6379 PEERCACHE_HTTP=127.0.0.1:7948 PEERCACHE_DATA_DIR=/data
+USER 65532:65532
+VOLUME /data
+EXPOSE 6379/tcp 7946/tcp 7946/udp 7947/tcp
+# A start may take 90 s, if the node waits for others that have stopped with it.
+HEALTHCHECK --interval=5s --timeout=5s --start-period=100s CMD ["/peercache", "health"]
+ENTRYPOINT ["/peercache"]
+
+# The default: demo-node, which is its entry point, and peercache.
 FROM scratch
 COPY --from=build /out/ /
 USER 65532:65532

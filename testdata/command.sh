@@ -52,6 +52,7 @@ case $command in
 	need gofumpt staticcheck govulncheck curl
 	curl -sf https://vuln.go.dev/index/db.json || skip "the list of vulnerabilities cannot be reached"
 	;;
+"make dist"* | "make test-dist") long; need goreleaser ;;
 "make micro") long; need benchstat ;;
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
 "make one "* | "make -C bench one "*) long; export ARGS="-quick" ;;
@@ -75,6 +76,7 @@ case $command in
 	printf 'package main\nimport _ "github.com/peercache/peercache/cluster"\nfunc main() {}\n' >main.go
 	command="$command && go build"
 	;;
+"go install "*) export GOBIN="$TMPDIR" ;;
 demo-node*)
 	go build -o "$TMPDIR" ./cmd/demo-node
 	PATH="$TMPDIR:$PATH"
@@ -92,6 +94,7 @@ apt-get*)
 	echo 'APT::Get::Simulate "true";' >"$APT_CONFIG"
 	;;
 "docker build"*) long; need docker; docker info || skip "there is no Docker engine" ;;
+"docker compose"*) skip "it needs the image of an application" ;;
 "docker push"*) skip "the registry is only an example" ;;
 "kubectl exec"*) skip "it needs a cluster that runs the pods" ;;
 kubectl*) long; need etcd kube-apiserver kubectl openssl; . "$top/testdata/kubernetes.sh" ;;

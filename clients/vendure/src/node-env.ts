@@ -18,7 +18,7 @@ export interface Place {
 
 /** Returns the environment of the node. Settings go there and not into flags, which all users can read. */
 export function nodeEnv(settings: Settings, place: Place, inherited: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-    const isOurs = /^PEERCACHE_(REDIS|CONNECT$|BINARY$)/;
+    const isOurs = /^PEERCACHE_(REDIS|DATA_|CONNECT$|BINARY$)/;
     const env = Object.fromEntries(Object.entries(inherited).filter(([name]) => !isOurs.test(name)));
     const hasSecret = Boolean(settings.secret ?? env.PEERCACHE_SECRET_FILE?.trim());
     if (settings.secret && settings.secret !== env.PEERCACHE_SECRET?.trim()) {

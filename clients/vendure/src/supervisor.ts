@@ -71,6 +71,9 @@ export class Supervisor {
         if (process.env.PEERCACHE_SECRET_FILE?.trim() && !nodeEnv(this.#settings, this.#place, process.env).PEERCACHE_SECRET_FILE) {
             this.log('warn', 'PEERCACHE_SECRET_FILE has no effect, because the option "secret" is set');
         }
+        if (process.env.PEERCACHE_DATA_DIR?.trim()) {
+            this.log('warn', 'PEERCACHE_DATA_DIR has no effect: the instances of a shop cannot share a folder, and the database has the sessions');
+        }
         await this.#launch();
         if (this.#settings.join) {
             this.#watchForLoneliness();

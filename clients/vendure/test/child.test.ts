@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { assertOneCluster, defer, directory, Instance, MemoryTable, notingBinary, session, setEnv, takePort, until } from './harness';
+import { assertOneCluster, defer, directory, Instance, MemoryTable, notingBinary, pair, session, setEnv, takePort, until } from './harness';
 
 function socketDirectory(args: string): string {
     return dirname(/unix:(\S+)/.exec(args)?.[1] ?? assert.fail('there is no socket'));
@@ -61,6 +61,15 @@ test('the shop starts although its temporary folder cannot be written', async t 
     await a.sessions.set(session('token'));
     assert.ok(await a.sessions.get('token'));
     assert.deepEqual(a.logged(/^error/), []);
+});
+
+test('two instances start although both inherit a data folder, and say that it is not used', async t => {
+    const folder = directory(t);
+    setEnv(t, { PEERCACHE_DATA_DIR: folder });
+    for (const instance of await pair(t)) {
+        assert.equal(instance.logged(/^warn: PEERCACHE_DATA_DIR has no effect/).length, 1);
+    }
+    assert.deepEqual(readdirSync(folder), []);
 });
 
 test('a cleaner removes the socket: the node starts again, and every logout arrives', async t => {

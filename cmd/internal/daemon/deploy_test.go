@@ -22,7 +22,7 @@ var (
 // The manifests for Kubernetes have flags that this program takes. A pod has the time and the
 // memory that these ask for.
 func TestManifests(t *testing.T) {
-	for file, prog := range map[string]Program{"deployment.yaml": DemoNode, "statefulset.yaml": DemoNode, "sidecar.yaml": Peercache} {
+	for file, prog := range map[string]Program{"deployment.yaml": DemoNode, "statefulset.yaml": DemoNode, "sidecar.yaml": Peercache, "redis.yaml": Peercache} {
 		t.Run(file, func(t *testing.T) {
 			b, err := os.ReadFile("../../../deploy/kubernetes/" + file)
 			if err != nil {
@@ -53,6 +53,8 @@ func TestManifests(t *testing.T) {
 			buffers := int64(maxInFlight)
 			if prog == Peercache {
 				buffers += redisBuffers
+			}
+			if file == "sidecar.yaml" {
 				checkSidecar(t, c, find)
 			}
 			limit, err1 := typed.Size(find(manifestLimit) + "iB")

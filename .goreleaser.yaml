@@ -1,0 +1,45 @@
+# "make dist" runs GoReleaser with this file, through deploy/dist.sh. It publishes nothing.
+version: 2
+project_name: peercache
+
+snapshot:
+  version_template: '{{ trimprefix .Env.VERSION "v" }}'
+
+builds:
+  - main: ./cmd/peercache
+    targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64, windows_amd64, windows_arm64]
+    env: [CGO_ENABLED=0]
+    flags: [-trimpath]
+    ldflags: ['-s -w -X github.com/peercache/peercache/cmd/internal/daemon.release=v{{ .Version }}']
+
+archives:
+  - files: [LICENSE, README.md, CHANGELOG.md]
+    format_overrides:
+      - { goos: windows, formats: [zip] }
+
+nfpms:
+  - formats: [deb]
+    maintainer: The peercache authors
+    homepage: https://github.com/peercache/peercache
+    license: MIT
+    section: database
+    priority: optional
+    description: |-
+      distributed cache for Redis clients
+      Each node serves all keys of its cluster. The nodes keep their entries
+      in memory, and on disk while all of them are stopped.
+    dependencies: [adduser, init-system-helpers]
+    contents:
+      - { src: deploy/debian/peercache.service, dst: /lib/systemd/system/peercache.service, file_info: { mode: 0644 } }
+      - { src: deploy/debian/settings, dst: /etc/default/peercache, type: config|noreplace, file_info: { mode: 0600 } }
+      - { src: LICENSE, dst: /usr/share/doc/peercache/copyright, file_info: { mode: 0644 } }
+    scripts:
+      postinstall: deploy/debian/postinst
+      preremove: deploy/debian/prerm
+      postremove: deploy/debian/postrm
+
+# The image and the npm packages are made afterwards, so deploy/dist.sh writes the checksums of all files.
+checksum:
+  disable: true
+changelog:
+  disable: true

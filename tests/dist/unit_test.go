@@ -1,0 +1,147 @@
+//go:build linux
+
+package dist
+
+import (
+	"bufio"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+)
+
+const nobody = 65534
+
+// assignments returns the lines NAME=VALUE of a unit or an environment file.
+func assignments(t *testing.T, file string) map[string]string {
+	t.Helper()
+	b, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := map[string]string{}
+	for line := range strings.Lines(string(b)) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && !strings.HasPrefix(name, "#") {
+			all[name] = strings.Trim(value, `"`)
+		}
+	}
+	return all
+}
+
+// unitCommand does what systemd does with the package's unit, below root. Only the ports differ: they are free ones.
+func unitCommand(t *testing.T, root string) *exec.Cmd {
+	t.Helper()
+	unit := assignments(t, root+"/lib/systemd/system/peercache.service")
+	settings := assignments(t, root+unit["EnvironmentFile"])
+	data := "/var/lib/" + unit["StateDirectory"]
+	if unit["Type"] != "notify" || unit["User"] != "peercache" || settings["PEERCACHE_DATA_DIR"] != data {
+		t.Fatalf("the unit has %v, and the settings are %v", unit, settings)
+	}
+	settings["PEERCACHE_DATA_DIR"] = root + data
+	for _, name := range []string{"PEERCACHE_REDIS", "PEERCACHE_HTTP", "PEERCACHE_BIND"} {
+		if !strings.HasPrefix(settings[name], "127.0.0.1:") {
+			t.Fatalf("%s is %q: want loopback", name, settings[name])
+		}
+		settings[name] = "127.0.0.1:0"
+	}
+	args := strings.Fields(unit["ExecStart"])
+	cmd := exec.CommandContext(t.Context(), root+args[0], args[1:]...)
+	cmd.Dir, cmd.Stderr = root, t.Output()
+	cmd.Env = []string{strings.ReplaceAll(unit["Environment"], "%H", "host")}
+	for name, value := range settings {
+		cmd.Env = append(cmd.Env, name+"="+value)
+	}
+	if err := os.MkdirAll(root+data, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if os.Getuid() == 0 {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+		if err := os.Chown(root+data, nobody, nobody); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return cmd
+}
+
+// startUnit returns when the node has told systemd that it is ready, with the address for Redis clients.
+func startUnit(t *testing.T, root string) (addr string, stop func()) {
+	t.Helper()
+	socket := filepath.Join(root, rand.Text())
+	systemd, err := net.ListenPacket("unixgram", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = systemd.Close() })
+	cmd := unitCommand(t, root)
+	cmd.Env = append(cmd.Env, "NOTIFY_SOCKET="+socket)
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = os.Chmod(socket, 0o666)
+	}
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() }) // the test's context has killed it, unless stop has ended it
+	var announced struct{ Redis string }
+	if err := json.NewDecoder(out).Decode(&announced); err != nil {
+		t.Fatalf("the node has not started: %v", err)
+	}
+	_ = systemd.SetReadDeadline(time.Now().Add(time.Minute))
+	for message := make([]byte, 4096); !strings.Contains(string(message), "READY=1"); {
+		if _, _, err := systemd.ReadFrom(message); err != nil {
+			t.Fatalf("systemd is not told: %v", err)
+		}
+	}
+	return announced.Redis, func() {
+		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		if err := cmd.Wait(); err != nil {
+			t.Fatalf("after SIGTERM: %v", err)
+		}
+	}
+}
+
+// expect sends a command of Redis, and compares the first line of the reply.
+func expect(t *testing.T, addr, command, want string) {
+	t.Helper()
+	c, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	_ = c.SetDeadline(time.Now().Add(time.Minute))
+	fmt.Fprint(c, command, "\r\n")
+	if got, err := bufio.NewReader(c).ReadString('\n'); got != want+"\r\n" {
+		t.Errorf("%s: %q, error %v, want %q", command, got, err, want)
+	}
+}
+
+func TestUnitKeepsItsEntriesOverARestart(t *testing.T) {
+	root := given(t, "PEERCACHE_ROOT")
+	addr, stop := startUnit(t, root)
+	expect(t, addr, "SET visits 41", "+OK")
+	stop()
+	addr, stop = startUnit(t, root)
+	expect(t, addr, "INCR visits", ":42")
+	stop()
+}
+
+func TestSettingsArePrivateAndSurviveAnUpgrade(t *testing.T) {
+	if info, err := os.Stat(given(t, "PEERCACHE_ROOT") + "/etc/default/peercache"); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("the settings: %v, error %v", info, err)
+	}
+	if got := run(t, "", "dpkg-deb", "--info", built(t, "*.deb"), "conffiles"); !strings.Contains(got, "/etc/default/peercache") {
+		t.Errorf("dpkg keeps only %q", got)
+	}
+}
