@@ -23,8 +23,8 @@ var collections = map[string]struct{ count, read, write string }{
 }
 
 const (
-	// batchBytes ends a batch. Three batches are in memory at most.
-	batchBytes = 4 << 20
+	// batchBytes ends a batch. The reader and each writer have one at a time.
+	batchBytes = 1 << 20
 	// partBytes is what a member takes here beside its bytes.
 	partBytes = 40
 	// maxOverhead is how many times its own size a collection of tiny members takes in Redis, at most.

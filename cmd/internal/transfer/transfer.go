@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
@@ -42,11 +43,18 @@ var ErrNotEmpty = errors.New("the target has keys already")
 // maxDatabases ends the search for the databases of a server that accepts every number.
 const maxDatabases = 1024
 
-// job is one run of Copy. While a database is copied, the reader owns source, and the writer target and report.
+// writers is how many connections write to the target. A listener runs only those commands of a connection
+// together that it has read at once, and each of them waits for the network.
+const writers = 16
+
+// job is one run of Copy. While a database is copied, the reader owns source, and each writer one of targets.
 type job struct {
 	Options
-	source, target *conn
-	report         Report
+	source  *conn
+	targets [writers]*conn
+
+	mu     sync.Mutex // guards report while a database is copied, and that database's created
+	report Report
 }
 
 // Copy copies the chosen keys. It only reads at the source. After an error, the report says how far it came.
@@ -56,10 +64,12 @@ func Copy(ctx context.Context, from, to End, o Options) (_ Report, err error) {
 		return Report{}, err
 	}
 	defer j.source.close()
-	if j.target, err = open(ctx, to); err != nil {
-		return Report{}, err
+	for i := range j.targets {
+		if j.targets[i], err = open(ctx, to); err != nil {
+			return Report{}, err
+		}
+		defer j.targets[i].close()
 	}
-	defer j.target.close()
 	if err = j.run(ctx); ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
@@ -110,9 +120,9 @@ func (j *job) databases() (list []int, err error) {
 // checkEmpty returns ErrNotEmpty if the target has a chosen key.
 func (j *job) checkEmpty(databases []int) error {
 	for _, db := range databases {
-		err := j.target.use(db)
+		err := j.targets[0].use(db)
 		if err == nil {
-			err = j.target.scan(j.Prefixes, func([][]byte) error { return fmt.Errorf("%w, in database %d", ErrNotEmpty, db) })
+			err = j.targets[0].scan(j.Prefixes, func([][]byte) error { return fmt.Errorf("%w, in database %d", ErrNotEmpty, db) })
 		}
 		if err != nil && !errors.Is(err, errNoDatabase) {
 			return err
@@ -125,7 +135,7 @@ func (j *job) copyDatabase(ctx context.Context, db int, c *created) error {
 	if err := j.source.use(db); err != nil {
 		return err
 	}
-	if err := j.target.use(db); errors.Is(err, errNoDatabase) {
+	if err := j.targets[0].use(db); errors.Is(err, errNoDatabase) {
 		return j.source.scan(j.Prefixes, func(keys [][]byte) error {
 			j.report.add(noDatabase, len(keys))
 			return nil
@@ -133,7 +143,7 @@ func (j *job) copyDatabase(ctx context.Context, db int, c *created) error {
 	} else if err != nil {
 		return err
 	}
-	batches := make(chan []item, 1)
+	batches := make(chan []item)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { // ends with the source's keys, or with the writer
 		defer close(batches)
@@ -147,17 +157,10 @@ func (j *job) copyDatabase(ctx context.Context, db int, c *created) error {
 		}}
 		return j.source.scan(j.Prefixes, r.read)
 	})
-	g.Go(func() error { // ends with the reader, or at its first error
-		for batch := range batches {
-			if err := j.write(batch, c); err != nil {
-				return err
-			}
-			if j.Progress != nil {
-				j.Progress(&j.report)
-			}
-		}
-		return nil
-	})
+	for _, target := range j.targets {
+		w := writer{job: j, conn: target, db: db, created: c}
+		g.Go(func() error { return w.run(ctx, batches) }) // ends with the reader, or at any error
+	}
 	return g.Wait()
 }
 
@@ -167,10 +170,10 @@ func (j *job) checkKept(db int, c *created) error {
 	if c.count == 0 {
 		return nil
 	}
-	if err := j.target.use(db); err != nil {
+	if err := j.targets[0].use(db); err != nil {
 		return err
 	}
-	has, err := redis.Int(j.target.do("DBSIZE"))
+	has, err := redis.Int(j.targets[0].do("DBSIZE"))
 	if err != nil {
 		return fmt.Errorf("cannot count the copies: %w", err)
 	}

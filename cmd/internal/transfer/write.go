@@ -1,6 +1,8 @@
 package transfer
 
 import (
+	"cmp"
+	"context"
 	"time"
 )
 
@@ -13,32 +15,64 @@ for i = 4, #ARGV, 7000 do redis.call(ARGV[2], KEYS[1], unpack(ARGV, i, math.min(
 if ARGV[3] ~= '0' then redis.call('PEXPIRE', KEYS[1], ARGV[3]) end
 return 1`
 
+// writer writes to one database, over one connection.
+type writer struct {
+	*job
+	*conn
+	db      int
+	created *created
+}
+
+func (w writer) run(ctx context.Context, batches <-chan []item) error {
+	for batch := range batches {
+		if err := cmp.Or(ctx.Err(), w.use(w.db)); err != nil {
+			return err
+		}
+		if err := w.write(batch); err != nil {
+			return err
+		}
+		if w.Progress != nil {
+			w.mu.Lock()
+			w.Progress(&w.report)
+			w.mu.Unlock()
+		}
+	}
+	return nil
+}
+
+func (w writer) count(o outcome, keys int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.report.add(o, keys)
+}
+
 // write writes a batch, and counts it. Every write has a condition, because keep-deleted answers
 // OK to a plain SET that it drops.
-func (j *job) write(batch []item, c *created) error {
-	present, err := j.put(batch, false, func(it *item) {
-		j.report.add(copied, 1)
-		if !j.DryRun {
-			c.add(it.expires)
+func (w writer) write(batch []item) error {
+	present, err := w.put(batch, false, func(it *item) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.report.add(copied, 1); !w.DryRun {
+			w.created.add(it.expires)
 		}
 	})
 	switch {
 	case err != nil:
-	case !j.Overwrite:
-		j.report.add(kept, len(present))
-	case j.DryRun:
-		j.report.add(replaced, len(present))
+	case !w.Overwrite:
+		w.count(kept, len(present))
+	case w.DryRun:
+		w.count(replaced, len(present))
 	default:
 		var gone []item
-		gone, err = j.put(present, true, func(*item) { j.report.add(replaced, 1) })
-		j.report.add(deleted, len(gone))
+		gone, err = w.put(present, true, func(*item) { w.count(replaced, 1) })
+		w.count(deleted, len(gone))
 	}
 	return err
 }
 
 // put writes the items whose keys exist in the target, or those whose keys do not, and calls done with
 // each of them. It returns the items whose condition did not hold.
-func (j *job) put(batch []item, exists bool, done func(*item)) (others []item, err error) {
+func (w writer) put(batch []item, exists bool, done func(*item)) (others []item, err error) {
 	var sent []*item
 	var commands []command
 	for i := range batch {
@@ -49,22 +83,22 @@ func (j *job) put(batch []item, exists bool, done func(*item)) (others []item, e
 			}
 		}
 		if it.outcome != (outcome{}) {
-			j.report.add(it.outcome, 1)
-		} else if sent = append(sent, it); j.DryRun {
+			w.count(it.outcome, 1)
+		} else if sent = append(sent, it); w.DryRun {
 			commands = append(commands, cmd("EXISTS", it.key))
 		} else {
 			commands = append(commands, it.command(exists, ttl))
 		}
 	}
 	var failure error // the replies behind it are still counted
-	err = j.target.pipeline(commands, func(i int, reply any) error {
+	err = w.pipeline(commands, func(i int, reply any) error {
 		switch refusal, known := refusals[code(reply)]; {
 		case known:
-			j.report.add(refusal, 1)
+			w.count(refusal, 1)
 		case code(reply) != "":
-			j.report.add(failed, 1)
-			failure = j.target.failed(reply.(error))
-		case reply == nil || j.DryRun && reply == int64(1):
+			w.count(failed, 1)
+			failure = w.failed(reply.(error))
+		case reply == nil || w.DryRun && reply == int64(1):
 			others = append(others, *sent[i])
 		default:
 			done(sent[i])
