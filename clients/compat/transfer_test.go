@@ -177,6 +177,22 @@ func TestImportSaysWhatIsMissing(t *testing.T) {
 	runTool(t, 1, []string{"import", "-join", p.gossip, startRedis(t, "--cluster-enabled", "yes", "--cluster-port", freePort(t))}, "Redis Cluster")
 }
 
+// Replies that wait to be read count against the maxmemory of Redis, so too many at once make it evict.
+func TestImportMakesRedisEvictNothing(t *testing.T) {
+	t.Parallel()
+	onlyPeercache(t)
+	old, p := startRedis(t, "--maxmemory", "50mb", "--maxmemory-policy", "allkeys-lru"), startPair(t)
+	source, value := database(t, old, 0), strings.Repeat("x", 250_000)
+	for i := range 80 {
+		do(t, source, "SET", fmt.Sprint("page:", i), value)
+		do(t, source, "HSET", fmt.Sprint("hash:", i), "a", value)
+	}
+	runTool(t, 0, []string{"import", "-join", p.gossip, old}, " 160  copied")
+	if left := do(t, source, "DBSIZE"); left != "160" {
+		t.Errorf("Redis has %s of 160 keys after the import", left)
+	}
+}
+
 func freePort(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)

@@ -11,6 +11,7 @@ import (
 type item struct {
 	key     []byte
 	kind    string    // as TYPE says it
+	size    int       // about how many bytes the source will send, once it was examined
 	value   []any     // of []byte: a string, the members of a set, or the fields and values of a hash
 	expires time.Time // zero: never
 	outcome outcome   // if set, there is nothing to write
@@ -29,6 +30,10 @@ const (
 	partBytes = 40
 	// maxOverhead is how many times its own size a collection of tiny members takes in Redis, at most.
 	maxOverhead = 24
+	// Replies that wait to be read count against the maxmemory of Redis, and can make it evict. So a key of
+	// unknown size is read up to shortString, and one pipeline asks for replyBytes of the others, or for one.
+	shortString = 4 << 10
+	replyBytes  = 1 << 20
 )
 
 // reader reads values, and passes them on in batches.
@@ -41,7 +46,7 @@ type reader struct {
 	bytes int
 }
 
-// read reads a page of keys. Most keys are strings, so it tries that first, which takes one round trip.
+// read reads a page of keys. Most keys are short strings, so it tries that first, which takes one round trip.
 func (r *reader) read(keys [][]byte) error {
 	all := make([]item, len(keys))
 	for i, key := range keys {
@@ -50,7 +55,7 @@ func (r *reader) read(keys [][]byte) error {
 	others, err := r.values(all)
 	if err == nil && len(others) > 0 {
 		if others, err = r.examine(others); err == nil {
-			others, err = r.values(others)
+			others, err = r.valuesInParts(others)
 		}
 	}
 	for i := 0; i < len(others) && err == nil; i++ {
@@ -63,12 +68,26 @@ func (r *reader) read(keys [][]byte) error {
 	return r.flush()
 }
 
+// valuesInParts is values for examined items, with as many pipelines as their sizes need.
+func (r *reader) valuesInParts(items []item) (others []item, err error) {
+	for len(items) > 0 && err == nil {
+		n := 1
+		for size := items[0].size; n < len(items) && size+items[n].size <= replyBytes; n++ {
+			size += items[n].size
+		}
+		var more []item
+		more, err = r.values(items[:n])
+		items, others = items[n:], append(others, more...)
+	}
+	return others, err
+}
+
 // values reads the values and times to live of items, and adds them to the batch. It returns those that
-// are not of their kind. An item without a kind is read as a string.
+// are not of their kind. An item without a kind is read as a short string.
 func (r *reader) values(items []item) (others []item, err error) {
 	var commands []command
 	for _, it := range items {
-		read := cmd("GETRANGE", it.key, 0, r.limit) // unlike GET, it bounds the reply
+		read := cmd("GETRANGE", it.key, 0, shortString) // unlike GET, it bounds the reply
 		if c, ok := collections[it.kind]; ok {
 			read = cmd(c.read, it.key)
 		} else if it.kind != "" {
@@ -88,7 +107,8 @@ func (r *reader) values(items []item) (others []item, err error) {
 		}
 		it := items[i/2]
 		text, isText := value.([]byte)
-		if it.kind == "" && len(text) == 0 || code(value) != "" { // GETRANGE finds an empty string also where there is no key
+		// GETRANGE finds an empty string also where there is no key.
+		if it.kind == "" && (len(text) == 0 || len(text) > shortString) || code(value) != "" {
 			others = append(others, it)
 			return nil
 		}
@@ -122,7 +142,7 @@ func (r *reader) found(it item, ttl int64, asked time.Time) error {
 	return r.add(it, size+partBytes*len(it.value))
 }
 
-// examine finds the kinds of items, and returns those that can be read. It adds the others to the batch.
+// examine finds the kinds and sizes of items, and returns those that can be read. It adds the others to the batch.
 func (r *reader) examine(items []item) ([]item, error) {
 	items, err := r.sift(items, func(it *item) command { return cmd("TYPE", it.key) }, func(it *item, reply any) (err error) {
 		it.kind, err = redis.String(reply, nil)
@@ -142,7 +162,12 @@ func (r *reader) examine(items []item) ([]item, error) {
 			return cmd(c.count, it.key)
 		}
 		return cmd("STRLEN", it.key)
-	}, tooLargeOver(r.limit/2))
+	}, func(it *item, reply any) error {
+		if it.kind == "string" {
+			return tooLargeOver(r.limit)(it, reply)
+		}
+		return tooLargeOver(r.limit/2)(it, reply)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -154,6 +179,8 @@ func tooLargeOver(limit int) func(*item, any) error {
 	return func(it *item, reply any) error {
 		if size, _ := reply.(int64); size > int64(limit) {
 			it.outcome = tooLarge
+		} else {
+			it.size = max(it.size, int(size))
 		}
 		return nil
 	}
