@@ -112,7 +112,7 @@ func (w writer) put(batch []item, exists bool, done func(*item)) (others []item,
 }
 
 // refusals are the codes with which a node refuses one key. Any other error ends the copy.
-var refusals = map[string]outcome{"DELETED": deleted, "MAYBEDELETED": maybeDeleted, "TOOLARGE": tooLarge, "STOPPED": tooLarge}
+var refusals = map[string]outcome{"DELETED": deleted, "MAYBEDELETED": maybeDeleted, "TOOLARGE": tooLarge, "STOPPED": stopped}
 
 // command returns the command that writes an item if its key exists, or if it does not. A ttl of 0 is none.
 func (it *item) command(exists bool, ttl int64) command {
