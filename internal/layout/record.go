@@ -16,7 +16,7 @@ const (
 type Record struct {
 	// Founded is when the first listener wrote the record, as a Unix time in nanoseconds. If two clusters
 	// merge, the patterns of the older record stay in force.
-	Founded int64 `json:"founded"`
+	Founded int64  `json:"founded"`
 	InForce Layout `json:"in_force"`
 	// Used has the caches of all patterns that were ever in force, sorted. They may hold old values.
 	Used []Text `json:"used,omitempty"`
