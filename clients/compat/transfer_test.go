@@ -81,8 +81,8 @@ func TestImportAndExportCopyEveryKind(t *testing.T) {
 	onlyPeercache(t)
 	old, p := startRedis(t), startPair(t, "-redis-cache", "sess:*=logins,keep-deleted=10m")
 	large := []any{"SADD", "large set"}
-	for i := range 140_000 { // nearly 1 MiB
-		large = append(large, i)
+	for i := range 15_000 { // nearly 1 MiB, and more members than Lua unpacks at once
+		large = append(large, fmt.Sprintf("%066d", i))
 	}
 	for _, db := range []int{0, 15} {
 		for _, command := range [][]any{
