@@ -107,7 +107,8 @@ package cluster
 //   - call_here.go is for slots that this node owns itself.
 //   - call_errors.go says what each outcome means to the application.
 //   - many.go sends one request to each owner for a GetMany.
-//   - keys.go lists the keys of a cache, and keys_round.go asks their owners for one page.
+//   - keys.go lists the keys of a cache, and keys_round.go asks for one page. keys_copies.go shares
+//     that out to all members.
 //   - keys_tagged.go lists those with a tag, and keys_backfill.go tags the values that have none.
 //   - wait.go waits for a change. wait_look.go has the reads that waiters share, and wait_sleep.go parks a
 //     wait at the owner in between.

@@ -50,12 +50,13 @@ func eachKey(yield func(string, error) bool, page func(cursor uint64) (keys []st
 // The pages have each key exactly once that has a value from the first call to the last. That holds
 // while members join, leave and crash. A key that is set or removed meanwhile is listed once or not at
 // all. A listing sends no values, runs no loader, and does not count as a use of the entries.
-// It omits a key that its owner has evicted, although the backup's node may still find that.
+// It includes a key that its owner has evicted, while a backup or a near copy has the value. So a
+// loop that deletes the listed keys leaves no copy behind.
 //
 // A page has at most count keys: 1,000 if count is 0, and never over 10,000 or 1 MiB. Only keys whose
 // hashes agree in 48 bits can exceed that, because they stay together.
 //
-// If an owner does not answer in time, or this node is below Config.Fence, the error is an
+// If a member does not answer in time, or this node is below Config.Fence, the error is an
 // ErrUnavailable. If a member is too old to list keys, it is an errors.ErrUnsupported. After an error,
 // next is the cursor that was given, so the call can be repeated.
 func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {

@@ -15,10 +15,10 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// listing fills one page of keys, in rounds. A round takes the next slots, and sends one request to
-// each of their owners. The page then grows up to the first position that an owner has not covered.
-// So exactly one answer counts for each position, whatever happens to the table between rounds.
-// With a filter, a round asks every member for all its slots, and all their answers count.
+// listing fills one page of keys, in rounds. A round takes the next slots, and asks every member
+// for them, because a backup or a lease holder may serve a key that its owner has evicted. The page then grows
+// up to the first position that a member has not covered. So exactly one round counts for each position, whatever
+// happens to the table in between.
 type listing struct {
 	n         *Node
 	namespace *registry.Namespace
@@ -96,7 +96,7 @@ func (l *listing) possible(ctx context.Context) error {
 }
 
 // guessSlots estimates how many slots fill the page, from the entries that this node has. So a large
-// cache asks few owners for a page, and a small one asks each owner once. A wrong guess only costs time.
+// cache lists few slots for a page, and a small one needs one round. A wrong guess only costs time.
 func (l *listing) guessSlots() int {
 	v := l.n.members.View()
 	entries := int64(l.n.store.Usage(l.namespace.Number).Entries)
@@ -123,10 +123,7 @@ func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout
 			next, stalled = s.piece.Next, s
 		}
 	}
-	if l.filter != nil {
-		l.page.Keys = distinct(l.page.Keys)
-	}
-	l.page.Next = next
+	l.page.Keys, l.page.Next = distinct(l.page.Keys), next
 	l.page.Cut(l.count)
 	l.full = l.page.Next < next || len(l.page.Keys) >= l.count
 	if l.full || stalled == nil || !stalled.piece.Stalled {
@@ -135,9 +132,10 @@ func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout
 	return stalled
 }
 
-// divide groups the slots from the end of the page up to end by their owners.
+// divide shares out the slots from the end of the page up to end. A member below protocol 5.3 lists its copies
+// only by tag. Beside one, a listing without a filter asks each slot's owner alone.
 func (l *listing) divide(v *members.View, end int) (shares []*share) {
-	if l.filter != nil {
+	if l.filter != nil || codec.HasListedCopies.In(v.Oldest.Speaks) {
 		return l.shareWithAll(v, end)
 	}
 	byOwner := make(map[*members.Holder]*share)

@@ -111,6 +111,8 @@ func TestSimNeedsRulesOfTheNode(t *testing.T) {
 	for mistake, run := range map[string]func(*harness.Simulation){
 		"node/write-sent-twice":       setLosesItsAnswer,
 		"cluster/counts-twice":        addLosesItsAnswer,
+		"node/lists-only-owners":      deletingListedKeysLeavesNone,
+		"node/lists-no-near-copies":   keysOfEveryCopy,
 		"node/tags-stay":              joinerKnowsTags,
 		"edit/sends-time-left":        editsKeepTheEnd,
 		"edit/value-follows-deletion": deletionEndsTheRound,

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // Cluster is set once, when package cluster is initialized.
@@ -42,6 +43,8 @@ type Env struct {
 	Disk func(step string) error
 	// Rings lets nodes share the rings that they compute, to save time.
 	Rings any
+	// Speaks is the version of the protocol that the node's record names, to pose as an older member.
+	Speaks wire.Version
 }
 
 // Probe tells how far a node has come with joining.

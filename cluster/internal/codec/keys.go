@@ -71,6 +71,9 @@ type ListKeys struct {
 	From  Position // the lowest that is wanted; it is in the first slot
 	Count int      // of keys, at most
 	Slots []int    // ascending
+	// Table, if not 0, asks any member for all its copies of the slots. It is the digest of the caller's table. With
+	// another table the member answers Stalled.
+	Table uint64
 }
 
 func (x *ListKeys) fields(c *coder) {
@@ -87,6 +90,9 @@ func (x *ListKeys) fields(c *coder) {
 	}
 	c.check(len(name) > 0 && len(name) <= MaxCacheName && x.Count > 0 && x.Count <= MaxPageKeys)
 	c.check(len(slots) > 0 && x.From.Slot() == slots[0])
+	if x.Table != 0 || !c.writes && c.More() {
+		fixed(c, &x.Table)
+	}
 }
 
 // AppendListKeys appends a ListKeys.

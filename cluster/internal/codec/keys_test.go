@@ -56,8 +56,10 @@ func oneKey() (ListKeys, KeysPiece) {
 
 func TestListKeysIsChecked(t *testing.T) {
 	want, _ := oneKey()
-	if got, err := DecodeListKeys(AppendListKeys(nil, want)); err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	for _, want.Table = range []uint64{0, 7} {
+		if got, err := DecodeListKeys(AppendListKeys(nil, want)); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v, %v; want %+v", got, err, want)
+		}
 	}
 	for name, change := range map[string]func(*ListKeys){
 		"no cache":             func(x *ListKeys) { x.Cache = "" },

@@ -28,10 +28,11 @@ const (
 	HasZones        = minor2 // records have a zone, and backups are placed by it
 	HasBackupReads  = minor2 // backups answer reads, and owners wait for their leases
 
-	HasConditions  = minor3 // protocol.WriteCall.Present, which older owners ignore, and a stamp on a write that needs no value
-	HasFolders     = minor3 // records name a data folder, and KindFolder
-	HasClientClock = minor3 // a client's request for the table has its time of day
-	HasCacheNames  = minor3 // the service of KindAsk that lists caches
+	HasConditions   = minor3 // protocol.WriteCall.Present, which older owners ignore, and a stamp on a write that needs no value
+	HasFolders      = minor3 // records name a data folder, and KindFolder
+	HasClientClock  = minor3 // a client's request for the table has its time of day
+	HasCacheNames   = minor3 // the service of KindAsk that lists caches
+	HasListedCopies = minor3 // ListKeys.Table
 )
 
 // In reports whether a member of that version knows the feature.

@@ -37,6 +37,7 @@
 package members
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -62,9 +63,10 @@ import (
 
 // Config is what membership needs of the node. cluster.Config explains the settings.
 type Config struct {
-	ID   protocol.Member
-	Name string
-	Zone string
+	ID     protocol.Member
+	Name   string
+	Zone   string
+	Speaks wire.Version // zero: this version of the protocol
 	roster.Settings
 	NearTTL, JoinWait time.Duration
 	MinMembers        int
@@ -123,7 +125,7 @@ type Members struct {
 
 // New returns the membership of a joining node that knows no other.
 func New(cfg Config) *Members {
-	self := roster.Record{Speaks: codec.Protocol, ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
+	self := roster.Record{Speaks: cmp.Or(cfg.Speaks, codec.Protocol), ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
 	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
 	m.folder.open(&cfg, &self)
 	m.roster = roster.New(self, cfg.Seeks)

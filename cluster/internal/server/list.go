@@ -34,8 +34,8 @@ func (s *Server) onTaggedKeys(from protocol.Member, c *wire.Conn, r wire.Request
 	})
 }
 
-// ListKeys lists keys as the owner of their slots. It stops when the piece is full, at a slot that it
-// does not serve, or after maxExamined entries. It locks one slot at a time. The keys share
+// ListKeys lists keys as the owner of their slots, or in all copies. It stops when the piece is full, at a slot that it
+// cannot answer for, or after maxExamined entries. It locks one slot at a time. The keys share
 // the memory of their entries.
 func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 	return s.list(x, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
@@ -44,28 +44,50 @@ func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 		before := s.Slots.Serving(slot)
 		if ns := s.Caches.Get(x.Cache); ns != nil {
 			refs, examined = s.Store.AppendKeys(refs, slot, ns.Number)
+			if x.Table != 0 {
+				near := s.Store.AppendSlot(nil, slot, cache.NearOnly)
+				refs, examined = appendRefs(refs, near, ns.Number), examined+len(near)
+			}
+		}
+		if x.Table != 0 {
+			return refs, examined, s.copiesCount(slot, before, x.Table)
 		}
 		return refs, examined, s.servedSince(slot, before)
 	})
 }
 
-// ListTagged is like ListKeys for the keys with a tag, in this node's copies of any role. The caller asks
-// all members of its table. If they have that table and the owner serves, no copy is on its way between them.
+// appendRefs appends the names of a cache's items.
+func appendRefs(refs []cache.Ref, items []cache.Item, cacheNumber uint32) []cache.Ref {
+	for i := range items {
+		if items[i].Ref.Cache == cacheNumber {
+			refs = append(refs, items[i].Ref)
+		}
+	}
+	return refs
+}
+
+// ListTagged is like ListKeys for the keys with a tag, in this node's copies of any role.
 func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
 	return s.list(x.ListKeys, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		before := s.Slots.Serving(slot)
 		if ns := s.Caches.Get(x.Cache); ns != nil {
 			refs, examined = s.Store.AppendTagged(refs, slot, ns.Number, x.Tag, x.OrNone)
 		}
-		v := s.Members.View()
-		switch owner := v.Owner(slot); {
-		case v.Table.Digest != x.Digest || owner == nil:
-			return refs, examined, false
-		case owner.ID == s.ID:
-			return refs, examined, s.servedSince(slot, before)
-		}
-		return refs, examined, s.Authority.MayAnswer()
+		return refs, examined, s.copiesCount(slot, before, x.Digest)
 	})
+}
+
+// copiesCount reports whether this node may answer for its copies of a slot, which it has just listed. The caller asks
+// all members of its table. If they have that table and the owner serves, no copy is on its way between them.
+func (s *Server) copiesCount(slot int, before uint32, table uint64) bool {
+	v := s.Members.View()
+	switch owner := v.Owner(slot); {
+	case v.Table.Digest != table || owner == nil:
+		return false
+	case owner.ID == s.ID:
+		return s.servedSince(slot, before)
+	}
+	return s.Authority.MayAnswer()
 }
 
 // servedSince reports whether this node has served a slot since Slots.Serving returned before, and has
