@@ -117,7 +117,7 @@ var known = map[string]string{
 	"Answer":        "Call Status Lease Loaded Certain InDoubt HeldBack AtBackup Value Tags Version Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
-	"Shared":        "Self Memory Generations Clock Readers Serving Revoked Emptied Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
+	"Shared":        "Self Memory Generations Clock Readers Serving Revoked Emptied Lacks Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
 	"Out":           "Messages Answers Fetches Again Differ",
 }
 

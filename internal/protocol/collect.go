@@ -69,8 +69,11 @@ func (s *Slot) promote(want cache.Digest) {
 	mem := s.shared.Memory
 	mem.DropSlot(s.num, cache.OwnedOnly)
 	mem.Promote(s.num)
-	if mem.Digest(s.num, cache.OwnedOnly) != want {
+	if got := mem.Digest(s.num, cache.OwnedOnly); got != want {
 		mem.RaiseFloor(s.num, s.shared.Clock.Now())
+		if s.take != nil && got.Count < want.Count && s.shared.Lacks != nil {
+			s.shared.Lacks(want.Count - got.Count)
+		}
 	}
 }
 

@@ -97,6 +97,8 @@ type Shared struct {
 	Revoked func(took time.Duration)
 	// Emptied is told when this node takes over a slot of which no member has a copy any more. Optional.
 	Emptied func()
+	// Lacks is told how many entries of a slot that this node takes over have not fit, or have ended meanwhile. Optional.
+	Lacks func(entries uint32)
 	// Admits reports whether there is room for a pinned value. Only pinned writes need it.
 	Admits func(ref cache.Ref, valueBytes int) bool
 	// The limits of one slot:

@@ -56,12 +56,15 @@ type Folder struct {
 
 // Open makes a folder if there is none, locks it, and reads its note. It changes nothing that an earlier run has left.
 func Open(cfg Config) (*Folder, error) {
+	var err error
+	if cfg.Path, err = filepath.Abs(cfg.Path); err != nil { // the application may change its working directory
+		return nil, err
+	}
 	if err := os.MkdirAll(cfg.Path, 0o700); err != nil {
 		return nil, err
 	}
 	f := &Folder{cfg: cfg}
 	f.keys.Store(&cfg.Keys)
-	var err error
 	if f.lock, err = lock(f.path(lockFile)); err != nil {
 		return nil, err
 	}

@@ -20,28 +20,33 @@ type Needs map[uint64]needed
 
 type needed struct {
 	Need
-	until time.Duration
+	until  time.Duration
+	member bool // Member has noted it
 }
 
 // Inherit takes in needs whose For counts from the time since. A later run wins, and then one whose end is known.
 func (l Needs) Inherit(list []Need, since time.Duration) {
 	for _, x := range list {
 		if old, ok := l[x.Folder]; !ok || x.Run > old.Run || x.Run == old.Run && old.Fate == MayServe && x.Fate != MayServe {
-			l[x.Folder] = needed{x, since + x.For}
+			l[x.Folder] = needed{Need: x, until: since + x.For}
 		}
 	}
 }
 
 // Member notes a run that is in the cluster now. It replaces every other folder of its name. Its own Folder may be 0.
 func (l Needs) Member(x Need, now time.Duration) {
+	known := l[x.Folder]
+	if x.Folder != 0 && x.Run >= known.Run {
+		l[x.Folder] = needed{x, now + NeededFor, true}
+	}
+	if known.member && known.Run == x.Run {
+		return
+	}
 	for folder, old := range l {
 		if old.Name == x.Name && folder != x.Folder && old.until > now {
 			old.Fate, old.until = Stopped, now
 			l[folder] = old
 		}
-	}
-	if x.Folder != 0 && x.Run >= l[x.Folder].Run {
-		l[x.Folder] = needed{x, now + NeededFor}
 	}
 }
 
@@ -52,7 +57,7 @@ func (l Needs) Gone(x Need, at time.Duration) {
 		until = at + LostFor
 	}
 	if old := l[x.Folder]; x.Folder != 0 && (x.Run > old.Run || x.Run == old.Run && old.Fate != Stopped) {
-		l[x.Folder] = needed{x, until}
+		l[x.Folder] = needed{Need: x, until: until}
 	}
 }
 

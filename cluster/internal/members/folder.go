@@ -1,10 +1,8 @@
 package members
 
 import (
-	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/authority"
@@ -20,6 +18,9 @@ type folder struct {
 	needs    datadir.Needs
 	outcome  Restart
 	waitEnds time.Duration // 0 before the wait has begun
+
+	takingOver  bool   // a member has begun to leave
+	unfitBefore uint64 // see logUnfit
 }
 
 // heard is what is known of another node.
@@ -119,6 +120,7 @@ func (m *Members) trackFolders(now time.Duration) {
 	maps.DeleteFunc(f.heard, func(id protocol.Member, h heard) bool {
 		return m.roster.Gone(id) || m.Peers.Get(id) == nil && now >= h.at+heardFor
 	})
+	m.logUnfit(false)
 	f.needs.Prune(now)
 	quorum := m.Fence > 0 && m.Authority.MayAnswer()
 	for _, g := range m.roster.Formers() {
@@ -131,80 +133,14 @@ func (m *Members) trackFolders(now time.Duration) {
 		f.needs.Gone(datadir.Need{Name: g.Name, Folder: g.Folder, Run: g.Run, Fate: fate}, g.At)
 	}
 	for _, o := range append(m.roster.Others(), m.roster.Self()) {
-		if x := (datadir.Need{Name: o.Name, Folder: o.Folder, Run: o.Run}); o.State == roster.Active {
-			f.needs.Member(x, now)
-		} else if x.Fate = datadir.Stopped; o.State == roster.Leaving {
+		x := datadir.Need{Name: o.Name, Folder: o.Folder, Run: o.Run}
+		if o.State == roster.Leaving {
+			x.Fate = datadir.Stopped
+		}
+		if o.InTable() {
 			f.needs.Member(x, now)
 		}
 	}
-}
-
-// Farewell returns the nodes that this one needs, and whether it is among the last: no member can confirm a write any more.
-// Call it after HandOver and before SayGoodbye, because a member may confirm writes without this node after that.
-func (m *Members) Farewell(ctx context.Context) (needs []datadir.Need, last bool) {
-	m.until(ctx, func() bool { return !m.Authority.Behind() })
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	now := m.Clock.Uptime()
-	m.trackFolders(now)
-	last = m.roster.Self().State == roster.Leaving && len(m.View().Table.Active) == 0 && !m.Authority.Behind()
-	for _, o := range m.roster.Others() {
-		last = last && o.State != roster.Active
-		if o.State == roster.Joining && o.Folder != 0 { // it must not have served in this run
-			m.folder.needs.Inherit([]datadir.Need{{Name: o.Name, Folder: o.Folder, Run: o.Run - 1, Fate: datadir.Stopped, For: datadir.NeededFor}}, now)
-		}
-	}
-	return m.folder.needs.List(m.folder.status.Folder, now), last
-}
-
-// noteLeaving notes that a member has begun to leave.
-func (m *Members) noteLeaving(id protocol.Member) {
-	if m.Folder == nil {
-		return
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h := m.folder.heard[id]
-	h.leaves = true
-	m.folder.heard[id] = h
-	m.progress()
-}
-
-// anyOther reports whether f holds for another member.
-func (m *Members) anyOther(f func(roster.Record, heard) bool) bool {
-	return Query(m, func(r *roster.Roster) bool {
-		return slices.ContainsFunc(r.Others(), func(o roster.Record) bool { return f(o, m.folder.heard[o.ID]) })
-	})
-}
-
-// prepareWithFolder is what a node with a folder does before it turns leaving.
-//
-// It copies nothing to members that leave too: each saves its own entries, and one node may have no room for all.
-// And it lets those turn active that it has told to join. Otherwise they would find nobody, and serve without entries.
-func (m *Members) prepareWithFolder(ctx context.Context) {
-	stays := func(o roster.Record, h heard) bool { return o.State == roster.Active && !h.leaves }
-	joins := func(o roster.Record, _ heard) bool { return o.State == roster.Joining }
-	waiting, cancel := context.WithTimeout(ctx, joinerFor)
-	defer cancel()
-	m.until(waiting, func() bool { return !m.nobodyActive() || !m.anyOther(joins) })
-
-	preparing, cancel := context.WithCancel(ctx)
-	var prepared sync.WaitGroup
-	prepared.Go(func() { // ends with preparing
-		defer cancel()
-		m.prepareOthers(preparing)
-	})
-	m.until(preparing, func() bool { return !m.anyOther(stays) })
-	cancel()
-	prepared.Wait()
-
-	m.setPhase(datadir.Stopping)
-	end, _ := ctx.Deadline()
-	waiting, cancel = context.WithTimeout(ctx, time.Until(end)/2)
-	defer cancel()
-	m.until(waiting, func() bool {
-		return !m.anyOther(func(o roster.Record, h heard) bool { return h.invited && joins(o, h) })
-	})
 }
 
 func (m *Members) setPhase(p datadir.Phase) {

@@ -15,6 +15,9 @@ func (s *Slots) EverServed() bool { return s.ever.Load() }
 // LostAllCopies returns how many slots this node has taken over when no member had a copy of them.
 func (s *Slots) LostAllCopies() uint64 { return s.emptied.Load() }
 
+// Lacked returns how many entries were missing from the slots that this node has taken over: see protocol.Shared.Lacks.
+func (s *Slots) Lacked() uint64 { return s.lacked.Load() }
+
 // Held returns how many slots there is a copy of here.
 func (s *Slots) Held() int {
 	return s.count(func(p *part) *atomic.Uint64 { return &p.holds })

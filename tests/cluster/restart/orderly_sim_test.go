@@ -97,13 +97,16 @@ func (s *site) history(m *machine) func(*machine) {
 	}
 }
 
+// small makes room for about 100 values of 10 kB.
+func small(cfg *cluster.Config) {
+	cfg.Memory, cfg.MaxValue, cfg.Backups, cfg.NearTTL = 1100<<10, 200<<10, -1, -1
+}
+
 // No node has room for all entries, so each has to save its own.
 func TestSimFullNodesThatStopAtOnceKeepEverything(t *testing.T) {
 	slow.Test(t)
 	simulate(t, 3, func(s *site, all ...*machine) {
-		s.Change = func(cfg *cluster.Config) {
-			cfg.Memory, cfg.MaxValue, cfg.Backups, cfg.NearTTL = 1100<<10, 200<<10, -1, -1
-		}
+		s.Change = small
 		s.start(all...)
 		s.agreed(all...)
 		value := strings.Repeat("x", 10_000)
@@ -121,6 +124,32 @@ func TestSimFullNodesThatStopAtOnceKeepEverything(t *testing.T) {
 		s.stop(all...)
 		s.start(all...)
 		check("by the stop")
+	})
+}
+
+func TestSimLastNodeLogsWhatDoesNotFit(t *testing.T) {
+	slow.Test(t)
+	simulate(t, 2, func(s *site, all ...*machine) {
+		a, b := all[0], all[1]
+		s.Change = small
+		s.start(a, b)
+		s.agreed(a, b)
+		const count = 130
+		for i := range count {
+			s.must(a.cache().Set(ctx, key(i), strings.Repeat("x", 10_000)))
+		}
+		s.stopApart(inTurn, a, b)
+		s.start(a, b)
+		lost := 0
+		for i := range count {
+			if s.get(a, key(i)) == "" {
+				lost++
+			}
+		}
+		if lost == 0 || lost > count/2 {
+			t.Errorf("%d of %d entries are lost", lost, count)
+		}
+		s.logged(b, "level=WARN", "Memory is full", fmt.Sprintf("entries=%d\n", lost))
 	})
 }
 

@@ -21,33 +21,38 @@ import (
 // the rest, delete keys, and stop or crash. No old value may ever be read.
 func TestSimRestarts(t *testing.T) {
 	slow.Test(t)
-	harness.EachSeed(t, 6, func(t *testing.T, seed uint64) {
-		r := rand.New(rand.NewPCG(seed, 0))
-		simulateSeed(t, seed, 1+r.IntN(4), func(s *site, all ...*machine) {
-			g := &game{site: s, r: r}
-			backups := r.IntN(3)
-			if harness.OneIn(r, 3) {
-				g.fence = len(all)/2 + 1
-			}
-			s.Change = func(c *cluster.Config) {
-				harness.Backups(backups)(c)
-				c.Fence, c.DataWait = g.fence, gameWait
-			}
-			for _, from := range all {
-				link := harness.Uneven(r)
-				for _, to := range all {
-					if from != to {
-						s.Net.SetLink(from.host.Name(), to.host.Name(), link())
-					}
+	harness.EachSeed(t, 8, func(t *testing.T, seed uint64) { play(t, seed, false) })
+}
+
+// play runs one seed. If it expects errors, it returns their number instead of failing.
+func play(t *testing.T, seed uint64, expectsErrors bool) (found int64) {
+	r := rand.New(rand.NewPCG(seed, 0))
+	simulateSeed(t, seed, 1+r.IntN(4), func(s *site, all ...*machine) {
+		g, backups := &game{site: s, r: r}, r.IntN(3)
+		if harness.OneIn(r, 3) {
+			g.fence = len(all)/2 + 1
+		}
+		s.ExpectsErrors = expectsErrors
+		s.Change = func(c *cluster.Config) {
+			harness.Backups(backups)(c)
+			c.Fence, c.DataWait = g.fence, gameWait
+		}
+		link := harness.Uneven(r)
+		for _, from := range all {
+			for _, to := range all {
+				if from != to {
+					s.Net.SetLink(from.host.Name(), to.host.Name(), link())
 				}
 			}
-			s.T.Logf("%d nodes, %d backups, fence %d", len(all), backups, g.fence)
-			g.gather()
-			for round := 0; round < 6 && !s.T.Failed(); round++ {
-				g.round(round%2 == 1)
-			}
-		})
+		}
+		g.note(fmt.Sprintf("%d nodes, %d backups, fence %d", len(all), backups, g.fence))
+		g.gather(false)
+		for round := 0; round < 6 && !s.T.Failed() && s.ErrorCount.Load() == 0; round++ {
+			g.round(round%2 == 1)
+		}
+		found = s.ErrorCount.Load()
 	})
+	return found
 }
 
 const (
@@ -82,7 +87,7 @@ func (g *game) round(faulty bool) {
 		g.stopUnderWrites(some, true)
 	}
 	g.note("all start")
-	g.gather()
+	g.gather(faulty)
 	for _, m := range g.machines {
 		g.check(m, faulty)
 		harness.FaultTotals.Add(fmt.Sprintf("start, not restored: %q", m.node().Stats().NotRestored), 1)
@@ -107,12 +112,16 @@ func (g *game) shortly() time.Duration {
 	return harness.Between(g.r, 100*time.Microsecond, 2*time.Second)
 }
 
-// gather starts all nodes within the wait.
-func (g *game) gather() {
-	for _, m := range g.machines {
-		m.disk = nil
-	}
-	g.startApart(g.shortly()*2, g.shuffled()...)
+// gather starts all nodes within the wait. Without a fence, the first has all entries as soon as its Start returns.
+func (g *game) gather(mayBeLost bool) {
+	var first sync.Mutex // the first node that serves takes it
+	each(g.shortly()*2, g.shuffled(), func(m *machine) {
+		r := m.begin()
+		if <-r.started; r.err == nil && g.fence == 0 && !mayBeLost && first.TryLock() {
+			g.check(m, false)
+		}
+	})
+	g.serve(g.machines...)
 	g.agreed(g.machines...)
 }
 
@@ -186,7 +195,7 @@ func (g *game) stopUnderWrites(machines []*machine, faulty bool) {
 		if err := r.node.Leave(leaving); r.killed.Load() {
 			died.Store(true)
 		} else if err != nil && !faulty {
-			g.T.Errorf("%s leaves: %v", m.name, err)
+			g.Errorf("%s leaves: %v", m.name, err)
 		}
 		kill(m)
 	})
@@ -219,13 +228,13 @@ func (g *game) check(m *machine, mayBeLost bool) {
 		got := string(b)
 		switch {
 		case err != nil && !errors.Is(err, cluster.ErrNotFound) || errors.Is(err, cluster.ErrUnavailable):
-			g.T.Errorf("%s reads %s: %v", m.name, key(k), err)
+			g.Errorf("%s reads %s: %v", m.name, key(k), err)
 		case slices.Contains(allowed, got) || got == "" && (mayBeLost || allowed == nil):
 			g.allowed[k] = append(allowed, got)
 		case got == "":
-			g.T.Errorf("%s has lost %s: want one of %q", m.name, key(k), allowed)
+			g.Errorf("%s has lost %s: want one of %q", m.name, key(k), allowed)
 		default:
-			g.T.Errorf("%s reads the old value %s of %s: want one of %q", m.name, got, key(k), allowed)
+			g.Errorf("%s reads the old value %s of %s: want one of %q", m.name, got, key(k), allowed)
 		}
 	}
 }
