@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -164,6 +165,8 @@ func (l *Load) read(ctx context.Context, rng *rand.Rand, k int) {
 	switch {
 	case err != nil || got.Status != http.StatusOK && got.Status != http.StatusNotFound:
 		l.fail(ctx, http.MethodGet, k, got, err)
+	case got.Status == http.StatusNotFound && bytes.Contains(got.Body, []byte(`"in_doubt":true`)): // below the fence
+		l.fail(ctx, http.MethodGet, k, got, nil)
 	case got.Status == http.StatusNotFound:
 		if !t.split() { // otherwise the entry may be on the other side
 			l.judge(k, nil, begin)
