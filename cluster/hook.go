@@ -63,3 +63,16 @@ func (h hookedCache[V]) ClearedWithin(d time.Duration) bool {
 	cleared := h.c.n.caches.Of(ns.Number).Count
 	return cleared > 0 && h.c.n.clock.Age(cleared) < d || h.c.n.members.Behind()
 }
+
+func (h hookedCache[V]) Staying() bool { return h.c.n.errands.Open() && !h.c.n.shut.Load() }
+
+func (h hookedCache[V]) Go(f func(context.Context)) bool { return h.c.n.errands.Go(h.c.n.tasks, f) }
+
+func (h hookedCache[V]) CountPostponed() { h.c.known().Counts.Postponed.Add(1) }
+
+func (h hookedCache[V]) CountPostponeFailed(why error) {
+	ns := h.c.known()
+	if count := ns.Counts.PostponesFailed.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
+		h.c.n.log.Warn("cluster: a background save of a session has failed, so the session ends earlier", "cache", ns.Name, "count", count, "err", why)
+	}
+}

@@ -62,6 +62,10 @@ type CacheStats struct {
 	TagListings uint64 `json:"tag_listings"`
 	// TagsBackfilled counts values that such a call has tagged: see Options.BackfillTags.
 	TagsBackfilled uint64 `json:"tags_backfilled"`
+	// Postponed counts the saves of a session store that have returned at once, because they only postponed a
+	// session's end. PostponesFailed counts those that were given up in the background.
+	Postponed       uint64 `json:"postponed"`
+	PostponesFailed uint64 `json:"postpones_failed"`
 	// Generation rises with each Clear of the cache, on any node. It is not a count.
 	Generation  uint64 `json:"generation"`
 	cache.Usage        // what this node has of the cache now
@@ -74,6 +78,7 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 		Loads: c.Loads.Load(), LoadFailures: c.LoadFailures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 		RefusedDeleted: c.RefusedDeleted.Load(), RefusedInDoubt: c.RefusedInDoubt.Load(),
+		Postponed: c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
 		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
 		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),

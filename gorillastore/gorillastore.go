@@ -43,6 +43,12 @@
 // another MaxAge, call [EndWithBrowser] for a user who does not want to be remembered. Do not change
 // the MaxAge of a session to 0 for that: it logs out, as in gorilla's FilesystemStore.
 //
+// # Sliding expiry
+//
+// Each Save gives a session its MaxAge again. If the values are unchanged, and over 30 s are left, Save
+// returns at once and sends the later end in the background. That never brings a session back, or overwrites
+// a newer one. Store.AlwaysWait turns it off.
+//
 // # A slow request brings nothing back
 //
 // With other stores a request that began before a logout, and saves its session afterwards, logs
@@ -59,7 +65,7 @@
 //
 // # When the cache is unavailable
 //
-// While a replica hangs, Save and Renew wait for up to 8 s, until the others have taken over: see
+// While a replica hangs, Renew and the Save of a change wait for up to 8 s, until the others have taken over: see
 // cluster.Options.WriteTimeout. Get gives up after the node's RequestTimeout.
 //
 // Otherwise Get and Save return an error, also on a replica below cluster.Config.Fence. With the error Get
@@ -77,6 +83,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"reflect"
 	"time"
 
 	"github.com/gorilla/securecookie"
@@ -95,8 +102,11 @@ type Store struct {
 	// User returns the user to whom a session's values belong, or "" for nobody. Use an ID that never
 	// changes. Sessions, EndSessions and their like need it. Set it before the first request, on every replica.
 	User func(values map[any]any) string
+	// AlwaysWait makes a Save wait for the other replicas also if it only postpones the session's end. Set
+	// it before the first request.
+	AlwaysWait bool
 
-	kept   *usersessions.Store[[]byte]
+	kept   *usersessions.Sliding
 	c      *cluster.Cache[[]byte] // that of kept
 	codecs []securecookie.Codec   // of the cookies
 	unread *unread
@@ -128,7 +138,7 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.kept, s.c = kept, kept.Cache
+	s.kept, s.c = usersessions.NewSliding(kept, equal, &s.AlwaysWait), kept.Cache
 	return s, nil
 }
 
@@ -147,7 +157,7 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 	if id == "" {
 		return session, nil
 	}
-	item, found, err := s.kept.Find(r.Context(), id, nil)
+	item, found, err := s.kept.Find(r.Context(), id)
 	if err != nil {
 		s.unread.add(session, err)
 	}
@@ -182,6 +192,13 @@ func decode(b []byte) (map[any]any, error) {
 		return nil, errUndecodable
 	}
 	return values, nil
+}
+
+// equal reports whether two sessions have the same values.
+func equal(a, b []byte) bool {
+	valuesA, errA := decode(a)
+	valuesB, errB := decode(b)
+	return errA == nil && errB == nil && reflect.DeepEqual(valuesA, valuesB)
 }
 
 // values decodes a session, or counts that it cannot.

@@ -135,7 +135,7 @@ func TestStoreOfBrowserCookies(t *testing.T) {
 
 func TestEndWithBrowser(t *testing.T) {
 	s := open(t, clustertest.Start(t, 1)[0])
-	s.BrowserTTL = 2 * time.Hour
+	s.BrowserTTL, s.AlwaysWait = 2*time.Hour, true // each save is checked at once
 	q := begin(t, s, nil)
 	EndWithBrowser(q.Session, true)
 	cookie := q.login(3600)

@@ -19,7 +19,7 @@ func (s *Store) AllCtx(ctx context.Context) (map[string][]byte, error) {
 			return nil, err
 		}
 		for token, b := range sessions {
-			s.sessions.Hold(token)
+			s.sessions.Hold(ctx, token)
 			all[token] = b
 		}
 		if cursor = next; cursor == 0 {

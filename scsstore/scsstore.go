@@ -25,6 +25,12 @@
 // returned nil, no replica knows the session. If several requests change a session, the last write
 // wins.
 //
+// # Idle timeouts
+//
+// With SessionManager.IdleTimeout, scs commits the session in every request. If that only postpones the
+// session's end, and over 30 s are left, Commit returns at once and sends the new end in the background. That
+// never brings a session back, or overwrites a newer one. Options.AlwaysWait turns it off.
+//
 // # A slow request brings nothing back
 //
 // With other stores a request that began before a logout, and saves its session afterwards, logs
@@ -56,7 +62,7 @@
 //
 // # When the cache is unavailable
 //
-// While a replica hangs, Commit and Delete wait until the others have taken over: see
+// While a replica hangs, Delete and the Commit of a change wait until the others have taken over: see
 // Options.WriteTimeout. Find gives up after the node's RequestTimeout.
 //
 // If a call fails, the middleware of scs answers 500 (SessionManager.ErrorFunc). After an error
@@ -72,6 +78,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"reflect"
 	"time"
 
 	"github.com/alexedwards/scs/v2"
@@ -97,8 +104,11 @@ type Options struct {
 	// User names the user of a session: see UserFunc. Sessions, EndSessions and their like need it. With it,
 	// each Commit decodes its session.
 	User UserNamer
-	// Codec decodes sessions for User. It must be the SessionManager's. The default is scs.GobCodec.
+	// Codec decodes sessions for User, and to compare them. It must be the SessionManager's. The default is
+	// scs.GobCodec.
 	Codec scs.Codec
+	// AlwaysWait makes a Commit wait for the other replicas also if it only postpones the session's end.
+	AlwaysWait bool
 }
 
 // UserNamer names the user of a session. It is an interface so that Options can be compared.
@@ -115,7 +125,7 @@ func (f UserFunc) UserOf(values map[string]any) string { return f(values) }
 
 // Store keeps sessions in the caches of all replicas.
 type Store struct {
-	sessions *usersessions.Store[[]byte]
+	sessions *usersessions.Sliding
 	c        *cluster.Cache[[]byte] // that of sessions
 	o        Options
 }
@@ -146,12 +156,19 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if o.User != nil {
 		cfg.UserOf = s.userOf
 	}
-	var err error
-	if s.sessions, err = usersessions.Open(node, cfg); err != nil {
+	sessions, err := usersessions.Open(node, cfg)
+	if err != nil {
 		return nil, err
 	}
-	s.c = s.sessions.Cache
+	s.sessions, s.c = usersessions.NewSliding(sessions, s.equal, &s.o.AlwaysWait), sessions.Cache
 	return s, nil
+}
+
+// equal reports whether two sessions have the same deadline and values.
+func (s *Store) equal(a, b []byte) bool {
+	deadlineA, valuesA, errA := s.o.Codec.Decode(a)
+	deadlineB, valuesB, errB := s.o.Codec.Decode(b)
+	return errA == nil && errB == nil && deadlineA.Equal(deadlineB) && reflect.DeepEqual(valuesA, valuesB)
 }
 
 // FindCtx returns the data of a session.
@@ -159,7 +176,7 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 	if !usersessions.Possible(token) {
 		return nil, false, nil
 	}
-	item, found, err := s.sessions.Find(ctx, token, nil)
+	item, found, err := s.sessions.Find(ctx, token)
 	return item.Value, found, err
 }
 

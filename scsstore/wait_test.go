@@ -34,6 +34,7 @@ func TestWaitEnd(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- here.WaitEnd(ctx, token) }()
 		for woken := here.c.Stats().WaitsWoken; here.c.Stats().WaitsWoken < woken+2; {
+			manager.Put(request, "views", manager.GetInt(request, "views")+1)
 			if _, _, err := manager.Commit(request); err != nil || len(ended) > 0 {
 				t.Fatalf("hashed %v: WaitEnd has returned for a session that lives, or Commit fails: %v", hashed, err)
 			}

@@ -66,4 +66,12 @@ type Cache interface {
 	// ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a
 	// client that may have missed one.
 	ClearedWithin(d time.Duration) bool
+	// Staying reports whether the node has not begun to leave or to close.
+	Staying() bool
+	// Go runs f in a goroutine that Leave waits for, or returns false if the node is not staying. The
+	// context of f ends with the node.
+	Go(f func(context.Context)) bool
+	// CountPostponed adds to CacheStats.Postponed, and CountPostponeFailed to CacheStats.PostponesFailed.
+	CountPostponed()
+	CountPostponeFailed(why error)
 }

@@ -22,7 +22,7 @@ import (
 // A session lives for idle after its last save.
 const (
 	cacheName = "sessions"
-	idle      = time.Hour
+	idle      = 50 * time.Second
 )
 
 // store is one of the three stores on one replica, as an application uses it.
@@ -50,7 +50,7 @@ type request struct {
 // kind opens a store.
 type kind func(*cluster.Node) (store, error)
 
-var kinds = map[string]kind{"scs": openSCS, "gorilla": openGorilla, "session": openSession}
+var kinds = map[string]kind{"scs": openSCS(false), "gorilla": openGorilla(false), "session": openSession}
 
 func text(v any) string {
 	s, _ := v.(string)
@@ -66,10 +66,14 @@ func ids[S any](list []S, err error, id func(S) (string, bool)) (map[string]bool
 	return all, err
 }
 
-func openSCS(node *cluster.Node) (store, error) {
+func openSCS(alwaysWait bool) kind {
+	return func(node *cluster.Node) (store, error) { return newSCS(node, alwaysWait) }
+}
+
+func newSCS(node *cluster.Node, alwaysWait bool) (store, error) {
 	user := scsstore.UserFunc(func(values map[string]any) string { return text(values["user"]) })
-	s, err := scsstore.New(node, scsstore.Options{Name: cacheName, User: user})
-	m := &scs.SessionManager{Store: s, Codec: scs.GobCodec{}, Lifetime: 24 * idle, IdleTimeout: idle} // scs.New would start a goroutine
+	s, err := scsstore.New(node, scsstore.Options{Name: cacheName, User: user, AlwaysWait: alwaysWait})
+	m := &scs.SessionManager{Store: s, Codec: scs.GobCodec{}, Lifetime: time.Hour, IdleTimeout: idle} // scs.New would start a goroutine
 	return store{
 		ender: s, logout: s.DeleteCtx, waitEnd: s.WaitEnd,
 		begin: func(ctx context.Context, token string) (*request, error) {
@@ -91,13 +95,17 @@ func openSCS(node *cluster.Node) (store, error) {
 	}, err
 }
 
-func openGorilla(node *cluster.Node) (store, error) {
+func openGorilla(alwaysWait bool) kind {
+	return func(node *cluster.Node) (store, error) { return newGorilla(node, alwaysWait) }
+}
+
+func newGorilla(node *cluster.Node, alwaysWait bool) (store, error) {
 	key := []byte("the same key on every replica")
 	s, err := gorillastore.New(node, cacheName, key)
 	if err != nil {
 		return store{}, err
 	}
-	s.Options.MaxAge = int(idle.Seconds())
+	s.Options.MaxAge, s.AlwaysWait = int(idle.Seconds()), alwaysWait
 	s.User = func(values map[any]any) string { return text(values["user"]) }
 	return store{
 		ender: s,

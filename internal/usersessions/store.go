@@ -4,6 +4,7 @@
 //   - store.go opens the cache, and finds, deletes and watches one session.
 //   - save.go decides which write a save is, so that a slow request brings no session back.
 //   - tokens.go remembers the tokens that requests of this process may hold.
+//   - sliding.go finds the saves that only postpone an end, with what reads.go remembers. queue.go sends them.
 //   - users.go lists and ends the sessions of one user.
 package usersessions
 

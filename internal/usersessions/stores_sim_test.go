@@ -3,6 +3,8 @@ package usersessions_test
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }
@@ -23,12 +26,21 @@ type site struct {
 	nodes []*harness.SimNode
 	a, b  store
 	cache *cluster.Cache[[]byte] // of b's node
+	gate  *gate                  // of b's node
 }
 
 func simulate(t *testing.T, open kind, change func(*cluster.Config), f func(*site)) {
 	harness.Simulate(t, 1, sim.LAN(), func(simulation *harness.Simulation) {
-		simulation.Quiet, simulation.Change = true, change
-		s := &site{Simulation: simulation, t: t, ctx: context.Background(), nodes: simulation.Cluster(3)}
+		s := &site{Simulation: simulation, t: t, ctx: context.Background(), gate: new(gate)}
+		s.Quiet, s.Change = true, func(c *cluster.Config) {
+			if c.Name == "n2" {
+				c.Observer = s.gate
+			}
+			if change != nil {
+				change(c)
+			}
+		}
+		s.nodes = s.Cluster(3)
 		var errA, errB error
 		s.a, errA = open(s.nodes[0].Node)
 		s.b, errB = open(s.nodes[1].Node)
@@ -228,18 +240,23 @@ var faults = map[string]func(*site){
 	},
 }
 
+func play(t *testing.T, open kind, rules, faults map[string]func(*site)) {
+	simulate(t, open, nil, func(s *site) {
+		for _, name := range slices.Sorted(maps.Keys(rules)) {
+			t.Log(name)
+			rules[name](s)
+		}
+	})
+	for name, fault := range faults {
+		t.Run(name, func(t *testing.T) {
+			slow.Test(t)
+			simulate(t, open, nil, fault)
+		})
+	}
+}
+
 func TestSimAllStores(t *testing.T) {
 	for name, open := range kinds {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, open, nil, func(s *site) {
-				for name, rule := range rules {
-					t.Log(name)
-					rule(s)
-				}
-			})
-			for name, fault := range faults {
-				t.Run(name, func(t *testing.T) { simulate(t, open, nil, fault) })
-			}
-		})
+		t.Run(name, func(t *testing.T) { play(t, open, rules, faults) })
 	}
 }

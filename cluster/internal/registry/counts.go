@@ -21,6 +21,7 @@ type counters struct {
 	RefusedDeleted, RefusedInDoubt                     atomic.Uint64
 	Full                                               atomic.Uint64
 	TagListings, TagsBackfilled                        atomic.Uint64
+	Postponed, PostponesFailed                         atomic.Uint64
 	Hedged, HedgesWon                                  atomic.Uint64
 	Mismatched, NotStored, TagsForgotten               atomic.Uint64
 	WaitsWoken, WaitsInDoubt, WaitsPolled              atomic.Uint64

@@ -1,0 +1,118 @@
+package usersessions
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/hook"
+)
+
+const (
+	// maxSenders is far below the writes that a cache lets wait, so logins get through while a replica hangs.
+	maxSenders = 64
+	retryAfter = 250 * time.Millisecond
+)
+
+// postponement gives one version of a session a later end. It never changes.
+type postponement struct {
+	token string
+	from  cluster.Item[[]byte]
+	to    time.Time
+	tag   []cluster.SetOption
+}
+
+func (p *postponement) size() int { return overhead + len(p.token) + len(p.from.Value) }
+
+// queue sends postponements in the background, one of each session at a time.
+type queue struct {
+	cache  *cluster.Cache[[]byte]
+	inside hook.Cache
+
+	mu      sync.Mutex               // guards the fields below
+	latest  map[string]*postponement // by token; it waits or is being sent
+	waiting []string                 // the tokens that no sender has
+	bytes   int                      // of latest
+	senders int
+}
+
+// add takes a postponement. It returns false if the queue is full, or the node is leaving.
+func (q *queue) add(p *postponement) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.inside.Staying() {
+		return false
+	}
+	if old := q.latest[p.token]; old != nil {
+		if p.from.Version.Number() < old.from.Version.Number() {
+			return true
+		}
+		if q.bytes+p.size()-old.size() > maxBytes {
+			return false
+		}
+		q.latest[p.token], q.bytes = p, q.bytes+p.size()-old.size()
+		return true
+	}
+	if q.bytes+p.size() > maxBytes {
+		return false
+	}
+	if q.senders < maxSenders {
+		if !q.inside.Go(q.sendAll) { // ends when nothing waits; once the node has closed, each attempt is the last
+			return false
+		}
+		q.senders++
+	}
+	if q.latest == nil {
+		q.latest = make(map[string]*postponement)
+	}
+	q.latest[p.token], q.waiting, q.bytes = p, append(q.waiting, p.token), q.bytes+p.size()
+	return true
+}
+
+func (q *queue) sendAll(ctx context.Context) {
+	for p := q.next(nil, false); p != nil; {
+		p = q.next(p, q.send(ctx, p))
+	}
+}
+
+// next ends the sending of last, and returns the next postponement. Without one the sender must end.
+func (q *queue) next(last *postponement, again bool) *postponement {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch {
+	case last == nil:
+	case again || q.latest[last.token] != last:
+		q.waiting = append(q.waiting, last.token)
+	default:
+		delete(q.latest, last.token)
+		q.bytes -= last.size()
+	}
+	if len(q.waiting) == 0 {
+		q.senders--
+		return nil
+	}
+	token := q.waiting[0]
+	q.waiting[0], q.waiting = "", q.waiting[1:]
+	return q.latest[token]
+}
+
+// send makes one attempt, and reports whether another must follow. The write depends on the version that
+// was read, so it may be repeated, and loses against a logout or a newer save.
+func (q *queue) send(ctx context.Context, p *postponement) (again bool) {
+	opts := append([]cluster.SetOption{cluster.IfVersion(p.from.Version), cluster.TTL(max(time.Until(p.to), Ended))}, p.tag...)
+	err := q.cache.Set(ctx, p.token, p.from.Value, opts...)
+	if err == nil || errors.Is(err, cluster.ErrChanged) {
+		return false
+	}
+	if (errors.Is(err, cluster.ErrUnavailable) || errors.Is(err, cluster.ErrOverloaded)) && time.Until(p.from.Expires) > retryAfter {
+		select {
+		case <-time.After(retryAfter):
+			return true
+		case <-ctx.Done():
+		}
+	}
+	q.inside.CountPostponeFailed(err)
+	return false
+}

@@ -1,0 +1,80 @@
+package usersessions
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+const (
+	// minLeft is the time that a session must have left, so that a save in the background outlasts a failover.
+	minLeft = 30 * time.Second
+	// sameEnd is how far an end may be off. It travels as a time to live, and cookies count whole seconds.
+	sameEnd = time.Second
+)
+
+// Sliding is a Store whose saves do not wait if they only postpone the end of a session.
+type Sliding struct {
+	*Store[[]byte]
+
+	equal      func(a, b []byte) bool
+	alwaysWait *bool
+	reads      reads
+	queue      queue
+}
+
+// NewSliding returns a Sliding. equal reports whether two different encodings have the same session, since
+// gob writes a map in any order. While *alwaysWait is true, it is a plain Store.
+func NewSliding(s *Store[[]byte], equal func(a, b []byte) bool, alwaysWait *bool) *Sliding {
+	return &Sliding{Store: s, equal: equal, alwaysWait: alwaysWait, queue: queue{cache: s.Cache, inside: s.inside}}
+}
+
+// Find is Store.Find. It remembers what the request has found.
+func (s *Sliding) Find(ctx context.Context, token string) (item cluster.Item[[]byte], found bool, err error) {
+	if item, found, err = s.Store.Find(ctx, token, nil); found && !*s.alwaysWait {
+		s.reads.note(ctx, token, read{item.Value, item.Expires})
+	}
+	return item, found, err
+}
+
+// Hold is Store.Hold, for a session that a request has got without Find.
+func (s *Sliding) Hold(ctx context.Context, token string) {
+	s.reads.forget(ctx, token)
+	s.Store.Hold(token)
+}
+
+// Save is Store.Save, but it may return before the session has its later end.
+func (s *Sliding) Save(ctx context.Context, w Save[[]byte]) error {
+	if !*s.alwaysWait && (w.Found || s.tokens.of(w.Token).held) && s.postpone(ctx, &w) {
+		s.inside.CountPostponed()
+		return nil
+	}
+	s.reads.forget(ctx, w.Token)
+	return s.Store.Save(ctx, w)
+}
+
+// postpone reports whether a save only postpones the end of a session, and is taken care of.
+func (s *Sliding) postpone(ctx context.Context, w *Save[[]byte]) bool {
+	end := time.Now().Add(w.TTL)
+	only := func(r read) bool {
+		return time.Until(r.expires) > minLeft && r.expires.Sub(end) < sameEnd && (bytes.Equal(r.value, w.Value) || s.equal(r.value, w.Value))
+	}
+	before, known := s.reads.of(ctx, w.Token)
+	if ctx.Err() != nil || known && !only(before) {
+		return false
+	}
+	// The session may have gone during the request, and the caller must hear that. This read usually sends nothing.
+	now, err := s.Cache.Read(ctx, w.Token)
+	switch {
+	case err != nil, !known && !only(read{now.Value, now.Expires}):
+		return false
+	case known && (!bytes.Equal(now.Value, before.value) || before.expires.Sub(now.Expires) > sameEnd):
+		return true // another request has changed the session, and given it an end
+	case end.Sub(now.Expires) < w.TTL/100:
+		return true
+	}
+	tag := s.options(&Save[[]byte]{User: w.User, Tagged: w.Tagged})
+	return s.queue.add(&postponement{token: w.Token, from: now, to: end, tag: tag})
+}
