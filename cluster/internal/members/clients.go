@@ -144,6 +144,12 @@ func outlineMark(v *View) uint64 {
 // Seated reports whether this node is in its own table. Then it knows the earlier clears.
 func (m *Members) Seated() bool { return m.View().has(m.ID) }
 
+// OthersMayHaveSaved reports whether no member is active, and the last ones save their entries. Their files would miss a
+// clear that this node confirms.
+func (m *Members) OthersMayHaveSaved() bool {
+	return m.Folder != nil && len(m.View().Table.Active) == 0
+}
+
 func (v *View) has(id protocol.Member) bool { return slices.Contains(v.Table.Members, id) }
 
 // tableFor encodes the answer to a client.
