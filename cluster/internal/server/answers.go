@@ -1,6 +1,8 @@
 package server
 
 import (
+	"errors"
+
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/internal/protocol"
@@ -45,23 +47,28 @@ func (s *Server) Guard(a *protocol.Answer) {
 	a.Status, a.Value, a.Lease = instead, nil, false
 }
 
-// reply answers a request of another member.
+// reply answers a request of another member. If a value does not fit into the connection's queue, the
+// reader is told to ask again, as by Guard. Otherwise it would wait until its deadline.
 func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 	a.Certain = a.Certain && codec.HasCertainty.In(c.PeerVersion())
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
-	s.replyWith(c, id, *buf)
+	if full := s.replyWith(c, id, *buf); full && a.Status == protocol.Found && !a.Loaded {
+		s.replyWith(c, id, s.appendAnswer((*buf)[:0], &protocol.Answer{Status: protocol.NotExecuted}))
+	}
 	s.buffers.Give(buf)
 }
 
 // replyWith sends an answer. If that fails, the connection has ended or its queue is full.
 // The caller notices by its deadline.
-func (s *Server) replyWith(c *wire.Conn, id uint32, body []byte) {
+func (s *Server) replyWith(c *wire.Conn, id uint32, body []byte) (full bool) {
 	s.answered(c, id, nil)
-	if err := c.Reply(id, body); err != nil {
+	err := c.Reply(id, body)
+	if err != nil {
 		s.Peers.Dropped.Add(1)
 		s.Log.Debug("cluster: answer dropped", "err", err)
 	}
+	return errors.Is(err, wire.ErrOverloaded)
 }
 
 // appendAnswer encodes an answer.
