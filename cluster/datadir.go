@@ -77,6 +77,18 @@ func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
 	return folder, nil
 }
 
+// undoFor bounds the handover of a node whose start has failed.
+const undoFor = 4 * time.Second
+
+// leaveAfterStart is Leave after a start that has failed or was canceled. It returns when the folder is in order: the
+// node may have begun to read its file, or have the only copy of those entries by now.
+func (n *Node) leaveAfterStart(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoFor)
+	defer cancel()
+	_ = n.Leave(ctx) // Start has an error already
+	<-n.hasLeft
+}
+
 var errNotLast = errors.New("cluster: entries were neither handed over nor saved: another member may still serve")
 
 // leaveWithFolder does the rest of leaving after the handover, whose error it gets. The last nodes save what they have

@@ -37,7 +37,11 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	joining, cancel := handoverTime(ctx)
 	defer cancel()
 	if err := n.join(joining); err != nil {
-		_ = n.Leave(ctx) // the others may know it already
+		if n.folder != nil {
+			n.leaveAfterStart(ctx)
+		} else {
+			_ = n.Leave(ctx) // the others may know it already
+		}
 		_ = n.Close()
 		return nil, err
 	}
