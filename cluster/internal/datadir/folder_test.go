@@ -17,6 +17,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 var writeSample = flag.Bool("write-sample", false, "write the sample of the present format, if there is none")
@@ -252,6 +253,7 @@ func TestFileOfAnEarlierStopIsRefused(t *testing.T) {
 
 // After a crash at any step, a folder has its old file and its old run, or a later run. A file that it offers is whole.
 func TestCrashAtEveryStep(t *testing.T) {
+	slow.Test(t)
 	m, errCrash := sample(t), errors.New("crash")
 	for crashAt, err := 1, errCrash; err != nil; crashAt++ {
 		cfg, steps, served := config(t.TempDir()), 0, false

@@ -16,8 +16,8 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// The last step of a node with a folder before it turns active: it asks all others that have one for their status, and
-// does what datadir.Decide says, until that lets it go on.
+// A node with a folder has one more step before it turns active. It asks all others that have a folder for their status,
+// and does what datadir.Decide says. It repeats that until it may go on.
 
 const (
 	askEvery    = 50 * time.Millisecond // between two rounds of questions
@@ -143,7 +143,8 @@ func (r *restart) decide(answered map[protocol.Member]bool) datadir.Decision {
 		r.inherit(append(others, r.folderStatus()), now)
 		f.status.Phase = datadir.Going
 	case datadir.Resume:
-		r.inherit(append(others, r.folderStatus()), now)
+		// The files name all that was known at the stop. An older note may know less.
+		r.inherit(slices.DeleteFunc(append(others, r.folderStatus()), func(o datadir.Status) bool { return o.Stage != datadir.Saved }), now)
 		f.status.Phase, f.status.With = datadir.Resuming, d.With
 		r.roster.Await(d.With)
 	}
@@ -211,7 +212,7 @@ func (r *restart) open(d datadir.Decision) error {
 	return nil
 }
 
-// logWait says for whom the node waits, whenever that changes.
+// logWait names the missing nodes, whenever that list changes.
 func (r *restart) logWait(missing []string) {
 	if len(missing) == 0 || slices.Equal(missing, r.missing) {
 		return

@@ -13,7 +13,7 @@
 // waits until the new owners have freed all its copies, and says goodbye.
 //
 // With a data folder, a node first waits for those that stopped with it (folder_start.go). It keeps
-// track of whom it would need after the next stop (folder.go), and finds out whether it is among the last
+// track of the nodes that it would need after the next stop (folder.go), and finds out whether it is among the last
 // (folder_leave.go).
 //
 // # Learning about members
