@@ -16,6 +16,8 @@ const (
 	Renew = time.Second
 	// lapse is how long a claim lasts without that.
 	lapse = 10 * time.Second
+	// outage is a time between two readings in which the record may have been out of everybody's reach.
+	outage = 2 * Renew
 )
 
 // Party is one listener. One goroutine uses it.
@@ -27,6 +29,7 @@ type Party struct {
 	Purged int64
 
 	known *Record          // the last one that was seen
+	seen  time.Time        // when that was
 	heard map[string]heard // by the ID of a claim, also this listener's own
 }
 
@@ -54,6 +57,10 @@ func (p *Party) See(found *Record, now time.Time) *Record {
 	}
 	slices.Sort(r.Used)
 	r.Used, p.known = slices.Compact(r.Used), r
+	if now.Sub(p.seen) > outage { // silence was no consent then, so Notice and lapse begin again
+		p.heard = nil
+	}
+	p.seen = now
 	all := make(map[string]heard, len(r.Claims))
 	for _, c := range r.Claims {
 		h, ok := p.heard[c.ID]

@@ -25,3 +25,30 @@ func TestOlderRecordOutlivesAMerge(t *testing.T) {
 		}
 	}
 }
+
+// While the record cannot be reached, nobody can oppose a claim or renew one. That silence is no consent.
+func TestOutageOfTheRecordPutsNoClaimIntoForce(t *testing.T) {
+	for _, opposedBefore := range []bool{false, true} {
+		now := time.Unix(1e9, 0)
+		old, changed := &Party{ID: "old", Layout: places("sess:=x")}, &Party{ID: "changed"}
+		var r *Record
+		round := func(p *Party) {
+			now = now.Add(100 * time.Millisecond)
+			r = p.See(p.Next(p.See(r, now), now), now)
+			p.Purged = p.Own(r).Purge
+		}
+		round(old)
+		round(changed)
+		if opposedBefore {
+			round(old)
+			round(changed)
+		}
+		now = now.Add(2 * lapse)
+		for range 5 { // the other listener is back half a second later
+			round(changed)
+		}
+		if round(old); !slices.Equal(r.InForce, old.Layout) {
+			t.Errorf("with opposedBefore %v the record has become %s", opposedBefore, r.Encode())
+		}
+	}
+}
