@@ -8,7 +8,7 @@ const (
 	frequent              // read since they came
 	queueCount
 	// The queues after these have the records that reserves protect, see shard.nextUnprotected.
-	pinned    = queueCount + MaxReserves // never evicted
+	pinned    = queueCount + allReserves // never evicted
 	allQueues = pinned + 1
 )
 

@@ -3,8 +3,10 @@ package cache
 import "fmt"
 
 const (
-	// MaxReserves is how many caches of a store can have a reserve.
+	// MaxReserves is how many caches of an application can have a reserve.
 	MaxReserves = 16
+	// allReserves has one more, which package cluster keeps for its Redis listeners.
+	allReserves = MaxReserves + 1
 	// MaxReserved is the part of the budget that all reserves have together, at most. The rest has
 	// room for the largest entry.
 	MaxReserved = 0.75
@@ -37,7 +39,7 @@ func (res *reserve) left(kind Kind) int64 {
 // Staged copies that fit into the rest of the reserve count as owned: they evict the entries of other
 // caches, and are not evicted. So a full node still takes the cache's entries when members change.
 //
-// The part is above 0, and at most 1. A later call replaces it. Only MaxReserves caches can have one.
+// The part is above 0, and at most 1. A later call replaces it. Only MaxReserves+1 caches can have one.
 func (s *Store) Reserve(cacheNumber uint32, part float64) error {
 	if !(part > 0 && part <= 1) {
 		return fmt.Errorf("cache: a reserve of %v: it must be above 0 and at most 1", part)
@@ -49,7 +51,7 @@ func (s *Store) Reserve(cacheNumber uint32, part float64) error {
 		ok := sh.setReserve(cacheNumber, part)
 		sh.mu.Unlock()
 		if !ok { // all shards have the same list, so this is the first
-			return fmt.Errorf("cache: %d caches have a reserve, which is the limit", MaxReserves)
+			return fmt.Errorf("cache: %d caches have a reserve, which is the limit", allReserves)
 		}
 	}
 	return nil
@@ -59,7 +61,7 @@ func (s *Store) Reserve(cacheNumber uint32, part float64) error {
 func (s *shard) setReserve(cacheNumber uint32, part float64) bool {
 	i := s.reserveOf(cacheNumber)
 	if i < 0 {
-		if i = len(s.reserves); i == MaxReserves {
+		if i = len(s.reserves); i == allReserves {
 			return false
 		}
 		s.reserves = append(s.reserves, reserve{cache: cacheNumber})

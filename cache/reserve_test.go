@@ -71,10 +71,10 @@ func TestReserveRefuses(t *testing.T) {
 			t.Errorf("a part of %v is accepted", part)
 		}
 	}
-	for number := range uint32(MaxReserves) {
+	for number := range uint32(allReserves) {
 		reserveFor(t, s, number, 0.1)
 	}
-	if s.Reserve(MaxReserves, 0.1) == nil {
+	if s.Reserve(allReserves, 0.1) == nil {
 		t.Error("one reserve too many is accepted")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/layout"
 )
@@ -165,4 +166,20 @@ func TestClientLearnsThePatternsAndIsHeldToThem(t *testing.T) {
 	a.dial().talk("EXISTS sess:1 => :1 \n PEERCACHE.INVALIDATE sess:* 7 => +OK \n EXISTS sess:1 => :0")
 	b.restart().dial().talk("GET sess:1 => -CONFLICT …")
 	a.dial().until("-CONFLICT", "GET", "sess:1")
+}
+
+func TestRecordOfPatternsLeavesAllReservesToTheApplication(t *testing.T) {
+	t.Parallel()
+	for _, before := range []int{0, cache.MaxReserves} {
+		node := startNodes(t, 1)[0]
+		for i := range cache.MaxReserves + 1 {
+			if i == before {
+				serve(t, node, Options{}).dial().talk("SET k v => +OK")
+			}
+			_, err := cluster.NewCache(node, fmt.Sprint("c", i), cluster.Options[[]byte]{NeverEvict: true})
+			if (err == nil) != (i < cache.MaxReserves) {
+				t.Errorf("with a server after %d caches, cache %d gets %v", before, i+1, err)
+			}
+		}
+	}
 }

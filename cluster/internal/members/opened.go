@@ -45,7 +45,7 @@ func (m *Members) appendReserves(b []byte) []byte {
 
 // compareOpened reads how a neighbour has opened its caches.
 func (m *Members) compareOpened(member string, d *codec.Decoder) {
-	for range codec.MaxCaches + cache.MaxReserves { // nobody has more
+	for range codec.MaxCaches + cache.MaxReserves + 1 { // nobody has more
 		if !d.More() {
 			break
 		}

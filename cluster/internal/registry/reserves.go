@@ -6,6 +6,9 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
+// listenerCache has the patterns of the Redis listeners. Its reserve is not one of the application's.
+const listenerCache = "peercache-redis"
+
 // reserve is the part of this node's memory that a cache has.
 type reserve struct {
 	part float64
@@ -17,10 +20,14 @@ type reserve struct {
 func (r *Registry) Reserve(name string, part float64, own bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	limit := cache.MaxReserves
+	if _, has := r.reserves[listenerCache]; has || name == listenerCache {
+		limit++
+	}
 	switch before, ok := r.reserves[name]; {
 	case before.own && !own, before == reserve{part, own}:
 		return nil
-	case !ok && len(r.reserves) == cache.MaxReserves:
+	case !ok && len(r.reserves) == limit:
 		return fmt.Errorf("cluster: %d caches have a reserve, which is the limit", cache.MaxReserves)
 	}
 	r.reserves[name] = reserve{part, own}
