@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
@@ -25,7 +26,9 @@ func TestRefusedOverwriteDropsTheOldValue(t *testing.T) {
 				a.talk("SET " + key + " old => +OK")
 				b.talk("GET " + key + " => old")
 				a.talk(strings.ReplaceAll(strings.ReplaceAll(command+" ", " K ", " "+key+" "), " V ", " "+value+" ") + "=> -TOOLARGE …")
-				b.expect(fmt.Sprint(command, " with ", size, " bytes"), b.do("GET", key), after)
+				for _, c := range []*client{b, a} { // one has the key, and the other its backup
+					c.expect(fmt.Sprint(command, " with ", size, " bytes"), c.do("GET", key), after)
+				}
 			}
 		}
 	}
@@ -43,6 +46,24 @@ func TestRefusedOverwriteDropsTheOldValue(t *testing.T) {
 		EXPIRE k 100 => +QUEUED
 		EXEC => [-TOOLARGE … -TOOLARGE …]
 		GET k => nil`)
+}
+
+// Session stores send EXPIRE with each request, so one may arrive while the value is dropped.
+func TestExpireDoesNotKeepADroppedValue(t *testing.T) {
+	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 2000 })[0], Options{})
+	c, other := f.dial(), f.dial()
+	var done atomic.Bool
+	var expires sync.WaitGroup
+	expires.Go(func() {
+		for !done.Load() && !t.Failed() {
+			other.do("EXPIRE", "k", "100")
+		}
+	})
+	for i := 0; i < 200 && !t.Failed(); i++ {
+		c.talk("SET k old => +OK \n SET k " + strings.Repeat("v", 2001) + " => -TOOLARGE … \n GET k => nil")
+	}
+	done.Store(true)
+	expires.Wait()
 }
 
 func TestErrorForAHugeValueNamesTheRealLimit(t *testing.T) {

@@ -16,8 +16,8 @@ const (
 	largeShare = 32
 	// smallWrite is the size up to which Width is limit enough.
 	smallWrite = 4 << 10
-	// dropTTL is the shortest time to live for which the cache suspects no mistake.
-	dropTTL = time.Millisecond
+	// dropTTL ends a value at once. During any longer time, an EXPIRE could keep it.
+	dropTTL = time.Nanosecond
 )
 
 // errNoRoom ends a try that would write a large value, while too many others are in flight.
@@ -92,7 +92,7 @@ func (u unit) drop(ctx context.Context) error {
 	}
 	switch err := u.first.space.Cache.Touch(ctx, u.first.key, dropTTL); {
 	case err == nil:
-		time.Sleep(dropTTL)
+		time.Sleep(time.Millisecond) // for nodes with a coarse clock
 	case !miss.Is(err):
 		return fmt.Errorf("the key may still have its old value: %w", err)
 	}

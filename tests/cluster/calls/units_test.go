@@ -2,6 +2,7 @@ package calls
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -37,6 +38,9 @@ func testConfigAndCallsWithoutUnit(t *harness.Bubble) {
 	var log harness.NodeLog
 	n := harness.StartNode(t, "solo", nil, func(c *cluster.Config) { c.Logger, c.NearTTL, c.JoinWait = log.Logger(), 5, 2 })
 	c := harness.OpenBytes(t, n, "c")
+	if err := c.Touch(t.Context(), "k", time.Nanosecond); !errors.Is(err, cluster.ErrNotFound) || log.Count("WARN", "the TTL of a call") != 0 {
+		t.Errorf("a Touch that ends a value returns %v, and logs:\n%s", err, &log)
+	}
 	for range 2 {
 		if err := c.Set(t.Context(), "k", nil, cluster.TTL(3600)); err != nil {
 			t.Fatal(err)
