@@ -21,6 +21,7 @@ type postponement struct {
 	token string
 	from  cluster.Item[[]byte]
 	to    time.Time
+	ttl   time.Duration // that the save has asked for
 	tag   []cluster.SetOption
 }
 
@@ -69,6 +70,15 @@ func (q *queue) add(p *postponement) bool {
 	}
 	q.latest[p.token], q.waiting, q.bytes = p, append(q.waiting, p.token), q.bytes+p.size()
 	return true
+}
+
+// hasOtherLife reports whether a postponement is on its way that has another time to live, and another end. The
+// new save must wait then: it would depend on the version before that postponement, and lose against it.
+func (q *queue) hasOtherLife(token string, ttl time.Duration, end time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p := q.latest[token]
+	return p != nil && (p.ttl-ttl).Abs() >= sameEnd && p.to.Sub(end).Abs() >= sameEnd
 }
 
 func (q *queue) sendAll(ctx context.Context) {

@@ -2,6 +2,7 @@ package usersessions
 
 import (
 	"context"
+	"strconv"
 	"testing"
 )
 
@@ -9,9 +10,9 @@ func TestReadsKeepOnlyRunningRequests(t *testing.T) {
 	var r reads
 	found := read{value: make([]byte, 100<<10)}
 	r.note(t.Context(), "slow", found)
-	for range 1000 {
+	for i := range 1000 {
 		ctx, end := context.WithCancel(t.Context())
-		r.note(ctx, "quick", found)
+		r.note(ctx, strconv.Itoa(i), found)
 		end()
 	}
 	if _, known := r.of(t.Context(), "slow"); !known || len(r.all)*len(found.value) > maxBytes {

@@ -51,7 +51,9 @@ func (s *Sliding) Save(ctx context.Context, w Save[[]byte]) error {
 		s.inside.CountPostponed()
 		return nil
 	}
-	s.reads.forget(ctx, w.Token)
+	if !s.reads.forget(ctx, w.Token) { // any request may have derived this context, and may undo the change later
+		s.reads.forgetAll(w.Token)
+	}
 	return s.Store.Save(ctx, w)
 }
 
@@ -62,7 +64,7 @@ func (s *Sliding) postpone(ctx context.Context, w *Save[[]byte]) bool {
 		return time.Until(r.expires) > minLeft && r.expires.Sub(end) < sameEnd && (bytes.Equal(r.value, w.Value) || s.equal(r.value, w.Value))
 	}
 	before, known := s.reads.of(ctx, w.Token)
-	if ctx.Err() != nil || known && !only(before) {
+	if ctx.Err() != nil || known && !only(before) || s.queue.hasOtherLife(w.Token, w.TTL, end) {
 		return false
 	}
 	// The session may have gone during the request, and the caller must hear that. This read usually sends nothing.
@@ -72,9 +74,11 @@ func (s *Sliding) postpone(ctx context.Context, w *Save[[]byte]) bool {
 		return false
 	case known && (!bytes.Equal(now.Value, before.value) || before.expires.Sub(now.Expires) > sameEnd):
 		return true // another request has changed the session, and given it an end
+	case now.Expires.Sub(end) >= sameEnd: // it shortens what was postponed during the request
+		return false
 	case end.Sub(now.Expires) < w.TTL/100:
 		return true
 	}
 	tag := s.options(&Save[[]byte]{User: w.User, Tagged: w.Tagged})
-	return s.queue.add(&postponement{token: w.Token, from: now, to: end, tag: tag})
+	return s.queue.add(&postponement{token: w.Token, from: now, to: end, ttl: w.TTL, tag: tag})
 }
