@@ -90,7 +90,7 @@ func (s *faultSim) pick(r *rand.Rand) *nodeRun {
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
 	now := s.log.Now()
-	var can []*nodeRun
+	can := s.guestRuns()
 	for _, a := range s.runs {
 		if !a.frozen && (a.killed == harness.ForEver && !a.left || a.left && now < a.leftAt+callAfterLeave) {
 			can = append(can, a)

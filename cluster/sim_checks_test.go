@@ -24,9 +24,10 @@ import (
 type durability struct {
 	mu         sync.Mutex // guards what follows
 	acked      map[string]ackedEntry
-	lostUntil  time.Duration // entries that were acknowledged before may be lost
-	splitUntil time.Duration // the same, because of a split
-	kills      int           // since every slot was last backed up
+	lostUntil  time.Duration  // entries that were acknowledged before may be lost
+	losses     []harness.Span // when entries may have been lost
+	splitUntil time.Duration  // the same, because of a split
+	kills      int            // since every slot was last backed up
 	// dropped has a version for each slot. A node that went on after a stop may have forgotten
 	// entries up to it. So those that only another side has may be lost. With wrong clocks, some
 	// of them were set later.
@@ -40,10 +41,16 @@ type ackedEntry struct {
 	version uint64
 }
 
-func (k *durability) mayLose(at time.Duration) {
+func (k *durability) mayLose(in harness.Span) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.lostUntil = max(k.lostUntil, at)
+	k.lostUntil, k.losses = max(k.lostUntil, in.To), append(k.losses, in)
+}
+
+func (k *durability) mayHaveLost(in harness.Span) bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.ContainsFunc(k.losses, func(l harness.Span) bool { return l.From <= in.To && in.From <= l.To })
 }
 
 func (k *durability) split(at time.Duration) {
@@ -67,7 +74,7 @@ func (k *durability) killed(at time.Duration, living, backups int, isSplit bool)
 	defer k.mu.Unlock()
 	k.kills++
 	if k.kills > backups || living <= backups || isSplit {
-		k.lostUntil = max(k.lostUntil, at)
+		k.lostUntil, k.losses = max(k.lostUntil, at), append(k.losses, harness.Span{From: at, To: at})
 	}
 }
 
@@ -125,7 +132,7 @@ func (s *faultSim) checkCluster() {
 	begun = s.log.Now()
 	keys := s.someKeys()
 	var different string
-	if !s.await(sameWithin, func() bool { different = s.compareAnswers(living, keys); return different == "" }) {
+	if !s.await(sameWithin, func() bool { different = s.compareAnswers(s.withGuests(living), keys); return different == "" }) {
 		s.broken("P3", "not all nodes give the same answers within %v: %s%s", sameWithin, different, s.state())
 	}
 	s.sameAfter = s.log.Now() - begun
@@ -133,7 +140,10 @@ func (s *faultSim) checkCluster() {
 	s.checkNoneIsLost(living)
 	s.checkNoneIsRefused(living[0])
 	s.checkMemory(living)
-	s.checkWatchers(living)
+	s.checkWatchers(s.withGuests(living))
+	if s.plan.stories {
+		s.tellAfterFaults()
+	}
 }
 
 // someKeys lists up to 300 keys of the cache c.
@@ -234,7 +244,7 @@ const keptInSplit = 0.95
 
 // checkNoneIsLost checks P2.
 func (s *faultSim) checkNoneIsLost(living []*nodeRun) {
-	if s.plan.memory < 64<<20 { // entries are evicted
+	if s.plan.evicts() {
 		return
 	}
 	if len(living) < s.plan.fence { // every read is a miss
@@ -297,6 +307,7 @@ func (s *faultSim) checkReads(t *testing.T) {
 		s.broken("P1", "%s: a stale read %v:\n%s", key, in, s.log.Tail(key, in.To, 40))
 	}
 	s.checkDeletions(periods)
+	s.checkClaims(periods)
 	for key, d := range s.log.Invented() {
 		s.broken("P1", "%s: at %v %s returned %s, which nobody had set:\n%s", key, d.Call, d.Node, d.Value, s.log.Tail(key, d.Ret, 20))
 	}

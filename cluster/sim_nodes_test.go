@@ -14,9 +14,10 @@ import (
 
 // replica is a host and the name of the node on it. The node can be restarted.
 type replica struct {
-	name string
-	host *sim.Host
-	run  *nodeRun // the last one; nil: it was not started yet
+	name   string
+	host   *sim.Host
+	client bool
+	run    *nodeRun // the last one; nil: it was not started yet
 }
 
 // nodeRun is a node from its start to its end.
@@ -28,6 +29,7 @@ type nodeRun struct {
 	patient  *cluster.Cache[[]byte] // it has a WriteTimeout
 	counts   *cluster.Cache[int64]
 	watchers []*watcher
+	storyCaches
 
 	// faultSim.stateMu guards what follows.
 	killed  time.Duration // ForEver: it was not
@@ -124,16 +126,23 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 		if c.Backups == 0 {
 			c.Backups = -1
 		}
+		if c.Client = p.client; s.plan.old {
+			s.speakAsPlanned(p, c)
+		}
 	})
 	s.openMixed(a)
+	if s.plan.stories {
+		s.openForStories(a)
+	}
 	s.startWatchers(a)
-	events, _ := a.Events()
 	s.Use(a.SimNode)
 	s.stateMu.Lock()
-	p.run = a
-	s.runs = append(s.runs, a)
-	s.stateMu.Unlock()
-	s.ending.Go(func() { s.watchEvents(a, events) }) // ends with the node
+	defer s.stateMu.Unlock()
+	if p.run = a; !p.client {
+		events, _ := a.Events()
+		s.runs = append(s.runs, a)
+		s.ending.Go(func() { s.watchEvents(a, events) }) // ends with the node
+	}
 	return a
 }
 
@@ -180,7 +189,7 @@ func (s *faultSim) leaveRun(a *nodeRun) {
 		s.say("%s left after %v: %v", a.Name(), now-begun, err)
 	}
 	if err != nil || s.splits.overlap(harness.Span{From: begun, To: now + 1}) || len(s.living()) == 0 || alone {
-		s.kept.mayLose(now)
+		s.kept.mayLose(harness.Span{From: begun, To: now})
 	}
 	s.ending.Go(func() { _ = a.Close() }) // Leave may have given up
 }
@@ -209,8 +218,9 @@ func (s *faultSim) changeLinks(apply func(from, to string, l *sim.Link)) (x *lin
 // setLinks makes all links what the plan and the present changes say. It is called with
 // stateMu held.
 func (s *faultSim) setLinks() {
-	for _, a := range s.replicas {
-		for _, b := range s.replicas {
+	all := slices.Concat(s.replicas, s.guests)
+	for _, a := range all {
+		for _, b := range all {
 			if a == b {
 				continue
 			}

@@ -45,6 +45,7 @@ type plan struct {
 	bursts   int // times at which all clients make calls
 	lasts    time.Duration
 	faults   []fault
+	extras
 }
 
 type faultKind uint8
@@ -134,9 +135,9 @@ func (k *fault) String() string {
 }
 
 func (p *plan) String() string {
-	s := fmt.Sprintf("%d nodes in %d zones with %d backups and a fence of %d, near copies for %v, %d KiB; secret %v, uneven links %v, wrong clocks %v, long values %v; starting %s; %d clients, %d bursts of calls, %v of faults:",
+	s := fmt.Sprintf("%d nodes in %d zones with %d backups and a fence of %d, near copies for %v, %d KiB; secret %v, uneven links %v, wrong clocks %v, long values %v; starting %s; %v; %d callers, %d bursts of calls, %v of faults:",
 		p.nodes, p.zones, p.backups, p.fence, p.near, p.memory>>10, p.secret, p.uneven, p.skewed, p.padded,
-		map[bool]string{true: "all together", false: "one by one"}[p.together], p.clients, p.bursts, p.lasts)
+		map[bool]string{true: "all together", false: "one by one"}[p.together], p.extras, p.clients, p.bursts, p.lasts)
 	for i := range p.faults {
 		s += "\n  " + p.faults[i].String()
 	}

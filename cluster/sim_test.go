@@ -18,10 +18,16 @@ import (
 //
 //	sim_test.go           runs it
 //	sim_plan_test.go      chooses the cluster and its faults
+//	sim_extras_test.go    adds clients, full nodes, rolling restarts and an older member
 //	sim_nodes_test.go     starts and stops the nodes, and changes the links between them
 //	sim_faults_test.go    makes the faults happen
 //	sim_calls_test.go     makes the calls
 //	sim_mix_test.go       makes calls that depend on others, in caches of all kinds
+//	sim_stories_test.go   tells short stories of several calls, and checks their claims
+//	sim_changes_test.go   has those of Update, Edit, Remove and Wait
+//	sim_keys_test.go      those of listings and evictions
+//	sim_locks_test.go     that of locks
+//	sim_sessions_test.go  that of the session stores
 //	sim_watch_test.go     watches keys through all faults
 //	sim_splits_test.go    finds out when the nodes disagree about the members
 //	sim_checks_test.go    checks the promises P1 to P4 of docs/promises.md
@@ -35,12 +41,14 @@ type faultSim struct {
 	staleAllowed periods // when P1 is not promised
 	kept         durability
 	loads        loaders
+	told         storyState
 	over         chan struct{}  // closed when the clients have to stop
 	ending       sync.WaitGroup // goroutines that end with a node
 
 	stateMu  sync.Mutex // guards what follows, and the state of each nodeRun
 	replicas []*replica
-	runs     []*nodeRun // all that there ever were
+	guests   []*replica // of the nodes that are clients
+	runs     []*nodeRun // all members that there ever were
 	changes  []*linkChange
 	story    []string
 	failures map[string]int // by promise
@@ -63,7 +71,7 @@ type faultSim struct {
 // same messages. If a failure is rare, -count repeats the seed.
 func TestSim(t *testing.T) {
 	harness.EachSeed(t, faultSeeds, func(t *testing.T, seed uint64) {
-		runWithFaults(t, seed, nil)
+		runWithFaults(t, seed, (*faultSim).drawExtras)
 	})
 }
 
@@ -135,6 +143,9 @@ func (s *faultSim) run() {
 		}
 	}
 	clients.Go(func() { s.keepWriting(rand.New(rand.NewPCG(s.Seed, 13))) })
+	if s.plan.stories {
+		s.startExtras(&clients, bursts)
+	}
 	var faults sync.WaitGroup
 	for i := range s.plan.faults {
 		faults.Go(func() { s.inject(&s.plan.faults[i]) })
