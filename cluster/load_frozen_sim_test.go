@@ -126,19 +126,21 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 					}
 				}
 				first.Freeze()
-				var rounds []time.Duration
-				for range 12 { // until it is taken for dead, and longer
-					rounds = append(rounds, l.readElsewhere(keys))
+				var longest time.Duration
+				var turnsEnd time.Time // of those that callers have abandoned, see TestSimAbandonedTurnEndsAfterASecond
+				for round := range 12 { // until it is taken for dead, and longer
+					took := l.readElsewhere(keys)
+					longest = max(longest, took)
+					switch {
+					case took > tt.within+takes+slack && time.Since(turnsEnd) > slack:
+						t.Errorf("in round %d a call took %v", round, took)
+					case took >= cluster.Patience && l.nodes[1].Stats().Members < len(l.nodes): // they gave up at the failover
+						turnsEnd = time.Now().Add(time.Second)
+					}
 					time.Sleep(ttl)
 				}
 				first.Thaw()
 				s.Agreed()
-				// At the failover a reader may get the turn just as it gives up. The next one gets it a second later.
-				slices.Sort(rounds)
-				longest, limit := rounds[11], tt.within+takes+slack
-				if rounds[10] > limit || longest > limit+time.Second {
-					t.Errorf("the longest calls of the rounds took %v", rounds)
-				}
 				t.Logf("the longest call took %v", longest)
 			})
 		})

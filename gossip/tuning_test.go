@@ -3,7 +3,9 @@ package gossip
 import (
 	"fmt"
 	"math"
-	"runtime"
+	"math/rand/v2"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,43 +85,32 @@ func startMany(t *testing.T) (took time.Duration) {
 	return took
 }
 
-// On a real network, no node is declared dead while all processors are busy.
+// On a machine that is short of processors, all nodes get to their messages late, again and again. None is
+// declared dead if that takes 300 ms at most. A node that is silent for longer than a suspicion lasts is
+// declared dead, whatever keeps it from running.
 func TestNoFalseAlarmUnderLoad(t *testing.T) {
-	slow.Long(t)
-	slow.Programs(t)
-	all := starts(t, 5)
-	stop := make(chan struct{})
-	defer close(stop)
-	for range 4 * runtime.GOMAXPROCS(0) {
-		go func() { // ends with stop
-			x := uint64(1)
-			for {
-				select {
-				case <-stop:
-					return
-				default:
+	synctest.Test(t, func(t *testing.T) {
+		_, hosts, all := simulate(t, 5)
+		var busy sync.WaitGroup
+		for i, h := range hosts {
+			busy.Go(func() {
+				r := rand.New(rand.NewPCG(1, uint64(i)))
+				for range 400 {
+					d := time.Duration(1+r.IntN(300)) * time.Millisecond
+					h.stall(d)
+					time.Sleep(d)
 				}
-				for range 100_000 {
-					x = x*6364136223846793005 + 1
+			})
+		}
+		busy.Wait()
+		for _, p := range all {
+			for _, e := range p.all() {
+				if e.Kind == Failed {
+					t.Errorf("%s was told that %s failed", p.cfg.ID, e.Member.ID)
 				}
-			}
-		}()
-	}
-	// Other programs may starve this process. Then its nodes are silent indeed, and the alarm is not false.
-	var starved time.Duration
-	for end := time.Now().Add(3 * time.Second); time.Now().Before(end); {
-		asleep := time.Now()
-		time.Sleep(10 * time.Millisecond)
-		starved = max(starved, time.Since(asleep))
-	}
-	for _, p := range all {
-		for _, e := range p.all() {
-			if e.Kind == Failed && starved > 300*time.Millisecond {
-				t.Skipf("%s was told that %s failed, but a goroutine has waited %v for a processor", p.cfg.ID, e.Member.ID, starved)
-			}
-			if e.Kind == Failed {
-				t.Errorf("%s was told that %s failed", p.cfg.ID, e.Member.ID)
 			}
 		}
-	}
+		hosts[4].stall(time.Minute)
+		until(t, "the starved node has failed", func() bool { return strings.HasPrefix(all[0].of("n4"), "joined failed") })
+	})
 }

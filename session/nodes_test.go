@@ -83,11 +83,12 @@ func samplesEverywhere(t *testing.T, nodes []*cluster.Node) {
 			t.Fatal(err)
 		}
 	}
-	fromPeers := 0
+	fromPeers, lent := 0, make(map[string]bool) // by node and token
+	hedgesWon := func(i int) uint64 { return nodes[i].Stats().Caches[t.Name()].HedgesWon }
 	for round := range 2 {
 		for i, c := range caches {
 			for _, line := range lines {
-				want := read(t, string(line))
+				want, won := read(t, string(line)), hedgesWon(i)
 				s, from, err := c.Lookup(ctx, want.Token)
 				if err != nil {
 					t.Fatalf("%s: %v", nodes[i].Name(), err)
@@ -107,11 +108,13 @@ func samplesEverywhere(t *testing.T, nodes []*cluster.Node) {
 					wantFrom = "owned"
 				case from == "backup" && nodes[i].Where(t.Name(), want.Token).Backups[0] == nodes[i].Name():
 					wantFrom = from
-				case round == 0:
-					wantFrom = "peer " + owner
+				case hedgesWon(i) > won: // the owner was slow
+					wantFrom = "peer " + nodes[i].Where(t.Name(), want.Token).Backups[0]
+				case !lent[nodes[i].Name()+want.Token]:
+					wantFrom, lent[nodes[i].Name()+want.Token] = "peer "+owner, true
 					fromPeers++
 				}
-				if from != wantFrom && nodes[i].Stats().Caches[t.Name()].Hedged == 0 { // a slow owner's backup may answer
+				if from != wantFrom {
 					t.Errorf("%s in round %d: from %q, want %q", nodes[i].Name(), round, from, wantFrom)
 				}
 			}

@@ -111,6 +111,13 @@ func (st *story) write(ctx context.Context) {
 	st.s.line(st.nodes[0].Name, fmt.Sprintf("write %d sessions", len(st.sessions)), "stored, each on the node that owns it", time.Since(begin))
 }
 
+// backsUp reports whether a node is the backup of a session. It answers if the owner is slow, and lends no copy.
+func (st *story) backsUp(ctx context.Context, name, token string) bool {
+	backups, err := st.c.Backups(ctx, st.nodes[0], sessionCache, token)
+	st.must(err)
+	return slices.Contains(backups, name)
+}
+
 // readAll reads every session twice. The first time, most come from their owners. The
 // second time, the node has its own copies.
 func (st *story) readAll(ctx context.Context) {
@@ -121,7 +128,7 @@ func (st *story) readAll(ctx context.Context) {
 		owners[s.token] = owner
 	}
 	for _, n := range st.nodes[1:] {
-		hedged := make(map[string]bool) // the owner was slow and its backup has answered, which lends no copy
+		lent := make(map[string]bool) // by token
 		for _, again := range []bool{false, true} {
 			begin := time.Now()
 			remote := 0
@@ -130,20 +137,23 @@ func (st *story) readAll(ctx context.Context) {
 				switch {
 				case owners[s.token] == n.Name:
 					want = "owned"
-				case again:
+				case lent[s.token]:
 					want = "near"
 				}
 				r := st.find(ctx, n, s)
-				if !again && strings.HasPrefix(r.From, "peer ") {
+				peer, asked := strings.CutPrefix(r.From, "peer ")
+				if asked {
 					remote++
-					hedged[s.token] = r.From != want && want != "owned"
+					lent[s.token] = r.From == want
 				}
-				if r.From != want && r.From != "backup" && !hedged[s.token] {
+				if r.From != want && r.From != "backup" && !(asked && strings.HasPrefix(want, "peer ") && st.backsUp(ctx, peer, s.token)) {
 					st.must(fmt.Errorf("%s: the session of %s came from %q, want %q", n.Name, s.user, r.From, want))
 				}
 			}
 			took := time.Since(begin)
-			if again {
+			if again && remote > 0 { // their owners were slow the first time
+				st.s.line(n.Name, "read them again", fmt.Sprintf("all but %d from its own memory: it has copies", remote), took)
+			} else if again {
 				st.s.line(n.Name, "read them again", "all from its own memory: it has copies", took)
 			} else {
 				st.s.line(n.Name, fmt.Sprintf("read %d sessions", len(st.sessions)),

@@ -181,9 +181,14 @@ func sessionCalls(t *testing.T, all []*testNode) {
 		case where.Backups[0]:
 			continue // it answers by itself from when it has its lease
 		}
+		hedgesWon := func() uint64 { return n.node.Stats().Caches["vendure-session-cache"].HedgesWon }
+		won := hedgesWon()
+		if won > 0 { // the owner was slow, and its backup lends no copy
+			want, again = "peer "+where.Backups[0], want
+		}
 		g2 := n.want(200, "GET", "/v1/sessions/a%2Fb%20c", "")
-		if n.node.Stats().Caches["vendure-session-cache"].Hedged > 0 {
-			continue // the owner was slow, so its backup may have answered
+		if hedgesWon() > won {
+			again = "peer " + where.Backups[0]
 		}
 		if from, from2 := g.header.Get(fromHeader), g2.header.Get(fromHeader); from != want || from2 != again {
 			t.Errorf("n%d: from %q, then %q; want %q, then %q", i+1, from, from2, want, again)

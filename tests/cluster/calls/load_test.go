@@ -282,14 +282,15 @@ func TestLoadWithoutALoaderAtTheOwner(t *testing.T) {
 }
 
 func testLoadWithoutALoaderAtTheOwner(t *harness.Bubble) {
-	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Backups = -1 })
+	nodes := harness.StartNodes(t, 2, nil)
+	harness.BackupsRead(t, nodes...)
 	var runs atomic.Int64
 	here := harness.OpenLoading(t, nodes[:1], cluster.Options[string]{Load: func(context.Context, string) (string, error) {
 		runs.Add(1)
 		return "v", nil
 	}})[0]
 	key := harness.Elsewhere(nodes[0], "loaded")
-	for i, from := range []string{"loaded", "peer"} {
+	for i, from := range []string{"loaded", "backup"} { // only the owner can have given it to its backup
 		if item, err := here.Read(context.Background(), key); item.Value != "v" || !strings.HasPrefix(item.Source.String(), from) {
 			t.Errorf("read %d: %+v, %v", i+1, item, err)
 		}

@@ -98,6 +98,15 @@ func (c *Client) Owner(ctx context.Context, n *Node, cache, key string) (string,
 	return w.Owner, err
 }
 
+// Backups returns the names of the nodes that have copies of a key, as one node sees it.
+func (c *Client) Backups(ctx context.Context, n *Node, cache, key string) ([]string, error) {
+	var w struct {
+		Backups []string `json:"backups"`
+	}
+	err := c.read(ctx, n, http.MethodGet, "/v1/where?"+url.Values{"cache": {cache}, "key": {key}}.Encode(), nil, &w)
+	return w.Backups, err
+}
+
 // Slots are the equal parts into which a cluster divides all keys.
 type Slots struct {
 	Members  int `json:"members"` // that the node sees

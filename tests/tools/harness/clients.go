@@ -12,21 +12,29 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-// Fill sets entries that must not be lost, from all nodes. After the crash of a host, writes wait
-// for its backup lease, and so does Fill.
+// BackupLease is how long after the crash of a host writes may wait for it.
+const BackupLease = 5250 * time.Millisecond
+
+// Fill sets entries that must not be lost, from all nodes. No Set may fail, unless it runs out of time during
+// the backup lease of a crashed host. Then Fill repeats it.
 func (s *Simulation) Fill(count int) {
 	s.T.Helper()
 	s.mu.RLock()
-	wait := time.Until(s.leasesEnd)
+	leasesEnd := s.leasesEnd
 	s.mu.RUnlock()
-	time.Sleep(wait)
 	nodes := s.All()
 	var wg sync.WaitGroup
 	const writers = 32
 	for w := range writers {
 		wg.Go(func() {
 			for i := w; i < count; i += writers {
-				if err := nodes[i%len(nodes)].Keep.Set(context.Background(), Kept(i), []byte(Kept(i))); err != nil {
+				set := func() error { return nodes[i%len(nodes)].Keep.Set(context.Background(), Kept(i), []byte(Kept(i))) }
+				err := set()
+				for errors.Is(err, cluster.ErrUnavailable) && time.Now().Before(leasesEnd) {
+					time.Sleep(time.Millisecond) // so that time passes, however soon the Set has failed
+					err = set()
+				}
+				if err != nil {
 					s.Errorf("filling: %v", err)
 				}
 			}

@@ -283,7 +283,7 @@ func (s *Simulation) Crash(silent bool, nodes ...*SimNode) {
 		if silent {
 			n.Host.Crash()
 			s.mu.Lock()
-			s.leasesEnd = time.Now().Add(5500 * time.Millisecond)
+			s.leasesEnd = time.Now().Add(BackupLease + 100*time.Millisecond) // timers are not exact
 			s.mu.Unlock()
 		} else {
 			n.Proc.Kill()
