@@ -87,8 +87,8 @@ func TestSimFindsFaults(t *testing.T) {
 						s.plan.zones = 0
 						s.plan.faults = slices.DeleteFunc(s.plan.faults, func(k fault) bool { return k.kind == faultLink }) // the seeds are older
 					})
-					if s.first != "" {
-						first, _, _ := strings.Cut(s.first, "\n")
+					if len(s.found) > 0 {
+						first, _, _ := strings.Cut(s.found[0], "\n")
 						t.Logf("found with seed %d: %s", seed, first)
 						table = append(table, fmt.Sprintf("%-18s seed %3d  %.150s", m.mistake, seed, first))
 						return

@@ -48,6 +48,15 @@ func (t *story) change() {
 	t.record(a, "changed/"+t.key, d, cluster.DefaultRequestTimeout, err)
 }
 
+// race lets three callers rewrite one key at once.
+func (t *story) race() {
+	var calls sync.WaitGroup
+	for i, a := range t.several(3) {
+		calls.Go(func() { t.rewrite(a, t.key, i > 0, false) })
+	}
+	calls.Wait()
+}
+
 // rewrite replaces a key's value with Update or Edit. With deletes, the Edit removes it.
 func (t *story) rewrite(a *nodeRun, key string, edits, deletes bool) {
 	ctx, cancel := within(changesWithin)

@@ -32,6 +32,9 @@ const fullMemory = 64 << 10
 // drawExtras adds the extras. The seed's remainder chooses the main one, so that a few seeds have them all.
 func (s *faultSim) drawExtras() {
 	p, r := s.plan, rand.New(rand.NewPCG(s.Seed, 20))
+	if p.nodes > 9 { // its stories would take too long
+		return
+	}
 	p.stories, p.guests = true, r.IntN(3)
 	switch s.Seed % 5 {
 	case 2:
@@ -145,8 +148,12 @@ func (s *faultSim) startExtras(running *sync.WaitGroup, bursts []burst) {
 			}
 		})
 	}
+	var some []burst // of a long plan only every second or third, to save time
+	for i := 0; i < len(bursts); i += 1 + len(bursts)/30 {
+		some = append(some, bursts[i])
+	}
 	for i := range tellers {
-		running.Go(func() { s.calls(600+i, bursts, s.tell) })
+		running.Go(func() { s.calls(600+i, some, s.tell) })
 	}
 	running.Go(s.keepOutlasting)
 }

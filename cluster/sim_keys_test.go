@@ -61,6 +61,9 @@ func (t *story) list() {
 		return
 	}
 	t.claim("Keys lists no key twice", coherence, twice == "", "it lists %s twice", twice)
+	if t.calm && t.plan.evicts() && !t.plan.old {
+		t.claimUnlistedAreGone(before, listed)
+	}
 	if len(before) == 0 || t.plan.evicts() {
 		return
 	}
@@ -74,4 +77,20 @@ func (t *story) list() {
 	}
 	t.begun = k.set
 	t.claim("Keys lists every key", survival, listed[k.key], "it omits %s", k.key)
+}
+
+// claimUnlistedAreGone reads what a listing has omitted, on all nodes. A backup may have what its owner has evicted.
+func (t *story) claimUnlistedAreGone(filled []filledKey, listed map[string]bool) {
+	var unlisted []string
+	for _, k := range slices.Backward(filled) {
+		if !listed[k.key] && len(unlisted) < 300 {
+			unlisted = append(unlisted, k.key)
+		}
+	}
+	for _, a := range t.withGuests(t.living()) {
+		got, err := a.filled.GetMany(context.Background(), unlisted)
+		if !t.failed("a GetMany", err) && len(unlisted) > 0 {
+			t.claim("no node serves an unlisted key", survival, len(got) == 0, "%s serves %d of them", a.Name(), len(got))
+		}
+	}
 }

@@ -21,7 +21,7 @@ import (
 
 // stories are all there are. One that is listed twice is told twice as often.
 var stories = []func(*story){
-	(*story).change, (*story).change, (*story).change, (*story).change, (*story).change, (*story).change,
+	(*story).change, (*story).change, (*story).change, (*story).change, (*story).change, (*story).race,
 	(*story).remove, (*story).wait, (*story).fill, (*story).list, (*story).lock, (*story).lock, (*story).session, (*story).session,
 }
 

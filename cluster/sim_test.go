@@ -52,7 +52,7 @@ type faultSim struct {
 	changes  []*linkChange
 	story    []string
 	failures map[string]int // by promise
-	first    string         // the first failure
+	found    []string       // the failures
 	addrNum  int
 
 	faultsFrom time.Duration // when the faults began
@@ -186,9 +186,7 @@ func (s *faultSim) broken(promise, format string, args ...any) {
 	s.failures[promise]++
 	count := s.failures[promise]
 	text := promise + ": " + fmt.Sprintf(format, args...)
-	if s.first == "" {
-		s.first = text
-	}
+	s.found = append(s.found, text)
 	s.stateMu.Unlock()
 	if count <= 3 || s.ExpectsErrors {
 		s.Errorf("%s", text)
