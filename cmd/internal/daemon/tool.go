@@ -97,7 +97,7 @@ func statusOf(err error) int {
 	switch {
 	case err == nil:
 		return exitOK
-	case errors.Is(err, errNoValue):
+	case errors.Is(err, errNoValue), errors.Is(err, errNoKeys):
 		return exitNotFound
 	case errors.Is(err, errNoTerminal), errors.Is(err, errDeclined), errors.Is(err, cluster.ErrDeleted), errors.Is(err, transfer.ErrNotEmpty):
 		return exitRefused
@@ -156,7 +156,9 @@ func (t *tool) parse(args []string, env func(string) string) (err error) {
 	if t.args, err = arguments(fs, args); errors.Is(err, flag.ErrHelp) {
 		return err
 	} else if err != nil {
-		return fmt.Errorf("a flag is unknown or lacks its value: %s-h lists the flags, and -- ends them", flagHint(err, t.options()))
+		var known []option
+		fs.VisitAll(func(f *flag.Flag) { known = append(known, option{flag: f.Name}) })
+		return fmt.Errorf("a flag is unknown or lacks its value: %s-h lists the flags, and -- ends them", flagHint(err, known))
 	}
 	switch count := len(t.args); {
 	case count < t.least || count > t.most:
@@ -272,7 +274,7 @@ func (t *tool) printUsage() {
 	_ = tw.Flush() // nothing to do if the terminal is gone
 	if t.copies() {
 		fmt.Fprint(t.out, "\nExit status: 0 nothing is missing; 1 failed, and a part may be copied; 2 wrong arguments;\n",
-			"4 the target has keys, so nothing was done; 5 some keys could not be copied.\n")
+			"3 the source has no such keys; 4 the target has keys, so nothing was done; 5 some keys could not be copied.\n")
 		return
 	}
 	fmt.Fprint(t.out, "\nExit status: 0 done; 1 failed, and a write may still take effect; 2 wrong arguments;\n",

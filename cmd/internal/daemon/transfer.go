@@ -26,7 +26,10 @@ URL is redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE], rediss://… for TLS, o
 line, so better give the password in ` + cliPassword + ` or in a file. docs/moving.md has the steps of a switch.`
 )
 
-var errMissing = errors.New("some keys are missing in the target")
+var (
+	errMissing = errors.New("some keys are missing in the target")
+	errNoKeys  = errors.New("the source has no keys to copy: check its address, the database and -prefix")
+)
 
 // copies reports whether a command is import or export.
 func (c *command) copies() bool { return c.name == "import" || c.name == "export" }
@@ -53,7 +56,9 @@ func (t *tool) transfer(ctx context.Context) error {
 	if t.errTerminal {
 		fmt.Fprint(t.err, "\r\x1b[K")
 	}
-	if errors.Is(err, transfer.ErrNotEmpty) {
+	if errors.Is(err, transfer.ErrNotEmpty) && t.name == "export" {
+		return fmt.Errorf("%w, so nothing was copied. Empty it first: sessions that were deleted in the cluster would stay there, also with -merge", err)
+	} else if errors.Is(err, transfer.ErrNotEmpty) {
 		return fmt.Errorf("%w, so nothing was copied. If it is in use, a copy brings back what was deleted there, such as sessions after a logout. "+
 			"To copy all the same, give -merge", err)
 	}
@@ -65,6 +70,8 @@ func (t *tool) transfer(ctx context.Context) error {
 		return fmt.Errorf("the copy is incomplete, and -merge continues it: %w", err)
 	case err == nil && report.Missing() > 0:
 		return errMissing
+	case err == nil && report.Seen() == 0:
+		return errNoKeys
 	}
 	return err
 }

@@ -90,14 +90,13 @@ func (w writer) put(batch []item, exists bool, done func(*item)) (others []item,
 			commands = append(commands, it.command(exists, ttl))
 		}
 	}
-	var failure error // the replies behind it are still counted
 	err = w.pipeline(commands, func(i int, reply any) error {
 		switch refusal, known := refusals[code(reply)]; {
 		case known:
 			w.count(refusal, 1)
 		case code(reply) != "":
 			w.count(failed, 1)
-			failure = w.failed(reply.(error))
+			return w.failed(reply.(error)) // each command behind it might wait for its own timeout
 		case reply == nil || w.DryRun && reply == int64(1):
 			others = append(others, *sent[i])
 		default:
@@ -105,9 +104,6 @@ func (w writer) put(batch []item, exists bool, done func(*item)) (others []item,
 		}
 		return nil
 	})
-	if err == nil {
-		err = failure
-	}
 	return others, err
 }
 
