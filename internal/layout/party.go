@@ -57,17 +57,15 @@ func (p *Party) See(found *Record, now time.Time) *Record {
 	}
 	slices.Sort(r.Used)
 	r.Used, p.known = slices.Compact(r.Used), r
-	if now.Sub(p.seen) > outage { // silence was no consent then, so Notice and lapse begin again
-		p.heard = nil
-	}
+	back := now.Sub(p.seen) > outage // silence was no consent then, so Notice and lapse begin again
 	p.seen = now
 	all := make(map[string]heard, len(r.Claims))
 	for _, c := range r.Claims {
 		h, ok := p.heard[c.ID]
-		if !ok {
+		if !ok || back {
 			h.since = now
 		}
-		if !ok || h.renewed != c.Renewed {
+		if !ok || h.renewed != c.Renewed || back && c.ID != p.ID { // the own claim stays due for renewal
 			h.renewed, h.changed = c.Renewed, now
 		}
 		all[c.ID] = h

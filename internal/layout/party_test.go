@@ -52,3 +52,22 @@ func TestOutageOfTheRecordPutsNoClaimIntoForce(t *testing.T) {
 		}
 	}
 }
+
+// A listener whose readings are slow takes each gap for an outage. It must still renew its claim.
+func TestSlowListenerKeepsOpposing(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	slow, changed := &Party{ID: "slow", Layout: places("sess:=x")}, &Party{ID: "changed"}
+	var r *Record
+	round := func(p *Party) {
+		r = p.See(p.Next(p.See(r, now), now), now)
+		p.Purged = p.Own(r).Purge
+	}
+	for end := now.Add(3 * lapse); now.Before(end); {
+		round(slow)
+		for next := now.Add(outage + Renew); now.Before(next); now = now.Add(100 * time.Millisecond) {
+			if round(changed); !slices.Equal(r.InForce, slow.Layout) {
+				t.Fatalf("the record has become %s", r.Encode())
+			}
+		}
+	}
+}
