@@ -203,6 +203,12 @@ func (a *agreement) change(ctx context.Context, f func(*layout.Record, time.Time
 }
 
 func (a *agreement) publish(r *layout.Record, at time.Time) {
+	if a.record != nil {
+		if added, removed := r.InForce.Beyond(a.record.InForce), a.record.InForce.Beyond(r.InForce); len(added)+len(removed) > 0 {
+			a.o.Logger.Warn("redisfront: the patterns have changed, so the keys that now have another cache have lost their values",
+				"added", added, "removed", removed)
+		}
+	}
 	a.record = r
 	d := r.Disputes(a.party.Layout)
 	a.reading.Store(&reading{at: at, disputes: d, waits: len(d) > 0 && !a.party.Opposed(r)})

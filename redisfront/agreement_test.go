@@ -3,6 +3,7 @@ package redisfront
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -118,6 +119,25 @@ func TestNewPatternKeepsWhatGoCodeHasStored(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.restart(loginPattern).dial().until("alice", "GET", "sess:1")
+}
+
+func TestChangeOfPatternsIsLogged(t *testing.T) {
+	t.Parallel()
+	f := startOne(t, patterns(t, "c:*=c", "old:*=old"))
+	if err := f.Shutdown(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder // the handler has a lock, and Close ends all writers
+	o := patterns(t, "c:*=c", loginPattern)
+	o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	f = serve(t, f.node, o)
+	f.dial().misses("sess:1")
+	_ = f.Close()
+	want := `level=WARN msg="redisfront: the patterns have changed, so the keys that now have another cache have lost their values" ` +
+		`added="[\"sess:*=logins\"]" removed="[\"old:*=old\"]"`
+	if strings.Count(log.String(), want) != 1 {
+		t.Errorf("the log is %s", &log)
+	}
 }
 
 func TestOtherOptionsOnlyWarn(t *testing.T) {

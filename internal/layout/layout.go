@@ -77,6 +77,16 @@ func (l Layout) Has(place Place) bool {
 	return slices.ContainsFunc(l, func(p Pattern) bool { return p.Place == place })
 }
 
+// Beyond returns the places that another layout lacks, as users write them.
+func (l Layout) Beyond(other Layout) (places []string) {
+	for _, p := range l {
+		if !other.Has(p.Place) {
+			places = append(places, p.Place.String())
+		}
+	}
+	return places
+}
+
 // samePlaces reports whether two layouts differ in options at most.
 func (l Layout) samePlaces(other Layout) bool {
 	return slices.EqualFunc(l, other, func(a, b Pattern) bool { return a.Place == b.Place })
