@@ -41,15 +41,15 @@ type encrypted struct {
 
 func (e encrypted) Close() error { return e.socket.Close() }
 
-// shake makes the handshake. hasRoom is nil on the dialing side. The accepting side calls it
+// shake makes the handshake. room is nil on the dialing side. The accepting side calls it
 // last, to learn whether there is room for the connection. If shake fails, the caller closes nc.
 // The caller also ends a handshake that takes too long.
-func shake(nc net.Conn, set *Config, hasRoom func() bool) (established, error) {
+func shake(nc net.Conn, set *Config, room func() error) (established, error) {
 	e := established{set: set, nc: nc, stream: nc, from: nc}
 	if d := newDirect(nc, false); d != nil {
 		e.from = d
 	}
-	dialing := hasRoom == nil
+	dialing := room == nil
 	if err := e.encrypt(dialing); err != nil {
 		return e, err
 	}
@@ -58,7 +58,7 @@ func shake(nc net.Conn, set *Config, hasRoom func() bool) (established, error) {
 	if dialing {
 		err = e.open(&mine)
 	} else {
-		err = e.answer(&mine, hasRoom)
+		err = e.answer(&mine, room)
 	}
 	return e, err
 }
@@ -144,7 +144,7 @@ func (e *established) accept() error {
 }
 
 // answer is the accepting side's part of the handshake.
-func (e *established) answer(mine *opening, hasRoom func() bool) error {
+func (e *established) answer(mine *opening, room func() error) error {
 	var err error
 	e.peer, err = readOpening(e.from, e.set.Protocol.Major)
 	if errors.Is(err, errSpeaksTLS) {
@@ -153,21 +153,24 @@ func (e *established) answer(mine *opening, hasRoom func() bool) error {
 	if err != nil {
 		return explain(err)
 	}
-	mine.refusal, err = e.judge(hasRoom)
+	mine.refusal, err = e.judge(room)
+	if errors.Is(err, net.ErrClosed) { // no refusal says that the server ends, so it just hangs up
+		return err
+	}
 	_, failed := e.stream.Write(mine.append(nil))
 	return cmp.Or(err, failed)
 }
 
 // judge decides whether the dialing side is welcome.
-func (e *established) judge(hasRoom func() bool) (refusal byte, why error) {
+func (e *established) judge(room func() error) (refusal byte, why error) {
 	if e.peer.version.Major != e.set.Protocol.Major {
 		return otherVersion, differs(e.set.Protocol, e.peer.version)
 	}
 	if err := e.accept(); err != nil {
 		return notAccepted, err
 	}
-	if !hasRoom() {
-		return tooMany, errFull
+	if err := room(); err != nil {
+		return tooMany, err
 	}
 	if len(e.peer.relayTo) > 0 {
 		if e.leadsTo = e.set.Relay(e.peer.relayTo); e.leadsTo == "" {

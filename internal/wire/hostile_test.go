@@ -224,7 +224,7 @@ func FuzzHandshake(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, reserve := range []func() bool{nil, func() bool { return true }} {
+			for _, reserve := range []func() error{nil, func() error { return nil }} {
 				e, err := shake(&script{in: bytes.NewReader(b)}, set, reserve)
 				if err == nil && (cred != nil || reserve == nil && e.peer.refusal != welcome || e.peer.version.Major != 0 || len(e.peer.hello) > openingMax) {
 					t.Fatalf("accepted %+v", e.peer)

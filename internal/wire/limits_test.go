@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"io"
 	"net"
@@ -164,6 +165,23 @@ func TestMaxConns(t *testing.T) {
 		if time.Now().After(giveUp) {
 			t.Fatal(err)
 		}
+	}
+}
+
+// A handshake that the server's end overtakes is no sign of too many connections, on either side.
+func TestShutDuringHandshake(t *testing.T) {
+	logs := newLogged()
+	server := make(chan *Server, 1)
+	s := serve(t, nil, Config{Logger: logs.logger(), Accept: func([]byte, ed25519.PublicKey) error {
+		(<-server).Shut()
+		return nil
+	}}, echo)
+	server <- s
+	if _, err := Dial(context.Background(), s.Addr().String(), Config{}, nil); err == nil || errors.Is(err, ErrOverloaded) {
+		t.Errorf("Dial returns %v", err)
+	}
+	if s.Close(); logs.String() != "" {
+		t.Errorf("the log is %s", logs)
 	}
 }
 
