@@ -22,11 +22,8 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 	if err := n.check(ctx); err != nil {
 		return nil, err
 	}
+	failed := []error{n.awaitQuorum(ctx)}
 	names := n.ownCacheNames()
-	var failed []error
-	if n.authority.FencedOff() {
-		failed = append(failed, errFenced)
-	}
 	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
 		switch {
 		case m.State != roster.Active && m.State != roster.Leaving:
@@ -39,6 +36,19 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names), errors.Join(failed...)
+}
+
+// awaitQuorum returns errFenced if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
+func (n *Node) awaitQuorum(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, n.timeout(ctx))
+	defer cancel()
+	for n.authority.LacksQuorum() {
+		if n.authority.FencedOff() || ctx.Err() != nil || n.tasks.Context().Err() != nil {
+			return errFenced
+		}
+		n.await(ctx, n.members.View(), firstRetry)
+	}
+	return nil
 }
 
 func (n *Node) ownCacheNames() (names []string) {

@@ -90,7 +90,7 @@ func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V
 			return c.looked(key, l)
 		}
 	}
-	if doubt == nil && c.n.authority.FencedOff() {
+	if doubt == nil && c.n.authority.LacksQuorum() {
 		doubt = errFenced
 	}
 	if doubt != nil { // its own errors must not look like that of ctx

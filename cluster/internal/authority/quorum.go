@@ -27,7 +27,12 @@ type pong struct {
 // too, but says nothing about the members. So until they have had the time to answer again, the node
 // only lacks its authority, and calls wait as they do without the fence.
 func (a *Authority) FencedOff() bool {
-	return a.quorum > 0 && int64(a.clock.Uptime()) >= a.quorumUntil.Load() && !a.waking()
+	return a.LacksQuorum() && !a.waking()
+}
+
+// LacksQuorum is like FencedOff, but also true while a node waits for its quorum after a pause.
+func (a *Authority) LacksQuorum() bool {
+	return a.quorum > 0 && int64(a.clock.Uptime()) >= a.quorumUntil.Load()
 }
 
 // count finds out until when a quorum has answered, and up to which version it lets this

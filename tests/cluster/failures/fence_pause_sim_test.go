@@ -3,6 +3,8 @@ package failures
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -75,6 +77,54 @@ func TestSimFencePausedIntoPartition(t *testing.T) {
 			if err := c.Set(ctx, own, "v"); !errors.Is(err, cluster.ErrUnavailable) || time.Since(begin) > within {
 				s.Errorf("after %v: %v", time.Since(begin), err)
 			}
+		}
+	})
+}
+
+// Just after a pause, the node does not know yet whether it has a quorum. A Wait that ends then may have missed a change.
+func TestSimFenceWaitEndsAfterPause(t *testing.T) {
+	harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = fenceOfTwo
+		n := s.Cluster(3)[0]
+		c := harness.OpenEach(s.T, []*cluster.Node{n.Node}, "patient", patient)[0]
+		own := harness.OwnedKey(n.Node, "patient", true)
+		ctx, cancel := context.WithTimeout(s.T.Context(), 3200*time.Millisecond)
+		defer cancel()
+		ended := make(chan error, 1)
+		go func() { // ends with ctx
+			_, err := c.Wait(ctx, own, cluster.Version{})
+			ended <- err
+		}()
+		time.Sleep(100 * time.Millisecond)
+		n.Freeze()
+		s.Isolate(n)
+		time.Sleep(3 * time.Second)
+		n.Thaw()
+		if err := <-ended; !errors.Is(err, cluster.ErrUnavailable) || !errors.Is(err, context.DeadlineExceeded) {
+			s.Errorf("Wait returns %v", err)
+		}
+	})
+}
+
+// After a pause, CacheNames waits for the quorum. Without one, its list is not complete.
+func TestSimFenceCacheNamesAfterPause(t *testing.T) {
+	harness.Simulate(t, 9, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = fenceOfTwo
+		n := s.Cluster(3)[0]
+		afterPause := func() error {
+			n.Freeze()
+			time.Sleep(2100 * time.Millisecond)
+			n.Thaw()
+			_, err := n.CacheNames(s.T.Context())
+			return err
+		}
+		if err := afterPause(); strings.Contains(fmt.Sprint(err), "Fence") { // it may still lack its connection to the third
+			s.Errorf("with a quorum: %v", err)
+		}
+		s.Isolate(n)
+		time.Sleep(30 * time.Second) // it gives the others up
+		if err := afterPause(); !errors.Is(err, cluster.ErrUnavailable) || !strings.Contains(err.Error(), "Fence") {
+			s.Errorf("without a quorum: %v", err)
 		}
 	})
 }
