@@ -3,6 +3,7 @@ package restart
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -138,9 +139,13 @@ func TestSimFaultsOfTheFile(t *testing.T) {
 	}
 }
 
+// The node that begins to leave first may hand some slots over, and free them. The other one saves every entry.
 func TestSimBackupCoversADamagedFile(t *testing.T) {
 	pair(t, func(s *site, a, b *machine) {
 		s.stop(a, b)
+		if b.log.Count("entries are saved", fmt.Sprint("entries=", keys)) == 0 {
+			a, b = b, a
+		}
 		a.edit("entries", flipLate)
 		s.start(a, b)
 		s.without(a, "damaged", "is damaged")
