@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/transcript"
 )
 
 // On a slow machine the budget of time may end before that of steps, so any budget will do.
@@ -125,7 +126,8 @@ func TestDeepOrHugeScriptsAreErrors(t *testing.T) {
 		"local function f(...) return 1, f(unpack({}, 1, 7000)) end f()": "overflow",
 		"return tostring(setmetatable({}, {__tostring = tostring}))":     "stack overflow",
 	} {
-		if got := eval(t, e, nil, source, "0"); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, want) {
+		got := transcript.Format(serveUntimed(t, e, nil, evalCommand(source, "0")))
+		if !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, want) {
 			t.Errorf("%.70s: got %.200s, want %q", source, got, want)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -25,6 +26,12 @@ func serve(t *testing.T, e *Engine, r *keyop.Record, args [][]byte) resp.Reply {
 		return problem
 	}
 	return call.Run(t.Context(), r, testNow)
+}
+
+// serveUntimed is serve on a clock that stands still, so that the reply does not depend on the machine's speed.
+func serveUntimed(t *testing.T, e *Engine, r *keyop.Record, args [][]byte) (reply resp.Reply) {
+	synctest.Test(t, func(t *testing.T) { reply = serve(t, e, r, args) })
+	return reply
 }
 
 func eval(t *testing.T, e *Engine, r *keyop.Record, source, rest string) string {
@@ -48,7 +55,7 @@ func TestRepliesAreThoseOfRedis(t *testing.T) {
 		command := func(source string) [][]byte { return evalCommand(source, "1 k 12 abc") }
 		transcript.Check(t, "testdata/"+name+".txt", command, func() transcript.Server {
 			r := &keyop.Record{}
-			return func(args [][]byte) resp.Reply { return serve(t, e, r, args) }
+			return func(args [][]byte) resp.Reply { return serveUntimed(t, e, r, args) }
 		})
 	}
 }
