@@ -16,8 +16,8 @@ cd "$work/shop"
 cp -R "$e2e"/*.json "$e2e"/*.ts "$e2e/harness" "$e2e/shop" .
 # Install scripts download programs, and the shop needs none of them.
 npm ci --prefer-offline --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error
-# Offline, so that the plugin and its binary can only come from these files.
-npm install --offline --no-save --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error "$work"/packages/*.tgz
+# npm reads the list of versions of the peer dependency, which is not in a fresh cache.
+npm install --prefer-offline --no-save --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error "$work"/packages/*.tgz
 node_modules/.bin/tsc
 
 # The tests keep all their files in TMPDIR. PostgreSQL may run as another user, who must get there.
