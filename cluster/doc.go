@@ -75,7 +75,7 @@
 // docs/guide.md shows how to use them, and docs/operations.md what to know before you go live.
 package cluster
 
-// How this package works, for contributors. docs/architecture.md shows the packages below it.
+// How this package works, for contributors. docs/internals/architecture.md shows the packages below it.
 //
 // This package has the API and the caller's side of a call. Package server has the owner's side,
 // and package members the joins, leaves and crashes.

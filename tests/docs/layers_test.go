@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// layers are the folders from the bottom to the top, as in docs/architecture.md. A package is in the
+// layers are the folders from the bottom to the top, as in docs/internals/architecture.md. A package is in the
 // layer of the nearest folder that is listed. The other packages build on cluster, and are in ".".
 var layers = []string{
 	"cache", "internal", "gossip", "cluster/internal", "cluster", ".", "cmd", "examples", "tests/tools", "tests", "bench", "clients",

@@ -110,7 +110,7 @@ func (r *Run) grown(ctx context.Context, c *proc.Child, n int, joins []joinTime)
 		op      string
 		formula float64
 	}{
-		// As docs/scaling.md has it, for a key that another node owns, without
+		// As docs/internals/scaling.md has it, for a key that another node owns, without
 		// near copies and backups. A clear is answered, and that all have cleared
 		// is told.
 		{"set", 1}, {"get", 1}, {"delete", 1}, {"clear", 3 * others},

@@ -15,7 +15,7 @@ const (
 	minor3 Feature = 3
 )
 
-// What each version allows, in order. A released row never changes. docs/protocol.md says what a node does beside an older one.
+// What each version allows, in order. A released row never changes. docs/internals/protocol.md says what a node does beside an older one.
 const (
 	HasTagRequests  = minor2 // KindTags
 	HasKeys         = minor2 // KindKeys and KindTaggedKeys

@@ -18,7 +18,7 @@ import (
 
 // TestSimGrowth measures what calls, joins and gossip cost with more and more nodes. Virtual time
 // has the latencies of a LAN, but not the time that processors need. Each call takes as many
-// messages as docs/scaling.md says.
+// messages as docs/internals/scaling.md says.
 func TestSimGrowth(t *testing.T) {
 	slow.Long(t)
 	most := cmp.Or(*harness.Nodes, 10)
