@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/peercache/peercache/redisfront/internal/glob"
+	"github.com/peercache/peercache/internal/glob"
 )
 
 // A cursor has the index of a space above a cursor of its cache. So it is below 2^53, and a
