@@ -8,6 +8,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/internal/socket"
 )
 
 // Request is what the handler gets. Body is valid only until the handler returns.
@@ -54,7 +56,7 @@ type Conn struct {
 // newConn makes a connection after its handshake. It does not run yet.
 func newConn(set *Config, handler Handler, e established) *Conn {
 	c := &Conn{
-		set: set, handler: handler, peer: e.peer, sink: &sink{nc: e.nc, tls: e.tls, seal: e.seal, raw: newDirect(e.nc, true)},
+		set: set, handler: handler, peer: e.peer, sink: &sink{nc: e.nc, tls: e.tls, seal: e.seal, raw: socket.NewWriter(e.nc)},
 		ear: ear{from: e.from}, done: make(chan struct{}), calls: newCalls(), born: time.Now(), trust: e.trust,
 	}
 	if e.tls != nil {

@@ -9,6 +9,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/peercache/peercache/internal/socket"
 )
 
 // The reasons why a handshake fails.
@@ -46,7 +48,7 @@ func (e encrypted) Close() error { return e.socket.Close() }
 // The caller also ends a handshake that takes too long.
 func shake(nc net.Conn, set *Config, room func() error) (established, error) {
 	e := established{set: set, nc: nc, stream: nc, from: nc}
-	if d := newDirect(nc, false); d != nil {
+	if d := socket.NewReader(nc); d != nil {
 		e.from = d
 	}
 	dialing := room == nil

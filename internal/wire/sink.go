@@ -7,14 +7,12 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/internal/socket"
 )
 
-const (
-	// bareSize limits a system call that does not wait.
-	bareSize = 64 << 10
-	// maxSealed limits what TLS may send by itself.
-	maxSealed = 1 << 20
-)
+// maxSealed limits what TLS may send by itself.
+const maxSealed = 1 << 20
 
 // sink writes chunks to the socket, through TLS if there is one. Only the goroutine that has
 // the right to write uses it, but any may close nc.
@@ -22,7 +20,7 @@ type sink struct {
 	nc   net.Conn
 	tls  *tls.Conn // nil without encryption
 	seal *sealed
-	raw  *direct // nil if the socket has none
+	raw  *socket.Direct // nil if the socket has none
 
 	ready []byte // for the socket
 	err   error  // of TLS
@@ -40,7 +38,7 @@ func (s *sink) load(chunk []byte) {
 func (s *sink) try() (done bool, err error) {
 	for err = s.err; err == nil && len(s.ready) > 0 && s.raw != nil; {
 		var n int
-		if n, err = s.raw.some(s.ready); n == 0 {
+		if n, err = s.raw.Some(s.ready); n == 0 {
 			break
 		}
 		s.ready = s.ready[n:]

@@ -7,11 +7,13 @@ package outbox
 import (
 	"bytes"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/socket"
 	"github.com/peercache/peercache/redisfront/internal/budget"
 )
 
@@ -27,7 +29,8 @@ type Conn struct {
 	// Limit is how many bytes may be queued, beyond one chunk. The caller of Write may change it.
 	Limit int
 
-	direct  direct
+	from    io.Reader
+	direct  *socket.Direct // nil: all bytes go through the queue
 	memory  *budget.Account
 	timeout time.Duration
 
@@ -42,19 +45,25 @@ type Conn struct {
 // New returns a connection that closes c if the client neither reads nor asks for more within the
 // timeout.
 func New(c net.Conn, memory *budget.Account, timeout time.Duration) *Conn {
-	o := &Conn{Conn: c, memory: memory, timeout: timeout}
+	o := &Conn{Conn: c, from: c, direct: socket.NewWriter(c), memory: memory, timeout: timeout}
 	o.changed.L = &o.mu
-	o.direct.open(c)
+	if d := socket.NewReader(c); d != nil {
+		o.from = d
+	}
 	return o
 }
+
+// Read reads from the socket. One goroutine at a time may call it.
+func (o *Conn) Read(p []byte) (int, error) { return o.from.Read(p) }
 
 // Write writes what the socket takes at once, and queues the rest.
 func (o *Conn) Write(p []byte) (n int, err error) {
 	o.mu.Lock()
 	idle := len(o.queue) == 0 && o.err == nil
 	o.mu.Unlock()
-	if idle {
-		n = o.direct.write(p)
+	for more := idle && o.direct != nil; more && n < len(p); {
+		taken, _ := o.direct.Some(p[n:]) // an error shows when the rest is written
+		n, more = n+taken, taken > 0
 	}
 	for n < len(p) && err == nil {
 		chunk := p[n:min(len(p), n+maxChunk)]

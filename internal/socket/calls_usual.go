@@ -1,6 +1,6 @@
 //go:build unix && (!linux || race)
 
-package wire
+package socket
 
 import "syscall"
 

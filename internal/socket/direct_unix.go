@@ -1,0 +1,87 @@
+//go:build unix
+
+package socket
+
+import (
+	"cmp"
+	"io"
+	"net"
+	"syscall"
+)
+
+// maxCall limits the bytes of one system call.
+const maxCall = 64 << 10
+
+// Direct reads or writes a TCP or Unix socket. Go's sockets never block in a system call, so a short
+// call need not tell the scheduler that it may take long (see calls_linux.go). If there is
+// nothing to read, RawConn waits for it, as net.Conn does. Writing does not wait.
+//
+// Only one goroutine at a time may use a Direct.
+type Direct struct {
+	writes bool
+	do     func(fd uintptr, b []byte) (int, error) // writeNow or readNow
+	ready  func(func(fd uintptr) bool) error       // of RawConn
+	call   func(fd uintptr) bool                   // made once, so that nothing is allocated later
+	b      []byte
+	n      int
+	err    error
+}
+
+// NewReader returns a Direct that reads, or nil if nc is no plain socket.
+func NewReader(nc net.Conn) *Direct { return newDirect(nc, false) }
+
+// NewWriter returns a Direct that writes, or nil if nc is no plain socket.
+func NewWriter(nc net.Conn) *Direct { return newDirect(nc, true) }
+
+func newDirect(nc net.Conn, writes bool) *Direct {
+	var plain syscall.Conn
+	switch nc := nc.(type) { // other types may embed a socket, and have a Read or Write of their own
+	case *net.TCPConn:
+		plain = nc
+	case *net.UnixConn:
+		plain = nc
+	default:
+		return nil
+	}
+	raw, err := plain.SyscallConn()
+	if err != nil {
+		return nil
+	}
+	d := &Direct{writes: writes, do: readNow, ready: raw.Read}
+	if writes {
+		d.do, d.ready = writeNow, raw.Write
+	}
+	d.call = d.once
+	return d
+}
+
+func (d *Direct) once(fd uintptr) bool {
+	for {
+		d.n, d.err = d.do(fd, d.b)
+		switch d.err {
+		case syscall.EINTR:
+			continue
+		case syscall.EAGAIN:
+			d.n, d.err = 0, nil
+			return d.writes
+		}
+		return true
+	}
+}
+
+// Some reads or writes a part of b.
+func (d *Direct) Some(b []byte) (int, error) {
+	d.b, d.n, d.err = b[:min(len(b), maxCall)], 0, nil
+	err := d.ready(d.call)
+	d.b = nil
+	return max(d.n, 0), cmp.Or(err, d.err)
+}
+
+// Read implements io.Reader.
+func (d *Direct) Read(b []byte) (int, error) {
+	n, err := d.Some(b)
+	if n == 0 && err == nil && len(b) > 0 {
+		err = io.EOF
+	}
+	return n, err
+}
