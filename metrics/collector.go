@@ -2,7 +2,7 @@
 //
 //	prometheus.MustRegister(metrics.NewCollector(node))
 //
-// docs/metrics.md lists all metrics and says what to look at first. Beside this file are
+// docs/reference.md lists all metrics, and docs/operations.md says what to watch. Beside this file are
 // dashboard.json for Grafana and alerts.yaml for Prometheus.
 package metrics
 

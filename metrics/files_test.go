@@ -70,13 +70,13 @@ func TestDashboardNamesRealLabels(t *testing.T) {
 	}
 }
 
-// docs/metrics.md lists all metrics, and no others.
+// docs/reference.md lists all metrics, and no others.
 func TestDocsListAllMetrics(t *testing.T) {
-	b, err := os.ReadFile("../docs/metrics.md")
+	b, err := os.ReadFile("../docs/reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, list, _ := strings.Cut(string(b), "## All metrics")
+	_, list, _ := strings.Cut(string(b), "\n## Metrics\n")
 	list, _, _ = strings.Cut(list, "\n## ") // packages redismetrics and lockmetrics check their own sections
 	listed := make(map[string]bool)
 	for _, name := range metricName.FindAllString(list, -1) {

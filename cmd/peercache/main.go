@@ -5,7 +5,7 @@
 //	peercache -name n2 -bind 127.0.0.1:7956 -http off -redis unix:/run/peercache.sock -join 127.0.0.1:7946
 //
 // It has all flags of demo-node, and its HTTP interface, web page and commands "status" and "health". Each flag
-// is also an environment variable; -h lists both. docs/program.md and docs/redis.md are the manual.
+// is also an environment variable; -h lists both. docs/reference.md and docs/redis.md are the manual.
 //
 // The commands get, set, delete, keys, caches, clear and invalidate work on the caches of a running cluster:
 //

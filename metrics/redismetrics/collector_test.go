@@ -52,7 +52,7 @@ func TestEachFigureHasItsMetric(t *testing.T) {
 	}
 }
 
-// docs/metrics.md lists all metrics and causes, and no others.
+// docs/reference.md lists all metrics and causes, and no others.
 func TestDocsListAllMetrics(t *testing.T) {
 	server, err := redisfront.New(clustertest.Start(t, 1)[0], redisfront.Options{})
 	if err != nil {
@@ -65,11 +65,11 @@ func TestDocsListAllMetrics(t *testing.T) {
 			known[word] = true
 		}
 	}
-	b, err := os.ReadFile("../../docs/metrics.md")
+	b, err := os.ReadFile("../../docs/reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(b), "\n## The Redis listener")
+	_, section, _ := strings.Cut(string(b), "\n## Metrics of the Redis listener")
 	section, _, _ = strings.Cut(section, "\n## ")
 	listed := make(map[string]bool)
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| [A-Z`]").FindAllStringSubmatch(section, -1) {
