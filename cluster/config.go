@@ -131,7 +131,7 @@ type Config struct {
 	// Fence prevents old values while the network is split, or after a process was stopped
 	// for long. A node serves only while this many members, itself included, have answered
 	// it within the last FenceFor. Otherwise every call returns ErrUnavailable. For a Get
-	// that is an ErrNotFound too. A loader still runs, and its value is not kept. docs/promises.md
+	// that is an ErrNotFound too. A loader still runs, and its value is not kept. docs/guarantees.md
 	// has the rare stale reads that remain. Default 0: off. At most MaxFence.
 	//
 	// Set it to more than half of the largest number of nodes that ever run together, on

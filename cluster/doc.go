@@ -28,51 +28,46 @@
 //	user, err := users.Get(ctx, "42") // on any replica
 //	err = users.Delete(ctx, "42")     // nil: it is gone on all replicas
 //
-// # The promises
+// A call that returns nil has done its work. Once a write has returned nil, no node serves an older
+// value, but the cache may forget a value at any time: [ErrNotFound] is always possible. One node may
+// crash without a loss, because each entry has a backup. docs/guarantees.md says what other failures
+// do, above all a network partition.
 //
-//   - Coherent: once a write has returned nil on any node, no node serves an older value. The
-//     cache may forget a value at any time, so a miss is always possible.
-//   - Survives: as many nodes may crash at once as there are backups (one by default), and no
-//     entry is lost.
-//   - Heals: after a network partition, both sides find each other and agree again. Of each key
-//     the newest version wins. What was deleted does not come back.
-//   - Bounded: every call ends with its context, or after Config.RequestTimeout. Update, Edit, Wait,
-//     a call that loads a value, and a write with Options.WriteTimeout may take longer than that.
-//     Entries stay within Config.Memory.
-//   - Closed: a node on anything but loopback needs a secret, which encrypts everything
-//     between the nodes.
+// # Which call to use
 //
-// A call that returns nil was done. Otherwise its error names the cause.
+// Most applications need only [Cache.Get], [Cache.Set] and [Cache.Delete]. These names are easy to
+// confuse:
 //
-// The promises have exceptions, above all in a partition without the quorum of Config.Fence.
-// docs/promises.md lists them all.
+//   - [Cache.Get] returns a value. Use [Cache.Read] if you also need its version or its expiry.
+//   - [Cache.Delete] deletes keys. Use [Cache.Remove] if you need to know whether the key had a value,
+//     as for a code that works only once.
+//   - [Cache.Update] changes a value that others change too, and gives it a new time to live. Use
+//     [Cache.Edit] to keep the expiry and the tags, or to decide whether to write or delete at all.
+//   - [Node.Leave] hands the node's entries to the others. [Node.Close] stops it as a crash does.
+//   - [Config].Fence is a quorum: a node that cannot reach a majority stops serving. It has nothing to
+//     do with the fencing token of a lock, which is Lock.Token in package lock.
 //
-// # The API
+// For other tasks:
 //
-//   - [Config] says how a node runs. The zero value works on one machine.
-//   - [Start] starts a node, and [Node.Leave] ends it without a loss.
-//   - [Node.Ready] is for the readiness probe, and [Node.Stats] has counters. Package
-//     metrics gives them to Prometheus, and package tracing makes traces.
-//   - [NewCache] opens a cache. [Cache.Get], [Cache.Set] and [Cache.Delete] are all that many
-//     applications need.
-//   - [ErrUnavailable], [PartialError] and the other errors say whether a write may still land.
-//
-// And for more than that:
-//
-//   - Load what the cache does not have: [Options].Load, or [Cache.GetOrLoad] for one call.
-//   - Change a value that others change too: [Cache.Update], or [Cache.Read] and [Cache.SetIf].
-//   - Decide by the old value whether to write, delete, or change the expiry: [Cache.Edit].
-//   - Delete a key, and learn whether it had a value: [Cache.Remove].
-//   - Count something, for instance to limit a rate: [Add].
-//   - Remove all values of one user: store them with [Tags], and call [Cache.InvalidateTags].
-//   - List the keys of a cache: [Cache.Keys], or [Cache.KeysPage] with a cursor.
-//   - List the keys that have a tag, such as the sessions of a user: [Cache.KeysWithTag].
-//   - Learn that a key has changed: [Cache.Wait], or [Cache.Watch] in a loop.
-//   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
-//   - Let one replica at a time do something: package lock.
+//   - Load missing values from a database: [Options].Load, or [Cache.GetOrLoad] for one call.
+//   - Store a value only if nobody has changed it: [Cache.Read], and then [Cache.SetIf].
+//   - Count, or limit a rate: [Add].
+//   - Remove many values at once: store them with [Tags], and call [Cache.InvalidateTags].
 //   - Keep a slow request from bringing back what was deleted: [Options].KeepDeleted.
+//   - List keys: [Cache.Keys], or [Cache.KeysWithTag].
+//   - Learn that a key has changed: [Cache.Watch], or [Cache.Wait] for one change.
+//   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
+//   - Answer a readiness probe, and monitor the node: [Node.Ready], [Node.Stats] and package metrics.
 //
-// docs/guide.md shows how to use them, and docs/operations.md what to know before you go live.
+// Sessions are in the packages scsstore and gorillastore, and locks in package lock. docs/guide.md has
+// an example for each task, and docs/operations.md says what to know before you go live.
+//
+// # Names that an application does not need
+//
+// These exist for packages that build on this one, such as the session stores, the dashboard and the
+// Redis listener: [Cache.CountRefused], [Cache.CountUndecodable], [Node.Ask], [Node.Handle],
+// [Node.OnLeave], [Node.Delete], [Node.CacheNames], [Node.MaxValue], [Node.Where], [Node.Holders],
+// [Node.Ring], [Node.HotKeys], [Version.Number], and [Observer] with its [Step].
 package cluster
 
 // How this package works, for contributors. docs/internals/architecture.md shows the packages below it.

@@ -206,7 +206,7 @@ const (
 // must not push further and further ahead.
 func (t *story) outlast() {
 	nodes, key := t.several(2), t.log.Next()
-	if nodes == nil || t.plan.skewed || t.plan.old && t.plan.guests > 0 { // see "Mixed versions" in docs/promises.md
+	if nodes == nil || t.plan.skewed || t.plan.old && t.plan.guests > 0 { // see "Mixed versions" in docs/upgrading.md
 		return
 	}
 	if t.failed("a Delete", nodes[0].brief.Delete(context.Background(), key)) {

@@ -30,7 +30,7 @@ import (
 //	sim_sessions_test.go  that of the session stores
 //	sim_watch_test.go     watches keys through all faults
 //	sim_splits_test.go    finds out when the nodes disagree about the members
-//	sim_checks_test.go    checks the promises P1 to P4 of docs/promises.md
+//	sim_checks_test.go    checks the first four promises (P1 to P4) of docs/guarantees.md
 
 // faultSim is a run of TestSim.
 type faultSim struct {

@@ -1,19 +1,7 @@
 // Package gorillastore keeps the sessions of github.com/gorilla/sessions in the memory of the
 // application's own replicas. There is no database and no server to run.
 //
-//	node, err := cluster.Start(ctx, cluster.Config{
-//		Bind: ":7946", Peer: ":7947", Join: []string{"shop.default.svc"}, // the other replicas
-//		Secret: os.Getenv("PEERCACHE_SECRET"),
-//	})
-//	if err != nil {
-//		return err
-//	}
-//	defer func() { // hands its entries to the others, also after ctx has ended
-//		if err := node.Leave(context.Background()); err != nil {
-//			log.Print(err)
-//		}
-//	}()
-//	store, err := gorillastore.New(node, "sessions", []byte(os.Getenv("SESSION_KEY")))
+//	store, err := gorillastore.New(node, "sessions", []byte(os.Getenv("SESSION_KEY"))) // node is from cluster.Start
 //	if err != nil {
 //		return err
 //	}
@@ -33,49 +21,20 @@
 //	return http.ListenAndServe(":8080", nil)
 //
 // A user who logs in on one replica is logged in on all of them. To log out, set the MaxAge in
-// session.Options to -1 and save. Once that has returned nil, no replica knows the session. If
-// several requests change a session, the last write wins.
+// session.Options to -1 and save. Once that has returned nil, no replica knows the session, and no slow
+// request brings it back. After an error the user may still be logged in, so save again.
 //
-// # Remember me
+// For a login without "remember me", call [EndWithBrowser]. Do not change the MaxAge of a session to 0
+// for that, because that logs the user out, as in gorilla's FilesystemStore.
 //
-// With a MaxAge of 0 in Store.Options, cookies end with the browser, and sessions after
-// Store.BrowserTTL. To remember one user for longer, give that session a MaxAge. In a store with
-// another MaxAge, call [EndWithBrowser] for a user who does not want to be remembered. Do not change
-// the MaxAge of a session to 0 for that: it logs out, as in gorilla's FilesystemStore.
-//
-// # Sliding expiry
-//
-// Each Save gives a session its MaxAge again. If the values are unchanged, and over 30 s are left, Save
-// returns at once and sends the later end in the background. That never brings a session back, or overwrites
-// a newer one. Store.AlwaysWait turns it off.
-//
-// # A slow request brings nothing back
-//
-// With other stores a request that began before a logout, and saves its session afterwards, logs
-// the user in again. Here Save stores a session only if it is new or still exists, however slow the
-// request is. If the session was deleted for certain, Save does nothing and returns nil, and
-// CacheStats.RefusedDeleted counts that. Otherwise it returns [ErrGone]. A slow request that calls Renew
-// makes a new session, and no store can tell that from a login.
-//
-// # A user's sessions
+// If Get cannot read the session, it returns an error together with a new session, as every store does.
+// Save accepts that session only for a logout or after Renew, because its cookie would hide a session
+// that still exists.
 //
 // With Store.User, a Store lists and ends the sessions of one user: see [Store.Sessions] and
-// [Store.EndSessions]. That includes sessions from before User was set. The first call reads and tags them
-// all, so it takes longer. While a member is too old, the error is an errors.ErrUnsupported.
+// [Store.EndSessions]. [Store.WaitEnd] tells a websocket of a logout.
 //
-// # When the cache is unavailable
-//
-// While a replica hangs, Renew and the Save of a change wait for up to 8 s, until the others have taken over: see
-// cluster.Options.WriteTimeout. Get gives up after the node's RequestTimeout.
-//
-// Otherwise Get and Save return an error, also on a replica below cluster.Config.Fence. With the error Get
-// returns a new session, as every store does. Save takes it only for a logout, or after Renew. Otherwise
-// Save returns that error too, because the new cookie would hide a session that lives on. After an error
-// of a logout the user may still be logged in: save again.
-//
-// A session lives for its MaxAge, if the nodes have enough memory (cluster.Config.Memory). All
-// sessions are gone when all replicas stop. If more replicas crash at once than there are backups,
-// some sessions are lost.
+// docs/sessions.md explains sliding expiry, errors, and when sessions are lost.
 package gorillastore
 
 import (

@@ -1,19 +1,7 @@
 // Package scsstore keeps the sessions of github.com/alexedwards/scs/v2 in the memory of the
 // application's own replicas. There is no database and no server to run.
 //
-//	node, err := cluster.Start(ctx, cluster.Config{
-//		Bind: ":7946", Peer: ":7947", Join: []string{"shop.default.svc"}, // the other replicas
-//		Secret: os.Getenv("PEERCACHE_SECRET"),
-//	})
-//	if err != nil {
-//		return err
-//	}
-//	defer func() { // hands its entries to the others, also after ctx has ended
-//		if err := node.Leave(context.Background()); err != nil {
-//			log.Print(err)
-//		}
-//	}()
-//	store, err := scsstore.New(node, scsstore.Options{})
+//	store, err := scsstore.New(node, scsstore.Options{}) // node is from cluster.Start
 //	if err != nil {
 //		return err
 //	}
@@ -22,56 +10,23 @@
 //	return http.ListenAndServe(":8080", manager.LoadAndSave(mux))
 //
 // A user who logs in on one replica is logged in on all of them. Once SessionManager.Destroy has
-// returned nil, no replica knows the session. If several requests change a session, the last write
-// wins.
-//
-// # Idle timeouts
-//
-// With SessionManager.IdleTimeout, scs commits the session in every request. If that only postpones the
-// session's end, and over 30 s are left, Commit returns at once and sends the new end in the background. That
-// never brings a session back, or overwrites a newer one. Options.AlwaysWait turns it off.
-//
-// # A slow request brings nothing back
-//
-// With other stores a request that began before a logout, and saves its session afterwards, logs
-// the user in again. Here the session is not stored, and the request gets no error. This holds for
-// a minute after the logout: see Options.KeepDeleted. CacheStats.RefusedDeleted counts these writes.
-// A slow request that calls RenewToken makes a new session, and no store can tell that from a login.
-//
-// Sometimes the cache cannot tell whether a session was deleted: see cluster.ErrMaybeDeleted. Then a
-// new session is stored, and so is one that still exists. For a session that is gone, Commit returns
-// that error. To tell new sessions, a Store remembers which tokens it has seen. So commit a
-// session to the Store that has found it.
-//
-// # A user's sessions
+// returned nil, no replica knows the session, and a slow request that saves it within
+// Options.KeepDeleted does not bring it back. After an error of Destroy the user may still be logged in.
 //
 // With Options.User, a Store lists and ends the sessions of one user: see [Store.Sessions] and
-// [Store.EndSessions]. That includes sessions from before User was set. The first call reads and tags them
-// all, so it takes longer. While a member is too old, the error is an errors.ErrUnsupported.
+// [Store.EndSessions]. [Store.WaitEnd] tells a websocket of a logout.
 //
-// With User, Commit also returns cluster.ErrMaybeDeleted for a user's session that has reached its idle
-// timeout or was evicted during the request. The user may have logged out everywhere meanwhile.
+// docs/sessions.md has a complete service. It also explains idle timeouts, errors, and when sessions
+// are lost.
 //
-// # All sessions
+// # Working with scs
+//
+// Commit a session to the Store that has found it. When the cache cannot rule out a logout, a Store
+// tells a new session from a deleted one by the tokens that it has seen.
 //
 // SessionManager.Iterate visits the sessions of all replicas, and its function may call Destroy. It
-// reads every session into memory first.
-//
-// With SessionManager.HashTokenInStore, scs 2.9 hashes the tokens of Iterate a second time, with any
-// store. Destroy then returns nil, and the session stays.
-//
-// # When the cache is unavailable
-//
-// While a replica hangs, Delete and the Commit of a change wait until the others have taken over: see
-// Options.WriteTimeout. Find gives up after the node's RequestTimeout.
-//
-// If a call fails, the middleware of scs answers 500 (SessionManager.ErrorFunc). After an error
-// of Destroy the user may still be logged in. A replica below cluster.Config.Fence
-// returns an error for every request with a session, because the others may still have it.
-//
-// A session lives until its expiry, if the nodes have enough memory (cluster.Config.Memory). All
-// sessions are gone when all replicas stop. If more replicas crash at once than there are backups,
-// some sessions are lost.
+// reads every session into memory first. With SessionManager.HashTokenInStore, scs 2.9 hashes the tokens
+// of Iterate a second time, whatever the store is. Destroy then returns nil, but the session stays.
 package scsstore
 
 import (

@@ -25,29 +25,20 @@
 // must ask [CachedSession.Stale], and then read and set the session again. Otherwise a revoked
 // permission stays for Options.TTL, which is a day by default.
 //
-// # A slow request brings nothing back
+// # Logouts and failures
 //
 // A request may read a session from the database, and store it here after the customer has signed
-// out. So for a minute after a Delete, a Cluster does not store a session with that token (see
-// Options.KeepDeleted). It returns nil, because nothing is wrong: the shop reads its database
-// meanwhile. The same happens if the session of an API key is deleted and made anew under the same
-// token.
+// out. So for Options.KeepDeleted after a Delete, Set does not store a session with that token. It
+// still returns nil, because the shop reads its database meanwhile. The same happens if the session of
+// an API key is deleted and made again under the same token.
 //
-// # A user's sessions
+// A request must not fail because the cache does, so Get and Set only log and count a failure. Get then
+// misses, and Set may leave the older session. Lookup and Store return the failure instead.
 //
-// [Cluster.Sessions] lists the cached sessions of a user, without their tokens. [Cluster.EndSessions],
-// [Cluster.EndOtherSessions] and [Cluster.EndSession] end them. While a member is too old, the error is
-// an errors.ErrUnsupported. DeleteUser works with all members.
+// Delete, DeleteUser, Clear and [Cluster.EndSessions] always return a failure, because somebody may still
+// be signed in. They continue if their context is canceled, as when the client has left, but end at
+// its deadline.
 //
-// # When the cache is unavailable
-//
-// A request must not fail because the cache does. So Get and Set only log a failure, and the
-// cache counts it. Get then misses, and Set may leave the older session. Lookup and Store return the failure.
-//
-// Delete, DeleteUser, Clear and the calls that end sessions return a failure, because somebody may still be
-// signed in. Every call ends with the deadline of its context. If the context is only canceled, as when the
-// client has left, a call that signs a user out goes on. A read also ends after the node's RequestTimeout, and a
-// write after Options.WriteTimeout. That is long enough to outlast a replica that hangs.
-//
-// A token is as good as a password, so this package never logs one.
+// A token is as good as a password, so this package never logs one. docs/sessions.md says how to list
+// and end the sessions of a user.
 package session

@@ -15,7 +15,7 @@ import (
 
 // TestSimStops stops processes at random, several at once too, lets them go on, starts others and
 // kills some. No read returns a value that was overwritten before. Two cases are left out, since
-// docs/promises.md excepts them: the first second after a stop, and processes that are stopped again
+// docs/guarantees.md excepts them: the first second after a stop, and processes that are stopped again
 // or killed after they have gone on.
 func TestSimStops(t *testing.T) {
 	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {

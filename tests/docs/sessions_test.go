@@ -1,0 +1,77 @@
+package docs
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// The service of the sessions page logs a user in and out, and leaves in order.
+func TestSessionsProgram(t *testing.T) {
+	slow.Long(t)
+	slow.Programs(t)
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	site := "http://" + ln.Addr().String()
+	_ = ln.Close()
+	t.Setenv("HTTP_ADDR", ln.Addr().String())
+	p := startProgram(t, buildProgram(t, "../../docs/sessions.md"))
+	p.expect(t, "cluster: serving")
+	if problem := httpCall(t, http.MethodGet, site+"/readyz"); problem != "" {
+		t.Fatal(problem)
+	}
+
+	defer http.DefaultClient.CloseIdleConnections()
+	login, err := http.PostForm(site+"/login", url.Values{"user": {"ada"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = login.Body.Close()
+	if len(login.Cookies()) != 1 {
+		t.Fatalf("the login answers %s with %d cookies", login.Status, len(login.Cookies()))
+	}
+	for _, c := range []struct{ method, path, want string }{
+		{http.MethodGet, "/me", "Hello, Ada Lovelace"},
+		{http.MethodPost, "/logout", ""},
+		{http.MethodGet, "/me", "please log in"}, // with the old cookie
+	} {
+		r, err := http.NewRequestWithContext(t.Context(), c.method, site+c.path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.AddCookie(login.Cookies()[0])
+		res, err := http.DefaultClient.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(res.Body)
+		_ = res.Body.Close()
+		if got := strings.TrimSpace(string(body)); err != nil || got != c.want {
+			t.Errorf("%s %s: %q, %v; want %q", c.method, c.path, got, err, c.want)
+		}
+	}
+
+	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	p.expect(t, "cluster: left")
+	if err := p.cmd.Wait(); err != nil {
+		t.Error(err)
+	}
+}
+
+// The guide's recipe for a job is the one that package lock runs as an example.
+func TestGuideHasTheJobOfTheExample(t *testing.T) {
+	_, recipe, found := strings.Cut(readText(t, "../../lock/example_once_test.go"), "\n// runOnce ")
+	if !found || !strings.Contains(readText(t, "../../docs/guide.md"), recipe) {
+		t.Errorf("docs/guide.md lacks\n// runOnce %s", recipe)
+	}
+}
