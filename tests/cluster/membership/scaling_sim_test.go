@@ -102,21 +102,38 @@ func costs(s *harness.Simulation, b *strings.Builder, count uint64) {
 		if count == 1 {
 			c.want = 0
 		}
-		messages, began := sent(s), s.Net.Stats()
-		for _, key := range keys {
-			if err := c.call(key); err != nil && !errors.Is(err, cluster.ErrNotFound) {
-				s.Errorf("%s with %d nodes: %v", c.name, count, err)
+		var messages, bytes uint64
+		betweenExchanges(s, func() {
+			before, began := sent(s), s.Net.Stats()
+			for _, key := range keys {
+				if err := c.call(key); err != nil && !errors.Is(err, cluster.ErrNotFound) {
+					s.Errorf("%s with %d nodes: %v", c.name, count, err)
+				}
 			}
+			// The last ones may be sent after the call.
+			harness.Eventually(s.T, "all messages of "+c.name+" have been sent", func() bool { return sent(s)-before >= c.want*calls })
+			messages, bytes = sent(s)-before, s.Net.Stats().Bytes-began.Bytes
+		})
+		if messages != c.want*calls {
+			s.Errorf("%d calls of %s with %d nodes took %d messages, not %d each", calls, c.name, count, messages, c.want)
 		}
-		// The last ones may be sent after the call.
-		harness.Eventually(s.T, "all messages of "+c.name+" have been sent", func() bool { return sent(s)-messages >= c.want*calls })
-		ended := s.Net.Stats()
-		if got := sent(s) - messages; got != c.want*calls {
-			s.Errorf("%d calls of %s with %d nodes took %d messages, not %d each", calls, c.name, count, got, c.want)
-		}
-		fmt.Fprintf(b, " %d | %d |", c.want, (ended.Bytes-began.Bytes)/calls)
+		fmt.Fprintf(b, " %d | %d |", c.want, bytes/calls)
 	}
 	b.WriteByte('\n')
+}
+
+// betweenExchanges repeats a measurement until gossip has exchanged no state during it. Such an exchange can
+// bring a member the generation of a clear before the clear does, which then needs a second round.
+func betweenExchanges(s *harness.Simulation, measure func()) {
+	const exchangeTakes = 10 * time.Millisecond
+	for range 100 {
+		dials := s.Net.Stats().Dials
+		time.Sleep(exchangeTakes)
+		if measure(); s.Net.Stats().Dials == dials {
+			return
+		}
+	}
+	s.Errorf("gossip has exchanged state during each of 100 measurements")
 }
 
 // sent counts what all nodes have sent to others, but for answers to requests.

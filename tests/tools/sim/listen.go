@@ -130,6 +130,7 @@ func (p *Process) Dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	for p.frozen {
 		p.await(&c.changed, time.Time{})
 	}
+	n.stats.Dials++
 	c.connect(firstSyn)
 	stop := context.AfterFunc(ctx, func() {
 		n.mu.Lock()

@@ -41,6 +41,7 @@ type Network struct {
 
 // Stats count what a network has carried.
 type Stats struct {
+	Dials     uint64 // attempts to open a stream
 	Bytes     uint64 // sent on streams
 	Packets   uint64 // sent
 	InPackets uint64 // bytes of these
