@@ -1,4 +1,5 @@
 // Package memlimit knows how much memory the process may use, and whether a budget fits into that.
+// For the programs, it also steers the garbage collector.
 package memlimit
 
 import (
@@ -39,8 +40,8 @@ func OfProcess() Limits {
 func (l Limits) Check(budget int64) error {
 	live := overhead * float64(budget)
 	switch {
-	case l.container != none && live > float64(l.container):
-		return fmt.Errorf("the container's limit is %d MiB, so the process will be killed when the cache fills: lower Memory to half of that or less", l.container>>20)
+	case l.container != none && live > float64(usable(l.container)):
+		return fmt.Errorf("the container's limit is %d MiB, so the process may be killed when the cache fills: lower Memory to half of that or less", l.container>>20)
 	case l.soft != none && live > float64(l.soft):
 		return fmt.Errorf("GOMEMLIMIT is %d MiB, so the garbage collector will run all the time when the cache fills: lower Memory, or raise GOMEMLIMIT to 1.75 times Memory", l.soft>>20)
 	case l.container != none && min(live*l.growth, float64(l.soft)) > float64(l.container):

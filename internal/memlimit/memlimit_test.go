@@ -8,7 +8,6 @@ import (
 )
 
 func TestCheck(t *testing.T) {
-	const mib = 1 << 20
 	for _, c := range []struct {
 		Limits
 		want string
@@ -19,7 +18,8 @@ func TestCheck(t *testing.T) {
 		{Limits{448 * mib, 512 * mib, 2}, "<nil>"}, // with GOMEMLIMIT
 		{Limits{none, 512 * mib, 1.5}, "<nil>"},
 		{Limits{256 * mib, none, 2}, "GOMEMLIMIT is 256 MiB"},
-		{Limits{none, 256 * mib, 2}, "limit is 256 MiB, so the process will be killed"},
+		{Limits{none, 256 * mib, 2}, "limit is 256 MiB, so the process may be killed"},
+		{Limits{306 * mib, 340 * mib, 2}, "limit is 340 MiB"}, // after Steer
 		{Limits{none, 512 * mib, 2}, "set GOMEMLIMIT to 448 MiB"},
 		{Limits{1024 * mib, 512 * mib, 2}, "set GOMEMLIMIT to 448 MiB"},
 	} {

@@ -57,10 +57,13 @@ func TestManifests(t *testing.T) {
 			if file == "sidecar.yaml" {
 				checkSidecar(t, c, find)
 			}
-			limit, err1 := typed.Size(find(manifestLimit) + "iB")
-			goMemory, err2 := typed.Size(find(manifestGoMem))
-			if err1 != nil || err2 != nil || c.Memory+c.Memory/8+buffers >= goMemory || goMemory >= limit || goMemory < c.Memory*7/4 || limit < 2*c.Memory {
-				t.Errorf("-memory %d, GOMEMLIMIT %d, limit %d, errors %v, %v", c.Memory, goMemory, limit, err1, err2)
+			limit, err := typed.Size(find(manifestLimit) + "iB")
+			goMemory := limit / 10 * 9 // the program sets it
+			if err == nil && prog == DemoNode {
+				goMemory, err = typed.Size(find(manifestGoMem)) // it stands for an application
+			}
+			if err != nil || c.Memory+c.Memory/8+buffers >= goMemory || goMemory >= limit || goMemory < c.Memory*7/4 || limit < 2*c.Memory {
+				t.Errorf("-memory %d, GOMEMLIMIT %d, limit %d, error %v", c.Memory, goMemory, limit, err)
 			}
 		})
 	}

@@ -24,3 +24,14 @@ func TestProcessWarnsOfMemoryThatDoesNotFit(t *testing.T) {
 		}
 	}
 }
+
+func TestProcessSetsItsMemoryLimit(t *testing.T) {
+	slow.Programs(t)
+	const none = "9.223372036854776e+18"
+	for variable, want := range map[string]string{"GOGC=": "3.3554432e+08", "GOGC=100": none, "GOMEMLIMIT=off": none, "GOMEMLIMIT=1000000000": "1e+09"} {
+		p := startAs(t, Peercache, func(cmd *exec.Cmd) { cmd.Env = append(cmd.Env, "GOGC=", "GOMEMLIMIT=", variable) }, sidecarArgs("-http", "127.0.0.1:0")...)
+		if _, rest, _ := strings.Cut(httpGet(t, p.accepts(t), "/metrics"), "\ngo_gc_gomemlimit_bytes "); !strings.HasPrefix(rest, want+"\n") {
+			t.Errorf("%s: the limit is %.22q, want %s", variable, rest, want)
+		}
+	}
+}

@@ -30,9 +30,13 @@
 package daemon
 
 import (
+	"cmp"
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/memlimit"
 )
 
 // Program is one of the programs in cmd.
@@ -62,5 +66,16 @@ func (prog Program) options() []option { return (&config{program: prog}).options
 func (prog Program) Main() {
 	signals := make(chan os.Signal, 2) // the first starts the leave, the second ends the process
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	prog.steerCollector(os.Args[1:], os.Getenv)
 	os.Exit(prog.run(os.Args[1:], os.Getenv, os.Stdout, os.Stderr, signals))
+}
+
+// steerCollector keeps the process of a node near its -memory, unless the user has set the collector's variables.
+func (prog Program) steerCollector(args []string, env func(string) string) {
+	if env("GOMEMLIMIT") != "" || env("GOGC") != "" {
+		return
+	}
+	if cfg, err := prog.parseConfig(prog.asFlags(args), env); err == nil { // else run has a command, or an error to print
+		memlimit.Steer(cmp.Or(cfg.Memory, cluster.DefaultMemory))
+	}
 }

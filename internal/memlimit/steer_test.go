@@ -1,0 +1,63 @@
+package memlimit
+
+import (
+	"runtime"
+	"runtime/metrics"
+	"testing"
+	"time"
+)
+
+const mib = 1 << 20
+
+func TestLimitFollowsTheLiveHeap(t *testing.T) {
+	for name, c := range map[string]struct{ budget, container, live, want int64 }{
+		"empty":                       {256, 0, 2, 320},
+		"full":                        {256, 0, 264, 320},
+		"full buffers":                {256, 0, 800, 910},
+		"a small budget":              {8, 0, 8, 50},
+		"a container with room":       {256, 500, 264, 320},
+		"buffers fill the container":  {256, 500, 400, 450},
+		"the container is too small":  {256, 200, 100, 180},
+		"it is about to be exhausted": {256, 500, 448, 472},
+	} {
+		s := steering{budget: c.budget * mib, container: none}
+		if c.container > 0 {
+			s.container = c.container * mib
+		}
+		if got := s.limit(c.live*mib, 10*mib) / mib; got != c.want {
+			t.Errorf("%s: the limit is %d MiB, want %d", name, got, c.want)
+		}
+	}
+}
+
+var garbage []byte
+
+func collections() uint64 {
+	m := []metrics.Sample{{Name: "/gc/cycles/total:gc-cycles"}}
+	metrics.Read(m)
+	return m[0].Value.Uint64()
+}
+
+// Steer cannot be undone, so no other test of this package may depend on the process's limit.
+func TestSteerDoesNotCollectInCircles(t *testing.T) {
+	await := func(what string, holds func(limit int64) bool) {
+		t.Helper()
+		for giveUp := time.Now().Add(time.Minute); !holds(OfProcess().soft); runtime.GC() {
+			if time.Now().After(giveUp) {
+				t.Fatalf("the limit is %d MiB, and does not %s", OfProcess().soft/mib, what)
+			}
+		}
+	}
+	Steer(16 * mib)
+	buffers := make([]byte, 200*mib)
+	await("rise above the buffers", func(limit int64) bool { return limit > 225*mib })
+	before := collections()
+	for range 4000 {
+		garbage = make([]byte, 64<<10)
+	}
+	if n := collections() - before; n < 2 || n > 50 {
+		t.Errorf("250 MiB of garbage took %d collections, want about 10", n)
+	}
+	runtime.KeepAlive(buffers)
+	await("fall again", func(limit int64) bool { return limit < 100*mib })
+}
