@@ -34,7 +34,7 @@ func (n *Node) MaxValue() int { return min(n.cfg.MaxValue, n.members.View().MaxV
 // checkValue refuses a value that not all members keep.
 func (n *Node) checkValue(size int) error {
 	if longest := n.MaxValue(); size > longest {
-		return tooLarge("a value", size, longest)
+		return fmt.Errorf("%w (Config.MaxValue, or the flag -max-value)", tooLarge("a value", size, longest))
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ x-settings: &settings
   # With the prefix of your sessions here, a slow request cannot undo a logout. PHP's is PHPREDIS_SESSION:
   PEERCACHE_REDIS_CACHE: sess:*=logins,keep-deleted=1m
   PEERCACHE_MEMORY: 256MiB
+  # PEERCACHE_MAX_VALUE: 8MiB # the default is 1MiB; once raised, nodes with a lower limit cannot join
 
 services:
   # An application starts when its node serves, and "docker compose stop" ends it before its node.

@@ -12,7 +12,7 @@ import (
 // refuseSkipped answers a command over Options.MaxCommand. Like any write that is refused for its size,
 // it drops the values that it would have replaced.
 func (c *conn) refuseSkipped(args [][]byte) {
-	reply := c.tooLarge(fmt.Sprintf("a command may have %d bytes and %d arguments, and a value %d bytes", c.o.MaxCommand, resp.MaxArgs, c.node.MaxValue()))
+	reply := c.tooLarge(fmt.Sprintf("a command may have %d bytes and %d arguments, and a value %d bytes (-max-value)", c.o.MaxCommand, resp.MaxArgs, c.node.MaxValue()))
 	if keys := replacedKeys(args); len(keys) > 0 && !c.in.Guest {
 		c.barrier()
 		key := func(_ []byte, args [][]byte) keyop.Op { return keyop.Op{Key: args[0], Access: keyop.Edits} }

@@ -64,6 +64,7 @@ spec:
             - -data-dir=/data/node
             - -fence=2 # a node that is cut off from the two others serves nothing
             - -memory=256MiB
+            # - -max-value=8MiB # the default is 1MiB; once raised, nodes with a lower limit cannot join
             - -leave-timeout=45s
           env:
             - name: POD_NAME
@@ -74,9 +75,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - name: MACHINE
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-            - { name: GOMEMLIMIT, value: 1GiB } # more than -memory and 640 MiB of buffers, and less than the limit
           resources:
-            requests: { cpu: 500m, memory: 640Mi } # 2.5 times -memory: see Sizing in the guide
+            requests: { cpu: 500m, memory: 384Mi } # 1.5 times -memory
             limits: { memory: 1280Mi } # none for the processor: it would stop the node again and again
           ports:
             - { name: redis, containerPort: 6379 }

@@ -61,6 +61,7 @@ spec:
             - -secret-file=/etc/peercache/secret
             - -http-token-file=/etc/peercache/token
             - -memory=256MiB
+            # - -max-value=8MiB # the default is 1MiB; once raised, nodes with a lower limit cannot join
             - -leave-timeout=25s
           env:
             - name: POD_NAME
@@ -71,9 +72,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - name: MACHINE
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-            - { name: GOMEMLIMIT, value: 1GiB } # more than -memory and 640 MiB of buffers, and less than the limit
           resources:
-            requests: { cpu: 250m, memory: 640Mi } # 2.5 times -memory: see Sizing in the guide
+            requests: { cpu: 250m, memory: 384Mi } # 1.5 times -memory
             limits: { memory: 1280Mi } # none for the processor: it would stop the node again and again
           ports:
             - { name: gossip, containerPort: 7946 }

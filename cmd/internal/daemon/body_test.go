@@ -78,7 +78,7 @@ func TestLargeSessionsWaitForMemory(t *testing.T) {
 func TestLongKeyInALaterBatch(t *testing.T) {
 	n := startTestNode(t, "n1")
 	list := "["
-	for i := range batch {
+	for i := range batchKeys {
 		n.want(204, "PUT", fmt.Sprint("/v1/caches/c/", i), "v")
 		list += fmt.Sprintf(`"%d",`, i)
 	}

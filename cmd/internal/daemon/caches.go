@@ -45,7 +45,7 @@ func (a *api) put(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	body, err := r.body(cluster.DefaultMaxValue)
+	body, err := r.body(a.node.MaxValue())
 	if err == nil && r.args[0] == session.DefaultName { // a read of the session would decode it
 		_, err = sessionCost(body)
 	}
@@ -90,7 +90,7 @@ func (a *api) get(w http.ResponseWriter, r *request) error {
 	if err != nil {
 		return err
 	}
-	return answerItem(w, r, "application/octet-stream", cluster.DefaultMaxValue, func() ([]byte, string, error) {
+	return answerItem(w, r, "application/octet-stream", a.node.MaxValue(), func() ([]byte, string, error) {
 		item, err := c.Read(r.Context(), r.args[1])
 		if errors.Is(err, cluster.ErrNotFound) && errors.Is(err, cluster.ErrUnavailable) {
 			// Without a quorum a read is a miss. That of a session is an error, because a miss would hide a logout.

@@ -27,6 +27,9 @@ type config struct {
 	leaveWithStdin     bool
 }
 
+// memoryPerValue is the least -memory for each byte of a raised -max-value. Writes that wait for their backups may take an eighth of it.
+const memoryPerValue = 8
+
 // errVersion means that the flag -version was given, as flag.ErrHelp does for -h.
 var errVersion = errors.New("version")
 
@@ -72,6 +75,9 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		if err := c.redis.complete(env, given[passwordFlag]); err != nil {
 			return config{}, err
 		}
+	}
+	if c.MaxValue > cluster.DefaultMaxValue && !c.Client && c.Memory < memoryPerValue*int64(c.MaxValue) {
+		return config{}, fmt.Errorf("-max-value is too large for -memory: want at least %d times as much memory", memoryPerValue)
 	}
 	if c.Client && len(c.Join) == 0 {
 		return config{}, errors.New("-client needs -join, because a client never starts a cluster of its own")

@@ -17,7 +17,9 @@ import (
 const (
 	maxListBody = 4 << 20 // bytes
 	maxListKeys = 4096
-	batch       = 16 // keys that are looked up together; each may have a value of the largest size
+	// Keys are looked up together, as many as these limits allow if each has a value of the largest size.
+	batchKeys  = 16
+	batchBytes = maxValue
 )
 
 // getMany answers with the values of all keys that are found. It writes them in batches.
@@ -37,9 +39,10 @@ func (a *api) getMany(w http.ResponseWriter, r *request) error {
 	slices.Sort(keys)
 	w.Header().Set("Content-Type", "application/json")
 	out := &object{to: bufio.NewWriterSize(w, 16<<10), before: '{'}
-	for some := range slices.Chunk(slices.Compact(keys), batch) {
+	longest := max(a.node.MaxValue(), 1)
+	for some := range slices.Chunk(slices.Compact(keys), min(batchKeys, batchBytes/longest)) {
 		var found map[string][]byte
-		if err = r.out.take(r.Context(), len(some)*cluster.DefaultMaxValue); err == nil {
+		if err = r.out.take(r.Context(), len(some)*longest); err == nil {
 			found, err = c.GetMany(r.Context(), some)
 		}
 		switch {

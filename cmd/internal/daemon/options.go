@@ -40,6 +40,7 @@ func (c *config) options() []option {
 		{"backups", strconv.Itoa(cluster.DefaultBackups), fmt.Sprintf("copies of each entry on other nodes, up to %d; the same on all nodes", cluster.MaxBackups), number(&c.Backups, 0, cluster.MaxBackups)},
 		{"zone", "", "what may fail together with this node, such as its availability zone or its machine; backups go to other zones; of a list with commas, the first that is not empty", firstOf(&c.Zone)},
 		{"memory", "256MiB", "memory for keys, values and their overhead; 512MiB, 512Mi and 512m are the same, and MB is 1000 kB", size(&c.Memory)},
+		{"max-value", "", "the longest value, up to 16MiB; the lowest of all nodes counts, and a node with a lower one than all others cannot join (default: 1MiB, and for a client that of the members)", valueSize(&c.MaxValue)},
 		{"near-ttl", cluster.DefaultNearTTL.String(), "how long the node keeps copies of other nodes' entries; 0 for none", duration(&c.NearTTL, 0, cluster.MaxNearTTL)},
 		{"fence", "0", "quorum: how many members, with this one, a node must reach to serve; more than half of all; 0 for no quorum", number(&c.Fence, 0, cluster.MaxFence)},
 		{"min-members", "1", "how many members, with this one, /readyz needs to answer 200", number(&c.MinMembers, 1, cluster.MaxFence)},

@@ -5,12 +5,11 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/session"
 )
 
 func (a *api) putSession(w http.ResponseWriter, r *request) error {
-	body, err := r.jsonBody(cluster.DefaultMaxValue)
+	body, err := r.jsonBody(a.node.MaxValue())
 	if err != nil {
 		return err
 	}
@@ -50,7 +49,7 @@ func sessionCost(doc []byte) (int, error) {
 
 func (a *api) getSession(w http.ResponseWriter, r *request) error {
 	// Lookup decodes the session before its size is known, unless this node has a copy.
-	room := cluster.DefaultMaxValue
+	room := a.node.MaxValue()
 	if held := a.node.Where(session.DefaultName, r.args[0]).Held; held != nil {
 		room = max(room, min(held.Bytes*mostPerByte, maxInFlight/2))
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cmd/internal/transfer"
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/redisfront"
@@ -46,8 +45,8 @@ func (t *tool) transfer(ctx context.Context) error {
 	o := t.copy.Options
 	if o.MaxValue = maxValue; t.name == "export" {
 		from, to = to, from
-	} else if o.DryRun { // no member is asked to store anything, so none tells its limit
-		o.MaxValue = cluster.DefaultMaxValue
+	} else if o.DryRun { // no member is asked to store anything, so none refuses a value
+		o.MaxValue = t.node.MaxValue()
 	}
 	if t.errTerminal {
 		o.Progress = t.showProgress()

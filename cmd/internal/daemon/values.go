@@ -189,3 +189,18 @@ func size(to *int64) func(string) error {
 		return err
 	}
 }
+
+// valueSize leaves 0 for an empty value.
+func valueSize(to *int) func(string) error {
+	return func(v string) error {
+		if typed.Trim(v) == "" {
+			return nil
+		}
+		n, err := typed.Size(typed.Trim(v))
+		if err == nil && (n < 1<<10 || n > maxValue) {
+			err = errors.New("want a size from 1KiB to 16MiB")
+		}
+		*to = int(n)
+		return err
+	}
+}
