@@ -2,16 +2,18 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/internal/hook"
 )
 
 func init() { hook.Cluster = hooks{} }
 
-// hooks is all that the test harness and the session stores can do beyond the public API.
+// hooks is all that the test harness, the session stores and the Redis listener can do beyond the public API.
 type hooks struct{}
 
 func (hooks) Env(config any) *hook.Env  { return &config.(*Config).env }
@@ -50,6 +52,25 @@ func (hooks) Cache(c any) hook.Cache { return c.(interface{ hooked() hook.Cache 
 func (c *Cache[V]) hooked() hook.Cache { return hookedCache[V]{c} }
 
 type hookedCache[V any] struct{ c *Cache[V] }
+
+func (h hookedCache[V]) Hit(key string) ([]byte, bool) {
+	var f found
+	if ns := h.c.known(); h.c.n.hit(ns, ns.Hasher.Hash(key), key, &f) {
+		return f.Value, true
+	}
+	return nil, false
+}
+
+func (h hookedCache[V]) Prefetch(keys []string, values bool) {
+	var room [server.PrefetchKeys]uint64
+	hasher := h.c.known().Hasher
+	for part := range slices.Chunk(keys, len(room)) {
+		for i, key := range part {
+			room[i] = hasher.Hash(key)
+		}
+		h.c.n.server.Prefetch(room[:len(part)], values)
+	}
+}
 
 func (h hookedCache[V]) WriteTimeout() time.Duration {
 	return max(h.c.n.cfg.RequestTimeout, h.c.o.WriteTimeout)

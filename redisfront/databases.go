@@ -27,10 +27,10 @@ func (s *Server) openDatabases() error {
 		if err != nil {
 			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
 		}
-		all[p.DB] = append(all[p.DB], &keyspace.Space{
+		all[p.DB] = append(all[p.DB], keyspace.NewSpace(keyspace.Space{
 			DB: p.DB, Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0,
 			ReportsTags: p.Tags != nil && p.Cache != session.DefaultName, // the shop has its database behind that cache
-		})
+		}))
 	}
 	for db, d := range all {
 		slices.SortFunc(d, func(a, b *keyspace.Space) int {
@@ -41,7 +41,7 @@ func (s *Server) openDatabases() error {
 				return d
 			}
 			cache, _ := cluster.NewCache(s.node, databaseCache(db), cluster.Options[[]byte]{WriteTimeout: keyspace.WriteTimeout}) // the name and the options are valid
-			return append(d, &keyspace.Space{DB: db, Cache: cache})
+			return append(d, keyspace.NewSpace(keyspace.Space{DB: db, Cache: cache}))
 		})
 	}
 	return nil

@@ -1,4 +1,4 @@
-// Package hook lets the test harness and the session stores reach a few unexported parts of package cluster.
+// Package hook lets the test harness, the session stores and the Redis listener reach a few unexported parts of package cluster.
 //
 // Package cluster imports this package. So a cluster.Config and a cluster.Node are of type any here.
 package hook
@@ -59,8 +59,14 @@ type Probe interface {
 	Connected() int
 }
 
-// Cache is what package usersessions needs of a cache beyond its public methods.
+// Cache is what the packages usersessions and redisfront need of a cache beyond its public methods.
 type Cache interface {
+	// Hit is Get for a key that is in this node's memory, and returns the encoded value. It never waits,
+	// and counts no miss.
+	Hit(key string) (value []byte, ok bool)
+	// Prefetch makes the next calls on the keys cheaper, and has no other effect. values says whether
+	// these calls will read the values.
+	Prefetch(keys []string, values bool)
 	// WriteTimeout returns how long a write may take.
 	WriteTimeout() time.Duration
 	// ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a

@@ -57,6 +57,23 @@ func (s *Server) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 	return place
 }
 
+// PrefetchKeys is the most hashes that Prefetch takes without an allocation.
+const PrefetchKeys = 32
+
+// Prefetch makes the next Find of each hash cheaper: see cache.Store.Prefetch.
+func (s *Server) Prefetch(hashes []uint64, values bool) {
+	owned, near := make([]uint64, 0, PrefetchKeys), make([]uint64, 0, PrefetchKeys)
+	for _, hash := range hashes {
+		if s.Slots.Access(ring.SlotOf(hash))&(slots.Served|slots.Backing) != 0 {
+			owned = append(owned, hash)
+		} else {
+			near = append(near, hash)
+		}
+	}
+	s.Store.Prefetch(cache.Owned, owned, values)
+	s.Store.Prefetch(cache.Near, near, values)
+}
+
 func (s *Server) holdsBack(ref cache.Ref) (holds bool) {
 	s.Slots.Look(ring.SlotOf(ref.Hash), func(slot *protocol.Slot) { holds = slot.HoldsBack(ref) })
 	return holds

@@ -79,7 +79,9 @@ type Batch struct {
 	ran     int // steps
 	atomic  bool
 	last    map[place]*Step
-	waiting []*Step // the first step of each key that needs a call of the cluster
+	keys    []*Step  // the first step of each key
+	waiting []*Step  // those of them that need a call of their own now
+	names   []string // room for prefetch
 
 	taken   atomic.Int64 // of waiting
 	held    atomic.Int64 // bytes of replies in Memory
@@ -113,19 +115,11 @@ func (b *Batch) run(steps []Step) {
 		b.call(&steps[0], nil)
 		return
 	}
-	if b.group(steps); len(b.waiting) > 1 && !b.Runner.isAlone() {
-		b.answerFromMemory()
-		for range min(len(b.waiting), Width) - 1 {
-			if b.helpers.Add(1); !b.Runner.help(b) {
-				b.helpers.Done()
-				break
-			}
-		}
+	b.group(steps)
+	for keys := range slices.Chunk(b.keys, Width) {
+		b.runTogether(keys)
 	}
-	b.work()
-	b.helpers.Wait()
-	b.taken.Store(0)
-	b.waiting = b.waiting[:0]
+	b.keys, b.waiting = b.keys[:0], nil
 }
 
 // group links the steps of each key.
@@ -141,24 +135,11 @@ func (b *Batch) group(steps []Step) {
 		if before := b.last[s.place]; before != nil {
 			before.next = s
 		} else {
-			b.waiting = append(b.waiting, s)
+			b.keys = append(b.keys, s)
 		}
 		b.last[s.place] = s
 	}
 	clear(b.last)
-}
-
-// answerFromMemory runs the keys that are only read, and that this node has.
-func (b *Batch) answerFromMemory() {
-	rest := b.waiting[:0]
-	for _, first := range b.waiting {
-		if u := (unit{b, first, nil}); u.access() != keyop.Reads || u.get(b.Runner.ended) != nil {
-			u.dropReplies()
-			rest = append(rest, first)
-		}
-		first.record = keyop.Record{}
-	}
-	b.waiting = rest
 }
 
 // work runs keys until all are taken.
@@ -259,6 +240,6 @@ func (b *Batch) Reset() {
 	b.Memory.Give(int(b.held.Swap(0)))
 	b.giveUp.Store(0)
 	if cap(b.Steps) > 16*Width {
-		b.Steps, b.last, b.waiting = nil, nil, nil
+		b.Steps, b.last, b.keys = nil, nil, nil
 	}
 }

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -22,8 +23,9 @@ func newBatch(t *testing.T) (*Batch, func(args ...string) *Step) {
 	}
 	b := &Batch{Runner: NewRunner(node), Memory: &budget.Account{Pool: new(budget.Pool)}}
 	t.Cleanup(b.Runner.Cancel)
+	space := NewSpace(Space{Cache: cache})
 	return b, func(words ...string) *Step {
-		b.Add(Database{{Cache: cache}}, parse(words...), 0)
+		b.Add(Database{space}, parse(words...), 0)
 		b.Run(false)
 		return &b.Steps[len(b.Steps)-1]
 	}
@@ -50,7 +52,9 @@ func runAll(b *Batch, atomic bool, ops ...keyop.Op) []Step {
 func TestBatchGivesUpSomeTimeAfterAFailure(t *testing.T) {
 	b, run := newBatch(t)
 	alive := b.Runner.ctx
-	b.Runner.ctx = b.Runner.ended
+	ended, end := context.WithCancel(alive)
+	end()
+	b.Runner.ctx = ended
 	if s := run("set", "k", "v"); !errors.Is(s.Err, cluster.ErrUnavailable) {
 		t.Fatalf("got %v", s.Err)
 	}

@@ -20,10 +20,9 @@ type Runner struct {
 	// Guard, if not nil, is asked before each batch.
 	Guard Guard
 
-	node *cluster.Node
-	// ctx ends with Close. ended has ended already, so a read with it asks no other node.
-	ctx, ended context.Context
-	cancel     context.CancelFunc
+	node   *cluster.Node
+	ctx    context.Context // ends with Cancel
+	cancel context.CancelFunc
 
 	work    chan *Batch // idle workers wait here
 	room    chan struct{}
@@ -47,9 +46,6 @@ func NewRunner(node *cluster.Node) *Runner {
 	r.largeLimit = max(node.Stats().Store.Budget/largeShare, 1)
 	r.large = semaphore.NewWeighted(r.largeLimit)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
-	var end context.CancelFunc
-	r.ended, end = context.WithCancel(context.Background())
-	end()
 	return r
 }
 

@@ -1,6 +1,6 @@
 // Package keyspace runs Redis commands on the caches of a node.
 //
-// space.go finds the cache of a key. batch.go groups commands by key, and runs the groups at the
+// space.go finds the cache of a key. batch.go groups commands by key, and together.go runs the groups at the
 // same time. unit.go runs the commands of one key on its record, and run.go makes that one call of
 // the cache. scan.go lists keys, and purge.go deletes some of them. large.go has the
 // rules for large values. guard.go refuses the keys for
@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/hook"
 )
 
 // MaxSpaces is the most caches of one database. A cursor of Scan has five bits for them.
@@ -24,6 +25,14 @@ type Space struct {
 	KeepDeleted bool
 	// ReportsTags makes it an error if KeepDeleted refuses a key that was not deleted, because of a tag.
 	ReportsTags bool
+
+	memory hook.Cache
+}
+
+// NewSpace returns a space that is ready for use, with the exported fields of s.
+func NewSpace(s Space) *Space {
+	s.memory = hook.Cluster.Cache(s.Cache)
+	return &s
 }
 
 // Database has its spaces in an order that is the same on all nodes, longer prefixes first. The
