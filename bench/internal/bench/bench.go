@@ -28,6 +28,10 @@ type Options struct {
 	Quick bool
 	// Only names the products to measure, by parts of their names with | between. Empty: all.
 	Only string
+	// Case is the same for the cases of redis and pubsub.
+	Case string
+	// Node is the path of cmd/peercache. Empty: it is built.
+	Node string
 	// Backups is whether to measure with a backup of each entry.
 	Backups bool
 }
@@ -50,11 +54,12 @@ func All() []Bench {
 		{"delete", "a delete that all nodes have confirmed", deletes},
 		{"update", "three processes update one key, 21 callers each", update},
 		{"many", "a hundred keys at once from three processes", many},
-		{"sessions", "three processes of a shop, 100,000 sessions", shop{3, 100_000, []string{product.GroupcacheGo, product.Olric}}.measure},
-		{"two", "two processes of a shop, 100,000 sessions", shop{2, 100_000, nil}.measure},
-		{"tenfold", "three processes of a shop, 1,000,000 sessions", shop{3, 1_000_000, nil}.measure},
+		{"sessions", "three processes of a shop, 100,000 sessions", shop{replicas: 3, sessions: 100_000, others: []string{product.GroupcacheGo, product.Olric}}.measure},
+		{"two", "two processes of a shop, 100,000 sessions", shop{replicas: 2, sessions: 100_000}.measure},
+		{"tenfold", "three processes of a shop, 1,000,000 sessions", shop{replicas: 3, sessions: 1_000_000}.measure},
+		{"rates", "the calls of sessions at fixed rates, timed from when they were due", shop{replicas: 3, sessions: 100_000}.atRates},
 		{"hang", "calls through scsstore on two replicas while the third is paused or slow", hanging},
-		{"redis", "redis-benchmark -t get,set -c 50 against cmd/peercache and redis-server", redisProtocol},
+		{"redis", "redis-benchmark -t get,set -c 50 -d 400 against cmd/peercache and redis-server", redisProtocol},
 		{"clear", "removing all sessions of a shop through the Redis protocol", clearSessions},
 		{"memory", "what entries of 400 bytes take, and the collector's share", memory},
 		{"collector", "one garbage collection beside a million entries with a time to live", collector},
@@ -122,8 +127,13 @@ func (r *Run) Add(rows ...report.Row) {
 }
 
 // wanted tells whether a product is to be measured.
-func (r *Run) wanted(name string) bool {
-	return slices.ContainsFunc(strings.Split(strings.ToLower(r.Only), "|"), func(part string) bool {
+func (r *Run) wanted(name string) bool { return hasPart(name, r.Only) }
+
+// wantedCase tells whether a case is to be measured.
+func (r *Run) wantedCase(kase string) bool { return hasPart(kase, r.Case) }
+
+func hasPart(name, parts string) bool {
+	return slices.ContainsFunc(strings.Split(strings.ToLower(parts), "|"), func(part string) bool {
 		return strings.Contains(strings.ToLower(name), part)
 	})
 }

@@ -23,22 +23,24 @@ const (
 	redisClients   = 50
 )
 
-// redisLoad is one way to run redis-benchmark. That takes a number of requests and no time, so
-// perSecond turns Options.Time into one.
+// redisLoad is one way to run redis-benchmark.
 type redisLoad struct {
-	pipeline  int
-	perSecond float64
+	command  string
+	pipeline int
 }
 
-var redisLoads = []redisLoad{{1, 150_000}, {16, 600_000}}
+var redisLoads = []redisLoad{{"GET", 1}, {"GET", 16}, {"SET", 1}, {"SET", 16}}
 
 // redisRate is a line of redis-benchmark's output. The latencies are in microseconds.
 type redisRate struct{ perSecond, p50, p99 float64 }
 
-// redisEntrant is a server under one load. Its rates are by command, one for each round.
+// redisEntrant is a server under one load.
 type redisEntrant struct {
 	entrant
-	rates map[string][]redisRate
+	rates []redisRate // one for each round
+	// commands and cpu are sums over the rounds. A median could leave out the rounds with a garbage collection.
+	commands int
+	cpu      time.Duration
 }
 
 // redisProtocol runs redis-benchmark against redis-server and cmd/peercache. No process is pinned.
@@ -57,20 +59,20 @@ func redisProtocol(ctx context.Context, r *Run) error {
 				}
 			}
 			for _, l := range redisLoads {
-				for _, s := range p.servers {
-					e := l.entrant(s, p.kase, keys)
-					all, field = append(all, e), append(field, &e.entrant)
+				kase := fmt.Sprintf("%s, -P %d, %s", l.command, l.pipeline, p.kase)
+				if r.wantedCase(kase) {
+					base, ours := l.entrant(p.servers[0], kase, keys), l.entrant(p.servers[1], kase, keys)
+					all, field = append(all, base, ours), append(field, &base.entrant, &ours.entrant)
 				}
 			}
 		}
+		r.Warm, r.Time = r.Time/5, 2*r.Time
 		if err := r.contest(ctx, field, []int{redisClients}); err != nil {
 			return err
 		}
-		for _, command := range []string{"GET", "SET"} {
-			for two := range slices.Chunk(all, 2) {
-				if !two[0].gone && !two[1].gone {
-					r.Add(two[0].rowOf(command, two[0]), two[1].rowOf(command, two[0]))
-				}
+		for two := range slices.Chunk(all, 2) {
+			if !two[0].gone && !two[1].gone {
+				r.Add(two[0].rowBeside(two[0]), two[1].rowBeside(two[0]))
 			}
 		}
 		return nil
@@ -79,73 +81,82 @@ func redisProtocol(ctx context.Context, r *Run) error {
 
 // fillForBenchmark sets all keys that redis-benchmark draws from, so that each GET is a hit.
 func fillForBenchmark(ctx context.Context, s *product.Server, keys int) error {
-	err := fill(ctx, s, keys, func(p redis.Pipeliner, i int) { p.Set(ctx, fmt.Sprintf("key:%012d", i), "xxx", 0) })
+	value := load.Value("")
+	err := fill(ctx, s, keys, func(p redis.Pipeliner, i int) { p.Set(ctx, fmt.Sprintf("key:%012d", i), value, 0) })
 	if err != nil {
 		return err
 	}
 	return s.Has(ctx, keys)
 }
 
+// entrant turns a time into the number of requests that redis-benchmark takes, by the rate of the run before.
 func (l redisLoad) entrant(s *product.Server, kase string, keys int) *redisEntrant {
-	e := &redisEntrant{rates: make(map[string][]redisRate)}
-	e.name, e.kase = s.Name, fmt.Sprintf("-P %d, %s", l.pipeline, kase)
+	e := &redisEntrant{entrant: entrant{name: s.Name, kase: kase}}
+	last := redisRate{perSecond: 100_000}
+	run := func(ctx context.Context, about time.Duration) (requests int, err error) {
+		batch := redisClients * l.pipeline
+		requests = batch * max(int(last.perSecond*about.Seconds())/batch, 10)
+		ctx, cancel := context.WithTimeout(ctx, 100*about+time.Minute)
+		defer cancel()
+		last, err = l.run(ctx, s.Addr, keys, requests)
+		return requests, err
+	}
 	e.run = func(ctx context.Context, t load.Task) (measured, error) {
-		if _, err := l.run(ctx, s.Addr, keys, t.Warm); err != nil {
+		if _, err := run(ctx, t.Warm); err != nil {
 			return measured{}, err
 		}
-		rates, err := l.run(ctx, s.Addr, keys, t.For)
+		before, err := s.Usage()
 		if err != nil {
 			return measured{}, err
 		}
-		for command, rate := range rates {
-			e.rates[command] = append(e.rates[command], rate)
+		requests, err := run(ctx, t.For)
+		if err != nil {
+			return measured{}, err
 		}
-		return measured{}, allHits(ctx, s)
+		after, err := s.Usage()
+		e.rates, e.commands, e.cpu = append(e.rates, last), e.commands+requests, e.cpu+after.CPU-before.CPU
+		if err == nil && l.command == "GET" {
+			err = allHits(ctx, s)
+		}
+		return measured{}, err
 	}
 	return e
 }
 
 // run runs redis-benchmark once. That ends with status 1 at the first error reply.
-func (l redisLoad) run(ctx context.Context, addr string, keys int, about time.Duration) (map[string]redisRate, error) {
+func (l redisLoad) run(ctx context.Context, addr string, keys, requests int) (redisRate, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
-		return nil, err
+		return redisRate{}, err
 	}
-	requests := max(int(l.perSecond*about.Seconds()), 10*redisClients*l.pipeline)
-	ctx, cancel := context.WithTimeout(ctx, 100*about+time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, redisBenchmark, "-h", host, "-p", port, "--csv", "-t", "get,set",
+	cmd := exec.CommandContext(ctx, redisBenchmark, "-h", host, "-p", port, "--csv", "-t", l.command, "-d", strconv.Itoa(load.ValueLen),
 		"-c", strconv.Itoa(redisClients), "-P", strconv.Itoa(l.pipeline), "-r", strconv.Itoa(keys), "-n", strconv.Itoa(requests))
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w: %s", redisBenchmark, err, bytes.TrimSpace(said.Bytes()))
+		return redisRate{}, fmt.Errorf("%s: %w: %s", redisBenchmark, err, bytes.TrimSpace(said.Bytes()))
 	}
-	return parseRates(out)
+	return parseRate(out, l.command)
 }
 
-// parseRates reads the output of redis-benchmark --csv, which must have a line for GET and one for SET.
-func parseRates(out []byte) (map[string]redisRate, error) {
+// parseRate reads the output of redis-benchmark --csv, which must have one line for the command.
+func parseRate(out []byte, command string) (redisRate, error) {
 	lines, err := csv.NewReader(bytes.NewReader(out)).ReadAll()
-	if err != nil || len(lines) != 3 || lines[1][0] != "SET" || lines[2][0] != "GET" {
-		return nil, fmt.Errorf("%s has not measured SET and GET: %q", redisBenchmark, out)
+	if err != nil || len(lines) != 2 || lines[1][0] != command {
+		return redisRate{}, fmt.Errorf("%s has not measured %s: %q", redisBenchmark, command, out)
 	}
-	rates := make(map[string]redisRate)
-	for _, line := range lines[1:] {
-		var numbers [3]float64
-		for i, name := range []string{"rps", "p50_latency_ms", "p99_latency_ms"} {
-			column := slices.Index(lines[0], name)
-			if column < 0 {
-				return nil, fmt.Errorf("%s prints no %s", redisBenchmark, name)
-			}
-			if numbers[i], err = strconv.ParseFloat(line[column], 64); err != nil {
-				return nil, fmt.Errorf("%s: %w", redisBenchmark, err)
-			}
+	var numbers [3]float64
+	for i, name := range []string{"rps", "p50_latency_ms", "p99_latency_ms"} {
+		column := slices.Index(lines[0], name)
+		if column < 0 {
+			return redisRate{}, fmt.Errorf("%s prints no %s", redisBenchmark, name)
 		}
-		rates[line[0]] = redisRate{numbers[0], 1000 * numbers[1], 1000 * numbers[2]}
+		if numbers[i], err = strconv.ParseFloat(lines[1][column], 64); err != nil {
+			return redisRate{}, fmt.Errorf("%s: %w", redisBenchmark, err)
+		}
 	}
-	return rates, nil
+	return redisRate{numbers[0], 1000 * numbers[1], 1000 * numbers[2]}, nil
 }
 
 // allHits returns an error if the server has ever answered a GET with nil.
@@ -160,14 +171,17 @@ func allHits(ctx context.Context, s *product.Server) error {
 	return nil
 }
 
-func (e *redisEntrant) rowOf(command string, base *redisEntrant) report.Row {
+func (e *redisEntrant) perCPU() float64 { return float64(e.commands) / e.cpu.Seconds() }
+
+func (e *redisEntrant) rowBeside(base *redisEntrant) report.Row {
 	var ops, ratio, p50, p99 []float64
-	for round, x := range e.rates[command] {
+	for round, x := range e.rates {
 		ops, p50, p99 = append(ops, x.perSecond), append(p50, x.p50), append(p99, x.p99)
-		ratio = append(ratio, x.perSecond/base.rates[command][round].perSecond)
+		ratio = append(ratio, x.perSecond/base.rates[round].perSecond)
 	}
 	return report.Row{
-		Product: e.name, Case: command + ", " + e.kase, Callers: redisClients, Rounds: len(ops),
+		Product: e.name, Case: e.kase, Callers: redisClients, Rounds: len(ops),
 		Ops: report.Median(ops), Ratio: report.Median(ratio), P50: report.Median(p50), P99: report.Median(p99),
+		Figures: map[string]float64{"ops_per_cpu_s": e.perCPU(), "ops_per_cpu_s_ratio": e.perCPU() / base.perCPU()},
 	}
 }

@@ -35,9 +35,11 @@ func (r *Run) withPairs(ctx context.Context, flags []string, f func([]pair) erro
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	path, err := product.BuildNode(ctx, dir)
-	if err != nil {
-		return err
+	path := r.Node
+	if path == "" {
+		if path, err = product.BuildNode(ctx, dir); err != nil {
+			return err
+		}
 	}
 	var pairs []pair
 	for _, l := range []struct {

@@ -2,89 +2,173 @@ package bench
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"time"
 
+	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/member"
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
-// slow is what the reference user takes for a miss.
-const slow = 50 * time.Millisecond
+const (
+	// slow is what the reference user takes for a miss.
+	slow = 50 * time.Millisecond
+	// withReplica is the case of Redis that has two copies, as peercache has. No set waits for the replica.
+	withReplica = "with a replica"
+	// mayBeStale is the case of Redis with client-side caching: no write waits for its invalidations.
+	mayBeStale = "reads may be stale"
+	// shoppers is the number of callers in each process of a shop.
+	shoppers = 22
+)
 
-// withReplica is the case of Redis that has two copies, as peercache has. No set waits for the replica.
-const withReplica = "with a replica"
-
-// shop is processes that share sessions. All processors are for all of them, and are saturated.
+// shop is processes that share sessions. No process is pinned.
 type shop struct {
 	replicas, sessions int
 	others             []string // rivals beside Redis
+	saturated          bool     // the callers never rest
 }
 
-// measure takes Redis alone as the base for time, and Redis with a replica as the base for memory.
-func (s shop) measure(ctx context.Context, r *Run) error {
-	const perClient = 22
-	if r.Quick {
-		s.sessions /= 10
-	}
-	work := member.Work{Name: "sessions", Kind: member.Sessions, Keys: s.sessions}
-	var field []*entrant
-	enter := func(name, kase string, servers, backups int) {
-		l := layout{servers: servers, clients: s.replicas, backups: backups, near: true, sessions: s.sessions, callers: perClient}
-		field = append(field, present(r.enter(ctx, rival(name, false), l, kase, work))...)
-	}
+// shopEntry is a product in a shop.
+type shopEntry struct {
+	name, kase       string
+	servers, backups int
+	// near is set if the processes keep copies, which take long to warm up.
+	near bool
+	// coherent is set if the product promises no stale read. One then fails the run.
+	coherent bool
+}
+
+var (
+	plainRedis      = shopEntry{name: product.RedisRueidis, servers: 1, coherent: true}
+	replicatedRedis = shopEntry{name: product.RedisRueidis, kase: withReplica, servers: 2, coherent: true}
+	cachingRedis    = shopEntry{name: product.RedisCaching, kase: mayBeStale, servers: 1, near: true}
+)
+
+func ourShop(ctx context.Context, r *Run) shopEntry {
 	if r.canBackup(ctx) {
-		enter(product.Peercache, oneBackup, 0, 1)
-	} else {
-		enter(product.Peercache, noBackup, 0, 0)
+		return shopEntry{name: product.Peercache, kase: oneBackup, backups: 1, near: true, coherent: true}
 	}
-	enter(product.RedisRueidis, "", 1, 0)
-	enter(product.RedisRueidis, withReplica, 2, 0)
+	return shopEntry{name: product.Peercache, kase: noBackup, near: true, coherent: true}
+}
+
+// measure saturates the processors. Redis alone is the base for time, and Redis with a replica for memory.
+func (s shop) measure(ctx context.Context, r *Run) error {
+	s.saturated = true
+	entries := []shopEntry{ourShop(ctx, r), plainRedis, cachingRedis, replicatedRedis}
 	for _, name := range s.others {
-		enter(name, "", 0, 0)
+		entries = append(entries, shopEntry{name: name, near: name == product.GroupcacheGo})
 	}
+	field := s.open(ctx, r, entries...)
 	r.Time *= 4
-	r.Warm = r.Time // near copies of the last round have ended, and are fetched anew
-	if err := r.contest(ctx, field, []int{perClient}); err != nil {
+	if err := r.contest(ctx, field, []int{shoppers}); err != nil {
 		return err
 	}
-	base, replicated := find(field, product.RedisRueidis, "", false), find(field, product.RedisRueidis, withReplica, false)
+	base, caching, replicated := plainRedis.in(field), cachingRedis.in(field), replicatedRedis.in(field)
 	for _, e := range field {
-		if e.gone || len(e.got[perClient]) == 0 {
+		if e.gone {
 			continue
 		}
-		row := e.row(perClient, base)
+		row := e.row(shoppers, base)
 		row.Callers *= s.replicas
-		row.Figures = sessionFigures(e, base, perClient)
-		if replicated != nil && !replicated.gone {
-			row.Figures["rss_ratio"] = row.Figures["rss_mb"] / sessionFigures(replicated, nil, perClient)["rss_mb"]
-		}
+		row.Figures = sessionFigures(e, base, caching, shoppers)
+		rss := func(m *measured) float64 { return float64(m.RSS) / 1e6 }
+		row.Figures["rss_mb"] = e.median(shoppers, rss)
+		e.compare(row.Figures, "rss_ratio", replicated, shoppers, rss)
 		r.Add(row)
 	}
 	return nil
 }
 
-func sessionFigures(e, base *entrant, callers int) map[string]float64 {
-	var rss, missed, perCPU, times []float64
-	over, total := uint64(0), uint64(0)
-	for i, m := range e.got[callers] {
-		rss = append(rss, float64(m.RSS)/1e6)
-		missed = append(missed, m.Missed)
-		perCPU = append(perCPU, opsPerCPU(&m))
-		if base != nil && i < len(base.got[callers]) {
-			times = append(times, opsPerCPU(&m)/opsPerCPU(&base.got[callers][i]))
+func (p shopEntry) in(field []*entrant) *entrant { return find(field, p.name, p.kase, false) }
+
+// open deploys the products that are wanted, and fills them with sessions.
+func (s shop) open(ctx context.Context, r *Run, entries ...shopEntry) []*entrant {
+	if r.Quick {
+		s.sessions /= 10
+	}
+	if !product.FastJSON {
+		r.Note("the comparison favours peercache: sonic does not support this platform, so the rivals decode with encoding/json")
+	}
+	var field []*entrant
+	for _, p := range entries {
+		field = append(field, s.enter(ctx, r, p))
+	}
+	return present(field...)
+}
+
+func (s shop) enter(ctx context.Context, r *Run, p shopEntry) *entrant {
+	ledger, err := os.CreateTemp("", "peercache-ledger")
+	if err != nil {
+		r.Fail(p.name, err)
+		return nil
+	}
+	defer func() { _, _ = ledger.Close(), os.Remove(ledger.Name()) }()
+	l := layout{servers: p.servers, clients: s.replicas, backups: p.backups, near: true, sessions: s.sessions, callers: shoppers, saturated: s.saturated}
+	e := r.enter(ctx, rival(p.name, false), l, p.kase, member.Work{Name: "sessions", Kind: member.Sessions, Keys: s.sessions, Ledger: ledger.Name()})
+	if e == nil {
+		return nil
+	}
+	run := e.run
+	checked := func(ctx context.Context, t load.Task) (measured, error) {
+		m, err := run(ctx, t)
+		if err == nil && p.coherent && m.Stale > 0 {
+			err = fmt.Errorf("%d of %d reads were stale", m.Stale, m.Reads)
 		}
-		over += m.Hist.Histogram().Over(slow)
-		total += m.Ops
+		return m, err
 	}
+	// The warm-up is a run of its own, so that its misses and the servers' time for it are not counted.
+	e.run = func(ctx context.Context, t load.Task) (measured, error) {
+		warm := load.Task{Callers: t.Callers, Rate: t.Rate, For: t.Warm}
+		if p.near {
+			warm.For = t.For
+		}
+		if _, err := checked(ctx, warm); err != nil {
+			return measured{}, err
+		}
+		t.Warm = 0
+		return checked(ctx, t)
+	}
+	return e
+}
+
+// sessionFigures compares with Redis without and with client-side caching. Either may be nil.
+func sessionFigures(e, base, caching *entrant, callers int) map[string]float64 {
+	var over, calls, reads, missed, stale uint64
+	for _, m := range e.got[callers] {
+		over, calls = over+m.Hist.Histogram().Over(slow), calls+m.Ops
+		reads, missed, stale = reads+m.Reads, missed+m.Missed, stale+m.Stale
+	}
+	share := func(part, all uint64) float64 { return float64(part) / float64(max(all, 1)) }
 	f := map[string]float64{
-		"rss_mb": report.Median(rss), "misses_percent": 100 * report.Median(missed),
-		"cpu_s_per_million": 1e6 / report.Median(perCPU), "under_50ms_percent": 100 * (1 - float64(over)/float64(max(total, 1))),
+		"cpu_s_per_million": 1e6 / e.median(callers, opsPerCPU), "under_50ms_percent": 100 * (1 - share(over, calls)),
+		"misses_percent": 100 * share(missed, reads), "stale_per_million_reads": 1e6 * share(stale, reads),
 	}
-	if len(times) > 0 {
-		f["ops_per_cpu_s_ratio"] = report.Median(times)
-	}
+	e.compare(f, "ops_per_cpu_s_ratio", base, callers, opsPerCPU)
+	e.compare(f, "ops_per_cpu_s_ratio_to_caching", caching, callers, opsPerCPU)
 	return f
+}
+
+// median returns the median of a figure over the rounds.
+func (e *entrant) median(callers int, figure func(*measured) float64) float64 {
+	var all []float64
+	for _, m := range e.got[callers] {
+		all = append(all, figure(&m))
+	}
+	return report.Median(all)
+}
+
+// compare adds the median of a figure's ratios to that of base in the same round, if base was measured.
+func (e *entrant) compare(to map[string]float64, name string, base *entrant, callers int, figure func(*measured) float64) {
+	if base == nil || base.gone {
+		return
+	}
+	var ratios []float64
+	for round, m := range e.got[callers] {
+		ratios = append(ratios, figure(&m)/figure(&base.got[callers][round]))
+	}
+	to[name] = report.Median(ratios)
 }
 
 func opsPerCPU(m *measured) float64 { return float64(m.Ops) / (m.CPU + m.ServerCPU).Seconds() }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"math/rand/v2"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -69,5 +70,19 @@ func TestRun(t *testing.T) {
 		if !errors.Is(err, c.err) || o.Ops != c.ops || o.Hist.Total != c.ops {
 			t.Errorf("%s: %d calls, %d timed, %v", c.name, o.Ops, o.Hist.Total, err)
 		}
+	}
+}
+
+// The first call stalls for as long as calls fall due. The others take no time, but all had to wait.
+func TestPacedCallsAreTimedFromWhenTheyWereDue(t *testing.T) {
+	const length = 100 * time.Millisecond
+	var stall sync.Once
+	o, err := Run(t.Context(), Task{Callers: 1, For: length, Rate: 2000}, func(context.Context, *rand.Rand) (time.Time, error) {
+		began := time.Now()
+		stall.Do(func() { time.Sleep(length) })
+		return began, nil
+	})
+	if median := o.Hist.Histogram().At(0.5); err != nil || o.Ops != 200 || median < length/3 {
+		t.Errorf("%d calls, a median of %v, %v", o.Ops, median, err)
 	}
 }

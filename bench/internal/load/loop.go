@@ -22,6 +22,8 @@ type Task struct {
 	// Warm is how long calls are made before that which count for nothing:
 	// connections are opened, buffers grow.
 	Warm time.Duration `json:"warm"`
+	// Rate is how many calls are due in a second. 0: each caller begins a call when its last has returned.
+	Rate float64 `json:"rate,omitempty"`
 }
 
 // Outcome is what one run has measured.
@@ -30,8 +32,10 @@ type Outcome struct {
 	Took   time.Duration `json:"took"`
 	CPU    time.Duration `json:"cpu"`    // of this process meanwhile
 	Allocs uint64        `json:"allocs"` // of this process meanwhile
-	// Missed is the share of gets that found nothing, where that is counted.
-	Missed float64        `json:"missed,omitempty"`
+	// Reads, and those that found nothing or a stale value, are not counted by every benchmark.
+	Reads  uint64         `json:"reads,omitempty"`
+	Missed uint64         `json:"missed,omitempty"`
+	Stale  uint64         `json:"stale,omitempty"`
 	Hist   latency.Sparse `json:"hist"`
 }
 
@@ -47,14 +51,25 @@ var ErrEnough = errors.New("load: enough")
 
 var errNone = errors.New("load: no call was made: there was none left to make, so -time is too long, or each took longer")
 
-// Run lets callers make one call after the other until time is up.
+// catchUp is how long calls at a fixed rate may go on after the last was due.
+const catchUp = 20 * time.Second
+
+var errBehind = errors.New("load: the calls do not keep up with the rate")
+
+// Run makes calls until time is up.
 func Run(ctx context.Context, t Task, call Call) (Outcome, error) {
+	once := func(length time.Duration) (Outcome, error) {
+		if t.Rate > 0 {
+			return paced(ctx, t, length, call)
+		}
+		return run(ctx, t.Callers, length, call)
+	}
 	if t.Warm > 0 {
-		if _, err := run(ctx, t.Callers, t.Warm, call); err != nil {
+		if _, err := once(t.Warm); err != nil {
 			return Outcome{}, err
 		}
 	}
-	return run(ctx, t.Callers, t.For, call)
+	return once(t.For)
 }
 
 func run(ctx context.Context, callers int, atMost time.Duration, call Call) (Outcome, error) {

@@ -135,6 +135,6 @@ func (p *process) loop(goroutines int, atMost time.Duration) load.Outcome {
 	}
 	wg.Wait()
 	o := load.Outcome{Ops: ops.Load(), Took: time.Since(start), CPU: load.CPU() - cpu, Allocs: load.Allocs() - allocs}
-	o.Missed = float64(missed.Load()) / float64(max(o.Ops, 1))
+	o.Reads, o.Missed = o.Ops, missed.Load()
 	return o
 }

@@ -4,65 +4,103 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/product"
+	"github.com/peercache/peercache/bench/internal/stale"
 )
 
-// newSessions makes the calls of a shop: of a hundred 95 get a session as a
-// struct, 4 set one, 1 deletes one, drawn by Zipf's law. A session that is not
-// found is set by the same caller, as a shop does that has read its database;
-// that is a call of its own, which does not count.
+// firstExpiry is later than the cacheExpiry of every sample. A session carries the ticket of its set as
+// the milliseconds after it, so it is as long as a real one.
+const firstExpiry = 2e9
+
+// shopper makes the calls of one process of a shop.
+type shopper struct {
+	shop   *load.Shop
+	calls  *product.Sessions
+	ledger *stale.Ledger
+	tokens []string
+	draws  []uint32
+
+	next, reads, missed, stale atomic.Uint64
+}
+
+// newSessions sets this process's share of the sessions, and returns the calls of a shop.
 func newSessions(ctx context.Context, p *product.Part, w Work) (*work, error) {
 	shop, err := load.NewShop(load.Samples)
 	if err != nil {
 		return nil, err
 	}
-	calls := p.Typed()
+	ledger, err := stale.Open(w.Ledger, w.Keys)
+	if err != nil {
+		return nil, err
+	}
+	s := &shopper{
+		shop: shop, calls: p.Typed(), ledger: ledger,
+		tokens: load.Keys(0, w.Keys), draws: load.ZipfDraws(w.Keys, max(1<<20, 10*w.Keys), 1),
+	}
+	s.next.Store(uint64(w.Share * len(s.draws) / w.Of))
 	mine := (w.Keys - w.Share + w.Of - 1) / w.Of
 	if err := load.Each(mine, func(i int) error {
-		return calls.Set(ctx, shop.Session(w.Share+i*w.Of))
+		_, err := s.set(ctx, w.Share+i*w.Of)
+		return err
 	}); err != nil {
 		return nil, err
 	}
-	tokens := load.Keys(0, w.Keys)
-	draws := load.ZipfDraws(w.Keys, max(1<<20, 10*w.Keys), 1)
-	var next atomic.Uint64
-	next.Store(uint64(w.Share) * 7919)
-	var asked, missed atomic.Uint64
-	call := func(ctx context.Context, rnd *rand.Rand) (time.Time, error) {
-		i := int(draws[next.Add(1)%uint64(len(draws))])
-		token := tokens[i]
-		switch r := rnd.IntN(100); {
-		case r < 95:
-			began := time.Now()
-			s, err := calls.Get(ctx, token)
-			asked.Add(1)
-			if errors.Is(err, product.ErrMissing) {
-				// The answer's time is kept by beginning as long ago as it took.
-				took := time.Since(began)
-				missed.Add(1)
-				if err := calls.Set(ctx, shop.Session(i)); err != nil {
-					return began, fmt.Errorf("setting what was missed: %w", err)
-				}
-				return time.Now().Add(-took), nil
-			}
-			if err == nil && s.Token != token {
-				err = fmt.Errorf("another's session")
-			}
-			return began, err
-		case r < 99:
-			s := shop.Session(i)
-			return since(func() error { return calls.Set(ctx, s) })
-		default:
-			return since(func() error { return calls.Delete(ctx, token) })
+	return &work{call: s.call, after: func(o *load.Outcome) {
+		o.Reads, o.Missed, o.Stale = s.reads.Swap(0), s.missed.Swap(0), s.stale.Swap(0)
+	}}, nil
+}
+
+// call draws a session by Zipf's law. Of a hundred calls 95 get it as a struct, 4 set it, and 1 deletes it.
+func (s *shopper) call(ctx context.Context, rnd *rand.Rand) (time.Time, error) {
+	i := int(s.draws[s.next.Add(1)%uint64(len(s.draws))])
+	switch r := rnd.IntN(100); {
+	case r < 95:
+		return s.get(ctx, i)
+	case r < 99:
+		return s.set(ctx, i)
+	default:
+		return since(func() error {
+			return s.ledger.Write(i, func(stale.Ticket) error { return s.calls.Delete(ctx, s.tokens[i]) })
+		})
+	}
+}
+
+// get sets a session that it does not find, as a shop does after reading its database. That set costs
+// processor time, but does not count as a call.
+func (s *shopper) get(ctx context.Context, i int) (time.Time, error) {
+	newest, began := s.ledger.Newest(i), time.Now()
+	got, err := s.calls.Get(ctx, s.tokens[i])
+	s.reads.Add(1)
+	switch {
+	case errors.Is(err, product.ErrMissing):
+		took := time.Since(began)
+		s.missed.Add(1)
+		if _, err := s.set(ctx, i); err != nil {
+			return began, fmt.Errorf("setting what was missed: %w", err)
 		}
+		return time.Now().Add(-took), nil // so that only the get is timed
+	case err != nil:
+		return began, err
+	case got.Token != s.tokens[i]:
+		return began, errors.New("another's session")
+	case s.ledger.Stale(stale.Ticket(math.Round(1000*max(got.CacheExpiry-firstExpiry, 0))), newest):
+		s.stale.Add(1)
 	}
-	after := func(o *load.Outcome) {
-		o.Missed = float64(missed.Swap(0)) / float64(max(asked.Swap(0), 1))
-	}
-	return &work{call: call, after: after}, nil
+	return began, nil
+}
+
+func (s *shopper) set(ctx context.Context, i int) (time.Time, error) {
+	session := s.shop.Session(i)
+	return since(func() error {
+		return s.ledger.Write(i, func(t stale.Ticket) error {
+			session.CacheExpiry = (1000*firstExpiry + float64(t)) / 1000
+			return s.calls.Set(ctx, session)
+		})
+	})
 }

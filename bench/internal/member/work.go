@@ -33,6 +33,8 @@ type Work struct {
 	// Share is which of all processes this is, with Sessions: it fills its part.
 	Share int `json:"share,omitempty"`
 	Of    int `json:"of,omitempty"`
+	// Ledger is the file in which all processes record their writes, with Sessions.
+	Ledger string `json:"ledger,omitempty"`
 }
 
 // work is calls that are ready to be made.

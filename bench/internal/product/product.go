@@ -55,6 +55,8 @@ type Place struct {
 	Sessions int `json:"sessions"`
 	// Callers is the most that there will be at a time.
 	Callers int `json:"callers"`
+	// Saturated lets a client give up latency to save processor time.
+	Saturated bool `json:"saturated"`
 }
 
 // Part is what Open has opened. A function is nil where there is no such thing.
@@ -99,6 +101,7 @@ var ErrMissing = errors.New("product: no value")
 const (
 	Floor           = "floor"
 	FloorThrough    = "floor, through one"
+	NoCache         = "no cache"
 	Wire            = "wire"
 	Peercache       = "peercache"
 	Groupcache      = "groupcache HTTPPool"
@@ -106,6 +109,7 @@ const (
 	GroupcacheGo    = "groupcache-go v3"
 	Olric           = "Olric"
 	RedisRueidis    = "Redis + rueidis"
+	RedisCaching    = "Redis + rueidis, client-side caching"
 	RedisGoRedis    = "Redis + go-redis"
 	MemcachedGo     = "memcached + gomemcache"
 	redisProgram    = "redis-server"
@@ -118,6 +122,7 @@ func All() []*Product {
 		{Name: Floor, Open: openFloor},
 		{Name: Floor, TLS: true, Open: openFloor},
 		{Name: FloorThrough, Open: openFloorThrough},
+		{Name: NoCache, Open: openNoCache},
 		{Name: Wire, Open: openWire},
 		{Name: Wire, TLS: true, Open: openWire},
 		{Name: Peercache, Embedded: true, Open: openPeercache},
@@ -128,6 +133,7 @@ func All() []*Product {
 		{Name: GroupcacheGo, Embedded: true, Open: openGroupcacheGo},
 		{Name: Olric, Embedded: true, Open: openOlric},
 		{Name: RedisRueidis, Program: redisProgram, Package: "redis-server", Open: openRueidis},
+		{Name: RedisCaching, Program: redisProgram, Package: "redis-server", Open: openCachingRueidis},
 		{Name: RedisGoRedis, Program: redisProgram, Package: "redis-server", Open: openGoRedis},
 		{Name: MemcachedGo, Program: memcachedProg, Package: "memcached", Open: openMemcached},
 	}

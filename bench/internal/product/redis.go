@@ -18,6 +18,9 @@ import (
 // answered.
 const waitFor = time.Second
 
+// flushDelay is how long rueidis collects commands for one write, where only processor time counts.
+const flushDelay = 200 * time.Microsecond
+
 // serveRedis starts a server that writes nothing to the disk. The second one is
 // a replica of the first, and ready when it is in step.
 func serveRedis(ctx context.Context, p Place, others []json.RawMessage) (*Part, error) {
@@ -64,6 +67,16 @@ func serveRedis(ctx context.Context, p Place, others []json.RawMessage) (*Part, 
 }
 
 func openRueidis(ctx context.Context, p Place, others []json.RawMessage) (*Part, error) {
+	return openRueidisWith(ctx, p, others, rueidis.ClientOption{DisableCache: true})
+}
+
+// openCachingRueidis keeps what it has read until Redis invalidates it. Its cache has as much memory as
+// a node of ours, and its copies outlast the benchmark.
+func openCachingRueidis(ctx context.Context, p Place, others []json.RawMessage) (*Part, error) {
+	return openRueidisWith(ctx, p, others, rueidis.ClientOption{CacheSizeEachConn: memory, ClientTrackingOptions: []string{"BCAST"}})
+}
+
+func openRueidisWith(ctx context.Context, p Place, others []json.RawMessage, o rueidis.ClientOption) (*Part, error) {
 	if p.Serve {
 		return serveRedis(ctx, p, others)
 	}
@@ -71,19 +84,21 @@ func openRueidis(ctx context.Context, p Place, others []json.RawMessage) (*Part,
 	if err != nil {
 		return nil, err
 	}
-	c, err := rueidis.NewClient(rueidis.ClientOption{
-		InitAddress: []string{addr}, ForceSingleClient: true, DisableCache: true, BlockingPoolSize: max(p.Callers, 1),
-	})
+	o.InitAddress, o.ForceSingleClient, o.BlockingPoolSize = []string{addr}, true, max(p.Callers, 1)
+	if p.Sessions > 0 {
+		o.PipelineMultiplex = -1 // one connection makes the longest pipelines
+	}
+	if p.Saturated {
+		o.MaxFlushDelay = flushDelay
+	}
+	c, err := rueidis.NewClient(o)
 	if err != nil {
 		return nil, err
 	}
 	part := &Part{
 		Get: func(ctx context.Context, key string) ([]byte, error) {
 			v, err := c.Do(ctx, c.B().Get().Key(key).Build()).AsBytes()
-			if rueidis.IsRedisNil(err) {
-				return nil, ErrMissing
-			}
-			return v, err
+			return v, missing(err, rueidis.Nil)
 		},
 		Set: func(ctx context.Context, key string, v []byte) error {
 			return c.Do(ctx, c.B().Set().Key(key).Value(rueidis.BinaryString(v)).Build()).Error()
@@ -100,6 +115,13 @@ func openRueidis(ctx context.Context, p Place, others []json.RawMessage) (*Part,
 			return found, err
 		},
 		Close: c.Close,
+	}
+	if !o.DisableCache {
+		// A static time to live saves the MULTI, PTTL and EXEC around each GET.
+		part.Get = func(ctx context.Context, key string) ([]byte, error) {
+			v, err := c.DoCache(ctx, c.B().Get().Key(key).Cache().ToStaticTTL(), time.Hour).AsBytes()
+			return v, missing(err, rueidis.Nil)
+		}
 	}
 	if p.Backups > 0 {
 		// WAIT counts for the connection that has written, so both go over one.

@@ -24,21 +24,34 @@ type Server struct {
 	Client *redis.Client
 
 	clients []*redis.Client // one for each process
-	stops   []func()
+	parts   []*Part
 }
 
-func (s *Server) add(addr string, stop func()) {
+func (s *Server) add(addr string, p *Part) {
 	c := redis.NewClient(&redis.Options{Addr: addr, ReadTimeout: time.Minute, WriteTimeout: time.Minute, MaxRetries: -1})
-	s.clients, s.stops = append(s.clients, c), append(s.stops, stop)
+	s.clients, s.parts = append(s.clients, c), append(s.parts, p)
 	s.Addr, s.Client = s.clients[0].Options().Addr, s.clients[0]
 }
 
 // Stop ends all processes.
 func (s *Server) Stop() {
-	for i, stop := range s.stops {
+	for i, p := range s.parts {
 		_ = s.clients[i].Close()
-		stop()
+		p.Close()
 	}
+}
+
+// Usage adds up what all processes have used.
+func (s *Server) Usage() (Usage, error) {
+	var sum Usage
+	for _, p := range s.parts {
+		u, err := p.Usage()
+		if err != nil {
+			return Usage{}, err
+		}
+		sum.CPU, sum.RSS = sum.CPU+u.CPU, sum.RSS+u.RSS
+	}
+	return sum, nil
 }
 
 // Has waits until every process counts that many keys. A replica of Redis may lag behind.
@@ -66,7 +79,7 @@ func StartRedis(ctx context.Context, processes int) (*Server, error) {
 			s.Stop()
 			return nil, err
 		}
-		s.add(part.Where.(string), part.Close)
+		s.add(part.Where.(string), part)
 	}
 	return s, nil
 }
@@ -100,7 +113,7 @@ func StartNodes(path string, nodes int, flags ...string) (*Server, error) {
 			s.Stop()
 			return nil, err
 		}
-		s.add(prog.addr, prog.stop)
+		s.add(prog.addr, &Part{Usage: prog.usage, Close: prog.stop})
 	}
 	return s, nil
 }
