@@ -213,26 +213,6 @@ func allDocuments(t *testing.T) (all []string) {
 	return all
 }
 
-// Every link from one document to a file of the repository leads somewhere.
-func TestDocumentLinks(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)#\s]+)[^)]*\)`)
-	for _, document := range allDocuments(t) {
-		text, err := os.ReadFile(document)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, found := range link.FindAllSubmatch(text, -1) {
-			to := string(found[1])
-			if strings.Contains(to, "://") {
-				continue
-			}
-			if _, err := os.Stat(filepath.Join(filepath.Dir(document), to)); err != nil {
-				t.Errorf("%s has a link to %s, which is not there", document, to)
-			}
-		}
-	}
-}
-
 // buildProgram builds the first Go program of a document and returns the binary's path.
 func buildProgram(t *testing.T, document string) string {
 	t.Helper()

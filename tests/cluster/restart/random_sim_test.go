@@ -173,7 +173,7 @@ func (g *game) startFaulty(machines []*machine) (alive []*machine) {
 func (g *game) stopUnderWrites(machines []*machine, faulty bool) {
 	writing, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	deletesOnly := g.crashed // see "What nobody can know" in docs/restart.md
+	deletesOnly := g.crashed // see "When a deleted value can come back" in docs/restart.md
 	for w := range writers * min(len(machines), 1) {
 		r := rand.New(rand.NewPCG(g.r.Uint64(), 0))
 		running.Go(func() {

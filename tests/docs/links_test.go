@@ -1,0 +1,78 @@
+package docs
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	documentLink = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	codeBlock    = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	heading      = regexp.MustCompile(`(?m)^#+ (.+)`)
+	namedAnchor  = regexp.MustCompile(`<a id="([^"]+)">`)
+	notInAnchor  = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+// anchors returns what a link into a document may have after its '#'. GitHub makes these of the headings.
+func anchors(text string) (all []string) {
+	text = codeBlock.ReplaceAllString(text, "")
+	for _, found := range heading.FindAllStringSubmatch(text, -1) {
+		all = append(all, strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(found[1]), ""), " ", "-"))
+	}
+	for _, found := range namedAnchor.FindAllStringSubmatch(text, -1) {
+		all = append(all, found[1])
+	}
+	return all
+}
+
+// checkLink reports a link of a document that leads to no file, or to no anchor of a document.
+func checkLink(t *testing.T, document, link string) {
+	t.Helper()
+	name, anchor, _ := strings.Cut(link, "#")
+	file := document
+	if name != "" {
+		file = filepath.Join(filepath.Dir(document), name)
+	}
+	if _, err := os.Stat(file); err != nil {
+		t.Errorf("%s has a link to %s, which is not there", document, name)
+	} else if anchor != "" && filepath.Ext(file) == ".md" && !slices.Contains(anchors(readText(t, file)), anchor) {
+		t.Errorf("%s has a link to %s, but that page has no such heading", document, link)
+	}
+}
+
+// Every link from a document into the repository leads somewhere.
+func TestDocumentLinks(t *testing.T) {
+	for _, document := range allDocuments(t) {
+		for _, found := range documentLink.FindAllStringSubmatch(codeBlock.ReplaceAllString(readText(t, document), ""), -1) {
+			if !strings.Contains(found[1], "://") {
+				checkLink(t, document, found[1])
+			}
+		}
+	}
+}
+
+// Users have copies of released dashboards, manifests, packages and their comments, which link to these places.
+// Add those of each new release, and remove none.
+func TestReleasedLinks(t *testing.T) {
+	for _, link := range []string{
+		// v0.1.0
+		"README.md#configuration",
+		"docs/guide.md#counters-and-rate-limits",
+		"docs/metrics.md",
+		"docs/operations.md#demo-node-a-node-as-a-process",
+		"docs/operations.md#kubernetes",
+		"docs/operations.md#the-fence",
+		"docs/promises.md",
+		// v0.2.0
+		"docs/operations.md#commands-for-a-cache",
+		"docs/operations.md#peercache-a-node-for-redis-clients",
+		"docs/redis.md",
+		"docs/vendure.md",
+	} {
+		checkLink(t, "../../a release", link)
+	}
+}
