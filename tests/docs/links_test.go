@@ -29,8 +29,11 @@ func anchors(text string) (all []string) {
 	return all
 }
 
-// checkLink reports a link of a document that leads to no file, or to no anchor of a document.
-func checkLink(t *testing.T, document, link string) {
+// linkChecker has the anchors of the documents that it has read, by their paths.
+type linkChecker map[string][]string
+
+// check reports a link of a document that leads to no file, or to no anchor of a document.
+func (c linkChecker) check(t *testing.T, document, link string) {
 	t.Helper()
 	name, anchor, _ := strings.Cut(link, "#")
 	file := document
@@ -39,17 +42,26 @@ func checkLink(t *testing.T, document, link string) {
 	}
 	if _, err := os.Stat(file); err != nil {
 		t.Errorf("%s has a link to %s, which is not there", document, name)
-	} else if anchor != "" && filepath.Ext(file) == ".md" && !slices.Contains(anchors(readText(t, file)), anchor) {
+		return
+	}
+	if anchor == "" || filepath.Ext(file) != ".md" {
+		return
+	}
+	if c[file] == nil {
+		c[file] = anchors(readText(t, file))
+	}
+	if !slices.Contains(c[file], anchor) {
 		t.Errorf("%s has a link to %s, but that page has no such heading", document, link)
 	}
 }
 
 // Every link from a document into the repository leads somewhere.
 func TestDocumentLinks(t *testing.T) {
+	links := linkChecker{}
 	for _, document := range allDocuments(t) {
 		for _, found := range documentLink.FindAllStringSubmatch(codeBlock.ReplaceAllString(readText(t, document), ""), -1) {
 			if !strings.Contains(found[1], "://") {
-				checkLink(t, document, found[1])
+				links.check(t, document, found[1])
 			}
 		}
 	}
@@ -58,6 +70,7 @@ func TestDocumentLinks(t *testing.T) {
 // Users have copies of released dashboards, manifests, packages and their comments, which link to these places.
 // Add those of each new release, and remove none.
 func TestReleasedLinks(t *testing.T) {
+	links := linkChecker{}
 	for _, link := range []string{
 		// v0.1.0
 		"README.md#configuration",
@@ -73,6 +86,6 @@ func TestReleasedLinks(t *testing.T) {
 		"docs/redis.md",
 		"docs/vendure.md",
 	} {
-		checkLink(t, "../../a release", link)
+		links.check(t, "../../a release", link)
 	}
 }
