@@ -38,6 +38,8 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 	switch b := c.block; {
 	case b.spoiled:
 		c.reply(replyQueued)
+	case c.watch != nil && !c.watch.allows(c.db, cmd, args):
+		c.refuse(c.refuseWatch(c.watch.whyNot()))
 	case b.size+size > c.o.MaxCommand:
 		c.refuse(c.tooLarge(fmt.Sprintf("a MULTI block may have %d bytes, and each argument counts %d more", c.o.MaxCommand, argCost)))
 	case !c.memory.Take(size):
@@ -57,7 +59,9 @@ func (c *conn) spoilBlock() {
 	c.block = &block{spoiled: true}
 }
 
+// endBlock ends a WATCH too.
 func (c *conn) endBlock() {
+	c.watch = nil
 	if c.block != nil {
 		c.memory.Give(c.block.size)
 		c.block = nil
@@ -82,18 +86,25 @@ func (c *conn) exec([][]byte) resp.Reply {
 	if c.block.spoiled {
 		return resp.Error("EXECABORT Transaction discarded because of previous errors.")
 	}
+	watch := c.watch // the block may have an UNWATCH
 	c.p.inBlock = true
+	defer func() {
+		c.p.forgetSlots()
+		c.p.inBlock = false
+	}()
 	for _, q := range c.block.queued {
 		c.execute(q.cmd, q.args)
 	}
-	c.barrier()
+	if watch == nil {
+		c.barrier()
+	} else if reply, ran := c.runWatched(watch); !ran {
+		return reply
+	}
 	replies := make([]resp.Reply, len(c.p.slots))
 	for i := range replies {
 		if replies[i] = c.resolve(&c.p.slots[i]); failed(replies[i]) {
 			c.counts.errorReplies.Add(1)
 		}
 	}
-	c.p.forgetSlots()
-	c.p.inBlock = false
 	return resp.Array(replies...)
 }

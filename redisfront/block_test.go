@@ -38,7 +38,7 @@ func TestMulti(t *testing.T) {
 		EXEC           => -EXECABORT …
 		MULTI          => +OK
 		DEL a          => +QUEUED
-		ZADD z 1 m     => -UNSUPPORTED unknown command …
+		LPUSH l m      => -UNSUPPORTED unknown command …
 		EXEC           => -EXECABORT …
 		MULTI          => +OK
 		DEL a          => +QUEUED
@@ -108,11 +108,12 @@ func TestKeepDeletedRefusesEveryLateWrite(t *testing.T) {
 	later := fmt.Sprint(time.Now().Add(time.Hour).UnixMilli())
 	dropped := []string{
 		"SET s:k v => +OK", "SETEX s:k 100 v => +OK", "MSET s:k v other v => +OK", "SET s:k v KEEPTTL => +OK",
-		"SET s:k v GET => nil", "SET s:k v PXAT " + later + " => +OK", "HSET s:k f v => :1", "SADD s:k m => :1",
+		"SET s:k v GET => nil", "SET s:k v PXAT " + later + " => +OK", "HSET s:k f v => :1", "SADD s:k m => :1", "ZADD s:k 1 m => :1",
 		"MULTI => +OK \n SET s:k v => +QUEUED \n PEXPIREAT s:k " + later + " => +QUEUED \n EXEC => [+OK :1]",
 		"MULTI => +OK \n DEL s:k => +QUEUED \n HMSET s:k f v => +QUEUED \n EXEC => [:0 +OK]",
 	}
 	refused := []string{"SET s:k v NX", "SETNX s:k v", "INCR s:k", "HINCRBY s:k f 1", "RENAME other s:k", "MSETNX new v s:k v"}
+	refused = append(refused, "ZADD s:k NX 1 m", "ZINCRBY s:k 1 m", "INCRBYFLOAT s:k 1", "HINCRBYFLOAT s:k f 1")
 	for _, script := range dropped {
 		b.pipe(script + "\n EXISTS s:k => :0")
 	}

@@ -25,7 +25,7 @@ func TestConnectionCommands(t *testing.T) {
 		CLIENT INFO               => id=1 …name=shop …
 		CONFIG GET DATA* save     => [databases 16 save ]
 		CONFIG GET nothing        => []
-		COMMAND INFO get mset zadd => [[get :2 [] :1 :1 :1 …] [mset :-3 [] :1 :-1 :2 …] nil]
+		COMMAND INFO get mset lpush => [[get :2 [] :1 :1 :1 …] [mset :-3 [] :1 :-1 :2 …] nil]
 		COMMAND                   => [[append :3 …]
 		COMMAND DOCS              => []
 		FUNCTION FLUSH            => +OK

@@ -82,7 +82,8 @@ func ownCommands() []command {
 		{name: "multi", arity: 1, flags: unqueued, run: (*conn).multi},
 		{name: "exec", arity: 1, flags: unqueued, run: (*conn).exec},
 		{name: "discard", arity: 1, flags: unqueued, run: (*conn).discard},
-		{name: "unwatch", arity: 1, run: func(*conn, [][]byte) resp.Reply { return replyOK }},
+		{name: "watch", arity: -2, flags: unqueued, run: (*conn).watchKey},
+		{name: "unwatch", arity: 1, run: (*conn).unwatch},
 
 		{name: "eval", arity: -3, add: (*conn).addScript},
 		{name: "evalsha", arity: -3, add: (*conn).addScript},

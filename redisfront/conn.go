@@ -34,6 +34,7 @@ type conn struct {
 	name  string
 	db    int
 	block *block    // after MULTI
+	watch *watch    // after WATCH
 	p     *pipeline // nil while the connection waits for input
 	quit  bool
 

@@ -79,7 +79,7 @@ func (c *conn) execute(cmd *command, args [][]byte) {
 func oneKey(name string) func(*conn, [][]byte) {
 	var always keyspace.Kind
 	switch name {
-	case "setnx", "hsetnx", "incr", "decr", "incrby", "decrby", "hincrby":
+	case "setnx", "hsetnx", "incr", "decr", "incrby", "decrby", "hincrby", "incrbyfloat", "hincrbyfloat":
 		always = keyspace.Decides
 	case "getdel":
 		always = keyspace.Removes
@@ -91,7 +91,7 @@ func oneKey(name string) func(*conn, [][]byte) {
 			return
 		}
 		kind := always
-		if op.Access == keyop.Edits && name == "set" && hasOption(args[3:], "nx") {
+		if op.Decides || op.Access == keyop.Edits && name == "set" && hasOption(args[3:], "nx") {
 			kind = keyspace.Decides
 		}
 		c.addStep(op, kind|kindBySize(args))

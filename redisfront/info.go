@@ -145,7 +145,7 @@ func (c *command) description() resp.Reply {
 	switch _, one := keyop.Lookup([]byte(c.name)); {
 	case strings.HasPrefix(c.name, "mset"):
 		first, last, step = 1, -1, 2
-	case slices.Contains([]string{"del", "unlink", "exists", "touch", "mget"}, c.name):
+	case slices.Contains([]string{"del", "unlink", "exists", "touch", "mget", "watch"}, c.name):
 		first, last, step = 1, -1, 1
 	case c.name == "rename":
 		first, last, step = 1, 2, 1

@@ -6,10 +6,8 @@ func refusals() map[string]string {
 	return map[string]string{
 		"lists": `blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem
 			lset ltrim rpop rpoplpush rpush rpushx`,
-		"sorted sets": `bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore
-			zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem
-			zremrangebylex zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore
-			zunion zunionstore`,
+		"commands on several sorted sets, or that wait for one": `bzmpop bzpopmax bzpopmin zdiff zdiffstore zinter zintercard
+			zinterstore zmpop zrangestore zunion zunionstore`,
 		"streams": `xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange
 			xsetid xtrim`,
 		"pub/sub":     "psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe",
@@ -20,8 +18,8 @@ func refusals() map[string]string {
 			geosearchstore`,
 		"a time to live for the fields of a hash": `hexpire hexpireat hexpiretime hgetex hpersist hpexpire hpexpireat hpexpiretime
 			hpttl hsetex httl`,
-		"it": `copy delex digest dump hgetdel hincrbyfloat hrandfield hstrlen incrbyfloat lcs lolwut move msetex object randomkey
-			renamenx restore smismember sort sort_ro spop swapdb command|getkeys command|getkeysandflags`,
+		"it": `copy delex digest dump hgetdel hrandfield hstrlen lcs lolwut move msetex object randomkey
+			renamenx restore smismember sort sort_ro spop swapdb zrandmember command|getkeys command|getkeysandflags`,
 		"the administration of Redis": `acl bgrewriteaof bgsave debug failover lastsave latency memory migrate module monitor psync
 			replconf replicaof restore-asking role save shutdown slaveof slowlog sync wait waitaof
 			client|kill client|pause client|reply client|unblock client|unpause`,
@@ -31,7 +29,6 @@ func refusals() map[string]string {
 			client|getredir client|tracking client|trackinginfo`,
 		"it: a script ends with its budget":                                    "script|debug script|kill",
 		"changes of its settings":                                              "config|resetstat config|rewrite config|set",
-		"WATCH: a script on one key can check and set":                         "watch",
 		"Redis Cluster or Sentinel: connect to any node as to a single server": "asking cluster readonly readwrite sentinel",
 	}
 }

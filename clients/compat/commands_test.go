@@ -20,6 +20,18 @@ var (
 		"HGET key member", "HMGET key member+", "HDEL key member+", "HGETALL key", "HKEYS key", "HVALS key",
 		"HLEN key", "HEXISTS key member", "HSCAN key 0 scanoption?",
 		"SADD key member+", "SADD key member+", "SREM key member+", "SMEMBERS key", "SISMEMBER key member", "SCARD key",
+		"INCRBYFLOAT key float", "HINCRBYFLOAT key member float",
+		"ZADD key scored+", "ZADD key scored+", "ZADD key scored+", "ZADD key addoption+ scored scored?", "ZINCRBY key scored",
+		"ZREM key member+", "ZSCORE key member", "ZMSCORE key member+", "ZCARD key", "ZRANK key member", "ZREVRANK key member",
+		"ZCOUNT key bound bound", "ZREMRANGEBYSCORE key bound bound", "ZREMRANGEBYRANK key integer integer",
+		"ZRANGE key integer integer rangeoption? rangeoption?", "ZREVRANGE key integer integer rangeoption?",
+		"ZRANGE key bound bound BYSCORE rangeoption? rangeoption?", "ZRANGEBYSCORE key bound bound rangeoption? rangeoption?",
+		"ZREVRANGEBYSCORE key bound bound rangeoption? rangeoption?", "ZPOPMIN key small?", "ZPOPMAX key small?", "ZSCAN key 0 scanoption?",
+	}
+	// lexForms need a sorted set with equal scores. Redis leaves their result open for any other.
+	lexForms = []string{
+		"ZRANGE key lex lex BYLEX rangeoption? rangeoption?", "ZRANGEBYLEX key lex lex rangeoption?", "ZREVRANGEBYLEX key lex lex rangeoption?",
+		"ZLEXCOUNT key lex lex", "ZREMRANGEBYLEX key lex lex",
 	}
 	severalKeysForms = []string{
 		"MGET key+", "MSET entry+", "MSETNX entry+", "DEL key+", "UNLINK key+", "EXISTS key+", "TOUCH key+",
@@ -36,6 +48,7 @@ var (
 	// walkForms begin at cursor 0, and go on until the server returns it.
 	walkForms = []string{
 		"SCAN 0 scanoption? scanoption? typeoption?", "SCAN 0 COUNT 1", "HSCAN key 0 scanoption? scanoption?", "SSCAN key 0 scanoption? scanoption?",
+		"ZSCAN key 0 scanoption? scanoption?",
 	}
 )
 
@@ -46,9 +59,13 @@ var choices = map[string][]string{
 	"condition":     {"NX", "XX", "GT", "LT"},
 	"flushoption":   {"SYNC", "ASYNC"},
 	"scanoption":    {"MATCH glob", "COUNT 1", "COUNT 3", "COUNT 1000"},
-	"typeoption":    {"TYPE STRING", "TYPE HASH", "TYPE SET", "TYPE LIST", "TYPE JUNK"},
+	"typeoption":    {"TYPE STRING", "TYPE HASH", "TYPE SET", "TYPE ZSET", "TYPE LIST", "TYPE JUNK"},
 	"badscanoption": {"COUNT 0", "COUNT -1", "COUNT JUNK", "MATCH", "JUNK 1"},
 	"pair":          {"member value"},
+	"scored":        {"score member"},
+	"unscored":      {"0 member"},
+	"addoption":     {"NX", "XX", "GT", "LT", "CH", "INCR"},
+	"rangeoption":   {"WITHSCORES", "WITHSCORES", "REV", "LIMIT small small", "LIMIT 0 integer"},
 	"entry":         {"key value"},
 }
 
@@ -65,6 +82,11 @@ var words = map[string][]string{
 		"0", "1", "2", "5", "-1", "-2", "-100", "100", "9223372036854775807", "-9223372036854775808",
 		"9223372036854775808", "", "+1", "-0", "1.0", "x",
 	},
+	"score": {"0", "1", "1", "2", "-3", "0.1", "2.5", "-0", "1e30", "1700000000123", "inf", "-inf", "+1", "0x10", "nan", "1e999", " 1"},
+	"bound": {"-inf", "-inf", "+inf", "+inf", "0", "1", "(1", "2.5", "(2.5", "-3", "(inf", "(", "", "1e999", "nan", "[1"},
+	"lex":   {"-", "-", "+", "+", "[f", "(f", "[g", "(1", "[", "(", "f", ""},
+	// The last digits of other sums depend on the long double of the processor that Redis runs on.
+	"float":      {"1", "-2", "0.5", "-1.25", "3e3", "0x10", "inf", "nan", "", "1 ", "1e99999"},
 	"name":       {"", "shop", "two words", "\r\n", "\xff"},
 	"small":      {"0", "1", "3", "20", "-1", "-7", "x"},
 	"glob":       {"*", "*", "**", "a*", "?", "*b", "[a-f]", "[^a]*", "user:?", "*\\*", "\xff*", "", "[", "\\", "[b-a]*", "*[]", "-?"},

@@ -25,7 +25,7 @@ func (c *comparison) same(cmd command, ours, theirs reply) bool {
 	case cmd.like == "MULTI" && theirs.kind == '+':
 		c.queued = nil
 	case theirs.kind == '-' || ours.kind != theirs.kind:
-	case cmd.like == "EXEC":
+	case cmd.like == "EXEC" && ours.items != nil && theirs.items != nil:
 		return c.sameBlock(ours.items, theirs.items)
 	case cmd.like == "SRANDMEMBER" && !theirs.null:
 		return sameSample(cmd, ours, theirs, before.items)
@@ -91,7 +91,7 @@ func normal(cmd command, r reply) reply {
 		r.items = sorted(r.items, 1)
 	case "HGETALL":
 		r.items = sorted(r.items, 2)
-	case "SCAN", "SSCAN", "HSCAN":
+	case "SCAN", "SSCAN", "HSCAN", "ZSCAN":
 		if len(r.items) == 2 {
 			r.items[1].items = sorted(r.items[1].items, entryWidth(cmd))
 		}
@@ -112,7 +112,7 @@ func normal(cmd command, r reply) reply {
 }
 
 func entryWidth(scan command) int {
-	if scan.like == "HSCAN" {
+	if scan.like == "HSCAN" || scan.like == "ZSCAN" {
 		return 2
 	}
 	return 1

@@ -16,13 +16,13 @@ var differences = []struct {
 	ours, theirs string // how the last reply begins
 }{
 	{"lists are not served", lines("LPUSH k v"), "-UNSUPPORTED", ":1"},
-	{"sorted sets are not served", lines("ZADD k 1 v"), "-UNSUPPORTED", ":1"},
+	{"commands on several sorted sets are not served", lines("ZUNION 2 a b"), "-UNSUPPORTED", "*[]"},
 	{"streams are not served", lines("XADD k 1-1 f v"), "-UNSUPPORTED", `$"1-1"`},
 	{"pub/sub is not served", lines("PUBLISH channel v"), "-UNSUPPORTED", ":0"},
-	{"WATCH would need a transaction over several owners", lines("WATCH k"), "-UNSUPPORTED", "+OK"},
+	{"WATCH of several keys would need a transaction over several owners", lines("WATCH a b"), "-UNSUPPORTED", "+OK"},
 	{"a client cannot confirm an invalidation", lines("CLIENT TRACKING ON"), "-ERR", "+OK"},
 	{"the settings come from flags", lines("CONFIG SET timeout 0"), "-UNSUPPORTED", "+OK"},
-	{"other commands on one key are not served", lines("INCRBYFLOAT k 1.5"), "-UNSUPPORTED unknown command", `$"1.5"`},
+	{"other commands on one key are not served", lines("HSTRLEN k f"), "-UNSUPPORTED unknown command", ":0"},
 	{"other commands on several keys are not served", lines("SUNION a b"), "-UNSUPPORTED unknown command", "*[]"},
 	{"most clients send this, and Redis 7.2 accepts it", lines("CLIENT SETINFO LIB-NAME x"), "+OK", "-ERR"},
 	{"a key has at most 4 KiB", lines("SET " + strings.Repeat("k", 4097) + " v"), "-TOOLARGE", "+OK"},

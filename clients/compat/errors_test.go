@@ -16,7 +16,7 @@ func TestPHPThrowsForEveryFailure(t *testing.T) {
 	onlyPeercache(t)
 	need(t, "install the Debian packages php-cli and php-redis", "php", "--ri", "redis")
 	startPair(t, "-redis-cache", sessionPattern).expect(t, "UNSUPPORTED UNSUPPORTED TOOLARGE DELETED STOPPED UNSUPPORTED",
-		"php", "php/errors.php", "REDIS_A", "zcount", "incrbyfloat", "large", "deleted", "endless", "zadd-in-script")
+		"php", "php/errors.php", "REDIS_A", "llen", "watch-two", "large", "deleted", "endless", "lpush-in-script")
 	fenced := startNode(t, []string{"-fence", "2"})
 	pair{a: fenced.Redis}.expect(t, "UNAVAILABLE UNAVAILABLE UNAVAILABLE", "php", "php/errors.php", "REDIS_A", "get", "incr", "del")
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha1"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -57,8 +58,12 @@ func (g generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 func (g generator) step() step {
 	s := step{node: g.IntN(2), pipeline: g.oneIn(2)}
 	switch n := g.IntN(100); {
-	case n < 45:
+	case n < 34:
 		s.commands = g.commands(1)
+	case n < 39:
+		s.commands = g.sortedSet()
+	case n < 45:
+		s.commands = g.watchedBlock()
 	case n < 62:
 		s.commands = g.commands(2 + g.IntN(10))
 	case n < 78:
@@ -82,6 +87,7 @@ func dump() (commands []command) {
 		for _, name := range []string{"GET", "HGETALL", "SMEMBERS", "PTTL"} {
 			commands = append(commands, newCommand(name, key))
 		}
+		commands = append(commands, newCommand("ZRANGE", key, "0", "-1", "WITHSCORES"))
 	}
 	return commands
 }
@@ -118,6 +124,43 @@ func (g generator) block() []command {
 		return append(commands, newCommand("DISCARD"))
 	}
 	return append(commands, newCommand("EXEC"))
+}
+
+// onKey fills some of the forms, all with one key.
+func (g generator) onKey(key string, n int, forms ...string) (commands []command) {
+	for range n {
+		c := g.fill(pick(g, forms))
+		c.args[1] = key
+		commands = append(commands, c)
+	}
+	return commands
+}
+
+// sortedSet makes a key a sorted set, and works on it. Most other commands on sorted sets meet another type.
+func (g generator) sortedSet() []command {
+	key, add, forms := pick(g, words["key"]), "ZADD key unscored+", lexForms
+	if !g.oneIn(3) {
+		add, forms = "ZADD key scored", slices.DeleteFunc(slices.Clone(oneKeyForms), func(form string) bool { return form[0] != 'Z' })
+	}
+	return slices.Concat(g.onKey(key, 1, "DEL key"), g.onKey(key, 5, add), g.onKey(key, 8, forms...))
+}
+
+// watchedBlock has only such writes before its MULTI as Redis counts too. It does not count a DEL of a missing key.
+func (g generator) watchedBlock() []command {
+	key := pick(g, words["key"])
+	commands := g.onKey(key, 1, "WATCH key")
+	commands = append(commands, g.onKey(key, g.IntN(3), "GET key", "TTL key", "WATCH key", "ZCARD key", "SET key value")...)
+	if g.oneIn(8) {
+		commands = slices.Concat(commands, g.onKey(key, 1, "SET key value"), g.onKey(key, 1, "DEL key"))
+	}
+	if g.oneIn(8) {
+		commands = append(commands, newCommand("UNWATCH"))
+	}
+	commands = slices.Concat(commands, lines("MULTI"), g.onKey(key, g.IntN(4), oneKeyForms...))
+	if g.oneIn(8) {
+		commands = append(commands, pick(g, append(lines("UNWATCH", "PING", "JUNK"), newCommand("WATCH", key))))
+	}
+	return append(commands, pick(g, lines("EXEC", "EXEC", "EXEC", "EXEC", "DISCARD")))
 }
 
 func (g generator) script() command {

@@ -13,12 +13,12 @@ $calls = [
     'get' => fn () => $redis->get('k'),
     'incr' => fn () => $redis->incr('k'),
     'del' => fn () => $redis->del('k'),
-    'zcount' => fn () => $redis->zCount('k', '-inf', '+inf'),
-    'incrbyfloat' => fn () => $redis->incrByFloat('k', 0.5),
+    'llen' => fn () => $redis->lLen('k'),
+    'watch-two' => fn () => $redis->watch(['a', 'b']),
     'large' => fn () => $redis->set('k', str_repeat('v', 2 << 20)),
     'deleted' => fn () => [$redis->del('sess:k'), $redis->incr('sess:k')],
     'endless' => fn () => $redis->eval('while true do end'),
-    'zadd-in-script' => fn () => $redis->eval("return redis.call('zadd', KEYS[1], 1, 'm')", ['k'], 1),
+    'lpush-in-script' => fn () => $redis->eval("return redis.call('lpush', KEYS[1], 'm')", ['k'], 1),
 ];
 $results = [];
 foreach (array_slice($argv, 2) as $name) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -42,7 +43,7 @@ func do(t *testing.T, r *Record, command string) string {
 }
 
 func TestRepliesAreThoseOfRedis(t *testing.T) {
-	for _, name := range []string{"strings", "expiry", "collections"} {
+	for _, name := range []string{"strings", "expiry", "collections", "sorted_sets", "floats"} {
 		transcript.Check(t, "testdata/"+name+".txt", transcript.Words, func() transcript.Server {
 			records := map[string]Record{}
 			return func(args [][]byte) resp.Reply {
@@ -85,7 +86,8 @@ func TestValueCannotGrowPastTheLimit(t *testing.T) {
 	for grow, first := range map[string]string{
 		"APPEND k " + long: "SET k v", "SETRANGE k 20 x": "SET k v",
 		"HSET k b " + long: "HSET k a 1", "HMSET k a " + long: "HSET k a 1", "HINCRBY k " + long + " 1": "HSET k a 1",
-		"SADD k b " + long: "SADD k a",
+		"SADD k b " + long: "SADD k a", "ZADD k 1 " + long: "ZADD k 1 a", "ZINCRBY k 1 b": "ZADD k 1 a",
+		"INCRBYFLOAT k 1e20": "SET k 1", "HINCRBYFLOAT k a 1e20": "HSET k a 1",
 	} {
 		r := &Record{Limit: len(long)}
 		do(t, r, first)
@@ -137,4 +139,58 @@ func TestLimitsOfReadsAreNamed(t *testing.T) {
 			t.Errorf("%.30s: %.100s", command, got)
 		}
 	}
+}
+
+// Decoding the members would allocate for each of them, or a list of all.
+func TestCommandOnOneMemberDecodesNoOther(t *testing.T) {
+	for fill, commands := range map[string][]string{
+		"HSET": {"HGET k 7", "HEXISTS k new", "HLEN k", "HSET k new v", "HSET k 7 v", "HINCRBY k 7 1", "HDEL k 7"},
+		"SADD": {"SISMEMBER k 7", "SCARD k", "SADD k new", "SREM k 7"},
+		"ZADD": {"ZSCORE k 7", "ZRANK k 7", "ZADD k 5 new", "ZINCRBY k 100 7", "ZREM k 7"},
+	} {
+		args, full := transcript.Words(fill+" k"), Record{}
+		for i := range 10_000 {
+			args = append(args, fmt.Append(nil, i), fmt.Append(nil, i))
+		}
+		apply(t, &full, args)
+		for _, command := range commands {
+			const runs = 20
+			op, _ := Parse(transcript.Words(command))
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			for range runs {
+				r := full
+				op.Run(&r, testNow)
+			}
+			runtime.ReadMemStats(&after)
+			most := 16 << 10
+			if op.Access == Edits {
+				most += len(full.Stored)
+			}
+			if got := int(after.TotalAlloc-before.TotalAlloc) / runs; got > most {
+				t.Errorf("%s allocates %d bytes, want at most %d", command, got, most)
+			}
+		}
+	}
+}
+
+func FuzzArguments(f *testing.F) {
+	for _, line := range []string{
+		"ZADD k GT CH 1e3 a 0x1p-2 b", "ZRANGE k (1 +inf BYSCORE LIMIT 9223372036854775807 9223372036854775807",
+		"ZREVRANGE k -9223372036854775808 9223372036854775807", "ZREVRANGEBYLEX k + (a LIMIT 1 -1", "ZPOPMAX k 9223372036854775807",
+		"INCRBYFLOAT k 1e-999999999999", "INCRBYFLOAT k 0x1p2147483647", "HINCRBYFLOAT k f 1e999999999",
+	} {
+		f.Add(line)
+	}
+	f.Fuzz(func(t *testing.T, line string) {
+		for _, first := range []string{"DEL k", "SET k 1.5", "HSET k f 1.5", "ZADD k 1 a 1 b inf c"} {
+			r := &Record{Limit: 1 << 16}
+			do(t, r, first)
+			if do(t, r, line); r.Exists {
+				if _, ok := Items(r.Stored); !ok {
+					t.Errorf("%s after %s has stored %q", line, first, r.Stored)
+				}
+			}
+		}
+	})
 }

@@ -20,7 +20,7 @@ func pairs(name string, parse parser) parser {
 func hSet(c *collection, args [][]byte) resp.Reply {
 	var added int64
 	for pair := range slices.Chunk(args, 2) {
-		if c.put(pair...) {
+		if c.member(pair[0]).put(pair[1]) {
 			added++
 		}
 	}
@@ -35,7 +35,7 @@ func hMSet(c *collection, args [][]byte) resp.Reply {
 }
 
 func hSetNX(c *collection, args [][]byte) resp.Reply {
-	if _, ok := c.find(args[0]); ok {
+	if c.named[0].present {
 		return resp.Int(0)
 	}
 	return hSet(c, args)
@@ -46,43 +46,27 @@ func parseHIncrBy(args [][]byte) (Op, resp.Reply) {
 	if !ok {
 		return Op{}, errNotInteger
 	}
-	return on(kindHash, func(c *collection, args [][]byte) resp.Reply {
-		var old int64
-		if i, ok := c.find(args[0]); ok {
-			if old, ok = ParseInt(c.items[i+1]); !ok {
-				return resp.Error("ERR hash value is not an integer")
-			}
+	return onMembers(kindHash, 2, func(c *collection, _ [][]byte) resp.Reply {
+		field := &c.named[0]
+		old, ok := ParseInt(field.value)
+		if !ok && field.present {
+			return resp.Error("ERR hash value is not an integer")
 		}
 		n, ok := sum(old, by)
 		if !ok {
 			return errOverflow
 		}
-		c.put(args[0], strconv.AppendInt(nil, n, 10))
+		field.put(strconv.AppendInt(nil, n, 10))
 		return c.save(resp.Int(n))
 	})(args)
 }
 
-func hGet(c *collection, args [][]byte) resp.Reply {
-	if i, ok := c.find(args[0]); ok {
-		return resp.Bulk(c.items[i+1])
-	}
-	return resp.Reply{}
-}
-
-func hMGet(c *collection, fields [][]byte) resp.Reply {
-	values := make([]resp.Reply, len(fields))
-	for i := range fields {
-		values[i] = hGet(c, fields[i:])
-	}
-	return resp.Array(values...)
-}
-
 // hColumn lists the fields (0) or the values (1).
-func hColumn(column int) collectionCommand {
-	return func(c *collection, _ [][]byte) resp.Reply {
-		list := make([]resp.Reply, len(c.items)/2)
+func hColumn(column int) func(items, _ [][]byte) resp.Reply {
+	return func(items, _ [][]byte) resp.Reply {
+		list := make([]resp.Reply, len(items)/2)
 		for i := range list {
-			list[i] = resp.Bulk(c.items[2*i+column])
+			list[i] = resp.Bulk(items[2*i+column])
 		}
 		return resp.Array(list...)
 	}

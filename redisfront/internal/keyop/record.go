@@ -2,7 +2,8 @@
 // cluster and no clock.
 //
 // commands.go has the table of commands, and Parse. strings.go, set_command.go, expiry.go, hashes.go,
-// sets.go and scan.go have the commands. stored.go has the format of values in the cache.
+// sets.go, sorted_sets.go, ranges.go, floats.go and scan.go have the commands. collection.go finds and changes
+// members in a stored value, and stored.go has its format.
 package keyop
 
 import (
@@ -66,6 +67,8 @@ type Op struct {
 	Needs Need
 	// Replaces says that the command is a SET or its like, which overwrites any value that the key has.
 	Replaces bool
+	// Decides says that the client acts on the reply because of an option, such as the NX of ZADD.
+	Decides bool
 	// Run changes the record and returns the reply. now is in milliseconds since 1970. It may run
 	// several times. If the reply is an error, the record is unchanged.
 	Run func(r *Record, now int64) resp.Reply

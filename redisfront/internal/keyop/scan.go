@@ -10,7 +10,7 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// maxScanPattern bounds the time of HSCAN and SSCAN, which match the pattern against a whole value.
+// maxScanPattern bounds the time of HSCAN, SSCAN and ZSCAN, which match the pattern against a whole value.
 const maxScanPattern = 256
 
 // ParseCursor reads a cursor as Redis does, with C's strtoul: it may be empty or have a sign.
@@ -34,20 +34,20 @@ func parseScan(k kind) parser {
 		if _, ok := ParseCursor(args[2]); !ok {
 			return Op{}, resp.Error("ERR invalid cursor")
 		}
-		return on(k, scan)(args)
+		return onAll(k, func(items, args [][]byte) resp.Reply { return scan(k, items, args) })(args)
 	}
 }
 
-// scan returns all matching members in one page, as Redis does for a small hash or set.
-func scan(c *collection, args [][]byte) resp.Reply {
+// scan returns all matching members in one page, as Redis does for a small collection.
+func scan(k kind, items, args [][]byte) resp.Reply {
 	var found []resp.Reply
 	// Redis does not look at the options if the key is missing.
-	if len(c.items) > 0 {
+	if len(items) > 0 {
 		pattern, problem := scanPattern(args[1:])
 		if failed(problem) {
 			return problem
 		}
-		for entry := range slices.Chunk(c.items, c.width) {
+		for entry := range slices.Chunk(items, k.width()) {
 			if glob.Match(pattern, entry[0]) {
 				found = append(found, bulks(entry)...)
 			}

@@ -14,10 +14,10 @@ const (
 	maxDrawBytes = 16 << 20
 )
 
-func sAdd(c *collection, members [][]byte) resp.Reply {
+func sAdd(c *collection, _ [][]byte) resp.Reply {
 	var added int64
-	for _, member := range members {
-		if c.put(member) {
+	for i := range c.named {
+		if c.named[i].put(nil) {
 			added++
 		}
 	}
@@ -29,7 +29,7 @@ func sAdd(c *collection, members [][]byte) resp.Reply {
 
 func parseSRandMember(args [][]byte) (Op, resp.Reply) {
 	if len(args) == 2 {
-		return on(kindSet, drawOne)(args)
+		return onAll(kindSet, drawOne)(args)
 	}
 	if len(args) > 3 {
 		return Op{}, errSyntax
@@ -41,19 +41,19 @@ func parseSRandMember(args [][]byte) (Op, resp.Reply) {
 	if count == math.MinInt64 {
 		return Op{}, resp.Error("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807")
 	}
-	return on(kindSet, func(c *collection, _ [][]byte) resp.Reply {
-		if count < 0 && len(c.items) > 0 {
-			return drawWithRepeats(c.items, -count)
+	return onAll(kindSet, func(members, _ [][]byte) resp.Reply {
+		if count < 0 && len(members) > 0 {
+			return drawWithRepeats(members, -count)
 		}
-		return drawDistinct(c.items, int(max(0, min(count, int64(len(c.items))))))
+		return drawDistinct(members, int(max(0, min(count, int64(len(members))))))
 	})(args)
 }
 
-func drawOne(c *collection, _ [][]byte) resp.Reply {
-	if len(c.items) == 0 {
+func drawOne(members, _ [][]byte) resp.Reply {
+	if len(members) == 0 {
 		return resp.Reply{}
 	}
-	return resp.Bulk(c.items[rand.IntN(len(c.items))])
+	return resp.Bulk(members[rand.IntN(len(members))])
 }
 
 func drawDistinct(members [][]byte, count int) resp.Reply {

@@ -3,7 +3,7 @@ package keyop
 import (
 	"bytes"
 	"encoding/binary"
-	"slices"
+	"math"
 
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -15,13 +15,18 @@ import (
 //	  the magic prefix
 //	a hash                       magic 1 'h' (field value)...
 //	a set                        magic 1 's' member...
+//	a sorted set                 magic 1 'z' (member score)...
 //
 // The 1 is the byte of the version. A field, a value or a member is its length as a uvarint, and
-// then its bytes. They are in the order of their insertion. No hash or set is empty.
+// then its bytes. They are in the order of their insertion. A score is the 8 bytes of a float64, big-endian,
+// and a sorted set is in the order of its scores, and then of its members. No collection is empty.
+//
+// A node refuses a kind that it does not know, as v0.2.0 does with 'z'.
 const (
 	magic     = "\xffpcr\x00\xc1" // No UTF-8 text has the first or the last byte.
 	version   = 1
 	headerLen = len(magic) + 2
+	scoreLen  = 8
 )
 
 type kind byte
@@ -31,7 +36,16 @@ const (
 	kindString     kind = 'e'
 	kindHash       kind = 'h'
 	kindSet        kind = 's'
+	kindSortedSet  kind = 'z'
 )
+
+// width is how many items a member has.
+func (k kind) width() int {
+	if k == kindSet {
+		return 1
+	}
+	return 2
+}
 
 func header(k kind, room int) []byte {
 	return append(append(make([]byte, 0, headerLen+room), magic...), version, byte(k))
@@ -43,7 +57,7 @@ func open(stored []byte) (kind, []byte) {
 		return kindString, stored
 	}
 	if len(stored) >= headerLen && stored[len(magic)] == version {
-		if k := kind(stored[len(magic)+1]); k == kindString || k == kindHash || k == kindSet {
+		if k := kind(stored[len(magic)+1]); k == kindString || k == kindHash || k == kindSet || k == kindSortedSet {
 			return k, stored[headerLen:]
 		}
 	}
@@ -66,18 +80,31 @@ func AsString(stored []byte) ([]byte, bool) {
 	return nil, false
 }
 
-// Items returns a string as one item, the fields and values of a hash, or the members of a set. It returns
-// false for what it cannot read.
+// Items returns a string as one item, the fields and values of a hash, the members of a set, or the members and
+// scores of a sorted set. It returns false for what it cannot read.
 func Items(stored []byte) ([][]byte, bool) {
 	k, body := open(stored)
 	if k == kindString {
 		return [][]byte{body}, true
 	}
-	items, ok := decodeItems(body)
-	return items, ok && len(items) > 0 && (k == kindSet || len(items)%2 == 0)
+	count, ok := countEntries(k, body)
+	if !ok {
+		return nil, false
+	}
+	items := make([][]byte, 0, count*k.width())
+	for at := 0; at < len(body); {
+		name, value, end := entryAt(k, body, at)
+		switch items, at = append(items, name), end; k {
+		case kindHash:
+			items = append(items, value)
+		case kindSortedSet:
+			items = append(items, formatScore(decodeScore(value)))
+		}
+	}
+	return items, true
 }
 
-// TypeOf returns what TYPE says of a stored value: "string", "hash" or "set". It returns "unknown"
+// TypeOf returns what TYPE says of a stored value: "string", "hash", "set" or "zset". It returns "unknown"
 // for a format that this version cannot read.
 func TypeOf(stored []byte) string {
 	switch k, _ := open(stored); k {
@@ -87,6 +114,8 @@ func TypeOf(stored []byte) string {
 		return "hash"
 	case kindSet:
 		return "set"
+	case kindSortedSet:
+		return "zset"
 	}
 	return "unknown"
 }
@@ -106,34 +135,51 @@ func (r *Record) body(want kind) ([]byte, resp.Reply) {
 	return nil, errWrongType
 }
 
-// decodeItems splits the body of a hash or a set. The items share its bytes.
-func decodeItems(body []byte) ([][]byte, bool) {
-	count := 0
-	for rest := body; len(rest) > 0; count++ {
-		size, n := binary.Uvarint(rest)
-		if n <= 0 || size > uint64(len(rest)-n) {
-			return nil, false
-		}
-		rest = rest[n+int(size):]
+// itemAt reads the item at a place of a body. It shares its bytes. end is negative if the body is damaged.
+func itemAt(body []byte, at int) (item []byte, end int) {
+	size, n := binary.Uvarint(body[at:])
+	if n <= 0 || size > uint64(len(body)-at-n) {
+		return nil, -1
 	}
-	// The room for two more saves a copy when a command adds one member.
-	items := make([][]byte, count, count+2)
-	for i := range items {
-		size, n := binary.Uvarint(body)
-		items[i], body = slices.Clip(body[n:n+int(size)]), body[n+int(size):]
-	}
-	return items, true
+	end = at + n + int(size)
+	return body[at+n : end : end], end
 }
 
-func encodeItems(k kind, items [][]byte) []byte {
-	var length [binary.MaxVarintLen64]byte
-	size := 0
-	for _, item := range items {
-		size += binary.PutUvarint(length[:], uint64(len(item))) + len(item)
+// entryAt is itemAt for a member, with its value or its score.
+func entryAt(k kind, body []byte, at int) (name, value []byte, end int) {
+	switch name, end = itemAt(body, at); {
+	case end < 0 || k == kindSet:
+	case k == kindHash:
+		value, end = itemAt(body, end)
+	case len(body)-end < scoreLen || math.IsNaN(decodeScore(body[end:])):
+		end = -1
+	default:
+		value, end = body[end:end+scoreLen], end+scoreLen
 	}
-	stored := header(k, size)
-	for _, item := range items {
-		stored = append(binary.AppendUvarint(stored, uint64(len(item))), item...)
-	}
-	return stored
+	return name, value, end
 }
+
+// countEntries returns how many members a body has, or false if it is damaged.
+func countEntries(k kind, body []byte) (int, bool) {
+	c := collection{kind: k, body: body}
+	ok := c.locate()
+	return c.count, ok && c.count > 0
+}
+
+func encodeEntry(k kind, name, value []byte) []byte {
+	entry := make([]byte, 0, len(name)+len(value)+2*binary.MaxVarintLen32)
+	entry = append(binary.AppendUvarint(entry, uint64(len(name))), name...)
+	if k == kindHash {
+		entry = binary.AppendUvarint(entry, uint64(len(value)))
+	}
+	return append(entry, value...)
+}
+
+func encodeScore(score float64) []byte {
+	if score == 0 {
+		score = 0 // not -0, as in a small set of Redis
+	}
+	return binary.BigEndian.AppendUint64(nil, math.Float64bits(score))
+}
+
+func decodeScore(stored []byte) float64 { return math.Float64frombits(binary.BigEndian.Uint64(stored)) }

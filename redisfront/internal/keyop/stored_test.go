@@ -14,6 +14,7 @@ var golden = map[string]string{
 	`SET k "\xffpcr\x00\xc1x"`:             "\xffpcr\x00\xc1\x01e\xffpcr\x00\xc1x",
 	`HSET k name Ada "" ""`:                "\xffpcr\x00\xc1\x01h\x04name\x03Ada\x00\x00",
 	"SADD k b " + strings.Repeat("a", 130): "\xffpcr\x00\xc1\x01s\x01b\x82\x01" + strings.Repeat("a", 130),
+	"ZADD k 2 a -1.5 b":                    "\xffpcr\x00\xc1\x01z\x01b\xbf\xf8\x00\x00\x00\x00\x00\x00\x01a\x40\x00\x00\x00\x00\x00\x00\x00",
 }
 
 func TestStoredFormNeverChanges(t *testing.T) {
@@ -27,8 +28,10 @@ func TestStoredFormNeverChanges(t *testing.T) {
 
 func TestUnreadableValueIsAnErrorAndCanBeReplaced(t *testing.T) {
 	for rest, command := range map[string]string{
-		"": "GET k", "\x02h\x01a\x01b": "HGET k a", "\x01z": "GET k", "\x01h": "HLEN k",
+		"": "GET k", "\x02h\x01a\x01b": "HGET k a", "\x01q": "GET k", "\x01h": "HLEN k",
 		"\x01h\x01a": "HGETALL k", "\x01s\x05a": "SADD k b", "\x01s\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01": "SCARD k",
+		"\x01h\x01a\x05b": "HSET k field v", "\x01z": "ZCARD k", "\x01z\x01a1234567": "ZADD k 1 b",
+		"\x01z\x01a\x7f\xf8\x00\x00\x00\x00\x00\x01": "ZRANGE k 0 -1",
 	} {
 		r := &Record{Exists: true, Stored: []byte(magic + rest)}
 		if got := do(t, r, command); got != transcript.Format(errUnreadable) {
@@ -50,7 +53,9 @@ func FuzzForeignBytes(f *testing.F) {
 		}
 		for _, command := range []string{
 			"GET k", "TYPE k", "APPEND k x", "INCR k", "HGETALL k", "HVALS k", "HINCRBY k name 1", "HDEL k name",
-			"HSCAN k 0", "SADD k a", "SREM k b", "SRANDMEMBER k -2", "SRANDMEMBER k 2",
+			"HSCAN k 0", "SADD k a", "SREM k b", "SRANDMEMBER k -2", "SRANDMEMBER k 2", "INCRBYFLOAT k 0.5",
+			"HINCRBYFLOAT k name 0.5", "ZADD k 1 a 0 b 3 c", "ZINCRBY k -9 a", "ZREM k a", "ZREVRANK k b", "ZSCAN k 0", "ZPOPMAX k 2",
+			"ZRANGE k 9 (0 BYSCORE REV LIMIT 1 2 WITHSCORES", "ZREMRANGEBYLEX k [a (c", "ZREMRANGEBYRANK k 1 -1",
 		} {
 			do(t, &Record{Exists: true, Stored: stored}, command)
 		}

@@ -78,6 +78,7 @@ type Batch struct {
 
 	ran     int // steps
 	atomic  bool
+	watch   *Watch // during RunWatched
 	last    map[place]*Step
 	keys    []*Step  // the first step of each key
 	waiting []*Step  // those of them that need a call of their own now

@@ -19,6 +19,8 @@ const WriteTimeout = 8 * time.Second
 // run sets the replies of the steps, with the cheapest call that is enough.
 func (u unit) run(ctx context.Context) error {
 	switch access := u.access(); {
+	case u.batch.watch != nil:
+		return u.runIf(ctx, u.batch.watch)
 	case len(u.first.key) > cluster.MaxKey: // it cannot have a value
 		r, err := u.apply(keyop.Record{}, time.Now().UnixMilli())
 		if err == nil && r.Exists {
@@ -151,14 +153,7 @@ func (u unit) edit(ctx context.Context) error {
 			if creates = space.KeepDeleted && r.Exists && !e.Found; creates {
 				return false, nil
 			}
-			e.Value, e.Found = r.Stored, r.Exists
-			if r.ExpiryChanged && r.Expires == 0 {
-				e.Expires = time.Time{}
-			} else if r.ExpiryChanged {
-				e.Expires = time.UnixMilli(now).Add(timeToLive(r, now))
-			}
-			// The backup may still serve a value that the owner has evicted, so a deletion is always written.
-			return r.Changed || r.ExpiryChanged || !r.Exists && u.has(Removes), nil
+			return u.store(e, r, now), nil
 		})
 		if err != nil || !creates {
 			return err
@@ -168,4 +163,16 @@ func (u unit) edit(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// store makes an entry what the steps have left, and reports whether that must be written.
+func (u unit) store(e *cluster.Entry[[]byte], r *keyop.Record, now int64) bool {
+	e.Value, e.Found = r.Stored, r.Exists
+	if r.ExpiryChanged && r.Expires == 0 {
+		e.Expires = time.Time{}
+	} else if r.ExpiryChanged {
+		e.Expires = time.UnixMilli(now).Add(timeToLive(r, now))
+	}
+	// The backup may still serve a value that the owner has evicted, so a deletion is always written.
+	return r.Changed || r.ExpiryChanged || !r.Exists && u.has(Removes)
 }

@@ -3,7 +3,7 @@
 // space.go finds the cache of a key. batch.go groups commands by key, and together.go runs the groups at the
 // same time. unit.go runs the commands of one key on its record, and run.go makes that one call of
 // the cache. scan.go lists keys, and purge.go deletes some of them. large.go has the
-// rules for large values. guard.go refuses the keys for
+// rules for large values, and watch.go those of WATCH. guard.go refuses the keys for
 // which the nodes have different caches.
 package keyspace
 

@@ -15,6 +15,10 @@ const (
 	TypeMap // Items has keys and values in turn
 	TypeSet
 	TypeText // a verbatim string in RESP3, and a Bulk in RESP2
+
+	TypeDouble    // Bytes has its digits; a Bulk in RESP2
+	TypePairs     // an Array of Arrays of two in RESP3, and a flat one in RESP2; Items is flat
+	TypeNullArray // RESP2 tells it from a null string
 )
 
 // Reply is the answer to a command, in either version of the protocol. The zero Reply is null.

@@ -41,6 +41,8 @@ func (w *Writer) Write(r *Reply) {
 		w.number(':', r.Int)
 	case TypeBulk, TypeText:
 		w.bulk(r)
+	case TypeDouble, TypePairs, TypeNullArray:
+		w.byVersion(r)
 	default:
 		w.list(r)
 	}

@@ -19,6 +19,9 @@ func TestWriter(t *testing.T) {
 		{Reply{Type: TypeMap, Items: []Reply{one, one}}, "*2\r\n:-1\r\n:-1\r\n", "%1\r\n:-1\r\n:-1\r\n"},
 		{Reply{Type: TypeSet, Items: []Reply{one}}, "*1\r\n:-1\r\n", "~1\r\n:-1\r\n"},
 		{Reply{Type: TypeText, Bytes: []byte("a")}, "$1\r\na\r\n", "=5\r\ntxt:a\r\n"},
+		{Reply{Type: TypeDouble, Bytes: []byte("1.5")}, "$3\r\n1.5\r\n", ",1.5\r\n"},
+		{Reply{Type: TypePairs, Items: []Reply{one, one}}, "*2\r\n:-1\r\n:-1\r\n", "*1\r\n*2\r\n:-1\r\n:-1\r\n"},
+		{Reply{Type: TypeNullArray}, "*-1\r\n", "_\r\n"},
 	} {
 		for resp3, want := range map[bool]string{false: c.want2, true: c.want3} {
 			var got strings.Builder

@@ -28,7 +28,12 @@ func (m *machine) toLua(r resp.Reply) lua.LValue {
 		return lua.LFalse
 	case r.Type == resp.TypeInt:
 		return lua.LNumber(r.Int)
-	case r.Type == resp.TypeBulk:
+	case r.Type == resp.TypeDouble && m.resp3:
+		n, _ := parseNumber(string(r.Bytes))
+		return m.tagged("double", lua.LNumber(n))
+	case r.Type == resp.TypePairs && m.resp3:
+		return m.toLua(r.Nested())
+	case r.Type == resp.TypeBulk, r.Type == resp.TypeDouble:
 		return m.copyString(r.Bytes)
 	case r.Type == resp.TypeStatus:
 		return m.tagged("ok", lua.LString(r.Bytes))
@@ -90,7 +95,7 @@ func (m *machine) tableToReply(t *lua.LTable, depth int) resp.Reply {
 		return resp.Status(oneLine(string(s)))
 	}
 	if n, ok := t.RawGetString("double").(lua.LNumber); ok {
-		return resp.Bulk([]byte(formatNumber(float64(n), 17)))
+		return resp.Reply{Type: resp.TypeDouble, Bytes: []byte(formatNumber(float64(n), 17))}
 	}
 	var items []resp.Reply
 	if fields, ok := t.RawGetString("map").(*lua.LTable); ok {

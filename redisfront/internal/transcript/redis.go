@@ -64,6 +64,8 @@ func readReply(t *testing.T, in *bufio.Reader) resp.Reply {
 		return resp.Error(text)
 	case ':':
 		return resp.Int(n)
+	case ',':
+		return resp.Reply{Type: resp.TypeDouble, Bytes: []byte(text)}
 	case '$':
 		data := make([]byte, n+2)
 		if _, err := io.ReadFull(in, data); err != nil {

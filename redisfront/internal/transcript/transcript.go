@@ -89,6 +89,10 @@ func Format(r resp.Reply) string {
 		return "-" + scriptSHA.ReplaceAllString(string(r.Bytes), "")
 	case resp.TypeInt:
 		return strconv.FormatInt(r.Int, 10)
+	case resp.TypeDouble:
+		return "," + string(r.Bytes)
+	case resp.TypePairs:
+		return Format(r.Nested())
 	case resp.TypeArray:
 		return fmt.Sprint(items)
 	case resp.TypeMap:

@@ -1,0 +1,92 @@
+package keyspace
+
+import (
+	"context"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// Watch is what WATCH has learnt of a key.
+type Watch struct {
+	version        cluster.Version
+	found, deleted bool
+}
+
+// Watch reads a key for a later RunWatched.
+func (r *Runner) Watch(d Database, key []byte) (*Watch, error) {
+	s := d.Find(key)
+	item, err := s.Cache.Read(r.ctx, s.inner(key))
+	if err != nil && !miss.Is(err) {
+		return nil, err
+	}
+	return &Watch{item.Version, err == nil, item.Deleted}, nil
+}
+
+// RunWatched runs the steps that were added since the last Run, which must all be on one key, as one read or
+// one write. It returns their error. That is cluster.ErrChanged if the key has changed since w, and only
+// if nothing was written.
+func (b *Batch) RunWatched(d Database, key []byte, w *Watch) error {
+	// One more step lets an empty block check its key. It also makes it an error if KeepDeleted refuses the write.
+	b.Add(d, keyop.Op{Key: key, Run: func(*keyop.Record, int64) resp.Reply { return resp.Reply{} }}, Decides)
+	steps := b.Steps[b.ran:]
+	b.ran, b.atomic, b.watch = len(b.Steps), true, w
+	defer func() { b.watch = nil }()
+	for i := range steps[1:] {
+		steps[i].next = &steps[i+1]
+	}
+	if certain := b.refuseDisputed(steps); steps[0].Err == nil {
+		if b.call(&steps[0], nil); !certain && steps[0].Err == nil {
+			b.refuseDisputed(steps)
+		}
+	}
+	return steps[0].Err
+}
+
+// runIf is run, if the key has not changed since w.
+func (u unit) runIf(ctx context.Context, w *Watch) error {
+	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
+	defer cancel()
+	space, key := u.first.space, u.first.key
+	if !w.found {
+		return u.createIf(ctx, w)
+	}
+	return space.Cache.EditIf(ctx, key, w.version, func(e *cluster.Entry[[]byte]) (bool, error) {
+		old, now := recordOf(e)
+		r, err := u.apply(old, now)
+		if err != nil {
+			return false, err
+		}
+		return u.store(e, r, now), nil
+	})
+}
+
+// createIf is runIf for a key that had no value.
+func (u unit) createIf(ctx context.Context, w *Watch) error {
+	space, key, version := u.first.space, u.first.key, w.version
+	item, err := space.Cache.Read(ctx, key)
+	switch {
+	case err == nil, miss.Is(err) && item.Deleted && !w.deleted:
+		return cluster.ErrChanged
+	case !miss.Is(err):
+		return err
+	}
+	old, now := recordOf(&cluster.Entry[[]byte]{})
+	r, err := u.apply(old, now)
+	switch {
+	case err != nil:
+		return err
+	case r.Exists:
+		if space.KeepDeleted {
+			version = cluster.Version{} // as in edit
+		}
+		opts := expiry(r, now)
+		return space.Cache.SetIf(ctx, key, r.Stored, version, opts[:]...)
+	case space.KeepDeleted && !r.Changed && !u.has(Removes):
+		return nil // a deletion would keep the key out
+	}
+	// Only a write can learn from the owner whether the key has had a value meanwhile.
+	return space.Cache.DeleteIf(ctx, key, version)
+}
