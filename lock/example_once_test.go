@@ -28,7 +28,11 @@ func Example_nightlyJob() {
 	if err != nil {
 		log.Panic(err)
 	}
-	done, err := cluster.NewCache(node, "jobs-done", cluster.Options[bool]{TTL: 48 * time.Hour, NeverEvict: true})
+	done, err := cluster.NewCache(node, "jobs-done", cluster.Options[bool]{
+		TTL:          48 * time.Hour,
+		NeverEvict:   true,
+		WriteTimeout: 10 * time.Second, // outlasts a replica that hangs
+	})
 	if err != nil {
 		log.Panic(err)
 	}
