@@ -95,6 +95,7 @@ apt-get*)
 	;;
 "docker build"*) long; need docker; docker info || skip "there is no Docker engine" ;;
 "docker compose"*) skip "it needs the image of an application" ;;
+"go mod tidy") skip "it is for the module of an application, which would fetch this one from its host" ;;
 "docker push"*) skip "the registry is only an example" ;;
 "kubectl exec"*) skip "it needs a cluster that runs the pods" ;;
 kubectl*) long; need etcd kube-apiserver kubectl openssl; . "$top/testdata/kubernetes.sh" ;;
