@@ -26,7 +26,8 @@ type cacheState struct {
 	evictions, expirations atomic.Uint64
 	pinned                 atomic.Int64             // bytes of its owned pinned entries
 	byTag                  atomic.Pointer[tagIndex] // nil until the cache is listed by tag
-	_                      [16]byte
+	bySlot                 atomic.Pointer[tallies]  // nil until its keys are counted
+	expired                atomic.Uint64            // the expirations of owned values
 }
 
 // of returns the state of a cache. Its number is below MaxCaches.
@@ -92,6 +93,7 @@ type Usage struct {
 	Bytes       int64  `json:"bytes"`       // now, as charged to the budget
 	Evictions   uint64 `json:"evictions"`   // owned entries and backups removed to make room
 	Expirations uint64 `json:"expirations"` // entries removed because their time or lease was over
+	Expired     uint64 `json:"expired"`     // of these, owned values and backups
 }
 
 // Usage returns the figures of a cache. Its number must be below MaxCaches.
@@ -99,5 +101,6 @@ func (s *Store) Usage(cacheNumber uint32) Usage {
 	c := s.caches.of(cacheNumber)
 	return Usage{
 		Entries: int(c.entries.Load()), Bytes: c.bytes.Load(), Evictions: c.evictions.Load(), Expirations: c.expirations.Load(),
+		Expired: c.expired.Load(),
 	}
 }

@@ -52,6 +52,7 @@
 //   - shard.go has the steps of a Put.
 //   - slot.go has the calls for a whole slot: list, compare, promote and drop.
 //   - keys.go lists the keys that a cache has in a slot, and keys_tagged.go those with a tag, with tag_index.go.
+//   - tally.go counts these keys.
 //   - record.go lays out an entry in memory.
 //   - index.go finds records, and prefetch.go lets the look-ups of several keys overlap.
 //   - life.go decides whether an entry has ended, and lease.go renews a near copy's lease.

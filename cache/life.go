@@ -36,7 +36,10 @@ func (s *shard) removeEnded(r *record, why end) {
 	s.remove(r)
 	if why == expired {
 		k.Expirations++
-		s.store.caches.of(r.cache()).expirations.Add(1)
+		c := s.store.caches.of(r.cache())
+		if c.expirations.Add(1); r.kind() == Owned && !r.negative() {
+			c.expired.Add(1)
+		}
 		sl.forget(r.kind(), r.version, r.raisesFloor())
 		return
 	}

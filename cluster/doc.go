@@ -105,6 +105,7 @@ package cluster
 //   - keys.go lists the keys of a cache, and keys_round.go asks for one page. keys_copies.go shares
 //     that out to all members.
 //   - keys_tagged.go lists those with a tag, and keys_backfill.go tags the values that have none.
+//   - key_counts.go counts the keys of caches, without listing them.
 //   - wait.go waits for a change. wait_look.go has the reads that waiters share, and wait_sleep.go parks a
 //     wait at the owner in between.
 //

@@ -104,6 +104,7 @@ func ownCommands() []command {
 		{name: "echo", arity: 2, run: ping},
 		{name: "time", arity: 1, run: clock},
 		{name: "info", arity: -1, run: (*conn).info},
+		{name: "memory", arity: -2, add: (*conn).addMemory, subs: map[string]int{"usage": -3, "help": 2}},
 		{name: "config", arity: -2, run: (*conn).config, subs: map[string]int{"get": -3, "help": 2}},
 		{name: "command", arity: -1, run: (*conn).describe, subs: map[string]int{"count": 2, "list": 2, "info": -2, "docs": -2, "help": 2}},
 

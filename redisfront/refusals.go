@@ -20,9 +20,9 @@ func refusals() map[string]string {
 			hpttl hsetex httl`,
 		"it": `copy delex digest dump hgetdel hrandfield hstrlen lcs lolwut move msetex object randomkey
 			renamenx restore smismember sort sort_ro spop swapdb zrandmember command|getkeys command|getkeysandflags`,
-		"the administration of Redis": `acl bgrewriteaof bgsave debug failover lastsave latency memory migrate module monitor psync
+		"the administration of Redis": `acl bgrewriteaof bgsave debug failover lastsave latency migrate module monitor psync
 			replconf replicaof restore-asking role save shutdown slaveof slowlog sync wait waitaof
-			client|kill client|pause client|reply client|unblock client|unpause`,
+			client|kill client|pause client|reply client|unblock client|unpause memory|doctor memory|malloc-stats memory|purge memory|stats`,
 		"functions: use EVAL": `fcall fcall_ro function|delete function|dump function|help function|kill function|list function|load
 			function|restore function|stats`,
 		"CLIENT TRACKING, because a client cannot confirm an invalidation: turn client-side caching off": `client|caching

@@ -36,6 +36,7 @@ type Server struct {
 	commands  map[string]*command
 	pipelines sync.Pool
 	counts    counts
+	census    census
 	started   time.Time
 	unhook    func() // takes leave back from the node
 
@@ -71,6 +72,7 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 		s.passwords = append(s.passwords, sha256.Sum256([]byte(password)))
 	}
 	s.buffers.Limit = o.MaxBuffers
+	s.census.wait, s.census.turn = censusWait, make(chan struct{}, 1)
 	s.scripts.OnStop = s.scriptStopped
 	for _, p := range o.Patterns {
 		s.patterns = append(s.patterns, p.withDefaults())

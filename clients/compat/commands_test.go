@@ -44,6 +44,7 @@ var (
 		"EVALSHA " + strings.Repeat("0", 40) + " 1 key", "JUNK value? value?", "EXEC", "DISCARD",
 		"CLIENT SETNAME name", "CLIENT GETNAME", "CLIENT ID", "CLIENT JUNK", "CONFIG GET databases", "CONFIG GET JUNK",
 		"FUNCTION FLUSH flushoption?", "SCRIPT JUNK",
+		"MEMORY USAGE key memoryoption? memoryoption?", "MEMORY JUNK",
 	}
 	// walkForms begin at cursor 0, and go on until the server returns it.
 	walkForms = []string{
@@ -61,6 +62,7 @@ var choices = map[string][]string{
 	"scanoption":    {"MATCH glob", "COUNT 1", "COUNT 3", "COUNT 1000"},
 	"typeoption":    {"TYPE STRING", "TYPE HASH", "TYPE SET", "TYPE ZSET", "TYPE LIST", "TYPE JUNK"},
 	"badscanoption": {"COUNT 0", "COUNT -1", "COUNT JUNK", "MATCH", "JUNK 1"},
+	"memoryoption":  {"SAMPLES small", "SAMPLES", "JUNK 1"},
 	"pair":          {"member value"},
 	"scored":        {"score member"},
 	"unscored":      {"0 member"},

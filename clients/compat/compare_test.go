@@ -62,6 +62,8 @@ func (c *comparison) sameNumber(cmd command, ours, theirs reply) bool {
 		return apart <= int64(c.slack.Seconds())+1
 	case cmd.like == "CLIENT": // ID
 		return true
+	case cmd.like == "MEMORY": // each server has its own layout
+		return a > 0
 	}
 	return ours.text == theirs.text
 }

@@ -32,6 +32,7 @@ const (
 	HasFolders      = minor3 // records name a data folder, and KindFolder
 	HasClientClock  = minor3 // a client's request for the table has its time of day
 	HasCacheNames   = minor3 // the service of KindAsk that lists caches
+	HasTallies      = minor3 // the service of KindAsk that counts keys
 	HasListedCopies = minor3 // ListKeys.Table
 )
 

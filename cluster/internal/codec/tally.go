@@ -1,0 +1,62 @@
+package codec
+
+import "github.com/peercache/peercache/internal/protocol"
+
+// MaxTallied is the most caches of one Tally.
+const MaxTallied = 1024
+
+// Tally asks a member how many keys some caches have in its slots.
+type Tally struct{ Caches [][]byte }
+
+func (x *Tally) fields(c *coder) {
+	for i := range list(c, &x.Caches, 1, MaxTallied) {
+		c.bytes(&x.Caches[i])
+	}
+}
+
+// Tallied answers a Tally. It has a part for the member's own slots, and one for each owner whose backup it is.
+type Tallied struct {
+	Table uint64 // the digest
+	Parts []TalliedPart
+}
+
+// TalliedPart has the counts in some slots of one owner.
+type TalliedPart struct {
+	Owner  protocol.Member
+	Slots  int
+	Caches []KeyCount // in the order of the request
+}
+
+// KeyCount is a cache.Tally, with the mean of the times to live in place of their sum.
+type KeyCount struct {
+	Keys, Expiring int
+	MeanMillis     int64
+}
+
+func (x *Tallied) fields(c *coder) {
+	fixed(c, &x.Table)
+	for i := range list(c, &x.Parts, 10, unlimited) {
+		p := &x.Parts[i]
+		fixed(c, &p.Owner)
+		number(c, &p.Slots)
+		for j := range list(c, &p.Caches, 3, MaxTallied) {
+			k := &p.Caches[j]
+			number(c, &k.Keys)
+			number(c, &k.Expiring)
+			number(c, &k.MeanMillis)
+			c.check(k.Expiring >= 0 && k.Keys >= k.Expiring && k.MeanMillis >= 0)
+		}
+	}
+}
+
+// AppendTally appends a Tally.
+func AppendTally(b []byte, x Tally) []byte { return write(b, &x, nil) }
+
+// DecodeTally reads a Tally.
+func DecodeTally(b []byte) (Tally, error) { return read[Tally](b, nil) }
+
+// AppendTallied appends a Tallied.
+func AppendTallied(b []byte, x Tallied) []byte { return write(b, &x, nil) }
+
+// DecodeTallied reads a Tallied.
+func DecodeTallied(b []byte) (Tallied, error) { return read[Tallied](b, nil) }
