@@ -1,4 +1,4 @@
-// Package hook lets the test harness, the session stores and the Redis listener reach a few unexported parts of package cluster.
+// Package hook lets the test harness, the session stores, the Redis listener and pubsub reach a few unexported parts of package cluster.
 //
 // Package cluster imports this package. So a cluster.Config and a cluster.Node are of type any here.
 package hook
@@ -24,6 +24,9 @@ var Cluster interface {
 	Probe(node any) Probe
 	// Cache looks into a *cluster.Cache.
 	Cache(cache any) Cache
+	// Service returns a *cluster.Node's service of that number. If there is none yet, it calls create. The
+	// service gets messages only after create has returned.
+	Service(node any, number byte, create func(Host) Service) Service
 	// NewRings returns a value for Env.Rings.
 	NewRings() any
 }

@@ -31,6 +31,7 @@ const (
 	KindClear
 	KindTaggedKeys
 	KindFolder
+	KindService
 
 	KindCount = iota + 1
 )
@@ -75,6 +76,7 @@ var kinds = [KindCount]kind{
 
 	KindTaggedKeys: {name: "tagged_keys", always: true}, // like KindKeys
 	KindFolder:     {name: "folder", always: true},      // what a starting node has found in its data folder
+	KindService:    {name: "service", always: true},     // one-way, between packages above cluster
 }
 
 // Known reports whether a node handles a kind.

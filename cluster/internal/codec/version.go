@@ -34,6 +34,7 @@ const (
 	HasCacheNames   = minor3 // the service of KindAsk that lists caches
 	HasTallies      = minor3 // the service of KindAsk that counts keys
 	HasListedCopies = minor3 // ListKeys.Table
+	HasServices     = minor3 // KindService
 )
 
 // In reports whether a member of that version knows the feature.

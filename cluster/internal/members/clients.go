@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -47,6 +48,13 @@ func (m *Members) Clients() int {
 	m.clients.mu.Lock()
 	defer m.clients.mu.Unlock()
 	return len(m.clients.conns)
+}
+
+// ClientConns returns their connections.
+func (m *Members) ClientConns() []*wire.Conn {
+	m.clients.mu.Lock()
+	defer m.clients.mu.Unlock()
+	return slices.Collect(maps.Keys(m.clients.conns))
 }
 
 // admit notes an open request of a client. held is false if it has another one.

@@ -45,6 +45,9 @@ func (v *View) Owner(slot int) *Holder {
 	return &v.Holders[o[0]]
 }
 
+// Records returns those of the table's members, and of the joining ones. Do not change them.
+func (v *View) Records() []roster.Record { return v.outline.Records }
+
 // holds tells whether this node holds the slot.
 func (v *View) holds(slot int) bool {
 	return slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return v.Holders[h].Peer == nil })

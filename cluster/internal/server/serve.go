@@ -75,6 +75,12 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.Members.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })
 	case codec.KindClear:
 		err = s.onClientsClear(c, r)
+	case codec.KindService:
+		if r.ID != 0 {
+			err = codec.ErrMalformed
+		} else {
+			s.Service(c, r.Body)
+		}
 	case codec.KindAsk:
 		id := r.ID
 		err = s.Ask(s.contextOf(c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })

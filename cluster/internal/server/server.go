@@ -59,6 +59,8 @@ type Config struct {
 	DeleteAgain func(cache.Ref)
 	// Ask hands a request to the application. It does not wait. If it returns nil, it calls done once.
 	Ask func(ctx context.Context, body []byte, done func([]byte, error)) error
+	// Service takes a message for a package above cluster. It must not wait.
+	Service func(c *wire.Conn, body []byte)
 	// Observe is told of each traced request. It returns the request's context, and a function for its
 	// end. Optional.
 	Observe func(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error))

@@ -1,0 +1,214 @@
+package pubsub
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// The limits.
+const (
+	MaxName    = 1 << 10 // bytes of a channel or a pattern
+	MaxPayload = 1 << 20 // bytes
+	// MaxBuffer is how many bytes may wait for one subscriber. A message counts with its channel, and 64 bytes more.
+	MaxBuffer = 16 << 20
+
+	MaxSubscriptions = 100_000 // of one node
+	MaxChannels      = 100_000 // different ones that the subscriptions of one node have
+	MaxPatterns      = 4096    // likewise
+)
+
+// The errors of this package. Test for them with errors.Is. Calls also return cluster.ErrTooLarge,
+// cluster.ErrUnavailable and cluster.ErrClosed.
+var (
+	// ErrGap tells a subscriber that it may have missed messages. The subscription goes on.
+	ErrGap = errors.New("pubsub: messages may be missing")
+	// ErrTooMany says that the node is at its limit of subscriptions, channels or patterns. Nothing was added.
+	ErrTooMany = errors.New("pubsub: too many")
+)
+
+// serviceNumber is the first byte of all frames, see hook.Service.
+const serviceNumber = 1
+
+// Bus is a node's access to the channels of its cluster. Any goroutine may call its methods.
+type Bus struct {
+	host    hook.Host
+	born    time.Time
+	changed chan struct{} // wakes run
+	started chan struct{} // closed when no peer is awaited any more
+	crowded atomic.Int32  // subscriptions that publishers wait for
+	failed  atomic.Uint64
+	active  sync.WaitGroup // publishes that have begun; added to under mu, unless leaving
+
+	// mu guards what follows, and all peers, links and calls. It is taken before a buffer's lock. End it with unlock.
+	mu            sync.Mutex
+	leaving       bool // calls are refused
+	ended         bool // the subscriptions have ended
+	subscriptions map[*Subscription]struct{}
+	local         [kinds]map[string]map[*Subscription]struct{} // by name
+	version       uint64                                       // of local; rises with each barrier
+	barriers      []*barrier                                   // by version
+	peers         map[uint64]*peer
+	links         []*link
+	opened        uint64 // the number of the last link that this node has opened
+	stats         Stats
+	scratch       []byte       // for encoding
+	held          []*wire.Conn // have frames that unlock must write
+	shared        bool         // other calls are in flight on one of held
+}
+
+// Open returns the bus of a node. Each call returns the same one. It ends with the node: after Leave the other
+// nodes' subscribers notice nothing, and after Close they get an ErrGap, as after a crash.
+//
+// A client publishes and counts through a member, so at least one member must have opened its bus.
+func Open(node *cluster.Node) *Bus {
+	b := hook.Cluster.Service(node, serviceNumber, func(host hook.Host) hook.Service { return service{newBus(host)} }).(service).Bus
+	b.start()
+	return b
+}
+
+func newBus(host hook.Host) *Bus {
+	b := &Bus{
+		host: host, born: time.Now(), changed: make(chan struct{}, 1), started: make(chan struct{}),
+		subscriptions: make(map[*Subscription]struct{}), peers: make(map[uint64]*peer),
+	}
+	for kind := range b.local {
+		b.local[kind] = make(map[string]map[*Subscription]struct{})
+	}
+	return b
+}
+
+// start looks for the other buses, once. The node must already pass messages to this one: of two
+// nodes that open their buses at the same time, one has to find the other.
+func (b *Bus) start() {
+	b.mu.Lock()
+	defer b.unlock()
+	if b.version > 0 {
+		return
+	}
+	b.version = 1
+	for _, node := range append(b.host.Members(), b.host.Clients()...) {
+		b.peer(node).awaited = true
+	}
+	b.review()
+	if !b.host.Go(b.run) {
+		b.end()
+	}
+}
+
+// run looks after the peers. It ends with the node.
+func (b *Bus) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		var again <-chan time.Time
+		b.mu.Lock()
+		if !b.review() {
+			again = time.After(knockEvery)
+		}
+		b.unlock()
+		select {
+		case <-b.changed:
+		case <-again:
+		case <-ctx.Done():
+		}
+	}
+	b.mu.Lock()
+	defer b.unlock()
+	b.end()
+	for len(b.links) > 0 {
+		b.unlink(b.links[0], "")
+	}
+}
+
+// end refuses further calls, and ends the subscriptions.
+func (b *Bus) end() {
+	b.leaving, b.ended = true, true
+	for s := range b.subscriptions {
+		s.stop()
+		s.buffer.end(cluster.ErrClosed, false)
+		s.names = [kinds]map[string]struct{}{}
+	}
+	clear(b.subscriptions)
+	for kind := range b.local {
+		clear(b.local[kind])
+	}
+	b.progress()
+}
+
+func (b *Bus) now() time.Duration { return time.Since(b.born) }
+
+// unlock ends mu, and then writes what was sent under it.
+func (b *Bus) unlock() {
+	var room [8]*wire.Conn
+	held, shared := append(room[:0], b.held...), b.shared
+	clear(b.held)
+	b.held, b.shared = b.held[:0], false
+	b.mu.Unlock()
+	if shared {
+		runtime.Gosched() // the other callers may have frames for the same system call
+	}
+	for _, c := range held {
+		c.Release()
+	}
+}
+
+// service has the methods that only the node calls.
+type service struct{ *Bus }
+
+func (s service) Changed() { signal(s.changed) }
+
+// Leave lets the publishes finish, and then tells the other buses that no message follows.
+func (s service) Leave(ctx context.Context) {
+	b := s.Bus
+	b.mu.Lock()
+	b.leaving = true
+	b.unlock()
+	b.active.Wait() // each has a deadline
+	b.mu.Lock()
+	b.end()
+	goodbye := newCall(0)
+	for _, l := range b.links {
+		b.enqueue(l, entry{typ: typeBye, at: b.now(), call: goodbye})
+	}
+	goodbye.finish()
+	b.unlock()
+	_ = await(ctx, goodbye.done, patience) // a node that misses it reports a gap
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// await waits for done. It returns nil after the timeout too.
+func await(ctx context.Context, done <-chan struct{}, timeout time.Duration) error {
+	if isClosed(done) {
+		return nil
+	}
+	t := time.NewTimer(timeout)
+	defer t.Stop()
+	select {
+	case <-done:
+	case <-t.C:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return nil
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

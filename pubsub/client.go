@@ -1,0 +1,207 @@
+package pubsub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// A client has no link to other clients, so a member publishes and counts for it. As a subscriber it is like any node.
+
+// The first byte of a member's result.
+const (
+	resultDone    = "d" // numbers of receivers follow, or names with numbers of subscribers
+	resultRefused = "r" // nothing was done, so the client may ask again
+	resultFailed  = "f" // the text of an error follows
+)
+
+var errNoBus = fmt.Errorf("pubsub: a client needs a member that has called pubsub.Open: %w", errors.ErrUnsupported)
+
+func (b *Bus) publishAtMember(ctx context.Context, messages []Message) (receivers []int, err error) {
+	for len(receivers) < len(messages) {
+		rest := messages[len(receivers):]
+		var body []byte
+		count := 0
+		for ; count < len(rest) && len(body) < window; count++ {
+			body = appendString(appendString(body, rest[count].Channel), rest[count].Payload)
+		}
+		result, err := b.askMember(ctx, entry{typ: typePublish, name: rest[0].Channel, body: string(body)})
+		if err != nil && len(receivers) > 0 {
+			err = errors.Join(err, cluster.ErrUnavailable) // some were published
+		}
+		if err != nil {
+			return nil, err
+		}
+		d := decoder{rest: result}
+		for range count {
+			receivers = append(receivers, d.count())
+		}
+	}
+	b.mu.Lock()
+	defer b.unlock()
+	b.stats.Published += uint64(len(messages))
+	return receivers, nil
+}
+
+func (b *Bus) censusAtMember(ctx context.Context, question string, names []string) (map[string]int, error) {
+	var body []byte
+	for _, name := range names {
+		body = appendString(body, name)
+	}
+	if len(body) > maxBody {
+		return nil, fmt.Errorf("pubsub: names of %d bytes are over a client's limit of %d: %w", len(body), maxBody, cluster.ErrTooLarge)
+	}
+	result, err := b.askMember(ctx, entry{typ: typeCount, name: question, body: string(body)})
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[string]int)
+	for d := (decoder{rest: result}); d.more(); {
+		name := d.text(MaxName)
+		found[name] = d.count()
+	}
+	return found, nil
+}
+
+// askMember sends a request to a member and returns its result. It asks again only if that cannot publish anything twice.
+func (b *Bus) askMember(ctx context.Context, e entry) (string, error) {
+	deadline := b.now() + max(b.host.RequestTimeout, 2*patience) // the member may wait for a third node
+	if err := await(ctx, b.started, min(patience, b.host.RequestTimeout)-b.now()); err != nil {
+		return "", fmt.Errorf("pubsub: %w", err)
+	}
+	for b.now() < deadline {
+		result, err := b.askOnce(ctx, e, deadline)
+		switch {
+		case err != nil:
+			return "", err
+		case result[:1] == resultDone:
+			return result[1:], nil
+		case result[:1] == resultFailed:
+			return "", fmt.Errorf("%w: a member says: %s", cluster.ErrUnavailable, result[1:])
+		}
+		if err := await(ctx, nil, 10*time.Millisecond); err != nil {
+			return "", fmt.Errorf("pubsub: %w", err)
+		}
+	}
+	return "", fmt.Errorf("pubsub: no member has answered: %w", cluster.ErrUnavailable)
+}
+
+func (b *Bus) askOnce(ctx context.Context, e entry, deadline time.Duration) (result string, err error) {
+	b.mu.Lock()
+	defer b.unlock()
+	l, err := b.chooseMember(e.name)
+	if l == nil {
+		return resultRefused, err
+	}
+	e.at, e.call = b.now(), newCall(0)
+	b.stats.Sent++
+	b.enqueue(l, e)
+	e.call.finish()
+	b.unlock()
+	err = await(ctx, e.call.done, deadline-e.at)
+	b.mu.Lock()
+	switch {
+	case e.call.result != "":
+		return e.call.result, nil
+	case err != nil:
+		return "", fmt.Errorf("pubsub: %w: %w", cluster.ErrUnavailable, err)
+	case l.peer.state == left || e.typ == typeCount: // before its goodbye, a member answers all that it has published
+		return resultRefused, nil
+	}
+	return "", fmt.Errorf("pubsub: %v has not answered: %w", l.peer, cluster.ErrUnavailable)
+}
+
+// chooseMember returns the link to a member that answers, or nil. It prefers one that needs the channel's messages anyway.
+func (b *Bus) chooseMember(channel string) (best *link, err error) {
+	if b.ended {
+		return nil, cluster.ErrClosed
+	}
+	now, bestRank := b.now(), 0
+	for _, l := range b.links {
+		rank := 1 + min(1, l.receivers(channel))
+		if !l.late(now) {
+			rank += 2
+		}
+		if l.heard && l.peer.cut == "" && rank > bestRank {
+			best, bestRank = l, rank
+		}
+	}
+	for _, p := range b.peers {
+		if best != nil || !p.idle() {
+			return best, nil
+		}
+	}
+	return nil, errNoBus
+}
+
+// onPublish publishes for a client. It returns false if the frame is malformed. An overdue request is refused, because
+// the client may have given up and published later messages through another member.
+func (b *Bus) onPublish(l *link, f *frame, overdue bool) bool {
+	var messages []Message
+	d := decoder{rest: f.body}
+	for d.more() {
+		messages = append(messages, Message{Channel: d.text(MaxName), Payload: d.text(MaxPayload)})
+	}
+	if d.failed {
+		return false
+	}
+	b.stats.Received += uint64(len(messages))
+	if overdue || !b.begin() {
+		b.acknowledge(l, f.seq, resultRefused)
+		return true
+	}
+	b.answer(l, f.seq, b.active.Done, func(ctx context.Context) (result []byte, err error) {
+		receivers, err := b.publish(ctx, messages)
+		for _, n := range receivers {
+			result = appendNumber(result, n)
+		}
+		return result, err
+	})
+	return true
+}
+
+// onCount counts for a client. It returns false if the frame is malformed.
+func (b *Bus) onCount(l *link, f *frame) bool {
+	var names []string
+	d, question := decoder{rest: f.body}, f.name
+	for d.more() {
+		names = append(names, d.text(MaxName))
+	}
+	if d.failed || question != askSubscribers && len(names) != 1 {
+		return false
+	}
+	b.answer(l, f.seq, func() {}, func(ctx context.Context) (result []byte, err error) {
+		found, err := b.census(ctx, question, names)
+		for name, count := range found {
+			result = appendNumber(appendString(result, name), count)
+		}
+		if len(result) >= maxBody {
+			return nil, fmt.Errorf("pubsub: names of %d bytes are over a client's limit of %d", len(result), maxBody)
+		}
+		return result, err
+	})
+	return true
+}
+
+// answer acknowledges a client's request with what work returns, and then calls done.
+func (b *Bus) answer(l *link, seq uint64, done func(), work func(context.Context) ([]byte, error)) {
+	started := b.host.Go(func(ctx context.Context) { // ends with work; the client's window limits how many there are
+		defer done()
+		body, err := work(ctx)
+		result := resultDone + string(body)
+		if errors.Is(err, cluster.ErrClosed) {
+			result = resultRefused
+		} else if err != nil {
+			result = resultFailed + err.Error()
+		}
+		b.mu.Lock()
+		defer b.unlock()
+		b.acknowledge(l, seq, result)
+	})
+	if !started {
+		done()
+	}
+}

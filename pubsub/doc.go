@@ -1,0 +1,25 @@
+// Package pubsub sends messages between the replicas of an application. Members and clients of the cluster
+// publish to channels, and subscribe to channels or patterns. Redis clients use the same channels.
+//
+//	bus := pubsub.Open(node)
+//	sub, err := bus.Subscribe(ctx, "prices")
+//	for m, err := range sub.Messages() {
+//		// err is ErrGap if something may be missing: read the state anew, and go on.
+//	}
+//
+// Messages are not stored. A subscriber gets each at most once, and those of successive calls in order. Unless
+// something fails, it gets all that is published after Subscribe has returned. Otherwise it gets an [ErrGap].
+//
+// # The way of a message
+//
+// Every two nodes with a bus have a link, except two clients. A link is an ordered stream in each direction, on a
+// connection that the cluster already has. It never repeats or skips a frame: it ends instead, and that is a gap.
+//
+//   - bus.go opens and ends a bus, and stats.go has its figures.
+//   - peers.go finds the other buses, and decides when a node's silence is a gap.
+//   - link.go sends frames and takes their acknowledgements, frame.go encodes them, and receive.go handles them.
+//   - subscription.go changes what a subscriber wants, and interest.go tells the other nodes.
+//   - publish.go sends a message to the nodes that want it, and waits until they have it.
+//   - buffer.go keeps it until the subscriber reads it.
+//   - count.go counts subscribers, and client.go has a member publish and count for a client.
+package pubsub

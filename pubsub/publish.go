@@ -1,0 +1,149 @@
+package pubsub
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// Publish sends a message to the subscribers of a channel on all nodes, and returns how many there are. A subscription
+// counts once for the channel, and once for each pattern that matches.
+//
+// nil means that each subscriber gets the message or an ErrGap. Publish waits until the subscribers' nodes have the
+// message. It waits 500 ms for a node that hangs, and later calls do not wait for that node at all. After
+// cluster.ErrUnavailable, some subscribers may still get the message. After other errors none does.
+func (b *Bus) Publish(ctx context.Context, channel, payload string) (receivers int, err error) {
+	counts, err := b.PublishMany(ctx, []Message{{Channel: channel, Payload: payload}})
+	if err != nil {
+		return 0, err
+	}
+	return counts[0], nil
+}
+
+// PublishMany is like a Publish for each message in turn, but waits only once. It ignores the messages' patterns.
+func (b *Bus) PublishMany(ctx context.Context, messages []Message) (receivers []int, err error) {
+	defer func() {
+		if err != nil {
+			b.failed.Add(1)
+		}
+	}()
+	for _, m := range messages {
+		if err := checkNames(ctx, byChannel, m.Channel); err != nil {
+			return nil, err
+		}
+		if len(m.Payload) > MaxPayload {
+			return nil, fmt.Errorf("pubsub: a payload of %d bytes is over the limit of %d: %w", len(m.Payload), MaxPayload, cluster.ErrTooLarge)
+		}
+	}
+	b.mu.Lock()
+	began := b.begin()
+	b.unlock()
+	if !began {
+		return nil, cluster.ErrClosed
+	}
+	defer b.active.Done()
+	if b.host.Self.Client {
+		return b.publishAtMember(ctx, messages)
+	}
+	return b.publish(ctx, messages)
+}
+
+// begin counts a publish as active, unless the node is leaving.
+func (b *Bus) begin() bool {
+	if !b.leaving {
+		b.active.Add(1)
+	}
+	return !b.leaving
+}
+
+func (b *Bus) publish(ctx context.Context, messages []Message) ([]int, error) {
+	if err := b.awaitStart(ctx); err != nil {
+		return nil, err
+	}
+	c := newCall(len(messages))
+	b.mu.Lock()
+	var unheard *peer
+	if !isClosed(b.started) {
+		unheard = b.unheard()
+	}
+	start := b.now()
+	now := start
+	for i, m := range messages {
+		for crowd := b.crowd(m.Channel); crowd != nil && now < start+patience; crowd = b.crowd(m.Channel) {
+			b.unlock()
+			<-crowd // for catchUpFor at most
+			b.mu.Lock()
+			now = b.now()
+		}
+		b.route(c, i, m, now)
+	}
+	c.finish()
+	waits, name := c.left > 0, ""
+	if unheard != nil {
+		name = unheard.String()
+	}
+	b.unlock()
+	var err error
+	if waits {
+		err = await(ctx, c.done, patience)
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("pubsub: publishing: %w: %w", cluster.ErrUnavailable, err)
+	case name != "":
+		return nil, fmt.Errorf("pubsub: %s has not said whether it has subscribers: %w", name, cluster.ErrUnavailable)
+	}
+	return b.settle(c), nil
+}
+
+// awaitStart waits until this node knows the other nodes' subscribers, and may serve.
+func (b *Bus) awaitStart(ctx context.Context) error {
+	timeout := b.host.RequestTimeout
+	if !isClosed(b.started) {
+		if err := await(ctx, b.started, timeout-b.now()); err != nil {
+			return fmt.Errorf("pubsub: %w", err)
+		}
+	}
+	const pause = 10 * time.Millisecond
+	for ; !b.host.Serves(); timeout -= pause {
+		if timeout <= 0 {
+			return fmt.Errorf("pubsub: this node lacks its quorum, or was paused: %w", cluster.ErrUnavailable)
+		}
+		if err := await(ctx, nil, pause); err != nil {
+			return fmt.Errorf("pubsub: %w", err)
+		}
+	}
+	return nil
+}
+
+// route gives the call's i-th message to the subscribers here, and to the nodes that have some.
+func (b *Bus) route(c *call, i int, m Message, now time.Duration) {
+	b.stats.Published++
+	c.receivers[i] = b.deliver(m.Channel, m.Payload, arrival{at: now})
+	for _, l := range b.links {
+		n := l.receivers(m.Channel)
+		if n == 0 {
+			continue
+		}
+		e := entry{typ: typeMessage, at: now, name: m.Channel, body: m.Payload, call: c, index: i, guess: n}
+		if l.late(now) {
+			e.typ, e.call = typeLate, nil
+		}
+		c.receivers[i] += n
+		b.stats.Sent++
+		b.enqueue(l, e)
+	}
+}
+
+// settle returns a call's numbers of receivers. Acknowledgements may still be changing them.
+func (b *Bus) settle(c *call) []int {
+	if isClosed(c.done) {
+		return c.receivers
+	}
+	b.mu.Lock()
+	defer b.unlock()
+	return slices.Clone(c.receivers)
+}

@@ -1,0 +1,32 @@
+package pubsub
+
+// Stats are the figures of one node's bus. The counters never fall.
+type Stats struct {
+	Subscriptions int
+	Channels      int // different ones that the subscriptions have
+	Patterns      int // likewise
+	Unreachable   int // members that may have a bus, and have no link to this one
+
+	Published uint64 // messages that this node has published, also for clients
+	Failed    uint64 // calls of Publish and PublishMany that returned an error
+	Sent      uint64 // messages for other nodes, counted for each node
+	Received  uint64 // messages from other nodes
+	Delivered uint64 // messages that were put into a subscriber's buffer
+	Gaps      uint64 // that subscribers were told of
+	Overflows uint64 // times that a subscriber's buffer was full
+}
+
+// Stats returns the figures of this node.
+func (b *Bus) Stats() Stats {
+	b.mu.Lock()
+	defer b.unlock()
+	s := b.stats
+	s.Subscriptions, s.Channels, s.Patterns = len(b.subscriptions), len(b.local[byChannel]), len(b.local[byPattern])
+	s.Failed = b.failed.Load()
+	for _, p := range b.peers {
+		if p.listed && !p.resolved() {
+			s.Unreachable++
+		}
+	}
+	return s
+}

@@ -1,0 +1,226 @@
+package pubsub
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+// Message is what was published.
+type Message struct {
+	Channel string
+	Payload string
+	// ByPattern is true if the subscriber gets the message because the channel matches Pattern.
+	Pattern   string
+	ByPattern bool
+}
+
+// Subscription is one ordered stream of the messages for some channels and patterns. It gets a message once for each
+// of them that matches. Any goroutine may call its methods, but only one should read.
+type Subscription struct {
+	bus    *Bus
+	stop   func() bool // takes back the watch of the context
+	buffer buffer
+
+	// Bus.mu guards what follows.
+	names    [kinds]map[string]struct{}
+	promised bool // a call that added a name has returned, so a loss is a gap
+	reached  bool // it has got a message
+	order    order
+}
+
+// Subscribe returns a subscription that gets all messages that are published to the channels from now on, on
+// any node. It ends with ctx, with Close or with the node.
+//
+// Subscribe waits until the members know of it, but for RequestTimeout at most. If one stays silent, the
+// subscription gets an ErrGap. A name may have any bytes.
+func (b *Bus) Subscribe(ctx context.Context, channels ...string) (*Subscription, error) {
+	return b.subscribe(ctx, byChannel, channels)
+}
+
+// SubscribePatterns is Subscribe for all channels that match. Patterns are those of Redis: * stands for any
+// bytes, ? for one byte, and [a-c] or [^a] for one of a class. A backslash makes the next byte literal.
+func (b *Bus) SubscribePatterns(ctx context.Context, patterns ...string) (*Subscription, error) {
+	return b.subscribe(ctx, byPattern, patterns)
+}
+
+func (b *Bus) subscribe(ctx context.Context, kind kind, names []string) (*Subscription, error) {
+	s := &Subscription{bus: b, buffer: buffer{ready: make(chan struct{}, 1), crowded: &b.crowded}}
+	if err := b.admit(ctx, s); err != nil {
+		return nil, err
+	}
+	if err := s.add(ctx, kind, names); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (b *Bus) admit(ctx context.Context, s *Subscription) error {
+	b.mu.Lock()
+	defer b.unlock()
+	switch {
+	case b.leaving:
+		return cluster.ErrClosed
+	case len(b.subscriptions) >= MaxSubscriptions:
+		return fmt.Errorf("%w subscriptions: the limit is %d on a node", ErrTooMany, MaxSubscriptions)
+	}
+	b.subscriptions[s] = struct{}{}
+	s.stop = context.AfterFunc(ctx, s.Close)
+	s.buffer.canceled = ctx.Done()
+	return nil
+}
+
+// Add adds channels, and waits as Subscribe does. ctx bounds only the wait. After an error nothing was added.
+func (s *Subscription) Add(ctx context.Context, channels ...string) error {
+	return s.add(ctx, byChannel, channels)
+}
+
+// AddPatterns is Add for patterns.
+func (s *Subscription) AddPatterns(ctx context.Context, patterns ...string) error {
+	return s.add(ctx, byPattern, patterns)
+}
+
+func (s *Subscription) add(ctx context.Context, kind kind, names []string) error {
+	if err := checkNames(ctx, kind, names...); err != nil || len(names) == 0 {
+		return err
+	}
+	b := s.bus
+	b.mu.Lock()
+	defer b.unlock()
+	added, err := s.insert(kind, names)
+	if err != nil {
+		return err
+	}
+	b.tell(b.links, kind, added)
+	version := b.version + 1
+	silent, err := b.pass(ctx, false)
+	if err != nil {
+		b.tell(b.links, kind, s.delete(kind, added))
+		return fmt.Errorf("pubsub: subscribing: %w", err)
+	}
+	s.promised = true
+	for _, p := range silent {
+		b.gap(s, gapError(p, "has not confirmed the subscription"))
+		if l := p.link; l != nil {
+			if l.doubts == nil {
+				l.doubts = make(map[*Subscription]uint64)
+			}
+			l.doubts[s] = max(l.doubts[s], version)
+		}
+	}
+	return nil
+}
+
+// insert adds names to this node's interest, and returns those that the subscription did not have.
+func (s *Subscription) insert(kind kind, names []string) (added []string, err error) {
+	local := s.bus.local[kind]
+	if _, open := s.bus.subscriptions[s]; !open {
+		return nil, s.buffer.why()
+	}
+	if s.names[kind] == nil {
+		s.names[kind] = make(map[string]struct{})
+	}
+	for _, name := range names {
+		if _, has := s.names[kind][name]; has {
+			continue
+		}
+		name = strings.Clone(name) // it may be a part of something long
+		if local[name] == nil {
+			if len(local) >= maxNames[kind] {
+				s.delete(kind, added)
+				return nil, fmt.Errorf("%w %ss: the limit is %d on a node", ErrTooMany, kindNames[kind], maxNames[kind])
+			}
+			local[name] = make(map[*Subscription]struct{})
+		}
+		local[name][s], s.names[kind][name], added = struct{}{}, struct{}{}, append(added, name)
+	}
+	return added, nil
+}
+
+// delete is the opposite of insert.
+func (s *Subscription) delete(kind kind, names []string) (deleted []string) {
+	local := s.bus.local[kind]
+	for _, name := range names {
+		if _, has := s.names[kind][name]; !has {
+			continue
+		}
+		delete(s.names[kind], name)
+		if delete(local[name], s); len(local[name]) == 0 {
+			delete(local, name)
+		}
+		deleted = append(deleted, name)
+	}
+	if len(s.names[byChannel])+len(s.names[byPattern]) == 0 {
+		s.promised, s.reached = false, false
+	}
+	return deleted
+}
+
+// Remove removes channels. It does not wait. Messages that are already in the buffer stay there.
+func (s *Subscription) Remove(channels ...string) { s.remove(byChannel, channels) }
+
+// RemovePatterns is Remove for patterns.
+func (s *Subscription) RemovePatterns(patterns ...string) { s.remove(byPattern, patterns) }
+
+func (s *Subscription) remove(kind kind, names []string) {
+	b := s.bus
+	b.mu.Lock()
+	defer b.unlock()
+	b.tell(b.links, kind, s.delete(kind, names))
+}
+
+// Close ends the subscription and drops its buffer. It may be called several times.
+func (s *Subscription) Close() {
+	b := s.bus
+	b.mu.Lock()
+	defer b.unlock()
+	s.stop()
+	s.buffer.end(errEnded, true)
+	delete(b.subscriptions, s)
+	for kind := range kinds {
+		b.tell(b.links, kind, s.delete(kind, slices.Collect(maps.Keys(s.names[kind]))))
+	}
+}
+
+var errEnded = fmt.Errorf("pubsub: the subscription has ended: %w", context.Canceled)
+
+// Messages yields the messages as they arrive. An error is an ErrGap, after which the messages go on, or
+// cluster.ErrClosed, which is the last. When the subscription's context ends or Close is called, the loop ends
+// without an error. Leaving the loop does not end the subscription.
+func (s *Subscription) Messages() iter.Seq2[Message, error] {
+	return func(yield func(Message, error) bool) {
+		for {
+			switch m, ok, err := s.Poll(); {
+			case !ok:
+				<-s.buffer.ready
+			case err == errEnded || !yield(m, err) || err == cluster.ErrClosed:
+				return
+			}
+		}
+	}
+}
+
+// Poll returns the next message or error without waiting. ok is false if there is none: then wait for Ready.
+// An error other than ErrGap says that the subscription has ended, and Poll repeats it from then on.
+func (s *Subscription) Poll() (m Message, ok bool, err error) { return s.buffer.take() }
+
+// Ready is for a select statement. After Poll has found nothing, Ready yields a value when Poll is worth another call.
+func (s *Subscription) Ready() <-chan struct{} { return s.buffer.ready }
+
+func checkNames(ctx context.Context, kind kind, names ...string) error {
+	for _, name := range names {
+		if len(name) > MaxName {
+			return fmt.Errorf("pubsub: a %s of %d bytes is over the limit of %d: %w", kindNames[kind], len(name), MaxName, cluster.ErrTooLarge)
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("pubsub: %w", err)
+	}
+	return nil
+}
