@@ -163,8 +163,8 @@ func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 // nothing. If its time is over, Put still removes an older entry, as if it had come in time.
 // In all these cases it returns Older.
 //
-// Put may keep the value without a copy, so the caller must not change it. It should not be a part
-// of a larger slice, which could stay in memory. The key and the tags are copied.
+// Unless Copies says otherwise, Put keeps the value without a copy, so the caller must not change it. It should
+// not be a part of a larger slice, which could stay in memory. The key and the tags are copied.
 //
 // Put returns ErrTooLarge for a key over MaxKey or a value over MaxValue. It returns ErrFull
 // for a near or staged entry if owned entries leave no room. There is always room for an owned

@@ -14,7 +14,7 @@ import (
 
 // tryHere makes a call on a slot of this node.
 func (n *Node) tryHere(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, now, deadline time.Duration) error {
-	if !n.authority.MayAnswer() {
+	if !n.authority.MayAnswerAt(now) {
 		return errStopped
 	}
 	if o.namespace.Number == registry.Unlisted {
@@ -32,12 +32,17 @@ func (n *Node) tryHere(ctx context.Context, o *op, w *protocol.WriteCall, a *pro
 				Deadline: deadline - slots.Margin(deadline-now),
 			}, now)
 		}
-		call := *w
-		call.Op, call.Ref, call.Deadline = codec.OpOf(o.kind), o.ref(), deadline-slots.Margin(deadline-now)
-		return n.slots.Write(c, call, now)
+		return n.writeHere(c, o, w, now, deadline)
 	}
 	giveUp := func(call protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(o.hash), call) }
 	return n.callHere(ctx, a, deadline-now, start, giveUp)
+}
+
+// writeHere gives a write to its slot.
+func (n *Node) writeHere(c slots.Caller, o *op, w *protocol.WriteCall, now, deadline time.Duration) protocol.Call {
+	call := *w
+	call.Op, call.Ref, call.Deadline = codec.OpOf(o.kind), o.ref(), deadline-slots.Margin(deadline-now)
+	return n.slots.Write(c, call, now)
 }
 
 // callHere starts a call and waits for its answer. giveUp returns false if the answer is
@@ -45,14 +50,34 @@ func (n *Node) tryHere(ctx context.Context, o *op, w *protocol.WriteCall, a *pro
 func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Duration, start func(slots.Caller) protocol.Call, giveUp func(protocol.Call) bool) error {
 	local := n.locals.Get().(server.LocalCall)
 	defer n.locals.Put(local)
-	call := start(slots.Caller{Waiter: local})
+	return n.awaitHere(ctx, local, start(slots.Caller{Waiter: local}), a, atMost, giveUp)
+}
+
+// timer returns a timer that fires after d. Give it back with stopTimer.
+func (n *Node) timer(d time.Duration) *time.Timer {
+	t, ok := n.timers.Get().(*time.Timer)
+	if !ok {
+		return time.NewTimer(d)
+	}
+	t.Reset(d)
+	return t
+}
+
+func (n *Node) stopTimer(t *time.Timer) {
+	if t.Stop() { // with GODEBUG=asynctimerchan=1, one that has fired may still send
+		n.timers.Put(t)
+	}
+}
+
+// awaitHere waits for the answer to a call that has started.
+func (n *Node) awaitHere(ctx context.Context, local server.LocalCall, call protocol.Call, a *protocol.Answer, atMost time.Duration, giveUp func(protocol.Call) bool) error {
 	select {
 	case *a = <-local:
 		return nil
 	default:
 	}
-	t := time.NewTimer(atMost + 2*slots.TickEvery)
-	defer t.Stop()
+	t := n.timer(atMost + 2*slots.TickEvery)
+	defer n.stopTimer(t)
 	var err error
 	select {
 	case *a = <-local:

@@ -65,6 +65,12 @@ func (rawCodec[V]) Decode(b []byte) (V, error)             { return rawValue[V](
 // words as a string. The value shares the bytes, which never change.
 func rawValue[V any](b []byte) V { return *(*V)(unsafe.Pointer(&b)) }
 
+// rawBytes is the inverse of rawValue. Nobody may change the result.
+func rawBytes[V any](v V) []byte {
+	s := *(*string)(unsafe.Pointer(&v))
+	return unsafe.Slice(unsafe.StringData(s), len(s))
+}
+
 // defaultCodec returns the codec of a cache that is given none, and whether its values are bytes already.
 func defaultCodec[V any]() (c Codec[V], raw bool) {
 	for _, c := range []any{rawCodec[[]byte]{}, rawCodec[string]{}} {

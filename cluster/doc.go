@@ -99,9 +99,9 @@ package cluster
 //   - call.go brings the call to the owner, and tries again until its deadline.
 //   - call_hedge.go also asks a key's backup when its owner is slow.
 //   - call_repeat.go stamps a write with Options.WriteTimeout, so that package retry may send it again.
-//   - call_here.go is for slots that this node owns itself.
+//   - call_here.go is for slots that this node owns itself, and call_there.go writes at other members.
 //   - call_errors.go says what each outcome means to the application.
-//   - many.go sends one request to each owner for a GetMany.
+//   - many.go sends one request to each owner for a GetMany. set_many.go and set_round.go begin many writes from one goroutine.
 //   - keys.go lists the keys of a cache, and keys_round.go asks for one page. keys_copies.go shares
 //     that out to all members.
 //   - keys_tagged.go lists those with a tag, and keys_backfill.go tags the values that have none.

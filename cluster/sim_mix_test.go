@@ -95,7 +95,7 @@ func (s *faultSim) insist(id int, b burst, num int, r *rand.Rand) {
 	switch {
 	case harness.OneIn(r, 2):
 		d.Kind, d.Value = harness.CallSet, s.log.Next()
-		end(key, d, a.patient.Set(ctx, key, []byte(d.Value)))
+		end(key, d, harness.SetEitherWay(ctx, a.patient, key, d.Value))
 	case s.plan.memory == smallMemory: // it has no room for the tombstones of a further cache
 		v, err := a.patient.Get(ctx, key)
 		d.Value = harness.Text(v, err == nil)

@@ -99,7 +99,7 @@ var known = map[string]string{
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
 	"waitFor":       "member until",
 	"joined":        "call value",
-	"WriteCall":     "Call Op Ref Value TTL Tags Delta Depends On Present KeepsExpiry Reports Pinned Reserve Stamp Keep Deadline",
+	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta Depends On Present KeepsExpiry Reports Pinned Reserve Stamp Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting origin granted fetching newestEntries",
@@ -118,7 +118,7 @@ var known = map[string]string{
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
 	"Shared":        "Self Memory Generations Clock Readers Serving Revoked Emptied Lacks Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
-	"Out":           "Messages Answers Fetches Again Differ",
+	"Out":           "Messages Answers Fetches Again Differ ended",
 }
 
 func TestCloneKnowsAllFields(t *testing.T) {

@@ -33,7 +33,8 @@ func (l *keys) add(ref cache.Ref) *key {
 	if k := l.get(ref); k != nil {
 		return k
 	}
-	k := &key{ref: ref}
+	k := spareKeys.Get().(*key)
+	k.ref = ref
 	switch {
 	case l.one == nil:
 		l.one = k
@@ -45,17 +46,21 @@ func (l *keys) add(ref cache.Ref) *key {
 	return k
 }
 
-// tidy forgets a key if nothing is known of it.
-func (l *keys) tidy(k *key) {
+// tidy forgets a key if nothing is known of it, and reports whether it has done so now.
+func (l *keys) tidy(k *key) bool {
 	switch {
 	case len(k.leases) > 0 || k.write != nil || len(k.queue) > 0 || len(k.loads) > 0:
+		return false
 	case l.one == k:
 		l.one = nil
 	case l.more[k.ref] == k:
 		if delete(l.more, k.ref); len(l.more) == 0 {
 			l.more = nil
 		}
+	default:
+		return false
 	}
+	return true
 }
 
 // all yields the keys. The loop may add and remove keys, as with a map.

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -24,9 +25,12 @@ type WriteCall struct {
 	Op    Op
 	Ref   cache.Ref
 	Value []byte
-	TTL   time.Duration // of the value; 0: no end
-	Tags  []uint64
-	Delta int64
+	// Borrowed says that the caller uses the memory of Value again, once it has acted on the Out of Slot.Write.
+	// cache.Copies must hold for it. A write that has to wait makes its own copy.
+	Borrowed bool
+	TTL      time.Duration // of the value; 0: no end
+	Tags     []uint64
+	Delta    int64
 	// Depends says that the write depends on what its caller has read: On. The zero Basis means
 	// only that there must be no value.
 	Depends bool
@@ -48,6 +52,13 @@ type WriteCall struct {
 	// Keep is how long after a deletion the write is refused, unless it depends on a later read.
 	Keep     time.Duration
 	Deadline time.Duration
+}
+
+// own replaces a borrowed value by a copy.
+func (c *WriteCall) own() {
+	if c.Borrowed {
+		c.Value, c.Borrowed = bytes.Clone(c.Value), false
+	}
 }
 
 // goesOn reports whether the write continues after its deadline even without a version. Only an

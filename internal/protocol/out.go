@@ -95,10 +95,13 @@ type Out struct {
 	Again []cache.Ref
 	// Differ are members with another table than this node's.
 	Differ []Member
+
+	ended ended
 }
 
 // Reset empties o and keeps its memory.
 func (o *Out) Reset() {
+	o.ended.recycle()
 	clear(o.Messages)
 	clear(o.Answers)
 	o.Messages, o.Answers = o.Messages[:0], o.Answers[:0]

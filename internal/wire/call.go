@@ -27,25 +27,69 @@ func (c *Conn) Call(ctx context.Context, kind Kind, body []byte, timeout time.Du
 // CallInto is Call, but a reply that fits into the capacity of room may be put there. room may be body.
 // The connection does not use it after CallInto has returned.
 func (c *Conn) CallInto(ctx context.Context, kind Kind, body, room []byte, timeout time.Duration) (reply []byte, took time.Duration, err error) {
+	p, err := c.Begin(ctx, kind, body, room, timeout)
+	if err != nil {
+		return nil, 0, err
+	}
+	p.Flush()
+	return p.Wait(ctx)
+}
+
+// Pending is a call in flight. With it, one goroutine can have many. Only one goroutine at a time may use it.
+type Pending struct {
+	c      *Conn
+	k      *call
+	caller Impatient
+	write  bool // it has the right to write
+	ended  bool // k.done was received
+}
+
+// Begin queues the request of a CallInto. Unless it fails, Flush must follow without any wait in between, because
+// the connection may send nothing until then. So requests that are begun in a row leave together. Wait must follow too.
+func (c *Conn) Begin(ctx context.Context, kind Kind, body, room []byte, timeout time.Duration) (p Pending, err error) {
 	if err := ctx.Err(); err != nil {
-		return nil, 0, notSent(err)
+		return p, notSent(err)
 	}
 	if d, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(d))
 	}
 	if timeout <= 0 {
-		return nil, 0, notSent(ErrTimeout)
+		return p, notSent(ErrTimeout)
 	}
-	caller, _ := ctx.Value(ImpatientKey{}).(Impatient)
-	k, write, err := c.start(kind, body, room, timeout, caller)
-	if err != nil {
-		return nil, 0, err
+	p.c = c
+	p.caller, _ = ctx.Value(ImpatientKey{}).(Impatient)
+	p.k, p.write, err = c.start(kind, body, room, timeout, p.caller)
+	return p, err
+}
+
+// Flush lets the request leave.
+func (p *Pending) Flush() {
+	if p.write {
+		p.write = false
+		p.c.flush(true)
 	}
-	if write {
-		c.flush(true)
+}
+
+// EndsBefore waits until the call has ended or the timer fires, and reports whether the call was first.
+func (p *Pending) EndsBefore(timer <-chan time.Time) bool {
+	if len(p.k.done) > 0 || p.ended { // cheaper than a select
+		return true
 	}
-	if err := c.await(ctx, k, caller); err != nil {
-		k.err, k.at = notAnswered(err), c.now()
+	select {
+	case <-p.k.done:
+		p.ended = true
+	case <-timer:
+	}
+	return p.ended
+}
+
+// Wait ends the call, with the results of Call.
+func (p *Pending) Wait(ctx context.Context) (reply []byte, took time.Duration, err error) {
+	c, k := p.c, p.k
+	if !p.ended {
+		if err := c.await(ctx, k, p.caller); err != nil {
+			k.err, k.at = notAnswered(err), c.now()
+		}
 	}
 	if err, took = k.err, k.at-k.began; err == nil {
 		reply = k.body

@@ -19,7 +19,7 @@ type ImpatientKey struct{}
 
 // await waits until a call has ended. If ctx ends first, it gives the call up and returns ctx's error.
 func (c *Conn) await(ctx context.Context, k *call, caller Impatient) error {
-	if caller == nil && ctx.Done() == nil { // cheaper than a select
+	if caller == nil && ctx.Done() == nil || len(k.done) > 0 { // cheaper than a select
 		<-k.done
 		return nil
 	}

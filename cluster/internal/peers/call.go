@@ -48,6 +48,34 @@ func (p *Peer) CallInto(ctx context.Context, kind wire.Kind, body, room []byte, 
 	if end != nil {
 		end(err)
 	}
+	p.count(kind, took, err)
+	return b, err
+}
+
+// Begin begins a request that no Observer sees, see wire.Conn.Begin. End must follow.
+func (p *Peer) Begin(ctx context.Context, kind wire.Kind, body, room []byte, timeout time.Duration) (wire.Pending, error) {
+	c := p.conn.Load()
+	if c == nil {
+		p.Failures.Add(1)
+		return wire.Pending{}, ErrNoConnection
+	}
+	p.peers.Requests[kind].Add(1)
+	call, err := c.Begin(ctx, kind, body, room, timeout)
+	if err != nil {
+		p.count(kind, 0, err)
+	}
+	return call, err
+}
+
+// End waits for the answer to a request of Begin.
+func (p *Peer) End(ctx context.Context, kind wire.Kind, call *wire.Pending) ([]byte, error) {
+	b, took, err := call.Wait(ctx)
+	p.count(kind, took, err)
+	return b, err
+}
+
+// count counts a request that has ended.
+func (p *Peer) count(kind wire.Kind, took time.Duration, err error) {
 	p.peers.Took[kind].Add(took)
 	if kind == codec.KindGet || kind == codec.KindGetMany {
 		p.Reads.Add(took)
@@ -55,7 +83,6 @@ func (p *Peer) CallInto(ctx context.Context, kind wire.Kind, body, room []byte, 
 	if err != nil && unanswered(err) {
 		p.Failures.Add(1)
 	}
-	return b, err
 }
 
 // Poll is Call for a request that the peer holds back on purpose. It is not timed, traced or counted as a failure.

@@ -152,7 +152,7 @@ func (c *CallLog) RandomCall(ctx context.Context, node string, in *cluster.Cache
 			d.expires = true
 			o = append(o, cluster.TTL(Between(r, 100*time.Microsecond, 20*time.Millisecond)))
 		}
-		end(key, d, in.Set(ctx, key, []byte(d.Value), o...))
+		end(key, d, SetEitherWay(ctx, in, key, d.Value, o...))
 	case p < 890:
 		item, err := in.Read(ctx, key)
 		d.Value = Text(item.Value, err == nil)
@@ -181,6 +181,18 @@ func (c *CallLog) RandomCall(ctx context.Context, node string, in *cluster.Cache
 		d.Kind = CallClear
 		end(key, d, in.Clear(ctx))
 	}
+}
+
+// SetEitherWay stores half of all values with Set, and the others with SetMany. It overwrites its memory afterwards, as a caller may.
+func SetEitherWay(ctx context.Context, in *cluster.Cache[[]byte], key, value string, opts ...cluster.SetOption) error {
+	b := []byte(value)
+	defer clear(b)
+	if b[len(b)-1]%2 == 0 {
+		return in.Set(ctx, key, b, opts...)
+	}
+	writes := []cluster.Write[[]byte]{{Key: key, Value: b, Options: opts}}
+	_ = in.SetMany(ctx, writes) // it wraps Err
+	return writes[0].Err
 }
 
 // Text returns a value without its padding. Nobody sets an empty value.
