@@ -7,7 +7,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -15,7 +14,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -42,44 +40,11 @@ func TestReadmeProgram(t *testing.T) {
 	}
 }
 
-// The complete program of the operations page answers HTTP requests, and leaves in order when
-// it gets SIGTERM.
-func TestOperationsProgram(t *testing.T) {
-	slow.Long(t)
-	slow.Programs(t)
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := ln.Addr().String()
-	_ = ln.Close()
-	t.Setenv("HTTP_ADDR", addr)
-	p := startProgram(t, buildProgram(t, "../../docs/operations.md"))
-	p.expect(t, "cluster: serving")
-	for _, c := range []struct{ method, path, want string }{
-		{http.MethodPut, "/users/42?name=Ada", ""},
-		{http.MethodGet, "/users/42", `{"Name":"Ada","Mail":""}`},
-		{http.MethodGet, "/users/43", "cluster: not found"},
-		{http.MethodGet, "/readyz", ""}, // the last survivor must get requests
-	} {
-		if got := httpCall(t, c.method, "http://"+addr+c.path); strings.TrimSpace(got) != c.want {
-			t.Errorf("%s %s: %q, want %q", c.method, c.path, got, c.want)
-		}
-	}
-	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
-	p.expect(t, "cluster: left")
-	if err := p.cmd.Wait(); err != nil {
-		t.Error(err)
-	}
-}
-
-// The manifest of the operations page sets the variables that its program reads, and no others.
+// The manifest of the operations page sets the variables that the service of the sessions page reads, and no others.
 func TestOperationsManifest(t *testing.T) {
-	_, rest, _ := strings.Cut(readText(t, "../../docs/operations.md"), "```go\n")
-	program, rest, _ := strings.Cut(rest, "```")
-	_, rest, _ = strings.Cut(rest, "```yaml\n")
+	_, rest, _ := strings.Cut(readText(t, "../../docs/sessions.md"), "```go\n")
+	program, _, _ := strings.Cut(rest, "```")
+	_, rest, _ = strings.Cut(readText(t, "../../docs/operations.md"), "```yaml\n")
 	manifest, _, _ := strings.Cut(rest, "```")
 	names := func(pattern, text string) (all []string) {
 		for _, found := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {

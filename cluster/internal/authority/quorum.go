@@ -13,7 +13,7 @@ const (
 	// FenceFor is how long a member's answer to a ping counts.
 	FenceFor = 2 * time.Second
 	// headroom is how far ahead of the time of day a node announces versions. A departure may make
-	// durations that much longer: docs/operations.md states the margin.
+	// durations that much longer: docs/reference.md states the margin.
 	headroom = 2 * FenceFor
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// fenceMargin is how much longer a duration may last after a departure. docs/operations.md states it.
+// fenceMargin is how much longer a duration may last after a departure. docs/reference.md states it.
 const fenceMargin = 5 * time.Second
 
 func fenceOfTwo(c *cluster.Config) { c.Fence = 2 }
