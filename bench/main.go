@@ -32,6 +32,9 @@ func main() {
 	}
 }
 
+// published is the folder whose figures the README shows.
+const published = "results"
+
 type options struct {
 	bench.Options
 	which  string
@@ -51,7 +54,7 @@ func run() error {
 	flag.StringVar(&o.Case, "case", "", "the same for the cases of redis and pubsub, such as \"SET, -P 16\"")
 	flag.StringVar(&o.Node, "node", "", "the `path` of cmd/peercache; without it, the program is built")
 	flag.BoolVar(&o.Backups, "backups", true, "measure peercache with a backup of each entry as well, if it can have one")
-	flag.StringVar(&o.out, "out", "results", "the `folder` that latest.json, latest.md and the charts are written to")
+	flag.StringVar(&o.out, "out", published, "the `folder` that latest.json, latest.md and the charts are written to; the default also rewrites the README's tables")
 	flag.BoolVar(&o.update, "update", false, "keep what the folder of -out has of the benches that are not measured now")
 	flag.DurationVar(&o.atMost, "at-most", time.Hour, "give up after this time")
 	flag.StringVar(&o.prof, "profiles", "", "write a CPU profile of each process into this `folder`")
@@ -154,6 +157,11 @@ func measure(ctx context.Context, o options, chosen []bench.Bench) error {
 	}
 	if err := all.write(o.out); err != nil {
 		return err
+	}
+	if filepath.Clean(o.out) == published {
+		if err := summarize("README.md", all.rows); err != nil {
+			return err
+		}
 	}
 	if len(all.failed) > 0 {
 		return fmt.Errorf("%d failed: %s", len(all.failed), strings.Join(all.failed, "; "))

@@ -18,9 +18,10 @@ func TestUpdateKeepsOtherBenches(t *testing.T) {
 	if err := first.write(dir); err != nil {
 		t.Fatal(err)
 	}
+	measured := map[string][]string{"run two": {"many"}, "run three": {"many", "two"}}
 	for _, head := range []string{"run two", "run three"} {
 		r := results{head: head, rows: []report.Row{{Bench: "many", Product: "new"}}}
-		if err := r.keepOthers(dir, []string{"many"}); err != nil {
+		if err := r.keepOthers(dir, measured[head]); err != nil {
 			t.Fatal(err)
 		}
 		if err := r.write(dir); err != nil {

@@ -31,8 +31,8 @@ func Charts(dir string, rows []report.Row) error {
 		{"set", "set", "A set on three processes", "sets a second", callers, ops},
 		{"delete", "delete", "A delete that all nodes have confirmed, 1 caller", "times a bare round trip (median)", onlyOne, figure("p50_times_base")},
 		{"many", "many", "A hundred keys at once, 1 caller", "µs (median)", onlyOne, func(r report.Row) float64 { return r.P50 }},
-		{"sessions", "sessions", "Three processes of a shop", "operations a second", kase, ops},
-		{"sessions", "sessions-cpu", "Three processes of a shop", "CPU seconds per million operations", kase, figure("cpu_s_per_million")},
+		{"sessions", "sessions", "Three processes of a shop", "operations a second", nowhere, ops},
+		{"sessions", "sessions-cpu", "Three processes of a shop", "CPU seconds per million operations", nowhere, figure("cpu_s_per_million")},
 		{"memory", "memory", "Memory beyond key and value", "bytes per entry", kase, figure("beyond_key_and_value_bytes")},
 		{"copy", "copy", "Copying between two processes", "MB a second", kase, figure("mb_per_second")},
 	} {
@@ -43,6 +43,9 @@ func Charts(dir string, rows []report.Row) error {
 	}
 	return growthCharts(dir, rows)
 }
+
+// nowhere puts all rows side by side.
+func nowhere(report.Row) string { return "" }
 
 func goroutines(r report.Row) string { return fmt.Sprintf("%d at a time", r.Callers) }
 

@@ -40,7 +40,7 @@ func clearSessions(ctx context.Context, r *Run) error {
 		}
 	}
 	flags := []string{"-memory", "1GiB", "-redis-cache", sessionPrefix + "*=sessions,tags=user.id"}
-	return r.withPairs(ctx, flags, func(pairs []pair) error {
+	return r.withPairs(ctx, oneAndThree, flags, func(pairs []pair) error {
 		var field []*entrant // each base, followed by the entrant that is compared with it
 		for _, p := range pairs {
 			for _, s := range p.servers {

@@ -87,10 +87,9 @@ func resident(ctx context.Context, r *Run) error {
 	if err := ask(ctx, c, footprint.DoSessions, b, &got, 20*time.Minute); err != nil {
 		return err
 	}
-	const mib = 1 << 20
 	r.Add(report.Row{Product: footprint.Peercache, Rounds: 1, Figures: map[string]float64{
-		"entries": float64(got.Entries), "memory_mib": float64(b.Memory) / mib, "heap_mib": float64(got.Heap) / mib,
-		"gomemlimit_mib": float64(b.Limit) / mib, "rss_with_limit_mib": float64(got.Limited) / mib, "rss_without_limit_mib": float64(got.Free) / mib,
+		"entries": float64(got.Entries), "memory_mib": float64(b.Memory) / mebibyte, "heap_mib": float64(got.Heap) / mebibyte,
+		"gomemlimit_mib": float64(b.Limit) / mebibyte, "rss_with_limit_mib": float64(got.Limited) / mebibyte, "rss_without_limit_mib": float64(got.Free) / mebibyte,
 	}})
 	return nil
 }

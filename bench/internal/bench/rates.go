@@ -45,9 +45,8 @@ func (s shop) atRates(ctx context.Context, r *Run) error {
 		return err
 	}
 	for _, e := range slices.DeleteFunc(slices.Clone(field), func(e *entrant) bool { return e.gone }) {
-		row := e.row(pacedCallers, nil)
-		row.Callers = 0
-		row.Figures = sessionFigures(e, find(field, plainRedis.name, e.kase, false), find(field, cachingRedis.name, e.kase, false), pacedCallers)
+		row := sessionsRow(e, find(field, plainRedis.name, e.kase, false), find(field, cachingRedis.name, e.kase, false), pacedCallers)
+		row.Callers, row.Ratio = 0, 0 // the rate is given
 		r.Add(row)
 	}
 	return nil

@@ -31,6 +31,10 @@ type redisLoad struct {
 
 var redisLoads = []redisLoad{{"GET", 1}, {"GET", 16}, {"SET", 1}, {"SET", 16}}
 
+func (l redisLoad) kase(size string) string {
+	return fmt.Sprintf("%s, -P %d, %s", l.command, l.pipeline, size)
+}
+
 // redisRate is a line of redis-benchmark's output. The latencies are in microseconds.
 type redisRate struct{ perSecond, p50, p99 float64 }
 
@@ -49,7 +53,7 @@ func redisProtocol(ctx context.Context, r *Run) error {
 	if r.Quick {
 		keys = 10_000
 	}
-	return r.withPairs(ctx, nil, func(pairs []pair) error {
+	return r.withPairs(ctx, oneAndThree, nil, func(pairs []pair) error {
 		var all []*redisEntrant // each base, followed by the entrant that is compared with it
 		var field []*entrant
 		for _, p := range pairs {
@@ -59,8 +63,7 @@ func redisProtocol(ctx context.Context, r *Run) error {
 				}
 			}
 			for _, l := range redisLoads {
-				kase := fmt.Sprintf("%s, -P %d, %s", l.command, l.pipeline, p.kase)
-				if r.wantedCase(kase) {
+				if kase := l.kase(p.kase); r.wantedCase(kase) {
 					base, ours := l.entrant(p.servers[0], kase, keys), l.entrant(p.servers[1], kase, keys)
 					all, field = append(all, base, ours), append(field, &base.entrant, &ours.entrant)
 				}

@@ -18,9 +18,20 @@ type pair struct {
 	servers [2]*product.Server
 }
 
-// withPairs runs f with a pair that has one copy of each key, and with one that has two. The nodes get
-// these flags. It does nothing if Redis is not installed.
-func (r *Run) withPairs(ctx context.Context, flags []string, f func([]pair) error) error {
+// pairSize is how many processes each side of a pair has.
+type pairSize struct {
+	kase         string
+	redis, nodes int
+}
+
+var (
+	oneNode     = []pairSize{{noBackup, 1, 1}}
+	oneAndThree = []pairSize{{noBackup, 1, 1}, {oneBackup, 2, 3}}
+)
+
+// withPairs runs f with a pair of each size. The nodes get these flags.
+// It does nothing if Redis is not installed.
+func (r *Run) withPairs(ctx context.Context, sizes []pairSize, flags []string, f func([]pair) error) error {
 	if !r.wanted(product.Peercache) && !r.wanted(product.Redis) {
 		return nil
 	}
@@ -42,10 +53,7 @@ func (r *Run) withPairs(ctx context.Context, flags []string, f func([]pair) erro
 		}
 	}
 	var pairs []pair
-	for _, l := range []struct {
-		kase         string
-		redis, nodes int
-	}{{noBackup, 1, 1}, {oneBackup, 2, 3}} {
+	for _, l := range sizes {
 		if l.kase == oneBackup && !r.canBackup(ctx) {
 			continue
 		}

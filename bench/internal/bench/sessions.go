@@ -65,17 +65,21 @@ func (s shop) measure(ctx context.Context, r *Run) error {
 	if err := r.contest(ctx, field, []int{shoppers}); err != nil {
 		return err
 	}
-	base, caching, replicated := plainRedis.in(field), cachingRedis.in(field), replicatedRedis.in(field)
+	base, replicated := plainRedis.in(field), replicatedRedis.in(field)
 	for _, e := range field {
 		if e.gone {
 			continue
 		}
-		row := e.row(shoppers, base)
+		row := sessionsRow(e, base, cachingRedis.in(field), shoppers)
 		row.Callers *= s.replicas
-		row.Figures = sessionFigures(e, base, caching, shoppers)
+		if ours := entries[0].in(field); ours != e {
+			ours.compareCPU(row.Figures, "peercache_over_this", e, shoppers)
+		}
 		rss := func(m *measured) float64 { return float64(m.RSS) / 1e6 }
 		row.Figures["rss_mb"] = e.median(shoppers, rss)
-		e.compare(row.Figures, "rss_ratio", replicated, shoppers, rss)
+		if replicated != nil && !replicated.gone {
+			row.Figures["rss_ratio"] = e.median(shoppers, rss) / replicated.median(shoppers, rss)
+		}
 		r.Add(row)
 	}
 	return nil
@@ -133,42 +137,15 @@ func (s shop) enter(ctx context.Context, r *Run, p shopEntry) *entrant {
 	return e
 }
 
-// sessionFigures compares with Redis without and with client-side caching. Either may be nil.
-func sessionFigures(e, base, caching *entrant, callers int) map[string]float64 {
-	var over, calls, reads, missed, stale uint64
-	for _, m := range e.got[callers] {
-		over, calls = over+m.Hist.Histogram().Over(slow), calls+m.Ops
-		reads, missed, stale = reads+m.Reads, missed+m.Missed, stale+m.Stale
-	}
+// sessionsRow compares with Redis without and with client-side caching. Either may be nil.
+func sessionsRow(e, base, caching *entrant, callers int) report.Row {
+	row, all := e.totalRow(callers, base), e.total(callers)
 	share := func(part, all uint64) float64 { return float64(part) / float64(max(all, 1)) }
-	f := map[string]float64{
-		"cpu_s_per_million": 1e6 / e.median(callers, opsPerCPU), "under_50ms_percent": 100 * (1 - share(over, calls)),
-		"misses_percent": 100 * share(missed, reads), "stale_per_million_reads": 1e6 * share(stale, reads),
+	row.Figures = map[string]float64{
+		"cpu_s_per_million": row.CPU, "under_50ms_percent": 100 * (1 - share(all.Hist.Histogram().Over(slow), all.Ops)),
+		"misses_percent": 100 * share(all.Missed, all.Reads), "stale_per_million_reads": 1e6 * share(all.Stale, all.Reads),
 	}
-	e.compare(f, "ops_per_cpu_s_ratio", base, callers, opsPerCPU)
-	e.compare(f, "ops_per_cpu_s_ratio_to_caching", caching, callers, opsPerCPU)
-	return f
+	e.compareCPU(row.Figures, "ops_per_cpu_s_ratio", base, callers)
+	e.compareCPU(row.Figures, "ops_per_cpu_s_ratio_to_caching", caching, callers)
+	return row
 }
-
-// median returns the median of a figure over the rounds.
-func (e *entrant) median(callers int, figure func(*measured) float64) float64 {
-	var all []float64
-	for _, m := range e.got[callers] {
-		all = append(all, figure(&m))
-	}
-	return report.Median(all)
-}
-
-// compare adds the median of a figure's ratios to that of base in the same round, if base was measured.
-func (e *entrant) compare(to map[string]float64, name string, base *entrant, callers int, figure func(*measured) float64) {
-	if base == nil || base.gone {
-		return
-	}
-	var ratios []float64
-	for round, m := range e.got[callers] {
-		ratios = append(ratios, figure(&m)/figure(&base.got[callers][round]))
-	}
-	to[name] = report.Median(ratios)
-}
-
-func opsPerCPU(m *measured) float64 { return float64(m.Ops) / (m.CPU + m.ServerCPU).Seconds() }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/peercache/peercache/bench/internal/latency"
 	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/bench/internal/product"
@@ -25,6 +26,9 @@ const (
 	DoPrepare = "prepare" // Work: nothing
 	DoRun     = "run"     // Run: load.Outcome
 	DoUsage   = "usage"   // product.Usage
+
+	DoSubscribe = "subscribe" // nothing
+	DoHeard     = "heard"     // how many messages were published: latency.Sparse
 )
 
 // Open says what to open.
@@ -41,9 +45,10 @@ type Run struct {
 }
 
 type member struct {
-	ctx  context.Context
-	part *product.Part
-	work map[string]*work
+	ctx        context.Context
+	part       *product.Part
+	work       map[string]*work
+	subscriber subscriber
 }
 
 // New is the process's proc.Role.
@@ -57,11 +62,13 @@ func New() (map[string]proc.Handler, func()) {
 		}
 	}
 	return map[string]proc.Handler{
-		DoOpen:    proc.Handle(m.open),
-		DoMeet:    proc.Handle(m.meet),
-		DoPrepare: proc.Handle(m.prepare),
-		DoRun:     proc.Handle(m.run),
-		DoUsage:   proc.Handle(func(struct{}) (product.Usage, error) { return m.usage() }),
+		DoOpen:      proc.Handle(m.open),
+		DoMeet:      proc.Handle(m.meet),
+		DoPrepare:   proc.Handle(m.prepare),
+		DoRun:       proc.Handle(m.run),
+		DoUsage:     proc.Handle(func(struct{}) (product.Usage, error) { return m.usage() }),
+		DoSubscribe: proc.Handle(m.subscribe),
+		DoHeard:     proc.Handle(func(count uint64) (latency.Sparse, error) { return m.subscriber.heard(ctx, count) }),
 	}, end
 }
 
@@ -121,6 +128,13 @@ func (m *member) run(r Run) (load.Outcome, error) {
 		w.after(&o)
 	}
 	return o, err
+}
+
+func (m *member) subscribe(struct{}) (any, error) {
+	if m.part == nil || m.part.Bus == nil {
+		return nil, errNone
+	}
+	return nil, m.part.Bus().Subscribe(m.ctx, m.subscriber.got)
 }
 
 // since is a Call's answer for a call that begins now.

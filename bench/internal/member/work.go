@@ -20,6 +20,7 @@ const (
 	Delete   = "delete"   // the next of Keys, each once
 	Update   = "update"   // one key, the same for all
 	Many     = "many"     // Batch of Keys at once
+	Publish  = "publish"  // a message to the one subscriber
 	Sessions = "sessions" // 95 of 100 get, 4 set, 1 delete
 )
 
@@ -56,6 +57,8 @@ func newWork(ctx context.Context, p *product.Part, w Work) (*work, error) {
 		return newUpdate(p)
 	case Many:
 		return newMany(ctx, p, w)
+	case Publish:
+		return newPublish(p)
 	case Sessions:
 		return newSessions(ctx, p, w)
 	}

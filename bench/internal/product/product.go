@@ -77,6 +77,8 @@ type Part struct {
 	// Sessions, where not nil, are the same with decoded values, where that is
 	// not a Get that is then decoded.
 	Sessions *Sessions
+	// Bus opens publish and subscribe.
+	Bus func() *Bus
 
 	// Remote tells whether a key is kept by another process. Nil: all are.
 	Remote func(key string) bool
@@ -92,6 +94,8 @@ type Usage struct {
 	CPU    time.Duration `json:"cpu"`
 	Allocs uint64        `json:"allocs,omitempty"` // 0 for programs not in Go
 	RSS    int64         `json:"rss"`              // bytes, now
+	// PeakRSS is the most so far. Only programs have it.
+	PeakRSS int64 `json:"peak_rss,omitempty"`
 }
 
 // ErrMissing says that there is no value.

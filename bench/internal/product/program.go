@@ -89,8 +89,25 @@ func (p *program) usage() (Usage, error) {
 		}
 		u.CPU += time.Duration(n)
 	}
+	if u.PeakRSS, err = peakRSS(dir); err != nil {
+		return Usage{}, err
+	}
 	u.RSS, err = RSS(p.cmd.Process.Pid)
 	return u, err
+}
+
+// peakRSS returns the most bytes that the process of a folder in /proc has had resident.
+func peakRSS(dir string) (int64, error) {
+	status, err := os.ReadFile(filepath.Join(dir, "status"))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var kib int64
+	if _, err := fmt.Sscan(rest, &kib); err != nil {
+		return 0, fmt.Errorf("VmHWM in %s: %w", dir, err)
+	}
+	return kib << 10, nil
 }
 
 // RSS returns the resident memory of a process in bytes.

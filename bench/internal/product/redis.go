@@ -114,6 +114,7 @@ func openRueidisWith(ctx context.Context, p Place, others []json.RawMessage, o r
 			}
 			return found, err
 		},
+		Bus:   func() *Bus { return rueidisBus(c) },
 		Close: c.Close,
 	}
 	if !o.DisableCache {
@@ -168,6 +169,7 @@ func openGoRedis(ctx context.Context, p Place, others []json.RawMessage) (*Part,
 			}
 			return found, err
 		},
+		Bus:    func() *Bus { return goRedisBus(c) },
 		Update: func(ctx context.Context, key string) (int64, error) { return updateRedis(ctx, c, key, p.Backups) },
 		Close:  func() { _ = c.Close() },
 	}

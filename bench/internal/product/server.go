@@ -49,7 +49,7 @@ func (s *Server) Usage() (Usage, error) {
 		if err != nil {
 			return Usage{}, err
 		}
-		sum.CPU, sum.RSS = sum.CPU+u.CPU, sum.RSS+u.RSS
+		sum.CPU, sum.RSS, sum.PeakRSS = sum.CPU+u.CPU, sum.RSS+u.RSS, sum.PeakRSS+u.PeakRSS
 	}
 	return sum, nil
 }

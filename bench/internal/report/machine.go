@@ -16,6 +16,11 @@ func Machine() string {
 	if mem := field("/proc/meminfo", "MemTotal"); mem != "" {
 		s += ", memory " + mem
 	}
+	for _, name := range []string{"GOGC", "GOMEMLIMIT"} {
+		if value := os.Getenv(name); value != "" {
+			s += ", " + name + "=" + value
+		}
+	}
 	return s
 }
 

@@ -34,7 +34,7 @@ type Ledger struct {
 	last *atomic.Uint32 // the last ticket that was drawn
 	// newest has, for each key, the highest ticket of a write that has returned.
 	newest []atomic.Uint32
-	// ended has, for each ticket, what last was when its write returned. It is 0 until then.
+	// ended has, for each write, the last ticket at its return. It is 0 while the write is in flight.
 	ended []atomic.Uint32
 }
 
