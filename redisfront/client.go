@@ -36,7 +36,9 @@ func (c *conn) goodbye([][]byte) resp.Reply {
 }
 
 func (c *conn) reset([][]byte) resp.Reply {
-	c.endBlock()
+	if c.endBlock(); c.sub != nil {
+		c.unsubscribeAll()
+	}
 	c.db, c.name, c.out.RESP3 = 0, "", false
 	c.setGuest(c.o.Password != "")
 	return resp.Status("RESET")
@@ -161,8 +163,12 @@ func (c *conn) client(args [][]byte) resp.Reply {
 	case "setname":
 		return c.setName(args[2])
 	case "info", "list":
-		line := fmt.Appendf(nil, "id=%d addr=%s laddr=%s name=%s flags=N db=%d user=default resp=%d\n",
-			c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, c.db, c.version())
+		flags := "N"
+		if c.sub.count() > 0 {
+			flags = "P"
+		}
+		line := fmt.Appendf(nil, "id=%d addr=%s laddr=%s name=%s flags=%s db=%d user=default resp=%d\n",
+			c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, flags, c.db, c.version())
 		return resp.Reply{Type: resp.TypeText, Bytes: line}
 	case "help":
 		return help("CLIENT", "ID", "GETNAME", "SETNAME <name>", "SETINFO <field> <value>", "INFO", "LIST")

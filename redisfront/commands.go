@@ -92,6 +92,13 @@ func ownCommands() []command {
 		{name: "script", arity: -2, run: (*conn).script, subs: map[string]int{"load": 3, "exists": -3, "flush": -2, "help": 2}},
 		{name: "function", arity: -2, run: flushFunctions, subs: map[string]int{"flush": -2}},
 
+		{name: "subscribe", arity: -2, flags: unqueued, add: byChannel.subscribe},
+		{name: "psubscribe", arity: -2, flags: unqueued, add: byPattern.subscribe},
+		{name: "unsubscribe", arity: -1, flags: unqueued, add: byChannel.unsubscribe},
+		{name: "punsubscribe", arity: -1, flags: unqueued, add: byPattern.unsubscribe},
+		{name: "publish", arity: 3, add: (*conn).addPublish},
+		{name: "pubsub", arity: -2, run: (*conn).describeChannels, subs: map[string]int{"channels": -2, "numsub": -2, "numpat": 2, "help": 2}},
+
 		{name: "auth", arity: -2, flags: forGuests, run: (*conn).auth},
 		{name: "hello", arity: -1, flags: forGuests, run: (*conn).hello},
 		{name: "quit", arity: -1, flags: forGuests | unqueued, run: (*conn).goodbye},

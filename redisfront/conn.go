@@ -18,8 +18,8 @@ import (
 // the connection, and the client could lose its last replies.
 const linger = 250 * time.Millisecond
 
-// conn is a client's connection. Only its goroutine uses it. Others may close the socket, or end
-// its read.
+// conn is a client's connection. Only its goroutine uses it, and the pump of a subscriber. Others may close
+// the socket, or end its read.
 type conn struct {
 	*Server
 	socket net.Conn
@@ -33,9 +33,10 @@ type conn struct {
 	id    uint64
 	name  string
 	db    int
-	block *block    // after MULTI
-	watch *watch    // after WATCH
-	p     *pipeline // nil while the connection waits for input
+	block *block      // after MULTI
+	watch *watch      // after WATCH
+	sub   *subscriber // after the first SUBSCRIBE
+	p     *pipeline   // nil while the connection waits for input
 	quit  bool
 
 	timed      bool // the socket has a read deadline
@@ -116,6 +117,9 @@ func (c *conn) readUntil(t time.Time) bool {
 
 // answer runs all whole commands of the input, and writes their replies.
 func (c *conn) answer() error {
+	if c.sub != nil {
+		c.takeTurn()
+	}
 	c.p = c.pipelines.Get().(*pipeline)
 	c.p.batch.Memory = &c.memory
 	var commands uint64
@@ -136,7 +140,11 @@ func (c *conn) answer() error {
 	c.p.batch.Memory = nil
 	c.pipelines.Put(c.p)
 	c.p = nil
-	return c.out.Flush()
+	err := c.out.Flush()
+	if c.sub != nil {
+		c.sub.turn.Unlock()
+	}
+	return err
 }
 
 // badInput answers a command that was skipped, or input that ends the connection.
@@ -163,6 +171,9 @@ func (c *conn) close(why error) {
 	if c.in.Guest && errors.Is(why, net.ErrClosed) && !c.closing.Load() && c.outbox.Wait() == nil { // a newer guest has its place
 		c.count(causeConnections)
 		c.log.Warn("redisfront: a connection was closed, because too many wait for AUTH", "client", c.socket.RemoteAddr())
+	}
+	if c.sub != nil {
+		c.endSubscriber()
 	}
 	c.endBlock()
 	c.in.Close()

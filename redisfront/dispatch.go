@@ -45,6 +45,7 @@ func (c *conn) dispatch(args [][]byte) {
 		c.refuse(errNoAuth)
 	case !cmd.isServed():
 		c.refuse(c.notServed(string(args[0]), cmd.refused))
+	case c.sub != nil && c.answersAsSubscriber(cmd, args):
 	case c.block != nil && cmd.flags&unqueued == 0:
 		c.enqueue(cmd, args)
 	default:

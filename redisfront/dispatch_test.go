@@ -116,7 +116,7 @@ func TestRefusalsNameTheCommandAndKeepTheConnection(t *testing.T) {
 		LPUSH l v          => -UNSUPPORTED unknown command 'LPUSH': …lists
 		zunion 2 y z       => -UNSUPPORTED unknown command 'zunion': …sorted sets…
 		XADD s * f v       => -UNSUPPORTED unknown command 'XADD': …streams
-		SUBSCRIBE c        => -UNSUPPORTED unknown command 'SUBSCRIBE': …pub/sub
+		SSUBSCRIBE c       => -UNSUPPORTED unknown command 'SSUBSCRIBE': …sharded pub/sub…
 		WATCH k l          => -UNSUPPORTED …one key…
 		CLIENT TRACKING ON => -ERR unknown command 'client tracking': …
 		CONFIG SET a b     => -UNSUPPORTED unknown command 'config set': …
@@ -146,7 +146,12 @@ func TestNoArgumentsMakeACommandPanic(t *testing.T) {
 				if reply := c.do(args...); reply == "closed" {
 					t.Fatalf("%q has ended the connection", args)
 				}
-				c.talk("RESET => +RESET")
+				for c.send(encode("RESET")); ; { // a subscription has a reply for each name
+					if reply := c.next(); !strings.Contains(reply, "subscribe ") {
+						c.expect("RESET", reply, "+RESET")
+						break
+					}
+				}
 			}
 		}
 	}

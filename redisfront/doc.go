@@ -5,6 +5,8 @@
 // their own, where Go code sees them too. docs/redis.md lists the commands, and all differences
 // from Redis.
 //
+// PUBLISH and SUBSCRIBE use the channels of package pubsub, so Go code and Redis clients hear each other.
+//
 // # Order
 //
 // Replies come in the order of their commands. Commands on the same key take effect in that order
@@ -17,5 +19,6 @@
 // server.go accepts a connection, and conn.go reads its commands. dispatch.go finds a command in the
 // table of commands.go. A command on keys becomes steps of a batch (keys.go), which
 // internal/keyspace runs when the input is used up. errors.go turns failures into replies.
+// publish.go and subscribe.go have the commands for messages, which subscriber.go writes to a connection.
 // agreement.go keeps the servers of a cluster from using different patterns for one key.
 package redisfront

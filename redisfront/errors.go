@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -53,7 +54,7 @@ func (s *Server) failure(err error) resp.Reply {
 		return resp.Error("DELETED nothing was stored, because the key was deleted or a tag invalidated within the keep-deleted time of its pattern")
 	case errors.Is(err, keyspace.ErrConflict):
 		why, code = causeConflict, "CONFLICT"
-	case errors.Is(err, cluster.ErrTooLarge):
+	case errors.Is(err, cluster.ErrTooLarge), errors.Is(err, pubsub.ErrTooMany):
 		why, code = causeTooLarge, "TOOLARGE"
 	case errors.Is(err, cluster.ErrOverloaded):
 		why, code = causeOverloaded, "OVERLOADED"

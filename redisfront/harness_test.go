@@ -94,7 +94,7 @@ func await(t testing.TB, what string, holds func() bool) {
 }
 
 // client shows replies as text: "+OK", "-ERR …", ":1", a bulk string as it is, "nil", and "[a b]".
-// The types of RESP3 keep their mark: "_", "%[a b]", "~[a b]", "=txt:…".
+// The types of RESP3 keep their mark: "_", "%[a b]", "~[a b]", ">[a b]", "=txt:…".
 type client struct {
 	net.Conn
 	front *front
@@ -155,7 +155,7 @@ func (c *client) next() string {
 		return mark + string(b[:n])
 	case line[0] == '%':
 		n *= 2
-	case line[0] != '*' && line[0] != '~':
+	case line[0] != '*' && line[0] != '~' && line[0] != '>':
 		return line
 	}
 	items := make([]string, n)

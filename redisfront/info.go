@@ -56,12 +56,13 @@ func (c *conn) info(args [][]byte) resp.Reply {
 		"maxmemory", node.Store.Budget, "maxmemory_human", humanBytes(node.Store.Budget), "maxmemory_policy", evictionPolicy)
 	section("Persistence", "loading", 0, "aof_enabled", 0)
 	sum := c.sumOfCaches(&node)
-	var expired, evicted any
-	if !node.Client { // it holds no keys, and does not learn of their end
-		expired, evicted = sum.Expired, sum.Evictions
+	var expired, evicted, channels, patterns any
+	if !node.Client { // it holds no keys, and INFO must not open its bus
+		bus := c.bus().Stats()
+		expired, evicted, channels, patterns = sum.Expired, sum.Evictions, bus.Channels, bus.Patterns
 	}
 	section("Stats", "keyspace_hits", sum.HitsOwned+sum.HitsNear+sum.HitsPeer, "keyspace_misses", sum.Misses, "expired_keys", expired, "evicted_keys", evicted,
-		"total_connections_received", s.Accepted, "total_commands_processed", s.Commands,
+		"pubsub_channels", channels, "pubsub_patterns", patterns, "total_connections_received", s.Accepted, "total_commands_processed", s.Commands,
 		"rejected_connections", s.Errors[causeNames[causeConnections]], "total_error_replies", s.ErrorReplies)
 	section("Replication", "role", "master", "connected_slaves", 0)
 	section("Cluster", "cluster_enabled", 0)

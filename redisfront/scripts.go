@@ -21,6 +21,7 @@ func (c *conn) addScript(args [][]byte) {
 	if !ok {
 		if !c.p.inBlock {
 			c.barrier()
+			call.Publish = c.publishOne
 		}
 		c.reply(call.Run(ctx, nil, time.Now().UnixMilli()))
 		return

@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/crowd"
 	"github.com/peercache/peercache/internal/quietlog"
+	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/redisfront/internal/budget"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/script"
@@ -31,6 +32,7 @@ type Server struct {
 	databases [databases]func() keyspace.Database
 	agreement *agreement
 	runner    *keyspace.Runner
+	bus       func() *pubsub.Bus
 	scripts   *script.Engine
 	buffers   budget.Pool
 	commands  map[string]*command
@@ -86,6 +88,10 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 	}
 	s.runner = keyspace.NewRunner(node)
 	s.runner.Guard = s.agreement
+	s.bus = sync.OnceValue(func() *pubsub.Bus { return pubsub.Open(node) })
+	if !node.Stats().Client { // clients of the cluster publish through a member. One that only copies keys needs no bus.
+		s.bus()
+	}
 	s.unhook = node.OnLeave(s.leave)
 	s.pipelines.New = func() any { return &pipeline{batch: keyspace.Batch{Runner: s.runner}} }
 	return s, nil

@@ -28,6 +28,7 @@ type Stats struct {
 	//	timeout        a connection was closed after Options.ClientTimeout
 	//	connections    a connection was refused, or lost its place before AUTH
 	//	conflict       the nodes have different patterns for a key
+	//	gap            a connection was closed, because its subscriber may have missed a message
 	//	other          any other error of the cluster
 	Errors map[string]uint64 `json:"errors"`
 }
@@ -48,13 +49,14 @@ const (
 	causeTimeout
 	causeConnections
 	causeConflict
+	causeGap
 	causeOther
 	causes
 )
 
 var causeNames = [causes]string{
 	"unavailable", "unconfirmed", "overloaded", "deleted", "maybe_deleted", "too_large",
-	"memory", "unsupported", "script", "protocol", "timeout", "connections", "conflict", "other",
+	"memory", "unsupported", "script", "protocol", "timeout", "connections", "conflict", "gap", "other",
 }
 
 type counts struct {

@@ -93,7 +93,7 @@ func (c *conn) read() (reply, error) {
 		return reply{}, fmt.Errorf("a malformed line: %q", line)
 	}
 	r := reply{kind: line[0], text: line[1:]}
-	if !strings.Contains("$=*~%", line[:1]) {
+	if !strings.Contains("$=*~%>", line[:1]) {
 		return r, nil
 	}
 	n, err := strconv.Atoi(r.text)

@@ -44,7 +44,7 @@ func needNode(t *testing.T) {
 func TestNode(t *testing.T) {
 	t.Parallel()
 	needNode(t)
-	for _, name := range []string{"connect-redis", "ioredis", "keyv", "rate-limiter-flexible", "rate-limit-redis"} {
+	for _, name := range []string{"connect-redis", "ioredis", "keyv", "rate-limiter-flexible", "rate-limit-redis", "socket-io"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			startPair(t).expect(t, "ok", "node", "node/"+name+".js")

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import Redis6 from 'ioredis';
 import Redis5 from 'ioredis5';
 import { assertLifetime, finish, hour, urls } from './support.js';
@@ -27,6 +28,14 @@ for (const Redis of [Redis5, Redis6]) {
     client.defineCommand('add', { numberOfKeys: 1, lua: 'return redis.call("incrby", KEYS[1], ARGV[1])' });
     assert.equal(await client.add('count', 10), 210 + 10 * i);
   }
+
+  const subscriber = b.duplicate();
+  assert.equal(await subscriber.subscribe('news'), 1);
+  const heard = once(subscriber, 'messageBuffer');
+  assert.equal(await a.publish('news', bytes), 1);
+  assert.deepEqual(await heard, [Buffer.from('news'), bytes]);
+  assert.equal(await subscriber.unsubscribe(), 0);
+  assert.equal(await subscriber.quit(), 'OK');
 
   const keys = new Set((await b.scanStream({ count: 1 }).toArray()).flat());
   assert.deepEqual(keys, new Set(['count', 'tag', 'user']));

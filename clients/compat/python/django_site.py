@@ -10,6 +10,7 @@ from django.core.cache import caches
 from django.http import HttpRequest, HttpResponse
 from django.test import Client, override_settings
 from django.urls import path
+from django_redis import get_redis_connection
 
 HOUR = 3600
 
@@ -106,6 +107,15 @@ def check_locks() -> None:
     equal([caches["a"].get("sum"), "lock" in caches["b"]], [40, False])
 
 
+def check_messages() -> None:
+    subscriber = get_redis_connection("b").pubsub()
+    subscriber.psubscribe("news.*")
+    frames = subscriber.listen()
+    equal(next(frames)["type"], "psubscribe")
+    equal(get_redis_connection("a").publish("news.sport", "goal"), 1)
+    equal(next(frames)["data"], b"goal")
+
+
 settings.configure(
     SECRET_KEY="test",
     ALLOWED_HOSTS=["testserver"],
@@ -125,4 +135,5 @@ check_sessions()
 check_cache()
 check_increments()
 check_locks()
+check_messages()
 print("ok")

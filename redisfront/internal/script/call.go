@@ -19,6 +19,9 @@ const maxReusedMemory, maxReusedSteps = 256 << 10, 20_000
 
 // Call is a script with its keys and arguments.
 type Call struct {
+	// Publish serves PUBLISH, if it is not nil. A message cannot be taken back, so set it only for a call that runs once.
+	Publish func(channel, payload []byte) resp.Reply
+
 	engine     *Engine
 	script     *Script
 	keys, args [][]byte
@@ -69,7 +72,7 @@ func (c *Call) Key() ([]byte, bool) {
 }
 
 // Run runs the script on the record of its key, which may be nil if it has no key. now is in
-// milliseconds since 1970. Run has no other effect but OnStop, so it may be repeated.
+// milliseconds since 1970. Run has no other effect but OnStop and Publish, so it may be repeated.
 //
 // As in Redis, a script that fails keeps its earlier writes. But the record is unchanged if the
 // script fails where Redis would go on: at a second key, at its budget, or at a command that is

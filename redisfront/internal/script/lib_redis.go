@@ -107,6 +107,8 @@ func (m *machine) command(L *lua.LState) resp.Reply {
 			return resp.Bulk(args[1])
 		}
 		return resp.Status("PONG")
+	case "publish":
+		return m.publish(args)
 	case "del", "unlink", "exists", "touch", "mget":
 		return m.onKeys(name, args)
 	case "mset", "msetnx":

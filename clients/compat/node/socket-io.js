@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { createAdapter } from '@socket.io/redis-adapter';
+import Redis from 'ioredis5';
+import { Server } from 'socket.io';
+import { io as dial } from 'socket.io-client';
+import { connect, finish, urls, waitFor } from './support.js';
+
+const patience = 60_000;
+
+// start returns a server with one client. The adapter subscribes in the background.
+async function start(url, open, key) {
+  const http = createServer().listen(0, '127.0.0.1');
+  await once(http, 'listening');
+  const server = new Server(http, { adapter: createAdapter(await open(url), await open(url), { key, requestsTimeout: patience }) });
+  const client = dial(`http://127.0.0.1:${http.address().port}`, { transports: ['websocket'], timeout: patience, reconnection: false });
+  const heard = [];
+  client.on('news', (text) => heard.push(text));
+  const [[socket]] = await Promise.all([once(server, 'connection'), new Promise((resolve) => client.once('connect', resolve))]);
+  return { server, client, socket, heard };
+}
+
+// node-redis speaks RESP3, and ioredis 5 RESP2.
+const libraries = { 'node-redis': connect, ioredis: (url) => new Redis(url, { connectTimeout: patience }) };
+
+for (const [key, open] of Object.entries(libraries)) {
+  const [a, b] = await Promise.all(urls.map((url) => start(url, open, key)));
+  await waitFor(async () => (await a.server.of('/').adapter.serverCount()) === 2);
+
+  b.socket.join('room');
+  a.server.emit('news', 'for all');
+  a.server.to('room').emit('news', 'for the room');
+  a.server.except('room').emit('news', 'for the others');
+  a.server.emit('news', Buffer.from([0, 255]));
+  await waitFor(() => a.heard.length >= 3 && b.heard.length >= 3);
+  assert.deepEqual(a.heard, ['for all', 'for the others', Buffer.from([0, 255])]);
+  assert.deepEqual(b.heard, ['for all', 'for the room', Buffer.from([0, 255])]);
+
+  // These wait for as many answers as PUBSUB NUMSUB counts servers.
+  const ids = async (operator) => (await operator.fetchSockets()).map(({ id }) => id).sort();
+  assert.deepEqual(await ids(b.server), [a.socket.id, b.socket.id].sort());
+  assert.deepEqual(await ids(a.server.in('room')), [b.socket.id]);
+
+  b.server.on('double', (n, answer) => answer(2 * n));
+  assert.deepEqual(await a.server.serverSideEmitWithAck('double', 21), [42]);
+
+  a.client.on('who', (answer) => answer('a'));
+  b.client.on('who', (answer) => answer('b'));
+  assert.deepEqual((await b.server.timeout(patience).emitWithAck('who')).sort(), ['a', 'b']);
+
+  a.server.in('room').disconnectSockets();
+  await waitFor(() => b.client.disconnected);
+  assert.deepEqual(await ids(b.server), [a.socket.id]);
+}
+finish();

@@ -1,0 +1,108 @@
+package redisfront
+
+import (
+	"fmt"
+
+	"github.com/peercache/peercache/pubsub"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// publishAtATime is how many messages of a pipeline wait for the other nodes together.
+const publishAtATime = 1024
+
+// addPublish is PUBLISH. It follows all commands before it, also in a block, so that a subscriber finds what these
+// have written. It reads on in a pipeline, to send the messages that come next in the same call.
+func (c *conn) addPublish(args [][]byte) {
+	c.barrier()
+	if c.p.inBlock || c.sub != nil || !fitsMessage(args) {
+		reply := c.publishOne(args[1], args[2])
+		if c.sub != nil && !c.p.inBlock { // as in Redis, its own message precedes the reply
+			c.catchUp()
+		}
+		c.reply(reply)
+		return
+	}
+	var messages []pubsub.Message
+	var err error
+	for joins := true; joins; {
+		messages = append(messages, pubsub.Message{Channel: string(args[1]), Payload: string(args[2])})
+		if args, err = nil, nil; len(messages) < publishAtATime {
+			args, err = c.in.Next()
+		}
+		joins = len(args) == 3 && hasOption(args[:1], "publish") && fitsMessage(args)
+	}
+	c.counts.commands.Add(uint64(len(messages) - 1))
+	receivers, failure := c.bus().PublishMany(c.runner.Context(), messages)
+	for i := range messages {
+		if failure != nil {
+			c.reply(c.failure(failure))
+		} else {
+			c.reply(resp.Int(int64(receivers[i])))
+		}
+	}
+	switch {
+	case err != nil:
+		c.counts.commands.Add(1)
+		c.badInput(err)
+	case args != nil:
+		c.counts.commands.Add(1)
+		c.dispatch(args)
+	}
+}
+
+// fitsMessage reports whether a PUBLISH is within the limits. One that is not would fail the others of its call.
+func fitsMessage(args [][]byte) bool {
+	return len(args[1]) <= pubsub.MaxName && len(args[2]) <= pubsub.MaxPayload
+}
+
+func (s *Server) publishOne(channel, payload []byte) resp.Reply {
+	receivers, err := s.bus().Publish(s.runner.Context(), string(channel), string(payload))
+	if err != nil {
+		return s.failure(err)
+	}
+	return resp.Int(int64(receivers))
+}
+
+// describeChannels is PUBSUB. It covers the whole cluster, and fails if a node does not answer.
+func (c *conn) describeChannels(args [][]byte) resp.Reply {
+	ctx := c.runner.Context()
+	var items []resp.Reply
+	switch sub := word(args[1]); {
+	case sub == "help":
+		return help("PUBSUB", "CHANNELS [<pattern>]", "NUMSUB [<channel> ...]", "NUMPAT")
+	case sub == "numpat":
+		patterns, err := c.bus().Patterns(ctx)
+		if err != nil {
+			return c.failure(err)
+		}
+		return resp.Int(int64(len(patterns)))
+	case sub == "numsub" && len(args) > 2+pubsub.MaxChannels:
+		return c.tooLarge(fmt.Sprintf("PUBSUB NUMSUB may have %d channels", pubsub.MaxChannels))
+	case sub == "numsub":
+		counts, err := c.bus().Subscribers(ctx, asStrings(args[2:])...)
+		if err != nil {
+			return c.failure(err)
+		}
+		for i, count := range counts {
+			items = append(items, resp.Bulk(args[2+i]), resp.Int(int64(count)))
+		}
+	case len(args) > 3:
+		return errorf("ERR unknown subcommand or wrong number of arguments for '%s'. Try PUBSUB HELP.", args[1])
+	default:
+		channels, err := c.bus().Channels(ctx, append(asStrings(args[2:]), "*")[0])
+		if err != nil {
+			return c.failure(err)
+		}
+		for _, name := range channels {
+			items = append(items, text(name))
+		}
+	}
+	reply := resp.Array(items...)
+	switch size := reply.Size(); {
+	case size > c.o.MaxCommand:
+		return c.replyTooLarge()
+	case !c.p.batch.Hold(size):
+		return c.noMemory()
+	}
+	return reply
+}
