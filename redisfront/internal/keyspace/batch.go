@@ -83,6 +83,7 @@ type Batch struct {
 	keys    []*Step  // the first step of each key
 	waiting []*Step  // those of them that need a call of their own now
 	names   []string // room for prefetch
+	sets    sets
 
 	taken   atomic.Int64 // of waiting
 	held    atomic.Int64 // bytes of replies in Memory
@@ -146,7 +147,13 @@ func (b *Batch) group(steps []Step) {
 // work runs keys until all are taken.
 func (b *Batch) work() {
 	for i := b.taken.Add(1) - 1; i < int64(len(b.waiting)); i = b.taken.Add(1) - 1 {
-		for first := b.waiting[i]; first != nil; {
+		first := b.waiting[i]
+		if err := first.Err; err != nil { // from runSets
+			first.Err = nil
+			b.settle(unit{b, first, nil}, err)
+			continue
+		}
+		for first != nil {
 			end := b.endOfUnit(first)
 			b.call(first, end)
 			first = end
@@ -173,12 +180,25 @@ func (b *Batch) endOfUnit(first *Step) *Step {
 // call runs the steps from first to before end in one call of the cache.
 func (b *Batch) call(first, end *Step) {
 	u, err := unit{b, first, end}, errNotRun
-	if at := b.giveUp.Load(); at == 0 || int64(time.Since(b.Runner.start)) < at {
+	if !b.hasGivenUp() {
 		err = u.runInBudget(b.Runner.ctx)
 	}
 	first.record = keyop.Record{} // its value is in no budget
+	if err != nil {
+		b.settle(u, err)
+	}
+}
+
+// hasGivenUp reports whether the batch's patience is over.
+func (b *Batch) hasGivenUp() bool {
+	at := b.giveUp.Load()
+	return at != 0 && int64(time.Since(b.Runner.start)) >= at
+}
+
+// settle decides what the steps of a unit answer after its call has failed.
+func (b *Batch) settle(u unit, err error) {
+	first, end := u.first, u.end
 	switch {
-	case err == nil:
 	case (errors.Is(err, cluster.ErrTooLarge) || errors.Is(err, ErrNoMemory)) && !b.atomic && first.next != end:
 		// Nothing was stored, and only one may be to blame.
 		u.dropReplies()

@@ -27,6 +27,9 @@ type Runner struct {
 	work    chan *Batch // idle workers wait here
 	room    chan struct{}
 	workers sync.WaitGroup
+	// places counts the keys that may yet be in flight, beside one for each connection. A busy worker
+	// takes one, and so does each write of a SetMany.
+	places atomic.Int64
 
 	large      *semaphore.Weighted // the bytes of large writes in flight
 	largeLimit int64
@@ -42,6 +45,7 @@ type Runner struct {
 func NewRunner(node *cluster.Node) *Runner {
 	r := &Runner{node: node, work: make(chan *Batch), start: time.Now()}
 	r.room = make(chan struct{}, workersPerProcessor*runtime.GOMAXPROCS(0))
+	r.places.Store(int64(cap(r.room)))
 	r.decoding = make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8))
 	r.largeLimit = max(node.Stats().Store.Budget/largeShare, 1)
 	r.large = semaphore.NewWeighted(r.largeLimit)
@@ -61,6 +65,9 @@ func (r *Runner) Wait() { r.workers.Wait() }
 // help gives a batch one more worker, and reports whether there was one. Workers stay, because the
 // stack of a new goroutine has to grow for each call of the cache.
 func (r *Runner) help(b *Batch) bool {
+	if !r.takePlace() {
+		return false
+	}
 	select {
 	case r.work <- b:
 		return true
@@ -69,11 +76,13 @@ func (r *Runner) help(b *Batch) bool {
 	select {
 	case r.room <- struct{}{}:
 	default:
+		r.givePlaces(1)
 		return false
 	}
 	r.workers.Go(func() { // ends with Cancel
 		for {
 			b.work()
+			r.givePlaces(1)
 			b.helpers.Done()
 			select {
 			case b = <-r.work:
@@ -84,6 +93,17 @@ func (r *Runner) help(b *Batch) bool {
 	})
 	return true
 }
+
+// takePlace reports whether one more key may be in flight. givePlaces must follow then.
+func (r *Runner) takePlace() bool {
+	if r.places.Add(-1) < 0 {
+		r.givePlaces(1)
+		return false
+	}
+	return true
+}
+
+func (r *Runner) givePlaces(count int) { r.places.Add(int64(count)) }
 
 // isAlone reports whether the node had no other member a moment ago. Then no call waits for the
 // network, and workers would only cost time.

@@ -7,13 +7,38 @@ import (
 )
 
 // runTogether runs up to Width keys, each given by its first step. It answers what this node has in
-// its memory, and gives each other key to a worker.
+// its memory, makes plain writes in one call, and gives each other key to a worker.
 func (b *Batch) runTogether(keys []*Step) {
-	if b.waiting = keys; len(keys) > 1 {
+	if len(keys) > 1 {
 		b.prefetch(keys)
-		b.waiting = slices.DeleteFunc(keys, func(first *Step) bool { return unit{b, first, nil}.answerFromMemory() })
+		keys = slices.DeleteFunc(keys, func(first *Step) bool { return unit{b, first, nil}.answerFromMemory() || b.addSet(first) })
 	}
-	b.callHelpers(len(b.waiting) - 1)
+	b.share(keys, len(b.sets.steps) > 0)
+	failed := b.runSets()
+	if b.complete(); len(failed) > 0 {
+		b.share(failed, false) // each may need a further call
+		b.complete()
+	}
+}
+
+// share lets workers begin with keys. It leaves one key to the batch's own goroutine, unless that is busy.
+func (b *Batch) share(keys []*Step, busy bool) {
+	if b.waiting = keys; !busy && len(keys) > 0 {
+		keys = keys[1:]
+	}
+	if len(keys) == 0 || b.Runner.isAlone() {
+		return
+	}
+	for range keys {
+		if b.helpers.Add(1); !b.Runner.help(b) {
+			b.helpers.Done()
+			return
+		}
+	}
+}
+
+// complete runs the shared keys that no worker has taken, and waits for the others.
+func (b *Batch) complete() {
 	b.work()
 	b.helpers.Wait()
 	b.taken.Store(0)
@@ -46,17 +71,4 @@ func (u unit) answerFromMemory() bool {
 		u.dropReplies()
 	}
 	return err == nil
-}
-
-// callHelpers lets up to count workers join in work.
-func (b *Batch) callHelpers(count int) {
-	if count <= 0 || b.Runner.isAlone() {
-		return
-	}
-	for range count {
-		if b.helpers.Add(1); !b.Runner.help(b) {
-			b.helpers.Done()
-			return
-		}
-	}
 }
