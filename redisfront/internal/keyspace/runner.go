@@ -12,8 +12,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-// workersPerProcessor is half of the calls that a cache lets wait. So pipelines alone do not overload it.
-const workersPerProcessor = 512
+// placesPerProcessor is half of the calls that a cache lets wait. So pipelines alone do not overload it.
+const placesPerProcessor = 512
 
 // Runner runs the batches of all connections.
 type Runner struct {
@@ -24,8 +24,8 @@ type Runner struct {
 	ctx    context.Context // ends with Cancel
 	cancel context.CancelFunc
 
-	work    chan *Batch // idle workers wait here
-	room    chan struct{}
+	mu      sync.Mutex    // guards idle
+	idle    []chan *Batch // of the workers that wait; the last one has worked most recently
 	workers sync.WaitGroup
 	// places counts the keys that may yet be in flight, beside one for each connection. A busy worker
 	// takes one, and so does each write of a SetMany.
@@ -43,9 +43,8 @@ type Runner struct {
 
 // NewRunner returns a Runner without goroutines. It starts them when a batch needs them.
 func NewRunner(node *cluster.Node) *Runner {
-	r := &Runner{node: node, work: make(chan *Batch), start: time.Now()}
-	r.room = make(chan struct{}, workersPerProcessor*runtime.GOMAXPROCS(0))
-	r.places.Store(int64(cap(r.room)))
+	r := &Runner{node: node, start: time.Now()}
+	r.places.Store(int64(placesPerProcessor * runtime.GOMAXPROCS(0)))
 	r.decoding = make(chan struct{}, min(max(runtime.GOMAXPROCS(0), 4), 8))
 	r.largeLimit = max(node.Stats().Store.Budget/largeShare, 1)
 	r.large = semaphore.NewWeighted(r.largeLimit)
@@ -56,42 +55,49 @@ func NewRunner(node *cluster.Node) *Runner {
 // Context returns a context that ends with Cancel.
 func (r *Runner) Context() context.Context { return r.ctx }
 
-// Cancel ends all calls in flight, and the workers.
+// Cancel ends all calls in flight.
 func (r *Runner) Cancel() { r.cancel() }
 
-// Wait waits for the workers. Call it after Cancel, when no batch runs any more.
-func (r *Runner) Wait() { r.workers.Wait() }
+// Wait ends the workers, and waits for them. Call it when no batch runs any more.
+func (r *Runner) Wait() {
+	r.mu.Lock()
+	for _, w := range r.idle {
+		close(w)
+	}
+	r.idle = nil
+	r.mu.Unlock()
+	r.workers.Wait()
+}
 
 // help gives a batch one more worker, and reports whether there was one. Workers stay, because the
-// stack of a new goroutine has to grow for each call of the cache.
+// stack of a new goroutine has to grow for each call of the cache. The most recent one works first,
+// because its stack is still in the processor's cache.
 func (r *Runner) help(b *Batch) bool {
 	if !r.takePlace() {
 		return false
 	}
-	select {
-	case r.work <- b:
-		return true
-	default:
+	b.helpers.Add(1)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if last := len(r.idle) - 1; last >= 0 {
+		r.idle[last] <- b // it has room
+		r.idle = r.idle[:last]
+	} else {
+		r.workers.Go(func() { r.work(b) }) // ends with Wait
 	}
-	select {
-	case r.room <- struct{}{}:
-	default:
-		r.givePlaces(1)
-		return false
-	}
-	r.workers.Go(func() { // ends with Cancel
-		for {
-			b.work()
-			r.givePlaces(1)
-			b.helpers.Done()
-			select {
-			case b = <-r.work:
-			case <-r.ctx.Done():
-				return
-			}
-		}
-	})
 	return true
+}
+
+// work is a worker. It is idle before it gives its place back, so there are never more workers than places.
+func (r *Runner) work(b *Batch) {
+	for next := make(chan *Batch, 1); b != nil; b = <-next {
+		b.work()
+		r.mu.Lock()
+		r.idle = append(r.idle, next)
+		r.mu.Unlock()
+		r.givePlaces(1)
+		b.helpers.Done()
+	}
 }
 
 // takePlace reports whether one more key may be in flight. givePlaces must follow then.

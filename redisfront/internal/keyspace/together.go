@@ -30,8 +30,7 @@ func (b *Batch) share(keys []*Step, busy bool) {
 		return
 	}
 	for range keys {
-		if b.helpers.Add(1); !b.Runner.help(b) {
-			b.helpers.Done()
+		if !b.Runner.help(b) {
 			return
 		}
 	}
