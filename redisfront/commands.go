@@ -41,7 +41,7 @@ func commandTable() map[string]*command {
 	table := make(map[string]*command)
 	for _, name := range keyop.Names() {
 		c, _ := keyop.Lookup([]byte(name))
-		table[name] = &command{name: name, arity: c.Arity, add: oneKey(name)}
+		table[name] = &command{name: name, arity: c.Arity, add: oneKey(c)}
 	}
 	for _, c := range ownCommands() {
 		c.refusedSubs = make(map[string]string)

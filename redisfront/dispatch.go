@@ -77,22 +77,22 @@ func (c *conn) execute(cmd *command, args [][]byte) {
 }
 
 // oneKey returns the function that adds a command of package keyop.
-func oneKey(name string) func(*conn, [][]byte) {
+func oneKey(cmd keyop.Command) func(*conn, [][]byte) {
 	var always keyspace.Kind
-	switch name {
+	switch cmd.Name {
 	case "setnx", "hsetnx", "incr", "decr", "incrby", "decrby", "hincrby", "incrbyfloat", "hincrbyfloat":
 		always = keyspace.Decides
 	case "getdel":
 		always = keyspace.Removes
 	}
 	return func(c *conn, args [][]byte) {
-		op, problem := keyop.Parse(args)
+		op, problem := cmd.Parse(args)
 		if failed(problem) {
 			c.reply(problem)
 			return
 		}
 		kind := always
-		if op.Decides || op.Access == keyop.Edits && name == "set" && hasOption(args[3:], "nx") {
+		if op.Decides || op.Access == keyop.Edits && cmd.Name == "set" && hasOption(args[3:], "nx") {
 			kind = keyspace.Decides
 		}
 		c.addStep(op, kind|kindBySize(args))

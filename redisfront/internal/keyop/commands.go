@@ -146,15 +146,19 @@ func Parse(args [][]byte) (Op, resp.Reply) {
 	if !c.Accepts(len(args)) {
 		return Op{}, WrongArity(c.Name)
 	}
-	op, problem := c.parse(args)
-	if failed(problem) {
+	return c.Parse(args)
+}
+
+// Parse is the function Parse, for a caller that has checked the name and the number of arguments.
+func (c *Command) Parse(args [][]byte) (op Op, problem resp.Reply) {
+	if op, problem = c.parse(args); failed(problem) {
 		return Op{}, problem
 	}
 	op.Key = args[1]
 	if op.Access == Reads {
 		op.Access = c.Access
 	}
-	return op, resp.Reply{}
+	return op, problem
 }
 
 func accept(run runner) (Op, resp.Reply) { return Op{Run: run}, resp.Reply{} }
