@@ -102,7 +102,7 @@ func TestKeyAndValueOverTheCachesLimit(t *testing.T) {
 		GET ` + key + `     => nil
 		DEL ` + key + `     => :0
 		SET k old           => +OK
-		SET k ` + value + ` => -TOOLARGE …over the limit of 2000
+		SET k ` + value + ` => -TOOLARGE …over the limit of 2000 …
 		GET k               => nil`)
 	f.expectErrors("too_large", 2)
 }
@@ -179,7 +179,7 @@ func TestUnconfirmedDeletionIsAnError(t *testing.T) {
 
 func TestNextWriteDoesNotHideAValueOverTheLimit(t *testing.T) {
 	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.MaxValue = 20000 })[0], Options{})
-	f.dialInMemory().pipe("SET k " + strings.Repeat("v", 20001) + " => -TOOLARGE …over the limit of 20000 \n SET k small => +OK")
+	f.dialInMemory().pipe("SET k " + strings.Repeat("v", 20001) + " => -TOOLARGE …over the limit of 20000 … \n SET k small => +OK")
 }
 
 func TestDeletionOfWhatOnlyTheBackupHas(t *testing.T) {
