@@ -67,6 +67,8 @@ func TestSimSetsOfAPipelineWaitTogether(t *testing.T) {
 	const latency, keys, pause = 5 * time.Millisecond, 20, 500 * time.Millisecond
 	harness.Simulate(t, 1, sim.Link{Latency: latency}, func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
+		s.Linked()
+		s.BackedUp(1)
 		server, err := New(nodes[0].Node, Options{})
 		if err != nil {
 			s.T.Fatal(err)
@@ -91,6 +93,7 @@ func TestSimSetsOfAPipelineWaitTogether(t *testing.T) {
 			}
 			return took
 		}
+		setAll("old") // the first writes after a join take more round trips
 		if took := setAll("first"); took > 8*latency {
 			s.Errorf("the pipeline has taken %v, which is more than four round trips", took)
 		}
