@@ -58,6 +58,8 @@ func contents(t *testing.T, c *redis.Client) (all []string) {
 			value = c.HGetAll(ctx, key).Val()
 		case "set":
 			value = c.SMembersMap(ctx, key).Val()
+		case "zset":
+			value = c.ZRangeWithScores(ctx, key, 0, -1).Val()
 		default:
 			value = c.Get(ctx, key).Val()
 		}
@@ -84,6 +86,10 @@ func TestImportAndExportCopyEveryKind(t *testing.T) {
 	for i := range 15_000 { // nearly 1 MiB, and more members than Lua unpacks at once
 		large = append(large, fmt.Sprintf("%066d", i))
 	}
+	ranking := []any{"ZADD", "large sorted set"}
+	for i := range 15_000 { // it fits only with its scores as 8 bytes
+		ranking = append(ranking, float64(i%777)/7, fmt.Sprintf("%060d", i))
+	}
 	for _, db := range []int{0, 15} {
 		for _, command := range [][]any{
 			{"SET", "sess:a", "Ada", "EX", 5 * 3600},
@@ -94,28 +100,32 @@ func TestImportAndExportCopyEveryKind(t *testing.T) {
 			{"HSET", "sess:hash", "", "", "a", db},
 			{"EXPIRE", "sess:hash", 7200},
 			{"SADD", "set", "", 1, "\xff"},
+			{"ZADD", "sorted set", "-inf", "", 0.1, "\xff", 1e300, 7, "5e-324", "tiny"},
+			{"EXPIRE", "sorted set", 7200},
 		} {
 			do(t, database(t, old, db), command...)
 		}
 	}
 	do(t, database(t, old, 0), large...)
+	do(t, database(t, old, 0), ranking...)
 	before := contents(t, database(t, old, 0))
 	args := []string{"import", "-join", p.gossip, "redis://" + old}
 
-	runTool(t, 0, append(args, "-dry-run"), "dry run", " 15  copied")
+	runTool(t, 0, append(args, "-dry-run"), "dry run", " 18  copied")
 	if got := contents(t, database(t, p.a, 0)); len(got) > 0 {
 		t.Fatalf("a dry run wrote %.100q", got)
 	}
-	runTool(t, 0, args, " 15  copied")
+	runTool(t, 0, args, " 18  copied")
 	sameContents(t, old, p.b, 0, 15)
 	runTool(t, 0, []string{"get", "-join", p.gossip, "logins", "a"}, "Ada")
+	runTool(t, 0, []string{"get", "-join", p.gossip, "redis-0", "sorted set"}, "-inf\ntiny\n", "0.10000000000000001\n7\n")
 	if !slices.Equal(before, contents(t, database(t, old, 0))) {
 		t.Error("the import changed its source")
 	}
 
 	runTool(t, 4, []string{"export", "-join", p.gossip, old}, "-merge")
 	fresh := startRedis(t)
-	runTool(t, 0, []string{"export", "-join", p.gossip, url(fresh)}, " 15  copied")
+	runTool(t, 0, []string{"export", "-join", p.gossip, url(fresh)}, " 18  copied")
 	sameContents(t, old, fresh, 0, 15)
 }
 
@@ -160,9 +170,11 @@ func TestImportSaysWhatIsMissing(t *testing.T) {
 	do(t, source, "SET", "huge", strings.Repeat("x", 17<<20))
 	do(t, source, "HSET", "wide", "a", strings.Repeat("x", 2<<20))
 	do(t, source, "SET", strings.Repeat("k", 5000), "v")
+	do(t, source, "ZADD", "tags", 1, strings.Repeat("x", 1<<19), 2, strings.Repeat("y", 1<<19))
+	do(t, source, "ZADD", "nearly", 1, strings.Repeat("x", 1<<20-15)) // only the node's header takes it over the limit
 	do(t, source, "SET", "good", "v")
 	do(t, database(t, old, 16), "SET", "beyond", "v")
-	runTool(t, 5, args, " 1  copied", ` 1  MISSING: the type "list"`, " 4  MISSING: the key or the value is over", " 1  MISSING: the target has no database")
+	runTool(t, 5, args, " 1  copied", ` 1  MISSING: the type "list"`, " 6  MISSING: the key or the value is over", " 1  MISSING: the target has no database")
 
 	source = database(t, old, 1)
 	for i := range 300 {

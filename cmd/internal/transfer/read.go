@@ -12,15 +12,19 @@ type item struct {
 	key     []byte
 	kind    string    // as TYPE says it
 	size    int       // about how many bytes the source will send, once it was examined
-	value   []any     // of []byte: a string, the members of a set, or the fields and values of a hash
+	value   []any     // of []byte: the arguments of the command that writes it
 	expires time.Time // zero: never
 	outcome outcome   // if set, there is nothing to write
 }
 
 // collections has the commands for the types beside strings that can be copied.
-var collections = map[string]struct{ count, read, write string }{
-	"hash": {"HLEN", "HGETALL", "HSET"},
-	"set":  {"SCARD", "SMEMBERS", "SADD"},
+var collections = map[string]struct {
+	count, write, read string
+	readOptions        []any
+}{
+	"hash": {"HLEN", "HSET", "HGETALL", nil},
+	"set":  {"SCARD", "SADD", "SMEMBERS", nil},
+	"zset": {"ZCARD", "ZADD", "ZRANGE", []any{0, -1, "WITHSCORES"}},
 }
 
 const (
@@ -28,6 +32,8 @@ const (
 	batchBytes = 1 << 20
 	// partBytes is what a member takes here beside its bytes.
 	partBytes = 40
+	// scoreBytes is what a node stores for a score.
+	scoreBytes = 8
 	// maxOverhead is how many times its own size a collection of tiny members takes in Redis, at most.
 	maxOverhead = 24
 	// Replies that wait to be read count against the maxmemory of Redis, and can make it evict. So a key of
@@ -89,7 +95,7 @@ func (r *reader) values(items []item) (others []item, err error) {
 	for _, it := range items {
 		read := cmd("GETRANGE", it.key, 0, shortString) // unlike GET, it bounds the reply
 		if c, ok := collections[it.kind]; ok {
-			read = cmd(c.read, it.key)
+			read = cmd(c.read, append([]any{it.key}, c.readOptions...)...)
 		} else if it.kind != "" {
 			read = cmd("GET", it.key)
 		}
@@ -115,6 +121,9 @@ func (r *reader) values(items []item) (others []item, err error) {
 		if it.value, _ = value.([]any); isText {
 			it.kind, it.value = "string", []any{text}
 		}
+		for i := 1; it.kind == "zset" && i < len(it.value); i += 2 { // ZADD has the score first
+			it.value[i-1], it.value[i] = it.value[i], it.value[i-1]
+		}
 		ttl, _ := reply.(int64)
 		return r.found(it, ttl, asked)
 	})
@@ -125,10 +134,14 @@ func (r *reader) values(items []item) (others []item, err error) {
 func (r *reader) found(it item, ttl int64, asked time.Time) error {
 	const maxTTL = 200 * 365 * 24 * 3600 * 1000 // in milliseconds; a Duration holds 292 years
 	size := 0
-	for _, part := range it.value {
-		b, _ := part.([]byte)
-		if size += len(b); it.kind != "string" {
-			size += len(binary.AppendUvarint(nil, uint64(len(b))))
+	for i, part := range it.value {
+		switch b, _ := part.([]byte); {
+		case it.kind == "string":
+			size += len(b)
+		case it.kind == "zset" && i%2 == 0:
+			size += scoreBytes
+		default:
+			size += len(binary.AppendUvarint(nil, uint64(len(b)))) + len(b)
 		}
 	}
 	switch {

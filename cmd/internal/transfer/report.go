@@ -31,7 +31,7 @@ var (
 	deleted      = outcome{needless, "not copied: deleted at the target a short time ago"}
 	maybeDeleted = outcome{missing, "the target cannot rule out a recent deletion; try again later"}
 	tooLarge     = outcome{missing, "the key or the value is over the limit of its size"}
-	stopped      = outcome{missing, "the write of a hash or a set was stopped at its budget, as on a busy machine; try again with -merge"}
+	stopped      = outcome{missing, "the write of a hash, a set or a sorted set was stopped at its budget, as on a busy machine; try again with -merge"}
 	noDatabase   = outcome{missing, "the target has no database with that number"}
 	changing     = outcome{missing, "its type changed while it was read"}
 	evicted      = outcome{missing, "copied, and gone again; the target may have too little memory"}

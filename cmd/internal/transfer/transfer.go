@@ -1,4 +1,4 @@
-// Package transfer copies strings, hashes and sets from one server of the Redis protocol to another. For
+// Package transfer copies strings, hashes, sets and sorted sets from one server of the Redis protocol to another. For
 // "peercache import" and "peercache export", one of the two is a Redis listener inside the command itself.
 //
 //   - transfer.go copies database by database, and checks the target before and after.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// putScript writes a hash or a set in one step, and returns 1. Its arguments are 1 if the key must exist and 0 if it
+// putScript writes a hash, a set or a sorted set in one step, and returns 1. Its arguments are 1 if the key must exist and 0 if it
 // must not, the command, the time to live or 0, and the members. Lua unpacks only some thousand values at once.
 const putScript = `
 if redis.call('EXISTS', KEYS[1]) ~= tonumber(ARGV[1]) then return false end
