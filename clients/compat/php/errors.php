@@ -15,6 +15,7 @@ $calls = [
     'del' => fn () => $redis->del('k'),
     'llen' => fn () => $redis->lLen('k'),
     'watch-two' => fn () => $redis->watch(['a', 'b']),
+    'tag' => fn () => $redis->zAdd('tag', ['NX'], -1, 'page'),
     'large' => fn () => $redis->set('k', str_repeat('v', 2 << 20)),
     'deleted' => fn () => [$redis->del('sess:k'), $redis->incr('sess:k')],
     'endless' => fn () => $redis->eval('while true do end'),
