@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/registry"
@@ -19,6 +20,8 @@ type hooks struct{}
 func (hooks) Env(config any) *hook.Env  { return &config.(*Config).env }
 func (hooks) Probe(node any) hook.Probe { return probe{node.(*Node)} }
 func (hooks) NewRings() any             { return new(ring.Recent) }
+
+func (hooks) Attached(node any) *sync.Map { return &node.(*Node).attached }
 
 func (hooks) Begin(ctx context.Context, config any) (any, error) {
 	n, err := listen(ctx, config.(Config))

@@ -22,6 +22,7 @@ func (s *state) troubles(r *recent, members map[string]*member) []verdict {
 			plural(float64(r.slotsLost), "slot"), s.ago(r.lostAt))})
 	}
 	list = append(list, s.ofPatterns(members)...)
+	list = append(list, s.ofGrowing(members)...)
 	list = append(list, s.ofNodes(r, members)...)
 	levels := []string{"bad", "warn", "off"}
 	byLevel := func(a, b verdict) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) }

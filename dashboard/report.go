@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/peercache/peercache/internal/growth"
 )
 
 // These limits keep a report shorter than cluster.Config.MaxValue.
@@ -27,6 +29,8 @@ type report struct {
 	Points   series      `json:"points"`
 	Health   *health     `json:"health"` // nil from an older version
 	Patterns *verdict    `json:"patterns,omitempty"`
+
+	Growing []growth.Collection `json:"growing,omitempty"`
 }
 
 // figures are the figures of a report that the page shows as they are.
@@ -59,7 +63,7 @@ func (d *dashboard) report(ctx context.Context, since float64) (report, error) {
 	r := report{
 		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups, Fence: s.Fence,
-		Sampling: d.o.Sampler, Patterns: d.patternTrouble(ctx, &s),
+		Sampling: d.o.Sampler, Patterns: d.patternTrouble(ctx, &s), Growing: d.growing(),
 	}
 	for _, k := range d.node.HotKeys() {
 		if !isOwnCache(k.Cache) && len(r.Hot) < maxHot {

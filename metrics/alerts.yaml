@@ -183,6 +183,15 @@ groups:
             Its older tagged entries were removed, and are misses now. Raise Config.Memory, or invalidate fewer
             tags: after an import, one Clear is cheaper.
 
+      - alert: PeercacheCollectionGrows
+        expr: max by (job, cache, type) (peercache_redis_collection_fill_ratio) > 0.25
+        labels: { severity: warning }
+        annotations:
+          summary: "A {{ $labels.type }} in {{ $labels.cache }} has grown to {{ $value | humanizePercentage }} of the limit"
+          description: >-
+            A Redis client keeps adding to one key, and these writes fail at the limit. Find the key with
+            "redis-cli --bigkeys". Keep it smaller, or raise -max-value on all nodes.
+
       - alert: PeercacheWritesWait
         expr: peercache_writes_waiting_bytes > 0.1 * peercache_memory_limit_bytes
         for: 1m

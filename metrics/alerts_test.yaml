@@ -223,6 +223,17 @@ tests:
         exp_samples: [{ labels: '{alertname="PeercacheValuesMismatched", job="shop", cache="users"}', value: 1 }]
       - { expr: *firing, eval_time: 26m, exp_samples: [] }
 
+  - name: PeercacheCollectionGrows
+    interval: 1m
+    input_series:
+      - { series: 'peercache_redis_collection_fill_ratio{job="shop", instance="a", cache="redis-0", type="hash"}', values: "_x10 0.26x14 stale" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 11m
+        exp_samples: [{ labels: '{alertname="PeercacheCollectionGrows", job="shop", cache="redis-0"}', value: 1 }]
+      - { expr: *firing, eval_time: 26m, exp_samples: [] }
+
   - name: PeercacheTagsForgotten
     interval: 1m
     input_series:

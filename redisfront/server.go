@@ -87,7 +87,7 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 		return nil, err
 	}
 	s.runner = keyspace.NewRunner(node)
-	s.runner.Guard = s.agreement
+	s.runner.Guard, s.runner.OnGrowth = s.agreement, s.noteGrowth
 	s.bus = sync.OnceValue(func() *pubsub.Bus { return pubsub.Open(node) })
 	if !node.Stats().Client { // clients of the cluster publish through a member. One that only copies keys needs no bus.
 		s.bus()

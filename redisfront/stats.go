@@ -31,6 +31,9 @@ type Stats struct {
 	//	gap            a connection was closed, because its subscriber may have missed a message
 	//	other          any other error of the cluster
 	Errors map[string]uint64 `json:"errors"`
+	// Growing has, for each cache and type, the largest collection that has grown in the last 15 minutes,
+	// if that takes over a quarter of the limit.
+	Growing []Collection `json:"growing,omitempty"`
 }
 
 type cause uint8
@@ -74,6 +77,7 @@ func (s *Server) Stats() Stats {
 		Buffered: s.buffers.Used(), Accepted: c.accepted.Load(), Commands: c.commands.Load(), ErrorReplies: c.errorReplies.Load(),
 		RefusedAuths: c.refusedAuths.Load(), RefusedDeleted: c.refusedDeleted.Load(), Errors: make(map[string]uint64, causes),
 	}
+	stats.Growing = s.growing()
 	for i, name := range causeNames {
 		stats.Errors[name] = c.errors[i].Load()
 	}

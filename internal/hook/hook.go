@@ -6,6 +6,7 @@ package hook
 import (
 	"context"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -29,6 +30,8 @@ var Cluster interface {
 	Service(node any, number byte, create func(Host) Service) Service
 	// NewRings returns a value for Env.Rings.
 	NewRings() any
+	// Attached returns what other packages keep with a *cluster.Node. Each uses a key of its own type.
+	Attached(node any) *sync.Map
 }
 
 // Env is what a node takes from its host. A simulation replaces it. Where a field is nil, the

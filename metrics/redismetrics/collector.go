@@ -28,9 +28,13 @@ var (
 	refusedAuths   = desc("auths_refused_total", "Logins with a wrong user or password.")
 	refusedDeleted = desc("sets_refused_deleted_total", "Late writes of a deleted key that were answered with OK, and stored nothing.")
 	failures       = desc("errors_total", "Commands and connections that failed, by cause.", "cause")
+	fill           = desc("collection_fill_ratio", "Size of the largest growing hash, set or sorted set over the limit of a value, from a quarter on.", "cache", "type")
 )
 
-func (c collector) Describe(descs chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, descs) }
+func (c collector) Describe(descs chan<- *prometheus.Desc) {
+	descs <- fill // it has no series until a collection is large
+	prometheus.DescribeByCollect(c, descs)
+}
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	s := c.stats()
@@ -44,6 +48,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	count(errorReplies, s.ErrorReplies)
 	count(refusedAuths, s.RefusedAuths)
 	count(refusedDeleted, s.RefusedDeleted)
+	for _, g := range s.Growing {
+		out <- prometheus.MustNewConstMetric(fill, prometheus.GaugeValue, float64(g.Bytes)/float64(g.Limit), g.Cache, g.Type)
+	}
 	for cause, n := range s.Errors {
 		count(failures, n, cause)
 	}

@@ -40,11 +40,13 @@ func gather(t *testing.T, c prometheus.Collector) map[string]float64 {
 func TestEachFigureHasItsMetric(t *testing.T) {
 	stats := redisfront.Stats{
 		Connections: 1, Buffered: 2, Accepted: 3, Commands: 4, ErrorReplies: 5, RefusedAuths: 6, RefusedDeleted: 7,
-		Errors: map[string]uint64{"timeout": 8},
+		Errors:  map[string]uint64{"timeout": 8},
+		Growing: []redisfront.Collection{{Cache: "redis-0", Type: "zset", Bytes: 3, Limit: 4}},
 	}
 	want := map[string]float64{
 		"connections": 1, "buffered_bytes": 2, "connections_accepted_total": 3, "commands_total": 4, "error_replies_total": 5,
 		"auths_refused_total": 6, "sets_refused_deleted_total": 7, "errors_total timeout": 8,
+		"collection_fill_ratio redis-0 zset": 0.75,
 	}
 	got := gather(t, collector{func() redisfront.Stats { return stats }})
 	if fields := reflect.TypeOf(stats).NumField(); !maps.Equal(got, want) || len(got) != fields {
@@ -59,7 +61,7 @@ func TestDocsListAllMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	known := make(map[string]bool)
+	known := map[string]bool{"peercache_redis_collection_fill_ratio": true} // it has no series yet
 	for name := range gather(t, NewCollector(server)) {
 		for word := range strings.FieldsSeq("peercache_redis_" + name) {
 			known[word] = true

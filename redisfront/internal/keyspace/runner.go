@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/growth"
 )
 
 // placesPerProcessor is half of the calls that a cache lets wait. So pipelines alone do not overload it.
@@ -19,6 +20,8 @@ const placesPerProcessor = 512
 type Runner struct {
 	// Guard, if not nil, is asked before each batch.
 	Guard Guard
+	// OnGrowth, if not nil, learns of the writes that take a collection towards the limit, or over it.
+	OnGrowth func(growth.Collection)
 
 	node   *cluster.Node
 	ctx    context.Context // ends with Cancel

@@ -63,6 +63,9 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 			detach(&s.Reply)
 		}
 		if s.next == u.end {
+			if len(record.Stored) > max(len(r.Stored), smallWrite) {
+				u.grown(record)
+			}
 			return record, u.takeRoom()
 		}
 		after := time.Since(u.batch.Runner.start)
