@@ -30,7 +30,7 @@ var commands = []*command{
 	{name: "get", form: "CACHE KEY", least: 2, most: 2, do: (*tool).get, help: `
 Prints the value, which is JSON for most Go applications. It runs no loader.
 A terminal gets a line end after it, and a value with control characters in quotes.
-A hash or a set of a Redis client has each field, value or member on a line, as in redis-cli.`},
+A hash, set or sorted set of a Redis client has each field, value, member or score on a line, as in redis-cli.`},
 	{name: "set", form: "CACHE KEY [VALUE]", least: 2, most: 3, do: (*tool).set, tag: "a tag of the value; repeat the flag for more", help: `
 Stores VALUE, or without one all of standard input, with its last line end.
 

@@ -263,7 +263,7 @@ func (t *tool) printUsage() {
 		fmt.Fprintf(tw, "  -tag\t\t%s\n", t.tag)
 	}
 	if t.name == "get" {
-		fmt.Fprint(tw, "  -raw\t\tprint the bytes as they are stored, also those of a hash or a set\n")
+		fmt.Fprint(tw, "  -raw\t\tprint the bytes as they are stored, also those of a hash, set or sorted set\n")
 	}
 	if t.asks {
 		fmt.Fprint(tw, "  -yes, -y\t\tdo not ask; without a terminal the command needs it\n")

@@ -13,11 +13,11 @@ import (
 
 const (
 	importHelp = `
-Copies the strings, hashes and sets of a Redis into the cluster, with their times to live. It changes nothing in Redis.
+Copies the strings, hashes, sets and sorted sets of a Redis into the cluster, with their times to live. It changes nothing in Redis.
 The keys go where the nodes' patterns put them. It never brings back a key that keep-deleted protects.
 ` + transferHelp
 	exportHelp = `
-Copies the strings, hashes and sets that Redis clients see in the cluster into a Redis, with their times to live.
+Copies the strings, hashes, sets and sorted sets that Redis clients see in the cluster into a Redis, with their times to live.
 It changes nothing in the cluster.
 ` + transferHelp
 	transferHelp = `
