@@ -22,7 +22,7 @@ func readManual(t *testing.T, page string) string {
 
 // The manual's command lines do not end by themselves, so TestDocumentCommands leaves them out.
 func TestManualHasRealFlags(t *testing.T) {
-	lines := regexp.MustCompile(`(?m)^bin/peercache (.+)`).FindAllStringSubmatch(readManual(t, "redis.md"), -1)
+	lines := regexp.MustCompile(`(?m)^peercache (-.+)`).FindAllStringSubmatch(readManual(t, "redis.md"), -1)
 	if len(lines) == 0 {
 		t.Error("there are no command lines")
 	}
