@@ -68,7 +68,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - name: MACHINE
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
-            - { name: GOMEMLIMIT, value: 900MiB } # 1.75 times -memory, and the limit twice: see Sizing in the guide
+            - { name: GOMEMLIMIT, value: 900MiB } # for your application, not for peercache itself: see Sizing in docs/operations.md
           resources:
             requests: { cpu: 500m, memory: 1Gi }
             limits: { memory: 1Gi } # none for the processor: it would stop the node again and again
