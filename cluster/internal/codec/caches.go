@@ -51,7 +51,10 @@ func (c *coder) ref(r *cache.Ref) {
 		return
 	}
 	if c.last.Cache != c.number || c.last.Key != key {
-		c.last = cache.Ref{Hash: c.keys.Hash(key), Cache: c.number, Key: strings.Clone(key)}
+		c.last = cache.Ref{Hash: c.keys.Hash(key), Cache: c.number, Key: key}
+		if !c.borrows {
+			c.last.Key = strings.Clone(key)
+		}
 	}
 	*r = c.last
 }

@@ -20,6 +20,8 @@ type coder struct {
 	Decoder
 	writes bool
 	caches Caches
+	// borrows lets the keys that are read share the bytes of b, and so the values that a store copies.
+	borrows bool
 
 	// The cache of the last key. The next key omits the name if its cache is the same.
 	named  bool

@@ -3,6 +3,7 @@ package codec
 import (
 	"slices"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -48,7 +49,7 @@ func (c *coder) item(it *protocol.Item) {
 		c.tags(&it.Tags)
 	}
 	c.bytes(&it.Value)
-	if !c.writes {
+	if borrowed := c.borrows && len(it.Value) > 0 && cache.Copies(it.Value); !c.writes && !borrowed {
 		it.Value = append([]byte(nil), it.Value...)
 	}
 }

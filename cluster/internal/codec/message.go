@@ -11,12 +11,13 @@ func AppendMessage(b []byte, m *protocol.Message, caches Caches) []byte {
 	return CloseEntry(c.b, start)
 }
 
-// DecodeMessage reads an entry with a message, without its length. The message shares
-// no bytes with b. known is false for a kind that this version does not know, and for a message
+// DecodeMessage reads an entry with a message, without its length. The message shares bytes with b
+// only if its kind is protocol.Kind.Fleeting. known is false for a kind that this version does not know, and for a message
 // that means nothing here.
 func DecodeMessage(b []byte, caches Caches) (m protocol.Message, known bool, err error) {
 	c := reader(b, caches)
 	m.Kind = protocol.Kind(c.Byte())
+	c.borrows = m.Kind.Fleeting()
 	known = c.message(&m)
 	return m, known, c.Err()
 }

@@ -3,6 +3,7 @@ package server
 import (
 	"slices"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/authority"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/slots"
@@ -15,7 +16,7 @@ type batch struct {
 	from   protocol.Member
 	conn   *wire.Conn
 	lone   bool               // the frame has one message
-	list   []protocol.Message // for slots of one part, which are handled under one lock
+	list   []protocol.Message // for slots; they may share the bytes of the frame
 	held   []*wire.Conn       // with answers to callers that are held back, so that they leave together
 	rounds int
 }
@@ -23,7 +24,7 @@ type batch struct {
 const (
 	// heldRounds bounds how long answers are held back.
 	heldRounds = 32
-	// maxTogether bounds how long a part is locked for messages.
+	// maxTogether is how many messages are collected. It bounds how long a part is locked for them.
 	maxTogether = 64
 	// maxWait bounds how long another node can make this one wait for members that it
 	// has dropped.
@@ -61,11 +62,13 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 		x.flush(s)
 		s.Members.OnPing(x.from, x.conn, entry[1:])
 	case codec.EntryPong:
+		x.handle(s)
 		s.Members.OnPong(x.from, entry[1:])
 	case codec.EntryAskLease:
 		x.flush(s)
 		s.Members.OnAskLease(x.from, x.conn, entry[1:])
 	case codec.EntryLease:
+		x.handle(s)
 		s.Members.OnLease(x.from, entry[1:])
 	default:
 		s.onMessage(x, entry)
@@ -82,26 +85,47 @@ func (s *Server) onMessage(x *batch, entry []byte) {
 		return
 	}
 	m.Wait = min(m.Wait, max(maxWait, authority.LeaseFor))
-	part := slots.Part(&m)
-	if has := len(x.list); has > 0 && (part != slots.Part(&x.list[0]) || has == maxTogether) {
+	if len(x.list) == maxTogether {
 		x.handle(s)
 	}
-	if part < 0 { // it is about a clear
-		x.release()
+	if slots.Part(&m) < 0 { // it is about a clear
+		x.flush(s)
 		s.onClear(x.from, x.conn, &m)
 		return
 	}
 	x.list = append(x.list, m)
 }
 
-// handle lets the slots handle the messages that were collected.
+// handle lets the slots handle the messages that were collected, in their order. Neighbours of one part share a lock.
 func (x *batch) handle(s *Server) {
-	s.Slots.Handle(x.from, x.list, func(o *slots.Outcome) { s.act(o, x.conn, x) })
+	s.prefetchFor(x.list)
+	for rest := x.list; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && slots.Part(&rest[n]) == slots.Part(&rest[0]) {
+			n++
+		}
+		s.Slots.Handle(x.from, rest[:n], func(o *slots.Outcome) { s.act(o, x.conn, x) })
+		rest = rest[n:]
+		if x.rounds++; x.rounds%heldRounds == 0 {
+			x.release()
+		}
+	}
 	clear(x.list)
 	x.list = x.list[:0]
-	if x.rounds++; x.rounds%heldRounds == 0 {
-		x.release()
+}
+
+// prefetchFor loads the entries that these messages replace, so that the waits for memory overlap.
+func (s *Server) prefetchFor(list []protocol.Message) {
+	if len(list) < 2 {
+		return
 	}
+	hashes := make([]uint64, 0, maxTogether)
+	for i := range list {
+		if m := &list[i]; m.Kind == protocol.Replicate || m.Kind == protocol.Replicated {
+			hashes = append(hashes, m.Ref.Hash)
+		}
+	}
+	s.Store.Prefetch(cache.Owned, hashes, false)
 }
 
 // flush handles what was collected, and sends what was held back.

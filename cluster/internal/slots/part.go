@@ -20,13 +20,13 @@ var _ [64 - partSlots]struct{}
 // part is a group of slots under one lock. A slot's number modulo partCount is its part.
 type part struct {
 	mu    sync.Mutex // guards slots, calls and due, and writes to the rest
-	slots [partSlots]protocol.Slot
 	calls calls
 	due   [partSlots]time.Duration // when the next timer of each slot is due, or never
 	next  atomic.Int64             // the earliest of these, or before
 	holds atomic.Uint64            // slots of which there is a copy here
 	lost  atomic.Uint64            // slots that are being handed over
 	safe  atomic.Uint64            // slots that are served here, and complete at all backups
+	slots [partSlots]protocol.Slot // last, because every event reads the fields above
 }
 
 // Look lets f read a slot's state machine, or change what needs no action. f runs under
