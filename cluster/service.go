@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -48,6 +49,7 @@ func (hooks) Service(node any, number byte, create func(hook.Host) hook.Service)
 		Self: hook.Remote{ID: uint64(n.id), Name: n.cfg.Name, Client: n.cfg.Client},
 		Kind: codec.KindService, RequestTimeout: n.cfg.RequestTimeout, Log: n.log,
 		Members: n.serviceMembers, Clients: n.serviceClients, Serves: n.authority.MayAnswer, Go: n.tasks.Go,
+		HasLeft: func(id uint64) bool { return n.members.View().HasLeft(protocol.Member(id)) },
 	})
 	all := map[byte]hook.Service{number: service}
 	maps.Copy(all, n.services.list())

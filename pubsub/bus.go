@@ -105,6 +105,8 @@ func (b *Bus) start() {
 
 // run looks after the peers. It ends with the node.
 func (b *Bus) run(ctx context.Context) {
+	beat := time.NewTicker(beatEvery)
+	defer beat.Stop()
 	for ctx.Err() == nil {
 		var again <-chan time.Time
 		b.mu.Lock()
@@ -115,6 +117,8 @@ func (b *Bus) run(ctx context.Context) {
 		select {
 		case <-b.changed:
 		case <-again:
+		case <-beat.C:
+			b.beat()
 		case <-ctx.Done():
 		}
 	}
@@ -171,6 +175,7 @@ func (s service) Leave(ctx context.Context) {
 	b.unlock()
 	b.active.Wait() // each has a deadline
 	b.mu.Lock()
+	_, _ = b.pass(ctx, true) // links that are being made need the goodbye too
 	b.end()
 	goodbye := newCall(0)
 	for _, l := range b.links {

@@ -43,6 +43,7 @@ func (b *Bus) publishAtMember(ctx context.Context, messages []Message) (receiver
 	b.mu.Lock()
 	defer b.unlock()
 	b.stats.Published += uint64(len(messages))
+	b.stats.Sent += uint64(len(messages))
 	return receivers, nil
 }
 
@@ -86,18 +87,20 @@ func (b *Bus) askMember(ctx context.Context, e entry) (string, error) {
 			return "", fmt.Errorf("pubsub: %w", err)
 		}
 	}
-	return "", fmt.Errorf("pubsub: no member has answered: %w", cluster.ErrUnavailable)
+	return "", b.unserved()
 }
 
 func (b *Bus) askOnce(ctx context.Context, e entry, deadline time.Duration) (result string, err error) {
 	b.mu.Lock()
 	defer b.unlock()
-	l, err := b.chooseMember(e.name)
+	if b.ended {
+		return "", cluster.ErrClosed
+	}
+	l := b.chooseMember(e.name)
 	if l == nil {
-		return resultRefused, err
+		return resultRefused, nil
 	}
 	e.at, e.call = b.now(), newCall(0)
-	b.stats.Sent++
 	b.enqueue(l, e)
 	e.call.finish()
 	b.unlock()
@@ -108,17 +111,14 @@ func (b *Bus) askOnce(ctx context.Context, e entry, deadline time.Duration) (res
 		return e.call.result, nil
 	case err != nil:
 		return "", fmt.Errorf("pubsub: %w: %w", cluster.ErrUnavailable, err)
-	case l.peer.state == left || e.typ == typeCount: // before its goodbye, a member answers all that it has published
+	case l.parted || e.typ == typeCount: // before its goodbye, a member answers all that it has published
 		return resultRefused, nil
 	}
 	return "", fmt.Errorf("pubsub: %v has not answered: %w", l.peer, cluster.ErrUnavailable)
 }
 
 // chooseMember returns the link to a member that answers, or nil. It prefers one that needs the channel's messages anyway.
-func (b *Bus) chooseMember(channel string) (best *link, err error) {
-	if b.ended {
-		return nil, cluster.ErrClosed
-	}
+func (b *Bus) chooseMember(channel string) (best *link) {
 	now, bestRank := b.now(), 0
 	for _, l := range b.links {
 		rank := 1 + min(1, l.receivers(channel))
@@ -129,12 +129,19 @@ func (b *Bus) chooseMember(channel string) (best *link, err error) {
 			best, bestRank = l, rank
 		}
 	}
+	return best
+}
+
+// unserved returns why no member has taken a request.
+func (b *Bus) unserved() error {
+	b.mu.Lock()
+	defer b.unlock()
 	for _, p := range b.peers {
-		if best != nil || !p.idle() {
-			return best, nil
+		if !p.idle() {
+			return fmt.Errorf("pubsub: no member has answered: %w", cluster.ErrUnavailable)
 		}
 	}
-	return nil, errNoBus
+	return errNoBus
 }
 
 // onPublish publishes for a client. It returns false if the frame is malformed. An overdue request is refused, because

@@ -16,10 +16,10 @@
 // connection that the cluster already has. It never repeats or skips a frame: it ends instead, and that is a gap.
 //
 //   - bus.go opens and ends a bus, and stats.go has its figures.
-//   - peers.go finds the other buses, and decides when a node's silence is a gap.
+//   - peers.go finds the other buses, and meet.go begins and ends the links to them.
 //   - link.go sends frames and takes their acknowledgements, frame.go encodes them, and receive.go handles them.
 //   - subscription.go changes what a subscriber wants, and interest.go tells the other nodes.
 //   - publish.go sends a message to the nodes that want it, and waits until they have it.
-//   - buffer.go keeps it until the subscriber reads it.
+//   - deliver.go gives it to the subscriptions, and buffer.go keeps it until the subscriber reads it.
 //   - count.go counts subscribers, and client.go has a member publish and count for a client.
 package pubsub

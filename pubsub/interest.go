@@ -128,8 +128,8 @@ func (b *Bus) pass(ctx context.Context, clients bool) (silent []*peer, err error
 	switch {
 	case b.ended:
 		return nil, cluster.ErrClosed
-	case isClosed(w.done):
-		return nil, nil
+	case isClosed(w.done): // a link may have ended since
+		return slices.DeleteFunc(b.holdingUp(w), func(p *peer) bool { return p.ended == 0 }), nil
 	}
 	b.barriers = slices.DeleteFunc(b.barriers, func(o *barrier) bool { return o == w })
 	return b.holdingUp(w), err
@@ -170,17 +170,17 @@ func (b *Bus) progress() {
 		}
 		return !*sort
 	})
-	if !isClosed(b.started) && (b.ended || b.unheard() == nil) {
+	if !isClosed(b.started) && (b.ended || !b.starting()) {
 		close(b.started)
 	}
 }
 
-// unheard returns a peer that the start of this bus still waits for, or nil.
-func (b *Bus) unheard() *peer {
+// starting reports whether the start of this bus still waits for a peer.
+func (b *Bus) starting() bool {
 	for _, p := range b.peers {
 		if p.awaited && !p.resolved() {
-			return p
+			return true
 		}
 	}
-	return nil
+	return false
 }

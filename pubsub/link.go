@@ -37,8 +37,8 @@ type link struct {
 
 	wants  [kinds]map[string]int // the peer's subscribers, by name
 	heard  bool                  // wants is complete
-	offset time.Duration         // this clock less the peer's, by the fastest frame
-	seenAt time.Duration         // when the last frame came
+	offset time.Duration         // this node's clock less the peer's, see sentAt
+	parted bool                  // it has ended with a goodbye
 }
 
 // entry is a frame that waits to be sent or acknowledged.
@@ -140,6 +140,7 @@ func (b *Bus) onAck(l *link, f *frame) bool {
 	}
 	e := *l.queue.at(int(i))
 	*l.queue.at(int(i)) = entry{acked: true}
+	l.offset = max(l.offset, e.at-f.clock)
 	l.inFlight, l.backlog = l.inFlight-e.size(), l.backlog-e.size()
 	for l.queue.len > 0 && l.queue.at(0).acked {
 		l.queue.pop()
@@ -165,9 +166,9 @@ func (b *Bus) onAck(l *link, f *frame) bool {
 	return true
 }
 
-// sentAt returns when a frame was queued at the peer, by this node's clock. The clocks may drift apart by a thousandth.
+// sentAt returns when a frame was queued at the peer, by this node's clock. No frame arrives before it was sent, which
+// limits the offset from above. No acknowledgement is sent before its frame, which limits it from below (onAck).
 func (l *link) sentAt(f *frame, now time.Duration) time.Duration {
-	l.offset = min(l.offset+(now-l.seenAt)/1000, now-f.clock)
-	l.seenAt = now
+	l.offset = min(l.offset, now-f.clock)
 	return f.clock + l.offset
 }

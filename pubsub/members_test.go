@@ -2,6 +2,7 @@ package pubsub_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -45,5 +46,62 @@ func TestJoinsAndLeavesCostNothing(t *testing.T) {
 			expect(t, member, "first", "second", "third")
 			expect(t, client, "first", "second", "third")
 		}
+	})
+}
+
+func TestNodeWithoutSubscribersGetsNoTraffic(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := append(s.Cluster(3), startClient(s, "c1"), startClient(s, "c2"))
+		subscribe(t, nodes[1], "other")
+		subscribe(t, nodes[4], "other")
+		subscribe(t, nodes[2], "news")
+		before := s.Net.Stats().Bytes
+		publish(t, nodes[0], "news", longest, 1)
+		publish(t, nodes[3], "news", longest, 1)
+		if sent := s.Net.Stats().Bytes - before; sent > 2<<20+50_000 {
+			t.Errorf("two messages of 1 MiB took %d bytes", sent)
+		}
+	})
+}
+
+func TestClientNeedsAMemberWithABus(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		member, client := s.Cluster(1)[0], startClient(s, "c")
+		sub := subscribe(t, client, "news")
+		if _, err := bus(client).Publish(context.Background(), "news", "1"); !errors.Is(err, errors.ErrUnsupported) {
+			t.Errorf("publishing: %v", err)
+		}
+		publish(t, member, "news", "2", 1)
+		publish(t, client, "news", "3", 1)
+		expect(t, sub, "2", "3")
+	})
+}
+
+// Each leaving member is the one that publishes for the client.
+func TestClientPublishesThroughARollingRestart(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		bus(nodes[0])
+		bus(nodes[1])
+		publisher, sub := startClient(s, "c1"), subscribe(t, startClient(s, "c2"), "news")
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			for i, n := range nodes {
+				bus(s.Join(fmt.Sprint("new", i)))
+				s.Leave(n)
+			}
+		}()
+		var want []string
+		for running := true; running; {
+			select {
+			case <-done:
+				running = false
+			default:
+				want = append(want, fmt.Sprint(len(want)))
+				publish(t, publisher, "news", want[len(want)-1], 1)
+			}
+		}
+		expect(t, sub, want...)
 	})
 }

@@ -65,14 +65,15 @@ func (b *Bus) publish(ctx context.Context, messages []Message) ([]int, error) {
 	}
 	c := newCall(len(messages))
 	b.mu.Lock()
-	var unheard *peer
-	if !isClosed(b.started) {
-		unheard = b.unheard()
+	if b.ended {
+		b.unlock()
+		return nil, cluster.ErrClosed
 	}
+	unheard := b.startError()
 	start := b.now()
 	now := start
 	for i, m := range messages {
-		for crowd := b.crowd(m.Channel); crowd != nil && now < start+patience; crowd = b.crowd(m.Channel) {
+		for crowd := b.crowd(m.Channel); crowd != nil && now < start+patience && ctx.Err() == nil; crowd = b.crowd(m.Channel) {
 			b.unlock()
 			<-crowd // for catchUpFor at most
 			b.mu.Lock()
@@ -81,20 +82,12 @@ func (b *Bus) publish(ctx context.Context, messages []Message) ([]int, error) {
 		b.route(c, i, m, now)
 	}
 	c.finish()
-	waits, name := c.left > 0, ""
-	if unheard != nil {
-		name = unheard.String()
-	}
 	b.unlock()
-	var err error
-	if waits {
-		err = await(ctx, c.done, patience)
-	}
-	switch {
-	case err != nil:
+	if err := await(ctx, c.done, patience); err != nil {
 		return nil, fmt.Errorf("pubsub: publishing: %w: %w", cluster.ErrUnavailable, err)
-	case name != "":
-		return nil, fmt.Errorf("pubsub: %s has not said whether it has subscribers: %w", name, cluster.ErrUnavailable)
+	}
+	if unheard != nil {
+		return nil, unheard
 	}
 	return b.settle(c), nil
 }
@@ -114,6 +107,20 @@ func (b *Bus) awaitStart(ctx context.Context) error {
 		}
 		if err := await(ctx, nil, pause); err != nil {
 			return fmt.Errorf("pubsub: %w", err)
+		}
+	}
+	return nil
+}
+
+// startError names a member that has not answered since this bus was opened. It may think that this node has
+// no bus, and then reports no gap. A client asks again by itself.
+func (b *Bus) startError() error {
+	if isClosed(b.started) {
+		return nil
+	}
+	for _, p := range b.peers {
+		if p.awaited && p.listed && !p.resolved() {
+			return fmt.Errorf("pubsub: %v has not said whether it has subscribers: %w", p, cluster.ErrUnavailable)
 		}
 	}
 	return nil

@@ -26,6 +26,7 @@ type Subscription struct {
 	bus    *Bus
 	stop   func() bool // takes back the watch of the context
 	buffer buffer
+	adding chan struct{} // full during an Add, so that no second one relies on names that the first takes back
 
 	// Bus.mu guards what follows.
 	names    [kinds]map[string]struct{}
@@ -50,7 +51,7 @@ func (b *Bus) SubscribePatterns(ctx context.Context, patterns ...string) (*Subsc
 }
 
 func (b *Bus) subscribe(ctx context.Context, kind kind, names []string) (*Subscription, error) {
-	s := &Subscription{bus: b, buffer: buffer{ready: make(chan struct{}, 1), crowded: &b.crowded}}
+	s := &Subscription{bus: b, adding: make(chan struct{}, 1), buffer: buffer{ready: make(chan struct{}, 1), crowded: &b.crowded}}
 	if err := b.admit(ctx, s); err != nil {
 		return nil, err
 	}
@@ -90,6 +91,12 @@ func (s *Subscription) add(ctx context.Context, kind kind, names []string) error
 	if err := checkNames(ctx, kind, names...); err != nil || len(names) == 0 {
 		return err
 	}
+	select {
+	case s.adding <- struct{}{}:
+		defer func() { <-s.adding }()
+	case <-ctx.Done():
+		return fmt.Errorf("pubsub: subscribing: %w", ctx.Err())
+	}
 	b := s.bus
 	b.mu.Lock()
 	defer b.unlock()
@@ -105,6 +112,9 @@ func (s *Subscription) add(ctx context.Context, kind kind, names []string) error
 		return fmt.Errorf("pubsub: subscribing: %w", err)
 	}
 	s.promised = true
+	if !b.host.Serves() {
+		b.gap(s, fmt.Errorf("%w: this node lacks its quorum, or was paused", ErrGap))
+	}
 	for _, p := range silent {
 		b.gap(s, gapError(p, "has not confirmed the subscription"))
 		if l := p.link; l != nil {

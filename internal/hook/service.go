@@ -30,6 +30,8 @@ type Host struct {
 	// Members lists the other members of the table, and Clients the clients that are connected.
 	// Both leave out the nodes whose version knows no services.
 	Members, Clients func() []Remote
+	// HasLeft reports whether a member has left in order a short time ago.
+	HasLeft func(id uint64) bool
 	// Serves is false while the node lacks its quorum, or was paused and has not caught up.
 	Serves func() bool
 	// Go runs f in a goroutine that ends with the node. It returns false if the node is closed.

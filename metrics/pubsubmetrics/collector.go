@@ -1,0 +1,35 @@
+// Package pubsubmetrics gives Prometheus the figures of a pubsub.Bus.
+//
+// docs/reference.md lists the metrics.
+package pubsubmetrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/peercache/peercache/pubsub"
+)
+
+// NewCollector returns a collector for a bus. Its metrics name no channel.
+func NewCollector(bus *pubsub.Bus) prometheus.Collector { return collector{bus.Stats} }
+
+type collector struct{ stats func() pubsub.Stats }
+
+func (c collector) Describe(descs chan<- *prometheus.Desc) { prometheus.DescribeByCollect(c, descs) }
+
+func (c collector) Collect(out chan<- prometheus.Metric) {
+	s := c.stats()
+	send := func(kind prometheus.ValueType, name, help string, value float64) {
+		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("peercache_pubsub_"+name, help, nil, nil), kind, value)
+	}
+	send(prometheus.GaugeValue, "subscriptions", "Subscriptions on this node.", float64(s.Subscriptions))
+	send(prometheus.GaugeValue, "channels", "Different channels that they have.", float64(s.Channels))
+	send(prometheus.GaugeValue, "patterns", "Different patterns that they have.", float64(s.Patterns))
+	send(prometheus.GaugeValue, "unreachable_members", "Members with which this node cannot exchange messages.", float64(s.Unreachable))
+	send(prometheus.CounterValue, "published_total", "Messages that this node has published, also for clients.", float64(s.Published))
+	send(prometheus.CounterValue, "failed_total", "Calls that publish and have returned an error.", float64(s.Failed))
+	send(prometheus.CounterValue, "sent_total", "Messages for other nodes, counted for each node.", float64(s.Sent))
+	send(prometheus.CounterValue, "received_total", "Messages from other nodes.", float64(s.Received))
+	send(prometheus.CounterValue, "delivered_total", "Messages that were put into a subscriber's buffer.", float64(s.Delivered))
+	send(prometheus.CounterValue, "gaps_total", "Times that a subscriber was told that it may have missed messages.", float64(s.Gaps))
+	send(prometheus.CounterValue, "overflows_total", "Times that a subscriber's buffer was full.", float64(s.Overflows))
+}

@@ -1,0 +1,210 @@
+package pubsub_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/pubsub"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// took returns how much virtual time f takes.
+func took(f func()) time.Duration {
+	start := time.Now()
+	f()
+	return time.Since(start)
+}
+
+var longest = strings.Repeat("x", pubsub.MaxPayload)
+
+func TestShortPauseHoldsUpOneCallAndLosesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		healthy, paused := subscribe(t, nodes[1], "news"), subscribe(t, nodes[2], "news")
+		publish(t, nodes[0], "news", "1", 2)
+		nodes[2].Freeze()
+		first := took(func() { publish(t, nodes[0], "news", "2", 2) })
+		second := took(func() { publish(t, nodes[0], "news", "3", 2) })
+		if first != 500*time.Millisecond || second > 10*time.Millisecond {
+			t.Errorf("the calls took %v and %v", first, second)
+		}
+		expect(t, healthy, "1", "2", "3")
+		nodes[2].Thaw()
+		time.Sleep(time.Second)
+		expect(t, paused, "1", "2", "3")
+	})
+}
+
+func TestOvertakenMessageBecomesAGap(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		sub := subscribe(t, nodes[2], "news")
+		publish(t, nodes[0], "other", "", 0)
+		s.Net.SetLink(nodes[0].Host.Name(), nodes[2].Host.Name(), sim.Link{Latency: 800 * time.Millisecond})
+		publish(t, nodes[0], "news", "1", 1)
+		publish(t, nodes[1], "news", "2", 1)
+		time.Sleep(time.Second)
+		expect(t, sub, "2", gap)
+	})
+}
+
+func TestSilentMemberIsAGapAndFailsCounts(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		subscribe(t, nodes[1], "news")
+		publish(t, nodes[0], "news", "", 1)
+		nodes[1].Freeze()
+		var counting sync.WaitGroup
+		counting.Go(func() {
+			if _, err := bus(nodes[0]).Subscribers(context.Background(), "news"); !errors.Is(err, cluster.ErrUnavailable) {
+				t.Errorf("counting: %v", err)
+			}
+		})
+		var sub *pubsub.Subscription
+		if d := took(func() { sub = subscribe(t, nodes[0], "late") }); d != cluster.DefaultRequestTimeout {
+			t.Errorf("Subscribe took %v", d)
+		}
+		counting.Wait()
+		expect(t, sub, gap)
+		nodes[1].Thaw()
+		time.Sleep(time.Second)
+		expect(t, sub, gap) // the member may have published until now
+	})
+}
+
+// The silent member believes that the publisher has no bus, so it would report no gap.
+func TestNewBusFailsWhileAMemberIsSilent(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		sub := subscribe(t, nodes[1], "news")
+		nodes[1].Freeze()
+		if _, err := bus(nodes[0]).Publish(context.Background(), "news", "1"); !errors.Is(err, cluster.ErrUnavailable) {
+			t.Errorf("publishing: %v", err)
+		}
+		nodes[1].Thaw()
+		time.Sleep(time.Second)
+		publish(t, nodes[0], "news", "2", 1)
+		expect(t, sub, gap, "2")
+	})
+}
+
+func TestFloodForAHangingNodeIsBounded(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		sub := subscribe(t, nodes[1], "news")
+		publish(t, nodes[0], "news", "1", 1)
+		nodes[1].Freeze()
+		before := s.Net.Stats().Bytes
+		for range 40 {
+			if _, err := bus(nodes[0]).Publish(context.Background(), "news", longest); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(time.Millisecond)
+		publish(t, nodes[0], "news", "the link has ended", 0)
+		nodes[1].Thaw()
+		time.Sleep(2 * time.Second)
+		if sent := s.Net.Stats().Bytes - before; sent > 3<<20 {
+			t.Errorf("%d bytes were given to the connection", sent)
+		}
+		expect(t, sub, "1", longest, gap)
+	})
+}
+
+func TestFloodLeavesRoomForTheCache(t *testing.T) {
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		t, nodes := s.T, s.Cluster(2)
+		received := readAll(subscribe(t, nodes[1], "up"))
+		back := readAll(subscribe(t, nodes[0], "down"))
+		var flood sync.WaitGroup
+		for range 24 {
+			flood.Go(func() { _, _ = bus(nodes[0]).Publish(context.Background(), "up", longest) })
+			flood.Go(func() { _, _ = bus(nodes[1]).Publish(context.Background(), "down", longest) })
+		}
+		for i := range 10 {
+			d := took(func() {
+				if err := nodes[i%2].Keep.Set(context.Background(), fmt.Sprint(i), []byte("v")); err != nil {
+					t.Error(err)
+				}
+			})
+			if d > 80*time.Millisecond {
+				t.Errorf("a Set took %v", d)
+			}
+		}
+		flood.Wait()
+		for _, r := range []func() (int, int){received, back} {
+			if messages, gaps := r(); messages != 24 || gaps != 0 {
+				t.Errorf("%d messages and %d gaps", messages, gaps)
+			}
+		}
+	})
+}
+
+// readAll reads in the background. The result ends that when nothing more comes, and says what was read.
+func readAll(sub *pubsub.Subscription) func() (messages, gaps int) {
+	var reading sync.WaitGroup
+	var messages, gaps int
+	reading.Go(func() {
+		for _, err := range sub.Messages() {
+			if time.Sleep(time.Millisecond); err != nil {
+				gaps++
+			} else {
+				messages++
+			}
+		}
+	})
+	return func() (int, int) {
+		time.Sleep(time.Second)
+		sub.Close()
+		reading.Wait()
+		return messages, gaps
+	}
+}
+
+func TestSlowSubscriberGetsAGapAndHoldsUpNobody(t *testing.T) {
+	for publisher := range 2 {
+		simulate(t, func(t *testing.T, s *harness.Simulation) {
+			nodes := s.Cluster(2)
+			stuck, received := subscribe(t, nodes[0], "news"), readAll(subscribe(t, nodes[0], "news"))
+			d := took(func() {
+				for range 40 {
+					publish(t, nodes[publisher], "news", longest, 2)
+				}
+			})
+			if messages, gaps := received(); messages != 40 || gaps != 0 || d > 400*time.Millisecond {
+				t.Errorf("%d messages and %d gaps in %v", messages, gaps, d)
+			}
+			if got := drain(stuck); got[0] != gap || len(got) > 16 || slices.Contains(got[1:], gap) {
+				t.Errorf("the slow subscriber has %.8q", got)
+			}
+			if stats := bus(nodes[0]).Stats(); stats.Overflows != 2 {
+				t.Errorf("%+v", stats)
+			}
+		})
+	}
+}
+
+func TestNodeWithoutQuorumDoesNotPublish(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.Fence = 2 }
+		nodes := []*harness.SimNode{s.StartOn(s.Host(), "n1", nil, nil)}
+		s.Use(nodes[0])
+		nodes = append(nodes, s.Join("n2"), s.Join("n3"))
+		s.Agreed()
+		publish(t, nodes[2], "news", "", 0)
+		s.Isolate(nodes[2])
+		time.Sleep(20 * time.Second)
+		expect(t, subscribe(t, nodes[2], "news"), gap)
+		if _, err := bus(nodes[2]).Publish(context.Background(), "news", ""); !errors.Is(err, cluster.ErrUnavailable) {
+			t.Errorf("publishing: %v", err)
+		}
+	})
+}
