@@ -56,6 +56,7 @@
 //   - Keep a slow request from bringing back what was deleted: [Options].KeepDeleted.
 //   - List keys: [Cache.Keys], or [Cache.KeysWithTag].
 //   - Learn that a key has changed: [Cache.Watch], or [Cache.Wait] for one change.
+//   - Send messages to other replicas: package pubsub.
 //   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
 //   - Answer a readiness probe, and monitor the node: [Node.Ready], [Node.Stats] and package metrics.
 //

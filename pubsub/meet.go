@@ -21,7 +21,7 @@ func (b *Bus) onGreeting(from hook.Remote, f *frame) {
 		p.since = b.now()
 	}
 	p.state, p.name, p.client = present, f.name, f.name == ""
-	if p.conn == nil || p.conn.Err() != nil {
+	if !p.listed || p.conn == nil || p.conn.Err() != nil {
 		p.conn = from.Conn
 	}
 	isNew := f.typ == typeOpen && f.link > p.ended && (p.link == nil || f.link > p.link.number)

@@ -46,6 +46,8 @@ type peer struct {
 	ended   uint64        // the number of the last link
 	conn    *wire.Conn    // to knock on
 	knockAt time.Duration // when the next knock is due
+	// dialed is this node's own connection to a member, and replaced the one before. A relayed one stays open for a while.
+	dialed, replaced *wire.Conn
 }
 
 func (p *peer) String() string {
@@ -76,9 +78,12 @@ func (b *Bus) review() (calm bool) {
 	for _, node := range b.host.Members() {
 		p := b.peer(node)
 		p.name, p.listed, listed[p.id] = node.Name, true, true
-		if node.Conn != nil && node.Conn != p.conn {
-			p.conn, p.knockAt = node.Conn, 0
+		if node.Conn != nil && node.Conn != p.dialed {
+			p.conn, p.dialed, p.replaced, p.knockAt = node.Conn, node.Conn, p.dialed, 0
 			b.knockAgain(p)
+		}
+		if p.link != nil && p.link.conn == p.replaced { // better a gap now, at the end of an outage, than a minute later
+			b.cut(p.link, "has a new connection to this node")
 		}
 	}
 	calm = true

@@ -84,9 +84,9 @@ func (w *world) play(e episode) {
 	}
 }
 
-// linked waits until all links are back and have been calm for a while.
+// linked waits until all links are back and have been calm for longer than a relay takes to be replaced.
 func (w *world) linked() {
-	for calm, end := 0, time.Now().Add(time.Minute); calm < 30; calm++ {
+	for calm, end := 0, time.Now().Add(time.Minute); calm < 60; calm++ {
 		time.Sleep(100 * time.Millisecond)
 		for _, a := range w.living() {
 			if len(a.Ring()) != len(w.All()) || bus(a.SimNode).Stats().Unreachable > 0 {

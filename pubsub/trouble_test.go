@@ -208,3 +208,22 @@ func TestNodeWithoutQuorumDoesNotPublish(t *testing.T) {
 		}
 	})
 }
+
+// The cluster closes a relayed connection a minute after it has replaced it.
+func TestLinkLeavesARelayWhenTheWayIsOpen(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		sub := subscribe(t, nodes[0], "news")
+		publish(t, nodes[1], "news", "1", 1)
+		s.Net.Split([]string{nodes[0].Host.Name()}, []string{nodes[1].Host.Name()}, sim.BlackHole)
+		time.Sleep(8 * time.Second)
+		publish(t, nodes[1], "news", "relayed", 1)
+		s.Net.Heal()
+		time.Sleep(8 * time.Second)
+		expect(t, sub, "1", gap, "relayed", gap)
+		s.Leave(nodes[2])
+		time.Sleep(time.Second)
+		publish(t, nodes[1], "news", "direct", 1)
+		expect(t, sub, "direct")
+	})
+}

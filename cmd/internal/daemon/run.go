@@ -15,6 +15,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/dashboard"
+	"github.com/peercache/peercache/pubsub"
 )
 
 // Exit statuses.
@@ -173,6 +174,7 @@ func (p *process) serveHTTP(ctx context.Context, addr, token string, limits http
 
 // serve lets the clients use the node, which has joined.
 func (p *process) serve(cfg config, token string, h *startingHandler) error {
+	pubsub.Open(p.node) // also without a Redis listener: clients of the cluster publish through a member
 	collectors, err := p.redis.serve(p.node)
 	if err != nil {
 		return err

@@ -20,6 +20,8 @@ import (
 	"github.com/peercache/peercache/dashboard"
 	"github.com/peercache/peercache/internal/crowd"
 	"github.com/peercache/peercache/metrics"
+	"github.com/peercache/peercache/metrics/pubsubmetrics"
+	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/session"
 )
 
@@ -44,6 +46,7 @@ func (prog Program) newAPI(node *cluster.Node, token string, sampler bool, log *
 	}
 	r := prometheus.NewRegistry()
 	r.MustRegister(metrics.NewCollector(node), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	r.MustRegister(pubsubmetrics.NewCollector(pubsub.Open(node)))
 	r.MustRegister(more...)
 	return &api{
 		program: prog, node: node, sessions: sessions, log: log, token: token,
