@@ -37,6 +37,7 @@ func TestBrowserNoticesLogout(t *testing.T) {
 		other.post(all[1], "/profile", "name", "Ada", "town", "London")
 		return all[0].node.Stats().Caches["scs"].WaitsWoken > 0
 	})
+	b.Await(time.Minute, `document.querySelector("#hello").textContent == "Hello Ada"`)
 	if err := all[2].node.Leave(t.Context()); err != nil {
 		t.Fatal(err)
 	}

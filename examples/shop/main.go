@@ -6,6 +6,7 @@
 //
 //   - shop.go has the pages: login, profile and logout.
 //   - ended.go tells an open page that its session has ended.
+//   - live.go shows a changed name in the pages that are open.
 //   - users.go reads the users from the database, through the cache.
 //   - replica.go is what your program would do: it starts a node and a web server, and ends them in order.
 //   - main.go does that three times in one process, so that one command is enough.

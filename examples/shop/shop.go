@@ -11,6 +11,7 @@ import (
 	"github.com/alexedwards/scs/v2"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/scsstore"
 )
 
@@ -27,6 +28,7 @@ type shop struct {
 	sessions *scs.SessionManager
 	store    *scsstore.Store // of the sessions
 	endings  *endings
+	bus      *pubsub.Bus
 }
 
 func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
@@ -44,7 +46,7 @@ func newShop(node *cluster.Node, db *sql.DB) (*shop, error) {
 	sessions := scs.New() // its cookies are HttpOnly and SameSite=Lax
 	sessions.Store = store
 	sessions.Cookie.Secure = false // true behind HTTPS
-	return &shop{node.Name(), db, users, sessions, store, newEndings(store)}, nil
+	return &shop{node.Name(), db, users, sessions, store, newEndings(store), pubsub.Open(node)}, nil
 }
 
 func (s *shop) handler() http.Handler {
@@ -57,7 +59,7 @@ func (s *shop) handler() http.Handler {
 	h := s.sessions.LoadAndSave(http.MaxBytesHandler(mux, 64<<10))
 	h = http.NewCrossOriginProtection().Handler(h) // refuses forms of other sites
 	h = http.TimeoutHandler(h, 20*time.Second, "This took too long. Please try again.")
-	return s.endings.before(h, s.sessions.Cookie.Name)
+	return s.endings.before(s.withLive(h), s.sessions.Cookie.Name)
 }
 
 // home shows the login or the profile.
@@ -107,6 +109,7 @@ func (s *shop) profile(w http.ResponseWriter, r *http.Request) {
 			fail(w, err, "Please go back and save again.")
 			return
 		}
+		s.announce(ctx, login)
 		s.sessions.Put(ctx, "message", "Your profile is saved.")
 	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
