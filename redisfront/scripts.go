@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/socket"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -17,16 +18,20 @@ func (c *conn) addScript(args [][]byte) {
 		c.reply(problem)
 		return
 	}
+	run := func(r *keyop.Record, now int64) resp.Reply {
+		socket.WakeMonitor()
+		return call.Run(ctx, r, now)
+	}
 	key, ok := call.Key()
 	if !ok {
 		if !c.p.inBlock {
 			c.barrier()
 			call.Publish = c.publishOne
 		}
-		c.reply(call.Run(ctx, nil, time.Now().UnixMilli()))
+		c.reply(run(nil, time.Now().UnixMilli()))
 		return
 	}
-	op := keyop.Op{Key: key, Access: keyop.Edits, Run: func(r *keyop.Record, now int64) resp.Reply { return call.Run(ctx, r, now) }}
+	op := keyop.Op{Key: key, Access: keyop.Edits, Run: run}
 	if strings.HasSuffix(word(args[0]), "_ro") {
 		op.Access = keyop.ReadsExpiry
 	}

@@ -23,6 +23,11 @@ func writeNow(fd uintptr, b []byte) (int, error) {
 
 func readNow(fd uintptr, b []byte) (int, error) { return bare(unix.SYS_RECVFROM, fd, b, 0) }
 
+// WakeMonitor wakes that thread, with the cheapest usual system call. Call it before work that may take
+// many milliseconds. Only that thread preempts a busy goroutine and polls the network meanwhile, and
+// it sleeps until the process's next timer.
+func WakeMonitor() { _, _, _ = syscall.Syscall(unix.SYS_GETPID, 0, 0, 0) }
+
 func bare(call, fd uintptr, b []byte, flags uintptr) (int, error) {
 	n, _, errno := syscall.RawSyscall6(call, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)), flags, 0, 0)
 	if errno != 0 {

@@ -10,3 +10,6 @@ import "syscall"
 func writeNow(fd uintptr, b []byte) (int, error) { return syscall.Write(int(fd), b) }
 
 func readNow(fd uintptr, b []byte) (int, error) { return syscall.Read(int(fd), b) }
+
+// WakeMonitor does nothing, because the usual system calls keep the runtime's monitor awake.
+func WakeMonitor() {}

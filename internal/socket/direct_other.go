@@ -15,3 +15,6 @@ func NewWriter(net.Conn) *Direct { return nil }
 
 // Some does nothing.
 func (*Direct) Some([]byte) (int, error) { return 0, nil }
+
+// WakeMonitor does nothing, because the usual system calls keep the runtime's monitor awake.
+func WakeMonitor() {}
