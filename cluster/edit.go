@@ -110,6 +110,9 @@ func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *resu
 	if !e.Found || !keeps && !e.Expires.IsZero() && time.Until(e.Expires) <= 0 {
 		return c.writing(ctx, codec.KindDelete, u.key, nil, &w.writeOp)
 	}
+	if c.adopts {
+		w.write.Value = rawBytes(e.Value)
+	}
 	if err := c.setting(ctx, u.key, e.Value, nil, &w.writeOp); err != nil {
 		return err
 	}

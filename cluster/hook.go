@@ -79,6 +79,8 @@ func (h hookedCache[V]) WriteTimeout() time.Duration {
 	return max(h.c.n.cfg.RequestTimeout, h.c.o.WriteTimeout)
 }
 
+func (h hookedCache[V]) AdoptEdits() { h.c.adopts = h.c.raw }
+
 func (h hookedCache[V]) ClearedWithin(d time.Duration) bool {
 	ns := h.c.known()
 	if ns.Number == registry.Unlisted {

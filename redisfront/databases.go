@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/hook"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/session"
 )
@@ -21,7 +22,7 @@ func databaseCache(db int) string { return "redis-" + strconv.Itoa(db) }
 func (s *Server) openDatabases() error {
 	var all [databases]keyspace.Database
 	for _, p := range s.patterns {
-		cache, err := cluster.NewCache(s.node, p.Cache, cluster.Options[[]byte]{
+		cache, err := s.openCache(p.Cache, cluster.Options[[]byte]{
 			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags, WriteTimeout: keyspace.WriteTimeout,
 		})
 		if err != nil {
@@ -40,9 +41,18 @@ func (s *Server) openDatabases() error {
 			if len(d) > 0 && d[len(d)-1].Prefix == "" { // the pattern "*"
 				return d
 			}
-			cache, _ := cluster.NewCache(s.node, databaseCache(db), cluster.Options[[]byte]{WriteTimeout: keyspace.WriteTimeout}) // the name and the options are valid
+			cache, _ := s.openCache(databaseCache(db), cluster.Options[[]byte]{WriteTimeout: keyspace.WriteTimeout}) // the name and the options are valid
 			return append(d, keyspace.NewSpace(keyspace.Space{DB: db, Cache: cache}))
 		})
 	}
 	return nil
+}
+
+// openCache returns a handle that does not copy a collection again after a command has built it.
+func (s *Server) openCache(name string, o cluster.Options[[]byte]) (*cluster.Cache[[]byte], error) {
+	cache, err := cluster.NewCache(s.node, name, o)
+	if err == nil {
+		hook.Cluster.Cache(cache).AdoptEdits()
+	}
+	return cache, err
 }

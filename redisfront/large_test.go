@@ -101,3 +101,13 @@ func TestManyLargeValuesDoNotOverloadIdleNodes(t *testing.T) {
 		t.Errorf("%d writes count as failed", s.FailedWrites)
 	}
 }
+
+// The cache keeps a long value without a copy, and the next command overwrites the read buffer.
+func TestEditedValueIsNoPartOfTheReadBuffer(t *testing.T) {
+	c := startOne(t, Options{}).dial()
+	for _, size := range []int{100, 3000, 12_000, 100_000} {
+		mine, next := strings.Repeat("m", size), strings.Repeat("n", size)
+		c.talk("SET a " + mine + " KEEPTTL => +OK \n SET b " + next + " KEEPTTL => +OK \n GET a => " + mine)
+		c.talk("HSET h f " + mine + " => :… \n HSET g f " + next + " => :… \n HGET h f => " + mine)
+	}
+}

@@ -75,6 +75,9 @@ type Cache interface {
 	Prefetch(keys []string, values bool)
 	// WriteTimeout returns how long a write may take.
 	WriteTimeout() time.Duration
+	// AdoptEdits makes a handle for bytes store what the function of an Edit leaves, without a copy. Nobody may
+	// change these bytes afterwards. Call it before the handle is used.
+	AdoptEdits()
 	// ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a
 	// client that may have missed one.
 	ClearedWithin(d time.Duration) bool

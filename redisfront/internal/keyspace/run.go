@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -168,6 +169,10 @@ func (u unit) edit(ctx context.Context) error {
 // store makes an entry what the steps have left, and reports whether that must be written.
 func (u unit) store(e *cluster.Entry[[]byte], r *keyop.Record, now int64) bool {
 	e.Value, e.Found = r.Stored, r.Exists
+	// The cache adopts these bytes. A string may be a part of the read buffer, and a collection never is.
+	if r.Changed && keyop.TypeOf(r.Stored) == "string" {
+		e.Value = bytes.Clone(r.Stored)
+	}
 	if r.ExpiryChanged && r.Expires == 0 {
 		e.Expires = time.Time{}
 	} else if r.ExpiryChanged {
