@@ -16,7 +16,7 @@ type census struct {
 	begun atomic.Uint64 // how many counts
 	wait  time.Duration // censusWait; tests on a busy machine need more
 
-	turn   chan struct{} // has an element during a count, and guards the result of the last one
+	turn   turn // is held during a count, and guards the result of the last one
 	fields []any
 	known  bool
 }
@@ -25,8 +25,8 @@ type census struct {
 func (s *Server) keyspaceFields() (fields []any, known bool) {
 	c := &s.census
 	before := c.begun.Load()
-	c.turn <- struct{}{}
-	defer func() { <-c.turn }()
+	c.turn.Lock()
+	defer c.turn.Unlock()
 	if c.begun.Load() == before {
 		c.begun.Add(1)
 		c.fields, c.known = s.countKeys()

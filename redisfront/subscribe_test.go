@@ -1,6 +1,7 @@
 package redisfront
 
 import (
+	"crypto/tls"
 	"fmt"
 	"strings"
 	"sync"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/pubsub"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // hears expects the next frames.
@@ -223,13 +225,27 @@ func fallBehind(f *front) {
 }
 
 func TestSubscriberMayBeIdleButMustRead(t *testing.T) {
-	f := startOne(t, Options{ClientTimeout: 50 * time.Millisecond})
-	idle, stalled := f.dial(), f.dialInMemory()
-	idle.talk("SUBSCRIBE x => [subscribe x :1]")
-	go stalled.send(encode("SUBSCRIBE", "y")) // it does not read the confirmation
-	await(t, "the client that does not read is closed", func() bool { return f.Stats().Errors["timeout"] == 1 })
-	f.dial().talk("PUBLISH x v => :1 \n PUBSUB CHANNELS => [x]")
-	idle.hears("[message x v]")
+	harness.Virtual(t, func(t *harness.Bubble) {
+		f := startVirtual(t, Options{ClientTimeout: time.Second})
+		idle, stalled, publisher := f.dialInMemory(), f.dialInMemory(), f.dialInMemory()
+		idle.talk("SUBSCRIBE x => [subscribe x :1]")
+		stalled.talk("SUBSCRIBE y => [subscribe y :1]")
+		publisher.talk("PUBLISH y unread => :1")
+		await(t, "the client that does not read is closed", func() bool { return f.Stats().Errors["timeout"] == 1 })
+		publisher.talk("PUBLISH x v => :1 \n PUBSUB CHANNELS => [x]")
+		idle.hears("[message x v]")
+	})
+}
+
+func TestSubscriberOverTLS(t *testing.T) {
+	server, client := certificate(t)
+	f := startOne(t, Options{TLS: server})
+	subscriber, publisher := f.wrap(tls.Client(f.dial().Conn, client)), f.wrap(tls.Client(f.dial().Conn, client))
+	subscriber.talk("SUBSCRIBE x => [subscribe x :1]")
+	long := strings.Repeat("v", 100_000)
+	publisher.talk("PUBLISH x " + long + " => :1")
+	subscriber.send(encode("QUIT"))
+	subscriber.hears("[message x "+long+"]", "+OK", "closed")
 }
 
 func TestSubscribersWhenNodesGo(t *testing.T) {

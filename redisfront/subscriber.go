@@ -2,7 +2,6 @@ package redisfront
 
 import (
 	"errors"
-	"sync"
 
 	"github.com/peercache/peercache/pubsub"
 )
@@ -24,7 +23,7 @@ type subscriber struct {
 
 	// turn guards what follows, and the connection's out, quit and outbox.Limit. The connection's goroutine
 	// has it while it answers commands, so messages wait behind these as replies do.
-	turn  sync.Mutex
+	turn  turn
 	names [2]map[string]struct{} // channels, and patterns
 	ended bool                   // no message is written any more
 }
@@ -42,7 +41,7 @@ func (c *conn) startSubscriber() error {
 	if err != nil {
 		return err
 	}
-	c.sub = &subscriber{Subscription: subscription, done: make(chan struct{}), names: [2]map[string]struct{}{{}, {}}}
+	c.sub = &subscriber{Subscription: subscription, done: make(chan struct{}), turn: newTurn(), names: [2]map[string]struct{}{{}, {}}}
 	c.sub.turn.Lock()
 	go c.pump() // ends with the subscription, at the latest in endSubscriber
 	return nil
