@@ -33,7 +33,7 @@ func TestSubscribeInRESP2(t *testing.T) {
 		PUBSUB CHANNELS [^x] => [y]
 		PUBSUB NUMSUB y z    => [y :1 z :0]
 		PUBSUB NUMPAT        => :1`)
-	a.send(encode("PING"))
+	a.send(encode("PING")) // PUBSUB has waited for the node, so the messages are there
 	a.hears("[message x 1]", "[pmessage [xz]* x 1]", "[pmessage [xz]* z ]", "[pong ]")
 	if channels, patterns := a.front.dial().figure("pubsub_channels"), a.front.dial().figure("pubsub_patterns"); channels != 2 || patterns != 1 {
 		t.Errorf("INFO has %d channels and %d patterns", channels, patterns)
@@ -73,8 +73,10 @@ func TestGoAndRedisClientsShareChannels(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.talk("PUBLISH up question => :1 \n SUBSCRIBE down => [subscribe down :1]")
-	if m, ok, err := subscription.Poll(); !ok || err != nil || m.Payload != "question" {
-		t.Errorf("Go has got %v, %v, %v", m, ok, err)
+	for m, err := range subscription.Messages() {
+		if subscription.Close(); err != nil || m.Payload != "question" {
+			t.Errorf("Go has got %v, error %v", m, err)
+		}
 	}
 	largest := strings.Repeat("\r\n\x00\xff", pubsub.MaxPayload/4)
 	if n, err := bus.Publish(t.Context(), "down", largest); n != 1 || err != nil {

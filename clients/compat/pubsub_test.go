@@ -24,6 +24,7 @@ func TestDifferentialMessages(t *testing.T) {
 			t.Parallel()
 			redis, nodes := startRedis(t), startPair(t)
 			ours, theirs := dialAll(t, protocol, nodes.a, nodes.b, nodes.a, nodes.b), dialAll(t, protocol, redis, redis, redis, redis)
+			referees := dialAll(t, protocol, nodes.a, nodes.b)
 			g := generator{Rand: rand.New(rand.NewPCG(*firstSeed, uint64(protocol))), protocol: protocol}
 			var steps []step
 			for range 30 * *seeds {
@@ -38,13 +39,21 @@ func TestDifferentialMessages(t *testing.T) {
 					if got, want := frames(t, ours[at], commands), frames(t, theirs[at], commands); !slices.Equal(got, want) {
 						t.Fatalf("%sconnection %c differs\npeercache: %v\nRedis:     %v", transcript(steps[max(0, len(steps)-10):]), 'a'+at, got, want)
 					}
-				}
-				// The end of a subscription reaches other nodes a moment later, and PUBLISH may count it until then. PUBSUB waits for that.
-				for _, c := range []*conn{ours[2], ours[3]} {
-					frames(t, c, lines("PUBSUB NUMPAT"))
+					if i == 0 {
+						awaitOtherNode(t, referees)
+					}
 				}
 			}
 		})
+	}
+}
+
+// awaitOtherNode returns when each node has all that the other has sent. UNSUBSCRIBE does not wait for that, and
+// PUBLISH only briefly, which a busy machine may exceed.
+func awaitOtherNode(t *testing.T, conns []*conn) {
+	t.Helper()
+	for _, c := range conns {
+		frames(t, c, lines("PUBSUB NUMPAT"))
 	}
 }
 
@@ -136,13 +145,13 @@ func TestGoRedisMessages(t *testing.T) {
 	}
 	_, err = pipeline.Exec(ctx)
 	check(t, err)
-	check(t, subscription.Ping(ctx))
 	for i := range count {
 		got, err := subscription.ReceiveTimeout(ctx, patience)
 		if want := fmt.Sprintf("Message<news: %d>", i); fmt.Sprint(got) != want {
 			t.Fatalf("got %v, error %v, want %s", got, err, want)
 		}
 	}
+	check(t, subscription.Ping(ctx))
 	if got, err := subscription.ReceiveTimeout(ctx, patience); !strings.HasPrefix(fmt.Sprint(got), "Pong") {
 		t.Errorf("got %v, error %v, want a pong", got, err)
 	}
