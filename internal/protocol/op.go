@@ -61,6 +61,13 @@ func (c *WriteCall) own() {
 	}
 }
 
+// own is WriteCall.own for a write that may have its entry already.
+func (w *write) own() {
+	if w.call.own(); w.versioned() && w.call.Op == OpSet {
+		w.entry.Value = w.call.Value
+	}
+}
+
 // goesOn reports whether the write continues after its deadline even without a version. Only an
 // unconditional Delete does.
 func (c *WriteCall) goesOn() bool { return c.Op == OpDelete && !c.Depends }
