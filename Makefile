@@ -83,8 +83,8 @@ sim-mistakes: ## simulations and the dashboard find their deliberate mistakes
 
 # The model checker, TestModel and TestHitRatio use one goroutine, and so does the ring.
 race: ## the race detector, on all but the simulations
-	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' $$($(GO) list ./... | grep -vE '/(cluster|tests/cluster/.*|protocol|ring)$$')
-	$(TEST) -race $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) -for 1s
+	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' $$($(GO) list ./... | grep -vE '/(cluster|tests/cluster/.*|protocol|ring|pubsub)$$')
+	$(TEST) -race $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
 sim-race: ## the race detector, on the simulations with the most calls
 	$(TEST) -race $(FEWSLOTS) -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' $(CLUSTERS) -seeds 2

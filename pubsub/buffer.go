@@ -15,8 +15,9 @@ const (
 	burstFor   = time.Second
 	// catchUpFor is how long publishers wait until the buffer is empty.
 	catchUpFor = 100 * time.Millisecond
-	// slowFor is how long nobody waits for a subscriber that has not caught up.
-	slowFor = 10 * time.Second
+	// In one period, publishers begin no further wait for a subscriber after allowance, or if it has not caught up.
+	period    = 10 * time.Second
+	allowance = 500 * time.Millisecond
 )
 
 var errOverflow = fmt.Errorf("%w: the subscriber has fallen behind by more than %d bytes", ErrGap, MaxBuffer)
@@ -31,7 +32,9 @@ type buffer struct {
 	items    fifo[item]
 	bytes    int
 	since    time.Duration // when it was last empty
-	waitFrom time.Duration // publishers do not wait before
+	renewAt  time.Duration // the end of the period
+	spent    time.Duration // of the allowance
+	heldAt   time.Time     // when the last wait began
 	caughtUp chan struct{} // not nil while publishers wait
 	timer    *time.Timer   // ends that wait
 	over     error         // why the subscription has ended
@@ -58,7 +61,7 @@ func (q *buffer) put(m Message, now time.Duration) (overflow bool) {
 		q.since = now
 	}
 	q.push(it)
-	if q.bytes > burstBytes && q.caughtUp == nil && now < q.since+burstFor && now >= q.waitFrom {
+	if q.bytes > burstBytes && q.caughtUp == nil && now < q.since+burstFor {
 		q.holdPublishers(now)
 	}
 	return overflow
@@ -119,13 +122,20 @@ func (q *buffer) why() error {
 }
 
 func (q *buffer) holdPublishers(now time.Duration) {
+	if now >= q.renewAt {
+		q.renewAt, q.spent = now+period, 0
+	}
+	if q.spent >= allowance {
+		return
+	}
 	wait := make(chan struct{})
+	q.heldAt = time.Now()
 	q.crowded.Add(1)
 	q.caughtUp, q.timer = wait, time.AfterFunc(catchUpFor, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		if q.caughtUp == wait {
-			q.waitFrom = now + slowFor
+			q.spent = allowance
 			q.releasePublishers()
 		}
 	})
@@ -134,6 +144,7 @@ func (q *buffer) holdPublishers(now time.Duration) {
 func (q *buffer) releasePublishers() {
 	if q.caughtUp != nil {
 		q.timer.Stop()
+		q.spent += time.Since(q.heldAt)
 		close(q.caughtUp)
 		q.caughtUp = nil
 		q.crowded.Add(-1)

@@ -174,8 +174,10 @@ func (s service) Leave(ctx context.Context) {
 	b.leaving = true
 	b.unlock()
 	b.active.Wait() // each has a deadline
+	linking, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	b.mu.Lock()
-	_, _ = b.pass(ctx, true) // links that are being made need the goodbye too
+	_, _ = b.pass(linking, true) // links that are being made need the goodbye too
 	b.end()
 	goodbye := newCall(0)
 	for _, l := range b.links {

@@ -192,6 +192,22 @@ func TestSlowSubscriberGetsAGapAndHoldsUpNobody(t *testing.T) {
 	}
 }
 
+// The subscriber catches up in each single wait, so only the allowance ends the waits.
+func TestSlowSubscriberDoesNotSetThePace(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		node := s.Cluster(1)[0]
+		received := readAll(subscribe(t, node, "news"))
+		d := took(func() {
+			for range 5000 {
+				publish(t, node, "news", longest[:64<<10], 1)
+			}
+		})
+		if _, gaps := received(); gaps == 0 || d < 500*time.Millisecond || d > 600*time.Millisecond {
+			t.Errorf("%d gaps, and the publisher took %v", gaps, d)
+		}
+	})
+}
+
 func TestNodeWithoutQuorumDoesNotPublish(t *testing.T) {
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Fence = 2 }
