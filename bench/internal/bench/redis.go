@@ -21,6 +21,9 @@ import (
 const (
 	redisBenchmark = "redis-benchmark"
 	redisClients   = 50
+	// leasesEnd is a little more than the default NearTTL. For that long after a handoff, a node cannot
+	// know who has leases from the last owner, and each write revokes at all members.
+	leasesEnd = 5500 * time.Millisecond
 )
 
 // redisLoad is one way to run redis-benchmark.
@@ -67,6 +70,13 @@ func redisProtocol(ctx context.Context, r *Run) error {
 					base, ours := l.entrant(p.servers[0], kase, keys), l.entrant(p.servers[1], kase, keys)
 					all, field = append(all, base, ours), append(field, &base.entrant, &ours.entrant)
 				}
+			}
+		}
+		if len(pairs) > 1 {
+			select {
+			case <-time.After(leasesEnd):
+			case <-ctx.Done():
+				return context.Cause(ctx)
 			}
 		}
 		r.Warm, r.Time = r.Time/5, 2*r.Time
