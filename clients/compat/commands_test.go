@@ -1,6 +1,10 @@
 package compat
 
-import "strings"
+import (
+	"runtime"
+	"slices"
+	"strings"
+)
 
 // A form describes a command. A word in lower case stands for one of the choices with that name, or
 // for a time (see generator.time). With "?" it may be missing, and with "+" it may repeat.
@@ -53,6 +57,13 @@ var (
 	}
 )
 
+// The nodes round a sum as Redis does on amd64. On other processors Redis has other last digits.
+func init() {
+	if runtime.GOARCH != "amd64" {
+		oneKeyForms = slices.DeleteFunc(oneKeyForms, func(form string) bool { return strings.Contains(form, "FLOAT") })
+	}
+}
+
 // choices are forms again, so an option can have an argument.
 var choices = map[string][]string{
 	"setoption":     {"NX", "XX", "GET", "KEEPTTL", "EX seconds", "PX millis", "EXAT date", "PXAT millidate"},
@@ -84,10 +95,9 @@ var words = map[string][]string{
 		"0", "1", "2", "5", "-1", "-2", "-100", "100", "9223372036854775807", "-9223372036854775808",
 		"9223372036854775808", "", "+1", "-0", "1.0", "x",
 	},
-	"score": {"0", "1", "1", "2", "-3", "0.1", "2.5", "-0", "1e30", "1700000000123", "inf", "-inf", "+1", "0x10", "nan", "1e999", " 1"},
-	"bound": {"-inf", "-inf", "+inf", "+inf", "0", "1", "(1", "2.5", "(2.5", "-3", "(inf", "(", "", "1e999", "nan", "[1"},
-	"lex":   {"-", "-", "+", "+", "[f", "(f", "[g", "(1", "[", "(", "f", ""},
-	// The last digits of other sums depend on the long double of the processor that Redis runs on.
+	"score":      {"0", "1", "1", "2", "-3", "0.1", "2.5", "-0", "1e30", "1700000000123", "inf", "-inf", "+1", "0x10", "nan", "1e999", " 1"},
+	"bound":      {"-inf", "-inf", "+inf", "+inf", "0", "1", "(1", "2.5", "(2.5", "-3", "(inf", "(", "", "1e999", "nan", "[1"},
+	"lex":        {"-", "-", "+", "+", "[f", "(f", "[g", "(1", "[", "(", "f", ""},
 	"float":      {"1", "-2", "0.5", "-1.25", "3e3", "0x10", "inf", "nan", "", "1 ", "1e99999"},
 	"name":       {"", "shop", "two words", "\r\n", "\xff"},
 	"small":      {"0", "1", "3", "20", "-1", "-7", "x"},

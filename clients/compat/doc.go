@@ -6,6 +6,7 @@
 //
 //   - servers_test.go starts the nodes, or a redis-server.
 //   - scripts_test.go runs the programs in node, python, php and ruby.
+//   - sorted_sets_test.go runs Symfony's lock and rate limiter, and fills a tag.
 //   - gosessions_test.go and golibraries_test.go use Go libraries.
 //   - differential_test.go sends random commands to the nodes and to Redis. generate_test.go and
 //     commands_test.go make the commands, and compare_test.go compares the replies.
