@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -17,6 +18,9 @@ import (
 type services struct {
 	adding sync.Mutex
 	all    atomic.Pointer[map[byte]hook.Service] // replaced under adding, never changed
+	// refused are the connections of clients that were told that a service is missing. Such a client may not have asked
+	// for the table yet. adding guards it.
+	refused []*wire.Conn
 }
 
 func (s *services) list() map[byte]hook.Service {
@@ -82,8 +86,10 @@ func (n *Node) serviceMembers() (list []hook.Remote) {
 }
 
 func (n *Node) serviceClients() (list []hook.Remote) {
-	for _, c := range n.members.ClientConns() {
-		if codec.HasServices.In(c.PeerVersion()) {
+	n.services.adding.Lock()
+	defer n.services.adding.Unlock()
+	for _, c := range append(n.members.ClientConns(), n.services.refused...) {
+		if c.Err() == nil && codec.HasServices.In(c.PeerVersion()) {
 			list = append(list, hook.Remote{ID: uint64(peers.SenderOf(c.Peer())), Client: true, Conn: c})
 		}
 	}
@@ -95,9 +101,23 @@ func (n *Node) onService(c *wire.Conn, body []byte) {
 	if len(body) == 0 {
 		return
 	}
-	if service := n.services.list()[body[0]]; service != nil {
-		service.Receive(hook.Remote{ID: uint64(peers.SenderOf(c.Peer())), Conn: c}, body[1:])
-	} else if len(body) > 1 {
-		_ = c.Send(codec.KindService, body[:1]) // the sender repeats its message until it has an answer
+	from, service := peers.SenderOf(c.Peer()), n.services.list()[body[0]]
+	if service == nil && len(body) > 1 {
+		if service = n.services.refuse(c, body[0], n.peers.Get(from) == nil); service == nil {
+			_ = c.Send(codec.KindService, body[:1]) // the sender repeats its message until it has an answer
+		}
 	}
+	if service != nil {
+		service.Receive(hook.Remote{ID: uint64(from), Conn: c}, body[1:])
+	}
+}
+
+// refuse remembers a client that finds no service of that number. It returns the service if that has just been added.
+func (s *services) refuse(c *wire.Conn, number byte, isClient bool) hook.Service {
+	s.adding.Lock()
+	defer s.adding.Unlock()
+	if isClient {
+		s.refused = append(slices.DeleteFunc(s.refused, func(o *wire.Conn) bool { return o == c || o.Err() != nil }), c)
+	}
+	return s.list()[number]
 }

@@ -77,7 +77,7 @@ func (b *Bus) review() (calm bool) {
 	listed := make(map[uint64]bool)
 	for _, node := range b.host.Members() {
 		p := b.peer(node)
-		p.name, p.listed, listed[p.id] = node.Name, true, true
+		p.name, p.client, p.listed, listed[p.id] = node.Name, false, true, true
 		if node.Conn != nil && node.Conn != p.dialed {
 			p.conn, p.dialed, p.replaced, p.knockAt = node.Conn, node.Conn, p.dialed, 0
 			b.knockAgain(p)
