@@ -24,19 +24,30 @@ func usable(container int64) int64 { return container / 10 * 9 }
 // the live heap after each collection.
 func Steer(budget int64) {
 	s := steering{budget: min(budget, none/2), container: OfProcess().container}
-	s.adjust(none)
+	s.adjust(settings{limit: none, percent: 100})
 }
 
 type steering struct{ budget, container int64 }
 
-// adjust sets the limit, and has the next collection call it again.
-func (s steering) adjust(present int64) {
-	if wanted := s.limit(inUse()); wanted>>20 != present>>20 { // a change stops all goroutines for a moment
+// settings are those of the collector: GOMEMLIMIT and GOGC.
+type settings struct{ limit, percent int64 }
+
+// adjust changes the settings, and has the next collection call it again. A change stops all goroutines for a moment.
+func (s steering) adjust(present settings) {
+	live, other := inUse()
+	if wanted := s.limit(live, other); wanted>>20 != present.limit>>20 {
 		debug.SetMemoryLimit(wanted)
-		present = wanted
+		present.limit = wanted
+	}
+	if wanted := percent(live); wanted != present.percent {
+		debug.SetGCPercent(int(wanted))
+		present.percent = wanted
 	}
 	runtime.AddCleanup(new([64]byte), s.adjust, present) // a smaller object may share its place with a live one
 }
+
+// percent returns the GOGC that lets a small heap grow by about minRoom. Go counts a smaller heap as 4 MiB.
+func percent(live int64) int64 { return 100 * max(minRoom/max(live, 4<<20), 1) }
 
 // limit returns the memory limit for a process with that live heap, and that much other memory which no collection frees.
 func (s steering) limit(live, other int64) int64 {

@@ -30,6 +30,14 @@ func TestLimitFollowsTheLiveHeap(t *testing.T) {
 	}
 }
 
+func TestSmallHeapGrowsMore(t *testing.T) {
+	for live, want := range map[int64]int64{0: 800, 4: 800, 10: 300, 20: 100, 5000: 100} {
+		if got := percent(live * mib); got != want {
+			t.Errorf("GOGC is %d for %d MiB, want %d", got, live, want)
+		}
+	}
+}
+
 var garbage []byte
 
 func collections() uint64 {
