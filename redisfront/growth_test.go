@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -36,5 +37,16 @@ func TestGrowingCollectionWarnsLongBeforeTheLimit(t *testing.T) {
 				t.Errorf("want one line with %q, and no key:\n%s", what, &log)
 			}
 		}
+	}
+}
+
+// At the highest limit the command itself refuses the write, and the cache never sees it.
+func TestCollectionIsFullAtTheHighestLimit(t *testing.T) {
+	f := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 128<<20, 16<<20 })[0], Options{})
+	c, value := f.dial(), strings.Repeat("x", 9<<20)
+	c.expect("the first field", c.do("HSET", "k", "a", value), ":1")
+	c.expect("the second field", c.do("HSET", "k", "b", value), "-TOOLARGE …")
+	if growing := f.Stats().Growing; len(growing) != 1 || growing[0].Type != "hash" || growing[0].Bytes <= growing[0].Limit {
+		t.Errorf("the full hash shows as %+v", growing)
 	}
 }

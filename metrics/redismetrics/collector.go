@@ -5,6 +5,8 @@
 package redismetrics
 
 import (
+	"strings"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/peercache/peercache/redisfront"
@@ -49,7 +51,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	count(refusedAuths, s.RefusedAuths)
 	count(refusedDeleted, s.RefusedDeleted)
 	for _, g := range s.Growing {
-		out <- prometheus.MustNewConstMetric(fill, prometheus.GaugeValue, float64(g.Bytes)/float64(g.Limit), g.Cache, g.Type)
+		out <- prometheus.MustNewConstMetric(fill, prometheus.GaugeValue, float64(g.Bytes)/float64(g.Limit), strings.ToValidUTF8(g.Cache, "\uFFFD"), g.Type)
 	}
 	for cause, n := range s.Errors {
 		count(failures, n, cause)

@@ -81,3 +81,10 @@ func TestDocsListAllMetrics(t *testing.T) {
 		t.Errorf("there are\n%v\nand the docs list\n%v", slices.Sorted(maps.Keys(known)), slices.Sorted(maps.Keys(listed)))
 	}
 }
+
+func TestCacheNameNeedNotBeUTF8(t *testing.T) {
+	stats := redisfront.Stats{Growing: []redisfront.Collection{{Cache: "caf\xe9", Type: "set", Bytes: 1, Limit: 2}}}
+	if got := gather(t, collector{func() redisfront.Stats { return stats }}); got["collection_fill_ratio caf\uFFFD set"] != 0.5 {
+		t.Errorf("the metrics are %v", got)
+	}
+}

@@ -63,9 +63,12 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 		if record.Changed {
 			detach(&s.Reply)
 		}
+		if s.overflows() {
+			u.grown(record, maxValue+1)
+		}
 		if s.next == u.end {
 			if len(record.Stored) > max(len(r.Stored), smallWrite) {
-				u.grown(record)
+				u.grown(record, len(record.Stored))
 			}
 			return record, u.takeRoom()
 		}
