@@ -77,7 +77,7 @@ func TestMoveInStopAndMoveOut(t *testing.T) {
 	a.await(t)
 	b.launch(t, "127.0.0.1:0", a.Gossip)
 	b.await(t)
-	runTool(t, 0, []string{"import", "-dry-run", "-join", a.Gossip, "redis://" + old}, " 199  copied")
+	runTool(t, 0, []string{"import", "-dry-run", "-join", a.Gossip, "redis://" + old}, " 199  would be copied")
 	runTool(t, 0, []string{"import", "-join", a.Gossip, "redis://" + old}, " 199  copied")
 	site = pair{a: a.Redis, b: b.Redis}
 	loggedInFrom(site, 2)

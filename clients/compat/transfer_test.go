@@ -111,7 +111,7 @@ func TestImportAndExportCopyEveryKind(t *testing.T) {
 	before := contents(t, database(t, old, 0))
 	args := []string{"import", "-join", p.gossip, "redis://" + old}
 
-	runTool(t, 0, append(args, "-dry-run"), "dry run", " 18  copied")
+	runTool(t, 0, append(args, "-dry-run"), "dry run", " 18  would be copied")
 	if got := contents(t, database(t, p.a, 0)); len(got) > 0 {
 		t.Fatalf("a dry run wrote %.100q", got)
 	}

@@ -42,12 +42,27 @@ func TestRefusalHasItsOwnReason(t *testing.T) {
 	for refusal, want := range map[redis.Error]string{
 		"STOPPED the script exceeded its budget of 2s": "try again",
 		"TOOLARGE the value is too large":              "over the limit of its size",
+
+		"STOPPED the script exceeded its budget of 2000000 steps":            "too large to be written in one step",
+		"STOPPED the script exceeded its budget of 67108864 bytes of memory": "too large to be written in one step",
 	} {
 		target := canned(map[string]any{"INFO": "", "EVAL": refusal})
 		report, err := Copy(t.Context(), source, target, Options{Databases: []int{0}, Merge: true, MaxValue: 1 << 20})
 		var text strings.Builder
 		if report.Print(&text); err != nil || report.Missing() != 1 || !strings.Contains(text.String(), want) {
 			t.Errorf("after %q: want one missing key and %q, got the error %v and\n%s", refusal, want, err, &text)
+		}
+	}
+}
+
+func TestDryRunClaimsNoCopy(t *testing.T) {
+	source := canned(map[string]any{"INFO": "", "SCAN": []any{[]byte("0"), []any{[]byte("key")}}, "GETRANGE": []byte("v"), "PTTL": int64(-1)})
+	for exists, want := range []string{"1  would be copied", "1  would not be copied: the target has"} {
+		target := canned(map[string]any{"INFO": "", "EXISTS": int64(exists)})
+		report, err := Copy(t.Context(), source, target, Options{Databases: []int{0}, Merge: true, DryRun: true, MaxValue: 1 << 20})
+		var text strings.Builder
+		if report.Print(&text); err != nil || !strings.Contains(text.String(), want) {
+			t.Errorf("want %q, got the error %v and\n%s", want, err, &text)
 		}
 	}
 }

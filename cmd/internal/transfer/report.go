@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // outcome is what became of a key.
@@ -32,6 +33,7 @@ var (
 	maybeDeleted = outcome{missing, "the target cannot rule out a recent deletion; try again later"}
 	tooLarge     = outcome{missing, "the key or the value is over the limit of its size"}
 	stopped      = outcome{missing, "the write of a hash, a set or a sorted set was stopped at its budget, as on a busy machine; try again with -merge"}
+	overBudget   = outcome{missing, "the hash, set or sorted set is too large to be written in one step"}
 	noDatabase   = outcome{missing, "the target has no database with that number"}
 	changing     = outcome{missing, "its type changed while it was read"}
 	evicted      = outcome{missing, "copied, and gone again; the target may have too little memory"}
@@ -43,7 +45,10 @@ func ofType(kind string) outcome {
 }
 
 // Report counts the keys by what became of them. The zero Report has none.
-type Report struct{ counts map[outcome]int }
+type Report struct {
+	counts map[outcome]int
+	dryRun bool
+}
 
 func (r *Report) add(o outcome, keys int) {
 	if r.counts == nil {
@@ -70,13 +75,17 @@ func (r *Report) Missing() int { return r.sum(missing) }
 // Print writes a line for each outcome. It names no key.
 func (r *Report) Print(w io.Writer) {
 	r.add(copied, 0)
+	tense := strings.NewReplacer()
+	if r.dryRun {
+		tense = strings.NewReplacer("not copied", "would not be copied", "copied", "would be copied")
+	}
 	for _, o := range slices.SortedFunc(maps.Keys(r.counts), func(a, b outcome) int {
 		return cmp.Or(cmp.Compare(a.verdict, b.verdict), cmp.Compare(a.reason, b.reason))
 	}) {
 		if count := r.counts[o]; count > 0 && o.verdict == missing {
 			fmt.Fprintf(w, "%9d  MISSING: %s\n", count, o.reason)
 		} else if count > 0 || o == copied {
-			fmt.Fprintf(w, "%9d  %s\n", count, o.reason)
+			fmt.Fprintf(w, "%9d  %s\n", count, tense.Replace(o.reason))
 		}
 	}
 }

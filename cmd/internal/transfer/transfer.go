@@ -59,7 +59,7 @@ type job struct {
 
 // Copy copies the chosen keys. It only reads at the source. After an error, the report says how far it came.
 func Copy(ctx context.Context, from, to End, o Options) (_ Report, err error) {
-	j := &job{Options: o}
+	j := &job{Options: o, report: Report{dryRun: o.DryRun}}
 	if j.source, err = open(ctx, from); err != nil {
 		return Report{}, err
 	}

@@ -3,6 +3,7 @@ package transfer
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 )
 
@@ -92,6 +93,8 @@ func (w writer) put(batch []item, exists bool, done func(*item)) (others []item,
 	}
 	err = w.pipeline(commands, func(i int, reply any) error {
 		switch refusal, known := refusals[code(reply)]; {
+		case refusal == stopped && failsAgain(reply.(error).Error()):
+			w.count(overBudget, 1)
 		case known:
 			w.count(refusal, 1)
 		case code(reply) != "":
@@ -109,6 +112,11 @@ func (w writer) put(batch []item, exists bool, done func(*item)) (others []item,
 
 // refusals are the codes with which a node refuses one key. Any other error ends the copy.
 var refusals = map[string]outcome{"DELETED": deleted, "MAYBEDELETED": maybeDeleted, "TOOLARGE": tooLarge, "STOPPED": stopped}
+
+// failsAgain reports whether putScript has exceeded a budget that does not depend on the machine's load.
+func failsAgain(stop string) bool {
+	return strings.Contains(stop, " steps") || strings.Contains(stop, " bytes of memory")
+}
 
 // command returns the command that writes an item if its key exists, or if it does not. A ttl of 0 is none.
 func (it *item) command(exists bool, ttl int64) command {
