@@ -36,6 +36,9 @@ func (s *state) String() string {
 		rows = append(rows, row)
 	}
 	align(&b, rows, 2)
+	if s.hasUnlistedEntries() {
+		b.WriteString("The entries include peercache's own, such as the record of the Redis patterns.\n")
+	}
 	if len(s.Table) > 0 {
 		b.WriteString("\n")
 		align(&b, cacheRows(s.Table), 1)
@@ -47,6 +50,20 @@ func (s *state) String() string {
 		fmt.Fprintf(&b, "%s  %s\n", clock(e.At), printable(e.String()))
 	}
 	return b.String()
+}
+
+// hasUnlistedEntries reports whether the nodes that answer show more entries than the table of caches.
+func (s *state) hasUnlistedEntries() bool {
+	unlisted := 0
+	for _, n := range s.Nodes {
+		if n.Why == "" {
+			unlisted += n.Entries
+		}
+	}
+	for _, c := range s.Table {
+		unlisted -= c.Entries
+	}
+	return unlisted > 0
 }
 
 // align writes rows in columns. The first ones have text, and the others numbers.

@@ -77,7 +77,7 @@ func freshness(members map[string]*member) (verdict, []staleRead) {
 	case wrong > 0:
 		v.Level = "bad"
 	case !on:
-		return verdict{Level: "off", Title: "Nobody looks for stale reads", Text: "Options.Sampler does, all the time."}, list
+		return verdict{Level: "off", Title: "Nobody looks for stale reads", Text: "To start looking, set Options.Sampler, or give the program -sampler on."}, list
 	case right == 0:
 		return verdict{Level: "busy", Title: "Looking for stale reads", Text: "There are no answers yet."}, list
 	}
