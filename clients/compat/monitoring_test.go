@@ -59,8 +59,8 @@ func TestRedisCLIShowsTheKeys(t *testing.T) {
 	check(t, err)
 	check(t, stat.Start())
 	lines := bufio.NewScanner(stdout)
-	for range 3 { // two are the heading
-		lines.Scan()
+	// A line has 0 keys if a busy machine has delayed the count.
+	for lines.Scan() && !regexp.MustCompile(`^[1-9]`).MatchString(lines.Text()) {
 	}
 	cancel()
 	_ = stat.Wait() // it was killed
@@ -74,7 +74,8 @@ func TestRedisExporter(t *testing.T) {
 	p := startFilled(t)
 	var page string
 	// The exporter cannot choose a port. Another process may take a free one before it does.
-	for try := 0; try < 5 && !strings.Contains(page, "redis_up"); try++ {
+	// And INFO has no keys if a busy machine has delayed their count.
+	for try := 0; try < 5 && !strings.Contains(page, "redis_db_avg_ttl_seconds"); try++ {
 		page = scrapeOnce(t, program, url(p.b))
 	}
 	expectLines(t, program, page, `redis_up 1`, `redis_db_keys\{db="db0"\} 30`, `redis_db_keys_expiring\{db="db0"\} 10`,
