@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/pubsub"
@@ -12,7 +13,7 @@ import (
 
 // start starts a node. In production each is in a process of its own.
 func start(join ...string) *cluster.Node {
-	node, err := cluster.Start(context.Background(), cluster.Config{Join: join})
+	node, err := cluster.Start(context.Background(), cluster.Config{Join: join, RequestTimeout: 10 * time.Second})
 	if err != nil {
 		log.Fatal(err)
 	}

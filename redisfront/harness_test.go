@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // generous is how long a test waits for something that must happen.
@@ -33,6 +34,23 @@ func startNodes(t testing.TB, count int, change ...func(*cluster.Config)) []*clu
 func startOne(t testing.TB, o Options) *front {
 	t.Helper()
 	return serve(t, startNodes(t, 1)[0], o)
+}
+
+// dialVirtual returns a client for each node of a cluster in virtual time, where a busy machine trips no timer.
+func dialVirtual(t *harness.Bubble, count int) (clients []*client) {
+	t.Helper()
+	var nodes []*cluster.Node
+	for i := range count {
+		nodes = append(nodes, harness.StartNode(t, fmt.Sprint("n", i+1), nodes, nil))
+	}
+	for _, node := range nodes {
+		l, err := t.Procs[node.Name()].Listen(t.Context(), "tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		clients = append(clients, serveOn(t, node, Options{}, l).dialInMemory())
+	}
+	return clients
 }
 
 // startTwo returns a client for each node of a cluster of two.

@@ -21,39 +21,42 @@ func (c *client) hears(frames ...string) {
 }
 
 func TestSubscribeInRESP2(t *testing.T) {
-	a, b := startTwo(t, Options{})
-	a.send(encode("SET", "k", "v") + encode("SUBSCRIBE", "x", "y", "x") + encode("PSUBSCRIBE", "[xz]*"))
-	a.hears("+OK", "[subscribe x :1]", "[subscribe y :2]", "[subscribe x :2]", "[psubscribe [xz]* :3]")
-	b.pipe(`
-		PUBLISH x 1          => :2
-		PUBLISH none 2       => :0
-		GET k                => v
-		PUBLISH z ""         => :1
-		PUBSUB CHANNELS      => [x y]
-		PUBSUB CHANNELS [^x] => [y]
-		PUBSUB NUMSUB y z    => [y :1 z :0]
-		PUBSUB NUMPAT        => :1`)
-	a.send(encode("PING")) // PUBSUB has waited for the node, so the messages are there
-	a.hears("[message x 1]", "[pmessage [xz]* x 1]", "[pmessage [xz]* z ]", "[pong ]")
-	if channels, patterns := a.front.dial().figure("pubsub_channels"), a.front.dial().figure("pubsub_patterns"); channels != 2 || patterns != 1 {
-		t.Errorf("INFO has %d channels and %d patterns", channels, patterns)
-	}
-	a.pipe(`
-		PING hello    => [pong hello]
-		GET k         => -ERR Can't execute 'get': only (P|S)SUBSCRIBE …
-		CLIENT ID     => -ERR Can't execute 'client|id': …
-		UNSUBSCRIBE x => [unsubscribe x :2]
-		PUNSUBSCRIBE  => [punsubscribe [xz]* :1]
-		PUNSUBSCRIBE  => [punsubscribe nil :1]
-		UNSUBSCRIBE   => [unsubscribe y :0]
-		PING          => +PONG
-		SUBSCRIBE x   => [subscribe x :1]
-		RESET         => +RESET
-		PUBLISH x 1   => :0
-		SUBSCRIBE x   => [subscribe x :1]
-		QUIT          => +OK`)
-	a.hears("closed")
-	await(t, "the subscription has ended", func() bool { return b.do("PUBSUB", "NUMSUB", "x") == "[x :0]" })
+	harness.Virtual(t, func(t *harness.Bubble) {
+		clients := dialVirtual(t, 2)
+		a, b := clients[0], clients[1]
+		a.send(encode("SET", "k", "v") + encode("SUBSCRIBE", "x", "y", "x") + encode("PSUBSCRIBE", "[xz]*"))
+		a.hears("+OK", "[subscribe x :1]", "[subscribe y :2]", "[subscribe x :2]", "[psubscribe [xz]* :3]")
+		b.pipe(`
+			PUBLISH x 1          => :2
+			PUBLISH none 2       => :0
+			GET k                => v
+			PUBLISH z ""         => :1
+			PUBSUB CHANNELS      => [x y]
+			PUBSUB CHANNELS [^x] => [y]
+			PUBSUB NUMSUB y z    => [y :1 z :0]
+			PUBSUB NUMPAT        => :1`)
+		a.send(encode("PING")) // PUBSUB has waited for the node, so the messages are there
+		a.hears("[message x 1]", "[pmessage [xz]* x 1]", "[pmessage [xz]* z ]", "[pong ]")
+		if channels, patterns := a.front.dialInMemory().figure("pubsub_channels"), a.front.dialInMemory().figure("pubsub_patterns"); channels != 2 || patterns != 1 {
+			t.Errorf("INFO has %d channels and %d patterns", channels, patterns)
+		}
+		a.pipe(`
+			PING hello    => [pong hello]
+			GET k         => -ERR Can't execute 'get': only (P|S)SUBSCRIBE …
+			CLIENT ID     => -ERR Can't execute 'client|id': …
+			UNSUBSCRIBE x => [unsubscribe x :2]
+			PUNSUBSCRIBE  => [punsubscribe [xz]* :1]
+			PUNSUBSCRIBE  => [punsubscribe nil :1]
+			UNSUBSCRIBE   => [unsubscribe y :0]
+			PING          => +PONG
+			SUBSCRIBE x   => [subscribe x :1]
+			RESET         => +RESET
+			PUBLISH x 1   => :0
+			SUBSCRIBE x   => [subscribe x :1]
+			QUIT          => +OK`)
+		a.hears("closed")
+		await(t, "the subscription has ended", func() bool { return b.do("PUBSUB", "NUMSUB", "x") == "[x :0]" })
+	})
 }
 
 func TestSubscriberInRESP3SendsAnyCommand(t *testing.T) {
@@ -66,45 +69,51 @@ func TestSubscriberInRESP3SendsAnyCommand(t *testing.T) {
 }
 
 func TestGoAndRedisClientsShareChannels(t *testing.T) {
-	a, b := startTwo(t, Options{})
-	bus := pubsub.Open(b.front.node)
-	subscription, err := bus.Subscribe(t.Context(), "up")
-	if err != nil {
-		t.Fatal(err)
-	}
-	a.talk("PUBLISH up question => :1 \n SUBSCRIBE down => [subscribe down :1]")
-	for m, err := range subscription.Messages() {
-		if subscription.Close(); err != nil || m.Payload != "question" {
-			t.Errorf("Go has got %v, error %v", m, err)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		clients := dialVirtual(t, 2)
+		a, b := clients[0], clients[1]
+		bus := pubsub.Open(b.front.node)
+		subscription, err := bus.Subscribe(t.Context(), "up")
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	largest := strings.Repeat("\r\n\x00\xff", pubsub.MaxPayload/4)
-	if n, err := bus.Publish(t.Context(), "down", largest); n != 1 || err != nil {
-		t.Errorf("%d receivers, error %v", n, err)
-	}
-	a.hears("[message down " + largest + "]")
+		a.talk("PUBLISH up question => :1 \n SUBSCRIBE down => [subscribe down :1]")
+		for m, err := range subscription.Messages() {
+			if subscription.Close(); err != nil || m.Payload != "question" {
+				t.Errorf("Go has got %v, error %v", m, err)
+			}
+		}
+		largest := strings.Repeat("\r\n\x00\xff", pubsub.MaxPayload/4)
+		if n, err := bus.Publish(t.Context(), "down", largest); n != 1 || err != nil {
+			t.Errorf("%d receivers, error %v", n, err)
+		}
+		a.hears("[message down " + largest + "]")
+	})
 }
 
 func TestPublishInBlocksAndScripts(t *testing.T) {
-	a, b := startTwo(t, Options{})
-	b.talk("SUBSCRIBE x => [subscribe x :1]")
-	a.talk(`
-		MULTI           => +OK
-		PUBLISH x never => +QUEUED
-		SUBSCRIBE x     => -UNSUPPORTED …inside MULTI
-		EXEC            => -EXECABORT…
-		MULTI           => +OK
-		SET k v         => +QUEUED
-		PUBLISH x 1     => +QUEUED
-		PUBLISH x 2     => +QUEUED
-		EXEC            => [+OK :1 :1]`)
-	const script = "if KEYS[1] then redis.call('del', KEYS[1]) end return redis.call('publish', 'x', ARGV[1])"
-	a.expect("a script without a key", a.do("EVAL", script, "0", "3"), ":1")
-	a.expect("a script with a key", a.do("EVAL", script, "1", "k", "never"), "-UNSUPPORTED PUBLISH…")
-	a.expect("a read-only script", a.do("EVAL_RO", script, "0", "never"), "-ERR Write commands…")
-	a.expect("a loop", a.do("EVAL", "while true do redis.call('publish', 'none', '') end", "0"), "-STOPPED…")
-	a.talk("GET k => v \n PUBLISH x 4 => :1")
-	b.hears("[message x 1]", "[message x 2]", "[message x 3]", "[message x 4]")
+	harness.Virtual(t, func(t *harness.Bubble) {
+		clients := dialVirtual(t, 2)
+		a, b := clients[0], clients[1]
+		b.talk("SUBSCRIBE x => [subscribe x :1]")
+		a.talk(`
+			MULTI           => +OK
+			PUBLISH x never => +QUEUED
+			SUBSCRIBE x     => -UNSUPPORTED …inside MULTI
+			EXEC            => -EXECABORT…
+			MULTI           => +OK
+			SET k v         => +QUEUED
+			PUBLISH x 1     => +QUEUED
+			PUBLISH x 2     => +QUEUED
+			EXEC            => [+OK :1 :1]`)
+		const script = "if KEYS[1] then redis.call('del', KEYS[1]) end return redis.call('publish', 'x', ARGV[1])"
+		a.expect("a script without a key", a.do("EVAL", script, "0", "3"), ":1")
+		a.expect("a script with a key", a.do("EVAL", script, "1", "k", "never"), "-UNSUPPORTED PUBLISH…")
+		a.expect("a read-only script", a.do("EVAL_RO", script, "0", "never"), "-ERR Write commands…")
+		a.expect("a loop", a.do("EVAL", "while true do redis.call('publish', 'none', '') end", "0"), "-STOPPED…")
+		a.talk("GET k => v \n PUBLISH x 4 => :1")
+		b.hears("[message x 1]", "[message x 2]", "[message x 3]", "[message x 4]")
+	})
 }
 
 // The write is slow, because it runs a function of the test.
@@ -167,35 +176,38 @@ func TestNamesHaveLimits(t *testing.T) {
 
 // Subscriptions come and go while messages flow, and each frame must fit what was confirmed before it.
 func TestMessagesStayBetweenTheirConfirmations(t *testing.T) {
-	a, b := startTwo(t, Options{})
-	done := make(chan struct{})
-	var publisher sync.WaitGroup
-	defer publisher.Wait()
-	defer close(done)
-	publisher.Go(func() {
-		for n := 0; ; n += 2 {
-			select {
-			case <-done:
-				return
-			default:
-				b.pipe(fmt.Sprintf("PUBLISH x %d => :… \n PUBLISH x %d => :…", n, n+1))
+	harness.Virtual(t, func(t *harness.Bubble) {
+		clients := dialVirtual(t, 2)
+		a, b := clients[0], clients[1]
+		done := make(chan struct{})
+		var publisher sync.WaitGroup
+		defer publisher.Wait()
+		defer close(done)
+		publisher.Go(func() {
+			for n := 0; ; n += 2 {
+				select {
+				case <-done:
+					return
+				default:
+					b.pipe(fmt.Sprintf("PUBLISH x %d => :… \n PUBLISH x %d => :…", n, n+1))
+				}
 			}
+		})
+		for range 30 {
+			a.talk("SUBSCRIBE x => [subscribe x :1]")
+			last := -1
+			for count, frame := 0, a.next(); frame != "[unsubscribe x :0]"; frame = a.next() {
+				var n int
+				if _, err := fmt.Sscanf(frame, "[message x %d]", &n); err != nil || last >= 0 && n != last+1 {
+					t.Fatalf("%s follows message %d", frame, last)
+				}
+				if last, count = n, count+1; count == 5 {
+					a.send(encode("UNSUBSCRIBE"))
+				}
+			}
+			a.talk("PING => +PONG")
 		}
 	})
-	for range 30 {
-		a.talk("SUBSCRIBE x => [subscribe x :1]")
-		last := -1
-		for count, frame := 0, a.next(); frame != "[unsubscribe x :0]"; frame = a.next() {
-			var n int
-			if _, err := fmt.Sscanf(frame, "[message x %d]", &n); err != nil || last >= 0 && n != last+1 {
-				t.Fatalf("%s follows message %d", frame, last)
-			}
-			if last, count = n, count+1; count == 5 {
-				a.send(encode("UNSUBSCRIBE"))
-			}
-		}
-		a.talk("PING => +PONG")
-	}
 }
 
 func TestSubscriberThatFallsBehindIsClosed(t *testing.T) {
@@ -251,22 +263,24 @@ func TestSubscriberOverTLS(t *testing.T) {
 }
 
 func TestSubscribersWhenNodesGo(t *testing.T) {
-	nodes := startNodes(t, 3)
-	stays, leaves, crashes := serve(t, nodes[0], Options{}).dial(), serve(t, nodes[1], Options{}).dial(), serve(t, nodes[2], Options{}).dial()
-	for _, c := range []*client{stays, leaves, crashes} {
-		c.talk("SUBSCRIBE x => [subscribe x :1]")
-	}
-	if err := nodes[1].Leave(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	leaves.hears("closed")
-	leaves.front.expectErrors("gap", 0)
-	crashes.front.dial().talk("PUBLISH x v => :2")
-	stays.hears("[message x v]")
-	if err := nodes[2].Close(); err != nil {
-		t.Fatal(err)
-	}
-	crashes.hears("[message x v]", "closed")
-	stays.hears("closed")
-	stays.front.expectErrors("gap", 1)
+	harness.Virtual(t, func(t *harness.Bubble) {
+		clients := dialVirtual(t, 3)
+		stays, leaves, crashes := clients[0], clients[1], clients[2]
+		for _, c := range clients {
+			c.talk("SUBSCRIBE x => [subscribe x :1]")
+		}
+		if err := leaves.front.node.Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		leaves.hears("closed")
+		leaves.front.expectErrors("gap", 0)
+		crashes.front.dialInMemory().talk("PUBLISH x v => :2")
+		stays.hears("[message x v]")
+		if err := crashes.front.node.Close(); err != nil {
+			t.Fatal(err)
+		}
+		crashes.hears("[message x v]", "closed")
+		stays.hears("closed")
+		stays.front.expectErrors("gap", 1)
+	})
 }
