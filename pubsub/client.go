@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -150,7 +151,8 @@ func (b *Bus) onPublish(l *link, f *frame, overdue bool) bool {
 	var messages []Message
 	d := decoder{rest: f.body}
 	for d.more() {
-		messages = append(messages, Message{Channel: d.text(MaxName), Payload: d.text(MaxPayload)})
+		// With copies, a message in a buffer does not keep the whole frame.
+		messages = append(messages, Message{Channel: strings.Clone(d.text(MaxName)), Payload: strings.Clone(d.text(MaxPayload))})
 	}
 	if d.failed {
 		return false

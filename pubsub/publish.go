@@ -100,12 +100,17 @@ func (b *Bus) awaitStart(ctx context.Context) error {
 			return fmt.Errorf("pubsub: %w", err)
 		}
 	}
+	return b.awaitServing(ctx, timeout)
+}
+
+// awaitServing waits until this node has its quorum, and has caught up after a pause.
+func (b *Bus) awaitServing(ctx context.Context, timeout time.Duration) error {
 	const pause = 10 * time.Millisecond
 	for ; !b.host.Serves(); timeout -= pause {
 		if timeout <= 0 {
 			return fmt.Errorf("pubsub: this node lacks its quorum, or was paused: %w", cluster.ErrUnavailable)
 		}
-		if err := await(ctx, nil, pause); err != nil {
+		if err := await(ctx, nil, min(pause, timeout)); err != nil {
 			return fmt.Errorf("pubsub: %w", err)
 		}
 	}

@@ -105,16 +105,13 @@ func (s *Subscription) add(ctx context.Context, kind kind, names []string) error
 		return err
 	}
 	b.tell(b.links, kind, added)
-	version := b.version + 1
+	version, deadline := b.version+1, b.now()+b.host.RequestTimeout
 	silent, err := b.pass(ctx, false)
 	if err != nil {
 		b.tell(b.links, kind, s.delete(kind, added))
 		return fmt.Errorf("pubsub: subscribing: %w", err)
 	}
 	s.promised = true
-	if !b.host.Serves() {
-		b.gap(s, fmt.Errorf("%w: this node lacks its quorum, or was paused", ErrGap))
-	}
 	for _, p := range silent {
 		b.gap(s, gapError(p, "has not confirmed the subscription"))
 		if l := p.link; l != nil {
@@ -122,6 +119,14 @@ func (s *Subscription) add(ctx context.Context, kind kind, names []string) error
 				l.doubts = make(map[*Subscription]uint64)
 			}
 			l.doubts[s] = max(l.doubts[s], version)
+		}
+	}
+	if !b.host.Serves() { // after a pause it soon does
+		b.unlock()
+		err := b.awaitServing(ctx, deadline-b.now())
+		b.mu.Lock()
+		if err != nil {
+			b.gap(s, fmt.Errorf("%w: this node lacks its quorum, or was paused", ErrGap))
 		}
 	}
 	return nil

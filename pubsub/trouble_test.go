@@ -218,7 +218,9 @@ func TestNodeWithoutQuorumDoesNotPublish(t *testing.T) {
 		publish(t, nodes[2], "news", "", 0)
 		s.Isolate(nodes[2])
 		time.Sleep(20 * time.Second)
-		expect(t, subscribe(t, nodes[2], "news"), gap)
+		if d := took(func() { expect(t, subscribe(t, nodes[2], "news"), gap) }); d > cluster.DefaultRequestTimeout {
+			t.Errorf("Subscribe took %v", d)
+		}
 		if _, err := bus(nodes[2]).Publish(context.Background(), "news", ""); !errors.Is(err, cluster.ErrUnavailable) {
 			t.Errorf("publishing: %v", err)
 		}
@@ -241,5 +243,35 @@ func TestLinkLeavesARelayWhenTheWayIsOpen(t *testing.T) {
 		time.Sleep(time.Second)
 		publish(t, nodes[1], "news", "direct", 1)
 		expect(t, sub, "direct")
+	})
+}
+
+func TestSubscribeAfterAPauseWaitsAndHasNoGap(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		node := s.Cluster(1)[0]
+		node.Freeze()
+		time.Sleep(1500 * time.Millisecond)
+		time.AfterFunc(100*time.Millisecond, node.Thaw)
+		sub := subscribe(t, node, "news")
+		publish(t, node, "news", "1", 1)
+		expect(t, sub, "1")
+	})
+}
+
+func TestUnreadMessageDoesNotKeepTheOthersOfItsCall(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		sub, client := subscribe(t, s.Cluster(1)[0], "news"), startClient(s, "c")
+		const calls = 40
+		before := harness.Heap()
+		for range calls {
+			messages := []pubsub.Message{{Channel: "news", Payload: "short"}, {Channel: "other", Payload: longest}}
+			if _, err := bus(client).PublishMany(context.Background(), messages); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if kept := harness.Heap() - before; kept > pubsub.MaxBuffer {
+			t.Errorf("%d short messages keep %d bytes", calls, kept)
+		}
+		expect(t, sub, slices.Repeat([]string{"short"}, calls)...)
 	})
 }
