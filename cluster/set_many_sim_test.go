@@ -122,3 +122,21 @@ func TestSimWriteThatWaitsHasItsOwnValue(t *testing.T) {
 		}
 	})
 }
+
+// An owner refuses writes once those that wait for its backup take a part of Memory. One call must not get there by itself.
+func TestSimSetManyDoesNotOverloadASmallNode(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.Backups, c.Memory = 1, 5<<20 }
+		nodes := s.Cluster(2)
+		s.BackedUp(1)
+		var writes []cluster.Write[[]byte]
+		for _, key := range s.OwnedBy(nodes[0], "c", 128) {
+			writes = append(writes, cluster.Write[[]byte]{Key: key, Value: make([]byte, 8000)})
+		}
+		for _, n := range nodes {
+			if err := harness.OpenBytes(t, n.Node, "c").SetMany(context.Background(), writes); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}

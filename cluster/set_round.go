@@ -15,9 +15,11 @@ import (
 )
 
 const (
-	// A round has at most roundWrites writes. It takes no further one once its values have roundBytes.
+	// A round has at most roundWrites writes. It takes no further one once they have roundBytes.
 	roundWrites = 128
 	roundBytes  = 1 << 20
+	// besideWrite is about what an owner charges for a write beside its key and value.
+	besideWrite = 512
 	// roundPatience is how long the caller's goroutine waits for all first attempts of a round. After that
 	// each write has a goroutine, so that an owner that hangs does not delay the retries at others.
 	roundPatience = 50 * time.Millisecond
@@ -29,7 +31,7 @@ type setRound struct {
 	n      *Node
 	sets   []roundSet
 	hashes []uint64 // of their keys
-	bytes  int      // of their values
+	bytes  int      // that their owners charge
 	others sync.WaitGroup
 }
 
@@ -65,7 +67,8 @@ func (r *setRound) release() { r.n.rounds.Put(r) }
 
 // takes reports whether the round has room for a write of the key with that hash.
 func (r *setRound) takes(hash uint64) bool {
-	return len(r.sets) < roundWrites && r.bytes < roundBytes && !slices.Contains(r.hashes, hash)
+	room := min(roundBytes, r.n.cfg.Memory/writeShare/4) // an owner with the same Memory does not refuse that much
+	return len(r.sets) < roundWrites && int64(r.bytes) <= room && !slices.Contains(r.hashes, hash)
 }
 
 // add adds the write that prepare makes. Its result goes to *err.
@@ -77,7 +80,7 @@ func (r *setRound) add(err *error, prepare func(*writeOp) error) {
 		r.sets = slices.Delete(r.sets, last, last+1)
 		return
 	}
-	r.hashes, r.bytes = append(r.hashes, s.hash), r.bytes+len(s.write.Value)
+	r.hashes, r.bytes = append(r.hashes, s.hash), r.bytes+besideWrite+len(s.key)+len(s.write.Value)
 }
 
 // run carries out the writes, and empties the round.
