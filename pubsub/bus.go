@@ -53,6 +53,7 @@ type Bus struct {
 	ended         bool // the subscriptions have ended
 	subscriptions map[*Subscription]struct{}
 	local         [kinds]map[string]map[*Subscription]struct{} // by name
+	searched      int                                          // of the patterns in local
 	version       uint64                                       // of local; rises with each barrier
 	barriers      []*barrier                                   // by version
 	peers         map[uint64]*peer

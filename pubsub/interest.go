@@ -29,6 +29,18 @@ var (
 // interestBytes is where a frame of interest ends.
 const interestBytes = 32 << 10
 
+// maxSearched limits the sum of searched over a node's patterns, because they are matched while connections wait.
+const maxSearched = 32 << 10
+
+// searched returns how many bytes of a pattern may be compared anew at each byte of a channel.
+func searched(kind kind, name string) int {
+	if kind != byPattern {
+		return 0
+	}
+	_, afterStar, _ := strings.Cut(name, "*")
+	return len(afterStar)
+}
+
 func matches(pattern, channel string) bool { return glob.Match([]byte(pattern), []byte(channel)) }
 
 // receivers counts the peer's subscribers of a channel.

@@ -151,6 +151,11 @@ func (s *Subscription) insert(kind kind, names []string) (added []string, err er
 				s.delete(kind, added)
 				return nil, fmt.Errorf("%w %ss: the limit is %d on a node", ErrTooMany, kindNames[kind], maxNames[kind])
 			}
+			if s.bus.searched+searched(kind, name) > maxSearched {
+				s.delete(kind, added)
+				return nil, fmt.Errorf("%w patterns: the limit is %d bytes after their first stars on a node", ErrTooMany, maxSearched)
+			}
+			s.bus.searched += searched(kind, name)
 			local[name] = make(map[*Subscription]struct{})
 		}
 		local[name][s], s.names[kind][name], added = struct{}{}, struct{}{}, append(added, name)
@@ -168,6 +173,7 @@ func (s *Subscription) delete(kind kind, names []string) (deleted []string) {
 		delete(s.names[kind], name)
 		if delete(local[name], s); len(local[name]) == 0 {
 			delete(local, name)
+			s.bus.searched -= searched(kind, name)
 		}
 		deleted = append(deleted, name)
 	}

@@ -117,6 +117,17 @@ func TestLimitsAreNamedAndNamesAreNot(t *testing.T) {
 		}
 		check(sub.Add(ctx, names...), pubsub.ErrTooMany, pubsub.MaxChannels)
 		check(sub.AddPatterns(ctx, names...), pubsub.ErrTooMany, pubsub.MaxPatterns)
+		var costly []string
+		for _, name := range names[:33] {
+			costly = append(costly, "*"+longest[:1000]+name)
+		}
+		for range 2 { // the refusal and the removal give the room back
+			check(sub.AddPatterns(ctx, costly...), pubsub.ErrTooMany, 32<<10)
+			if err := sub.AddPatterns(ctx, costly[1:]...); err != nil {
+				t.Fatal(err)
+			}
+			sub.RemovePatterns(costly...)
+		}
 		if stats := b.Stats(); stats != (pubsub.Stats{Subscriptions: 1, Channels: 1, Failed: 2}) {
 			t.Errorf("after the refusals: %+v", stats)
 		}
