@@ -3,7 +3,6 @@ package restart
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
@@ -139,13 +138,9 @@ func TestSimFaultsOfTheFile(t *testing.T) {
 	}
 }
 
-// The node that begins to leave first may hand some slots over, and free them. The other one saves every entry.
 func TestSimBackupCoversADamagedFile(t *testing.T) {
 	pair(t, func(s *site, a, b *machine) {
-		s.stop(a, b)
-		if b.log.Count("entries are saved", fmt.Sprint("entries=", keys)) == 0 {
-			a, b = b, a
-		}
+		b, a = s.stopPair(b, a)
 		a.edit("entries", flipLate)
 		s.start(a, b)
 		s.without(a, "damaged", "is damaged")

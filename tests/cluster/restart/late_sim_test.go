@@ -214,17 +214,17 @@ func TestSimQuorumRulesOutALostMember(t *testing.T) {
 
 func TestSimStartThatEndsWhileItWaitsKeepsTheFile(t *testing.T) {
 	pair(t, func(s *site, a, b *machine) {
-		s.stop(a, b)
+		a, b = s.stopPair(a, b)
 		r := a.begin()
 		time.Sleep(20 * time.Second)
 		r.cancel()
-		if <-r.started; !errors.Is(r.err, context.Canceled) || r.err.Error() != "cluster: the node still waits for b: context canceled" {
+		if <-r.started; !errors.Is(r.err, context.Canceled) || r.err.Error() != "cluster: the node still waits for "+b.name+": context canceled" {
 			t.Errorf("Start returns %v", r.err)
 		}
 		kill(a)
 		s.start(a, b)
 		if s.has(keys, a); a.node().Stats().Restored != keys {
-			t.Errorf("a has restored %d entries", a.node().Stats().Restored)
+			t.Errorf("%s has restored %d entries", a.name, a.node().Stats().Restored)
 		}
 	})
 }

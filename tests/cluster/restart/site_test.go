@@ -222,6 +222,16 @@ func (s *site) stopApart(apart time.Duration, machines ...*machine) {
 
 func (s *site) stop(machines ...*machine) { s.stopApart(0, machines...) }
 
+// stopPair stops two filled nodes at once, and returns first one that has saved every entry. The node
+// that begins to leave first may hand some slots over, and free them.
+func (s *site) stopPair(a, b *machine) (whole, other *machine) {
+	s.stop(a, b)
+	if a.log.Count("entries are saved", fmt.Sprint("entries=", keys)) == 0 {
+		return b, a
+	}
+	return a, b
+}
+
 // inTurn is so long that one node has left before the next begins to.
 const inTurn = 15 * time.Second
 
