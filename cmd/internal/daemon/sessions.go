@@ -42,7 +42,7 @@ func sessionCost(doc []byte) (int, error) {
 	commas, objects := shape(doc)
 	cost := byteCost*len(doc) + valueCost*commas + objectCost*objects
 	if cost > maxInFlight/2 {
-		return 0, tooLarge(fmt.Sprintf("the session has too many objects: decoding it takes about %d MiB, which is over the limit of %d MiB", cost>>20, maxInFlight/2>>20))
+		return 0, tooLarge(fmt.Sprintf("the session is too large, or has too many objects: decoding it takes about %d MiB, which is over the limit of %d MiB", cost>>20, maxInFlight/2>>20))
 	}
 	return cost, nil
 }
