@@ -135,6 +135,7 @@ func withImports(source string) string {
 		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
 		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront", "github.com/peercache/peercache/lock",
 		"github.com/peercache/peercache/scsstore", "github.com/peercache/peercache/gorillastore", "github.com/alexedwards/scs/v2",
+		"github.com/peercache/peercache/pubsub",
 	} {
 		if regexp.MustCompile(`\b` + filepath.Base(strings.TrimSuffix(path, "/v2")) + `\.`).MatchString(source) {
 			imports += fmt.Sprintf("import %q\n", path)
