@@ -158,6 +158,9 @@ type Config struct {
 	// are missing. If one of these has served since, what it has deleted comes back. It works once, because the
 	// next file has another name.
 	DataOverride string
+	// OnDataWait is called when Start begins to wait because of DataDir, when the reason changes, and with the zero
+	// value when the wait is over. An application can show that on its status page. It must return quickly.
+	OnDataWait func(DataWaiting)
 	// Logger gets the node's log. Default: nothing is logged.
 	Logger *slog.Logger
 	// Observer is told of the steps of calls, to trace them. Default: none.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/datadir"
+	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -18,6 +19,38 @@ const (
 	DefaultDataWait   = time.Minute
 	DefaultDataMaxAge = 24 * time.Hour
 )
+
+// DataWaiting says what a starting node with a data folder waits for. See Config.OnDataWait.
+type DataWaiting struct {
+	// Nodes are the names of the nodes that stopped with this one, and have not come.
+	Nodes []string `json:"nodes,omitempty"`
+	// Clock is true if the node waits for its clock to be set, because the file is from the future.
+	Clock bool `json:"clock,omitempty"`
+	// Until is when the wait is over, at the latest.
+	Until time.Time `json:"until,omitzero"`
+	// File is the name of this node's file, for Config.DataOverride. It is empty if the node has no file.
+	File string `json:"file,omitempty"`
+	// Trusted is true if the node will use its file after the wait. Otherwise it will set the file aside.
+	Trusted bool `json:"trusted,omitempty"`
+}
+
+// reportWait tells the application what the node waits for.
+func (n *Node) reportWait(w members.Waiting) {
+	if n.cfg.OnDataWait == nil {
+		return
+	}
+	waiting := DataWaiting{Nodes: slices.Clone(w.Nodes), Clock: w.Clock, File: w.File, Trusted: w.Trusted}
+	if w.Clock || len(w.Nodes) > 0 {
+		waiting.Until = time.Now().Add(w.Left)
+	}
+	err := n.call("the function OnDataWait", func() error {
+		n.cfg.OnDataWait(waiting)
+		return nil
+	})
+	if err != nil {
+		n.log.Warn("cluster: OnDataWait has failed", "err", err)
+	}
+}
 
 // withDataDefaults is withDefaults for the settings of the data folder.
 func (c Config) withDataDefaults() (Config, error) {

@@ -142,6 +142,10 @@ type Stats struct {
 	// NotRestored is one word for why it serves without that file, such as "damaged". docs/restart.md lists these
 	// causes. It is empty if the file was used, or if there had to be none.
 	NotRestored string `json:"not_restored"`
+	// NotRestoredWhy says the same in a sentence, with the names of the nodes that it concerns.
+	NotRestoredWhy string `json:"not_restored_why,omitempty"`
+	// FileAside names the unused file that the folder keeps, for Config.DataOverride. It is empty if there is none.
+	FileAside string `json:"file_aside,omitempty"`
 	Traffic
 }
 
@@ -161,7 +165,9 @@ func (n *Node) Stats() Stats {
 	restart := n.members.Restart()
 	if s.Restored = restart.Restored; restart.Fault != nil {
 		s.NotRestored = string(restart.Fault.Cause)
+		s.NotRestoredWhy = restart.Fault.Why
 	}
+	s.FileAside = restart.Aside
 	s.Client, s.Clients = n.cfg.Client, n.members.Clients()
 	if n.clock.Uptime() < n.leases.Held() {
 		s.SlotsReadable = n.slots.Backed()

@@ -38,6 +38,7 @@ const heardFor = 5 * time.Second
 type Restart struct {
 	Restored int            // values
 	Fault    *datadir.Fault // why the node serves without its file, or nil
+	Aside    string         // the name of the file that is set aside, if there is one
 }
 
 // Restart returns what has become of the file. It is empty without a folder.

@@ -26,6 +26,15 @@ const (
 
 var errNoFolder = errors.New("cluster: this node has no data folder")
 
+// Waiting is what a starting node waits for. cluster.DataWaiting explains the fields.
+type Waiting struct {
+	Nodes   []string
+	Clock   bool
+	Left    time.Duration
+	File    string
+	Trusted bool
+}
+
 // restart is the state of openWithFolder.
 type restart struct {
 	*Members
@@ -48,6 +57,11 @@ func (m *Members) openWithFolder(ctx context.Context) (again bool, err error) {
 		return false, nil
 	}
 	r := &restart{Members: m}
+	defer func() {
+		if len(r.missing) > 0 {
+			m.Waits(Waiting{})
+		}
+	}()
 	for prepared := m.Active() > 0; ctx.Err() == nil; {
 		switch d := r.decide(r.askAll(ctx)); d.Step {
 		case datadir.Wait:
@@ -222,8 +236,11 @@ func (r *restart) logWait(missing []string) {
 	own, left := r.folder.status, r.folder.waitEnds-r.Clock.Uptime()
 	r.mu.Unlock()
 	args := []any{"nodes", strings.Join(missing, ","), "for", max(left, 0).Round(time.Second)}
+	waiting := Waiting{Nodes: missing, Left: max(left, 0)}
 	if own.Stage == datadir.Saved {
-		args = append(args, "file", own.FileName())
+		waiting.File = own.FileName()
+		args = append(args, "file", waiting.File)
 	}
+	r.Waits(waiting)
 	r.Log.Warn("cluster: waiting for the nodes that stopped with this one", args...)
 }

@@ -75,6 +75,7 @@ type Config struct {
 	Client            bool
 	Folder            *datadir.Folder // nil without one
 	DataWait          time.Duration
+	Waits             func(Waiting) // is told what the node waits for at its start
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group
