@@ -44,6 +44,7 @@ func (s *Slot) collect(out *Out) {
 func (s *Slot) collected(now time.Duration, out *Out) {
 	if len(s.take.fetching) == 0 {
 		s.dropDoubted(now)
+		s.inherit(s.take.grants)
 		s.merged, s.origin = s.take.granted, s.take.origin
 		s.beginSync(now, out)
 	}

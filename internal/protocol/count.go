@@ -16,6 +16,7 @@ func copiesThatCount(granted []grant) []grant {
 			list = append(list, *g)
 		} else {
 			list[same].Floor = max(list[same].Floor, g.Floor)
+			list[same].Freed = slices.Concat(list[same].Freed, g.Freed)
 		}
 	}
 	return list

@@ -18,6 +18,7 @@
 //     count, fetches them and merges them.
 //   - sync.go: It brings its backups up to date, and makes all other members drop their copies.
 //     Only then does it serve the slot.
+//   - freed.go: A member that has dropped its copy keeps the floor apart, for later merges.
 //   - keys.go: The owner keeps a record of each key with leases, writes or loads.
 //   - get.go, lease.go, fill.go: A read may get a lease. Then the reader keeps a near copy,
 //     unless the key was revoked before the answer arrived.

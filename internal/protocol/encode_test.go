@@ -70,6 +70,18 @@ func (e *encoder) copies(list []Copy) {
 	}
 }
 
+func (e *encoder) freed(heirs []Term, floors []FreedFloor) {
+	e.num(uint64(len(heirs)))
+	for _, t := range heirs {
+		e.term(t)
+	}
+	e.num(uint64(len(floors)))
+	for _, f := range floors {
+		e.num(f.Floor)
+		e.term(f.Heir)
+	}
+}
+
 func (e *encoder) generation(g Generation) {
 	e.num(g.Count)
 	e.num(uint64(g.Raiser))
@@ -117,6 +129,7 @@ func (e *encoder) slot(s *Slot) {
 	e.num(s.writes)
 	e.origin(s.origin)
 	e.copies(s.merged)
+	e.freed(s.heirs, s.freed)
 	e.num(s.taken)
 	if e.stamps {
 		e.num(s.unseenUpTo)
@@ -289,6 +302,7 @@ func (e *encoder) take(t *take) {
 		e.num(g.Writes)
 		e.digest(g.Have)
 		e.num(g.Floor)
+		e.freed(g.Heirs, g.Freed)
 		e.unseen(g.Unseen)
 		e.origin(g.Origin)
 		e.bit(g.shrunk) // fetched and highest matter only between pieces, and the search has one
@@ -320,6 +334,7 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Clears)
 	e.digest(m.Have)
 	e.num(m.Floor)
+	e.freed(m.Heirs, m.Freed)
 	e.unseen(m.Unseen)
 	e.num(uint64(len(m.Deletions)))
 	for _, w := range m.Deletions {
@@ -393,8 +408,8 @@ func (e *encoder) memory(m *memory) {
 	}
 	e.num(m.floor)
 	e.num(m.tag)
+	e.num(m.forgotten)
 	if m.tracks {
-		e.num(m.forgotten)
 		e.num(m.deletions)
 		for _, v := range m.deleted {
 			e.num(v)

@@ -17,6 +17,7 @@ type Memory interface {
 	DropSlot(slot int, kinds cache.Kinds)
 	Floor(slot int) uint64
 	RaiseFloor(slot int, version uint64)
+	ResetFloor(slot int) uint64
 	Forgotten(slot int) uint64
 	Deletions(ref cache.Ref, tags []uint64, lost uint64) cache.Deletions
 	InvalidatedIn(cacheNumber uint32, tags []uint64, version uint64) bool

@@ -28,9 +28,10 @@ type memory struct {
 	has     [3]bool
 	floor   uint64
 	tag     uint64 // the version of the tag (tags_test.go)
+	// forgotten has the floors that were reset. With tracks it also has the removed entries.
+	forgotten uint64
 	// These matter only if the search has writes that depend on reads, or keeps deletions.
 	tracks    bool
-	forgotten uint64
 	deletions uint64
 	deleted   [3]uint64 // by kind: the version of a deletion that a value has replaced
 
@@ -245,6 +246,13 @@ func (m *memory) Forgotten(int) uint64              { return max(m.forgotten, m.
 func (m *memory) DropSlot(_ int, kinds cache.Kinds) { m.remove(kinds) }
 func (m *memory) Floor(int) uint64                  { return m.floor }
 func (m *memory) RaiseFloor(_ int, version uint64)  { m.floor = max(m.floor, version) }
+
+func (m *memory) ResetFloor(int) uint64 {
+	floor := m.floor
+	m.forgotten = max(m.forgotten, floor)
+	m.floor = 0
+	return floor
+}
 
 // miss says that a member may come back that has not heard of clears.
 func (m *memory) miss() { m.misses = true }

@@ -11,7 +11,7 @@ import (
 // from the two sides of a split. If one of them lacks an entry, the entry may have been
 // deleted there, and the tombstone may be forgotten. The copy's floor helps: all that it
 // has forgotten has a version of at most the floor. So an entry stays if every term either
-// has it in the same version or has a lower floor.
+// has it in the same version or has a lower floor. freed.go says which floors count.
 
 // newestEntry is the newest entry of a key in any copy, and the copies that have it. Keys
 // are told apart by hash, because a deletion has only that.
@@ -94,5 +94,5 @@ func (s *Slot) admits(it *Item) bool {
 func (t *take) doubts(g *grant, x *newestEntry) bool {
 	lacks := x.copies&g.bit == 0
 	has := func(h grant) bool { return h.Term == g.Term && x.copies&h.bit != 0 }
-	return lacks && x.version <= g.Floor && (g.shrunk || !slices.ContainsFunc(t.grants, has))
+	return lacks && x.version <= t.floorAgainst(g, x) && (g.shrunk || !slices.ContainsFunc(t.grants, has))
 }

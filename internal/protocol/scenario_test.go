@@ -33,6 +33,7 @@ type scenario struct {
 	evict     uint8 // how many entries or tombstones may be evicted
 	evicts    uint8 // members that may evict; 0: all. With p2, the others must keep the entry
 	floors    uint8 // how many evictions of other keys may raise a floor
+	raisers   uint8 // members whose floors these raise, under their first table; 0: all, at any time
 	expire    uint8 // how many entries may expire
 	retry     uint8 // how many writes a client may send again (with a stamp, or if it is careless)
 	deadlines uint8 // how many deadlines may pass
@@ -96,8 +97,10 @@ const (
 	hasLeft
 	hasCut
 	hasHealed
-	wasOut  // all others have removed it
-	wasBack // all others have their last table
+	wasOut       // all others have removed it
+	wasBack      // all others have their last table
+	isSettled    // the owner of its table serves the slot, or has gone on to a later table
+	hasForgotten // A has deleted the key, and evicted the tombstone
 )
 
 const (

@@ -26,6 +26,7 @@ var groups = []struct {
 	{"backups and crashes", backupCrashCases},
 	{"changes heard of in different orders", changeCases},
 	{"splits, false suspicion", splitCases},
+	{"floors of freed copies", freedCases},
 	{"the fence", fenceCases},
 	{"reads at backups", readerCases},
 }

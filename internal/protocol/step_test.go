@@ -137,7 +137,8 @@ func (r *runner) nextOf(w *world, x uint8) {
 	if w.evict > 0 && n.mem.deleted[cache.Owned] != 0 && (sc.evicts == 0 || sc.evicts>>x&1 == 1) {
 		r.add(crowdOut, x, 0, nil)
 	}
-	if w.floors > 0 && n.slot.Term().held() && n.mem.floor < n.clock.last {
+	raises := sc.raisers == 0 || sc.raisers>>x&1 == 1 && n.at == 0
+	if w.floors > 0 && raises && n.slot.Term().held() && n.mem.floor < n.clock.last {
 		r.add(evictOther, x, 0, nil)
 	}
 	if w.expire > 0 && (n.served != 0 && r.unlent(w) || n.slot.backup && n.mem.live(cache.Owned) && !n.mem.entries[cache.Owned].Tombstone) {
@@ -369,6 +370,10 @@ func (w *world) maySwitch(sc *scenario, x uint8) bool {
 		return w.cut
 	case hasHealed:
 		return w.healed
+	case isSettled:
+		return w.settled(sc, x)
+	case hasForgotten:
+		return w.ops[2].state == acked && w.evict == 0 && w.nodes[0].mem.floor > w.nodes[2].mem.entries[cache.Owned].Version
 	case wasOut:
 		for y, n := range w.nodes {
 			if y != int(x) && n.alive && n.at == 0 {

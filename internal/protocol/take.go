@@ -67,6 +67,7 @@ func (s *Slot) drop() {
 	s.shared.Memory.DropSlot(s.num, cache.OwnedOnly|cache.StagedOnly)
 	if s.term.held() {
 		s.term, s.writes, s.merged = Term{}, 0, nil
+		s.heirs = nil
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 // Protocol 5.0 does not say to which cache a deletion, a tag or a watermark belongs. Protocol 5.2
 // adds that at the end of the message. In a message of 5.0, the cache is cache.AnyCache.
 
-// extended reports whether the fields of protocol 5.2 follow.
+// extended reports whether the fields of a later protocol than 5.0 follow.
 func (c *coder) extended() bool { return c.writes || c.More() }
 
 // The ways to name a cache.

@@ -43,6 +43,7 @@ func testMessages() []protocol.Message {
 		{
 			Kind: protocol.Grant, Slot: 1, Nonce: 7, Digest: 8, Known: 12, Writes: 13, Merged: merged,
 			Term: protocol.Term{Count: 11, Raiser: 3}, Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Unseen: 100, Version: 1 << 60, Wait: time.Second,
+			Heirs: []protocol.Term{{Count: 9, Raiser: 3}}, Freed: []protocol.FreedFloor{{Floor: 101, Heir: protocol.Term{Count: 2, Raiser: 6}}},
 		},
 		{Kind: protocol.Done, Slot: 5, Digest: 6, Term: protocol.Term{Count: 1, Raiser: 2}},
 		{Kind: protocol.Held, Slot: 5, Digest: 6, Term: protocol.Term{Count: 7, Raiser: 8}},
@@ -61,7 +62,7 @@ func testMessages() []protocol.Message {
 		{
 			Kind: protocol.Sync, Slot: 1, Nonce: 7, Digest: 8, Term: protocol.Term{Count: 11, Raiser: 3}, Merged: merged,
 			Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Deletions: []cache.Watermark{{Cache: 1, Version: 98}, {Cache: cache.AnyCache, Version: 9}},
-			Origin: protocol.Origin{Since: 97, Lost: true}, Version: 1 << 60,
+			Origin: protocol.Origin{Since: 97, Lost: true}, Version: 1 << 60, Heirs: []protocol.Term{{Count: 11, Raiser: 3}},
 			Content: []protocol.Item{{Ref: ref, Value: []byte("value"), Version: 5, Count: 3, Left: time.Second, Tags: []uint64{7, 8}}},
 		},
 		{Kind: protocol.Synced, Slot: 1, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},
@@ -95,7 +96,10 @@ func TestMessagesThereAndBack(t *testing.T) {
 		if !reflect.DeepEqual(got, m) {
 			t.Errorf("%v:\n got %+v\nwant %+v", m.Kind, got, m)
 		}
-		older := 0 // a message may end where it does in protocol 5.0, and a Grant where it does in 5.1
+		older := 0 // a message may end where it does in protocol 5.0 or 5.3, and a Grant where it does in 5.1
+		if m.NeedsClears() {
+			older--
+		}
 		if m.Kind == protocol.Grant {
 			older--
 		}

@@ -4,7 +4,7 @@ import "github.com/peercache/peercache/internal/wire"
 
 // Protocol is the version of the messages between nodes. Nodes of different major versions
 // never become members of one cluster.
-var Protocol = wire.Version{Major: 5, Minor: uint8(minor3)}
+var Protocol = wire.Version{Major: 5, Minor: uint8(minor4)}
 
 // A Feature is something that a node uses only with members that know it. Its value is the first minor version that does.
 type Feature uint8
@@ -12,7 +12,8 @@ type Feature uint8
 // The minor versions after 5.0, which v0.1.0 speaks. 5.1 was never released, and counts as 5.0.
 const (
 	minor2 Feature = 2 // v0.2.0
-	minor3 Feature = 3
+	minor3 Feature = 3 // v0.3.0
+	minor4 Feature = 4
 )
 
 // What each version allows, in order. A released row never changes. docs/internals/protocol.md says what a node does beside an older one.
@@ -35,6 +36,8 @@ const (
 	HasTallies      = minor3 // the service of KindAsk that counts keys
 	HasListedCopies = minor3 // ListKeys.Table
 	HasServices     = minor3 // KindService
+
+	HasFreedFloors = minor4 // protocol.Message.Freed and Heirs, which older members skip
 )
 
 // In reports whether a member of that version knows the feature.
