@@ -26,7 +26,8 @@
 // forgotten. The floor rises when an owned entry is evicted before its end, when an owned
 // entry with [Entry.RaisesFloor] expires, and when there are too many tombstones. Otherwise
 // an entry goes without a trace (but see [Store.KeepDeletions]). The store does not use the
-// floor itself. Its callers compare versions from other members with it.
+// floor itself. Its callers compare versions from other members with it, and reset it when
+// they give the slot away ([Store.ResetFloor]).
 //
 // # Eviction
 //

@@ -173,7 +173,10 @@ func (r *runner) switchTable(w *world, x uint8) {
 		if strange && sc.split != 0 {
 			n.mem.Drop(ref, cache.NearOnly)
 		}
-		if strange && sc.stopped>>x&1 == 1 {
+		if sc.wakes != 0 && sc.stopped>>x&1 == 1 {
+			strange = strange || n.at == sc.wakes
+		}
+		if strange && sc.stopped>>x&1 == 1 && (sc.wakes == 0 || n.at == sc.wakes) {
 			n.slot.Forget(&r.out)
 		}
 		n.slot.Switch(t, strange, now, &r.out)

@@ -93,7 +93,7 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained readable take sync term writes origin merged heirs freed known taken askers shared holders open stagers former incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo keys parked",
+	"Slot":          "table owner backups num epoch backup active drained readable take sync term writes origin merged ancestors freed known taken askers shared holders open stagers former incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
@@ -108,7 +108,7 @@ var known = map[string]string{
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open former",
 	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp tag",
-	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Freed Heirs Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait",
+	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Freed Ancestors Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait",
 	"repeat":        "at wait",
 	"syncing":       "nonce waiting freeing resend",
 	"deferredWrite": "write given",

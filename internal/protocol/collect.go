@@ -44,8 +44,8 @@ func (s *Slot) collect(out *Out) {
 func (s *Slot) collected(now time.Duration, out *Out) {
 	if len(s.take.fetching) == 0 {
 		s.dropDoubted(now)
-		s.inherit(s.take.grants)
 		s.merged, s.origin = s.take.granted, s.take.origin
+		s.inherit(s.take.grants)
 		s.beginSync(now, out)
 	}
 }

@@ -17,6 +17,7 @@ func copiesThatCount(granted []grant) []grant {
 		} else {
 			list[same].Floor = max(list[same].Floor, g.Floor)
 			list[same].Freed = slices.Concat(list[same].Freed, g.Freed)
+			list[same].Ancestors = slices.Concat(list[same].Ancestors, g.Ancestors)
 		}
 	}
 	return list

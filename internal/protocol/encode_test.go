@@ -70,15 +70,17 @@ func (e *encoder) copies(list []Copy) {
 	}
 }
 
-func (e *encoder) freed(heirs []Term, floors []FreedFloor) {
-	e.num(uint64(len(heirs)))
-	for _, t := range heirs {
-		e.term(t)
+func (e *encoder) freed(ancestors []Ancestor, floors []FreedFloor) {
+	e.num(uint64(len(ancestors)))
+	for _, a := range ancestors {
+		e.term(a.Term)
+		e.num(uint64(a.Holder))
 	}
 	e.num(uint64(len(floors)))
 	for _, f := range floors {
 		e.num(f.Floor)
-		e.term(f.Heir)
+		e.term(f.Except.Term)
+		e.num(uint64(f.Except.Holder))
 	}
 }
 
@@ -129,7 +131,7 @@ func (e *encoder) slot(s *Slot) {
 	e.num(s.writes)
 	e.origin(s.origin)
 	e.copies(s.merged)
-	e.freed(s.heirs, s.freed)
+	e.freed(s.ancestors, s.freed)
 	e.num(s.taken)
 	if e.stamps {
 		e.num(s.unseenUpTo)
@@ -302,7 +304,7 @@ func (e *encoder) take(t *take) {
 		e.num(g.Writes)
 		e.digest(g.Have)
 		e.num(g.Floor)
-		e.freed(g.Heirs, g.Freed)
+		e.freed(g.Ancestors, g.Freed)
 		e.unseen(g.Unseen)
 		e.origin(g.Origin)
 		e.bit(g.shrunk) // fetched and highest matter only between pieces, and the search has one
@@ -334,7 +336,7 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Clears)
 	e.digest(m.Have)
 	e.num(m.Floor)
-	e.freed(m.Heirs, m.Freed)
+	e.freed(m.Ancestors, m.Freed)
 	e.unseen(m.Unseen)
 	e.num(uint64(len(m.Deletions)))
 	for _, w := range m.Deletions {

@@ -48,8 +48,8 @@ func TestBackupForgets(t *testing.T) {
 	event(b, func(out *Out) {
 		version := b.mem.entries[0].Version
 		b.slot.Forget(out)
-		if b.mem.floor != version { // a later entry of another member must stay
-			t.Errorf("the floor is %d, and the newest entry had version %d", b.mem.floor, version)
+		if got := b.slot.freed; len(got) != 1 || got[0].Floor != version { // a later entry of another member must stay
+			t.Errorf("the floors are %v, and the newest entry had version %d", got, version)
 		}
 		b.slot.Switch(sc.tables[0], true, now, out)
 	})

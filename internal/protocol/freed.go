@@ -5,30 +5,38 @@ import (
 	"slices"
 )
 
-// A member that is freed of its copy may start an empty copy of the slot later, for example when it is
-// cut off alone. The new copy lacks all entries of the freed one. So the old floor would make a merge
-// drop them, although the copies that were made from the freed one still have them.
+// A member drops its copy when it is freed, and after a pause. It may start an empty copy of the slot
+// later, for example when it is cut off alone. The new copy lacks all entries of the dropped one. So the old
+// floor would make a merge drop them, although the copies that were made from the dropped one still have them.
 //
 // The old floor cannot be forgotten either. Those copies may be lost, and a third copy from another
-// side may have an entry that the freed copy had deleted.
+// side may have an entry that the dropped copy had deleted.
 //
-// So the floor of a freed copy is kept apart, with the term of the Sync that freed it: its heir. Every
-// copy lists the heirs among its ancestors. The floor counts against all copies that do not list its heir.
+// So the floor of a dropped copy is kept apart, and names an ancestor. Every copy lists its latest
+// ancestors. The floor counts against all copies that do not list the one that it names.
 //
 // Both lists are bounded. What does not fit makes a floor count against more copies, which costs
 // entries and never brings one back. Slots and messages share the lists, so nobody changes one in place.
 
 const (
-	// MaxFreed is how many floors of freed copies a slot keeps apart.
+	// MaxFreed is how many floors of dropped copies a slot keeps apart.
 	MaxFreed = 8
-	// MaxHeirs is how many heirs a copy lists.
-	MaxHeirs = 16
+	// MaxAncestors is how many ancestors a copy lists.
+	MaxAncestors = 16
 )
 
-// FreedFloor is the floor of a copy that was freed.
+// Ancestor names a copy that another one was made from.
+type Ancestor struct {
+	Term Term
+	// Holder had the copy when it was taken out of the table. The other copy has all its confirmed writes.
+	// If Holder is 0, the ancestor is the copy with which the term began. That one has freed other copies.
+	Holder Member
+}
+
+// FreedFloor is the floor of a copy that was dropped.
 type FreedFloor struct {
-	Floor uint64
-	Heir  Term // of the copy that was made from it
+	Floor  uint64
+	Except Ancestor // the floor does not count against copies with this ancestor
 }
 
 // HighestFloor returns the floor of a Grant or a Sync for a member that does not know of Message.Freed.
@@ -40,18 +48,18 @@ func (m *Message) HighestFloor() uint64 {
 	return floor
 }
 
-// free drops this node's copy, because the heir was made from it.
-func (s *Slot) free(heir Term) {
+// dropApart drops this node's copy, and keeps its floor apart.
+func (s *Slot) dropApart(except Ancestor) {
 	held := s.term.held()
 	s.drop()
 	if held {
 		floor := s.shared.Memory.ResetFloor(s.num)
-		s.addFreed([]FreedFloor{{floor, heir}})
+		s.addFreed([]FreedFloor{{floor, except}})
 	}
 }
 
-// addFreed adds floors of freed copies to those of this slot. A floor whose heir is an ancestor of this
-// node's copy becomes a part of that copy's own floor.
+// addFreed adds floors of dropped copies to those of this slot. A floor becomes a part of the slot's
+// own floor once this node's copy is made from the dropped one, or from another of its term.
 func (s *Slot) addFreed(more []FreedFloor) {
 	if len(s.freed)+len(more) == 0 {
 		return
@@ -59,11 +67,12 @@ func (s *Slot) addFreed(more []FreedFloor) {
 	mem := s.shared.Memory
 	all := slices.Concat(s.freed, more)
 	slices.SortFunc(all, func(a, b FreedFloor) int {
-		return cmp.Or(cmp.Compare(b.Floor, a.Floor), newestFirst(a.Heir, b.Heir))
+		return cmp.Or(cmp.Compare(b.Floor, a.Floor), newestFirst(a.Except, b.Except))
 	})
 	s.freed = nil
 	for _, f := range slices.Compact(all) {
-		if len(s.freed) == MaxFreed || slices.Contains(s.heirs, f.Heir) {
+		merged := slices.ContainsFunc(s.merged, func(c Copy) bool { return c.Term == f.Except.Term })
+		if merged || slices.Contains(s.ancestors, f.Except) || len(s.freed) == MaxFreed {
 			mem.RaiseFloor(s.num, f.Floor)
 		}
 		if f.Floor > mem.Floor(s.num) { // otherwise the slot's floor covers it
@@ -72,45 +81,59 @@ func (s *Slot) addFreed(more []FreedFloor) {
 	}
 }
 
-// inherit gives the copy that a take has made the heirs and the freed floors of the merged copies.
+// inherit gives the copy that a take has made the ancestors and the freed floors of the merged copies.
 func (s *Slot) inherit(merged []grant) {
-	var heirs []Term
+	var ancestors []Ancestor
 	var freed []FreedFloor
 	for i := range merged {
-		heirs = append(heirs, merged[i].Heirs...)
+		ancestors = append(ancestors, merged[i].Ancestors...)
 		freed = append(freed, merged[i].Freed...)
 	}
-	s.heirs = newestHeirs(heirs)
+	s.ancestors = nil
+	s.addAncestors(ancestors...)
 	s.addFreed(freed)
 }
 
-// noteHeir lists the present term as an heir if its Sync is going to free a copy.
-func (s *Slot) noteHeir() {
-	if len(s.oldHolders()) > 0 {
-		s.heirs = newestHeirs(slices.Concat(s.heirs, []Term{s.term}))
+// noteLostBackups lists the copies of backups that were taken out. The owner calls it before it raises the term.
+func (s *Slot) noteLostBackups() {
+	for _, m := range s.holders {
+		if s.active && !slices.Contains(s.table.Members, m) {
+			s.addAncestors(Ancestor{s.term, m})
+		}
 	}
 }
 
-// newestHeirs sorts a list in place, and returns the terms that a copy keeps.
-func newestHeirs(list []Term) []Term {
-	slices.SortFunc(list, newestFirst)
-	list = slices.Compact(list)
-	return list[:min(len(list), MaxHeirs)]
+// noteLostOwners lists the copies of owners that were taken out. The take must be over: until a giver
+// has given up its copy, it may accept more writes of the old owner.
+func (s *Slot) noteLostOwners(merged []grant) {
+	for i := range merged {
+		term := merged[i].Term
+		if !slices.Contains(s.table.Members, term.Raiser) {
+			s.addAncestors(Ancestor{term, term.Raiser})
+		}
+	}
 }
 
-func newestFirst(a, b Term) int {
-	return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Raiser, b.Raiser))
+func (s *Slot) addAncestors(more ...Ancestor) {
+	all := slices.Concat(s.ancestors, more)
+	slices.SortFunc(all, newestFirst)
+	all = slices.Compact(all)
+	s.ancestors = all[:min(len(all), MaxAncestors)]
 }
 
-// floorAgainst returns the floor of g's copy that counts against x. The floor of a freed copy does not
+func newestFirst(a, b Ancestor) int {
+	return cmp.Or(cmp.Compare(b.Term.Count, a.Term.Count), cmp.Compare(a.Term.Raiser, b.Term.Raiser), cmp.Compare(a.Holder, b.Holder))
+}
+
+// floorAgainst returns the floor of g's copy that counts against x. The floor of a dropped copy does not
 // count if x is in a copy that was made from that one.
 func (t *take) floorAgainst(g *grant, x *newestEntry) uint64 {
 	floor := g.Floor
 	for _, f := range g.Freed {
-		inHeir := slices.ContainsFunc(t.grants, func(h grant) bool {
-			return x.copies&h.bit != 0 && slices.Contains(h.Heirs, f.Heir)
+		spared := slices.ContainsFunc(t.grants, func(h grant) bool {
+			return x.copies&h.bit != 0 && slices.Contains(h.Ancestors, f.Except)
 		})
-		if !inHeir {
+		if !spared {
 			floor = max(floor, f.Floor)
 		}
 	}

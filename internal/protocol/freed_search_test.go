@@ -2,7 +2,7 @@ package protocol
 
 import "slices"
 
-// freedCases have a member that was freed of a copy with a floor, and that starts an empty copy later.
+// freedCases have a member that drops a copy with a floor, and that starts an empty copy later.
 func freedCases() []scenario {
 	aloneA, aloneB, aloneC := tab{members: inA, owner: 0}, tab{members: inB, owner: 1}, tab{members: inC, owner: 2}
 	acA, acC := tab{members: inAC, owner: 0}, tab{members: inAC, owner: 2}
@@ -23,12 +23,30 @@ func freedCases() []scenario {
 			still: true, // the members wait for the deletion
 		}
 	}
+	// A drops its copy when it gets the table at that place.
+	paused := func(name, kinds string, wakes uint8, tabs []tab, seq [4][]int, needs [4][]need) scenario {
+		return scenario{
+			name: name, tabs: tabs, seq: seq, need: needs,
+			kinds: kinds, pre: true, who: inA, none: true, strange: inABC, split: inBC, stopped: inA, wakes: wakes, p2: kinds == "s",
+		}
+	}
 	const inAD, inCD, inACD = inA | inD, inC | inD, inAC | inD
+	failover := untouched("A is freed and then alone, the backup C takes", inBC,
+		[]tab{ownA, ownBC, aloneA, aloneC, acA},
+		[4][]int{{0, 1, 2, 4}, {0, 1}, {0, 1, 3, 4}},
+		[4][]need{{nothing, hasCrashed2}, nil, {nothing, hasCrashed2}})
+	failover.crash2, failover.rested = 2, true
 	twoCrashes := deleted("A is freed, crash of B, D backs A up, crash of A, a third copy",
 		[]tab{{members: inAD, owner: 0, backups: inD}, {members: inCD, owner: 2}},
 		[4][]int{{0, 2, 3, 4}, {0, 2, 3}, {0, 1, 5}, {4, 4, 5}},
 		[4][]need{{nothing, hasForgotten, hasCrashed}, {nothing, hasForgotten}, nil, {isSettled, hasCrashed2}})
 	twoCrashes.crash2 = 1
+	// B grants its copy to C, and then accepts A's deletion. C goes on alone with what it has fetched.
+	backAgain := paused("B is back with A, del, crash of B, A wakes up alone", "sd", 1,
+		[]tab{ownAB, aloneA, bcC, aloneC, acA},
+		[4][]int{{0, 1, 4}, {0, 2, 0}, {0, 2, 3, 4}},
+		[4][]need{{hasCrashed}})
+	backAgain.crash = 2
 	return []scenario{
 		untouched("A is freed and then alone", inB,
 			[]tab{abA, abB, aloneA, aloneB, abB},
@@ -42,10 +60,7 @@ func freedCases() []scenario {
 			[]tab{ownA, ownB, aloneA, bcC, ownA},
 			[4][]int{{0, 1, 2, 4}, {0, 1, 3, 4}, {0, 1, 3, 4}},
 			[4][]need{{nothing, isSettled, isSettled}, {nothing, isSettled, isSettled}, {nothing, isSettled, isSettled}}),
-		untouched("A is freed and then alone, the backup C takes", inBC,
-			[]tab{ownA, {members: inABC, owner: 1, backups: inC}, aloneA, bcC, ownA},
-			[4][]int{{0, 1, 2, 4}, {0, 1, 3, 4}, {0, 1, 3, 4}},
-			[4][]need{{nothing, isSettled, isSettled}, {nothing, isSettled, isSettled}, {nothing, isSettled, isSettled}}),
+		failover,
 		untouched("A is freed and then with C, A->C", inB,
 			[]tab{ownA, ownB, acA, acC, aloneB, ownB},
 			[4][]int{{0, 1, 2, 3, 5}, {0, 1, 4, 5}, {0, 1, 2, 3, 5}},
@@ -58,11 +73,28 @@ func freedCases() []scenario {
 			[]tab{aloneA, {members: inAD, owner: 3}, {members: inCD, owner: 2}},
 			[4][]int{{0, 2, 3, 4, 5}, {0, 2, 3}, {0, 1, 6}, {5, 6}},
 			[4][]need{{nothing, hasForgotten, hasCrashed, isSettled}, {nothing, hasForgotten}, nil, {isSettled}}),
-		twoCrashes,
 		deleted("A is freed, crash of B, A backs D up, a third copy",
 			[]tab{{members: inAD, owner: 3, backups: inA}, {members: inACD, owner: 3}},
 			[4][]int{{0, 2, 3, 4, 5}, {0, 2, 3}, {0, 1, 5}, {4, 5}},
 			[4][]need{{nothing, hasForgotten, hasCrashed, isSettled}, {nothing, hasForgotten}, nil, {isSettled}}),
+		twoCrashes,
+		paused("the owner A wakes up alone", "s", 1,
+			[]tab{ownAB, aloneA, bcBC, ownAB},
+			[4][]int{{0, 1, 3}, {0, 2, 3}, {0, 2, 3}},
+			[4][]need{nil, {nothing, isSettled}, {nothing, isSettled}}),
+		paused("the owner A wakes up alone, C has taken over", "s", 1,
+			[]tab{ownAB, aloneA, bcCB, ownBC},
+			[4][]int{{0, 1, 3}, {0, 2, 3}, {0, 2, 3}},
+			[4][]need{nil, {nothing, isSettled}, {nothing, isSettled}}),
+		paused("the backup A wakes up alone", "s", 1,
+			[]tab{abBA, aloneA, aloneB, abBA},
+			[4][]int{{0, 1, 3}, {0, 2, 3}},
+			[4][]need{nil, {nothing, isSettled}}),
+		paused("A deletes alone, and is paused", "sd", 2,
+			[]tab{abAB, aloneA, aloneB, abAB},
+			[4][]int{{0, 1, 1, 3}, {0, 2, 3}},
+			[4][]need{}),
+		backAgain,
 	}
 }
 

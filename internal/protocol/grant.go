@@ -61,7 +61,7 @@ func (s *Slot) copy() Message {
 		m.Have = mem.Digest(s.num, cache.OwnedOnly)
 		// Read after the digest, so that an entry evicted meanwhile is in one of the two.
 		m.Floor, m.Deletions = mem.Floor(s.num), mem.ForgottenDeletions(s.num)
-		m.Heirs, m.Freed = s.heirs, s.freed
+		m.Ancestors, m.Freed = s.ancestors, s.freed
 		m.Unseen = max(1, s.unseenUpTo, mem.Forgotten(s.num))
 	} else if s.backup { // what was copied ahead need not come with a Sync
 		m.Have = mem.Digest(s.num, cache.StagedOnly)

@@ -42,6 +42,7 @@ type scenario struct {
 	stage     uint8 // members that copy the slot ahead from the owner of table 0
 	strange   uint8 // members that take their slots again with their last table, because they meet strangers
 	stopped   uint8 // strange ones that drop their copies then, because their process was stopped
+	wakes     uint8 // the place in seq at which they do that instead; 0: the last
 	large     bool  // a Sync carries no entries
 	mute      uint8 // members whose messages are lost
 	split     uint8 // members of the second side of a split

@@ -204,7 +204,11 @@ func (r *runner) nextCalls(w *world, x uint8) {
 
 // mayCrash reports whether x may crash now.
 func (r *runner) mayCrash(w *world, x uint8) bool {
-	return int(r.sc.crash) == int(x)+1 && !w.crashed || int(r.sc.crash2) == int(x)+1 && !w.crashed2 && (!r.sc.rested || w.crashed && r.backedUp(w))
+	if int(r.sc.crash) == int(x)+1 && !w.crashed {
+		return true
+	}
+	afterFirst := w.crashed || r.sc.crash == 0
+	return int(r.sc.crash2) == int(x)+1 && !w.crashed2 && (!r.sc.rested || afterFirst && r.backedUp(w))
 }
 
 // backedUp reports whether every slot is backed up by what Stats says on the living nodes:

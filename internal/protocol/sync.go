@@ -31,8 +31,11 @@ func (s *Slot) raiseTerm() {
 // beginSync raises the term and sends the slot to its backups.
 func (s *Slot) beginSync(now time.Duration, out *Out) {
 	s.nonces++
+	s.noteLostBackups()
 	s.raiseTerm()
-	s.noteHeir()
+	if len(s.oldHolders()) > 0 {
+		s.addAncestors(Ancestor{Term: s.term})
+	}
 	s.sync = &syncing{nonce: s.nonces, waiting: slices.Clone(s.backups)}
 	s.sync.resend.start(now, s.shared.Resend)
 	s.sendSync(now, out)
@@ -93,7 +96,7 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 	case s.term.held() && s.term.Raiser != from && !slices.Contains(m.Merged, Copy{s.shared.Self, s.term, s.writes}):
 		a.Term = Term{} // the owner has neither made this copy nor merged it
 	case !s.backup:
-		s.free(m.Term)
+		s.dropApart(Ancestor{Term: m.Term})
 		s.known, s.merged = m.Term.Count, m.Merged
 	case s.incoming != nil && s.incoming.Nonce == m.Nonce:
 		return
@@ -126,7 +129,7 @@ func (s *Slot) adopt(out *Out) {
 	s.origin, s.window = m.Origin, window{}
 	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)
-	s.heirs = m.Heirs
+	s.ancestors = m.Ancestors
 	s.addFreed(m.Freed)
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
 }

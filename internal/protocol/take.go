@@ -67,7 +67,7 @@ func (s *Slot) drop() {
 	s.shared.Memory.DropSlot(s.num, cache.OwnedOnly|cache.StagedOnly)
 	if s.term.held() {
 		s.term, s.writes, s.merged = Term{}, 0, nil
-		s.heirs = nil
+		s.ancestors = nil
 	}
 }
 
@@ -84,7 +84,11 @@ func (s *Slot) Forget(out *Out) {
 			mem.RaiseFloor(s.num, it.Entry.Version)
 		}
 	}
-	s.drop()
+	if s.sync != nil && s.sync.nonce == 0 { // writes of this term may have been confirmed without a backup
+		s.drop()
+	} else {
+		s.dropApart(Ancestor{s.term, s.shared.Self})
+	}
 	mem.DropSlot(s.num, cache.NearOnly)
 	for k := range s.keys.all {
 		if k.write != nil && k.write.versioned() {
@@ -160,6 +164,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 // revokes the key at all members.
 func (s *Slot) activate(now time.Duration, out *Out) {
 	s.shared.Memory.DropSlot(s.num, cache.NearOnly|cache.StagedOnly)
+	s.noteLostOwners(s.take.grants)
 	s.taken = s.take.nonce
 	s.repeatedUpTo = s.shared.Clock.Now()
 	s.take, s.merged = nil, nil

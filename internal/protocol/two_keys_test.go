@@ -122,6 +122,44 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	}
 }
 
+// 2 confirms a deletion without its backup 3, and is paused before the next term. 3's copy has the
+// term of the copy that 2 drops, but it lacks the deletion.
+func TestCopyIsDroppedBeforeTheNextTerm(t *testing.T) {
+	const deletion, read = 1, 2
+	c := newStoreCluster(t)
+	key, other := cache.Ref{Hash: cache.Slots, Key: "key"}, cache.Ref{Hash: 2 * cache.Slots, Key: "other"}
+	write := func(w WriteCall) {
+		w.Deadline = never
+		c.do(2, func(s *Slot, out *Out) { s.Write(w, c.now, out) })
+	}
+	for m := Member(2); m <= 4; m++ {
+		c.see(m, 2, false, 2, 4, 3)
+	}
+	c.settle()
+	c.nodes[2].slot.oldLeasesEnd = 0
+	write(WriteCall{Ref: key, Value: []byte("old")})
+	c.settle()
+
+	write(WriteCall{Call: deletion, Ref: key, Op: OpDelete})
+	c.messages = c.messages[:1] // to 4
+	c.settle()
+	write(WriteCall{Ref: other, Value: []byte("other")})
+	c.see(2, 2, false, 2, 4)
+	c.messages = nil
+	c.do(2, (*Slot).Forget)
+	c.see(2, 2, true, 2)
+	c.see(3, 2, false, 3)
+	for m := Member(2); m <= 3; m++ {
+		c.see(m, 2, true, 2, 3)
+	}
+	c.settle()
+
+	c.do(2, func(s *Slot, out *Out) { s.Get(Get{Call: read, From: 2, Ref: key, Deadline: never}, c.now, out) })
+	if deleted, got := c.answers[deletion].Status, c.answers[read]; deleted != Written || got.Status != Missing {
+		t.Errorf("the Delete ends with %v, and the Get with %v %q; want written and missing", deleted, got.Status, got.Value)
+	}
+}
+
 // A deferred write expires between the grant and the fetch. Another key has raised the floor above
 // it before, so the floor does not show the loss. The backup's older value must not take its place.
 func TestEntryLostUnderAHighFloor(t *testing.T) {

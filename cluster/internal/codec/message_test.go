@@ -38,12 +38,13 @@ func testMessages() []protocol.Message {
 	ref := cache.Ref{Hash: ring.NewHasher("sessions").Hash("key"), Cache: 1, Key: "key"}
 	gen := protocol.Generation{Count: 3, Raiser: 9}
 	merged := []protocol.Copy{{Holder: 4, Term: protocol.Term{Count: 10, Raiser: 4}, Writes: 300}, {Holder: 1 << 63, Term: protocol.Term{Count: 1, Raiser: 5}}}
+	ancestors := []protocol.Ancestor{{Term: protocol.Term{Count: 9, Raiser: 3}}, {Term: protocol.Term{Count: 2, Raiser: 6}, Holder: 1 << 63}}
 	return []protocol.Message{
 		{Kind: protocol.Take, Slot: cache.Slots - 1, Nonce: 7, Digest: 1 << 63, Clears: 1 << 62},
 		{
 			Kind: protocol.Grant, Slot: 1, Nonce: 7, Digest: 8, Known: 12, Writes: 13, Merged: merged,
 			Term: protocol.Term{Count: 11, Raiser: 3}, Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Unseen: 100, Version: 1 << 60, Wait: time.Second,
-			Heirs: []protocol.Term{{Count: 9, Raiser: 3}}, Freed: []protocol.FreedFloor{{Floor: 101, Heir: protocol.Term{Count: 2, Raiser: 6}}},
+			Ancestors: ancestors, Freed: []protocol.FreedFloor{{Floor: 101, Except: ancestors[1]}},
 		},
 		{Kind: protocol.Done, Slot: 5, Digest: 6, Term: protocol.Term{Count: 1, Raiser: 2}},
 		{Kind: protocol.Held, Slot: 5, Digest: 6, Term: protocol.Term{Count: 7, Raiser: 8}},
@@ -62,7 +63,7 @@ func testMessages() []protocol.Message {
 		{
 			Kind: protocol.Sync, Slot: 1, Nonce: 7, Digest: 8, Term: protocol.Term{Count: 11, Raiser: 3}, Merged: merged,
 			Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Deletions: []cache.Watermark{{Cache: 1, Version: 98}, {Cache: cache.AnyCache, Version: 9}},
-			Origin: protocol.Origin{Since: 97, Lost: true}, Version: 1 << 60, Heirs: []protocol.Term{{Count: 11, Raiser: 3}},
+			Origin: protocol.Origin{Since: 97, Lost: true}, Version: 1 << 60, Ancestors: ancestors,
 			Content: []protocol.Item{{Ref: ref, Value: []byte("value"), Version: 5, Count: 3, Left: time.Second, Tags: []uint64{7, 8}}},
 		},
 		{Kind: protocol.Synced, Slot: 1, Nonce: 7, Term: protocol.Term{Count: 11, Raiser: 3}},

@@ -37,7 +37,7 @@ const (
 	HasListedCopies = minor3 // ListKeys.Table
 	HasServices     = minor3 // KindService
 
-	HasFreedFloors = minor4 // protocol.Message.Freed and Heirs, which older members skip
+	HasFreedFloors = minor4 // protocol.Message.Freed and Ancestors, which older members skip
 )
 
 // In reports whether a member of that version knows the feature.

@@ -75,6 +75,28 @@ func (c healCase) run(s *harness.Simulation) {
 	s.NoneLost(untouched)
 }
 
+// A node that wakes up in a partition drops its copies. That must not cost the other side any entry either.
+func TestSimHealAfterPauseKeepsEntries(t *testing.T) {
+	slow.Test(t)
+	for _, fence := range []int{0, 2} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.Near = -1
+			s.Change = func(cfg *cluster.Config) { cfg.Fence = fence }
+			nodes := s.Cluster(3)
+			s.Settled()
+			s.Fill(untouched)
+			nodes[0].Freeze()
+			s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[1:]), sim.BlackHole)
+			s.Apart(nodes[1:])
+			nodes[0].Thaw()
+			s.Apart(nodes[:1])
+			s.Net.Heal()
+			s.Settled()
+			s.NoneLost(untouched)
+		})
+	}
+}
+
 // expireOthers raises the floors of many slots: values expire that have replaced longer-lived ones.
 func expireOthers(s *harness.Simulation) {
 	c := s.All()[0].C
