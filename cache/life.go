@@ -41,10 +41,20 @@ func (s *shard) removeEnded(r *record, why end) {
 			c.expired.Add(1)
 		}
 		sl.forget(r.kind(), r.version, r.raisesFloor())
+		if r.kind() == Owned && !r.raisesFloor() && s.store.keepExpired.Load() {
+			s.leaveTombstone(sl, r)
+		}
 		return
 	}
 	k.Cleared++
-	if s.olderElsewhere(r) && !s.deleted(Owned, r.hash, r.version) {
+	if s.olderElsewhere(r) {
+		s.leaveTombstone(sl, r)
+	}
+}
+
+// leaveTombstone keeps out the older entries of a record that has ended.
+func (s *shard) leaveTombstone(sl *slot, r *record) {
+	if !s.deleted(Owned, r.hash, r.version) {
 		e := Entry{Version: r.version, Expires: s.now() + clearedFor}
 		s.addTombstone(sl, Owned, newTombstone(r.hash, r.cache(), &e, s.now()))
 	}

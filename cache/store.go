@@ -76,6 +76,8 @@ type Store struct {
 	tags          tags
 	clears        atomic.Uint64 // raised after a cache was cleared or a tag invalidated
 	keepDeletions atomic.Bool
+	keepExpired   atomic.Bool                      // see KeepExpired
+	droppedUpTo   atomic.Uint64                    // see DropUpTo
 	index         [kindCount]atomic.Pointer[index] // a slot's part is guarded by its shard's lock
 
 	reserving sync.Mutex // keeps the shards' lists of reserves alike; taken before their locks
@@ -189,6 +191,9 @@ func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 	defer sh.mu.Unlock()
 	if e.deletion() {
 		return sh.delete(ref.Hash, ref.Cache, &e)
+	}
+	if s.isDropped(e.Version) {
+		return Older, nil
 	}
 	return sh.put(&ref, &e)
 }

@@ -144,19 +144,24 @@ type Config struct {
 	// of two, one crash makes the other unready. Members must be able to find each other before
 	// they are ready. Default 1.
 	MinMembers int
-	// DataDir is a folder of this node alone. If all nodes have one, an orderly stop of all of them loses nothing: the
-	// last ones to Leave save their entries, and the next Start restores them. Nothing is written while the node
-	// serves, so a crash of all nodes still empties the cache. A file is not used if another node has served since it
-	// was made. docs/restart.md has the rules. A client ignores it. Default: none.
+	// DataDir is a folder of this node alone. If all nodes have one, an orderly stop of all of them loses nothing: each
+	// saves its entries in Leave, and the next Start restores them. Nothing is written while the node serves, so a crash
+	// of all nodes still empties the cache. A file is not used if another node has served since it was made, and has
+	// lost its memory. It is then set aside. docs/restart.md has the rules. A client ignores it. Default: none.
 	DataDir string
 	// DataWait is how long Start waits for the nodes that stopped with this one, in addition to its 30 s. After that
-	// the node serves without its file. Default 1 min.
+	// the node serves without its file, unless DataTrust allows it. Default 1 min.
 	DataWait time.Duration
-	// DataMaxAge is how old a file may be. Default 24 h.
+	// DataTrust is for how long after a stop the nodes serve with their files although one that stopped with them is
+	// missing after DataWait, or has an empty folder. That node merges its file when it comes. The risk: if it has
+	// served elsewhere meanwhile, the others serve what it has deleted until they meet it. Give all nodes the same
+	// value. Default 0: off.
+	DataTrust time.Duration
+	// DataMaxAge is how old a file may be, also one that is set aside. Default 24 h.
 	DataMaxAge time.Duration
-	// DataOverride names a file as the log does. That file and those of the same stop are used although needed nodes
-	// are missing. If one of these has served since, what it has deleted comes back. It works once, because the
-	// next file has another name.
+	// DataOverride names a file as the log does. If that file was set aside, its entries are added to those that the
+	// node has. Otherwise it is used, with the other files of its stop, although needed nodes are missing. Either way
+	// values that were deleted since may come back. It works once, because the next file has another name.
 	DataOverride string
 	// OnDataWait is called when Start begins to wait because of DataDir, when the reason changes, and with the zero
 	// value when the wait is over. An application can show that on its status page. It must return quickly.
@@ -174,14 +179,7 @@ type Config struct {
 // it.
 func (c Config) withDefaults() (Config, error) {
 	if c.Name == "" {
-		host, _ := os.Hostname()
-		host = strings.Map(func(r rune) rune {
-			if notInName(r) {
-				return '-'
-			}
-			return r
-		}, cmp.Or(host, "node"))
-		c.Name = host[:min(len(host), 64)] + "-" + strings.ToLower(rand.Text()[:8])
+		c.Name = defaultName()
 	}
 	if len(c.Name) > maxName {
 		return c, fmt.Errorf("cluster: Name of %d bytes is over the limit of %d", len(c.Name), maxName)
@@ -309,4 +307,16 @@ func loopback(host string) bool {
 	}
 	ip, err := netip.ParseAddr(host)
 	return err == nil && ip.IsLoopback()
+}
+
+// defaultName returns the host's name with a random suffix.
+func defaultName() string {
+	host, _ := os.Hostname()
+	host = strings.Map(func(r rune) rune {
+		if notInName(r) {
+			return '-'
+		}
+		return r
+	}, cmp.Or(host, "node"))
+	return host[:min(len(host), 64)] + "-" + strings.ToLower(rand.Text()[:8])
 }

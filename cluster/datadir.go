@@ -57,7 +57,7 @@ func (c Config) withDataDefaults() (Config, error) {
 	if c.Client {
 		c.DataDir = ""
 	}
-	if err := cmp.Or(notNegative("DataWait", c.DataWait), notNegative("DataMaxAge", c.DataMaxAge)); err != nil {
+	if err := cmp.Or(notNegative("DataWait", c.DataWait), notNegative("DataMaxAge", c.DataMaxAge), notNegative("DataTrust", c.DataTrust)); err != nil {
 		return c, err
 	}
 	c.DataWait, c.DataMaxAge = cmp.Or(c.DataWait, DefaultDataWait), cmp.Or(c.DataMaxAge, DefaultDataMaxAge)
@@ -100,11 +100,15 @@ func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
 	}
 	warnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
 	warnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
+	warnOfUnit(c.Logger, "Config.DataTrust", c.DataTrust)
+	if err := folder.Unlocked(); err != nil {
+		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this folder", "err", err)
+	}
 	note, _ := folder.Found()
 	if !named {
 		c.Name = cmp.Or(note.Name, c.Name)
 	}
-	if c.DataOverride != "" && !note.Overridden {
+	if c.DataOverride != "" && !note.Overridden && !folder.NamesAside() {
 		c.Logger.Warn("cluster: DataOverride has no effect: the folder has no such file that could be used", "file", c.DataOverride)
 	}
 	return folder, nil
@@ -122,30 +126,35 @@ func (n *Node) leaveAfterStart(ctx context.Context) {
 	<-n.hasLeft
 }
 
-var errNotLast = errors.New("cluster: entries were neither handed over nor saved: another member may still serve")
+var errNotLast = errors.New("cluster: entries were not handed over, and another member may still serve")
 
-// leaveWithFolder does the rest of leaving after the handover, whose error it gets. The last nodes save what they have
-// when no other node reaches them any more. It calls warn unless the entries are saved.
+// leaveWithFolder does the rest of leaving after the handover, whose error it gets. A node saves what it still has when
+// no other node reaches it any more. It calls warn unless the node is among the last, and its entries are saved.
 func (n *Node) leaveWithFolder(ctx context.Context, handover error, warn func()) {
-	needs, last := n.members.Farewell(ctx)
+	farewell := n.members.Farewell(ctx)
 	n.shut.Store(true)
 	n.members.SayGoodbye(ctx)
 	hungUp := n.hangUp()
 	var memory *datadir.Memory
-	if last {
+	if farewell.Saves {
 		m := n.members.Memory()
-		memory, handover = &m, nil
+		memory = &m
+		n.saving.Store(farewell.Last)
+	}
+	if farewell.Last {
+		handover = nil
 	} else if handover == nil && n.hasServed() && n.slots.Held() > 0 {
 		handover = errNotLast
 	}
-	saved, err := n.folder.Leave(n.cfg.Name, needs, memory)
+	saved, err := n.folder.Leave(farewell.Needs, farewell.History, memory)
 	n.folder.Close()
 	if err != nil {
 		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", n.cfg.DataDir, err)
 	}
-	if last && err == nil {
-		n.logSaved(saved, needs)
-	} else {
+	if saved.File != "" {
+		n.logSaved(saved, farewell.Needs)
+	}
+	if !farewell.Last || err != nil {
 		warn()
 	}
 	err = errors.Join(handover, err)
@@ -163,6 +172,6 @@ func (n *Node) logSaved(saved datadir.Result, needs []datadir.Need) {
 	slices.Sort(all)
 	n.log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
 	if len(lost) > 0 {
-		n.log.Warn("cluster: the file will be used only with an override: lost members may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
+		n.log.Warn("cluster: the file will be used only together with the files of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
 	}
 }

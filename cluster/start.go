@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -30,6 +31,15 @@ const startFor = 30 * time.Second
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.startTime())
 	defer cancel()
+	n, err := start(ctx, cfg)
+	if errors.Is(err, ErrName) && cfg.Name == "" && cfg.DataDir != "" { // the name is from a copy of another node's folder
+		cfg.Name = defaultName()
+		return start(ctx, cfg)
+	}
+	return n, err
+}
+
+func start(ctx context.Context, cfg Config) (*Node, error) {
 	n, err := listen(ctx, cfg)
 	if err != nil {
 		return nil, err

@@ -37,6 +37,7 @@ const (
 	HasListedCopies = minor3 // ListKeys.Table
 	HasServices     = minor3 // KindService
 
+	HasHistories   = minor4 // a folder's status has a history, members swap it too, and nodes stop together
 	HasFreedFloors = minor4 // protocol.Message.Freed and Ancestors, which older members skip
 )
 

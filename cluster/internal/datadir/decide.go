@@ -1,64 +1,12 @@
 package datadir
 
 import (
+	"cmp"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
-
-// Phase is how far a running node has come. The numbers go over the wire.
-type Phase uint8
-
-// The phases of a node that has a folder.
-const (
-	Starting Phase = iota // it looks for members
-	Waiting               // it asks Decide what to do
-	Loaded                // the same, and it has the entries of its file in memory
-	Resuming              // it turns active together with those in Status.With
-	Going                 // it turns active without a file
-	Serving               // it lets others join
-	Stopping              // it lets nobody join any more
-)
-
-// Status is what nodes with folders tell each other.
-type Status struct {
-	ID       protocol.Member // not sent: the connection says it
-	Sequence uint64          // of two from one node, the higher is newer
-	Phase    Phase
-	Late     bool              // its wait is over
-	With     []protocol.Member // see Resuming
-	// Note is as the node has found it. Its Stage is Saved only while the file may yet be used. From Serving on, it has
-	// the Needs of this moment.
-	Note
-	Age time.Duration // of the note
-}
-
-func (s *Status) hasFile() bool { return s.Stage == Saved }
-
-// Append encodes a status.
-func (s *Status) Append(b []byte) []byte {
-	b = appendNumbers(b, s.Sequence, uint64(s.Phase), bits(s.Late, s.Overridden), uint64(len(s.With)))
-	for _, id := range s.With {
-		b = codec.AppendMember(b, id)
-	}
-	return codec.AppendDuration(s.append(b), s.Age)
-}
-
-// DecodeStatus reads the status of a member.
-func DecodeStatus(from protocol.Member, b []byte) (Status, error) {
-	d := codec.NewDecoder(b)
-	s := Status{ID: from, Sequence: d.Uvarint(), Phase: Phase(d.UpTo(int(Stopping)))}
-	flags := d.Uvarint()
-	for range d.Length(8) {
-		s.With = append(s.With, d.Member())
-	}
-	s.Note, s.Age = decodeNote(&d), d.Duration()
-	unpack(flags, &s.Late, &s.Overridden)
-	return s, d.Err()
-}
 
 // Step is what a starting node does next.
 type Step uint8
@@ -71,92 +19,202 @@ const (
 	Resume             // turn active together with others
 	Begin              // a cluster without entries
 	Join               // a cluster that serves
+	Merge              // join a cluster that serves, and bring the file
 )
+
+// Situation is what a starting node knows.
+type Situation struct {
+	Me     *Status
+	Others []Status // all nodes with folders that it knows, and members without one
+	Silent bool     // one of them has not answered just now
+	Trusts bool     // the file is younger than Config.DataTrust
+	Fence  int
+}
 
 // Decision is the result of Decide.
 type Decision struct {
 	Step    Step
 	Fault   *Fault            // of Refuse
-	Missing []string          // the names of needed nodes that have not come
 	With    []protocol.Member // of Resume
+	Missing []Need            // needed nodes that have not come
+	Keepers []uint64          // see Verdict
+	// Trusted are the needed nodes that the file is used without, or will be after the wait, only because of DataTrust.
+	Trusted []Need
+	// Excused: the file is used without the missing nodes, or will be after the wait.
+	Excused bool
 }
 
-// Decide returns the next step of a starting node. others are all nodes with folders that it knows. If one of them has not
-// answered just now, silent is true.
+// Decide returns the next step of a starting node.
 //
 // A node resumes only after it has told all others that it has loaded its file. None of them begins after that. One that
 // has decided to begin before says so in its answer.
-func Decide(me *Status, others []Status, silent bool) Decision {
-	some := func(f func(Status) bool) bool { return slices.ContainsFunc(others, f) }
-	ahead := slices.IndexFunc(others, func(o Status) bool {
-		return o.Phase == Going || o.Phase == Serving || o.Phase == Resuming && !slices.Contains(o.With, me.ID)
-	})
-	late := me.Late || some(func(o Status) bool { return o.Late })
-	awaited := some(func(o Status) bool { return o.Phase == Resuming && slices.Contains(o.With, me.ID) })
+func Decide(s Situation) Decision {
+	me := s.Me
+	ahead := s.some(func(o *Status) bool { return o.Phase != Stopping && o.servesWithout(me.ID) })
 	switch {
-	case ahead >= 0 && me.hasFile():
-		return Decision{Step: Refuse, Fault: fault(Outdated, "%s serves already", others[ahead].Name)}
-	case awaited && !me.hasFile():
-		return resume(others)
-	case some(func(o Status) bool { return o.Phase == Serving }):
+	case s.some(func(o *Status) bool { return o.Folder == me.Folder }):
+		return Decision{} // one of the two takes another number
+	case ahead && me.hasFile():
+		return s.withLateFile()
+	case s.awaited() && !me.hasFile():
+		return Decision{Step: Resume, With: s.loaded()}
+	case s.anyIn(Serving):
 		return Decision{Step: Join}
-	case ahead >= 0, silent, some(func(o Status) bool { return o.Phase == Stopping }):
+	case ahead, s.Silent, s.anyIn(Stopping):
 		return Decision{}
 	case me.hasFile():
-		return withFile(me, others, late || awaited)
-	case some(func(o Status) bool { return o.hasFile() || o.Phase == Resuming }):
+		return s.withFile()
+	case s.anyIn(Resuming), s.some((*Status).hasFile):
 		return Decision{}
 	}
 	// Another node may come with a file. Of those that could begin, one goes first.
-	d := Decision{Missing: absent(append(notes(others), me.Note))}
-	if (late || len(d.Missing) == 0) && !some(func(o Status) bool { return o.Phase == Waiting && o.ID < me.ID }) {
+	d := Decision{Missing: absent(append(s.notes(), me.Note))}
+	first := !s.some(func(o *Status) bool { return o.Phase == Waiting && o.ID < me.ID })
+	if first && (s.late() || len(d.Missing) == 0) {
 		d.Step = Begin
 	}
 	return d
 }
 
-// withFile is Decide for a node whose file may yet be used.
-func withFile(me *Status, others []Status, late bool) Decision {
-	missing, f := Judge(&me.Note, notes(others))
-	switch {
-	case f != nil:
-		return Decision{Step: Refuse, Fault: f}
-	case len(missing) > 0 && late:
-		return Decision{Step: Refuse, Fault: GaveUp(missing)}
-	case len(missing) > 0:
-		return Decision{Missing: missing}
-	case me.Phase != Loaded:
-		return Decision{Step: Load}
-	case slices.ContainsFunc(others, func(o Status) bool { return o.hasFile() && o.Phase < Loaded }):
+// withFile is Decide for a node whose file may yet be used, while nobody serves.
+func (s *Situation) withFile() Decision {
+	d := s.judge(false)
+	if d.Step != Load || s.Me.Phase != Loaded {
+		return d
+	}
+	if s.some(func(o *Status) bool { return o.hasFile() && o.Phase < Loaded }) {
 		return Decision{}
 	}
-	return resume(others)
+	d.Step, d.With = Resume, s.loaded()
+	return d
 }
 
-// GaveUp returns the fault of a node that has waited in vain.
-func GaveUp(missing []string) *Fault {
-	return fault(Incomplete, "the wait is over, and these nodes have not come: %s", strings.Join(missing, ", "))
-}
-
-func resume(others []Status) Decision {
-	d := Decision{Step: Resume}
-	for _, o := range others {
-		if o.Phase == Loaded || o.Phase == Resuming {
-			d.With = append(d.With, o.ID)
-		}
+// withLateFile is Decide for a node whose file may yet be used, when others serve without it.
+func (s *Situation) withLateFile() Decision {
+	if s.awaited() { // it can neither wait for those that serve, nor let the others wait
+		return Decision{Step: Refuse, Fault: fault(Outdated, "other nodes serve already")}
+	}
+	if s.anyIn(Resuming) { // their status has their old history
+		return Decision{}
+	}
+	d := s.judge(true)
+	switch {
+	case d.Step != Load:
+	case s.Silent, !s.anyIn(Serving):
+		d.Step = Wait
+	case s.Me.Phase == Loaded:
+		d.Step = Merge
 	}
 	return d
 }
 
-func notes(list []Status) (all []Note) {
-	for i := range list {
-		all = append(all, list[i].Note)
+// judge applies the rule, and decides about the needed nodes that have not shown their folders. The step is Load if
+// the file may be used. While others serve without its entries, waiting only costs misses.
+func (s *Situation) judge(othersServe bool) Decision {
+	file, others := s.Me.Note, s.notes()
+	majority, complete := s.majority()
+	if majority { // no other member can have had a quorum since
+		file.Needs = slices.Clone(file.Needs)
+		for i := range file.Needs {
+			file.Needs[i].Fate = Stopped
+		}
+	}
+	v := Judge(&file, others)
+	if v.Fault != nil {
+		return Decision{Step: Refuse, Fault: v.Fault}
+	}
+	resumedWithout := slices.ContainsFunc(others, func(o Note) bool {
+		why, ok := o.expects(&file)
+		return ok && why == Late
+	})
+	unexcused := func(x Need) bool { return x.Fate == MayServe || !majority && !resumedWithout && !s.Trusts }
+	if i := slices.IndexFunc(v.Emptied, unexcused); i >= 0 {
+		return Decision{Step: Refuse, Fault: fault(Incomplete, "%s has come without the note in its folder", v.Emptied[i].Name)}
+	}
+	d := Decision{Missing: v.Missing, Keepers: v.Keepers, Excused: !slices.ContainsFunc(v.Missing, unexcused)}
+	if d.Excused && !majority && !resumedWithout {
+		d.Trusted = slices.Concat(v.Missing, v.Emptied)
+	}
+	late := s.late() || s.awaited()
+	switch {
+	case len(v.Missing) == 0, d.Excused && (late || complete || othersServe):
+		d.Step = Load
+	case late:
+		return Decision{Step: Refuse, Fault: GaveUp(v.Missing)}
+	}
+	return d
+}
+
+// majority reports whether the files of the last table are a quorum of it, and whether they have all slots.
+func (s *Situation) majority() (enough, complete bool) {
+	t := s.Me.Table
+	files := 1
+	for i := range s.Others {
+		if o := &s.Others[i]; o.hasFile() && o.Table.ID == t.ID && !o.servesWithout(s.Me.ID) {
+			files++
+		}
+	}
+	enough = t.ID != 0 && t.Fence == s.Fence && 2*t.Fence > t.Members && files >= t.Fence
+	return enough, enough && t.Members-files <= t.Spare
+}
+
+// GaveUp returns the fault of a node that has waited in vain.
+func GaveUp(missing []Need) *Fault {
+	return fault(Incomplete, "the wait is over, and these nodes have not come: %s", strings.Join(Names(missing), ", "))
+}
+
+// Names returns the sorted names of some nodes, each once.
+func Names(needs []Need) (names []string) {
+	for _, x := range needs {
+		names = append(names, x.Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (s *Situation) some(f func(*Status) bool) bool {
+	return slices.ContainsFunc(s.Others, func(o Status) bool { return f(&o) })
+}
+
+func (s *Situation) anyIn(p Phase) bool {
+	return s.some(func(o *Status) bool { return o.Phase == p })
+}
+
+// late reports whether the wait of any node is over.
+func (s *Situation) late() bool {
+	return s.Me.Late || s.some(func(o *Status) bool { return o.Late && o.Phase < Going })
+}
+
+// awaited reports whether another node resumes, and waits for this one.
+func (s *Situation) awaited() bool {
+	return s.some(func(o *Status) bool { return o.Phase == Resuming && slices.Contains(o.With, s.Me.ID) })
+}
+
+// loaded returns the other nodes that have the entries of their files in memory.
+func (s *Situation) loaded() (list []protocol.Member) {
+	for i := range s.Others {
+		if o := &s.Others[i]; o.Phase == Loaded || o.Phase == Resuming {
+			list = append(list, o.ID)
+		}
+	}
+	return list
+}
+
+// notes returns the notes of the others. A node that serves gets the note that it would write if it saved now.
+func (s *Situation) notes() (all []Note) {
+	for i := range s.Others {
+		n := s.Others[i].Note
+		if s.Others[i].servesWithout(s.Me.ID) {
+			n.Run++
+			n.Stage, n.serves = Saved, true
+		}
+		all = append(all, n)
 	}
 	return all
 }
 
-// absent names the nodes that one of these needs, and that are not among them.
-func absent(present []Note) (names []string) {
+// absent returns the nodes that one of these needs, and that are not among them.
+func absent(present []Note) (list []Need) {
 	folders, named := make(map[uint64]bool), make(map[string]bool)
 	for _, n := range present {
 		folders[n.Folder], named[n.Name] = true, true
@@ -164,10 +222,10 @@ func absent(present []Note) (names []string) {
 	for _, n := range present {
 		for _, x := range n.Needs {
 			if !folders[x.Folder] && !named[x.Name] {
-				names, named[x.Name] = append(names, x.Name), true
+				list, named[x.Name] = append(list, x), true
 			}
 		}
 	}
-	slices.Sort(names)
-	return names
+	slices.SortFunc(list, func(a, b Need) int { return cmp.Compare(a.Name, b.Name) })
+	return list
 }

@@ -19,9 +19,17 @@ func TestDecide(t *testing.T) {
 	needsA, needsB := need("a", 1, Stopped), need("b", 1, Stopped)
 	fileA, fileB := note("a", 1, Saved, needsB), note("b", 1, Saved, needsA)
 	leftA, leftB, newC := note("a", 1, Left, needsB), note("b", 1, Left, needsA), note("c", 0, Unused)
+	needsC := need("c", 1, Stopped)
+	servingB := fileB.keeps(1, Late, needsA).is(Serving)
+	ofThree := func(n Note, table uint64, spare int) Note {
+		n.Needs = append(slices.Clone(n.Needs), needsC)
+		n.Table = Table{ID: table, Members: 3, Fence: 2, Spare: spare}
+		return n
+	}
 	for name, x := range map[string]struct {
 		all    []Status // the first decides
 		silent bool
+		trusts bool
 		want   Step
 		with   []protocol.Member
 	}{
@@ -43,14 +51,28 @@ func TestDecide(t *testing.T) {
 		"it waits for the other to load":         {all: []Status{fileA.is(Loaded), fileB.is(Waiting)}, want: Wait},
 		"both resume":                            {all: []Status{fileA.is(Loaded), fileB.is(Loaded)}, want: Resume, with: []protocol.Member{'b'}},
 		"the other is first":                     {all: []Status{fileA.is(Loaded), fileB.is(Resuming, 'a')}, want: Resume, with: []protocol.Member{'b'}},
-		"the other resumes without it":           {all: []Status{fileA.is(Loaded), fileB.is(Resuming)}, want: Refuse},
+		"the other resumes without it":           {all: []Status{fileA.is(Loaded), fileB.is(Resuming)}, want: Wait},
 		"the other has begun during the load":    {all: []Status{fileA.is(Loaded), leftB.is(Going)}, want: Refuse},
 		"the other has gone during the load":     {all: []Status{fileA.is(Loaded)}, want: Wait},
 		"it resumes alone":                       {all: []Status{fileA.is(Loaded), leftB.is(Waiting)}, want: Resume},
+		"trust does not shorten the wait":        {all: []Status{fileA.is(Waiting)}, trusts: true, want: Wait},
+		"with trust it loads after the wait":     {all: []Status{fileA.is(Waiting).late()}, trusts: true, want: Load},
+		"not if the other may still serve":       {all: []Status{note("a", 1, Saved, need("b", 1, MayServe)).is(Waiting).late()}, trusts: true, want: Refuse},
+		"the other's folder is empty":            {all: []Status{fileA.is(Waiting), note("b", 0, Unused).in(7).is(Waiting)}, want: Refuse},
+		"trust excuses that":                     {all: []Status{fileA.is(Waiting), note("b", 0, Unused).in(7).is(Waiting)}, trusts: true, want: Load},
+		"a cluster expects its file":             {all: []Status{fileA.is(Waiting), servingB}, want: Load},
+		"it merges the file":                     {all: []Status{fileA.is(Loaded), servingB}, want: Merge},
+		"not before all members have answered":   {all: []Status{fileA.is(Loaded), servingB}, silent: true, want: Wait},
+		"one member does not expect it":          {all: []Status{fileA.is(Loaded), servingB, newC.is(Serving)}, want: Refuse},
+		"a majority has all slots":               {all: []Status{ofThree(fileA, 5, 1).is(Waiting), ofThree(fileB, 5, 1).is(Waiting)}, want: Load},
+		"one that lacks slots waits first":       {all: []Status{ofThree(fileA, 5, 0).is(Waiting), ofThree(fileB, 5, 0).is(Waiting)}, want: Wait},
+		"and then loads":                         {all: []Status{ofThree(fileA, 5, 0).is(Waiting).late(), ofThree(fileB, 5, 0).is(Waiting)}, want: Load},
+		"not with a file of another table":       {all: []Status{ofThree(fileA, 5, 1).is(Waiting).late(), ofThree(fileB, 6, 1).is(Waiting)}, want: Refuse},
+		"another node has the same folder":       {all: []Status{note("a", 1, Saved).is(Waiting), fileB.in('a').is(Waiting)}, want: Wait},
 		"it is awaited, and has lost its file":   {all: []Status{leftA.is(Waiting), fileB.is(Resuming, 'a')}, want: Resume, with: []protocol.Member{'b'}},
 		"it is awaited, and misses another node": {all: []Status{fileA.is(Loaded), note("c", 0, Saved).is(Resuming, 'a')}, want: Refuse},
 	} {
-		if d := Decide(&x.all[0], x.all[1:], x.silent); d.Step != x.want || !slices.Equal(d.With, x.with) {
+		if d := Decide(Situation{Me: &x.all[0], Others: x.all[1:], Silent: x.silent, Trusts: x.trusts, Fence: 2}); d.Step != x.want || !slices.Equal(d.With, x.with) {
 			t.Errorf("%s: %+v, want step %d with %v", name, d, x.want, x.with)
 		}
 	}
@@ -59,13 +81,42 @@ func TestDecide(t *testing.T) {
 func TestStatusEncoding(t *testing.T) {
 	s := note("a", 3, Saved, need("b", 1, Died)).overridden().is(Resuming, 'b').late()
 	s.Sequence, s.Age, s.File, s.Failure, s.At = 5, time.Second, 7, "full", time.UnixMicro(stop.UnixMicro())
+	s.Renamed, s.Leaves, s.DropUpTo, s.History = true, true, 9, sampleHistory()
 	b := s.Append(nil)
 	if got, err := DecodeStatus(s.ID, b); err != nil || !reflect.DeepEqual(got, s) {
 		t.Errorf("%+v, %v, want %+v", got, err, s)
 	}
+	older := len(b) - len(appendNumbers(s.History.append(nil), s.DropUpTo)) // what protocol 5.3 sends
 	for size := range b {
-		if _, err := DecodeStatus(s.ID, b[:size]); err == nil {
-			t.Errorf("%d of %d bytes are accepted", size, len(b))
+		got, err := DecodeStatus(s.ID, b[:size])
+		if (err == nil) != (size == older) {
+			t.Errorf("%d of %d bytes: %v", size, len(b), err)
+		}
+		if size == older && (got.From != s.Run || len(got.Trusted) > 0) {
+			t.Errorf("an older node's history is %+v", got.History)
+		}
+	}
+}
+
+func TestMustRenumber(t *testing.T) {
+	original := note("a", 1, Saved).is(Waiting)
+	copied := original
+	copied.Name, copied.Renamed = "x", true
+	serving := copied
+	serving.Phase = Serving
+	for name, x := range map[string]struct {
+		me, other Status
+		want      bool
+	}{
+		"a copy":                    {copied, original, true},
+		"the original":              {original, copied, false},
+		"one of two copies":         {copied, copied, true},
+		"the original comes second": {original, serving, true},
+		"a node that serves":        {serving, copied, false},
+		"another folder":            {copied, note("b", 1, Saved).is(Waiting), false},
+	} {
+		if got := x.me.MustRenumber(&x.other); got != x.want {
+			t.Errorf("%s: %v, want %v", name, got, x.want)
 		}
 	}
 }

@@ -61,6 +61,27 @@ func (f *Folder) writeFile(name string, content func(*frameWriter) error) error 
 	if err != nil {
 		return err
 	}
+	return f.fill(file, name, content)
+}
+
+// overwriteFile is like writeFile, but keeps the file if there is one. Without content it leaves the file empty.
+func (f *Folder) overwriteFile(name string, content func(*frameWriter) error) error {
+	var file *os.File
+	err := f.step("truncate "+name, func() (err error) {
+		file, err = os.OpenFile(f.path(name), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if content == nil {
+		return errors.Join(f.step("sync "+name, file.Sync), file.Close())
+	}
+	return f.fill(file, name, content)
+}
+
+// fill writes the frames of content into an empty file, syncs it and closes it.
+func (f *Folder) fill(file *os.File, name string, content func(*frameWriter) error) error {
 	w, err := newFrameWriter(stepper{f, "write " + name, file.Write}, strings.TrimSuffix(name, ".new"), *f.keys.Load())
 	if err == nil {
 		err = content(w)
@@ -74,13 +95,14 @@ func (f *Folder) writeFile(name string, content func(*frameWriter) error) error 
 	return errors.Join(err, file.Close())
 }
 
-func (f *Folder) readFile(name string, content func(*frameReader) *Fault) *Fault {
+// readFile reads a file that had the name written when it was made.
+func (f *Folder) readFile(name, written string, keys Keys, content func(*frameReader) *Fault) *Fault {
 	file, err := os.Open(f.path(name))
 	if err != nil {
 		return unreadable(name, err)
 	}
 	defer file.Close()
-	r, failed := newFrameReader(stepper{f, "read " + name, file.Read}, name, *f.keys.Load())
+	r, failed := newFrameReader(stepper{f, "read " + name, file.Read}, written, keys)
 	if failed != nil {
 		return failed
 	}

@@ -9,9 +9,11 @@ import (
 	"runtime"
 )
 
-func lock(string) (*os.File, error) {
-	return nil, fmt.Errorf("a folder cannot be locked on %s: %w", runtime.GOOS, errors.ErrUnsupported)
+func lock(*os.File) error {
+	return fmt.Errorf("a folder cannot be locked on %s: %w", runtime.GOOS, errors.ErrUnsupported)
 }
+
+func isUnsupported(err error) bool { return errors.Is(err, errors.ErrUnsupported) }
 
 func rename(from, to string) error { return os.Rename(from, to) }
 func syncFolder(string) error      { return errors.ErrUnsupported }

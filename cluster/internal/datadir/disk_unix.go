@@ -8,19 +8,18 @@ import (
 	"syscall"
 )
 
-// lock opens a file that nobody else can lock until it is closed, or the process ends.
-func lock(path string) (*os.File, error) {
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err == nil {
-		return file, nil
-	}
+// lock keeps everybody else from locking a file until it is closed, or the process ends.
+func lock(file *os.File) error {
+	err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		err = errInUse
+		return errInUse
 	}
-	return nil, errors.Join(err, file.Close())
+	return err
+}
+
+// isUnsupported reports whether a file system has no locks, or cannot sync a folder.
+func isUnsupported(err error) bool {
+	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOLCK)
 }
 
 func rename(from, to string) error { return os.Rename(from, to) }

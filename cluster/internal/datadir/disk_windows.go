@@ -7,20 +7,19 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// lock opens a file that nobody else can lock until it is closed, or the process ends.
-func lock(path string) (*os.File, error) {
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
+// lock keeps everybody else from locking a file until it is closed, or the process ends.
+func lock(file *os.File) error {
 	const exclusive = windows.LOCKFILE_EXCLUSIVE_LOCK | windows.LOCKFILE_FAIL_IMMEDIATELY
-	if err = windows.LockFileEx(windows.Handle(file.Fd()), exclusive, 0, 1, 0, new(windows.Overlapped)); err == nil {
-		return file, nil
-	}
+	err := windows.LockFileEx(windows.Handle(file.Fd()), exclusive, 0, 1, 0, new(windows.Overlapped))
 	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
-		err = errInUse
+		return errInUse
 	}
-	return nil, errors.Join(err, file.Close())
+	return err
+}
+
+// isUnsupported reports whether a file system has no locks.
+func isUnsupported(err error) bool {
+	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, windows.ERROR_INVALID_FUNCTION)
 }
 
 // rename returns when the new name is on the disk, because Windows cannot sync a folder.

@@ -68,6 +68,24 @@ func open(t testing.TB, cfg Config) *Folder {
 
 var sampleNeeds = []Need{need("b", 2, Stopped), need("c", 1, Died).ago(time.Minute), need("d", 1, MayServe)}
 
+// sampleHistory has one of everything. It is in testdata, so it never changes.
+func sampleHistory() History {
+	h := History{
+		From: 1, Lineage: 13, Era: 14, Crashed: true, LostAt: time.UnixMicro(stop.UnixMicro() - 1), Clock: 2, Table: Table{ID: 3, Members: 5, Fence: 4, Spare: 1},
+		Expected: []Absentee{{Name: "b", Folder: 6, Run: 7, Absence: Late, For: time.Hour}},
+		Trusted:  []Absentee{{Name: "c", Folder: 8, Run: 9, Version: 10, Era: 13, For: time.Minute}},
+	}
+	h.Listed.add(Listing{Cache: "sessions", Tag: 11, OrNone: true, Found: []uint64{12}}, 14)
+	return h
+}
+
+// void begins the next run of the node a, which sets an unused file aside.
+func void(f *Folder) error {
+	last, unused := f.Found()
+	last.Name = "a"
+	return f.Void(&last, unused)
+}
+
 // run is the life of a node that saves m.
 func run(cfg Config, m *Memory) error {
 	f, err := Open(cfg)
@@ -75,8 +93,8 @@ func run(cfg Config, m *Memory) error {
 		return err
 	}
 	defer f.Close()
-	if err = f.Void("a"); err == nil {
-		_, err = f.Leave("a", sampleNeeds, m)
+	if err = void(f); err == nil {
+		_, err = f.Leave(sampleNeeds, sampleHistory(), m)
 	}
 	return err
 }
@@ -172,21 +190,29 @@ func restores(t *testing.T, f *Folder, want *Memory) {
 	}
 }
 
-// Every later version reads what format 1 has written.
-func TestSampleOfFormat1(t *testing.T) {
-	const path = "testdata/format1"
-	if _, err := os.Stat(path); *writeSample && err != nil {
-		must(t, run(config(path), sample(t)))
-		must(t, os.Remove(filepath.Join(path, lockFile)))
+// Every later version reads what the earlier ones have written. Format 2 has changed only the note.
+func TestSamplesOfAllFormats(t *testing.T) {
+	lost := []Absentee{{Name: "c", Folder: 'c', Run: 1, For: NeededFor - time.Minute}, {Name: "d", Folder: 'd', Run: 1, For: NeededFor}}
+	for path, history := range map[string]History{
+		"testdata/format1": {From: 1, Expected: lost},
+		"testdata/format2": sampleHistory(),
+	} {
+		if _, err := os.Stat(path); *writeSample && err != nil {
+			must(t, run(config(path), sample(t)))
+			must(t, os.Remove(filepath.Join(path, lockFile)))
+		}
+		dir := t.TempDir()
+		must(t, os.CopyFS(dir, os.DirFS(path)))
+		f := open(t, config(dir))
+		n, fault := f.Found()
+		if fault != nil || n.Name != "a" || n.Run != 1 || n.Stage != Saved || !n.At.Equal(stop) || !reflect.DeepEqual(n.Needs, sampleNeeds) {
+			t.Fatalf("%s: the note is %+v: %v", path, n, fault)
+		}
+		if !reflect.DeepEqual(n.History, history) {
+			t.Errorf("%s: the history is %+v, want %+v", path, n.History, history)
+		}
+		restores(t, f, sample(t))
 	}
-	dir := t.TempDir()
-	must(t, os.CopyFS(dir, os.DirFS(path)))
-	f := open(t, config(dir))
-	n, fault := f.Found()
-	if fault != nil || n.Name != "a" || n.Run != 1 || n.Stage != Saved || !n.At.Equal(stop) || !reflect.DeepEqual(n.Needs, sampleNeeds) {
-		t.Fatalf("the note is %+v: %v", n, fault)
-	}
-	restores(t, f, sample(t))
 }
 
 // The sizes are on both sides of what the store copies, and of a frame.
@@ -268,9 +294,9 @@ func TestCrashAtEveryStep(t *testing.T) {
 		var f *Folder
 		if f, err = Open(crashing); err == nil {
 			f.Load(t.Context(), *newMemory(t, 0))
-			if err = f.Void("a"); err == nil {
+			if err = void(f); err == nil {
 				served = true
-				_, err = f.Leave("a", nil, m)
+				_, err = f.Leave(nil, History{From: 1}, m)
 			}
 			f.Close()
 		}
@@ -294,7 +320,7 @@ func TestStartThatEndsAfterTheLoadKeepsTheFile(t *testing.T) {
 			t.Fatal(fault)
 		}
 		restores(t, f, m)
-		_, err := f.Leave("a", nil, nil)
+		_, err := f.Leave(nil, History{From: 1}, nil)
 		must(t, err)
 		f.Close()
 	}

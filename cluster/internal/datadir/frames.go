@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
@@ -25,8 +26,10 @@ import (
 // Without a secret the key is sealed under one that everybody knows. The seals are then only checksums.
 
 const (
-	magic  = "peercache\n"
-	format = 1
+	magic = "peercache\n"
+	// The formats that this version writes. It reads all earlier ones. Format 2 of the note has added the History.
+	entriesFormat = 1
+	noteFormat    = 2
 
 	saltBytes   = 32
 	keyBytes    = 32
@@ -43,9 +46,18 @@ type Keys struct {
 	Secrets [][]byte // derived from the cluster's secrets; none if it has none
 }
 
+func formatOf(name string) uint16 {
+	if name == noteFile {
+		return noteFormat
+	}
+	return entriesFormat
+}
+
+func noSecret() []byte { return make([]byte, keyBytes) }
+
 func (k Keys) secrets() [][]byte {
 	if len(k.Secrets) == 0 {
-		return [][]byte{make([]byte, keyBytes)}
+		return [][]byte{noSecret()}
 	}
 	return k.Secrets[:min(len(k.Secrets), maxKeys)]
 }
@@ -93,7 +105,7 @@ func newFrameWriter(w io.Writer, name string, keys Keys) (*frameWriter, error) {
 		}
 		head = s.aead.Seal(head, s.next(), key, cluster[:])
 	}
-	b := binary.BigEndian.AppendUint16([]byte(magic), format)
+	b := binary.BigEndian.AppendUint16([]byte(magic), formatOf(name))
 	b = append(binary.BigEndian.AppendUint16(b, uint16(len(head))), head...)
 	if _, err := w.Write(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))); err != nil {
 		return nil, err
@@ -111,8 +123,9 @@ func (w *frameWriter) write(content []byte) error {
 }
 
 type frameReader struct {
-	r    io.Reader
-	name string
+	r      io.Reader
+	name   string
+	format uint16
 	*sealer
 	buf []byte
 }
@@ -149,11 +162,12 @@ func (r *frameReader) head() ([]byte, *Fault) {
 		return nil, f
 	}
 	prefix := slices.Clone(r.buf)
-	switch version := binary.BigEndian.Uint16(prefix[len(magic):]); {
-	case string(prefix[:len(magic)]) != magic || version == 0:
+	r.format = binary.BigEndian.Uint16(prefix[len(magic):])
+	switch {
+	case string(prefix[:len(magic)]) != magic || r.format == 0:
 		return nil, r.damaged()
-	case version > format:
-		return nil, fault(Newer, "the file %q has format %d, and this version reads up to %d", r.name, version, format)
+	case r.format > formatOf(r.name):
+		return nil, fault(Newer, "the file %q has format %d, and this version reads up to %d", r.name, r.format, formatOf(r.name))
 	}
 	size := int(binary.BigEndian.Uint16(prefix[len(magic)+2:]))
 	if f := r.fill(size + crc32.Size); f != nil {
@@ -183,6 +197,16 @@ func (r *frameReader) read() ([]byte, *Fault) {
 		return nil, r.damaged()
 	}
 	return content, nil
+}
+
+// verify reads all frames, and only checks their seals.
+func (r *frameReader) verify(ctx context.Context) *Fault {
+	for ctx.Err() == nil {
+		if content, f := r.read(); f != nil || len(content) == 0 {
+			return f
+		}
+	}
+	return startEnded()
 }
 
 func (r *frameReader) fill(size int) *Fault {

@@ -13,31 +13,8 @@ import (
 // copiedUpTo is the longest value that the store copies. It would keep a longer one, and with it the frame's buffer.
 const copiedUpTo = 4000
 
-// Image is a file whose entries are in the store. No slot counts them as its copy before Restore.
-type Image struct {
-	memory  Memory
-	slots   [cache.Slots]protocol.Saved
-	caches  []uint32 // this node's numbers, by those of the file
-	tags    []uint64 // of the last entry
-	savedAt time.Duration
-
-	TooLarge int // values over this node's MaxValue
-}
-
-// Restore makes the entries the copies of their slots. It returns how many values the node has.
-func (im *Image) Restore() (values int) {
-	for num, state := range &im.slots {
-		im.memory.Slots.Visit(num, func(s *protocol.Slot, _ *protocol.Out) { s.Restore(state) })
-	}
-	return int(im.memory.Store.Stats().Owned.Entries)
-}
-
-// Drop removes all entries from the store. Clears and invalidated tags stay, because they have happened.
-func (im *Image) Drop() {
-	for num := range cache.Slots {
-		im.memory.Store.DropSlot(num, cache.AllKinds)
-	}
-}
+// anyFile is a name that every file has.
+const anyFile = 0
 
 // read reads the file of that name, which was made age ago.
 func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time.Duration) *Fault {
@@ -49,7 +26,8 @@ func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time
 		}
 		d := codec.NewDecoder(b)
 		if first {
-			if d.Uvarint() != recordFile || d.Uvarint() != file {
+			record, name := d.Uvarint(), d.Uvarint()
+			if record != recordFile || name != file && file != anyFile {
 				return fault(Damaged, "the file %q is not the one that the note names", r.name)
 			}
 			im.memory.Clock.Observe(d.Uvarint())
@@ -61,8 +39,10 @@ func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time
 			return r.damaged()
 		}
 	}
-	return fault(Interrupted, "the start ended while the node read the file")
+	return startEnded()
 }
+
+func startEnded() *Fault { return fault(Interrupted, "the start ended while the node read the file") }
 
 func (im *Image) record(d *codec.Decoder) {
 	m := &im.memory
@@ -110,6 +90,11 @@ func (im *Image) entry(d *codec.Decoder) {
 	}
 	store := im.memory.Store
 	im.memory.Clock.Observe(e.Version)
+	if left != 0 && e.Expires <= im.memory.Clock.Uptime() && !e.RaisesFloor {
+		ref.Key = ""
+		im.expired = append(im.expired, cache.Item{Ref: ref, Entry: cache.Entry{Tombstone: true, Version: e.Version}})
+		return
+	}
 	if left == 0 || e.Expires > 0 { // or it has ended before this node started
 		result, err := store.Put(ref, e)
 		if err != nil {
@@ -121,13 +106,38 @@ func (im *Image) entry(d *codec.Decoder) {
 	store.RaiseFloor(int(ref.Hash%cache.Slots), e.Version) // another file may have an older value
 }
 
+// buryExpired keeps out the older values that another file may have of the slot's expired entries. The floor does that
+// at no cost. But a copy that began empty lacks all that the other file has, so its floor would drop all of that.
+func (im *Image) buryExpired(num int, beganEmpty bool) {
+	m := &im.memory
+	for _, it := range im.expired {
+		if beganEmpty {
+			it.Entry.Expires = m.Clock.Uptime() + protocol.MaxKeep
+			if _, err := m.Store.Put(it.Ref, it.Entry); err == nil {
+				continue
+			}
+		}
+		m.Store.RaiseFloor(num, it.Entry.Version)
+	}
+	im.expired = im.expired[:0]
+}
+
 func (im *Image) slot(d *codec.Decoder) {
 	num := d.UpTo(cache.Slots - 1)
-	im.slots[num] = protocol.Saved{
+	saved := protocol.Saved{
 		Term: protocol.Term{Count: d.Uvarint(), Raiser: protocol.Member(d.Uvarint())}, Known: d.Uvarint(),
 		Origin: protocol.Origin{Since: d.Uvarint(), Lost: d.Uvarint() != 0},
 	}
-	im.memory.Store.RaiseFloor(num, d.Uvarint())
+	im.buryExpired(num, saved.Origin.Lost)
+	floor := d.Uvarint()
+	if saved.Term != (protocol.Term{}) { // version 0.3 has also saved the floors of copies that were freed
+		im.memory.Store.RaiseFloor(num, floor)
+	}
+	known := max(im.slots[num].Known, saved.Known)
+	if im.slots[num].Term == (protocol.Term{}) { // a file that was set aside is added to the copy of the present one
+		im.slots[num] = saved
+	}
+	im.slots[num].Known = known
 	for range d.UpTo(cache.MaxWatermarks + 1) {
 		im.memory.Store.RaiseWatermarks(num, []cache.Watermark{{Cache: im.cache(d), Version: d.Uvarint()}})
 	}

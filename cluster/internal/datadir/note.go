@@ -35,6 +35,9 @@ type Note struct {
 	Failure string
 	// Overridden: an operator has named this file. It is never true on the disk.
 	Overridden bool
+	History
+
+	serves bool // the run has not ended, and the note stands for its status
 }
 
 // Fate is what a node knows of the end of another one's run. The numbers are on the disk.
@@ -61,10 +64,11 @@ const maxNeeds = 2048
 // FileName returns the name of the file for logs and for the override.
 func (n *Note) FileName() string { return fmt.Sprintf("%016x", n.File) }
 
-// knows reports whether a run is the note's own or among its needs, or an earlier one of these folders.
+// knows reports whether a run is the note's own or one that it needs or expects, or an earlier one of these folders.
 func (n *Note) knows(folder, run uint64) bool {
 	return run == 0 || folder == n.Folder && run <= n.Run ||
-		slices.ContainsFunc(n.Needs, func(x Need) bool { return x.Folder == folder && run <= x.Run })
+		slices.ContainsFunc(n.Needs, func(x Need) bool { return x.Folder == folder && run <= x.Run }) ||
+		slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == folder && run <= x.Run })
 }
 
 func appendNumbers(b []byte, numbers ...uint64) []byte {
@@ -91,6 +95,7 @@ func unpack(all uint64, flags ...*bool) {
 	}
 }
 
+// append encodes all but the History.
 func (n *Note) append(b []byte) []byte {
 	b = codec.AppendString(codec.AppendString(b, n.Name), n.Failure)
 	b = appendNumbers(b, n.Folder, n.Run, uint64(n.Stage), uint64(n.At.UnixMicro()), n.File, uint64(len(n.Needs)))

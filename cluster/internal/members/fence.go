@@ -45,6 +45,13 @@ func (m *Members) outliveAnswers(ctx context.Context) {
 	}
 }
 
+// AwaitFencedOff returns when this node lacks its quorum, or ctx has ended.
+func (m *Members) AwaitFencedOff(ctx context.Context) {
+	for ctx.Err() == nil && !m.Authority.FencedOff() {
+		tasks.Sleep(ctx, PingEvery/10)
+	}
+}
+
 // pings sends a ping to the members of the table: only to that one, or to all if
 // only is nil. It is called also when the table changes and when a member is connected, so that
 // new members need not wait.

@@ -1,13 +1,18 @@
 package members
 
 import (
+	"context"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/authority"
+	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/datadir"
+	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -18,9 +23,22 @@ type folder struct {
 	needs    datadir.Needs
 	outcome  Restart
 	waitEnds time.Duration // 0 before the wait has begun
+	copied   bool          // another node has the same folder, and this one must take a new number
 
-	takingOver  bool   // a member has begun to leave
-	unfitBefore uint64 // see logUnfit
+	// See folder_late.go.
+	ledger     datadir.Ledger
+	keepUntil  time.Duration     // until then the store keeps deletions for a file
+	lacksUntil time.Duration     // and the versions of expired entries
+	skipped    bool              // the outcome only says that this node has begun without the files of others
+	restoredAt uint64            // the version of the stop whose file this node has restored, or 0
+	dropped    uint64            // the ledger's DropUpTo that the store has got
+	missed     []*datadir.Missed // of nodes that have served apart; not applied yet
+	merging    *merging          // nil if the node has no restored copies that the cluster has yet to merge
+
+	// See folder_leave.go.
+	lastTable   []roster.Record // the members of the last table in which one was active
+	takingOver  bool            // a member has begun to leave
+	unfitBefore uint64          // see logUnfit
 }
 
 // heard is what is known of another node.
@@ -28,7 +46,7 @@ type heard struct {
 	datadir.Status // its Sequence is 0 if there is none
 	at             time.Duration
 	invited        bool // it was told that it may join
-	leaves         bool // it has begun to leave
+	handsOver      bool // it has begun to leave
 }
 
 // heardFor is how long a node is remembered that has asked this one, and that the roster does not have yet.
@@ -52,11 +70,13 @@ func (f *folder) open(cfg *Config, self *roster.Record) {
 		return
 	}
 	note, fault := cfg.Folder.Found()
+	renamed := note.Name != cfg.Name
 	note.Name = cfg.Name
+	cfg.Clock.Observe(note.Clock) // so its deletions are newer than the entries of a late file
 	self.Folder, self.Run = note.Folder, note.Run+1
 	*f = folder{
-		status: datadir.Status{ID: cfg.ID, Note: note}, outcome: Restart{Fault: fault},
-		heard: make(map[protocol.Member]heard), needs: make(datadir.Needs),
+		status: datadir.Status{ID: cfg.ID, Note: note, Renamed: renamed}, outcome: Restart{Fault: fault},
+		heard: make(map[protocol.Member]heard), needs: make(datadir.Needs), ledger: datadir.NewLedger(note.Folder),
 	}
 }
 
@@ -65,7 +85,7 @@ func (m *Members) Memory() datadir.Memory {
 	return datadir.Memory{Store: m.Store, Caches: m.Caches, Slots: m.Slots, Clock: m.Clock}
 }
 
-// OnFolder takes the status of a starting node, and answers with this node's.
+// OnFolder takes the status of another node, and answers with this node's.
 func (m *Members) OnFolder(from protocol.Member, body []byte) ([]byte, error) {
 	theirs, err := datadir.DecodeStatus(from, body)
 	if err != nil {
@@ -75,20 +95,74 @@ func (m *Members) OnFolder(from protocol.Member, body []byte) ([]byte, error) {
 		return nil, errNoFolder
 	}
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	mine := m.folderStatus()
 	m.hearStatus(theirs, mine.Phase == datadir.Serving)
+	m.mu.Unlock()
+	m.dropDoubted()
 	return mine.Append(nil), nil
+}
+
+// swapStatus tells a node this one's status, and reports whether it has answered with its own.
+func (m *Members) swapStatus(ctx context.Context, p *peers.Peer) bool {
+	mine := Query(m, func(*roster.Roster) datadir.Status { return m.folderStatus() })
+	b, err := p.Call(ctx, codec.KindFolder, mine.Append(nil), tellFor)
+	if err != nil {
+		return false
+	}
+	theirs, err := datadir.DecodeStatus(p.ID, b)
+	if err != nil {
+		return false
+	}
+	m.mu.Lock()
+	m.hearStatus(theirs, false)
+	m.mu.Unlock()
+	m.dropDoubted()
+	return true
+}
+
+// swapStatusWithAll swaps statuses with all others that have a folder, and returns those that have answered.
+func (m *Members) swapStatusWithAll(ctx context.Context) (answered map[protocol.Member]bool) {
+	var mu sync.Mutex // guards answered
+	answered = make(map[protocol.Member]bool)
+	tasks.Each(slices.Values(Query(m, (*roster.Roster).Others)), func(o roster.Record) {
+		if p := m.Peers.Get(o.ID); p != nil && o.Folder != 0 && m.swapStatus(ctx, p) {
+			mu.Lock()
+			defer mu.Unlock()
+			answered[o.ID] = true
+		}
+	})
+	return answered
+}
+
+// swapStatusSoon swaps statuses with a member, and tries until it has answered or is gone. The goroutine ends then.
+func (m *Members) swapStatusSoon(o *roster.Record) {
+	if m.Folder == nil || o.Folder == 0 || !codec.HasHistories.In(o.Speaks) {
+		return
+	}
+	id := o.ID
+	m.Tasks.Go(func(ctx context.Context) {
+		for wait := 10 * time.Millisecond; ctx.Err() == nil; wait = min(2*wait, time.Second) {
+			p := m.Peers.Get(id)
+			if p == nil || m.swapStatus(ctx, p) {
+				return
+			}
+			tasks.Sleep(ctx, wait)
+		}
+	})
 }
 
 // hearStatus keeps a status unless a newer one has come before. mu is held.
 func (m *Members) hearStatus(s datadir.Status, invited bool) {
-	h := m.folder.heard[s.ID]
+	f := &m.folder
+	h := f.heard[s.ID]
+	h.invited = h.invited || invited
 	if s.Sequence > h.Sequence {
 		h.Status, h.at = s, m.Clock.Uptime()
+		f.copied = f.copied || f.status.MustRenumber(&s)
+		m.compareHistory(&s)
 	}
-	h.invited = h.invited || invited
-	m.folder.heard[s.ID] = h
+	f.heard[s.ID] = h
+	m.progress()
 }
 
 // folderStatus returns what this node tells the others now. mu is held.
@@ -99,8 +173,12 @@ func (m *Members) folderStatus() datadir.Status {
 		own.Phase = datadir.Serving
 	}
 	s := *own
-	if s.Age = m.Folder.Age(); s.Phase >= datadir.Serving {
+	s.Age, s.DropUpTo = m.Folder.Age(), m.folder.ledger.DropUpTo
+	if s.Phase >= datadir.Serving {
 		s.Needs, s.Age = m.needsNow(), 0
+	}
+	if s.Phase >= datadir.Going {
+		m.folder.ledger.Fill(&s.History, m.Clock.Uptime())
 	}
 	return s
 }
@@ -110,6 +188,26 @@ func (m *Members) needsNow() []datadir.Need {
 	now := m.Clock.Uptime()
 	m.trackFolders(now)
 	return m.folder.needs.List(m.folder.status.Folder, now)
+}
+
+// applyToFolder notes the changes of the members, before the slots get the next table. mu is held.
+func (m *Members) applyToFolder(e *roster.Effects) {
+	if m.Folder == nil {
+		return
+	}
+	now := m.Clock.Uptime()
+	for _, d := range e.Departed {
+		if !d.Left {
+			m.folder.ledger.Lost(datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}, now)
+		}
+	}
+	if e.Table != nil || len(e.Departed) > 0 {
+		m.trackFolders(now)
+	}
+	if e.Table != nil {
+		m.noteLastTable(e.Table)
+		m.checkKeepers(e.Table)
+	}
 }
 
 // trackFolders brings the needs up to date, and forgets the statuses of nodes that are gone. mu is held.
@@ -140,8 +238,10 @@ func (m *Members) trackFolders(now time.Duration) {
 		}
 		if o.InTable() {
 			f.needs.Member(x, now)
+			f.ledger.Member(o.Name, o.Folder)
 		}
 	}
+	m.trackLedger(now)
 }
 
 func (m *Members) setPhase(p datadir.Phase) {

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/datadir"
 	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/cluster/internal/tasks"
@@ -39,91 +38,136 @@ type Waiting struct {
 type restart struct {
 	*Members
 	image    *datadir.Image
-	missing  []string // as last logged
+	waiting  Waiting // as last reported
 	searched time.Duration
+	informed bool           // members that serve have told all that they know
+	missed   datadir.Missed // the listings of the nodes that have served since the file was made
+	keepers  []protocol.Member
+}
+
+// hasFile reports whether this node has a file that may yet be used.
+func (m *Members) hasFile() bool {
+	return Query(m, func(*roster.Roster) bool { return m.folder.status.Stage == datadir.Saved })
 }
 
 // expectsOthers reports whether this node's folder makes it wait, so that it need not wait for another to start first.
 func (m *Members) expectsOthers() bool {
-	return Query(m, func(*roster.Roster) bool {
-		return m.folder.status.Stage == datadir.Saved || len(m.folder.status.Needs) > 0
-	})
+	return m.hasFile() || Query(m, func(*roster.Roster) bool { return len(m.folder.status.Needs) > 0 })
 }
 
-// openWithFolder returns when the node may turn active, and its folder is void. If a cluster has begun to serve
-// meanwhile, it returns again instead: the node has yet to prepare for joining that one.
+// openWithFolder returns when the node may turn active, and its folder is void. If it has yet to prepare for joining a
+// cluster that serves, it returns again instead.
 func (m *Members) openWithFolder(ctx context.Context) (again bool, err error) {
 	if m.Folder == nil {
 		return false, nil
 	}
 	r := &restart{Members: m}
-	defer func() {
-		if len(r.missing) > 0 {
-			m.Waits(Waiting{})
+	defer r.report(Waiting{})
+	prepared := m.Active() > 0 && !m.hasFile()
+	for ctx.Err() == nil {
+		r.beginRound()
+		answered := m.swapStatusWithAll(ctx)
+		r.renumberIfCopied()
+		if r.awaitsClock() {
+			r.wait(ctx, Waiting{Clock: true})
+			continue
 		}
-	}()
-	for prepared := m.Active() > 0; ctx.Err() == nil; {
-		switch d := r.decide(r.askAll(ctx)); d.Step {
+		switch d := r.decide(answered); d.Step {
 		case datadir.Wait:
 			prepared = false
-			r.logWait(d.Missing)
-			if now := m.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
-				r.searched = now
-				m.Gossip.Search()
-			}
-			tasks.Sleep(ctx, askEvery)
+			r.wait(ctx, Waiting{Nodes: datadir.Names(d.Missing), Trusted: d.Excused && r.staysTrusted(d)})
 		case datadir.Refuse:
 			r.refuse(d.Fault)
 		case datadir.Load:
+			r.report(Waiting{})
 			r.load(ctx)
 		case datadir.Join:
 			if prepared {
-				return false, r.open(d)
+				return false, r.open(ctx, d)
 			}
-			tasks.Each(slices.Values(Query(m, (*roster.Roster).Others)), func(o roster.Record) {
-				if p := m.Peers.Get(o.ID); p != nil {
-					_ = m.exchange(ctx, p) // Join tries again
-				}
-			})
+			r.exchangeWithAll(ctx) // Join tries again if that fails
 			return true, nil
+		case datadir.Merge:
+			if r.informed {
+				return false, r.open(ctx, d)
+			}
+			r.informed = r.exchangeWithAll(ctx)
+			tasks.Sleep(ctx, askEvery)
 		default:
-			return false, r.open(d)
+			return false, r.open(ctx, d)
 		}
 	}
-	if len(r.missing) > 0 {
-		return false, fmt.Errorf("cluster: the node still waits for %s: %w", strings.Join(r.missing, ", "), context.Cause(ctx))
+	switch {
+	case r.waiting.Clock:
+		return false, fmt.Errorf("cluster: the node still waits for its clock to be set: %w", context.Cause(ctx))
+	case len(r.waiting.Nodes) > 0:
+		return false, fmt.Errorf("cluster: the node still waits for %s: %w", strings.Join(r.waiting.Nodes, ", "), context.Cause(ctx))
 	}
 	return false, m.notJoined(ctx)
 }
 
-// askAll swaps statuses with all others that have a folder, and returns those that have answered.
-func (r *restart) askAll(ctx context.Context) (answered map[protocol.Member]bool) {
-	body := Query(r.Members, func(*roster.Roster) []byte {
-		f, now := &r.folder, r.Clock.Uptime()
-		if f.status.Phase == datadir.Starting {
-			f.status.Phase, f.waitEnds = datadir.Waiting, now+r.DataWait
-		}
-		f.status.Late = now >= f.waitEnds
-		own := r.folderStatus()
-		return own.Append(nil)
-	})
-	answered = make(map[protocol.Member]bool) // guarded by mu
-	var asking sync.WaitGroup
-	for _, o := range Query(r.Members, (*roster.Roster).Others) {
-		if p := r.Peers.Get(o.ID); p != nil && o.Folder != 0 {
-			asking.Go(func() { // ends with the call
-				b, err := p.Call(ctx, codec.KindFolder, body, tellFor)
-				if s, malformed := datadir.DecodeStatus(p.ID, b); err == nil && malformed == nil {
-					r.mu.Lock()
-					defer r.mu.Unlock()
-					r.hearStatus(s, false)
-					answered[p.ID] = true
-				}
-			})
-		}
+// beginRound begins the wait, or notes that it is over.
+func (r *restart) beginRound() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f, now := &r.folder, r.Clock.Uptime()
+	if f.status.Phase == datadir.Starting {
+		f.status.Phase, f.waitEnds = datadir.Waiting, now+r.DataWait
 	}
-	asking.Wait()
-	return answered
+	f.status.Late = now >= f.waitEnds
+}
+
+// exchangeWithAll learns the members and the clears, and reports whether all have answered.
+func (r *restart) exchangeWithAll(ctx context.Context) bool {
+	var failed atomic.Bool
+	tasks.Each(slices.Values(Query(r.Members, (*roster.Roster).Others)), func(o roster.Record) {
+		if p := r.Peers.Get(o.ID); p != nil && r.exchange(ctx, p) != nil {
+			failed.Store(true)
+		}
+	})
+	return !failed.Load()
+}
+
+// renumberIfCopied gives the folder a number of its own if another node has the same, as machines have that were made
+// from one image. Nothing that the folder says is true of this node then.
+func (r *restart) renumberIfCopied() {
+	if !Query(r.Members, func(*roster.Roster) bool { return r.folder.copied }) {
+		return
+	}
+	if r.hasFile() {
+		r.refuse(&datadir.Fault{Cause: datadir.Outdated, Why: "another node has a copy of the same folder"})
+	}
+	r.Update(func(ro *roster.Roster, _ time.Duration) {
+		r.folder.copied = false
+		r.folder.status.Note = datadir.Renumbered(r.Name)
+		ro.SetFolder(r.folder.status.Folder, 1)
+	})
+	r.Log.Warn("cluster: another node has a copy of this data folder, so the folder gets a new number: leave it out of images and backups")
+}
+
+// awaitsClock reports whether the file is from the future, and the wait is not over. A machine may set its clock only
+// some time after its boot. It refuses a file whose age is wrong otherwise.
+func (r *restart) awaitsClock() bool {
+	if !r.hasFile() {
+		return false
+	}
+	fault, early := r.Folder.CheckAge()
+	if early && r.waitLeft() > 0 {
+		return true
+	}
+	if fault != nil {
+		r.refuse(fault)
+	}
+	return false
+}
+
+func (r *restart) waitLeft() time.Duration {
+	return Query(r.Members, func(*roster.Roster) time.Duration { return max(r.folder.waitEnds-r.Clock.Uptime(), 0) })
+}
+
+// staysTrusted reports whether the file will still be young enough for a decision at the end of the wait.
+func (r *restart) staysTrusted(d datadir.Decision) bool {
+	return len(d.Trusted) == 0 || r.Folder.Age()+r.waitLeft() < r.DataTrust
 }
 
 // decide takes the next step, and changes the phase under the same lock under which other nodes are answered.
@@ -131,51 +175,50 @@ func (r *restart) decide(answered map[protocol.Member]bool) datadir.Decision {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f, now := &r.folder, r.Clock.Uptime()
+	if f.copied { // it was heard just now
+		return datadir.Decision{}
+	}
 	r.trackFolders(now)
-	var others []datadir.Status
-	silent := false
-	for id, h := range f.heard {
-		if silent = silent || !answered[id]; answered[id] {
-			others = append(others, h.Status)
-		}
-	}
-	for _, o := range r.roster.Others() {
-		silent = silent || o.Folder != 0 && !answered[o.ID]
-		if o.Folder == 0 && o.InTable() {
-			s := datadir.Status{ID: o.ID, Phase: datadir.Serving, Note: datadir.Note{Name: o.Name}}
-			if o.State == roster.Leaving {
-				s.Phase = datadir.Stopping
-			}
-			others = append(others, s)
-		}
-	}
-	d := datadir.Decide(&f.status, others, silent)
-	switch d.Step {
-	case datadir.Join:
-		r.inherit(slices.DeleteFunc(others, func(o datadir.Status) bool { return o.Phase != datadir.Serving }), now)
-	case datadir.Begin:
-		r.inherit(append(others, r.folderStatus()), now)
+	s := r.situation(answered)
+	d := datadir.Decide(s)
+	switch {
+	case d.Step == datadir.Join:
+		r.join(s.Others, now)
+	case d.Step == datadir.Merge && r.informed:
+		r.join(s.Others, now)
+		r.useFile(d, s.Others, now)
 		f.status.Phase = datadir.Going
-	case datadir.Resume:
-		// The files name all that was known at the stop. An older note may know less.
-		r.inherit(slices.DeleteFunc(append(others, r.folderStatus()), func(o datadir.Status) bool { return o.Stage != datadir.Saved }), now)
+	case d.Step == datadir.Begin:
+		r.begin(d, s.Others, now)
+		f.status.Phase = datadir.Going
+	case d.Step == datadir.Resume:
+		r.resume(d, s.Others, now)
 		f.status.Phase, f.status.With = datadir.Resuming, d.With
-		r.roster.Await(d.With)
 	}
 	return d
 }
 
-// inherit makes this node need what others need, unless an operator has said that those are gone. mu is held.
-func (r *restart) inherit(from []datadir.Status, now time.Duration) {
-	overridden := slices.ContainsFunc(from, func(s datadir.Status) bool { return s.Overridden && s.Phase < datadir.Serving })
-	for _, s := range from {
-		if !overridden {
-			r.folder.needs.Inherit(s.Needs, now-s.Age)
-		}
-		if s.Phase < datadir.Serving && s.Run > 0 { // its last run has ended, whatever the notes say
-			r.folder.needs.Inherit([]datadir.Need{{Name: s.Name, Folder: s.Folder, Run: s.Run, Fate: datadir.Stopped, For: datadir.NeededFor}}, now)
+// situation returns what this node knows after a round of questions. mu is held.
+func (r *restart) situation(answered map[protocol.Member]bool) datadir.Situation {
+	s := datadir.Situation{Me: &r.folder.status, Trusts: r.Folder.Age() < r.DataTrust, Fence: r.Fence}
+	for id, h := range r.folder.heard {
+		if answered[id] {
+			s.Others = append(s.Others, h.Status)
+		} else {
+			s.Silent = true
 		}
 	}
+	for _, o := range r.roster.Others() {
+		s.Silent = s.Silent || o.Folder != 0 && !answered[o.ID]
+		if o.Folder == 0 && o.InTable() {
+			member := datadir.Status{ID: o.ID, Phase: datadir.Serving, Note: datadir.Note{Name: o.Name}}
+			if o.State == roster.Leaving {
+				member.Phase = datadir.Stopping
+			}
+			s.Others = append(s.Others, member)
+		}
+	}
+	return s
 }
 
 func (r *restart) load(ctx context.Context) {
@@ -197,50 +240,46 @@ func (r *restart) refuse(fault *datadir.Fault) {
 	defer r.mu.Unlock()
 	f := &r.folder
 	f.status.Stage, f.status.Phase, f.outcome.Fault = datadir.Left, datadir.Waiting, fault
+	f.status.LoseMemory()
 }
 
-// open voids the folder, gives the slots their copies if there are any, and says what has become of the file.
-func (r *restart) open(d datadir.Decision) error {
-	if d.Step == datadir.Join {
-		r.setPhase(datadir.Going)
+// wait is the pause between two rounds of questions.
+func (r *restart) wait(ctx context.Context, w Waiting) {
+	if w.Clock || len(w.Nodes) > 0 { // otherwise it is short, and the last reason may be back in the next round
+		r.report(w)
 	}
-	if err := r.Folder.Void(r.Name); err != nil {
-		return fmt.Errorf("cluster: DataDir cannot be marked as used: %w", err)
+	if now := r.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
+		r.searched = now
+		r.Gossip.Search()
 	}
-	outcome := r.Restart()
-	if outcome.Fault == nil && len(d.Missing) > 0 {
-		outcome.Fault = datadir.GaveUp(d.Missing)
-	}
-	if r.image != nil {
-		outcome.Restored = r.image.Restore()
-		r.Log.Info("cluster: entries are restored from the data folder", "entries", outcome.Restored)
-		if r.image.TooLarge > 0 {
-			r.Log.Warn("cluster: saved values are over MaxValue, and are dropped", "entries", r.image.TooLarge)
-		}
-	} else if f := outcome.Fault; f != nil {
-		r.Log.Warn("cluster: starting without saved entries: "+f.Why, "cause", string(f.Cause))
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.folder.outcome = outcome
-	return nil
+	tasks.Sleep(ctx, askEvery)
 }
 
-// logWait names the missing nodes, whenever that list changes.
-func (r *restart) logWait(missing []string) {
-	if len(missing) == 0 || slices.Equal(missing, r.missing) {
+// report tells the log and the application what the node waits for, whenever that changes.
+func (r *restart) report(w Waiting) {
+	if w.Clock == r.waiting.Clock && w.Trusted == r.waiting.Trusted && slices.Equal(w.Nodes, r.waiting.Nodes) {
 		return
 	}
-	r.missing = missing
-	r.mu.Lock()
-	own, left := r.folder.status, r.folder.waitEnds-r.Clock.Uptime()
-	r.mu.Unlock()
-	args := []any{"nodes", strings.Join(missing, ","), "for", max(left, 0).Round(time.Second)}
-	waiting := Waiting{Nodes: missing, Left: max(left, 0)}
-	if own.Stage == datadir.Saved {
-		waiting.File = own.FileName()
-		args = append(args, "file", waiting.File)
+	r.waiting = w
+	if !w.Clock && len(w.Nodes) == 0 {
+		r.Waits(Waiting{})
+		return
 	}
-	r.Waits(waiting)
-	r.Log.Warn("cluster: waiting for the nodes that stopped with this one", args...)
+	w.Left = r.waitLeft()
+	args := []any{"for", w.Left.Round(time.Second)}
+	if r.hasFile() {
+		own, _ := r.Folder.Found()
+		w.File = own.FileName()
+		then := "sets its file aside"
+		if w.Trusted {
+			then = "serves with its file"
+		}
+		args = append(args, "file", w.File, "then", then)
+	}
+	r.Waits(w)
+	if w.Clock {
+		r.Log.Warn("cluster: waiting for the clock to be set: the saved file is from the future", args...)
+		return
+	}
+	r.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
 }

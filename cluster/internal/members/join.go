@@ -25,7 +25,7 @@ func (m *Members) Join(ctx context.Context) error {
 		if err := Query(m, (*roster.Roster).Disagreement); err != nil {
 			return err
 		}
-		if m.copyForJoin(ctx) {
+		if m.hasFile() || m.copyForJoin(ctx) { // the entries of a file need that room
 			break
 		}
 	}
@@ -41,6 +41,7 @@ func (m *Members) Join(ctx context.Context) error {
 	}
 	m.Advance(roster.Active)
 	m.until(ctx, func() bool { return slices.Contains(m.View().Table.Members, m.ID) || m.Self().State == roster.Left })
+	m.until(ctx, m.hasMerged)
 	m.until(ctx, func() bool { return m.Slots.Served() >= m.View().Owned })
 	if ctx.Err() != nil || m.Self().State == roster.Left {
 		return m.notJoined(ctx)

@@ -13,7 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// LeaveFor bounds all of leaving.
+// LeaveFor bounds all of leaving, except the saving of a file.
 const LeaveFor = 30 * time.Second
 
 // HandOver returns when the others have all entries of this node, and have freed its copies. A

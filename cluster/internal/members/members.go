@@ -12,9 +12,9 @@
 // A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
 // waits until the new owners have freed all its copies, and says goodbye.
 //
-// With a data folder, a node first waits for those that stopped with it (folder_start.go). It keeps
-// track of the nodes that it would need after the next stop (folder.go), and finds out whether it is among the last
-// (folder_leave.go).
+// With a data folder, a node first waits for those that stopped with it (folder_start.go), and restores its entries
+// (folder_open.go). While it serves, it keeps track of the nodes that it would need after the next stop (folder.go), and
+// of the files that may still come (folder_late.go). It leaves together with the others if it can (folder_leave.go).
 //
 // # Learning about members
 //
@@ -69,13 +69,13 @@ type Config struct {
 	Zone   string
 	Speaks wire.Version // zero: this version of the protocol
 	roster.Settings
-	NearTTL, JoinWait time.Duration
-	MinMembers        int
-	Seeks             bool // the node has seeds
-	Client            bool
-	Folder            *datadir.Folder // nil without one
-	DataWait          time.Duration
-	Waits             func(Waiting) // is told what the node waits for at its start
+	NearTTL, JoinWait   time.Duration
+	MinMembers          int
+	Seeks               bool // the node has seeds
+	Client              bool
+	Folder              *datadir.Folder // nil without one
+	DataWait, DataTrust time.Duration
+	Waits               func(Waiting) // is told what the node waits for at its start
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group

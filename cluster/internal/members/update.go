@@ -30,7 +30,8 @@ func (m *Members) Heard(from roster.Source, records ...roster.Record) {
 // there is no new table.
 func (m *Members) apply(e *roster.Effects) (finish func()) {
 	m.Clock.Raise(e.Raise)
-	m.Store.KeepDeletions(e.KeepDeletions)
+	m.applyToFolder(e)
+	m.Store.KeepDeletions(e.KeepDeletions || m.Clock.Uptime() < m.folder.keepUntil)
 	if e.TellState {
 		m.tellState()
 	}
@@ -66,6 +67,9 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	if finish != nil {
 		finish()
 		m.pings(nil)
+	}
+	for i := range e.Joined {
+		m.swapStatusSoon(&e.Joined[i])
 	}
 	for _, rec := range e.Meet {
 		m.meetSoon(rec.ID)

@@ -31,9 +31,10 @@ type drops struct {
 
 // Departure says why a member left the table.
 type Departure struct {
-	Name, Peer string
-	Left       bool   // in order, with a goodbye
-	Why        string // otherwise
+	Name, Peer  string
+	Left        bool   // in order, with a goodbye
+	Why         string // otherwise
+	Folder, Run uint64 // see Record
 }
 
 // Replaced is Departure.Why for a member whose process was started again.
@@ -41,6 +42,7 @@ const Replaced = "another process runs at its address"
 
 func (g *departed) departure() Departure {
 	d := Departure{Name: g.Name, Peer: g.Peer, Left: g.goodbye, Why: "it does not answer"}
+	d.Folder, d.Run = g.Folder, g.Run
 	switch {
 	case g.ended:
 		d.Why = Replaced

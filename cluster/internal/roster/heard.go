@@ -59,6 +59,7 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	newer, older := rec.State > o.State || rec.Resets > o.Resets, rec.State < o.State || rec.Resets < o.Resets
 	if newer || !older && from != FromOthers {
 		o.Raw = rec.Raw
+		o.Folder, o.Run, o.Together = rec.Folder, rec.Run, rec.Together
 	}
 	if rec.Resets > o.Resets && o.met { // the slots that it backed up need new copies, and a take makes them
 		r.nextTable.anew = true
@@ -69,6 +70,9 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	}
 	if o.Record != before {
 		r.changed()
+	}
+	if o.Together && o.met && r.willLeave {
+		r.LeaveTogether()
 	}
 }
 

@@ -36,6 +36,8 @@ type Record struct {
 	Zone string // members of one zone may fail together; empty: unknown
 	// Folder is the random number of the member's data folder, or 0. Run counts the runs from that folder, with this one.
 	Folder, Run uint64
+	// Together: the member has turned leaving because all active members were told to leave, see resume.go.
+	Together bool
 
 	Raw string // as the member has written and signed it; empty: this node's own
 }

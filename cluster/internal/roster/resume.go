@@ -24,6 +24,26 @@ func (r *Roster) awaits() bool {
 	return r.awaited != nil
 }
 
+// If one node turned leaving before another, that one would begin to take its slots, and might have no room for them. So
+// when all were told to leave, the first one marks its record. Each of the others turns leaving in the step in which it
+// hears that. So no node is ever active in a table in which another one leaves, and every copy stays where it is.
+
+// WillLeave lets this node turn leaving as soon as another one calls LeaveTogether.
+func (r *Roster) WillLeave() { r.willLeave = true }
+
+// LeaveTogether turns an active node leaving, and with it all that have called WillLeave.
+func (r *Roster) LeaveTogether() {
+	if r.self.State == Active {
+		r.self.Together, r.out.Spread = true, true
+		r.Advance(Leaving)
+	}
+}
+
+// SetFolder gives this node's folder another number. The node must still be joining.
+func (r *Roster) SetFolder(folder, run uint64) {
+	r.self.Folder, r.self.Run, r.out.Spread = folder, run, true
+}
+
 // Former is a member that is gone.
 type Former struct {
 	Record

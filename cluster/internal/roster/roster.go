@@ -40,6 +40,8 @@ type Roster struct {
 	stop   stop
 	// awaited are members that have to be in the first table of this node, see resume.go.
 	awaited []protocol.Member
+	// willLeave: this node has told the others that it is about to leave, see resume.go.
+	willLeave bool
 
 	// seeks: this node's Join names a member that was never found.
 	seeks     bool

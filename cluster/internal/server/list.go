@@ -68,13 +68,21 @@ func appendRefs(refs []cache.Ref, items []cache.Item, cacheNumber uint32) []cach
 
 // ListTagged is like ListKeys for the keys with a tag, in this node's copies of any role.
 func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
-	return s.list(x.ListKeys, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
+	var found []uint64
+	p := s.list(x.ListKeys, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		before := s.Slots.Serving(slot)
 		if ns := s.Caches.Get(x.Cache); ns != nil {
 			refs, examined = s.Store.AppendTagged(refs, slot, ns.Number, x.Tag, x.OrNone)
 		}
+		for _, ref := range refs {
+			found = append(found, ref.Hash)
+		}
 		return refs, examined, s.copiesCount(slot, before, x.Digest)
 	})
+	if len(x.Slots) > 0 && !s.Members.NoteListing(&x, found) { // stall at the first slot
+		return s.list(x.ListKeys, func([]cache.Ref, int) ([]cache.Ref, int, bool) { return nil, 0, false })
+	}
+	return p
 }
 
 // copiesCount reports whether this node may answer for its copies of a slot, which it has just listed. The caller asks

@@ -140,7 +140,7 @@ func TestSimFaultsOfTheFile(t *testing.T) {
 
 func TestSimBackupCoversADamagedFile(t *testing.T) {
 	pair(t, func(s *site, a, b *machine) {
-		b, a = s.stopPair(b, a)
+		s.stop(a, b)
 		a.edit("entries", flipLate)
 		s.start(a, b)
 		s.without(a, "damaged", "is damaged")

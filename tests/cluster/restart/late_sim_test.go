@@ -185,7 +185,7 @@ func TestSimLostMemberMayHaveServed(t *testing.T) {
 		s.agreed(b)
 		time.Sleep(11 * time.Minute)
 		s.stop(a)
-		s.logged(a, "only with an override", "lost=b")
+		s.logged(a, "only together with the files of", "lost=b")
 		s.must(b.cache().Delete(ctx, key(0)))
 		kill(b)
 		s.Net.Heal()
@@ -214,7 +214,7 @@ func TestSimQuorumRulesOutALostMember(t *testing.T) {
 
 func TestSimStartThatEndsWhileItWaitsKeepsTheFile(t *testing.T) {
 	pair(t, func(s *site, a, b *machine) {
-		a, b = s.stopPair(a, b)
+		s.stop(a, b)
 		r := a.begin()
 		time.Sleep(20 * time.Second)
 		r.cancel()

@@ -11,16 +11,45 @@ import (
 func TestSimNeedsRulesOfFolders(t *testing.T) {
 	defer mistakes.Make("")
 	const most = 100
-	for _, mistake := range []string{"misses-nobody", "counts-no-run", "resumes-alone"} {
+	for mistake, rounds := range map[string]func(*game){
+		"misses-nobody":         (*game).strictRounds,
+		"counts-no-run":         (*game).strictRounds,
+		"resumes-alone":         (*game).strictRounds,
+		"ignores-late-listings": (*game).untidyRounds,
+		"forgets-listings":      (*game).untidyRounds,
+		"keeps-doubted-entries": (*game).untidyRounds,
+	} {
 		mistakes.Make("restart/" + mistake)
 		seed := uint64(1)
-		for seed <= most && play(t, seed, true) == 0 {
+		for seed <= most && play(t, seed, rounds, true) == 0 {
 			seed++
 		}
 		if seed > most {
 			t.Errorf("found nothing wrong with the mistake %s in %d seeds", mistake, most)
 		} else {
 			t.Logf("found the mistake %s with seed %d", mistake, seed)
+		}
+	}
+}
+
+func TestSimStoriesNeedRulesOfFolders(t *testing.T) {
+	defer mistakes.Make("")
+	for mistake, x := range map[string]story{
+		"ignores-lost-run":       lateStories["a node has crashed in between, and serves again"],
+		"trusts-lost-node":       lateStories["the missing node was not seen to stop"],
+		"merges-unexpected":      lateStories["a member crashes before the late node comes"],
+		"expects-after-crash":    lateStories["a member crashes before the late node comes"],
+		"merges-without-keeper":  lateStories["the other crashes as the late node comes"],
+		"lists-beside-late-node": lateStories["a user's sessions are ended just as the late node comes"],
+		"forgets-expired":        lateStories["a new value expires before the late node comes"],
+		"counts-any-file":        strictStories["not with a file of an earlier table"],
+		"hands-over-at-once":     stopStories["three are 80 % full, 1 s apart"],
+		"leaves-by-itself":       stopStories["each node saves the copies that it had"],
+		"keeps-image-file":       fileStories["machines from one image start in turn"],
+	} {
+		mistakes.Make("restart/" + mistake)
+		if x.tell(t, true) == 0 {
+			t.Errorf("found nothing wrong with the mistake %s", mistake)
 		}
 	}
 }

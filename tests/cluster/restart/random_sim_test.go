@@ -21,21 +21,30 @@ import (
 // the rest, delete keys, and stop or crash. No old value may ever be read.
 func TestSimRestarts(t *testing.T) {
 	slow.Test(t)
-	harness.EachSeed(t, 8, func(t *testing.T, seed uint64) { play(t, seed, false) })
+	harness.EachSeed(t, 8, func(t *testing.T, seed uint64) { play(t, seed, (*game).strictRounds, false) })
 }
 
+func (g *game) strictRounds() {
+	g.gather(false)
+	for round := 0; round < 6 && g.goesOn(); round++ {
+		g.round(round%2 == 1)
+	}
+}
+
+func (g *game) goesOn() bool { return !g.T.Failed() && g.ErrorCount.Load() == 0 }
+
 // play runs one seed. If it expects errors, it returns their number instead of failing.
-func play(t *testing.T, seed uint64, expectsErrors bool) (found int64) {
+func play(t *testing.T, seed uint64, rounds func(*game), expectsErrors bool) (found int64) {
 	r := rand.New(rand.NewPCG(seed, 0))
 	simulateSeed(t, seed, 1+r.IntN(4), func(s *site, all ...*machine) {
-		g, backups := &game{site: s, r: r}, r.IntN(3)
+		g := &game{site: s, r: r, backups: r.IntN(3)}
 		if harness.OneIn(r, 3) {
 			g.fence = len(all)/2 + 1
 		}
 		s.ExpectsErrors = expectsErrors
 		s.Change = func(c *cluster.Config) {
-			harness.Backups(backups)(c)
-			c.Fence, c.DataWait = g.fence, gameWait
+			harness.Backups(g.backups)(c)
+			c.Fence, c.DataWait, c.DataTrust = g.fence, gameWait, g.trust
 		}
 		link := harness.Uneven(r)
 		for _, from := range all {
@@ -45,11 +54,8 @@ func play(t *testing.T, seed uint64, expectsErrors bool) (found int64) {
 				}
 			}
 		}
-		g.note(fmt.Sprintf("%d nodes, %d backups, fence %d", len(all), backups, g.fence))
-		g.gather(false)
-		for round := 0; round < 6 && !s.T.Failed() && s.ErrorCount.Load() == 0; round++ {
-			g.round(round%2 == 1)
-		}
+		g.note(fmt.Sprintf("%d nodes, %d backups, fence %d", len(all), g.backups, g.fence))
+		rounds(g)
 		found = s.ErrorCount.Load()
 	})
 	return found
@@ -63,8 +69,9 @@ const (
 // game is the state of TestSimRestarts.
 type game struct {
 	*site
-	r     *rand.Rand
-	fence int
+	r              *rand.Rand
+	fence, backups int
+	trust          time.Duration
 	// allowed has for each key its last confirmed value, and then those of the writes that have failed since. "" is no
 	// value. Each key has one writer at a time.
 	allowed [40][]string
@@ -174,11 +181,15 @@ func (g *game) stopUnderWrites(machines []*machine, faulty bool) {
 	writing, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	deletesOnly := g.crashed // see "When a deleted value can come back" in docs/restart.md
+	written := len(g.allowed)
+	if g.trust > 0 {
+		written = untouched
+	}
 	for w := range writers * min(len(machines), 1) {
 		r := rand.New(rand.NewPCG(g.r.Uint64(), 0))
 		running.Go(func() {
 			for writing.Err() == nil {
-				g.write(machines[r.IntN(len(machines))], w+writers*r.IntN(len(g.allowed)/writers), deletesOnly || harness.OneIn(r, 3))
+				g.write(machines[r.IntN(len(machines))], w+writers*r.IntN(written/writers), deletesOnly || harness.OneIn(r, 3))
 				time.Sleep(harness.Between(r, time.Millisecond, 30*time.Millisecond))
 			}
 		})
@@ -222,7 +233,10 @@ func (g *game) write(m *machine, k int, remove bool) {
 }
 
 // check reads all keys. A value that is lost may stay so.
-func (g *game) check(m *machine, mayBeLost bool) {
+func (g *game) check(m *machine, mayBeLost bool) { g.read(m, mayBeLost, true) }
+
+// read reads all keys. If it remembers, later reads may find the same.
+func (g *game) read(m *machine, mayBeLost, remembers bool) {
 	for k, allowed := range g.allowed {
 		b, err := m.run.Load().plain.Get(ctx, key(k))
 		got := string(b)
@@ -230,7 +244,9 @@ func (g *game) check(m *machine, mayBeLost bool) {
 		case err != nil && !errors.Is(err, cluster.ErrNotFound) || errors.Is(err, cluster.ErrUnavailable):
 			g.Errorf("%s reads %s: %v", m.name, key(k), err)
 		case slices.Contains(allowed, got) || got == "" && (mayBeLost || allowed == nil):
-			g.allowed[k] = append(allowed, got)
+			if remembers {
+				g.allowed[k] = append(allowed, got)
+			}
 		case got == "":
 			g.Errorf("%s has lost %s: want one of %q", m.name, key(k), allowed)
 		default:

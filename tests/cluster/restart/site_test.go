@@ -215,22 +215,12 @@ func (m *machine) leave() error {
 func (s *site) stopApart(apart time.Duration, machines ...*machine) {
 	each(apart, machines, func(m *machine) {
 		if err := m.leave(); err != nil {
-			s.T.Errorf("%s leaves: %v", m.name, err)
+			s.Errorf("%s leaves: %v", m.name, err)
 		}
 	})
 }
 
 func (s *site) stop(machines ...*machine) { s.stopApart(0, machines...) }
-
-// stopPair stops two filled nodes at once, and returns first one that has saved every entry. The node
-// that begins to leave first may hand some slots over, and free them.
-func (s *site) stopPair(a, b *machine) (whole, other *machine) {
-	s.stop(a, b)
-	if a.log.Count("entries are saved", fmt.Sprint("entries=", keys)) == 0 {
-		return b, a
-	}
-	return a, b
-}
 
 // inTurn is so long that one node has left before the next begins to.
 const inTurn = 15 * time.Second
@@ -283,7 +273,7 @@ func (s *site) has(want int, machines ...*machine) {
 			}
 		}
 		if found != want {
-			s.T.Errorf("%s finds %d entries, want %d", m.name, found, want)
+			s.Errorf("%s finds %d entries, want %d", m.name, found, want)
 		}
 	}
 }
@@ -292,7 +282,7 @@ func (s *site) has(want int, machines ...*machine) {
 func (s *site) without(m *machine, cause, why string) {
 	s.T.Helper()
 	if st := m.node().Stats(); st.NotRestored != cause || st.Restored != 0 {
-		s.T.Errorf("%s has restored %d entries, with the cause %q: want none, and %q", m.name, st.Restored, st.NotRestored, cause)
+		s.Errorf("%s has restored %d entries, with the cause %q: want none, and %q", m.name, st.Restored, st.NotRestored, cause)
 	}
 	s.logged(m, "level=WARN", "starting without saved entries", why, "cause="+cause)
 }
@@ -300,7 +290,7 @@ func (s *site) without(m *machine, cause, why string) {
 func (s *site) logged(m *machine, parts ...string) {
 	s.T.Helper()
 	if m.log.Count(parts...) == 0 {
-		s.T.Errorf("%s has logged no line with %q", m.name, parts)
+		s.Errorf("%s has logged no line with %q", m.name, parts)
 	}
 }
 

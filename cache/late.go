@@ -1,0 +1,38 @@
+package cache
+
+// KeepExpired tells the store whether a member may still come with entries that this one has never seen. A new value may
+// replace one of those without knowing it. So while this is on, an owned entry that expires leaves a tombstone.
+func (s *Store) KeepExpired(on bool) { s.keepExpired.Store(on) }
+
+// DropUpTo removes all values up to a version, and refuses them from then on. It raises every slot's floor to that
+// version, and returns how many owned values it has removed.
+func (s *Store) DropUpTo(version uint64) (owned int) {
+	raise(&s.droppedUpTo, version)
+	for slot := range Slots {
+		owned += s.dropInSlot(slot, version)
+	}
+	return owned
+}
+
+func (s *Store) dropInSlot(slot int, version uint64) (owned int) {
+	sh, sl := s.lockSlot(slot)
+	defer sh.mu.Unlock()
+	sl.floor = max(sl.floor, version)
+	for kind := range AllKinds.each {
+		sh.each(slot, kind, func(r *record) {
+			if r.version > version {
+				return
+			}
+			if kind == Owned {
+				owned++
+			}
+			sh.remove(r)
+		})
+	}
+	return owned
+}
+
+func (s *Store) isDropped(version uint64) bool {
+	upTo := s.droppedUpTo.Load()
+	return upTo != 0 && version <= upTo
+}

@@ -1,0 +1,135 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// A file that is not used may be the only copy of everybody's session, and the cause may be a mistake that is soon
+// corrected. So the folder keeps one such file until it expires, and an operator can bring it back by its name.
+//
+// That name is a part of the file's name, and the time of the stop is the file's time of modification. So neither
+// needs the secret with which the file was written.
+
+const asidePrefix = "unused-"
+
+var asideName = regexp.MustCompile(`^` + asidePrefix + `[0-9a-f]{16}$`)
+
+// aside is a file that was not used. The zero value means that there is none.
+type aside struct {
+	name    string // for the log and the override
+	savedAt time.Time
+	size    int64
+}
+
+func (a *aside) file() string { return asidePrefix + a.name }
+
+// findAside looks for the file that an earlier run has set aside.
+func (f *Folder) findAside() error {
+	list, err := os.ReadDir(f.cfg.Path)
+	if err != nil {
+		return err
+	}
+	for _, entry := range list {
+		if !asideName.MatchString(entry.Name()) || !entry.Type().IsRegular() {
+			continue
+		}
+		info, err := entry.Info()
+		if err != nil {
+			return err
+		}
+		if info.Size() > f.aside.size {
+			f.aside = aside{strings.TrimPrefix(entry.Name(), asidePrefix), info.ModTime(), info.Size()}
+		}
+	}
+	return nil
+}
+
+// Aside returns the name of the file that is set aside, and for how much longer it is kept. The name is empty if there is none.
+func (f *Folder) Aside() (name string, left time.Duration) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.aside.name, f.cfg.MaxAge - max(f.cfg.Wall().Sub(f.aside.savedAt), 0)
+}
+
+// RemoveAside removes the file that is set aside.
+func (f *Folder) RemoveAside() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.removeAside()
+}
+
+func (f *Folder) removeAside() error {
+	if f.aside.name == "" {
+		return nil
+	}
+	if err := f.remove(f.aside.file()); err != nil {
+		return err
+	}
+	f.aside = aside{}
+	return nil
+}
+
+// setAside takes the file of entries away. It keeps the file unless that is of no use to anybody.
+//
+// Of two files it keeps the larger. After a start with a wrong secret, the node has also saved with that secret. The
+// next start cannot read that file either, and must not let it replace the one with all the sessions.
+func (f *Folder) setAside(why *Fault) error {
+	info, err := os.Lstat(f.path(entriesFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	next := aside{fmt.Sprintf("%016x", random()), info.ModTime(), info.Size()}
+	if f.note.Stage == Saved || f.note.Stage == Reading {
+		next.name, next.savedAt = f.note.FileName(), f.note.At
+	}
+	expired := f.cfg.Wall().Sub(next.savedAt) > f.cfg.MaxAge
+	worse := f.aside.name != "" && (next.size < f.aside.size || why.Cause == Damaged)
+	if expired || worse || why.Cause == Unsaved || why.Cause == Crashed {
+		return f.remove(entriesFile)
+	}
+	if err := f.removeAside(); err != nil {
+		return err
+	}
+	_ = os.Chtimes(f.path(entriesFile), time.Time{}, next.savedAt) // otherwise it is later by the time that the save took
+	err = f.step("set aside", func() error { return rename(f.path(entriesFile), f.path(next.file())) })
+	if err == nil {
+		f.aside = next
+	}
+	return err
+}
+
+// NamesAside reports whether the override names the file that is set aside.
+func (f *Folder) NamesAside() bool {
+	name, _ := f.Aside()
+	return name != "" && strings.EqualFold(f.cfg.Override, name)
+}
+
+// LoadAside adds the entries of the file that is set aside to an image. For each key the newer entry stays. The file may
+// be from before the node got its first secret. Void then removes it. A file that is damaged adds nothing.
+func (f *Folder) LoadAside(ctx context.Context, image *Image) *Fault {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	keys := *f.keys.Load()
+	keys.Secrets = append([][]byte{noSecret()}, keys.Secrets...)
+	if failed := f.readFile(f.aside.file(), entriesFile, keys, func(r *frameReader) *Fault { return r.verify(ctx) }); failed != nil {
+		return failed
+	}
+	age := max(f.cfg.Wall().Sub(f.aside.savedAt), 0)
+	failed := f.readFile(f.aside.file(), entriesFile, keys, func(r *frameReader) *Fault {
+		return image.read(context.WithoutCancel(ctx), r, anyFile, age)
+	})
+	if failed == nil {
+		f.usedAside, f.aside = f.aside.file(), aside{}
+	}
+	return failed
+}

@@ -1,0 +1,185 @@
+package datadir
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Ledger is the part of a History that changes while a node serves. All times are on this node's clock. Its owner guards it.
+//
+// A late file is merged only if every member expects it. So a member that expects a file keeps its deletions and its
+// listings, and stops expecting it when the cluster may have lost some of them.
+type Ledger struct {
+	expected, trusted absentees
+	returned          map[uint64]bool // folders that have shown their runs; other members may still list them as trusted
+	listed            Listings
+	listedUntil       time.Duration // a node that has just come must still get them
+	// DropUpTo is the version up to which entries may have been deleted by a run that has lost its memory.
+	DropUpTo uint64
+}
+
+// listedFor is how long listings are remembered after the last expected node has come.
+const listedFor = time.Minute
+
+// absentees are by folder.
+type absentees map[uint64]absentee
+
+type absentee struct {
+	Absentee
+	until time.Duration
+}
+
+// NewLedger returns the ledger of the node with that folder. It expects nothing.
+func NewLedger(folder uint64) Ledger {
+	return Ledger{expected: make(absentees), trusted: make(absentees), returned: map[uint64]bool{folder: true}}
+}
+
+func (l absentees) put(x Absentee, since time.Duration) {
+	if _, known := l[x.Folder]; known || len(l) < maxNeeds {
+		l[x.Folder] = absentee{x, since + x.For}
+	}
+}
+
+func (l absentees) list(now time.Duration) (list []Absentee) {
+	for _, x := range l {
+		x.For = x.until - now
+		if x.For > 0 {
+			list = append(list, x.Absentee)
+		}
+	}
+	slices.SortFunc(list, func(a, b Absentee) int { return cmp.Compare(a.Folder, b.Folder) })
+	return list
+}
+
+// Inherit takes over the history of the memory that this node will have. Its times count from since.
+func (l *Ledger) Inherit(h *History, since time.Duration) {
+	for _, x := range h.Expected {
+		l.expected.put(x, since)
+	}
+	l.Learn(h, since)
+}
+
+// Meet combines this node's history with that of another member. A file stays expected only if both expect it.
+func (l *Ledger) Meet(h *History, now time.Duration) {
+	_, expectsAny := l.expected[anyFolder]
+	maps.DeleteFunc(l.expected, func(folder uint64, x absentee) bool {
+		theirs := func(y Absentee) bool { return y.Folder == folder || y.Folder == anyFolder }
+		return x.Absence != CutOff && !slices.ContainsFunc(h.Expected, theirs)
+	})
+	for _, x := range h.Expected {
+		if expectsAny && x.Absence == Late {
+			l.expected.put(x, now)
+		}
+	}
+	l.Learn(h, now)
+}
+
+// Learn adds the trusted runs and the listings of another memory.
+func (l *Ledger) Learn(h *History, since time.Duration) {
+	for _, x := range h.Trusted {
+		if l.returned[x.Folder] {
+			continue
+		}
+		x.Version = max(x.Version, l.trusted[x.Folder].Version)
+		l.trusted.put(x, since)
+	}
+	l.listed.Merge(&h.Listed)
+}
+
+// Expect notes that the cluster serves without the files of these runs, and will merge them when they come.
+func (l *Ledger) Expect(needs []Need, why Absence, now time.Duration) {
+	for _, x := range needs {
+		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: why, For: LostFor}, now)
+	}
+}
+
+// ExpectAny is Expect for all files that are older than a version. A node with an empty folder does not know who has one.
+func (l *Ledger) ExpectAny(version uint64, now, period time.Duration) {
+	l.expected.put(Absentee{Folder: anyFolder, Absence: Skipped, Version: version, For: period}, now)
+}
+
+// Trust notes that the cluster serves entries up to a version, although later runs of these nodes may have deleted some.
+func (l *Ledger) Trust(needs []Need, version, era uint64, now time.Duration) {
+	for _, x := range needs {
+		if old, known := l.trusted[x.Folder]; !known || old.Run != x.Run {
+			l.trusted.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Version: version, Era: era, For: LostFor}, now)
+		}
+	}
+}
+
+// Lost notes that a member is gone without a goodbye. It may have had the only record of a deletion, so no file of an
+// earlier stop is safe any more. The member itself may come back with its file, as it could with its memory.
+func (l *Ledger) Lost(x Need, now time.Duration) {
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.Absence != CutOff })
+	if x.Folder != anyFolder {
+		l.Expect([]Need{x}, CutOff, now)
+	}
+}
+
+// Member notes that a node is in the cluster, so that no file is to come from its folder or under its name.
+func (l *Ledger) Member(name string, folder uint64) {
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool {
+		return x.Folder != anyFolder && (x.Folder == folder || x.Name == name)
+	})
+}
+
+// Returned notes that a node has decided with which memory it serves. If that lacks a run which this cluster has
+// trusted not to exist, DropUpTo rises. If it has such a run, Returned returns that run's listings.
+func (l *Ledger) Returned(s *Status) *Missed {
+	if len(l.returned) < maxNeeds {
+		l.returned[s.Folder] = true
+	}
+	x, known := l.trusted[s.Folder]
+	if !known {
+		return nil
+	}
+	delete(l.trusted, s.Folder)
+	if s.From > x.Run+1 {
+		l.DropUpTo = max(l.DropUpTo, x.Version)
+	}
+	if s.Run == x.Run && s.Phase < Serving {
+		return nil
+	}
+	return &Missed{Listings: s.Listed, Era: x.Era, Version: x.Version}
+}
+
+// Listed notes a listing by tag, if the cluster lacks files.
+func (l *Ledger) Listed(x Listing, era uint64) {
+	if l.LacksFiles() {
+		l.listed.add(x, era)
+	}
+}
+
+// Expects reports whether a file may come.
+func (l *Ledger) Expects() bool { return len(l.expected) > 0 }
+
+// LacksFiles reports whether the cluster has begun to serve without a file that may yet come.
+func (l *Ledger) LacksFiles() bool {
+	for _, x := range l.expected {
+		if x.Absence != CutOff {
+			return true
+		}
+	}
+	return false
+}
+
+// Prune forgets what does not count any more.
+func (l *Ledger) Prune(now time.Duration) {
+	over := func(_ uint64, x absentee) bool { return now >= x.until }
+	maps.DeleteFunc(l.expected, over)
+	maps.DeleteFunc(l.trusted, over)
+	if l.LacksFiles() {
+		l.listedUntil = now + listedFor
+	} else if now >= l.listedUntil {
+		l.listed = Listings{}
+	}
+}
+
+// Fill writes the ledger into a history.
+func (l *Ledger) Fill(h *History, now time.Duration) {
+	h.Expected, h.Trusted = l.expected.list(now), l.trusted.list(now)
+	h.Listed = Listings{}
+	h.Listed.Merge(&l.listed)
+}
