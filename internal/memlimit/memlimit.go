@@ -19,6 +19,23 @@ const none = math.MaxInt64
 // overhead is what a full node needs for each byte of its budget, before the garbage collector's share.
 const overhead = 1.25
 
+// full returns what a full node with that budget needs.
+func full(budget int64) int64 { return int64(overhead * float64(min(budget, none/2))) }
+
+// Container is the memory limit of a container, in bytes. It can change while the process runs.
+type Container int64
+
+// OfContainer returns the limit that holds now.
+func OfContainer() Container { return Container(ofCgroups(os.DirFS("/"))) }
+
+// Check returns an error if a full budget does not fit, however the garbage collector is set.
+func (c Container) Check(budget int64) error {
+	if c != none && full(budget) > usable(int64(c)) {
+		return fmt.Errorf("the container's limit is %d MiB, so the process may be killed when the cache fills: lower Memory to half of that or less", c>>20)
+	}
+	return nil
+}
+
 // Limits bound the memory of a process.
 type Limits struct {
 	soft      int64   // GOMEMLIMIT, in bytes
@@ -31,17 +48,18 @@ func OfProcess() Limits {
 	gc := []metrics.Sample{{Name: "/gc/gomemlimit:bytes"}, {Name: "/gc/gogc:percent"}}
 	metrics.Read(gc)
 	return Limits{
-		soft: int64(gc[0].Value.Uint64()), container: ofCgroups(os.DirFS("/")),
+		soft: int64(gc[0].Value.Uint64()), container: int64(OfContainer()),
 		growth: 1 + float64(gc[1].Value.Uint64())/100, // "off" is the highest number
 	}
 }
 
 // Check returns an error if the process will not get along with its limits once the budget is full.
 func (l Limits) Check(budget int64) error {
-	live := overhead * float64(budget)
+	if err := Container(l.container).Check(budget); err != nil {
+		return err
+	}
+	live := float64(full(budget))
 	switch {
-	case l.container != none && live > float64(usable(l.container)):
-		return fmt.Errorf("the container's limit is %d MiB, so the process may be killed when the cache fills: lower Memory to half of that or less", l.container>>20)
 	case l.soft != none && live > float64(l.soft):
 		return fmt.Errorf("GOMEMLIMIT is %d MiB, so the garbage collector will run all the time when the cache fills: lower Memory, or raise GOMEMLIMIT to 1.75 times Memory", l.soft>>20)
 	case l.container != none && min(live*l.growth, float64(l.soft)) > float64(l.container):

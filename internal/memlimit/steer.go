@@ -4,6 +4,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
+	"time"
 )
 
 const (
@@ -12,6 +14,10 @@ const (
 	minRoom   = 32 << 20
 	// tightShare takes the place of roomShare near the container's limit, where the other choice is to be killed.
 	tightShare = 32
+	// Go's runtime starts to collect early, so that the heap stays within this many percent of what the limit leaves it.
+	heapPercent = 97
+	// rereadEvery is how often the container's limit is read. An orchestrator changes it without a restart.
+	rereadEvery = time.Second
 )
 
 // usable is the part of a container's limit that Go's runtime may take. The rest is for the code and the kernel's buffers.
@@ -23,27 +29,58 @@ func usable(container int64) int64 { return container / 10 * 9 }
 // A fixed limit would make the collector run without a pause while buffers are full. So the limit follows
 // the live heap after each collection.
 func Steer(budget int64) {
-	s := steering{budget: min(budget, none/2), container: OfProcess().container}
-	s.adjust(settings{limit: none, percent: 100})
+	c := newCollector(budget, OfContainer())
+	c.afterCollection()
+	go func() { // ends with the process
+		for range time.Tick(rereadEvery) {
+			c.setContainer(OfContainer())
+		}
+	}()
 }
 
+// steering is what the limit depends on, besides the heap.
 type steering struct{ budget, container int64 }
 
-// settings are those of the collector: GOMEMLIMIT and GOGC.
-type settings struct{ limit, percent int64 }
+// collector has the settings of the garbage collector.
+type collector struct {
+	mu sync.Mutex // guards all below
+	steering
+	memoryLimit, gcPercent int64 // as they were last set
+}
 
-// adjust changes the settings, and has the next collection call it again. A change stops all goroutines for a moment.
-func (s steering) adjust(present settings) {
+func newCollector(budget int64, container Container) *collector {
+	return &collector{steering: steering{budget, int64(container)}, memoryLimit: none, gcPercent: 100}
+}
+
+// afterCollection adjusts the settings, and has the next collection call it again.
+func (c *collector) afterCollection() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.adjust()
+	runtime.AddCleanup(new([64]byte), (*collector).afterCollection, c) // a smaller object may share its place with a live one
+}
+
+// setContainer follows a new limit at once, because the next collection may come too late for a lower one.
+func (c *collector) setContainer(container Container) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.container != int64(container) {
+		c.container = int64(container)
+		c.adjust()
+	}
+}
+
+// adjust changes the settings. A change stops all goroutines for a moment. The caller holds mu.
+func (c *collector) adjust() {
 	live, other := inUse()
-	if wanted := s.limit(live, other); wanted>>20 != present.limit>>20 {
+	if wanted := c.limit(live, other); wanted>>20 != c.memoryLimit>>20 {
 		debug.SetMemoryLimit(wanted)
-		present.limit = wanted
+		c.memoryLimit = wanted
 	}
-	if wanted := percent(live); wanted != present.percent {
+	if wanted := percent(live); wanted != c.gcPercent {
 		debug.SetGCPercent(int(wanted))
-		present.percent = wanted
+		c.gcPercent = wanted
 	}
-	runtime.AddCleanup(new([64]byte), s.adjust, present) // a smaller object may share its place with a live one
 }
 
 // percent returns the GOGC that lets a small heap grow by about minRoom. Go counts a smaller heap as 4 MiB.
@@ -51,9 +88,10 @@ func percent(live int64) int64 { return 100 * max(minRoom/max(live, 4<<20), 1) }
 
 // limit returns the memory limit for a process with that live heap, and that much other memory which no collection frees.
 func (s steering) limit(live, other int64) int64 {
-	needed := live + other
-	wanted := max(int64(overhead*float64(s.budget)), needed+max(live/roomShare, minRoom))
-	return max(min(wanted, usable(s.container)), needed+max(live/tightShare, minRoom/8))
+	withRoom := func(room int64) int64 { return other + (live+room)*100/heapPercent }
+	wanted := max(full(s.budget), withRoom(max(live/roomShare, minRoom)))
+	least := withRoom(max(live/tightShare, minRoom/8))
+	return max(min(wanted, usable(s.container)), least)
 }
 
 // inUse returns the live heap at the last collection, and what the runtime holds for stacks, tables and gaps between objects.

@@ -2,6 +2,7 @@ package memlimit
 
 import (
 	"runtime"
+	"runtime/debug"
 	"runtime/metrics"
 	"testing"
 	"time"
@@ -13,12 +14,12 @@ func TestLimitFollowsTheLiveHeap(t *testing.T) {
 	for name, c := range map[string]struct{ budget, container, live, want int64 }{
 		"empty":                       {256, 0, 2, 320},
 		"full":                        {256, 0, 264, 320},
-		"full buffers":                {256, 0, 800, 910},
-		"a small budget":              {8, 0, 8, 50},
+		"full buffers":                {256, 0, 800, 937},
+		"a small budget":              {8, 0, 8, 51},
 		"a container with room":       {256, 500, 264, 320},
 		"buffers fill the container":  {256, 500, 400, 450},
 		"the container is too small":  {256, 200, 100, 180},
-		"it is about to be exhausted": {256, 500, 448, 472},
+		"it is about to be exhausted": {256, 500, 448, 486},
 	} {
 		s := steering{budget: c.budget * mib, container: none}
 		if c.container > 0 {
@@ -36,6 +37,36 @@ func TestSmallHeapGrowsMore(t *testing.T) {
 			t.Errorf("GOGC is %d for %d MiB, want %d", got, live, want)
 		}
 	}
+}
+
+// The program must not warn of the limit that it has set itself.
+func TestOwnLimitFits(t *testing.T) {
+	for _, budget := range []int64{1181116006 /* 1.1 GiB */, 500_000_001, 256 * mib, none} {
+		s := steering{budget: budget, container: none}
+		own := Limits{soft: s.limit(2*mib, 10*mib), container: none, growth: 2}
+		if err := own.Check(budget); err != nil {
+			t.Errorf("a budget of %d: %v", budget, err)
+		}
+	}
+}
+
+// The runtime itself says how much room it has, after the container has shrunk to the live heap.
+func TestShrunkContainerLeavesRoom(t *testing.T) {
+	if OfProcess().soft != none {
+		t.Skip("the process has a limit already")
+	}
+	defer debug.SetMemoryLimit(none)
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	const live = 320 * mib
+	entries := make([]byte, live)
+	runtime.GC()
+	newCollector(1024*mib, none).setContainer(live)
+	goal := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
+	metrics.Read(goal)
+	if room := int64(goal[0].Value.Uint64()) - live; room < live/40 || room > live/16 {
+		t.Errorf("the heap may grow by %d KiB, want about %d", room>>10, live/tightShare>>10)
+	}
+	runtime.KeepAlive(entries)
 }
 
 var garbage []byte
