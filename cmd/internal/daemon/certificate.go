@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/peercache/peercache/internal/typed"
 )
 
 // certificate is a key pair in files that may be renewed.
@@ -19,9 +18,16 @@ type certificate struct {
 	current           atomic.Pointer[tls.Certificate]
 
 	// Only the goroutine that calls load uses these:
-	chain  []*x509.Certificate // of current
-	warned string              // the last warning about its dates
+	chain   []*x509.Certificate // of current
+	warned  string              // the last warning about its dates
+	skipped int                 // blocks of the file that are damaged, until that is logged
 }
+
+// withoutEncoding leaves the ASCII of a PEM file. A chain is often made of several files, each of which may
+// have a byte order mark, be UTF-16, or lack its last line end.
+var withoutEncoding = strings.NewReplacer("\uFEFF", "", "\xff\xfe", "", "\xfe\xff", "", "\x00", "")
+
+const beginCertificate = "-----BEGIN CERTIFICATE-----"
 
 // load reads the files. It returns false and nil if they are as before, also if they were wrong
 // then. After an error the old certificate stays in use.
@@ -29,7 +35,8 @@ func (c *certificate) load() (changed bool, err error) {
 	var texts [2]string
 	for i, f := range [][2]string{{certFlag, c.certFile}, {keyFlag, c.keyFile}} {
 		b, failed := readSmall(f[1])
-		if texts[i] = typed.Decode(string(b)); failed != nil {
+		texts[i] = withoutEncoding.Replace(string(b))
+		if failed != nil {
 			err = fmt.Errorf("-%s: %w", f[0], failed)
 		}
 	}
@@ -40,12 +47,13 @@ func (c *certificate) load() (changed bool, err error) {
 	if c.last = state; err != nil {
 		return true, err
 	}
-	pair, err := tls.X509KeyPair([]byte(texts[0]), []byte(texts[1]))
+	pair, err := tls.X509KeyPair(separateBlocks(texts[0]), separateBlocks(texts[1]))
 	if err != nil {
 		return true, fmt.Errorf("-%s %s and -%s %s: %w", certFlag, c.certFile, keyFlag, c.keyFile, err)
 	}
 	c.current.Store(&pair)
 	c.chain, c.warned = nil, ""
+	c.skipped = strings.Count(texts[0], beginCertificate) - len(pair.Certificate)
 	for _, der := range pair.Certificate {
 		if cert, err := x509.ParseCertificate(der); err == nil { // a client may understand what Go does not
 			c.chain = append(c.chain, cert)
@@ -54,13 +62,22 @@ func (c *certificate) load() (changed bool, err error) {
 	return true, nil
 }
 
+// separateBlocks ends the last line of a block, if the next block begins in that line.
+func separateBlocks(text string) []byte {
+	return []byte(strings.ReplaceAll(text, "----------BEGIN ", "-----\n-----BEGIN "))
+}
+
 // expiresSoon is how long before its end a certificate gets a warning. One with a short life is renewed
 // later, so it gets the warning in the last tenth of that life.
 const expiresSoon = 7 * 24 * time.Hour
 
 // warnOfDates logs once that clients refuse the chain, or soon will. The node serves anyway, as redis-server
-// does, because clients may not check the dates.
+// does, because clients may not check the dates. It also logs once that the chain is incomplete.
 func (c *certificate) warnOfDates(log *slog.Logger, now time.Time) {
+	if c.skipped > 0 {
+		log.Warn(Peercache.says("a damaged certificate is left out of the chain"), "file", c.certFile, "count", c.skipped)
+		c.skipped = 0
+	}
 	for _, fault := range []struct {
 		text string
 		of   func(*x509.Certificate) bool
