@@ -61,15 +61,16 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 	given := make(map[string]bool)
 	fs.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	for _, o := range options {
-		value, from := fs.Lookup(o.flag).Value.String(), "-"+o.flag
+		values, from := valuesOf(fs.Lookup(o.flag)), "-"+o.flag
 		if v := env(o.variable()); !given[o.flag] && v != "" && (typed.Trim(v) != "" || o.defaultValue == "") {
-			value, from = v, o.variable()
+			values, from = []string{v}, o.variable()
 		}
-		if err := o.set(value); errors.As(err, new(discreetError)) {
-			return config{}, fmt.Errorf("%s: %w", from, err)
-		} else if err != nil {
-			return config{}, fmt.Errorf("%s %q: %w", from, value, err)
+		if err := o.take(from, values...); err != nil {
+			return config{}, err
 		}
+	}
+	if err := prog.checkSecretVariables(env); err != nil {
+		return config{}, err
 	}
 	if prog == Peercache {
 		if err := c.redis.complete(env, given[passwordFlag]); err != nil {
@@ -93,6 +94,13 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		return config{}, fmt.Errorf("%s and %s_FILE are both set: want one of them", secretVariable, secretVariable)
 	}
 	return c, nil
+}
+
+func valuesOf(f *flag.Flag) []string {
+	if repeated, ok := f.Value.(*listFlag); ok {
+		return *repeated
+	}
+	return []string{f.Value.String()}
 }
 
 func (c config) logger(w io.Writer) *slog.Logger {

@@ -60,7 +60,7 @@ func (prog Program) strayArgument(arg string, position int) error {
 	case edits == 0:
 		return fmt.Errorf("the command comes before its flags: %s %s -h lists them", prog, arg)
 	case prog != Peercache:
-		return fmt.Errorf("argument %q is not a flag: -h lists the flags", arg)
+		return fmt.Errorf("argument %q is not a flag: -h lists the flags", firstLine(arg))
 	case strings.HasSuffix(arg, ".conf"):
 		return errors.New("there is no configuration file: give flags or variables, which -h lists")
 	case arg == "redis-server" || arg == "valkey-server": // left in a container's command
@@ -99,5 +99,5 @@ func (prog Program) unknownFlag(err error, options []option) error {
 			return fmt.Errorf("-%s is a flag of Redis: %s; -h lists the flags", name, hint)
 		}
 	}
-	return fmt.Errorf("%w: %s-h lists the flags", err, flagHint(err, options))
+	return fmt.Errorf("%s: %s-h lists the flags", firstLine(err.Error()), flagHint(err, options))
 }

@@ -51,18 +51,31 @@ func (fs *nodeFlagSet) parse(args []string, env func(string) string, stderr io.W
 		fs.PrintDefaults()
 		return exitOK, false
 	case err != nil:
-		fs.fail(stderr, fmt.Errorf("%w: -h lists the flags", err))
+		fs.fail(stderr, fmt.Errorf("%s: -h lists the flags", firstLine(err.Error())))
 		return exitUsage, false
 	case fs.NArg() > 0:
-		fs.fail(stderr, fmt.Errorf("argument %q is not a flag: -h lists the flags", fs.Arg(0)))
+		fs.fail(stderr, fmt.Errorf("argument %q is not a flag: -h lists the flags", firstLine(fs.Arg(0))))
 		return exitUsage, false
 	case isOff(fs.at) && word(fs.at) != "0":
 		return fs.fail(stderr, errors.New("-http is off, so the node cannot be asked: give the node an address, such as "+defaultHTTP)), false
+	}
+	if err := fs.checkValues(); err != nil {
+		return fs.fail(stderr, err), false
 	}
 	if httpAddr(&fs.at)(fs.at) == nil {
 		fs.at = reachable(fs.at)
 	}
 	return exitOK, true
+}
+
+// checkValues returns an error if a value has run on into other lines, which later errors would show.
+func (fs *nodeFlagSet) checkValues() (all error) {
+	fs.VisitAll(func(f *flag.Flag) {
+		if err := checkLines(f.Name, f.Value.String()); err != nil {
+			all = errors.Join(all, fmt.Errorf("-%s or %s: %w", f.Name, option{flag: f.Name}.variable(), err))
+		}
+	})
+	return all
 }
 
 func (fs *nodeFlagSet) fail(stderr io.Writer, err error) int {

@@ -45,9 +45,10 @@ func (c *config) options() []option {
 		{"fence", "0", "quorum: how many members, with this one, a node must reach to serve; more than half of all; 0 for no quorum", number(&c.Fence, 0, cluster.MaxFence)},
 		{"min-members", "1", "how many members, with this one, /readyz needs to answer 200", number(&c.MinMembers, 1, cluster.MaxFence)},
 		{"request-timeout", cluster.DefaultRequestTimeout.String(), "how long a call may take; the same on all nodes", duration(&c.RequestTimeout, time.Millisecond, time.Hour)},
-		{"leave-timeout", "10s", "how long the node may take to hand its entries over and leave", duration(&c.leaveTimeout, time.Millisecond, time.Hour)},
+		{"leave-timeout", "10s", "how long the node may take to hand its entries over and leave; a save into -data-dir may take longer", duration(&c.leaveTimeout, time.Millisecond, time.Hour)},
 		{"data-dir", "", "folder of this node alone, in which it keeps its entries across an orderly stop of all nodes", fileName(&c.DataDir)},
-		{"data-wait", "1m", "how long the node waits at its start for the nodes that stopped with it; then it serves without its saved entries", duration(&c.DataWait, time.Millisecond, 24*time.Hour)},
+		{"data-wait", "1m", "how long the node waits at its start for the nodes that stopped with it; then it serves without its saved entries, unless -data-trust allows them", duration(&c.DataWait, time.Millisecond, 24*time.Hour)},
+		{"data-trust", "0", "for how long after a stop the nodes serve with their saved entries although a node that stopped with them is missing; 0 or off for never", duration(&c.DataTrust, 0, 365*24*time.Hour)},
 		{"data-max-age", "24h", "how old saved entries may be", duration(&c.DataMaxAge, time.Second, 365*24*time.Hour)},
 		{"data-override", "", "a saved file as the log names it: use it although nodes are missing, which may bring back what these have deleted", text(&c.DataOverride)},
 		{"sampler", "off", "on or off: look for stale reads all the time, see the web page at /", oneOf(&c.sampler, switches, "on or off")},
@@ -85,6 +86,7 @@ These commands ask the node at -http, where a web page shows the cluster.
   %[1]s status    prints that page as text
   %[1]s health    fails unless the node is ready
 
-After SIGTERM or SIGINT the node leaves the cluster and ends. A second signal ends it at once. SIGHUP is ignored.
+After SIGTERM or SIGINT the node leaves the cluster and ends. A further SIGINT (Ctrl-C) ends it at once.
+A further SIGTERM is ignored, and so is SIGHUP.
 `, prog)
 }

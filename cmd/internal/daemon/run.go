@@ -15,6 +15,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/dashboard"
+	"github.com/peercache/peercache/internal/memlimit"
 	"github.com/peercache/peercache/pubsub"
 )
 
@@ -33,6 +34,9 @@ func (prog Program) run(args []string, env func(string) string, stdout, stderr i
 	stop, halt, end := untilSignals(signals)
 	defer end()
 	args = prog.asFlags(args)
+	if prog == Peercache && len(args) > 0 && (args[0] == "status" || args[0] == "health") {
+		env = debian.variables(stop, args[1:], env)
+	}
 	if len(args) > 0 && args[0] == "status" {
 		return prog.runStatus(stop, args[1:], env, stdout, stderr)
 	}
@@ -66,6 +70,10 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	log := cfg.logger(stderr)
 	prog.warnOfVariables(log, os.Environ(), env)
 	cfg.warnOfNames(log)
+	systemd := newNotifier(cfg, env, log)
+	if cfg.hasFolder() {
+		systemd.extendTimeout(cfg.DataWait + cfg.diskTime())
+	}
 	p, err := start(starting, cfg, log)
 	if err != nil {
 		if starting.Err() != nil {
@@ -77,30 +85,16 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	if err := p.announce(stdout); err != nil {
 		log.Warn(prog.says("cannot print the addresses"), "err", err)
 	}
-	systemd := newNotifier(cfg, env, log)
 	systemd.tell("READY=1") // also below the fence, or the first node of a cluster could never start
 	p.wait(stop, cfg, hangUps)
 	systemd.tell("STOPPING=1")
-	if !p.leave(halt, cfg.leaveTimeout) {
+	if cfg.hasFolder() {
+		systemd.extendTimeout(cfg.leaveTimeout + cfg.diskTime())
+	}
+	if !p.leave(halt, cfg) {
 		return exitFailed
 	}
 	return exitOK
-}
-
-// untilSignals returns a context that ends with the first signal, and one that ends with the second.
-func untilSignals(signals <-chan os.Signal) (first, second context.Context, end func()) {
-	second, halt := context.WithCancelCause(context.Background())
-	first, stop := context.WithCancelCause(second)
-	go func() { // ends with second
-		for _, cancel := range []context.CancelCauseFunc{stop, halt} {
-			select {
-			case s := <-signals:
-				cancel(errors.New(s.String()))
-			case <-second.Done():
-			}
-		}
-	}()
-	return first, second, func() { halt(nil) }
 }
 
 // process is the running node and its servers.
@@ -132,6 +126,9 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 	files := shareFiles(openFiles(), cfg.redis.addr != "", cfg.http != "")
 	if p.redis, err = listenRedis(ctx, cfg.redis, files.redis, log); err != nil {
 		return nil, err
+	}
+	if p.redis != nil && cfg.redis.passwordFile != "" && trailingComment.MatchString(p.redis.options.Password) {
+		log.Warn(cfg.program.says(commentWarning), "setting", "-"+passwordFlag)
 	}
 	h := new(startingHandler)
 	if err := p.serveHTTP(ctx, cfg.http, token, files.http, h); err != nil {
@@ -207,11 +204,13 @@ func (p *process) announce(w io.Writer) error {
 func (p *process) wait(stop context.Context, cfg config, hangUps <-chan os.Signal) {
 	tick := time.NewTicker(secretInterval)
 	defer tick.Stop()
+	container := memlimit.OfContainer()
 	for {
 		select {
 		case <-tick.C:
 			p.renewSecrets(cfg)
 			p.redis.renewCertificate()
+			container = p.checkContainer(cfg, container)
 		case <-hangUps:
 			p.log.Info(p.program.says("SIGHUP is ignored: secrets and certificates are read again when they change, and SIGTERM ends the node"))
 		case <-stop.Done():
@@ -227,18 +226,13 @@ func (p *process) wait(stop context.Context, cfg config, hangUps <-chan os.Signa
 	}
 }
 
-// leave lets the node leave the cluster, and then stops the servers. It reports whether
-// all went well. When halt ends, it does so at once.
-func (p *process) leave(halt context.Context, timeout time.Duration) bool {
-	ctx, cancel := context.WithTimeout(halt, timeout)
-	defer cancel()
-	err := p.node.Leave(ctx)
-	if halt.Err() != nil {
-		p.log.Warn(p.program.says("ending at once"), "signal", context.Cause(halt))
-	} else if err != nil {
-		p.log.Error(p.program.says("the leave failed"), "err", err)
+// checkContainer warns if the container's limit has changed, and -memory does not fit now. It returns the new limit.
+func (p *process) checkContainer(cfg config, before memlimit.Container) memlimit.Container {
+	now := memlimit.OfContainer()
+	if err := now.Check(cfg.Memory); err != nil && now != before && !cfg.Client {
+		p.log.Warn(p.program.says("Memory does not fit: "+err.Error()), "memory_mib", cfg.Memory>>20)
 	}
-	return p.stopServers(halt) && err == nil
+	return now
 }
 
 // stopServers stops both servers within one drain timeout, and reports whether they had run until then.

@@ -206,10 +206,10 @@ func TestRunSignalWhileStarting(t *testing.T) {
 	}
 }
 
-func TestRunSecondSignal(t *testing.T) {
+func TestRunSecondInterrupt(t *testing.T) {
 	p := startRun(t, "-leave-timeout", "1h")
-	p.signals <- syscall.SIGTERM
-	p.signals <- syscall.SIGTERM
+	p.signals <- os.Interrupt
+	p.signals <- os.Interrupt
 	p.ends(exitFailed)
 	if !strings.Contains(p.log.String(), "ending at once") {
 		t.Errorf("log: %s", p.log.String())

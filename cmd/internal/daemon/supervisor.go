@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -29,6 +30,12 @@ func newNotifier(cfg config, env func(string) string, log *slog.Logger) notifier
 		return notifier{}
 	}
 	return notifier{env("NOTIFY_SOCKET"), log}
+}
+
+// extendTimeout asks systemd to wait this long for the start or the stop, also if the unit allows less.
+// It is asked only once, so that a disk that hangs cannot hold a shutdown up for ever.
+func (n notifier) extendTimeout(d time.Duration) {
+	n.tell(fmt.Sprint("EXTEND_TIMEOUT_USEC=", d.Microseconds()))
 }
 
 func (n notifier) tell(state string) {

@@ -28,16 +28,14 @@ var (
 // warnOfVariables logs the variables that seem meant for this program, and that it does not read. It
 // takes only names from environ, and never logs a value.
 func (prog Program) warnOfVariables(log *slog.Logger, environ []string, env func(string) string) {
-	known := []string{secretVariable, tokenVariable}
-	if prog == Peercache {
-		known = append(known, passwordVariable)
-	}
+	known := prog.secretVariables()
 	for _, o := range prog.options() {
 		known = append(known, o.variable())
 	}
 	for _, pair := range environ {
 		name, _, _ := strings.Cut(pair, "=")
 		value := env(name)
+		prog.warnOfValue(log, name, value, slices.Contains(known, name))
 		if value == "" || slices.Contains(known, name) || serviceVariable.MatchString(name) ||
 			strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://") {
 			continue
@@ -50,6 +48,19 @@ func (prog Program) warnOfVariables(log *slog.Logger, environ []string, env func
 		case edits <= maxTypo || strings.HasPrefix(upper, variablePrefix):
 			log.Warn(prog.says("an unknown variable is ignored; -h lists the known ones"), "variable", shown, "nearest", best)
 		}
+	}
+}
+
+const commentWarning = "a value seems to have a comment behind it, which is taken as a part of it: a comment needs a line of its own"
+
+// warnOfValue logs a variable that has taken in more of its file than was meant.
+func (prog Program) warnOfValue(log *slog.Logger, name, value string, known bool) {
+	_, later := cutLine(value)
+	switch {
+	case known && trailingComment.MatchString(value):
+		log.Warn(prog.says(commentWarning), "setting", name)
+	case otherSetting.MatchString(later):
+		log.Warn(prog.says("a variable contains settings, which are ignored: a closing quote is probably missing"), "variable", variableName.FindString(name))
 	}
 }
 

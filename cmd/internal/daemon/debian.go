@@ -1,0 +1,80 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/typed"
+)
+
+const httpVariable = "PEERCACHE_HTTP"
+
+// installation says where status and health look for a node if nothing names one.
+type installation struct {
+	usual    string // the default of -http
+	settings string // the package's file of variables, which only root can read
+	shipped  string // the address in that file, as the package ships it
+}
+
+var debian = installation{usual: defaultHTTP, settings: "/etc/default/peercache", shipped: "127.0.0.1:7948"}
+
+// variables returns the environment for status or health. It leads to the package's node if the package is
+// installed, the user has named no address, and no node is at the usual one.
+func (in installation) variables(ctx context.Context, args []string, env func(string) string) func(string) string {
+	if typed.Trim(env(httpVariable)) != "" || slices.ContainsFunc(args, isHTTPFlag) {
+		return env
+	}
+	text, err := readSmall(in.settings)
+	if errors.Is(err, fs.ErrNotExist) || isNode(ctx, in.usual) {
+		return env
+	}
+	settings := assignments(string(text))
+	if err != nil {
+		settings[httpVariable] = in.shipped
+	}
+	inherited := []string{httpVariable}
+	if env(tokenVariable) == "" && env(tokenVariable+"_FILE") == "" {
+		inherited = append(inherited, tokenVariable, tokenVariable+"_FILE")
+	}
+	return func(name string) string {
+		if slices.Contains(inherited, name) {
+			return cmp.Or(settings[name], env(name))
+		}
+		return env(name)
+	}
+}
+
+func isHTTPFlag(arg string) bool {
+	name, _, _ := strings.Cut(arg, "=")
+	return name == "-http" || name == "--http"
+}
+
+// assignments returns the lines NAME=VALUE of a file of variables. The last line with a name wins.
+func assignments(text string) map[string]string {
+	all := make(map[string]string)
+	for line := range strings.Lines(text) {
+		if name, value, ok := strings.Cut(line, "="); ok {
+			all[typed.Trim(name)] = typed.Trim(value)
+		}
+	}
+	return all
+}
+
+// isNode reports whether a node listens at an address. An application is often at the usual one.
+func isNode(ctx context.Context, at string) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, body, err := fetch(ctx, &http.Client{Transport: new(http.Transport)}, at, "/readyz", "")
+	var said struct{ Status, Code string }
+	if err != nil || json.Unmarshal(body, &said) != nil {
+		return false
+	}
+	return said.Status == "ready" || said.Code == "not_ready"
+}

@@ -1,0 +1,99 @@
+package daemon
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestOnlyInterruptCutsALeaveShort(t *testing.T) {
+	for _, c := range []struct {
+		signals []os.Signal
+		halts   bool
+	}{
+		{[]os.Signal{os.Interrupt}, false},
+		{[]os.Signal{syscall.SIGTERM, syscall.SIGTERM, syscall.SIGTERM}, false},
+		{[]os.Signal{os.Interrupt, syscall.SIGTERM}, false},
+		{[]os.Signal{os.Interrupt, os.Interrupt}, true},
+		{[]os.Signal{syscall.SIGTERM, syscall.SIGTERM, os.Interrupt}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			signals := make(chan os.Signal)
+			stop, halt, end := untilSignals(signals)
+			defer end()
+			for _, s := range c.signals {
+				signals <- s
+			}
+			synctest.Wait()
+			if halted := halt.Err() != nil; stop.Err() == nil || halted != c.halts {
+				t.Errorf("%v: stop has %v, and halt has %v", c.signals, stop.Err(), halt.Err())
+			}
+		})
+	}
+}
+
+// The leave takes five minutes here, and -leave-timeout is 10 s.
+func TestOnlyASaveOutlastsTheLeaveTimeout(t *testing.T) {
+	errDiskFull := errors.New("the disk is full")
+	for name, c := range map[string]struct {
+		folder       string
+		haltAfter    time.Duration
+		result, want error
+		takes        time.Duration
+	}{
+		"saved":     {"data", time.Hour, nil, nil, 5 * time.Minute},
+		"not saved": {"data", time.Hour, errDiskFull, errDiskFull, 5 * time.Minute},
+		"Ctrl-C":    {"data", time.Minute, nil, context.DeadlineExceeded, time.Minute},
+		"no folder": {"", time.Hour, nil, context.DeadlineExceeded, 10 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			halt, cancel := context.WithTimeout(t.Context(), c.haltAfter)
+			defer cancel()
+			cfg := config{leaveTimeout: 10 * time.Second}
+			cfg.DataDir = c.folder
+			p := process{log: slog.New(slog.DiscardHandler)}
+			begin, over := time.Now(), time.After(5*time.Minute)
+			err := p.leaveAndSave(halt, cfg, func(ctx context.Context) error {
+				select {
+				case <-over:
+					return c.result
+				case <-ctx.Done():
+					return ctx.Err()
+				}
+			})
+			if took := time.Since(begin); !errors.Is(err, c.want) || took != c.takes {
+				t.Errorf("%s: error %v after %v, want %v after %v", name, err, took, c.want, c.takes)
+			}
+		})
+	}
+}
+
+func TestRunSavesDespiteTimeoutAndSecondSIGTERM(t *testing.T) {
+	args := []string{"-name", "n1", "-data-dir", t.TempDir(), "-leave-timeout", "1ms"}
+	const keys = 16
+	value := strings.Repeat("v", 512<<10)
+	p := startRun(t, args...)
+	for i := range keys {
+		p.put(fmt.Sprint("/v1/caches/c/", i), value)
+	}
+	p.signals <- syscall.SIGTERM
+	p.signals <- syscall.SIGTERM
+	p.ends(exitOK)
+
+	p = startRun(t, args...)
+	for i := range keys {
+		if status, got := p.get(fmt.Sprint("/v1/caches/c/", i)); status != http.StatusOK || got != value {
+			t.Errorf("key %d: status %d, %d bytes", i, status, len(got))
+		}
+	}
+	p.signals <- syscall.SIGTERM
+	p.ends(exitOK)
+}
