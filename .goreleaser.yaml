@@ -19,20 +19,21 @@ archives:
 
 nfpms:
   - formats: [deb]
-    maintainer: The peercache authors
+    maintainer: The peercache authors <peercache@users.noreply.github.com>
     homepage: https://github.com/peercache/peercache
-    license: MIT
     section: database
     priority: optional
     description: |-
       distributed cache for Redis clients
       Each node serves all keys of its cluster. The nodes keep their entries
       in memory, and on disk while all of them are stopped.
-    dependencies: [adduser, init-system-helpers]
+    dependencies: [adduser, 'init-system-helpers (>= 1.54~)']
     contents:
       - { src: deploy/debian/peercache.service, dst: /lib/systemd/system/peercache.service, file_info: { mode: 0644 } }
       - { src: deploy/debian/settings, dst: /etc/default/peercache, type: config|noreplace, file_info: { mode: 0600 } }
       - { src: LICENSE, dst: /usr/share/doc/peercache/copyright, file_info: { mode: 0644 } }
+      - { src: '{{ .Env.DEBIAN_CHANGELOG }}', dst: /usr/share/doc/peercache/changelog.gz, file_info: { mode: 0644 } }
+      - { src: deploy/debian/lintian-overrides, dst: /usr/share/lintian/overrides/peercache, file_info: { mode: 0644 } }
     scripts:
       postinstall: deploy/debian/postinst
       preremove: deploy/debian/prerm

@@ -9,12 +9,14 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -o /out/ ./cmd/demo-node ./cmd/peercache && mkdir /data
+RUN CGO_ENABLED=0 go build -trimpath -o /out/ ./cmd/demo-node ./cmd/peercache
+RUN mkdir /volume && mkdir -m 1777 /volume/data
 
 # A node for Redis clients. It listens on loopback until it gets a secret and a password.
 FROM scratch AS peercache
 COPY --from=build /out/peercache /peercache
-COPY --from=build --chown=65532:65532 /data /data
+# Any user id may write to /data, and only that user can read its files. COPY keeps the mode only of an inner folder.
+COPY --from=build --chown=65532:65532 /volume/ /
 LABEL org.opencontainers.image.source=https://github.com/peercache/peercache
 ENV PATH=/ PEERCACHE_REDIS=127.0.0.1:6379 PEERCACHE_HTTP=127.0.0.1:7948 PEERCACHE_DATA_DIR=/data
 USER 65532:65532

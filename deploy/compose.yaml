@@ -12,7 +12,7 @@ x-node: &node
   networks: { default: { aliases: [nodes] } }
   read_only: true
   cap_drop: [ALL]
-  stop_grace_period: 40s # for the handover and the saving; Docker's 10 s may be too few
+  stop_grace_period: 90s # for the handover and the saving, which takes longer with more memory; Docker's 10 s may be too few
 
 x-settings: &settings
   PEERCACHE_BIND: ":7946"
@@ -22,6 +22,7 @@ x-settings: &settings
   PEERCACHE_REDIS_PASSWORD: ${REDIS_PASSWORD:?make one with openssl rand -hex 32}
   # With the prefix of your sessions here, a slow request cannot undo a logout. PHP's is PHPREDIS_SESSION:
   PEERCACHE_REDIS_CACHE: sess:*=logins,keep-deleted=1m
+  PEERCACHE_DATA_TRUST: 15m # for this long after a stop of both, one node keeps its entries although the other is missing
   PEERCACHE_MEMORY: 256MiB
   # PEERCACHE_MAX_VALUE: 8MiB # the default is 1MiB; once raised, nodes with a lower limit cannot join
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds all that a release offers into dist. Run it as "make dist". docs/install.md has its settings.
+# Builds all that a release offers into dist. Run it as "make dist" or "make deb". CONTRIBUTING.md has its settings.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -41,12 +41,20 @@ go_target() {
 # image builds the image for one architecture from the program that GoReleaser has built.
 image() {
 	local name=localhost/peercache:$VERSION-$1 context=$work/image-$1
-	mkdir -p "$context/out" "$context/data"
-	cp dist/peercache_linux_"$1"_*/peercache "$context/out"
+	mkdir -p "$context/out" "$context/volume"
+	mkdir -m 1777 "$context/volume/data"
+	install -m 0755 dist/peercache_linux_"$1"_*/peercache "$context/out"
 	# Podman's own format has no health check.
 	BUILDAH_FORMAT=docker "$ENGINE" build --quiet --platform "linux/$1" --file deploy/Dockerfile --target peercache \
 		--build-context "build=$context" --label "org.opencontainers.image.version=$VERSION" --tag "$name" "$context"
 	"$ENGINE" save "$name" | gzip >"dist/peercache_${VERSION#v}_linux_$1.image.tar.gz"
+}
+
+# debian_changelog prints the one entry that a Debian package must have. In its version, "~" marks a prerelease.
+debian_changelog() {
+	echo "peercache ($(sed 's/^v//; s/-/~/' <<<"$VERSION")) unstable; urgency=medium"
+	printf '\n  * See https://github.com/peercache/peercache/blob/main/CHANGELOG.md\n\n'
+	echo " -- $(sed -n 's/^    maintainer: //p' .goreleaser.yaml)  $(git log -1 --format=%cD)"
 }
 
 command -v goreleaser >/dev/null || fail "there is no goreleaser: want GoReleaser 2.11 or newer"
@@ -63,6 +71,9 @@ ENGINE=${ENGINE:-$(engine)}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
+export DEBIAN_CHANGELOG=$work/changelog.gz
+debian_changelog | gzip -9n >"$DEBIAN_CHANGELOG"
+
 # GoReleaser has no flag that chooses targets.
 sed "s/^    targets: .*/    targets: [$targets]/" .goreleaser.yaml >"$work/goreleaser.yaml"
 goreleaser release --snapshot --clean --timeout 2h --config "$work/goreleaser.yaml"
@@ -73,7 +84,9 @@ for architecture in amd64 arm64; do
 	fi
 done
 
-ARTIFACTS=dist/artifacts.json node clients/vendure/build/scripts/pack.js dist "${platforms[@]}"
+if [[ ${PLUGIN:-} != none ]]; then
+	ARTIFACTS=dist/artifacts.json node clients/vendure/build/scripts/pack.js dist "${platforms[@]}"
+fi
 
 cd dist
 rm -r peercache_*/ ./*.json config.yaml # what only GoReleaser needs

@@ -18,8 +18,8 @@ spec:
       labels:
         app: peercache-redis
     spec:
-      # 5 s for preStop, 45 s for -leave-timeout, and 2 s for the last commands.
-      terminationGracePeriodSeconds: 60
+      # 5 s for preStop, 45 s for -leave-timeout, and the rest for saving the entries.
+      terminationGracePeriodSeconds: 120
       automountServiceAccountToken: false
       enableServiceLinks: false # Kubernetes would add variables that begin with PEERCACHE_ too
       securityContext:
@@ -62,6 +62,7 @@ spec:
             - -http-token-file=/etc/peercache/token
             - -redis-password-file=/etc/peercache/password
             - -data-dir=/data/node
+            - -data-trust=15m # for this long after a stop of all, the entries are kept although a pod is missing
             - -fence=2 # a node that is cut off from the two others serves nothing
             - -memory=256MiB
             # - -max-value=8MiB # the default is 1MiB; once raised, nodes with a lower limit cannot join

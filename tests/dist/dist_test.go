@@ -131,14 +131,14 @@ func TestImage(t *testing.T) {
 		!slices.Equal(c.Entrypoint, []string{"/peercache"}) || !slices.Equal(c.Healthcheck.Test, []string{"CMD", "/peercache", "health"}) {
 		t.Errorf("the image has %+v", c)
 	}
-	root, ownsData := t.TempDir(), false
+	root, openData := t.TempDir(), false
 	for _, layer := range manifests[0].Layers {
 		for line := range strings.Lines(run(t, root, "tar", "--numeric-owner", "-xvvf", filepath.Join(dir, layer))) {
-			ownsData = ownsData || strings.HasSuffix(line, " data/\n") && strings.Contains(line, " 65532/65532 ")
+			openData = openData || strings.HasSuffix(line, " data/\n") && strings.HasPrefix(line, "drwxrwxrw") && strings.Contains(line, " 65532/65532 ")
 		}
 	}
-	if !ownsData {
-		t.Error("the image's user does not own /data")
+	if !openData {
+		t.Error("the image's user does not own /data, or another user id cannot write to it")
 	}
 	if got := run(t, "", root+"/peercache", "-version"); !strings.Contains(got, " "+given(t, "VERSION")) {
 		t.Errorf("-version prints %q", got)

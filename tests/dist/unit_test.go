@@ -29,6 +29,9 @@ func assignments(t *testing.T, file string) map[string]string {
 	all := map[string]string{}
 	for line := range strings.Lines(string(b)) {
 		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && !strings.HasPrefix(name, "#") {
+			if name == "Environment" { // a list, which each line adds to
+				value = all[name] + " " + value
+			}
 			all[name] = strings.Trim(value, `"`)
 		}
 	}
@@ -41,7 +44,7 @@ func unitCommand(t *testing.T, root string) *exec.Cmd {
 	unit := assignments(t, root+"/lib/systemd/system/peercache.service")
 	settings := assignments(t, root+unit["EnvironmentFile"])
 	data := "/var/lib/" + unit["StateDirectory"]
-	if unit["Type"] != "notify" || unit["User"] != "peercache" || settings["PEERCACHE_DATA_DIR"] != data {
+	if unit["Type"] != "notify" || unit["User"] != "peercache" || settings["PEERCACHE_DATA_DIR"] != data || settings["PEERCACHE_DATA_TRUST"] != "15m" {
 		t.Fatalf("the unit has %v, and the settings are %v", unit, settings)
 	}
 	settings["PEERCACHE_DATA_DIR"] = root + data
@@ -54,7 +57,7 @@ func unitCommand(t *testing.T, root string) *exec.Cmd {
 	args := strings.Fields(unit["ExecStart"])
 	cmd := exec.CommandContext(t.Context(), root+args[0], args[1:]...)
 	cmd.Dir, cmd.Stderr = root, t.Output()
-	cmd.Env = []string{strings.ReplaceAll(unit["Environment"], "%H", "host")}
+	cmd.Env = strings.Fields(strings.ReplaceAll(unit["Environment"], "%H", "host"))
 	for name, value := range settings {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
@@ -135,6 +138,60 @@ func TestUnitKeepsItsEntriesOverARestart(t *testing.T) {
 	addr, stop = startUnit(t, root)
 	expect(t, addr, "INCR visits", ":42")
 	stop()
+}
+
+// Go's runtime ends the process after a SIGQUIT as it does after a panic, or when memory runs out.
+func TestUnitRestartsAfterACrash(t *testing.T) {
+	root := given(t, "PEERCACHE_ROOT")
+	unit := assignments(t, root+"/lib/systemd/system/peercache.service")
+	cmd := unitCommand(t, root)
+	cmd.Env = append(cmd.Env, "PEERCACHE_DATA_DIR=")
+	cmd.Stderr = nil
+	cmd.Path, cmd.Args = "/bin/sh", append([]string{"sh", "-c", `ulimit -c "$0" && exec "$@"`, unit["LimitCORE"]}, cmd.Args...)
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err == nil {
+		err = json.NewDecoder(out).Decode(new(any))
+	}
+	if err == nil {
+		err = cmd.Process.Signal(syscall.SIGQUIT)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = cmd.Wait()
+	if status := fmt.Sprint(cmd.ProcessState.ExitCode()); err == nil || status == unit["RestartPreventExitStatus"] {
+		t.Errorf("the node ended with %v, so the unit does not restart it", cmd.ProcessState)
+	}
+}
+
+func TestLintianFindsNoError(t *testing.T) {
+	t.Log(run(t, "", "lintian", "--fail-on", "error", built(t, "*.deb")))
+}
+
+// The script runs below a root of its own, and the mount is seen only by it.
+func TestPurge(t *testing.T) {
+	control := t.TempDir()
+	run(t, "", "dpkg-deb", "--control", built(t, "*.deb"), control)
+	run(t, control, "ln", "-s", "/bin/true", "deb-systemd-helper") // the machine's own units stay as they are
+	const purge = `touch data/entries && DPKG_ROOT=$PWD PATH=$0:$PATH "$0/postrm" purge && find var/lib -mindepth 1`
+	newRoot := func() string {
+		root := t.TempDir()
+		run(t, root, "sh", "-c", "mkdir -p var/lib/peercache && ln -s var/lib/peercache data")
+		return root
+	}
+	if left := run(t, newRoot(), "sh", "-c", purge, control); left != "" {
+		t.Errorf("a purge leaves %q", left)
+	}
+	if err := exec.Command("unshare", "--map-root-user", "--mount", "true").Run(); err != nil {
+		t.Skip("a mount point needs a namespace:", err)
+	}
+	left := run(t, newRoot(), "unshare", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs none data && "+purge, control)
+	if left != "var/lib/peercache\n" {
+		t.Errorf("a purge of a mount point leaves %q", left)
+	}
 }
 
 func TestSettingsArePrivateAndSurviveAnUpgrade(t *testing.T) {

@@ -50,6 +50,11 @@ func TestManifests(t *testing.T) {
 			if needs, has := seconds(manifestSleep)+c.leaveTimeout+drainTimeout, seconds(manifestGrace); needs >= has {
 				t.Errorf("ending takes up to %v, and the pod has %v", needs, has)
 			}
+			if c.hasFolder() {
+				if left := seconds(manifestGrace) - seconds(manifestSleep) - c.leaveTimeout; left < time.Minute || c.DataTrust != 15*time.Minute {
+					t.Errorf("%v are left for saving, and -data-trust is %v", left, c.DataTrust)
+				}
+			}
 			buffers := int64(maxInFlight)
 			if prog == Peercache {
 				buffers += redisBuffers
