@@ -2,7 +2,7 @@
 
 GO ?= go
 # The commits of the releases, oldest first. Their programs keep working, and their clusters can be upgraded.
-RELEASED ?= 2a4b806 edcd6f76
+RELEASED ?= 2a4b806 edcd6f76 1c2f73c4
 
 # The go command, with the deliberate mistakes of testdata/mistakes built in.
 MISTAKES = $(GO) run ./tests/tools/mistakes/go
@@ -26,6 +26,9 @@ up: ## the same three nodes, kept running, with a web page that shows them
 	$(GO) run ./tests/demo -go "$(GO)" -up
 
 ## Test (CI runs all of these)
+
+quick: vet ## all code builds and passes vet, and the documents' examples and links are right
+	PEERCACHE_TESTS=long $(GO) test -vet=off -count=1 -skip '^TestDocumentCommands$$' ./tests/docs
 
 test: ## every layer in a short form
 	$(GO) test -vet=off -count=1 ./...
@@ -52,8 +55,8 @@ test-next-go: ## the packages that encode values, with the Go version NEXT_GO
 test-dist: ## make dist for this machine's platform, and its packages in use; needs Linux, and what test-clients needs
 	GO="$(GO)" tests/dist/run.sh
 
-upgrade: ## three processes change from each of RELEASED to this version and back, one by one, under calls
-	for commit in $(RELEASED); do $(GO) run ./tests/chaos -go "$(GO)" -from $$commit $(ARGS) || exit; done
+upgrade: ## processes of each of RELEASED change to this version: one by one and back, and over a stop of all
+	$(GO) run ./tests/chaos -go "$(GO)" -from "$(RELEASED)" $(ARGS)
 
 ## The parts of test-long
 
@@ -152,6 +155,9 @@ lint: ## needs gofumpt, staticcheck and govulncheck
 
 dist: vendure-build ## archives, Debian packages, images and npm packages in dist, for all PLATFORMS or a list like "linux-x64"
 	deploy/dist.sh
+
+deb: ## only the Debian packages and the archives for Linux, without Node.js or a container engine
+	PLATFORMS="$(or $(PLATFORMS),linux-x64 linux-arm64)" ENGINE=none PLUGIN=none deploy/dist.sh
 
 ## The plugin for Vendure
 

@@ -19,6 +19,7 @@ type trial struct {
 	rate  int // calls a second
 	split bool
 	saves bool // the nodes have data folders
+	open  bool // the nodes have no secret
 	play  func(ctx context.Context, l *lab)
 
 	program string // the package that an upgrade runs; its nodes begin with the release
@@ -37,12 +38,14 @@ type lab struct {
 	row   row
 
 	measure        func() (seen fleet.Results, longest time.Duration) // for the row
-	released, next build                                              // of an upgrade
+	from           *release                                           // of an upgrade
+	released, next build                                              // its programs
 }
 
 func newLab(f *fleet.Fleet, tab *table, rng *rand.Rand, t trial) *lab {
 	f.Args, f.Wrap = t.args, nil
 	f.UseFolders(t.saves)
+	f.NoSecret = t.open
 	c := fleet.NewClient()
 	l := &lab{Load: fleet.NewLoad(c, t.keys), c: c, f: f, tab: tab, rng: rng, trial: t, row: row{name: t.name}}
 	l.measure = keys{l}.results
@@ -58,6 +61,11 @@ func (l *lab) run(ctx context.Context, from *release, needSplit bool) (err error
 			l.tab.skipped(l.trial.name, from.commit+" has no "+l.trial.program)
 			return nil
 		}
+		if l.trial.saves && !from.has(dataFolders) {
+			l.tab.skipped(l.trial.name, from.commit+" has no data folders")
+			return nil
+		}
+		l.from = from
 		if l.released, l.next, err = from.build(ctx, l.trial.program); err != nil {
 			return err
 		}

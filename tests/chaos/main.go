@@ -6,7 +6,7 @@
 //	go run ./tests/chaos -minutes 60     # repeat for an hour
 //	go run ./tests/chaos -short          # small clusters, about two minutes
 //	go run ./tests/chaos -only split     # the trials whose name matches
-//	go run ./tests/chaos -from COMMIT    # upgrades from that commit to this version and back
+//	go run ./tests/chaos -from COMMITS   # upgrades from each of these commits to this version and back
 //
 // It prints a table. The exit status is 1 if an entry was lost, a read was wrong, or a call
 // failed that must not fail. It prints times but does not judge them, since they depend on
@@ -21,8 +21,10 @@
 //   - crash.go, restart.go and split.go are what happens to the nodes.
 //   - networks.go cuts the network, and table.go prints the results.
 //   - upgrade.go replaces the nodes with another version, which release.go builds.
+//     folders.go starts this version on the data folders of a release.
 //   - ledgers.go calls the program replica during an upgrade. ledger.go and logins.go judge
-//     its answers. redis.go and redis_model.go do both for Redis clients, and callers.go runs the workers.
+//     its answers. redis.go and redis_model.go do both for Redis clients, and messages.go
+//     for their messages. callers.go runs the workers.
 //
 // Package fleet starts the nodes, calls them and judges the answers.
 package main
@@ -39,6 +41,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -62,7 +65,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	minutes := fs.Float64("minutes", 0, "repeat all trials for this long; 0 runs them once")
 	seed := fs.Uint64("seed", rand.Uint64(), "seed of all random choices: which nodes are hit, and which keys are called")
 	only := fs.String("only", "", "run only trials whose name matches this regular expression")
-	commit := fs.String("from", "", "run only the upgrades, from this commit to the working tree and back")
+	commits := fs.String("from", "", "run only the upgrades, from each of these commits to the working tree and back; separate them by blanks")
 	switch err := fs.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):
 		return 0
@@ -78,7 +81,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return 2
 	}
 	all := trials(*short)
-	if *commit != "" {
+	if *commits != "" {
 		all = upgradeTrials()
 	}
 	selected := slices.DeleteFunc(all, func(t trial) bool { return !matching.MatchString(t.name) })
@@ -89,15 +92,15 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f, err := fleet.New(ctx, *goTool)
 	if err == nil {
 		defer f.Close() // also after a panic
-		var from *release
-		if *commit != "" {
-			from, err = checkOut(ctx, *goTool, *commit, filepath.Dir(f.Program))
+		releases := []*release{nil} // only upgrades have one
+		if *commits != "" {
+			releases, err = checkOutAll(ctx, *goTool, strings.Fields(*commits), filepath.Dir(f.Program))
 		}
 		fmt.Fprintln(stdout, "seed", *seed)
 		tab := newTable(stdout)
 		end := time.Now().Add(time.Duration(*minutes * float64(time.Minute)))
 		for round := uint64(0); err == nil && (round == 0 || time.Now().Before(end)); round++ {
-			err = playAll(ctx, f, tab, rand.New(rand.NewPCG(*seed, round)), selected, from, *needSplit)
+			err = playAll(ctx, f, tab, rand.New(rand.NewPCG(*seed, round)), selected, releases, *needSplit)
 		}
 		tab.finish()
 		err = errors.Join(err, f.Close())
@@ -109,10 +112,15 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-func playAll(ctx context.Context, f *fleet.Fleet, tab *table, rng *rand.Rand, list []trial, from *release, needSplit bool) error {
-	for _, t := range list {
-		if err := newLab(f, tab, rng, t).run(ctx, from, needSplit); err != nil {
-			return fmt.Errorf("%s: %w", t.name, err)
+func playAll(ctx context.Context, f *fleet.Fleet, tab *table, rng *rand.Rand, list []trial, releases []*release, needSplit bool) error {
+	for _, from := range releases {
+		for _, t := range list {
+			if from != nil {
+				t.name = from.commit + " " + t.name
+			}
+			if err := newLab(f, tab, rng, t).run(ctx, from, needSplit); err != nil {
+				return fmt.Errorf("%s: %w", t.name, err)
+			}
 		}
 	}
 	return errors.Join(tab.errs...)

@@ -20,6 +20,8 @@ var redisArgs = []string{"-redis", "127.0.0.1:0", "-redis-cache", redisPrefix + 
 // the time, and quiet keys are written at one stage and audited at all later ones.
 type redisClients struct {
 	callers
+	kinds       []string // of keys that the release has
+	messages    bool     // the release has them
 	busy, quiet []*redisClient
 }
 
@@ -30,14 +32,17 @@ type redisClient struct {
 	conns map[*fleet.Node]redis.Conn
 }
 
-func newRedisClient(name string) *redisClient {
-	return &redisClient{keys: newRedisKeys(name, 60), rng: rand.New(rand.NewPCG(rand.Uint64(), 0)), conns: map[*fleet.Node]redis.Conn{}}
+func newRedisClient(name string, kinds []string) *redisClient {
+	return &redisClient{keys: newRedisKeys(name, kinds, 60), rng: rand.New(rand.NewPCG(rand.Uint64(), 0)), conns: map[*fleet.Node]redis.Conn{}}
 }
 
-func newRedisClients(*lab) workload {
-	w := &redisClients{}
+func newRedisClients(l *lab) workload {
+	w := &redisClients{kinds: []string{"string", "hash", "set"}, messages: l.from.has(messages)}
+	if l.from.has(sortedSets) {
+		w.kinds = append(w.kinds, "sorted set")
+	}
 	for i := range 6 {
-		w.busy = append(w.busy, newRedisClient(fmt.Sprint("busy", i)))
+		w.busy = append(w.busy, newRedisClient(fmt.Sprint("busy", i), w.kinds))
 	}
 	return w
 }
@@ -57,7 +62,7 @@ func (w *redisClients) step(ctx context.Context, c *redisClient) bool {
 }
 
 func (w *redisClients) check(ctx context.Context) {
-	fresh := newRedisClient(fmt.Sprint("quiet", len(w.quiet)))
+	fresh := newRedisClient(fmt.Sprint("quiet", len(w.quiet)), w.kinds)
 	w.quiet = append(w.quiet, fresh)
 	for i := 0; i < quietCalls && w.step(ctx, fresh); i++ {
 	}
@@ -67,6 +72,14 @@ func (w *redisClients) check(ctx context.Context) {
 		}
 	}
 	w.running.Wait()
+	if !w.messages {
+		return
+	}
+	for _, n := range w.nodes {
+		begin := time.Now()
+		err := auditMessages(ctx, n, w.nodes)
+		w.note(n, len(w.nodes), time.Since(begin), err)
+	}
 }
 
 // audit reads all keys of a client on every node, and closes its connections.
@@ -90,7 +103,7 @@ func (w *redisClients) audit(ctx context.Context, c *redisClient) {
 func (w *redisClients) send(ctx context.Context, c *redisClient, n *fleet.Node, commands func(redis.Conn) error) bool {
 	begin := time.Now()
 	if c.conns[n] == nil {
-		conn, err := redis.DialContext(ctx, "tcp", n.Redis, redis.DialReadTimeout(15*time.Second), redis.DialWriteTimeout(15*time.Second))
+		conn, err := dialRedis(ctx, n)
 		if err != nil {
 			return w.note(n, 1, time.Since(begin), err)
 		}

@@ -11,15 +11,15 @@ import (
 // redisKey knows what one key must hold. Its owner is its only caller, and sends one command at a time.
 type redisKey struct {
 	name    string
-	kind    string            // "string", "hash" or "set"
+	kind    string            // "string", "hash", "set" or "sorted set"
 	items   map[string]string // a string has the field "", and the members of a set have no values; empty if the key is gone
 	expires bool
 }
 
-// newRedisKeys returns keys of all kinds, in the default cache and in that of a pattern.
-func newRedisKeys(owner string, count int) (list []*redisKey) {
+// newRedisKeys returns keys of each kind, in the default cache and in that of a pattern.
+func newRedisKeys(owner string, kinds []string, count int) (list []*redisKey) {
 	for i := range count {
-		kind := []string{"string", "hash", "set"}[i%3]
+		kind := kinds[i/2%len(kinds)]
 		prefix := []string{"", redisPrefix}[i%2]
 		list = append(list, &redisKey{name: fmt.Sprint(prefix, owner, ":", i), kind: kind, items: map[string]string{}})
 	}
@@ -40,11 +40,15 @@ func (k *redisKey) change(c redis.Conn, rng *rand.Rand) (err error) {
 		_, err = c.Do("SET", k.name, value)
 		k.items[""], k.expires = value, false
 	case draw < 6:
-		_, err = c.Do(map[string]string{"hash": "HDEL", "set": "SREM"}[k.kind], k.name, field)
+		_, err = c.Do(map[string]string{"hash": "HDEL", "set": "SREM", "sorted set": "ZREM"}[k.kind], k.name, field)
 		delete(k.items, field)
 	case k.kind == "hash":
 		_, err = c.Do("HSET", k.name, field, value)
 		k.items[field] = value
+	case k.kind == "sorted set":
+		score := fmt.Sprint(rng.IntN(2000)-1000, ".5")
+		_, err = c.Do("ZADD", k.name, score, field)
+		k.items[field] = score
 	default:
 		_, err = c.Do("SADD", k.name, field)
 		k.items[field] = ""
@@ -77,6 +81,8 @@ func (k *redisKey) read(c redis.Conn) (map[string]string, error) {
 	switch k.kind {
 	case "hash":
 		return redis.StringMap(c.Do("HGETALL", k.name))
+	case "sorted set":
+		return redis.StringMap(c.Do("ZRANGE", k.name, 0, -1, "WITHSCORES"))
 	case "set":
 		members, err := redis.Strings(c.Do("SMEMBERS", k.name))
 		got := map[string]string{}

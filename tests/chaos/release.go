@@ -16,19 +16,43 @@ type release struct {
 	commit string
 	goTool string
 	root   string // of this version's source
-	dir    string // has the old source and all programs
+	dir    string // has the old source and its programs
+	shared string // has the programs of this version, for all releases
 }
+
+// A release has a feature if it has that part of the source.
+const (
+	dataFolders = "cluster/internal/datadir"
+	sortedSets  = "redisfront/internal/keyop/sorted_sets.go"
+	messages    = "pubsub"
+)
 
 // build is a program that was built from one version.
 type build struct{ name, program string }
 
-// checkOut copies the source of a commit into dir, and adds this version's program replica to it.
-func checkOut(ctx context.Context, goTool, commit, dir string) (*release, error) {
+func checkOutAll(ctx context.Context, goTool string, commits []string, shared string) ([]*release, error) {
+	var all []*release
+	for _, commit := range commits {
+		r, err := checkOut(ctx, goTool, commit, shared)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, r)
+	}
+	return all, nil
+}
+
+// checkOut copies the source of a commit into a new folder in shared, and adds this version's program replica to it.
+func checkOut(ctx context.Context, goTool, commit, shared string) (*release, error) {
+	dir, err := os.MkdirTemp(shared, "release-")
+	if err != nil {
+		return nil, err
+	}
 	root, err := command(ctx, "", goTool, "list", "-m", "-f", "{{.Dir}}", "github.com/peercache/peercache")
 	if err != nil {
 		return nil, err
 	}
-	r := &release{commit: commit, goTool: goTool, root: root, dir: dir}
+	r := &release{commit: commit, goTool: goTool, root: root, dir: dir, shared: shared}
 	archive := filepath.Join(dir, "release.tar")
 	if _, err := command(ctx, root, "git", "archive", "--prefix=source/", "-o", archive, "--end-of-options", commit); err != nil {
 		return nil, err
@@ -45,16 +69,16 @@ func checkOut(ctx context.Context, goTool, commit, dir string) (*release, error)
 	return r, nil
 }
 
-// has reports whether the release has a package.
+// has reports whether the release has a package or a file.
 func (r *release) has(pkg string) bool {
 	_, err := os.Stat(filepath.Join(r.dir, "source", pkg))
 	return !errors.Is(err, os.ErrNotExist)
 }
 
-// build builds a package of the module from the release and from this version.
+// build builds a package of the module from the release and from this version. The go command skips a program that is there.
 func (r *release) build(ctx context.Context, pkg string) (released, next build, err error) {
 	released = build{r.commit, filepath.Join(r.dir, "released-"+path.Base(pkg))}
-	next = build{"this version", filepath.Join(r.dir, "next-"+path.Base(pkg))}
+	next = build{"this version", filepath.Join(r.shared, "next-"+path.Base(pkg))}
 	if _, err = command(ctx, filepath.Join(r.dir, "source"), r.goTool, "build", "-o", released.program, "./"+pkg); err == nil {
 		_, err = command(ctx, r.root, r.goTool, "build", "-o", next.program, "./"+pkg)
 	}

@@ -28,7 +28,7 @@ type table struct {
 }
 
 func newTable(out io.Writer) *table {
-	fmt.Fprintf(out, "\n%-34s %9s %7s %6s %6s %9s  %s\n", "trial", "calls", "failed", "lost", "wrong", "longest", "what happened")
+	fmt.Fprintf(out, "\n%-42s %9s %7s %6s %6s %9s  %s\n", "trial", "calls", "failed", "lost", "wrong", "longest", "what happened")
 	return &table{out: out}
 }
 
@@ -37,8 +37,8 @@ func (t *table) add(r row) {
 	if r.mayFail {
 		causes = causes[:min(1, len(causes))]
 	}
-	seen := strings.Join(slices.Concat(r.notes, r.Notes, causes), "\n"+strings.Repeat(" ", 77))
-	fmt.Fprintf(t.out, "%-34s %9d %7d %6d %6d %9s  %s\n", r.name, r.Calls, r.Failed, r.Lost, r.Wrong, r.longest.Round(100*time.Microsecond), seen)
+	seen := strings.Join(slices.Concat(r.notes, r.Notes, causes), "\n"+strings.Repeat(" ", 85))
+	fmt.Fprintf(t.out, "%-42s %9d %7d %6d %6d %9s  %s\n", r.name, r.Calls, r.Failed, r.Lost, r.Wrong, r.longest.Round(100*time.Microsecond), seen)
 	if r.Lost > 0 || r.Wrong > 0 || r.Failed > 0 && !r.mayFail {
 		t.errs = append(t.errs, fmt.Errorf("%s: %d entries were lost, %d reads were wrong, and %d calls failed", r.name, r.Lost, r.Wrong, r.Failed))
 	}
@@ -51,7 +51,7 @@ func (t *table) add(r row) {
 }
 
 // skipped prints why a trial did not run.
-func (t *table) skipped(name, why string) { fmt.Fprintf(t.out, "%-34s skipped: %s\n", name, why) }
+func (t *table) skipped(name, why string) { fmt.Fprintf(t.out, "%-42s skipped: %s\n", name, why) }
 
 // finish prints the totals.
 func (t *table) finish() {

@@ -10,7 +10,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/fleet"
 )
 
-// upgradeTrials returns the trials that go from a release to this version and back.
+// upgradeTrials returns the trials that go from a release to this version: node by node and back, or over a stop of all.
 func upgradeTrials() []trial {
 	args := []string{"-request-timeout", "5s"} // times are not judged here
 	return []trial{
@@ -18,6 +18,9 @@ func upgradeTrials() []trial {
 		{name: "upgrade with tags, clears, logins", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, inOrder)},
 		{name: "upgrade by kill -9", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, byKill)},
 		{name: "upgrade with Redis clients", program: "cmd/peercache", args: slices.Concat(args, redisArgs), nodes: 3, play: upgrade(newRedisClients, inOrder)},
+		{name: "old folders", program: "tests/chaos/replica", args: args, nodes: 3, saves: true, play: upgradeStopped(newLedgers, 0)},
+		{name: "old folders without a secret", program: "tests/chaos/replica", args: args, nodes: 3, saves: true, open: true, play: upgradeStopped(newLedgers, time.Second)},
+		{name: "old folders with Redis clients", program: "cmd/peercache", args: slices.Concat(args, redisArgs), nodes: 2, saves: true, play: upgradeStopped(newRedisClients, 0)},
 	}
 }
 

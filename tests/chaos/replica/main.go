@@ -14,6 +14,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"reflect"
 	"strings"
 	"syscall"
 	"time"
@@ -29,6 +30,19 @@ func main() {
 	}
 }
 
+// cookieKey signs the cookies of all replicas.
+const cookieKey = "only these trials use this key, and it has over 32 bytes"
+
+// setDataDir sets the field by its name, so that this program also builds with a release that lacks it.
+func setDataDir(cfg *cluster.Config, dir string) error {
+	field := reflect.ValueOf(cfg).Elem().FieldByName("DataDir")
+	if !field.IsValid() {
+		return errors.New("this version has no data folders")
+	}
+	field.SetString(dir)
+	return nil
+}
+
 func run() error {
 	cfg := cluster.Config{Logger: slog.Default()}
 	flag.StringVar(&cfg.Name, "name", "", "name of the node")
@@ -38,12 +52,16 @@ func run() error {
 	join := flag.String("join", "", "members to join, separated by commas")
 	secretFile := flag.String("secret-file", "", "file with the secret")
 	leaveTimeout := flag.Duration("leave-timeout", 10*time.Second, "how long the leave may take")
+	flag.Func("data-dir", "the data folder", func(dir string) error { return setDataDir(&cfg, dir) })
 	flag.Parse()
-	secret, err := os.ReadFile(*secretFile)
-	if err != nil {
-		return err
+	if *secretFile != "" {
+		secret, err := os.ReadFile(*secretFile)
+		if err != nil {
+			return err
+		}
+		cfg.Secret = string(secret)
 	}
-	cfg.Secret, cfg.Join = string(secret), strings.FieldsFunc(*join, func(r rune) bool { return r == ',' })
+	cfg.Join = strings.FieldsFunc(*join, func(r rune) bool { return r == ',' })
 
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -52,7 +70,7 @@ func run() error {
 		return err
 	}
 	defer node.Close()
-	s, err := newShop(node, secret)
+	s, err := newShop(node, []byte(cookieKey))
 	if err != nil {
 		return err
 	}

@@ -39,6 +39,8 @@ type Fleet struct {
 	// Wrap is optional. It returns a command that runs the node with this name, for example
 	// in a network namespace, and the address to bind to.
 	Wrap func(name string) (command []string, bind string)
+	// NoSecret starts the nodes without the secret. It does not go with Wrap.
+	NoSecret bool
 
 	Program, SecretFile string // paths
 
@@ -98,7 +100,10 @@ func (f *Fleet) launch(ctx context.Context, name string, port int, join []*Node)
 		addrs = append(addrs, n.Gossip)
 	}
 	command = append(command, f.Program, "-name", name, "-bind", fmt.Sprint(bind, ":", port), "-http", bind+":0",
-		"-secret-file", f.SecretFile, "-leave-timeout", "20s", "-join", strings.Join(addrs, ","))
+		"-leave-timeout", "20s", "-join", strings.Join(addrs, ","))
+	if !f.NoSecret {
+		command = append(command, "-secret-file", f.SecretFile)
+	}
 	if f.Wrap != nil { // outside the loopback address a node wants a token
 		command = append(command, "-http-token-file", f.SecretFile)
 	}
