@@ -92,6 +92,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f, err := fleet.New(ctx, *goTool)
 	if err == nil {
 		defer f.Close() // also after a panic
+
 		releases := []*release{nil} // only upgrades have one
 		if *commits != "" {
 			releases, err = checkOutAll(ctx, *goTool, strings.Fields(*commits), filepath.Dir(f.Program))

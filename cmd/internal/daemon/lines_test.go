@@ -80,9 +80,9 @@ func TestWarningsOfValues(t *testing.T) {
 		passwordVariable + "=" + unshown + "# since May":  "a comment",
 		passwordVariable + "=" + unshown + "\t#May":       "a comment",
 		"PEERCACHE_CLUSTER=shop # " + unshown:             "a comment",
-		"TZ=UTC" + runOns[0]:                             "closing quote",
+		"TZ=UTC" + runOns[0]:                              "closing quote",
 		passwordVariable + "=a#" + unshown:                "",
-		"PS1=root # ":                                    "",
+		"PS1=root # ":                                     "",
 	} {
 		var log bytes.Buffer
 		name, value, _ := strings.Cut(pair, "=")
