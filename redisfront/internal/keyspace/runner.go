@@ -114,12 +114,13 @@ func (r *Runner) takePlace() bool {
 
 func (r *Runner) givePlaces(count int) { r.places.Add(int64(count)) }
 
-// isAlone reports whether the node had no other member a moment ago. Then no call waits for the
-// network, and workers would only cost time.
+// isAlone reports whether this node owned all keys a moment ago. Then no call waits for the
+// network, and workers would only cost time. A client owns none, also beside a single member.
 func (r *Runner) isAlone() bool {
 	const checkEvery = 100
 	if now, until := time.Since(r.start).Milliseconds(), r.aloneUntil.Load(); now >= until && r.aloneUntil.CompareAndSwap(until, now+checkEvery) {
-		r.alone.Store(len(r.node.Ring()) == 1)
+		owners := r.node.Ring()
+		r.alone.Store(len(owners) == 1 && owners[r.node.Name()] > 0)
 	}
 	return r.alone.Load()
 }
