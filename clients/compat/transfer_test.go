@@ -174,6 +174,7 @@ func TestImportSaysWhatIsMissing(t *testing.T) {
 	do(t, source, "ZADD", "nearly", 1, strings.Repeat("x", 1<<20-15)) // only the node's header takes it over the limit
 	do(t, source, "SET", "good", "v")
 	do(t, database(t, old, 16), "SET", "beyond", "v")
+	runTool(t, 5, append(args, "-dry-run"), " 1  would be copied", " 6  MISSING: the key or the value is over")
 	runTool(t, 5, args, " 1  copied", ` 1  MISSING: the type "list"`, " 6  MISSING: the key or the value is over", " 1  MISSING: the target has no database")
 
 	source = database(t, old, 1)
@@ -181,6 +182,8 @@ func TestImportSaysWhatIsMissing(t *testing.T) {
 		do(t, source, "SET", i, strings.Repeat("x", 100_000))
 	}
 	runTool(t, 5, append(args, "-db", "1"), "too little memory")
+	// The new keys now push out those that the first run has left.
+	runTool(t, 5, append(args, "-db", "1", "-merge"), "too little memory")
 
 	runTool(t, 1, []string{"import", "-join", p.gossip, "redis://:wrong@" + old}, "WRONGPASS")
 	runTool(t, 1, append(args, "-db", "20"), "no such database")
@@ -188,7 +191,6 @@ func TestImportSaysWhatIsMissing(t *testing.T) {
 	runTool(t, 2, append(args, "-dryrun"), "the nearest is -dry-run")
 	runTool(t, 2, append(args, "-db", "one"), "want numbers")
 	runTool(t, 2, append(args, "-tls-ca", "ca.pem"), "rediss://")
-	runTool(t, 1, []string{"import", "-join", p.gossip, startRedis(t, "--cluster-enabled", "yes", "--cluster-port", freePort(t))}, "Redis Cluster")
 }
 
 // Replies that wait to be read count against the maxmemory of Redis, so too many at once make it evict.
@@ -230,15 +232,27 @@ func TestImportOverTLSAsAUserWhoOnlyReads(t *testing.T) {
 	runTool(t, 1, args, "certificate")
 	runTool(t, 0, append(args, "-tls-ca", file), " 1  copied")
 	sameContents(t, old, p.a, 0)
+
+	// As through a tunnel, the certificate lacks the name that is dialled.
+	args[3] = "rediss://reader:@localhost:" + port
+	args = append(args, "-dry-run", "-overwrite")
+	runTool(t, 1, append(args, "-tls-ca", file), "-tls-server-name")
+	runTool(t, 1, append(args, "-tls-ca", file, "-tls-server-name", "other.example"), "not other.example")
+	runTool(t, 1, append(args, "-tls-server-name", "redis.example"), "unknown authority")
+	runTool(t, 0, append(args, "-tls-ca", file, "-tls-server-name", "redis.example"), " 1  would be copied")
+	runTool(t, 0, append(args, "-tls-insecure"), " 1  would be copied")
+	runTool(t, 2, append(args, "-tls-server-name", url(old)), "only a host name")
+	runTool(t, 2, []string{"import", old, "-tls-insecure"}, "rediss://")
+	runTool(t, 2, []string{"import", old, "-tls-server-name", "redis.example"}, "rediss://")
 }
 
-// selfSigned returns a PEM file with a key, and its certificate for 127.0.0.1.
+// selfSigned returns a PEM file with a key, and its certificate for 127.0.0.1 and redis.example.
 func selfSigned(t *testing.T) string {
 	public, key, err := ed25519.GenerateKey(nil)
 	check(t, err)
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "test"}, NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
-		IsCA: true, BasicConstraintsValid: true,
+		DNSNames: []string{"redis.example"}, IsCA: true, BasicConstraintsValid: true,
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
 	check(t, err)

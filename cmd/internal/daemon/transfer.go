@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/cmd/internal/transfer"
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/redisfront"
@@ -30,23 +32,44 @@ var (
 	errNoKeys  = errors.New("the source has no keys to copy: check its address, the database and -prefix")
 )
 
+// maybeMissingError has the exit status of errMissing, but does not claim a loss.
+type maybeMissingError struct{}
+
+func (maybeMissingError) Error() string {
+	return "the source has evicted keys during the copy, so the target may lack some"
+}
+
+func (maybeMissingError) Is(target error) bool { return target == errMissing }
+
 // copies reports whether a command is import or export.
 func (c *command) copies() bool { return c.name == "import" || c.name == "export" }
 
 // transfer runs import or export, and prints what became of the keys.
 func (t *tool) transfer(ctx context.Context) error {
 	pipe := transfer.NewPipe(t.timeout + time.Minute) // the listener has deadlines of its own, and says more
-	stop, err := t.serveKeys(ctx, pipe)
+	patterns, err := redisfront.ClusterPatterns(ctx, t.node)
+	if miss.Is(err) {
+		return errors.New("no node has made its patterns known: want a node with -redis that is newer than v0.2.0")
+	} else if err != nil {
+		return err
+	}
+	stop, err := t.serveKeys(patterns, pipe)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	from, to := transfer.End{Name: "Redis", Dial: t.copy.redis.Dialer(t.timeout)}, transfer.End{Name: "the cluster", Dial: pipe.Dial}
+	from := transfer.End{Name: "Redis", Dial: t.copy.redis.Dialer(t.timeout)}
+	to := transfer.End{Name: "the cluster", Dial: pipe.Dial}
 	o := t.copy.Options
-	if o.MaxValue = maxValue; t.name == "export" {
+	if t.name == "export" {
 		from, to = to, from
-	} else if o.DryRun { // no member is asked to store anything, so none refuses a value
-		o.MaxValue = t.node.MaxValue()
+		o.MaxValue = maxValue
+		o.CountOthers = o.Merge || o.Overwrite
+	} else {
+		o.MaxValue, o.MaxKey = t.node.MaxValue(), cluster.MaxKey
+	}
+	for _, p := range patterns {
+		o.Patterns = append(o.Patterns, transfer.Pattern{DB: p.DB, Prefix: strings.TrimSuffix(p.Match, "*"), Cache: p.Cache})
 	}
 	if t.errTerminal {
 		o.Progress = t.showProgress()
@@ -56,7 +79,9 @@ func (t *tool) transfer(ctx context.Context) error {
 		fmt.Fprint(t.err, "\r\x1b[K")
 	}
 	if errors.Is(err, transfer.ErrNotEmpty) && t.name == "export" {
-		return fmt.Errorf("%w, so nothing was copied. Empty it first: sessions that were deleted in the cluster would stay there, also with -merge", err)
+		return fmt.Errorf("%w, so nothing was copied. Choose the keys that were moved with -db and -prefix, and delete only those in Redis first: "+
+			"other keys, such as queues, must stay. With -merge, sessions that were deleted in the cluster would work again. "+
+			"docs/moving.md has the steps", err)
 	} else if errors.Is(err, transfer.ErrNotEmpty) {
 		return fmt.Errorf("%w, so nothing was copied. If it is in use, a copy brings back what was deleted there, such as sessions after a logout. "+
 			"To copy all the same, give -merge", err)
@@ -64,15 +89,32 @@ func (t *tool) transfer(ctx context.Context) error {
 	if err == nil || report.Seen() > 0 {
 		t.printReport(&report)
 	}
-	switch {
-	case err != nil && report.Seen() > 0 && !o.DryRun:
+	if err == nil {
+		return verdictOf(&report)
+	}
+	if report.Seen() > 0 && !o.DryRun {
 		return fmt.Errorf("the copy is incomplete, and -merge continues it: %w", err)
-	case err == nil && report.Missing() > 0:
-		return errMissing
-	case err == nil && report.Seen() == 0:
-		return errNoKeys
 	}
 	return err
+}
+
+// verdictOf returns nil if a copy that has ended gave the target what the source had.
+func verdictOf(r *transfer.Report) error {
+	// A prefix may have no keys at the moment. But with a line end or a space around it, it is a mistake.
+	for _, prefix := range r.UnmatchedPrefixes() {
+		if strings.TrimSpace(prefix) != prefix {
+			return fmt.Errorf("the prefix %q begins or ends with white space, and for it %w", prefix, errNoKeys)
+		}
+	}
+	switch {
+	case r.Missing() > 0:
+		return errMissing
+	case r.SourceEvictions > 0:
+		return maybeMissingError{}
+	case r.Seen() == 0:
+		return errNoKeys
+	}
+	return nil
 }
 
 func (t *tool) printReport(r *transfer.Report) {
@@ -83,16 +125,13 @@ func (t *tool) printReport(r *transfer.Report) {
 		fmt.Fprintf(t.out, "Only the databases %v were read.\n", list)
 	}
 	r.Print(t.out)
+	if r.OnlyInTarget > 0 {
+		fmt.Fprintf(t.out, "WARNING: Redis also has %d chosen keys that are not from the cluster. If they are old sessions, their logouts are undone.\n", r.OnlyInTarget)
+	}
 }
 
 // serveKeys starts a Redis listener with the members' patterns.
-func (t *tool) serveKeys(ctx context.Context, pipe *transfer.Pipe) (stop func(), err error) {
-	patterns, err := redisfront.ClusterPatterns(ctx, t.node)
-	if miss.Is(err) {
-		return nil, errors.New("no node has made its patterns known: want a node with -redis that is newer than v0.2.0")
-	} else if err != nil {
-		return nil, err
-	}
+func (t *tool) serveKeys(patterns []redisfront.Pattern, pipe *transfer.Pipe) (stop func(), err error) {
 	server, err := redisfront.New(t.node, redisfront.Options{Patterns: patterns})
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"slices"
 	"strconv"
@@ -27,6 +28,8 @@ type copyConfig struct {
 	redis                     transfer.Address
 	passwordFile              string
 	caFile, certFile, keyFile string
+	serverName                string
+	insecure                  bool
 }
 
 // options returns the flags that take one value.
@@ -37,6 +40,7 @@ func (c *copyConfig) options() []option {
 		{"tls-ca", "", "PEM file with the authority that has signed the certificate of Redis (default: those of the system)", pemFile(&c.caFile)},
 		{"tls-cert", "", "PEM file with a client certificate, if Redis asks for one", pemFile(&c.certFile)},
 		{"tls-key", "", "PEM file with the client certificate's private key", pemFile(&c.keyFile)},
+		{"tls-server-name", "", "the name that the certificate of Redis must have, as through a tunnel (default: the host of the URL)", c.setServerName},
 	}
 }
 
@@ -49,13 +53,24 @@ func (c *copyConfig) addFlags(fs *flag.FlagSet) {
 	fs.BoolVar(&c.DryRun, "dry-run", false, "")
 	fs.BoolVar(&c.Merge, "merge", false, "")
 	fs.BoolVar(&c.Overwrite, "overwrite", false, "")
+	fs.BoolVar(&c.insecure, "tls-insecure", false, "")
 }
 
 func printCopyFlags(w io.Writer) {
-	fmt.Fprint(w, "  -prefix\t\tcopy only the keys that begin with this text; repeat the flag for more\n",
+	fmt.Fprint(w, "  -tls-insecure\t\taccept any certificate; whoever intercepts the connection gets the password and the keys\n",
+		"  -prefix\t\tcopy only the keys that begin with this text; repeat the flag for more\n",
 		"  -dry-run\t\tcount what would be copied, and write nothing\n",
 		"  -merge\t\tcopy although the target has keys; these stay as they are\n",
 		"  -overwrite\t\tlike -merge, but replace the keys that both have\n")
+}
+
+func (c *copyConfig) setServerName(v string) error {
+	c.serverName = typed.Trim(v)
+	_, _, err := net.SplitHostPort(c.serverName)
+	if err == nil || strings.ContainsAny(c.serverName, "/@ ") {
+		return discreetError("want only a host name, like redis.example.com") // a URL may have a password
+	}
+	return nil
 }
 
 func (c *copyConfig) setDatabases(v string) error {
@@ -83,9 +98,19 @@ func (c *copyConfig) complete(url string, env func(string) string) (err error) {
 		return err
 	}
 	c.redis.Password = cmp.Or(password, c.redis.Password, env(cliPassword))
-	switch {
-	case c.redis.TLS == nil && c.caFile+c.certFile+c.keyFile != "":
+	if c.redis.TLS != nil {
+		return c.completeTLS()
+	}
+	if c.insecure || c.caFile+c.certFile+c.keyFile+c.serverName != "" {
 		return errors.New("there are flags for TLS: want a URL that begins with rediss://")
+	}
+	return nil
+}
+
+func (c *copyConfig) completeTLS() error {
+	c.redis.TLS.ServerName = c.serverName
+	c.redis.TLS.InsecureSkipVerify = c.insecure
+	switch {
 	case (c.certFile == "") != (c.keyFile == ""):
 		return errors.New("only one of -tls-cert and -tls-key is given: want both, also if they are one file")
 	case c.certFile != "":

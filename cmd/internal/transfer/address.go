@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
 	"net/url"
 	"regexp"
@@ -118,6 +120,9 @@ func (a Address) Dialer(timeout time.Duration) func(context.Context) (redis.Conn
 			redis.DialUseTLS(a.TLS != nil), redis.DialTLSConfig(a.TLS), redis.DialTLSHandshakeTimeout(timeout), redis.DialReadTimeout(timeout))
 		if unknown := new(net.DNSError); errors.As(err, &unknown) { // a mistyped URL may have its password there
 			err = errors.New("its host name cannot be looked up: " + unknown.Err)
+		}
+		if errors.As(err, new(x509.HostnameError)) {
+			err = fmt.Errorf("%w: give the certificate's name in -tls-server-name", err)
 		}
 		return c, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gomodule/redigo/redis"
 )
@@ -13,45 +14,89 @@ import (
 // conn is a connection whose errors name their end, and have no key or password. One goroutine uses it at a time.
 type conn struct {
 	redis.Conn
-	name string
-	db   int
-	stop func() bool
+	name   string
+	dial   func() (redis.Conn, func() bool, error) // also returns the next stop
+	stop   func() bool
+	server server // as it was at the start
+
+	db       int
+	lastUsed time.Time
+	redials  int
 }
 
 var errNoDatabase = errors.New("there is no such database")
 
+// maxIdle is how long a connection is trusted without a reply. The lowest timeout of Redis is a second.
+const maxIdle = 250 * time.Millisecond
+
 // open connects to an end. The connection is closed when ctx ends.
 func open(ctx context.Context, e End) (*conn, error) {
 	c := &conn{name: e.Name}
+	c.dial = func() (redis.Conn, func() bool, error) {
+		dialed, err := e.Dial(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		return dialed, context.AfterFunc(ctx, func() { _ = dialed.Close() }), nil
+	}
 	var err error
-	if c.Conn, err = e.Dial(ctx); err != nil {
+	if c.Conn, c.stop, err = c.dial(); err != nil {
 		return nil, c.failed(err)
 	}
-	c.stop = context.AfterFunc(ctx, func() { _ = c.Close() })
-	if err = c.check(); err != nil {
+	if c.server, err = c.identify(); err != nil {
 		c.close()
 		return nil, err
 	}
 	return c, nil
 }
 
-// check refuses a server that has only a part of the keys, or none. A user may not be allowed to ask.
-func (c *conn) check() error {
-	info, err := redis.String(c.Do("INFO"))
-	switch {
-	case err != nil && (code(err) == "" || code(err) == "NOAUTH"):
+func (c *conn) close() {
+	c.stop()
+	_ = c.Close() // all replies have come, or the copy has failed
+}
+
+// wake replaces a connection that the server has closed while it was idle. It tests the connection before
+// a command is sent, because a write that got no reply cannot be repeated.
+func (c *conn) wake() error {
+	if c.dial == nil || time.Since(c.lastUsed) < maxIdle {
+		return nil
+	}
+	_, err := c.ask("PING")
+	if err == nil || code(err) != "" { // a refusal is a reply too
+		return nil
+	}
+	return c.redial()
+}
+
+// redial connects again, to the same process and database.
+func (c *conn) redial() error {
+	dialed, stop, err := c.dial()
+	if err != nil {
 		return c.failed(err)
-	case strings.Contains(info, "cluster_enabled:1"):
-		return fmt.Errorf("%s is a node of a Redis Cluster, which is not supported", c.name)
-	case strings.Contains(info, "_mode:sentinel"):
-		return fmt.Errorf("%s is a Sentinel: want the address of its primary", c.name)
+	}
+	c.close()
+	c.Conn, c.stop = dialed, stop
+	c.redials++
+	now, err := c.identify()
+	if err != nil {
+		return err
+	}
+	if now.runID != c.server.runID {
+		return fmt.Errorf("%s was restarted or replaced during the copy", c.name)
+	}
+	if c.db == 0 {
+		return nil
+	}
+	if _, err := c.ask("SELECT", c.db); err != nil {
+		return c.failed(err)
 	}
 	return nil
 }
 
-func (c *conn) close() {
-	c.stop()
-	_ = c.Close() // all replies have come, or the copy has failed
+// ask sends one command over the connection as it is. An error may quote the command.
+func (c *conn) ask(name string, args ...any) (any, error) {
+	c.lastUsed = time.Now()
+	return c.Do(name, args...)
 }
 
 // failed returns an error without what Redis quotes of a command.
@@ -72,7 +117,10 @@ func code(reply any) string {
 }
 
 func (c *conn) do(name string, args ...any) (any, error) {
-	reply, err := c.Do(name, args...)
+	if err := c.wake(); err != nil {
+		return nil, err
+	}
+	reply, err := c.ask(name, args...)
 	if err != nil {
 		return nil, c.failed(err)
 	}
@@ -84,7 +132,10 @@ func (c *conn) use(db int) error {
 	if db == c.db {
 		return nil
 	}
-	switch _, err := c.Do("SELECT", db); {
+	if err := c.wake(); err != nil {
+		return err
+	}
+	switch _, err := c.ask("SELECT", db); {
 	case code(err) != "" && strings.Contains(err.Error(), "out of range"):
 		return fmt.Errorf("%s: %w: %d", c.name, errNoDatabase, db)
 	case err != nil:
@@ -103,11 +154,17 @@ func (c *conn) scan(prefixes []string, f func(keys [][]byte) error) error {
 	if len(prefixes) == 1 {
 		args = append(args, "MATCH", strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`).Replace(prefixes[0])+"*")
 	}
+	redials := c.redials
 	for {
 		page, err := redis.Values(c.do("SCAN", args...))
 		if err != nil {
 			return err
 		}
+		// Another process would skip keys, because a cursor means something else there.
+		if args[0] != "0" && c.redials != redials && c.server.runID == "" {
+			return fmt.Errorf("%s has closed the connection, and without INFO a restart cannot be ruled out", c.name)
+		}
+		redials = c.redials
 		var cursor string
 		var keys [][]byte
 		if _, err := redis.Scan(page, &cursor, &keys); err != nil {
@@ -135,6 +192,13 @@ func cmd(name string, args ...any) command { return command{name, args} }
 // pipeline sends commands, and calls f with each reply as it arrives. An error reply is a redis.Error.
 // After an error the connection is closed.
 func (c *conn) pipeline(commands []command, f func(i int, reply any) error) (err error) {
+	if len(commands) == 0 {
+		return nil
+	}
+	if err := c.wake(); err != nil {
+		return err
+	}
+	c.lastUsed = time.Now()
 	sent := make(chan struct{})
 	go func() { // a server may stop reading until its replies are read; ends after the last command, or with Close
 		defer close(sent)

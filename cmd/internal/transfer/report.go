@@ -36,8 +36,10 @@ var (
 	overBudget   = outcome{missing, "the hash, set or sorted set is too large to be written in one step"}
 	noDatabase   = outcome{missing, "the target has no database with that number"}
 	changing     = outcome{missing, "its type changed while it was read"}
-	evicted      = outcome{missing, "copied, and gone again; the target may have too little memory"}
+	evicted      = outcome{missing, "copied or found in the target, and gone again; the target may have too little memory"}
 	failed       = outcome{missing, "the write failed, and may still take effect"}
+
+	fieldTTLsLost = outcome{missing, "the times to live of single fields of a hash; its copy keeps these fields as long as the key"}
 )
 
 func ofType(kind string) outcome {
@@ -46,8 +48,23 @@ func ofType(kind string) outcome {
 
 // Report counts the keys by what became of them. The zero Report has none.
 type Report struct {
-	counts map[outcome]int
-	dryRun bool
+	counts   map[outcome]int
+	groups   groups
+	warnings []string
+	dryRun   bool
+	complete bool // the source was read to its end
+
+	// SourceEvictions is how many keys the source has evicted during the copy. They may not have been read.
+	SourceEvictions int
+	// OnlyInTarget is how many chosen keys the target has beside those that the copy has written or found.
+	OnlyInTarget int
+}
+
+func (r *Report) warn(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	if !slices.Contains(r.warnings, text) {
+		r.warnings = append(r.warnings, text)
+	}
 }
 
 func (r *Report) add(o outcome, keys int) {
@@ -72,8 +89,23 @@ func (r *Report) Seen() int { return r.sum(done, needless, missing) }
 // Missing returns how many keys the target should have, and has not.
 func (r *Report) Missing() int { return r.sum(missing) }
 
-// Print writes a line for each outcome. It names no key.
+// UnmatchedPrefixes returns the prefixes that no key of the source has.
+func (r *Report) UnmatchedPrefixes() []string { return r.groups.unmatchedPrefixes() }
+
+// Print writes a line for each outcome, prefix and pattern, and then the warnings. It names no key.
 func (r *Report) Print(w io.Writer) {
+	r.printOutcomes(w)
+	warnings := r.warnings
+	if r.complete { // otherwise a zero says nothing
+		r.groups.print(w)
+		warnings = slices.Concat(r.groups.warnings(), warnings)
+	}
+	for _, text := range warnings {
+		fmt.Fprintln(w, "WARNING:", text)
+	}
+}
+
+func (r *Report) printOutcomes(w io.Writer) {
 	r.add(copied, 0)
 	tense := strings.NewReplacer()
 	if r.dryRun {

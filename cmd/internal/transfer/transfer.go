@@ -1,9 +1,14 @@
 // Package transfer copies strings, hashes, sets and sorted sets from one server of the Redis protocol to another. For
 // "peercache import" and "peercache export", one of the two is a Redis listener inside the command itself.
 //
-//   - transfer.go copies database by database, and checks the target before and after.
+//   - transfer.go copies database by database.
+//   - server.go refuses a server that has only a part of the keys, or old ones.
 //   - read.go reads the source, and write.go writes the target. Both run at the same time.
-//   - report.go counts what became of the keys.
+//   - size.go finds the values that are too large, before they are read.
+//   - fields.go finds the hashes whose fields have their own times to live.
+//   - rename.go writes collections to a server without scripts.
+//   - verify.go checks the target before and after.
+//   - report.go counts what became of the keys, and groups.go counts them by prefix and pattern.
 //   - conn.go sends pipelines.
 //   - address.go reaches a real Redis, and pipe.go the listener inside the process.
 package transfer
@@ -14,7 +19,6 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/gomodule/redigo/redis"
 	"golang.org/x/sync/errgroup"
@@ -34,7 +38,11 @@ type Options struct {
 	Overwrite bool     // and they are replaced
 	DryRun    bool
 	MaxValue  int           // longer values are not read
+	MaxKey    int           // nor are longer keys, without their pattern's prefix; 0: no limit
+	Patterns  []Pattern     // of the cluster's nodes
 	Progress  func(*Report) // if not nil, it is called after each batch, by one goroutine at a time
+
+	CountOthers bool // set Report.OnlyInTarget
 }
 
 // ErrNotEmpty means that nothing was copied, because the target has keys.
@@ -53,13 +61,15 @@ type job struct {
 	source  *conn
 	targets [writers]*conn
 
-	mu     sync.Mutex // guards report while a database is copied, and that database's created
+	noScripts bool // the target refuses EVAL
+
+	mu     sync.Mutex // guards report while a database is copied, and that database's ledger
 	report Report
 }
 
 // Copy copies the chosen keys. It only reads at the source. After an error, the report says how far it came.
 func Copy(ctx context.Context, from, to End, o Options) (_ Report, err error) {
-	j := &job{Options: o, report: Report{dryRun: o.DryRun}}
+	j := &job{Options: o, report: Report{dryRun: o.DryRun, groups: newGroups(o.Prefixes, o.Patterns)}}
 	if j.source, err = open(ctx, from); err != nil {
 		return Report{}, err
 	}
@@ -77,6 +87,9 @@ func Copy(ctx context.Context, from, to End, o Options) (_ Report, err error) {
 }
 
 func (j *job) run(ctx context.Context) error {
+	if err := j.checkServers(); err != nil {
+		return err
+	}
 	databases, err := j.databases()
 	if err != nil {
 		return err
@@ -86,18 +99,27 @@ func (j *job) run(ctx context.Context) error {
 			return err
 		}
 	}
-	written := make(map[int]*created)
+	if !j.DryRun {
+		if j.noScripts, err = j.targets[0].refusesScripts(); err != nil {
+			return err
+		}
+	}
+	ledgers := make(map[int]*ledger)
 	for _, db := range databases {
-		written[db] = new(created)
-		if err := j.copyDatabase(ctx, db, written[db]); err != nil {
+		ledgers[db] = new(ledger)
+		if err := j.copyDatabase(ctx, db, ledgers[db]); err != nil {
 			return err
 		}
 	}
-	for db, c := range written { // at the end, since a later database may evict an earlier one
-		if err := j.checkKept(db, c); err != nil {
+	if err := j.checkServersAgain(); err != nil {
+		return err
+	}
+	for db, l := range ledgers { // at the end, since a later database may evict an earlier one
+		if err := j.checkKept(db, l); err != nil {
 			return err
 		}
 	}
+	j.report.complete = true
 	return nil
 }
 
@@ -117,26 +139,12 @@ func (j *job) databases() (list []int, err error) {
 	return list, nil
 }
 
-// checkEmpty returns ErrNotEmpty if the target has a chosen key.
-func (j *job) checkEmpty(databases []int) error {
-	for _, db := range databases {
-		err := j.targets[0].use(db)
-		if err == nil {
-			err = j.targets[0].scan(j.Prefixes, func([][]byte) error { return fmt.Errorf("%w, in database %d", ErrNotEmpty, db) })
-		}
-		if err != nil && !errors.Is(err, errNoDatabase) {
-			return err
-		}
-	}
-	return nil
-}
-
-func (j *job) copyDatabase(ctx context.Context, db int, c *created) error {
+func (j *job) copyDatabase(ctx context.Context, db int, l *ledger) error {
 	if err := j.source.use(db); err != nil {
 		return err
 	}
 	if err := j.targets[0].use(db); errors.Is(err, errNoDatabase) {
-		return j.source.scan(j.Prefixes, func(keys [][]byte) error {
+		return j.scanSource(db, func(keys [][]byte) error {
 			j.report.add(noDatabase, len(keys))
 			return nil
 		})
@@ -145,43 +153,37 @@ func (j *job) copyDatabase(ctx context.Context, db int, c *created) error {
 	}
 	batches := make(chan []item)
 	g, ctx := errgroup.WithContext(ctx)
+	r := reader{conn: j.source, options: &j.Options, emit: func(batch []item) error {
+		select {
+		case batches <- batch:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}}
 	g.Go(func() error { // ends with the source's keys, or with the writer
 		defer close(batches)
-		r := reader{conn: j.source, limit: j.MaxValue, emit: func(batch []item) error {
-			select {
-			case batches <- batch:
-				return nil
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		}}
-		return j.source.scan(j.Prefixes, r.read)
+		return j.scanSource(db, r.read)
 	})
 	for _, target := range j.targets {
-		w := writer{job: j, conn: target, db: db, created: c}
+		w := writer{job: j, conn: target, db: db, ledger: l}
 		g.Go(func() error { return w.run(ctx, batches) }) // ends with the reader, or at any error
 	}
-	return g.Wait()
+	err := g.Wait()
+	if r.fieldTTLs == fieldTTLsDenied {
+		j.report.warn("The user may not run HTTL. If fields of hashes have their own times to live, their copies never expire.")
+	}
+	return err
 }
 
-// checkKept counts the new keys that the target no longer has. A full cache accepts every write, and evicts.
-// Other keys in the target can hide such a loss.
-func (j *job) checkKept(db int, c *created) error {
-	if c.count == 0 {
-		return nil
-	}
-	if err := j.targets[0].use(db); err != nil {
-		return err
-	}
-	has, err := redis.Int(j.targets[0].do("DBSIZE"))
-	if err != nil {
-		return fmt.Errorf("cannot count the copies: %w", err)
-	}
-	if lost := c.alive(time.Now()) - has; lost > 0 {
-		j.report.add(copied, -lost)
-		j.report.add(evicted, lost)
-	}
-	return nil
+// scanSource counts the chosen keys of the selected database by prefix and pattern, and passes them to f.
+func (j *job) scanSource(db int, f func(keys [][]byte) error) error {
+	return j.source.scan(j.Prefixes, func(keys [][]byte) error {
+		j.mu.Lock()
+		j.report.groups.add(db, keys)
+		j.mu.Unlock()
+		return f(keys)
+	})
 }
 
 // hasPrefix reports whether a key is chosen.

@@ -20,8 +20,8 @@ return 1`
 type writer struct {
 	*job
 	*conn
-	db      int
-	created *created
+	db     int
+	ledger *ledger
 }
 
 func (w writer) run(ctx context.Context, batches <-chan []item) error {
@@ -47,48 +47,88 @@ func (w writer) count(o outcome, keys int) {
 	w.report.add(o, keys)
 }
 
+// countPresent counts a key that the target has now, and notes it for the check at the end.
+func (w writer) countPresent(it *item, o outcome) {
+	if it.hasFieldTTLs {
+		o = fieldTTLsLost
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.report.add(o, 1)
+	if !w.DryRun {
+		w.ledger.add(it.key, it.expires, o)
+	}
+}
+
 // write writes a batch, and counts it. Every write has a condition, because keep-deleted answers
 // OK to a plain SET that it drops.
 func (w writer) write(batch []item) error {
-	present, err := w.put(batch, false, func(it *item) {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		if w.report.add(copied, 1); !w.DryRun {
-			w.created.add(it.expires)
-		}
-	})
-	switch {
-	case err != nil:
-	case !w.Overwrite:
-		w.count(kept, len(present))
-	case w.DryRun:
-		w.count(replaced, len(present))
-	default:
-		var gone []item
-		gone, err = w.put(present, true, func(*item) { w.count(replaced, 1) })
-		w.count(deleted, len(gone))
+	present, err := w.put(batch, false, copied)
+	if err != nil {
+		return err
 	}
+	if w.DryRun {
+		fate := kept
+		if w.Overwrite {
+			fate = replaced
+		}
+		for i := range present {
+			w.countPresent(&present[i], fate)
+		}
+		return nil
+	}
+	if !w.Overwrite {
+		return w.keep(present)
+	}
+	gone, err := w.put(present, true, replaced)
+	w.count(deleted, len(gone))
 	return err
 }
 
-// put writes the items whose keys exist in the target, or those whose keys do not, and calls done with
-// each of them. It returns the items whose condition did not hold.
-func (w writer) put(batch []item, exists bool, done func(*item)) (others []item, err error) {
-	var sent []*item
+// keep counts the keys that the target has already. It asks when they expire there, so that the check at the
+// end can tell an eviction from an expiry.
+func (w writer) keep(present []item) error {
+	commands := make([]command, len(present))
+	for i, it := range present {
+		commands[i] = cmd("PTTL", it.key)
+	}
+	asked := time.Now()
+	return w.pipeline(commands, func(i int, reply any) error {
+		if code(reply) != "" {
+			return w.failed(reply.(error))
+		}
+		ttl, _ := reply.(int64)
+		if ttl == noKey { // just evicted, deleted or expired
+			w.count(evicted, 1)
+			return nil
+		}
+		present[i].expires = expiry(asked, ttl)
+		w.countPresent(&present[i], kept)
+		return nil
+	})
+}
+
+// put writes the items whose keys exist in the target, or those whose keys do not, and counts them as
+// written. It returns the items whose condition did not hold.
+func (w writer) put(batch []item, exists bool, written outcome) (others []item, err error) {
+	var sent, renamed []*item
 	var commands []command
 	for i := range batch {
-		it, ttl := &batch[i], int64(0)
-		if !it.expires.IsZero() {
-			if ttl = time.Until(it.expires).Milliseconds(); ttl <= 0 {
-				it.outcome = ended
-			}
+		it := &batch[i]
+		if !it.expires.IsZero() && time.Until(it.expires) < time.Millisecond {
+			it.outcome = ended
 		}
-		if it.outcome != (outcome{}) {
+		switch {
+		case it.outcome != outcome{}:
 			w.count(it.outcome, 1)
-		} else if sent = append(sent, it); w.DryRun {
+		case w.DryRun:
+			sent = append(sent, it)
 			commands = append(commands, cmd("EXISTS", it.key))
-		} else {
-			commands = append(commands, it.command(exists, ttl))
+		case w.noScripts && it.kind != "string":
+			renamed = append(renamed, it)
+		default:
+			sent = append(sent, it)
+			commands = append(commands, it.command(exists))
 		}
 	}
 	err = w.pipeline(commands, func(i int, reply any) error {
@@ -103,11 +143,15 @@ func (w writer) put(batch []item, exists bool, done func(*item)) (others []item,
 		case reply == nil || w.DryRun && reply == int64(1):
 			others = append(others, *sent[i])
 		default:
-			done(sent[i])
+			w.countPresent(sent[i], written)
 		}
 		return nil
 	})
-	return others, err
+	if err != nil {
+		return nil, err
+	}
+	more, err := w.putByRename(renamed, exists, written)
+	return append(others, more...), err
 }
 
 // refusals are the codes with which a node refuses one key. Any other error ends the copy.
@@ -118,8 +162,17 @@ func failsAgain(stop string) bool {
 	return strings.Contains(stop, " steps") || strings.Contains(stop, " bytes of memory")
 }
 
-// command returns the command that writes an item if its key exists, or if it does not. A ttl of 0 is none.
-func (it *item) command(exists bool, ttl int64) command {
+// ttl returns the milliseconds that an item has left, or 0 if it never expires.
+func (it *item) ttl() int64 {
+	if it.expires.IsZero() {
+		return 0
+	}
+	return max(time.Until(it.expires).Milliseconds(), 1)
+}
+
+// command returns the command that writes an item if its key exists, or if it does not.
+func (it *item) command(exists bool) command {
+	ttl := it.ttl()
 	if c, ok := collections[it.kind]; ok {
 		return cmd("EVAL", append([]any{putScript, 1, it.key, exists, c.write, ttl}, it.value...)...)
 	}
@@ -131,33 +184,4 @@ func (it *item) command(exists bool, ttl int64) command {
 		set.args = append(set.args, "PX", ttl)
 	}
 	return set
-}
-
-// created counts the new keys of a database, and when they expire.
-type created struct {
-	count  int
-	ending map[int64]int // by the second of Unix time; only those within horizon
-}
-
-// horizon is longer than a copy takes.
-const horizon = 24 * time.Hour
-
-func (c *created) add(expires time.Time) {
-	if c.count++; !expires.IsZero() && time.Until(expires) < horizon {
-		if c.ending == nil {
-			c.ending = make(map[int64]int)
-		}
-		c.ending[expires.Unix()]++
-	}
-}
-
-// alive returns how many of the keys cannot have expired yet.
-func (c *created) alive(now time.Time) int {
-	count := c.count
-	for second, keys := range c.ending {
-		if second <= now.Unix()+1 {
-			count -= keys
-		}
-	}
-	return count
 }

@@ -1,0 +1,291 @@
+package transfer
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/gomodule/redigo/redis"
+)
+
+const (
+	// What a node stores for a collection beside its members, and for a score.
+	headerBytes = 8
+	scoreBytes  = 8
+
+	// Redis takes at most memberOverhead for a member beside twice its bytes, and for a collection of tiny
+	// members at most maxOverhead times their size. An empty collection takes less than keyOverhead.
+	memberOverhead = 256
+	maxOverhead    = 24
+	keyOverhead    = 8 << 10
+
+	// framingBytes is what a member takes in a reply beside its bytes.
+	framingBytes = 16
+	// Without MEMORY USAGE, these guesses decide how many collections are measured together.
+	guessedKeyBytes    = 16 << 10
+	guessedMemberBytes = 64
+
+	// fewFields is the most fields of a hash whose names are read at once.
+	fewFields = 1000
+)
+
+// storedSize returns the bytes that a node stores for an item's value.
+func (it *item) storedSize() int {
+	size := headerBytes
+	for i, part := range it.value {
+		b, _ := part.([]byte)
+		switch {
+		case it.kind == "string":
+			return len(b)
+		case it.kind == "zset" && i%2 == 0:
+			size += scoreBytes
+		default:
+			size += withLength(len(b))
+		}
+	}
+	return size
+}
+
+// withLength returns the bytes that a node stores for a field, a value or a member.
+func withLength(length int) int {
+	var room [binary.MaxVarintLen64]byte
+	return binary.PutUvarint(room[:], uint64(length)) + length
+}
+
+// examine finds the kinds and sizes of items, and returns those that the target can store. It skips the others.
+// A large reply can make Redis evict, so each step asks only about what the cheaper ones have left open.
+func (r *reader) examine(items []item) ([]item, error) {
+	items, err := r.sift(items, askType, judgeType)
+	if err != nil {
+		return nil, err
+	}
+	items, err = r.sift(items, askLength, r.judgeLength)
+	if err != nil {
+		return nil, err
+	}
+	fitting, others := split(items, func(it item) bool { return it.members == 0 }) // strings, and what is gone
+	others, err = r.sift(others, askMemory, r.judgeMemory)
+	if err != nil {
+		return nil, err
+	}
+	small, doubtful := split(others, func(it item) bool { return it.size > 0 && it.size <= r.options.MaxValue })
+	measured, err := r.measure(doubtful)
+	return slices.Concat(fitting, small, measured), err
+}
+
+func split(items []item, test func(item) bool) (passed, others []item) {
+	for _, it := range items {
+		if test(it) {
+			passed = append(passed, it)
+		} else {
+			others = append(others, it)
+		}
+	}
+	return passed, others
+}
+
+// sift asks one question about each item, and returns those to which judge has given no outcome.
+func (r *reader) sift(items []item, ask func(*item) command, judge func(it *item, reply any) error) ([]item, error) {
+	commands := make([]command, len(items))
+	for i := range items {
+		commands[i] = ask(&items[i])
+	}
+	err := r.pipeline(commands, func(i int, reply any) error {
+		if code(reply) == "WRONGTYPE" {
+			items[i].outcome = changing
+		} else if err := judge(&items[i], reply); err != nil {
+			return r.failed(err)
+		}
+		return nil
+	})
+	return r.skipJudged(items), err
+}
+
+// skipJudged skips the items that have an outcome, and returns the others.
+func (r *reader) skipJudged(items []item) []item {
+	judged, left := split(items, func(it item) bool { return it.outcome != outcome{} })
+	for _, it := range judged {
+		r.skip(it, it.outcome)
+	}
+	return left
+}
+
+func askType(it *item) command { return cmd("TYPE", it.key) }
+
+func judgeType(it *item, reply any) (err error) {
+	it.kind, err = redis.String(reply, nil)
+	if _, ok := collections[it.kind]; it.kind == "none" {
+		it.outcome = ended
+	} else if !ok && it.kind != "string" {
+		it.outcome = ofType(it.kind)
+	}
+	return err
+}
+
+func askLength(it *item) command {
+	if c, ok := collections[it.kind]; ok {
+		return cmd(c.count, it.key)
+	}
+	return cmd("STRLEN", it.key)
+}
+
+func (r *reader) judgeLength(it *item, reply any) error {
+	if code(reply) != "" {
+		return reply.(error)
+	}
+	number, _ := reply.(int64)
+	length := int(number)
+	least := length
+	if it.kind == "string" {
+		it.size = length
+	} else {
+		it.members = length
+		least = 2 * length
+	}
+	if least > r.options.MaxValue {
+		it.outcome = tooLarge
+	}
+	return nil
+}
+
+func askMemory(it *item) command { return cmd("MEMORY", "USAGE", it.key, "SAMPLES", 0) }
+
+// judgeMemory leaves the size at 0 if the server refuses the question.
+func (r *reader) judgeMemory(it *item, reply any) error {
+	used, _ := reply.(int64)
+	limit := int64(r.options.MaxValue)
+	most := min(2*limit+memberOverhead*int64(it.members), maxOverhead*limit) + keyOverhead
+	if used > most {
+		it.outcome = tooLarge
+	} else {
+		it.size = int(used)
+	}
+	return nil
+}
+
+// measure finds the exact sizes of collections with small replies, and returns those that fit.
+func (r *reader) measure(items []item) ([]item, error) {
+	for i := range items {
+		if items[i].size == 0 {
+			items[i].size = guessedKeyBytes + guessedMemberBytes*items[i].members
+		}
+	}
+	var fitting []item
+	for _, part := range inParts(items) {
+		hashes, others := split(part, func(it item) bool { return it.kind == "hash" && it.members <= fewFields })
+		hashes, err := r.measureFields(hashes)
+		if err != nil {
+			return nil, err
+		}
+		others, err = r.measurePages(others)
+		if err != nil {
+			return nil, err
+		}
+		fitting = append(append(fitting, hashes...), others...)
+	}
+	for i := range fitting {
+		fitting[i].size += framingBytes * fitting[i].members
+	}
+	return fitting, nil
+}
+
+// grow adds to the size of an item that is measured.
+func (r *reader) grow(it *item, bytes int) {
+	it.size += bytes
+	if it.size > r.options.MaxValue {
+		it.outcome = tooLarge
+	}
+}
+
+// measureFields measures hashes without reading a value, since a single one may be huge.
+func (r *reader) measureFields(hashes []item) ([]item, error) {
+	askFields := func(it *item) command { return cmd("HKEYS", it.key) }
+	hashes, err := r.sift(hashes, askFields, func(it *item, reply any) (err error) {
+		it.value, err = redis.Values(reply, nil)
+		it.size = it.storedSize()
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	var commands []command
+	var owners []*item
+	for i := range hashes {
+		for _, field := range hashes[i].value {
+			commands = append(commands, cmd("HSTRLEN", hashes[i].key, field))
+			owners = append(owners, &hashes[i])
+		}
+		hashes[i].value = nil
+	}
+	err = r.pipeline(commands, func(i int, reply any) error {
+		if code(reply) != "" && code(reply) != "WRONGTYPE" { // the read of the value reports a changed type
+			return r.failed(reply.(error))
+		}
+		length, _ := reply.(int64)
+		r.grow(owners[i], withLength(int(length)))
+		return nil
+	})
+	return r.skipJudged(hashes), err
+}
+
+// walk is how far the measuring of a collection has come.
+type walk struct {
+	cursor string
+	seen   map[string]bool // a scan may list a member twice
+}
+
+// measurePages measures collections page by page, and leaves each as soon as it is over the limit.
+func (r *reader) measurePages(items []item) (fitting []item, err error) {
+	walks := make(map[string]*walk)
+	for i := range items {
+		items[i].size = headerBytes
+		walks[string(items[i].key)] = &walk{cursor: "0", seen: make(map[string]bool)}
+	}
+	for len(items) > 0 {
+		askPage := func(it *item) command {
+			w := walks[string(it.key)]
+			// A page has as many members as all before it, while they fit into this item's share of the replies.
+			mean := it.size/max(len(w.seen), 1) + framingBytes
+			count := min(len(w.seen), replyBytes/len(items)/mean, batchKeys)
+			return cmd(collections[it.kind].scan, it.key, w.cursor, "COUNT", max(count, 1))
+		}
+		items, err = r.sift(items, askPage, func(it *item, reply any) error {
+			return r.addPage(it, walks[string(it.key)], reply)
+		})
+		if err != nil {
+			return nil, err
+		}
+		var finished []item
+		finished, items = split(items, func(it item) bool { return walks[string(it.key)].cursor == "0" })
+		fitting = append(fitting, finished...)
+	}
+	return fitting, nil
+}
+
+func (r *reader) addPage(it *item, w *walk, reply any) error {
+	page, err := redis.Values(reply, nil)
+	if err != nil {
+		return err
+	}
+	var parts [][]byte
+	if _, err := redis.Scan(page, &w.cursor, &parts); err != nil {
+		return err
+	}
+	width := 2
+	if it.kind == "set" {
+		width = 1
+	}
+	for member := range slices.Chunk(parts, width) {
+		if w.seen[string(member[0])] {
+			continue
+		}
+		w.seen[string(member[0])] = true
+		r.grow(it, withLength(len(member[0])))
+		switch it.kind {
+		case "hash":
+			r.grow(it, withLength(len(member[len(member)-1])))
+		case "zset":
+			r.grow(it, scoreBytes)
+		}
+	}
+	return nil
+}

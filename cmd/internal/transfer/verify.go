@@ -1,0 +1,96 @@
+package transfer
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"math"
+	"slices"
+	"time"
+)
+
+// checkEmpty returns ErrNotEmpty if the target has a chosen key.
+func (j *job) checkEmpty(databases []int) error {
+	for _, db := range databases {
+		err := j.targets[0].use(db)
+		if err == nil {
+			err = j.targets[0].scan(j.Prefixes, func([][]byte) error { return fmt.Errorf("%w, in database %d", ErrNotEmpty, db) })
+		}
+		if err != nil && !errors.Is(err, errNoDatabase) {
+			return err
+		}
+	}
+	return nil
+}
+
+// ledger lists the keys that one database of the target should have. It takes 16 bytes for each.
+type ledger struct {
+	entries  []ledgerEntry
+	outcomes []outcome // each once
+}
+
+type ledgerEntry struct {
+	hash    uint64 // of the key
+	expires uint32 // in seconds of Unix time
+	outcome uint8  // its index in outcomes
+	found   bool   // in the target, at the end
+}
+
+var ledgerSeed = maphash.MakeSeed()
+
+func (l *ledger) add(key []byte, expires time.Time, o outcome) {
+	if !slices.Contains(l.outcomes, o) {
+		l.outcomes = append(l.outcomes, o)
+	}
+	e := ledgerEntry{hash: maphash.Bytes(ledgerSeed, key), expires: math.MaxUint32, outcome: uint8(slices.Index(l.outcomes, o))}
+	if !expires.IsZero() {
+		e.expires = uint32(min(expires.Unix(), math.MaxUint32))
+	}
+	l.entries = append(l.entries, e)
+}
+
+// markFound reports whether a key is listed. The entries must be sorted by their hashes.
+func (l *ledger) markFound(key []byte) bool {
+	hash := maphash.Bytes(ledgerSeed, key)
+	i, listed := slices.BinarySearchFunc(l.entries, hash, func(e ledgerEntry, hash uint64) int { return cmp.Compare(e.hash, hash) })
+	for ; i < len(l.entries) && l.entries[i].hash == hash; i++ { // the source may have listed it twice
+		l.entries[i].found = true
+	}
+	return listed
+}
+
+// checkKept counts the keys that the target no longer has. A full cache accepts every write, and evicts.
+// It looks for each key, because other keys in the target would hide a loss from a count.
+func (j *job) checkKept(db int, l *ledger) error {
+	if j.DryRun || len(l.entries) == 0 && !j.CountOthers {
+		return nil
+	}
+	if err := j.targets[0].use(db); errors.Is(err, errNoDatabase) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	slices.SortFunc(l.entries, func(a, b ledgerEntry) int { return cmp.Compare(a.hash, b.hash) })
+	err := j.targets[0].scan(j.Prefixes, func(keys [][]byte) error {
+		for _, key := range keys {
+			listed := l.markFound(key)
+			if !listed && j.CountOthers {
+				j.report.OnlyInTarget++
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("cannot check the copies: %w", err)
+	}
+	now := time.Now().Unix()
+	for _, e := range l.entries {
+		mayHaveExpired := int64(e.expires) <= now+1
+		if !e.found && !mayHaveExpired {
+			j.report.add(l.outcomes[e.outcome], -1)
+			j.report.add(evicted, 1)
+		}
+	}
+	return nil
+}
