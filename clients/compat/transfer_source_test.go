@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// userURL creates a user with some rules, who may use all keys, and returns the URL for that user.
+// userURL creates a user with these rules and access to all keys. It returns that user's URL.
 func userURL(t *testing.T, addr, name string, rules ...any) string {
 	t.Helper()
 	do(t, database(t, addr, 0), append([]any{"ACL", "SETUSER", name, "on", ">" + password, "~*"}, rules...)...)

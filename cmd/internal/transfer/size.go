@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// What a node stores for a collection beside its members, and for a score.
+	// A node stores a header before each collection, and a score as a float64.
 	headerBytes = 8
 	scoreBytes  = 8
 
