@@ -158,3 +158,32 @@ func BenchmarkPut(b *testing.B) {
 		put()
 	}
 }
+
+// BenchmarkWrite stores small values: over those of the same keys, or under new keys in a full store.
+func BenchmarkWrite(b *testing.B) {
+	for _, c := range []struct {
+		name string
+		keys uint64
+	}{{"overwrite", 10_000}, {"evict", 1 << 40}} {
+		b.Run(c.name, func(b *testing.B) {
+			store := must(cache.New(cache.Config{Budget: 32 << 20, MaxValue: 128 << 10}))
+			defer store.Close()
+			if err := store.Reserve(0, 0.25); err != nil {
+				b.Fatal(err)
+			}
+			value := make([]byte, 400)
+			version := uint64(0)
+			put := func() {
+				version++
+				ref := cache.Ref{Hash: mix(version % c.keys), Key: "key"}
+				must(store.Put(ref, cache.Entry{Version: version, Value: value[:300+mix(version)%100]}))
+			}
+			for range 100_000 {
+				put()
+			}
+			for b.Loop() {
+				put()
+			}
+		})
+	}
+}

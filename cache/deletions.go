@@ -96,7 +96,7 @@ type Deletions struct {
 // value. The caller may know that the slot lacks deletions up to the version lost.
 func (s *Store) Deletions(ref Ref, tags []uint64, lost uint64) (d Deletions) {
 	sh, sl := s.lockSlot(int(ref.Hash % Slots))
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	r := sh.live(Owned, &ref)
 	d.Possible = max(sl.deletions, lost)
 	for _, w := range sl.watermarks {
@@ -137,7 +137,7 @@ func (s *Store) Deleted(ref Ref, tags []uint64) uint64 {
 // ForgottenDeletions returns the watermarks of a slot's deletions. One may be for AnyCache.
 func (s *Store) ForgottenDeletions(slot int) []Watermark {
 	sh, sl := s.lockSlot(slot)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	list := slices.Clone(sl.watermarks)
 	if sl.deletions > 0 {
 		list = append(list, Watermark{AnyCache, sl.deletions})
@@ -157,7 +157,7 @@ func (s *Store) ForgottenDeletion(slot int) (version uint64) {
 // RaiseWatermarks says that deletions of a slot may have been forgotten, up to these versions.
 func (s *Store) RaiseWatermarks(slot int, list []Watermark) {
 	sh, sl := s.lockSlot(slot)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	for _, w := range list {
 		sl.forgetDeletions(w.Cache, w.Version)
 	}

@@ -9,7 +9,7 @@ func (s *Store) Find(kind Kind, hash uint64, cacheNumber uint32, key string, hit
 	}
 	found := s.Get(kind, hash, cacheNumber, key, hit)
 	sh := s.lock(hash)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	if found {
 		sh.kinds[kind].Hits++
 	} else {

@@ -5,8 +5,7 @@
 //
 // A caller names an entry with a [Ref]: the number of its cache, its key, and a 64-bit
 // hash of both. The lowest bits of the hash are the entry's slot. The store is divided
-// into shards. A shard has a mutex, an equal share of the budget, and all entries of its
-// slots.
+// into shards. A shard has a mutex, and all entries of its slots. All shards use one budget.
 //
 // Put locks the shard, evicts entries until there is room, and adds a new record to the
 // index. A record in the index does not change: an overwrite replaces it. So Get needs no
@@ -29,6 +28,8 @@
 // floor itself. Its callers compare versions from other members with it.
 //
 // # Eviction
+//
+// The store evicts only when the whole budget has no room for an entry, and then in any shard.
 //
 // Near copies are evicted first: one request brings them back. Staged copies are next. Owned
 // entries are evicted last, because they cannot be fetched again. A near or staged copy never
@@ -60,7 +61,8 @@
 //   - tombstones.go remembers deletions, and deletions.go what was forgotten of them.
 //   - tags.go ends what has a tag. tag_table.go finds invalidated tags, and tag_changes.go lists them
 //     for another store.
-//   - evict.go makes room, and sweep.go frees ended entries.
+//   - budget.go shares the budget between the shards, and locks them.
+//   - evict.go makes room, turns.go chooses the shard for that, and sweep.go frees ended entries.
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
 //   - changes.go tells of changes to callers that wait for one.

@@ -9,64 +9,121 @@ var kindsToEvict = [kindCount]Kind{Near, Staged, Owned}
 const maxSecondChances = 16
 
 // makeRoom frees memory, but never the record to keep, until there is room for more bytes. That
-// record has no decoded form. The caller has checked that there can be enough room.
-func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) {
-	if s.bytes()+bytes <= s.share {
-		return
+// record has no decoded form. It returns errBusy, or ErrFull if a near or staged copy finds no room. An
+// owned entry may go beyond the budget if all other entries are pinned.
+func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) error {
+	if s.takeRoom(bytes) {
+		return nil
 	}
+	if err := s.freeUnprotected(bytes, forKind, keep); err != nil || s.takeRoom(bytes) {
+		return err
+	}
+	// Other calls may have added entries to shards that this one had passed. So look again while none can.
+	if !s.lockOthers() {
+		return errBusy
+	}
+	if err := s.freeUnprotected(bytes, forKind, keep); err != nil || s.takeRoom(bytes) {
+		return err
+	}
+	if forKind != Owned {
+		return fmt.Errorf("%w: a %s entry needs %d more bytes, and no other can be evicted for it", ErrFull, forKind, bytes)
+	}
+	s.evictParked(bytes, keep)
+	return nil
+}
+
+// freeUnprotected drops decoded forms and evicts records until there is room for more bytes, or nothing
+// is left that may go.
+func (s *shard) freeUnprotected(bytes int64, forKind Kind, keep *record) error {
+	forms := s.store.budget / decodedShare
 	if last := s.forms.last; last != nil { // the newest may be as large as roomForForm allows
-		s.dropForms(bytes, max(s.share/decodedShare, min(last.bytes, s.share/2)))
+		forms = max(forms, min(last.bytes, s.store.largestForm()))
 	}
-	s.evictFor(bytes, forKind, keep)
-	s.dropForms(bytes, 0)
-	for forKind == Owned && s.bytes()+bytes > s.share {
-		r := s.anyParked(keep)
-		if r == nil {
-			return
-		}
-		s.evict(r)
+	if err := s.dropForms(bytes, forms); err != nil {
+		return err
 	}
+	if err := s.evictFor(bytes, forKind, keep); err != nil {
+		return err
+	}
+	return s.dropForms(bytes, 0)
 }
 
 // evictFor evicts records, but never the one to keep or one that a reserve protects, until there is
 // room for more bytes. Only an owned entry evicts owned ones.
-func (s *shard) evictFor(bytes int64, forKind Kind, keep *record) {
+func (s *shard) evictFor(bytes int64, forKind Kind, keep *record) error {
 	for _, kind := range kindsToEvict {
 		if kind == Owned && forKind != Owned {
-			return
+			return nil
 		}
-		for s.bytes()+bytes > s.share {
-			r := s.victim(kind, keep)
-			if r == nil {
-				break
-			}
-			s.evict(r)
+		if kind != Owned && s.evictableCopies(kind) <= 0 {
+			continue
+		}
+		if err := s.evictKind(bytes, kind, keep); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// evictKind is evictFor for the records of one kind, in all shards. A live record that Get has found since it
+// last moved gets a second chance and moves to the end.
+func (s *shard) evictKind(bytes int64, kind Kind, keep *record) error {
+	var spent shardSet // have no record to evict
+	from := s
+	chances := maxSecondChances
+	for !s.takeRoom(bytes) {
+		from = s.store.nextInTurn(lane(kind), from, &spent)
+		if from == nil {
+			return nil
+		}
+		if !s.lockOther(from) {
+			return errBusy
+		}
+		k := &from.kinds[kind]
+		r := from.nextUnprotected(kind, keep)
+		if r == nil {
+			spent.add(from.number)
+			if k.Entries > 0 {
+				from.dueInRound(lane(kind))
+			}
+			continue
+		}
+		from.tookTurn(lane(kind), k.inLineWith(r))
+		if chances > 0 && r.touched() && from.ended(r) == live {
+			chances--
+			k.promote(r)
+			continue
+		}
+		from.evict(r)
+		s.takeSpare(from)
+		chances = maxSecondChances
+	}
+	return nil
+}
+
+// evictableCopies returns how many bytes of near or staged copies can be evicted, at most.
+func (s *shard) evictableCopies(kind Kind) int64 {
+	if kind == Near {
+		return s.store.copyBytes[Near].Load() + s.store.formBytes[Near].Load()
+	}
+	protected := max(s.stagedInReserves(), s.store.pinnedStaged.Load())
+	return s.store.copyBytes[Staged].Load() - protected
 }
 
 // fits returns ErrFull if eviction cannot free that many bytes. Near and staged entries cannot
 // evict owned ones, their share of decoded forms, tombstones, and what a reserve protects.
 func (s *shard) fits(kind Kind, bytes int64) error {
-	spare := max(0, s.forms.bytes[Owned]-s.share/decodedShare)
-	taken := s.kinds[Owned].Bytes - spare + int64(s.kinds[Staged].tombstones)*tombstoneBytes + max(s.stagedInReserves(), s.pins.staged)
-	if kind == Owned || taken+bytes <= s.share {
+	if kind == Owned {
 		return nil
 	}
-	return fmt.Errorf("%w: a %s entry needs %d bytes, and owned entries and tombstones have %d of %d", ErrFull, kind, bytes, taken, s.share)
-}
-
-// victim returns the record to evict next, or nil if there is only the one to keep. A live
-// record that Get has found since it last moved gets a second chance and moves to the end.
-func (s *shard) victim(kind Kind, keep *record) *record {
-	k := &s.kinds[kind]
-	for chances := maxSecondChances; ; chances-- {
-		r := s.nextUnprotected(kind, keep)
-		if r == nil || chances == 0 || !r.touched() || s.ended(r) != live {
-			return r
-		}
-		k.promote(r)
+	budget := s.store.budget
+	room := s.store.free.Load() + s.taken - s.bytes()
+	room += s.evictableCopies(Near) + s.evictableCopies(Staged)
+	room += max(0, s.store.formBytes[Owned].Load()-budget/decodedShare)
+	if bytes <= room {
+		return nil
 	}
+	return fmt.Errorf("%w: a %s entry needs %d bytes, and owned entries and tombstones have %d of %d", ErrFull, kind, bytes, budget-room, budget)
 }
 
 // evict removes a record to make room. If it was owned, the slot's floor rises, unless the

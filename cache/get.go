@@ -58,7 +58,7 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 //go:noinline
 func (s *Store) getLocked(ref *Ref) (*record, *form) {
 	sh := s.lock(ref.Hash)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	r := sh.live(Owned, ref)
 	if r == nil || r.negative() {
 		return nil, nil

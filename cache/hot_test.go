@@ -49,7 +49,7 @@ func TestColdFormsGo(t *testing.T) {
 			}
 			s.cool()
 		}
-		if got, want := s.formBytes.Load(), int64(max(hot, 8)*coldForms/8); got != want {
+		if got, want := s.allFormBytes(), int64(max(hot, 8)*coldForms/8); got != want {
 			t.Errorf("with %d hot values, forms take %d bytes, want %d", hot, got, want)
 		}
 	}

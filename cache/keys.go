@@ -8,7 +8,7 @@ func (s *Store) AppendKeys(dst []Ref, slot int, cacheNumber uint32) (keys []Ref,
 		return dst, 0
 	}
 	sh, sl := s.lockSlot(slot)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	if s.caches.of(cacheNumber).entries.Load() == 0 { // this shard's part of the sum is exact under its lock
 		return dst, 0
 	}

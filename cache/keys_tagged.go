@@ -10,7 +10,7 @@ func (s *Store) AppendTagged(dst []Ref, slot int, cacheNumber uint32, tag uint64
 		return dst, 0
 	}
 	sh, _ := s.lockSlot(slot)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	c := s.caches.of(cacheNumber)
 	if c.entries.Load() == 0 { // this shard's part of the sum is exact under its lock
 		return dst, 0

@@ -44,6 +44,20 @@ func (o *order) add(r *record) {
 	o.push(q, r)
 }
 
+// shrink frees the unused elements of the queues, and the ghosts. The records keep their order.
+func (o *order) shrink() {
+	var records []*record
+	o.each(func(r *record) { records = append(records, r) })
+	*o = order{queues: queues{find: o.find}, recentTarget: o.recentTarget}
+	for _, r := range records {
+		touched := r.touched()
+		o.push(r.queue, r)
+		if touched {
+			r.touch()
+		}
+	}
+}
+
 // refresh moves a record to the end of its queue.
 func (o *order) refresh(r *record) { o.move(r.queue, r) }
 
@@ -75,6 +89,15 @@ func (o *order) firstExcept(keep *record, q queue) *record {
 		}
 	}
 	return r
+}
+
+// inLineWith returns how many records wait for eviction together with one that is next, itself included.
+func (o *order) inLineWith(r *record) int {
+	count := o.lens[recent] + o.lens[frequent]
+	if r.queue >= queueCount {
+		count += o.lens[r.queue]
+	}
+	return count
 }
 
 // evicted makes a ghost of a record, before the record is removed. A parked record leaves none: the

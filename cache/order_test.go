@@ -34,7 +34,7 @@ func touch(list ...*record) {
 	}
 }
 
-// evict removes the next record as shard.victim and shard.evict do.
+// evict removes the next record as shard.evictKind does.
 func (o *order) evict() *record {
 	for {
 		r := o.next(nil)

@@ -10,7 +10,6 @@ const pinnedScanPause = 10 * time.Millisecond
 
 // pins is what a shard knows about its pinned entries.
 type pins struct {
-	staged int64 // bytes
 	// None has ended before the time due, unless Store.clears differs from clears.
 	due    time.Duration
 	clears uint64
@@ -19,7 +18,7 @@ type pins struct {
 // countPinned is the part of count for a pinned record.
 func (s *shard) countPinned(r *record, n int) {
 	if bytes := int64(n) * r.cost(); r.kind() == Staged {
-		s.pins.staged += bytes
+		s.store.pinnedStaged.Add(bytes)
 	} else {
 		s.store.caches.of(r.cache()).pinned.Add(bytes)
 	}
@@ -43,7 +42,7 @@ func (s *Store) Admits(ref Ref, valueBytes int) bool {
 	for i := 0; i < len(s.shards) && !fits(); i++ {
 		sh := s.lock(ref.Hash + uint64(i))
 		sh.expirePinned()
-		sh.mu.Unlock()
+		sh.unlock()
 	}
 	return fits()
 }
@@ -51,9 +50,9 @@ func (s *Store) Admits(ref Ref, valueBytes int) bool {
 // pinnedNeeds returns how many bytes an entry adds to the pinned ones of its cache, and their limit.
 func (s *Store) pinnedNeeds(ref *Ref, valueBytes int) (more, limit int64) {
 	sh := s.lock(ref.Hash)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	if i := sh.reserveOf(ref.Cache); i >= 0 {
-		limit = sh.reserves[i].limit * int64(len(s.shards))
+		limit = sh.reserves[i].limit.Load()
 	}
 	if old := sh.live(Owned, ref); old != nil && old.pinned() {
 		return int64(valueBytes - len(old.bytes())), min(2*limit, s.budget)

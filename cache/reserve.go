@@ -1,6 +1,10 @@
 package cache
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+)
 
 const (
 	// MaxReserves is how many caches of an application can have a reserve.
@@ -12,12 +16,12 @@ const (
 	MaxReserved = 0.75
 )
 
-// reserve is a cache's part of a shard. Its index in the shard's list names its parked queue.
+// reserve is a cache's part of the budget. Its index in the store's list names its parked queues.
 type reserve struct {
 	cache uint32
-	part  float64          // that was asked for
-	limit int64            // bytes that eviction leaves the cache
-	used  [kindCount]int64 // by its entries, without their decoded forms
+	part  float64                 // that was asked for; guarded by Store.reserving
+	limit atomic.Int64            // bytes that eviction leaves the cache
+	used  [kindCount]atomic.Int64 // by its entries, without their decoded forms
 }
 
 // left returns how many more bytes of a kind the reserve protects. It is negative if it protects no
@@ -25,16 +29,16 @@ type reserve struct {
 func (res *reserve) left(kind Kind) int64 {
 	switch kind {
 	case Owned:
-		return res.limit - res.used[Owned]
+		return res.limit.Load() - res.used[Owned].Load()
 	case Staged:
-		return res.limit - res.used[Owned] - res.used[Staged]
+		return res.limit.Load() - res.used[Owned].Load() - res.used[Staged].Load()
 	}
 	return -1
 }
 
 // Reserve keeps a part of the budget for the owned entries of a cache. While they take less than that,
-// none of them is evicted. Other caches may use what they leave free. Each shard keeps its own share
-// of the reserve. If all parts add up to more than MaxReserved, they shrink in proportion.
+// none of them is evicted. Other caches may use what they leave free. If all parts add up to more than
+// MaxReserved, they shrink in proportion.
 //
 // Staged copies that fit into the rest of the reserve count as owned: they evict the entries of other
 // caches, and are not evicted. So a full node still takes the cache's entries when members change.
@@ -46,42 +50,47 @@ func (s *Store) Reserve(cacheNumber uint32, part float64) error {
 	}
 	s.reserving.Lock()
 	defer s.reserving.Unlock()
+	at := slices.IndexFunc(s.reserves, func(res *reserve) bool { return res.cache == cacheNumber })
+	if at >= 0 {
+		s.reserves[at].part = part
+		s.setLimits()
+		return nil
+	}
+	if len(s.reserves) == allReserves {
+		return fmt.Errorf("cache: %d caches have a reserve, which is the limit", allReserves)
+	}
+	res := &reserve{cache: cacheNumber, part: part}
+	s.reserves = append(s.reserves, res)
+	s.setLimits()
 	for i := range s.shards {
 		sh := s.lock(uint64(i))
-		ok := sh.setReserve(cacheNumber, part)
-		sh.mu.Unlock()
-		if !ok { // all shards have the same list, so this is the first
-			return fmt.Errorf("cache: %d caches have a reserve, which is the limit", allReserves)
-		}
+		sh.addReserve(res)
+		sh.unlock()
 	}
 	return nil
 }
 
-// setReserve reports whether the shard had room for the reserve in its list.
-func (s *shard) setReserve(cacheNumber uint32, part float64) bool {
-	i := s.reserveOf(cacheNumber)
-	if i < 0 {
-		if i = len(s.reserves); i == allReserves {
-			return false
-		}
-		s.reserves = append(s.reserves, reserve{cache: cacheNumber})
-		for kind := range s.kinds {
-			s.kinds[kind].each(func(r *record) {
-				if r.cache() == cacheNumber {
-					s.reserves[i].used[kind] += r.cost()
-				}
-			})
-		}
-	}
-	s.reserves[i].part = part
+// setLimits turns the parts of all reserves into bytes. The caller holds reserving.
+func (s *Store) setLimits() {
 	sum := 0.0
-	for _, r := range s.reserves {
-		sum += r.part
+	for _, res := range s.reserves {
+		sum += res.part
 	}
-	for i := range s.reserves {
-		s.reserves[i].limit = int64(float64(s.share) * s.reserves[i].part * min(1, MaxReserved/sum))
+	for _, res := range s.reserves {
+		res.limit.Store(int64(float64(s.budget) * res.part * min(1, MaxReserved/sum)))
 	}
-	return true
+}
+
+// addReserve counts the shard's entries of a new reserve. From then on, count keeps the sums.
+func (s *shard) addReserve(res *reserve) {
+	s.reserves = append(s.reserves, res)
+	for kind := range s.kinds {
+		s.kinds[kind].each(func(r *record) {
+			if r.cache() == res.cache {
+				res.used[kind].Add(r.cost())
+			}
+		})
+	}
 }
 
 // reserveOf returns the index of a cache's reserve, or -1.
@@ -105,9 +114,8 @@ func (s *shard) rank(r *record) Kind {
 
 // stagedInReserves returns how many bytes of staged copies the reserves protect, at most.
 func (s *shard) stagedInReserves() (bytes int64) {
-	for i := range s.reserves {
-		res := &s.reserves[i]
-		bytes += min(res.used[Staged], max(res.left(Owned), 0))
+	for _, res := range s.reserves {
+		bytes += min(res.used[Staged].Load(), max(res.left(Owned), 0))
 	}
 	return bytes
 }
@@ -137,14 +145,29 @@ func (s *shard) nextUnprotected(kind Kind, keep *record) *record {
 	}
 }
 
-// anyParked returns a record that a reserve protects, or nil. Only tombstones can make a shard so
-// full that it must evict one.
-func (s *shard) anyParked(keep *record) *record {
+// evictParked evicts records that a reserve protects, until there is room for more bytes. Only tombstones and
+// pinned entries can make a store so full. The call has locked all shards.
+func (s *shard) evictParked(bytes int64, keep *record) {
 	for _, kind := range kindsToEvict {
-		for i := range s.reserves {
-			if r := s.kinds[kind].firstExcept(keep, parked(i)); r != nil {
-				return r
+		for i := range s.store.shards {
+			from := &s.store.shards[i]
+			for !s.takeRoom(bytes) {
+				r := from.anyParked(kind, keep)
+				if r == nil {
+					break
+				}
+				from.evict(r)
+				s.takeSpare(from)
 			}
+		}
+	}
+}
+
+// anyParked returns a record that a reserve protects, or nil.
+func (s *shard) anyParked(kind Kind, keep *record) *record {
+	for i := range s.reserves {
+		if r := s.kinds[kind].firstExcept(keep, parked(i)); r != nil {
+			return r
 		}
 	}
 	return nil

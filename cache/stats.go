@@ -20,8 +20,7 @@ type KindStats struct {
 	Misses uint64 `json:"misses"`
 }
 
-// Stats are a store's figures since New. The store reads one shard after another, so they are
-// not from one instant.
+// Stats are a store's figures since New.
 type Stats struct {
 	Owned      KindStats `json:"owned"`
 	Near       KindStats `json:"near"`
@@ -35,14 +34,14 @@ type Stats struct {
 // Stats returns the store's figures.
 func (s *Store) Stats() Stats {
 	st := Stats{Budget: s.budget, Shards: len(s.shards)}
+	defer s.lockAll().unlock() // or room that moves between shards could count twice
 	for i := range s.shards {
-		sh := s.lock(uint64(i))
+		sh := &s.shards[i]
 		st.Owned.plus(&sh.kinds[Owned].KindStats)
 		st.Near.plus(&sh.kinds[Near].KindStats)
 		st.Staged.plus(&sh.kinds[Staged].KindStats)
 		st.Tombstones += sh.kinds[Owned].tombstones + sh.kinds[Staged].tombstones
 		st.Bytes += sh.bytes()
-		sh.mu.Unlock()
 	}
 	return st
 }

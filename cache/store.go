@@ -27,7 +27,7 @@ const (
 	DefaultMaxValue = 1 << 20
 
 	maxShards = 256
-	// minPerShard is how many of the largest entries fit into a shard.
+	// minPerShard is how many of the largest entries the budget has room for, for each shard.
 	minPerShard = 4
 )
 
@@ -42,9 +42,8 @@ var (
 // Config sizes a Store. The zero Config works.
 type Config struct {
 	// Budget limits the bytes of all entries: keys, values, and Overhead for each. The
-	// default is 256 MiB. Each shard has room for at least 4 of the largest entries. The store
-	// has as many shards as that allows: a power of two, up to 256. New refuses a budget that
-	// is too small for one.
+	// default is 256 MiB. The store evicts only when an entry does not fit into the rest. New
+	// refuses a budget that is too small for 4 of the largest entries.
 	Budget int64
 	// MaxValue is the longest value in bytes. The default is 1 MiB, the most is 1 GiB.
 	MaxValue int
@@ -78,11 +77,17 @@ type Store struct {
 	keepDeletions atomic.Bool
 	index         [kindCount]atomic.Pointer[index] // a slot's part is guarded by its shard's lock
 
-	reserving sync.Mutex // keeps the shards' lists of reserves alike; taken before their locks
+	reserving sync.Mutex // guards reserves; taken before a shard's lock
+	reserves  []*reserve // only grows
 
-	_         [64]byte      // hits read what is above, and writes change what follows
-	formBytes atomic.Int64  // of all decoded forms
-	ticks     atomic.Uint32 // of the sweeper
+	_            [64]byte                 // hits read what is above, and writes change what follows
+	free         atomic.Int64             // of the budget, see budget.go; only pinned entries make it negative
+	copyBytes    [kindCount]atomic.Int64  // of near and of staged records, without their decoded forms
+	pinnedStaged atomic.Int64             // bytes
+	formBytes    [Near + 1]atomic.Int64   // of the decoded forms of owned and of near records
+	earliest     [laneCount]atomic.Uint64 // when the first shard is due, see turns.go
+	ticks        atomic.Uint32            // of the sweeper
+	several      several
 
 	stop    context.CancelFunc
 	sweeper sync.WaitGroup
@@ -114,8 +119,9 @@ func New(cfg Config) (*Store, error) {
 	tombstones := int(cfg.Budget / tombstoneShare / tombstoneBytes / Slots)
 	s.maxTombstones, s.allTombstones = max(minTombstones, tombstones), max(minTombstones, fullCaches*tombstones)
 	s.tags.multiplier, s.tags.room, s.tags.forgot = s.multiplier, max(MaxTags*4/3+1, int(cfg.Budget/bytesPerTag)), cfg.ForgotTags
+	s.free.Store(cfg.Budget)
 	for i := range s.shards {
-		s.shards[i].store, s.shards[i].share, s.shards[i].slots = s, cfg.Budget/int64(n), make([]slot, Slots/n)
+		s.shards[i].store, s.shards[i].number, s.shards[i].slots = s, i, make([]slot, Slots/n)
 		for kind := range Kind(kindCount) {
 			s.shards[i].kinds[kind].find = s.shards[i].finder(kind)
 		}
@@ -133,21 +139,13 @@ func (s *Store) Close() {
 	s.sweeper.Wait()
 }
 
-// lock locks the shard of a hash for one call.
-func (s *Store) lock(hash uint64) *shard {
-	sh := &s.shards[hash&s.mask]
-	sh.mu.Lock()
-	sh.at = never
-	return sh
-}
-
 // Peek returns a live entry or tombstone, and does not count as its use.
 func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 	if kind >= kindCount {
 		return Entry{}, false
 	}
 	sh := s.lock(ref.Hash)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	if r := sh.live(kind, &ref); r != nil {
 		return r.entry(), true
 	}
@@ -168,7 +166,7 @@ func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 //
 // Put returns ErrTooLarge for a key over MaxKey or a value over MaxValue. It returns ErrFull
 // for a near or staged entry if owned entries leave no room. There is always room for an owned
-// entry. After an error nothing has changed.
+// entry. After an error the key has the entries that it had.
 func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 	switch {
 	case e.Kind >= kindCount:
@@ -185,12 +183,19 @@ func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 	if ref.Cache != AnyCache {
 		raise(&s.caches.of(ref.Cache).ahead, e.Generation)
 	}
-	sh := s.lock(ref.Hash)
-	defer sh.mu.Unlock()
-	if e.deletion() {
-		return sh.delete(ref.Hash, ref.Cache, &e)
+	result, err := s.lock(ref.Hash).putAndUnlock(&ref, &e)
+	if errors.Is(err, errBusy) {
+		return s.lockSeveral(ref.Hash).putAndUnlock(&ref, &e)
 	}
-	return sh.put(&ref, &e)
+	return result, err
+}
+
+func (s *shard) putAndUnlock(ref *Ref, e *Entry) (Result, error) {
+	defer s.unlock()
+	if e.deletion() {
+		return s.delete(ref.Hash, ref.Cache, e)
+	}
+	return s.put(ref, e)
 }
 
 // Drop removes a key's entries of these kinds, and reports whether one was live. Its tombstone
@@ -198,7 +203,7 @@ func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 // tombstone: a Ref without a key removes it. The slot's floor stays.
 func (s *Store) Drop(ref Ref, kinds Kinds) bool {
 	sh := s.lock(ref.Hash)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	dropped := false
 	for kind := range kinds.each {
 		if r := sh.live(kind, &ref); r != nil {

@@ -38,12 +38,16 @@ func (s *Store) sweep(ctx context.Context) {
 
 func (s *Store) sweepSlot(slot int) {
 	sh, sl := s.lockSlot(slot)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	sh.expire(slot, sl)
+	// Queues keep the elements of removed records. If the writes move from shard to shard, each would keep
+	// elements for the whole budget.
+	evenShare := int(s.budget / int64(len(s.shards)) / Overhead)
 	for i := range sh.kinds {
-		// Queues keep the elements of removed records, so an empty kind starts with new ones.
-		if k := &sh.kinds[i]; k.Entries == 0 {
-			k.order = order{queues: queues{find: k.find}}
+		k := &sh.kinds[i]
+		elements := len(k.chunks) * chunkLen
+		if k.Entries == 0 && elements > 0 || elements > max(evenShare, 2*(k.Entries+chunkLen)) {
+			k.shrink()
 		}
 	}
 }

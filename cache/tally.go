@@ -46,7 +46,7 @@ func (t *slotTally) count(r *record, n int) {
 // frees them first, and returns how many entries it has read for that.
 func (s *Store) Tally(sums []Tally, slot int, cacheNumbers []uint32, sweep bool) (examined int) {
 	sh, sl := s.lockSlot(slot)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	if sweep && sh.isDue(sl, s.clears.Load()) {
 		examined = int(sl.digests[Owned].Count + sl.digests[Near].Count + sl.digests[Staged].Count)
 		sh.expire(slot, sl)

@@ -126,6 +126,15 @@ func (s *shard) deleted(kind Kind, hash, version uint64) bool {
 // delete removes everything with a hash up to the version of e, and leaves a tombstone until e
 // expires.
 func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error) {
+	// The call cannot start again once it has removed a record. So it makes sure now that it will find room.
+	if !s.takeRoom(tombstoneBytes) {
+		if !s.trySeveral() {
+			return 0, errBusy
+		}
+		if e.Kind == Staged { // no other call may take the room that fits has seen
+			s.lockOthers()
+		}
+	}
 	sl, d := s.slot(hash), newTombstone(hash, cacheNumber, e, s.now())
 	if err := s.fits(e.Kind, tombstoneBytes); err != nil && !s.deleted(e.Kind, hash, e.Version) {
 		if e.RaisesFloor {
@@ -141,6 +150,7 @@ func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error
 		return Older, nil
 	}
 	s.addTombstone(sl, e.Kind, d)
+	_ = s.makeRoom(0, e.Kind, nil) // the tombstone stays in any case
 	return Stored, nil
 }
 
@@ -161,7 +171,8 @@ func (s *shard) removeDeleted(kind Kind, hash uint64, d tombstone) bool {
 }
 
 // addTombstone adds a tombstone, or replaces that of its hash. If that was a Delete, the new one
-// counts as one too. If the slot has too many, it forgets one.
+// counts as one too. If the slot has too many, it forgets one. It makes no room: a tombstone that takes
+// the place of a record or of a staged tombstone needs none.
 func (s *shard) addTombstone(sl *slot, kind Kind, d tombstone) {
 	l := sl.tombstones[kind]
 	sl.due = min(sl.due, d.until(s.now()))
@@ -183,7 +194,6 @@ func (s *shard) addTombstone(sl *slot, kind Kind, d tombstone) {
 		l = l.without(d.hash)
 	}
 	s.setTombstones(sl, kind, l)
-	s.makeRoom(0, kind, nil)
 }
 
 // setTombstones replaces the tombstones of a slot and kind.

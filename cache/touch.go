@@ -4,6 +4,6 @@ package cache
 // another member has answered.
 func (s *Store) Touch(hash uint64) {
 	sh := s.lock(hash)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	sh.withHash(Owned, hash, (*record).touch)
 }
