@@ -13,7 +13,7 @@ import (
 var errBusy = errors.New("cache: another call has locked several shards")
 
 // several lets one call at a time lock more than one shard. All other calls have one shard, and wait for
-// nothing while they have it. So there is no deadlock, in whatever order that one call locks them.
+// no other while they have it. So there is no deadlock, in whatever order that one call locks them.
 type several struct {
 	mu     sync.Mutex // guards the rest; a call that has a shard may only try it
 	locked shardSet   // beside the call's own shard

@@ -2,8 +2,8 @@ package cache
 
 // Each shard has its own order of eviction, so the store must choose the shard that evicts next. All
 // shards should go through their queues in the same time, called a round. Then an entry stays equally long
-// in any shard, and a shard with more writes gets more memory. This is stride scheduling (Waldspurger and
-// Weihl, 1995): a shard with n records is due again 1/n of a round after it has given up one.
+// in any shard, and a shard with more writes gets more memory. This is stride scheduling: a shard with n
+// records is due again 1/n of a round after it has given up one.
 //
 // The times are read without a lock. A stale one makes a worse choice and no other harm.
 
@@ -19,7 +19,7 @@ const (
 const (
 	round = 1 << 32
 	// lead is how far a shard may be ahead of the others. So a write usually evicts in its own shard.
-	lead = round / 32
+	lead = round / 8
 	// notDue is the time of a shard with an empty lane. All other times are odd.
 	notDue = 0
 )
