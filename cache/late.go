@@ -16,7 +16,7 @@ func (s *Store) DropUpTo(version uint64) (owned int) {
 
 func (s *Store) dropInSlot(slot int, version uint64) (owned int) {
 	sh, sl := s.lockSlot(slot)
-	defer sh.mu.Unlock()
+	defer sh.unlock()
 	sl.floor = max(sl.floor, version)
 	for kind := range AllKinds.each {
 		sh.each(slot, kind, func(r *record) {
