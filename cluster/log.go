@@ -26,6 +26,10 @@ func (n *Node) logServing() {
 		defer end()
 		n.logMembers(ctx, events)
 	})
+	if !n.cfg.Client {
+		n.Handle(slotKeysService, n.onSlotKeys)
+		n.tasks.Go(n.watchMemory) // ends when the node leaves
+	}
 }
 
 // logMembers logs which members join, leave and are lost, and when this node begins and

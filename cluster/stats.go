@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cluster/internal/datadir"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -66,6 +67,13 @@ type CacheStats struct {
 	// session's end. PostponesFailed counts those that were given up in the background.
 	Postponed       uint64 `json:"postponed"`
 	PostponesFailed uint64 `json:"postpones_failed"`
+	// Protected says that the cache has a Reserve or KeepDeleted, on this node or on another. Evictions from
+	// such a cache are logged, and are trouble on the dashboard.
+	Protected bool `json:"protected"`
+	// CopiesMissing is about how many entries other nodes hold, and this one should hold too but had no room
+	// for. They have fewer copies than Config.Backups asks for. A full node compares its counts with the others
+	// every few seconds. Until it has, and beside members of v0.3.0 or earlier, each eviction counts.
+	CopiesMissing int `json:"copies_missing"`
 	// Generation rises with each Clear of the cache, on any node. It is not a count.
 	Generation  uint64 `json:"generation"`
 	cache.Usage        // what this node has of the cache now
@@ -88,7 +96,12 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 	s.HitsOwned += s.HitsBackup
 	if ns.Number != registry.Unlisted {
 		s.Usage, s.Generation = n.store.Usage(ns.Number), n.caches.Of(ns.Number).Count
+		s.CopiesMissing = ns.CopiesMissing(s.Evictions)
 	}
+	if n.members.View().Ring.Backups() == 0 {
+		s.CopiesMissing = 0
+	}
+	s.Protected = n.caches.Protected(ns)
 	return s
 }
 
@@ -103,7 +116,8 @@ type Stats struct {
 	// SlotsBackedUp are the served slots of which every backup has a full copy and is connected.
 	// Slots that this node has lost to an owner that does not serve them yet are subtracted. If
 	// this adds up to Slots over all nodes, Backups nodes may be killed at once. That holds for a
-	// single node too, whose Backups are 0: see SlotsWithoutBackup.
+	// single node too, whose Backups are 0: see SlotsWithoutBackup. A full node may still lack
+	// single entries: see CacheStats.CopiesMissing.
 	SlotsBackedUp int                   `json:"slots_backed_up"`
 	SlotsBacking  int                   `json:"slots_backing"` // kept a copy of for other owners, by the table
 	SlotsHeld     int                   `json:"slots_held"`    // with a copy here: served, a backup's, or not yet freed
@@ -146,6 +160,11 @@ type Stats struct {
 	NotRestoredWhy string `json:"not_restored_why,omitempty"`
 	// FileAside names the unused file that the folder keeps, for Config.DataOverride. It is empty if there is none.
 	FileAside string `json:"file_aside,omitempty"`
+	// RestoreFailed says that entries may be missing because of NotRestored. It is false for a node that
+	// has crashed and joined a cluster that kept serving, because the backups had its entries.
+	RestoreFailed bool `json:"restore_failed"`
+	// Pauses counts how often this process was paused for over a second.
+	Pauses uint64 `json:"pauses"`
 	Traffic
 }
 
@@ -166,7 +185,9 @@ func (n *Node) Stats() Stats {
 	if s.Restored = restart.Restored; restart.Fault != nil {
 		s.NotRestored = string(restart.Fault.Cause)
 		s.NotRestoredWhy = restart.Fault.Why
+		s.RestoreFailed = restart.Fault.Cause != datadir.Crashed
 	}
+	s.Pauses, _ = n.authority.Stops()
 	s.FileAside = restart.Aside
 	s.Client, s.Clients = n.cfg.Client, n.members.Clients()
 	if n.clock.Uptime() < n.leases.Held() {

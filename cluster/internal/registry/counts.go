@@ -26,6 +26,8 @@ type counters struct {
 	Mismatched, NotStored, TagsForgotten               atomic.Uint64
 	WaitsWoken, WaitsInDoubt, WaitsPolled              atomic.Uint64
 	Waiters                                            atomic.Int64
+
+	keepsDeleted atomic.Bool // see Namespace.NoteKeepDeleted
 }
 
 // Hits counts the reads of one cache that find a value in this node's memory, without a lock.

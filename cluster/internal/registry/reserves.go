@@ -56,3 +56,19 @@ func (r *Registry) OwnReserves() map[string]float64 {
 	}
 	return parts
 }
+
+// NoteKeepDeleted notes that the cache has KeepDeleted, here or on a node that writes to it.
+func (s *Namespace) NoteKeepDeleted() {
+	if !s.Counts.keepsDeleted.Load() { // most calls only read
+		s.Counts.keepsDeleted.Store(true)
+	}
+}
+
+// Protected reports whether a cache is known to have a reserve or KeepDeleted. Such a cache holds
+// sessions or the like, so an eviction from it is a loss.
+func (r *Registry) Protected(s *Namespace) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, hasReserve := r.reserves[s.Name]
+	return hasReserve || s.Counts.keepsDeleted.Load()
+}
