@@ -23,6 +23,8 @@ type cacheState struct {
 	Mismatched    uint64 `json:"mismatched"`
 	NotStored     uint64 `json:"not_stored"`
 	TagsForgotten uint64 `json:"tags_forgotten"`
+	// Protected says that evictions from the cache are trouble.
+	Protected bool `json:"protected,omitempty"`
 }
 
 // otherCaches is shown for the empty name.
@@ -40,7 +42,7 @@ func (r *recent) table() (list []cacheState) {
 		list = append(list, cacheState{
 			Name: name, Entries: c.Entries, Bytes: c.Bytes, Hits: n[found], Misses: n[missed], Evictions: n[evicted],
 			Failed: n[failed] + n[unconfirmed], Refused: n[refused], InDoubt: n[inDoubt], NotDecoded: n[notDecoded],
-			Mismatched: n[mismatched], NotStored: n[notStored], TagsForgotten: n[tagsForgotten],
+			Mismatched: n[mismatched], NotStored: n[notStored], TagsForgotten: n[tagsForgotten], Protected: c.Protected,
 		})
 	}
 	return list

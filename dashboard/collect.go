@@ -13,13 +13,18 @@ const (
 	perMember = 10 * time.Millisecond
 	// maxCharted is for how many members the last 15 minutes are kept.
 	maxCharted = 32
+	// Members count hot keys for a minute after they were asked, which is a little more than hotCountedFor.
+	// They know the keys after hotKnownAfter.
+	hotCountedFor = 55 * time.Second
+	hotKnownAfter = time.Second
 )
 
 // collector asks all members for their reports while somebody looks at the page of this node. It
 // keeps the last report of each, also of members that are gone.
 type collector struct {
-	asking sync.Mutex // so that several pages cost no more than one; guards at
-	at     time.Time  // when all had been asked
+	asking   sync.Mutex // so that several pages cost no more than one; guards at and hotSince
+	at       time.Time  // when all had been asked
+	hotSince time.Time  // since when the members have counted hot keys
 
 	mu      sync.Mutex // guards members
 	members map[string]*member
@@ -40,11 +45,24 @@ func (d *dashboard) collect() {
 	c := &d.collector
 	c.asking.Lock()
 	defer c.asking.Unlock()
-	if time.Since(c.at) < freshFor+time.Duration(len(d.node.Members()))*perMember {
+	isFresh := time.Since(c.at) < freshFor+time.Duration(len(d.node.Members()))*perMember
+	hotKnown := c.hotSince.Add(hotKnownAfter)
+	lacksHotKeys := c.at.Before(hotKnown) && !time.Now().Before(hotKnown)
+	if isFresh && !lacksHotKeys {
 		return
+	}
+	if time.Since(c.at) > hotCountedFor {
+		c.hotSince = time.Now()
 	}
 	askAll(context.Background(), d, "report", c.last, c.heard)
 	c.at = time.Now()
+}
+
+// untilHotKeys returns how long the members still need to find their hot keys.
+func (c *collector) untilHotKeys() time.Duration {
+	c.asking.Lock()
+	defer c.asking.Unlock()
+	return hotKnownAfter - time.Since(c.hotSince)
 }
 
 // last returns the time of the last point of a member, by the member's clock.

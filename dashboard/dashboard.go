@@ -1,6 +1,6 @@
-// Package dashboard is a web page that shows a cluster. Its headline tells the worst thing of the last
-// 15 minutes. Below are the nodes, the caches, charts and hot keys. It also finds a key. It looks the
-// same from every node.
+// Package dashboard is a web page that shows a cluster. Its headline tells what is wrong now, and what
+// to do. Below are the troubles of the last 15 minutes, the nodes, the caches, charts and hot keys. It also
+// finds a key. It looks the same from every node.
 //
 //	http.Handle("/peercache/", dashboard.New(node, dashboard.Options{}))
 //
@@ -19,6 +19,8 @@ package dashboard
 //   - collect.go asks all members for their reports (ask.go), and report.go is their answer.
 //   - state.go turns the reports into what the page shows, and table.go that into plain text.
 //   - health.go adds up the trouble of all members, headline.go ranks it, and caches.go lists it by cache.
+//   - failures.go, memory.go and restart.go judge dropped members, full nodes and unused files.
+//   - starting.go is the page of a node that waits for the others.
 //   - find.go looks for a key, and deletes one.
 //
 // And what runs all the time:
@@ -47,6 +49,8 @@ type Options struct {
 	// ShowKeys shows hot keys in full. By default only their first characters are shown, because
 	// the keys of sessions are passwords.
 	ShowKeys bool
+	// ShowKeysOf does that only for the named caches, separated by commas: "pages,products".
+	ShowKeysOf string
 	// Logger is told of each stale read. Default: nothing is logged.
 	Logger *slog.Logger
 }

@@ -175,7 +175,7 @@ func TestShown(t *testing.T) {
 	} {
 		for i, shows := range []bool{false, true} {
 			d := &dashboard{o: Options{ShowKeys: shows}}
-			if got := d.shown(key); got != want[i] {
+			if got := d.shown("c", key); got != want[i] {
 				t.Errorf("%q is shown as %q, want %q", key, got, want[i])
 			}
 		}

@@ -70,17 +70,28 @@ func (d *dashboard) where(_ context.Context, t target) (held, error) {
 }
 
 // shown is a key as the page shows it.
-func (d *dashboard) shown(key string) string {
+func (d *dashboard) shown(cache, key string) string {
 	const most = 60
 	n := most
-	if !d.o.ShowKeys {
+	inFull := d.showsKeysOf(cache)
+	if !inFull {
 		n = min(len(key)/4, 4)
 	}
 	clean := []rune(printable(key))
-	if d.o.ShowKeys && len(clean) <= most {
+	if inFull && len(clean) <= most {
 		return string(clean)
 	}
 	return string(clean[:min(n, len(clean))]) + "…"
+}
+
+// showsKeysOf reports whether the keys of a cache may be shown in full.
+func (d *dashboard) showsKeysOf(cache string) bool {
+	for name := range strings.SplitSeq(d.o.ShowKeysOf, ",") {
+		if strings.TrimSpace(name) == cache {
+			return true
+		}
+	}
+	return d.o.ShowKeys
 }
 
 // printable replaces what a terminal or a browser would act on, such as an escape or a change of direction.

@@ -3,95 +3,118 @@ package dashboard
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 )
 
-// troubles lists what went wrong in the last 15 minutes, the worst first. Nodes that give no report
-// come last.
+// presentFor is how long a count or a loss belongs to the present after it last rose.
+const presentFor = 30 * time.Second
+
+// isPast reports whether something that last happened at that time is over.
+func (s *state) isPast(at int64) bool { return s.Now-at > presentFor.Milliseconds() }
+
+// troubles lists what is wrong now, and then what went wrong in the last 15 minutes. A verdict about
+// something that is over has Past set. Within a rank the order is that of the calls here, so a cause
+// comes before what follows from it.
 func (s *state) troubles(r *recent, members map[string]*member) []verdict {
-	var list []verdict
-	if s.Freshness.Level == "bad" {
-		list = append(list, verdict{Level: "bad", Title: s.Freshness.Title, Text: "An answer was older than a write that had returned before."})
-	}
-	if r.slotsLost > 0 {
-		list = append(list, verdict{Level: "bad", Title: "Entries were lost", Text: fmt.Sprintf(
-			"No copy was left of %s, last %s. More nodes failed than there are backups, or the network was partitioned.",
-			plural(float64(r.slotsLost), "slot"), s.ago(r.lostAt))})
-	}
-	list = append(list, s.ofPatterns(members)...)
-	list = append(list, s.ofGrowing(members)...)
-	list = append(list, s.ofNodes(r, members)...)
-	levels := []string{"bad", "warn", "off"}
-	byLevel := func(a, b verdict) int { return slices.Index(levels, a.Level) - slices.Index(levels, b.Level) }
-	slices.SortStableFunc(list, byLevel)
 	ofCaches, badByFailure := s.ofCaches(r)
-	if len(r.failures) > 0 { // a cause comes before what follows from it
-		v := s.ofFailures(r.failures)
-		if badByFailure {
-			v.Level = "bad"
-		}
-		afterBad, _ := slices.BinarySearchFunc(list, verdict{Level: "warn"}, byLevel)
-		list = slices.Insert(list, afterBad, v)
-	}
-	list = append(list, ofCaches...)
-	slices.SortStableFunc(list, byLevel)
+	list := slices.Concat(
+		s.ofLosses(r),
+		s.ofFiles(r, members),
+		s.ofEvictions(r, members),
+		s.ofCopies(r, members),
+		s.ofPatterns(members),
+		s.ofGrowing(members),
+		s.ofNodes(r, members),
+		s.ofFailures(r, members, badByFailure),
+		s.ofExposed(r, members),
+		ofCaches,
+	)
+	slices.SortStableFunc(list, func(a, b verdict) int { return a.rank() - b.rank() })
 	return list
 }
 
-// failureExplains reports whether a node that fails causes a count, and one has failed about when it last rose.
-func (r *recent) failureExplains(kind int) bool {
-	return (kind == failed || kind == unconfirmed || kind == inDoubt) && slices.ContainsFunc(r.failures, func(e event) bool {
-		return (time.Duration(r.last[kind]-e.At) * time.Millisecond).Abs() < time.Minute
-	})
-}
-
-// ofFailures names the members that have failed, and describes the last failure.
-func (s *state) ofFailures(failures []event) verdict {
-	var names []string
-	for _, e := range failures {
-		names = append(names, e.Name)
+// rank is lower for a trouble that is shown earlier.
+func (v *verdict) rank() int {
+	switch {
+	case v.Level == "bad" && !v.Past:
+		return 0
+	case v.Level == "warn" && !v.Past:
+		return 1
+	case v.Level == "bad":
+		return 2
+	case !v.Past: // a node that gives no report
+		return 3
 	}
-	slices.Sort(names)
-	last := slices.MaxFunc(failures, func(a, b event) int { return cmp.Compare(a.At, b.At) })
-	return verdict{Level: "warn", Title: few(slices.Compact(names)) + " failed", Text: fmt.Sprintf("That was %s: %s.", s.ago(last.At), last.Why)}
+	return 4
 }
 
-// ofNodes lists the nodes that are silent or not ready, and the slots without a second copy.
+// headline splits the troubles into the headline and the lines below it. The headline is about the present.
+func (s *state) headline(r *recent, here []*member, troubles []verdict) (verdict, []verdict) {
+	if len(troubles) == 0 {
+		return s.untroubled(r, here), nil
+	}
+	if !troubles[0].Past {
+		return troubles[0], troubles[1:]
+	}
+	title := plural(float64(s.serving()), "node") + " serve now"
+	if s.serving() == 1 {
+		title = "1 node serves now"
+	}
+	if troubles[0].Level == "bad" {
+		return verdict{Level: "warn", Title: title + ", but there was trouble", Text: "Its effects may last."}, troubles
+	}
+	return verdict{Level: "good", Title: title, Text: "The earlier trouble is over."}, troubles
+}
+
+// serving counts the nodes that serve, and answer.
+func (s *state) serving() (count int) {
+	for _, n := range s.Nodes {
+		if n.State == "alive" {
+			count++
+		}
+	}
+	return count
+}
+
+// ofLosses lists stale reads and lost entries.
+func (s *state) ofLosses(r *recent) (list []verdict) {
+	if s.Freshness.Level == "bad" {
+		list = append(list, verdict{
+			Level: "bad", Title: s.Freshness.Title, Text: "An answer was older than a write that had returned before.",
+			Past: len(s.Wrong) > 0 && s.isPast(s.Wrong[0].At),
+		})
+	}
+	if r.slotsLost > 0 {
+		list = append(list, verdict{Level: "bad", Title: "Entries were lost", Past: s.isPast(r.lostAt), Text: fmt.Sprintf(
+			"No copy was left of %s, last %s. More nodes failed than there are backups, or the network was partitioned.",
+			plural(float64(r.slotsLost), "slot"), s.ago(r.lostAt))})
+	}
+	return list
+}
+
+// ofNodes lists the nodes that are silent or not ready, and those that give no report.
 func (s *state) ofNodes(r *recent, members map[string]*member) (list []verdict) {
-	exposed, serving := 0, 0
 	var unknown []string
 	for _, n := range s.Nodes {
-		if n.State == "alive" || n.State == "silent" {
-			serving++
-		}
 		switch m := members[n.Name]; {
 		case n.State == "silent":
-			list = append(list, verdict{Level: "bad", Title: n.Name + " does not answer", Text: "Calls for its keys wait or fail."})
+			list = append(list, verdict{
+				Level: "bad", Title: n.Name + " does not answer", Text: "Calls for its keys wait or fail.",
+				Advice: "Wait a few seconds: the others drop a node that hangs. If this stays, check its process and its peer port.",
+			})
 		case n.State != "alive": // a node is not ready while it joins or leaves
 		case n.Why != "" || m == nil || m.Health == nil:
 			unknown = append(unknown, n.Name)
-		default:
-			h := m.Health
-			exposed += h.Exposed
-			if h.NotReady != "" {
-				list = append(list, verdict{Level: "bad", Title: n.Name + " is not ready", Text: h.NotReady})
-			} else if h.UnreadyAt >= r.since {
-				list = append(list, verdict{Level: "warn", Title: n.Name + " was not ready", Text: fmt.Sprintf("That was %s: %s.", s.ago(h.UnreadyAt), h.WasUnready)})
-			}
+		case m.Health.NotReady != "":
+			list = append(list, verdict{Level: "bad", Title: n.Name + " is not ready", Text: m.Health.NotReady})
+		case m.Health.UnreadyAt >= r.since && !near(m.Health.UnreadyAt, m.Health.PausedAt): // ofFailures tells of a pause
+			text := fmt.Sprintf("That was %s: %s.", s.ago(m.Health.UnreadyAt), m.Health.WasUnready)
+			list = append(list, verdict{Level: "warn", Title: n.Name + " was not ready", Text: text, Past: true})
 		}
-	}
-	if exposed > 0 {
-		v := verdict{Level: "warn", Title: plural(float64(min(exposed, s.Slots)), "slot") + " without a second copy", Text: "Stop no node until the backups are made."}
-		if serving < 2 {
-			v.Text = "Only one node serves. If it crashes, all entries are gone. Start another."
-			if len(r.failures) > 0 { // otherwise it may be meant to run alone
-				v.Level = "bad"
-			}
-		}
-		list = append(list, v)
 	}
 	if len(unknown) > 0 {
 		list = append(list, verdict{Level: "off", Title: "Trouble on " + few(unknown) + " cannot be seen", Text: "A node of an older version, or without a dashboard, does not report it."})
@@ -99,22 +122,63 @@ func (s *state) ofNodes(r *recent, members map[string]*member) (list []verdict) 
 	return list
 }
 
+// ofExposed tells of the slots without a second copy.
+func (s *state) ofExposed(r *recent, members map[string]*member) []verdict {
+	exposed, serving := 0, 0
+	for _, n := range s.Nodes {
+		if n.State == "alive" || n.State == "silent" {
+			serving++
+		}
+	}
+	for _, m := range s.reporting(members) {
+		exposed += m.Health.Exposed
+	}
+	if exposed == 0 {
+		return nil
+	}
+	v := verdict{Level: "warn", Title: plural(float64(min(exposed, s.Slots)), "slot") + " without a second copy", Text: "Stop no node until the backups are made."}
+	if serving < 2 {
+		v.Text = "Only one node serves. If it crashes, all entries are gone. Start another."
+		if len(r.failures) > 0 { // otherwise it may be meant to run alone
+			v.Level = "bad"
+		}
+	}
+	return []verdict{v}
+}
+
+// reporting yields the serving nodes that have just reported their health, by name.
+func (s *state) reporting(members map[string]*member) iter.Seq2[string, *member] {
+	return func(yield func(string, *member) bool) {
+		for _, n := range s.Nodes {
+			m := members[n.Name]
+			if n.State != "alive" || n.Why != "" || m == nil || m.Health == nil {
+				continue
+			}
+			if !yield(n.Name, m) {
+				return
+			}
+		}
+	}
+}
+
 // cacheTroubles say what each count means, the worst first. A count is bad from a part of all calls of a
-// cache on, and a warning below that.
+// cache on, and a warning below that. A passing trouble leaves nothing behind when it is over.
 var cacheTroubles = []struct {
 	kind        int
 	badFrom     float64
+	passing     bool
 	noun, title string
 	text        string
 }{
-	{unconfirmed, 0, "delete", "not confirmed", "A node may still serve what was deleted."},
-	{inDoubt, 0, "write", "refused in doubt", "A recent deletion could not be ruled out, so new keys may have been refused."},
-	{tagsForgotten, 0, "invalidated tag", "forgotten", "They did not fit into memory, so older tagged entries were removed. Every node counts them."},
-	{mismatched, 0, "read", "of a mismatched value", "It was written for another version of its type."},
-	{notStored, 0, "value", "not stored", "They cannot be encoded, are too large, or have too many tags."},
-	{notDecoded, 0.01, "value", "not decoded", "They count as misses. The type or the Codec may have changed."},
-	{failed, 0.01, "call", "failed", "The application got an error."},
-	{loadFailed, 0.01, "load", "failed", "The loader returned an error, or took too long."},
+	{unconfirmed, 0, false, "delete", "not confirmed", "A node may still serve what was deleted."},
+	{inDoubt, 0, false, "write", "refused in doubt", "A recent deletion could not be ruled out, so new keys may have been refused."},
+	{tagsForgotten, 0, false, "invalidated tag", "forgotten", "They did not fit into memory, so older tagged entries were removed. Every node counts them."},
+	{mismatched, 0, false, "read", "of a mismatched value", "It was written for another version of its type."},
+	{notStored, 0, false, "value", "not stored", "They cannot be encoded, are too large, or have too many tags."},
+	{notDecoded, 0.01, false, "value", "not decoded", "They count as misses. The type or the Codec may have changed."},
+	{failed, 0.01, true, "call", "failed", "Each attempt counts, also if a retry has succeeded."},
+	{loadFailed, 0.01, true, "load", "failed", "The loader returned an error, or took too long."},
+	{notExtended, 0.01, false, "session", "not extended", "A save in the background failed, so the session ends earlier."},
 }
 
 // ofCaches lists the troubles that were counted, each with the caches that have most of it. It also reports
@@ -135,8 +199,14 @@ func (s *state) ofCaches(r *recent) (list []verdict, badByFailure bool) {
 			names[i] = cmp.Or(name, otherCaches)
 		}
 		v.Text = fmt.Sprintf("In %s, last %s. %s", few(names), s.ago(r.last[t.kind]), t.text)
+		v.Past = s.isPast(r.last[t.kind])
+		if v.Past && t.passing {
+			v.Level = "warn"
+		}
 		list = append(list, v)
-		badByFailure = badByFailure || v.Level == "bad" && r.failureExplains(t.kind)
+		if v.Level == "bad" && !v.Past && r.failureExplains(t.kind) {
+			badByFailure = true
+		}
 	}
 	return list, badByFailure
 }

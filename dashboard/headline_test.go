@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -154,7 +155,7 @@ func headlineOf(now time.Time, reports ...*health) *state {
 	return s
 }
 
-// Each counter reaches the headline, and leaves it after 15 minutes.
+// Each counter reaches the headline, is then listed as past, and is gone after 15 minutes.
 func TestEveryTroubleIsTold(t *testing.T) {
 	of := func(c cluster.CacheStats) cluster.Stats {
 		c.HitsOwned = 1000
@@ -171,6 +172,8 @@ func TestEveryTroubleIsTold(t *testing.T) {
 		"warn 2 calls failed":               of(cluster.CacheStats{FailedReads: 1, FailedWrites: 1}),
 		"bad 20 calls failed":               of(cluster.CacheStats{FailedReads: 20}),
 		"warn 2 loads failed":               of(cluster.CacheStats{LoadFailures: 2}),
+		"warn 2 sessions not extended":      of(cluster.CacheStats{PostponesFailed: 2}),
+		"bad 2 evictions from c":            of(cluster.CacheStats{Protected: true, Usage: cache.Usage{Evictions: 2}}),
 
 		"good No trouble in the last 15 minutes": of(cluster.CacheStats{Refused: 9, RefusedDeleted: 5}),
 	} {
@@ -182,8 +185,13 @@ func TestEveryTroubleIsTold(t *testing.T) {
 			if after > kept {
 				want = "good No trouble in the last 15 minutes"
 			}
-			if h := headlineOf(now, r.health(&stats, nil)).Headline; h.Level+" "+h.Title != want {
+			s := headlineOf(now, r.health(&stats, nil))
+			if h := s.Headline; len(s.Troubles) == 0 && h.Level+" "+h.Title != want {
 				t.Errorf("after %v the headline is %+v, want %q", after, h, want)
+			}
+			_, title, _ := strings.Cut(want, " ")
+			if len(s.Troubles) > 0 && (after == 0 || s.Troubles[0].Title != title || !s.Troubles[0].Past) {
+				t.Errorf("after %v, want %q as past trouble:\n%s", after, title, s)
 			}
 		}
 	}
@@ -197,12 +205,17 @@ func TestTroubleThatIsOver(t *testing.T) {
 	}
 	var r recorder
 	for i, c := range []struct {
-		err   error
-		level string
-	}{{errors.New("too few members"), "bad"}, {nil, "good"}, {errors.New("below the fence"), "bad"}, {nil, "warn"}} {
+		err  error
+		want string
+	}{
+		{errors.New("too few members"), "!!!  n2 is not ready"},
+		{nil, "ok   No trouble"},
+		{errors.New("below the fence"), "!!!  n2 is not ready"},
+		{nil, " !   Earlier: n2 was not ready"},
+	} {
 		r.readiness.note(now, c.err)
-		if h := headlineOf(now, r.health(&cluster.Stats{}, c.err)).Headline; h.Level != c.level {
-			t.Errorf("step %d: the headline is %+v, want the level %s", i, h, c.level)
+		if got := headlineOf(now, r.health(&cluster.Stats{}, c.err)).String(); !strings.Contains(got, c.want) {
+			t.Errorf("step %d: want %q in:\n%s", i, c.want, got)
 		}
 	}
 }

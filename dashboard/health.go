@@ -26,6 +26,11 @@ type health struct {
 	UnreadyAt  int64  `json:"unready_at"`
 
 	Failures []event `json:"failures"` // the members that this node has lost, the last one first
+
+	// Members of v0.3.0 and earlier send none of these.
+	CountsCopies bool        `json:"counts_copies,omitempty"` // the rows of Caches have CopiesMissing
+	PausedAt     int64       `json:"paused_at,omitempty"`     // when the last pause of the process was over
+	Unused       *unusedFile `json:"unused,omitempty"`
 }
 
 const maxFailures = 10
@@ -64,6 +69,10 @@ func (r *recorder) health(s *cluster.Stats, notReady error) *health {
 	h := &health{
 		Run: t.started.UnixMicro(), Started: millis(t.started), LostAt: millis(t.lostAt),
 		WasUnready: r.readiness.why, UnreadyAt: millis(r.readiness.at),
+		CountsCopies: true, PausedAt: millis(t.pausedAt),
+	}
+	if s.RestoreFailed {
+		h.Unused = &unusedFile{Cause: s.NotRestored, Why: s.NotRestoredWhy, Aside: s.FileAside}
 	}
 	h.Caches, h.SlotsLost = t.sum(s)
 	for kind, at := range t.last {
@@ -92,7 +101,7 @@ func millis(t time.Time) int64 {
 
 // shift moves all times to a clock that is ahead by some milliseconds.
 func (h *health) shift(by int64) {
-	times := []*int64{&h.Started, &h.LostAt, &h.UnreadyAt}
+	times := []*int64{&h.Started, &h.LostAt, &h.UnreadyAt, &h.PausedAt}
 	for i := range h.Failures {
 		times = append(times, &h.Failures[i].At)
 	}
@@ -152,9 +161,9 @@ func (r *recent) add(h *health, here bool) {
 			r.last[kind] = max(r.last[kind], at)
 		}
 		if !here {
-			c.Entries, c.Bytes = 0, 0
+			c.Entries, c.Bytes, c.CopiesMissing = 0, 0, 0
 		}
-		if c != (row{}) { // a program may open caches that nobody uses
+		if c != (row{Protected: c.Protected}) { // a program may open caches that nobody uses
 			r.caches.add(printable(name), c)
 		}
 	}
@@ -163,6 +172,7 @@ func (r *recent) add(h *health, here bool) {
 	}
 	for _, e := range h.Failures {
 		if e.At >= r.since {
+			e.onWaking = near(e.At, h.PausedAt)
 			r.failures = append(r.failures, e)
 		}
 	}

@@ -23,7 +23,7 @@ type endpoint struct {
 // endpoints are by the last part of the path. So the page works under any prefix, whether that was
 // stripped or not.
 var endpoints = map[string]endpoint{
-	"":       {http.MethodGet, (*dashboard).servePage},
+	"":       {http.MethodGet, func(_ *dashboard, w http.ResponseWriter, r *http.Request) (any, error) { return servePage(w, r) }},
 	"state":  {http.MethodGet, (*dashboard).serveState},
 	"status": {http.MethodGet, (*dashboard).serveStatus},
 	"find":   {http.MethodPost, (*dashboard).serveFind},
@@ -40,13 +40,18 @@ func (p *problem) Error() string { return p.text }
 
 // ServeHTTP implements http.Handler.
 func (d *dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	respond(w, r, func(name string) (any, error) { return endpoints[name].serve(d, w, r) })
+}
+
+// respond sets the security headers, checks the request, and lets serve answer for the endpoint of that name.
+func respond(w http.ResponseWriter, r *http.Request, serve func(name string) (any, error)) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")
 	h.Set("Content-Security-Policy", thePage.policy)
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("X-Content-Type-Options", "nosniff")
-	switch v, err := d.serve(w, r); {
+	switch v, err := route(w, r, serve); {
 	case err != nil:
 		fail(w, err)
 	case v != nil:
@@ -54,7 +59,7 @@ func (d *dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (d *dashboard) serve(w http.ResponseWriter, r *http.Request) (any, error) {
+func route(w http.ResponseWriter, r *http.Request, serve func(name string) (any, error)) (any, error) {
 	if r.URL.Path == "" { // the prefix was stripped, and had no slash at its end
 		at, _, _ := strings.Cut(r.RequestURI, "?")
 		w.Header().Set("Location", path.Base(at)+"/")
@@ -70,7 +75,7 @@ func (d *dashboard) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 		w.Header().Set("Allow", e.method)
 		return nil, &problem{http.StatusMethodNotAllowed, fmt.Sprintf("the method is %.20q: want %s", r.Method, e.method)}
 	}
-	return e.serve(d, w, r)
+	return serve(name)
 }
 
 func (d *dashboard) serveState(_ http.ResponseWriter, r *http.Request) (any, error) {
@@ -84,9 +89,20 @@ func (d *dashboard) serveState(_ http.ResponseWriter, r *http.Request) (any, err
 	return d.state(since), nil
 }
 
-func (d *dashboard) serveStatus(w http.ResponseWriter, _ *http.Request) (any, error) {
+func (d *dashboard) serveStatus(w http.ResponseWriter, r *http.Request) (any, error) {
+	s := d.state(0)
+	if s.hasReads() {
+		if left := d.collector.untilHotKeys(); left > 0 {
+			wait(r.Context(), left)
+			s = d.state(0)
+		}
+	}
+	return serveText(w, s)
+}
+
+func serveText(w http.ResponseWriter, s *state) (any, error) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, _ = io.WriteString(w, d.state(0).String()) // to a client that may be gone
+	_, _ = io.WriteString(w, s.String()) // to a client that may be gone
 	return nil, nil
 }
 

@@ -53,7 +53,7 @@ func hash(text string) string {
 	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])
 }
 
-func (d *dashboard) servePage(w http.ResponseWriter, r *http.Request) (any, error) {
+func servePage(w http.ResponseWriter, r *http.Request) (any, error) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-cache") // ask each time whether it has changed
 	h.Set("Etag", thePage.tag)

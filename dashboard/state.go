@@ -16,8 +16,8 @@ type state struct {
 	Now       int64                  `json:"now"`  // Unix time in milliseconds
 	Mark      float64                `json:"mark"` // the next request names it, to get only newer points
 	Slots     int                    `json:"slots"`
-	Headline  verdict                `json:"headline"` // the worst thing of the last 15 minutes
-	Troubles  []verdict              `json:"troubles"` // the others
+	Headline  verdict                `json:"headline"` // the worst thing of the present
+	Troubles  []verdict              `json:"troubles"` // the others, and then those of the last 15 minutes
 	Table     []cacheState           `json:"table"`
 	Safety    verdict                `json:"safety"`
 	Zones     verdict                `json:"zones"` // empty if no node has a zone
@@ -28,7 +28,8 @@ type state struct {
 	Events    []event                `json:"events"`
 	Hot       []hotKey               `json:"hot"`
 	Caches    []string               `json:"caches"`
-	Delete    bool                   `json:"delete"` // the page may delete keys
+	Delete    bool                   `json:"delete"`             // the page may delete keys
+	Starting  bool                   `json:"starting,omitempty"` // the node does not serve yet, and there is only a headline
 }
 
 type nodeState struct {
@@ -90,15 +91,15 @@ func (s *state) judge(now time.Time, members map[string]*member, here []*member)
 	r := gather(now, members, here)
 	s.Table = r.table()
 	s.Safety = s.safety(here)
+	if s.Safety.Level == "good" {
+		s.Safety = s.safetyOfCopies(r, members)
+	}
 	if s.Safety.Level == "good" && r.slotsLost > 0 {
 		s.Safety.Text = "That holds for those that are left: others were lost " + s.ago(r.lostAt) + "."
 	}
 	s.Zones = s.zones(here)
 	s.Freshness, s.Wrong = freshness(members)
-	s.Headline = s.untroubled(r, here)
-	if list := s.troubles(r, members); len(list) > 0 {
-		s.Headline, s.Troubles = list[0], list[1:]
-	}
+	s.Headline, s.Troubles = s.headline(r, here, s.troubles(r, members))
 }
 
 // backing counts the slots that each member backs up, by their owner.
@@ -190,7 +191,7 @@ func (d *dashboard) hot(members []*member) []hotKey {
 	var list []hotKey
 	for _, k := range ids[:min(len(ids), hotShown)] {
 		w := d.node.Where(k.cache, k.key)
-		list = append(list, hotKey{k.cache, d.shown(k.key), w.Slot, w.Owner, sums[k]})
+		list = append(list, hotKey{k.cache, d.shown(k.cache, k.key), w.Slot, w.Owner, sums[k]})
 	}
 	return list
 }

@@ -8,17 +8,22 @@ import (
 	"unicode/utf8"
 )
 
-const eventsInTable = 8
+const (
+	eventsInTable  = 8
+	hotKeysInTable = 5
+)
+
+var levelMarks = map[string]string{"good": "ok ", "busy": "...", "warn": " ! ", "bad": "!!!", "off": " - "}
 
 // String returns the page as text for a terminal.
 func (s *state) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "peercache, as %s sees it at %s\n\n", printable(s.Self), clock(s.Now))
 	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Zones, s.Freshness}) {
-		if v.Title == "" {
-			continue
-		}
-		fmt.Fprintf(&b, "%s  %s. %s\n", map[string]string{"good": "ok ", "busy": "...", "warn": " ! ", "bad": "!!!", "off": " - "}[v.Level], printable(v.Title), printable(v.Text))
+		v.print(&b)
+	}
+	if s.Starting {
+		return b.String()
 	}
 	b.WriteString("\n")
 	rows := [][]string{{"node", "state", "slots", "backed up", "entries", "hits", "latency", "calls/s", "memory"}}
@@ -43,6 +48,7 @@ func (s *state) String() string {
 		b.WriteString("\n")
 		align(&b, cacheRows(s.Table), 1)
 	}
+	s.printHotKeys(&b)
 	if len(s.Events) > 0 {
 		b.WriteString("\n")
 	}
@@ -50,6 +56,43 @@ func (s *state) String() string {
 		fmt.Fprintf(&b, "%s  %s\n", clock(e.At), printable(e.String()))
 	}
 	return b.String()
+}
+
+// print writes a verdict, unless it is empty.
+func (v *verdict) print(b *strings.Builder) {
+	if v.Title == "" {
+		return
+	}
+	title := v.Title
+	if v.Past {
+		title = "Earlier: " + title
+	}
+	fmt.Fprintf(b, "%s  %s. %s\n", levelMarks[v.Level], printable(title), printable(v.Text))
+	if v.Advice != "" {
+		fmt.Fprintf(b, "     What to do: %s\n", printable(v.Advice))
+	}
+}
+
+func (s *state) printHotKeys(b *strings.Builder) {
+	if len(s.Hot) == 0 {
+		return
+	}
+	rows := [][]string{{"hot key", "cache", "owner", "reads/s"}}
+	masked := false
+	for _, k := range s.Hot[:min(len(s.Hot), hotKeysInTable)] {
+		rows = append(rows, []string{k.Key, printable(k.Cache), printable(k.Owner), number(int(k.Reads + 0.5))})
+		masked = masked || strings.HasSuffix(k.Key, "…")
+	}
+	b.WriteString("\n")
+	align(b, rows, 3)
+	if masked {
+		b.WriteString("To see the keys of a cache in full, name it in -show-keys (Options.ShowKeysOf). Keys of sessions are passwords.\n")
+	}
+}
+
+// hasReads reports whether any cache was read in the last 15 minutes.
+func (s *state) hasReads() bool {
+	return slices.ContainsFunc(s.Table, func(c cacheState) bool { return c.Hits+c.Misses > 0 })
 }
 
 // hasUnlistedEntries reports whether the nodes that answer show more entries than the table of caches.
@@ -87,8 +130,8 @@ func align(b *strings.Builder, rows [][]string, texts int) {
 }
 
 func (e event) String() string {
-	if e.Why != "" {
-		return e.Name + " " + e.Kind + ": " + e.Why
+	if e.Why != "" { // the node knows that it has dropped the member, but not whether that has failed
+		return e.Name + " dropped: " + e.Why
 	}
 	return e.Name + " " + e.Kind
 }

@@ -1,8 +1,15 @@
 package dashboard
 
 import (
+	"context"
+	"net/http"
 	"strings"
+	"sync"
 	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 func TestStatusExplainsEntriesOfNoCache(t *testing.T) {
@@ -19,5 +26,30 @@ func TestStatusExplainsEntriesOfNoCache(t *testing.T) {
 func TestStatusSaysHowToStartTheSampler(t *testing.T) {
 	if v, _ := freshness(nil); !strings.Contains(v.Text, "-sampler on") || !strings.Contains(v.Text, "Options.Sampler") {
 		t.Errorf("without a sampler the verdict is %+v", v)
+	}
+}
+
+// Nodes count hot keys only once they are asked, and still the first status lists them.
+func TestFirstStatusListsHotKeys(t *testing.T) { harness.Virtual(t, testFirstStatusListsHotKeys) }
+
+func testFirstStatusListsHotKeys(t *harness.Bubble) {
+	nodes, all := start(t, 2, Options{ShowKeysOf: "pages, products"})
+	products := open(t, nodes[1], "products", cluster.Options[string]{})
+	sessions := open(t, nodes[1], "sessions", cluster.Options[string]{})
+	ctx, cancel := context.WithCancel(t.Context())
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	defer cancel()
+	reading.Go(func() {
+		for ctx.Err() == nil {
+			_, _ = products.Get(ctx, "product:4711")
+			_, _ = sessions.Get(ctx, "sess:0123456789abcdef")
+			time.Sleep(10 * time.Millisecond)
+		}
+	})
+	time.Sleep(time.Second)
+	got := text(t, browse(all[0], http.MethodGet, "/status", ""))
+	if !strings.Contains(got, "product:4711") || !strings.Contains(got, "sess…") || strings.Contains(got, "sess:0") || !strings.Contains(got, "-show-keys") {
+		t.Errorf("the status is:\n%s", got)
 	}
 }

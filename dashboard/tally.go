@@ -27,17 +27,23 @@ const (
 	notStored
 	tagsForgotten
 	loadFailed
+	notExtended
+	evictedProtected // the part of evicted while the node knew that the cache is protected
 	kinds
 )
 
 func countsOf(s *cluster.CacheStats) counts {
 	hits := s.HitsOwned + s.HitsNear + s.HitsPeer
-	return counts{
+	c := counts{
 		allCalls: hits + s.Misses + s.FailedReads + s.Writes + s.Clears, found: hits, missed: s.Misses, evicted: s.Evictions,
 		refused: s.Refused, failed: s.FailedReads + s.FailedWrites, unconfirmed: s.Unconfirmed, inDoubt: s.RefusedInDoubt,
 		notDecoded: s.Undecodable, mismatched: s.Mismatched, notStored: s.NotStored, tagsForgotten: s.TagsForgotten,
-		loadFailed: s.LoadFailures,
+		loadFailed: s.LoadFailures, notExtended: s.PostponesFailed,
 	}
+	if s.Protected {
+		c[evictedProtected] = s.Evictions
+	}
+	return c
 }
 
 // troubled reports whether any trouble was counted.
@@ -48,6 +54,17 @@ type row struct {
 	Entries int    `json:"entries"` // now, with backups and near copies
 	Bytes   int64  `json:"bytes"`
 	Counts  counts `json:"counts"`
+	// Members of v0.3.0 and earlier send neither of these. See cluster.CacheStats.
+	Protected     bool `json:"protected,omitempty"`
+	CopiesMissing int  `json:"copies_missing,omitempty"`
+}
+
+// lostByEviction returns the evictions from a protected cache, also those on members that do not know that it is one.
+func (r *row) lostByEviction() uint64 {
+	if r.Protected {
+		return max(r.Counts[evicted], r.Counts[evictedProtected])
+	}
+	return r.Counts[evictedProtected]
 }
 
 // rows are caches by name. The empty name stands for those that did not fit.
@@ -57,6 +74,8 @@ func (all rows) add(name string, r row) {
 	sum := all[name]
 	sum.Entries += r.Entries
 	sum.Bytes += r.Bytes
+	sum.CopiesMissing += r.CopiesMissing
+	sum.Protected = name != "" && (sum.Protected || r.Protected) // the others are a mix
 	for kind, n := range r.Counts {
 		sum.Counts[kind] += n
 	}
@@ -70,7 +89,7 @@ func (all rows) trim() rows {
 		return all
 	}
 	rank := func(r row) int {
-		if r.Counts.troubled() {
+		if r.Counts.troubled() || r.Protected && r.CopiesMissing > 0 {
 			return 0
 		}
 		return 1
@@ -95,12 +114,15 @@ const periodLength = 30 * time.Second
 
 // tally keeps what a node has counted in the last 15 minutes. The recorder's lock guards it.
 type tally struct {
-	started time.Time
-	periods []period          // the oldest first
-	totals  map[string]counts // by cache, at the last reading
-	lost    uint64            // slots, at the last reading
-	last    [kinds]time.Time  // when each count last rose
-	lostAt  time.Time
+	started  time.Time
+	periods  []period          // the oldest first
+	totals   map[string]counts // by cache, at the last reading
+	lost     uint64            // slots, at the last reading
+	last     [kinds]time.Time  // when each count last rose
+	lostAt   time.Time
+	pauses   uint64    // at the last reading
+	pausedAt time.Time // when that last rose
+	lacked   []string  // the protected caches with missing copies, at the last reading
 }
 
 // period has what was counted within periodLength.
@@ -129,7 +151,11 @@ func (t *tally) note(now time.Time, s *cluster.Stats) {
 		t.periods = append(t.periods, period{begin: now, caches: make(rows)})
 	}
 	p := &t.periods[len(t.periods)-1]
+	t.lacked = nil
 	for name, c := range applicationCaches(s) {
+		if c.Protected && c.CopiesMissing > 0 {
+			t.lacked = append(t.lacked, name)
+		}
 		total, before := countsOf(&c), t.totals[name]
 		if total == before {
 			continue
@@ -144,6 +170,10 @@ func (t *tally) note(now time.Time, s *cluster.Stats) {
 		p.caches.add(name, more)
 	}
 	p.caches = p.caches.trim()
+	slices.Sort(t.lacked)
+	if s.Pauses > t.pauses {
+		t.pauses, t.pausedAt = s.Pauses, now
+	}
 	if s.SlotsLost > t.lost {
 		p.lost += s.SlotsLost - t.lost
 		t.lost, t.lostAt = s.SlotsLost, now
@@ -154,7 +184,7 @@ func (t *tally) note(now time.Time, s *cluster.Stats) {
 func (t *tally) sum(s *cluster.Stats) (all rows, lost uint64) {
 	all = make(rows)
 	for name, c := range applicationCaches(s) {
-		all[name] = row{Entries: c.Entries, Bytes: c.Bytes}
+		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing}
 	}
 	for _, p := range t.periods {
 		lost += p.lost

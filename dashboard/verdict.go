@@ -13,6 +13,10 @@ type verdict struct {
 	Title string  `json:"title"`
 	Text  string  `json:"text"`
 	Part  float64 `json:"part"` // how much is done, if it is busy
+	// Advice says what to do. It may be empty.
+	Advice string `json:"advice,omitempty"`
+	// Past marks a trouble that is over. It is listed after the present ones, and is never the headline.
+	Past bool `json:"past,omitempty"`
 }
 
 const unknownBackups = "So nobody knows whether all entries have a backup."
@@ -46,9 +50,9 @@ func (s *state) safety(here []*member) verdict {
 	case copies == 0:
 		return verdict{Level: "off", Title: "No backups", Text: "If a node crashes, its entries are gone. See Config.Backups."}
 	case served < s.Slots:
-		return verdict{"busy", "Slots are moving", fmt.Sprintf("%s of %s are served.", number(served), number(s.Slots)), part}
+		return verdict{Level: "busy", Title: "Slots are moving", Text: fmt.Sprintf("%s of %s are served.", number(served), number(s.Slots)), Part: part}
 	case backedUp < s.Slots:
-		return verdict{"busy", "Backups are being made", fmt.Sprintf("%s of %s slots have theirs.", number(backedUp), number(s.Slots)), part}
+		return verdict{Level: "busy", Title: "Backups are being made", Text: fmt.Sprintf("%s of %s slots have theirs.", number(backedUp), number(s.Slots)), Part: part}
 	case copies == 1:
 		return verdict{Level: "good", Title: "Every entry has a backup", Text: "Any one node may crash now."}
 	}

@@ -6,16 +6,23 @@ const olderNode = { level: 'off', title: 'Trouble cannot be seen', text: 'The no
 function showHeadline(s) {
   const headline = s.headline ?? olderNode
   showVerdict($('#headline'), headline)
+  showAdvice($('#headline > .advice'), headline)
   document.title = `${headline.title} · peercache`
   list($('#troubles'), (s.troubles ?? []).map((v, i) => ({ ...v, i })), v => v.i, () => {
-    const title = make('b'), words = make('span')
-    const item = make('li', {}, title, ' ', words)
+    const title = make('b'), words = make('span'), advice = make('p', { className: 'advice' })
+    const item = make('li', {}, title, ' ', words, advice)
     return [item, v => {
       item.className = v.level
-      text(title, v.title + '.')
+      text(title, (v.past ? 'Earlier: ' : '') + v.title + '.')
       text(words, v.text)
+      showAdvice(advice, v)
     }]
   })
+}
+
+function showAdvice(element, v) {
+  text(element, v.advice ? 'What to do: ' + v.advice : '')
+  element.hidden = !v.advice
 }
 
 const plainColumns = ['entries', 'bytes', 'hits', 'misses', 'evictions', 'refused']
@@ -34,7 +41,8 @@ function showTable(s) {
     return [make('tr', {}, name, ...cells), c => cacheColumns.forEach((column, i) => {
       text(cells[i], column === 'bytes' ? size(c.bytes) : number(c[column]))
       cells[i].classList.toggle('zero', c[column] === 0)
-      cells[i].classList.toggle('trouble', c[column] > 0 && !plainColumns.includes(column))
+      const isTrouble = column === 'evictions' ? c.protected === true : !plainColumns.includes(column)
+      cells[i].classList.toggle('trouble', c[column] > 0 && isTrouble)
     })]
   })
   $('#table .scroll').hidden = !caches.length

@@ -49,14 +49,15 @@ function showHot(s) {
     }]
   })
   $('#hot table').hidden = !hot.length
-  text($('#hot .note'), hot.length ? '' : 'No key is read often. Keys are counted while this page is open.')
+  const hint = hot.some(k => k.key.endsWith('…')) ? 'To see the keys of a cache in full, name it in -show-keys (Options.ShowKeysOf).' : ''
+  text($('#hot .note'), hot.length ? hint : 'No key is read often. Keys are counted while this page is open.')
 }
 
 function showEvents(s) {
   const events = (s.events ?? []).toReversed()
   list($('#events ol'), events, e => [e.at, e.kind, e.name], e => [make('li', {},
     make('time', { textContent: clock(e.at), dateTime: new Date(e.at).toISOString() }),
-    make('span', {}, nodeName(e.name), ` ${e.kind}${e.why ? ': ' + e.why : ''}`))])
+    make('span', {}, nodeName(e.name), e.why ? ` dropped: ${e.why}` : ` ${e.kind}`))])
   $('#events .note').hidden = events.length > 0
 }
 

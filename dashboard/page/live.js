@@ -42,7 +42,7 @@ async function refresh() {
     mark = s.mark
     lastAnswer = Date.now()
     show(s)
-    contact('live')
+    contact(s.starting ? 'not serving' : 'live')
   } catch (err) {
     contact(err instanceof TypeError || err.name === 'TimeoutError' ? `no answer since ${clock(lastAnswer)}` : err.message, true)
   } finally {
@@ -58,6 +58,12 @@ function contact(words, lost = false) {
 }
 
 function show(s) {
+  document.body.classList.toggle('starting', s.starting === true)
+  if (s.starting) {
+    text($('#self'), `${s.self} is starting`)
+    showHeadline(s)
+    return
+  }
   s.nodes.sort((a, b) => byName(a.name, b.name))
   for (const n of s.nodes) colour(n.name)
   const serving = s.nodes.filter(n => n.state === 'alive').length

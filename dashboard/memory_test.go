@@ -1,0 +1,110 @@
+package dashboard
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// startWithSmallNode starts three nodes, of which n3 has room for about 250 values of fill.
+func startWithSmallNode(t *harness.Bubble, log *harness.NodeLog) (nodes []*cluster.Node, d *dashboard) {
+	for i, memory := range []int64{64 << 20, 64 << 20, 5 << 20} {
+		nodes = append(nodes, harness.StartNode(t, fmt.Sprint("n", i+1), nodes, func(c *cluster.Config) {
+			c.Memory, c.Logger = memory, log.Logger()
+		}))
+	}
+	d = New(nodes[0], Options{}).(*dashboard)
+	New(nodes[1], Options{})
+	New(nodes[2], Options{})
+	await(t, d, "backups", func(s *state) bool { return s.Safety.Level == "good" })
+	return nodes, d
+}
+
+const filled = 600
+
+func fill(t testing.TB, c *cluster.Cache[[]byte]) {
+	t.Helper()
+	for i := range filled {
+		if err := c.Set(t.Context(), fmt.Sprint(i), make([]byte, 20<<10)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// Only n1 opens the cache, so the full node learns from the writes that it has KeepDeleted.
+func TestFullNodeWithSessions(t *testing.T) { harness.Virtual(t, testFullNodeWithSessions) }
+
+func testFullNodeWithSessions(t *harness.Bubble) {
+	var log harness.NodeLog
+	nodes, d := startWithSmallNode(t, &log)
+	fill(t, open(t, nodes[0], "sessions", cluster.Options[[]byte]{KeepDeleted: time.Minute}))
+	evictions := nodes[2].Stats().Caches["sessions"].Evictions
+	title := fmt.Sprintf("%d evictions from sessions", evictions)
+	s := await(t, d, "the evictions", func(s *state) bool { return s.Headline.Title == title })
+	if h := s.Headline; h.Level != "bad" || h.Advice != "Raise -memory (Config.Memory) on n3." {
+		t.Errorf("the headline is %+v", h)
+	}
+	harness.Eventually(t, "a log line", func() bool { return log.Count("level=WARN", "raise -memory", "cache=sessions") == 1 })
+
+	time.Sleep(2 * kept) // virtual time: the evictions are forgotten, and the copies are still missing
+	s = d.state(0)
+	if s.Headline.Title != "A crash could lose entries of sessions" || s.Safety.Level != "bad" ||
+		!strings.Contains(s.Safety.Text, fmt.Sprintf("n3 had no room for a copy of about %d entries of sessions", evictions)) {
+		t.Errorf("after %d evictions it says:\n%s", evictions, s)
+	}
+
+	_ = nodes[1].Close()
+	await(t, d, "the loss", func(s *state) bool { return s.says("bad", "Entries of sessions may be lost") })
+}
+
+// A full cache of pages is no trouble. But its entries lack backups, until they are gone.
+func TestFullNodeWithPages(t *testing.T) { harness.Virtual(t, testFullNodeWithPages) }
+
+func testFullNodeWithPages(t *harness.Bubble) {
+	var log harness.NodeLog
+	nodes, d := startWithSmallNode(t, &log)
+	fill(t, open(t, nodes[0], "pages", cluster.Options[[]byte]{TTL: 10 * time.Second}))
+	s := await(t, d, "missing copies", func(s *state) bool { return s.Safety.Title == "Not every entry has its backups" })
+	if s.Headline.Level != "good" || s.Safety.Level != "off" || !strings.Contains(s.Safety.Text, "of pages") {
+		t.Errorf("it says:\n%s", s)
+	}
+	await(t, d, "the end of the entries", func(s *state) bool { return s.Safety.Title == "Every entry has a backup" })
+	if log.Count("raise -memory") > 0 {
+		t.Errorf("the log has:\n%s", log.String())
+	}
+}
+
+// A small node joins, and has no room for what it is sent.
+func TestSmallNodeJoins(t *testing.T) { harness.Virtual(t, testSmallNodeJoins) }
+
+func testSmallNodeJoins(t *harness.Bubble) {
+	nodes, all := start(t, 1, Options{})
+	fill(t, open(t, nodes[0], "pages", cluster.Options[[]byte]{}))
+	n2 := harness.StartNode(t, "n2", nodes, func(c *cluster.Config) { c.Memory = 5 << 20 })
+	New(n2, Options{})
+	await(t, all[0], "the missing copies, counted exactly", func(s *state) bool {
+		has := n2.Stats().Caches["pages"]
+		lacks := nodes[0].Stats().Caches["pages"].Entries - has.Entries
+		return lacks > 0 && has.CopiesMissing == lacks && s.Safety.Title == "Not every entry has its backups"
+	})
+}
+
+// An older member reports neither protected caches nor missing copies.
+func TestEvictionsOfAnOlderMember(t *testing.T) {
+	now := time.Now()
+	old := &health{Caches: rows{"sessions": {Counts: counts{evicted: 7}}}}
+	old.Last[evicted] = now.UnixMilli()
+	members := map[string]*member{
+		"n1": {report: report{Health: &health{CountsCopies: true, Caches: rows{"sessions": {Entries: 1, Protected: true}}}}},
+		"n2": {report: report{Health: old, Backups: 1, figures: figures{Slots: slots{Served: 4096, BackedUp: 4096}}}},
+	}
+	s := &state{Now: now.UnixMilli(), Slots: 4096, Nodes: []nodeState{{Name: "n1", State: "alive"}, {Name: "n2", State: "alive"}}}
+	s.judge(now, members, []*member{members["n1"], members["n2"]})
+	if s.Headline.Title != "7 evictions from sessions" || s.Safety.Title != "n2 may lack copies" {
+		t.Errorf("it says:\n%s", s)
+	}
+}
