@@ -63,6 +63,50 @@ groups:
             been logged out. The logs name the nodes that failed. Run them on different machines, or raise
             Config.Backups.
 
+      - alert: PeercacheProtectedCacheEvicts
+        # A node may evict before the first scrape of that cache, which increase misses.
+        expr: |
+          sum by (job, cache) (increase(peercache_evictions_protected_total[15m])) > 0
+          or sum by (job, cache) (peercache_evictions_protected_total unless last_over_time(peercache_evictions_protected_total[1h] offset 15m)) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Entries of {{ $labels.cache }} are evicted: raise -memory (Config.Memory)"
+          description: >-
+            This cache has a reserve or KeepDeleted. If it holds sessions, users were logged out. Raise the
+            memory of the nodes on which peercache_evictions_protected_total rises. If other caches take much of
+            it, raising the cache's reserve (reserve= in -redis-cache, Options.Reserve) helps too.
+
+      - alert: PeercacheCopiesMissing
+        expr: peercache_copies_missing_protected > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A crash could lose entries of {{ $labels.cache }}: {{ $labels.instance }} has no room for its copies"
+          description: >-
+            Every slot may have its backups, but about {{ $value }} entries do not. Raise -memory
+            (Config.Memory) on this node. Until then, kill no node.
+
+      - alert: PeercacheRestoreFailed
+        expr: time() - peercache_restore_failed_timestamp_seconds < 3600
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has started without its saved entries: {{ $labels.cause }}"
+          description: >-
+            Users may have been logged out. The node's status and its log give the cause in full.
+            {{ if $labels.file }}To get the entries back, restart the node with -data-override {{ $labels.file }}.
+            They are merged into the running cluster, and deletions since the stop may be undone.{{ else }}No
+            file is kept, so there is no way back.{{ end }}
+
+      - alert: PeercacheWaitsAtStart
+        expr: peercache_start_waiting_for == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.instance }} serves nothing, because it waits for {{ or $labels.node "its clock" }}'
+          description: >-
+            Start the nodes that stopped with it, or set its clock. peercache_start_wait_seconds says how much
+            longer it waits, and what it does then. "peercache status" says how to keep its saved entries.
+
       - alert: PeercacheManyRefusalsInDoubt
         expr: |
           sum by (job, cache) (rate(peercache_writes_refused_in_doubt_total[5m]))

@@ -53,6 +53,54 @@ tests:
         exp_samples: [{ labels: '{alertname="PeercacheMembersDisagree", job="shop"}', value: 1 }]
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: PeercacheProtectedCacheEvicts, but not for a full cache of pages
+    interval: 1m
+    input_series:
+      - { series: 'peercache_evictions_protected_total{job="shop", instance="a", cache="sessions"}', values: "0x19 7957x29" }
+      - { series: 'peercache_evictions_protected_total{job="shop", instance="a", cache="pages"}', values: "0x49" }
+      - { series: 'peercache_evictions_total{job="shop", instance="a", cache="pages"}', values: "0+100x49" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 19m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: [{ labels: '{alertname="PeercacheProtectedCacheEvicts", job="shop", cache="sessions"}', value: 1 }]
+      - { expr: *firing, eval_time: 36m, exp_samples: [] }
+
+  - name: PeercacheCopiesMissing, but not for a full cache of pages
+    interval: 1m
+    input_series:
+      - { series: 'peercache_copies_missing_protected{job="shop", instance="a", cache="sessions"}', values: "0x9 1587x9 0x9" }
+      - { series: 'peercache_copies_missing_protected{job="shop", instance="a", cache="pages"}', values: "0x29" }
+      - { series: 'peercache_copies_missing{job="shop", instance="a", cache="pages"}', values: "500x29" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 10m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 11m
+        exp_samples: [{ labels: '{alertname="PeercacheCopiesMissing", job="shop", instance="a", cache="sessions"}', value: 1 }]
+      - { expr: *firing, eval_time: 20m, exp_samples: [] }
+
+  - name: PeercacheRestoreFailed, but not for a node that has rejoined after a crash
+    interval: 1m
+    input_series:
+      - { series: 'peercache_restore_failed_timestamp_seconds{job="shop", instance="a", cause="incomplete", file="5f0c1e77a2b94d30"}', values: "0x69" }
+      - { series: 'peercache_not_restored{job="shop", instance="b", cause="crashed"}', values: "1x69" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1m
+        exp_samples: [{ labels: '{alertname="PeercacheRestoreFailed", job="shop", instance="a"}', value: 1 }]
+      - { expr: *firing, eval_time: 61m, exp_samples: [] }
+
+  - name: PeercacheWaitsAtStart
+    interval: 1m
+    input_series:
+      - { series: 'peercache_start_waiting_for{job="shop", instance="a", node="c"}', values: "1 1 stale" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 0m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 1m
+        exp_samples: [{ labels: '{alertname="PeercacheWaitsAtStart", job="shop", instance="a"}', value: 1 }]
+      - { expr: *firing, eval_time: 2m, exp_samples: [] }
+
   - name: PeercacheEntriesWithoutBackup
     interval: 1m
     input_series:

@@ -9,6 +9,7 @@ package metrics
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -17,13 +18,14 @@ import (
 
 // Collector collects the metrics of one node. They have no keys and no values.
 type Collector struct {
-	node   *cluster.Node
-	caches labels
+	node    *cluster.Node
+	caches  labels
+	started time.Time
 }
 
 // NewCollector returns a collector for a node. If several nodes share a registry, give each a
 // label of its own with prometheus.WrapRegistererWith.
-func NewCollector(node *cluster.Node) *Collector { return &Collector{node: node} }
+func NewCollector(node *cluster.Node) *Collector { return &Collector{node: node, started: time.Now()} }
 
 // Describe implements prometheus.Collector.
 func (c *Collector) Describe(descs chan<- *prometheus.Desc) {
@@ -58,6 +60,9 @@ func (c *Collector) collectNode(s *cluster.Stats, out chan<- prometheus.Metric) 
 	out <- prometheus.MustNewConstMetric(ready, gauge, number(c.node.Ready() == nil))
 	if s.NotRestored != "" {
 		out <- prometheus.MustNewConstMetric(notRestored, gauge, 1, s.NotRestored)
+	}
+	if s.RestoreFailed {
+		out <- prometheus.MustNewConstMetric(restoreFailed, gauge, float64(c.started.Unix()), s.NotRestored, valid(s.FileAside))
 	}
 	states := map[string]int{"joining": 0, "alive": 0, "leaving": 0, "dead": 0}
 	for _, m := range c.node.Members() {

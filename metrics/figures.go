@@ -97,6 +97,12 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.Bytes) }),
 	ofCache(counter, "evictions_total", "Entries that were removed to make room. Near copies do not count.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Evictions) }),
+	ofCache(counter, "evictions_protected_total", "Evictions from a cache with a reserve or KeepDeleted. For sessions these are logouts.",
+		func(s *cluster.CacheStats) float64 { return number(s.Protected) * float64(s.Evictions) }),
+	ofCache(gauge, "copies_missing", "About how many entries this node should have a copy of, and had no room for. A crash of their other holders loses them.",
+		func(s *cluster.CacheStats) float64 { return float64(s.CopiesMissing) }),
+	ofCache(gauge, "copies_missing_protected", "The same, for a cache with a reserve or KeepDeleted.",
+		func(s *cluster.CacheStats) float64 { return number(s.Protected) * float64(s.CopiesMissing) }),
 	ofCache(counter, "expirations_total", "Entries that were removed because their time was over.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Expirations) }),
 }
@@ -126,7 +132,7 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.SlotsOwned) }),
 	node(gauge, "slots_moving", "Owned slots that this node does not serve yet. Calls for their keys wait.",
 		func(s *cluster.Stats) float64 { return float64(max(s.SlotsOwned-s.SlotsActive, 0)) }),
-	node(gauge, "slots_backed_up", "Owned slots of which every backup has a full copy. 0 if Config.Backups asks for a backup and no other node is left.",
+	node(gauge, "slots_backed_up", "Owned slots that every backup has copied. A full node may still lack entries: see peercache_copies_missing. 0 if Config.Backups asks for a backup and no other node is left.",
 		slotsBackedUp),
 	node(gauge, "slots_without_backup", "Owned slots that no connected node is known to have a full copy of.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsWithoutBackup) }),
@@ -142,6 +148,8 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.Copied) }),
 	node(gauge, "restored_entries", "Entries that this node has restored from its data folder at its start.",
 		func(s *cluster.Stats) float64 { return float64(s.Restored) }),
+	node(counter, "pauses_total", "How often the process was paused for over a second.",
+		func(s *cluster.Stats) float64 { return float64(s.Pauses) }),
 	node(gauge, "leases", "Near copies that other nodes may have of entries of this node.",
 		func(s *cluster.Stats) float64 { return float64(s.Leases) }),
 	node(gauge, "calls_waiting", "Calls of this node's application that wait for an answer.",
@@ -170,6 +178,7 @@ var (
 	ready         = desc("ready", "1 if Node.Ready returns nil.")
 	members       = desc("members", "Members that this node knows: joining, alive, leaving, or lost within the last minute (dead).", "state")
 	notRestored   = desc("not_restored", "1 if this node has started without the entries of its data folder. The label says why.", "cause")
+	restoreFailed = desc("restore_failed_timestamp_seconds", "When this node started without saved entries that no backup makes up for. The label file is for -data-override, and empty if no file is kept.", "cause", "file")
 	messages      = desc("messages_total", "Messages without an answer of their own that were sent to other nodes.", "kind")
 	revocations   = desc("revocation_duration_seconds", "How long writes have waited until no node had an older near copy.")
 	requests      = desc("request_duration_seconds", "How long requests to other nodes took, the failed ones included.", "kind")
@@ -179,5 +188,5 @@ var (
 	peerQueued    = desc("peer_queued_bytes", "Messages that wait for the connection to the other node.", "peer")
 	peerReads     = desc("peer_read_duration_seconds", "How long the other node took to answer reads.", "peer")
 
-	others = []*prometheus.Desc{info, ready, members, notRestored, messages, revocations, requests, peerConnected, peerRelayed, peerFailures, peerQueued, peerReads}
+	others = []*prometheus.Desc{info, ready, members, notRestored, restoreFailed, messages, revocations, requests, peerConnected, peerRelayed, peerFailures, peerQueued, peerReads}
 )

@@ -20,6 +20,7 @@ func described() (names, labels map[string]bool) {
 	labels = map[string]bool{"job": true, "instance": true, "le": true} // from Prometheus
 	descs := make(chan *prometheus.Desc, 1000)
 	new(Collector).Describe(descs)
+	new(waitingCollector).Describe(descs)
 	close(descs)
 	for d := range descs {
 		names[metricName.FindString(d.String())] = true

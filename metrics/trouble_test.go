@@ -10,11 +10,12 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // scraper returns a function that scrapes a node. That returns the counters and gauges by their name
 // without the prefix, followed by their label values.
-func scraper(t *testing.T, n *cluster.Node) func() map[string]float64 {
+func scraper(t testing.TB, n *cluster.Node) func() map[string]float64 {
 	r := prometheus.NewPedanticRegistry()
 	r.MustRegister(NewCollector(n))
 	return func() map[string]float64 {
@@ -105,6 +106,39 @@ func TestUnwrittenCaches(t *testing.T) {
 			if strings.Contains(name, "_total") && after[name] < value {
 				t.Errorf("%s has fallen from %v to %v", name, value, after[name])
 			}
+		}
+	}
+}
+
+// Evictions and missing copies of a protected cache have series of their own, on which the alerts fire.
+func TestFullNode(t *testing.T) {
+	harness.Virtual(t, testFullNode)
+}
+
+func testFullNode(t *harness.Bubble) {
+	large := harness.StartNode(t, "large", nil, nil)
+	small := harness.StartNode(t, "small", []*cluster.Node{large}, func(c *cluster.Config) { c.Memory = 5 << 20 })
+	scrape := scraper(t, small)
+	for name, reserve := range map[string]float64{"pages": 0, "sessions": 0.1} {
+		c, err := cluster.NewCache(small, name, cluster.Options[[]byte]{Reserve: reserve})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range 100 {
+			if err := c.Set(t.Context(), fmt.Sprint(i), make([]byte, 100<<10)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	v := scrape()
+	for _, name := range []string{"evictions_protected_total sessions", "copies_missing_protected sessions", "copies_missing pages"} {
+		if v[name] == 0 {
+			t.Errorf("%s is 0", name)
+		}
+	}
+	for _, name := range []string{"evictions_protected_total pages", "copies_missing_protected pages"} {
+		if v[name] != 0 {
+			t.Errorf("%s is %v", name, v[name])
 		}
 	}
 }

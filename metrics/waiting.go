@@ -1,0 +1,51 @@
+package metrics
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+var (
+	waitingFor = desc("start_waiting_for", "1 for each node that this one waits for before it serves. The label is empty if it waits for its clock.", "node")
+	waitLeft   = desc("start_wait_seconds", "How much longer this node waits. The label says what it does then: it will restore its file, set_aside the file, or start_empty.", "then", "file")
+)
+
+// NewWaitingCollector returns a collector for a node that does not serve yet, because cluster.Start
+// waits as Config.OnDataWait has said. It has peercache_ready too, so unregister it before you
+// register the node's [Collector].
+func NewWaitingCollector(w cluster.DataWaiting) prometheus.Collector { return &waitingCollector{w} }
+
+type waitingCollector struct{ wait cluster.DataWaiting }
+
+// Describe implements prometheus.Collector.
+func (c *waitingCollector) Describe(descs chan<- *prometheus.Desc) {
+	descs <- ready
+	descs <- waitingFor
+	descs <- waitLeft
+}
+
+// Collect implements prometheus.Collector.
+func (c *waitingCollector) Collect(out chan<- prometheus.Metric) {
+	w := &c.wait
+	out <- prometheus.MustNewConstMetric(ready, gauge, 0)
+	labels := make(map[string]bool) // two names may have one label
+	for _, name := range w.Nodes {
+		labels[valid(name)] = true
+	}
+	if w.Clock {
+		labels[""] = true
+	}
+	for label := range labels {
+		out <- prometheus.MustNewConstMetric(waitingFor, gauge, 1, label)
+	}
+	then := "set_aside"
+	if w.File == "" {
+		then = "start_empty"
+	} else if w.Trusted {
+		then = "restore"
+	}
+	out <- prometheus.MustNewConstMetric(waitLeft, gauge, max(time.Until(w.Until), 0).Seconds(), then, valid(w.File))
+}
