@@ -24,13 +24,14 @@ type redisListener struct {
 	listener net.Listener
 	madeDir  string             // the socket's directory, if this process has made it
 	cert     *certificate       // nil without TLS
+	refuser  *refuser           // answers while the node takes long to start
 	server   *redisfront.Server // nil until the node has joined
 	done     chan struct{}      // closed when the server has stopped accepting
 	err      error              // why it has; read it after done
 }
 
 // listenRedis checks the settings and opens the address. It runs before the node joins, so that a
-// mistake moves no entries. Clients wait in the system's queue until serve is called.
+// mistake moves no entries. Clients wait in the system's queue until serve is called, or the start takes too long.
 func listenRedis(ctx context.Context, cfg redisConfig, clients int, log *slog.Logger) (*redisListener, error) {
 	if cfg.addr == "" {
 		return nil, nil
@@ -60,7 +61,16 @@ func listenRedis(ctx context.Context, cfg redisConfig, clients int, log *slog.Lo
 		err := fmt.Errorf("-redis %s: other machines can reach it: give a password with -%s or %s, or listen on 127.0.0.1:%d", cfg.addr, passwordFlag, passwordVariable, at.Port)
 		return nil, errors.Join(err, r.listener.Close())
 	}
+	r.refuser = newRefuser(r.listener, r.options.TLS)
+	r.refuseAfter(redisStartPatience)
 	return r, nil
+}
+
+// refuseAfter makes commands fail after a time, until serve is called.
+func (r *redisListener) refuseAfter(d time.Duration) {
+	if r != nil {
+		r.refuser.after(d)
+	}
 }
 
 // serve starts to answer clients, and returns the collectors of the server's metrics.
@@ -71,6 +81,7 @@ func (r *redisListener) serve(node *cluster.Node) (_ []prometheus.Collector, err
 	if r.server, err = redisfront.New(node, r.options); err != nil {
 		return nil, err
 	}
+	r.refuser.stop()
 	r.done = make(chan struct{})
 	go func() { // ended and awaited by stop
 		defer close(r.done)
@@ -117,6 +128,7 @@ func (r *redisListener) stop(ctx context.Context) bool {
 		return true
 	}
 	defer r.removeDir()
+	r.refuser.stop()
 	if r.server == nil {
 		return r.listener.Close() == nil
 	}

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -55,20 +54,6 @@ func (prog Program) newAPI(node *cluster.Node, token string, sampler bool, log *
 		// It may delete keys, as every client may.
 		page: dashboard.New(node, dashboard.Options{Sampler: sampler, AllowDelete: true, Logger: log}),
 	}, nil
-}
-
-// startingHandler answers probes while the node starts, and then passes requests to the api.
-type startingHandler struct{ api atomic.Pointer[api] }
-
-func (d *startingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	switch a := d.api.Load(); {
-	case a != nil:
-		a.ServeHTTP(w, r)
-	case r.URL.Path == "/healthz":
-		answer(w, http.StatusOK, map[string]string{"status": "ok"})
-	default:
-		answer(w, http.StatusServiceUnavailable, &problem{Code: "not_ready", Message: "the node is starting"})
-	}
 }
 
 // newServer returns a server with limits, so that a slow or greedy client costs only a

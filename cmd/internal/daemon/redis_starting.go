@@ -1,0 +1,157 @@
+package daemon
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Redis clients wait in the system's queue while the node starts, which usually takes a moment. If it
+// takes longer, their commands get an error, so that an application's requests do not hang.
+
+const (
+	redisStartPatience = 10 * time.Second // from the opening of the listener
+	redisDataPatience  = 3 * time.Second  // from the start of a wait for other nodes, which may be long
+
+	maxRefused  = 256 // connections at a time
+	refusedIdle = 5 * time.Second
+
+	// startingReply goes to clients that have not authenticated, so it names no node.
+	startingReply = "-UNAVAILABLE the node is starting, and does not serve yet: \"peercache status\" says what it waits for\r\n"
+)
+
+// refuser answers every command with startingReply, from a time on until it is stopped.
+type refuser struct {
+	listener net.Listener
+	tls      *tls.Config // nil for none
+	ctx      context.Context
+	cancel   context.CancelFunc
+	once     sync.Once // lets only the first of the waits accept
+	running  sync.WaitGroup
+}
+
+// deadlineListener is a TCP or Unix listener.
+type deadlineListener interface{ SetDeadline(time.Time) error }
+
+func newRefuser(l net.Listener, config *tls.Config) *refuser {
+	r := &refuser{listener: l}
+	if l.Addr().Network() != "unix" {
+		r.tls = config
+	}
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	return r
+}
+
+// after begins to refuse after a time, unless an earlier call does so before. Do not call it after stop.
+func (r *refuser) after(d time.Duration) {
+	if _, canStop := r.listener.(deadlineListener); !canStop {
+		return
+	}
+	r.running.Go(func() { // ends with stop
+		select {
+		case <-time.After(d):
+			r.once.Do(r.accept)
+		case <-r.ctx.Done():
+		}
+	})
+}
+
+// stop closes the refused connections, because their AUTH or SELECT has failed. The listener stays open.
+func (r *refuser) stop() {
+	l, canStop := r.listener.(deadlineListener)
+	if !canStop || r.ctx.Err() != nil {
+		return
+	}
+	r.cancel()
+	_ = l.SetDeadline(time.Unix(1, 0)) // fails only for a closed listener, whose Accept has returned
+	r.running.Wait()
+	_ = l.SetDeadline(time.Time{})
+}
+
+func (r *refuser) accept() {
+	places := make(chan struct{}, maxRefused)
+	for r.ctx.Err() == nil {
+		c, err := r.listener.Accept()
+		if err != nil { // such as too many open files
+			select {
+			case <-time.After(100 * time.Millisecond):
+			case <-r.ctx.Done():
+			}
+			continue
+		}
+		select {
+		case places <- struct{}{}:
+			r.running.Go(func() { // ends with the connection, or with stop
+				r.answer(c)
+				<-places
+			})
+		default:
+			_ = c.Close()
+		}
+	}
+}
+
+func (r *refuser) answer(socket net.Conn) {
+	defer socket.Close()
+	defer context.AfterFunc(r.ctx, func() { _ = socket.Close() })()
+	c := socket
+	if r.tls != nil {
+		c = tls.Server(socket, r.tls)
+	}
+	in := bufio.NewReader(c)
+	for {
+		_ = c.SetDeadline(time.Now().Add(refusedIdle)) // fails only for a closed connection, as the read does
+		if err := skipCommand(in); err != nil {
+			return
+		}
+		if _, err := io.WriteString(c, startingReply); err != nil {
+			return
+		}
+	}
+}
+
+var errNoCommand = errors.New("not a Redis command")
+
+// skipCommand reads one command, and keeps nothing of it.
+func skipCommand(in *bufio.Reader) error {
+	line := ""
+	for line == "" {
+		var err error
+		if line, err = readLine(in); err != nil {
+			return err
+		}
+	}
+	if line[0] != '*' { // an inline command
+		return nil
+	}
+	args, err := strconv.Atoi(line[1:])
+	if err != nil {
+		return errNoCommand
+	}
+	for range args {
+		if line, err = readLine(in); err != nil {
+			return err
+		}
+		size, err := strconv.ParseUint(strings.TrimPrefix(line, "$"), 10, 30)
+		if err != nil {
+			return errNoCommand
+		}
+		if _, err := in.Discard(int(size) + len("\r\n")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readLine fails for a line that is longer than the reader's buffer.
+func readLine(in *bufio.Reader) (string, error) {
+	line, err := in.ReadSlice('\n')
+	return strings.TrimSpace(string(line)), err
+}

@@ -1,0 +1,96 @@
+package daemon
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/dashboard"
+	"github.com/peercache/peercache/metrics"
+)
+
+// startingHandler answers while the node starts, and then passes requests to the api. While the node waits
+// because of its data folder, the page, the status and the metrics tell of that.
+type startingHandler struct {
+	name  string // of the node; may be empty
+	token string
+	redis *redisListener
+
+	wait atomic.Pointer[cluster.DataWaiting] // nil while the node does not wait
+	api  atomic.Pointer[api]
+}
+
+// onDataWait is the node's Config.OnDataWait.
+func (h *startingHandler) onDataWait(w cluster.DataWaiting) {
+	if len(w.Nodes) == 0 && !w.Clock {
+		h.wait.Store(nil)
+		return
+	}
+	h.wait.Store(&w)
+	h.redis.refuseAfter(redisDataPatience)
+}
+
+func (h *startingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if a := h.api.Load(); a != nil {
+		a.ServeHTTP(w, r)
+		return
+	}
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	wait := h.wait.Load()
+	switch path := r.URL.Path; {
+	case path == "/healthz":
+		answer(w, http.StatusOK, map[string]string{"status": "ok"})
+	case path == "/": // the page has no data, and goes on asking until the node serves
+		dashboard.Waiting(h.name, cluster.DataWaiting{}).ServeHTTP(w, r)
+	case wait != nil && (path == "/state" || path == "/status" || path == "/metrics"):
+		h.serveWait(w, r, wait)
+	default:
+		answer(w, http.StatusServiceUnavailable, &problem{Code: "not_ready", Message: startingMessage(wait)})
+	}
+}
+
+// serveWait answers with the guards that the api has.
+func (h *startingHandler) serveWait(w http.ResponseWriter, r *http.Request, wait *cluster.DataWaiting) {
+	guard := api{token: h.token}
+	err := guard.admit(r)
+	if err == nil {
+		err = admitted(r)
+	}
+	if err != nil {
+		refuse(w, problemOf(err))
+		return
+	}
+	if r.URL.Path != "/metrics" {
+		dashboard.Waiting(h.name, *wait).ServeHTTP(w, r)
+		return
+	}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(metrics.NewWaitingCollector(*wait))
+	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+}
+
+func refuse(w http.ResponseWriter, p *problem) {
+	if p.status == http.StatusUnauthorized {
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	}
+	answer(w, p.status, p)
+}
+
+// startingMessage is for probes, which have no token. So it does not name the file.
+func startingMessage(wait *cluster.DataWaiting) string {
+	if wait == nil {
+		return "the node is starting"
+	}
+	what := strings.Join(wait.Nodes, ", ")
+	if wait.Clock {
+		what = "its clock"
+	}
+	left := max(time.Until(wait.Until), 0).Round(time.Second)
+	return fmt.Sprintf("the node is starting: it waits for %s, %v more at most; its status says what to do", what, left)
+}
