@@ -23,7 +23,7 @@ func (n *Node) watchMemory(ctx context.Context) {
 	t := time.NewTicker(memoryEvery)
 	defer t.Stop()
 	logged := make(map[uint32]loggedEvictions)
-	auditor := auditor{n: n, admitted: make(map[uint32]bool)}
+	auditor := newAuditor(n)
 	for {
 		select {
 		case <-ctx.Done():

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A node that drops a member knows only that it cannot reach it. What has happened shows later: the
-// member stays away, a new process has its name, or the same process is back after a pause or a partition.
+// A node that drops a member knows only that it cannot reach it. The cause shows later.
+// The member stays away, a new process has its name, or the same process is back.
 
 // near reports whether two times in milliseconds may belong to one incident.
 func near(a, b int64) bool { return (time.Duration(a-b) * time.Millisecond).Abs() < 10*time.Second }
@@ -19,6 +19,11 @@ func (r *recent) failureExplains(kind int) bool {
 	return (kind == failed || kind == unconfirmed || kind == inDoubt) && slices.ContainsFunc(r.failures, func(e event) bool {
 		return (time.Duration(r.last[kind]-e.At) * time.Millisecond).Abs() < time.Minute
 	})
+}
+
+// hasRecovered reports whether a node's failure explains a count, all nodes serve again, and the count has stopped rising.
+func (s *state) hasRecovered(r *recent, kind int) bool {
+	return r.failureExplains(kind) && s.serving() == len(s.Nodes) && s.Now-r.last[kind] > (2*step).Milliseconds()
 }
 
 // outcome is what has become of a member that another has dropped.

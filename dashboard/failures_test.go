@@ -24,7 +24,7 @@ func TestNodeThatHungIsBack(t *testing.T) {
 		_ = c.Set(s.T.Context(), key, "v") // fails
 		time.Sleep(20 * time.Second)
 		hung.Thaw()
-		time.Sleep(51 * time.Second)
+		time.Sleep(8 * time.Second)
 		for _, d := range all {
 			got := d.state(0)
 			text := got.String()

@@ -199,7 +199,7 @@ func (s *state) ofCaches(r *recent) (list []verdict, badByFailure bool) {
 			names[i] = cmp.Or(name, otherCaches)
 		}
 		v.Text = fmt.Sprintf("In %s, last %s. %s", few(names), s.ago(r.last[t.kind]), t.text)
-		v.Past = s.isPast(r.last[t.kind])
+		v.Past = s.isPast(r.last[t.kind]) || t.passing && s.hasRecovered(r, t.kind)
 		if v.Past && t.passing {
 			v.Level = "warn"
 		}

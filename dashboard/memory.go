@@ -109,7 +109,7 @@ func (s *state) ofCopies(r *recent, members map[string]*member) (list []verdict)
 		caches, _ := largestFirst(g.caches)
 		list = append(list, verdict{
 			Level: "bad", Title: "A crash could lose entries of " + few(caches), Text: g.String(),
-			Advice: raiseMemory + " on " + few(g.nodes) + ". Until then, kill no node.",
+			Advice: raiseMemory + " on " + few(g.nodes) + ". Until then, stop no other node.",
 		})
 	}
 	var last event

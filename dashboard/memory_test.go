@@ -48,11 +48,11 @@ func testFullNodeWithSessions(t *harness.Bubble) {
 	if h := s.Headline; h.Level != "bad" || h.Advice != "Raise -memory (Config.Memory) on n3." {
 		t.Errorf("the headline is %+v", h)
 	}
-	harness.Eventually(t, "a log line", func() bool { return log.Count("level=WARN", "raise -memory", "cache=sessions") == 1 })
+	harness.Eventually(t, "a log line", func() bool { return log.Count("level=WARN", "loses entries", "raise -memory", "cache=sessions") == 1 })
 
-	time.Sleep(2 * kept) // virtual time: the evictions are forgotten, and the copies are still missing
+	harness.Eventually(t, "an audit", func() bool { return log.Count("level=WARN", "a crash of another node", "cache=sessions") == 1 })
 	s = d.state(0)
-	if s.Headline.Title != "A crash could lose entries of sessions" || s.Safety.Level != "bad" ||
+	if !s.says("bad", "A crash could lose entries of sessions") || s.Safety.Level != "bad" ||
 		!strings.Contains(s.Safety.Text, fmt.Sprintf("n3 had no room for a copy of about %d entries of sessions", evictions)) {
 		t.Errorf("after %d evictions it says:\n%s", evictions, s)
 	}

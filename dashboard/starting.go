@@ -9,7 +9,7 @@ import (
 )
 
 // Waiting returns the dashboard of a node that does not serve yet, because cluster.Start waits as
-// Config.OnDataWait has said. It tells for whom the node waits, how long, what happens then, and what to do.
+// Config.OnDataWait has said. It names the missing nodes and the time that is left, and says what to do.
 // Serve it in place of the handler of [New] until Start has returned. name is the node's name, and may be empty.
 func Waiting(name string, w cluster.DataWaiting) http.Handler {
 	if name == "" {

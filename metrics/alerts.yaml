@@ -84,7 +84,7 @@ groups:
           summary: "A crash could lose entries of {{ $labels.cache }}: {{ $labels.instance }} has no room for its copies"
           description: >-
             Every slot may have its backups, but about {{ $value }} entries do not. Raise -memory
-            (Config.Memory) on this node. Until then, kill no node.
+            (Config.Memory) on this node. Until then, stop no other node.
 
       - alert: PeercacheRestoreFailed
         expr: time() - peercache_restore_failed_timestamp_seconds < 3600
