@@ -22,12 +22,12 @@ func (r *Reader) inline() ([][]byte, error) {
 	}
 	line := b[:r.scanned]
 	r.start, r.scanned = r.start+len(line)+1, 0
-	return words(line)
+	return Words(line)
 }
 
-// words splits an inline command at white space. Double quotes allow escapes such as \n and \x00,
+// Words splits an inline command at white space. Double quotes allow escapes such as \n and \x00,
 // and single quotes only \'. It overwrites the line.
-func words(line []byte) (args [][]byte, err error) {
+func Words(line []byte) (args [][]byte, err error) {
 	for len(line) > 0 {
 		if isSpace(line[0]) {
 			line = line[1:]

@@ -59,7 +59,11 @@ func (e *Engine) Parse(ctx context.Context, args [][]byte) (*Call, resp.Reply) {
 	if c.script == nil {
 		return nil, problem
 	}
-	c.readOnly = c.script.readOnly || strings.HasSuffix(name, "_ro")
+	onlyReads := strings.HasSuffix(name, "_ro")
+	if onlyReads && c.script.declaresWrites {
+		return nil, resp.Error("ERR Can not execute a script with write flag using *_ro command.")
+	}
+	c.readOnly = c.script.readOnly || onlyReads
 	return c, resp.Reply{}
 }
 
@@ -84,7 +88,7 @@ func (c *Call) Run(ctx context.Context, record *keyop.Record, now int64) resp.Re
 	defer c.engine.release()
 
 	m := c.engine.takeMachine()
-	m.run = run{call: c, now: now, budget: newBudget(ctx)}
+	m.run = run{call: c, now: now, budget: newBudget(ctx), json: defaultJSONSettings()}
 	if record != nil {
 		m.record = *record
 	}

@@ -51,7 +51,7 @@ func wantStopped(t *testing.T, e *Engine, source, reason string) {
 
 func TestRepliesAreThoseOfRedis(t *testing.T) {
 	e := New()
-	for _, name := range []string{"redis", "lua"} {
+	for _, name := range []string{"redis", "lua", "cjson"} {
 		command := func(source string) [][]byte { return evalCommand(source, "1 k 12 abc") }
 		transcript.Check(t, "testdata/"+name+".txt", command, func() transcript.Server {
 			r := &keyop.Record{}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/parse"
@@ -30,12 +29,9 @@ func compile(source []byte) (s *Script, err error) {
 		}
 	}()
 	s = &Script{size: 16 * len(source)}
-	if bytes.HasPrefix(source, []byte("#!")) {
-		line, _, _ := bytes.Cut(source, []byte("\n"))
-		if fields := strings.Fields(string(line)); fields[0] != "#!lua" {
-			return nil, errors.New("the first line names an engine other than lua")
-		}
-		source, s.readOnly = source[len(line):], bytes.Contains(line, []byte("no-writes"))
+	source, err = s.readShebang(source)
+	if err != nil {
+		return nil, err
 	}
 	chunk, err := parse.Parse(bytes.NewReader(source), chunkName)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"context"
 	"crypto/sha1"
 	"encoding/hex"
+	"errors"
 	"runtime"
 	"strings"
 	"sync"
@@ -35,6 +36,8 @@ type Script struct {
 	proto    *lua.FunctionProto
 	size     int // an estimate of its memory
 	readOnly bool
+	// declaresWrites says that it has a shebang without the flag no-writes.
+	declaresWrites bool
 }
 
 // Engine compiles, keeps and runs scripts. It is safe for concurrent use.
@@ -74,6 +77,9 @@ func (e *Engine) Load(ctx context.Context, source []byte) (*Script, resp.Reply) 
 	}
 	defer e.release()
 	s, err := compile(source)
+	if errors.As(err, new(shebangError)) {
+		return nil, resp.Error(oneLine("ERR " + err.Error()))
+	}
 	if err != nil {
 		return nil, resp.Error(oneLine("ERR Error compiling script (new function): " + err.Error()))
 	}

@@ -10,86 +10,140 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// maxJSONDepth is cjson's limit.
-const maxJSONDepth = 1000
+// maxJSONDepth bounds the recursion, whatever depth a script allows.
+const maxJSONDepth = 5000
 
-func (m *machine) jsonLibrary() *lua.LTable {
-	t := m.table(library{
+// jsonLibrary returns a cjson with these settings.
+func (m *machine) jsonLibrary(settings *jsonSettings) *lua.LTable {
+	t := m.table(m.jsonSettingsLibrary(settings), library{
 		"encode": func(L *lua.LState) int {
-			out := builder{budget: &m.budget}
-			m.encode(L, &out, L.CheckAny(1), 1)
-			return results(L, out.value())
+			expectOneArgument(L)
+			e := encoder{m: m, L: L, settings: settings, out: builder{budget: &m.budget}}
+			e.value(L.Get(1), 1)
+			return results(L, e.out.value())
 		},
 		"decode": func(L *lua.LState) int {
+			expectOneArgument(L)
 			m.allocate(2, len(text(L, 1)))
-			d := decoder{m: m, L: L, rest: []byte(text(L, 1))}
-			if !json.Valid(d.rest) {
+			d := decoder{m: m, L: L, maxDepth: min(settings.decodeDepth, maxJSONDepth), rest: []byte(text(L, 1))}
+			if !m.isJSON(d.rest, settings) {
 				L.RaiseError("Expected value but found invalid token")
 			}
 			return results(L, d.value(1))
 		},
+		"new": func(L *lua.LState) int {
+			m.allocate(4, objectSize) // a table and a dozen small functions
+			own := defaultJSONSettings()
+			return results(L, m.jsonLibrary(&own))
+		},
 	})
 	t.RawSetString("null", m.null)
+	t.RawSetString("_NAME", lua.LString("cjson"))
+	t.RawSetString("_VERSION", lua.LString("2.1.0"))
 	return t
 }
 
-func (m *machine) encode(L *lua.LState, out *builder, value lua.LValue, depth int) {
-	m.spend(1)
-	switch v := value.(type) {
-	case lua.LString:
-		quote(out, string(v))
-	case lua.LBool:
-		out.add(v.String())
-	case lua.LNumber:
-		if math.IsInf(float64(v), 0) || math.IsNaN(float64(v)) {
-			L.RaiseError("Cannot serialise number: must not be NaN or Inf")
-		}
-		out.add(describe(v))
-	case *lua.LTable:
-		if depth > maxJSONDepth {
-			L.RaiseError("Cannot serialise, excessive nesting (%d)", depth)
-		}
-		m.encodeTable(L, out, v, depth+1)
-	default:
-		if v != lua.LNil && v != m.null {
-			L.RaiseError("Cannot serialise %s: type not supported", v.Type())
-		}
-		out.add("null")
+func expectOneArgument(L *lua.LState) {
+	if L.GetTop() != 1 {
+		L.ArgError(1, "expected 1 argument")
 	}
 }
 
-// encodeTable writes an array if all keys are indexes. An empty table is an object.
-func (m *machine) encodeTable(L *lua.LState, out *builder, t *lua.LTable, depth int) {
-	count, length, isArray := 0, 0, true
-	for key := range m.entries(t) {
-		count, length, isArray = count+1, max(length, arrayIndex(key)), isArray && arrayIndex(key) > 0
+// encoder writes JSON.
+type encoder struct {
+	m        *machine
+	L        *lua.LState
+	settings *jsonSettings
+	out      builder
+}
+
+func (e *encoder) value(value lua.LValue, depth int) {
+	e.m.spend(1)
+	switch v := value.(type) {
+	case lua.LString:
+		quote(&e.out, string(v))
+	case lua.LBool:
+		e.out.add(v.String())
+	case lua.LNumber:
+		e.out.add(e.number(float64(v)))
+	case *lua.LTable:
+		if depth > min(e.settings.encodeDepth, maxJSONDepth) {
+			e.L.RaiseError("Cannot serialise, excessive nesting (%d)", depth)
+		}
+		if length := e.arrayLength(v); length > 0 {
+			e.array(v, length, depth+1)
+		} else {
+			e.object(v, depth+1)
+		}
+	default:
+		if v != lua.LNil && v != e.m.null {
+			e.L.RaiseError("Cannot serialise %s: type not supported", v.Type())
+		}
+		e.out.add("null")
 	}
+}
+
+func (e *encoder) number(n float64) string {
+	if math.IsInf(n, 0) || math.IsNaN(n) {
+		switch e.settings.encodeInvalid {
+		case switchOff:
+			e.L.RaiseError("Cannot serialise number: must not be NaN or Inf")
+		case switchNull:
+			return "null"
+		}
+	}
+	return formatNumber(n, e.settings.precision)
+}
+
+// arrayLength returns 0 for a table that is written as an object. An empty table is one.
+func (e *encoder) arrayLength(t *lua.LTable) (length int) {
+	count := 0
+	for key := range e.m.entries(t) {
+		index := arrayIndex(key)
+		if index == 0 {
+			return 0
+		}
+		count++
+		length = max(length, index)
+	}
+	if !e.settings.isTooSparse(count, length) {
+		return length
+	}
+	if e.settings.sparseConvert == switchOff {
+		e.L.RaiseError("Cannot serialise table: excessively sparse array")
+	}
+	return 0
+}
+
+func (e *encoder) array(t *lua.LTable, length, depth int) {
 	separator := ""
-	if isArray && count > 0 {
-		if length > 10 && length > 2*count {
-			L.RaiseError("Cannot serialise table: excessively sparse array")
-		}
-		out.add("[")
-		for i := range length {
-			out.add(separator)
-			m.encode(L, out, rawGet(t, lua.LNumber(i+1)), depth)
-			separator = ","
-		}
-		out.add("]")
-		return
-	}
-	out.add("{")
-	for key, value := range m.entries(t) {
-		if !lua.LVCanConvToString(key) {
-			L.RaiseError("Cannot serialise %s: table key must be a number or string", key.Type())
-		}
-		out.add(separator)
-		quote(out, describe(key))
-		out.add(":")
-		m.encode(L, out, value, depth)
+	e.out.add("[")
+	for i := range length {
+		e.out.add(separator)
+		e.value(rawGet(t, lua.LNumber(i+1)), depth)
 		separator = ","
 	}
-	out.add("}")
+	e.out.add("]")
+}
+
+func (e *encoder) object(t *lua.LTable, depth int) {
+	separator := ""
+	e.out.add("{")
+	for key, value := range e.m.entries(t) {
+		e.out.add(separator)
+		switch k := key.(type) {
+		case lua.LString:
+			quote(&e.out, string(k))
+		case lua.LNumber:
+			quote(&e.out, e.number(float64(k)))
+		default:
+			e.L.RaiseError("Cannot serialise %s: table key must be a number or string", key.Type())
+		}
+		e.out.add(":")
+		e.value(value, depth)
+		separator = ","
+	}
+	e.out.add("}")
 }
 
 // quote escapes as cjson does. Bytes that are not UTF-8 stay as they are.
@@ -111,9 +165,10 @@ func quote(out *builder, s string) {
 
 // decoder reads valid JSON. encoding/json would lose the order of fields, and bytes that are not UTF-8.
 type decoder struct {
-	m    *machine
-	L    *lua.LState
-	rest []byte
+	m        *machine
+	L        *lua.LState
+	maxDepth int
+	rest     []byte
 }
 
 // peek returns the first byte of the next value or bracket.
@@ -147,7 +202,7 @@ func (d *decoder) value(depth int) lua.LValue {
 }
 
 func (d *decoder) table(depth int) lua.LValue {
-	if depth > maxJSONDepth {
+	if depth > d.maxDepth {
 		d.L.RaiseError("Found too many nested data structures (%d)", depth)
 	}
 	t, isObject := d.m.newTable(0), d.rest[0] == '{'

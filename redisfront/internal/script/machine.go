@@ -49,6 +49,7 @@ type run struct {
 	pcallDepth int
 	errorLine  int // of the last error whose text has no line
 	random     *rand.Rand
+	json       jsonSettings // of the global cjson, so no script changes them for another
 }
 
 type library = map[string]lua.LGFunction
@@ -75,7 +76,7 @@ func newMachine() *machine {
 	text := m.table(m.stringLibrary(), m.patternLibrary())
 	for name, t := range map[string]*lua.LTable{
 		"string": text, "table": m.table(m.tableLibrary()), "math": m.mathLibrary(),
-		"cjson": m.jsonLibrary(), "redis": m.redisLibrary(),
+		"cjson": m.jsonLibrary(&m.json), "redis": m.redisLibrary(),
 	} {
 		m.globals.RawSetString(name, m.proxy(t))
 	}
