@@ -3,33 +3,36 @@ package redisfront
 import (
 	"context"
 	"fmt"
-	"sync/atomic"
 	"time"
 )
 
-// censusWait is how long INFO waits for the counts of other members. Clients send INFO when they connect.
-const censusWait = 500 * time.Millisecond
+const (
+	// censusWait is how long INFO waits for the counts of other members. Clients send INFO when they connect.
+	censusWait = 500 * time.Millisecond
+	// censusReuse is how long INFO repeats a count. Some applications send INFO for each page, and a count
+	// costs every member far more than any other command.
+	censusReuse = time.Second
+)
 
-// census lets all connections share the counts of keys. One count runs at a time, and serves
-// everybody who has asked before it began.
+// census lets all connections share the counts of keys. One count runs at a time.
 type census struct {
-	begun atomic.Uint64 // how many counts
-	wait  time.Duration // censusWait; tests on a busy machine need more
+	wait time.Duration // censusWait; tests on a busy machine need more
 
 	turn   turn // is held during a count, and guards the result of the last one
+	ended  time.Time
 	fields []any
 	known  bool
 }
 
 // keyspaceFields returns the fields of INFO's section Keyspace, or false if some keys cannot be counted.
+// A count that has failed is reused too, so a member that hangs does not delay each INFO.
 func (s *Server) keyspaceFields() (fields []any, known bool) {
 	c := &s.census
-	before := c.begun.Load()
 	c.turn.Lock()
 	defer c.turn.Unlock()
-	if c.begun.Load() == before {
-		c.begun.Add(1)
+	if time.Since(c.ended) >= censusReuse {
 		c.fields, c.known = s.countKeys()
+		c.ended = time.Now()
 	}
 	return c.fields, c.known
 }

@@ -44,6 +44,7 @@ func TestSimMonitoringAndMessagesWhileNodesHang(t *testing.T) {
 
 		nodes[3].Freeze()
 		defer nodes[3].Thaw()
+		fronts[0].forgetCount()
 		began := time.Now()
 		if info := c.do("INFO"); time.Since(began) > censusWait || strings.Contains(info, "Keyspace") || !strings.Contains(info, "loading:0") {
 			s.T.Errorf("while an owner and its backup hang, INFO takes %v:\n%s", time.Since(began), info)

@@ -7,9 +7,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 // figure returns a number of INFO, or -1 if that lacks it.
@@ -30,7 +32,6 @@ func TestInfoCountsTheKeysOfTheCluster(t *testing.T) {
 		clients = append(clients, f.dial())
 	}
 	a := clients[0]
-	a.talk("INFO keyspace => # Keyspace…")
 	for i := range 50 {
 		a.pipe(fmt.Sprintf("SELECT 0 => +OK \n SET k%d v => +OK \n SET p:%[1]d v EX 100000 => +OK \n SELECT 2 => +OK \n HSET h%[1]d f v => :1", i))
 	}
@@ -45,17 +46,43 @@ func TestInfoCountsTheKeysOfTheCluster(t *testing.T) {
 		t.Errorf("the mean time to live is %d ms", mean)
 	}
 	a.talk("SELECT 0 => +OK \n FLUSHDB => +OK \n SELECT 2 => +OK \n DEL h1 => :1")
+	clients[1].front.forgetCount()
 	a.expect("after FLUSHDB", clients[1].do("INFO", "keyspace"), "# Keyspace\r\ndb2:keys=49,expires=0,avg_ttl=0\r\n")
+}
+
+// forgetCount saves a test the wait for a new count.
+func (f *front) forgetCount() {
+	f.census.turn.Lock()
+	defer f.census.turn.Unlock()
+	f.census.ended = time.Time{}
+}
+
+func TestInfoReusesACountForASecond(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		c := dialVirtual(t, 3)[0]
+		c.talk("INFO keyspace => # Keyspace… \n SET k v => +OK")
+		if keys := c.front.dialInMemory().figure("db0:keys"); keys != -1 {
+			t.Errorf("a second INFO has counted again, and found %d keys", keys)
+		}
+		time.Sleep(time.Second)
+		if keys := c.figure("db0:keys"); keys != 1 {
+			t.Errorf("after a second INFO has %d keys", keys)
+		}
+	})
 }
 
 func TestInfoCountsExpiredAndEvictedKeys(t *testing.T) {
 	c := serve(t, startNodes(t, 1, func(c *cluster.Config) { c.Memory, c.MaxValue = 1<<20, 4<<10 })[0], Options{}).dial()
 	c.talk("SET brief v PX 100 => +OK")
-	await(t, "the key has expired", func() bool { return c.figure("db0:keys") == -1 })
+	await(t, "the key has expired", func() bool {
+		c.front.forgetCount()
+		return c.figure("db0:keys") == -1
+	})
 	const written = 1000
 	for i := range written {
 		c.expect("SET", c.do("SET", fmt.Sprint(i), strings.Repeat("v", 3000)), "+OK")
 	}
+	c.front.forgetCount()
 	if keys, evicted := c.figure("db0:keys"), c.figure("evicted_keys"); evicted <= 0 || keys+evicted != written || fmt.Sprint(":", keys) != c.do("DBSIZE") {
 		t.Errorf("of %d keys, %d are left and %d are evicted", written, keys, evicted)
 	}
@@ -85,6 +112,7 @@ func TestInfoLeavesOutWhatIsUnknown(t *testing.T) {
 	if err := f.node.Close(); err != nil { // now it fails at once
 		t.Fatal(err)
 	}
+	f.forgetCount()
 	if info := c.do("INFO"); strings.Contains(info, "Keyspace") || !strings.Contains(info, "loading:0") {
 		t.Errorf("without a count INFO is:\n%s", info)
 	}
