@@ -1,7 +1,6 @@
 package pubsub
 
 import (
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,8 +18,6 @@ const (
 	period    = 10 * time.Second
 	allowance = 500 * time.Millisecond
 )
-
-var errOverflow = fmt.Errorf("%w: the subscriber has fallen behind by more than %d bytes", ErrGap, MaxBuffer)
 
 // buffer has what a subscriber has not read yet.
 type buffer struct {
@@ -55,7 +52,7 @@ func (q *buffer) put(m Message, now time.Duration) (overflow bool) {
 	defer q.mu.Unlock()
 	if overflow = q.bytes+it.size() > MaxBuffer; overflow {
 		q.items, q.bytes = fifo[item]{}, 0
-		q.push(item{gap: errOverflow})
+		q.push(item{gap: ErrOverflow})
 	}
 	if q.items.len == 0 {
 		q.since = now

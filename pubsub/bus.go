@@ -3,6 +3,7 @@ package pubsub
 import (
 	"context"
 	"errors"
+	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -30,6 +31,8 @@ const (
 var (
 	// ErrGap tells a subscriber that it may have missed messages. The subscription goes on.
 	ErrGap = errors.New("pubsub: messages may be missing")
+	// ErrOverflow is the ErrGap of a subscriber that has read too slowly, so that its buffer was dropped.
+	ErrOverflow = fmt.Errorf("%w: the subscriber has fallen behind by more than %d bytes", ErrGap, MaxBuffer)
 	// ErrTooMany says that the node is at its limit of subscriptions, channels or patterns. Nothing was added.
 	ErrTooMany = errors.New("pubsub: too many")
 )

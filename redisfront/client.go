@@ -39,7 +39,8 @@ func (c *conn) reset([][]byte) resp.Reply {
 	if c.endBlock(); c.sub != nil {
 		c.unsubscribeAll()
 	}
-	c.db, c.name, c.out.RESP3 = 0, "", false
+	c.db, c.out.RESP3 = 0, false
+	c.name.Store(nil)
 	c.setGuest(c.o.Password != "")
 	return resp.Status("RESET")
 }
@@ -78,7 +79,7 @@ func (c *conn) authenticate(user, password []byte) resp.Reply {
 	}
 	if right == 0 && c.o.Password != "" || string(user) != "default" {
 		c.counts.refusedAuths.Add(1)
-		c.log.Warn("redisfront: a client has sent a wrong user or password", "client", c.socket.RemoteAddr())
+		c.log.Warn("redisfront: a client has sent a wrong user or password", "client", c.label())
 		return resp.Error("WRONGPASS invalid username-password pair or user is disabled.")
 	}
 	c.setGuest(false)
@@ -110,7 +111,7 @@ func (c *conn) hello(args [][]byte) resp.Reply {
 
 func (c *conn) helloOptions(options [][]byte) resp.Reply {
 	var credentials [][]byte
-	name := []byte(c.name)
+	name := []byte(c.clientName())
 	for len(options) > 0 {
 		switch option := word(options[0]); {
 		case option == "auth" && len(options) >= 3:
@@ -147,8 +148,16 @@ func (c *conn) setName(name []byte) resp.Reply {
 	case len(name) > maxClientName:
 		return c.tooLarge(fmt.Sprintf("a client's name may have %d bytes", maxClientName))
 	}
-	c.name = string(name)
+	kept := string(name)
+	c.name.Store(&kept)
 	return replyOK
+}
+
+func (c *conn) clientName() string {
+	if name := c.name.Load(); name != nil {
+		return *name
+	}
+	return ""
 }
 
 func (c *conn) client(args [][]byte) resp.Reply {
@@ -156,20 +165,20 @@ func (c *conn) client(args [][]byte) resp.Reply {
 	case "id":
 		return resp.Int(int64(c.id))
 	case "getname":
-		if c.name == "" {
+		if c.clientName() == "" {
 			return resp.Reply{}
 		}
-		return text(c.name)
+		return text(c.clientName())
 	case "setname":
 		return c.setName(args[2])
-	case "info", "list":
-		flags := "N"
-		if c.sub.count() > 0 {
-			flags = "P"
+	case "info":
+		return c.clientInfo("client|info")
+	case "list":
+		return c.clientList(args[2:])
+	case "no-evict":
+		if mode := word(args[2]); mode != "on" && mode != "off" {
+			return errSyntax
 		}
-		line := fmt.Appendf(nil, "id=%d addr=%s laddr=%s name=%s flags=%s db=%d user=default resp=%d\n",
-			c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, flags, c.db, c.version())
-		return resp.Reply{Type: resp.TypeText, Bytes: line}
 	case "help":
 		return help("CLIENT", "ID", "GETNAME", "SETNAME <name>", "SETINFO <field> <value>", "INFO", "LIST")
 	}

@@ -137,3 +137,22 @@ func TestLogHasNoKeyValueOrPassword(t *testing.T) {
 		t.Errorf("the log is\n%s", log)
 	}
 }
+
+func TestClientListHasFilters(t *testing.T) {
+	startOne(t, Options{}).dial().talk(`
+		CLIENT LIST               => id=1 … cmd=client|list …
+		CLIENT LIST ID 999        =>
+		CLIENT LIST ID 999 1      => id=1 …
+		CLIENT LIST ID 1 x        => -ERR Invalid client ID
+		CLIENT LIST ID            => -ERR syntax error
+		CLIENT LIST TYPE normal   => id=1 …
+		CLIENT LIST TYPE pubsub   =>
+		CLIENT LIST TYPE replica  =>
+		CLIENT LIST TYPE x        => -ERR Unknown client type 'x'
+		CLIENT LIST TYPE normal x => -ERR syntax error
+		CLIENT NO-EVICT x         => -ERR syntax error
+		HELLO 3                   => %[…]
+		SUBSCRIBE x               => >[subscribe x :1]
+		CLIENT LIST TYPE pubsub   => =txt:id=1 … flags=P db=0 sub=1 psub=0 …
+		CLIENT LIST TYPE normal   => =txt:`)
+}

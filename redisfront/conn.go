@@ -6,10 +6,12 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/internal/crowd"
 	"github.com/peercache/peercache/redisfront/internal/budget"
+	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/outbox"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -31,7 +33,6 @@ type conn struct {
 	place  *crowd.Place // until the client has authenticated
 
 	id    uint64
-	name  string
 	db    int
 	block *block      // after MULTI
 	watch *watch      // after WATCH
@@ -39,12 +40,23 @@ type conn struct {
 	p     *pipeline   // nil while the connection waits for input
 	quit  bool
 
-	timed      bool // the socket has a read deadline
-	progressed bool // a command has ended since that was set
+	connected time.Time
+	lastMiss  keyspace.KeyHash // the last key that it has found missing in a cache with KeepDeleted
+
+	timed      bool        // the socket has a read deadline
+	owed       closeReason // what it means if that passes
+	progressed bool        // a command has ended since that was set
+
+	// Any goroutine may use these.
+	name       atomic.Pointer[string]
+	subscribed atomic.Bool // it has or had a subscription
+	blamed     atomic.Bool // the reason for its end is counted
+
+	stallLogged bool // only the monitor uses it
 }
 
 func (s *Server) newConn(socket net.Conn, encrypt bool) *conn {
-	c := &conn{Server: s, socket: socket}
+	c := &conn{Server: s, socket: socket, connected: time.Now()}
 	c.memory.Pool = &s.buffers
 	c.outbox = outbox.New(socket, &c.memory, s.o.ClientTimeout)
 	if c.stream = c.outbox; encrypt {
@@ -82,13 +94,14 @@ func (c *conn) handshake() error {
 	if !ok {
 		return nil
 	}
-	if c.timed = true; !c.readUntil(time.Now().Add(c.o.ClientTimeout)) {
+	c.timed, c.owed = true, closedSlowHandshake
+	if !c.readUntil(time.Now().Add(c.o.ClientTimeout)) {
 		return net.ErrClosed
 	}
 	err := t.Handshake()
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, os.ErrDeadlineExceeded) { // a health check sends nothing
-		c.count(causeProtocol)
-		c.log.Warn("redisfront: a TLS handshake has failed", "client", c.socket.RemoteAddr(), "err", err)
+	// A health check sends nothing. After a timeout, or if the server has closed the socket, close finds the reason.
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, net.ErrClosed) {
+		c.blame(closedBadHandshake, "err", err)
 	}
 	return err
 }
@@ -96,7 +109,17 @@ func (c *conn) handshake() error {
 // setDeadline limits the next read if the client owes something: a password, the rest of a command,
 // or the end of a large MULTI block. It returns false if the server shuts down.
 func (c *conn) setDeadline() bool {
-	owes := c.in.Guest || c.in.Partial() || c.block != nil && c.block.size > budget.Free
+	owes := true
+	switch {
+	case c.in.Guest:
+		c.owed = closedSlowAuth
+	case c.in.Partial():
+		c.owed = closedSlowCommand
+	case c.block != nil && c.block.size > budget.Free:
+		c.owed = closedSlowBlock
+	default:
+		owes = false
+	}
 	renew := !c.timed || c.progressed && !c.in.Guest
 	c.progressed = false
 	switch {
@@ -155,8 +178,7 @@ func (c *conn) badInput(err error) {
 	case errors.Is(err, resp.ErrNoMemory):
 		c.refuse(c.noMemory())
 	default:
-		c.count(causeProtocol)
-		c.log.Warn("redisfront: a client has sent something that is not the Redis protocol", "client", c.socket.RemoteAddr())
+		c.blame(closedBadInput)
 		c.reply(resp.Error("ERR " + err.Error()))
 		c.quit = true
 	}
@@ -165,13 +187,7 @@ func (c *conn) badInput(err error) {
 // close sends what is queued, and releases all that the connection holds. why is nil if the
 // server ends the connection.
 func (c *conn) close(why error) {
-	if errors.Is(why, resp.ErrNoMemory) {
-		c.count(causeMemory)
-	}
-	if c.in.Guest && errors.Is(why, net.ErrClosed) && !c.closing.Load() && c.outbox.Wait() == nil { // a newer guest has its place
-		c.count(causeConnections)
-		c.log.Warn("redisfront: a connection was closed, because too many wait for AUTH", "client", c.socket.RemoteAddr())
-	}
+	c.blameEnd(why, c.outbox.Err())
 	if c.sub != nil {
 		c.endSubscriber()
 	}
@@ -181,9 +197,8 @@ func (c *conn) close(why error) {
 		_ = t.CloseWrite() // it fails without a handshake
 	}
 	late := errors.Is(why, os.ErrDeadlineExceeded)
-	if unsent := c.outbox.Wait(); errors.Is(unsent, os.ErrDeadlineExceeded) || late && !c.closing.Load() {
-		c.count(causeTimeout)
-		c.log.Warn("redisfront: a client was too slow to authenticate, to send a command or to read", "client", c.socket.RemoteAddr(), "limit", c.o.ClientTimeout)
+	if unsent := c.outbox.Wait(); errors.Is(unsent, os.ErrDeadlineExceeded) {
+		c.blameEnd(why, unsent)
 	}
 	if half, ok := c.socket.(interface{ CloseWrite() error }); ok && (why == nil || late) && half.CloseWrite() == nil {
 		_ = c.socket.SetReadDeadline(time.Now().Add(linger))

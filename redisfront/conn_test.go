@@ -205,6 +205,9 @@ func TestGuestsCannotKeepClientsOut(t *testing.T) {
 	f.dial().talk("AUTH secret => +OK")
 	known.talk("PING => +PONG")
 	await(t, "the guests that left are counted", func() bool { return f.Stats().Errors["connections"] == 17 })
+	if closed := f.Stats().Closed; closed["too_many_before_auth"] != 17 {
+		t.Errorf("the reasons are %v", closed)
+	}
 }
 
 func TestGuestGetsNoQueueForItsReplies(t *testing.T) {

@@ -31,6 +31,7 @@ func (s *Server) openDatabases() error {
 		all[p.DB] = append(all[p.DB], keyspace.NewSpace(keyspace.Space{
 			DB: p.DB, Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0,
 			ReportsTags: p.Tags != nil && p.Cache != session.DefaultName, // the shop has its database behind that cache
+			OnKey:       s.matches.onKey(p.DB, s.matches.add(&p)),
 		}))
 	}
 	for db, d := range all {
@@ -42,7 +43,7 @@ func (s *Server) openDatabases() error {
 				return d
 			}
 			cache, _ := s.openCache(databaseCache(db), cluster.Options[[]byte]{WriteTimeout: keyspace.WriteTimeout}) // the name and the options are valid
-			return append(d, keyspace.NewSpace(keyspace.Space{DB: db, Cache: cache}))
+			return append(d, keyspace.NewSpace(keyspace.Space{DB: db, Cache: cache, OnKey: s.matches.onKey(db, nil)}))
 		})
 	}
 	return nil

@@ -60,8 +60,7 @@ func (c *conn) dispatch(args [][]byte) {
 // refuseHTTP ends the connection before anything else runs. A web page can make a browser post
 // commands to any port.
 func (c *conn) refuseHTTP() {
-	c.count(causeProtocol)
-	c.log.Warn("redisfront: a client has sent HTTP, and its connection is closed", "client", c.socket.RemoteAddr())
+	c.blame(closedHTTP)
 	c.p.reset()
 	c.quit = true
 }
@@ -193,12 +192,14 @@ func (c *conn) resolve(s *slot) resp.Reply {
 	return s.join(resp.Reply{}, steps)
 }
 
-// check counts the dropped writes among steps that have run. It returns their first error, or null.
+// check notes the dropped writes and the misses among steps that have run. It returns their first error, or null.
 func (c *conn) check(steps []keyspace.Step) (problem resp.Reply) {
 	for i := range steps {
 		switch s := &steps[i]; {
 		case s.Dropped:
-			c.counts.refusedDeleted.Add(1)
+			c.noteDropped(s)
+		case s.MissedProtected():
+			c.lastMiss = s.KeyHash()
 		case failed(problem):
 		case s.Err != nil:
 			problem = c.failure(s.Err)

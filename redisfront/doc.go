@@ -21,4 +21,9 @@
 // internal/keyspace runs when the input is used up. errors.go turns failures into replies.
 // publish.go and subscribe.go have the commands for messages, which subscriber.go writes to a connection.
 // agreement.go keeps the servers of a cluster from using different patterns for one key.
+//
+// # Trouble without an error
+//
+// closing.go names the reason for each connection that the server ends. monitor.go finds clients that do not read,
+// matches.go patterns without a key, and rewrites.go deleted keys that are written again and again.
 package redisfront

@@ -44,7 +44,7 @@ func (c *conn) info(args [][]byte) resp.Reply {
 			}
 		}
 	}
-	s, node := c.Stats(), c.node.Stats()
+	s, node := c.counters(), c.node.Stats()
 	var port any
 	if tcp, ok := c.socket.LocalAddr().(*net.TCPAddr); ok {
 		port = tcp.Port

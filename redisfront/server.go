@@ -39,6 +39,10 @@ type Server struct {
 	pipelines sync.Pool
 	counts    counts
 	census    census
+	closings  closings
+	matches   matches
+	rewrites  *rewrites
+	monitor   monitor
 	started   time.Time
 	unhook    func() // takes leave back from the node
 
@@ -79,9 +83,11 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 	for _, p := range o.Patterns {
 		s.patterns = append(s.patterns, p.withDefaults())
 	}
+	s.rewrites = newRewrites(s.patterns)
 	if err := s.openDatabases(); err != nil {
 		return nil, err
 	}
+	node.Handle(matchesService, s.matches.answer)
 	var err error
 	if s.agreement, err = s.agree(); err != nil {
 		return nil, err
@@ -92,6 +98,7 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 	if !node.Stats().Client { // clients of the cluster publish through a member. One that only copies keys needs no bus.
 		s.bus()
 	}
+	s.startMonitor()
 	s.unhook = node.OnLeave(s.leave)
 	s.pipelines.New = func() any { return &pipeline{batch: keyspace.Batch{Runner: s.runner}} }
 	return s, nil
@@ -140,8 +147,7 @@ func (s *Server) admit(socket net.Conn, encrypt bool) {
 		return
 	}
 	if !s.closing.Load() {
-		s.count(causeConnections)
-		s.log.Warn("redisfront: a connection was refused, because there are too many", "limit", s.o.MaxConnections)
+		c.blame(closedTooMany, "limit", s.o.MaxConnections)
 		if !encrypt {
 			_, _ = c.outbox.Write([]byte("-ERR max number of clients reached\r\n")) // does not wait
 		}

@@ -34,6 +34,17 @@ type Stats struct {
 	// Growing has, for each cache and type, the largest collection that has grown in the last 15 minutes,
 	// if that takes over a quarter of the limit.
 	Growing []Collection `json:"growing,omitempty"`
+	// Stalled counts the clients that have not read their messages or replies for some seconds now.
+	Stalled int `json:"stalled"`
+	// Closed counts the connections that the server has closed or refused, by the reasons that
+	// docs/reference.md lists. Each is in Errors too.
+	Closed map[string]uint64 `json:"closed"`
+	// Unmatched has the cache of each pattern. It is true if no key has ever matched the pattern on any node,
+	// although clients of this server write other keys.
+	Unmatched map[string]bool `json:"unmatched,omitempty"`
+	// Rewritten has the cache of each pattern with KeepDeleted. It counts those of RefusedDeleted that have
+	// repeated a write of the same key so often that they are no late writes. They may be lost logins.
+	Rewritten map[string]uint64 `json:"rewritten,omitempty"`
 }
 
 type cause uint8
@@ -72,12 +83,24 @@ func (s *Server) count(c cause) { s.counts.errors[c].Add(1) }
 
 // Stats returns the server's counters.
 func (s *Server) Stats() Stats {
+	stats := s.counters()
+	stats.Growing = s.growing()
+	for _, stall := range s.stalls() {
+		stats.Stalled += stall.Count
+	}
+	stats.Closed = s.closings.totals()
+	stats.Unmatched = s.matches.byCache()
+	stats.Rewritten = s.rewrites.totals()
+	return stats
+}
+
+// counters returns the part of Stats that INFO needs. It does not look at each connection.
+func (s *Server) counters() Stats {
 	c := &s.counts
 	stats := Stats{
 		Buffered: s.buffers.Used(), Accepted: c.accepted.Load(), Commands: c.commands.Load(), ErrorReplies: c.errorReplies.Load(),
 		RefusedAuths: c.refusedAuths.Load(), RefusedDeleted: c.refusedDeleted.Load(), Errors: make(map[string]uint64, causes),
 	}
-	stats.Growing = s.growing()
 	for i, name := range causeNames {
 		stats.Errors[name] = c.errors[i].Load()
 	}

@@ -212,7 +212,7 @@ func TestMessagesStayBetweenTheirConfirmations(t *testing.T) {
 
 func TestSubscriberThatFallsBehindIsClosed(t *testing.T) {
 	log := logged(t, Options{ClientTimeout: generous}, fallBehind)
-	if !strings.Contains(log, "may have missed a message") || strings.Contains(log, "secret") {
+	if !strings.Contains(log, "read more slowly than its messages arrived") || strings.Contains(log, "secret") {
 		t.Errorf("the log is %q", log)
 	}
 }
@@ -236,6 +236,7 @@ func fallBehind(f *front) {
 		slow.hears("closed")
 	}
 	f.expectErrors("gap", 1)
+	f.expectClosed("fell_behind")
 }
 
 func TestSubscriberMayBeIdleButMustRead(t *testing.T) {
@@ -282,5 +283,6 @@ func TestSubscribersWhenNodesGo(t *testing.T) {
 		crashes.hears("[message x v]", "closed")
 		stays.hears("closed")
 		stays.front.expectErrors("gap", 1)
+		stays.front.expectClosed("gap")
 	})
 }

@@ -42,6 +42,7 @@ func (c *conn) startSubscriber() error {
 		return err
 	}
 	c.sub = &subscriber{Subscription: subscription, done: make(chan struct{}), turn: newTurn(), names: [2]map[string]struct{}{{}, {}}}
+	c.subscribed.Store(true)
 	c.sub.turn.Lock()
 	go c.pump() // ends with the subscription, at the latest in endSubscriber
 	return nil
@@ -91,9 +92,14 @@ func (c *conn) writeMessages(limit int) (more bool) {
 
 // missed ends the messages. The Redis protocol can tell a client of a gap only by closing its connection.
 func (c *conn) missed(why error) {
-	if c.sub.ended = true; !c.closing.Load() && c.sub.count() > 0 {
-		c.count(causeGap)
-		c.log.Warn("redisfront: a subscriber may have missed a message, so its connection is closed", "client", c.socket.RemoteAddr(), "err", why)
+	c.sub.ended = true
+	if c.closing.Load() || c.sub.count() == 0 {
+		return
+	}
+	if errors.Is(why, pubsub.ErrOverflow) {
+		c.blame(closedFellBehind, "limit", pubsub.MaxBuffer)
+	} else {
+		c.blame(closedGap, "err", why)
 	}
 }
 

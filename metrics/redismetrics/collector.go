@@ -31,10 +31,16 @@ var (
 	refusedDeleted = desc("sets_refused_deleted_total", "Late writes of a deleted key that were answered with OK, and stored nothing.")
 	failures       = desc("errors_total", "Commands and connections that failed, by cause.", "cause")
 	fill           = desc("collection_fill_ratio", "Size of the largest growing hash, set or sorted set over the limit of a value, from a quarter on.", "cache", "type")
+	stalled        = desc("clients_stalled", "Subscribers and other clients that do not read now.")
+	closed         = desc("connections_closed_total", "Connections that the node has closed or refused, by reason.", "reason")
+	unmatched      = desc("pattern_unmatched", "1 if the pattern of a cache has never matched a key, although clients write other keys.", "cache")
+	rewritten      = desc("deleted_rewritten_total", "Dropped writes of a deleted key that was written again and again. They may be lost logins.", "cache")
 )
 
 func (c collector) Describe(descs chan<- *prometheus.Desc) {
-	descs <- fill // it has no series until a collection is large
+	descs <- fill      // it has no series until a collection is large
+	descs <- unmatched // these two have none without a pattern
+	descs <- rewritten
 	prometheus.DescribeByCollect(c, descs)
 }
 
@@ -51,9 +57,26 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	count(refusedAuths, s.RefusedAuths)
 	count(refusedDeleted, s.RefusedDeleted)
 	for _, g := range s.Growing {
-		out <- prometheus.MustNewConstMetric(fill, prometheus.GaugeValue, float64(g.Bytes)/float64(g.Limit), strings.ToValidUTF8(g.Cache, "\uFFFD"), g.Type)
+		out <- prometheus.MustNewConstMetric(fill, prometheus.GaugeValue, float64(g.Bytes)/float64(g.Limit), label(g.Cache), g.Type)
 	}
 	for cause, n := range s.Errors {
 		count(failures, n, cause)
 	}
+	out <- prometheus.MustNewConstMetric(stalled, prometheus.GaugeValue, float64(s.Stalled))
+	for reason, n := range s.Closed {
+		count(closed, n, reason)
+	}
+	for cache, isUnmatched := range s.Unmatched {
+		value := 0.0
+		if isUnmatched {
+			value = 1
+		}
+		out <- prometheus.MustNewConstMetric(unmatched, prometheus.GaugeValue, value, label(cache))
+	}
+	for cache, n := range s.Rewritten {
+		count(rewritten, n, label(cache))
+	}
 }
+
+// label returns a cache's name as Prometheus accepts it.
+func label(cache string) string { return strings.ToValidUTF8(cache, "\uFFFD") }

@@ -42,11 +42,13 @@ func TestEachFigureHasItsMetric(t *testing.T) {
 		Connections: 1, Buffered: 2, Accepted: 3, Commands: 4, ErrorReplies: 5, RefusedAuths: 6, RefusedDeleted: 7,
 		Errors:  map[string]uint64{"timeout": 8},
 		Growing: []redisfront.Collection{{Cache: "redis-0", Type: "zset", Bytes: 3, Limit: 4}},
+		Stalled: 9, Closed: map[string]uint64{"gap": 10}, Unmatched: map[string]bool{"logins": true}, Rewritten: map[string]uint64{"logins": 11},
 	}
 	want := map[string]float64{
 		"connections": 1, "buffered_bytes": 2, "connections_accepted_total": 3, "commands_total": 4, "error_replies_total": 5,
 		"auths_refused_total": 6, "sets_refused_deleted_total": 7, "errors_total timeout": 8,
 		"collection_fill_ratio redis-0 zset": 0.75,
+		"clients_stalled":                    9, "connections_closed_total gap": 10, "pattern_unmatched logins": 1, "deleted_rewritten_total logins": 11,
 	}
 	got := gather(t, collector{func() redisfront.Stats { return stats }})
 	if fields := reflect.TypeOf(stats).NumField(); !maps.Equal(got, want) || len(got) != fields {
@@ -61,7 +63,9 @@ func TestDocsListAllMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	known := map[string]bool{"peercache_redis_collection_fill_ratio": true} // it has no series yet
+	known := map[string]bool{ // these have no series yet
+		"peercache_redis_collection_fill_ratio": true, "peercache_redis_pattern_unmatched": true, "peercache_redis_deleted_rewritten_total": true,
+	}
 	for name := range gather(t, NewCollector(server)) {
 		for word := range strings.FieldsSeq("peercache_redis_" + name) {
 			known[word] = true

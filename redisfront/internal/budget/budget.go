@@ -40,6 +40,13 @@ func (a *Account) Take(n int) bool { return a.add(int64(n), false) }
 // Force reserves n bytes that are in use already, even if there is no room.
 func (a *Account) Force(n int) { a.add(int64(n), true) }
 
+// Held returns the bytes that are reserved now.
+func (a *Account) Held() int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.held
+}
+
 // Give returns n bytes.
 func (a *Account) Give(n int) {
 	if n != 0 {

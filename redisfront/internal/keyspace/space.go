@@ -5,7 +5,7 @@
 // unit.go runs the commands of one key on its record, and run.go makes that one call of
 // the cache. scan.go lists keys, and purge.go deletes some of them. large.go has the
 // rules for large values, and watch.go those of WATCH. guard.go refuses the keys for
-// which the nodes have different caches.
+// which the nodes have different caches. step.go describes a step that has run.
 package keyspace
 
 import (
@@ -26,6 +26,8 @@ type Space struct {
 	KeepDeleted bool
 	// ReportsTags makes it an error if KeepDeleted refuses a key that was not deleted, because of a tag.
 	ReportsTags bool
+	// OnKey, if not nil, learns of each command's key before the command runs. It must not keep the key.
+	OnKey func(key []byte, writes bool)
 
 	memory hook.Cache
 }

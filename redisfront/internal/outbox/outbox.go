@@ -42,6 +42,9 @@ type Conn struct {
 	queued  int      // its cost in bytes
 	grown   bool     // since drain began its write
 	err     error    // that ended drain
+	// While the queue is not empty:
+	sentAt  time.Time // when drain began with its chunk
+	grownAt time.Time // when the last chunk was added
 }
 
 // New returns a connection that closes c if the client neither reads nor asks for more within the
@@ -95,12 +98,14 @@ func (o *Conn) enqueue(chunk []byte) error {
 			return o.err
 		case len(o.queue) == 0:
 			o.memory.Force(cost)
+			o.sentAt = time.Now()
 			go o.drain() // ends when the queue is empty, or a write fails
 		case o.queued+cost > o.Limit || !o.memory.Take(cost):
 			o.changed.Wait()
 			continue
 		}
 		o.queue, o.queued, o.grown = append(o.queue, bytes.Clone(chunk)), o.queued+cost, true
+		o.grownAt = time.Now()
 		return nil
 	}
 }
@@ -112,6 +117,7 @@ func (o *Conn) drain() {
 		chunk := o.queue[0]
 		if o.err == nil {
 			o.err = o.send(chunk)
+			o.sentAt = time.Now()
 		}
 		o.queue[0], o.queue = nil, o.queue[1:]
 		o.queued -= len(chunk) + chunkCost
@@ -145,6 +151,25 @@ func (o *Conn) Wait() error {
 	for len(o.queue) > 0 {
 		o.changed.Wait()
 	}
+	return o.err
+}
+
+// Waiting returns how long the client has taken no chunk from the queue, and how long the queue has
+// neither shrunk nor grown. Both are 0 if the queue is empty. Any goroutine may call it.
+func (o *Conn) Waiting() (unread, unchanged time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.queue) == 0 {
+		return 0, 0
+	}
+	unread = time.Since(o.sentAt)
+	return unread, min(unread, time.Since(o.grownAt))
+}
+
+// Err returns the error of a write that has failed, or nil. It does not wait, and any goroutine may call it.
+func (o *Conn) Err() error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	return o.err
 }
 

@@ -1,0 +1,103 @@
+// Package symptoms carries what a node's Redis listeners notice about their clients to the node's dashboard.
+// So the dashboard does not depend on the listener. A Report has no key, value or channel.
+//
+// Nodes send each other reports as JSON, which may only gain fields. A report has ages and no times,
+// because the clocks of the nodes may differ.
+package symptoms
+
+import (
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/hook"
+)
+
+// Kept is how long a report has an event.
+const Kept = 15 * time.Minute
+
+// Report is what the listeners of one node have noticed.
+type Report struct {
+	Stalled   []Stall     `json:"stalled,omitempty"`
+	Closed    []Closing   `json:"closed,omitempty"`
+	Unmatched []Unmatched `json:"unmatched,omitempty"`
+	Rewritten []Rewritten `json:"rewritten,omitempty"`
+}
+
+// Stall describes the subscribers, or the other clients, that do not read now.
+type Stall struct {
+	Subscribers bool          `json:"subscribers"`
+	Count       int           `json:"count"`
+	Client      string        `json:"client"` // the one that has stalled first
+	For         time.Duration `json:"for"`
+}
+
+// StalledRemedy says what to do about a client that does not read or write.
+const StalledRemedy = "Check whether that process is blocked, paused or overloaded."
+
+// Closing is the last connection that a listener has closed or refused for one reason.
+type Closing struct {
+	Reason  string        `json:"reason"` // the label of the metric
+	Title   string        `json:"title"`
+	Why     string        `json:"why"`
+	Remedy  string        `json:"remedy"`
+	Client  string        `json:"client"`
+	Age     time.Duration `json:"age"`
+	Earlier int           `json:"earlier"` // how many came before it, in about the time of Kept
+}
+
+// Unmatched is a pattern that no key has matched, although clients write other keys.
+type Unmatched struct {
+	Pattern string `json:"pattern"` // as users write it, in quotes
+	Remedy  string `json:"remedy"`
+	// OtherDB says that keys with its prefix are written to another database, which Remedy names.
+	OtherDB bool `json:"other_db,omitempty"`
+}
+
+// Rewritten is a cache in which a client has written a deleted key again and again.
+type Rewritten struct {
+	Cache string        `json:"cache"`
+	Age   time.Duration `json:"age"` // of the last such write
+}
+
+// RewrittenRemedy says what to do about a Rewritten.
+const RewrittenRemedy = "Give each login a new session id: in PHP, set session.use_strict_mode = 1. " +
+	"Keys that are meant to come back, such as locks, need a pattern without keep-deleted."
+
+// Listeners are those of one node.
+type Listeners struct {
+	mu      sync.Mutex // guards reports
+	reports map[*func(*Report)]struct{}
+}
+
+// Of returns the listeners of a *cluster.Node.
+func Of(node any) *Listeners {
+	type key struct{}
+	l, _ := hook.Cluster.Attached(node).LoadOrStore(key{}, new(Listeners))
+	return l.(*Listeners)
+}
+
+// Add adds a listener, given by the function that appends its symptoms to a report.
+func (l *Listeners) Add(report func(*Report)) (remove func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.reports == nil {
+		l.reports = make(map[*func(*Report)]struct{})
+	}
+	l.reports[&report] = struct{}{}
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.reports, &report)
+	}
+}
+
+// Report asks all listeners.
+func (l *Listeners) Report() Report {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var r Report
+	for report := range l.reports {
+		(*report)(&r)
+	}
+	return r
+}

@@ -1,0 +1,63 @@
+package redisfront
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// clientList is CLIENT LIST. It shows only the connection that asks, if that passes the filter.
+func (c *conn) clientList(filter [][]byte) resp.Reply {
+	listed := len(filter) == 0
+	switch {
+	case listed:
+	case len(filter) == 2 && word(filter[0]) == "type":
+		switch word(filter[1]) {
+		case "normal":
+			listed = c.sub.count() == 0
+		case "pubsub":
+			listed = c.sub.count() > 0
+		case "master", "replica", "slave":
+		default:
+			return errorf("ERR Unknown client type '%s'", quote(filter[1]))
+		}
+	case len(filter) >= 2 && word(filter[0]) == "id":
+		for _, arg := range filter[1:] {
+			id, ok := keyop.ParseInt(arg)
+			if !ok {
+				return resp.Error("ERR Invalid client ID")
+			}
+			listed = listed || id == int64(c.id)
+		}
+	default:
+		return errSyntax
+	}
+	if !listed {
+		return resp.Reply{Type: resp.TypeText, Bytes: []byte{}}
+	}
+	return c.clientInfo("client|list")
+}
+
+// clientInfo has all fields of Redis 7.0 in their order, because clients expect each of them. Those that
+// describe the insides of Redis are constant.
+func (c *conn) clientInfo(command string) resp.Reply {
+	flags, channels, patterns := "", 0, 0
+	if c.sub.count() > 0 {
+		flags += "P"
+		channels, patterns = len(c.sub.names[byChannel]), len(c.sub.names[byPattern])
+	}
+	if c.socket.LocalAddr().Network() == "unix" {
+		flags += "U"
+	}
+	if flags == "" {
+		flags = "N"
+	}
+	age := int64(time.Since(c.connected).Seconds())
+	line := fmt.Appendf(nil, "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=0 flags=%s db=%d sub=%d psub=%d ssub=0 multi=-1 ",
+		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.clientName(), age, flags, c.db, channels, patterns)
+	line = fmt.Appendf(line, "qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=%d ", c.memory.Held())
+	line = fmt.Appendf(line, "events=r cmd=%s user=default redir=-1 resp=%d\n", command, c.version())
+	return resp.Reply{Type: resp.TypeText, Bytes: line}
+}

@@ -1,0 +1,203 @@
+package redisfront
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/symptoms"
+	"github.com/peercache/peercache/redisfront/internal/resp"
+)
+
+// closeReason says why the server has closed or refused a connection.
+type closeReason uint8
+
+const (
+	closedUnreadMessages closeReason = iota
+	closedFellBehind
+	closedGap
+	closedUnreadReplies
+	closedSlowCommand
+	closedSlowBlock
+	closedMemory
+	closedTooMany
+	closedTooManyGuests
+	closedSlowAuth
+	closedSlowHandshake
+	closedBadHandshake
+	closedBadInput
+	closedHTTP
+	closeReasons
+)
+
+const (
+	checkClient     = symptoms.StalledRemedy
+	checkSubscriber = "It has missed messages. " + checkClient
+)
+
+// closeTexts has the words for each reason. The dashboard shows only the reasons with a title, because a port
+// scanner or a health check can cause the others.
+var closeTexts = [closeReasons]struct {
+	name   string // in Stats.Closed
+	cause  cause
+	why    string // in the log, and on the dashboard
+	title  string
+	remedy string
+}{
+	closedUnreadMessages: {
+		"unread_messages", causeTimeout, "the subscriber did not read its messages",
+		"A subscriber did not read, and was disconnected", checkSubscriber,
+	},
+	closedFellBehind: {
+		"fell_behind", causeGap, "the subscriber read more slowly than its messages arrived",
+		"A subscriber fell behind, and was disconnected", checkSubscriber,
+	},
+	closedGap: {
+		"gap", causeGap, "the subscriber may have missed a message while a node was out of reach",
+		"A subscriber was disconnected after a gap", "The client is not at fault. It must subscribe again.",
+	},
+	closedUnreadReplies: {
+		"unread_replies", causeTimeout, "the client did not read its replies",
+		"A Redis client did not read, and was disconnected", checkClient,
+	},
+	closedSlowCommand: {
+		"slow_command", causeTimeout, "the client did not send the rest of a command",
+		"A Redis client stopped within a command, and was disconnected", checkClient,
+	},
+	closedSlowBlock: {
+		"slow_block", causeTimeout, "the client did not end a large MULTI block",
+		"A Redis client stopped within MULTI, and was disconnected", checkClient,
+	},
+	closedMemory: {
+		"memory", causeMemory, "the buffers had no room for the client's command",
+		"A Redis client was disconnected for lack of buffers", "Look for clients that send large commands or do not read.",
+	},
+	closedTooMany: {
+		"too_many", causeConnections, "the node had too many connections",
+		"A Redis connection was refused", "Look for a client that does not close its connections.",
+	},
+	closedTooManyGuests: {
+		"too_many_before_auth", causeConnections, "too many connections waited for AUTH",
+		"A Redis connection was closed before AUTH", "Look for a client that connects and sends no password.",
+	},
+	closedSlowAuth:      {name: "slow_auth", cause: causeTimeout, why: "the client did not authenticate in time"},
+	closedSlowHandshake: {name: "slow_handshake", cause: causeTimeout, why: "the client did not finish its TLS handshake in time"},
+	closedBadHandshake:  {name: "bad_handshake", cause: causeProtocol, why: "the TLS handshake has failed"},
+	closedBadInput:      {name: "bad_input", cause: causeProtocol, why: "the client has sent something that is not the Redis protocol"},
+	closedHTTP:          {name: "http", cause: causeProtocol, why: "the client has sent HTTP"},
+}
+
+// blame counts and logs why the server ends a connection. Only the first reason counts, because the others
+// follow from it. Any goroutine may call it.
+func (c *conn) blame(reason closeReason, details ...any) {
+	if c.blamed.Swap(true) {
+		return
+	}
+	texts := &closeTexts[reason]
+	client := c.label()
+	c.closings.note(reason, client, time.Now())
+	c.count(texts.cause)
+	c.log.Warn("redisfront: a connection was closed, because "+texts.why, append([]any{"client", client}, details...)...)
+}
+
+// blameEnd finds the reason for a connection that has ended. why has ended its reads, and unsent its writes.
+func (c *conn) blameEnd(why, unsent error) {
+	switch {
+	case errors.Is(why, resp.ErrNoMemory):
+		c.blame(closedMemory, "limit", c.o.MaxBuffers)
+	case errors.Is(unsent, os.ErrDeadlineExceeded) && c.subscribed.Load():
+		c.blame(closedUnreadMessages, "limit", c.o.ClientTimeout)
+	case errors.Is(unsent, os.ErrDeadlineExceeded):
+		c.blame(closedUnreadReplies, "limit", c.o.ClientTimeout)
+	case c.closing.Load(): // the server itself has ended the read
+	case errors.Is(why, os.ErrDeadlineExceeded):
+		c.blame(c.owed, "limit", c.o.ClientTimeout)
+	case errors.Is(why, net.ErrClosed) && c.in.Guest && unsent == nil: // a newer guest has its place
+		c.blame(closedTooManyGuests)
+	case why != nil && !errors.Is(why, io.EOF) && !c.blamed.Load():
+		c.log.Debug("redisfront: a connection has broken", "client", c.label(), "err", why)
+	}
+}
+
+// label names a client in the log and on the dashboard. Any goroutine may call it.
+func (c *conn) label() string {
+	const maxShown = 64
+	label := fmt.Sprint(c.socket.RemoteAddr())
+	if c.socket.LocalAddr().Network() == "unix" { // its clients have no address
+		label = fmt.Sprintf("id %d at the Unix socket", c.id)
+	}
+	if name := c.clientName(); name != "" {
+		label += " (" + name[:min(len(name), maxShown)] + ")"
+	}
+	return label
+}
+
+// closings has the connections that a server has closed, by reason.
+type closings struct {
+	mu      sync.Mutex // guards reasons
+	reasons [closeReasons]closeCount
+}
+
+type closeCount struct {
+	total   uint64
+	client  string // the last one
+	at      time.Time
+	minutes [symptoms.Kept/time.Minute + 1]minuteCount // a ring
+}
+
+type minuteCount struct {
+	minute int64 // since 1970
+	count  int
+}
+
+func (all *closings) note(reason closeReason, client string, now time.Time) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	c := &all.reasons[reason]
+	c.total++
+	c.client, c.at = client, now
+	minute := now.Unix() / 60
+	slot := &c.minutes[uint64(minute)%uint64(len(c.minutes))]
+	if slot.minute != minute {
+		*slot = minuteCount{minute: minute}
+	}
+	slot.count++
+}
+
+func (all *closings) totals() map[string]uint64 {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	totals := make(map[string]uint64, closeReasons)
+	for reason := range all.reasons {
+		totals[closeTexts[reason].name] = all.reasons[reason].total
+	}
+	return totals
+}
+
+// recent returns what the dashboard shows.
+func (all *closings) recent(now time.Time) (list []symptoms.Closing) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	firstMinute := now.Add(-symptoms.Kept).Unix() / 60
+	for reason := range all.reasons {
+		c, texts := &all.reasons[reason], &closeTexts[reason]
+		if texts.title == "" || now.Sub(c.at) >= symptoms.Kept {
+			continue
+		}
+		count := 0
+		for _, slot := range c.minutes {
+			if slot.minute >= firstMinute {
+				count += slot.count
+			}
+		}
+		list = append(list, symptoms.Closing{
+			Reason: texts.name, Title: texts.title, Why: texts.why, Remedy: texts.remedy,
+			Client: c.client, Age: now.Sub(c.at), Earlier: max(count-1, 0),
+		})
+	}
+	return list
+}

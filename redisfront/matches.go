@@ -1,0 +1,220 @@
+package redisfront
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/symptoms"
+)
+
+const (
+	// matchesService is the service of cluster.Node.Ask that lists the patterns which are known to have
+	// matched a key. The answer is a JSON list of layout.Place.
+	matchesService = "peercache/redis/matches"
+	// matchWait is how long a pattern may stay without a key after the first write of another key.
+	// It is also the time between two checks.
+	matchWait = 10 * time.Second
+	// matchPollIdle is the time between two checks while no other key is written. By them a restarted
+	// node learns what the others know, before these restart too.
+	matchPollIdle = time.Minute
+	// matchAskAtOnce is how many members a check asks at the same time.
+	matchAskAtOnce = 16
+)
+
+// matches finds the patterns that no key has ever matched, on any node. Their prefix or database may be wrong,
+// and then the sessions are in the cache of a database, without protection.
+type matches struct {
+	patterns     []*patternUse
+	otherWritten atomic.Bool // a client of this server has written a key outside the patterns
+
+	// Only the monitor uses these.
+	sawOther  bool
+	nextCheck time.Time
+}
+
+// patternUse is what is known about the keys of one pattern.
+type patternUse struct {
+	place   layout.Place
+	matched atomic.Bool  // on some node
+	otherDB atomic.Int32 // 1 more than another database in which a key with the prefix was written; 0: none
+	warned  atomic.Bool
+}
+
+func (m *matches) add(p *Pattern) *patternUse {
+	use := &patternUse{place: layout.Place{DB: p.DB, Prefix: layout.Text(p.prefix()), Cache: layout.Text(p.Cache)}}
+	m.patterns = append(m.patterns, use)
+	return use
+}
+
+// onKey returns the keyspace.Space.OnKey of a pattern's cache, or with nil that of a database's own cache.
+// It runs for each command, so it stores only what has changed.
+func (m *matches) onKey(db int, use *patternUse) func(key []byte, writes bool) {
+	takesAll := use == nil || use.place.Prefix == ""
+	return func(key []byte, writes bool) {
+		if use != nil && !use.matched.Load() {
+			use.matched.Store(true)
+		}
+		if writes && takesAll {
+			m.noteOther(db, key)
+		}
+	}
+}
+
+// noteOther notes the write of a key that has none of its database's prefixes.
+func (m *matches) noteOther(db int, key []byte) {
+	if !m.otherWritten.Load() {
+		m.otherWritten.Store(true)
+	}
+	for _, use := range m.patterns {
+		if use.matched.Load() || use.otherDB.Load() != 0 {
+			continue
+		}
+		prefix := string(use.place.Prefix)
+		if prefix != "" && len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix {
+			use.otherDB.Store(int32(db) + 1)
+		}
+	}
+}
+
+// answer is the handler of matchesService.
+func (m *matches) answer(context.Context, string) ([]byte, error) {
+	var matched []layout.Place
+	for _, use := range m.patterns {
+		if use.matched.Load() {
+			matched = append(matched, use.place)
+		}
+	}
+	return json.Marshal(matched)
+}
+
+// unproven returns the patterns that are not known to have matched.
+func (m *matches) unproven() []*patternUse {
+	return slices.DeleteFunc(slices.Clone(m.patterns), func(use *patternUse) bool { return use.matched.Load() })
+}
+
+// checkMatches asks the cluster about the unproven patterns when that is due, and warns of those that remain.
+func (s *Server) checkMatches(ctx context.Context) {
+	m := &s.matches
+	if !m.sawOther && m.otherWritten.Load() {
+		m.sawOther = true
+		m.nextCheck = time.Now().Add(matchWait)
+	}
+	if time.Now().Before(m.nextCheck) {
+		return
+	}
+	certain := s.learnMatches(ctx)
+	m.nextCheck = time.Now().Add(matchPollIdle)
+	if m.sawOther {
+		m.nextCheck = time.Now().Add(matchWait)
+	}
+	for _, use := range m.patterns {
+		switch matched := use.matched.Load(); {
+		case matched && use.warned.Swap(false):
+			s.o.Logger.Info("redisfront: a pattern has now matched a key", "pattern", use.name())
+		case !matched && certain && m.sawOther && !use.warned.Swap(true):
+			s.o.Logger.Warn("redisfront: a pattern has matched no key, although clients write other keys",
+				"pattern", use.name(), "remedy", use.remedy())
+		}
+	}
+}
+
+// learnMatches marks the patterns that have matched on another node, or whose cache has keys. It reports
+// whether all members have answered.
+func (s *Server) learnMatches(ctx context.Context) (certain bool) {
+	if len(s.matches.unproven()) == 0 {
+		return true
+	}
+	var asking errgroup.Group // each call ends after the node's RequestTimeout
+	asking.SetLimit(matchAskAtOnce)
+	asking.Go(func() error { return s.countMatches(ctx) })
+	for _, member := range s.node.Members() {
+		if member.State == "alive" && !member.Self {
+			asking.Go(func() error { return s.askMatches(ctx, member.Name) })
+		}
+	}
+	return asking.Wait() == nil
+}
+
+// countMatches finds the matches that no listener can tell of: those before a restart, of an import, or on a
+// node of an older version.
+func (s *Server) countMatches(ctx context.Context) error {
+	unproven := s.matches.unproven()
+	var caches []string
+	for _, use := range unproven {
+		caches = append(caches, string(use.place.Cache))
+	}
+	counts, err := s.node.CountKeys(ctx, caches...)
+	for i, count := range counts {
+		if count.Keys > 0 {
+			unproven[i].matched.Store(true)
+		}
+	}
+	return err
+}
+
+func (s *Server) askMatches(ctx context.Context, member string) error {
+	answer, err := s.node.Ask(ctx, member, matchesService, "")
+	if errors.Is(err, cluster.ErrUnavailable) || errors.Is(err, cluster.ErrOverloaded) || ctx.Err() != nil {
+		return err
+	}
+	if err != nil { // it has no listener, or an older one
+		return nil
+	}
+	var matched []layout.Place
+	if err := json.Unmarshal(answer, &matched); err != nil {
+		return err
+	}
+	for _, use := range s.matches.patterns {
+		if slices.Contains(matched, use.place) {
+			use.matched.Store(true)
+		}
+	}
+	return nil
+}
+
+// isUnmatched reports whether the warning holds now.
+func (use *patternUse) isUnmatched() bool { return use.warned.Load() && !use.matched.Load() }
+
+// name returns the pattern for the log, which adds quotes itself.
+func (use *patternUse) name() string {
+	name := string(use.place.Prefix + "*=" + use.place.Cache)
+	if use.place.DB != 0 {
+		name += fmt.Sprintf(",db=%d", use.place.DB)
+	}
+	return name
+}
+
+func (use *patternUse) remedy() string {
+	if db := use.otherDB.Load() - 1; db >= 0 {
+		return fmt.Sprintf("Clients write keys with this prefix to database %d, and the pattern is for database %d. "+
+			"Give it db=%[1]d in -redis-cache on all nodes.", db, use.place.DB)
+	}
+	return "Log in once. If this warning stays, compare the prefix and db= in -redis-cache with the keys that redis-cli --scan lists."
+}
+
+func (m *matches) unmatched() (list []symptoms.Unmatched) {
+	for _, use := range m.patterns {
+		if use.isUnmatched() {
+			list = append(list, symptoms.Unmatched{Pattern: use.place.String(), Remedy: use.remedy(), OtherDB: use.otherDB.Load() != 0})
+		}
+	}
+	return list
+}
+
+// byCache returns Stats.Unmatched.
+func (m *matches) byCache() map[string]bool {
+	unmatched := make(map[string]bool, len(m.patterns))
+	for _, use := range m.patterns {
+		unmatched[string(use.place.Cache)] = use.isUnmatched()
+	}
+	return unmatched
+}
