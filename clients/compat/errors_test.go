@@ -11,7 +11,7 @@ import (
 const sessionPattern = "sess:*=logins,keep-deleted=10m"
 
 // phpredis returns false for a reply that begins with ERR, and applications take that for a miss.
-func TestPHPThrowsForEveryFailure(t *testing.T) {
+func TestPHPThrowsForOurCodes(t *testing.T) {
 	t.Parallel()
 	onlyPeercache(t)
 	need(t, "install the Debian packages php-cli and php-redis", "php", "--ri", "redis")
@@ -19,6 +19,19 @@ func TestPHPThrowsForEveryFailure(t *testing.T) {
 		"php", "php/errors.php", "REDIS_A", "llen", "watch-two", "large", "deleted", "endless", "lpush-in-script")
 	fenced := startNode(t, []string{"-fence", "2"})
 	pair{a: fenced.Redis}.expect(t, "UNAVAILABLE UNAVAILABLE UNAVAILABLE", "php", "php/errors.php", "REDIS_A", "get", "incr", "del")
+}
+
+// docs/redis.md tells users how to notice these failures.
+func TestPHPReturnsFalseInPlaceOfAnArray(t *testing.T) {
+	t.Parallel()
+	onlyPeercache(t)
+	need(t, "install the Debian packages php-cli and php-redis", "php", "--ri", "redis")
+	fenced := pair{a: startNode(t, []string{"-fence", "2", "-request-timeout", "100ms"}).Redis}
+	for _, method := range []string{"mget", "hgetall", "smembers"} {
+		fenced.expect(t, `false "UNAVAILABLE" true "none"`, "php", "php/errors.php", "REDIS_A", method, "last-error", "clear-error", "last-error")
+	}
+	fenced.expect(t, `[false,0] "none"`, "php", "php/errors.php", "REDIS_A", "scan", "last-error")
+	fenced.expect(t, "UNAVAILABLE", "php", "php/errors.php", "REDIS_A", "raw-scan")
 }
 
 // go-redis sends a whole pipeline again if its first reply has one of several codes.

@@ -67,6 +67,14 @@ func TestDjango(t *testing.T) {
 	startPair(t).expect(t, "ok", python, "python/django_site.py")
 }
 
+func TestRedisPyReadsClientInfoAsFromRedis(t *testing.T) {
+	t.Parallel()
+	need(t, "install the Debian package python3-redis", python, "-c", "import redis")
+	const script = "python/client_info.py"
+	want := pair{a: startRedis(t)}.run(t, python, script)
+	startPair(t).expect(t, want, python, script)
+}
+
 func TestRuby(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, packages, libraries string }{

@@ -1,6 +1,6 @@
 <?php
 
-// Prints the code of each exception of phpredis. Usage: errors.php REDIS_A|REDIS_B METHOD...
+// Prints the code of each exception of phpredis, or else the result. Usage: errors.php REDIS_A|REDIS_B METHOD...
 
 declare(strict_types=1);
 
@@ -13,6 +13,16 @@ $calls = [
     'get' => fn () => $redis->get('k'),
     'incr' => fn () => $redis->incr('k'),
     'del' => fn () => $redis->del('k'),
+    'mget' => fn () => $redis->mGet(['a', 'b']),
+    'hgetall' => fn () => $redis->hGetAll('k'),
+    'smembers' => fn () => $redis->sMembers('k'),
+    'last-error' => fn () => strtok($redis->getLastError() ?? 'none', ' '),
+    'clear-error' => fn () => $redis->clearLastError(),
+    'scan' => function () use ($redis) {
+        $cursor = null;
+        return [$redis->scan($cursor), $cursor];
+    },
+    'raw-scan' => fn () => $redis->rawCommand('SCAN', '0'),
     'llen' => fn () => $redis->lLen('k'),
     'watch-two' => fn () => $redis->watch(['a', 'b']),
     'tag' => fn () => $redis->zAdd('tag', ['NX'], -1, 'page'),
