@@ -1,0 +1,99 @@
+package dashboard
+
+import (
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/symptoms"
+	"github.com/peercache/peercache/redisfront"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// listed returns the text of the trouble with a title, or "".
+func (s *state) listed(title string) string {
+	for _, v := range append([]verdict{s.Headline}, s.Troubles...) {
+		if v.Title == title {
+			return v.Text
+		}
+	}
+	return ""
+}
+
+func expectTrouble(t testing.TB, d *dashboard, title string, parts ...string) *state {
+	t.Helper()
+	s := await(t, d, title, func(s *state) bool { return s.listed(title) != "" })
+	for _, part := range parts {
+		if !strings.Contains(s.listed(title), part) {
+			t.Errorf("%s: %q lacks %q", title, s.listed(title), part)
+		}
+	}
+	return s
+}
+
+// sendToListener starts a Redis listener, and sends it commands.
+func sendToListener(t *harness.Bubble, n *cluster.Node, p redisfront.Pattern, commands string) {
+	server, err := redisfront.New(n, redisfront.Options{Patterns: []redisfront.Pattern{p}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = server.Close() })
+	process := t.Procs[n.Name()]
+	l, err := process.Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { _ = server.Serve(l) }() // ends with the server
+	c, err := process.Dial(t.Context(), "tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Close() })
+	if _, err := io.WriteString(c, commands); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestListenerReachesThePageOfAnotherNode(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes, all := start(t, 2, Options{})
+		sendToListener(t, nodes[0], redisfront.Pattern{Match: "sess:*", Cache: "logins"}, "SELECT 1\nSET sess:a v\n")
+		expectTrouble(t, all[1], `The Redis pattern "sess:*=logins" has matched no key`, "db=1")
+	})
+}
+
+func TestSymptomsAreTroubleAndThenPast(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes, all := start(t, 2, Options{})
+		began := time.Now()
+		stall := func(client string, since time.Duration) func(*symptoms.Report) {
+			return func(r *symptoms.Report) {
+				r.Stalled = append(r.Stalled, symptoms.Stall{Subscribers: true, Count: 1, Client: client, For: since})
+			}
+		}
+		endFirst := symptoms.Of(nodes[0]).Add(stall("a:1", 7*time.Second))
+		expectTrouble(t, all[1], "A subscriber does not read", "a:1 on "+nodes[0].Name(), "7 s")
+		endSecond := symptoms.Of(nodes[1]).Add(stall("b:1", 9*time.Second))
+		expectTrouble(t, all[1], "2 subscribers do not read", "b:1 on "+nodes[1].Name())
+		endFirst()
+		endSecond()
+
+		for i, n := range nodes {
+			symptoms.Of(n).Add(func(r *symptoms.Report) {
+				age := time.Since(began) + time.Duration(i)*time.Second
+				r.Closed = append(r.Closed, symptoms.Closing{Reason: "r", Title: "It was closed", Client: "a:1", Age: age, Earlier: 1})
+				r.Rewritten = append(r.Rewritten, symptoms.Rewritten{Cache: "logins", Age: age})
+			})
+		}
+		s := expectTrouble(t, all[1], "It was closed", "That was a:1 on "+nodes[0].Name(), " s ago", "4 times")
+		if s.Headline.Title != "A deleted key of logins is written again and again" || len(s.Troubles) != 1 {
+			t.Errorf("what lasts does not come first, or something is there twice:\n%s", s)
+		}
+		time.Sleep(rewritesLast)
+		expectTrouble(t, all[1], "A deleted key of logins was written again and again", "session.use_strict_mode")
+		time.Sleep(kept - rewritesLast)
+		await(t, all[1], "no trouble", func(s *state) bool { return s.Headline.Level == "good" })
+	})
+}
