@@ -104,22 +104,31 @@ func (c *conn) blame(reason closeReason, details ...any) {
 	c.log.Warn("redisfront: a connection was closed, because "+texts.why, append([]any{"client", client}, details...)...)
 }
 
-// blameEnd finds the reason for a connection that has ended. why has ended its reads, and unsent its writes.
-func (c *conn) blameEnd(why, unsent error) {
+// blameEnd finds the reason for an error that has ended the connection's reads, unless that is a timeout.
+func (c *conn) blameEnd(why error) {
 	switch {
+	case why == nil, errors.Is(why, io.EOF), errors.Is(why, os.ErrDeadlineExceeded):
 	case errors.Is(why, resp.ErrNoMemory):
 		c.blame(closedMemory, "limit", c.o.MaxBuffers)
-	case errors.Is(unsent, os.ErrDeadlineExceeded) && c.subscribed.Load():
-		c.blame(closedUnreadMessages, "limit", c.o.ClientTimeout)
-	case errors.Is(unsent, os.ErrDeadlineExceeded):
-		c.blame(closedUnreadReplies, "limit", c.o.ClientTimeout)
-	case c.closing.Load(): // the server itself has ended the read
-	case errors.Is(why, os.ErrDeadlineExceeded):
-		c.blame(c.owed, "limit", c.o.ClientTimeout)
-	case errors.Is(why, net.ErrClosed) && c.in.Guest && unsent == nil: // a newer guest has its place
+	case c.closing.Load(), c.blamed.Load(): // the server itself has closed the socket
+	case errors.Is(why, net.ErrClosed) && c.in.Guest && c.outbox.Err() == nil: // a newer guest has its place
 		c.blame(closedTooManyGuests)
-	case why != nil && !errors.Is(why, io.EOF) && !c.blamed.Load():
+	default:
 		c.log.Debug("redisfront: a connection has broken", "client", c.label(), "err", why)
+	}
+}
+
+// blameTimeout finds the reason if a timeout has ended the connection's reads (why) or its writes (unsent).
+// The writes come first, because a client that does not read often stops within a command too.
+func (c *conn) blameTimeout(why, unsent error) {
+	unread := errors.Is(unsent, os.ErrDeadlineExceeded)
+	switch {
+	case unread && c.subscribed.Load():
+		c.blame(closedUnreadMessages, "limit", c.o.ClientTimeout)
+	case unread:
+		c.blame(closedUnreadReplies, "limit", c.o.ClientTimeout)
+	case errors.Is(why, os.ErrDeadlineExceeded) && !c.closing.Load(): // a shutdown ends reads in this way too
+		c.blame(c.owed, "limit", c.o.ClientTimeout)
 	}
 }
 

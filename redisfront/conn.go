@@ -187,7 +187,7 @@ func (c *conn) badInput(err error) {
 // close sends what is queued, and releases all that the connection holds. why is nil if the
 // server ends the connection.
 func (c *conn) close(why error) {
-	c.blameEnd(why, c.outbox.Err())
+	c.blameEnd(why)
 	if c.sub != nil {
 		c.endSubscriber()
 	}
@@ -196,10 +196,8 @@ func (c *conn) close(why error) {
 	if t, ok := c.stream.(*tls.Conn); ok {
 		_ = t.CloseWrite() // it fails without a handshake
 	}
+	c.blameTimeout(why, c.outbox.Wait())
 	late := errors.Is(why, os.ErrDeadlineExceeded)
-	if unsent := c.outbox.Wait(); errors.Is(unsent, os.ErrDeadlineExceeded) {
-		c.blameEnd(why, unsent)
-	}
 	if half, ok := c.socket.(interface{ CloseWrite() error }); ok && (why == nil || late) && half.CloseWrite() == nil {
 		_ = c.socket.SetReadDeadline(time.Now().Add(linger))
 		_, _ = io.Copy(io.Discard, c.socket)
