@@ -140,6 +140,8 @@ func TestCopiesAndFormsOfOtherShardsGoFirst(t *testing.T) {
 	if _, err := s.Put(inShard(5, 0, 0), costing(Near, size)); !errors.Is(err, ErrFull) {
 		t.Errorf("a near copy in an empty shard of a full store: %v", err)
 	}
+	s.DropSlot(int(inShard(4, 1, 0).Hash%Slots), OwnedOnly)
+	put(t, s, inShard(5, 0, 0), costing(Near, size))
 }
 
 func TestReserveCountsForTheWholeStore(t *testing.T) {

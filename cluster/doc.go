@@ -115,6 +115,7 @@ package cluster
 // circles.
 //
 // stats.go, traffic.go, hotkeys.go, where.go and observe.go let the application watch all that.
+// evictions.go logs evictions from protected caches. copies.go and copies_compare.go count the copies that a full node lacks.
 // report.go lets code on top of a cache count what it drops. deprecated.go has the old names of calls.
 //
 // # The way of a read with a loader
@@ -141,7 +142,7 @@ package cluster
 //
 // These goroutines run as long as the node:
 //
-//   - one for timers, one for the log, one that renews the backup lease, and one that notices when the
+//   - one for timers, one for the log, one for evictions, one that renews the backup lease, and one that notices when the
 //     process was paused,
 //   - one for each other member, which keeps the connection to it,
 //   - a reader, a writer and one that notices silence for each connection,

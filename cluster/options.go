@@ -171,6 +171,9 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	}
 	c.opened = openedWith(&o, c.raw)
 	c.found(n.caches.GetOrUnlisted(name))
+	if o.KeepDeleted > 0 {
+		c.known().NoteKeepDeleted()
+	}
 	c.plain = o.Clone == nil && o.Fresh == 0
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)

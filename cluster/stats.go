@@ -185,7 +185,7 @@ func (n *Node) Stats() Stats {
 	if s.Restored = restart.Restored; restart.Fault != nil {
 		s.NotRestored = string(restart.Fault.Cause)
 		s.NotRestoredWhy = restart.Fault.Why
-		s.RestoreFailed = restart.Fault.Cause != datadir.Crashed
+		s.RestoreFailed = restart.Fault.Cause != datadir.Crashed || !restart.Joined
 	}
 	s.Pauses, _ = n.authority.Stops()
 	s.FileAside = restart.Aside

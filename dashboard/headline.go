@@ -32,6 +32,7 @@ func (s *state) troubles(r *recent, members map[string]*member) []verdict {
 		s.ofFailures(r, members, badByFailure),
 		s.ofExposed(r, members),
 		ofCaches,
+		s.ofSymptoms(members),
 	)
 	slices.SortStableFunc(list, func(a, b verdict) int { return a.rank() - b.rank() })
 	return list

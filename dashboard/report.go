@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/symptoms"
 )
 
 // These limits keep a report shorter than cluster.Config.MaxValue.
@@ -30,7 +31,8 @@ type report struct {
 	Health   *health     `json:"health"` // nil from an older version
 	Patterns *verdict    `json:"patterns,omitempty"`
 
-	Growing []growth.Collection `json:"growing,omitempty"`
+	Growing  []growth.Collection `json:"growing,omitempty"`
+	Symptoms symptoms.Report     `json:"symptoms,omitzero"`
 }
 
 // figures are the figures of a report that the page shows as they are.
@@ -64,6 +66,7 @@ func (d *dashboard) report(ctx context.Context, since float64) (report, error) {
 		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups, Fence: s.Fence,
 		Sampling: d.o.Sampler, Patterns: d.patternTrouble(ctx, &s), Growing: d.growing(),
+		Symptoms: symptoms.Of(d.node).Report(),
 	}
 	for _, k := range d.node.HotKeys() {
 		if !isOwnCache(k.Cache) && len(r.Hot) < maxHot {

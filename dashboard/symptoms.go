@@ -20,8 +20,8 @@ type listenerReport struct {
 	at   int64 // when it arrived, as Unix time in milliseconds
 }
 
-// ofSymptoms lists the troubles of Redis clients that cause no error: those that last now, and those that are over.
-func (s *state) ofSymptoms(members map[string]*member) (present, past []verdict) {
+// ofSymptoms lists the troubles of Redis clients that cause no error.
+func (s *state) ofSymptoms(members map[string]*member) []verdict {
 	var all, current []listenerReport
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		m := members[name]
@@ -32,9 +32,7 @@ func (s *state) ofSymptoms(members map[string]*member) (present, past []verdict)
 			current = append(current, r)
 		}
 	}
-	present = slices.Concat(ofUnmatched(current), ofStalls(current, true), ofStalls(current, false))
-	rewriting, rewritten := s.ofRewritten(all)
-	return append(present, rewriting...), append(rewritten, s.ofClosed(all)...)
+	return slices.Concat(ofUnmatched(current), ofStalls(current, true), ofStalls(current, false), s.ofRewritten(all), s.ofClosed(all))
 }
 
 // ofUnmatched warns once of each pattern that has matched no key.
@@ -50,7 +48,8 @@ func ofUnmatched(reports []listenerReport) (list []verdict) {
 	for _, pattern := range slices.Sorted(maps.Keys(patterns)) {
 		list = append(list, verdict{
 			Level: "warn", Title: "The Redis pattern " + printable(pattern) + " has matched no key",
-			Text: "Clients write other keys. If sessions are among them, the pattern does not protect these. " + printable(patterns[pattern].Remedy),
+			Text:   "Clients write other keys. If sessions are among them, the pattern does not protect these.",
+			Advice: printable(patterns[pattern].Remedy),
 		})
 	}
 	return list
@@ -78,17 +77,17 @@ func ofStalls(reports []listenerReport, subscribers bool) []verdict {
 	if subscribers {
 		noun, unread = "subscriber", "messages"
 	}
-	v := verdict{Level: "warn", Title: "A " + noun + " does not read"}
+	v := verdict{Level: "warn", Title: "A " + noun + " does not read", Advice: symptoms.StalledRemedy}
 	if count > 1 {
 		v.Title = plural(float64(count), noun) + " do not read"
 	}
-	v.Text = fmt.Sprintf("The %s for %s on %s have waited for %d s. If that goes on, it is disconnected and loses them. %s",
-		unread, printable(longest.Client), node, longest.For/time.Second, symptoms.StalledRemedy)
+	v.Text = fmt.Sprintf("The %s for %s on %s have waited for %d s. If that goes on, it is disconnected and loses them.",
+		unread, printable(longest.Client), node, longest.For/time.Second)
 	return []verdict{v}
 }
 
 // ofRewritten warns once of each cache in which a deleted key is written again and again.
-func (s *state) ofRewritten(reports []listenerReport) (present, past []verdict) {
+func (s *state) ofRewritten(reports []listenerReport) (list []verdict) {
 	last := make(map[string]int64)
 	for _, r := range reports {
 		for _, w := range r.Rewritten {
@@ -96,15 +95,21 @@ func (s *state) ofRewritten(reports []listenerReport) (present, past []verdict) 
 		}
 	}
 	for _, cache := range slices.Sorted(maps.Keys(last)) {
-		text := fmt.Sprintf("keep-deleted drops such writes, last %s, so a login after a logout is lost. %s", s.ago(last[cache]), symptoms.RewrittenRemedy)
-		switch age := time.Duration(s.Now-last[cache]) * time.Millisecond; {
-		case age < rewritesLast:
-			present = append(present, verdict{Level: "warn", Title: "A deleted key of " + printable(cache) + " is written again and again", Text: text})
-		case age < kept:
-			past = append(past, verdict{Level: "warn", Title: "A deleted key of " + printable(cache) + " was written again and again", Text: text})
+		age := time.Duration(s.Now-last[cache]) * time.Millisecond
+		if age >= kept {
+			continue
 		}
+		past, verb := age >= rewritesLast, "is"
+		if past {
+			verb = "was"
+		}
+		list = append(list, verdict{
+			Level: "warn", Title: fmt.Sprintf("A deleted key of %s %s written again and again", printable(cache), verb),
+			Text:   fmt.Sprintf("keep-deleted drops such writes, last %s, so a login after a logout is lost.", s.ago(last[cache])),
+			Advice: symptoms.RewrittenRemedy, Past: past,
+		})
 	}
-	return present, past
+	return list
 }
 
 // ofClosed describes the last connection that was closed for each reason, the latest first.
@@ -131,11 +136,11 @@ func (s *state) ofClosed(reports []listenerReport) (list []verdict) {
 			continue
 		}
 		delete(counts, c.Reason)
-		text := fmt.Sprintf("That was %s on %s, %s: %s. %s", c.Client, c.node, s.ago(c.at), c.Why, c.Remedy)
+		text := fmt.Sprintf("That was %s on %s, %s: %s.", c.Client, c.node, s.ago(c.at), c.Why)
 		if count > 1 {
 			text += " It has happened " + plural(float64(count), "time") + "."
 		}
-		list = append(list, verdict{Level: "warn", Title: printable(c.Title), Text: printable(text)})
+		list = append(list, verdict{Level: "warn", Title: printable(c.Title), Text: printable(text), Advice: printable(c.Remedy), Past: true})
 	}
 	return list
 }

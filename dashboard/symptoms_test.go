@@ -12,11 +12,11 @@ import (
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-// listed returns the text of the trouble with a title, or "".
+// listed returns the text and advice of the trouble with a title, or "".
 func (s *state) listed(title string) string {
 	for _, v := range append([]verdict{s.Headline}, s.Troubles...) {
 		if v.Title == title {
-			return v.Text
+			return v.Text + " " + v.Advice
 		}
 	}
 	return ""
@@ -92,8 +92,11 @@ func TestSymptomsAreTroubleAndThenPast(t *testing.T) {
 			t.Errorf("what lasts does not come first, or something is there twice:\n%s", s)
 		}
 		time.Sleep(rewritesLast)
-		expectTrouble(t, all[1], "A deleted key of logins was written again and again", "session.use_strict_mode")
+		s = expectTrouble(t, all[1], "A deleted key of logins was written again and again", "session.use_strict_mode")
+		if len(s.Troubles) != 2 || !s.Troubles[0].Past || !s.Troubles[1].Past {
+			t.Errorf("what is over is not marked as past:\n%s", s)
+		}
 		time.Sleep(kept - rewritesLast)
-		await(t, all[1], "no trouble", func(s *state) bool { return s.Headline.Level == "good" })
+		await(t, all[1], "no trouble", func(s *state) bool { return s.Headline.Level == "good" && len(s.Troubles) == 0 })
 	})
 }

@@ -236,6 +236,34 @@ groups:
             A Redis client keeps adding to one key, and these writes fail at the limit. Find the key with
             "redis-cli --bigkeys". Keep it smaller, or raise -max-value on all nodes.
 
+      - alert: PeercacheClientDoesNotRead
+        expr: sum by (job, instance) (increase(peercache_redis_connections_closed_total{reason=~"unread_messages|unread_replies|fell_behind"}[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has disconnected a Redis client that did not read"
+          description: >-
+            The client has lost messages or replies. The node's log and "peercache status" name it. Check
+            whether its process is blocked, paused or overloaded.
+
+      - alert: PeercachePatternUnmatched
+        expr: max by (job, cache) (peercache_redis_pattern_unmatched) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The Redis pattern of {{ $labels.cache }} has matched no key"
+          description: >-
+            Clients write other keys. If sessions are among them, the pattern does not protect these. Log in
+            once. If the alert stays, correct the prefix or db= in -redis-cache on all nodes.
+
+      - alert: PeercacheDeletedKeyRewritten
+        expr: sum by (job, cache) (increase(peercache_redis_deleted_rewritten_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A deleted key of {{ $labels.cache }} is written again and again"
+          description: >-
+            keep-deleted drops these writes, so a login after a logout is lost. Give each login a new
+            session id: in PHP, set session.use_strict_mode = 1.
+
       - alert: PeercacheWritesWait
         expr: peercache_writes_waiting_bytes > 0.1 * peercache_memory_limit_bytes
         for: 1m

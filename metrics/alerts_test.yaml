@@ -282,6 +282,39 @@ tests:
         exp_samples: [{ labels: '{alertname="PeercacheCollectionGrows", job="shop", cache="redis-0"}', value: 1 }]
       - { expr: *firing, eval_time: 26m, exp_samples: [] }
 
+  - name: PeercacheClientDoesNotRead
+    interval: 1m
+    input_series:
+      - { series: 'peercache_redis_connections_closed_total{job="shop", instance="a", reason="unread_messages"}', values: "0x9 1x19" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 11m
+        exp_samples: [{ labels: '{alertname="PeercacheClientDoesNotRead", job="shop", instance="a"}', value: 1 }]
+      - { expr: *firing, eval_time: 27m, exp_samples: [] }
+
+  - name: PeercachePatternUnmatched
+    interval: 1m
+    input_series:
+      - { series: 'peercache_redis_pattern_unmatched{job="shop", instance="a", cache="logins"}', values: "1x19 0x9" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 16m
+        exp_samples: [{ labels: '{alertname="PeercachePatternUnmatched", job="shop", cache="logins"}', value: 1 }]
+      - { expr: *firing, eval_time: 21m, exp_samples: [] }
+
+  - name: PeercacheDeletedKeyRewritten
+    interval: 1m
+    input_series:
+      - { series: 'peercache_redis_deleted_rewritten_total{job="shop", instance="a", cache="logins"}', values: "0x9 2x19" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 9m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 11m
+        exp_samples: [{ labels: '{alertname="PeercacheDeletedKeyRewritten", job="shop", cache="logins"}', value: 1 }]
+      - { expr: *firing, eval_time: 27m, exp_samples: [] }
+
   - name: PeercacheTagsForgotten
     interval: 1m
     input_series:

@@ -44,7 +44,9 @@ var (
 // The dashboard, the alerts and the docs name no metric that does not exist.
 func TestFilesNameRealMetrics(t *testing.T) {
 	known, _ := described()
-	known["peercache_redis_collection_fill_ratio"] = true // of package redismetrics
+	for _, name := range []string{"collection_fill_ratio", "connections_closed_total", "pattern_unmatched", "deleted_rewritten_total"} {
+		known["peercache_redis_"+name] = true // of package redismetrics
+	}
 	for _, file := range []string{"dashboard.json", "alerts.yaml", "alerts_test.yaml", "../docs/operations.md"} {
 		b, err := os.ReadFile(file)
 		if err != nil {

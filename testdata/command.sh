@@ -52,7 +52,7 @@ case $command in
 	need gofumpt staticcheck govulncheck curl
 	curl -sf https://vuln.go.dev/index/db.json || skip "the list of vulnerabilities cannot be reached"
 	;;
-"make dist"* | "make test-dist") long; need goreleaser ;;
+"make dist"* | "make deb" | "make test-dist") long; need goreleaser ;;
 "make micro") long; need benchstat ;;
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
 "make one "* | "make -C bench one "*) long; export ARGS="-quick" ;;

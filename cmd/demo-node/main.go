@@ -17,7 +17,7 @@
 // an environment variable; -h lists both.
 //
 // After SIGTERM or SIGINT the node hands its entries over and leaves the cluster. Until
-// then it answers HTTP, and /readyz says that it is leaving. A second signal ends the
+// then it answers HTTP, and /readyz says that it is leaving. A further SIGINT ends the
 // process at once.
 //
 // The exit status is 0 after an orderly leave, 1 if the start or the leave failed, and 2

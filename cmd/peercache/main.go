@@ -19,7 +19,7 @@
 // connects earlier waits until then.
 //
 // After SIGTERM or SIGINT the node hands its entries over and leaves the cluster. Until then it
-// answers its clients. A second signal ends the process at once. SIGHUP is ignored.
+// answers its clients. A further SIGINT ends the process at once. A further SIGTERM is ignored, and so is SIGHUP.
 // With -leave-with-stdin the node
 // also leaves when its standard input ends, so that it does not outlive its parent.
 //

@@ -57,6 +57,7 @@ type Restart struct {
 	Restored int            // values
 	Fault    *datadir.Fault // why the node serves without its file, or nil
 	Aside    string         // the name of the file that is set aside, if there is one
+	Joined   bool           // a cluster served already
 }
 
 // Restart returns what has become of the file. It is empty without a folder.

@@ -125,6 +125,7 @@ func (r *restart) open(ctx context.Context, d datadir.Decision) error {
 		r.setPhase(datadir.Going)
 	}
 	outcome := r.Restart()
+	outcome.Joined = d.Step == datadir.Join
 	if r.image != nil {
 		r.logUse(d)
 		r.dropMissed(&r.missed)

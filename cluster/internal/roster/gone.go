@@ -47,7 +47,7 @@ func (g *departed) departure() Departure {
 	case g.ended:
 		d.Why = Replaced
 	case g.refused:
-		d.Why = "its process is gone"
+		d.Why = "it refuses connections"
 	}
 	return d
 }

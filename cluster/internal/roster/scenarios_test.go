@@ -69,7 +69,7 @@ var scenarios = []struct {
 	{name: "a member's process is gone, and gossip has not noticed", script: `
 		0    gossip names b active             -> table b
 		0    a turns active                    -> tell state, table a b, joined b
-		9    b refuses                         -> remember deletions, table a, b gone: its process is gone, await b
+		9    b refuses                         -> remember deletions, table a, b gone: it refuses connections, await b
 		9    b says active                     ->               # was on its way
 		9    gossip names b active             ->
 		10   b returns                         -> meet b        # it was a firewall
@@ -77,7 +77,7 @@ var scenarios = []struct {
 	{name: "a member is killed and restarted at its address", script: `
 		0    gossip names b active             -> table b
 		0    a turns active                    -> tell state, table a b, joined b
-		9    b refuses                         -> remember deletions, table a, b gone: its process is gone, await b
+		9    b refuses                         -> remember deletions, table a, b gone: it refuses connections, await b
 		20   time passes                       ->
 		30   b restarts                        -> meet b
 		79   time passes                       ->
@@ -111,8 +111,8 @@ var scenarios = []struct {
 		0    gossip names c active             -> table b c
 		0    a turns active                    -> tell state, table a b c, joined b c
 		20   a stops no.1 seconds=9            ->
-		20   b refuses                         -> remember deletions, b gone: its process is gone, await b
-		20   c refuses                         -> c gone: its process is gone, await c
+		20   b refuses                         -> remember deletions, b gone: it refuses connections, await b
+		20   c refuses                         -> c gone: it refuses connections, await c
 		21   a stops no.2 seconds=1            ->
 		21   a caught up no.1                  ->               # it was stopped again
 		22   a caught up no.2                  -> tell state, drop all entries, table a anew, spread record`},
@@ -122,7 +122,7 @@ var scenarios = []struct {
 		0    a turns active                    -> tell state, table a b c, joined b c
 		20   a stops no.1 seconds=9            ->
 		20   b meets served                    ->               # it has not dropped a, but it may have been stopped too
-		20   c refuses                         -> remember deletions, c gone: its process is gone, await c
+		20   c refuses                         -> remember deletions, c gone: it refuses connections, await c
 		21   a caught up no.1                  -> tell state, drop all entries, table a b anew, spread record`},
 	{name: "a process goes on that was stopped, and a member is back that it had lost", script: `
 		0    gossip names b active             -> table b
@@ -158,8 +158,8 @@ var scenarios = []struct {
 		0    gossip names c active             -> table b c
 		0    a turns active                    -> tell state, table a b c, joined b c
 		20   a stops no.1 seconds=9            ->
-		20   b refuses                         -> remember deletions, b gone: its process is gone, await b
-		20   c refuses                         -> c gone: its process is gone, await c
+		20   b refuses                         -> remember deletions, b gone: it refuses connections, await b
+		20   c refuses                         -> c gone: it refuses connections, await c
 		21   a is overdue                      ->
 		21   a caught up no.1                  ->               # entries are dropped only with a new table
 		23   a stops no.2 seconds=1            ->

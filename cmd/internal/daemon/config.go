@@ -19,7 +19,8 @@ type config struct {
 	tokenFile, token   string // the file wins
 	secretFile, secret string // at most one is set; old secrets follow the new one
 	leaveTimeout       time.Duration
-	sampler            bool // of the web page
+	sampler            bool   // of the web page
+	showKeys           string // the caches whose hot keys it shows in full, separated by commas
 	logLevel           slog.Level
 	logJSON            bool
 	program            Program

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/dashboard"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -49,7 +50,7 @@ func (c *counting) Write(b []byte) (int, error) {
 // It runs in virtual time, since a busy machine would exceed the time limits of the server.
 func testLargeListsTakeLittleMemory(t *harness.Bubble) {
 	n := harness.StartNode(t, "n1", nil, nil)
-	a, err := DemoNode.newAPI(n, "", false, slog.New(slog.DiscardHandler))
+	a, err := DemoNode.newAPI(n, "", dashboard.Options{}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,6 +52,7 @@ func (c *config) options() []option {
 		{"data-max-age", "24h", "how old saved entries may be", duration(&c.DataMaxAge, time.Second, 365*24*time.Hour)},
 		{"data-override", "", "a saved file as the log names it: use it although nodes are missing, which may bring back what these have deleted", text(&c.DataOverride)},
 		{"sampler", "off", "on or off: look for stale reads all the time, see the web page at /", oneOf(&c.sampler, switches, "on or off")},
+		{"show-keys", "", "caches whose hot keys the web page and status show in full, separated by commas; never name a cache of sessions", text(&c.showKeys)},
 		{"log-level", "info", "debug, info, warn or error", level(&c.logLevel)},
 		{"log-format", "text", "text or json", oneOf(&c.logJSON, formats, "text or json")},
 	}

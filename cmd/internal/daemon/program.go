@@ -10,9 +10,9 @@
 //
 // # The process
 //
-//   - run.go starts and ends it, and node.go starts the node.
+//   - run.go starts and ends it, node.go starts the node, and leave.go has the signals and the leave.
 //   - options.go lists the flags, config.go reads them, and values.go parses their values.
-//   - typos.go warns of settings that are probably mistyped.
+//   - typos.go warns of settings that are probably mistyped, and lines.go refuses those that lack a closing quote.
 //   - help.go has the version, and the hints for wrong arguments.
 //   - watch.go and health.go are the commands status and health, and local.go finds their node.
 //   - supervisor.go outlasts a closed terminal, and notifies systemd.
@@ -26,6 +26,7 @@
 //   - commands.go has get, set and the other subcommands, and tool.go their flags and their client.
 //     commands_print.go has those that print.
 //   - transfer.go runs import and export, and transfer_options.go has their flags.
+//   - debian.go leads status and health to the node of the Debian package.
 //   - parent.go ends the process with its parent.
 package daemon
 
@@ -64,7 +65,7 @@ func (prog Program) options() []option { return (&config{program: prog}).options
 
 // Main runs the program, and ends the process.
 func (prog Program) Main() {
-	signals := make(chan os.Signal, 2) // the first starts the leave, the second ends the process
+	signals := make(chan os.Signal, 2) // see untilSignals
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	prog.steerCollector(os.Args[1:], os.Getenv)
 	os.Exit(prog.run(os.Args[1:], os.Getenv, os.Stdout, os.Stderr, signals))

@@ -127,7 +127,7 @@ func TestProcessAnswersWhileItLeaves(t *testing.T) {
 	n2.signal(t, syscall.SIGTERM)
 	until(t, "leaving", func() bool { return strings.Contains(n2.stderr.String(), "cluster: leaving") })
 	dialRedis(t, n2.line.Redis).want("PING", "+PONG")
-	n2.signal(t, syscall.SIGTERM)
+	n2.signal(t, syscall.SIGINT)
 	n2.endsWith(t, exitFailed)
 }
 

@@ -130,7 +130,8 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 	if p.redis != nil && cfg.redis.passwordFile != "" && trailingComment.MatchString(p.redis.options.Password) {
 		log.Warn(cfg.program.says(commentWarning), "setting", "-"+passwordFlag)
 	}
-	h := new(startingHandler)
+	h := &startingHandler{name: cfg.Name, token: token, redis: p.redis}
+	cfg.OnDataWait = h.onDataWait
 	if err := p.serveHTTP(ctx, cfg.http, token, files.http, h); err != nil {
 		p.redis.stop(ctx)
 		return nil, err
@@ -180,7 +181,7 @@ func (p *process) serve(cfg config, token string, h *startingHandler) error {
 		dashboard.New(p.node, dashboard.Options{Sampler: cfg.sampler, Logger: p.log})
 		return nil
 	}
-	a, err := p.program.newAPI(p.node, token, cfg.sampler, p.log, collectors...)
+	a, err := p.program.newAPI(p.node, token, dashboard.Options{Sampler: cfg.sampler, ShowKeysOf: cfg.showKeys}, p.log, collectors...)
 	h.api.Store(a)
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/peercache/peercache/dashboard"
 	"github.com/peercache/peercache/session"
 	"github.com/peercache/peercache/tests/tools/marked"
 )
@@ -18,7 +19,7 @@ func TestSecrecy(t *testing.T) {
 	n := startTestNode(t, "n1")
 	var told bytes.Buffer // without a lock, since requests do not overlap
 	log := slog.New(slog.NewTextHandler(&told, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	a, err := DemoNode.newAPI(n.node, "", false, log)
+	a, err := DemoNode.newAPI(n.node, "", dashboard.Options{}, log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ type api struct {
 	page     http.Handler
 }
 
-func (prog Program) newAPI(node *cluster.Node, token string, sampler bool, log *slog.Logger, more ...prometheus.Collector) (*api, error) {
+func (prog Program) newAPI(node *cluster.Node, token string, page dashboard.Options, log *slog.Logger, more ...prometheus.Collector) (*api, error) {
 	sessions, err := session.New(node, session.Options{Logger: log, WriteTimeout: -1}) // -request-timeout limits every route
 	if err != nil {
 		return nil, err
@@ -47,12 +47,12 @@ func (prog Program) newAPI(node *cluster.Node, token string, sampler bool, log *
 	r.MustRegister(metrics.NewCollector(node), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	r.MustRegister(pubsubmetrics.NewCollector(pubsub.Open(node)))
 	r.MustRegister(more...)
+	page.AllowDelete, page.Logger = true, log // it may delete keys, as every client may
 	return &api{
 		program: prog, node: node, sessions: sessions, log: log, token: token,
 		bodies: semaphore.NewWeighted(maxInFlight / 2), answers: semaphore.NewWeighted(maxInFlight / 2),
 		figures: promhttp.HandlerFor(r, promhttp.HandlerOpts{}),
-		// It may delete keys, as every client may.
-		page: dashboard.New(node, dashboard.Options{Sampler: sampler, AllowDelete: true, Logger: log}),
+		page:    dashboard.New(node, page),
 	}, nil
 }
 

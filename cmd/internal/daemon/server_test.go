@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/dashboard"
 )
 
 // TestMain runs the program itself if a test has started this binary as a process.
@@ -62,7 +63,7 @@ func startTestNodeWith(t testing.TB, cfg cluster.Config) *testNode {
 		}
 	})
 	log := slog.New(slog.DiscardHandler)
-	a, err := DemoNode.newAPI(n, "", false, log)
+	a, err := DemoNode.newAPI(n, "", dashboard.Options{}, log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -208,7 +208,7 @@ func (t *tool) setOptions(fs *flag.FlagSet, env func(string) string) (err error)
 		} else if err := o.set(value); errors.As(err, new(discreetError)) {
 			return fmt.Errorf("-%s: %w", o.flag, err)
 		} else if err != nil {
-			return fmt.Errorf("-%s %q: %w", o.flag, value, err)
+			return fmt.Errorf("-%s %q: %w", o.flag, firstLine(value), err)
 		}
 	}
 	t.cfg, err = Peercache.parseConfig(given, func(name string) string {

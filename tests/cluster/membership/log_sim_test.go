@@ -41,7 +41,7 @@ level=INFO msg="cluster: member joined" member=n3 members=3
 level=INFO msg="cluster: member joined" member=n2 members=3
 `)
 		s.Crash(false, nodes[2])
-		check("crash", `level=INFO msg="cluster: member lost" member=n3 why="its process is gone" members=2
+		check("crash", `level=INFO msg="cluster: member lost" member=n3 why="it refuses connections" members=2
 `)
 		n3 := s.JoinOn(nodes[2].Host, "n3")
 		check("start after a crash", `level=INFO msg="cluster: member joined" member=n3 members=3
