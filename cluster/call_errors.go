@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/retry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -31,7 +32,7 @@ func (n *Node) answerError(a *protocol.Answer) error {
 	case protocol.Changed:
 		return ErrChanged
 	case protocol.Deleted:
-		if !a.Certain {
+		if !a.DeletionKnown {
 			return ErrMaybeDeleted
 		}
 		return ErrDeleted
@@ -67,6 +68,21 @@ func callError(err error, name string) error {
 		return fmt.Errorf("cluster: %s refused: %w", name, err)
 	}
 	return fmt.Errorf("%w: %s: %w", ErrUnavailable, name, err)
+}
+
+// errUnproved ends a write that was sent again, and refused. The first attempt may be the reason.
+var errUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", ErrUnavailable)
+
+// admitDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
+func (o *writeOp) admitDoubt(err error) error {
+	if err == nil || o.writeTimeout == 0 || o.past != retry.InDoubt {
+		return err
+	}
+	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrClosed) || o.answer.Status == protocol.Partial {
+		return err // it leaves open what was done
+	}
+	o.answer = protocol.Answer{Status: protocol.Unavailable}
+	return errUnproved
 }
 
 var (

@@ -38,7 +38,8 @@ func (o *op) hedgesAt(v *members.View) *members.Holder {
 // The result says whether second has made up for first.
 func hedge(ctx context.Context, owner *peers.Peer, first, second func(context.Context) bool) (won bool) {
 	h := &hedging{Context: ctx, second: second}
-	if ctx = h; owner.Slow.Load() {
+	ctx = h
+	if owner.Slow.Load() {
 		ctx = h.Slow()
 	}
 	answered := first(ctx)
@@ -52,7 +53,8 @@ func hedge(ctx context.Context, owner *peers.Peer, first, second func(context.Co
 	}
 	limit := time.AfterFunc(lastRetry, h.cancel) // the backup may hang, and there may be a new owner to ask
 	defer limit.Stop()
-	if won = <-h.result && !answered; won || answered {
+	won = <-h.result && !answered
+	if won || answered {
 		owner.Slow.Store(won)
 	}
 	return won
@@ -85,7 +87,8 @@ func (h *hedging) Slow() context.Context {
 		h.result = make(chan bool, 1)
 		go func() { // ends with its request
 			won := h.second(h.racing)
-			if h.result <- won; won {
+			h.result <- won
+			if won {
 				h.cancel()
 			}
 		}()
@@ -93,28 +96,34 @@ func (h *hedging) Slow() context.Context {
 	return h.racing
 }
 
-// readHedged reads a key at its owner or at its backup, and returns which of them has answered.
-func (n *Node) readHedged(ctx context.Context, owner, backup *members.Holder, o *op, a *protocol.Answer, now, deadline time.Duration) (*members.Holder, error) {
-	var (
-		err   error
-		spare *protocol.Answer
-	)
+// readHedged begins and finishes an attempt of a read at its owner, and a second one at the backup if the
+// owner is slow. If the backup wins, it becomes t.owner.
+func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, backup *members.Holder, when timing) {
+	var spare *protocol.Answer
 	ns, key, hash := o.namespace, o.key, o.hash // the first request may change o
-	won := hedge(ctx, owner.Peer, func(ctx context.Context) bool {
-		err = n.readThere(ctx, owner.Peer, o, a, now, deadline)
-		return err == nil && decides(a)
-	}, func(ctx context.Context) bool {
+	atOwner := func(ctx context.Context) bool {
+		n.begin(ctx, o, nil, a, t, when)
+		t.request.Flush()
+		n.finish(ctx, o, a, t, when.deadline)
+		return t.err == nil && decides(a)
+	}
+	atBackup := func(ctx context.Context) bool {
 		ns.Counts.Hedged.Add(1)
 		spare = new(protocol.Answer)
-		err := n.readThere(ctx, backup.Peer, reading(ns, hash, key, codec.Want{}), spare, n.clock.Uptime(), deadline)
-		return err == nil && spare.Status == protocol.Found
-	})
-	if !won {
-		return owner, err
+		read := reading(ns, hash, key, codec.Want{})
+		second := &attempt{owner: backup}
+		n.begin(ctx, read, nil, spare, second, timing{now: n.clock.Uptime(), deadline: when.deadline})
+		second.request.Flush()
+		n.finish(ctx, read, spare, second, when.deadline)
+		return second.err == nil && spare.Status == protocol.Found
+	}
+	if !hedge(ctx, t.owner.Peer, atOwner, atBackup) {
+		return
 	}
 	ns.Counts.HedgesWon.Add(1)
 	*a = *spare
-	return backup, nil
+	t.owner = backup
+	t.err = nil
 }
 
 // decides reports whether an owner's answer to a read says what became of the key.
@@ -126,44 +135,50 @@ func decides(a *protocol.Answer) bool {
 	return true
 }
 
-// askHedged is askOwner, with the help of the backups if the owner is slow.
-func (r *manyRead) askHedged(ctx context.Context, owner *members.Holder, part []int) (again []int) {
-	v := r.n.members.View()
+// askHedged is askTogether, with the help of the backups if the owner is slow.
+func (b *batch) askHedged(ctx context.Context, g readGroup) {
+	v := b.n.members.View()
 	if !v.BackupsRead() {
-		return r.askOwner(ctx, owner, part)
+		b.askTogether(ctx, g)
+		return
 	}
-	var spare *manyRead
-	hedge(ctx, owner.Peer, func(ctx context.Context) bool {
-		again = r.askOwner(ctx, owner, part)
-		return len(again) == 0
-	}, func(ctx context.Context) bool {
-		spare = r.askBackups(ctx, v, part)
-		return !slices.ContainsFunc(part, func(i int) bool { return spare.got[i].Version == 0 })
-	})
-	return slices.DeleteFunc(again, func(i int) bool {
-		if spare.got[i].Version == 0 {
-			return false
+	var spare []found
+	atOwner := func(ctx context.Context) bool {
+		b.askTogether(ctx, g)
+		return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done })
+	}
+	atBackups := func(ctx context.Context) bool {
+		spare = b.askBackups(ctx, v, g.calls)
+		return !slices.ContainsFunc(spare, func(f found) bool { return f.Version == 0 })
+	}
+	hedge(ctx, g.owner.Peer, atOwner, atBackups)
+	for i := range spare {
+		c := g.calls[i]
+		if !c.done && spare[i].Version != 0 {
+			*c.found = spare[i]
+			c.done = true
+			c.namespace.Counts.HedgesWon.Add(1)
 		}
-		r.got[i] = spare.got[i]
-		r.namespace.Counts.HedgesWon.Add(1)
-		return true
-	})
+	}
 }
 
-// askBackups reads keys at their backups. The hits are in the result, at the same places as in r.
-func (r *manyRead) askBackups(ctx context.Context, v *members.View, part []int) *manyRead {
-	count := len(r.keys)
-	spare := &manyRead{
-		n: r.n, namespace: r.namespace, keys: r.keys, hashes: r.hashes,
-		got: make([]found, count), errs: make([]error, count), fills: make([]protocol.Fill, count),
-	}
-	byBackup := make(map[*members.Holder][]int)
-	for _, i := range part {
-		if h := v.Backup(ring.SlotOf(r.hashes[i])); h != nil && h.Peer != nil {
-			byBackup[h] = append(byBackup[h], i)
-			r.namespace.Counts.Hedged.Add(1)
+// askBackups reads the keys of some calls at their backups, and returns the hits beside the calls. It
+// does not change the calls, because their owner is asked at the same time.
+func (b *batch) askBackups(ctx context.Context, v *members.View, calls []*batchCall) []found {
+	hits := make([]found, len(calls))
+	ignored := make([]error, len(calls))
+	byBackup := make(map[*members.Holder][]*batchCall)
+	for i, c := range calls {
+		h := v.Backup(ring.SlotOf(c.hash))
+		if h == nil || h.Peer == nil {
+			continue
 		}
+		second := &batchCall{found: &hits[i], err: &ignored[i]}
+		second.op = *reading(c.namespace, c.hash, c.key, codec.Want{})
+		second.attempt.owner = h
+		byBackup[h] = append(byBackup[h], second)
+		c.namespace.Counts.Hedged.Add(1)
 	}
-	tasks.Each(maps.Keys(byBackup), func(h *members.Holder) { spare.askOwner(ctx, h, byBackup[h]) })
-	return spare
+	tasks.Each(maps.Keys(byBackup), func(h *members.Holder) { b.askTogether(ctx, readGroup{h, byBackup[h]}) })
+	return hits
 }

@@ -6,43 +6,39 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// tryHere makes a call on a slot of this node.
-func (n *Node) tryHere(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, now, deadline time.Duration) error {
-	if !n.authority.MayAnswerAt(now) {
-		return errStopped
+// beginHere gives a call to a slot of this node.
+func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) {
+	if !n.authority.MayAnswerAt(when.now) {
+		t.err = errStopped
+		return
 	}
 	if o.namespace.Number == registry.Unlisted {
 		*a = n.server.UnheardOf(o.namespace.Name, o.key)
 		n.server.Guard(a)
-		return nil
+		return
 	}
-	if err := n.stamp(o, w, nil); err != nil {
-		return err
-	}
-	start := func(c slots.Caller) protocol.Call {
-		if w == nil {
-			return n.slots.Get(c, protocol.Get{
-				From: n.id, Ref: o.ref(), Near: o.want.Near, Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over,
-				Deadline: deadline - slots.Margin(deadline-now),
-			}, now)
+	t.local = n.locals.Get().(server.LocalCall)
+	caller := slots.Caller{Waiter: t.local}
+	deadline := when.deadline - slots.Margin(when.left())
+	if w == nil {
+		get := protocol.Get{
+			From: n.id, Ref: o.ref(), Near: o.want.Near, Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over,
+			Deadline: deadline,
 		}
-		return n.writeHere(c, o, w, now, deadline)
+		t.call = n.slots.Get(caller, get, when.now)
+		return
 	}
-	giveUp := func(call protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(o.hash), call) }
-	return n.callHere(ctx, a, deadline-now, start, giveUp)
-}
-
-// writeHere gives a write to its slot.
-func (n *Node) writeHere(c slots.Caller, o *op, w *protocol.WriteCall, now, deadline time.Duration) protocol.Call {
-	call := *w
-	call.Op, call.Ref, call.Deadline = codec.OpOf(o.kind), o.ref(), deadline-slots.Margin(deadline-now)
-	return n.slots.Write(c, call, now)
+	n.stamp(o, w, false)
+	write := *w
+	write.Op = codec.OpOf(o.kind)
+	write.Ref = o.ref()
+	write.Deadline = deadline
+	t.call = n.slots.Write(caller, write, when.now)
 }
 
 // callHere starts a call and waits for its answer. giveUp returns false if the answer is
@@ -50,7 +46,9 @@ func (n *Node) writeHere(c slots.Caller, o *op, w *protocol.WriteCall, now, dead
 func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Duration, start func(slots.Caller) protocol.Call, giveUp func(protocol.Call) bool) error {
 	local := n.locals.Get().(server.LocalCall)
 	defer n.locals.Put(local)
-	return n.awaitHere(ctx, local, start(slots.Caller{Waiter: local}), a, atMost, giveUp)
+	deadline := n.clock.Uptime() + atMost
+	call := start(slots.Caller{Waiter: local})
+	return n.awaitHere(ctx, local, call, a, deadline, giveUp)
 }
 
 // timer returns a timer that fires after d. Give it back with stopTimer.
@@ -70,13 +68,13 @@ func (n *Node) stopTimer(t *time.Timer) {
 }
 
 // awaitHere waits for the answer to a call that has started.
-func (n *Node) awaitHere(ctx context.Context, local server.LocalCall, call protocol.Call, a *protocol.Answer, atMost time.Duration, giveUp func(protocol.Call) bool) error {
+func (n *Node) awaitHere(ctx context.Context, local server.LocalCall, call protocol.Call, a *protocol.Answer, deadline time.Duration, giveUp func(protocol.Call) bool) error {
 	select {
 	case *a = <-local:
 		return nil
 	default:
 	}
-	t := n.timer(atMost + 2*slots.TickEvery)
+	t := n.timer(deadline - n.clock.Uptime() + 2*slots.TickEvery)
 	defer n.stopTimer(t)
 	var err error
 	select {

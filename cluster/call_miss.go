@@ -4,32 +4,43 @@ import (
 	"context"
 	"errors"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster/internal/memory"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// dropAtBackup removes a value that the key's owner has evicted, and that its backup may still serve. A call
-// that acts on the owner's miss and writes nothing needs that. It sends a Delete that depends on the version 1,
-// which no value has. The owner removes the key at the backup before it refuses that, unless it has an entry.
-func (n *Node) dropAtBackup(ctx context.Context, of *op) error {
-	o := &op{kind: codec.KindDelete, namespace: of.namespace, key: of.key, hash: of.hash, writeTimeout: of.writeTimeout}
-	never := &protocol.WriteCall{Depends: true, On: protocol.Basis{Entry: 1}}
-	if _, err := n.do(ctx, o, never, new(protocol.Answer)); !errors.Is(err, ErrChanged) {
-		return err
+// An owner may have evicted a value that its backup still serves. So a call that acts on the owner's miss,
+// and writes nothing, must first remove the key at the backup. Callers only pass an ownersMiss to confirmMiss.
+
+// ownersMiss is an owner's answer that a key has no value. The zero ownersMiss needs no confirmation.
+type ownersMiss struct{ atBackup bool }
+
+func missOf(a *protocol.Answer) ownersMiss { return ownersMiss{atBackup: a.AtBackup} }
+
+// confirmMiss returns nil once no backup serves a value that the owner has missed.
+func (n *Node) confirmMiss(ctx context.Context, of *op, miss ownersMiss) error {
+	if !miss.atBackup {
+		return nil
 	}
-	return nil
+	return n.dropAtBackup(ctx, of)
 }
 
-// confirmMiss is dropAtBackup for an Edit whose function has written nothing. If the caller holds the round,
-// it does that for the later callers too. After an error the round has ended.
-func (u *update[V]) confirmMiss(ctx context.Context, r *round, holds bool) error {
-	err := r.n.dropAtBackup(ctx, &op{namespace: u.namespace, key: u.key, hash: r.hash, writeTimeout: u.c.o.WriteTimeout})
-	switch {
-	case !holds:
-	case err == nil:
-		r.atBackup = false
-	default:
-		r.close(ctx.Err() == nil)
+// dropOwnCopies removes this node's copies of a key that its owner has missed, so that the next Read agrees.
+func (n *Node) dropOwnCopies(ctx context.Context, of *op) {
+	n.store.Drop(of.ref(), cache.NearOnly)
+	if n.memory.Find(of.namespace, of.hash, of.key, new(cache.Hit)) == memory.AsBackup {
+		_ = n.dropAtBackup(ctx, of)
+	}
+}
+
+// dropAtBackup sends a Delete that depends on the version 1, which no value has. The owner removes the key
+// at the backup before it refuses that, unless it has an entry.
+func (n *Node) dropAtBackup(ctx context.Context, of *op) error {
+	o := deleting(of.namespace, of.hash, of.key, of.writeTimeout)
+	never := &protocol.WriteCall{If: protocol.UnchangedSince(protocol.Basis{Entry: 1})}
+	_, err := n.sendToOwner(ctx, &o, never, new(protocol.Answer))
+	if errors.Is(err, ErrChanged) {
+		return nil
 	}
 	return err
 }

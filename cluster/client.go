@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/cluster/internal/retry"
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -49,33 +51,42 @@ func (n *Node) follow() (err error) {
 	return n.members.Follow(cfg, n.cfg.env.Dial)
 }
 
-// errBehind holds back a Set of a client until it knows whether the cache was cleared, see clearedSince.
+// errBehind holds back a Set of a client until it knows whether the cache was cleared, see clearedWhileWaiting.
 var errBehind = fmt.Errorf("cluster: no member has told this client of the latest clears: %w", wire.ErrNotSent)
 
 // clearAtMember has a member clear a cache or invalidate a tag. If that member is lost, it asks
 // another. Like a second Delete, a second clear at worst removes newer values.
 func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag uint64, writeTimeout time.Duration) error {
 	request := codec.AppendClear(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: n.clock.Now()})
-	deadline := n.clock.Uptime() + n.timeoutWith(ctx, writeTimeout)
-	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
-		if err := n.check(ctx); err != nil {
-			return err
+	when := n.timingFromNow(ctx, writeTimeout)
+	var result error // of the last attempt
+	gaveUp := n.repeat(ctx, when, new(retry.Past), func(when timing) outcome {
+		result = n.check(ctx)
+		if result != nil {
+			return outcome{}
 		}
 		v := n.members.View()
-		if p := n.members.Coordinator(); p != nil {
-			var a protocol.Answer
-			switch err := n.ask(ctx, p, codec.KindClear, request, &a, deadline-n.clock.Uptime()); {
-			case err == nil && a.Status != protocol.NotExecuted:
-				return n.answerError(&a)
-			case err != nil && !errors.Is(err, wire.ErrNotSent) && !errors.Is(err, wire.ErrBroken):
-				return callError(err, p.Name)
-			}
+		p := n.members.Coordinator()
+		if p == nil {
+			return outcome{retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, v}
 		}
-		if n.await(ctx, v, min(wait, deadline-n.clock.Uptime())); n.clock.Uptime() >= deadline {
-			if err := n.members.Unserved(); err != nil {
-				return fmt.Errorf("%w: %w: %w", ErrUnavailable, err, errTimeout)
-			}
-			return fmt.Errorf("%w: clearing: %w", ErrUnavailable, errTimeout)
+		var a protocol.Answer
+		err := n.ask(ctx, p, codec.KindClear, request, &a, when.left())
+		if err != nil {
+			result = callError(err, p.Name)
+		} else {
+			result = n.answerError(&a)
 		}
+		return outcome{retry.Attempt{Call: retry.Delete, Err: err, Status: a.Status}, v}
+	})
+	if gaveUp == nil {
+		return result
 	}
+	if n.clock.Uptime() < when.deadline {
+		return cmp.Or(n.check(ctx), gaveUp)
+	}
+	if err := n.members.Unserved(); err != nil {
+		return fmt.Errorf("%w: %w: %w", ErrUnavailable, err, errTimeout)
+	}
+	return fmt.Errorf("%w: clearing: %w", ErrUnavailable, errTimeout)
 }

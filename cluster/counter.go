@@ -24,7 +24,7 @@ func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V,
 		return 0, c.unsent(err)
 	}
 	var o writeOp
-	if err := c.writing(ctx, codec.KindAdd, key, opts, &o); err != nil {
+	if err := c.buildWrite(ctx, codec.KindAdd, key, opts, &o); err != nil {
 		return 0, err
 	}
 	o.write.Delta = int64(delta)

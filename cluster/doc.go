@@ -97,12 +97,15 @@ package cluster
 //   - check.go refuses keys and values that are over their limits. codec.go encodes values.
 //   - value.go decodes them, and reloads those that a caller cannot use.
 //   - read.go looks into this node's own memory first. write.go begins a write, and clears.go a clear.
-//   - call.go brings the call to the owner, and tries again until its deadline.
+//   - call.go brings the call to the owner: call_loop.go repeats the attempt of call_attempt.go until the deadline.
+//   - call_here.go is for slots that this node owns itself.
 //   - call_hedge.go also asks a key's backup when its owner is slow.
-//   - call_repeat.go stamps a write with Options.WriteTimeout, so that package retry may send it again.
-//   - call_here.go is for slots that this node owns itself, and call_there.go writes at other members.
+//   - call_stamp.go stamps a write with Options.WriteTimeout, so that package retry may send it again.
+//   - call_miss.go removes a key at its backup, when a call acts on the owner's miss.
+//   - call_older.go has what is done only for members of an older version.
 //   - call_errors.go says what each outcome means to the application.
-//   - many.go sends one request to each owner for a GetMany. set_many.go and set_round.go begin many writes from one goroutine.
+//   - call_batch.go begins many calls from one goroutine, for many.go and set_many.go. call_batch_reads.go
+//     sends one request to each owner.
 //   - keys.go lists the keys of a cache, and keys_round.go asks for one page. keys_copies.go shares
 //     that out to all members.
 //   - keys_tagged.go lists those with a tag, and keys_backfill.go tags the values that have none.

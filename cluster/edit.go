@@ -108,12 +108,12 @@ func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *resu
 	}
 	keeps := before.found && e.Expires.Equal(before.expires)
 	if !e.Found || !keeps && !e.Expires.IsZero() && time.Until(e.Expires) <= 0 {
-		return c.writing(ctx, codec.KindDelete, u.key, nil, &w.writeOp)
+		return c.buildWrite(ctx, codec.KindDelete, u.key, nil, &w.writeOp)
 	}
 	if c.adopts {
 		w.write.Value = rawBytes(e.Value)
 	}
-	if err := c.setting(ctx, u.key, e.Value, nil, &w.writeOp); err != nil {
+	if err := c.buildSet(ctx, u.key, e.Value, nil, &w.writeOp); err != nil {
 		return err
 	}
 	w.expires, w.write.KeepsExpiry = e.Expires, keeps

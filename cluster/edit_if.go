@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"errors"
+
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // EditIf is like Edit, but only if nothing has changed since a read. Otherwise it writes nothing and
@@ -25,7 +27,7 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f func(
 	} else if err != nil {
 		return err
 	}
-	w.write.Depends, w.write.On = true, read.on
+	w.write.If = protocol.UnchangedSince(read.on)
 	return r.send(ctx, w)
 }
 
@@ -44,8 +46,8 @@ func (u *update[V]) readAlone(ctx context.Context) (r *round, old V, err error) 
 	for err != nil && u.rereads(ctx, err) {
 		old, err = u.read(ctx, r)
 	}
-	if err == nil && r.atBackup { // or the next read would find the backup's value again
-		err = u.confirmMiss(ctx, r, false)
+	if err == nil { // or the next read would find the backup's value again
+		err = u.confirmMiss(ctx, r, r.miss, false)
 	}
 	return r, old, err
 }

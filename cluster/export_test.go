@@ -115,7 +115,7 @@ func (i CacheInside[V]) Load(ctx context.Context, key string) error {
 // Set is Cache.Set, and returns the hash of the key and the owner's answer.
 func (i CacheInside[V]) Set(ctx context.Context, key string, v V) (uint64, protocol.Answer, error) {
 	var o writeOp
-	err := i.c.setting(ctx, key, v, nil, &o)
+	err := i.c.buildSet(ctx, key, v, nil, &o)
 	if err == nil {
 		err = i.Node.write(ctx, &o)
 	}

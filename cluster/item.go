@@ -85,7 +85,7 @@ func (n *Node) readWhole(ctx context.Context, ns *registry.Namespace, hash uint6
 	defer func() { end.with(err) }()
 	var a protocol.Answer
 	o := reading(ns, hash, key, codec.Want{Near: protocol.NoLease})
-	h, err := n.do(ctx, o, nil, &a)
+	h, err := n.sendToOwner(ctx, o, nil, &a)
 	return a.Tags, n.heard(o, h, &a, err, f)
 }
 

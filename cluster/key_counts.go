@@ -9,10 +9,9 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/retry"
 	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/wire"
 )
 
 const (
@@ -48,16 +47,22 @@ func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.timeout(ctx))
 	defer cancel()
-	for {
+	var (
+		counts []KeyCount
+		err    error
+	)
+	_ = n.repeat(ctx, n.timingFromNow(ctx, 0), new(retry.Past), func(timing) outcome { // the last attempt's error says more
+		if err != nil && n.shut.Load() {
+			return outcome{}
+		}
 		v := n.members.View()
-		counts, err := n.countInTable(ctx, v, ask)
-		if !errors.Is(err, ErrUnavailable) || errors.Is(err, errors.ErrUnsupported) {
-			return counts, err
+		counts, err = n.countInTable(ctx, v, ask)
+		if errors.Is(err, ErrUnavailable) && !errors.Is(err, errors.ErrUnsupported) { // slots may be on their way to a new owner
+			return outcome{retry.Attempt{Call: retry.Read, Status: protocol.NotExecuted}, v}
 		}
-		if n.await(ctx, v, lastRetry); ctx.Err() != nil || n.shut.Load() { // slots may be on their way to a new owner
-			return nil, err
-		}
-	}
+		return outcome{}
+	})
+	return counts, err
 }
 
 // countInTable returns as soon as the answers cover all slots. So it asks nobody if this node has a copy of all.
@@ -73,12 +78,7 @@ func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tall
 	}
 	answers, asked, request := make(chan answer, len(v.Holders)), 0, string(codec.AppendTally(nil, ask))
 	why := fmt.Errorf("%w: some slots are not served now, so their keys cannot be counted", ErrUnavailable)
-	older := map[protocol.Member]wire.Version{}
-	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
-		if !codec.HasTallies.In(m.Speaks) {
-			older[m.ID] = m.Speaks
-		}
-	}
+	older := n.membersThatCannotCount()
 	for _, h := range v.Holders {
 		if h.Peer == nil {
 			continue

@@ -72,12 +72,12 @@ func (c *Cache[V]) addTags(ctx context.Context, key string, f *found) ([]uint64,
 		return nil, nil
 	}
 	var o writeOp
-	if err := c.writing(ctx, codec.KindSet, key, []SetOption{Tags(c.o.Tags(key, v)...)}, &o); err != nil || len(o.write.Tags) == 0 {
+	if err := c.buildWrite(ctx, codec.KindSet, key, []SetOption{Tags(c.o.Tags(key, v)...)}, &o); err != nil || len(o.write.Tags) == 0 {
 		return nil, err
 	}
 	w := &o.write
 	w.Value, w.TTL, w.KeepsExpiry = f.Value, 0, true
-	w.Depends, w.On = true, protocol.Basis{Entry: f.Version}
+	w.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
 	if f.Expires != 0 {
 		w.TTL = max(f.Expires-c.n.clock.Uptime(), 1)
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,8 @@ import (
 	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/cluster/internal/retry"
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -47,7 +49,7 @@ type share struct {
 // widen is by how much the slots of a round multiply if those of the last did not fill the page.
 const widen = 8
 
-// fill runs rounds until the page is full or the keys end. Like Node.do, it waits for an owner that
+// fill runs rounds until the page is full or the keys end. Like a read, it waits for an owner that
 // does not serve. If the owners answer but find little, it settles for a short page.
 func (l *listing) fill(ctx context.Context) error {
 	n := l.n
@@ -55,26 +57,48 @@ func (l *listing) fill(ctx context.Context) error {
 		return errCrowded
 	}
 	defer l.namespace.Waiting.Leave()
-	timeout := n.timeout(ctx)
-	deadline := n.clock.Uptime() + timeout
-	for wait, slots := firstRetry, l.guessSlots(); ; {
-		if err := l.possible(ctx); err != nil {
-			return err
-		}
-		v := n.members.View()
-		stalled := l.round(ctx, v, slots, deadline-n.clock.Uptime())
-		if stalled == nil {
-			if l.full || l.page.Next == codec.EndPosition || n.clock.Uptime() >= deadline-timeout/2 {
-				return nil
+	when := n.timingFromNow(ctx, 0)
+	halfTime := when.deadline - when.left()/2
+	slots := l.guessSlots()
+	var (
+		impossible error
+		stalled    *share
+	)
+	gaveUp := n.repeat(ctx, when, new(retry.Past), func(when timing) outcome {
+		for { // an attempt goes on while its rounds make progress
+			impossible = l.possible(ctx)
+			if impossible != nil {
+				return outcome{}
+			}
+			v := n.members.View()
+			stalled = l.round(ctx, v, slots, when.deadline-n.clock.Uptime())
+			if stalled != nil {
+				return outcome{retry.Attempt{Call: retry.Read, Err: stalled.err, Status: protocol.NotExecuted}, v}
+			}
+			if l.full || l.page.Next == codec.EndPosition || n.clock.Uptime() >= halfTime {
+				return outcome{}
 			}
 			slots = min(widen*slots, cache.Slots)
-			continue
 		}
-		if err := l.pause(ctx, v, stalled, wait, deadline); err != nil {
-			return err
-		}
-		wait = min(2*wait, lastRetry)
+	})
+	if impossible != nil || stalled == nil {
+		return impossible
 	}
+	return l.stalledError(ctx, stalled, gaveUp)
+}
+
+// stalledError returns the error of a listing that a share has held up. gaveUp is the result of Node.repeat.
+func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) error {
+	why := cmp.Or(gaveUp, l.n.interrupted(ctx))
+	switch {
+	case errors.Is(why, ErrClosed), why == nil && l.n.shut.Load():
+		return ErrClosed
+	case why == nil, errors.Is(why, errTimeout) && errors.Is(s.err, wire.ErrOverloaded):
+		return callError(s.err, s.member.Name)
+	case s.member == nil:
+		return fmt.Errorf("%w: no member owns the keys: %w", ErrUnavailable, why)
+	}
+	return fmt.Errorf("%w: %s has not listed its keys: %w", ErrUnavailable, s.member.Name, why)
 }
 
 // possible returns an error if a listing cannot be complete now.
@@ -86,13 +110,7 @@ func (l *listing) possible(ctx context.Context) error {
 	if n.authority.FencedOff() {
 		return errFenced
 	}
-	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
-		asked := m.State == roster.Active || l.filter != nil && m.State == roster.Leaving
-		if asked && !codec.HasKeys.In(m.Speaks) {
-			return fmt.Errorf("cluster: all members must be upgraded to list keys, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
-		}
-	}
-	return nil
+	return l.olderMembersCanList()
 }
 
 // guessSlots estimates how many slots fill the page, from the entries that this node has. So a large
@@ -132,27 +150,6 @@ func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout
 	return stalled
 }
 
-// divide shares out the slots from the end of the page up to end. A member below protocol 5.3 lists its copies
-// only by tag. Beside one, a listing without a filter asks each slot's owner alone.
-func (l *listing) divide(v *members.View, end int) (shares []*share) {
-	if l.filter != nil || codec.HasListedCopies.In(v.Oldest.Speaks) {
-		return l.shareWithAll(v, end)
-	}
-	byOwner := make(map[*members.Holder]*share)
-	for slot := l.page.Next.Slot(); slot < end; slot++ {
-		h := v.Owner(slot)
-		s := byOwner[h]
-		if s == nil {
-			s = &share{member: h, ask: codec.ListKeys{
-				Cache: l.namespace.Name, From: max(l.page.Next, codec.SlotStart(slot)), Count: l.count - len(l.page.Keys),
-			}}
-			byOwner[h], shares = s, append(shares, s)
-		}
-		s.ask.Slots = append(s.ask.Slots, slot)
-	}
-	return shares
-}
-
 // ask gets the answer to a share from its member, which may be this node.
 func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout time.Duration) {
 	n := l.n
@@ -180,30 +177,4 @@ func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout ti
 	if s.err != nil {
 		s.piece.Next, s.piece.Stalled = s.ask.From, true
 	}
-}
-
-// pause waits before a stalled share is tried again. It returns an error if there is no further try.
-func (l *listing) pause(ctx context.Context, v *members.View, s *share, wait, deadline time.Duration) error {
-	n := l.n
-	again := s.err == nil || errors.Is(s.err, wire.ErrNotSent) || errors.Is(s.err, wire.ErrBroken)
-	if !again && n.check(ctx) == nil {
-		return callError(s.err, s.member.Name)
-	}
-	n.await(ctx, v, min(wait, deadline-n.clock.Uptime()))
-	why := ctx.Err()
-	switch {
-	case why != nil:
-	case n.tasks.Context().Err() != nil:
-		return ErrClosed
-	case n.clock.Uptime() < deadline:
-		return nil
-	case errors.Is(s.err, wire.ErrOverloaded):
-		return callError(s.err, s.member.Name)
-	default:
-		why = errTimeout
-	}
-	if s.member == nil {
-		return fmt.Errorf("%w: no member owns the keys: %w", ErrUnavailable, why)
-	}
-	return fmt.Errorf("%w: %s has not listed its keys: %w", ErrUnavailable, s.member.Name, why)
 }

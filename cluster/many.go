@@ -1,20 +1,14 @@
 package cluster
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/cluster/internal/ring"
-	"github.com/peercache/peercache/internal/protocol"
 )
 
 // keysAtATime is how many keys of one call are worked on at the same time, where each needs a
@@ -34,7 +28,7 @@ func each(count int, f func(i int)) {
 	_ = g.Wait()
 }
 
-// manyRead is a GetMany on this node. hashes, got, errs and fills are beside keys.
+// manyRead is a GetMany on this node. hashes, got and errs are beside keys.
 type manyRead struct {
 	n         *Node
 	namespace *registry.Namespace
@@ -43,7 +37,6 @@ type manyRead struct {
 	hashes    []uint64
 	got       []found
 	errs      []error
-	fills     []protocol.Fill
 }
 
 // keptKeys is for how many keys a manyRead may have room and be used again.
@@ -58,7 +51,7 @@ func (n *Node) newManyRead(ns *registry.Namespace, keys []string, want codec.Wan
 	}
 	*r = manyRead{
 		n: n, namespace: ns, want: want, keys: keys,
-		hashes: zeros(r.hashes, len(keys)), got: zeros(r.got, len(keys)), errs: zeros(r.errs, len(keys)), fills: zeros(r.fills, len(keys)),
+		hashes: zeros(r.hashes, len(keys)), got: zeros(r.got, len(keys)), errs: zeros(r.errs, len(keys)),
 	}
 	return r
 }
@@ -74,7 +67,6 @@ func (r *manyRead) release() {
 	clear(r.hashes)
 	clear(r.got)
 	clear(r.errs)
-	clear(r.fills)
 	r.keys = nil
 	r.n.many.Put(r)
 }
@@ -89,7 +81,8 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: l != nil})
 	missing := make([]int, 0, len(keys)) // in this node's memory
 	for i, key := range keys {
-		if r.hashes[i] = ns.Hasher.Hash(key); !n.hit(ns, r.hashes[i], key, &r.got[i]) {
+		r.hashes[i] = ns.Hasher.Hash(key)
+		if !n.hit(ns, r.hashes[i], key, &r.got[i]) {
 			r.got[i] = found{}
 			missing = append(missing, i)
 		}
@@ -148,98 +141,9 @@ func (r *manyRead) op(i int) op {
 func (r *manyRead) ask(ctx context.Context, keys []int) {
 	ctx, cancel := context.WithTimeout(ctx, r.n.cfg.RequestTimeout)
 	defer cancel()
-	var single errgroup.Group // requests for one key
-	single.SetLimit(keysAtATime)
-	askEach := func(keys []int) {
-		for _, i := range keys {
-			single.Go(func() error {
-				if r.errs[i] = r.n.check(ctx, r.keys[i]); r.errs[i] == nil { // it may have waited too long for its turn
-					o := r.op(i)
-					r.errs[i] = r.n.read(ctx, &o, &r.got[i])
-				}
-				return nil
-			})
-		}
-	}
-	askPart := func(p *manyPart) {
-		if p.owner != nil {
-			p.keys = r.askHedged(ctx, p.owner, p.keys)
-		}
-		askEach(p.keys)
-	}
-	parts := r.byOwner(keys)
-	var owners sync.WaitGroup // all calls have a deadline, and so its goroutines end
-	for i := 1; i < len(parts); i++ {
-		owners.Go(func() { askPart(&parts[i]) })
-	}
-	askPart(&parts[0])
-	owners.Wait()
-	_ = single.Wait()
-}
-
-// manyPart is the keys of one request. Without an owner, each needs a request of its own.
-type manyPart struct {
-	owner *members.Holder
-	keys  []int
-}
-
-// byOwner divides keys among requests.
-func (r *manyRead) byOwner(keys []int) (parts []manyPart) {
-	view, fenced := r.n.members.View(), r.n.authority.FencedOff()
-	room := min(2*len(keys)/max(len(view.Holders), 1), codec.MaxGetMany)
+	b := r.n.newBatch(keysAtATime)
 	for _, i := range keys {
-		h := view.Owner(ring.SlotOf(r.hashes[i]))
-		if h == nil || h.Peer == nil || fenced || r.namespace.Number == registry.Unlisted {
-			h = nil
-		}
-		at := len(parts) - 1
-		for at >= 0 && parts[at].owner != h {
-			at--
-		}
-		if at < 0 || len(parts[at].keys) == codec.MaxGetMany {
-			at, parts = len(parts), append(parts, manyPart{h, make([]int, 0, room)})
-		}
-		parts[at].keys = append(parts[at].keys, i)
+		b.addRead(r.op(i), &r.got[i], &r.errs[i])
 	}
-	return parts
-}
-
-// askOwner gets keys from one owner, and returns those that need a request of their own.
-func (r *manyRead) askOwner(ctx context.Context, h *members.Holder, part []int) (again []int) {
-	n, ns := r.n, r.namespace
-	if !ns.Waiting.Enter() {
-		for _, i := range part {
-			r.errs[i] = errCrowded
-		}
-		return nil
-	}
-	defer ns.Waiting.Leave()
-	buf := n.buffers.Take()
-	defer n.buffers.Give(buf)
-	now := n.clock.Uptime()
-	*buf = codec.AppendGetMany(*buf, ns.Name, r.want, len(part))
-	for _, i := range part {
-		r.fills[i] = n.slots.Begin(cache.Ref{Hash: r.hashes[i], Cache: ns.Number, Key: r.keys[i]}, r.want.Near, now)
-		*buf = codec.AppendString(*buf, r.keys[i])
-	}
-	b, err := h.Peer.CallInto(ctx, codec.KindGetMany, *buf, *buf, n.timeout(ctx))
-	if err != nil {
-		return part
-	}
-	*buf = b // the next reply of this size has room
-	d := codec.NewDecoder(b)
-	for _, i := range part {
-		var a protocol.Answer
-		err := n.decodeAnswer(d.Bytes(), &a, h.ID)
-		if err == nil {
-			a.Value = slices.Clip(bytes.Clone(a.Value)) // the reply's memory is used again
-			n.endRead(&r.fills[i], &a, r.want.Load)
-		}
-		if o := r.op(i); err != nil || n.again(&o, nil, &a, h, nil, 0) {
-			again = append(again, i)
-		} else {
-			r.errs[i] = n.heard(&o, h, &a, n.answerError(&a), &r.got[i])
-		}
-	}
-	return again
+	b.Run(ctx)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // SetOption says how to store one value. See TTL, Tags, IfAbsent, IfPresent and IfVersion.
@@ -15,7 +16,7 @@ type SetOption struct {
 	ttl    time.Duration
 	hasTTL bool
 	tags   []string
-	only   condition
+	only   protocol.Condition
 }
 
 // TTL is how long the value lives, instead of Options.TTL. It must be above zero.

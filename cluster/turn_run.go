@@ -137,7 +137,7 @@ func (n *Node) expireOlder(ctx context.Context, t *turn) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	touch := op{kind: codec.KindTouch, namespace: t.namespace, key: t.key, hash: t.hash}
-	_, _ = n.do(ctx, &touch, &protocol.WriteCall{TTL: 1, Depends: true, On: protocol.Basis{Entry: t.want.Over}}, new(protocol.Answer))
+	_, _ = n.sendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.want.Over})}, new(protocol.Answer))
 }
 
 // endTurn hands a result to the key's owner. If the owner does not answer, the result is not

@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // Update changes a value: it reads the key, calls f, and stores what f returns, if nobody has
@@ -87,10 +88,10 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 		return v, begun || u.rereads(ctx, err), err
 	}
 	tentative := r.write != nil // old is not stored yet
-	atBackup, w := r.atBackup, new(result)
+	miss, w := r.miss, new(result)
 	v, holds, err := u.apply(ctx, r, old, w)
-	if err != nil && !tentative && atBackup {
-		if err := u.confirmMiss(ctx, r, holds); err != nil {
+	if err != nil && !tentative {
+		if err := u.confirmMiss(ctx, r, miss, holds); err != nil {
 			return v, false, u.c.unsent(err)
 		}
 	}
@@ -112,7 +113,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	case err != nil:
 		return v, false, err
 	}
-	w.write.Depends, w.write.On = true, r.version.on // the round has gone on without this caller
+	w.write.If = protocol.UnchangedSince(r.version.on) // the round has gone on without this caller
 	err = r.send(ctx, w)
 	if again = errors.Is(err, ErrChanged); again {
 		u.namespace.Streaks.Contended(r.hash)
@@ -196,7 +197,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	}
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
 	if isMiss(err) {
-		err, r.atBackup = nil, f.atBackup
+		err, r.miss = nil, f.miss
 	} else if errors.Is(err, errFenced) {
 		err = errFenced // without ErrNotFound, which callers may take for "nothing to change"
 	}
@@ -219,7 +220,7 @@ func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V,
 	if u.edit != nil {
 		err = u.applyEdit(ctx, &before, old, w)
 	} else if v, err = u.f(old, before.found); err == nil {
-		err = u.c.setting(ctx, u.key, v, u.opts, &w.writeOp)
+		err = u.c.buildSet(ctx, u.key, v, u.opts, &w.writeOp)
 	}
 	u.took = r.n.clock.Uptime() - begin
 	return v, overdue.Stop(), err
@@ -238,4 +239,25 @@ func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool)
 	default:
 		r.end()
 	}
+}
+
+// rereads reports whether an Update or an Edit starts over after its read has failed.
+func (u *update[V]) rereads(ctx context.Context, err error) bool {
+	return u.c.n.clock.Uptime() < u.until && ctx.Err() == nil && errors.Is(err, ErrUnavailable) && errors.Is(err, context.DeadlineExceeded)
+}
+
+// confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
+// the round, it does that for the later callers too. After an error the round has ended.
+func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss ownersMiss, holds bool) error {
+	read := op{namespace: u.namespace, key: u.key, hash: r.hash, writeTimeout: u.c.o.WriteTimeout}
+	err := r.n.confirmMiss(ctx, &read, miss)
+	if !holds {
+		return err
+	}
+	if err != nil {
+		r.close(ctx.Err() == nil)
+		return err
+	}
+	r.miss = ownersMiss{}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // roundFor is how long a round goes on to further callers. Then it writes, so that other nodes get
@@ -31,7 +32,7 @@ type round struct {
 	state                  // what the next function gets
 	version  Version       // of the read, and of the write once that has succeeded
 	readTook time.Duration // in a round of Edit
-	atBackup bool          // its read was a miss, and the backup may still serve a value
+	miss     ownersMiss    // if its read was one
 
 	write  *result         // the last result of a function; nil: there is none
 	traced context.Context // of that caller
@@ -60,7 +61,7 @@ type dissolved struct{}
 
 // add makes a caller's result the value that the round writes.
 func (r *round) add(ctx context.Context, w *result) {
-	w.write.Depends, w.write.On = true, r.version.on
+	w.write.If = protocol.UnchangedSince(r.version.on)
 	if r.write != nil && !r.write.write.KeepsExpiry { // the caller has kept an end that the owner does not have yet
 		w.write.KeepsExpiry = false
 	}

@@ -8,11 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
-	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -167,26 +165,26 @@ func (w *waits) gateOf(slot int) chan struct{} {
 
 var errNotServed = errors.New("no owner serves the key")
 
-// readOnce makes one attempt to read a key at its owner. Unlike Node.do it does not count towards the
+// readOnce makes one attempt to read a key at its owner. Unlike Node.sendToOwner it does not count towards the
 // limit of calls that wait. *f is zero before.
 func (n *Node) readOnce(ctx context.Context, o *op, f *found) error {
-	if n.authority.FencedOff() {
-		return errFenced
-	}
-	var a protocol.Answer
+	var (
+		a protocol.Answer
+		t attempt
+	)
 	now := n.clock.Uptime()
-	h, err := n.try(ctx, o, nil, &a, n.members.View(), now, now+n.cfg.RequestTimeout)
+	n.makeAttempt(ctx, o, nil, &a, &t, timing{now: now, deadline: now + n.cfg.RequestTimeout})
 	switch {
-	case err != nil:
-		return unanswered(h, err)
-	case n.again(o, nil, &a, h, nil, 0):
-		return unanswered(h, errNotServed)
+	case t.barred:
+		return t.err
+	case t.err != nil:
+		return unanswered(t.owner, t.err)
+	case n.needsAnother(o, &a, &t):
+		return unanswered(t.owner, errNotServed)
 	}
-	if err = n.heard(o, h, &a, n.answerError(&a), f); isMiss(err) && o.namespace.Number != registry.Unlisted {
-		n.store.Drop(o.ref(), cache.NearOnly) // the owner may have evicted it, and the next Read must agree
-		if n.server.Find(o.namespace, o.hash, o.key, new(cache.Hit)) == server.AsBackup {
-			_ = n.dropAtBackup(ctx, o)
-		}
+	err := n.heard(o, t.owner, &a, n.answerError(&a), f)
+	if isMiss(err) && o.namespace.Number != registry.Unlisted {
+		n.dropOwnCopies(ctx, o)
 	}
 	return err
 }

@@ -85,10 +85,15 @@ func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
 			c.Op, c.Value, c.Reports = OpDelete, nil, true
 		}
 		if id != 0 && r.sc.stamped(id) {
-			c.Present, c.Depends = r.sc.kinds[id-1] == 'p', r.sc.kinds[id-1] == 'n'
+			switch r.sc.kinds[id-1] {
+			case 'p':
+				c.If.Kind = IfPresent
+			case 'n':
+				c.If.Kind = IfAbsent
+			}
 			c.Stamp = stampOf(r.store.basis(basis), repeated)
 		} else if basis != 0 {
-			c.Depends, c.On = true, r.store.basis(basis)
+			c.If = UnchangedSince(r.store.basis(basis))
 		}
 		if r.sc.keeps {
 			c.Keep = 2 * clearedFor
@@ -197,7 +202,7 @@ func (r *runner) answered(w *world, y uint8, a *answering) {
 func (r *runner) hear(w *world, x, y uint8, a *Answer, known uint8, p *packet) {
 	switch a.Call &^ 0xff {
 	case callWrite:
-		if a.Status == Deleted && a.Certain && !r.hasDeleted(w) {
+		if a.Status == Deleted && a.DeletionKnown && !r.hasDeleted(w) {
 			w.why = refused
 		}
 		r.hearCondition(w, uint8(a.Call&0xff), a)

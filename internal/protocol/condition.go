@@ -13,6 +13,35 @@ type Basis struct {
 	Taken uint64 // the take by which it had become the owner
 }
 
+// Condition is what must hold for a write to take effect. The zero Condition always holds.
+type Condition struct {
+	Kind ConditionKind
+	Read Basis // of IfUnchanged, where it is never zero
+}
+
+// ConditionKind says what a Condition demands of the key.
+type ConditionKind uint8
+
+const (
+	// Always demands nothing.
+	Always ConditionKind = iota
+	// IfAbsent demands that the key has no value.
+	IfAbsent
+	// IfPresent demands that the key has a value, whichever it is.
+	IfPresent
+	// IfUnchanged demands that nothing has changed since a read.
+	IfUnchanged
+)
+
+// UnchangedSince returns the condition of a write that depends on a read. The zero Basis only says
+// that the key had no value.
+func UnchangedSince(read Basis) Condition {
+	if read == (Basis{}) {
+		return Condition{Kind: IfAbsent}
+	}
+	return Condition{Kind: IfUnchanged, Read: read}
+}
+
 // missing answers a read of a key without a value. Later writes of the key have higher
 // versions than the answer. So do the writes and loads in flight, which are not visible yet.
 func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
@@ -28,8 +57,8 @@ func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 		}
 	}
 	return Answer{
-		Call: g.Call, Status: Missing, Version: newest, Taken: s.taken, Generation: s.shared.Generations.Of(g.Ref.Cache),
-		Certain: isDeletion(e),
+		Call: g.Call, Status: Missing, Newest: newest, Taken: s.taken, Generation: s.shared.Generations.Of(g.Ref.Cache),
+		DeletionKnown: isDeletion(e),
 	}
 }
 
@@ -49,12 +78,13 @@ func (s *Slot) newest(e *cache.Entry) uint64 {
 // write that depends on a miss needs the same owner, take and generation as the miss. The slot must
 // also have forgotten nothing newer, because that may have been a value of this key.
 func (s *Slot) refusal(c *WriteCall) Status {
-	if !c.Depends && !c.Present && c.Keep == 0 && c.Op <= OpDelete && c.Stamp.Version == 0 {
+	if c.If.Kind == Always && c.Keep == 0 && c.Op <= OpDelete && c.Stamp.Version == 0 {
 		return 0
 	}
 	sh := s.shared
 	e, ok := sh.Memory.Peek(c.Ref, cache.Owned)
 	found := ok && !e.Tombstone
+	read := &c.If.Read
 	cleared := sh.Generations.Of(c.Ref.Cache).Count
 	switch {
 	case c.Op == OpTouch && !found:
@@ -63,20 +93,19 @@ func (s *Slot) refusal(c *WriteCall) Status {
 		return OutOfRange
 	case c.Stamp.Version != 0 && s.mayRepeat(c, &e):
 		return Changed
-	case c.Present && !found:
+	case c.If.Kind == IfPresent && !found:
 		return Missing
-	case c.Present: // it cannot undo a deletion
+	case c.If.Kind == IfPresent: // it cannot undo a deletion
 		return 0
-	case !c.Depends:
-	case c.On.Entry != 0:
-		if !found || e.Version != c.On.Entry || c.On.Newest != 0 && s.invalidated(c) {
+	case read.Entry != 0:
+		if !found || e.Version != read.Entry || read.Newest != 0 && s.invalidated(c) {
 			return Changed
 		}
 		return 0
-	case found:
+	case found && c.If.Kind != Always:
 		return Changed
-	case c.On != (Basis{}):
-		if c.On.Owner != sh.Self || c.On.Taken != s.taken || c.On.Count != cleared || s.newest(&e) > c.On.Newest || s.invalidated(c) {
+	case c.If.Kind == IfUnchanged:
+		if read.Owner != sh.Self || read.Taken != s.taken || read.Count != cleared || s.newest(&e) > read.Newest || s.invalidated(c) {
 			return Changed
 		}
 		return 0
@@ -94,18 +123,18 @@ func (s *Slot) explain(c *WriteCall, a *Answer) {
 	e, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)
 	switch {
 	case a.Status == Deleted:
-		_, a.Certain = s.deleted(c)
-	case a.Status == Missing && c.Present:
+		_, a.DeletionKnown = s.deleted(c)
+	case a.Status == Missing && c.If.Kind == IfPresent:
 		refused, certain := s.deleted(c)
-		a.InDoubt = c.Keep > 0 && refused && !certain
-		a.Certain = isDeletion(&e) && !a.InDoubt
-	case a.Status == Changed && c.Absent() && c.Stamp.Version != 0: // the value may be that of an earlier attempt
-		a.Certain = ok && !e.Tombstone && !s.mayRepeat(c, &e)
+		a.DeletionPossible = c.Keep > 0 && refused && !certain
+		a.DeletionKnown = isDeletion(&e) && !a.DeletionPossible
+	case a.Status == Changed && c.If.Kind == IfAbsent && c.Stamp.Version != 0: // the value may be that of an earlier attempt
+		a.Exists = ok && !e.Tombstone && !s.mayRepeat(c, &e)
 	}
 }
 
 // invalidated reports whether a tag of a new value was invalidated since the read that the write
 // depends on.
 func (s *Slot) invalidated(c *WriteCall) bool {
-	return s.shared.Memory.InvalidatedIn(c.Ref.Cache, c.Tags, c.On.Newest+1)
+	return s.shared.Memory.InvalidatedIn(c.Ref.Cache, c.Tags, c.If.Read.Newest+1)
 }

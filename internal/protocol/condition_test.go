@@ -52,7 +52,7 @@ func (r *runner) learn(w *world, x uint8, g *reading, a *Answer) {
 	case Found:
 		l.value, b.Entry = a.Value[0], a.Version
 	case Missing:
-		b = Basis{Newest: a.Version, Count: a.Generation.Count, Owner: member(g.target), Taken: a.Taken}
+		b = Basis{Newest: a.Newest, Count: a.Generation.Count, Owner: member(g.target), Taken: a.Taken}
 	default:
 		return
 	}

@@ -81,7 +81,7 @@ func (s *Slot) deleted(c *WriteCall) (refused, certain bool) {
 
 // overrulesKeep reports whether a write stores a value even if the key was deleted within Keep.
 func (c *WriteCall) overrulesKeep() bool {
-	return c.Keep > 0 && c.Op != OpDelete && (c.Depends || c.Present || c.Op == OpTouch)
+	return c.Keep > 0 && c.Op != OpDelete && (c.If.Kind != Always || c.Op == OpTouch)
 }
 
 // afterDelete reports whether a key may have been deleted within that time. Its next value is marked

@@ -211,15 +211,16 @@ func (e *encoder) key(k *key) {
 // writeCall writes what the call's number does not say.
 func (e *encoder) writeCall(c *WriteCall) {
 	e.call(c.Call)
-	e.bit(c.Depends)
-	e.bit(c.Present)
+	depends := c.If.Kind == IfAbsent || c.If.Kind == IfUnchanged
+	e.bit(depends)
+	e.bit(c.If.Kind == IfPresent)
 	if e.stamps {
 		e.num(c.Stamp.Version)
 		e.num(c.Stamp.Count)
 		e.bit(c.Stamp.Within > 0)
 	}
-	if c.Depends {
-		e.basis(c.On)
+	if depends {
+		e.basis(c.If.Read)
 	}
 }
 
@@ -342,10 +343,11 @@ func (e *encoder) answer(a *Answer) {
 	e.u8(uint8(a.Status))
 	e.bit(a.Lease)
 	e.bit(a.Loaded)
-	e.bit(a.Status != Missing && a.Certain) // the callers of the search do not look at HeldBack and AtBackup
+	e.bit(a.Status != Missing && a.DeletionKnown || a.Exists) // the callers of the search do not look at HeldBack and AtBackup
 	e.value(a.Value)
 	e.bit(len(a.Tags) > 0)
 	e.num(a.Version)
+	e.num(a.Newest)
 	e.num(a.Taken)
 	e.num(a.Turn)
 	e.num(a.Count)

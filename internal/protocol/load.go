@@ -134,7 +134,7 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 		return
 	}
 	if l.over != 0 {
-		c := WriteCall{Call: r.Call, Ref: r.Ref, Value: r.Value, TTL: r.TTL, Tags: r.Tags, Depends: true, On: Basis{Entry: l.over, Newest: l.newest}, Deadline: r.Deadline}
+		c := WriteCall{Call: r.Call, Ref: r.Ref, Value: r.Value, TTL: r.TTL, Tags: r.Tags, If: UnchangedSince(Basis{Entry: l.over, Newest: l.newest}), Deadline: r.Deadline}
 		if r.Missing {
 			c.Op, c.Value = OpDelete, nil
 		}

@@ -44,7 +44,7 @@ func (s *Slot) mayRepeat(c *WriteCall, e *cache.Entry) bool {
 		return true
 	case t.Version > s.repeatedUpTo:
 		return false
-	case t.Within == 0 && (c.Present || c.Absent()): // a later attempt may have been refused, which leaves no trace
+	case t.Within == 0 && (c.If.Kind == IfPresent || c.If.Kind == IfAbsent): // a later attempt may have been refused, which leaves no trace
 		return true
 	}
 	return s.newest(e) > t.Version || s.unseenUpTo >= t.Version || sh.Clock.Age(s.origin.LostUntil()) < MaxKeep ||
@@ -54,7 +54,7 @@ func (s *Slot) mayRepeat(c *WriteCall, e *cache.Entry) bool {
 // stored returns the version of the key's entry if a repeated Set would only store the same again, or 0.
 // That does not prove who has created the key, because two callers may store the same value.
 func (s *Slot) stored(c *WriteCall, now time.Duration) uint64 {
-	if c.Stamp.Within == 0 || c.Absent() {
+	if c.Stamp.Within == 0 || c.If.Kind == IfAbsent {
 		return 0
 	}
 	e, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)

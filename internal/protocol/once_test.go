@@ -75,7 +75,7 @@ func TestRepeatedSetFindsItsValue(t *testing.T) {
 		{"the same", func(*WriteCall) {}, Written},
 		{"another value", func(c *WriteCall) { c.Value = values[2] }, Changed},
 		{"other tags", func(c *WriteCall) { c.Tags = nil }, Changed},
-		{"only if absent", func(c *WriteCall) { c.Depends = true }, Changed},
+		{"only if absent", func(c *WriteCall) { c.If.Kind = IfAbsent }, Changed},
 		{"no end", func(c *WriteCall) { c.TTL = 0 }, Changed},
 		{"an earlier end", func(c *WriteCall) { c.TTL = ttl / 2 }, Changed},
 		{"a later end", func(c *WriteCall) { c.TTL = 2 * ttl }, Changed},

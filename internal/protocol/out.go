@@ -63,17 +63,22 @@ func (s Status) String() string {
 
 // Answer ends a call.
 type Answer struct {
-	Call        Call
-	Status      Status
-	Lease       bool // the caller's node may keep a near copy as long as it asked for
-	Loaded      bool // the value, or that there is none, comes from a loader
-	Certain     bool // Missing, Deleted: the owner knows of a Delete of the key, or of an invalidation of a tag. Changed: see Slot.explain
-	InDoubt     bool // Missing, to a write: the owner cannot rule out a deletion within WriteCall.Keep
+	Call   Call
+	Status Status
+	Lease  bool // the caller's node may keep a near copy as long as it asked for
+	Loaded bool // the value, or that there is none, comes from a loader
+	// DeletionKnown says that the owner knows of a Delete of the key, or of an invalidation of a tag.
+	DeletionKnown bool
+	// DeletionPossible says that the key has no value to replace, and that the owner cannot rule out a deletion within WriteCall.Keep.
+	DeletionPossible bool
+	// Exists says that the key has a value, and that no earlier attempt of the refused write has stored it.
+	Exists      bool
 	HeldBack    bool // NotExecuted, Unavailable: the read has waited for a write of its key, see Slot.HoldsBack
 	AtBackup    bool // Missing: the backup may still serve a value that the owner has evicted
 	Value       []byte
 	Tags        []uint64
-	Version     uint64        // of the value, or of what was written. Missing: see Basis.Newest
+	Version     uint64        // of the value, or of what was written
+	Newest      uint64        // Missing: see Basis
 	Taken       uint64        // Missing: see Basis
 	Turn        uint64        // YourTurn: its number
 	Count       uint64        // the value's generation

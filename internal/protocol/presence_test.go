@@ -6,7 +6,7 @@ import "slices"
 // Both have a stamp. If the owner says that the condition does not hold, no attempt may ever be readable.
 
 func unmet(kind byte, a *Answer) bool {
-	return kind == 'p' && a.Status == Missing || kind == 'n' && a.Status == Changed && a.Certain
+	return kind == 'p' && a.Status == Missing || kind == 'n' && a.Status == Changed && a.Exists
 }
 
 // answerCondition checks the answer to a repeated write when the owner gives it. A real caller hears only

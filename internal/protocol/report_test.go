@@ -49,7 +49,7 @@ func TestSetKeepsExpiry(t *testing.T) {
 	n.slot.Write(WriteCall{Call: 1, Ref: ref, Value: values[1], TTL: later, Deadline: never}, now, &out)
 	old, _ := n.mem.Peek(ref, cache.Owned)
 	n.slot.Write(WriteCall{
-		Call: 2, Ref: ref, Value: values[2], TTL: 2 * later, KeepsExpiry: true, Depends: true, On: Basis{Entry: old.Version}, Deadline: never,
+		Call: 2, Ref: ref, Value: values[2], TTL: 2 * later, KeepsExpiry: true, If: UnchangedSince(Basis{Entry: old.Version}), Deadline: never,
 	}, now, &out)
 	wantStatus(t, &out, map[Call]Status{1: Written, 2: Written})
 	if e, _ := n.mem.Peek(ref, cache.Owned); e.Value[0] != 2 || e.Expires != old.Expires {

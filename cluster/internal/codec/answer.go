@@ -10,7 +10,8 @@ import (
 // AppendAnswer appends an answer to a call on a key. A NotMine needs digest, that of the
 // answering node's table.
 func AppendAnswer(b []byte, a *protocol.Answer, digest uint64) []byte {
-	b = append(b, byte(a.Status), flags(a.Lease, a.Loaded, len(a.Tags) > 0, a.Certain, a.HeldBack, a.AtBackup, a.InDoubt))
+	certain := a.DeletionKnown || a.Exists // they share a flag, and the status tells them apart
+	b = append(b, byte(a.Status), flags(a.Lease, a.Loaded, len(a.Tags) > 0, certain, a.HeldBack, a.AtBackup, a.DeletionPossible))
 	if a.Status == protocol.Found {
 		return appendFound(b, a)
 	}
@@ -24,9 +25,14 @@ func DecodeAnswer(b []byte, a *protocol.Answer) (digest uint64, err error) {
 	c := reader(b, nil)
 	a.Status = protocol.Status(c.Byte())
 	flags := c.Byte()
-	a.Lease, a.Loaded, a.Certain = flags&1 != 0, flags&2 != 0, flags&8 != 0
+	a.Lease, a.Loaded = flags&1 != 0, flags&2 != 0
+	if a.Status == protocol.Changed {
+		a.Exists = flags&8 != 0
+	} else {
+		a.DeletionKnown = flags&8 != 0
+	}
 	a.HeldBack, a.AtBackup = flags&16 != 0, flags&32 != 0
-	a.InDoubt = flags&64 != 0
+	a.DeletionPossible = flags&64 != 0
 	if a.Status == protocol.Found {
 		c.found(a, flags&4 != 0)
 	} else {
@@ -70,7 +76,7 @@ func (c *coder) found(a *protocol.Answer, tagged bool) {
 func (c *coder) answer(a *protocol.Answer, digest *uint64) {
 	switch a.Status {
 	case protocol.Missing:
-		c.version(&a.Version)
+		c.version(&a.Newest)
 		number(c, &a.Taken)
 		c.generation(&a.Generation)
 	case protocol.YourTurn:

@@ -125,11 +125,16 @@ func DecodeWrite(b []byte) (w Write, err error) {
 func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	tagged, keeps, adds := len(w.Tags) > 0, w.Keep > 0, w.Delta != 0
 	stamped := w.Stamp.Version != 0
-	more := w.Pinned || w.Present // a second byte of flags follows
-	c.flags(&tagged, &keeps, &w.Depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped, &more)
+	present := w.If.Kind == protocol.IfPresent
+	depends := w.If.Kind == protocol.IfAbsent || w.If.Kind == protocol.IfUnchanged
+	more := w.Pinned || present // a second byte of flags follows
+	c.flags(&tagged, &keeps, &depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped, &more)
 	if more {
-		c.flags(&w.Pinned, &w.Present)
-		c.check(!w.Present || !w.Depends)
+		c.flags(&w.Pinned, &present)
+		c.check(!present || !depends)
+	}
+	if present {
+		w.If.Kind = protocol.IfPresent
 	}
 	if w.Pinned {
 		c.part(&w.Reserve)
@@ -141,8 +146,9 @@ func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	if keeps {
 		c.duration(&w.Keep)
 	}
-	if w.Depends {
-		c.basis(&w.On)
+	if depends {
+		c.basis(&w.If.Read)
+		w.If = protocol.UnchangedSince(w.If.Read)
 	}
 	if adds {
 		number(c, &w.Delta)

@@ -15,7 +15,7 @@ func TestAnswersThereAndBack(t *testing.T) {
 	for _, a := range []protocol.Answer{
 		{Status: protocol.Found, Lease: true, Loaded: true, Version: 4, Count: 3, Left: time.Second, Generation: gen, Value: []byte("v")},
 		{Status: protocol.Found, Version: 4, Tags: []uint64{7, 8}, Value: []byte("v")},
-		{Status: protocol.Missing, Version: 5, Taken: 6, Generation: gen},
+		{Status: protocol.Missing, Newest: 5, Taken: 6, Generation: gen},
 		{Status: protocol.YourTurn, Turn: 7},
 		{Status: protocol.Written, Version: 7, Value: []byte("12")},
 		{Status: protocol.Loading},
@@ -48,9 +48,9 @@ func TestRequestsThereAndBack(t *testing.T) {
 	for _, c := range []protocol.WriteCall{
 		{Value: []byte("value"), TTL: time.Second},
 		{Value: []byte{}, Tags: []uint64{7}, Keep: time.Minute, Delta: -5},
-		{Value: []byte{}, Depends: true},
-		{Value: []byte{}, Depends: true, On: protocol.Basis{Entry: 7}},
-		{Value: []byte{}, Depends: true, On: protocol.Basis{Newest: 7, Count: 3, Owner: 9, Taken: 1 << 63}},
+		{Value: []byte{}, If: protocol.Condition{Kind: protocol.IfAbsent}},
+		{Value: []byte{}, If: protocol.UnchangedSince(protocol.Basis{Entry: 7})},
+		{Value: []byte{}, If: protocol.UnchangedSince(protocol.Basis{Newest: 7, Count: 3, Owner: 9, Taken: 1 << 63})},
 	} {
 		write, err := DecodeWrite(AppendWrite(nil, "c", "key", &c))
 		if want := (Write{Cache: []byte("c"), Key: []byte("key"), Call: c}); err != nil || !reflect.DeepEqual(write, want) {

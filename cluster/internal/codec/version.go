@@ -19,7 +19,7 @@ const (
 const (
 	HasTagRequests  = minor2 // KindTags
 	HasKeys         = minor2 // KindKeys and KindTaggedKeys
-	HasCertainty    = minor2 // protocol.Answer.Certain
+	HasCertainty    = minor2 // protocol.Answer.DeletionKnown and Exists
 	HasReports      = minor2 // protocol.WriteCall.Reports
 	HasStamps       = minor2 // protocol.WriteCall.Stamp; older owners cannot read such a write
 	HasPinnedValues = minor2 // older owners cannot read a write of one, and older members evict them
@@ -28,7 +28,7 @@ const (
 	HasZones        = minor2 // records have a zone, and backups are placed by it
 	HasBackupReads  = minor2 // backups answer reads, and owners wait for their leases
 
-	HasConditions   = minor3 // protocol.WriteCall.Present, which older owners ignore, and a stamp on a write that needs no value
+	HasConditions   = minor3 // protocol.IfPresent, which older owners ignore, and a stamp on a write that needs no value
 	HasFolders      = minor3 // records name a data folder, and KindFolder
 	HasClientClock  = minor3 // a client's request for the table has its time of day
 	HasCacheNames   = minor3 // the service of KindAsk that lists caches

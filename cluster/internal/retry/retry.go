@@ -1,4 +1,4 @@
-// Package retry decides whether a call on one key is sent again. It knows no node, no clock and no connection.
+// Package retry decides whether a call is sent again. It knows no node, no clock and no connection.
 package retry
 
 import (
@@ -24,6 +24,8 @@ const (
 	Stamped
 	// Replacement depends on a value, and gives it a new version. So it is executed once at most.
 	Replacement
+	// Background is a Delete that no caller waits for. It is sent until an owner has it.
+	Background
 )
 
 // Past is what the earlier attempts of a call have done. It only rises.
@@ -46,15 +48,18 @@ type Attempt struct {
 	TimeLeft bool // enough for another attempt to be answered
 	Remote   bool // the owner is another node
 
-	Err     error           // why there is no answer
-	Status  protocol.Status // of the answer
-	Certain bool            // of the answer: a refusal is about the call's own condition
+	Err    error           // why there is no answer
+	Status protocol.Status // of the answer
+	Exists bool            // of the answer: the key has a value that no earlier attempt has stored
 }
 
 // Again reports whether the call is sent again, and what the next attempt must know of the earlier ones.
 func (a Attempt) Again() (bool, Past) {
 	harmless := a.Call != Write && (a.Call != Replacement || a.Lasting)
 	switch {
+	case a.Call == Background:
+		arrived := a.Status == protocol.Written || a.Status == protocol.Partial
+		return !arrived, a.Past
 	case errors.Is(a.Err, wire.ErrNotSent):
 		return true, a.Past
 	case errors.Is(a.Err, wire.ErrBroken) && harmless:
@@ -64,7 +69,7 @@ func (a Attempt) Again() (bool, Past) {
 		return true, a.Past
 	case a.Status == protocol.Fenced: // a read waits for a new owner, or until this one has its quorum back
 		return a.Call == Read && a.Remote, a.Past
-	case a.Status == protocol.Changed && a.Call == Stamped && !a.Certain && a.Past != InDoubt: // only the stamp is refused
+	case a.Status == protocol.Changed && a.Call == Stamped && !a.Exists && a.Past != InDoubt: // only the stamp is refused
 		return true, StampRefused
 	case a.Status == protocol.Unavailable, a.Status == protocol.Partial: // an owner of protocol 5.0 waits only for its RequestTimeout
 		if harmless && a.Lasting && a.TimeLeft {

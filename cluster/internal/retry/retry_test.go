@@ -31,7 +31,7 @@ func TestAgain(t *testing.T) {
 		{"this node has no quorum", Attempt{Status: protocol.Fenced}, nil, 0},
 		{"changed", Attempt{Status: protocol.Changed, Lasting: true}, []Call{Stamped}, StampRefused},
 		{"changed, perhaps by an earlier attempt", Attempt{Status: protocol.Changed, Lasting: true, Past: InDoubt}, nil, 0},
-		{"the condition does not hold", Attempt{Status: protocol.Changed, Lasting: true, Certain: true}, nil, 0},
+		{"the condition does not hold", Attempt{Status: protocol.Changed, Lasting: true, Exists: true}, nil, 0},
 		{"the owner gave up", Attempt{Status: protocol.Unavailable, TimeLeft: true}, nil, 0},
 		{"the same with a WriteTimeout", Attempt{Status: protocol.Unavailable, Lasting: true, TimeLeft: true}, []Call{Read, Load, Delete, Stamped, Replacement}, InDoubt},
 		{"not all have confirmed", Attempt{Status: protocol.Partial, Lasting: true, TimeLeft: true}, []Call{Read, Load, Delete, Stamped, Replacement}, InDoubt},
@@ -51,7 +51,7 @@ func TestAgain(t *testing.T) {
 // Whatever the attempt, the past never falls, and a write that may have been executed is sent again only if that is harmless.
 func TestNoWriteRunsTwice(t *testing.T) {
 	for bits := range 1 << 4 {
-		a := Attempt{Lasting: bits&1 != 0, TimeLeft: bits&2 != 0, Remote: bits&4 != 0, Certain: bits&8 != 0}
+		a := Attempt{Lasting: bits&1 != 0, TimeLeft: bits&2 != 0, Remote: bits&4 != 0, Exists: bits&8 != 0}
 		for _, a.Call = range calls {
 			for _, a.Err = range []error{nil, wire.ErrNotSent, wire.ErrBroken, context.Canceled} {
 				for a.Past = range InDoubt + 1 {
@@ -64,6 +64,15 @@ func TestNoWriteRunsTwice(t *testing.T) {
 					}
 				}
 			}
+		}
+	}
+}
+
+func TestBackgroundDeleteGoesOnUntilAnOwnerHasIt(t *testing.T) {
+	for status := range protocol.Status(32) {
+		again, _ := Attempt{Call: Background, Status: status, Err: context.DeadlineExceeded}.Again()
+		if want := status != protocol.Written && status != protocol.Partial; again != want {
+			t.Errorf("after %v, again is %v", status, again)
 		}
 	}
 }

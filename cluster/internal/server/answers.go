@@ -50,7 +50,9 @@ func (s *Server) Guard(a *protocol.Answer) {
 // reply answers a request of another member. If a value does not fit into the connection's queue, the
 // reader is told to ask again, as by Guard. Otherwise it would wait until its deadline.
 func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
-	a.Certain = a.Certain && codec.HasCertainty.In(c.PeerVersion())
+	if !codec.HasCertainty.In(c.PeerVersion()) {
+		a.DeletionKnown, a.Exists = false, false
+	}
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
 	if full := s.replyWith(c, id, *buf); full && a.Status == protocol.Found && !a.Loaded {

@@ -4,7 +4,7 @@
 //   - serve.go takes all frames. Package codec checks them, and has the table of their kinds.
 //   - traced.go unwraps a request that belongs to a trace.
 //   - keys.go and many.go hand reads and writes to the slots.
-//   - memory.go answers simple reads without the slot's lock, for the application here too.
+//   - memory.go answers simple reads without the slot's lock, through package memory.
 //   - list.go lists the keys of slots, for the application here too.
 //   - wait.go keeps waits until their key changes, for the application here too.
 //   - clear.go clears a cache for a client.
@@ -26,6 +26,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/contents"
 	"github.com/peercache/peercache/cluster/internal/hlc"
 	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/cluster/internal/memory"
 	"github.com/peercache/peercache/cluster/internal/peers"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/slots"
@@ -51,6 +52,7 @@ type Config struct {
 	Peers     *peers.Peers
 	Contents  *contents.Contents
 	Members   *members.Members
+	Memory    *memory.Reader
 	Topics    *wake.Topics // the store wakes those of its entries, and a slot that is lost wakes its number
 
 	// CheckValue refuses a value that is too long.

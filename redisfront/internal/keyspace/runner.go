@@ -31,7 +31,7 @@ type Runner struct {
 	idle    []chan *Batch // of the workers that wait; the last one has worked most recently
 	workers sync.WaitGroup
 	// places counts the keys that may yet be in flight, beside one for each connection. A busy worker
-	// takes one, and so does each write of a SetMany.
+	// takes one, and so does each write of sets.go.
 	places atomic.Int64
 
 	large      *semaphore.Weighted // the bytes of large writes in flight

@@ -4,17 +4,17 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/hook"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// sets are writes to one cache that share a SetMany, and so need no worker. Each is the only step of its
-// key, overwrites that, and has a small value.
+// sets are the steps whose writes go straight into one batch of the node, and so need no worker. They are
+// for one cache. Each is the only step of its key, overwrites that, and has a small value.
 type sets struct {
-	steps   []*Step
-	writes  []cluster.Write[[]byte] // beside steps
-	options [][1]cluster.SetOption  // the same
-	now     int64                   // when the first was added, in milliseconds since 1970
+	steps []*Step
+	batch hook.Batch // nil while there are no steps
+	now   int64      // when the first was added, in milliseconds since 1970
 }
 
 // addSet adds a step to the batch's sets if it fits there, and reports whether it did.
@@ -37,8 +37,12 @@ func (b *Batch) addSet(s *Step) bool {
 		u.releaseRoom()
 		return false
 	}
-	t.steps, t.options = append(t.steps, s), append(t.options, expiry(r, t.now))
-	t.writes = append(t.writes, cluster.Write[[]byte]{Key: s.key, Value: r.Stored, Options: t.options[len(t.options)-1][:]})
+	var ttl time.Duration
+	if r.Expires != 0 {
+		ttl = timeToLive(r, t.now)
+	}
+	t.batch = s.space.memory.AddSet(b.Runner.ctx, t.batch, s.key, r.Stored, ttl, &s.Err)
+	t.steps = append(t.steps, s)
 	s.record = keyop.Record{}
 	return true
 }
@@ -50,16 +54,15 @@ func (b *Batch) runSets() (failed []*Step) {
 	if len(t.steps) == 0 {
 		return nil
 	}
-	if t.steps[0].space.Cache.SetMany(b.Runner.ctx, t.writes) != nil {
-		for i, s := range t.steps {
-			if s.Err = t.writes[i].Err; s.Err != nil {
-				failed = append(failed, s)
-			}
+	t.batch.Run(b.Runner.ctx)
+	t.batch = nil
+	for _, s := range t.steps {
+		if s.Err != nil {
+			failed = append(failed, s)
 		}
 	}
 	b.Runner.givePlaces(len(t.steps))
 	clear(t.steps)
-	clear(t.writes)
-	t.steps, t.writes, t.options = t.steps[:0], t.writes[:0], t.options[:0]
+	t.steps = t.steps[:0]
 	return failed
 }

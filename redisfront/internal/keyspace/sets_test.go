@@ -21,7 +21,7 @@ func TestSetsInFlightAreLimited(t *testing.T) {
 			t.Errorf("write %d gets %v, and leaves %q", i, s.Err, got.Reply.Bytes)
 		}
 	}
-	if room := cap(b.sets.writes); room < places || room >= keys {
+	if room := cap(b.sets.steps); room < places || room >= keys {
 		t.Errorf("the writes that were made together needed room for %d, want about %d", room, places)
 	}
 	if left := b.Runner.places.Load(); left != places {
