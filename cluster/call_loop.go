@@ -45,7 +45,7 @@ type outcome struct {
 
 // repeat is the loop of every call that may need several attempts: calls on a key, listings, counts,
 // a client's clears, and deletions that go on in the background. Only retry.Attempt.Again decides whether
-// another attempt follows. What that learns of the attempts so far is in *past.
+// another attempt follows. The loop keeps *past up to date.
 //
 // repeat returns nil after a final attempt, even a failed one. Otherwise it returns why it gave up:
 // the error of ctx, ErrClosed or errTimeout.

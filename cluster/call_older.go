@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/members"
@@ -177,4 +178,19 @@ func (n *Node) membersThatCannotCount() map[protocol.Member]wire.Version {
 		}
 	}
 	return older
+}
+
+// parksWaits reports whether the member at the other end can park a wait. If not, the key is polled.
+func parksWaits(c *wire.Conn) bool { return codec.HasWaits.In(c.PeerVersion()) }
+
+// marginForOlderOwner returns how much to take off the TTL of a write that keeps the value's end.
+//
+// An owner of protocol 5.0 does not keep the expiry, and counts the TTL from when the write arrives.
+// The read's answer and the write together travel about as long as the read took. So that time is
+// taken off, or a value that is written all the time would never end.
+func (r *round) marginForOlderOwner(w *result) time.Duration {
+	if !w.write.KeepsExpiry {
+		return 0
+	}
+	return r.readTook
 }

@@ -140,3 +140,27 @@ func TestSimSetManyDoesNotOverloadASmallNode(t *testing.T) {
 		}
 	})
 }
+
+// The keys fill two batches. Those of the paused member must not use up the time of the second.
+func TestSimDeleteOfManyKeysPassesAPausedMember(t *testing.T) {
+	simulateHang(t, harness.Backups(-1), func(h *hang) {
+		var keys []string
+		for _, w := range writesOf(200) {
+			keys = append(keys, w.Key)
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
+		defer cancel()
+		h.nodes[0].Freeze()
+		var failed *cluster.KeysError
+		if err := h.caches[1].Delete(ctx, keys...); !errors.As(err, &failed) {
+			h.T.Fatalf("Delete returns %v", err)
+		}
+		for _, key := range keys {
+			paused := h.nodes[1].Node.Where("sessions", key).Owner == h.nodes[0].Node.Name()
+			if err := failed.ByKey()[key]; paused != (err != nil) {
+				h.Errorf("%s has the error %v, and its owner is paused: %v", key, err, paused)
+			}
+		}
+		h.resume()
+	})
+}

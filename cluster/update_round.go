@@ -70,17 +70,10 @@ func (r *round) add(ctx context.Context, w *result) {
 }
 
 // send brings a result to the key's owner.
-//
-// An owner of protocol 5.0 does not keep the expiry, and counts the TTL from when the write arrives.
-// The read's answer and the write together travel about as long as the read took. So that time is
-// taken off, or a value that is written all the time would never end.
 func (r *round) send(ctx context.Context, w *result) error {
 	if !w.expires.IsZero() {
 		left := min(time.Until(w.expires), maxTTL)
-		if w.write.KeepsExpiry {
-			left -= r.readTook
-		}
-		w.write.TTL = max(left, 1)
+		w.write.TTL = max(left-r.marginForOlderOwner(w), 1)
 	}
 	return r.n.write(ctx, &w.writeOp)
 }

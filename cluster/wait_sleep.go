@@ -37,7 +37,7 @@ func (w *waits) sleep(ctx context.Context, o *op, version uint64) {
 		return
 	}
 	c := h.Peer.Conn()
-	if c != nil && (!codec.HasWaits.In(c.PeerVersion()) || !w.park(ctx, c, x, v, ring.SlotOf(o.hash))) {
+	if c != nil && (!parksWaits(c) || !w.park(ctx, c, x, v, ring.SlotOf(o.hash))) {
 		o.namespace.Counts.WaitsPolled.Add(1)
 		w.mu.Lock()
 		looks := len(w.open)
