@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/cluster/internal/codec"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // roundFor is how long a round goes on to further callers. Then it writes, so that other nodes get
@@ -31,7 +32,7 @@ type round struct {
 	state                  // what the next function gets
 	version  Version       // of the read, and of the write once that has succeeded
 	readTook time.Duration // in a round of Edit
-	atBackup bool          // its read was a miss, and the backup may still serve a value
+	miss     ownersMiss    // if its read was one
 
 	write  *result         // the last result of a function; nil: there is none
 	traced context.Context // of that caller
@@ -60,7 +61,7 @@ type dissolved struct{}
 
 // add makes a caller's result the value that the round writes.
 func (r *round) add(ctx context.Context, w *result) {
-	w.write.Depends, w.write.On = true, r.version.on
+	w.write.If = protocol.UnchangedSince(r.version.on)
 	if r.write != nil && !r.write.write.KeepsExpiry { // the caller has kept an end that the owner does not have yet
 		w.write.KeepsExpiry = false
 	}
@@ -69,17 +70,10 @@ func (r *round) add(ctx context.Context, w *result) {
 }
 
 // send brings a result to the key's owner.
-//
-// An owner of protocol 5.0 does not keep the expiry, and counts the TTL from when the write arrives.
-// The read's answer and the write together travel about as long as the read took. So that time is
-// taken off, or a value that is written all the time would never end.
 func (r *round) send(ctx context.Context, w *result) error {
 	if !w.expires.IsZero() {
 		left := min(time.Until(w.expires), maxTTL)
-		if w.write.KeepsExpiry {
-			left -= r.readTook
-		}
-		w.write.TTL = max(left, 1)
+		w.write.TTL = max(left-r.marginForOlderOwner(w), 1)
 	}
 	return r.n.write(ctx, &w.writeOp)
 }
