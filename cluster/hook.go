@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/cluster/internal/memory"
 	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/cluster/internal/ring"
-	"github.com/peercache/peercache/cluster/internal/server"
 	"github.com/peercache/peercache/internal/hook"
 )
 
@@ -65,14 +65,24 @@ func (h hookedCache[V]) Hit(key string) ([]byte, bool) {
 }
 
 func (h hookedCache[V]) Prefetch(keys []string, values bool) {
-	var room [server.PrefetchKeys]uint64
+	var room [memory.PrefetchKeys]uint64
 	hasher := h.c.known().Hasher
 	for part := range slices.Chunk(keys, len(room)) {
 		for i, key := range part {
 			room[i] = hasher.Hash(key)
 		}
-		h.c.n.server.Prefetch(room[:len(part)], values)
+		h.c.n.memory.Prefetch(room[:len(part)], values)
 	}
+}
+
+func (h hookedCache[V]) AddSet(ctx context.Context, to hook.Batch, key string, value []byte, ttl time.Duration, err *error) hook.Batch {
+	b, ok := to.(*batch)
+	if !ok {
+		b = h.c.n.newBatch(batchWrites)
+	}
+	opts := []SetOption{{ttl: ttl, hasTTL: ttl != 0}}
+	any(h.c).(*Cache[[]byte]).addSet(ctx, b, key, value, opts, err)
+	return b
 }
 
 func (h hookedCache[V]) WriteTimeout() time.Duration {

@@ -22,7 +22,7 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	}
 	ns := n.caches.GetOrUnlisted(cacheName)
 	if ns.Number == registry.Unlisted { // a mistyped name must not take a place in the registry
-		_, err := n.do(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), nil, new(protocol.Answer))
+		_, err := n.sendToOwner(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), nil, new(protocol.Answer))
 		if err == nil {
 			ns, err = n.caches.Add([]byte(cacheName))
 		}

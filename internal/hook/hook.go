@@ -73,6 +73,9 @@ type Cache interface {
 	// Prefetch makes the next calls on the keys cheaper, and has no other effect. values says whether
 	// these calls will read the values.
 	Prefetch(keys []string, values bool)
+	// AddSet adds a Set to a batch, and returns that batch. nil begins a new one. The handle must be for bytes,
+	// and the same for the whole batch. A ttl of 0 means the cache's own. The result is in *err once Run has returned.
+	AddSet(ctx context.Context, to Batch, key string, value []byte, ttl time.Duration, err *error) Batch
 	// WriteTimeout returns how long a write may take.
 	WriteTimeout() time.Duration
 	// AdoptEdits makes a handle for bytes store what the function of an Edit leaves, without a copy. Nobody may
@@ -89,4 +92,10 @@ type Cache interface {
 	// CountPostponed adds to CacheStats.Postponed, and CountPostponeFailed to CacheStats.PostponesFailed.
 	CountPostponed()
 	CountPostponeFailed(why error)
+}
+
+// Batch is the writes of a SetMany, for a caller that gets them one by one.
+type Batch interface {
+	// Run carries the writes out, and ends the use of the batch.
+	Run(ctx context.Context)
 }
