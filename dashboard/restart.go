@@ -40,8 +40,8 @@ func (s *state) ofFiles(r *recent, members map[string]*member) []verdict {
 		nodes[0], s.ago(first.Started), printable(first.Unused.Cause), printable(first.Unused.Why))
 	v.Advice = "There is no way back, because no file is kept. Remove the cause before the next stop."
 	if len(restarts) > 0 {
-		v.Advice = "To get them back, restart " + strings.Join(restarts, ", then ") +
-			". The entries are merged into the running cluster. Deletions since the stop, such as logouts, may be undone."
+		v.Advice = "To get them back, stop all nodes and start them again, " + strings.Join(restarts, ", and ") +
+			". Newer entries stay. Deletions since the stop, such as logouts, may be undone."
 	}
 	if past {
 		v.Level = "warn"

@@ -19,7 +19,7 @@ func TestUnusedFileIsTrouble(t *testing.T) {
 		want  string
 	}{
 		{someFile, 0, "!!!  Saved entries were not restored on n2. n2 started 0 s ago without them (incomplete): c has not come."},
-		{someFile, 0, "restart n2 with -data-override " + someFile},
+		{someFile, 0, "start them again, n2 with -data-override " + someFile},
 		{someFile, time.Hour, "Earlier: Saved entries were not restored"},
 		{"", 0, "There is no way back"},
 		{"", time.Hour, "ok   No trouble"},

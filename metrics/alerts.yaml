@@ -93,8 +93,8 @@ groups:
           summary: "{{ $labels.instance }} has started without its saved entries: {{ $labels.cause }}"
           description: >-
             Users may have been logged out. The node's status and its log give the cause in full.
-            {{ if $labels.file }}To get the entries back, restart the node with -data-override {{ $labels.file }}.
-            They are merged into the running cluster, and deletions since the stop may be undone.{{ else }}No
+            {{ if $labels.file }}To get the entries back, stop all nodes, and start this one with -data-override {{ $labels.file }}.
+            Newer entries stay, and deletions since the stop may be undone.{{ else }}No
             file is kept, so there is no way back.{{ end }}
 
       - alert: PeercacheWaitsAtStart
