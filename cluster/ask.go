@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/internal/node/codec"
 )
 
 // Handle lets f answer what other members Ask this service, each request in a goroutine of

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/roster"
 )
 
 // namesService is the service of Ask that every member has for CacheNames. A request is a name, or empty.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/peers"
-	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/cluster/internal/ring"
-	"github.com/peercache/peercache/cluster/internal/server"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 // readGroup is the reads of a batch whose first attempts share one request to another member.

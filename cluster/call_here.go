@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/cluster/internal/server"
-	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
 )
 

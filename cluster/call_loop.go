@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/retry"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/retry"
 )
 
 // The pause between two attempts doubles from firstRetry to lastRetry.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/cluster/internal/memory"
+	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/protocol"
 )
 

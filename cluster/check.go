@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/internal/node/codec"
 )
 
 // check returns an error for a call that cannot be made.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"unsafe"
 
-	"github.com/peercache/peercache/cluster/internal/jsonvalue"
+	"github.com/peercache/peercache/internal/node/jsonvalue"
 )
 
 // Codec turns values into bytes and back. Its methods are called from many

@@ -13,11 +13,11 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/peercache/peercache/cluster/internal/authority"
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/roster"
 	"github.com/peercache/peercache/internal/address"
 	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/typed"
 )
 

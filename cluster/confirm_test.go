@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/cluster/internal/hlc"
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

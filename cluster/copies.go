@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/wire"
 )
 

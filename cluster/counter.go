@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strconv"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/internal/node/codec"
 )
 
 // Add adds delta to a number and returns the result. The key's owner does it, so any number of

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/datadir"
-	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/typed"
 )
 

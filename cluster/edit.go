@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 

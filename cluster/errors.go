@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/registry"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 // The errors of this package. Test for them with errors.Is, because a call adds details to them.

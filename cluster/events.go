@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/node/roster"
 )
 
 // EventKind says what an Event is.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/members"
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/memory"
-	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/cluster/internal/ring"
 	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node/memory"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
 )
 
 func init() { hook.Cluster = hooks{} }

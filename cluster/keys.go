@@ -8,8 +8,8 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 // defaultPageKeys is the count of a KeysPage that names none.

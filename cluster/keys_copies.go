@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 )
 

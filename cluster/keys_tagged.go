@@ -5,8 +5,8 @@ import (
 	"errors"
 	"iter"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
 )
 
 // KeysWithTag lists the keys whose values have a tag, with the promises and the errors of Keys. Every

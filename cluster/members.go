@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/cluster/internal/members"
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/roster"
 )
 
 // Member is what a node knows about a member.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

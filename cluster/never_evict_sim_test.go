@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/cluster/internal/roster"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"

@@ -9,9 +9,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/jsonvalue"
-	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/cluster/internal/server"
+	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/server"
 )
 
 // DefaultLoadTimeout bounds one run of Options.Load.

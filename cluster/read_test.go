@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/peercache/peercache/cluster/internal/members"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/protocol"
 )
 

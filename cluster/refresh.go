@@ -3,8 +3,8 @@ package cluster
 import (
 	"context"
 
-	"github.com/peercache/peercache/cluster/internal/registry"
-	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // maxRefreshes is how many values of a cache a node refreshes at a time.

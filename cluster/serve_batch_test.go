@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/tests/tools/harness"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/cluster/internal/slots"
+	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

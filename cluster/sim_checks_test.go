@@ -11,7 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

@@ -2,7 +2,7 @@ package cluster_test
 
 import (
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/cluster/internal/ring"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/cluster/internal/codec"
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 )

@@ -7,11 +7,11 @@ import (
 	"net"
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/peers"
-	"github.com/peercache/peercache/cluster/internal/roster"
-	"github.com/peercache/peercache/cluster/internal/slots"
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/slots"
 )
 
 // startFor bounds Start where its context does not.

@@ -2,9 +2,9 @@ package cluster
 
 import (
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/datadir"
-	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/peercache/peercache/cluster/internal/hlc"
+	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/tests/tools/harness"
 )

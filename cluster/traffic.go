@@ -3,8 +3,8 @@ package cluster
 import (
 	"time"
 
-	"github.com/peercache/peercache/cluster/internal/codec"
-	"github.com/peercache/peercache/cluster/internal/latency"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/wire"
 )
 

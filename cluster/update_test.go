@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/cluster/internal/tasks"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/peercache/peercache/cluster/internal/registry"
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 // Wait blocks until a key no longer has the version that the caller has read. Then it returns what the

@@ -144,7 +144,7 @@ func (r *Run) grown(ctx context.Context, c *proc.Child, n int, joins []joinTime)
 func (r *Run) tables(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "go", "test", "-run", "^$", "-bench", "^BenchmarkNewRing$", "-benchtime", "20x", "./cluster/internal/ring")
+	cmd := exec.CommandContext(ctx, "go", "test", "-run", "^$", "-bench", "^BenchmarkNewRing$", "-benchtime", "20x", "./internal/node/ring")
 	cmd.Dir = ".."
 	cmd.WaitDelay = time.Second
 	out, err := cmd.CombinedOutput()

@@ -1,0 +1,68 @@
+// Package authority says until when a node may answer from its own memory. That concerns the
+// entries that it owns, and its near copies. The authority ends
+//
+//   - AwakeFor after the process last ran for sure (stops.go);
+//   - with cluster.Config.Fence, FenceFor after a quorum last answered (quorum.go).
+//
+// A read first reads the value, then the clock, and then checks the authority. So the answer was
+// right at some moment during the call.
+//
+// This package only keeps the times. Package members sends the pings and notices the stops.
+package authority
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Authority is the right of one node to answer. All methods may be called from any goroutine.
+type Authority struct {
+	_     [64]byte     // every hit reads until
+	until atomic.Int64 // on the node's clock
+	_     [64]byte
+
+	clock       *hlc.Clock
+	quorum      int          // members that have to answer, this node included; 0: no fence
+	quorumUntil atomic.Int64 // until when their answers count
+
+	mu          sync.Mutex    // guards what follows, and the writing of until and quorumUntil
+	awakeUntil  time.Duration // the process surely was not stopped until then
+	stopped     bool          // it was, and does not know yet what it missed
+	wakingUntil time.Duration // see waking
+	stops       uint64        // how often
+	inTable     bool          // this node is in its own table
+	others      map[protocol.Member]pong
+}
+
+// New returns the authority of a node that has no table yet. The clock calls wantVersion when a
+// write waits for a ping to announce its version.
+func New(quorum int, clock *hlc.Clock, wantVersion func()) *Authority {
+	if quorum > 1 {
+		clock.RequireAnnouncements(headroom, wantVersion)
+	}
+	a := &Authority{clock: clock, quorum: quorum, awakeUntil: AwakeFor}
+	a.count()
+	return a
+}
+
+// MayAnswer reports whether this node may answer from its own memory with what it has read
+// there before this call.
+func (a *Authority) MayAnswer() bool { return a.MayAnswerAt(a.clock.Uptime()) }
+
+// MayAnswerAt is MayAnswer with a reading of the clock that was taken after the answer was
+// read from memory.
+func (a *Authority) MayAnswerAt(at time.Duration) bool {
+	return int64(at) < a.until.Load()
+}
+
+func (a *Authority) publish() {
+	until := time.Duration(a.quorumUntil.Load())
+	if a.stopped {
+		until = 0
+	}
+	a.until.Store(int64(min(until, a.awakeUntil)))
+}

@@ -1,0 +1,79 @@
+package contents
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// slotsAtATime is how many slots one request names at most.
+const slotsAtATime = 1024
+
+// Copy copies slots from their owner, which goes on serving them. From then on the owner
+// sends this node each change.
+func (c *Contents) Copy(ctx context.Context, from *peers.Peer, slots []int) error {
+	// Two rows, so that one piece travels while another is worked on.
+	half, first := len(slots)/2, make(chan error, 1)
+	if !c.Go(func(context.Context) { first <- c.copyRow(ctx, from, slots[:half]) }) { // waited for
+		return context.Canceled
+	}
+	err := c.copyRow(ctx, from, slots[half:])
+	return errors.Join(<-first, err)
+}
+
+func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int) error {
+	for hash, count := uint64(0), slotsAtATime; len(slots) > 0; {
+		ask := codec.Copy{From: hash, Slots: slots[:min(len(slots), count)]}
+		b, err := from.Call(ctx, codec.KindCopy, codec.AppendCopy(nil, ask), pieceFor)
+		if err != nil {
+			return err
+		}
+		var piece codec.CopyPiece
+		c.work(func(*worker) {
+			if piece, err = codec.DecodeCopyPiece(b, ask, c.Caches); err == nil {
+				c.stage(piece.Items)
+			}
+		})
+		if err != nil {
+			return fmt.Errorf("cluster: a copy from %s: %w", from.Name, err)
+		}
+		c.Ahead.Add(uint64(len(piece.Items)))
+		slots, hash = slots[piece.Done:], piece.Next
+		count = min(2*piece.Done+1, slotsAtATime) // more would hardly fit into the next piece
+	}
+	return nil
+}
+
+// stage keeps entries for slots that this node is going to hold.
+func (c *Contents) stage(items []protocol.Item) {
+	now := c.Now()
+	for i := range items {
+		c.Slots.Look(ring.SlotOf(items[i].Ref.Hash), func(s *protocol.Slot) { s.Staged(items[i:i+1], now) })
+	}
+}
+
+// OnCopy answers a Copy: it appends one piece to dst.
+func (c *Contents) OnCopy(dst []byte, from protocol.Member, body []byte) (reply []byte, err error) {
+	ask, err := codec.DecodeCopy(body)
+	if err != nil {
+		return nil, err
+	}
+	c.work(func(w *worker) {
+		w.piece = w.piece[:0]
+		piece, done := codec.CopyPiece{Next: ask.From}, true
+		for size := 0; done && piece.Done < len(ask.Slots) && size < pieceBytes; {
+			if piece.Next, done = w.cut(c.list(w, ask.Slots[piece.Done], from), piece.Next, &size, copyBytes); done {
+				piece.Done++
+			}
+		}
+		piece.Items = w.piece
+		c.Ahead.Add(uint64(len(piece.Items)))
+		reply = codec.AppendCopyPiece(dst, piece, c.Caches)
+	})
+	return reply, nil
+}

@@ -1,0 +1,147 @@
+package contents
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+const (
+	fetchesAtATime = 128     // slots, each with one piece of about 32 kB in flight
+	maxHave        = 1 << 17 // entries that a Fetch names
+	// The pause before a fetch is tried again. Each one is twice as long as the last.
+	firstRetry = 10 * time.Millisecond
+	lastRetry  = 100 * time.Millisecond
+)
+
+// Fetch gets the entries of a slot that this node lacks. It works in a
+// goroutine, which ends when all are there or the protocol does not want them any more.
+func (c *Contents) Fetch(f protocol.Fetch) {
+	c.Go(func(ctx context.Context) {
+		for pause := firstRetry; ctx.Err() == nil; pause = min(2*pause, lastRetry) {
+			select {
+			case c.fetches <- struct{}{}:
+			case <-ctx.Done():
+				return
+			}
+			err := c.tryFetch(ctx, f)
+			<-c.fetches // while this slot waits, others may be fetched
+			if err == nil {
+				return
+			}
+			c.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
+			tasks.Sleep(ctx, pause)
+		}
+	})
+}
+
+func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
+	wanted := false
+	c.Slots.Look(f.Slot, func(s *protocol.Slot) { wanted = s.Wants(f) })
+	from := c.Peers.Get(f.From)
+	if from == nil || !wanted {
+		return nil
+	}
+	ask, staged := codec.Fetch{Slot: f.Slot, Term: f.Term}, map[codec.EntryID]cache.Ref{}
+	if !f.All {
+		ask.Have = c.staged(f.Slot, staged)
+	}
+	for {
+		piece, next, err := c.fetchPiece(ctx, from, &ask, staged)
+		if err != nil {
+			return err
+		}
+		wanted := false
+		c.Slots.Visit(f.Slot, func(s *protocol.Slot, out *protocol.Out) { wanted = s.Fetched(f, &piece, c.Now(), out) })
+		if piece.Last || !wanted {
+			return nil
+		}
+		ask.From = next
+	}
+}
+
+// staged names the entries of a slot that were copied ahead.
+func (c *Contents) staged(slot int, refs map[codec.EntryID]cache.Ref) (ids []codec.EntryID) {
+	var items []cache.Item
+	c.Slots.Look(slot, func(*protocol.Slot) { items = c.Store.AppendSlot(nil, slot, cache.StagedOnly) })
+	if len(items) > maxHave { // too many to compare: all are fetched again
+		c.Store.DropSlot(slot, cache.StagedOnly)
+		return nil
+	}
+	for i := range items {
+		id := codec.IDOf(items[i].Ref.Hash, items[i].Entry.Version, items[i].Entry.Tombstone)
+		refs[id] = items[i].Ref
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.Fetch, staged map[codec.EntryID]cache.Ref) (piece protocol.Piece, next uint64, err error) {
+	ask.Clears = c.Caches.Digest()
+	b, err := from.Call(ctx, codec.KindFetch, codec.AppendFetch(nil, *ask), pieceFor)
+	if err != nil {
+		return piece, 0, err
+	}
+	got, err := codec.DecodeFetchPiece(b, c.Caches)
+	if err != nil {
+		return piece, 0, err
+	}
+	if !got.Last && got.Next <= ask.From {
+		return piece, 0, codec.ErrMalformed
+	}
+	piece = protocol.Piece{Last: got.Last, Replaced: got.Replaced, Floor: got.Floor, Deletions: got.Deletions, Items: got.Items}
+	for _, id := range got.Gone {
+		if ref, ok := staged[id]; ok {
+			piece.Gone = append(piece.Gone, ref)
+		}
+	}
+	for _, g := range got.Generations { // the giver may have cleared a cache since its grant
+		c.Caches.Merge(g.Scope, g.Generation)
+	}
+	return piece, got.Next, nil
+}
+
+// OnFetch answers a Fetch with one piece, without the entries that the other node has.
+func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err error) {
+	f, err := codec.DecodeFetch(body)
+	if err != nil {
+		return nil, err
+	}
+	have := make(map[codec.EntryID]bool, len(f.Have))
+	for _, id := range f.Have {
+		have[id] = true
+	}
+	c.work(func(w *worker) {
+		items := slices.DeleteFunc(c.list(w, f.Slot, 0), func(it protocol.Item) bool {
+			id := codec.IDOf(it.Ref.Hash, it.Version, it.Tombstone)
+			same := have[id]
+			delete(have, id)
+			return same
+		})
+		w.piece = w.piece[:0]
+		size := 0
+		next, done := w.cut(items, f.From, &size, pieceBytes)
+		// The floor and the generations are read after the entries were listed.
+		piece := codec.FetchPiece{Last: done, Next: next, Floor: c.Store.Floor(f.Slot), Deletions: c.Store.ForgottenDeletions(f.Slot), Items: w.piece}
+		if c.Caches.Digest() != f.Clears {
+			piece.Generations = c.Caches.List()
+		}
+		if f.From == 0 { // the first piece says what is gone
+			piece.Gone = slices.Collect(maps.Keys(have))
+		}
+		c.Slots.Look(f.Slot, func(s *protocol.Slot) { // last, so that it covers all that was read
+			if s.Replaced(f.Term) {
+				piece = codec.FetchPiece{Last: true, Replaced: true}
+			}
+		})
+		reply = codec.AppendFetchPiece(nil, &piece, c.Caches)
+	})
+	return reply, nil
+}

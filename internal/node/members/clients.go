@@ -1,0 +1,240 @@
+package members
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// This is the member's side of a client. All that a member keeps of a client is its connection. On it the
+// client always has one request for the table open. The member answers when its table changes, or after holdFor.
+//
+// The request has the two marks of the last answer, the client's time of day, and its reserves. The answer has
+// flags, the table's digest, the new marks and the member's clock. The outline and the generations
+// follow, each only if its mark has changed.
+
+const (
+	holdFor = 500 * time.Millisecond
+	// maxClients leaves half of a node's connections to the members.
+	maxClients = 512
+)
+
+const (
+	flagSeated = 1 << iota // the member is in its table
+	flagServes             // and has authority
+	flagOutline
+	flagClears
+)
+
+var errTooManyClients = fmt.Errorf("cluster: the member has %d clients, which is the limit", maxClients)
+
+// clients are the connections of the clients that follow this member.
+type clients struct {
+	mu    sync.Mutex          // guards conns
+	conns map[*wire.Conn]bool // true while a request is open
+}
+
+// Clients counts the clients that are connected to this member.
+func (m *Members) Clients() int {
+	m.clients.mu.Lock()
+	defer m.clients.mu.Unlock()
+	return len(m.clients.conns)
+}
+
+// ClientConns returns their connections.
+func (m *Members) ClientConns() []*wire.Conn {
+	m.clients.mu.Lock()
+	defer m.clients.mu.Unlock()
+	return slices.Collect(maps.Keys(m.clients.conns))
+}
+
+// admit notes an open request of a client. held is false if it has another one.
+func (m *Members) admit(c *wire.Conn) (held bool, err error) {
+	all := &m.clients
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	open, known := all.conns[c]
+	if !known {
+		if len(all.conns) >= maxClients {
+			return false, errTooManyClients
+		}
+		m.Tasks.Go(func(ctx context.Context) { // ends with the connection
+			select {
+			case <-c.Done():
+			case <-ctx.Done():
+			}
+			all.mu.Lock()
+			defer all.mu.Unlock()
+			delete(all.conns, c)
+		})
+	}
+	all.conns[c] = true
+	return !open, nil
+}
+
+func (m *Members) answered(c *wire.Conn) {
+	m.clients.mu.Lock()
+	defer m.clients.mu.Unlock()
+	if m.clients.conns[c] {
+		m.clients.conns[c] = false
+	}
+}
+
+// OnTable takes a client's request for the table. It does not wait, and calls done once.
+func (m *Members) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) {
+	d := codec.NewDecoder(body)
+	had := marks{outline: d.Uint64(), clears: d.Uint64()}
+	clock := m.Clock.Present() // the stamps of an older client have moved this clock to its own
+	if codec.HasClientClock.In(c.PeerVersion()) && d.More() {
+		clock = d.Uvarint()
+	}
+	if m.compareOpened("", &d); d.Failed() {
+		done(nil, codec.ErrMalformed)
+		return
+	}
+	m.Clock.ExpectFrom(clock)
+	held, err := m.admit(c)
+	if err != nil {
+		m.Log.Warn("cluster: a client is refused", "limit", maxClients)
+		done(nil, err)
+		m.Tasks.Go(func(context.Context) { c.Close() }) // ends within 2 s
+		return
+	}
+	v := m.View()
+	if !held || had.outline != outlineMark(v) || had.clears != m.Caches.ClearsDigest() {
+		if held {
+			m.answered(c)
+		}
+		done(m.tableFor(had), nil)
+		return
+	}
+	m.Tasks.Go(func(ctx context.Context) { // ends after holdFor
+		t := time.NewTimer(holdFor)
+		defer t.Stop()
+		select {
+		case <-v.Replaced:
+		case <-t.C:
+		case <-c.Done():
+			return
+		case <-ctx.Done():
+			return
+		}
+		m.answered(c)
+		done(m.tableFor(had), nil)
+	})
+}
+
+// marks stand for what a client has got from one member.
+type marks struct{ outline, clears uint64 }
+
+func (k marks) append(b []byte) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, k.outline), k.clears)
+}
+
+// outlineMark changes with the table's members, and with those that are joining.
+func outlineMark(v *View) uint64 {
+	mark := v.Table.Digest
+	for _, id := range v.Table.Reach {
+		mark += uint64(id)
+	}
+	return mark
+}
+
+// Seated reports whether this node is in its own table. Then it knows the earlier clears.
+func (m *Members) Seated() bool { return m.View().has(m.ID) }
+
+// OthersMayHaveSaved reports whether no member is active, and the last ones save their entries. Their files would miss a
+// clear that this node confirms.
+func (m *Members) OthersMayHaveSaved() bool {
+	return m.Folder != nil && len(m.View().Table.Active) == 0
+}
+
+func (v *View) has(id protocol.Member) bool { return slices.Contains(v.Table.Members, id) }
+
+// tableFor encodes the answer to a client.
+func (m *Members) tableFor(had marks) []byte {
+	v, flags := m.View(), byte(0)
+	if v.has(m.ID) {
+		flags |= flagSeated
+	}
+	now := marks{outline: outlineMark(v), clears: m.Caches.ClearsDigest()}
+	if now.outline != had.outline {
+		flags |= flagOutline
+	}
+	if m.Authority.MayAnswer() {
+		flags |= flagServes
+	}
+	if now.clears != had.clears {
+		flags |= flagClears
+	}
+	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), m.Clock.Now())
+	if flags&flagOutline != 0 {
+		b = appendOutline(b, v.outline)
+	}
+	if flags&flagClears != 0 {
+		b = codec.AppendGenerations(b, m.Caches.List(), m.Caches)
+	}
+	return b
+}
+
+// report is what a member has last told a client.
+type report struct {
+	marks
+	seated, serves bool
+	digest         uint64
+	roster.Outline
+	generations []protocol.ScopeGeneration
+	at          time.Duration // when the client asked for it
+}
+
+// decodeReport reads an answer that follows the report last.
+func (m *Members) decodeReport(b []byte, last report) (r report, clock uint64, err error) {
+	d, r := codec.NewDecoder(b), last
+	flags := d.Byte()
+	r.seated, r.serves = flags&flagSeated != 0, flags&flagSeated != 0 && flags&flagServes != 0
+	r.digest, r.marks = d.Uint64(), marks{outline: d.Uint64(), clears: d.Uint64()}
+	clock = d.Uvarint()
+	if flags&flagOutline != 0 {
+		r.Outline = decodeOutline(&d)
+	}
+	if flags&flagClears != 0 {
+		r.generations = codec.DecodeGenerations(&d, m.Caches)
+	}
+	return r, clock, d.Err()
+}
+
+func appendOutline(b []byte, o roster.Outline) []byte {
+	b = binary.AppendUvarint(b, uint64(len(o.Records)))
+	for i := range o.Records {
+		b = o.Records[i].Append(b, nil)
+	}
+	b = binary.AppendUvarint(b, uint64(len(o.Goodbyes)))
+	for _, id := range o.Goodbyes {
+		b = codec.AppendMember(b, id)
+	}
+	return b
+}
+
+func decodeOutline(d *codec.Decoder) (o roster.Outline) {
+	count := d.Length(minRecord)
+	if count > maxRecords {
+		d.Fail()
+		return o
+	}
+	for range count {
+		o.Records = append(o.Records, roster.DecodeRecord(d))
+	}
+	for range d.Length(8) {
+		o.Goodbyes = append(o.Goodbyes, d.Member())
+	}
+	return o
+}

@@ -1,0 +1,127 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// A node drops a member only after it has tried the member for itself.
+//
+// Every node keeps a connection to every member. When a process dies, its host closes
+// these connections and refuses new ones. So each member notices the death by itself. A
+// refusal can have another reason, such as a firewall between two members. So a node that
+// is refused
+//
+//   - tries again a little later: any other result is no refusal;
+//   - asks the other members whether they reach it, or can relay to it. If so, the member stays;
+//   - otherwise drops the member at once, without waiting for gossip.
+//
+// Gossip still takes the member for alive for some seconds. So the node does not believe
+// gossip about it until the member answers at its address.
+//
+// A member that does not answer one member's probes is reported dead by gossip, and
+// everybody believes it until the member has objected. A node that comes back from a split
+// reports all others dead for a moment. To drop a member that lives is expensive:
+// afterwards all slots have to be taken anew. So each node tries the member once, and keeps
+// it if it answers. A process that is stopped does not answer, though its host accepts
+// connections for it.
+
+const (
+	// refusals are how many dials in a row must be refused, refusalPause apart.
+	refusals     = 3
+	refusalPause = 30 * time.Millisecond
+	refusalFor   = 100 * time.Millisecond // how long such a dial may take
+
+	// The pauses between two attempts to reach a member that has refused connections and
+	// that gossip lists.
+	firstReturn = 100 * time.Millisecond
+	lastReturn  = 5 * time.Second
+)
+
+// OnDialFailed takes the error of a dial to a member.
+func (m *Members) OnDialFailed(p *peers.Peer, err error) {
+	switch {
+	case m.Client: // the members decide who is gone
+	case errors.Is(err, peers.ErrReplaced):
+		m.Tasks.Go(func(context.Context) { m.ProcessEnded(p.ID, "") }) // ends at once
+	case peers.Refused(err):
+		m.suspect(p)
+	}
+}
+
+// suspect finds out whether a member that has refused a connection is gone, in a goroutine
+// that ends then. One at a time is enough.
+func (m *Members) suspect(p *peers.Peer) {
+	m.Tasks.Single(task{"suspect", p.ID}, func(ctx context.Context) {
+		v := m.View()
+		m.Tasks.Go(func(context.Context) { m.ringWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
+		// A relay may have connected the two meanwhile.
+		if !m.refusesAgain(ctx, p) || m.Peers.OthersReach(ctx, p.ID) || p.Connected() || m.Peers.Reach(ctx, p.ID, p.Addr, peers.ConfirmFor) == nil {
+			return
+		}
+		if ctx.Err() == nil && m.Peers.Get(p.ID) == p {
+			m.Update(func(r *roster.Roster, now time.Duration) { r.Refused(now, p.ID) })
+		}
+	})
+}
+
+func (m *Members) refusesAgain(ctx context.Context, p *peers.Peer) bool {
+	for range refusals - 1 {
+		tasks.Sleep(ctx, refusalPause)
+		if p.Connected() || !peers.Refused(m.Peers.ReachDirectly(ctx, p.ID, p.Addr, refusalFor)) {
+			return false
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// confirmDead tries a member that gossip reports dead, in a goroutine that ends then. The
+// member is dropped if it does not answer.
+func (m *Members) confirmDead(id protocol.Member) {
+	m.Update(func(r *roster.Roster, _ time.Duration) { r.Suspected(id) })
+	p := m.Peers.Get(id)
+	if p == nil {
+		return // it is gone
+	}
+	m.Tasks.Go(func(ctx context.Context) {
+		alive := m.Peers.Reach(ctx, id, p.Addr, peers.ConfirmFor) == nil
+		if alive {
+			m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
+		}
+		if m.Stall(); ctx.Err() == nil {
+			m.Update(func(r *roster.Roster, now time.Duration) { r.Tried(now, id, alive) })
+		}
+	})
+}
+
+// awaitReturn tries a member that has refused connections until it answers, and lets it in
+// again. It gives up when gossip does not list the member any more. The goroutine ends
+// then.
+func (m *Members) awaitReturn(rec roster.Record) {
+	m.Tasks.Go(func(ctx context.Context) {
+		for wait := firstReturn; ctx.Err() == nil; wait = min(2*wait, lastReturn) {
+			tasks.Sleep(ctx, wait)
+			switch err := m.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
+			case err == nil:
+				m.Heard(roster.FromDial, rec)
+			case errors.Is(err, peers.ErrReplaced):
+				m.ProcessEnded(rec.ID, "")
+			}
+			if !Query(m, func(r *roster.Roster) bool { return r.MayReturn(rec.ID) }) {
+				return
+			}
+		}
+	})
+}
+
+// ProcessEnded drops a member whose process has ended for good. If the member has said so itself,
+// goodbye is its last record.
+func (m *Members) ProcessEnded(id protocol.Member, goodbye string) {
+	m.Update(func(r *roster.Roster, now time.Duration) { r.Ended(now, id, goodbye) })
+}

@@ -1,0 +1,106 @@
+package members
+
+import (
+	"context"
+	"encoding/binary"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Two nodes whose tables differ tell each other all they know about the members, the
+// missing ones included, and about the caches' generations.
+
+const (
+	maxRecords = 4096
+	minRecord  = 14 // no record has fewer bytes
+	// tellFor is how long a node waits for the answer to an exchange or a meeting, however
+	// little time calls have.
+	tellFor = 2 * time.Second
+)
+
+// Knowledge encodes what this node knows, for an exchange.
+func (m *Members) Knowledge() []byte {
+	m.mu.Lock()
+	now := m.Clock.Uptime()
+	records, missing := m.roster.Told(), m.roster.Missing(now)
+	m.mu.Unlock()
+	b := binary.AppendUvarint(nil, uint64(len(records)))
+	for i := range records {
+		b = records[i].Append(b, m.Peers.Credentials())
+	}
+	b = codec.AppendGenerations(b, m.Caches.List(), m.Caches)
+	return roster.AppendMissing(b, missing, now)
+}
+
+// learn takes in what another node knows. The first record is its own.
+func (m *Members) learn(from protocol.Member, body []byte) error {
+	d := codec.NewDecoder(body)
+	count := d.Length(minRecord)
+	if count > maxRecords {
+		return codec.ErrMalformed
+	}
+	list := make([]roster.Record, count)
+	for i := range list {
+		list[i] = roster.DecodeRecord(&d)
+	}
+	gens := codec.DecodeGenerations(&d, m.Caches)
+	missing := roster.DecodeMissing(&d, m.Clock.Uptime())
+	if err := d.Err(); err != nil {
+		return err
+	}
+	m.Caches.MergeAll(gens)
+	for i := range list {
+		if !m.believes(&list[i]) || i == 0 && list[0].ID != from {
+			return errNotItself
+		}
+	}
+	if count > 0 {
+		m.Heard(roster.FromItself, list[0])
+		m.Heard(roster.FromOthers, list[1:]...)
+	}
+	m.Update(func(r *roster.Roster, now time.Duration) { r.OthersMiss(now, missing) })
+	m.knowsClears.Store(true)
+	return nil
+}
+
+// OnMembers answers an exchange.
+func (m *Members) OnMembers(from protocol.Member, body []byte) ([]byte, error) {
+	if err := m.learn(from, body); err != nil {
+		return nil, err
+	}
+	return m.Knowledge(), nil
+}
+
+// exchange asks a member for all it knows, and tells it the same.
+func (m *Members) exchange(ctx context.Context, p *peers.Peer) error {
+	b, err := p.Call(ctx, codec.KindMembers, m.Knowledge(), tellFor)
+	if err != nil {
+		return err
+	}
+	return m.learn(p.ID, b)
+}
+
+// exchangePause is the least time between two exchanges with one member.
+const exchangePause = 10 * time.Millisecond
+
+// ExchangeSoon starts an exchange with a member, unless one is under way or just was.
+func (m *Members) ExchangeSoon(id protocol.Member) {
+	if m.Client { // it would become a member, and it hears of each table anyway
+		return
+	}
+	m.Tasks.Single(task{"exchange", id}, func(ctx context.Context) {
+		p := m.Peers.Get(id)
+		if p == nil {
+			return
+		}
+		if err := m.exchange(ctx, p); err != nil {
+			m.Log.Debug("cluster: exchange of members failed", "member", p.Name, "err", err)
+		}
+		tasks.Sleep(ctx, exchangePause)
+	})
+}

@@ -1,0 +1,116 @@
+package members
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// With Config.Fence, a node that others take for dead stops to serve before anybody else
+// serves its slots. A node sends every member of its table a ping, four times in authority.FenceFor.
+// It answers from its memory only while a quorum (more than half of all members that there
+// can be) has answered a ping that it sent less than FenceFor ago. A member does not answer
+//
+//   - a node that is not in its table;
+//   - a node that was taken out of its table, and has not taken all its slots anew since: a
+//     ping says how many such times its sender knows (package roster).
+//
+// So a node serves nothing FenceFor after the members of a new table have taken it out.
+// Until then they do not serve its slots: a grant says until when the giver's answers may
+// still count (protocol.Table.Barred), and the taker waits for the latest of them. Only the
+// member's own goodbye makes that shorter, not the end of its process.
+//
+// A node that was restarted does not know any more which pings it has answered. So it turns
+// active only FenceFor after its start. Before that, nobody counts its answers or asks for
+// its grants.
+
+const (
+	// fenceMargin is for clocks that do not run equally fast.
+	fenceMargin = authority.FenceFor / 16
+	// PingEvery is the time between two regular pings.
+	PingEvery = authority.FenceFor / 4
+)
+
+// outliveAnswers waits until the answers of an earlier run of this node do not count any
+// more.
+func (m *Members) outliveAnswers(ctx context.Context) {
+	if left := authority.FenceFor + fenceMargin - m.Clock.Uptime(); m.Fence > 0 && left > 0 {
+		tasks.Sleep(ctx, left)
+	}
+}
+
+// AwaitFencedOff returns when this node lacks its quorum, or ctx has ended.
+func (m *Members) AwaitFencedOff(ctx context.Context) {
+	for ctx.Err() == nil && !m.Authority.FencedOff() {
+		tasks.Sleep(ctx, PingEvery/10)
+	}
+}
+
+// pings sends a ping to the members of the table: only to that one, or to all if
+// only is nil. It is called also when the table changes and when a member is connected, so that
+// new members need not wait.
+func (m *Members) pings(only *peers.Peer) {
+	if m.Fence == 0 {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for id, p := range m.Peers.All() {
+		if only != nil && p != only {
+			continue
+		}
+		if drops, ok := m.roster.Seated(id); ok && p.Connected() {
+			ping := codec.Ping{Sent: uint64(m.Clock.Uptime()), Drops: drops, UpTo: m.Clock.Announce()}
+			p.Queue(func(b []byte) []byte { return codec.AppendPing(b, ping) })
+		}
+	}
+}
+
+// WantVersion makes the next Tick send pings, which announce higher versions. It does not wait.
+func (m *Members) WantVersion() {
+	m.wantsVersion.Store(true)
+	m.Alarm.By(0)
+}
+
+// OnPing answers a ping if the roster allows it.
+func (m *Members) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
+	p, err := codec.DecodePing(b)
+	if err != nil {
+		m.Peers.NoteMalformed(from, err)
+		return
+	}
+	if m.Fence == 0 {
+		return
+	}
+	confirmed, ok := m.ConfirmVersion(from, p.Drops, p.UpTo)
+	if !ok {
+		return
+	}
+	m.Clock.Expect(p.UpTo)
+	if err := c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{Sent: p.Sent, UpTo: confirmed})); err != nil {
+		m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
+	}
+}
+
+// ConfirmVersion asks the roster for the answer to a ping.
+func (m *Members) ConfirmVersion(id protocol.Member, drops, upTo uint64) (version uint64, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.roster.ConfirmVersion(id, drops, upTo)
+}
+
+// OnPong takes the answer to a ping.
+func (m *Members) OnPong(from protocol.Member, b []byte) {
+	p, err := codec.DecodePong(b)
+	if err != nil || p.Sent > uint64(m.Clock.Uptime()) || p.UpTo > m.Clock.Announced() {
+		m.Peers.NoteMalformed(from, codec.ErrMalformed)
+		return
+	}
+	m.Authority.Answered(from, time.Duration(p.Sent), p.UpTo)
+}

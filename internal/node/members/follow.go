@@ -1,0 +1,242 @@
+package members
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// A client asks every member for its table (clients.go), and uses the one that most of them have.
+// Members with authority come first. So it follows the larger side of a partition if it reaches both.
+// A wrong table only costs time: an owner answers by its own.
+
+const (
+	// reportFor is how long a member has to answer. Then its last report does not count any more.
+	reportFor = holdFor + time.Second
+	// askAgainAfter is the pause after a request has failed. A new connection ends it.
+	askAgainAfter = 250 * time.Millisecond
+)
+
+// follower is the state of a client.
+type follower struct {
+	// mu guards what follows. It is taken before the roster's lock, and never held across the network.
+	mu         sync.Mutex
+	sources    map[*peers.Peer]*source
+	adopted    report          // zero before the first
+	candidates []roster.Record // that seeds have named; empty while a member serves
+	lost       chan struct{}   // has room for one; filled when no member serves
+	seeking
+}
+
+// source is a member that the client asks.
+type source struct {
+	report         // zero while it does not answer
+	err      error // why not
+	wake     chan struct{}
+	connects time.Duration // when the client began to connect
+}
+
+// Follow makes this node a client, which looks for members at the seeds in cfg. dial may be nil.
+func (m *Members) Follow(cfg gossip.Config, dial dialFunc) error {
+	cfg.Foreign = func(label string) string { return peers.Foreign(cfg.Label, label) }
+	if _, err := gossip.Survey(m.Tasks.Context(), cfg, dial); err != nil {
+		return fmt.Errorf("cluster: %w", err)
+	}
+	m.client.seeds, m.client.dial = cfg, dial
+	m.Tasks.Go(m.seek) // ends with the node
+	return nil
+}
+
+// ask keeps a request for the table open at one member. It ends when that is no peer any more.
+func (m *Members) ask(ctx context.Context, p *peers.Peer, s *source) {
+	var last report
+	for ctx.Err() == nil && m.Peers.Get(p.ID) == p {
+		next, err := m.askOnce(ctx, p, last)
+		last = next
+		m.reported(s, next, err)
+		if err != nil {
+			t := time.NewTimer(askAgainAfter)
+			select {
+			case <-s.wake:
+			case <-t.C:
+			case <-ctx.Done():
+			}
+			t.Stop()
+		}
+	}
+}
+
+func (m *Members) askOnce(ctx context.Context, p *peers.Peer, last report) (report, error) {
+	m.Stall()
+	v, err := p.Speaks()
+	if err != nil {
+		return report{}, cmp.Or(p.Err(), err)
+	}
+	if !codec.HasClients.In(v) {
+		return report{}, errTooOld(p.Name, v)
+	}
+	request := last.append(nil)
+	if codec.HasClientClock.In(v) {
+		request = binary.AppendUvarint(request, hlc.At(m.Clock.Wall()))
+	}
+	last.at = m.Clock.Uptime()
+	b, err := p.Poll(ctx, codec.KindTable, m.appendReserves(request), reportFor)
+	if err != nil {
+		return report{}, err
+	}
+	next, clock, err := m.decodeReport(b, last)
+	if err != nil {
+		m.Peers.NoteMalformed(p.ID, err)
+		return report{}, err
+	}
+	m.Clock.Observe(clock)
+	return next, nil
+}
+
+func errTooOld(member string, speaks wire.Version) error {
+	return fmt.Errorf("all members must be upgraded for a client, and %s speaks protocol %s: %w", member, speaks, errors.ErrUnsupported)
+}
+
+// reported takes a member's answer, or the lack of one.
+func (m *Members) reported(s *source, r report, err error) {
+	f := m.client
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	old := s.report
+	s.report = r
+	if err == nil || s.err == nil || !errors.Is(err, peers.ErrNoConnection) { // a refusal says more
+		s.err = err
+	}
+	if r.seated && (r.clears != old.clears || !old.seated) {
+		m.Caches.MergeAll(r.generations)
+	}
+	if r.outline != old.outline || r.seated != old.seated || r.serves != old.serves {
+		m.choose(false)
+	}
+	m.progress()
+}
+
+// choose adopts the table that most members have. The caller holds the follower's lock.
+func (m *Members) choose(newCandidates bool) {
+	f := m.client
+	best := f.best()
+	if best.serves {
+		newCandidates, f.candidates = newCandidates || len(f.candidates) > 0, nil
+	} else {
+		signal(f.lost)
+	}
+	if !best.seated {
+		best = f.adopted
+	}
+	if best.outline == f.adopted.outline && !newCandidates {
+		return
+	}
+	if best.outline != f.adopted.outline {
+		m.Caches.Replace(best.generations) // a member that is gone may have been the only one to know of a clear
+	}
+	f.adopted = best
+	f.remember(best.Records)
+	m.Update(func(r *roster.Roster, now time.Duration) { r.Adopt(now, best.Outline, f.candidates) })
+	sources := make(map[*peers.Peer]*source)
+	for _, p := range m.Peers.All() {
+		if sources[p] = f.sources[p]; sources[p] == nil {
+			s := &source{wake: make(chan struct{}, 1), connects: m.Clock.Uptime()}
+			sources[p] = s
+			m.Tasks.Go(func(ctx context.Context) { m.ask(ctx, p, s) })
+		}
+	}
+	f.sources = sources
+}
+
+// best returns the report to follow. It is not seated if no member's is.
+func (f *follower) best() (best report) {
+	type kind struct {
+		serves bool
+		digest uint64
+	}
+	votes := make(map[kind]int)
+	for _, s := range f.sources {
+		if s.seated {
+			votes[kind{s.serves, s.digest}]++
+		}
+	}
+	rank := func(r *report) []int {
+		return []int{one(r.serves), votes[kind{r.serves, r.digest}], len(r.Records), one(r.outline == f.adopted.outline)}
+	}
+	for _, s := range f.sources {
+		if s.seated && (!best.seated || slices.Compare(rank(&s.report), rank(&best)) > 0) {
+			best = s.report
+		}
+	}
+	return best
+}
+
+func one(yes bool) int {
+	if yes {
+		return 1
+	}
+	return 0
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// connected lets a client ask a member at once that it has a new connection to.
+func (f *follower) connected(p *peers.Peer) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if s := f.sources[p]; s != nil {
+		signal(s.wake)
+	}
+}
+
+// Coordinator returns the member that a client asks to clear a cache, or nil if none serves. It is the
+// one that has answered last, so hardly ever one that is paused.
+func (m *Members) Coordinator() (chosen *peers.Peer) {
+	f := m.client
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	var rank []int64
+	for p, s := range f.sources {
+		if !s.serves || !p.Connected() {
+			continue
+		}
+		active := slices.Contains(m.View().Table.Active, p.ID)
+		if r := []int64{int64(one(s.digest == f.adopted.digest)), int64(one(active)), int64(s.at)}; slices.Compare(r, rank) > 0 {
+			chosen, rank = p, r
+		}
+	}
+	return chosen
+}
+
+// Behind reports whether this node is a client that may have missed a clear more than reportFor ago.
+func (m *Members) Behind() bool {
+	f := m.client
+	if f == nil {
+		return false
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range f.sources {
+		if s.serves && m.Clock.Uptime() < s.at+reportFor {
+			return false
+		}
+	}
+	return true
+}

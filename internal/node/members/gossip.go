@@ -1,0 +1,122 @@
+package members
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+)
+
+// StartGossip begins to look for members, and to watch for stops of the process.
+// cfg has the addresses, the label and the keys.
+func (m *Members) StartGossip(cfg gossip.Config) error {
+	self := m.Self()
+	cfg.ID, cfg.Meta, cfg.Logger = GossipID(&self), self.Append(nil, m.Peers.Credentials()), m.Log
+	cfg.Foreign = func(label string) string { return peers.Foreign(cfg.Label, label) }
+	cfg.LocalState = func(bool) []byte { return m.gossipState() }
+	cfg.MergeState = func(b []byte, _ bool) { m.OnGossipState(b) }
+	cfg.OnEvent = m.OnGossip
+	if choose := cfg.Readvertise; choose != nil {
+		started := make(chan struct{})
+		defer close(started)
+		cfg.Readvertise = func(hints []netip.Addr) netip.Addr {
+			<-started
+			return m.moveTo(choose(hints))
+		}
+	}
+	g, err := gossip.Start(cfg)
+	if err != nil {
+		return fmt.Errorf("cluster: %w", err) // names the field
+	}
+	m.Gossip = g
+	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
+	m.spreadState()
+	m.Tasks.Go(m.watch)
+	m.Tasks.Go(m.renewLease)
+	m.Tasks.Go(m.watchReach)
+	return nil
+}
+
+// moveTo changes the host of both advertised addresses, and returns it. No member knows this node yet.
+func (m *Members) moveTo(host netip.Addr) netip.Addr {
+	self := m.Self()
+	at := func(addr string) string {
+		_, port, _ := net.SplitHostPort(addr)
+		return net.JoinHostPort(host.String(), port)
+	}
+	if host.IsValid() && at(self.Gossip) != self.Gossip {
+		m.Update(func(r *roster.Roster, _ time.Duration) { r.Move(at(self.Gossip), at(self.Peer)) })
+		m.Log.Info("cluster: advertising another address, in the network of the other nodes", "gossip", at(self.Gossip), "peer", at(self.Peer))
+	}
+	return host
+}
+
+// GossipID is the name that a member has in gossip: another one in each run.
+func GossipID(r *roster.Record) string {
+	return r.Name + "/" + strconv.FormatUint(uint64(r.ID), 16)
+}
+
+// OnGossip takes an event of gossip.
+func (m *Members) OnGossip(e gossip.Event) {
+	m.Stall()
+	m.hear(e)
+}
+
+// hear tells the roster what gossip says about a member.
+func (m *Members) hear(e gossip.Event) {
+	d := codec.NewDecoder(e.Member.Meta)
+	rec := roster.DecodeRecord(&d)
+	if d.Err() != nil {
+		m.Log.Warn("cluster: a member's metadata is malformed", "member", e.Member.ID)
+		return
+	}
+	if rec.Speaks.Major != codec.Protocol.Major {
+		m.Log.Warn("cluster: a member speaks another version of the protocol: it is ignored",
+			"member", e.Member.ID, "its version", rec.Speaks.Major, "own version", codec.Protocol.Major)
+		return
+	}
+	if !m.believes(&rec) || GossipID(&rec) != e.Member.ID {
+		m.Log.Warn("cluster: a member's metadata was not written by that member", "member", e.Member.ID)
+		return
+	}
+	rec.Gossip = e.Member.Addr
+	m.noteRecord(&rec)
+	// Anybody can say that a member has left: only the record is signed.
+	if e.Kind == gossip.Failed || e.Kind == gossip.Left && rec.State != roster.Left {
+		m.confirmDead(rec.ID)
+		return
+	}
+	m.Heard(roster.FromGossip, rec)
+}
+
+// OnGossipState takes in what a neighbour tells by gossip: how often caches were cleared, and
+// how it has opened its caches.
+func (m *Members) OnGossipState(b []byte) {
+	d := codec.NewDecoder(b)
+	gens := codec.DecodeGenerations(&d, m.Caches)
+	if d.Err() != nil {
+		m.Log.Warn("cluster: state from gossip is malformed")
+		return
+	}
+	m.Caches.MergeAll(gens)
+	member := d.String()
+	m.noteExchange(member)
+	m.compareOpened(member, &d)
+}
+
+// spreadState puts this node's record into its gossip metadata. One caller does so at a time,
+// so that the newest record comes last.
+func (m *Members) spreadState() {
+	m.spreading <- struct{}{} // not for long
+	defer func() { <-m.spreading }()
+	me := m.Self()
+	if err := m.Gossip.SetMeta(me.Append(nil, m.Peers.Credentials())); err != nil {
+		m.Log.Warn("cluster: gossip did not take this node's state", "err", err)
+	}
+}

@@ -1,0 +1,198 @@
+package members
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// A node answers reads from its backup copies while it holds a lease of all members of its table. So each
+// member knows by itself how long a node that it drops may go on reading. Package protocol has the rules
+// (reader.go), and package authority keeps the times. This file asks for the lease and gives it.
+
+// firstAskAgain is how soon a member is asked again under a new table. It gives no lease while it takes or syncs slots.
+const firstAskAgain = 5 * time.Millisecond
+
+// BackupsRead reports whether backups answer reads under this table. An older member would not wait
+// for their leases when it takes a slot.
+func (v *View) BackupsRead() bool {
+	return v.Ring.Backups() == 1 && codec.HasBackupReads.In(v.Oldest.Speaks)
+}
+
+// Backup returns the backup that answers reads of a slot, or nil.
+func (v *View) Backup(slot int) *Holder {
+	if h := v.Ring.Holders(slot); len(h) == 2 && v.BackupsRead() {
+		return &v.Holders[h[1]]
+	}
+	return nil
+}
+
+// renewLease asks for this node's lease again and again. It ends with the node.
+func (m *Members) renewLease(ctx context.Context) {
+	t := time.NewTimer(0)
+	defer t.Stop()
+	for v, wait := m.View(), firstAskAgain; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-v.Replaced:
+			wait = firstAskAgain
+		case <-t.C:
+		}
+		m.Stall()
+		if v = m.askForLease(wait == authority.RenewEvery); v.BackupsRead() {
+			t.Reset(wait)
+		}
+		wait = min(wait*3/2, authority.RenewEvery)
+	}
+}
+
+// askForLease asks all members, or only those that have not answered lately. It returns the present table.
+func (m *Members) askForLease(all bool) *View {
+	m.mu.Lock() // the time of the request must be one at which this node has the table
+	v, now := m.View(), m.Clock.Uptime()
+	m.mu.Unlock()
+	if !v.BackupsRead() {
+		return v
+	}
+	since := now - authority.RenewEvery/2
+	if all {
+		since = now
+	}
+	read := m.read.byOwner(v)
+	for _, id := range m.Leases.Lacking(since) {
+		if p := m.Peers.Get(id); p != nil && p.Connected() {
+			ask := codec.Lease{Sent: uint64(now), Digest: v.Table.Digest, Read: read[id]}
+			p.Queue(func(b []byte) []byte { return codec.AppendLease(b, codec.EntryAskLease, ask) })
+		}
+	}
+	return v
+}
+
+// OnAskLease gives a member a backup lease if it has this node's table, and if all slots here are served
+// and backed up. Then the member's copies of them have every confirmed write.
+func (m *Members) OnAskLease(from protocol.Member, c *wire.Conn, b []byte) {
+	ask, err := codec.DecodeLease(b)
+	if err != nil {
+		m.Peers.NoteMalformed(from, err)
+		return
+	}
+	for _, hash := range ask.Read {
+		m.Store.Touch(hash)
+	}
+	if !m.giveLease(from, ask.Digest) {
+		return
+	}
+	ask.Read = nil
+	if err := c.Send(codec.KindBatch, codec.AppendLease(nil, codec.EntryLease, ask)); err != nil {
+		m.Log.Debug("cluster: a request for a backup lease was not answered", "from", uint64(from), "err", err)
+	}
+}
+
+func (m *Members) giveLease(to protocol.Member, digest uint64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	v, now := m.View(), m.Clock.Uptime()
+	if digest != v.Table.Digest || !v.BackupsRead() || !slices.Contains(v.Table.Members, to) {
+		return false
+	}
+	if m.Leases.Asked(to, now) && m.Fence > 0 && len(v.Table.Members) >= m.Fence {
+		// A quorum answers no more pings of the nodes that are not in this table.
+		m.Leases.Shorten(now+authority.FenceFor+fenceMargin, func(protocol.Member) bool { return true })
+	}
+	if !m.backedUp(v) {
+		return false
+	}
+	m.Leases.Give(to, now)
+	return true
+}
+
+// backedUp reports whether this node may answer, and all its slots are served and complete at their backups.
+func (m *Members) backedUp(v *View) bool {
+	return m.Slots.SafeCount() == v.Owned && m.Authority.MayAnswer()
+}
+
+// OnLease takes a member's answer. With the last one, this node's lease begins or is renewed.
+func (m *Members) OnLease(from protocol.Member, b []byte) {
+	l, err := codec.DecodeLease(b)
+	if err != nil || l.Sent > uint64(m.Clock.Uptime()) {
+		m.Peers.NoteMalformed(from, codec.ErrMalformed)
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	v := m.View()
+	if l.Digest != v.Table.Digest || !v.BackupsRead() {
+		return
+	}
+	if p := m.Peers.Get(from); p != nil {
+		p.Slow.Store(false)
+	}
+	until := m.Leases.Answered(from, time.Duration(l.Sent))
+	if until == 0 || m.Slots.Served() != v.Owned { // a slot that it still takes is read under the last owner's lease
+		return
+	}
+	if m.leased != v {
+		m.leased = v
+		m.Slots.Leased()
+	}
+	m.Leases.Hold(until)
+}
+
+// switchLeases is called with mu held, before the slots get a new table.
+func (m *Members) switchLeases(t *roster.Table, v *View) {
+	others := slices.DeleteFunc(slices.Clone(t.Members), func(id protocol.Member) bool { return id == m.ID })
+	m.Leases.SetTable(others, m.Clock.Uptime())
+	m.Leases.Shorten(0, m.roster.AnswersNoMore)
+	if t.Anew || !codec.HasBackupReads.In(v.Oldest.Speaks) {
+		m.Leases.End()
+	}
+}
+
+// backupReads has some of the keys that were read here as their backup since the last request for a lease. That
+// tells their owners, so that they do not evict these entries as idle. Keys compete for the places. The more
+// often a key is read, the more likely it is reported.
+type backupReads struct {
+	hashes atomic.Pointer[[codec.MaxRead]atomic.Uint64] // nil before the first read
+	any    atomic.Bool
+}
+
+// NoteBackupRead notes a hit in a backup copy. It takes no lock.
+func (m *Members) NoteBackupRead(hash uint64) {
+	r := &m.read
+	list := r.hashes.Load()
+	if list == nil {
+		r.hashes.CompareAndSwap(nil, new([codec.MaxRead]atomic.Uint64))
+		list = r.hashes.Load()
+	}
+	if place := &list[ring.Mix(hash)%codec.MaxRead]; place.Load() == 0 { // others read this memory, so write it seldom
+		place.Store(hash)
+		if !r.any.Load() {
+			r.any.Store(true)
+		}
+	}
+}
+
+// byOwner returns the hashes, and forgets them.
+func (r *backupReads) byOwner(v *View) map[protocol.Member][]uint64 {
+	if !r.any.Swap(false) {
+		return nil
+	}
+	lists, hashes := make(map[protocol.Member][]uint64), r.hashes.Load()
+	for i := range hashes {
+		if hash := hashes[i].Load(); hash != 0 {
+			hashes[i].Store(0)
+			owner := v.Owner(ring.SlotOf(hash)).ID
+			lists[owner] = append(lists[owner], hash)
+		}
+	}
+	return lists
+}

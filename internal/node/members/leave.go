@@ -1,0 +1,82 @@
+package members
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// LeaveFor bounds all of leaving, except the saving of a file.
+const LeaveFor = 30 * time.Second
+
+// HandOver returns when the others have all entries of this node, and have freed its copies. A
+// node that is still joining has none. ctx must have a deadline.
+func (m *Members) HandOver(ctx context.Context) error {
+	if m.Client || m.QuitJoining() {
+		return nil
+	}
+	if m.Folder != nil {
+		m.prepareWithFolder(ctx)
+	} else {
+		m.awaitJoiner(ctx)
+		m.prepareOthers(ctx)
+	}
+	m.Advance(roster.Leaving)
+	done := func() bool {
+		return m.nobodyActive() || m.Slots.Held() == 0 && m.Slots.Lost() == 0
+	}
+	m.until(ctx, done)
+	if ctx.Err() == nil || m.nobodyActive() {
+		return nil
+	}
+	return fmt.Errorf("cluster: left while others were still taking over slots, %d of them from this node: %w", max(m.Slots.Held(), m.Slots.Lost()), context.Cause(ctx))
+}
+
+// joinerFor is how long the last active node waits, before it leaves, until a joining node
+// turns active and can take its slots.
+const joinerFor = 2 * time.Second
+
+func (m *Members) awaitJoiner(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, joinerFor)
+	defer cancel()
+	m.until(ctx, func() bool { return !m.nobodyActive() || len(m.Peers.All()) == 0 })
+}
+
+// nobodyActive reports whether no other member can take this node's slots.
+func (m *Members) nobodyActive() bool {
+	return !slices.ContainsFunc(m.View().Table.Active, func(id protocol.Member) bool { return id != m.ID })
+}
+
+// goodbyeFor bounds the goodbye to every member, and then that by gossip. One that has not
+// heard it notices that the node is gone.
+const (
+	goodbyeFor   = time.Second
+	leastGoodbye = 100 * time.Millisecond // also when there is no time left
+)
+
+// SayGoodbye tells all members, and then gossip, that this node has left. ctx must have a deadline.
+func (m *Members) SayGoodbye(ctx context.Context) {
+	if m.Client {
+		return
+	}
+	m.Advance(roster.Left)
+	end, _ := ctx.Deadline()
+	telling, cancel := context.WithTimeout(m.Tasks.Context(), max(leastGoodbye, min(goodbyeFor, time.Until(end)))) // also if ctx was canceled
+	defer cancel()
+	tasks.Each(maps.Values(m.Peers.All()), func(p *peers.Peer) {
+		m.until(telling, func() bool { return p.Queued() == 0 || !p.Connected() }) // the last grants go first
+		m.meetOnce(telling, p, goodbyeFor)
+	})
+	ctx, cancel = context.WithTimeout(ctx, goodbyeFor)
+	defer cancel()
+	if err := m.Gossip.Leave(ctx); err != nil {
+		m.Log.Debug("cluster: the goodbye may not have reached everybody", "err", err)
+	}
+}

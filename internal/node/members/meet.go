@@ -1,0 +1,104 @@
+package members
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Two active members compare their terms before either is in the other's table. Package
+// roster says why.
+
+// terms returns this node's record and what it tells a member.
+func (m *Members) terms(id protocol.Member) (roster.Record, roster.Terms) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.roster.Self(), m.roster.Terms(id, m.Slots.EverServed(), m.Authority.Behind())
+}
+
+// met lets a member into the table that has told its terms. It returns this node's record
+// and terms.
+func (m *Members) met(rec roster.Record, theirs roster.Terms) (self roster.Record, mine roster.Terms) {
+	for {
+		m.Update(func(r *roster.Roster, now time.Duration) {
+			mine = r.Met(now, rec, theirs, m.Slots.EverServed(), m.Authority.Behind())
+			self = r.Self()
+		})
+		// A slot may have become active before the slots had the new table.
+		if m.Slots.EverServed() == mine.Served {
+			return self, mine
+		}
+	}
+}
+
+// meetSoon asks a member for its terms until it has answered or is gone. The goroutine
+// ends then.
+func (m *Members) meetSoon(id protocol.Member) {
+	m.Tasks.Go(func(ctx context.Context) {
+		for wait := 10 * time.Millisecond; ctx.Err() == nil; wait = min(2*wait, time.Second) {
+			p := m.Peers.Get(id)
+			if p == nil || m.meetOnce(ctx, p, tellFor) {
+				return
+			}
+			tasks.Sleep(ctx, wait)
+		}
+	})
+}
+
+// meetOnce asks a member for its terms. It returns false if that has to be repeated: there
+// was no answer, or this node has served its first slot meanwhile.
+func (m *Members) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Duration) bool {
+	self, mine := m.terms(p.ID)
+	reply, err := p.Call(ctx, codec.KindMeet, mine.Append(self.Append(nil, m.Peers.Credentials())), timeout)
+	if err != nil {
+		return false
+	}
+	rec, theirs, err := m.saidBy(p.ID, reply)
+	if err != nil || m.Slots.EverServed() != mine.Served {
+		return false
+	}
+	m.met(rec, theirs)
+	return m.Slots.EverServed() == mine.Served
+}
+
+// OnMeet takes another member's terms and answers with this node's. Or the other says goodbye.
+func (m *Members) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
+	rec, theirs, err := m.saidBy(from, body)
+	if err != nil {
+		return nil, err
+	}
+	if rec.State == roster.Left {
+		m.ProcessEnded(from, rec.Raw)
+		return nil, nil
+	}
+	self, mine := m.met(rec, theirs)
+	return mine.Append(self.Append(nil, m.Peers.Credentials())), nil
+}
+
+// saidBy reads what a member says about itself: its record, and its terms.
+func (m *Members) saidBy(from protocol.Member, b []byte) (rec roster.Record, theirs roster.Terms, err error) {
+	d := codec.NewDecoder(b)
+	rec, theirs = roster.DecodeRecord(&d), roster.DecodeTerms(&d)
+	if err = d.Err(); err == nil && (rec.ID != from || !m.believes(&rec)) {
+		err = errNotItself
+	}
+	return rec, theirs, err
+}
+
+// OnState takes what a member says about itself.
+func (m *Members) OnState(from protocol.Member, b []byte) {
+	rec, theirs, err := m.saidBy(from, b)
+	switch {
+	case err != nil:
+		m.Peers.NoteMalformed(from, err)
+	case rec.State == roster.Active && theirs.Known:
+		m.met(rec, theirs)
+	default:
+		m.Heard(roster.FromItself, rec)
+	}
+}

@@ -1,0 +1,170 @@
+// Package members runs the state machine of package roster. It adds what that lacks: a lock, timers,
+// gossip, and requests to other members. The result is the View, which says where each slot is.
+//
+// All events but pings go through Update (update.go). It tells the roster, and carries out the effects.
+//
+// # Joining and leaving
+//
+// A node that starts is joining. It finds an active member (join.go, seeds.go). It copies its
+// future slots while their owners go on serving (ahead.go). Then it turns active. That changes
+// every member's table (view.go), and the new owners take their slots.
+//
+// A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
+// waits until the new owners have freed all its copies, and says goodbye.
+//
+// With a data folder, a node first waits for those that stopped with it (folder_start.go), and restores its entries
+// (folder_open.go). While it serves, it keeps track of the nodes that it would need after the next stop (folder.go), and
+// of the files that may still come (folder_late.go). It leaves together with the others if it can (folder_leave.go).
+//
+// # Learning about members
+//
+//   - gossip.go takes the events of gossip, and identity.go checks who wrote a record.
+//   - exchange.go swaps lists of members with a node whose table differs.
+//   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
+//   - confirm.go dials a member that seems dead, before the roster drops it.
+//   - reach.go finds out whether the others reach this node at the addresses that it advertises.
+//   - settings.go and opened.go log the settings that differ between members.
+//
+// # Clients
+//
+//   - seek.go finds members for a client, and follow.go keeps its table equal to theirs.
+//   - clients.go is the members' side of that.
+//
+// # Keeping the authority
+//
+//   - wake.go notices that the process was stopped, and asks the members what it missed.
+//   - fence.go sends and answers the pings of Config.Fence.
+//   - lease.go asks for and gives the leases under which backups answer reads.
+package members
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/contents"
+	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// Config is what membership needs of the node. cluster.Config explains the settings.
+type Config struct {
+	ID     protocol.Member
+	Name   string
+	Zone   string
+	Speaks wire.Version // zero: this version of the protocol
+	roster.Settings
+	NearTTL, JoinWait   time.Duration
+	MinMembers          int
+	Seeks               bool // the node has seeds
+	Client              bool
+	Folder              *datadir.Folder // nil without one
+	DataWait, DataTrust time.Duration
+	Waits               func(Waiting) // is told what the node waits for at its start
+
+	Log       *slog.Logger
+	Tasks     *tasks.Group
+	Alarm     *tasks.Alarm // calls Tick
+	Clock     *hlc.Clock
+	Authority *authority.Authority
+	Leases    *authority.Leases
+	Store     *cache.Store
+	Caches    *registry.Registry
+	Rings     *ring.Recent
+	Slots     *slots.Slots
+	Peers     *peers.Peers
+	Contents  *contents.Contents
+
+	// Joined and Departed are told of changes under the roster's lock, so they must not wait. When
+	// the losses first exceed the backups and one zone, tooMany names the lost members.
+	Joined   func(roster.Record)
+	Departed func(d roster.Departure, tooMany []string)
+	// Stall lets a test hold up a goroutine, as if the process were stopped.
+	Stall func()
+}
+
+// Members is one node's membership. Any goroutine may call its methods, except Tick and StartGossip.
+type Members struct {
+	Config
+	Gossip *gossip.Gossip // nil before StartGossip, and on a client
+	view   atomic.Pointer[View]
+
+	// mu guards roster, lost, leased, folder, and writes to view. It is held while the slots switch tables, and
+	// taken before any lock of the slots. It is never held across the network.
+	mu     sync.Mutex
+	roster *roster.Roster
+	lost   losses // the members lost since this node was complete
+	leased *View  // the last table for which this node has had a backup lease
+	folder folder
+
+	knowsClears  atomic.Bool           // see AwaitClears
+	wantsVersion atomic.Bool           // see WantVersion
+	nameTaken    atomic.Pointer[error] // see NameError
+	logged       loggedOnce
+	reach        reach
+	clients      clients
+	client       *follower // nil on a member
+	read         backupReads
+	spreading    chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
+	changed      chan struct{} // see progress
+	nextTick     time.Duration // only Tick uses it
+}
+
+// New returns the membership of a joining node that knows no other.
+func New(cfg Config) *Members {
+	self := roster.Record{Speaks: cmp.Or(cfg.Speaks, codec.Protocol), ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
+	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
+	m.folder.open(&cfg, &self)
+	m.roster = roster.New(self, cfg.Seeks)
+	m.reach.witnesses = make(map[string]*witness)
+	m.clients.conns = make(map[*wire.Conn]bool)
+	if cfg.Client {
+		m.client = &follower{lost: make(chan struct{}, 1)}
+	}
+	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))
+	return m
+}
+
+// View returns the present table. It takes no lock.
+func (m *Members) View() *View { return m.view.Load() }
+
+// Active counts the members that serve.
+func (m *Members) Active() int { return len(m.View().Table.Active) }
+
+// Query asks the roster a question.
+func Query[T any](m *Members, question func(*roster.Roster) T) T {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return question(m.roster)
+}
+
+// Self returns this node's own record.
+func (m *Members) Self() roster.Record { return Query(m, (*roster.Roster).Self) }
+
+// Gone reports whether a member is known to be gone.
+func (m *Members) Gone(id protocol.Member) bool {
+	return Query(m, func(r *roster.Roster) bool { return r.Gone(id) })
+}
+
+// NameOf returns a member's name, also if the member is gone.
+func (m *Members) NameOf(id protocol.Member) string {
+	if name := Query(m, func(r *roster.Roster) string { return r.Name(id) }); name != "" {
+		return name
+	}
+	return fmt.Sprintf("member %x", uint64(id))
+}

@@ -1,0 +1,80 @@
+package members
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+)
+
+// Neighbours tell each other how their applications have opened the caches, every ten seconds or
+// so. They log what differs. No node is refused for that: during a rolling update the options differ
+// for a while. A cache is compared once it was written to on both sides.
+
+// Reserves travel in the same list, because a member holds the entries of caches that it has not
+// opened. Such a row has no name, which a node of protocol 5.0 skips. It has the part as a part of a
+// second where others have the TTL, and the cache's name where others have the codec's.
+
+// gossipState is what this node tells a neighbour: generations, its name, and how it has
+// opened its caches.
+func (m *Members) gossipState() []byte {
+	b := codec.AppendGenerations(nil, m.Caches.List(), m.Caches)
+	b = codec.AppendString(b, m.Name)
+	for _, s := range m.Caches.All() {
+		p := s.Opened.Load()
+		if p == nil {
+			continue
+		}
+		b = codec.AppendString(b, s.Name)
+		b = codec.AppendDuration(b, p.TTL)
+		b = codec.AppendString(b, p.Codec)
+	}
+	return m.appendReserves(b)
+}
+
+// appendReserves appends the rows of the reserves that the application here has asked for.
+func (m *Members) appendReserves(b []byte) []byte {
+	for name, part := range m.Caches.OwnReserves() {
+		b = codec.AppendString(b, "")
+		b = codec.AppendDuration(b, time.Duration(part*float64(time.Second)))
+		b = codec.AppendString(b, name)
+	}
+	return b
+}
+
+// compareOpened reads how a neighbour has opened its caches.
+func (m *Members) compareOpened(member string, d *codec.Decoder) {
+	for range codec.MaxCaches + cache.MaxReserves + 1 { // nobody has more
+		if !d.More() {
+			break
+		}
+		name := d.Bytes()
+		s := m.Caches.Get(codec.Text(name))
+		theirs := registry.Opened{TTL: d.Duration(), Codec: d.String()}
+		if d.Failed() {
+			return
+		}
+		if part := theirs.TTL.Seconds(); len(name) == 0 && part > 0 && part <= 1 && len(theirs.Codec) <= codec.MaxCacheName {
+			_ = m.Caches.Reserve(theirs.Codec, part, false) // beyond the limit, this node's own reserves count
+		}
+		if s == nil {
+			continue
+		}
+		if own := s.Opened.Load(); own != nil {
+			m.logDifferences([]difference{
+				{member, "TTL", s.Name, theirs.TTL, own.TTL, "that of the node that sets"},
+				{member, "Codec", s.Name, encoding(theirs.Codec), encoding(own.Codec), "each on its own node"},
+			})
+		}
+	}
+}
+
+// encoding returns the name under which a codec is compared. That of package session stores the shop's
+// JSON byte for byte, as a node does for Redis clients.
+func encoding(codecName string) string {
+	if codecName == "session.codec" {
+		return "none"
+	}
+	return codecName
+}

@@ -1,0 +1,201 @@
+package members
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+)
+
+// A node finds out whether the others reach it at the addresses that it advertises.
+//
+// Every node dials every member that gossip names. An exchange of gossip state with another node
+// proves that this one runs and knows of us, whichever side has dialed. If such exchanges go on and
+// that node never connects, it cannot reach us. This needs no message of its own, so it works with
+// members of any version.
+//
+// A partition or a pause stops the exchanges too, and a relayed connection counts like a direct
+// one. A node that has connected once is never a witness again. So an address that stops working
+// later looks like a partition, and is reported as one.
+
+const (
+	// Exchanges count only if they are exchangeGap apart. A burst after a pause counts once.
+	exchangeGap = 900 * time.Millisecond
+	// How many exchanges prove that an address is not reached.
+	peerExchanges   = 5
+	sharedExchanges = 2  // if the other node advertises the same address
+	gossipExchanges = 15 // a member probes this node only now and then
+	// exchangesFor is how long exchanges count after the last one. Seeds are asked every 15 s.
+	exchangesFor = time.Minute
+	maxWitnesses = 4096
+)
+
+// exchanges counts the exchanges of gossip state.
+type exchanges struct {
+	count int
+	last  time.Duration
+}
+
+func (e *exchanges) at(now time.Duration) int {
+	if now > e.last+exchangesFor {
+		return 0
+	}
+	return e.count
+}
+
+func (e *exchanges) add(now time.Duration) {
+	if e.count == 0 || now >= e.last+exchangeGap {
+		e.count, e.last = e.at(now)+1, now
+	}
+}
+
+// witness is another node, in all its runs under one name.
+type witness struct {
+	exchanges
+	state     roster.State // this and peer are from its last record
+	peer      string
+	seen      time.Duration // when it was last heard of
+	reachedUs bool
+	weReached bool
+	logged    bool // that this node cannot reach it
+}
+
+// reach is the evidence on who reaches whom.
+type reach struct {
+	mu        sync.Mutex          // guards all below; no other lock is taken with it
+	witnesses map[string]*witness // by name, because gossip state has only that
+	all       exchanges           // with any witness
+	last      string              // the witness of the last exchange
+	reached   bool                // some witness has connected
+}
+
+// witness changes what is known about another node.
+func (m *Members) witness(name string, change func(w *witness, now time.Duration)) {
+	if name == m.Name || name == "" || len(name) > roster.MaxName {
+		return
+	}
+	r, now := &m.reach, m.Clock.Uptime()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w := r.witnesses[name]
+	if w == nil {
+		m.makeRoomForWitness()
+		w = new(witness)
+		r.witnesses[name] = w
+	}
+	w.seen = now
+	change(w, now)
+}
+
+// makeRoomForWitness forgets the older half of the witnesses if there are too many. It keeps the
+// members: they have connected long ago, and would not do it again.
+func (m *Members) makeRoomForWitness() {
+	all := m.reach.witnesses
+	if len(all) < maxWitnesses {
+		return
+	}
+	for _, p := range m.Peers.All() {
+		if w := all[p.Name]; w != nil {
+			w.seen = m.Clock.Uptime()
+		}
+	}
+	names := slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Compare(all[a].seen, all[b].seen) })
+	for _, name := range names[:len(names)/2] {
+		delete(all, name)
+	}
+}
+
+func (m *Members) noteRecord(rec *roster.Record) {
+	m.witness(rec.Name, func(w *witness, _ time.Duration) { w.state, w.peer = rec.State, rec.Peer })
+}
+
+func (m *Members) noteExchange(name string) {
+	m.witness(name, func(w *witness, now time.Duration) {
+		w.add(now)
+		m.reach.all.add(now)
+		m.reach.last = name
+	})
+}
+
+// OnAccepted is told when another node has connected to this one, directly or through a relay.
+func (m *Members) OnAccepted(name string) {
+	m.witness(name, func(w *witness, _ time.Duration) { w.reachedUs, m.reach.reached = true, true })
+}
+
+// AddressError returns an error if other nodes cannot reach this one at what it advertises.
+//
+// If some node has reached this one, a joining node that cannot is no reason. That one does not
+// start, and must not make a whole cluster unready.
+func (m *Members) AddressError() error {
+	self, r, now := m.Self(), &m.reach, m.Clock.Uptime()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	unreached := ""
+	if !r.reached && r.all.at(now) >= peerExchanges {
+		unreached = r.last
+	}
+	for name, w := range r.witnesses {
+		switch {
+		case w.reachedUs:
+		case w.at(now) >= sharedExchanges && w.peer == self.Peer:
+			return fmt.Errorf("cluster: this node and %s both advertise %s, so that one cannot reach this one: check Advertise", name, self.Peer)
+		case w.at(now) >= peerExchanges && w.state == roster.Active:
+			unreached = max(unreached, name)
+		}
+	}
+	if unreached != "" {
+		return fmt.Errorf("cluster: %s cannot reach this node at %s: check Advertise, and that the port of Peer is open", unreached, self.Peer)
+	}
+	if r.all.at(now) >= gossipExchanges && !m.Gossip.Reached() {
+		return fmt.Errorf("cluster: no member reaches this node's gossip at %s: check Advertise, and that the port of Bind is open", self.Gossip)
+	}
+	return nil
+}
+
+// watchReach logs what the evidence says, until ctx ends. Gossip exchanges state only every ten
+// seconds, so it asks for more exchanges while it is in doubt.
+func (m *Members) watchReach(ctx context.Context) {
+	logged := false
+	for tasks.Sleep(ctx, time.Second); ctx.Err() == nil; tasks.Sleep(ctx, time.Second) {
+		m.Stall()
+		err := m.AddressError()
+		if err != nil && !logged {
+			m.Log.Error(err.Error())
+		} else if err == nil && logged {
+			m.Log.Info("cluster: no node fails to reach this one any more")
+		}
+		logged = err != nil
+		doubt, unreached := m.reviewWitnesses()
+		for name, addr := range unreached {
+			m.Log.Warn("cluster: a node runs, but was never reached at the address that it advertises: check its Advertise", "member", name, "addr", addr)
+		}
+		if doubt && err == nil {
+			m.Gossip.Refresh()
+		}
+	}
+}
+
+// reviewWitnesses reports whether a recent exchange was not followed by a connection. It also
+// returns the addresses of the nodes that this one cannot reach, each only once.
+func (m *Members) reviewWitnesses() (doubt bool, unreached map[string]string) {
+	const recent = 3 * time.Second
+	r, now := &m.reach, m.Clock.Uptime()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	doubt = r.all.count > 0 && now < r.all.last+recent && !m.Gossip.Reached()
+	unreached = make(map[string]string)
+	for name, w := range r.witnesses {
+		count := w.at(now)
+		doubt = doubt || !w.reachedUs && count > 0 && count < peerExchanges && now < w.last+recent
+		if count >= peerExchanges && !w.weReached && !w.logged {
+			w.logged, unreached[name] = true, w.peer
+		}
+	}
+	return doubt, unreached
+}

@@ -1,0 +1,155 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+)
+
+// A seed is an address that cluster.Config.Join leads to.
+
+// askedSeeds reports whether a seed refuses this node, and whether none of
+// them runs. A member that accepts connections and does not answer may run, in a cluster
+// that has entries. So may one whose name could not be looked up. One that hangs up counts as absent.
+func (m *Members) askedSeeds() (refused, absent bool) {
+	absent = true
+	for _, s := range m.Gossip.Seeds() {
+		refused = refused || s.Refused()
+		absent = absent && s.Tried && (!s.MayRun || s.HungUp)
+	}
+	return refused, absent
+}
+
+// hangUpWait is how long a node waits for seeds that accept a connection and hang up. The proxy of a
+// service mesh does that while its node has not started, and for a moment also when that node is busy.
+const hangUpWait = 5 * time.Second
+
+// hangUps returns the seeds that accept a connection and hang up.
+func (m *Members) hangUps() []gossip.Seed {
+	return slices.DeleteFunc(m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.HungUp })
+}
+
+// namesPeerPort reports whether a seed hangs up because it is the Peer port of a node that runs.
+func (m *Members) namesPeerPort(ctx context.Context) bool {
+	return slices.ContainsFunc(m.hangUps(), func(s gossip.Seed) bool {
+		return errors.Is(m.Peers.ReachDirectly(ctx, m.ID, s.Addr, peers.DialFor), peers.ErrReplaced)
+	})
+}
+
+// warnOfHangUps logs the seeds that hang up when this node goes on without them.
+func (m *Members) warnOfHangUps() {
+	var list []string
+	for _, s := range m.hangUps() {
+		list = append(list, s.String())
+	}
+	if len(list) > 0 {
+		m.Log.Warn("cluster: starting without the seeds that hang up, and still looking for them: " + strings.Join(list, "; "))
+	}
+}
+
+// needsBind reports whether a seed is on another host. It could not reach this one,
+// which listens on loopback.
+func (m *Members) needsBind() bool {
+	return slices.ContainsFunc(m.Gossip.Seeds(), func(s gossip.Seed) bool { return errors.Is(s.Err, gossip.ErrLoopback) })
+}
+
+// unreachable says which members gossip lists although they refuse this node's connections.
+func (m *Members) unreachable() []string {
+	var list []string
+	for _, o := range Query(m, (*roster.Roster).Unreachable) {
+		list = append(list, o.Name+" refuses connections at "+o.Peer)
+	}
+	return list
+}
+
+// seedResults says in words how the attempt to reach each seed ended: for all of them, or
+// only for those that failed.
+func (m *Members) seedResults(all bool) []string {
+	var list []string
+	for _, s := range m.Gossip.Seeds() {
+		switch {
+		case s.Self:
+		case s.Err != nil || !s.Tried:
+			list = append(list, s.String())
+		case all:
+			list = append(list, s.String()+", but has not let this node in yet")
+		}
+	}
+	return list
+}
+
+// Unfound says for each entry of cluster.Config.Join that leads to no node how the attempt ended.
+func (m *Members) Unfound() (list []string) {
+	if m.Client {
+		return nil
+	}
+	seeds := m.Gossip.Seeds()
+	for _, s := range seeds {
+		if !slices.ContainsFunc(seeds, func(o gossip.Seed) bool { return o.Entry == s.Entry && o.Err == nil }) {
+			list = append(list, s.String())
+		}
+	}
+	return list
+}
+
+// logNotJoined logs why this node has not joined yet, once every seed was tried. It reports
+// whether it did.
+func (m *Members) logNotJoined() bool {
+	if slices.ContainsFunc(m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.Tried }) {
+		return false
+	}
+	m.Log.Warn("cluster: not joined yet, still trying: " + strings.Join(m.seedResults(true), "; "))
+	return true
+}
+
+// notJoined says why this node does not serve when its time to start is over.
+func (m *Members) notJoined(ctx context.Context) error {
+	if err := m.NameError(); err != nil {
+		return err
+	}
+	why := append(m.seedResults(true), m.unreachable()...)
+	for _, p := range m.Peers.All() {
+		if err := p.Err(); err != nil {
+			why = append(why, fmt.Sprintf("%s (%s): %v", p.Name, p.Addr, err))
+		}
+	}
+	if err := m.AddressError(); err != nil {
+		why = []string{strings.TrimPrefix(err.Error(), "cluster: ")}
+	}
+	text := "cluster: the node cannot join: " + strings.Join(why, "; ")
+	if err := context.Cause(ctx); err != nil {
+		return fmt.Errorf("%s: %w", text, err)
+	}
+	return errors.New(text)
+}
+
+// Shortage returns an error if this node has too few members. Call it only after Join.
+func (m *Members) Shortage() error {
+	if m.Client {
+		if err := m.Unserved(); err != nil || m.Active() >= m.MinMembers {
+			return err
+		}
+		return fmt.Errorf("cluster: %d of %d members (MinMembers)", m.Active(), m.MinMembers)
+	}
+	if answering := m.Authority.Answering(m.Clock.Uptime()); answering < m.Fence {
+		return fmt.Errorf("cluster: below the fence: %d of %d members answer", answering, m.Fence)
+	}
+	members := m.Active()
+	for _, s := range m.Gossip.Seeds() {
+		if s.Refused() && members == 1 {
+			return fmt.Errorf("cluster: %s refused this node: %s", s.Entry, strings.TrimPrefix(s.Err.Error(), "it has "))
+		}
+	}
+	if members >= m.MinMembers {
+		return nil
+	}
+	lack := fmt.Sprintf("cluster: %d of %d members (MinMembers)", members, m.MinMembers)
+	return errors.New(strings.Join(append([]string{lack}, m.seedResults(false)...), "; "))
+}

@@ -1,0 +1,177 @@
+package members
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/roster"
+)
+
+// Update tells the roster an event, and does what it asks for in the order of
+// roster.Effects.
+func (m *Members) Update(event func(r *roster.Roster, now time.Duration)) {
+	m.mu.Lock()
+	event(m.roster, m.Clock.Uptime())
+	e := m.roster.Effects(m.Authority.Overdue())
+	finish := m.apply(&e)
+	m.mu.Unlock()
+	m.follow(&e, finish)
+}
+
+// Heard tells the roster what somebody said about members.
+func (m *Members) Heard(from roster.Source, records ...roster.Record) {
+	m.Update(func(r *roster.Roster, now time.Duration) { r.Heard(now, from, records...) })
+}
+
+// apply does what must happen under the lock. The caller runs finish without it; nil if
+// there is no new table.
+func (m *Members) apply(e *roster.Effects) (finish func()) {
+	m.Clock.Raise(e.Raise)
+	m.applyToFolder(e)
+	m.Store.KeepDeletions(e.KeepDeletions || m.Clock.Uptime() < m.folder.keepUntil)
+	if e.TellState {
+		m.tellState()
+	}
+	if e.Others != nil {
+		m.Peers.Set(e.Others)
+	}
+	old := m.View()
+	if e.Table != nil {
+		finish = m.switchTable(e.Table, e.Forget)
+	}
+	for _, d := range e.Departed {
+		var tooMany []string
+		if !d.Left && !m.Client { // a client may have missed tables in between
+			tooMany = m.lost.add(d.Name, old, m.View().Backups)
+		}
+		m.Departed(d, tooMany)
+	}
+	for _, rec := range e.Joined {
+		m.Joined(rec)
+	}
+	return finish
+}
+
+// follow does the rest, without the lock.
+func (m *Members) follow(e *roster.Effects, finish func()) {
+	for i := range e.Found {
+		m.compareSettings(&e.Found[i])
+		if e.Found[i].State == roster.Joining {
+			v := m.View()
+			m.Tasks.Go(func(context.Context) { m.ringWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
+		}
+	}
+	if finish != nil {
+		finish()
+		m.pings(nil)
+	}
+	for i := range e.Joined {
+		m.swapStatusSoon(&e.Joined[i])
+	}
+	for _, rec := range e.Meet {
+		m.meetSoon(rec.ID)
+	}
+	for _, id := range e.Try {
+		m.confirmDead(id)
+	}
+	for _, rec := range e.Return {
+		m.awaitReturn(rec)
+	}
+	m.warn(e)
+	if e.Spread {
+		m.spreadState()
+	}
+}
+
+func (m *Members) warn(e *roster.Effects) {
+	log := m.Log
+	if e.Table != nil && e.Table.Anew {
+		log.Debug("cluster: taking all slots anew: members have served them apart, or one has dropped its entries")
+	}
+	if e.Forget {
+		log.Warn("cluster: all entries of this node are dropped: the process was stopped, and others may have overwritten them")
+	}
+	if e.Full {
+		log.Warn("cluster: there are too many members: one is ignored", "limit", gossip.MaxMembers)
+	}
+	if e.FenceTooLow > 0 {
+		log.Warn("cluster: Fence must be more than half of the members: in a split both sides may serve", "fence", m.Fence, "members", e.FenceTooLow)
+	}
+}
+
+// switchTable gives the slots another table. The caller runs finish after it has released
+// mu.
+func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
+	old := m.View()
+	if m.complete() {
+		m.lost = losses{}
+	}
+	if t.Lost >= 0 && m.Fence > 0 {
+		t.Barred = t.Lost + authority.FenceFor + fenceMargin
+	}
+	v := newView(m.ID, t, m.Rings, m.Peers.Get)
+	v.outline = m.roster.Outline(m.Clock.Uptime())
+	m.view.Store(v)
+	m.Authority.SetTable(t.Members, m.ID)
+	m.switchLeases(t, v)
+	finish = m.Slots.Switch(v.Table, t.Anew, forget, t.Ended)
+	if t.Anew { // revocations that were sent meanwhile did not reach this node
+		m.dropNear()
+	}
+	close(old.Replaced)
+	m.progress()
+	return finish
+}
+
+// tellState tells every member directly how far this node is. It is called with mu held.
+func (m *Members) tellState() {
+	self, served, behind := m.roster.Self(), m.Slots.EverServed(), m.Authority.Behind()
+	state := self.Append(nil, m.Peers.Credentials())
+	for id, p := range m.Peers.All() {
+		terms := m.roster.Terms(id, served, behind)
+		p.Queue(func(b []byte) []byte {
+			b, start := codec.OpenEntry(b, codec.EntryState)
+			return codec.CloseEntry(terms.Append(append(b, state...)), start)
+		})
+	}
+}
+
+// Advance moves this node on to a state and tells everybody, unless it is that far
+// already.
+func (m *Members) Advance(to roster.State) {
+	m.move(func(r *roster.Roster) bool { return r.Advance(to) })
+}
+
+// QuitJoining lets a node leave that is still joining, and reports whether it was: it has
+// nothing to hand over, and does not turn active any more.
+func (m *Members) QuitJoining() bool {
+	return m.move(func(r *roster.Roster) bool { return r.Self().State == roster.Joining && r.Advance(roster.Left) })
+}
+
+func (m *Members) move(event func(*roster.Roster) bool) (moved bool) {
+	m.Update(func(r *roster.Roster, _ time.Duration) { moved = event(r) })
+	if moved {
+		m.spreadState()
+	}
+	return moved
+}
+
+// Tick sends the pings that writes wait for, and tells the roster the time twice a second. Only
+// the Alarm's goroutine calls it.
+func (m *Members) Tick() {
+	if m.wantsVersion.Swap(false) {
+		m.pings(nil)
+	}
+	if now := m.Clock.Uptime(); now >= m.nextTick {
+		m.nextTick = now + roster.TickEvery
+		seeks := m.Gossip.Sought()
+		m.Update(func(r *roster.Roster, now time.Duration) {
+			m.trackFolders(now)
+			r.Tick(now, seeks)
+		})
+	}
+	m.Alarm.By(m.nextTick)
+}

@@ -1,0 +1,102 @@
+package members
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// View is one table as the node uses it: which member holds which slot, and the way to
+// it. It never changes.
+type View struct {
+	Table    *protocol.Table
+	Ring     *ring.Ring
+	Holders  []Holder       // beside Ring.Names()
+	Owned    int            // slots that this node owns
+	Backing  int            // slots that it is a backup of
+	Backups  int            // that the members want
+	MaxValue int            // the longest value that all members keep
+	Oldest   roster.Record  // see roster.Table
+	Replaced chan struct{}  // closed when there is a newer view
+	outline  roster.Outline // for clients
+
+	zones map[string]string // by name; nil: they do not count
+}
+
+// Holder is a member that owns slots or backs them up.
+type Holder struct {
+	ID   protocol.Member
+	Name string
+	Zone string
+	Peer *peers.Peer // nil: this node
+}
+
+// Owner returns the slot's owner, or nil if there is none.
+func (v *View) Owner(slot int) *Holder {
+	o := v.Ring.Holders(slot)
+	if len(o) == 0 {
+		return nil
+	}
+	return &v.Holders[o[0]]
+}
+
+// Records returns those of the table's members, and of the joining ones. Do not change them.
+func (v *View) Records() []roster.Record { return v.outline.Records }
+
+// HasLeft reports whether a member had said goodbye shortly before this table.
+func (v *View) HasLeft(id protocol.Member) bool { return slices.Contains(v.outline.Goodbyes, id) }
+
+// holds tells whether this node holds the slot.
+func (v *View) holds(slot int) bool {
+	return slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return v.Holders[h].Peer == nil })
+}
+
+// newView lays a table's slots out over its members. peer returns the way to a member.
+func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
+	v := &View{
+		Table: &t.Table, Backups: t.Backups, Oldest: t.Oldest, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
+	}
+	if t.ZonesCount {
+		v.zones = t.Zones
+	}
+	v.Ring = rings.InZones(slices.Collect(maps.Keys(t.Names)), v.zones, t.Backups)
+	for _, name := range v.Ring.Names() {
+		h := Holder{ID: t.Names[name], Name: name, Zone: t.Zones[name]}
+		if h.ID != self {
+			h.Peer = peer(h.ID)
+		}
+		v.Holders = append(v.Holders, h)
+	}
+	t.Place = ring.HoldersAs(v.Ring, func(h uint16) protocol.Member { return v.Holders[h].ID })
+	for slot := range cache.Slots {
+		switch slices.Index(t.Place(slot), self) {
+		case -1:
+		case 0:
+			v.Owned++
+		default:
+			v.Backing++
+		}
+	}
+	return v
+}
+
+// ringWith returns the ring that follows v when a joining member turns active.
+func (m *Members) ringWith(v *View, joiner *roster.Record) *ring.Ring {
+	var zones map[string]string
+	if v.zones != nil && joiner.KnowsZones() {
+		zones = maps.Clone(v.zones)
+		zones[joiner.Name] = joiner.Zone
+	}
+	return m.Rings.InZones(append([]string{joiner.Name}, v.Ring.Names()...), zones, max(joiner.Backups, v.Backups))
+}
+
+// ringWithout returns the ring that follows v when a member leaves or is gone.
+func (m *Members) ringWithout(v *View, member string) *ring.Ring {
+	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
+	return m.Rings.InZones(names, v.zones, v.Backups)
+}

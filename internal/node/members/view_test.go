@@ -1,0 +1,37 @@
+package members
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+func TestRoutingAllocatesNothing(t *testing.T) {
+	v := newView(1, &roster.Table{Names: map[string]protocol.Member{"a": 1}}, &ring.Recent{}, nil)
+	h := ring.NewHasher("sessions")
+	key := "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+	if n := testing.AllocsPerRun(100, func() {
+		if v.Owner(ring.SlotOf(h.Hash(key))) == nil {
+			t.Fatal("no owner")
+		}
+	}); n != 0 {
+		t.Errorf("routing a key allocates %v times", n)
+	}
+}
+
+func BenchmarkRouteKey(b *testing.B) {
+	members := make(map[string]protocol.Member)
+	for i, name := range []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"} {
+		members[name] = protocol.Member(i + 1)
+	}
+	v := newView(1, &roster.Table{Names: members}, &ring.Recent{}, func(protocol.Member) *peers.Peer { return nil })
+	h := ring.NewHasher("sessions")
+	key := "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+	b.ReportAllocs()
+	for b.Loop() {
+		v.Owner(ring.SlotOf(h.Hash(key)))
+	}
+}

@@ -1,0 +1,133 @@
+package members
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+)
+
+// A process can be stopped: by SIGSTOP, by a debugger, or because its host has no processor
+// for it. The others may take it for dead and serve its slots before it goes on. So it may
+// answer from its memory only for authority.AwakeFor after a goroutine of its own last ran. After a
+// longer stop, the next call finds that this time is over. Then the node asks every member
+// of its table for its terms, as in meet.go, and those that are new or back. A
+// member that has dropped this node says so, and all slots are taken anew. When all have answered
+// or left the table, the node goes on. Calls wait meanwhile.
+//
+// A busy machine may make that goroutine late. That costs one such round, and termsFor if a lost
+// member is silent.
+
+const (
+	watchPause = 250 * time.Millisecond
+	// catchUpPause is the time between two rounds of questions.
+	catchUpPause = 10 * time.Millisecond
+	// termsFor is how long a member has to answer. After that it is asked again.
+	termsFor = 250 * time.Millisecond
+	// unmetFor is long enough for gossip to report a silent member dead.
+	unmetFor = 5 * time.Second
+)
+
+// watch notices that the process was stopped, and sends the pings of fence.go. It ends with
+// the node.
+func (m *Members) watch(ctx context.Context) {
+	t := time.NewTicker(watchPause)
+	defer t.Stop()
+	last := m.Clock.Uptime()
+	pinged := -PingEvery
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		m.Stall()
+		now := m.Clock.Uptime()
+		if stopped := now - last; stopped > authority.AwakeFor {
+			m.Log.Warn("cluster: the process was stopped: asking the members what it missed", "for", stopped.Round(time.Millisecond))
+			m.resume(last, now)
+		}
+		last = now
+		m.Authority.Awake(now)
+		if m.Fence > 0 && now >= pinged+PingEvery-watchPause/2 || m.Clock.RunsShort() {
+			pinged = now
+			m.pings(nil)
+		}
+	}
+}
+
+// resume is called when the process was stopped. It starts to find out what the node missed,
+// in a goroutine that ends then.
+func (m *Members) resume(since, now time.Duration) {
+	stop := m.Authority.Suspend()
+	m.Update(func(r *roster.Roster, _ time.Duration) { r.Stopped(stop, since, now) })
+	m.Tasks.Go(func(ctx context.Context) {
+		m.Gossip.Refresh()
+		m.tryLost(ctx)
+		m.catchUp(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		m.Update(func(r *roster.Roster, _ time.Duration) { r.CaughtUp(stop) })
+		if m.Authority.CaughtUp(stop) {
+			m.Log.Warn("cluster: the process goes on: it knows what it missed")
+			for id := range m.Peers.All() { // members that have dropped this node let it in now
+				m.meetSoon(id)
+			}
+		}
+		m.progress()
+	})
+}
+
+// tryLost tries the members that this node had lost. They may have come back while the process was
+// stopped, and have served its slots.
+func (m *Members) tryLost(ctx context.Context) {
+	lost := Query(m, func(r *roster.Roster) []roster.Absence { return r.Missing(m.Clock.Uptime()) })
+	tasks.Each(slices.Values(lost), func(a roster.Absence) {
+		if m.Peers.Reach(ctx, a.ID, a.Peer, termsFor) == nil {
+			m.Heard(roster.FromDial, a.Record)
+		}
+	})
+}
+
+// catchUp returns when every member of the table has told its terms or is gone. For at most unmetFor it
+// also waits for members that are back, or that the node has only heard of.
+func (m *Members) catchUp(ctx context.Context) {
+	var met sync.Map // by protocol.Member
+	for begin := m.Clock.Uptime(); ctx.Err() == nil; tasks.Sleep(ctx, catchUpPause) {
+		members := m.View().Table.Members
+		if m.Clock.Uptime() < begin+unmetFor {
+			members = slices.Concat(members, Query(m, (*roster.Roster).Unmet))
+		}
+		left := make(map[*peers.Peer]bool)
+		for _, id := range members {
+			_, done := met.Load(id)
+			if p := m.Peers.Get(id); p != nil && !done {
+				left[p] = true
+			}
+		}
+		if len(left) == 0 {
+			return
+		}
+		tasks.Each(maps.Keys(left), func(p *peers.Peer) {
+			if m.meetOnce(ctx, p, termsFor) {
+				met.Store(p.ID, nil)
+			}
+		})
+	}
+}
+
+// dropNear drops every near copy. It is called after the slots have switched tables, so that
+// copies that were asked for before are not kept either.
+func (m *Members) dropNear() {
+	for slot := range cache.Slots {
+		m.Store.DropSlot(slot, cache.NearOnly)
+	}
+}

@@ -1,0 +1,112 @@
+// Package memory answers a read from the node's own memory, without the lock of the key's slot.
+// The application's hits take this way, and so do the simple reads of other members.
+package memory
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Reader has the parts of a node that a hit needs. Its methods may be called from any goroutine.
+type Reader struct {
+	NearTTL   time.Duration
+	Clock     *hlc.Clock
+	Authority *authority.Authority
+	Leases    *authority.Leases
+	Store     *cache.Store
+	Slots     *slots.Slots
+	Members   *members.Members
+}
+
+// Place says in which role a node has found an entry in its own memory.
+type Place uint8
+
+// The places. The zero Place means that the node has no entry that it may answer with.
+const (
+	AsOwner Place = iota + 1
+	AsNearCopy
+	AsBackup
+)
+
+// Find looks a key up in this node's own memory. An entry that it owns counts while it serves the
+// slot, and a backup copy or a near copy while its lease runs. No lock of the slot is needed: if its
+// Access is the same before and after, the node has had that role in between.
+//
+// hit is zero before. It means nothing if the result is 0.
+func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cache.Hit) Place {
+	slot := ring.SlotOf(hash)
+	access, place := r.Slots.Access(slot), AsOwner
+	switch {
+	case access&slots.Served != 0:
+		// This check comes first. A write that leaves for the backup after it is later than this read.
+		if access&slots.Replicating != 0 && r.holdsBack(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}) {
+			return 0
+		}
+		if !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) || !r.Slots.Unchanged(slot, access) {
+			return 0
+		}
+	case access&slots.Backing != 0 && r.backupHas(ns, hash, key, access, hit):
+		place = AsBackup
+	case r.NearTTL > 0 && r.Store.Get(cache.Near, hash, ns.Number, key, hit):
+		place = AsNearCopy
+	default:
+		return 0
+	}
+	if hit.At == 0 { // the store did not need the time
+		hit.At = r.Clock.Uptime()
+	}
+	if !r.Authority.MayAnswerAt(hit.At) {
+		return 0
+	}
+	return place
+}
+
+// PrefetchKeys is the most hashes that Prefetch takes without an allocation.
+const PrefetchKeys = 32
+
+// Prefetch makes the next Find of each hash cheaper: see cache.Store.Prefetch.
+func (r *Reader) Prefetch(hashes []uint64, values bool) {
+	owned, near := make([]uint64, 0, PrefetchKeys), make([]uint64, 0, PrefetchKeys)
+	for _, hash := range hashes {
+		if r.Slots.Access(ring.SlotOf(hash))&(slots.Served|slots.Backing) != 0 {
+			owned = append(owned, hash)
+		} else {
+			near = append(near, hash)
+		}
+	}
+	r.Store.Prefetch(cache.Owned, owned, values)
+	r.Store.Prefetch(cache.Near, near, values)
+}
+
+func (r *Reader) holdsBack(ref cache.Ref) (holds bool) {
+	r.Slots.Look(ring.SlotOf(ref.Hash), func(slot *protocol.Slot) { holds = slot.HoldsBack(ref) })
+	return holds
+}
+
+// lastStretch is how long before its end a backup stops answering with an entry. It ends later at the backup
+// than at the owner, by as long as it was on its way. A member that is so late has lost its lease.
+const lastStretch = authority.LeaseFor
+
+// backupHas looks a key up in a backup copy. If the result is false, hit is zero.
+func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, access slots.Access, hit *cache.Hit) bool {
+	leaseEnd := r.Leases.Held() // first, because a later lease says nothing about what was here before it
+	if r.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
+		if hit.At == 0 {
+			hit.At = r.Clock.Uptime()
+		}
+		if (hit.Expires == 0 || hit.At+lastStretch < hit.Expires) && hit.At < leaseEnd && r.Slots.Unchanged(ring.SlotOf(hash), access) {
+			r.Members.NoteBackupRead(hash)
+			return true
+		}
+	}
+	*hit = cache.Hit{}
+	return false
+}

@@ -1,0 +1,67 @@
+package peers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// ErrNoConnection is returned for requests to a peer without a connection.
+var ErrNoConnection = fmt.Errorf("cluster: no connection yet: %w", wire.ErrNotSent)
+
+// Speaks returns the peer's version of the protocol, or ErrNoConnection.
+func (p *Peer) Speaks() (wire.Version, error) {
+	c := p.conn.Load()
+	if c == nil {
+		return wire.Version{}, ErrNoConnection
+	}
+	return c.PeerVersion(), nil
+}
+
+// Call sends a request and waits for its answer.
+func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
+	return p.CallInto(ctx, kind, body, nil, timeout)
+}
+
+// CallInto is Call with room for the answer, see wire.Conn.CallInto.
+func (p *Peer) CallInto(ctx context.Context, kind wire.Kind, body, room []byte, timeout time.Duration) ([]byte, error) {
+	r, err := p.Start(ctx, kind, body, room, timeout)
+	if err != nil {
+		return nil, err
+	}
+	r.Flush()
+	return r.Finish()
+}
+
+// count counts a request that has ended.
+func (p *Peer) count(kind wire.Kind, took time.Duration, err error) {
+	p.peers.Took[kind].Add(took)
+	if kind == codec.KindGet || kind == codec.KindGetMany {
+		p.Reads.Add(took)
+	}
+	if err != nil && unanswered(err) {
+		p.Failures.Add(1)
+	}
+}
+
+// Poll is Call for a request that the peer holds back on purpose. It is not timed, traced or counted as a failure.
+func (p *Peer) Poll(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
+	c := p.conn.Load()
+	if c == nil {
+		return nil, ErrNoConnection
+	}
+	p.peers.Requests[kind].Add(1)
+	b, _, err := c.Call(ctx, kind, body, timeout)
+	return b, err
+}
+
+// unanswered reports whether a call failed because of the peer or the way to it. A refusal is an
+// answer.
+func unanswered(err error) bool {
+	var refused *wire.RemoteError
+	return !errors.As(err, &refused) && !errors.Is(err, context.Canceled)
+}

@@ -1,0 +1,125 @@
+package peers
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/latency"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+const (
+	// DialFor bounds a dial. The first dials get less: if the first packet of a connection
+	// is lost, TCP repeats it only after a second.
+	DialFor      = 2 * time.Second
+	firstDialFor = 250 * time.Millisecond
+	// The pause before a peer is dialled again. Each one is twice as long as the last.
+	firstRedial = 10 * time.Millisecond
+	lastRedial  = time.Second
+	// unreachableAfter is when a log line says that a peer cannot be reached. One that no
+	// other member can reach either is out of the table by then.
+	unreachableAfter = 10 * time.Second
+)
+
+// Peer is another member.
+type Peer struct {
+	ID   protocol.Member
+	Name string
+	Addr string
+
+	peers   *Peers
+	conn    atomic.Pointer[wire.Conn] // nil while there is none
+	failed  atomic.Pointer[error]     // of the last dial; nil if that made a connection
+	queue   queue
+	hadTags atomic.Bool // see AwaitTags
+
+	Reads    latency.Histogram // how long requests for keys took, the failed ones included
+	Failures atomic.Uint64     // requests without an answer, for want of a connection too
+	Slow     atomic.Bool       // a backup has answered a read before this member did, and it has been silent since
+	Relayed  atomic.Bool       // see relayed.go
+
+	warned string             // the last warning; empty while the direct way is open. Only run and dialDirectly use it, in turn.
+	end    context.CancelFunc // nil until start. Only Set uses it.
+}
+
+// start begins to keep up a connection, in a goroutine that ends with the peer.
+func (p *Peer) start() {
+	running := p.peers.cfg.Tasks
+	ctx, end := context.WithCancel(running.Context())
+	p.end = end
+	running.Go(func(context.Context) { p.run(ctx) })
+}
+
+// Connected reports whether there is a connection.
+func (p *Peer) Connected() bool { return p.conn.Load() != nil }
+
+// Conn returns the connection, or nil.
+func (p *Peer) Conn() *wire.Conn { return p.conn.Load() }
+
+// Err returns why there is no connection, if a dial has failed.
+func (p *Peer) Err() error {
+	if err := p.failed.Load(); err != nil && !p.Connected() {
+		return *err
+	}
+	return nil
+}
+
+// run connects, and connects again, until ctx ends.
+func (p *Peer) run(ctx context.Context) {
+	cfg := &p.peers.cfg
+	pause, timeout := firstRedial, firstDialFor
+	lost := cfg.Now()
+	for ctx.Err() == nil {
+		if c, relayed, err := p.dial(ctx, timeout); err == nil {
+			timeout = firstDialFor
+			began := p.use(ctx, c, relayed)
+			if lost = cfg.Now(); lost > began+time.Second {
+				pause = firstRedial
+			}
+		} else {
+			if cfg.Now() >= lost+unreachableAfter {
+				p.warn("cluster: no connection to a member that others hear: calls that need it fail", err)
+			}
+			p.failed.Store(&err)
+			timeout = min(2*timeout, DialFor)
+			cfg.Log.Debug("cluster: cannot reach member", "member", p.Name, "addr", p.Addr, "err", err)
+		}
+		tasks.Sleep(ctx, pause)
+		pause = min(2*pause, lastRedial)
+	}
+}
+
+// use makes c the peer's connection until it ends. A direct connection may replace a relayed one
+// meanwhile. The result is the time when the last connection began.
+func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.Duration) {
+	cfg := &p.peers.cfg
+	if !relayed && p.warned != "" {
+		p.warned = ""
+		cfg.Log.Info("cluster: connected again", "member", p.Name)
+	}
+	p.failed.Store(nil)
+	p.Relayed.Store(relayed)
+	p.conn.Store(c)
+	cfg.Connected(p)
+	began = cfg.Now()
+	if !relayed {
+		p.pump(ctx, c)
+	} else if direct := p.pumpRelayed(ctx, c); direct != nil {
+		return p.use(ctx, direct, false) // even if ctx has ended, because that closes it
+	}
+	p.conn.Store(nil)
+	p.Relayed.Store(false)
+	c.Close()
+	return began
+}
+
+// warn logs why the direct way is closed, once for each outage.
+func (p *Peer) warn(what string, err error) {
+	if p.warned != what {
+		p.warned = what
+		p.peers.cfg.Log.Warn(what, "member", p.Name, "addr", p.Addr, "err", err)
+	}
+}

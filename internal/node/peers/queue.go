@@ -1,0 +1,165 @@
+package peers
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"runtime"
+	"sync"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+const (
+	maxQueued = 8 << 20 // bytes of messages that wait for one peer
+	maxFrame  = 1 << 20 // bytes of messages in a frame
+)
+
+// queue has the messages that wait for a peer.
+type queue struct {
+	wake chan struct{} // has room for one; filled when there are new messages
+
+	mu     sync.Mutex // guards what follows
+	out    []byte
+	clears bool // a message in out needs the generations before it
+}
+
+func (q *queue) poke() {
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Queue queues an entry that is no protocol message. There are few of them.
+func (p *Peer) Queue(entry func([]byte) []byte) {
+	p.queue.mu.Lock()
+	p.queue.out = entry(p.queue.out)
+	p.queue.mu.Unlock()
+	p.queue.poke()
+}
+
+// Queued returns how many bytes of messages wait for the connection.
+func (p *Peer) Queued() int {
+	p.queue.mu.Lock()
+	defer p.queue.mu.Unlock()
+	return len(p.queue.out)
+}
+
+// put queues a message. If the queue is full the message is dropped: the protocol asks
+// again. If much is waiting, the contents of slots are left out: the receiver fetches them
+// later. The queue's lock is held.
+func (p *Peer) put(m *protocol.Message) {
+	q, caches := &p.queue, p.peers.cfg.Caches
+	if len(q.out) >= maxQueued {
+		p.peers.Dropped.Add(1)
+		return
+	}
+	if len(q.out) > maxFrame && len(m.Content) > 0 && m.Kind == protocol.Sync {
+		bare := *m
+		bare.Content = nil
+		m = &bare
+	}
+	q.out = codec.AppendMessage(q.out, m, caches)
+	q.clears = q.clears || m.NeedsClears()
+}
+
+// Take empties the queue. clears says that the messages need the generations before them.
+// spare is the queue's memory from then on.
+func (p *Peer) Take(spare []byte) (out []byte, clears bool) {
+	q := &p.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	out, clears = q.out, q.clears
+	q.out, q.clears = spare[:0], false
+	return out, clears
+}
+
+// putBack undoes a Take of messages that need the generations.
+func (p *Peer) putBack(out []byte) {
+	q := &p.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.out, q.clears = append(out, q.out...), true
+}
+
+// pump sends what is queued until the connection ends.
+func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
+	var spare []byte
+	sent := uint64(0) // the digest of the generations that c has brought
+	tags, stop := p.startTags(ctx, c)
+	defer stop()
+	for {
+		runtime.Gosched() // other goroutines may have more for the same frame
+		out, clears := p.Take(spare)
+		switch {
+		case clears && !tags.await():
+			p.putBack(out)
+			out = nil
+		case !clears || p.sendClears(c, &sent):
+			p.sendFrames(c, out)
+		}
+		if spare = out; cap(spare) > maxFrame {
+			spare = nil
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.Done():
+			return
+		case <-p.queue.wake:
+		}
+	}
+}
+
+// sendClears sends the generations of all caches, unless the connection has brought the same
+// ones before. It reports whether the peer has them.
+//
+// Every Sync and many Grants need them (protocol.Message). A change of members makes
+// thousands of these messages, and there may be 4,096 caches. So the list is not part of the
+// messages. The receiver handles frames in order, and merges the list at once.
+func (p *Peer) sendClears(c *wire.Conn, sent *uint64) bool {
+	caches := p.peers.cfg.Caches
+	digest := caches.Digest() // before List: the list may have more than that, not less
+	if digest != *sent {
+		if !p.send(c, codec.AppendClears(nil, caches.List(), caches)) {
+			return false
+		}
+		*sent = digest
+	}
+	return true
+}
+
+// sendFrames splits messages into frames.
+func (p *Peer) sendFrames(c *wire.Conn, out []byte) {
+	for len(out) > 0 {
+		n := 0
+		for n < len(out) {
+			next := n + 4 + int(binary.BigEndian.Uint32(out[n:]))
+			if n > 0 && next > maxFrame {
+				break
+			}
+			n = next
+		}
+		p.send(c, out[:n])
+		out = out[n:]
+	}
+}
+
+// send gives a frame to the connection, and reports whether it took it.
+func (p *Peer) send(c *wire.Conn, frame []byte) bool {
+	err := c.Send(codec.KindBatch, frame)
+	if err == nil {
+		return true
+	}
+	p.peers.Dropped.Add(1)
+	level := slog.LevelDebug
+	if errors.Is(err, wire.ErrTooLong) { // it would be too long again
+		level = slog.LevelError
+	}
+	p.peers.cfg.Log.Log(context.Background(), level, "cluster: messages dropped", "member", p.Name, "err", err)
+	return false
+}

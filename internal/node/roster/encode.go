@@ -1,0 +1,150 @@
+package roster
+
+import (
+	"encoding/binary"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// Limits of what a record may say. Config has the same.
+const (
+	MaxName     = 128 // bytes
+	MaxZone     = 128 // bytes
+	MaxNearTTL  = 30 * time.Second
+	MaxBackups  = 2
+	MaxFence    = 1024
+	MaxMaxValue = 16 << 20 // bytes
+)
+
+const (
+	// MaxRecord is the size limit of a record in bytes. It must fit into gossip's metadata.
+	MaxRecord    = 512
+	recordHead   = 2 // bytes: the length of the rest
+	flagSeeks    = 1
+	flagTogether = 2
+)
+
+// Append encodes a record with its length before it, so that later versions may add to it. signer
+// signs this node's own record, and is nil without a secret. Another member's record is forwarded
+// unchanged.
+func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
+	if r.Raw != "" {
+		return append(b, r.Raw...)
+	}
+	start := len(b)
+	b = append(b, 0, 0)
+	b = binary.AppendUvarint(b, uint64(r.Speaks.Major))
+	b = binary.AppendUvarint(b, uint64(r.Speaks.Minor))
+	b = codec.AppendMember(b, r.ID)
+	b = binary.AppendUvarint(append(b, byte(r.State)), r.Resets)
+	b = codec.AppendString(b, r.Name)
+	b = codec.AppendString(b, r.Gossip)
+	b = codec.AppendString(b, r.Peer)
+	b = codec.AppendDuration(b, r.Near)
+	flags := byte(0)
+	if r.Seeks {
+		flags |= flagSeeks
+	}
+	if r.Together {
+		flags |= flagTogether
+	}
+	b = append(b, flags)
+	for _, x := range []int{r.Backups, r.Fence, r.MaxValue} {
+		b = binary.AppendUvarint(b, uint64(x))
+	}
+	if r.KnowsZones() {
+		b = codec.AppendString(b, r.Zone)
+	}
+	if codec.HasFolders.In(r.Speaks) {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, r.Folder), r.Run)
+	}
+	if signer != nil {
+		b = appendProof(b, start+recordHead, signer)
+	}
+	binary.BigEndian.PutUint16(b[start:], uint16(len(b)-start-recordHead))
+	return b
+}
+
+// DecodeRecord reads a record. For another major version it decodes only Speaks.
+func DecodeRecord(d *codec.Decoder) Record {
+	head := d.Next(recordHead)
+	if d.Failed() {
+		return Record{}
+	}
+	n := int(binary.BigEndian.Uint16(head))
+	if n > MaxRecord-recordHead {
+		d.Fail()
+		return Record{}
+	}
+	body := d.Next(n)
+	own := codec.NewDecoder(body)
+	r := decodeFields(&own)
+	if own.Failed() {
+		d.Fail()
+		return Record{}
+	}
+	r.Raw = string(head) + string(body)
+	return r
+}
+
+func decodeFields(d *codec.Decoder) Record {
+	var r Record
+	r.Speaks = wire.Version{Major: uint8(d.UpTo(255)), Minor: uint8(d.UpTo(255))}
+	if r.Speaks.Major != codec.Protocol.Major {
+		return r
+	}
+	r.ID, r.State = d.Member(), State(d.Byte())
+	r.Resets = d.Uvarint()
+	r.Name, r.Gossip, r.Peer = d.String(), d.String(), d.String()
+	r.Near = d.Duration()
+	flags := d.Byte()
+	r.Seeks, r.Together = flags&flagSeeks != 0, flags&flagTogether != 0
+	r.Backups, r.Fence, r.MaxValue = d.UpTo(MaxBackups), d.UpTo(MaxFence), d.UpTo(MaxMaxValue)
+	if r.KnowsZones() {
+		r.Zone = d.String()
+	}
+	if codec.HasFolders.In(r.Speaks) {
+		r.Folder, r.Run = d.Uvarint(), d.Uvarint()
+	}
+	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL {
+		d.Fail()
+	}
+	return r
+}
+
+// Append encodes terms.
+func (t Terms) Append(b []byte) []byte {
+	flags := byte(0)
+	for i, on := range []bool{t.Known, t.Served, t.Behind} {
+		if on {
+			flags |= 1 << i
+		}
+	}
+	return binary.AppendUvarint(append(b, flags), t.Drops)
+}
+
+// DecodeTerms reads terms.
+func DecodeTerms(d *codec.Decoder) Terms {
+	flags := d.Byte()
+	return Terms{Known: flags&1 != 0, Served: flags&2 != 0, Behind: flags&4 != 0, Drops: d.Uvarint()}
+}
+
+// AppendMissing encodes missing members, and for how much longer each is missing.
+func AppendMissing(b []byte, list []Absence, now time.Duration) []byte {
+	b = binary.AppendUvarint(b, uint64(len(list)))
+	for i := range list {
+		b = codec.AppendDuration(list[i].Append(b, nil), list[i].Until-now)
+	}
+	return b
+}
+
+// DecodeMissing reads what AppendMissing has written.
+func DecodeMissing(d *codec.Decoder, now time.Duration) (list []Absence) {
+	for range min(d.Length(14), MaxMissing) {
+		rec := DecodeRecord(d)
+		list = append(list, Absence{Record: rec, Until: now + d.Duration()})
+	}
+	return list
+}

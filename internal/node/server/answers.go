@@ -1,0 +1,83 @@
+package server
+
+import (
+	"errors"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// LocalCall is a call of this node on its own slots. It has room for its answer.
+type LocalCall chan protocol.Answer
+
+// answer ends a call, of this node or another, with what its slot has answered. x holds back the
+// answers to other members, if it is not nil.
+func (s *Server) answer(c slots.Caller, a *protocol.Answer, x *batch) {
+	s.Guard(a)
+	s.deliver(c, a, x)
+}
+
+// deliver is like answer, after the check of the authority.
+func (s *Server) deliver(c slots.Caller, a *protocol.Answer, x *batch) {
+	switch w := c.Waiter.(type) {
+	case LocalCall:
+		w <- *a
+	case *manyCall:
+		w.answer(s, c.Number, a)
+	case *wire.Conn:
+		if x != nil {
+			x.hold(w)
+		}
+		s.reply(w, c.Number, a)
+	}
+}
+
+// Guard replaces an answer by a refusal while this node has no authority. A value that
+// a loader has just returned needs none.
+func (s *Server) Guard(a *protocol.Answer) {
+	instead := codec.WithoutAuthority(a.Status)
+	if instead == a.Status || a.Loaded || s.Authority.MayAnswer() {
+		return
+	}
+	if s.Authority.FencedOff() {
+		instead = protocol.Fenced
+	}
+	a.Status, a.Value, a.Lease = instead, nil, false
+}
+
+// reply answers a request of another member. If a value does not fit into the connection's queue, the
+// reader is told to ask again, as by Guard. Otherwise it would wait until its deadline.
+func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
+	if !codec.HasCertainty.In(c.PeerVersion()) {
+		a.DeletionKnown, a.Exists = false, false
+	}
+	buf := s.buffers.Take()
+	*buf = s.appendAnswer(*buf, a)
+	if full := s.replyWith(c, id, *buf); full && a.Status == protocol.Found && !a.Loaded {
+		s.replyWith(c, id, s.appendAnswer((*buf)[:0], &protocol.Answer{Status: protocol.NotExecuted}))
+	}
+	s.buffers.Give(buf)
+}
+
+// replyWith sends an answer. If that fails, the connection has ended or its queue is full.
+// The caller notices by its deadline.
+func (s *Server) replyWith(c *wire.Conn, id uint32, body []byte) (full bool) {
+	s.answered(c, id, nil)
+	err := c.Reply(id, body)
+	if err != nil {
+		s.Peers.Dropped.Add(1)
+		s.Log.Debug("cluster: answer dropped", "err", err)
+	}
+	return errors.Is(err, wire.ErrOverloaded)
+}
+
+// appendAnswer encodes an answer.
+func (s *Server) appendAnswer(b []byte, a *protocol.Answer) []byte {
+	digest := uint64(0)
+	if a.Status == protocol.NotMine {
+		digest = s.Members.View().Table.Digest
+	}
+	return codec.AppendAnswer(b, a, digest)
+}

@@ -1,0 +1,181 @@
+package server
+
+import (
+	"slices"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// batch is a frame of messages while it is handled.
+type batch struct {
+	from   protocol.Member
+	conn   *wire.Conn
+	lone   bool               // the frame has one message
+	list   []protocol.Message // for slots; they may share the bytes of the frame
+	held   []*wire.Conn       // with answers to callers that are held back, so that they leave together
+	rounds int
+}
+
+const (
+	// heldRounds bounds how long answers are held back.
+	heldRounds = 32
+	// maxTogether is how many messages are collected. It bounds how long a part is locked for them.
+	maxTogether = 64
+	// maxWait bounds how long another node can make this one wait for members that it
+	// has dropped.
+	maxWait = 2 * authority.FenceFor
+)
+
+// OnBatch takes a frame of messages. A malformed message does not stop the others.
+func (s *Server) OnBatch(from protocol.Member, c *wire.Conn, frame []byte) {
+	x := s.batches.Get().(*batch)
+	x.from, x.conn, x.rounds = from, c, 0
+	for first := true; len(frame) > 0; first = false {
+		entry, rest, err := codec.NextEntry(frame)
+		if err != nil {
+			s.Peers.NoteMalformed(from, err)
+			break
+		}
+		x.lone = first && len(rest) == 0
+		s.onEntry(x, entry)
+		frame = rest
+	}
+	x.flush(s)
+	x.conn = nil
+	s.batches.Put(x)
+}
+
+func (s *Server) onEntry(x *batch, entry []byte) {
+	switch entry[0] {
+	case codec.EntryState:
+		x.flush(s)
+		s.Members.OnState(x.from, entry[1:])
+	case codec.EntryClears:
+		x.flush(s)
+		s.onClears(x.from, entry[1:])
+	case codec.EntryPing:
+		x.flush(s)
+		s.Members.OnPing(x.from, x.conn, entry[1:])
+	case codec.EntryPong:
+		x.handle(s)
+		s.Members.OnPong(x.from, entry[1:])
+	case codec.EntryAskLease:
+		x.flush(s)
+		s.Members.OnAskLease(x.from, x.conn, entry[1:])
+	case codec.EntryLease:
+		x.handle(s)
+		s.Members.OnLease(x.from, entry[1:])
+	default:
+		s.onMessage(x, entry)
+	}
+}
+
+// onMessage takes a message of package protocol.
+func (s *Server) onMessage(x *batch, entry []byte) {
+	m, known, err := codec.DecodeMessage(entry, s.Caches)
+	if err != nil {
+		s.Peers.NoteMalformed(x.from, err)
+	}
+	if err != nil || !known {
+		return
+	}
+	m.Wait = min(m.Wait, max(maxWait, authority.LeaseFor))
+	if len(x.list) == maxTogether {
+		x.handle(s)
+	}
+	if slots.Part(&m) < 0 { // it is about a clear
+		x.flush(s)
+		s.onClear(x.from, x.conn, &m)
+		return
+	}
+	x.list = append(x.list, m)
+}
+
+// handle lets the slots handle the messages that were collected, in their order. Neighbours of one part share a lock.
+func (x *batch) handle(s *Server) {
+	s.prefetchFor(x.list)
+	for rest := x.list; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && slots.Part(&rest[n]) == slots.Part(&rest[0]) {
+			n++
+		}
+		s.Slots.Handle(x.from, rest[:n], func(o *slots.Outcome) { s.act(o, x.conn, x) })
+		rest = rest[n:]
+		if x.rounds++; x.rounds%heldRounds == 0 {
+			x.release()
+		}
+	}
+	clear(x.list)
+	x.list = x.list[:0]
+}
+
+// prefetchFor loads the entries that these messages replace, so that the waits for memory overlap.
+func (s *Server) prefetchFor(list []protocol.Message) {
+	if len(list) < 2 {
+		return
+	}
+	hashes := make([]uint64, 0, maxTogether)
+	for i := range list {
+		if m := &list[i]; m.Kind == protocol.Replicate || m.Kind == protocol.Replicated {
+			hashes = append(hashes, m.Ref.Hash)
+		}
+	}
+	s.Store.Prefetch(cache.Owned, hashes, false)
+}
+
+// flush handles what was collected, and sends what was held back.
+func (x *batch) flush(s *Server) {
+	x.handle(s)
+	x.release()
+}
+
+// hold holds back the answers on a connection.
+func (x *batch) hold(c *wire.Conn) {
+	if !slices.Contains(x.held, c) {
+		c.Hold()
+		x.held = append(x.held, c)
+	}
+}
+
+func (x *batch) release() {
+	for _, c := range x.held {
+		c.Release()
+	}
+	clear(x.held)
+	x.held = x.held[:0]
+}
+
+// onClear takes a member's message about a clear.
+func (s *Server) onClear(from protocol.Member, c *wire.Conn, m *protocol.Message) {
+	// The sender may not have heard yet that a member is gone.
+	m.Members = slices.DeleteFunc(m.Members, s.Members.Gone)
+	s.Slots.HandleClear(from, m, func(o *slots.Outcome) { s.act(o, c, nil) })
+}
+
+// onTags takes invalidated tags that another member knows.
+func (s *Server) onTags(_ protocol.Member, body []byte) ([]byte, error) {
+	tags, err := codec.DecodeTags(body, s.Caches)
+	if err != nil {
+		return nil, err
+	}
+	if s.Caches.MergeTags(tags.List); !tags.Compare {
+		return nil, nil
+	}
+	return codec.AppendTagDigests(nil, s.Store.TagDigests()), nil
+}
+
+// onClears takes the generations of all caches that another member knows.
+func (s *Server) onClears(from protocol.Member, b []byte) {
+	d := codec.NewDecoder(b)
+	list := codec.DecodeGenerations(&d, s.Caches)
+	if err := d.Err(); err != nil {
+		s.Peers.NoteMalformed(from, err)
+		return
+	}
+	s.Caches.MergeAll(list)
+}

@@ -1,0 +1,144 @@
+package server
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// onGet answers a read as the key's owner.
+func (s *Server) onGet(from protocol.Member, c *wire.Conn, r wire.Request) error {
+	g, err := codec.DecodeGet(r.Body)
+	if err != nil {
+		return err
+	}
+	ns, err := s.namespaceOf(&g)
+	if err == nil {
+		s.answerGet(from, slots.Caller{Waiter: c, Number: r.ID}, ns, &g, g.Key, s.timeFor(r))
+	}
+	return err
+}
+
+// namespaceOf returns the cache of a read. If this node has never heard of it, it is nil, or
+// is added for the sake of its loader.
+func (s *Server) namespaceOf(g *codec.Get) (*registry.Namespace, error) {
+	if ns := s.Caches.Get(codec.Text(g.Cache)); ns != nil || !g.Load {
+		return ns, nil
+	}
+	return s.added(g.Cache)
+}
+
+// added returns the cache of that name. It adds the cache if this node has never heard of it.
+func (s *Server) added(name []byte) (*registry.Namespace, error) {
+	ns, err := s.Caches.Add(name)
+	if err != nil {
+		return nil, errors.Join(codec.ErrMalformed, err)
+	}
+	return ns, nil
+}
+
+// answerGet answers a read, without the slot's state machine if it can.
+func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Namespace, g *codec.Get, key []byte, atMost time.Duration) {
+	var a protocol.Answer
+	switch {
+	case ns == nil:
+		a = s.UnheardOf(codec.Text(g.Cache), codec.Text(key))
+	case s.lendsNot(ns, g, key) && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
+		s.deliver(c, &a, nil) // ReadMemory has checked the authority
+		return
+	case g.Load && !s.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
+		a.Status = protocol.Unavailable
+	default:
+		now := s.Clock.Uptime()
+		s.Slots.Get(c, protocol.Get{
+			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Over: g.Over, Deadline: now + atMost,
+		}, now)
+		return
+	}
+	s.answer(c, &a, nil)
+}
+
+// lendsNot reports whether a read needs neither a lease nor tags: it wants none, or this node is not yet
+// the owner or only the backup.
+func (s *Server) lendsNot(ns *registry.Namespace, g *codec.Get, key []byte) bool {
+	return g.Near <= 0 || g.Near != protocol.NoLease && s.Slots.Access(ring.SlotOf(ns.Hasher.Hash(codec.Text(key))))&slots.Backing != 0
+}
+
+// UnheardOf answers a read of a cache that has no number here: this node has no entries of
+// it. A read does not add a name. While the slot is being taken the caller tries again:
+// entries of that cache may come with the slot.
+func (s *Server) UnheardOf(name, key string) (a protocol.Answer) {
+	s.Slots.Look(ring.SlotOf(ring.NewHasher(name).Hash(key)), func(slot *protocol.Slot) {
+		switch {
+		case slot.Owner() != s.ID:
+			a.Status = protocol.NotMine
+		case !slot.Active() || s.Caches.Get(name) != nil: // it has come with the slot
+			a.Status = protocol.NotExecuted
+		default:
+			a = slot.Missing(cache.Ref{Cache: registry.Unlisted})
+		}
+	})
+	return a
+}
+
+// onWrite executes a write as the key's owner.
+func (s *Server) onWrite(c *wire.Conn, r wire.Request) error {
+	if !codec.Writes(r.Kind) {
+		return fmt.Errorf("cluster: nothing serves requests of kind %d", r.Kind)
+	}
+	req, err := codec.DecodeWrite(r.Body)
+	if err != nil {
+		return err
+	}
+	w, now := &req.Call, s.Clock.Uptime()
+	if w.Ref, w.Value, err = s.received(req.Cache, req.Key, w.Value); err != nil {
+		return err
+	}
+	if w.Keep > 0 {
+		s.Caches.Numbered(w.Ref.Cache).NoteKeepDeleted()
+	}
+	if w.Pinned {
+		_ = s.Caches.Reserve(s.Caches.Name(w.Ref.Cache), w.Reserve, false) // without a reserve, the write is refused as Full
+	}
+	w.Op, w.Deadline = codec.OpOf(r.Kind), now+s.timeForWrite(r)
+	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, *w, now)
+	return nil
+}
+
+// onLoaded takes the result of a loader as the key's owner.
+func (s *Server) onLoaded(from protocol.Member, c *wire.Conn, r wire.Request) error {
+	req, err := codec.DecodeLoaded(r.Body)
+	if err != nil {
+		return err
+	}
+	l, now := req.Result, s.Clock.Uptime()
+	if l.Ref, l.Value, err = s.received(req.Cache, req.Key, l.Value); err != nil {
+		return err
+	}
+	l.From, l.Deadline = from, now+s.timeFor(r)
+	s.Slots.Loaded(slots.Caller{Waiter: c, Number: r.ID}, l, now)
+	return nil
+}
+
+// received copies a key and its value from a frame, if they can be stored.
+func (s *Server) received(cacheName, key, value []byte) (cache.Ref, []byte, error) {
+	ns, err := s.added(cacheName)
+	if err == nil {
+		err = s.CheckValue(len(value))
+	}
+	if err != nil {
+		return cache.Ref{}, nil, err
+	}
+	return ns.Ref(string(key)), slices.Clip(bytes.Clone(value)), nil
+}

@@ -1,0 +1,72 @@
+package server
+
+import (
+	"sync"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// manyBytes bounds the values in the answer to one GetMany. The caller asks again for the keys
+// that do not fit.
+const manyBytes = 2 << 20
+
+// manyCall is a GetMany of another member. It is answered when all its keys are. Each key gets
+// exactly one answer, so nothing refers to it after the last one.
+type manyCall struct {
+	conn *wire.Conn
+	id   uint32
+
+	mu      sync.Mutex        // guards what follows
+	answers []protocol.Answer // beside the keys
+	missing int               // keys without an answer
+	bytes   int               // of the values
+}
+
+// onGetMany answers a read of several keys of one cache.
+func (s *Server) onGetMany(from protocol.Member, c *wire.Conn, r wire.Request) error {
+	g, err := codec.DecodeGetMany(r.Body)
+	if err != nil {
+		return err
+	}
+	ns, err := s.namespaceOf(&g.Get)
+	if err != nil {
+		return err
+	}
+	atMost := s.timeFor(r)*9/10 - slots.TickEvery // so that a key without an answer does not cost the caller the others
+	m := s.manyCalls.Get().(*manyCall)
+	m.conn, m.id, m.missing, m.bytes = c, r.ID, g.Count, 0
+	m.answers = append(m.answers, make([]protocol.Answer, g.Count)...)
+	for i := range uint32(g.Count) {
+		s.answerGet(from, slots.Caller{Waiter: m, Number: i}, ns, &g.Get, g.Keys.Bytes(), atMost)
+	}
+	return nil
+}
+
+// answer notes the answer for one key, and sends all after the last.
+func (m *manyCall) answer(s *Server, key uint32, a *protocol.Answer) {
+	m.mu.Lock()
+	if size := len(a.Value); size > 0 && m.bytes > 0 && m.bytes+size > manyBytes {
+		m.answers[key].Status = protocol.NotExecuted
+	} else {
+		m.answers[key], m.bytes = *a, m.bytes+size
+	}
+	m.missing--
+	last := m.missing == 0
+	m.mu.Unlock()
+	if !last {
+		return
+	}
+	buf := s.buffers.Take()
+	defer s.buffers.Give(buf)
+	for i := range m.answers { // nobody changes them any longer
+		from := len(*buf)
+		*buf = codec.InsertLength(s.appendAnswer(*buf, &m.answers[i]), from)
+	}
+	s.replyWith(m.conn, m.id, *buf)
+	clear(m.answers)
+	m.conn, m.answers = nil, m.answers[:0]
+	s.manyCalls.Put(m)
+}
