@@ -7,7 +7,7 @@ RELEASED ?= 2a4b806 edcd6f76 1c2f73c4
 # The go command, with the deliberate mistakes of testdata/mistakes built in.
 MISTAKES = $(GO) run ./tests/tools/mistakes/go
 # The tests of whole clusters. With fewer slots, their simulations see more.
-CLUSTERS = ./cluster ./tests/cluster/...
+CLUSTERS = ./internal/node ./tests/cluster/...
 FEWSLOTS = -overlay testdata/fewslots.json
 
 # A target whose name has only letters and hyphens is no file.
@@ -69,7 +69,7 @@ TEST = $(GO) test -vet=off -timeout 20m
 
 # The parts find their tests by what the files contain, so a new test needs no line here.
 files = $(shell grep -rlE '$(1)' --include='*_test.go' --exclude-dir=bench --exclude-dir=clients --exclude-dir=examples .)
-LONG = $(filter-out ./cluster/ ./tests/cluster/%,$(sort $(dir $(call files,slow\.(Is)?Long))))
+LONG = $(filter-out ./internal/node/ ./tests/cluster/%,$(sort $(dir $(call files,slow\.(Is)?Long))))
 MUTATING = $(filter-out ./internal/protocol/%,$(call files,^//go:build mistakes))
 tests = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9]*\).*/\1/p' $(1) | paste -sd'|' -))$$'
 
@@ -79,14 +79,14 @@ sim-long: ## the long tests of whole clusters
 	$(TEST) $(FEWSLOTS) -cpu 1 -skip '^TestSim(Stops)?$$' $(CLUSTERS)
 
 sim-seeds: ## 45 seeds of the simulations that make up their own faults
-	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim(Stops)?$$' ./cluster ./tests/cluster/failures -seeds 45
+	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim(Stops)?$$' ./internal/node ./tests/cluster/failures -seeds 45
 
 sim-mistakes: ## simulations and the dashboard find their deliberate mistakes
 	$(MISTAKES) test -timeout 20m -cpu 1 -run $(call tests,$(MUTATING)) $(sort $(dir $(MUTATING)))
 
 # The model checker, TestModel and TestHitRatio use one goroutine, and so does the ring.
 race: ## the race detector, on all but the simulations
-	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' $$($(GO) list ./... | grep -vE '/(cluster|tests/cluster/.*|protocol|ring|pubsub)$$')
+	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' $$($(GO) list ./... | grep -vE '/(internal/node|tests/cluster/.*|protocol|ring|pubsub)$$')
 	$(TEST) -race $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
 sim-race: ## the race detector, on the simulations with the most calls
@@ -146,7 +146,7 @@ commands: ## every command in the documents, also those that take long
 lint: ## needs gofumpt, staticcheck and govulncheck
 	test -z "$$(gofumpt -l .)"
 	$(GO) vet ./...
-	$(MISTAKES) vet ./cluster/... ./tests/cluster/... ./internal/protocol ./internal/wire ./dashboard
+	$(MISTAKES) vet ./cluster ./internal/node/... ./tests/cluster/... ./internal/protocol ./internal/wire ./dashboard
 	staticcheck ./...
 	for module in bench examples/shop clients/compat; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
 	govulncheck ./...

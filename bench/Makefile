@@ -20,7 +20,7 @@ build:
 
 micro: build ## the Go benchmarks of the library, 10 times, summed up by benchstat
 	cd .. && $(GO) test -run '^$$' -bench . -count 10 -benchtime 200ms ./cache ./internal/wire > $(BIN)/micro.txt
-	cd .. && $(GO) test -run '^$$' -bench 'Hit|Remote|Ring|Route' -count 10 -benchtime 200ms ./cluster/... >> $(BIN)/micro.txt
+	cd .. && $(GO) test -run '^$$' -bench 'Hit|Remote|Ring|Route' -count 10 -benchtime 200ms ./internal/node/... ./tests/cluster/calls >> $(BIN)/micro.txt
 	benchstat $(BIN)/micro.txt
 
 scale: ## 3 to 5 to 2 processes, 50,000 entries, one after the other (about 35 s)

@@ -14,7 +14,7 @@ import (
 	"unicode"
 
 	"github.com/peercache/peercache/internal/address"
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -171,8 +171,8 @@ type Config struct {
 	// Observer is told of the steps of calls, to trace them. Default: none.
 	Observer Observer
 
-	// env is replaced by simulations.
-	env hook.Env
+	// Simulations replace the network and the clock.
+	seams
 }
 
 // withDefaults returns c with every default filled in, or what is wrong with
@@ -213,7 +213,7 @@ func (c Config) withDefaults() (Config, error) {
 		return c, err
 	}
 	if c.Advertise != "" {
-		if _, err := parseAdvertise(c.Advertise); err != nil {
+		if _, err := node.AdvertisedGossip(c.Advertise); err != nil {
 			return c, err
 		}
 	}
@@ -257,9 +257,6 @@ func (c Config) sizes() (Config, error) {
 	c.MinMembers = cmp.Or(c.MinMembers, 1)
 	c.MaxValue = cmp.Or(c.MaxValue, DefaultMaxValue)
 	c.NearTTL = max(cmp.Or(c.NearTTL, DefaultNearTTL), 0)
-	if c.env.Stall == nil {
-		c.env.Stall = func() {}
-	}
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	return c, nil
 }
@@ -277,9 +274,9 @@ func (c Config) checkSecret(bindHost string) error {
 			return errors.New("cluster: OldSecrets are given, but no Secret")
 		}
 		peerHost, _, _ := net.SplitHostPort(c.Peer)
-		at, _ := parseAdvertise(c.Advertise)
+		at, _ := node.AdvertisedGossip(c.Advertise)
 		for _, f := range []struct{ name, value, host string }{
-			{"Bind", c.Bind, bindHost}, {"Peer", c.Peer, peerHost}, {"Advertise", c.Advertise, at.gossip.Addr().String()},
+			{"Bind", c.Bind, bindHost}, {"Peer", c.Peer, peerHost}, {"Advertise", c.Advertise, at.Addr().String()},
 		} {
 			if f.value != "" && !loopback(f.host) {
 				return fmt.Errorf("cluster: %s %q needs a Secret: without one a node may only use loopback, like 127.0.0.1", f.name, f.value)
@@ -287,8 +284,7 @@ func (c Config) checkSecret(bindHost string) error {
 		}
 		return nil
 	}
-	_, err := gossipKeys(c.Secret, c.OldSecrets)
-	return err
+	return node.CheckSecrets(c.Secret, c.OldSecrets)
 }
 
 func checkAddr(field, addr string) error {

@@ -32,7 +32,7 @@ func (c *Cache[V]) Lookup(ctx context.Context, key string) (V, Source, error) {
 //
 // Deprecated: [Start] returns only then, so the channel is always closed. [Node.Ready] says whether
 // the node serves now.
-func (n *Node) Active() <-chan struct{} { return n.joined }
+func (n *Node) Active() <-chan struct{} { return n.node.Joined() }
 
 // sumReads fills the deprecated hits and misses of s.Store from the counters of the caches.
 func (s *Stats) sumReads() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 )
@@ -19,14 +20,14 @@ var (
 	// means "nothing to do", as in a logout, test for ErrUnavailable first.
 	ErrNotFound = miss.ErrNotFound
 	// ErrClosed says that the node has left or was closed.
-	ErrClosed = errors.New("cluster: node is closed")
+	ErrClosed = node.ErrClosed
 	// ErrTooLarge says that a key, a value or a name is over its limit.
-	ErrTooLarge = errors.New("cluster: too large")
+	ErrTooLarge = node.ErrTooLarge
 	// ErrOverloaded says that too many calls wait already. Nothing was done.
-	ErrOverloaded = errors.New("cluster: overloaded")
+	ErrOverloaded = node.ErrOverloaded
 	// ErrFull says that a cache with Options.NeverEvict has used up its Reserve on the key's owner.
 	// Nothing was stored.
-	ErrFull = errors.New("cluster: the cache is full: it has NeverEvict, and has used up its Reserve on the key's owner")
+	ErrFull = node.ErrFull
 	// ErrUnavailable says that the owner of a key, or one of its backups, did not answer
 	// before the deadline. A Set or a Delete that returned it may still take effect. The
 	// error is a context.DeadlineExceeded too if time ran out, and a context.Canceled if the
@@ -34,37 +35,21 @@ var (
 	ErrUnavailable = miss.ErrUnavailable
 	// ErrChanged says that a SetIf found another version of the key than the caller had read, or
 	// that this cannot be ruled out. Nothing was stored.
-	ErrChanged = errors.New("cluster: the key has changed since it was read")
+	ErrChanged = node.ErrChanged
 	// ErrDeleted says that the key was deleted, or one of its tags invalidated, within
 	// Options.KeepDeleted. Nothing was stored. A SetIf with a version that was read since then
 	// is not refused for that.
-	ErrDeleted = errors.New("cluster: the key or one of its tags was deleted a short time ago")
+	ErrDeleted = node.ErrDeleted
 	// ErrMaybeDeleted is an ErrDeleted without proof. The key's owner cannot rule out a recent
 	// deletion: the cache was cleared, the owner has lost or forgotten deletions, or it runs an older
 	// version. The key may well be new. Nothing was stored. To store a key that is new for certain,
 	// use Update.
-	ErrMaybeDeleted error = maybeDeleted{}
+	ErrMaybeDeleted error = node.ErrMaybeDeleted
 	// ErrName says that another living node has this node's name.
 	ErrName = members.ErrName
 	// ErrTooManyCaches says that a node has all the caches that it can.
 	ErrTooManyCaches = registry.ErrTooManyCaches
 )
-
-type maybeDeleted struct{}
-
-func (maybeDeleted) Error() string {
-	return "cluster: a recent deletion of the key cannot be ruled out: the cache was cleared, or deletions were lost or forgotten"
-}
-
-func (maybeDeleted) Unwrap() error { return ErrDeleted }
-
-// errFencedMiss is the result of a read on a node without its quorum.
-var errFencedMiss = fmt.Errorf("%w, but other nodes may have it: %w", ErrNotFound, errFenced)
-
-// isMiss reports whether an error says for certain that a key has no value.
-func isMiss(err error) bool { return miss.Is(err) }
-
-var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")
 
 // PartialError says that some members have not confirmed a Delete, a Clear or an InvalidateTags
 // yet. Until they have, the old value may still be served, by the key's owner too. So no caller
@@ -101,20 +86,33 @@ func (e *KeysError) Unwrap() []error {
 	return slices.Collect(maps.Values(e.byKey))
 }
 
-// keysError collects the errors of keys, but for those that say that there is nothing.
-func keysError(keys []string, errs []error) error {
-	var e *KeysError
-	for i, err := range errs {
-		if err == nil || isMiss(err) {
-			continue
-		}
-		if e == nil {
-			e = &KeysError{byKey: make(map[string]error), first: err}
-		}
-		e.byKey[keys[i]] = err
+// LoadError is the error of a loader that ran for another caller, on this node or on another
+// one. The caller for which it ran gets the error itself.
+type LoadError struct{ text string }
+
+func (e *LoadError) Error() string { return "cluster: loading failed: " + e.text }
+
+// errorTypes lets a node make and recognize the types above.
+var errorTypes = node.ErrorTypes{
+	NewPartial: func(members []string) error { return &PartialError{members} },
+	AsPartial:  asPartial,
+	NewLoad:    func(text string) error { return &LoadError{text} },
+	AsLoad:     asLoad,
+	NewKeys:    func(byKey map[string]error, first error) error { return &KeysError{byKey, first} },
+}
+
+func asPartial(err error) (unconfirmed []string, ok bool) {
+	var e *PartialError
+	if !errors.As(err, &e) {
+		return nil, false
 	}
-	if e == nil {
-		return nil
+	return e.Members, true
+}
+
+func asLoad(err error) (text string, ok bool) {
+	var e *LoadError
+	if !errors.As(err, &e) {
+		return "", false
 	}
-	return e
+	return e.text, true
 }

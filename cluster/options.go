@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"reflect"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/jsonvalue"
-	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // DefaultLoadTimeout bounds one run of Options.Load.
@@ -109,98 +107,51 @@ type Options[V any] struct {
 }
 
 // maxKeepDeleted is how long deletions are remembered at least.
-const maxKeepDeleted = tombstone
+const maxKeepDeleted = protocol.MaxKeep
 
-// NewCache opens the cache of that name on a node. Names are 1 to 255 bytes. A cluster has at
-// most 4,096 caches. Only those count that were written to, loaded or cleared. A value that
-// was stored as another type, and that the Codec cannot decode, is a miss. On one node, a name can
-// be opened several times, but only with one type. Tools may also open any cache as []byte, and
-// get the encoded values.
-func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
-	if n == nil {
-		return nil, errors.New("cluster: NewCache needs a node")
-	}
+// check returns what is wrong with the options.
+func (o *Options[V]) check() error {
 	if err := cmp.Or(
 		notNegative("TTL", o.TTL), notNegative("NegativeTTL", o.NegativeTTL), notNegative("LoadTimeout", o.LoadTimeout),
 		notNegative("Fresh", o.Fresh), notNegative("KeepDeleted", o.KeepDeleted), notNegative("WriteTimeout", o.WriteTimeout),
 	); err != nil {
-		return nil, err
+		return err
 	}
 	switch {
 	case o.KeepDeleted > maxKeepDeleted:
-		return nil, fmt.Errorf("cluster: KeepDeleted is %v: the limit is %v", o.KeepDeleted, maxKeepDeleted)
+		return fmt.Errorf("cluster: KeepDeleted is %v: the limit is %v", o.KeepDeleted, maxKeepDeleted)
 	case o.WriteTimeout > server.MaxWriteTimeout:
-		return nil, fmt.Errorf("cluster: WriteTimeout is %v: the limit is %v", o.WriteTimeout, server.MaxWriteTimeout)
+		return fmt.Errorf("cluster: WriteTimeout is %v: the limit is %v", o.WriteTimeout, server.MaxWriteTimeout)
 	case !(o.Reserve >= 0 && o.Reserve <= 1):
-		return nil, fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
+		return fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
 	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil):
-		return nil, errNeverEvictLoads
+		return node.ErrNeverEvictLoads
 	case o.Fresh > 0 && o.Load == nil && o.LoadMany == nil:
-		return nil, errors.New("cluster: Fresh needs Load or LoadMany")
+		return errors.New("cluster: Fresh needs Load or LoadMany")
 	case o.BackfillTags && o.Tags == nil:
-		return nil, errors.New("cluster: BackfillTags needs Tags")
+		return errors.New("cluster: BackfillTags needs Tags")
 	}
-	if err := checkName(len(name)); err != nil {
-		return nil, err
-	}
-	if o.Codec == nil {
-		if err := jsonvalue.Check(reflect.TypeFor[V]()); err != nil {
-			return nil, fmt.Errorf("cluster: %w: set Options.Codec", err)
-		}
-	}
-	o.LoadTimeout = cmp.Or(o.LoadTimeout, DefaultLoadTimeout)
-	if own := reflect.TypeFor[V](); own != reflect.TypeFor[[]byte]() {
-		if other, open := n.types.LoadOrStore(name, own); open && other != own {
-			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
-		}
-	}
-	o.warnOfUnits(n.log, name)
-	if o.NeverEvict {
-		o.Reserve = cmp.Or(o.Reserve, n.caches.OwnReserves()[name], neverEvictReserve)
-	}
-	if o.Reserve > 0 {
-		if err := n.caches.Reserve(name, o.Reserve, true); err != nil && o.NeverEvict {
-			return nil, fmt.Errorf("%w, and NeverEvict needs one", err)
-		} else if err != nil {
-			n.log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
-		}
-	}
-	c := &Cache[V]{n: n, o: o, codec: o.Codec, running: make(chan struct{}, maxLoaders)}
-	if c.codec == nil {
-		c.codec, c.raw = defaultCodec[V]()
-	}
-	c.opened = openedWith(&o, c.raw)
-	c.found(n.caches.GetOrUnlisted(name))
-	if o.KeepDeleted > 0 {
-		c.known().NoteKeepDeleted()
-	}
-	c.plain = o.Clone == nil && o.Fresh == 0
-	if o.Load != nil || o.LoadMany != nil {
-		c.loader = c.newLoader(o.Load, o.LoadMany)
-	}
-	return c, nil
+	return nil
 }
 
-// warnOfUnits logs the durations that seem to lack their unit.
-func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
-	warnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
-	warnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
-	warnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
-	warnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
-	warnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
-	warnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
-}
-
-// maxCodecName bounds the name of a codec's type.
-const maxCodecName = 128
-
-func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
-	p := &registry.Opened{TTL: (min(o.TTL, maxTTL) + time.Microsecond - 1).Truncate(time.Microsecond), Codec: "JSON"}
-	if o.Codec != nil {
-		p.Codec = fmt.Sprintf("%T", o.Codec)
-		p.Codec = p.Codec[:min(len(p.Codec), maxCodecName)]
-	} else if raw {
-		p.Codec = "none"
+// forNode returns the options as package node takes them.
+func (o *Options[V]) forNode() node.Options[V] {
+	return node.Options[V]{
+		TTL:            o.TTL,
+		Codec:          o.Codec,
+		MissOnMismatch: o.MissOnMismatch,
+		KeepDeleted:    o.KeepDeleted,
+		WriteTimeout:   o.WriteTimeout,
+		Reserve:        o.Reserve,
+		NeverEvict:     o.NeverEvict,
+		Load:           o.Load,
+		LoadMany:       o.LoadMany,
+		LoadTimeout:    cmp.Or(o.LoadTimeout, DefaultLoadTimeout),
+		NegativeTTL:    o.NegativeTTL,
+		Fresh:          o.Fresh,
+		Tags:           o.Tags,
+		BackfillTags:   o.BackfillTags,
+		Clone:          o.Clone,
+		Weigher:        o.Weigher,
 	}
-	return p
 }

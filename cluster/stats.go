@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -79,7 +80,7 @@ type CacheStats struct {
 	cache.Usage        // what this node has of the cache now
 }
 
-func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
+func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 	c := ns.Counts
 	s := CacheStats{
 		HitsPeer: c.FromPeers.Load(), Misses: c.Misses.Load(), Writes: c.Writes.Load(), Refused: c.Refused.Load(),
@@ -95,13 +96,13 @@ func (n *Node) cacheStats(ns *registry.Namespace) CacheStats {
 	s.HitsBackup, s.HedgesWon, s.Hedged = c.Hits.Backup(), c.HedgesWon.Load(), c.Hedged.Load()
 	s.HitsOwned += s.HitsBackup
 	if ns.Number != registry.Unlisted {
-		s.Usage, s.Generation = n.store.Usage(ns.Number), n.caches.Of(ns.Number).Count
+		s.Usage, s.Generation = parts.Store.Usage(ns.Number), parts.Caches.Of(ns.Number).Count
 		s.CopiesMissing = ns.CopiesMissing(s.Evictions)
 	}
-	if n.members.View().Ring.Backups() == 0 {
+	if parts.Members.View().Ring.Backups() == 0 {
 		s.CopiesMissing = 0
 	}
-	s.Protected = n.caches.Protected(ns)
+	s.Protected = parts.Caches.Protected(ns)
 	return s
 }
 
@@ -170,44 +171,45 @@ type Stats struct {
 
 // Stats returns the node's counters.
 func (n *Node) Stats() Stats {
-	v := n.members.View()
+	parts := n.node.Parts()
+	v := parts.Members.View()
 	s := Stats{
-		Name: n.cfg.Name, Members: len(v.Table.Members), Backups: v.Ring.Backups(), Slots: cache.Slots, SlotsOwned: v.Owned,
-		SlotsBackedUp: n.members.BackedUp(v), SlotsBacking: v.Backing,
-		SlotsActive: n.slots.Served(), SlotsHeld: n.slots.Held(), Leases: n.shared.Leases.Used(), Store: n.store.Stats(),
+		Name: parts.Config.Name, Members: len(v.Table.Members), Backups: v.Ring.Backups(), Slots: cache.Slots, SlotsOwned: v.Owned,
+		SlotsBackedUp: parts.Members.BackedUp(v), SlotsBacking: v.Backing,
+		SlotsActive: parts.Slots.Served(), SlotsHeld: parts.Slots.Held(), Leases: parts.Shared.Leases.Used(), Store: parts.Store.Stats(),
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
-		Dropped: n.peers.Dropped.Load(), Malformed: n.peers.Malformed.Load(), Copied: n.contents.Ahead.Load(),
-		Traffic: n.traffic(), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
-		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v), SlotsLost: n.slots.LostAllCopies(),
-		SlotsInOneZone: n.members.InOneZone(v), Fence: n.cfg.Fence,
+		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead.Load(),
+		Traffic: traffic(parts), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
+		BackupsWanted: v.Backups, SlotsWithoutBackup: parts.Members.WithoutBackup(v), SlotsLost: parts.Slots.LostAllCopies(),
+		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence,
 	}
-	restart := n.members.Restart()
+	restart := parts.Members.Restart()
 	if s.Restored = restart.Restored; restart.Fault != nil {
 		s.NotRestored = string(restart.Fault.Cause)
 		s.NotRestoredWhy = restart.Fault.Why
 		s.RestoreFailed = restart.Fault.Cause != datadir.Crashed || !restart.Joined
 	}
-	s.Pauses, _ = n.authority.Stops()
+	s.Pauses, _ = parts.Authority.Stops()
 	s.FileAside = restart.Aside
-	s.Client, s.Clients = n.cfg.Client, n.members.Clients()
-	if n.clock.Uptime() < n.leases.Held() {
-		s.SlotsReadable = n.slots.Backed()
+	s.Client, s.Clients = parts.Config.Client, parts.Members.Clients()
+	if parts.Clock.Uptime() < parts.Leases.Held() {
+		s.SlotsReadable = parts.Slots.Backed()
 	}
-	for k := range n.peers.Messages {
-		if c := n.peers.Messages[k].Load(); c > 0 {
+	for k := range parts.Peers.Messages {
+		if c := parts.Peers.Messages[k].Load(); c > 0 {
 			s.Messages[protocol.Kind(k).String()] = c
 		}
 	}
-	for k := range n.peers.Requests {
-		if c := n.peers.Requests[k].Load(); c > 0 {
+	for k := range parts.Peers.Requests {
+		if c := parts.Peers.Requests[k].Load(); c > 0 {
 			s.Requests[codec.KindName(wire.Kind(k))] = c
 		}
 	}
-	for _, ns := range n.caches.AllUnlisted() { // first, so that a cache that is added meanwhile is not missed
-		s.Unwritten[ns.Name] = n.cacheStats(ns)
+	for _, ns := range parts.Caches.AllUnlisted() { // first, so that a cache that is added meanwhile is not missed
+		s.Unwritten[ns.Name] = cacheStats(parts, ns)
 	}
-	for _, ns := range n.caches.All() {
-		s.Caches[ns.Name] = n.cacheStats(ns)
+	for _, ns := range parts.Caches.All() {
+		s.Caches[ns.Name] = cacheStats(parts, ns)
 		delete(s.Unwritten, ns.Name)
 	}
 	s.sumReads()

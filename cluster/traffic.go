@@ -3,6 +3,7 @@ package cluster
 import (
 	"time"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/wire"
@@ -49,22 +50,22 @@ type Traffic struct {
 	WaitsParked  int     `json:"waits_parked"`  // of other members, for a change of a key of this node
 }
 
-func (n *Node) traffic() Traffic {
+func traffic(parts *node.Parts) Traffic {
 	t := Traffic{
-		Latency: make(map[string]Latency), Peers: make(map[string]PeerStats), Revocations: latencyOf(&n.revoked),
-		Waiting: n.caches.UnlistedCalls.Calls(), WritingBytes: n.shared.Writes.Used(), WaitsParked: n.server.ParkedWaits(),
+		Latency: make(map[string]Latency), Peers: make(map[string]PeerStats), Revocations: latencyOf(parts.Revoked),
+		Waiting: parts.Caches.UnlistedCalls.Calls(), WritingBytes: parts.Shared.Writes.Used(), WaitsParked: parts.Server.ParkedWaits(),
 	}
-	for k := range n.peers.Took {
-		if l := latencyOf(&n.peers.Took[k]); l.Count > 0 {
+	for k := range parts.Peers.Took {
+		if l := latencyOf(&parts.Peers.Took[k]); l.Count > 0 {
 			t.Latency[codec.KindName(wire.Kind(k))] = l
 		}
 	}
-	for _, p := range n.peers.All() {
+	for _, p := range parts.Peers.All() {
 		t.Peers[p.Name] = PeerStats{
 			Connected: p.Connected(), Relayed: p.Relayed.Load(), Reads: latencyOf(&p.Reads), Failures: p.Failures.Load(), Queued: p.Queued(),
 		}
 	}
-	for _, ns := range n.caches.All() {
+	for _, ns := range parts.Caches.All() {
 		t.Waiting += ns.Waiting.Calls() + ns.Lasting.Calls()
 	}
 	return t

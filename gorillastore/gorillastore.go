@@ -91,13 +91,15 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 	}
 	o := &sessions.Options{Path: "/", MaxAge: 30 * 24 * 60 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
 	s := &Store{Options: o, codecs: codecs, unread: new(unread)}
-	kept, err := usersessions.Open(node, usersessions.Config[[]byte]{
-		Name: name, Options: cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: writeTimeout}, UserOf: s.userOf,
-	})
+	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: writeTimeout})
 	if err != nil {
 		return nil, err
 	}
-	s.kept, s.c = usersessions.NewSliding(kept, equal, &s.AlwaysWait), kept.Cache
+	kept, err := usersessions.New(c, usersessions.Config[[]byte]{UserOf: s.userOf})
+	if err != nil {
+		return nil, err
+	}
+	s.kept, s.c = usersessions.NewSliding(kept, equal, &s.AlwaysWait), c
 	return s, nil
 }
 

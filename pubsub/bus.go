@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -37,12 +38,12 @@ var (
 	ErrTooMany = errors.New("pubsub: too many")
 )
 
-// serviceNumber is the first byte of all frames, see hook.Service.
+// serviceNumber is the first byte of all frames, see messaging.Service.
 const serviceNumber = 1
 
 // Bus is a node's access to the channels of its cluster. Any goroutine may call its methods.
 type Bus struct {
-	host    hook.Host
+	host    messaging.Host
 	born    time.Time
 	changed chan struct{} // wakes run
 	started chan struct{} // closed when no peer is awaited any more
@@ -73,12 +74,18 @@ type Bus struct {
 //
 // A client publishes and counts through a member, so at least one member must have opened its bus.
 func Open(node *cluster.Node) *Bus {
-	b := hook.Cluster.Service(node, serviceNumber, func(host hook.Host) hook.Service { return service{newBus(host)} }).(service).Bus
+	b := busOf(node)
 	b.start()
 	return b
 }
 
-func newBus(host hook.Host) *Bus {
+// busOf returns the node's bus, and makes it if there is none yet.
+func busOf(n *cluster.Node) *Bus {
+	create := func(host messaging.Host) messaging.Service { return service{newBus(host)} }
+	return node.Of(n).Service(serviceNumber, create).(service).Bus
+}
+
+func newBus(host messaging.Host) *Bus {
 	b := &Bus{
 		host: host, born: time.Now(), changed: make(chan struct{}, 1), started: make(chan struct{}),
 		subscriptions: make(map[*Subscription]struct{}), peers: make(map[uint64]*peer),

@@ -7,12 +7,12 @@ import (
 	"math"
 	"slices"
 
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
 )
 
 // onGreeting takes a knock, or the opening of a link.
-func (b *Bus) onGreeting(from hook.Remote, f *frame) {
+func (b *Bus) onGreeting(from messaging.Remote, f *frame) {
 	p := b.peer(from)
 	if p.state == left {
 		return
@@ -74,7 +74,7 @@ func (b *Bus) link(p *peer, c *wire.Conn, number uint64) {
 func (b *Bus) onSynced(l *link, f *frame) bool {
 	d := decoder{rest: f.body}
 	for d.more() && !isClosed(b.started) {
-		node := hook.Remote{ID: d.number(), Name: d.text(MaxName)}
+		node := messaging.Remote{ID: d.number(), Name: d.text(MaxName)}
 		if node.Client = node.Name == ""; !d.failed && node.ID != b.host.Self.ID {
 			b.peer(node).awaited = true
 		}

@@ -3,7 +3,7 @@ package pubsub
 import (
 	"time"
 
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -63,7 +63,7 @@ func (p *peer) idle() bool { return p.state == absent || p.state == left }
 // resolved reports whether this node knows what the peer wants.
 func (p *peer) resolved() bool { return p.idle() || p.link != nil && p.link.heard }
 
-func (b *Bus) peer(node hook.Remote) *peer {
+func (b *Bus) peer(node messaging.Remote) *peer {
 	p := b.peers[node.ID]
 	if p == nil {
 		p = &peer{id: node.ID, name: node.Name, client: node.Client, conn: node.Conn, since: b.now()}

@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node/messaging"
 )
 
 // transit is more than the fastest frame of a link takes.
 const transit = 50 * time.Millisecond
 
 // Receive takes a frame of another node. It does not wait.
-func (s service) Receive(from hook.Remote, body []byte) {
+func (s service) Receive(from messaging.Remote, body []byte) {
 	b := s.Bus
 	f, ok := parseFrame(body)
 	b.mu.Lock()

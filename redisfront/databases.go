@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/session"
 )
@@ -53,7 +53,7 @@ func (s *Server) openDatabases() error {
 func (s *Server) openCache(name string, o cluster.Options[[]byte]) (*cluster.Cache[[]byte], error) {
 	cache, err := cluster.NewCache(s.node, name, o)
 	if err == nil {
-		hook.Cluster.Cache(cache).AdoptEdits()
+		node.Of(cache).AdoptEdits()
 	}
 	return cache, err
 }

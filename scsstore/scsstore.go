@@ -104,18 +104,21 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	}
 	o.WriteTimeout = max(cmp.Or(o.WriteTimeout, 8*time.Second), 0)
 	s := &Store{o: o}
-	cfg := usersessions.Config[[]byte]{
-		Name:    o.Name,
-		Options: cluster.Options[[]byte]{KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: o.WriteTimeout},
-	}
-	if o.User != nil {
-		cfg.UserOf = s.userOf
-	}
-	sessions, err := usersessions.Open(node, cfg)
+	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{
+		KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: o.WriteTimeout,
+	})
 	if err != nil {
 		return nil, err
 	}
-	s.sessions, s.c = usersessions.NewSliding(sessions, s.equal, &s.o.AlwaysWait), sessions.Cache
+	var cfg usersessions.Config[[]byte]
+	if o.User != nil {
+		cfg.UserOf = s.userOf
+	}
+	sessions, err := usersessions.New(c, cfg)
+	if err != nil {
+		return nil, err
+	}
+	s.sessions, s.c = usersessions.NewSliding(sessions, s.equal, &s.o.AlwaysWait), c
 	return s, nil
 }
 

@@ -66,16 +66,19 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 		o.Now = time.Now
 	}
 	ttl, keep, writeTimeout := orDefault(o.TTL, DefaultTTL), orDefault(o.KeepDeleted, DefaultKeepDeleted), orDefault(o.WriteTimeout, DefaultWriteTimeout)
-	kept, err := usersessions.Open(node, usersessions.Config[*CachedSession]{
-		Name: o.Name, Database: true, UserOf: func(s *CachedSession) (string, bool) { return s.userID(), true },
-		Options: cluster.Options[*CachedSession]{
-			Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve), WriteTimeout: writeTimeout,
-		},
+	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{
+		Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve), WriteTimeout: writeTimeout,
 	})
 	if err != nil {
 		return nil, wrap("new", err)
 	}
-	return &Cluster{kept: kept, c: kept.Cache, ttl: ttl, log: o.Logger, now: o.Now}, nil
+	kept, err := usersessions.New(c, usersessions.Config[*CachedSession]{
+		Database: true, UserOf: func(s *CachedSession) (string, bool) { return s.userID(), true },
+	})
+	if err != nil {
+		return nil, wrap("new", err)
+	}
+	return &Cluster{kept: kept, c: c, ttl: ttl, log: o.Logger, now: o.Now}, nil
 }
 
 // orDefault returns the default if d is 0, and 0 if d is negative.

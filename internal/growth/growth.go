@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
 )
 
 const (
@@ -41,11 +41,7 @@ type note struct {
 }
 
 // Of returns the record of a *cluster.Node.
-func Of(node any) *Record {
-	type key struct{}
-	r, _ := hook.Cluster.Attached(node).LoadOrStore(key{}, new(Record))
-	return r.(*Record)
-}
+func Of(n node.Facade[node.Node]) *Record { return node.Attached[Record](node.Of(n)) }
 
 // Note records that a collection has grown. It reports whether the log should say so: once in Kept, and
 // when the collection has become full.

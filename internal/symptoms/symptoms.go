@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // Kept is how long a report has an event.
@@ -70,11 +70,7 @@ type Listeners struct {
 }
 
 // Of returns the listeners of a *cluster.Node.
-func Of(node any) *Listeners {
-	type key struct{}
-	l, _ := hook.Cluster.Attached(node).LoadOrStore(key{}, new(Listeners))
-	return l.(*Listeners)
-}
+func Of(n node.Facade[node.Node]) *Listeners { return node.Attached[Listeners](node.Of(n)) }
 
 // Add adds a listener, given by the function that appends its symptoms to a report.
 func (l *Listeners) Add(report func(*Report)) (remove func()) {

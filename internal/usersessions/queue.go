@@ -6,8 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
 )
 
 const (
@@ -19,18 +18,17 @@ const (
 // postponement gives one version of a session a later end. It never changes.
 type postponement struct {
 	token string
-	from  cluster.Item[[]byte]
+	from  node.Item[[]byte]
 	to    time.Time
 	ttl   time.Duration // that the save has asked for
-	tag   []cluster.SetOption
+	tag   []node.SetOption
 }
 
 func (p *postponement) size() int { return overhead + len(p.token) + len(p.from.Value) }
 
 // queue sends postponements in the background, one of each session at a time.
 type queue struct {
-	cache  *cluster.Cache[[]byte]
-	inside hook.Cache
+	cache *node.Cache[[]byte]
 
 	mu      sync.Mutex               // guards the fields below
 	latest  map[string]*postponement // by token; it waits or is being sent
@@ -43,11 +41,11 @@ type queue struct {
 func (q *queue) add(p *postponement) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if !q.inside.Staying() {
+	if !q.cache.Staying() {
 		return false
 	}
 	if old := q.latest[p.token]; old != nil {
-		if p.from.Version.Number() < old.from.Version.Number() {
+		if p.from.Version.Basis().Entry < old.from.Version.Basis().Entry {
 			return true
 		}
 		if q.bytes+p.size()-old.size() > maxBytes {
@@ -60,7 +58,7 @@ func (q *queue) add(p *postponement) bool {
 		return false
 	}
 	if q.senders < maxSenders {
-		if !q.inside.Go(q.sendAll) { // ends when nothing waits; once the node has closed, each attempt is the last
+		if !q.cache.Go(q.sendAll) { // ends when nothing waits; once the node has closed, each attempt is the last
 			return false
 		}
 		q.senders++
@@ -111,18 +109,18 @@ func (q *queue) next(last *postponement, again bool) *postponement {
 // send makes one attempt, and reports whether another must follow. The write depends on the version that
 // was read, so it may be repeated, and loses against a logout or a newer save.
 func (q *queue) send(ctx context.Context, p *postponement) (again bool) {
-	opts := append([]cluster.SetOption{cluster.IfVersion(p.from.Version), cluster.TTL(max(time.Until(p.to), Ended))}, p.tag...)
+	opts := append([]node.SetOption{node.IfVersion(p.from.Version), node.TTL(max(time.Until(p.to), Ended))}, p.tag...)
 	err := q.cache.Set(ctx, p.token, p.from.Value, opts...)
-	if err == nil || errors.Is(err, cluster.ErrChanged) {
+	if err == nil || errors.Is(err, node.ErrChanged) {
 		return false
 	}
-	if (errors.Is(err, cluster.ErrUnavailable) || errors.Is(err, cluster.ErrOverloaded)) && time.Until(p.from.Expires) > retryAfter {
+	if (errors.Is(err, node.ErrUnavailable) || errors.Is(err, node.ErrOverloaded)) && time.Until(p.from.Expires) > retryAfter {
 		select {
 		case <-time.After(retryAfter):
 			return true
 		case <-ctx.Done():
 		}
 	}
-	q.inside.CountPostponeFailed(err)
+	q.cache.CountPostponeFailed(err)
 	return false
 }

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // Save is a session that a request stores.
@@ -30,9 +30,9 @@ var (
 	// ErrLoggedOut says that nothing was stored, because the session was deleted for certain.
 	ErrLoggedOut = errors.New("the session was deleted")
 	// ErrGone says that nothing was stored, because the session has gone since the request found it.
-	ErrGone = fmt.Errorf("the session is gone, and was not stored again: %w", cluster.ErrMaybeDeleted)
+	ErrGone = fmt.Errorf("the session is gone, and was not stored again: %w", node.ErrMaybeDeleted)
 
-	errInvalidated = fmt.Errorf("the session was not stored; its user's tag may have been invalidated within KeepDeleted: %w", cluster.ErrDeleted)
+	errInvalidated = fmt.Errorf("the session was not stored; its user's tag may have been invalidated within KeepDeleted: %w", node.ErrDeleted)
 )
 
 // Save stores a session, unless that would undo a logout.
@@ -50,24 +50,24 @@ func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
 	return s.create(ctx, &w)
 }
 
-func (s *Store[V]) options(w *Save[V], more ...cluster.SetOption) []cluster.SetOption {
+func (s *Store[V]) options(w *Save[V], more ...node.SetOption) []node.SetOption {
 	if w.TTL > 0 {
-		more = append(more, cluster.TTL(w.TTL))
+		more = append(more, node.TTL(w.TTL))
 	}
 	if w.Tagged {
-		more = append(more, cluster.Tags(s.tag(w.User)))
+		more = append(more, node.Tags(s.tag(w.User)))
 	}
 	return more
 }
 
 // replace stores a session if it still exists, and counts a refusal otherwise.
 func (s *Store[V]) replace(ctx context.Context, w *Save[V]) error {
-	switch err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w, cluster.IfPresent())...); {
+	switch err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...); {
 	case isDeleted(err):
-		s.Cache.CountRefused(cluster.ErrDeleted)
+		s.Cache.CountRefused(node.ErrDeleted)
 		return ErrLoggedOut
-	case miss.Is(err), errors.Is(err, cluster.ErrMaybeDeleted):
-		s.Cache.CountRefused(cluster.ErrMaybeDeleted)
+	case miss.Is(err), errors.Is(err, node.ErrMaybeDeleted):
+		s.Cache.CountRefused(node.ErrMaybeDeleted)
 		return ErrGone
 	default:
 		return err
@@ -76,16 +76,16 @@ func (s *Store[V]) replace(ctx context.Context, w *Save[V]) error {
 
 // isDeleted reports whether a write was refused for certain because of a deletion.
 func isDeleted(err error) bool {
-	return errors.Is(err, cluster.ErrDeleted) && !errors.Is(err, cluster.ErrMaybeDeleted)
+	return errors.Is(err, node.ErrDeleted) && !errors.Is(err, node.ErrMaybeDeleted)
 }
 
 // create stores a session that may be new. KeepDeleted refuses it after a logout.
 func (s *Store[V]) create(ctx context.Context, w *Save[V]) error {
 	_, known := s.tokens.note(w.Token, time.Now(), seen{})
 	err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w)...)
-	switch inDoubt := errors.Is(err, cluster.ErrMaybeDeleted); {
+	switch inDoubt := errors.Is(err, node.ErrMaybeDeleted); {
 	case inDoubt && known:
-		if err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, cluster.IfPresent())...); miss.Is(err) {
+		if err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...); miss.Is(err) {
 			return ErrGone
 		}
 	case inDoubt: // a token that was just made cannot have been deleted
@@ -135,29 +135,29 @@ func fillTag(user string) string { return "\x00fill:" + user }
 // replaceOrFill replaces a cached session without the tag of a fill, because EndOthers may be about to spare
 // it. After a miss it must be of the same user. After a hit, a new user is a login.
 func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (err error) {
-	if s.cfg.Options.WriteTimeout > 0 { // both writes share it
+	if s.Cache.Options().WriteTimeout > 0 { // both writes share it
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.inside.WriteTimeout())
+		ctx, cancel = context.WithTimeout(ctx, s.Cache.WriteTimeout())
 		defer cancel()
 	}
 	begin, cached := time.Now(), false
 	if missed {
 		_, err = s.Cache.Update(ctx, w.Token, func(old V, found bool) (V, error) {
 			if cached = found && s.isOf(old, w.User); !cached {
-				return old, cluster.ErrNotFound
+				return old, node.ErrNotFound
 			}
 			return w.Value, nil
 		}, s.options(w)...)
 	} else {
-		err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, cluster.IfPresent())...)
+		err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...)
 		cached = !miss.Is(err)
 	}
 	switch {
 	case cached:
 		return err
-	case s.inside.ClearedWithin(time.Since(begin)): // the owner refuses for only 5 s after a clear
-		s.Cache.CountRefused(cluster.ErrMaybeDeleted)
-		return cluster.ErrMaybeDeleted
+	case s.Cache.ClearedWithin(time.Since(begin)): // the owner refuses for only 5 s after a clear
+		s.Cache.CountRefused(node.ErrMaybeDeleted)
+		return node.ErrMaybeDeleted
 	}
-	return s.Cache.Set(ctx, w.Token, w.Value, s.options(w, cluster.Tags(fillTag(w.User)))...) // safe after a failed read too
+	return s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.Tags(fillTag(w.User)))...) // safe after a failed read too
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 )
 
 const (
@@ -28,11 +28,11 @@ type Sliding struct {
 // NewSliding returns a Sliding. equal reports whether two different encodings have the same session, since
 // gob writes a map in any order. While *alwaysWait is true, it is a plain Store.
 func NewSliding(s *Store[[]byte], equal func(a, b []byte) bool, alwaysWait *bool) *Sliding {
-	return &Sliding{Store: s, equal: equal, alwaysWait: alwaysWait, queue: queue{cache: s.Cache, inside: s.inside}}
+	return &Sliding{Store: s, equal: equal, alwaysWait: alwaysWait, queue: queue{cache: s.Cache}}
 }
 
 // Find is Store.Find. It remembers what the request has found.
-func (s *Sliding) Find(ctx context.Context, token string) (item cluster.Item[[]byte], found bool, err error) {
+func (s *Sliding) Find(ctx context.Context, token string) (item node.Item[[]byte], found bool, err error) {
 	if item, found, err = s.Store.Find(ctx, token, nil); found && !*s.alwaysWait {
 		s.reads.note(ctx, token, read{item.Value, item.Expires})
 	}
@@ -48,7 +48,7 @@ func (s *Sliding) Hold(ctx context.Context, token string) {
 // Save is Store.Save, but it may return before the session has its later end.
 func (s *Sliding) Save(ctx context.Context, w Save[[]byte]) error {
 	if !*s.alwaysWait && (w.Found || s.tokens.of(w.Token).held) && s.postpone(ctx, &w) {
-		s.inside.CountPostponed()
+		s.Cache.CountPostponed()
 		return nil
 	}
 	if !s.reads.forget(ctx, w.Token) { // any request may have derived this context, and may undo the change later

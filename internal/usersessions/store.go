@@ -1,7 +1,7 @@
 // Package usersessions has the rules for sessions. The packages scsstore, gorillastore and session
 // only translate between their callers and a [Store].
 //
-//   - store.go opens the cache, and finds, deletes and watches one session.
+//   - store.go finds, deletes and watches one session.
 //   - save.go decides which write a save is, so that a slow request brings no session back.
 //   - tokens.go remembers the tokens that requests of this process may hold.
 //   - sliding.go finds the saves that only postpone an end, with what reads.go remembers. queue.go sends them.
@@ -12,16 +12,13 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/hook"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
 // Config is what the three stores differ in.
 type Config[V any] struct {
-	Name    string             // of the cache
-	Options cluster.Options[V] // of the cache
 	// Database says that the sessions are a cache of a database. A request may then store a session that
 	// it has missed, and a refusal does no harm.
 	Database bool
@@ -32,29 +29,26 @@ type Config[V any] struct {
 
 // Store keeps sessions by their token. Its methods may be called from any goroutine.
 type Store[V any] struct {
-	Cache *cluster.Cache[V]
+	Cache *node.Cache[V]
 
 	cfg    Config[V]
-	inside hook.Cache
-	byUser *cluster.Cache[V] // the same cache, for listings
-	tokens *tokens           // nil without KeepDeleted
+	byUser *node.Cache[V] // the same cache, for listings
+	tokens *tokens        // nil without KeepDeleted
 }
 
-// Open returns a store on a node.
-func Open[V any](node *cluster.Node, cfg Config[V]) (*Store[V], error) {
-	c, err := cluster.NewCache(node, cfg.Name, cfg.Options)
-	if err != nil {
-		return nil, err
-	}
-	s := &Store[V]{Cache: c, cfg: cfg, inside: hook.Cluster.Cache(c), byUser: c}
-	if keep := cfg.Options.KeepDeleted; keep > 0 && cfg.Database {
+// New returns a store that keeps its sessions in a *cluster.Cache.
+func New[V any](cache node.Facade[node.Cache[V]], cfg Config[V]) (*Store[V], error) {
+	c := node.Of(cache)
+	s := &Store[V]{Cache: c, cfg: cfg, byUser: c}
+	if keep := c.Options().KeepDeleted; keep > 0 && cfg.Database {
 		s.tokens = newTokens(keep)
 	} else if keep > 0 {
 		s.tokens = newTokens(protocol.MaxKeep) // a forgotten token counts as a login
 	}
 	if cfg.UserOf != nil && !cfg.Database {
-		cfg.Options.Tags, cfg.Options.BackfillTags = s.tagsOf, true
-		if s.byUser, err = cluster.NewCache(node, cfg.Name, cfg.Options); err != nil {
+		var err error
+		s.byUser, err = c.WithBackfill(s.tagsOf)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -62,11 +56,11 @@ func Open[V any](node *cluster.Node, cfg Config[V]) (*Store[V], error) {
 }
 
 // Possible reports whether there can be a session with this token. Clients may send anything.
-func Possible(token string) bool { return token != "" && len(token) <= cluster.MaxKey }
+func Possible(token string) bool { return token != "" && len(token) <= node.MaxKey }
 
 // Find returns the session of a request. If there is none for certain, it returns no error. If usable
 // is not nil, a session that it rejects counts as none.
-func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) (item cluster.Item[V], found bool, err error) {
+func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) (item node.Item[V], found bool, err error) {
 	item, err = s.Cache.Read(ctx, token)
 	if err == nil && (usable == nil || usable(item.Value)) {
 		s.Hold(token)
@@ -78,7 +72,7 @@ func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) 
 	if miss.Is(err) {
 		err = nil
 	}
-	return cluster.Item[V]{}, false, err
+	return node.Item[V]{}, false, err
 }
 
 // Hold notes that a request has the session with this token. So its save is no login.

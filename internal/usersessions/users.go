@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // Each session has a tag that names its user. To end them, a store lists the keys with that tag and
@@ -54,7 +54,7 @@ func ID(key string) string {
 // Listed is a session with a user's tag. Another user may have logged in since the tag was found.
 type Listed[V any] struct {
 	Token string
-	cluster.Item[V]
+	node.Item[V]
 }
 
 // readsAtATime is how many sessions List reads at once.
@@ -116,7 +116,7 @@ func (s *Store[V]) end(ctx context.Context, user string, ends func(token string)
 	}
 	ctx, cancel := Detach(ctx)
 	defer cancel()
-	return End(ctx, s.byUser, s.tag(user), s.cfg.Options.WriteTimeout, ends)
+	return End(ctx, s.byUser, s.tag(user), s.Cache.Options().WriteTimeout, ends)
 }
 
 // refuseFills invalidates the tag of a user's fills. It first takes that tag from the sessions that stay.
@@ -133,16 +133,16 @@ func (s *Store[V]) refuseFills(ctx context.Context, user string, spared []string
 			if !item.Expires.IsZero() {
 				w.TTL = max(time.Until(item.Expires), Ended)
 			}
-			err = s.Cache.Set(ctx, token, item.Value, s.options(&w, cluster.IfVersion(item.Version))...)
+			err = s.Cache.Set(ctx, token, item.Value, s.options(&w, node.IfVersion(item.Version))...)
 		}
-		if err != nil && !miss.Is(err) && !errors.Is(err, cluster.ErrChanged) { // a write that was faster has taken the tag
+		if err != nil && !miss.Is(err) && !errors.Is(err, node.ErrChanged) { // a write that was faster has taken the tag
 			return err
 		}
 	}
 	return s.Cache.InvalidateTags(ctx, fillTag(user))
 }
 
-// Cache is the part of a cluster.Cache that Keys and End need.
+// Cache is the part of a cache that Keys and End need.
 type Cache interface {
 	KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error]
 	Delete(ctx context.Context, keys ...string) error

@@ -14,13 +14,11 @@ import (
 // layers are the folders from the bottom to the top, as in docs/internals/architecture.md. A package is in the
 // layer of the nearest folder that is listed. The other packages build on cluster, and are in ".".
 var layers = []string{
-	"cache", "internal", "gossip", "cluster/internal", "cluster", ".", "cmd", "examples", "tests/tools", "tests", "bench", "clients",
+	"cache", "internal", "gossip", "internal/node", "internal/growth", "internal/symptoms", "internal/usersessions",
+	"cluster", ".", "cmd", "examples", "tests/tools", "tests", "bench", "clients",
 }
 
 func layerOf(dir string) int {
-	if dir == "internal/usersessions" { // it builds on cluster
-		dir = "."
-	}
 	for !slices.Contains(layers, dir) {
 		dir = path.Dir(dir)
 	}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -13,8 +13,8 @@ import (
 // for one cache. Each is the only step of its key, overwrites that, and has a small value.
 type sets struct {
 	steps []*Step
-	batch hook.Batch // nil while there are no steps
-	now   int64      // when the first was added, in milliseconds since 1970
+	batch node.Sets
+	now   int64 // when the first was added, in milliseconds since 1970
 }
 
 // addSet adds a step to the batch's sets if it fits there, and reports whether it did.
@@ -41,7 +41,7 @@ func (b *Batch) addSet(s *Step) bool {
 	if r.Expires != 0 {
 		ttl = timeToLive(r, t.now)
 	}
-	t.batch = s.space.memory.AddSet(b.Runner.ctx, t.batch, s.key, r.Stored, ttl, &s.Err)
+	t.batch.Add(b.Runner.ctx, s.space.memory, s.key, r.Stored, ttl, &s.Err)
 	t.steps = append(t.steps, s)
 	s.record = keyop.Record{}
 	return true
@@ -55,7 +55,6 @@ func (b *Batch) runSets() (failed []*Step) {
 		return nil
 	}
 	t.batch.Run(b.Runner.ctx)
-	t.batch = nil
 	for _, s := range t.steps {
 		if s.Err != nil {
 			failed = append(failed, s)

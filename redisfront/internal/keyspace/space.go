@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // MaxSpaces is the most caches of one database. A cursor of Scan has five bits for them.
@@ -29,12 +29,12 @@ type Space struct {
 	// OnKey, if not nil, learns of each command's key before the command runs. It must not keep the key.
 	OnKey func(key []byte, writes bool)
 
-	memory hook.Cache
+	memory *node.Cache[[]byte]
 }
 
 // NewSpace returns a space that is ready for use, with the exported fields of s.
 func NewSpace(s Space) *Space {
-	s.memory = hook.Cluster.Cache(s.Cache)
+	s.memory = node.Of(s.Cache)
 	return &s
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -86,7 +86,7 @@ var stopStories = map[string]story{
 	"the last node does not wait for work that needs a quorum": {2, fenced, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stop(m[0])
-		hook.Cluster.Cache(m[1].cache()).Go(func(ctx context.Context) { <-ctx.Done() })
+		node.Of(m[1].cache()).Go(func(ctx context.Context) { <-ctx.Done() })
 		begin := time.Now()
 		_ = m[1].node().Leave(ctx) // its error names that work
 		if took := time.Since(begin); took > cluster.FenceFor {

@@ -23,7 +23,7 @@
 //	counter.go     the same for counters
 //	seeds.go       repeats a simulation with other seeds, and counts what was done
 //	helpers.go     what tests of several subjects need
-//	hook.go        all that the harness uses beyond the public API
+//	seams.go       all that the harness uses beyond the public API
 package harness
 
 import (

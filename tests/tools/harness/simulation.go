@@ -14,7 +14,8 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/hook"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -58,7 +59,7 @@ type SimNode struct {
 const SimPort = ":7946"
 
 // simRings are shared by all nodes. Otherwise each would spend much of its time on rings that others have.
-var simRings = hook.Cluster.NewRings()
+var simRings = new(ring.Recent)
 
 // Simulate runs f in a bubble of virtual time, closes all nodes, and checks the calls. If a
 // goroutine is left then, synctest panics.
@@ -168,7 +169,7 @@ func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []str
 	cfg := cluster.Config{
 		Name: name, Bind: h.Addr() + SimPort, Join: join, NearTTL: s.Near, Secret: s.Secret, Memory: 64 << 20, Logger: testLogger(name),
 	}
-	*Env(&cfg) = hook.Env{Listen: p.Listen, Dial: p.Dial, Transport: transport(p), Wall: h.Now, Rings: simRings}
+	*Env(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: transport(p), Wall: h.Now, Rings: simRings}
 	return cfg
 }
 

@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"errors"
+
+	"github.com/peercache/peercache/internal/node"
+)
+
+// Cache is a named cache of values of one type, the same on all nodes. Its
+// methods may be called from any goroutine.
+type Cache[V any] struct {
+	cache *node.Cache[V]
+	n     *Node
+	cacheRef[V]
+}
+
+// cacheRef lets node.Of find the cache behind a Cache. Its name keeps it out of the API.
+type cacheRef[V any] = node.Ref[node.Cache[V]]
+
+// NewCache opens the cache of that name on a node. Names are 1 to 255 bytes. A cluster has at
+// most 4,096 caches. Only those count that were written to, loaded or cleared. A value that
+// was stored as another type, and that the Codec cannot decode, is a miss. On one node, a name can
+// be opened several times, but only with one type. Tools may also open any cache as []byte, and
+// get the encoded values.
+func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
+	if n == nil {
+		return nil, errors.New("cluster: NewCache needs a node")
+	}
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	c, err := node.NewCache(n.node, name, o.forNode())
+	if err != nil {
+		return nil, err
+	}
+	return &Cache[V]{cache: c, n: n, cacheRef: node.RefTo(c)}, nil
+}
+
+// Name returns the cache's name.
+func (c *Cache[V]) Name() string {
+	return c.cache.Name()
+}
+
+// Stats returns this node's counters for the cache. All handles of a name share them. For a cache
+// that nobody has written to yet, see Stats.Unwritten.
+func (c *Cache[V]) Stats() CacheStats {
+	return cacheStats(c.n.node.Parts(), c.cache.Namespace())
+}
+
+// Codec turns values into bytes and back. Its methods are called from many
+// goroutines at the same time. Decode must not keep b, nor change it.
+type Codec[V any] interface {
+	// Append appends the encoded value to dst.
+	Append(dst []byte, v V) ([]byte, error)
+	Decode(b []byte) (V, error)
+}

@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/typed"
+)
+
+// The defaults of Config.DataWait and Config.DataMaxAge.
+const (
+	DefaultDataWait   = time.Minute
+	DefaultDataMaxAge = 24 * time.Hour
+)
+
+// DataWaiting says what a starting node with a data folder waits for. See Config.OnDataWait.
+type DataWaiting struct {
+	// Nodes are the names of the nodes that stopped with this one, and have not come.
+	Nodes []string `json:"nodes,omitempty"`
+	// Clock is true if the node waits for its clock to be set, because the file is from the future.
+	Clock bool `json:"clock,omitempty"`
+	// Until is when the wait is over, at the latest.
+	Until time.Time `json:"until,omitzero"`
+	// File is the name of this node's file, for Config.DataOverride. It is empty if the node has no file.
+	File string `json:"file,omitempty"`
+	// Trusted is true if the node will use its file after the wait. Otherwise it will set the file aside.
+	Trusted bool `json:"trusted,omitempty"`
+}
+
+// withDataDefaults is withDefaults for the settings of the data folder.
+func (c Config) withDataDefaults() (Config, error) {
+	if c.Client {
+		c.DataDir = ""
+	}
+	if err := cmp.Or(notNegative("DataWait", c.DataWait), notNegative("DataMaxAge", c.DataMaxAge), notNegative("DataTrust", c.DataTrust)); err != nil {
+		return c, err
+	}
+	c.DataWait, c.DataMaxAge = cmp.Or(c.DataWait, DefaultDataWait), cmp.Or(c.DataMaxAge, DefaultDataMaxAge)
+	c.DataOverride = strings.ToLower(typed.Trim(c.DataOverride))
+	if c.DataOverride != "" && (len(c.DataOverride) != 16 || strings.Trim(c.DataOverride, "0123456789abcdef") != "") {
+		return c, fmt.Errorf("cluster: DataOverride is %.40q: it must be the 16 hex digits with which the log names a file", c.DataOverride)
+	}
+	return c, nil
+}
+
+// startTime is how long Start may take.
+func (c *Config) startTime() time.Duration {
+	if c.DataDir == "" || c.Client {
+		return node.StartFor
+	}
+	return max(node.StartFor+cmp.Or(c.DataWait, DefaultDataWait), c.DataWait, node.StartFor) // the sum may overflow
+}

@@ -1,0 +1,61 @@
+package cluster
+
+import (
+	"errors"
+
+	"github.com/peercache/peercache/internal/node"
+)
+
+// seams lets node.Of find the network and the clock in a Config. Its name keeps it out of the API.
+type seams = node.Seams
+
+// forClient returns c without the settings that only a member has.
+func (c Config) forClient() (Config, error) {
+	if len(c.Join) == 0 {
+		return c, errors.New("cluster: a Client needs Join, because it never starts a cluster of its own")
+	}
+	c.Bind, c.Peer, c.Advertise, c.NearTTL, c.Fence = "", "", "", -1, 0
+	if c.MaxValue == 0 {
+		c.MaxValue = maxValueLimit // that of the members counts
+	}
+	c.Memory = 0 // the store stays empty, but wants room for the longest value
+	return c, nil
+}
+
+// forNode returns a Config that has its defaults, as package node takes it.
+func (c Config) forNode() node.Config {
+	cfg := node.Config{
+		Name:           c.Name,
+		Cluster:        c.Cluster,
+		Bind:           c.Bind,
+		Peer:           c.Peer,
+		Advertise:      c.Advertise,
+		Join:           c.Join,
+		Client:         c.Client,
+		Secret:         c.Secret,
+		OldSecrets:     c.OldSecrets,
+		Backups:        c.Backups,
+		Zone:           c.Zone,
+		Memory:         c.Memory,
+		MaxValue:       c.MaxValue,
+		NearTTL:        c.NearTTL,
+		RequestTimeout: c.RequestTimeout,
+		JoinWait:       c.JoinWait,
+		Fence:          c.Fence,
+		MinMembers:     c.MinMembers,
+		DataDir:        c.DataDir,
+		DataWait:       c.DataWait,
+		DataTrust:      c.DataTrust,
+		DataMaxAge:     c.DataMaxAge,
+		DataOverride:   c.DataOverride,
+		Logger:         c.Logger,
+		Observer:       observerForNode(c.Observer),
+		HandleTimeout:  DefaultLoadTimeout,
+		Errors:         errorTypes,
+		Env:            *node.Of(&c),
+	}
+	if report := c.OnDataWait; report != nil {
+		cfg.OnDataWait = func(w node.DataWaiting) { report(DataWaiting(w)) }
+	}
+	return cfg
+}

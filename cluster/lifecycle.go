@@ -1,0 +1,132 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/peercache/peercache/internal/node"
+)
+
+// Node is one member of the cluster, or a client of it, inside the application. All its methods
+// may be called from any goroutine.
+type Node struct {
+	node *node.Node
+	nodeRef
+}
+
+// nodeRef lets node.Of find the node behind a Node. Its name keeps it out of the API.
+type nodeRef = node.Ref[node.Node]
+
+// Start starts a node and returns when it serves. Without Join that is at once.
+// With Join it first finds the others and takes over its share. If none of them runs, or their
+// name does not exist, it starts alone after JoinWait. It waits 5 s for an address that accepts
+// connections and hangs up, as a proxy does for a node that has not started.
+//
+// Start returns an error if a member refuses the node and no other lets it in, if one accepts
+// connections but does not answer, or if the DNS server fails. The error has the result for each
+// entry of Join. A client returns when it has the members' table, and never starts alone.
+//
+// ctx bounds only the start, which takes 30 s at most, and with a DataDir as much longer as DataWait.
+// After an error nothing is left running.
+func Start(ctx context.Context, cfg Config) (*Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, cfg.startTime())
+	defer cancel()
+	n, err := start(ctx, cfg)
+	if errors.Is(err, ErrName) && cfg.Name == "" && cfg.DataDir != "" { // the name is from a copy of another node's folder
+		cfg.Name = defaultName()
+		return start(ctx, cfg)
+	}
+	return n, err
+}
+
+func start(ctx context.Context, cfg Config) (*Node, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	complete, err := cfg.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	settings := complete.forNode()
+	settings.Named = cfg.Name != ""
+	n, err := node.Start(ctx, settings)
+	if err != nil {
+		return nil, err
+	}
+	return &Node{node: n, nodeRef: node.RefTo(n)}, nil
+}
+
+// Name returns the node's name.
+func (n *Node) Name() string {
+	return n.node.Name()
+}
+
+// GossipAddr returns the address that the node listens on for gossip. A client has none.
+func (n *Node) GossipAddr() string {
+	return n.node.GossipAddr()
+}
+
+// PeerAddr returns the address that the node listens on for other nodes. A client has none.
+func (n *Node) PeerAddr() string {
+	return n.node.PeerAddr()
+}
+
+// Ready returns nil while the node takes its full part. Otherwise it says why not: the node
+// is joining, leaving or closed, its process was stopped a moment ago, or too few members answer for
+// Config.Fence. It may also have found fewer members than Config.MinMembers, or be alone because the
+// others refuse it. Or other nodes cannot reach it at the addresses that it advertises, see
+// Config.Advertise. It takes some seconds to find that out. A client is ready while a member serves it.
+func (n *Node) Ready() error {
+	return n.node.Ready()
+}
+
+// SetSecrets replaces Config.Secret and Config.OldSecrets while the node runs. Two nodes can
+// talk if they have one secret in common. So change the secret in two rounds: first give each
+// node the new secret, with the old one in old. When all nodes have that, give each the new
+// secret alone. The node then closes its connections to peers that know only the old one.
+func (n *Node) SetSecrets(secret string, old ...string) error {
+	return n.node.SetSecrets(secret, old...)
+}
+
+// OnLeave makes Leave call f before the node refuses calls. That is after the handover, or before it on the
+// last node. A server that passes requests on to the node can finish them there, and close its connections.
+//
+// All such functions run at the same time. Leave waits for them until their context ends. If all other
+// members have left meanwhile, no call can succeed, and the context has ended already. Close calls none.
+//
+// The returned function takes f back.
+func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
+	return n.node.OnLeave(f)
+}
+
+// Leave hands this node's entries over to the others, says goodbye and closes the node. The
+// node answers calls until the others have everything. After that its methods return
+// ErrClosed, and its entries are freed.
+//
+// Leave returns when the node's addresses are free, so that its successor can start, or when
+// ctx ends (after 30 s at most). It waits up to 500 ms more for the entries to be freed.
+// Its error says what was not handed over. Some goroutines may still be ending: Close waits
+// for them. Leave may be called several times and from any goroutine. Only the first call's
+// ctx bounds the work.
+//
+// Give it a context of its own with a timeout. The context that told the application to
+// stop has ended, so with that one nothing is handed over. If the node gives up entries, it logs
+// how many. So does the last node of a cluster, whose Leave returns nil.
+//
+// With Config.DataDir, the node first serves on for about 2 s, but for a quarter of its time at most. If all
+// members are told to leave meanwhile, each saves its entries instead. Saving may take for as long as ctx allows, also
+// beyond the 30 s. The error says if it failed, or was not over when ctx ended. In that case the save goes on: Close
+// waits for it, and so does a second call of Leave, which returns its result.
+//
+// First of all, Leave sends the saves that session stores have in the background, for half of its time at most.
+// A client has nothing else to hand over. It closes after the functions of OnLeave, and Leave returns nil.
+func (n *Node) Leave(ctx context.Context) error {
+	return n.node.Leave(ctx)
+}
+
+// Close stops the node at once, without handing anything over. It frees the entries, also if the
+// application keeps the Node or a Cache. It is safe to call it several times.
+func (n *Node) Close() error {
+	return n.node.Close()
+}

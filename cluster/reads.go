@@ -1,0 +1,129 @@
+package cluster
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Get returns the value of a key, or ErrNotFound. What is in this node's memory is found even if ctx
+// has ended, except while a write of the key is on its way from this node to the key's backup. A read waits for that.
+func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
+	return c.cache.Get(ctx, key)
+}
+
+// GetOrLoad is like Get. If there is no value, it calls load and stores what that returns. The
+// function takes the place of Options.Load, and works like it: of all callers, on all nodes, one at
+// a time runs its load, and the others wait for the result.
+func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx context.Context) (V, error)) (V, error) {
+	return c.cache.GetOrLoad(ctx, key, load)
+}
+
+// GetMany returns the values of the keys that the cache has, with one request to each owner, and
+// loads the others if there is a loader. A key without a value is no error. If some keys fail,
+// GetMany returns the values of the others, and a *KeysError. Below Config.Fence all keys fail.
+func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
+	return c.cache.GetMany(ctx, keys)
+}
+
+// Read is like Get, and also returns the version of the key, when the value expires, and where
+// it came from. If there is no value, it returns ErrNotFound and an Item with a Version.
+func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
+	item, err := c.cache.Read(ctx, key)
+	return itemOf(&item), err
+}
+
+// Wait blocks until a key no longer has the version that the caller has read. Then it returns what the
+// key has, as Read does: if that is no value, the error is ErrNotFound. If the key has changed already,
+// it returns at once. With the Version of a miss, or the zero Version, it waits for a value.
+//
+// Wait compares states, so it cannot miss a write, a Delete, a Clear, an invalidated tag or the
+// value's expiry. That holds while nodes crash, pause, join and leave. An eviction counts as a change,
+// and so does a Touch. A value that comes and goes between two misses may go unseen. Wait runs no loader.
+//
+// While the key's owner does not answer, or this node is below Config.Fence, Wait keeps waiting. It ends with
+// ctx, and returns that context's error. If the last attempt to ask the owner has failed, that is an
+// ErrUnavailable too. The other errors are ErrClosed, those of a bad key, and ErrOverloaded if
+// 100,000 calls wait on this node already.
+func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V], error) {
+	item, err := c.cache.Wait(ctx, key, read.forNode())
+	return itemOf(&item), err
+}
+
+// Watch yields what a key has now, and again after each change, as Wait returns it. A slow loop skips
+// to the newest state, and never sees an older value. ErrNotFound says that the key has no value, and the loop
+// goes on. Any other error is the last one, as when ctx has ended.
+func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], error] {
+	return func(yield func(Item[V], error) bool) {
+		c.cache.Watch(ctx, key)(func(item node.Item[V], err error) bool {
+			return yield(itemOf(&item), err)
+		})
+	}
+}
+
+// Item is what Read knows of a key.
+type Item[V any] struct {
+	Value   V
+	Version Version
+	Expires time.Time // zero: it has no end
+	Source  Source
+	// Deleted comes with ErrNotFound, and says that the key's owner remembers a Delete of the key.
+	// It usually does for 10 minutes. If it is false, the key may still have been deleted.
+	Deleted bool
+}
+
+func itemOf[V any](item *node.Item[V]) Item[V] {
+	return Item[V]{
+		Value:   item.Value,
+		Version: Version{item.Version.Basis()},
+		Expires: item.Expires,
+		Source:  Source{item.Source},
+		Deleted: item.Deleted,
+	}
+}
+
+// Source says where a value came from.
+type Source struct {
+	from node.Source
+}
+
+// String returns "owned", "backup", "near", "peer NAME", "loaded", or "none".
+func (s Source) String() string {
+	return s.from.String()
+}
+
+// Version is what a read has learnt of a key, for SetIf and DeleteIf. A key without a value has one
+// too. Compare versions for equality, or by their Number. They are of no use once all nodes have stopped.
+//
+// The zero Version stands for a key without a value, whatever happened to it before. Only a
+// deletion within Options.KeepDeleted still counts.
+type Version struct{ on protocol.Basis }
+
+func (v Version) forNode() node.Version { return node.VersionOf(v.on) }
+
+// MarshalText returns the version as letters, digits, '-' and '_', for a web form or an ETag.
+func (v Version) MarshalText() ([]byte, error) {
+	return base64.RawURLEncoding.AppendEncode(nil, codec.AppendBasis(nil, v.on)), nil
+}
+
+// UnmarshalText reads what MarshalText has returned.
+func (v *Version) UnmarshalText(text []byte) error {
+	b, err := base64.RawURLEncoding.AppendDecode(nil, text)
+	if err == nil {
+		v.on, err = codec.DecodeBasis(b)
+	}
+	if err != nil {
+		return errors.New("cluster: this is no Version that MarshalText has returned")
+	}
+	return nil
+}
+
+// Number returns a positive number for the version of a value, and 0 for that of a miss. A later value of
+// the key has a higher number, so package lock uses it as a token. docs/guarantees.md has the exceptions.
+func (v Version) Number() int64 { return int64(v.on.Entry) }

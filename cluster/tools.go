@@ -1,0 +1,93 @@
+package cluster
+
+import "context"
+
+// Handle lets f answer what other members Ask this service, each request in a goroutine of
+// its own. The context ends after DefaultLoadTimeout, or when the node is closed. Close waits
+// for f until that deadline. For an answer longer than MaxValue the other member gets an error.
+// Nobody can ask a client.
+func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
+	n.node.Handle(service, f)
+}
+
+// Ask sends a request to a service of another active member, and returns the answer. Like
+// every call it takes RequestTimeout at most. A request may be as long as MaxValue.
+func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
+	return n.node.Ask(ctx, member, service, request)
+}
+
+// CacheNames returns the sorted names of the caches that hold entries on any member. It asks one member
+// after another. If one does not answer or is of an older version, it returns an error and the names
+// that the others have.
+func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
+	return n.node.CacheNames(ctx)
+}
+
+// MaxValue returns the longest value that the cluster takes now: the lowest Config.MaxValue of this
+// node and all members.
+func (n *Node) MaxValue() int {
+	return n.node.MaxValue()
+}
+
+// Delete removes a key of any cache, which the application need not have opened here. It is for
+// tools. It may return ErrNotFound if the key's owner has no value. Otherwise it is like Cache.Delete.
+func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
+	return n.node.Delete(ctx, cacheName, key)
+}
+
+// Where says where a key lives.
+type Where struct {
+	Slot    int      `json:"slot"`
+	Owner   string   `json:"owner"`   // empty if no member is active
+	Backups []string `json:"backups"` // by the table
+	Serving bool     `json:"serving"` // this node is the owner and active
+	Held    *Held    `json:"held"`    // the copy on this node, if any
+}
+
+// Held is the copy that a node has of an entry.
+type Held struct {
+	Kind      string  `json:"kind"` // "owned", "backup", "near" or "staged"
+	Bytes     int     `json:"bytes"`
+	Version   uint64  `json:"version"`
+	Tombstone bool    `json:"tombstone"`
+	Expires   float64 `json:"expires_in_seconds,omitempty"`
+	Lease     float64 `json:"lease_left_seconds,omitempty"`
+}
+
+// Where returns a key's slot, its owner and backups, and this node's copy. It asks no other
+// member.
+func (n *Node) Where(cacheName, key string) Where {
+	w := n.node.Where(cacheName, key)
+	return Where{Slot: w.Slot, Owner: w.Owner, Backups: w.Backups, Serving: w.Serving, Held: (*Held)(w.Held)}
+}
+
+// HotKey is a key that the application reads often.
+type HotKey struct {
+	Cache string
+	Key   string
+	Reads float64 // a second, at least
+}
+
+// HotKeys returns the keys that this node's application reads most, the hottest first. The node
+// counts reads only from the first call until a minute after the last one. So the first call
+// returns nothing.
+func (n *Node) HotKeys() []HotKey {
+	var list []HotKey
+	for _, k := range n.node.HotKeys() {
+		list = append(list, HotKey(k))
+	}
+	return list
+}
+
+// CountUndecodable is for code that keeps bytes in a cache and decodes them itself, as a session
+// store does. It adds a value that could not be decoded to CacheStats.Undecodable, and logs some of
+// them. why must not contain a key or a value.
+func (c *Cache[V]) CountUndecodable(why error) {
+	c.cache.CountUndecodable(why)
+}
+
+// CountRefused is for code that drops a write itself, because it has read that the key is gone. It
+// counts the write in CacheStats like a Set that has returned why: ErrDeleted or ErrMaybeDeleted.
+func (c *Cache[V]) CountRefused(why error) {
+	c.cache.CountRefused(why)
+}

@@ -1,0 +1,132 @@
+package cluster
+
+import (
+	"context"
+	"time"
+	"unsafe"
+
+	"github.com/peercache/peercache/internal/node"
+)
+
+// Set stores a value for the cache's TTL. Once it has returned nil, no node serves an older
+// value, and every backup has the new one. A value that cannot be encoded is never stored. After
+// any other error but ErrTooLarge, ErrOverloaded, ErrFull and ErrDeleted it may still be stored later.
+//
+// One of the options IfAbsent, IfPresent and IfVersion gives it a condition, which the key's owner checks.
+func (c *Cache[V]) Set(ctx context.Context, key string, v V, opts ...SetOption) error {
+	return c.cache.Set(ctx, key, v, optionsForNode(opts)...)
+}
+
+// SetIf is like Set, but only if nothing has changed since a read. If the key was written, deleted
+// or cleared since, it stores nothing and returns ErrChanged. It does the same if the cache cannot
+// tell: when the value was evicted, or a key without a value has moved to another node. Then read
+// again.
+func (c *Cache[V]) SetIf(ctx context.Context, key string, v V, read Version, opts ...SetOption) error {
+	return c.cache.SetIf(ctx, key, v, read.forNode(), optionsForNode(opts)...)
+}
+
+// Write is one Set of a SetMany.
+type Write[V any] struct {
+	Key     string
+	Value   V
+	Options []SetOption
+	// Err is the result. SetMany gives it the error that Set would have returned.
+	Err error
+}
+
+// SetMany stores several values, and is much cheaper than a Set for each. The writes for one owner travel
+// together, and so do the copies for one backup.
+//
+// It is no transaction. Each write succeeds or fails by itself, with the promises and the timeout of a Set.
+// Writes of one key take effect in their order, and others in any order. SetMany returns nil if all have
+// succeeded. Otherwise it wraps the first error, and the field Err tells which have failed.
+func (c *Cache[V]) SetMany(ctx context.Context, writes []Write[V]) error {
+	return c.cache.SetMany(ctx, len(writes), func(i int) node.Write[V] {
+		w := &writes[i]
+		return node.Write[V]{Key: w.Key, Value: w.Value, Options: optionsForNode(w.Options), Err: &w.Err}
+	})
+}
+
+// Touch gives the value of a key a new time to live, from now on. It returns ErrNotFound if
+// there is none. With time.Nanosecond the value ends at once. Unlike Delete, that does not start
+// Options.KeepDeleted.
+func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) error {
+	return c.cache.Touch(ctx, key, ttl)
+}
+
+// Delete removes keys. Once it has returned nil, no node serves a value that they had. If a
+// key fails, the others are still deleted. A *PartialError names the members that have not
+// confirmed yet. If there are several keys, a *KeysError has those that failed.
+func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
+	return c.cache.Delete(ctx, keys...)
+}
+
+// DeleteIf removes a key if nothing has changed since a read, and returns ErrChanged otherwise, as
+// SetIf does. With it, only the holder of a lock can give it back.
+func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error {
+	return c.cache.DeleteIf(ctx, key, read.forNode())
+}
+
+// Remove is a Delete of one key that also reports whether the key had a value. Of all calls that
+// remove one value at the same time, on any nodes, exactly one gets true. It runs no loader, and a
+// value that cannot be decoded counts too.
+//
+// With an error, found is false and means nothing: this call may be the one that removed the value.
+// The errors are those of Delete. There is one more ErrUnavailable, if the key is deleted but the
+// owner's answer was lost, as when it crashed. Like a Delete, the call is sent again then, and may
+// remove a value that was stored in between.
+func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
+	return c.cache.Remove(ctx, key)
+}
+
+// Clear removes every entry of the cache. Once it has returned nil, no node serves a value
+// that was set before the call.
+func (c *Cache[V]) Clear(ctx context.Context) error {
+	return c.cache.Clear(ctx)
+}
+
+// InvalidateTags removes every value that has one of the tags. Once it has returned nil, no node
+// serves such a value that was set before the call. It takes as long for a million values as for
+// one. A *PartialError names the members that have not confirmed yet.
+func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
+	return c.cache.InvalidateTags(ctx, tags...)
+}
+
+// SetOption says how to store one value. See TTL, Tags, IfAbsent, IfPresent and IfVersion.
+type SetOption struct {
+	option node.SetOption // optionsForNode needs this to be the only field
+}
+
+// optionsForNode converts a list without a copy, so that a Set with options allocates no more than one without.
+func optionsForNode(opts []SetOption) []node.SetOption {
+	return *(*[]node.SetOption)(unsafe.Pointer(&opts))
+}
+
+// TTL is how long the value lives, instead of Options.TTL. It must be above zero.
+func TTL(d time.Duration) SetOption {
+	return SetOption{node.TTL(d)}
+}
+
+// Tags are names under which the value can be removed together with others: see
+// Cache.InvalidateTags. A value may have up to 16 different ones.
+func Tags(tags ...string) SetOption {
+	return SetOption{node.Tags(tags...)}
+}
+
+// IfAbsent makes a Set store its value only if the key has none. Otherwise Set returns ErrChanged. Like
+// a plain Set, it is refused after a deletion within Options.KeepDeleted.
+func IfAbsent() SetOption {
+	return SetOption{node.IfAbsent()}
+}
+
+// IfPresent makes a Set replace the key's value, and never create one. Without a value Set returns
+// ErrNotFound. That is an ErrDeleted too if the owner remembers a Delete of the key, see Item.Deleted.
+// It is an ErrMaybeDeleted too if Options.KeepDeleted cannot rule out a recent deletion.
+func IfPresent() SetOption {
+	return SetOption{node.IfPresent()}
+}
+
+// IfVersion makes a Set store its value only if nothing has changed since a read, as SetIf does.
+func IfVersion(read Version) SetOption {
+	return SetOption{node.IfVersion(read.forNode())}
+}

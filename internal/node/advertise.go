@@ -1,0 +1,82 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"strconv"
+	"strings"
+
+	"github.com/peercache/peercache/internal/address"
+)
+
+// advertised is where the other nodes reach this one. Port 0 means the port that it listens on.
+type advertised struct {
+	gossip, peer netip.AddrPort
+	guessed      bool // no setting names the host
+}
+
+// parseAdvertise reads "ip", "ip:gossip" or "ip:gossip,peer".
+func parseAdvertise(text string) (advertised, error) {
+	first, peerText, hasPeer := strings.Cut(text, ",")
+	first = strings.TrimSpace(first)
+	gossip, err := netip.ParseAddrPort(first)
+	if err != nil && !hasPeer {
+		gossip, err = netip.ParseAddrPort(net.JoinHostPort(strings.Trim(first, "[]"), "0"))
+	}
+	var peer uint64
+	if err == nil && hasPeer {
+		peer, err = strconv.ParseUint(strings.TrimSpace(peerText), 10, 16)
+	}
+	host := gossip.Addr().Unmap()
+	if err != nil || host.IsUnspecified() || host.IsMulticast() || host.Zone() != "" {
+		return advertised{}, fmt.Errorf(`cluster: Advertise %q is not the IP address of one host: want "ip", "ip:gossipPort" or "ip:gossipPort,peerPort"`, text)
+	}
+	return advertised{gossip: netip.AddrPortFrom(host, gossip.Port()), peer: netip.AddrPortFrom(host, uint16(peer))}, nil
+}
+
+// advertised returns the addresses that Config.Advertise says, or their defaults.
+func (c Config) advertised(ctx context.Context) (advertised, error) {
+	if c.Advertise != "" {
+		return parseAdvertise(c.Advertise)
+	}
+	peer := boundHost(c.Peer)
+	if peer.IsLoopback() { // only a proxy in front of it makes that reachable
+		peer = netip.Addr{}
+	}
+	gossip := cmp.Or(boundHost(c.Bind), peer)
+	guessed := !gossip.IsValid()
+	if guessed {
+		var err error
+		if gossip, err = address.Choose(ctx, c.Env.Resolver, c.Join); err != nil {
+			return advertised{}, fmt.Errorf("cluster: %w", err)
+		}
+	}
+	return advertised{netip.AddrPortFrom(gossip, 0), netip.AddrPortFrom(cmp.Or(peer, gossip), 0), guessed}, nil
+}
+
+// boundHost returns the address in a host:port. It is invalid if that means all addresses.
+func boundHost(listen string) netip.Addr {
+	a, err := net.ResolveTCPAddr("tcp", listen)
+	if err != nil || a.IP.IsUnspecified() {
+		return netip.Addr{}
+	}
+	return a.AddrPort().Addr().Unmap()
+}
+
+// peerAddr returns the advertised address of the listener for other nodes' requests.
+func (a advertised) peerAddr(ln net.Listener) string {
+	if a.peer.Port() != 0 {
+		return a.peer.String()
+	}
+	_, port, _ := net.SplitHostPort(ln.Addr().String())
+	return net.JoinHostPort(a.peer.Addr().String(), port)
+}
+
+// AdvertisedGossip returns the gossip address in a Config.Advertise, or what is wrong with that.
+func AdvertisedGossip(advertise string) (netip.AddrPort, error) {
+	at, err := parseAdvertise(advertise)
+	return at.gossip, err
+}

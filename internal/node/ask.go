@@ -1,0 +1,84 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/peercache/peercache/internal/node/codec"
+)
+
+// Handle is documented at cluster.Node.Handle.
+func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
+	n.handled.Store(service, &handler{f: f, running: make(chan struct{}, maxLoaders)})
+}
+
+// handler is what Handle was given.
+type handler struct {
+	f         func(ctx context.Context, request string) ([]byte, error)
+	running   chan struct{} // limits how many run at the same time
+	abandoned atomic.Int64  // how many still run after their deadline
+}
+
+// Ask is documented at cluster.Node.Ask.
+func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
+	if n.shut.Load() {
+		return nil, ErrClosed
+	}
+	if err := n.checkValue(len(request)); err != nil {
+		return nil, err
+	}
+	v := n.members.View()
+	i, ok := slices.BinarySearch(v.Ring.Names(), member)
+	if !ok || v.Holders[i].Peer == nil {
+		return nil, fmt.Errorf("%w: no other active member is called %q", ErrUnavailable, member)
+	}
+	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), n.timeout(ctx))
+	if err != nil {
+		return nil, callError(err, member)
+	}
+	return b, nil
+}
+
+// onAsk answers a request of another member's application.
+func (n *Node) onAsk(ctx context.Context, body []byte, done func([]byte, error)) error {
+	service, request, err := codec.DecodeAsk(body)
+	if err == nil {
+		err = n.checkValue(len(request))
+	}
+	if err != nil {
+		return err
+	}
+	if service == permitService {
+		return n.onPermit(request, done)
+	}
+	v, ok := n.handled.Load(service)
+	if !ok {
+		return fmt.Errorf("cluster: %s has no service %q", n.cfg.Name, service)
+	}
+	h := v.(*handler)
+	return n.spawnOneOf(h.running, &h.abandoned, func(_ context.Context, r *run) {
+		ctx, cancel := context.WithTimeout(ctx, n.cfg.HandleTimeout)
+		defer cancel()
+		var answer []byte
+		var err error
+		r.start(n.cfg.HandleTimeout, func() {
+			err = n.call("the function for "+service, func() (err error) {
+				answer, err = h.f(ctx, request)
+				return err
+			})
+		})
+		select {
+		case <-r.returned:
+		case <-r.overdue.C:
+			n.log.Warn("cluster: a function of Handle ignores the end of its context, and is abandoned", "service", service)
+			done(nil, fmt.Errorf("cluster: the function for %s has not returned in time: %w", service, context.DeadlineExceeded))
+			return
+		}
+		if err == nil {
+			err = n.checkValue(len(answer))
+		}
+		done(answer, err)
+	})
+}

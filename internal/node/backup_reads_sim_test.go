@@ -1,0 +1,301 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// heldBy returns keys of the cache "sessions" with that owner and that backup.
+func (h *hang) heldBy(owner, backup, count int) (keys []string) {
+	for i := 0; len(keys) < count; i++ {
+		key := fmt.Sprint("key", i)
+		if w := h.nodes[0].Where("sessions", key); w.Owner == h.nodes[owner].Name() && w.Backups[0] == h.nodes[backup].Name() {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// from returns the value of a key on a node, and its source.
+func (h *hang) from(node int, key string) string {
+	item, err := h.caches[node].Read(context.Background(), key)
+	if err != nil {
+		return err.Error()
+	}
+	return item.Value + " from " + item.Source.String()
+}
+
+func (h *hang) set(key, value string, opts ...cluster.SetOption) {
+	h.T.Helper()
+	if err := h.caches[1].Set(context.Background(), key, value, opts...); err != nil {
+		h.T.Fatal(err)
+	}
+}
+
+func TestSimBackupAnswersFromMemory(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		key, n := h.heldBy(1, 2, 1)[0], h.nodes[2]
+		requests := n.Stats().Requests["get"]
+		for _, value := range []string{"old", "new"} {
+			h.set(key, value)
+			if got := h.from(2, key); got != value+" from backup" {
+				h.Errorf("the backup reads %s", got)
+			}
+		}
+		st := n.Stats()
+		if c := st.Caches["sessions"]; st.Requests["get"] != requests || st.Store.Near.Entries != 0 || c.HitsBackup != 2 || c.HitsOwned != 2 {
+			h.Errorf("%d requests, %+v, %+v", st.Requests["get"]-requests, st.Store.Near, c)
+		}
+	})
+}
+
+// The paused node is the owner of a third of the keys, and the backup of another third.
+func TestSimReadsOutlastAPause(t *testing.T) {
+	slow.Test(t)
+	for name, change := range map[string]func(*cluster.Config){"default": nil, "fence": func(c *cluster.Config) { c.Fence = 2 }} {
+		t.Run(name, func(t *testing.T) {
+			simulateHang(t, change, func(h *hang) {
+				const reads = 900
+				ctx := context.Background()
+				loading, err := cluster.NewCache(h.nodes[1].Node, "sessions", cluster.Options[string]{
+					Load: func(context.Context, string) (string, error) { return "loaded", nil },
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				limit := 50 * time.Millisecond
+				if name == "fence" { // the lease may end before the failover, and a loader would not wait for that
+					limit, loading = cluster.DefaultRequestTimeout, h.caches[1]
+				}
+				for i := range reads + 9 {
+					h.set(fmt.Sprint(i), "v")
+				}
+				var (
+					mu   sync.Mutex // guards took
+					took []time.Duration
+				)
+				h.nodes[0].Freeze()
+				defer h.resume()
+				for i := range reads {
+					h.calls.Go(func() {
+						c, keys, begun := []*cluster.Cache[string]{h.caches[1], h.caches[2], loading}[i%3], []string{fmt.Sprint(i)}, time.Now()
+						got, err := make(map[string]string), error(nil)
+						if i%10 == 0 {
+							keys = append(keys, fmt.Sprint(i+3), fmt.Sprint(i+6), fmt.Sprint(i+9))
+							got, err = c.GetMany(ctx, keys)
+						} else {
+							got[keys[0]], err = c.Get(ctx, keys[0])
+						}
+						if err != nil || slices.ContainsFunc(keys, func(key string) bool { return got[key] != "v" }) {
+							h.Errorf("read %d returns %v, %v", i, got, err)
+						}
+						mu.Lock()
+						defer mu.Unlock()
+						took = append(took, time.Since(begun))
+					})
+					time.Sleep(6 * time.Second / reads)
+				}
+				h.calls.Wait()
+				slices.Sort(took)
+				if p99 := took[reads*99/100]; p99 > limit {
+					h.Errorf("one read in 100 takes %v or more", p99)
+				}
+				if c := h.caches[1].Stats(); c.HedgesWon == 0 || c.Hedged < c.HedgesWon {
+					h.Errorf("%d reads were hedged, and %d won", c.Hedged, c.HedgesWon)
+				}
+			})
+		})
+	}
+}
+
+// The others drop a backup that is cut off, before it has dropped them.
+func TestSimWritesWaitForADroppedBackup(t *testing.T) {
+	ctx := context.Background()
+	for name, write := range map[string]func(c *cluster.Cache[string], key string) error{
+		"delete": func(c *cluster.Cache[string], key string) error { return c.Delete(ctx, key) },
+		"clear":  func(c *cluster.Cache[string], _ string) error { return c.Clear(ctx) },
+		"tag":    func(c *cluster.Cache[string], _ string) error { return c.InvalidateTags(ctx, "tag") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			slow.Test(t)
+			simulateHang(t, nil, func(h *hang) {
+				key := h.heldBy(1, 0, 1)[0]
+				h.set(key, "old", cluster.Tags("tag"))
+				h.Isolate(h.nodes[0])
+				h.must(name, func(context.Context) error { return write(h.caches[2], key) })
+				h.calls.Wait()
+				if left := node.Of(h.nodes[0]).Inside().Members.Leases.Held() - node.Of(h.nodes[0]).Inside().Clock.Uptime(); left > 0 {
+					h.Errorf("the write has returned %v before the backup's lease ends", left)
+				}
+				if got := h.from(0, key); got == "old from backup" {
+					h.Errorf("the backup reads %s", got)
+				}
+			})
+		})
+	}
+}
+
+// No write waits for the lease of a backup that was killed or has left.
+func TestSimGoneBackupHasNoLease(t *testing.T) {
+	slow.Test(t)
+	for _, tt := range []struct {
+		name          string
+		fence         int
+		leaves        bool
+		writesResumed time.Duration
+	}{
+		{"killed", 0, false, time.Second / 2},
+		{"left", 0, true, time.Second / 2},
+		{"killed, fence", 2, false, 2600 * time.Millisecond},
+		{"left, fence", 2, true, time.Second / 2},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			simulateHang(t, func(c *cluster.Config) { c.Fence = tt.fence }, func(h *hang) {
+				key := h.heldBy(1, 0, 1)[0]
+				if tt.leaves {
+					h.Leave(h.nodes[0])
+				} else {
+					h.Crash(false, h.nodes[0])
+				}
+				begun := time.Now()
+				h.set(key, "new")
+				if err := h.caches[2].Clear(context.Background()); err != nil || time.Since(begun) > tt.writesResumed {
+					h.Errorf("a Set and a Clear return %v after %v", err, time.Since(begun))
+				}
+			})
+		})
+	}
+}
+
+// The backup has a write, and its answer is late.
+func TestSimOwnerHoldsBackReads(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		key := h.heldBy(1, 2, 1)[0]
+		h.set(key, "old")
+		late := sim.LAN()
+		late.Latency = 100 * time.Millisecond
+		h.Net.SetLink(h.nodes[2].Host.Name(), h.nodes[1].Host.Name(), late)
+		h.store(h.caches[1], key, "new")
+		time.Sleep(10 * time.Millisecond)
+		if got := h.from(2, key); got != "new from backup" {
+			h.Errorf("the backup reads %s", got)
+		}
+		h.expect(h.caches[:2], key, "new")
+		h.calls.Wait()
+	})
+}
+
+// A write does not go to a backup that hangs, so its key stays readable while it waits.
+func TestSimReadsPassAWriteThatWaits(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		key := h.heldBy(1, 0, 1)[0]
+		h.set(key, "old")
+		h.nodes[0].Freeze()
+		defer h.resume()
+		time.Sleep(time.Second)
+		h.store(h.caches[1], key, "new")
+		time.Sleep(100 * time.Millisecond)
+		h.expect(h.caches[1:], key, "old")
+		h.calls.Wait()
+		h.expect(h.caches[1:], key, "new")
+	})
+}
+
+// A write that reaches the backup late does not live longer there.
+func TestSimEntryEndsFirstAtTheBackup(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		const ttl = 7 * time.Second
+		key, begun := h.heldBy(1, 0, 1)[0], time.Now()
+		h.nodes[0].Freeze()
+		h.calls.Go(func() { h.set(key, "v", cluster.TTL(ttl)) })
+		time.Sleep(600 * time.Millisecond)
+		h.nodes[0].Thaw()
+		h.calls.Wait()
+		if got := h.from(0, key); got != "v from backup" {
+			h.Errorf("the backup reads %s", got)
+		}
+		time.Sleep(ttl + 10*time.Millisecond - time.Since(begun))
+		h.expect(h.caches, key, "")
+	})
+}
+
+// The owner alone has lost an entry.
+func TestSimUpdateOfWhatOnlyTheBackupHas(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		ctx, key := context.Background(), h.heldBy(1, 2, 1)[0]
+		h.set(key, "old")
+		owner := node.Of(h.nodes[1]).Inside()
+		owner.Store.Drop(owner.Caches.Get("sessions").Ref(key), cache.OwnedOnly)
+		item, err := h.caches[2].Read(ctx, key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := h.caches[0].SetIf(ctx, key, "new", item.Version); !errors.Is(err, cluster.ErrChanged) {
+			h.Errorf("a SetIf returns %v", err)
+		}
+		h.expect(h.caches, key, "")
+	})
+}
+
+func TestSimOwnerKeepsWhatTheBackupReads(t *testing.T) {
+	slow.Test(t)
+	simulateHang(t, func(c *cluster.Config) { c.Memory, c.MaxValue = 1<<20, 16<<10 }, func(h *hang) {
+		keys := h.heldBy(1, 2, 1500)
+		read, idle := keys[0], keys[1]
+		for _, key := range keys {
+			h.set(key, string(make([]byte, 2<<10)))
+			_ = h.from(2, read)
+			time.Sleep(50 * time.Millisecond / 2)
+		}
+		if h.nodes[1].Where("sessions", read).Held == nil || h.nodes[1].Where("sessions", idle).Held != nil {
+			h.Errorf("the owner has %v of the key that is read, and %v of an idle one", h.nodes[1].Where("sessions", read).Held, h.nodes[1].Where("sessions", idle).Held)
+		}
+	})
+}
+
+func TestSimTwoBackupsAnswerNoReads(t *testing.T) {
+	simulateHang(t, func(c *cluster.Config) { c.Backups = 2 }, func(h *hang) {
+		key := h.heldBy(1, 2, 1)[0]
+		h.set(key, "v")
+		if got := h.from(2, key); got != "v from peer "+h.nodes[1].Name() {
+			h.Errorf("a backup reads %s", got)
+		}
+	})
+}
+
+// An older member would not wait for a backup lease when it takes a slot.
+func TestSimOlderMemberEndsBackupReads(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		key := h.heldBy(1, 2, 1)[0]
+		h.set(key, "v")
+		old := node.Of(h.nodes[0]).Inside().Members.Self()
+		old.ID, old.Name, old.State, old.Speaks.Minor = 1, "old", roster.Joining, 1
+		old.Gossip, old.Peer = "192.0.2.1:1", "192.0.2.1:2"
+		for _, n := range h.nodes {
+			node.Of(n).Inside().Members.Heard(roster.FromItself, old)
+		}
+		for range 2 {
+			if st := h.nodes[2].Stats(); st.SlotsReadable != 0 || h.from(2, key) == "v from backup" {
+				h.Errorf("%d slots are read at the backup", st.SlotsReadable)
+			}
+			time.Sleep(time.Second)
+		}
+		for _, n := range h.nodes {
+			node.Of(n).Inside().Members.ProcessEnded(old.ID, "")
+		}
+		harness.BackupsRead(t, h.nodes[0].Node, h.nodes[1].Node, h.nodes[2].Node)
+	})
+}

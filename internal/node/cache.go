@@ -1,0 +1,223 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// Cache is a named cache of values of one type, the same on all nodes. Its
+// methods may be called from any goroutine.
+type Cache[V any] struct {
+	n       *Node
+	at      atomic.Pointer[registry.Namespace]
+	o       Options[V]
+	codec   Codec[V]
+	raw     bool          // values are bytes already
+	adopts  bool          // see AdoptEdits
+	loader  *loader       // nil if there is none
+	running chan struct{} // limits the loaders that run at once
+	opened  *registry.Opened
+	plain   bool      // without Options.Clone and Fresh: a hit is returned as it is
+	told    sync.Once // that a value could not be decoded
+	toldTTL sync.Once // that the TTL of a call seems to lack its unit
+}
+
+// namespace returns the namespace that found noted last.
+func (c *Cache[V]) namespace() *registry.Namespace { return c.at.Load() }
+
+// known returns the cache's namespace for a read, which adds no name to the registry.
+func (c *Cache[V]) known() *registry.Namespace {
+	ns := c.at.Load()
+	if ns.Number == registry.Unlisted {
+		if listed := c.n.caches.Get(ns.Name); listed != nil {
+			c.found(listed)
+			return listed
+		}
+	}
+	return ns
+}
+
+// register returns the cache's namespace for a write, a Clear or a Load. It adds the name to
+// the registry.
+func (c *Cache[V]) register() (*registry.Namespace, error) {
+	ns := c.at.Load()
+	if ns.Number != registry.Unlisted {
+		return ns, nil
+	}
+	ns, err := c.n.caches.Add([]byte(ns.Name))
+	if err == nil {
+		c.found(ns)
+	}
+	return ns, err
+}
+
+// found notes the cache's namespace, which may differ from the one before.
+func (c *Cache[V]) found(ns *registry.Namespace) {
+	ns.Opened.Store(c.opened)
+	c.at.Store(ns)
+}
+
+// Name returns the cache's name.
+func (c *Cache[V]) Name() string { return c.namespace().Name }
+
+// Set is documented at cluster.Cache.Set.
+func (c *Cache[V]) Set(ctx context.Context, key string, v V, opts ...SetOption) error {
+	return c.set(ctx, key, v, protocol.Condition{}, opts)
+}
+
+// set is Set. If only is not zero, the options must have no condition.
+func (c *Cache[V]) set(ctx context.Context, key string, v V, only protocol.Condition, opts []SetOption) error {
+	var o writeOp
+	if err := c.prepareSet(ctx, key, v, only, opts, &o); err != nil {
+		return err
+	}
+	return c.n.write(ctx, &o)
+}
+
+// prepareSet makes *o the call of a Set, with its condition. The caller cannot change v before that call
+// returns, so its bytes are not copied.
+func (c *Cache[V]) prepareSet(ctx context.Context, key string, v V, only protocol.Condition, opts []SetOption, o *writeOp) (err error) {
+	o.write.If, err = oneCondition(only, opts)
+	if err != nil {
+		return c.unsent(err)
+	}
+	if c.raw {
+		if b := rawBytes(v); len(b) > 0 && cache.Copies(b) {
+			o.write.Value = b
+			o.write.Borrowed = true
+		}
+	}
+	return c.buildSet(ctx, key, v, opts, o)
+}
+
+// buildSet makes *o a call that stores a value.
+func (c *Cache[V]) buildSet(ctx context.Context, key string, v V, opts []SetOption, o *writeOp) error {
+	if err := c.buildWrite(ctx, codec.KindSet, key, opts, o); err != nil {
+		if o.namespace != nil && errors.Is(err, ErrTooLarge) { // the key was fine, so these are the call's tags
+			o.namespace.Counts.NotStored.Add(1)
+		}
+		return err
+	}
+	if err := c.encodeValue(key, v, o); err != nil {
+		o.namespace.Counts.NotStored.Add(1)
+		return c.unsent(err)
+	}
+	return nil
+}
+
+// encodeValue gives a write its encoded value and that value's tags.
+func (c *Cache[V]) encodeValue(key string, v V, o *writeOp) (err error) {
+	w := &o.write
+	if c.o.Tags != nil {
+		w.Tags, err = appendTags(o.namespace, w.Tags, c.o.Tags(key, v))
+		if err != nil {
+			return err
+		}
+	}
+	if w.Value == nil { // otherwise it is borrowed or adopted
+		w.Value, err = c.codec.Append([]byte{}, v)
+		if err != nil {
+			return err
+		}
+	}
+	return c.n.checkValue(len(w.Value))
+}
+
+// buildWrite makes *o a call that writes a key, with the options of the cache and of the call. Returning it would be slower.
+func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, opts []SetOption, o *writeOp) error {
+	if err := c.n.check(ctx, key); err != nil {
+		return c.unsent(err)
+	}
+	ns, err := c.register()
+	if err != nil {
+		return c.unsent(err)
+	}
+	o.op = op{kind: kind, namespace: ns, key: key, hash: ns.Hasher.Hash(key), writeTimeout: c.o.WriteTimeout}
+	w := &o.write
+	w.Keep = c.o.KeepDeleted
+	if c.o.NeverEvict && kind != codec.KindDelete {
+		w.Pinned = true
+		w.Reserve = c.o.Reserve
+	}
+	w.TTL, w.Tags, err = apply(opts, ns, c.o.TTL)
+	if err != nil {
+		return c.unsent(err)
+	}
+	endsAtOnce := kind == codec.KindTouch && w.TTL == time.Nanosecond
+	if w.TTL != c.o.TTL && lacksUnit(w.TTL) && !endsAtOnce {
+		c.toldTTL.Do(func() { warnOfUnit(c.n.log, "the TTL of a call", w.TTL, "cache", ns.Name) })
+	}
+	return nil
+}
+
+// unsent counts a write that has failed before it was sent, and returns its error.
+func (c *Cache[V]) unsent(err error) error {
+	ns := c.known()
+	ns.Counts.Writes.Add(1)
+	return c.n.wrote(ns, err)
+}
+
+// Touch is documented at cluster.Cache.Touch.
+func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) error {
+	var o writeOp
+	if err := c.buildWrite(ctx, codec.KindTouch, key, []SetOption{TTL(ttl)}, &o); err != nil {
+		return err
+	}
+	return c.n.write(ctx, &o)
+}
+
+// Delete is documented at cluster.Cache.Delete.
+func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
+	if err := c.n.check(ctx, keys...); err != nil {
+		return c.unsent(err)
+	}
+	ns, err := c.register()
+	if err != nil {
+		return c.unsent(err)
+	}
+	return c.n.deleteAll(ctx, ns, keys, c.o.WriteTimeout)
+}
+
+// DeleteIf is documented at cluster.Cache.DeleteIf.
+func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error {
+	var o writeOp
+	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
+		return err
+	}
+	o.write.If = protocol.UnchangedSince(read.on)
+	return c.n.write(ctx, &o)
+}
+
+// Clear is documented at cluster.Cache.Clear.
+func (c *Cache[V]) Clear(ctx context.Context) error {
+	ns, err := c.register()
+	if err != nil {
+		return c.n.wrote(c.namespace(), err)
+	}
+	ns.Counts.Clears.Add(1)
+	return c.n.clear(ctx, ns, protocol.Scope{Cache: ns.Number}, c.o.WriteTimeout)
+}
+
+// InvalidateTags is documented at cluster.Cache.InvalidateTags.
+func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
+	ns := c.known()
+	if slices.Contains(tags, "") {
+		return c.n.wrote(ns, errors.New("cluster: a tag is empty"))
+	}
+	errs := make([]error, len(tags))
+	each(len(tags), func(i int) { errs[i] = c.n.clear(ctx, ns, protocol.Scope{Tag: ns.Tag(tags[i])}, c.o.WriteTimeout) })
+	return c.n.cfg.Errors.joinPartial(tags, errs)
+}
+
+// Namespace returns the cache's entry in the registry, which has its counters.
+func (c *Cache[V]) Namespace() *registry.Namespace { return c.known() }

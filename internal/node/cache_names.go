@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/roster"
+)
+
+// namesService is the service of Ask that every member has for CacheNames. A request is a name, or empty.
+// The answer has some of the names after it, in order, each behind a byte with its length. It is empty at the end.
+const namesService = "\x00caches"
+
+// CacheNames is documented at cluster.Node.CacheNames.
+func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
+	if err := n.check(ctx); err != nil {
+		return nil, err
+	}
+	failed := []error{n.awaitQuorum(ctx)}
+	names := n.ownCacheNames()
+	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
+		switch {
+		case m.State != roster.Active && m.State != roster.Leaving:
+		case !codec.HasCacheNames.In(m.Speaks):
+			failed = append(failed, fmt.Errorf("cluster: all members must be upgraded to list caches, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported))
+		default:
+			more, err := n.cacheNamesOf(ctx, m.Name)
+			names, failed = append(names, more...), append(failed, err)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), errors.Join(failed...)
+}
+
+// awaitQuorum returns errFenced if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
+func (n *Node) awaitQuorum(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, n.timeout(ctx))
+	defer cancel()
+	for n.authority.LacksQuorum() {
+		if n.authority.FencedOff() || ctx.Err() != nil || n.tasks.Context().Err() != nil {
+			return errFenced
+		}
+		n.await(ctx, n.members.View(), firstRetry)
+	}
+	return nil
+}
+
+func (n *Node) ownCacheNames() (names []string) {
+	for _, ns := range n.caches.All() {
+		if n.store.Usage(ns.Number).Entries > 0 {
+			names = append(names, ns.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (n *Node) cacheNamesOf(ctx context.Context, member string) (names []string, err error) {
+	for last := ""; ; last = names[len(names)-1] {
+		page, err := n.Ask(ctx, member, namesService, last)
+		if err != nil || len(page) == 0 {
+			return names, err
+		}
+		for len(page) > 0 {
+			end := 1 + int(page[0])
+			if end > len(page) || len(names) == codec.MaxCaches {
+				return names, fmt.Errorf("cluster: %s has sent a list of caches that is cut short, or has over %d names", member, codec.MaxCaches)
+			}
+			names, page = append(names, string(page[1:end])), page[end:]
+		}
+	}
+}
+
+// onCacheNames answers namesService.
+func (n *Node) onCacheNames(_ context.Context, after string) (page []byte, _ error) {
+	for _, name := range n.ownCacheNames() {
+		if len(page) > 0 && n.checkValue(len(page)+1+len(name)) != nil {
+			break
+		}
+		if name > after {
+			page = append(append(page, byte(len(name))), name...)
+		}
+	}
+	return page, nil
+}

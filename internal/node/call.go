@@ -1,0 +1,149 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// This is the engine for calls on one key. sendToOwner has the loop of call_loop.go repeat the attempt of
+// call_attempt.go, and call_batch.go makes the first attempts of many calls together.
+//
+// A call is passed as three parts: o says which key, w is the write, and a gets the answer. A read has no w,
+// and so takes less stack. In w, the fields Call, Op, Ref and Deadline are left to the engine.
+
+// op is a call on one key, from the application until it is answered.
+type op struct {
+	kind         wire.Kind // codec.KindGet, or that of a write
+	namespace    *registry.Namespace
+	key          string
+	hash         uint64
+	want         codec.Want    // of a read
+	past         retry.Past    // of its attempts
+	writeTimeout time.Duration // of a write: Options.WriteTimeout
+	begun        time.Duration // when its first attempt has begun
+}
+
+// reading returns the read of a key.
+func reading(ns *registry.Namespace, hash uint64, key string, want codec.Want) *op {
+	return &op{kind: codec.KindGet, namespace: ns, key: key, hash: hash, want: want}
+}
+
+// deleting returns the Delete of a key.
+func deleting(ns *registry.Namespace, hash uint64, key string, writeTimeout time.Duration) op {
+	return op{kind: codec.KindDelete, namespace: ns, key: key, hash: hash, writeTimeout: writeTimeout}
+}
+
+func (o *op) ref() cache.Ref {
+	return cache.Ref{Hash: o.hash, Cache: o.namespace.Number, Key: o.key}
+}
+
+// waiting returns the count that the call is part of while it waits.
+func (o *op) waiting() *registry.Waiting {
+	if o.writeTimeout > 0 {
+		return &o.namespace.Lasting
+	}
+	return o.namespace.Waiting
+}
+
+// sendToOwner brings a call to its key's owner, and returns the member that has answered.
+func (n *Node) sendToOwner(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer) (*members.Holder, error) {
+	waiting := o.waiting()
+	if !waiting.Enter() {
+		return nil, errCrowded
+	}
+	defer waiting.Leave()
+	if w == nil {
+		n.noteRead(o.namespace.Name, o.key)
+	}
+	when := n.timingFromNow(ctx, o.writeTimeout)
+	o.begun = when.now
+	var t attempt
+	err := n.attemptUntilAnswered(ctx, o, w, a, &t, when)
+	return t.owner, err
+}
+
+// attemptUntilAnswered makes the attempts of a call, each at the owner that the table names by then.
+// It returns the caller's error. A batch may have begun the first attempt in t.
+func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) error {
+	heldBack := false // says the owner's last answer
+	gaveUp := n.repeat(ctx, when, &o.past, func(when timing) outcome {
+		if t.inBatch {
+			t.inBatch = false
+			n.finish(ctx, o, a, t, when.deadline)
+		} else {
+			n.makeAttempt(ctx, o, w, a, t, when)
+		}
+		if t.err == nil || ctx.Err() == nil {
+			heldBack = a.HeldBack
+		}
+		return n.outcomeOf(o, w, a, t, when.deadline)
+	})
+	if t.barred {
+		return t.err
+	}
+	if gaveUp == nil && t.err == nil {
+		return n.answerError(a)
+	}
+	*a = protocol.Answer{}
+	if gaveUp == nil {
+		gaveUp = n.interrupted(ctx)
+	}
+	switch {
+	case gaveUp == nil, errors.Is(gaveUp, errTimeout) && errors.Is(t.err, wire.ErrOverloaded):
+		return callError(t.err, t.owner.Name)
+	case errors.Is(gaveUp, ErrClosed):
+		return ErrClosed
+	case heldBack && errors.Is(gaveUp, context.DeadlineExceeded):
+		return errHeldBack
+	}
+	return unanswered(t.owner, gaveUp)
+}
+
+// outcomeOf describes a finished attempt for retry.Attempt.Again.
+func (n *Node) outcomeOf(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, deadline time.Duration) outcome {
+	x := retry.Attempt{
+		Call:    o.repetition(w),
+		Lasting: o.writeTimeout > 0,
+		Remote:  t.isRemote(),
+		Err:     t.err,
+		Status:  a.Status,
+		Exists:  a.Exists,
+	}
+	if x.Lasting {
+		x.TimeLeft = deadline-n.clock.Uptime() > lastRetry+slots.Margin(o.writeTimeout)
+	}
+	return outcome{x, t.view}
+}
+
+// needsAnother reports whether a finished attempt of a read would be repeated.
+func (n *Node) needsAnother(o *op, a *protocol.Answer, t *attempt) bool {
+	again, _ := n.outcomeOf(o, nil, a, t, 0).Again()
+	return again
+}
+
+// repetition says what a second execution of the call would do.
+func (o *op) repetition(w *protocol.WriteCall) retry.Call {
+	switch {
+	case w == nil && o.want.Load:
+		return retry.Load
+	case w == nil:
+		return retry.Read
+	case o.kind == codec.KindDelete && w.If.Kind == protocol.Always:
+		return retry.Delete
+	case w.Stamp.Version != 0:
+		return retry.Stamped
+	case w.If.Read.Entry != 0:
+		return retry.Replacement
+	}
+	return retry.Write
+}

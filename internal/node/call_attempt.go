@@ -1,0 +1,226 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// attempt is one try of a call at one member. It has three steps: route chooses the member, begin hands the
+// call over without waiting, and finish waits for the answer. The next attempt of the call uses it again.
+type attempt struct {
+	view    *members.View
+	owner   *members.Holder // nil: the table names none
+	err     error           // why there is no answer
+	barred  bool            // this node has refused the call, and err is for the caller as it is
+	inBatch bool            // a batch has made the first steps
+
+	// In flight at this node:
+	local server.LocalCall // nil: it is not
+	call  protocol.Call
+
+	// In flight at another member:
+	sent    bool
+	request peers.Request
+	fill    protocol.Fill // of a read
+}
+
+func (t *attempt) isRemote() bool { return t.owner != nil && t.owner.Peer != nil }
+
+// makeAttempt takes all steps of an attempt.
+func (n *Node) makeAttempt(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) {
+	*a = protocol.Answer{}
+	if !n.route(o, w, a, t, when.now) {
+		return
+	}
+	if w == nil && t.isRemote() {
+		if backup := o.hedgesAt(t.view); backup != nil {
+			n.readHedged(ctx, o, a, t, backup, when)
+			return
+		}
+	}
+	n.begin(ctx, o, w, a, t, when)
+	t.request.Flush()
+	n.finish(ctx, o, a, t, when.deadline)
+}
+
+// route finds the key's owner in the current table. If it returns false, the attempt has ended here.
+func (n *Node) route(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, now time.Duration) bool {
+	t.view = n.members.View()
+	cleared, unknown := n.clearedWhileWaiting(o, w, now-o.begun)
+	if cleared {
+		t.err = nil
+		a.Status = protocol.Deleted
+		return false
+	}
+	t.err = n.barred(w, t.view)
+	if t.err != nil {
+		t.barred = true
+		return false
+	}
+	if unknown {
+		t.err = errBehind
+		return false
+	}
+	if o.namespace.Number == registry.Unlisted {
+		o.namespace = n.caches.GetOrUnlisted(o.namespace.Name)
+	}
+	t.owner = t.view.Owner(ring.SlotOf(o.hash))
+	if t.owner == nil {
+		t.err = peers.ErrNoConnection
+		return false
+	}
+	return true
+}
+
+// barred returns an error if this node may not make the call at all.
+func (n *Node) barred(w *protocol.WriteCall, v *members.View) error {
+	if n.authority.FencedOff() {
+		return errFenced
+	}
+	if w != nil && w.Pinned {
+		return mayPin(v)
+	}
+	return nil
+}
+
+// begin hands a call to its owner, and does not wait. t.request.Flush must follow before any wait.
+func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) {
+	switch {
+	case !t.isRemote():
+		n.beginHere(o, w, a, t, when)
+		return
+	case w == nil:
+		t.err = n.beginRemoteRead(ctx, o, t, when)
+	default:
+		t.err = n.beginRemoteWrite(ctx, o, w, t, when)
+	}
+	t.sent = t.err == nil
+}
+
+// beginRemoteRead queues the request of a read. The slot notes it, so that the answer may become a near copy.
+func (n *Node) beginRemoteRead(ctx context.Context, o *op, t *attempt, when timing) (err error) {
+	t.fill = n.slots.Begin(o.ref(), o.want.Near, when.now)
+	var room [96]byte // on the stack, and enough for most keys
+	body := codec.AppendGet(room[:0], o.namespace.Name, o.key, &o.want)
+	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.left())
+	return err
+}
+
+// beginRemoteWrite queues the request of a write.
+func (n *Node) beginRemoteWrite(ctx context.Context, o *op, w *protocol.WriteCall, t *attempt, when timing) error {
+	n.stamp(o, w, true)
+	err := fitToOlderOwner(w, t.owner.Peer)
+	if err != nil {
+		return err
+	}
+	buf := n.buffers.Take()
+	defer n.buffers.Give(buf)
+	*buf = codec.AppendWrite((*buf)[:0], o.namespace.Name, o.key, w)
+	t.request, err = t.owner.Peer.Start(ctx, o.kind, *buf, nil, when.left())
+	return err
+}
+
+// endsBefore waits until the attempt has ended or the timer fires, and reports whether the attempt was first.
+// Either way finish must follow.
+func (t *attempt) endsBefore(timer <-chan time.Time) bool {
+	if t.sent {
+		return t.request.EndsBefore(timer)
+	}
+	if t.local == nil || len(t.local) > 0 { // cheaper than a select
+		return true
+	}
+	select {
+	case a := <-t.local:
+		t.local <- a // for finish; a call gets one answer, so there is room
+		return true
+	case <-timer:
+		return false
+	}
+}
+
+// finish waits until the attempt has its answer in *a, or an error in t.err. It does nothing if that is so already.
+func (n *Node) finish(ctx context.Context, o *op, a *protocol.Answer, t *attempt, deadline time.Duration) {
+	if t.local != nil {
+		giveUp := func(call protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(o.hash), call) }
+		t.err = n.awaitHere(ctx, t.local, t.call, a, deadline, giveUp)
+		n.locals.Put(t.local)
+		t.local = nil
+		return
+	}
+	if !t.sent {
+		return
+	}
+	t.sent = false
+	reply, err := t.request.Finish()
+	if err != nil {
+		t.err = err
+		return
+	}
+	t.err = n.takeReply(reply, o, a, t)
+}
+
+// takeReply decodes the answer of another member, and lets this node learn from it.
+func (n *Node) takeReply(reply []byte, o *op, a *protocol.Answer, t *attempt) error {
+	if err := n.decodeAnswer(reply, a, t.owner.ID); err != nil {
+		return err
+	}
+	if o.kind == codec.KindGet && n.listed(o, a) {
+		t.fill.Ref.Cache = o.namespace.Number
+		n.endRead(&t.fill, a, o.want.Load)
+	}
+	if a.Status == protocol.Written {
+		n.clock.Observe(a.Version) // a later deletion needs a higher version, see protocol.Shared.End
+	}
+	return nil
+}
+
+// listed reports whether this node has a number for the cache that was read. If the owner
+// has something of that cache, it gets one.
+func (n *Node) listed(o *op, a *protocol.Answer) bool {
+	if o.namespace.Number == registry.Unlisted && (a.Status == protocol.Found || a.Generation.Count > 0) {
+		if ns, err := n.caches.Add([]byte(o.namespace.Name)); err == nil {
+			o.namespace = ns
+		}
+	}
+	return o.namespace.Number != registry.Unlisted
+}
+
+// endRead takes the owner's answer to a read. The owner may not have heard yet of a Clear
+// that this node knows. Its value then counts as a miss, or the loader here runs without a turn.
+func (n *Node) endRead(fill *protocol.Fill, a *protocol.Answer, load bool) {
+	switch hit := n.slots.End(fill, a); {
+	case hit || a.Status != protocol.Found:
+	case load:
+		*a = protocol.Answer{Status: protocol.Unavailable}
+	default:
+		*a = protocol.Answer{Status: protocol.Missing}
+	}
+}
+
+// ask sends a request that is no call on a key, and waits for the answer.
+func (n *Node) ask(ctx context.Context, p *peers.Peer, kind wire.Kind, request []byte, a *protocol.Answer, atMost time.Duration) error {
+	b, err := p.Call(ctx, kind, request, atMost)
+	if err != nil {
+		return err
+	}
+	return n.decodeAnswer(b, a, p.ID)
+}
+
+// decodeAnswer reads the answer of a member. If that is not the key's owner by its own
+// table, the two nodes tell each other which members they know.
+func (n *Node) decodeAnswer(b []byte, a *protocol.Answer, from protocol.Member) error {
+	digest, err := codec.DecodeAnswer(b, a)
+	if err == nil && a.Status == protocol.NotMine && digest != n.members.View().Table.Digest {
+		n.members.ExchangeSoon(from)
+	}
+	return err
+}

@@ -1,0 +1,75 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
+)
+
+// readGroup is the reads of a batch whose first attempts share one request to another member.
+type readGroup struct {
+	owner *members.Holder
+	calls []*batchCall
+}
+
+// addToGroup adds a read to the last group of its owner, or to a new one.
+func (b *batch) addToGroup(groups []readGroup, c *batchCall) []readGroup {
+	owner := c.attempt.owner
+	at := len(groups) - 1
+	for at >= 0 && groups[at].owner != owner {
+		at--
+	}
+	if at < 0 || len(groups[at].calls) == codec.MaxGetMany {
+		room := min(2*len(b.calls)/len(c.attempt.view.Holders), codec.MaxGetMany)
+		at = len(groups)
+		groups = append(groups, readGroup{owner, make([]*batchCall, 0, room)})
+	}
+	groups[at].calls = append(groups[at].calls, c)
+	return groups
+}
+
+// readGroup sends the request of a group. The reads that this does not answer go on alone.
+func (b *batch) readGroup(ctx context.Context, g readGroup, when timing) {
+	if g.calls[0].namespace.Number != registry.Unlisted { // only a single read gives the cache its number
+		b.askHedged(ctx, g)
+	}
+	for _, c := range g.calls {
+		if !c.done {
+			b.goOnAlone(c, when)
+		}
+	}
+}
+
+// askTogether makes one attempt for all reads of a group, and delivers the answers that are final.
+func (b *batch) askTogether(ctx context.Context, g readGroup) {
+	n, first := b.n, g.calls[0]
+	buf := n.buffers.Take()
+	defer n.buffers.Give(buf)
+	now := n.clock.Uptime()
+	*buf = codec.AppendGetMany(*buf, first.namespace.Name, first.want, len(g.calls))
+	for _, c := range g.calls {
+		c.attempt.fill = n.slots.Begin(c.ref(), c.want.Near, now)
+		*buf = codec.AppendString(*buf, c.key)
+	}
+	reply, err := g.owner.Peer.CallInto(ctx, codec.KindGetMany, *buf, *buf, n.timeout(ctx))
+	if err != nil {
+		return
+	}
+	*buf = reply // the next reply of this size has room
+	answers := codec.NewDecoder(reply)
+	for _, c := range g.calls {
+		a := &c.answer
+		if err := n.decodeAnswer(answers.Bytes(), a, g.owner.ID); err != nil {
+			continue
+		}
+		a.Value = slices.Clip(bytes.Clone(a.Value)) // the reply's memory is used again
+		n.endRead(&c.attempt.fill, a, c.want.Load)
+		if !n.needsAnother(&c.op, a, &c.attempt) {
+			b.deliver(c, g.owner, n.answerError(a))
+		}
+	}
+}

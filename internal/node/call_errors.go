@@ -1,0 +1,98 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// answerError returns the error that an answer stands for, if any.
+func (n *Node) answerError(a *protocol.Answer) error {
+	switch a.Status {
+	case protocol.Found, protocol.Written, protocol.YourTurn, protocol.Loading:
+		return nil
+	case protocol.Missing:
+		return ErrNotFound
+	case protocol.Partial:
+		var names []string
+		for _, id := range a.Unconfirmed {
+			names = append(names, n.members.NameOf(id))
+		}
+		return n.cfg.Errors.NewPartial(names)
+	case protocol.Overloaded:
+		return fmt.Errorf("%w: too many calls wait at the owner", ErrOverloaded)
+	case protocol.Failed:
+		return n.cfg.Errors.NewLoad(a.Err.Error())
+	case protocol.Changed:
+		return ErrChanged
+	case protocol.Deleted:
+		if !a.DeletionKnown {
+			return ErrMaybeDeleted
+		}
+		return ErrDeleted
+	case protocol.OutOfRange:
+		return errOutOfRange
+	case protocol.Full:
+		return ErrFull
+	case protocol.Fenced:
+		return errFenced
+	}
+	if a.HeldBack {
+		return errHeldBack
+	}
+	return fmt.Errorf("%w: the owner did not become active, or not all backups have acknowledged: %w", ErrUnavailable, errTimeout)
+}
+
+// unanswered returns the error of a call that no owner answered.
+func unanswered(h *members.Holder, why error) error {
+	if h == nil || h.Peer == nil { // nobody is the owner, or this node is
+		return fmt.Errorf("%w: no owner answered for the key: %w", ErrUnavailable, why)
+	}
+	return fmt.Errorf("%w: %s, the key's owner, has not answered: %w", ErrUnavailable, h.Name, why)
+}
+
+// callError returns the error of a call that could not be sent to a member, or that it
+// refused.
+func callError(err error, name string) error {
+	var refused *wire.RemoteError
+	switch {
+	case errors.Is(err, wire.ErrOverloaded):
+		return fmt.Errorf("%w: the connection to %s: %w", ErrOverloaded, name, err)
+	case errors.As(err, &refused):
+		return fmt.Errorf("cluster: %s refused: %w", name, err)
+	}
+	return fmt.Errorf("%w: %s: %w", ErrUnavailable, name, err)
+}
+
+// errUnproved ends a write that was sent again, and refused. The first attempt may be the reason.
+var errUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", ErrUnavailable)
+
+// admitDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
+func (o *writeOp) admitDoubt(err error) error {
+	if err == nil || o.writeTimeout == 0 || o.past != retry.InDoubt {
+		return err
+	}
+	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrClosed) || o.answer.Status == protocol.Partial {
+		return err // it leaves open what was done
+	}
+	o.answer = protocol.Answer{Status: protocol.Unavailable}
+	return errUnproved
+}
+
+var (
+	// errStopped is given while a node that was stopped asks what it has missed.
+	errStopped = fmt.Errorf("cluster: the process was stopped, and is asking the members what it missed: %w", wire.ErrNotSent)
+	errFenced  = fmt.Errorf("%w: fewer members answer than Fence", ErrUnavailable)
+)
+
+var errTimeout = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
+
+var errHeldBack = fmt.Errorf("%w: a write of the key waits for a backup: %w", ErrUnavailable, errTimeout)
+
+var errCrowded = fmt.Errorf("%w: more than %d calls for each processor wait", ErrOverloaded, registry.CallsPerProcessor)

@@ -1,0 +1,184 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// A read whose owner is slow also goes to the key's backup (Dean and Barroso, The Tail at Scale, 2013). The
+// request to the owner stays open, because only a hit counts at a backup.
+
+// hedgeAfter is how long a read waits for an owner that is not known to be slow.
+const hedgeAfter = 20 * time.Millisecond
+
+// hedgesAt returns the other member that may answer a read instead of its owner, or nil. Only the owner
+// knows an entry's tags, and decides about loads.
+func (o *op) hedgesAt(v *members.View) *members.Holder {
+	if o.want.Near == protocol.NoLease || o.want.Over != 0 || o.want.Wait {
+		return nil
+	}
+	if h := v.Backup(ring.SlotOf(o.hash)); h != nil && h.Peer != nil {
+		return h
+	}
+	return nil
+}
+
+// hedge calls first, which asks an owner. If that takes long or returns false, it calls second in another
+// goroutine. When one of them returns true, the other's context ends. Both have returned when hedge does.
+// The result says whether second has made up for first.
+func hedge(ctx context.Context, owner *peers.Peer, first, second func(context.Context) bool) (won bool) {
+	h := &hedging{Context: ctx, second: second}
+	ctx = h
+	if owner.Slow.Load() {
+		ctx = h.Slow()
+	}
+	answered := first(ctx)
+	if answered && h.racing == nil {
+		return false
+	}
+	h.Slow()
+	defer h.cancel()
+	if answered {
+		h.cancel()
+	}
+	limit := time.AfterFunc(lastRetry, h.cancel) // the backup may hang, and there may be a new owner to ask
+	defer limit.Stop()
+	won = <-h.result && !answered
+	if won || answered {
+		owner.Slow.Store(won)
+	}
+	return won
+}
+
+// hedging is the context of the request to an owner, and a wire.Impatient. Only the caller's goroutine uses it.
+// Most owners answer in time, so all that the second request needs is made in Slow.
+type hedging struct {
+	context.Context
+	second func(context.Context) bool
+
+	racing context.Context // of both requests, once the second has begun
+	cancel context.CancelFunc
+	result chan bool
+}
+
+func (h *hedging) Value(key any) any {
+	if key == (wire.ImpatientKey{}) {
+		return h
+	}
+	return h.Context.Value(key)
+}
+
+func (*hedging) Patience() time.Duration { return hedgeAfter }
+
+// Slow begins the second request, unless that has begun.
+func (h *hedging) Slow() context.Context {
+	if h.racing == nil {
+		h.racing, h.cancel = context.WithCancel(h.Context)
+		h.result = make(chan bool, 1)
+		go func() { // ends with its request
+			won := h.second(h.racing)
+			h.result <- won
+			if won {
+				h.cancel()
+			}
+		}()
+	}
+	return h.racing
+}
+
+// readHedged begins and finishes an attempt of a read at its owner, and a second one at the backup if the
+// owner is slow. If the backup wins, it becomes t.owner.
+func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, backup *members.Holder, when timing) {
+	var spare *protocol.Answer
+	ns, key, hash := o.namespace, o.key, o.hash // the first request may change o
+	atOwner := func(ctx context.Context) bool {
+		n.begin(ctx, o, nil, a, t, when)
+		t.request.Flush()
+		n.finish(ctx, o, a, t, when.deadline)
+		return t.err == nil && decides(a)
+	}
+	atBackup := func(ctx context.Context) bool {
+		ns.Counts.Hedged.Add(1)
+		spare = new(protocol.Answer)
+		read := reading(ns, hash, key, codec.Want{})
+		second := &attempt{owner: backup}
+		n.begin(ctx, read, nil, spare, second, timing{now: n.clock.Uptime(), deadline: when.deadline})
+		second.request.Flush()
+		n.finish(ctx, read, spare, second, when.deadline)
+		return second.err == nil && spare.Status == protocol.Found
+	}
+	if !hedge(ctx, t.owner.Peer, atOwner, atBackup) {
+		return
+	}
+	ns.Counts.HedgesWon.Add(1)
+	*a = *spare
+	t.owner = backup
+	t.err = nil
+}
+
+// decides reports whether an owner's answer to a read says what became of the key.
+func decides(a *protocol.Answer) bool {
+	switch a.Status {
+	case protocol.NotMine, protocol.NotExecuted, protocol.Unavailable, protocol.Overloaded, protocol.Fenced:
+		return false
+	}
+	return true
+}
+
+// askHedged is askTogether, with the help of the backups if the owner is slow.
+func (b *batch) askHedged(ctx context.Context, g readGroup) {
+	v := b.n.members.View()
+	if !v.BackupsRead() {
+		b.askTogether(ctx, g)
+		return
+	}
+	var spare []found
+	atOwner := func(ctx context.Context) bool {
+		b.askTogether(ctx, g)
+		return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done })
+	}
+	atBackups := func(ctx context.Context) bool {
+		spare = b.askBackups(ctx, v, g.calls)
+		return !slices.ContainsFunc(spare, func(f found) bool { return f.Version == 0 })
+	}
+	hedge(ctx, g.owner.Peer, atOwner, atBackups)
+	for i := range spare {
+		c := g.calls[i]
+		if !c.done && spare[i].Version != 0 {
+			*c.found = spare[i]
+			c.done = true
+			c.namespace.Counts.HedgesWon.Add(1)
+		}
+	}
+}
+
+// askBackups reads the keys of some calls at their backups, and returns the hits beside the calls. It
+// does not change the calls, because their owner is asked at the same time.
+func (b *batch) askBackups(ctx context.Context, v *members.View, calls []*batchCall) []found {
+	hits := make([]found, len(calls))
+	ignored := make([]error, len(calls))
+	byBackup := make(map[*members.Holder][]*batchCall)
+	for i, c := range calls {
+		h := v.Backup(ring.SlotOf(c.hash))
+		if h == nil || h.Peer == nil {
+			continue
+		}
+		second := &batchCall{found: &hits[i], err: &ignored[i]}
+		second.op = *reading(c.namespace, c.hash, c.key, codec.Want{})
+		second.attempt.owner = h
+		byBackup[h] = append(byBackup[h], second)
+		c.namespace.Counts.Hedged.Add(1)
+	}
+	tasks.Each(maps.Keys(byBackup), func(h *members.Holder) { b.askTogether(ctx, readGroup{h, byBackup[h]}) })
+	return hits
+}

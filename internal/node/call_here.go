@@ -1,0 +1,95 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// beginHere gives a call to a slot of this node.
+func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) {
+	if !n.authority.MayAnswerAt(when.now) {
+		t.err = errStopped
+		return
+	}
+	if o.namespace.Number == registry.Unlisted {
+		*a = n.server.UnheardOf(o.namespace.Name, o.key)
+		n.server.Guard(a)
+		return
+	}
+	t.local = n.locals.Get().(server.LocalCall)
+	caller := slots.Caller{Waiter: t.local}
+	deadline := when.deadline - slots.Margin(when.left())
+	if w == nil {
+		get := protocol.Get{
+			From: n.id, Ref: o.ref(), Near: o.want.Near, Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over,
+			Deadline: deadline,
+		}
+		t.call = n.slots.Get(caller, get, when.now)
+		return
+	}
+	n.stamp(o, w, false)
+	write := *w
+	write.Op = codec.OpOf(o.kind)
+	write.Ref = o.ref()
+	write.Deadline = deadline
+	t.call = n.slots.Write(caller, write, when.now)
+}
+
+// callHere starts a call and waits for its answer. giveUp returns false if the answer is
+// on its way.
+func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Duration, start func(slots.Caller) protocol.Call, giveUp func(protocol.Call) bool) error {
+	local := n.locals.Get().(server.LocalCall)
+	defer n.locals.Put(local)
+	deadline := n.clock.Uptime() + atMost
+	call := start(slots.Caller{Waiter: local})
+	return n.awaitHere(ctx, local, call, a, deadline, giveUp)
+}
+
+// timer returns a timer that fires after d. Give it back with stopTimer.
+func (n *Node) timer(d time.Duration) *time.Timer {
+	t, ok := n.timers.Get().(*time.Timer)
+	if !ok {
+		return time.NewTimer(d)
+	}
+	t.Reset(d)
+	return t
+}
+
+func (n *Node) stopTimer(t *time.Timer) {
+	if t.Stop() { // with GODEBUG=asynctimerchan=1, one that has fired may still send
+		n.timers.Put(t)
+	}
+}
+
+// awaitHere waits for the answer to a call that has started.
+func (n *Node) awaitHere(ctx context.Context, local server.LocalCall, call protocol.Call, a *protocol.Answer, deadline time.Duration, giveUp func(protocol.Call) bool) error {
+	select {
+	case *a = <-local:
+		return nil
+	default:
+	}
+	t := n.timer(deadline - n.clock.Uptime() + 2*slots.TickEvery)
+	defer n.stopTimer(t)
+	var err error
+	select {
+	case *a = <-local:
+		return nil
+	case <-ctx.Done():
+		err = ctx.Err()
+	case <-n.tasks.Context().Done():
+		err = ErrClosed
+	case <-t.C:
+		err = errTimeout
+	}
+	if giveUp(call) {
+		return err
+	}
+	*a = <-local
+	return nil
+}

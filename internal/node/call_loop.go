@@ -1,0 +1,93 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/retry"
+)
+
+// The pause between two attempts doubles from firstRetry to lastRetry.
+const (
+	firstRetry = 10 * time.Millisecond
+	lastRetry  = 100 * time.Millisecond
+)
+
+// timing is when an attempt begins, and when its call must end. Both are on the node's clock.
+type timing struct{ now, deadline time.Duration }
+
+func (t timing) left() time.Duration { return t.deadline - t.now }
+
+// timingFromNow returns the timing of a call that begins now.
+func (n *Node) timingFromNow(ctx context.Context, writeTimeout time.Duration) timing {
+	now := n.clock.Uptime()
+	return timing{now: now, deadline: now + n.timeoutWith(ctx, writeTimeout)}
+}
+
+// timeout is how long a call may take.
+func (n *Node) timeout(ctx context.Context) time.Duration { return n.timeoutWith(ctx, 0) }
+
+// timeoutWith is how long a call may take that has a WriteTimeout, or 0 for none.
+func (n *Node) timeoutWith(ctx context.Context, writeTimeout time.Duration) time.Duration {
+	t := max(n.cfg.RequestTimeout, writeTimeout)
+	if d, ok := ctx.Deadline(); ok {
+		t = min(t, time.Until(d))
+	}
+	return t
+}
+
+// outcome is how an attempt has ended. The zero outcome is final. The loop fills in its Past.
+type outcome struct {
+	retry.Attempt
+	view *members.View // has the table that the attempt went by
+}
+
+// repeat is the loop of every call that may need several attempts: calls on a key, listings, counts,
+// a client's clears, and deletions that go on in the background. Only retry.Attempt.Again decides whether
+// another attempt follows. The loop keeps *past up to date.
+//
+// repeat returns nil after a final attempt, even a failed one. Otherwise it returns why it gave up:
+// the error of ctx, ErrClosed or errTimeout.
+func (n *Node) repeat(ctx context.Context, when timing, past *retry.Past, attempt func(timing) outcome) error {
+	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
+		last := attempt(when)
+		last.Past = *past
+		again, next := last.Again()
+		*past = next
+		if !again {
+			return nil
+		}
+		n.await(ctx, last.view, min(pause, when.deadline-n.clock.Uptime()))
+		if err := n.interrupted(ctx); err != nil {
+			return err
+		}
+		when.now = n.clock.Uptime()
+		if when.now >= when.deadline {
+			return errTimeout
+		}
+	}
+}
+
+// interrupted returns the error of ctx if that has ended, or else ErrClosed if the node has.
+func (n *Node) interrupted(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if n.tasks.Context().Err() != nil {
+		return ErrClosed
+	}
+	return nil
+}
+
+// await waits until another table replaces v, at most for that time.
+func (n *Node) await(ctx context.Context, v *members.View, atMost time.Duration) {
+	t := time.NewTimer(max(atMost, 0))
+	defer t.Stop()
+	select {
+	case <-v.Replaced:
+	case <-t.C:
+	case <-ctx.Done():
+	case <-n.tasks.Context().Done():
+	}
+}

@@ -1,0 +1,196 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// This file has what a caller does only because a member speaks an older protocol.
+
+var (
+	errNoReports    = errors.New("cluster: the key's owner speaks protocol 5.0")
+	errNoConditions = errors.New("cluster: the key's owner speaks a protocol before 5.3")
+	// errNoStamps ends a Set that may have been executed, at an owner that cannot check that.
+	errNoStamps = errors.New("the answer of the last owner was lost, and this one speaks protocol 5.0")
+)
+
+// fitToOlderOwner returns an error if a member cannot execute a write. It drops a stamp that the member
+// does not know, unless the write relies on that. After errNoReports the call goes on in removeAtOlderOwner,
+// and after errNoConditions in setAtOlderOwner.
+func fitToOlderOwner(w *protocol.WriteCall, owner *peers.Peer) error {
+	stamped := w.Stamp.Version != 0
+	// An older owner knows IfAbsent, but cannot answer it with a stamp.
+	newCondition := w.If.Kind == protocol.IfPresent || w.If.Kind == protocol.IfAbsent && stamped
+	if !w.Reports && !newCondition && !stamped {
+		return nil
+	}
+	speaks, err := owner.Speaks()
+	if err != nil {
+		return err
+	}
+	if w.Reports && !codec.HasReports.In(speaks) {
+		return errNoReports
+	}
+	if newCondition && !codec.HasConditions.In(speaks) {
+		return errNoConditions
+	}
+	if stamped && !codec.HasStamps.In(speaks) {
+		if w.Stamp.Within != 0 {
+			return errNoStamps
+		}
+		w.Stamp = protocol.Stamp{}
+	}
+	return nil
+}
+
+// setAtOlderOwner goes on with a Set whose condition the owner cannot decide. It reads the key, decides
+// here, and sends a write that depends on the read. The read can be repeated while the owner hangs.
+func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
+	deadline := o.begun + max(n.cfg.RequestTimeout, o.writeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, deadline-n.clock.Uptime())
+	defer cancel()
+	needsValue := o.write.If.Kind == protocol.IfPresent
+	for { // the owner's answers set the pace
+		var f found
+		_, err := n.readWhole(ctx, o.namespace, o.hash, o.key, &f)
+		hasValue := err == nil
+		switch {
+		case errors.Is(err, context.DeadlineExceeded) && n.timeout(ctx) > lastRetry:
+			continue
+		case errors.Is(err, errFenced):
+			return errFenced // without ErrNotFound
+		case !hasValue && !isMiss(err):
+			return o.admitDoubt(err)
+		case o.past == retry.InDoubt && (!hasValue || f.Version > o.write.Stamp.Version): // an attempt at a former owner may be the cause
+			return errUnproved
+		case needsValue && !hasValue:
+			o.answer = protocol.Answer{Status: protocol.Missing, DeletionKnown: f.deleted, AtBackup: f.miss.atBackup}
+			return ErrNotFound
+		case !needsValue && hasValue:
+			o.answer = protocol.Answer{Status: protocol.Changed}
+			return ErrChanged
+		}
+		next := writeOp{op: o.op, write: o.write}
+		next.past = retry.StampRefused
+		next.write.Stamp = protocol.Stamp{}
+		next.write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
+		_, err = n.sendToOwner(ctx, &next.op, &next.write, &next.answer)
+		err = next.admitDoubt(err)
+		if !errors.Is(err, ErrChanged) {
+			o.answer = next.answer
+			return err
+		}
+	}
+}
+
+// removeAtOlderOwner removes a key whose owner does not report. It tries conditional deletions for half
+// of the time. These lose against other writers, are not repeated, and end with their deadline. So
+// if none succeeds, a plain Delete follows.
+func (n *Node) removeAtOlderOwner(ctx context.Context, del op) (bool, error) {
+	counting, cancel := context.WithTimeout(ctx, n.timeoutWith(ctx, del.writeTimeout)/2)
+	defer cancel()
+	for { // the owner's answers set the pace
+		removed, err := n.removeIfUnchanged(counting, del)
+		if err == nil {
+			return removed, nil
+		}
+		if !errors.Is(err, ErrChanged) {
+			break
+		}
+	}
+	o := writeOp{op: del}
+	if _, err := n.sendToOwner(ctx, &o.op, &o.write, &o.answer); err != nil {
+		return false, err
+	}
+	return false, fmt.Errorf("%w: its owner speaks protocol 5.0, and no conditional deletion succeeded", errUncounted)
+}
+
+// removeIfUnchanged reads a key and deletes what it has read.
+func (n *Node) removeIfUnchanged(ctx context.Context, del op) (removed bool, err error) {
+	var f found
+	_, err = n.readWhole(ctx, del.namespace, del.hash, del.key, &f)
+	if err != nil && !isMiss(err) {
+		return false, err
+	}
+	o := writeOp{op: del}
+	o.writeTimeout = 0 // ErrChanged must prove that this call has removed nothing
+	o.write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
+	_, err = n.sendToOwner(ctx, &o.op, &o.write, &o.answer)
+	return f.Version != 0, err
+}
+
+// mayPin returns an error if a member would evict pinned entries.
+func mayPin(v *members.View) error {
+	if m := v.Oldest; m.Name != "" && !codec.HasPinnedValues.In(m.Speaks) {
+		return fmt.Errorf("cluster: all members must be upgraded for NeverEvict, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
+	}
+	return nil
+}
+
+// olderMembersCanList returns an error if the listing must ask a member that cannot list keys.
+func (l *listing) olderMembersCanList() error {
+	for _, m := range members.Query(l.n.members, (*roster.Roster).Others) {
+		asked := m.State == roster.Active || l.filter != nil && m.State == roster.Leaving
+		if asked && !codec.HasKeys.In(m.Speaks) {
+			return fmt.Errorf("cluster: all members must be upgraded to list keys, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
+		}
+	}
+	return nil
+}
+
+// divide shares out the slots from the end of the page up to end. A member below protocol 5.3 lists its copies
+// only by tag. Beside one, a listing without a filter asks each slot's owner alone.
+func (l *listing) divide(v *members.View, end int) (shares []*share) {
+	if l.filter != nil || codec.HasListedCopies.In(v.Oldest.Speaks) {
+		return l.shareWithAll(v, end)
+	}
+	byOwner := make(map[*members.Holder]*share)
+	for slot := l.page.Next.Slot(); slot < end; slot++ {
+		h := v.Owner(slot)
+		s := byOwner[h]
+		if s == nil {
+			s = &share{member: h, ask: codec.ListKeys{
+				Cache: l.namespace.Name, From: max(l.page.Next, codec.SlotStart(slot)), Count: l.count - len(l.page.Keys),
+			}}
+			byOwner[h], shares = s, append(shares, s)
+		}
+		s.ask.Slots = append(s.ask.Slots, slot)
+	}
+	return shares
+}
+
+// membersThatCannotCount returns the members without CountKeys, and the protocol of each.
+func (n *Node) membersThatCannotCount() map[protocol.Member]wire.Version {
+	older := map[protocol.Member]wire.Version{}
+	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
+		if !codec.HasTallies.In(m.Speaks) {
+			older[m.ID] = m.Speaks
+		}
+	}
+	return older
+}
+
+// parksWaits reports whether the member at the other end can park a wait. If not, the key is polled.
+func parksWaits(c *wire.Conn) bool { return codec.HasWaits.In(c.PeerVersion()) }
+
+// marginForOlderOwner returns how much to take off the TTL of a write that keeps the value's end.
+//
+// An owner of protocol 5.0 does not keep the expiry, and counts the TTL from when the write arrives.
+// The read's answer and the write together travel about as long as the read took. So that time is
+// taken off, or a value that is written all the time would never end.
+func (r *round) marginForOlderOwner(w *result) time.Duration {
+	if !w.write.KeepsExpiry {
+		return 0
+	}
+	return r.readTook
+}

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// A Set with Options.WriteTimeout outlasts an owner that hangs, because its stamp makes a second attempt harmless.
+// This file only prepares the attempts of such a Set. Package retry decides whether there is another one.
+
+// isLastingSet reports whether a call is a Set with a WriteTimeout that depends on no read.
+func (o *op) isLastingSet(w *protocol.WriteCall) bool {
+	return o.writeTimeout > 0 && o.kind == codec.KindSet && w.If.Kind != protocol.IfUnchanged
+}
+
+// stamp gives the next attempt of a write the stamp that its past asks for.
+func (n *Node) stamp(o *op, w *protocol.WriteCall, remote bool) {
+	if !o.isLastingSet(w) {
+		return
+	}
+	if o.past == retry.InDoubt {
+		w.Stamp.Within = max(o.writeTimeout, n.cfg.RequestTimeout)
+		return
+	}
+	w.Stamp = protocol.Stamp{}
+	// An attempt at this node cannot lose its answer. Its stamp only lets KeepDeleted notice a Clear.
+	needed := remote || w.Keep > 0
+	if !needed || o.past == retry.StampRefused {
+		return
+	}
+	if version, ok := n.clock.Next(0); ok {
+		w.Stamp = protocol.Stamp{Version: version, Count: n.caches.Of(o.namespace.Number).Count}
+	}
+}
+
+// clearedWhileWaiting reports whether KeepDeleted refuses a Set, because the cache was cleared while the call has
+// waited. The owner refuses only for 5 s after a clear, and a call may take longer. On a client that may not
+// have heard of all clears, the result is unknown.
+func (n *Node) clearedWhileWaiting(o *op, w *protocol.WriteCall, waited time.Duration) (cleared, unknown bool) {
+	if waited == 0 || !o.isLastingSet(w) {
+		return false, false
+	}
+	if o.past == retry.InDoubt { // the Set keeps its first stamp, which shows the owner any later clear
+		return false, false
+	}
+	behind := w.Keep > 0 && n.members.Behind()
+	lastClear := n.caches.Of(o.namespace.Number).Count
+	cleared = lastClear > 0 && n.clock.Age(lastClear) < min(waited, w.Keep)
+	return cleared, behind
+}

@@ -1,0 +1,41 @@
+package node
+
+import (
+	"log/slog"
+	"time"
+)
+
+// Config is a cluster.Config, which documents the fields. It has been checked, and has all its defaults.
+type Config struct {
+	Name           string
+	Cluster        string
+	Bind           string
+	Peer           string
+	Advertise      string
+	Join           []string
+	Client         bool
+	Secret         string
+	OldSecrets     []string
+	Backups        int
+	Zone           string
+	Memory         int64
+	MaxValue       int
+	NearTTL        time.Duration
+	RequestTimeout time.Duration
+	JoinWait       time.Duration
+	Fence          int
+	MinMembers     int
+	DataDir        string
+	DataWait       time.Duration
+	DataTrust      time.Duration
+	DataMaxAge     time.Duration
+	DataOverride   string
+	OnDataWait     func(DataWaiting)
+	Logger         *slog.Logger
+	Observer       Observer
+
+	Named         bool          // the application has chosen Name, so the data folder does not replace it
+	HandleTimeout time.Duration // for a function of Handle
+	Errors        ErrorTypes
+	Env           Env
+}

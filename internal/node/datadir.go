@@ -1,0 +1,141 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/members"
+)
+
+// DataWaiting is documented at cluster.DataWaiting.
+type DataWaiting struct {
+	Nodes   []string
+	Clock   bool
+	Until   time.Time
+	File    string
+	Trusted bool
+}
+
+// reportWait tells the application what the node waits for.
+func (n *Node) reportWait(w members.Waiting) {
+	if n.cfg.OnDataWait == nil {
+		return
+	}
+	waiting := DataWaiting{Nodes: slices.Clone(w.Nodes), Clock: w.Clock, File: w.File, Trusted: w.Trusted}
+	if w.Clock || len(w.Nodes) > 0 {
+		waiting.Until = time.Now().Add(w.Left)
+	}
+	err := n.call("the function OnDataWait", func() error {
+		n.cfg.OnDataWait(waiting)
+		return nil
+	})
+	if err != nil {
+		n.log.Warn("cluster: OnDataWait has failed", "err", err)
+	}
+}
+
+// openFolder opens DataDir, if there is one. A node that was not given a name gets that of its last run.
+func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
+	if c.DataDir == "" {
+		return nil, nil
+	}
+	cfg := datadir.Config{
+		Path: c.DataDir, Keys: datadir.Keys{Cluster: c.Cluster}, MaxAge: c.DataMaxAge, Override: c.DataOverride,
+		Wall: c.Env.Wall, Disk: c.Env.Disk,
+	}
+	if cfg.Wall == nil {
+		cfg.Wall = time.Now
+	}
+	var err error
+	if c.Secret != "" {
+		if cfg.Keys.Secrets, err = deriveKeys(folderKeys, c.Secret, c.OldSecrets); err != nil {
+			return nil, err
+		}
+	}
+	folder, err := datadir.Open(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: DataDir %s: %w", c.DataDir, err)
+	}
+	warnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
+	warnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
+	warnOfUnit(c.Logger, "Config.DataTrust", c.DataTrust)
+	if err := folder.Unlocked(); err != nil {
+		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this folder", "err", err)
+	}
+	note, _ := folder.Found()
+	if !named {
+		c.Name = cmp.Or(note.Name, c.Name)
+	}
+	if c.DataOverride != "" && !note.Overridden && !folder.NamesAside() {
+		c.Logger.Warn("cluster: DataOverride has no effect: the folder has no such file that could be used", "file", c.DataOverride)
+	}
+	return folder, nil
+}
+
+// undoFor bounds the handover of a node whose start has failed.
+const undoFor = 4 * time.Second
+
+// leaveAfterStart is Leave after a start that has failed or was canceled. It returns when the folder is in order: the
+// node may have begun to read its file, or have the only copy of those entries by now.
+func (n *Node) leaveAfterStart(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoFor)
+	defer cancel()
+	_ = n.Leave(ctx) // Start has an error already
+	<-n.hasLeft
+}
+
+var errNotLast = errors.New("cluster: entries were not handed over, and another member may still serve")
+
+// leaveWithFolder does the rest of leaving after the handover, whose error it gets. A node saves what it still has when
+// no other node reaches it any more. It calls warn unless the node is among the last, and its entries are saved.
+func (n *Node) leaveWithFolder(ctx context.Context, handover error, warn func()) {
+	farewell := n.members.Farewell(ctx)
+	n.shut.Store(true)
+	n.members.SayGoodbye(ctx)
+	hungUp := n.hangUp()
+	var memory *datadir.Memory
+	if farewell.Saves {
+		m := n.members.Memory()
+		memory = &m
+		n.saving.Store(farewell.Last)
+	}
+	if farewell.Last {
+		handover = nil
+	} else if handover == nil && n.hasServed() && n.slots.Held() > 0 {
+		handover = errNotLast
+	}
+	saved, err := n.folder.Leave(farewell.Needs, farewell.History, memory)
+	n.folder.Close()
+	if err != nil {
+		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", n.cfg.DataDir, err)
+	}
+	if saved.File != "" {
+		n.logSaved(saved, farewell.Needs)
+	}
+	if !farewell.Last || err != nil {
+		warn()
+	}
+	err = errors.Join(handover, err)
+	n.handoverErr.Store(&err)
+	n.logLeaving("cluster: left", errors.Join(err, hungUp))
+}
+
+func (n *Node) logSaved(saved datadir.Result, needs []datadir.Need) {
+	var all, lost []string
+	for _, x := range needs {
+		if all = append(all, x.Name); x.Fate == datadir.MayServe {
+			lost = append(lost, x.Name)
+		}
+	}
+	slices.Sort(all)
+	n.log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
+	if len(lost) > 0 {
+		n.log.Warn("cluster: the file will be used only together with the files of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
+	}
+}

@@ -1,0 +1,139 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Entry is documented at cluster.Entry.
+type Entry[V any] struct {
+	Value   V
+	Found   bool
+	Expires time.Time
+}
+
+// Editor has the function of an Edit.
+type Editor[V any] interface {
+	Edit(e *Entry[V]) (write bool, err error)
+}
+
+// Edit is documented at cluster.Cache.Edit.
+func (c *Cache[V]) Edit(ctx context.Context, key string, f Editor[V]) error {
+	u := update[V]{c: c, key: key, edit: f}
+	_, err := u.run(ctx)
+	if errors.Is(err, errUnchanged) {
+		return nil
+	}
+	return err
+}
+
+// errUnchanged stands for a function of Edit that writes nothing. Like a function's own error, it
+// counts only once the value that the function has seen is stored.
+var errUnchanged = errors.New("cluster: nothing to write")
+
+// editsOf is the scope of a handle's queues for Edit. Update has its own, because its read does not
+// bring the tags.
+type editsOf[V any] struct{ c *Cache[V] }
+
+// readWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
+func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V], error) {
+	item, err := u.readAtOwner(ctx, r, f)
+	if u.c.loader == nil || !isMiss(err) {
+		return item, err
+	}
+	*f = found{}
+	if item, err = u.c.read(ctx, u.key, f); err != nil {
+		return item, err
+	}
+	if f.Version == 0 { // the value was not stored, so it has no end yet
+		if ttl := u.c.o.TTL; ttl > 0 {
+			r.expires = time.Now().Add(ttl)
+		}
+		return item, nil
+	}
+	var stored found // another caller may have stored the value, with tags of its own
+	if whole, err := u.readAtOwner(ctx, r, &stored); !isMiss(err) {
+		*f = stored
+		return whole, err
+	}
+	return item, nil // it is gone again, so the owner refuses a write
+}
+
+// readAtOwner reads the key without a loader. If there is a value, the round gets its end and tags.
+func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *found) (Item[V], error) {
+	c, ns, begin := u.c, u.namespace, r.n.clock.Uptime()
+	tags, err := c.n.readWhole(ctx, ns, r.hash, u.key, f)
+	r.readTook = r.n.clock.Uptime() - begin
+	var v V
+	if counted(ns, f, err) == nil {
+		if v, err = c.serve(ctx, r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
+			err = ErrNotFound
+		}
+	}
+	item, err := c.item(v, f, err)
+	if err == nil {
+		r.expires, r.tags = item.Expires, tags
+	}
+	return item, err
+}
+
+// applyEdit calls the function of an Edit, and makes *w the write that it asks for.
+func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *result) error {
+	c, e := u.c, Entry[V]{Found: before.found, Expires: before.expires}
+	if e.Found {
+		e.Value = old
+	}
+	switch write, err := u.edit.Edit(&e); {
+	case err != nil:
+		return err
+	case !write:
+		return errUnchanged
+	}
+	keeps := before.found && e.Expires.Equal(before.expires)
+	if !e.Found || !keeps && !e.Expires.IsZero() && time.Until(e.Expires) <= 0 {
+		return c.buildWrite(ctx, codec.KindDelete, u.key, nil, &w.writeOp)
+	}
+	if c.adopts {
+		w.write.Value = rawBytes(e.Value)
+	}
+	if err := c.buildSet(ctx, u.key, e.Value, nil, &w.writeOp); err != nil {
+		return err
+	}
+	w.expires, w.write.KeepsExpiry = e.Expires, keeps
+	if keeps {
+		w.write.TTL = 0 // not Options.TTL, if the value has no end
+	} else if e.Expires.IsZero() && w.write.TTL > 0 {
+		w.expires = time.Now().Add(w.write.TTL)
+	}
+	if err := u.keepTags(before, &w.write); err != nil {
+		u.namespace.Counts.NotStored.Add(1)
+		return c.unsent(err)
+	}
+	return nil
+}
+
+// keepTags adds the old value's tags to a write, except those that Options.Tags gave that value.
+func (u *update[V]) keepTags(before *state, w *protocol.WriteCall) (err error) {
+	c := u.c
+	kept := slices.DeleteFunc(slices.Clone(before.tags), func(tag uint64) bool { return slices.Contains(w.Tags, tag) })
+	if len(kept) == 0 {
+		return nil
+	}
+	if c.o.Tags != nil {
+		old, err := c.codec.Decode(slices.Clip(before.value)) // the function may have changed its own copy
+		if err != nil {
+			return err
+		}
+		for _, name := range c.o.Tags(u.key, old) {
+			derived := u.namespace.Tag(name)
+			kept = slices.DeleteFunc(kept, func(tag uint64) bool { return tag == derived })
+		}
+	}
+	w.Tags, err = appendTags(u.namespace, append(kept, w.Tags...), nil)
+	return err
+}

@@ -1,0 +1,119 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// The harness imports this package, so a test that uses the harness is in package node_test.
+// This file gives it the insides.
+
+const (
+	KeysAtATime    = keysAtATime
+	MaxAbandoned   = maxAbandoned
+	MaxHung        = maxHung
+	MaxKeepDeleted = protocol.MaxKeep
+	MaxLoaders     = maxLoaders
+	MaxTTL         = maxTTL
+	MaxTallied     = maxTallied
+	Patience       = patience
+	PermitService  = permitService
+	QuickFor       = quickFor
+	ShortestPoll   = shortestPoll
+	MaxWaiters     = maxWaiters
+	TallyFor       = tallyFor
+	Tombstone      = tombstone
+)
+
+var (
+	ErrCrowded   = errCrowded
+	ErrHung      = errHung
+	ErrNoFence   = errFenced
+	ErrNoReturn  = errNoReturn
+	ErrUncounted = errUncounted
+	ErrUnproved  = errUnproved
+
+	Each   = each
+	IsMiss = isMiss
+)
+
+type JSONCodec[V any] = jsonCodec[V]
+
+// NodeInside has the parts of a Node.
+type NodeInside struct {
+	Config    *Config
+	ID        protocol.Member
+	Alarm     *tasks.Alarm
+	Clock     *hlc.Clock
+	Authority *authority.Authority
+	Store     *cache.Store
+	Caches    *registry.Registry
+	Slots     *slots.Slots
+	Peers     *peers.Peers
+	Members   *members.Members
+	Server    *server.Server
+	Listener  *wire.Server
+	Hot       *atomic.Pointer[tally]
+	Types     *sync.Map
+	Shut      *atomic.Bool
+	Waiters   *atomic.Int64
+}
+
+func (n *Node) Inside() NodeInside {
+	return NodeInside{
+		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.server, n.listener,
+		&n.hot, &n.types, &n.shut, &n.waits.waiters,
+	}
+}
+
+// CacheInside has the parts of a Cache.
+type CacheInside[V any] struct {
+	Running chan struct{}
+	c       *Cache[V]
+}
+
+func (c *Cache[V]) Inside() CacheInside[V] { return CacheInside[V]{c.running, c} }
+
+func (i CacheInside[V]) Namespace() *registry.Namespace         { return i.c.namespace() }
+func (i CacheInside[V]) Known() *registry.Namespace             { return i.c.known() }
+func (i CacheInside[V]) Register() (*registry.Namespace, error) { return i.c.register() }
+
+// Edits returns the scope of the queues of Edit.
+func (i CacheInside[V]) Edits() any { return editsOf[V]{i.c} }
+
+// AwaitPermit takes the permit for a key, and never gives it back.
+func (i CacheInside[V]) AwaitPermit(ctx context.Context, key string) {
+	ns, _ := i.c.register()
+	i.c.n.awaitPermit(ctx, ns, ns.Hasher.Hash(key))
+}
+
+// Load asks the key's owner for the value, or for the turn to load it.
+func (i CacheInside[V]) Load(ctx context.Context, key string) error {
+	ns := i.c.known()
+	_, err := i.c.n.load(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Load: true}), i.c.loader)
+	return err
+}
+
+// Set is Cache.Set, and returns the hash of the key and the owner's answer.
+func (i CacheInside[V]) Set(ctx context.Context, key string, v V) (uint64, protocol.Answer, error) {
+	var o writeOp
+	err := i.c.buildSet(ctx, key, v, nil, &o)
+	if err == nil {
+		err = i.c.n.write(ctx, &o)
+	}
+	return o.hash, o.answer, err
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/memory"
+)
+
+// This file has the shortcuts that make the Redis listener fast.
+
+// Hit is Get for a key that is in this node's memory, and returns the encoded value. It never waits,
+// and counts no miss.
+func (c *Cache[V]) Hit(key string) ([]byte, bool) {
+	var f found
+	if ns := c.known(); c.n.hit(ns, ns.Hasher.Hash(key), key, &f) {
+		return f.Value, true
+	}
+	return nil, false
+}
+
+// Prefetch makes the next calls on the keys cheaper, and has no other effect. values says whether
+// these calls will read the values.
+func (c *Cache[V]) Prefetch(keys []string, values bool) {
+	var room [memory.PrefetchKeys]uint64
+	hasher := c.known().Hasher
+	for part := range slices.Chunk(keys, len(room)) {
+		for i, key := range part {
+			room[i] = hasher.Hash(key)
+		}
+		c.n.memory.Prefetch(room[:len(part)], values)
+	}
+}
+
+// AdoptEdits makes a handle for bytes store what the function of an Edit leaves, without a copy. Nobody may
+// change these bytes afterwards. Call it before the handle is used.
+func (c *Cache[V]) AdoptEdits() { c.adopts = c.raw }
+
+// Sets is the writes of a SetMany, for a caller that gets them one by one. The zero value has none.
+type Sets struct{ batch *batch }
+
+// Add adds a Set. The cache must be the same until Run. A ttl of 0 means the cache's own. The result is in *err
+// once Run has returned.
+func (s *Sets) Add(ctx context.Context, c *Cache[[]byte], key string, value []byte, ttl time.Duration, err *error) {
+	if s.batch == nil {
+		s.batch = c.n.newBatch(batchWrites)
+	}
+	opts := []SetOption{{ttl: ttl, hasTTL: ttl != 0}}
+	c.addSet(ctx, s.batch, key, value, opts, err)
+}
+
+// Run carries the writes out. There must be one at least. Afterwards s has none.
+func (s *Sets) Run(ctx context.Context) {
+	s.batch.Run(ctx)
+	s.batch = nil
+}

@@ -1,0 +1,55 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/registry"
+)
+
+// This file has what package usersessions needs beside the calls of an application.
+
+// Options returns the cache's options. Do not change them.
+func (c *Cache[V]) Options() *Options[V] { return &c.o }
+
+// WithBackfill opens the cache again, with these Options.Tags and with Options.BackfillTags.
+func (c *Cache[V]) WithBackfill(tags func(key string, v V) []string) (*Cache[V], error) {
+	o := c.o
+	o.Tags = tags
+	o.BackfillTags = true
+	return NewCache(c.n, c.Name(), o)
+}
+
+// WriteTimeout returns how long a write may take.
+func (c *Cache[V]) WriteTimeout() time.Duration {
+	return max(c.n.cfg.RequestTimeout, c.o.WriteTimeout)
+}
+
+// ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a
+// client that may have missed one.
+func (c *Cache[V]) ClearedWithin(d time.Duration) bool {
+	ns := c.known()
+	if ns.Number == registry.Unlisted {
+		return false
+	}
+	cleared := c.n.caches.Of(ns.Number).Count
+	return cleared > 0 && c.n.clock.Age(cleared) < d || c.n.members.Behind()
+}
+
+// Staying reports whether the node has not begun to leave or to close.
+func (c *Cache[V]) Staying() bool { return c.n.errands.Open() && !c.n.shut.Load() }
+
+// Go runs f in a goroutine that Leave waits for, or returns false if the node is not staying. The
+// context of f ends with the node.
+func (c *Cache[V]) Go(f func(context.Context)) bool { return c.n.errands.Go(c.n.tasks, f) }
+
+// CountPostponed adds to CacheStats.Postponed.
+func (c *Cache[V]) CountPostponed() { c.known().Counts.Postponed.Add(1) }
+
+// CountPostponeFailed adds to CacheStats.PostponesFailed, and logs some of the failures.
+func (c *Cache[V]) CountPostponeFailed(why error) {
+	ns := c.known()
+	if count := ns.Counts.PostponesFailed.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
+		c.n.log.Warn("cluster: a background save of a session has failed, so the session ends earlier", "cache", ns.Name, "count", count, "err", why)
+	}
+}

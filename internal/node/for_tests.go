@@ -1,0 +1,66 @@
+package node
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+
+	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// This file has the seams for the test harness.
+
+// Env is what a node takes from its host. A simulation replaces it. Where a field is nil, the
+// node uses the real thing.
+type Env struct {
+	Listen    func(ctx context.Context, network, addr string) (net.Listener, error)
+	Dial      func(ctx context.Context, network, addr string) (net.Conn, error)
+	Transport func(bind string) (memberlist.Transport, error)
+	Resolver  address.Resolver
+	// Wall is the time of day.
+	Wall func() time.Time
+	// Stall is called by the goroutines that act on a timer. While it blocks, the process seems paused.
+	Stall func()
+	// Disk is called before each step in the data folder. An error makes that step fail.
+	Disk func(step string) error
+	// Rings lets nodes share the rings that they compute, to save time.
+	Rings *ring.Recent
+	// Speaks is the version of the protocol that the node's record names, to pose as an older member.
+	Speaks wire.Version
+	// JoinsLater makes Start return while the node is joining.
+	JoinsLater bool
+}
+
+// Seams makes a struct that embeds it a Facade of an Env. A copy of that struct has its own Env.
+type Seams struct{ env Env }
+
+func (s *Seams) behind() *Env { return &s.env }
+
+// Probe tells how far a node has come with joining.
+type Probe struct{ n *Node }
+
+// Probe returns the node's probe.
+func (n *Node) Probe() Probe { return Probe{n} }
+
+// Served returns how many slots the node serves.
+func (p Probe) Served() int { return p.n.slots.Served() }
+
+// Table returns the digest of the node's table, and the number of active members in it.
+func (p Probe) Table() (digest uint64, active int) {
+	table := p.n.members.View().Table
+	return table.Digest, len(table.Active)
+}
+
+// Connected returns to how many members the node has a connection.
+func (p Probe) Connected() (count int) {
+	for _, peer := range p.n.peers.All() {
+		if peer.Connected() {
+			count++
+		}
+	}
+	return count
+}

@@ -1,0 +1,136 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+)
+
+// Get is documented at cluster.Cache.Get.
+func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
+	var f found
+	return c.get(ctx, key, c.loader, &f)
+}
+
+// GetOrLoad is documented at cluster.Cache.GetOrLoad.
+func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx context.Context) (V, error)) (V, error) {
+	if c.o.NeverEvict {
+		return *new(V), ErrNeverEvictLoads
+	}
+	var f found
+	return c.get(ctx, key, c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil), &f)
+}
+
+// get looks into this node's memory first, and then asks the key's owner. With a loader it
+// loads what is not there. *f is zero before.
+func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v V, err error) {
+	ns := c.namespace()
+	if ns.Number == registry.Unlisted { // saves a hit one call
+		ns = c.known()
+	}
+	hash := ns.Hasher.Hash(key)
+	if !c.n.hit(ns, hash, key, f) {
+		if err = c.ask(ctx, ns, hash, key, l, f); err != nil {
+			return v, err
+		}
+	} else if c.plain && !c.raw {
+		if v, ok := f.Decoded.(V); ok {
+			return v, nil
+		}
+	}
+	if c.plain && c.raw {
+		return rawValue[V](f.Value), nil
+	}
+	return c.finish(ctx, hash, key, l, f)
+}
+
+// ask gets a key that is not in this node's memory. *f may have the rest of an attempt to find it
+// there.
+func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, f *found) error {
+	*f = found{}
+	if err := c.n.check(ctx, key); err != nil {
+		return counted(ns, f, err)
+	}
+	ctx, end := c.n.observe(ctx, StepCall, "get", ns.Name)
+	var err error
+	if l == nil {
+		err = c.n.read(ctx, reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL}), f)
+	} else {
+		err = c.load(ctx, hash, key, 0, l, f)
+		ns = c.namespace()
+	}
+	end.with(err)
+	return counted(ns, f, err)
+}
+
+// load loads a key that has no value, or only the one of the version over.
+func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loader, f *found) error {
+	ns, err := c.register()
+	if err == nil {
+		*f, err = c.n.load(ctx, reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: over}), l)
+	}
+	return err
+}
+
+// finish returns the value that was found. If the caller cannot use that, it counts as a miss.
+func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
+	v, err := c.serve(ctx, hash, key, l, f)
+	switch {
+	case err == nil:
+		return v, nil
+	case l == nil:
+		return v, ErrNotFound
+	}
+	err = c.load(ctx, hash, key, f.Version, l, f)
+	return c.reloaded(ctx, hash, key, l, f, err)
+}
+
+// serve returns the value that was found. If it is too old, another one is loaded in the background.
+func (c *Cache[V]) serve(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
+	v, err := c.value(hash, key, l, f)
+	if err == nil && c.o.Fresh > 0 && f.Version != 0 && c.n.clock.Age(f.Version) > spread(c.o.Fresh, f.Version) {
+		c.n.refresh(ctx, reading(c.known(), hash, key, codec.Want{Load: true, Over: f.Version}), c.loader)
+	}
+	return v, err
+}
+
+// spread shortens a time by up to a tenth, by the entry's version. So values that came together
+// are not refreshed together.
+func spread(d time.Duration, version uint64) time.Duration {
+	return d - d/10*time.Duration(ring.Mix(version)%64)/64
+}
+
+// GetMany is documented at cluster.Cache.GetMany.
+func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
+	ns := c.known()
+	if err := c.n.check(ctx, keys...); err != nil {
+		return nil, counted(ns, nil, err)
+	}
+	if c.loader != nil {
+		var err error
+		if ns, err = c.register(); err != nil {
+			return nil, counted(c.namespace(), nil, err)
+		}
+	}
+	r := c.n.readMany(ctx, ns, keys, c.loader)
+	defer r.release()
+	values := make(map[string]V, len(keys))
+	var unusable []int
+	for i, key := range keys {
+		if r.errs[i] != nil {
+			continue
+		}
+		if v, err := c.serve(ctx, r.hashes[i], key, c.loader, &r.got[i]); err == nil {
+			values[key] = v
+		} else {
+			unusable = append(unusable, i)
+		}
+	}
+	if c.loader != nil && len(unusable) > 0 {
+		c.reloadMany(ctx, r, unusable, values)
+	}
+	return values, c.n.cfg.Errors.keysError(keys, r.errs)
+}

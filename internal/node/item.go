@@ -1,0 +1,99 @@
+package node
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Item is documented at cluster.Item.
+type Item[V any] struct {
+	Value   V
+	Version Version
+	Expires time.Time
+	Source  Source
+	Deleted bool
+}
+
+// Read is documented at cluster.Cache.Read.
+func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
+	return c.read(ctx, key, new(found))
+}
+
+// read is Read. *f is zero before, and gets the encoded value.
+func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], error) {
+	v, err := c.get(ctx, key, c.loader, f)
+	switch {
+	case c.loader != nil && isMiss(err):
+		// The loader has found nothing. Only the key's owner knows what a write can depend on.
+		*f = c.miss(ctx, key)
+	case err == nil && f.basis == unfitBasis:
+		// A write must depend on a miss from before the load, or it could undo a Delete.
+		before := c.miss(ctx, key)
+		*f = found{}
+		if v, err = c.get(ctx, key, c.loader, f); err == nil && f.basis == unfitBasis {
+			f.basis = before.basis
+		}
+	}
+	return c.item(v, f, err)
+}
+
+// item returns what a read has learnt.
+func (c *Cache[V]) item(v V, f *found, err error) (Item[V], error) {
+	item := Item[V]{Value: v, Version: Version{f.basis}, Deleted: f.deleted}
+	if err == nil {
+		if item.Source = f.source; f.source == (Source{}) {
+			item.Source.kind = f.Kind.String()
+		}
+	}
+	if f.Version != 0 {
+		item.Version = Version{protocol.Basis{Entry: f.Version}}
+	}
+	if f.Expires != 0 {
+		item.Expires = time.Now().Add(f.Expires - c.n.clock.Uptime())
+	}
+	if item.Version == (Version{}) {
+		// Nothing is known about this miss. The owner refuses a write that depends on this version.
+		item.Version = Version{protocol.Basis{Owner: c.n.id, Taken: math.MaxUint64}}
+	}
+	return item, err
+}
+
+// miss asks a key's owner about a key without a value. The result is zero if there is a value by
+// now, because the caller has not seen that.
+func (c *Cache[V]) miss(ctx context.Context, key string) (f found) {
+	ns := c.known()
+	if err := c.n.read(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL}), &f); !isMiss(err) {
+		return found{}
+	}
+	return f
+}
+
+// readWhole asks a key's owner for its value and its tags. It takes no lease, because the write that
+// follows would have to revoke that. *f is zero before.
+func (n *Node) readWhole(ctx context.Context, ns *registry.Namespace, hash uint64, key string, f *found) (tags []uint64, err error) {
+	ctx, end := n.observe(ctx, StepCall, "get", ns.Name)
+	defer func() { end.with(err) }()
+	var a protocol.Answer
+	o := reading(ns, hash, key, codec.Want{Near: protocol.NoLease})
+	h, err := n.sendToOwner(ctx, o, nil, &a)
+	return a.Tags, n.heard(o, h, &a, err, f)
+}
+
+// SetIf is documented at cluster.Cache.SetIf.
+func (c *Cache[V]) SetIf(ctx context.Context, key string, v V, read Version, opts ...SetOption) error {
+	return c.set(ctx, key, v, IfVersion(read).only, opts)
+}
+
+// Version is documented at cluster.Version.
+type Version struct{ on protocol.Basis }
+
+// VersionOf is the inverse of Basis.
+func VersionOf(on protocol.Basis) Version { return Version{on} }
+
+// Basis returns what a write with this version depends on.
+func (v Version) Basis() protocol.Basis { return v.on }

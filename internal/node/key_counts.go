@@ -1,0 +1,204 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+const (
+	// tallyService is the service of Ask that every member has for CountKeys.
+	tallyService = "\x00tally"
+	// tallySweep is how many entries a member reads to free those that have ended, before it counts the rest as they are.
+	tallySweep = 1 << 14
+)
+
+// KeyCount is documented at cluster.KeyCount.
+type KeyCount struct {
+	Keys     int
+	Expiring int
+	MeanTTL  time.Duration
+}
+
+// CountKeys is documented at cluster.Node.CountKeys.
+func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
+	if err := n.check(ctx); err != nil {
+		return nil, err
+	}
+	if len(caches) > codec.MaxTallied {
+		return nil, fmt.Errorf("%w: CountKeys has got %d caches, and the limit is %d", ErrTooLarge, len(caches), codec.MaxTallied)
+	}
+	var ask codec.Tally
+	for _, name := range caches {
+		ask.Caches = append(ask.Caches, []byte(name))
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.timeout(ctx))
+	defer cancel()
+	var (
+		counts []KeyCount
+		err    error
+	)
+	_ = n.repeat(ctx, n.timingFromNow(ctx, 0), new(retry.Past), func(timing) outcome { // the last attempt's error says more
+		if err != nil && n.shut.Load() {
+			return outcome{}
+		}
+		v := n.members.View()
+		counts, err = n.countInTable(ctx, v, ask)
+		if errors.Is(err, ErrUnavailable) && !errors.Is(err, errors.ErrUnsupported) { // slots may be on their way to a new owner
+			return outcome{retry.Attempt{Call: retry.Read, Status: protocol.NotExecuted}, v}
+		}
+		return outcome{}
+	})
+	return counts, err
+}
+
+// countInTable returns as soon as the answers cover all slots. So it asks nobody if this node has a copy of all.
+func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tally) ([]KeyCount, error) {
+	type answer struct {
+		from protocol.Member
+		codec.Tallied
+		err error
+	}
+	c := census{table: v.Table.Digest, caches: len(ask.Caches)}
+	if c.add(n.id, n.tally(ask)); c.slots() == cache.Slots {
+		return c.sums(), nil
+	}
+	answers, asked, request := make(chan answer, len(v.Holders)), 0, string(codec.AppendTally(nil, ask))
+	why := fmt.Errorf("%w: some slots are not served now, so their keys cannot be counted", ErrUnavailable)
+	older := n.membersThatCannotCount()
+	for _, h := range v.Holders {
+		if h.Peer == nil {
+			continue
+		}
+		if speaks, ok := older[h.ID]; ok {
+			why = fmt.Errorf("cluster: %s speaks protocol %s, and cannot count its keys: %w", h.Name, speaks, errors.ErrUnsupported)
+			continue
+		}
+		asked++
+		go func() { // ends with ctx
+			a := answer{from: h.ID}
+			b, err := n.Ask(ctx, h.Name, tallyService, request)
+			if a.err = err; err == nil {
+				a.Tallied, a.err = codec.DecodeTallied(b)
+			}
+			answers <- a
+		}()
+	}
+	for range asked {
+		if a := <-answers; a.err != nil {
+			why = fmt.Errorf("%w: the keys of a member cannot be counted: %w", ErrUnavailable, a.err)
+		} else if c.add(a.from, a.Tallied); c.slots() == cache.Slots {
+			return c.sums(), nil
+		}
+	}
+	return nil, why
+}
+
+// census collects the answers for one table. An owner's own part replaces those of its backups.
+type census struct {
+	table  uint64
+	caches int
+	parts  map[protocol.Member][]codec.TalliedPart // by owner
+	own    map[protocol.Member]bool
+}
+
+func (c *census) add(from protocol.Member, t codec.Tallied) {
+	if c.parts == nil {
+		c.parts, c.own = map[protocol.Member][]codec.TalliedPart{}, map[protocol.Member]bool{}
+	}
+	for _, p := range t.Parts {
+		switch {
+		case t.Table != c.table || len(p.Caches) != c.caches || c.own[p.Owner]:
+		case p.Owner == from:
+			c.parts[from], c.own[from] = []codec.TalliedPart{p}, true
+		default:
+			c.parts[p.Owner] = append(c.parts[p.Owner], p)
+		}
+	}
+}
+
+func (c *census) slots() (count int) {
+	for _, parts := range c.parts {
+		for _, p := range parts {
+			count += p.Slots
+		}
+	}
+	return count
+}
+
+func (c *census) sums() []KeyCount {
+	counts := make([]KeyCount, c.caches)
+	for i := range counts {
+		k, left := &counts[i], 0.0
+		for _, parts := range c.parts {
+			for _, p := range parts {
+				x := p.Caches[i]
+				k.Keys, k.Expiring, left = k.Keys+x.Keys, k.Expiring+x.Expiring, left+float64(x.MeanMillis)*float64(x.Expiring)
+			}
+		}
+		k.MeanTTL = time.Duration(left/float64(max(k.Expiring, 1))) * time.Millisecond
+	}
+	return counts
+}
+
+// onTally answers tallyService.
+func (n *Node) onTally(_ context.Context, request string) ([]byte, error) {
+	ask, err := codec.DecodeTally([]byte(request))
+	if err != nil {
+		return nil, err
+	}
+	return codec.AppendTallied(nil, n.tally(ask)), nil
+}
+
+// tally counts the slots that this node serves, or could answer reads of as their backup. It returns no
+// part if one of them has changed hands meanwhile, or if the node may have missed writes.
+func (n *Node) tally(ask codec.Tally) codec.Tallied {
+	v := n.members.View()
+	numbers := make([]uint32, len(ask.Caches))
+	for i, name := range ask.Caches {
+		numbers[i] = cache.MaxCaches
+		if ns := n.caches.Get(string(name)); ns != nil {
+			numbers[i] = ns.Number
+		}
+	}
+	sums, counted, examined := make([][]cache.Tally, len(v.Holders)), make([]int, len(v.Holders)), 0
+	for slot := range cache.Slots {
+		holders, access, role := v.Ring.Holders(slot), n.slots.Access(slot), slots.Backing
+		if len(holders) == 0 {
+			continue
+		}
+		owner := holders[0]
+		if v.Holders[owner].Peer == nil {
+			role = slots.Served
+		}
+		if access&role == 0 || v.Holders[holders[len(holders)-1]].Peer != nil && role == slots.Backing {
+			continue
+		}
+		if counted[owner]++; sums[owner] == nil {
+			sums[owner] = make([]cache.Tally, len(numbers))
+		}
+		if examined += n.store.Tally(sums[owner], slot, numbers, examined < tallySweep); !n.slots.Unchanged(slot, access) {
+			return codec.Tallied{}
+		}
+	}
+	t := codec.Tallied{Table: v.Table.Digest}
+	for owner, sum := range sums {
+		if sum == nil || !n.authority.MayAnswer() {
+			continue
+		}
+		p := codec.TalliedPart{Owner: v.Holders[owner].ID, Slots: counted[owner]}
+		for _, s := range sum {
+			p.Caches = append(p.Caches, codec.KeyCount{Keys: s.Keys, Expiring: s.Expiring, MeanMillis: int64(s.Left / float64(max(s.Expiring, 1)))})
+		}
+		t.Parts = append(t.Parts, p)
+	}
+	return t
+}

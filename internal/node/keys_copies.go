@@ -1,0 +1,52 @@
+package node
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// shareWithAll returns a share for each member of the table, with all slots from the end of the page up to
+// end. Leaving members are asked too, because they keep their copies for some time.
+func (l *listing) shareWithAll(v *members.View, end int) (shares []*share) {
+	ask := codec.ListKeys{Cache: l.namespace.Name, From: l.page.Next, Count: l.count - len(l.page.Keys)}
+	if l.filter == nil {
+		ask.Table = v.Table.Digest
+	}
+	for slot := ask.From.Slot(); slot < end; slot++ {
+		ask.Slots = append(ask.Slots, slot)
+	}
+	if len(v.Holders) == 0 {
+		return []*share{{ask: ask}}
+	}
+	for _, id := range v.Table.Members {
+		shares = append(shares, &share{member: l.n.holderOf(v, id), ask: ask})
+	}
+	return shares
+}
+
+// holderOf returns the way to a member of the table, or nil if the member has gone since.
+func (n *Node) holderOf(v *members.View, id protocol.Member) *members.Holder {
+	if i := slices.IndexFunc(v.Holders, func(h members.Holder) bool { return h.ID == id }); i >= 0 {
+		return &v.Holders[i]
+	}
+	if id == n.id {
+		return &members.Holder{ID: id, Name: n.Name()}
+	}
+	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
+		if p := n.peers.Get(id); m.ID == id && p != nil {
+			return &members.Holder{ID: id, Name: m.Name, Peer: p}
+		}
+	}
+	return nil
+}
+
+// distinct sorts keys, and keeps one of those that several members have listed.
+func distinct(keys []codec.ListedKey) []codec.ListedKey {
+	slices.SortFunc(keys, func(a, b codec.ListedKey) int { return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(a.Key, b.Key)) })
+	return slices.Compact(keys)
+}

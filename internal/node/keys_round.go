@@ -1,0 +1,180 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// listing fills one page of keys, in rounds. A round takes the next slots, and asks every member
+// for them, because a backup or a lease holder may serve a key that its owner has evicted. The page then grows
+// up to the first position that a member has not covered. So exactly one round counts for each position, whatever
+// happens to the table in between.
+type listing struct {
+	n         *Node
+	namespace *registry.Namespace
+	filter    *codec.TagFilter // nil: all keys
+	count     int
+	page      codec.KeyPage
+	full      bool
+}
+
+// kind returns the kind of the listing's requests.
+func (l *listing) kind() wire.Kind {
+	if l.filter != nil {
+		return codec.KindTaggedKeys
+	}
+	return codec.KindKeys
+}
+
+// share is what one member is asked in a round, and what it answers.
+type share struct {
+	member *members.Holder
+	ask    codec.ListKeys
+	piece  codec.KeysPiece // after an error it is stalled at ask.From
+	err    error
+}
+
+// widen is by how much the slots of a round multiply if those of the last did not fill the page.
+const widen = 8
+
+// fill runs rounds until the page is full or the keys end. Like a read, it waits for an owner that
+// does not serve. If the owners answer but find little, it settles for a short page.
+func (l *listing) fill(ctx context.Context) error {
+	n := l.n
+	if !l.namespace.Waiting.Enter() {
+		return errCrowded
+	}
+	defer l.namespace.Waiting.Leave()
+	when := n.timingFromNow(ctx, 0)
+	halfTime := when.deadline - when.left()/2
+	slots := l.guessSlots()
+	var (
+		impossible error
+		stalled    *share
+	)
+	gaveUp := n.repeat(ctx, when, new(retry.Past), func(when timing) outcome {
+		for { // an attempt goes on while its rounds make progress
+			impossible = l.possible(ctx)
+			if impossible != nil {
+				return outcome{}
+			}
+			v := n.members.View()
+			stalled = l.round(ctx, v, slots, when.deadline-n.clock.Uptime())
+			if stalled != nil {
+				return outcome{retry.Attempt{Call: retry.Read, Err: stalled.err, Status: protocol.NotExecuted}, v}
+			}
+			if l.full || l.page.Next == codec.EndPosition || n.clock.Uptime() >= halfTime {
+				return outcome{}
+			}
+			slots = min(widen*slots, cache.Slots)
+		}
+	})
+	if impossible != nil || stalled == nil {
+		return impossible
+	}
+	return l.stalledError(ctx, stalled, gaveUp)
+}
+
+// stalledError returns the error of a listing that a share has held up. gaveUp is the result of Node.repeat.
+func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) error {
+	why := cmp.Or(gaveUp, l.n.interrupted(ctx))
+	switch {
+	case errors.Is(why, ErrClosed), why == nil && l.n.shut.Load():
+		return ErrClosed
+	case why == nil, errors.Is(why, errTimeout) && errors.Is(s.err, wire.ErrOverloaded):
+		return callError(s.err, s.member.Name)
+	case s.member == nil:
+		return fmt.Errorf("%w: no member owns the keys: %w", ErrUnavailable, why)
+	}
+	return fmt.Errorf("%w: %s has not listed its keys: %w", ErrUnavailable, s.member.Name, why)
+}
+
+// possible returns an error if a listing cannot be complete now.
+func (l *listing) possible(ctx context.Context) error {
+	n := l.n
+	if err := n.check(ctx); err != nil {
+		return err
+	}
+	if n.authority.FencedOff() {
+		return errFenced
+	}
+	return l.olderMembersCanList()
+}
+
+// guessSlots estimates how many slots fill the page, from the entries that this node has. So a large
+// cache lists few slots for a page, and a small one needs one round. A wrong guess only costs time.
+func (l *listing) guessSlots() int {
+	v := l.n.members.View()
+	entries := int64(l.n.store.Usage(l.namespace.Number).Entries)
+	if entries == 0 || l.filter != nil {
+		return cache.Slots
+	}
+	keys := int64(l.count + l.count/4 + 8) // the margin saves most second rounds
+	return int(min(keys*int64(v.Owned+v.Backing)/entries+2, cache.Slots))
+}
+
+// round extends the page by at most so many slots. It returns the share that has held the page up, if any.
+func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout time.Duration) (stalled *share) {
+	end := min(l.page.Next.Slot()+slots, cache.Slots)
+	shares := l.divide(v, end)
+	if len(shares) == 1 {
+		l.ask(ctx, v, shares[0], timeout)
+	} else {
+		each(len(shares), func(i int) { l.ask(ctx, v, shares[i], timeout) })
+	}
+	next := codec.SlotStart(end)
+	for _, s := range shares {
+		l.page.Keys = append(l.page.Keys, s.piece.Keys...)
+		if s.piece.Next < next {
+			next, stalled = s.piece.Next, s
+		}
+	}
+	l.page.Keys, l.page.Next = distinct(l.page.Keys), next
+	l.page.Cut(l.count)
+	l.full = l.page.Next < next || len(l.page.Keys) >= l.count
+	if l.full || stalled == nil || !stalled.piece.Stalled {
+		return nil
+	}
+	return stalled
+}
+
+// ask gets the answer to a share from its member, which may be this node.
+func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout time.Duration) {
+	n := l.n
+	switch {
+	case s.member == nil:
+		s.err = peers.ErrNoConnection
+	case s.member.Peer == nil && l.filter != nil:
+		s.piece = n.server.ListTagged(l.tagged(v, s))
+	case s.member.Peer == nil:
+		s.piece = n.server.ListKeys(s.ask)
+	default:
+		var b []byte
+		if l.filter != nil {
+			b = codec.AppendListTagged(nil, l.tagged(v, s))
+		} else {
+			b = codec.AppendListKeys(nil, s.ask)
+		}
+		if b, s.err = s.member.Peer.Call(ctx, l.kind(), b, timeout); s.err == nil {
+			s.piece, s.err = codec.DecodeKeysPiece(b, s.ask)
+		}
+		if s.piece.Stalled && s.piece.Digest != n.members.View().Table.Digest {
+			n.members.ExchangeSoon(s.member.ID)
+		}
+	}
+	if s.err != nil {
+		s.piece.Next, s.piece.Stalled = s.ask.From, true
+	}
+}

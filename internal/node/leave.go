@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/members"
+)
+
+// Leave is documented at cluster.Node.Leave.
+func (n *Node) Leave(ctx context.Context) error {
+	leaving, cancel := context.WithTimeout(ctx, members.LeaveFor)
+	defer cancel()
+	if n.folder == nil {
+		ctx = leaving
+	}
+	if n.cfg.Client {
+		n.handoverErr.Store(new(error)) // it cannot fail, even if ctx has ended
+	}
+	warn := func() {}
+	if !n.quit.Swap(true) {
+		warn = sync.OnceFunc(n.logGivenUp)
+		go n.leave(leaving, warn) // ends with Close, soon after its context unless a Load ignores its own
+	}
+	select {
+	case <-n.hasLeft:
+		n.awaitClosed(ctx)
+	case <-ctx.Done():
+		if !n.saving.Load() {
+			warn() // the process may end before leave gets to it
+		}
+	}
+	switch err := n.handoverErr.Load(); {
+	case err == nil:
+		return fmt.Errorf("cluster: leaving is not over: %w", ctx.Err())
+	case !n.errands.Finished():
+		return errors.Join(*err, errErrands)
+	default:
+		return *err
+	}
+}
+
+var errErrands = errors.New("cluster: left before all background saves of sessions were confirmed, so these may end early")
+
+// finishErrands waits for the work of session stores, for half of the time of ctx at most. Below the fence that work
+// cannot succeed.
+func (n *Node) finishErrands(ctx context.Context) {
+	end, _ := ctx.Deadline()
+	ctx, cancel := context.WithTimeout(ctx, time.Until(end)/2)
+	defer cancel()
+	n.tasks.Go(func(context.Context) { // ends with ctx
+		n.members.AwaitFencedOff(ctx)
+		cancel()
+	})
+	n.errands.Finish(ctx)
+}
+
+// awaitClosed waits for Close, but not for long: a loader that ignores its context holds that up.
+func (n *Node) awaitClosed(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+	defer cancel()
+	select {
+	case <-n.done:
+	case <-ctx.Done():
+	}
+}
+
+// closeFor is the part of the time that is kept for the goodbye and for closing. It is a
+// quarter at most.
+const closeFor = 1500 * time.Millisecond
+
+// handoverTime is ctx without the time that is kept for closing.
+func handoverTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	end, _ := ctx.Deadline()
+	return context.WithDeadline(ctx, end.Add(-min(closeFor, time.Until(end)/4)))
+}
+
+// leave does the work of Leave. It calls warn when the handover has ended.
+func (n *Node) leave(ctx context.Context, warn func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(n.tasks.Context(), cancel)
+	defer stop()
+	n.logLeaving("cluster: leaving", nil)
+	handing, cancel := handoverTime(ctx)
+	defer cancel()
+	n.finishErrands(handing)
+	owners := n.Ring()
+	isLast := len(owners) == 1 && owners[n.cfg.Name] > 0 // then nobody serves its keys after the handover
+	if isLast {
+		n.runOnLeave(handing)
+	}
+	err := n.members.HandOver(handing)
+	n.events.handedOver(n.slots.HandedOver())
+	if !isLast {
+		n.runOnLeave(handing)
+	}
+	n.services.leave(handing)
+	if n.folder != nil {
+		n.leaveWithFolder(ctx, err, warn)
+	} else {
+		warn()
+		n.handoverErr.Store(&err)
+		n.shut.Store(true)
+		n.members.SayGoodbye(ctx)
+		n.logLeaving("cluster: left", errors.Join(err, n.hangUp()))
+	}
+	close(n.hasLeft)
+	_ = n.Close() // hangUp has its error
+}
+
+// Close is documented at cluster.Node.Close.
+func (n *Node) Close() error {
+	if n.closing.Swap(true) {
+		<-n.done
+		return nil
+	}
+	defer close(n.done)
+	err := n.hangUp()
+	if n.listener != nil {
+		n.listener.Close()
+	}
+	if n.members.Gossip != nil {
+		_ = n.members.Gossip.Close() // hangUp has its error
+	}
+	n.folder.Close() // when the node serves no more, and before its entries are freed: Leave may be saving them
+	late := time.AfterFunc(freeAfter, n.free)
+	n.tasks.Wait()
+	late.Stop()
+	n.free()
+	n.events.close()
+	return err
+}
+
+// freeAfter is how long Close waits for its goroutines before it frees the entries anyway. By
+// then all connections have ended, and only functions of the application still run.
+const freeAfter = 5 * time.Second
+
+// free frees all that grows with the entries. The node has no connection any more.
+func (n *Node) free() {
+	n.slots.Free() // first, so that a call in flight gets ErrClosed and does not see an empty store
+	n.store.Close()
+	n.store.Free()
+	n.contents.Free()
+	for _, p := range n.peers.All() {
+		p.Take(nil)
+	}
+	n.hot.Store(nil)
+}
+
+// hangUp ends all that the node does for others and frees its addresses. Close waits
+// for what is still running.
+func (n *Node) hangUp() error {
+	n.shut.Store(true)
+	n.tasks.Stop()
+	if n.listener != nil {
+		n.listener.Shut()
+	}
+	if n.members.Gossip != nil {
+		return n.members.Gossip.Shut()
+	}
+	return nil
+}

@@ -1,0 +1,130 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"runtime/debug"
+	"time"
+)
+
+// loader is how an application gets the values that no node has.
+type loader struct {
+	// load calls done once for each of turns, with its index, before it returns.
+	load    func(ctx context.Context, turns []*turn, done func(i int, r loaded))
+	ttl     time.Duration
+	recall  time.Duration // how long to remember that there is no value
+	timeout time.Duration
+	running chan struct{} // limits how many run at the same time
+}
+
+// loaded is what a loader has for one key.
+type loaded struct {
+	found
+	tags  []uint64
+	err   error
+	unfit error // why the cache cannot take the value
+}
+
+const maxLoaders = 1024
+
+// lifetime is the time to live of a value that was loaded now. Values that were loaded together
+// should not end together.
+func (l *loader) lifetime() time.Duration {
+	if l.ttl < 10 {
+		return l.ttl
+	}
+	return l.ttl - rand.N(l.ttl/10)
+}
+
+var errNoReturn = errors.New("cluster: the function ended its goroutine instead of returning")
+
+// call calls a function of the application. A panic becomes an error without its text, which may
+// have the key. The log gets the stack.
+func (n *Node) call(name string, f func() error) (err error) {
+	done := make(chan struct{})
+	go func() { // a goroutine of its own, which f may end
+		defer close(done)
+		err = errNoReturn
+		defer func() {
+			if p := recover(); p != nil {
+				err = fmt.Errorf("cluster: %s panicked with a %T", name, p)
+				n.log.Error("cluster: a function of the application has panicked", "function", name, "type", fmt.Sprintf("%T", p), "stack", string(debug.Stack()))
+			}
+		}()
+		err = f()
+	}()
+	<-done
+	return err
+}
+
+// newLoader makes a loader from the functions of the application, of which one may be nil.
+func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
+	l := &loader{ttl: min(c.o.TTL, maxTTL), recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
+	l.load = func(ctx context.Context, turns []*turn, done func(int, loaded)) {
+		name, get := "Load", func(key string) (v V, err error) {
+			if err = ctx.Err(); err != nil { // it has waited too long for its turn
+				return v, err
+			}
+			return one(ctx, key)
+		}
+		if many != nil && (one == nil || len(turns) > 1) {
+			name, get = "a Codec or Tags", c.loadMany(ctx, turns, many)
+		}
+		each(len(turns), func(i int) { done(i, c.fill(turns[i], name, get)) })
+	}
+	return l
+}
+
+// loadMany loads the values for turns with one call. It returns a function that has them.
+func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(context.Context, []string) (map[string]V, error)) func(string) (V, error) {
+	keys := make([]string, len(turns))
+	for i, t := range turns {
+		keys[i] = t.key
+	}
+	var values map[string]V
+	err := c.n.call("LoadMany", func() (err error) {
+		values, err = many(ctx, keys)
+		return err
+	})
+	return func(key string) (V, error) {
+		v, ok := values[key]
+		if err == nil && !ok {
+			return v, ErrNotFound
+		}
+		return v, err
+	}
+}
+
+// fill returns the result of a turn. It calls functions of the application, which may panic.
+func (c *Cache[V]) fill(t *turn, name string, get func(key string) (V, error)) (r loaded) {
+	r.err = c.n.call(name, func() error {
+		v, err := get(t.key)
+		if err == nil {
+			r.unfit = c.encodeLoaded(t, v, &r)
+		}
+		return err
+	})
+	return r
+}
+
+// encodeLoaded puts a loader's value into r, and returns an error if the cache cannot take it. The
+// callers get the value as later readers decode it. If that is impossible, they get v itself.
+func (c *Cache[V]) encodeLoaded(t *turn, v V, r *loaded) (err error) {
+	r.Decoded = v
+	if r.Value, err = c.codec.Append([]byte{}, v); err != nil {
+		return err
+	}
+	decoded, err := c.codec.Decode(r.Value)
+	if err != nil {
+		return err
+	}
+	r.Decoded = decoded
+	if c.o.Tags != nil {
+		if r.tags, err = appendTags(t.namespace, nil, c.o.Tags(t.key, v)); err != nil {
+			return err
+		}
+	}
+	return c.n.checkValue(len(r.Value))
+}

@@ -1,0 +1,145 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+)
+
+const (
+	lackEvery = time.Second // how often a node looks whether it lacks members
+	// seedsFor is how long a node has served when it logs which entries of Join lead to no
+	// member.
+	seedsFor = time.Minute
+)
+
+// logServing logs that this node serves, and from then on what happens to the members.
+func (n *Node) logServing() {
+	events, end := Events(n, func(e Event) Event { return e })
+	if n.cfg.Client {
+		n.log.Info("cluster: serving as a client", "name", n.cfg.Name, "members", n.members.Active())
+	} else {
+		n.log.Info("cluster: serving", "name", n.cfg.Name, "gossip", n.GossipAddr(), "peer", n.PeerAddr(), "members", n.members.Active())
+	}
+	n.tasks.Go(func(ctx context.Context) { // ends with the node
+		defer end()
+		n.logMembers(ctx, events)
+	})
+	if !n.cfg.Client {
+		n.Handle(slotKeysService, n.onSlotKeys)
+		n.tasks.Go(n.watchMemory) // ends when the node leaves
+	}
+}
+
+// logMembers logs which members join, leave and are lost, and when this node begins and
+// ends to lack members.
+func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
+	t := time.NewTicker(lackEvery)
+	defer t.Stop()
+	late := time.NewTimer(seedsFor)
+	defer late.Stop()
+	lacking := false
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case e := <-events:
+			n.logEvent(&e)
+		case <-t.C:
+			lacking = n.logLack(lacking)
+		case <-late.C:
+			if why := n.members.Unfound(); len(why) > 0 {
+				n.log.Warn("cluster: entries of Join lead to no member: " + strings.Join(why, "; "))
+			}
+		}
+	}
+}
+
+func (n *Node) logEvent(e *Event) {
+	if n.quit.Load() {
+		return // this node does not count the others any more
+	}
+	switch e.Kind {
+	case MemberJoined:
+		n.log.Info("cluster: member joined", "member", e.Name, "members", n.members.Active())
+	case MemberLeft:
+		n.log.Info("cluster: member left", "member", e.Name, "members", n.members.Active())
+	case MemberFailed:
+		n.log.Info("cluster: member lost", "member", e.Name, "why", e.Why, "members", n.members.Active())
+		if e.missing != "" {
+			n.log.Warn(fmt.Sprintf("cluster: entries are missing: lost %s before their entries had new copies", e.missing), "backups", n.members.View().Backups)
+		}
+	}
+}
+
+// hasServed reports whether the node has ever served.
+func (n *Node) hasServed() bool {
+	select {
+	case <-n.joined:
+		return true
+	default:
+		return false
+	}
+}
+
+// logGivenUp logs how many entries a leaving node still has, as their owner or their backup.
+func (n *Node) logGivenUp() {
+	if count := n.store.Stats().Owned.Entries; count > 0 && n.hasServed() {
+		n.log.Warn("cluster: entries were not handed over, and are lost unless another node has a copy", "name", n.cfg.Name, "entries", count)
+	}
+}
+
+// logLeaving logs that this node leaves or has left. A node that never served logs nothing.
+func (n *Node) logLeaving(what string, err error) {
+	if !n.hasServed() {
+		return
+	}
+	if err != nil {
+		n.log.Warn(what, "name", n.cfg.Name, "err", err)
+		return
+	}
+	n.log.Info(what, "name", n.cfg.Name)
+}
+
+// logLack logs that this node begins to lack members, or that it does not any more. before
+// and the result say whether it lacks some.
+func (n *Node) logLack(before bool) (lacks bool) {
+	if n.quit.Load() || n.shut.Load() {
+		return before
+	}
+	what := ""
+	if err := n.members.Shortage(); err != nil {
+		what = err.Error()
+	} else if lost := n.dead(); len(lost) > 0 && n.members.Active() == 1 && !n.cfg.Client {
+		what = fmt.Sprintf("cluster: alone: lost %s of %d members", and(lost), len(lost)+1)
+	}
+	switch {
+	case what != "" && !before:
+		n.log.Warn(what)
+	case what == "" && before && (n.members.Active() > 1 || n.cfg.Client):
+		n.log.Info("cluster: enough members again", "members", n.members.Active())
+	default:
+		return before
+	}
+	return !before
+}
+
+// dead names the members that this node has lost.
+func (n *Node) dead() (names []string) {
+	for _, m := range n.Members() {
+		if m.State == "dead" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// and joins names as a sentence does.
+func and(names []string) string {
+	last := len(names) - 1
+	if last <= 0 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}

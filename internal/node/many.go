@@ -1,0 +1,149 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+)
+
+// keysAtATime is how many keys of one call are worked on at the same time, where each needs a
+// request or a function of the application.
+const keysAtATime = 64
+
+// each calls f for the indexes of a list, for some of them at the same time.
+func each(count int, f func(i int)) {
+	var g errgroup.Group // ends with the calls of f, which have a deadline
+	g.SetLimit(keysAtATime)
+	for i := range count {
+		g.Go(func() error {
+			f(i)
+			return nil
+		})
+	}
+	_ = g.Wait()
+}
+
+// manyRead is a GetMany on this node. hashes, got and errs are beside keys.
+type manyRead struct {
+	n         *Node
+	namespace *registry.Namespace
+	want      codec.Want
+	keys      []string
+	hashes    []uint64
+	got       []found
+	errs      []error
+}
+
+// keptKeys is for how many keys a manyRead may have room and be used again.
+const keptKeys = 1024
+
+// newManyRead returns a manyRead whose lists are zero. They take more memory than small values do, so
+// they are used again.
+func (n *Node) newManyRead(ns *registry.Namespace, keys []string, want codec.Want) *manyRead {
+	r, ok := n.many.Get().(*manyRead)
+	if !ok {
+		r = new(manyRead)
+	}
+	*r = manyRead{
+		n: n, namespace: ns, want: want, keys: keys,
+		hashes: zeros(r.hashes, len(keys)), got: zeros(r.got, len(keys)), errs: zeros(r.errs, len(keys)),
+	}
+	return r
+}
+
+// zeros returns count zero elements. All of spare's capacity is zero.
+func zeros[T any](spare []T, count int) []T { return slices.Grow(spare[:0], count)[:count] }
+
+// release ends the use of r and its lists.
+func (r *manyRead) release() {
+	if len(r.keys) > keptKeys {
+		return
+	}
+	clear(r.hashes)
+	clear(r.got)
+	clear(r.errs)
+	r.keys = nil
+	r.n.many.Put(r)
+}
+
+// readMany gets several keys. It finds some in this node's memory. For the others it
+// sends one request to each owner, and a request of its own for each key that is still
+// missing then.
+//
+// With a loader, the owners say at once which keys this node is to load. It loads them before
+// it waits for others, so two calls never wait for each other.
+func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader) *manyRead {
+	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: l != nil})
+	missing := make([]int, 0, len(keys)) // in this node's memory
+	for i, key := range keys {
+		r.hashes[i] = ns.Hasher.Hash(key)
+		if !n.hit(ns, r.hashes[i], key, &r.got[i]) {
+			r.got[i] = found{}
+			missing = append(missing, i)
+		}
+	}
+	if len(missing) == 0 {
+		return r
+	}
+	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindGetMany), ns.Name)
+	r.ask(ctx, missing)
+	var turns []*turn
+	var wait []int // keys that others load
+	for _, i := range missing {
+		if l != nil && ctx.Err() == nil && errors.Is(r.errs[i], ErrUnavailable) { // its owner is silent
+			r.got[i].turn = &turn{op: r.op(i), done: make(chan struct{})}
+		}
+		if t := r.got[i].turn; t != nil {
+			turns = append(turns, t)
+		} else if r.got[i].loading {
+			wait = append(wait, i)
+		}
+	}
+	if len(turns) > 0 {
+		n.startLoading(ctx, l, turns...)
+	}
+	each(len(wait), func(j int) {
+		i := wait[j]
+		o := r.op(i)
+		r.got[i], r.errs[i] = n.load(ctx, &o, l)
+	})
+	for _, i := range missing {
+		if t := r.got[i].turn; t != nil {
+			r.got[i], r.errs[i] = t.wait(ctx, n)
+		}
+		r.errs[i] = counted(ns, &r.got[i], r.errs[i])
+	}
+	end.with(firstFailure(r.errs))
+	return r
+}
+
+// firstFailure returns an error that is more than a missing value, if there is one.
+func firstFailure(errs []error) error {
+	for _, err := range errs {
+		if err != nil && !isMiss(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// op returns the read of a key.
+func (r *manyRead) op(i int) op {
+	return *reading(r.namespace, r.hashes[i], r.keys[i], r.want)
+}
+
+// ask asks the owners for keys.
+func (r *manyRead) ask(ctx context.Context, keys []int) {
+	ctx, cancel := context.WithTimeout(ctx, r.n.cfg.RequestTimeout)
+	defer cancel()
+	b := r.n.newBatch(keysAtATime)
+	for _, i := range keys {
+		b.addRead(r.op(i), &r.got[i], &r.errs[i])
+	}
+	b.Run(ctx)
+}

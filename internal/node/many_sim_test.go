@@ -1,0 +1,74 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// Where many loaders hang, the keys that wait for their turn do not start more of them when
+// their time is over.
+func TestSimGetManyEndsInTime(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		var loads atomic.Int64
+		c, err := cluster.NewCache(s.Join("n1").Node, "rows", cluster.Options[string]{Load: func(ctx context.Context, _ string) (string, error) {
+			loads.Add(1)
+			<-ctx.Done()
+			return "", ctx.Err()
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys := make([]string, 1000)
+		for i := range keys {
+			keys[i] = fmt.Sprint("key", i)
+		}
+		begin := time.Now()
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		got, err := c.GetMany(ctx, keys)
+		var failed *cluster.KeysError
+		if took := time.Since(begin); took > time.Second || len(got) > 0 || !errors.As(err, &failed) || len(failed.ByKey()) != len(keys) {
+			t.Errorf("%d values after %v: %v", len(got), took, err)
+		}
+		time.Sleep(cluster.DefaultLoadTimeout)
+		if loads.Load() != node.KeysAtATime {
+			t.Errorf("%d loaders were started, want %d", loads.Load(), node.KeysAtATime)
+		}
+	})
+}
+
+// Keys of a GetMany may wait for their turn until its time is over. Then no loader runs for them.
+func TestSimEndedCallLoadsNothing(t *testing.T) {
+	harness.Simulate(t, 51, sim.LAN(), func(s *harness.Simulation) {
+		n := s.Cluster(1)[0]
+		var loads atomic.Int64
+		c, err := cluster.NewCache(n.Node, "loaded", cluster.Options[[]byte]{Load: func(context.Context, string) ([]byte, error) {
+			loads.Add(1)
+			return nil, cluster.ErrNotFound
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Set(context.Background(), "b", nil); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		if err := node.Of(c).Inside().Load(ctx, "a"); !errors.Is(err, context.Canceled) {
+			t.Errorf("load: %v", err)
+		}
+		time.Sleep(time.Second)
+		if loads.Load() > 0 {
+			t.Errorf("%d loaders ran", loads.Load())
+		}
+	})
+}

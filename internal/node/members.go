@@ -1,0 +1,92 @@
+package node
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/roster"
+)
+
+// Member is documented at cluster.Member.
+type Member struct {
+	Name   string
+	Gossip string
+	Peer   string
+	State  string
+	Self   bool
+	Zone   string
+}
+
+var stateNames = [...]string{roster.Joining: "joining", roster.Active: "alive", roster.Leaving: "leaving", roster.Left: "leaving"}
+
+// Members is documented at cluster.Node.Members.
+func (n *Node) Members() []Member {
+	list := members.Query(n.members, func(r *roster.Roster) (list []Member) {
+		add := func(rec *roster.Record, state string) {
+			list = append(list, Member{Name: rec.Name, Gossip: rec.Gossip, Peer: rec.Peer, State: state, Self: rec.ID == n.id, Zone: rec.Zone})
+		}
+		for _, rec := range r.Others() {
+			add(&rec, stateNames[rec.State])
+		}
+		if self := r.Self(); !n.cfg.Client {
+			add(&self, stateNames[self.State])
+		}
+		for _, rec := range r.Lost(n.clock.Uptime()) {
+			add(&rec, "dead")
+		}
+		return list
+	})
+	slices.SortFunc(list, func(a, b Member) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Peer, b.Peer))
+	})
+	return list
+}
+
+// Ring returns how many slots each member owns by the table. The keys are the members' names.
+func (n *Node) Ring() map[string]int {
+	v, counts := n.members.View(), make(map[string]int)
+	for slot := range cache.Slots {
+		if owner := v.Owner(slot); owner != nil {
+			counts[owner.Name]++
+		}
+	}
+	return counts
+}
+
+// Holders is documented at cluster.Node.Holders.
+func (n *Node) Holders(slot int) []string {
+	v := n.members.View()
+	if slot < 0 || slot >= cache.Slots {
+		return nil
+	}
+	var names []string
+	for _, h := range v.Ring.Holders(slot) {
+		names = append(names, v.Holders[h].Name)
+	}
+	return names
+}
+
+// Ready is documented at cluster.Node.Ready.
+func (n *Node) Ready() error {
+	switch {
+	case n.shut.Load():
+		return ErrClosed
+	case n.quit.Load():
+		return errors.New("cluster: leaving")
+	}
+	if err := cmp.Or(n.members.NameError(), n.members.AddressError()); err != nil {
+		return err
+	}
+	select {
+	case <-n.joined:
+		if err := n.members.Shortage(); err != nil || n.authority.MayAnswer() {
+			return err
+		}
+		return errors.New("cluster: the process was stopped, and is asking the members what it missed")
+	default:
+		return errors.New("cluster: joining")
+	}
+}

@@ -1,0 +1,48 @@
+// Package messaging is how a package above the node, such as pubsub, sends messages over the node's connections.
+package messaging
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// A Service is a package above cluster that exchanges one-way messages with itself on other nodes. It shares
+// the node's connections. Each message begins with the service's number. A node that does not run the service
+// answers with that byte alone.
+type Service interface {
+	// Receive takes a message, without the number. It runs on the connection's reader and must not wait.
+	// The body is valid until it returns. from has only ID and Conn.
+	Receive(from Remote, body []byte)
+	// Changed says that Host.Members may have another result. It must not wait.
+	Changed()
+	// Leave is called after the functions of OnLeave, while the node still has its connections.
+	Leave(ctx context.Context)
+}
+
+// Host is what a node gives a service.
+type Host struct {
+	Self           Remote
+	Kind           wire.Kind // of the service's messages
+	RequestTimeout time.Duration
+	Log            *slog.Logger
+	// Members lists the other members of the table, and Clients the clients that are connected.
+	// Both leave out the nodes whose version knows no services.
+	Members, Clients func() []Remote
+	// HasLeft reports whether a member has left in order a short time ago.
+	HasLeft func(id uint64) bool
+	// Serves is false while the node lacks its quorum, or was paused and has not caught up.
+	Serves func() bool
+	// Go runs f in a goroutine that ends with the node. It returns false if the node is closed.
+	Go func(f func(context.Context)) bool
+}
+
+// Remote is a node, as a service sees it.
+type Remote struct {
+	ID     uint64 // new at each start
+	Name   string
+	Client bool
+	Conn   *wire.Conn // nil while there is none
+}

@@ -1,0 +1,202 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/contents"
+	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/latency"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/memory"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/node/wake"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/quietlog"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// Node is one member of the cluster, or a client of it, inside the application. All its methods
+// may be called from any goroutine.
+type Node struct {
+	cfg Config
+	id  protocol.Member
+	log *slog.Logger
+
+	// The parts. Each one imports only those before it, see connectParts.
+	tasks     *tasks.Group
+	errands   tasks.Errands
+	alarm     *tasks.Alarm
+	topics    wake.Topics
+	clock     *hlc.Clock
+	authority *authority.Authority
+	leases    authority.Leases
+	store     *cache.Store
+	caches    *registry.Registry
+	shared    *protocol.Shared
+	slots     *slots.Slots
+	peers     *peers.Peers
+	contents  *contents.Contents
+	folder    *datadir.Folder // nil without Config.DataDir
+	events    *events
+	members   *members.Members
+	memory    memory.Reader
+	server    *server.Server
+	listener  *wire.Server
+	services  services
+
+	// For the application's calls.
+	hot     atomic.Pointer[tally] // nil while nobody asks for HotKeys
+	handled sync.Map              // by service: the *handler made by Handle
+	types   sync.Map              // by name: the reflect.Type of a cache's values
+	onLeave sync.Map              // its keys are the functions of OnLeave
+	waits   *waits
+	revoked latency.Histogram
+	buffers codec.Buffers
+	many    sync.Pool  // of *manyRead
+	locals  sync.Pool  // of server.LocalCall
+	timers  sync.Pool  // of *time.Timer, stopped
+	batches sync.Pool  // of *batch
+	setting sync.Mutex // held by SetSecrets
+
+	// The stages of the node's life, in order.
+	joined      chan struct{}         // closed when this node first serves
+	quit        atomic.Bool           // Leave was called
+	handoverErr atomic.Pointer[error] // the result of handing over; nil before that
+	shut        atomic.Bool           // calls are refused
+	saving      atomic.Bool           // the node is among the last, and writes its file
+	hasLeft     chan struct{}         // closed when Leave has freed the addresses
+	closing     atomic.Bool           // Close was called
+	done        chan struct{}         // closed when Close has finished
+
+	attached sync.Map // of other packages; see Attached
+}
+
+// Limits and times of the protocol.
+const (
+	maxParked = 1024
+	maxQueued = 1024
+	maxLeases = 1 << 15 // of one slot
+	// leaseShare is for how many bytes of Memory one near copy may be lent: the
+	// records of all leases take an eighth more than Memory at most.
+	leaseShare = 8 * leaseBytes
+	leaseBytes = 256
+	// writeShare is what part of Memory writes may take that wait for other members,
+	// beside it.
+	writeShare = 8
+	syncBytes  = 64 << 10
+	tombstone  = protocol.MaxKeep
+	resend     = 250 * time.Millisecond
+)
+
+// newNode makes the parts of a node. It opens no port.
+func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
+	id, credentials, err := members.NewIdentity(cfg.Secret, cfg.OldSecrets)
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Env.Stall == nil {
+		cfg.Env.Stall = func() {}
+	}
+	n := &Node{
+		id: id, cfg: cfg, folder: folder, log: quietlog.New(cfg.Logger, 10, quietlog.Peer),
+		tasks: tasks.New(), alarm: tasks.NewAlarm(), clock: hlc.New(uint64(id)), events: newEvents(),
+		joined: make(chan struct{}), hasLeft: make(chan struct{}), done: make(chan struct{}),
+	}
+	warnOfUnit(n.log, "Config.NearTTL", cfg.NearTTL)
+	warnOfUnit(n.log, "Config.RequestTimeout", cfg.RequestTimeout)
+	warnOfUnit(n.log, "Config.JoinWait", cfg.JoinWait)
+	warnOfMemory(n.log, &cfg)
+	if cfg.Env.Wall != nil {
+		n.clock.Wall = cfg.Env.Wall
+	}
+	n.waits = newWaits(n)
+	n.locals.New = func() any { return make(server.LocalCall, 1) }
+	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake})
+	if err != nil {
+		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)
+	}
+	n.caches = registry.New(n.id, n.clock, n.store)
+	n.shared = &protocol.Shared{
+		Self: n.id, Memory: n.store, Generations: n.caches, Clock: n.clock, Readers: &n.leases,
+		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases,
+		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / writeShare),
+		SyncBytes: syncBytes, Tombstone: tombstone, Resend: resend, Fenced: cfg.Fence > 0, Revoked: n.revoked.Add,
+		Admits: n.store.Admits,
+	}
+	if cfg.Client {
+		n.shared.Generations = ownersDecide{n.caches}
+	}
+	n.connectParts(credentials)
+	n.Handle(namesService, n.onCacheNames)
+	n.Handle(tallyService, n.onTally)
+	return n, nil
+}
+
+// connectParts makes the parts that talk to each other. A part reports to a later one only through
+// the functions that it gets here.
+func (n *Node) connectParts(credentials *wire.Credentials) {
+	cfg := &n.cfg
+	observeRequest, observeServe := n.observeRequest, n.observeServe
+	if cfg.Observer == nil {
+		observeRequest, observeServe = nil, nil
+	}
+	n.authority = authority.New(cfg.Fence, n.clock, func() { n.members.WantVersion() })
+	n.slots = slots.New(slots.Config{
+		Protocol: n.shared, Now: n.clock.Uptime, WakeBy: n.alarm.By,
+		Act:     func(o *slots.Outcome) { n.server.Act(o) },
+		Queue:   func(list []protocol.Envelope) { n.peers.Send(list) },
+		Serving: func(count int) { n.members.OnServing(count) },
+		Stopped: func(slot int) { n.topics.Wake(uint64(slot)) },
+	})
+	n.peers = peers.New(peers.Config{
+		ID: n.id, Name: cfg.Name, Client: cfg.Client, Label: peers.Label(cfg.Cluster), Credentials: credentials,
+		Tasks: n.tasks, Caches: n.caches, Store: n.store, Now: n.clock.Uptime, Log: n.log, Dial: cfg.Env.Dial, Observe: observeRequest,
+		Serve:     func(c *wire.Conn, r wire.Request) { n.server.Serve(c, r) },
+		Connected: func(p *peers.Peer) { n.members.OnConnected(p); n.services.changed() },
+		Failed:    func(p *peers.Peer, err error) { n.members.OnDialFailed(p, err) },
+	})
+	n.contents = contents.New(contents.Config{
+		Peers: n.peers, Slots: n.slots, Store: n.store, Caches: n.caches, Now: n.clock.Uptime, Log: n.log, Go: n.tasks.Go,
+	})
+	n.members = members.New(members.Config{
+		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue},
+		NearTTL: cfg.NearTTL, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Seeks: len(cfg.Join) > 0, Client: cfg.Client,
+		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
+		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Contents: n.contents,
+		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, Folder: n.folder, DataWait: cfg.DataWait,
+		DataTrust: cfg.DataTrust, Waits: n.reportWait,
+	})
+	n.memory = memory.Reader{
+		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots, Members: n.members,
+	}
+	n.server = server.New(server.Config{
+		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
+		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
+		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Memory: &n.memory, Topics: &n.topics,
+		CheckValue: n.checkValue, DeleteAgain: n.deleteAgain, Ask: n.onAsk, Service: n.onService, Observe: observeServe,
+	})
+}
+
+// Name returns the node's name.
+func (n *Node) Name() string { return n.cfg.Name }
+
+// GossipAddr returns the address that the node listens on for gossip. A client has none.
+func (n *Node) GossipAddr() string { return n.members.Self().Gossip }
+
+// PeerAddr returns the address that the node listens on for other nodes. A client has none.
+func (n *Node) PeerAddr() string { return n.members.Self().Peer }

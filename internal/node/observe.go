@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// Observer is the method Begin of a cluster.Observer. It also returns the Trace that Begin has left in the step.
+type Observer func(ctx context.Context, s Step) (_ context.Context, trace string, end func(error))
+
+// Step is documented at cluster.Step.
+type Step struct {
+	Kind  StepKind
+	Name  string
+	Cache string
+	Peer  string
+	Trace string
+}
+
+// StepKind says what a Step is.
+type StepKind uint8
+
+// The kinds are documented in package cluster.
+const (
+	StepCall StepKind = iota + 1
+	StepLoad
+	StepRequest
+	StepServe
+)
+
+// ending is what ends a step. It is nil if nobody observes it.
+type ending func(error)
+
+func (e ending) with(err error) {
+	if e != nil {
+		e(err)
+	}
+}
+
+// observe tells the Observer, if there is one, that a step begins.
+func (n *Node) observe(ctx context.Context, kind StepKind, name, cacheName string) (context.Context, ending) {
+	if n.cfg.Observer == nil {
+		return ctx, nil
+	}
+	ctx, _, end := n.cfg.Observer(ctx, Step{Kind: kind, Name: name, Cache: cacheName})
+	return ctx, end
+}
+
+// observeRequest is observe for a request to a peer. It returns the trace to send with it.
+func (n *Node) observeRequest(ctx context.Context, p *peers.Peer, kind wire.Kind) (_ context.Context, trace string, end func(error)) {
+	s := Step{Kind: StepRequest, Name: codec.KindName(kind), Peer: p.Name}
+	return n.cfg.Observer(ctx, s)
+}
+
+// observeServe is observe for the request of another member.
+func (n *Node) observeServe(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error)) {
+	s := Step{Kind: StepServe, Name: codec.KindName(kind), Trace: trace}
+	if p := n.peers.Get(from); p != nil {
+		s.Peer = p.Name
+	}
+	ctx, _, end := n.cfg.Observer(n.tasks.Context(), s)
+	return ctx, ending(end).with
+}

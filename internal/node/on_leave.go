@@ -1,0 +1,42 @@
+package node
+
+import (
+	"context"
+	"sync"
+)
+
+// OnLeave is documented at cluster.Node.OnLeave.
+func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
+	n.onLeave.Store(&f, nil)
+	return func() { n.onLeave.Delete(&f) }
+}
+
+func (n *Node) runOnLeave(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if len(n.Ring()) == 0 {
+		cancel()
+	}
+	var all sync.WaitGroup
+	n.onLeave.Range(func(key, _ any) bool {
+		all.Go(func() { // ends with the application's function
+			err := n.call("the function of OnLeave", func() error {
+				(*key.(*func(context.Context)))(ctx)
+				return nil
+			})
+			if err != nil {
+				n.log.Warn("cluster: a function of OnLeave has failed", "err", err)
+			}
+		})
+		return true
+	})
+	done := make(chan struct{})
+	go func() { // ends with the functions
+		all.Wait()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}

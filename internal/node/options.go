@@ -1,0 +1,99 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"reflect"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/internal/node/registry"
+)
+
+// Options is documented at cluster.Options.
+type Options[V any] struct {
+	TTL            time.Duration
+	Codec          Codec[V]
+	MissOnMismatch bool
+	KeepDeleted    time.Duration
+	WriteTimeout   time.Duration
+	Reserve        float64
+	NeverEvict     bool
+	Load           func(ctx context.Context, key string) (V, error)
+	LoadMany       func(ctx context.Context, keys []string) (map[string]V, error)
+	LoadTimeout    time.Duration
+	NegativeTTL    time.Duration
+	Fresh          time.Duration
+	Tags           func(key string, v V) []string
+	BackfillTags   bool
+	Clone          func(V) V
+	Weigher        func(V) int64
+}
+
+// NewCache opens a cache. Package cluster has checked the options, and has filled in LoadTimeout.
+func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
+	if err := checkName(len(name)); err != nil {
+		return nil, err
+	}
+	if o.Codec == nil {
+		if err := jsonvalue.Check(reflect.TypeFor[V]()); err != nil {
+			return nil, fmt.Errorf("cluster: %w: set Options.Codec", err)
+		}
+	}
+	if own := reflect.TypeFor[V](); own != reflect.TypeFor[[]byte]() {
+		if other, open := n.types.LoadOrStore(name, own); open && other != own {
+			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
+		}
+	}
+	o.warnOfUnits(n.log, name)
+	if o.NeverEvict {
+		o.Reserve = cmp.Or(o.Reserve, n.caches.OwnReserves()[name], neverEvictReserve)
+	}
+	if o.Reserve > 0 {
+		if err := n.caches.Reserve(name, o.Reserve, true); err != nil && o.NeverEvict {
+			return nil, fmt.Errorf("%w, and NeverEvict needs one", err)
+		} else if err != nil {
+			n.log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
+		}
+	}
+	c := &Cache[V]{n: n, o: o, codec: o.Codec, running: make(chan struct{}, maxLoaders)}
+	if c.codec == nil {
+		c.codec, c.raw = defaultCodec[V]()
+	}
+	c.opened = openedWith(&o, c.raw)
+	c.found(n.caches.GetOrUnlisted(name))
+	if o.KeepDeleted > 0 {
+		c.known().NoteKeepDeleted()
+	}
+	c.plain = o.Clone == nil && o.Fresh == 0
+	if o.Load != nil || o.LoadMany != nil {
+		c.loader = c.newLoader(o.Load, o.LoadMany)
+	}
+	return c, nil
+}
+
+// warnOfUnits logs the durations that seem to lack their unit.
+func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
+	warnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
+	warnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
+	warnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
+	warnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
+	warnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
+	warnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
+}
+
+// maxCodecName bounds the name of a codec's type.
+const maxCodecName = 128
+
+func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
+	p := &registry.Opened{TTL: (min(o.TTL, maxTTL) + time.Microsecond - 1).Truncate(time.Microsecond), Codec: "JSON"}
+	if o.Codec != nil {
+		p.Codec = fmt.Sprintf("%T", o.Codec)
+		p.Codec = p.Codec[:min(len(p.Codec), maxCodecName)]
+	} else if raw {
+		p.Codec = "none"
+	}
+	return p
+}

@@ -1,0 +1,118 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/memory"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Source says where a value came from.
+type Source struct {
+	kind string // as String returns it; empty: none, or another node
+	peer string // the other node
+}
+
+var (
+	sourceOwned  = Source{kind: "owned"}
+	sourceBackup = Source{kind: "backup"}
+	sourceLoaded = Source{kind: "loaded"}
+)
+
+// String returns "owned", "backup", "near", "peer NAME", "loaded", or "none".
+func (s Source) String() string {
+	if s.peer != "" {
+		return "peer " + s.peer
+	}
+	return cmp.Or(s.kind, "none")
+}
+
+// hit looks into this node's memory for the application, and counts a hit.
+func (n *Node) hit(ns *registry.Namespace, hash uint64, key string, f *found) bool {
+	place := n.memory.Find(ns, hash, key, &f.Hit)
+	if place == 0 || n.shut.Load() { // writes do not wait for the copies of a node that has said goodbye
+		return false
+	}
+	if place == memory.AsBackup {
+		f.source = sourceBackup
+		ns.Counts.Hits.AddBackup()
+	} else {
+		ns.Counts.Hits.Add(f.Kind)
+	}
+	n.noteRead(ns.Name, key)
+	return true
+}
+
+// counted counts a read of the application that asked others, and returns its error.
+func counted(ns *registry.Namespace, f *found, err error) error {
+	switch {
+	case isMiss(err), err == nil && f.source == sourceLoaded:
+		ns.Counts.Misses.Add(1)
+	case err == nil && f.source == sourceOwned:
+		ns.Counts.Hits.Add(cache.Owned)
+	case err == nil:
+		ns.Counts.FromPeers.Add(1)
+	case !errors.Is(err, context.Canceled):
+		ns.Counts.FailedReads.Add(1)
+	}
+	return err
+}
+
+// found is the result of a read.
+type found struct {
+	cache.Hit
+	basis   protocol.Basis // if there is no value
+	deleted bool           // if there is no value: see Item.Deleted
+	miss    ownersMiss     // if there is no value
+	source  Source         // zero: this node's memory
+	turn    *turn          // this node loads the value
+	loading bool           // another reader does
+}
+
+// read asks a key's owner for its value. *f is zero before.
+func (n *Node) read(ctx context.Context, o *op, f *found) error {
+	var a protocol.Answer
+	h, err := n.sendToOwner(ctx, o, nil, &a)
+	return n.heard(o, h, &a, err, f)
+}
+
+// heard notes what a key's owner has answered to a read. *f is zero before.
+func (n *Node) heard(o *op, h *members.Holder, a *protocol.Answer, err error, f *found) error {
+	switch {
+	case errors.Is(err, errFenced) && !o.want.Load:
+		return errFencedMiss
+	case a.Status == protocol.Missing && a.Taken != 0:
+		f.basis = protocol.Basis{Newest: a.Newest, Count: a.Generation.Count, Owner: h.ID, Taken: a.Taken}
+		f.deleted = a.DeletionKnown
+		f.miss = missOf(a)
+	case !o.want.Load && (a.Status == protocol.YourTurn || a.Status == protocol.Loading):
+		return fmt.Errorf("%w: %s speaks of a loader, and this call has none", ErrUnavailable, h.Name)
+	case a.Status == protocol.YourTurn:
+		f.turn = &turn{op: *o, owner: h, number: a.Turn, done: make(chan struct{})}
+	case a.Status == protocol.Loading:
+		f.loading = true
+	case err == nil:
+		f.Value, f.Version, f.source = a.Value, a.Version, sourceOf(h, a)
+		if a.Left > 0 {
+			f.Expires = n.clock.Uptime() + a.Left
+		}
+	}
+	return err
+}
+
+// sourceOf says where the value of an answer comes from.
+func sourceOf(h *members.Holder, a *protocol.Answer) Source {
+	switch {
+	case a.Loaded:
+		return sourceLoaded
+	case h.Peer == nil:
+		return sourceOwned
+	}
+	return Source{peer: h.Name}
+}

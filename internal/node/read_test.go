@@ -1,0 +1,20 @@
+package node
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// A faulty owner may offer a reader the turn to load, although the call has no loader.
+func TestTurnsAreForLoaders(t *testing.T) {
+	for _, s := range []protocol.Status{protocol.YourTurn, protocol.Loading} {
+		var f found
+		err := new(Node).heard(new(op), &members.Holder{Name: "n2"}, &protocol.Answer{Status: s, Turn: 1}, nil, &f)
+		if !errors.Is(err, ErrUnavailable) || f.turn != nil || f.loading {
+			t.Errorf("status %d: %+v, %v", s, f, err)
+		}
+	}
+}

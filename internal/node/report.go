@@ -1,0 +1,22 @@
+package node
+
+import "errors"
+
+// CountUndecodable is documented at cluster.Cache.CountUndecodable.
+func (c *Cache[V]) CountUndecodable(why error) {
+	ns := c.known()
+	if count := ns.Counts.Undecodable.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
+		c.n.log.Warn("cluster: a value cannot be decoded, and counts as a miss", "cache", ns.Name, "count", count, "err", why)
+	}
+}
+
+// CountRefused is documented at cluster.Cache.CountRefused.
+func (c *Cache[V]) CountRefused(why error) {
+	ns, err := c.register()
+	if err != nil { // a cache that the node has no room for has no counters
+		return
+	}
+	ns.Counts.Writes.Add(1)
+	ns.Counts.Refused.Add(1)
+	c.n.noteDeleted(ns, errors.Is(why, ErrDeleted) && !errors.Is(why, ErrMaybeDeleted))
+}

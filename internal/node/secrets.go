@@ -1,0 +1,60 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// folderKeys is the label of the keys of the data folder.
+const folderKeys = "peercache data folder"
+
+// gossipKeys derives the keys of gossip from the secrets. It returns an error if one of them can
+// be guessed.
+func gossipKeys(secret string, old []string) ([][]byte, error) {
+	return deriveKeys("peercache gossip", secret, old)
+}
+
+// CheckSecrets returns an error if one of the secrets can be guessed.
+func CheckSecrets(secret string, old []string) error {
+	_, err := gossipKeys(secret, old)
+	return err
+}
+
+func deriveKeys(label, secret string, old []string) ([][]byte, error) {
+	var keys [][]byte
+	for i, s := range append([]string{secret}, old...) {
+		key, err := wire.DeriveKey(s, label)
+		if err != nil {
+			field := "Secret"
+			if i > 0 {
+				field = fmt.Sprintf("OldSecrets[%d]", i-1)
+			}
+			return nil, fmt.Errorf("cluster: %s %w", field, err)
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
+
+// SetSecrets is documented at cluster.Node.SetSecrets.
+func (n *Node) SetSecrets(secret string, old ...string) error {
+	if n.peers.Credentials() == nil {
+		return errors.New("cluster: a node that was started without a Secret cannot be given one")
+	}
+	keys, err := gossipKeys(secret, old)
+	if err != nil {
+		return err
+	}
+	n.setting.Lock()
+	defer n.setting.Unlock()
+	if err := n.peers.Credentials().Change(secret, old); err != nil {
+		return fmt.Errorf("cluster: %w", err)
+	}
+	if n.folder != nil {
+		derived, _ := deriveKeys(folderKeys, secret, old) // gossipKeys has checked them
+		n.folder.SetSecrets(derived)
+	}
+	return n.members.SetGossipKeys(keys)
+}

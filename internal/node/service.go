@@ -1,0 +1,124 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/messaging"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// services are the packages above this one that talk over the node's connections, see messaging.Service.
+type services struct {
+	adding sync.Mutex
+	all    atomic.Pointer[map[byte]messaging.Service] // replaced under adding, never changed
+	// refused are the connections of clients that were told that a service is missing. Such a client may not have asked
+	// for the table yet. adding guards it.
+	refused []*wire.Conn
+}
+
+func (s *services) list() map[byte]messaging.Service {
+	if all := s.all.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+func (s *services) changed() {
+	for _, service := range s.list() {
+		service.Changed()
+	}
+}
+
+func (s *services) leave(ctx context.Context) {
+	for _, service := range s.list() {
+		service.Leave(ctx)
+	}
+}
+
+// Service returns the node's service of that number. If there is none yet, it calls create. The
+// service gets messages only after create has returned.
+func (n *Node) Service(number byte, create func(messaging.Host) messaging.Service) messaging.Service {
+	n.services.adding.Lock()
+	defer n.services.adding.Unlock()
+	if service := n.services.list()[number]; service != nil {
+		return service
+	}
+	service := create(messaging.Host{
+		Self: messaging.Remote{ID: uint64(n.id), Name: n.cfg.Name, Client: n.cfg.Client},
+		Kind: codec.KindService, RequestTimeout: n.cfg.RequestTimeout, Log: n.log,
+		Members: n.serviceMembers, Clients: n.serviceClients, Serves: n.authority.MayAnswer, Go: n.tasks.Go,
+		HasLeft: func(id uint64) bool { return n.members.View().HasLeft(protocol.Member(id)) },
+	})
+	all := map[byte]messaging.Service{number: service}
+	maps.Copy(all, n.services.list())
+	n.services.all.Store(&all)
+	n.tasks.Go(func(ctx context.Context) { // ends with the node
+		for ctx.Err() == nil {
+			v := n.members.View()
+			service.Changed()
+			select {
+			case <-v.Replaced:
+			case <-ctx.Done():
+			}
+		}
+	})
+	return service
+}
+
+func (n *Node) serviceMembers() (list []messaging.Remote) {
+	for _, rec := range n.members.View().Records() {
+		if rec.ID == n.id || !rec.InTable() || !codec.HasServices.In(rec.Speaks) {
+			continue
+		}
+		member := messaging.Remote{ID: uint64(rec.ID), Name: rec.Name}
+		if p := n.peers.Get(rec.ID); p != nil {
+			member.Conn = p.Conn()
+		}
+		list = append(list, member)
+	}
+	return list
+}
+
+func (n *Node) serviceClients() (list []messaging.Remote) {
+	n.services.adding.Lock()
+	defer n.services.adding.Unlock()
+	for _, c := range append(n.members.ClientConns(), n.services.refused...) {
+		if c.Err() == nil && codec.HasServices.In(c.PeerVersion()) {
+			list = append(list, messaging.Remote{ID: uint64(peers.SenderOf(c.Peer())), Client: true, Conn: c})
+		}
+	}
+	return list
+}
+
+// onService passes a message to its service. It runs on the connection's reader.
+func (n *Node) onService(c *wire.Conn, body []byte) {
+	if len(body) == 0 {
+		return
+	}
+	from, service := peers.SenderOf(c.Peer()), n.services.list()[body[0]]
+	if service == nil && len(body) > 1 {
+		if service = n.services.refuse(c, body[0], n.peers.Get(from) == nil); service == nil {
+			_ = c.Send(codec.KindService, body[:1]) // the sender repeats its message until it has an answer
+		}
+	}
+	if service != nil {
+		service.Receive(messaging.Remote{ID: uint64(from), Conn: c}, body[1:])
+	}
+}
+
+// refuse remembers a client that finds no service of that number. It returns the service if that has just been added.
+func (s *services) refuse(c *wire.Conn, number byte, isClient bool) messaging.Service {
+	s.adding.Lock()
+	defer s.adding.Unlock()
+	if isClient {
+		s.refused = append(slices.DeleteFunc(s.refused, func(o *wire.Conn) bool { return o == c || o.Err() != nil }), c)
+	}
+	return s.list()[number]
+}

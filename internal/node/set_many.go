@@ -1,0 +1,52 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Write is one Set of a SetMany.
+type Write[V any] struct {
+	Key     string
+	Value   V
+	Options []SetOption
+	Err     *error // gets the result
+}
+
+// SetMany is documented at cluster.Cache.SetMany. write returns each of its count writes.
+func (c *Cache[V]) SetMany(ctx context.Context, count int, write func(i int) Write[V]) error {
+	b := c.n.newBatch(batchWrites)
+	for i := range count {
+		w := write(i)
+		c.addSet(ctx, b, w.Key, w.Value, w.Options, w.Err)
+	}
+	b.Run(ctx)
+	var first error
+	failed := 0
+	for i := range count {
+		if err := *write(i).Err; err != nil {
+			failed++
+			if first == nil {
+				first = err
+			}
+		}
+	}
+	if first != nil {
+		return fmt.Errorf("cluster: %d of %d writes have failed, the first of them: %w", failed, count, first)
+	}
+	return nil
+}
+
+// addSet adds a Set to a batch. If that is full or has the key already, its writes are carried out first.
+func (c *Cache[V]) addSet(ctx context.Context, b *batch, key string, v V, opts []SetOption, err *error) {
+	if !b.hasRoomFor(c.namespace().Hasher.Hash(key)) {
+		b.sendAndWait(ctx)
+	}
+	step := codec.KindName(codec.KindSet) // an Observer sees each write as a Set
+	b.addWrite(step, err, func(o *writeOp) error {
+		return c.prepareSet(ctx, key, v, protocol.Condition{}, opts, o)
+	})
+}

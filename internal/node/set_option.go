@@ -1,0 +1,63 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// SetOption says how to store one value. See TTL, Tags, IfAbsent, IfPresent and IfVersion.
+type SetOption struct {
+	ttl    time.Duration
+	hasTTL bool
+	tags   []string
+	only   protocol.Condition
+}
+
+// TTL is how long the value lives, instead of Options.TTL. It must be above zero.
+func TTL(d time.Duration) SetOption { return SetOption{ttl: d, hasTTL: true} }
+
+// Tags is documented at cluster.Tags.
+func Tags(tags ...string) SetOption { return SetOption{tags: tags} }
+
+// maxTTL is practically forever. Adding it to a time does not overflow.
+const maxTTL = 100 * 365 * 24 * time.Hour
+
+// apply returns the time to live and the tags that a value gets.
+func apply(opts []SetOption, ns *registry.Namespace, ttl time.Duration) (time.Duration, []uint64, error) {
+	var tags []uint64
+	for i := range opts {
+		o := &opts[i]
+		if o.hasTTL {
+			if ttl = o.ttl; ttl <= 0 {
+				return 0, nil, fmt.Errorf("cluster: a time to live of %v: it must be above zero", ttl)
+			}
+		}
+		var err error
+		if tags, err = appendTags(ns, tags, o.tags); err != nil {
+			return 0, nil, err
+		}
+	}
+	return min(ttl, maxTTL), tags, nil
+}
+
+// appendTags appends the hashes of tags. The result has each one once.
+func appendTags(ns *registry.Namespace, dst []uint64, tags []string) ([]uint64, error) {
+	for _, t := range tags {
+		if t == "" {
+			return nil, errors.New("cluster: a tag is empty")
+		}
+		dst = append(dst, ns.Tag(t))
+	}
+	slices.Sort(dst)
+	dst = slices.Compact(dst)
+	if len(dst) > codec.MaxTags {
+		return nil, fmt.Errorf("%w: %d tags are over the limit of %d", ErrTooLarge, len(dst), codec.MaxTags)
+	}
+	return dst, nil
+}

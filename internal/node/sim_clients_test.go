@@ -1,0 +1,14 @@
+package node_test
+
+import (
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// serves tells whether a node would answer a Get by itself.
+func serves(n *harness.SimNode, key string) bool {
+	ok := node.Of(n).Inside().Server.ReadMemory(node.Of(n.C).Inside().Known(), ring.NewHasher("c").Hash(key), key, new(cache.Hit))
+	return ok
+}

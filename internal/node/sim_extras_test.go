@@ -1,0 +1,208 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/lock"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// extras are what TestSim adds to a plan. The tests that repeat chosen seeds do without them.
+type extras struct {
+	stories  bool
+	guests   int  // nodes with Config.Client
+	old      bool // the replica n1 speaks an older protocol
+	oldMinor byte
+}
+
+// fullMemory has room for the reserves of locks and sessions, and for some hundred entries.
+const fullMemory = 64 << 10
+
+// drawExtras adds the extras. The seed's remainder chooses the main one, so that a few seeds have them all.
+func (s *faultSim) drawExtras() {
+	p, r := s.plan, rand.New(rand.NewPCG(s.Seed, 20))
+	if p.nodes > 9 { // its stories would take too long
+		return
+	}
+	p.stories, p.guests = true, r.IntN(3)
+	switch s.Seed % 5 {
+	case 2:
+		if p.memory > smallMemory { // with right clocks, so that logouts are checked
+			p.memory, p.padded, p.skewed = fullMemory, false, false
+			p.faults = slices.DeleteFunc(p.faults, func(k fault) bool { return k.kind == faultClock })
+		}
+	case 3:
+		p.drawRestarts(r)
+	}
+	if s.Seed%5 == 4 || harness.OneIn(r, 8) {
+		p.old, p.oldMinor, p.secret = true, []byte{0, 2, 2}[r.IntN(3)], false
+	}
+	if p.hasOld(0) { // a client cannot start if only that member is left
+		p.guests = 0
+	}
+}
+
+// drawRestarts replaces the faults by rolling restarts of a cluster with a fence.
+func (p *plan) drawRestarts(r *rand.Rand) {
+	const restarts, every = 12, 4 * time.Second
+	p.nodes, p.backups, p.skewed, p.faults = 3+2*r.IntN(2), max(p.backups, 1), false, nil
+	p.most, p.fence, p.lasts, p.bursts = p.nodes, p.nodes/2+1, (restarts+1)*every, 20
+	for i := range restarts {
+		k := fault{kind: faultLeave, at: time.Duration(i+1) * every, nodes: []int{i % p.nodes}, lasts: harness.Between(r, 10*time.Millisecond, time.Second)}
+		if harness.OneIn(r, 3) {
+			k.kind = faultCrash
+		}
+		p.faults = append(p.faults, k)
+	}
+}
+
+func (e extras) String() string {
+	text := fmt.Sprintf("%d nodes that are clients", e.guests)
+	if e.old {
+		text += fmt.Sprintf(", n1 speaks protocol 5.%d", e.oldMinor)
+	}
+	return text
+}
+
+func (e extras) hasOld(minor byte) bool { return e.old && e.oldMinor == minor }
+
+func (p *plan) evicts() bool { return p.memory < 64<<20 }
+
+// spares reports whether no fault is near a span, which counts from the beginning of the faults.
+func (p *plan) spares(in harness.Span) bool {
+	return len(p.faults) == 0 || p.faults[0].at > in.To || !slices.ContainsFunc(p.faults, func(k fault) bool {
+		return k.at <= in.To && (in.From < k.at+k.lasts+agreeWithin || k.never)
+	})
+}
+
+// speakAsPlanned lets the older replica name its version in its record. Both ends of each of its connections
+// take the other for that old. It still runs today's code: make upgrade has the real releases.
+func (s *faultSim) speakAsPlanned(p *replica, c *cluster.Config) {
+	old, dial := s.replica(0), harness.Env(c).Dial
+	if p == old {
+		harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: s.plan.oldMinor}
+	}
+	dialAs(c, s.plan.oldMinor)
+	dialOld := harness.Env(c).Dial
+	harness.Env(c).Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if p == old || strings.HasPrefix(addr, old.host.Addr()+":") {
+			return dialOld(ctx, network, addr)
+		}
+		return dial(ctx, network, addr)
+	}
+}
+
+// oldMemberAnswers reports whether a member of that minor version lives, and is another node than a.
+func (s *faultSim) oldMemberAnswers(minor byte, a *nodeRun) bool {
+	old := s.currentRun(s.replica(0))
+	return s.plan.hasOld(minor) && old != a && s.isUp(old)
+}
+
+// storyCaches are what the stories call on a node.
+type storyCaches struct {
+	changed       *cluster.Cache[[]byte]
+	filled, brief *cluster.Cache[string]
+	locks         *lock.Locker    // nil with smallMemory
+	stores        []*sessionStore // the same
+}
+
+func (s *faultSim) openForStories(a *nodeRun) {
+	a.changed = openWith(s, a, "changed", cluster.Options[[]byte]{})
+	a.filled = openWith(s, a, "filled", cluster.Options[string]{})
+	a.brief = openWith(s, a, "brief", cluster.Options[string]{KeepDeleted: briefKeep})
+	if s.plan.memory == smallMemory {
+		return
+	}
+	var err error
+	if a.locks, err = lock.New(a.Node, lock.Options{TTL: lockTTL, Reserve: 1.0 / 8, Logger: slog.New(slog.DiscardHandler)}); err == nil {
+		a.stores, err = openStores(a.Node)
+	}
+	if err != nil {
+		s.T.Error(err)
+	}
+}
+
+// startExtras starts the clients, fills nodes that are to be full, and begins to tell stories.
+func (s *faultSim) startExtras(running *sync.WaitGroup, bursts []burst) {
+	s.told.holder = make(map[string]*holding)
+	for i := range s.plan.guests {
+		p := s.addGuest(i)
+		s.launch(p)
+		running.Go(func() { s.restartGuest(p, rand.New(rand.NewPCG(s.Seed, 30+uint64(i)))) })
+	}
+	if s.plan.evicts() {
+		running.Go(func() {
+			for r, i := rand.New(rand.NewPCG(s.Seed, 23)), 0; i < 20*min(s.plan.nodes, 9); i++ {
+				(&story{faultSim: s, r: r}).fill()
+			}
+		})
+	}
+	var some []burst // of a long plan only every second or third, to save time
+	for i := 0; i < len(bursts); i += 1 + len(bursts)/30 {
+		some = append(some, bursts[i])
+	}
+	for i := range tellers {
+		running.Go(func() { s.calls(600+i, some, s.tell) })
+	}
+	running.Go(s.keepOutlasting)
+}
+
+// addGuest adds a host for a client. In a partition it is on the side that is not cut off.
+func (s *faultSim) addGuest(i int) *replica {
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	name := fmt.Sprint("client", i+1)
+	p := &replica{name: name, host: s.Net.Host("host of "+name, s.newAddr()), client: true}
+	s.guests = append(s.guests, p)
+	s.setLinks()
+	return p
+}
+
+// restartGuest kills a client at a random time, with its locks and near copies. It starts another, which has
+// the members' present addresses.
+func (s *faultSim) restartGuest(p *replica, r *rand.Rand) {
+	s.sleep(time.Duration(r.Int64N(int64(s.plan.lasts))))
+	s.stateMu.Lock()
+	a := p.run
+	a.killed = s.log.Now()
+	s.stateMu.Unlock()
+	s.say("%s is killed, and starts again", p.name)
+	s.Drop(a.SimNode)
+	a.Proc.Kill()
+	s.ending.Go(func() { _ = a.Close() })
+	s.launch(p)
+}
+
+// guestRuns lists the clients that run. It is called with stateMu held.
+func (s *faultSim) guestRuns() (list []*nodeRun) {
+	for _, p := range s.guests {
+		if p.run != nil && p.run.up() {
+			list = append(list, p.run)
+		}
+	}
+	return list
+}
+
+// withGuests adds the clients that run to a list of members.
+func (s *faultSim) withGuests(members []*nodeRun) []*nodeRun {
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	return slices.Concat(members, s.guestRuns())
+}
+
+func (s *faultSim) wasKilled(a *nodeRun) bool {
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	return a.killed != harness.ForEver
+}

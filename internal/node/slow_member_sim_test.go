@@ -1,0 +1,89 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// These tests hold the section "Details of a hang" of docs/internals/corner-cases.md.
+
+// An owner that answers within 20 ms lends a copy. Otherwise the backup answers, and lends none.
+func TestSimSlowOwnerIsHedged(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		keys := h.heldBy(0, 1, 2)
+		for i, tt := range []struct {
+			roundTrip time.Duration
+			want      [2]string
+		}{
+			{19 * time.Millisecond, [2]string{"v from peer n1", "v from near"}},
+			{22 * time.Millisecond, [2]string{"v from peer n2", "v from peer n2"}},
+		} {
+			h.set(keys[i], "v")
+			h.MoveAway(h.nodes[0], tt.roundTrip/2)
+			if got := [2]string{h.from(2, keys[i]), h.from(2, keys[i])}; got != tt.want {
+				h.Errorf("with a round trip of %v: %q, want %q", tt.roundTrip, got, tt.want)
+			}
+		}
+		if won := h.caches[2].Stats().HedgesWon; won != 2 {
+			h.Errorf("the backup has answered %d reads, want 2", won)
+		}
+	})
+}
+
+// The others drop a host without power after 3 s, but its backup lease lasts longer. Until then the writes of
+// the keys that it backed up time out, and no others.
+func TestSimWritesWaitForTheLeaseOfALostHost(t *testing.T) {
+	simulateHang(t, nil, func(h *hang) {
+		backedUp, other := h.heldBy(1, 0, 1)[0], h.heldBy(1, 2, 1)[0]
+		set := func(key string) error {
+			ctx, cancel := within(100 * time.Millisecond)
+			defer cancel()
+			return h.caches[1].Set(ctx, key, "v")
+		}
+		crashed := time.Now()
+		h.Crash(true, h.nodes[0])
+		h.Agreed()
+		if err := set(backedUp); !errors.Is(err, cluster.ErrUnavailable) {
+			h.Errorf("after %v a Set returns %v", time.Since(crashed), err)
+		}
+		if err := set(other); err != nil {
+			h.Errorf("a key that the host did not back up: %v", err)
+		}
+		time.Sleep(time.Until(crashed.Add(harness.BackupLease)))
+		if err := set(backedUp); err != nil {
+			h.Errorf("after the lease: %v", err)
+		}
+	})
+}
+
+// A caller gives up while the owner's answer with its turn is on the way. The owner cannot tell that from a
+// loader that is silent, so the next caller waits for a second.
+func TestSimAbandonedTurnEndsAfterASecond(t *testing.T) {
+	const latency, takes = time.Millisecond, 20 * time.Millisecond
+	harness.Simulate(t, 1, sim.Link{Latency: latency}, func(s *harness.Simulation) {
+		s.Change = harness.Backups(-1)
+		l := newLoading(s, 3, takes, cluster.Options[string]{})
+		s.Settled()
+		key := l.keys(1, func(w cluster.Where) bool { return w.Owner == l.nodes[0].Name() })[0]
+		ctx, cancel := context.WithCancel(context.Background())
+		time.AfterFunc(latency+latency/2, cancel)
+		if _, err := l.caches[1].Get(ctx, key); !errors.Is(err, context.Canceled) {
+			s.Errorf("the first caller: %v", err)
+		}
+		begun := time.Now()
+		v, err := l.caches[2].Get(context.Background(), key)
+		if took := time.Since(begun); v != fmt.Sprint("value of ", key) || took < time.Second || took > time.Second+takes+8*latency+slack {
+			s.Errorf("the second caller gets %q, %v after %v", v, err, took)
+		}
+		if runs := l.runs.Load(); runs != 1 {
+			s.Errorf("the loader has run %d times", runs)
+		}
+	})
+}

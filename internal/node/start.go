@@ -1,0 +1,131 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/slots"
+)
+
+// StartFor bounds Start where its context does not.
+const StartFor = 30 * time.Second
+
+// Start starts a node and returns when it serves. ctx must have a deadline. See cluster.Start.
+func Start(ctx context.Context, cfg Config) (*Node, error) {
+	n, err := listen(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Env.JoinsLater {
+		n.tasks.Go(func(ctx context.Context) { _ = n.join(ctx) }) // ends with the node
+		return n, nil
+	}
+	joining, cancel := handoverTime(ctx)
+	defer cancel()
+	if err := n.join(joining); err != nil {
+		if n.folder != nil {
+			n.leaveAfterStart(ctx)
+		} else {
+			_ = n.Leave(ctx) // the others may know it already
+		}
+		_ = n.Close()
+		return nil, err
+	}
+	return n, nil
+}
+
+// listen makes a node that listens and looks for others, and is yet to join them.
+func listen(ctx context.Context, cfg Config) (*Node, error) {
+	folder, err := cfg.openFolder(cfg.Named)
+	if err != nil {
+		return nil, err
+	}
+	n, err := newNode(cfg, folder)
+	if err != nil {
+		folder.Close()
+		return nil, err
+	}
+	if err := n.open(ctx); err != nil {
+		_ = n.Close()
+		return nil, err
+	}
+	return n, nil
+}
+
+// open binds the ports and starts the node's goroutines.
+func (n *Node) open(ctx context.Context) error {
+	if n.cfg.Client {
+		return n.follow()
+	}
+	listen := n.cfg.Env.Listen
+	if listen == nil {
+		listen = new(net.ListenConfig).Listen
+	}
+	ln, err := listen(ctx, "tcp", n.cfg.Peer)
+	if err != nil {
+		return fmt.Errorf("cluster: Peer %s: %w", n.cfg.Peer, err)
+	}
+	at, err := n.cfg.advertised(ctx)
+	if err != nil {
+		_ = ln.Close()
+		return err
+	}
+	peer := at.peerAddr(ln)
+	n.members.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs("", peer) })
+	if n.listener, err = n.peers.Listen(ln, n.members.OnAccepted); err != nil {
+		_ = ln.Close()
+		return err
+	}
+	cfg := gossip.Config{
+		Bind: n.cfg.Bind, Advertise: at.gossip.String(), Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
+		History: n.cfg.history(), Transport: n.cfg.Env.Transport, Resolver: n.cfg.Env.Resolver,
+	}
+	if at.guessed {
+		cfg.Readvertise = address.ChooseFor
+	}
+	if n.cfg.Secret != "" {
+		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {
+			return err
+		}
+	}
+	if err := n.members.StartGossip(cfg); err != nil {
+		return err
+	}
+	n.tasks.Go(func(ctx context.Context) { // ends with the node
+		n.alarm.Run(ctx, n.clock.Uptime, slots.TickEvery, func() {
+			n.cfg.Env.Stall()
+			n.slots.Tick(n.clock.Uptime())
+			n.members.Tick()
+			n.events.handedOver(n.slots.HandedOver())
+		})
+	})
+	return nil
+}
+
+// history returns what tells this cluster from others, or nil if its name does that.
+func (c Config) history() *gossip.History {
+	if c.Cluster != "" {
+		return nil
+	}
+	return new(gossip.History)
+}
+
+// join returns when the node serves.
+func (n *Node) join(ctx context.Context) error {
+	join := n.members.Join
+	if n.cfg.Client {
+		join = n.members.AwaitTable
+	}
+	if err := join(ctx); err != nil {
+		return err
+	}
+	n.logServing() // first: a node that leaves says so only after it
+	close(n.joined)
+	return nil
+}

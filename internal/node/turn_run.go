@@ -1,0 +1,160 @@
+package node
+
+import (
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// unfitBasis marks a loaded value that the cache cannot take. No owner accepts a write that depends on it.
+var unfitBasis = protocol.Basis{Taken: math.MaxUint64}
+
+// startLoading runs a loader for some turns of one cache. It sees the values of ctx, and goes on
+// when that ends.
+func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) {
+	err := n.spawnOneOf(l.running, &turns[0].namespace.Abandoned, func(ending context.Context, r *run) {
+		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		defer cancel()
+		defer context.AfterFunc(ending, cancel)()
+		n.loadTurns(ctx, l, turns, r)
+	})
+	if err != nil {
+		for _, t := range turns {
+			t.err = err
+			close(t.done)
+		}
+	}
+}
+
+// loadTurns runs the loader, and gives its results to the callers here and to the owners. If the
+// loader is overdue, its turns end without it.
+func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn, r *run) {
+	ns := turns[0].namespace
+	ns.Counts.Loads.Add(uint64(len(turns)))
+	ctx, end := n.observe(ctx, StepLoad, "load", ns.Name)
+	running, cancel := context.WithTimeout(ctx, l.timeout)
+	defer cancel()
+	type result struct {
+		*turn
+		loaded
+	}
+	results := make(chan result, len(turns)) // so that a slow owner does not hold up the loader
+	done := func(i int, r loaded) {
+		if !turns[i].ending.Swap(true) { // the first result counts
+			results <- result{turns[i], r}
+		}
+	}
+	r.start(l.timeout, func() { l.load(running, turns, done) })
+	var keeping sync.WaitGroup
+	settled := make(chan struct{})
+	keeping.Go(func() { // ends when all turns have ended
+		if !n.keepTurns(turns, r.returned, r.overdue.C) && slices.ContainsFunc(turns, func(t *turn) bool { return !t.ending.Load() }) {
+			n.log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.timeout)
+			ns.Hung.Add(1)
+			for i := range turns {
+				done(i, loaded{err: errHung})
+			}
+		}
+		n.keepTurns(turns, settled, nil)
+	})
+	errs := make([]error, len(turns))
+	each(len(turns), func(i int) {
+		next := <-results
+		n.settle(ctx, next.turn, l, &next.loaded)
+		errs[i] = next.turn.err
+	})
+	close(settled)
+	keeping.Wait()
+	end.with(firstFailure(errs))
+}
+
+// keepTurns tells the owners that the turns go on, until one of the channels is ready. It reports
+// whether that was ended.
+func (n *Node) keepTurns(turns []*turn, ended <-chan struct{}, overdue <-chan time.Time) bool {
+	tick := time.NewTicker(stillLoadingEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ended:
+			return true
+		case <-overdue:
+			return false
+		case <-tick.C:
+		}
+		for _, t := range turns {
+			if t.number == 0 || t.over() {
+				continue
+			}
+			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.hash), Nonce: t.number, Ref: t.ref()}
+			if t.owner.Peer == nil {
+				n.slots.Handle(n.id, []protocol.Message{m}, n.server.Act)
+			} else {
+				n.peers.Send([]protocol.Envelope{{To: t.owner.ID, Message: m}})
+			}
+		}
+	}
+}
+
+// settle ends a turn with its result.
+func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
+	defer close(t.done)
+	t.found, t.err = r.found, r.err
+	t.found.source = sourceLoaded
+	ns := t.namespace
+	result := protocol.Loaded{TTL: l.lifetime()}
+	switch {
+	case isMiss(r.err):
+		result.Missing, result.Recall = true, l.recall
+	case r.err != nil:
+		ns.Counts.LoadFailures.Add(1)
+		result.Err = r.err
+	case r.unfit != nil:
+		ns.Counts.NotStored.Add(1)
+		n.log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", ns.Name, "err", r.unfit)
+		t.found.basis, result.Err = unfitBasis, errUnfit
+		n.expireOlder(ctx, t)
+	default:
+		result.Value, result.Tags = r.Value, r.tags
+	}
+	if t.number != 0 {
+		n.endTurn(ctx, t, result)
+	}
+}
+
+// expireOlder ends the value that a turn was to replace, if it is still there. A deletion would make
+// Options.KeepDeleted refuse later writes. If this fails, the next refresh does it again.
+func (n *Node) expireOlder(ctx context.Context, t *turn) {
+	if t.want.Over == 0 || t.number == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	touch := op{kind: codec.KindTouch, namespace: t.namespace, key: t.key, hash: t.hash}
+	_, _ = n.sendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.want.Over})}, new(protocol.Answer))
+}
+
+// endTurn hands a result to the key's owner. If the owner does not answer, the result is not
+// stored.
+func (n *Node) endTurn(ctx context.Context, t *turn, r protocol.Loaded) {
+	now := n.clock.Uptime()
+	r.From, r.Ref, r.Turn, r.Deadline = n.id, t.ref(), t.number, now+patience
+	var a protocol.Answer
+	var err error
+	if t.owner.Peer == nil {
+		start := func(c slots.Caller) protocol.Call { return n.slots.Loaded(c, r, now) }
+		err = n.callHere(ctx, &a, patience, start, func(c protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(t.hash), c) })
+	} else {
+		err = n.ask(ctx, t.owner.Peer, codec.KindLoaded, codec.AppendLoaded(nil, t.namespace.Name, t.key, &r), &a, patience)
+	}
+	if err == nil && a.Status == protocol.Written {
+		t.found.Version = a.Version
+		n.clock.Observe(a.Version)
+	}
+}

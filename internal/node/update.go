@@ -1,0 +1,249 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Update is documented at cluster.Cache.Update.
+func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found bool) (V, error), opts ...SetOption) (v V, err error) {
+	if err := noCondition(opts); err != nil {
+		return v, c.unsent(err)
+	}
+	u := update[V]{c: c, key: key, f: f, opts: opts}
+	return u.run(ctx)
+}
+
+const (
+	// A round waits for a function for quickFor, and for as long as its last run took. It does not
+	// wait for one that took more than slowFor.
+	quickFor = 25 * time.Millisecond
+	slowFor  = 100 * time.Millisecond
+)
+
+var errQueueFull = fmt.Errorf("%w: %d calls of Update or Edit wait for the key", ErrOverloaded, tasks.MaxQueued)
+
+// update is a call of Update or of Edit. Only the caller's goroutine uses it.
+type update[V any] struct {
+	c         *Cache[V]
+	namespace *registry.Namespace
+	key       string
+	f         func(V, bool) (V, error)
+	opts      []SetOption
+	edit      Editor[V]     // instead of f
+	attempts  int           // that have failed
+	took      time.Duration // the last run of f
+	until     time.Duration // a read that has timed out is repeated until then; see Options.WriteTimeout
+}
+
+// run makes attempts until one ends the call.
+func (u *update[V]) run(ctx context.Context) (v V, err error) {
+	c := u.c
+	if c.o.WriteTimeout > 0 {
+		u.until = c.n.clock.Uptime() + c.o.WriteTimeout - c.n.cfg.RequestTimeout
+	}
+	for again := true; again; u.attempts++ {
+		if err = c.n.check(ctx, u.key); err == nil {
+			u.namespace, err = c.register()
+		}
+		if err != nil {
+			var none V
+			return none, c.unsent(err)
+		}
+		v, again, err = u.attempt(ctx)
+	}
+	return v, err
+}
+
+// attempt takes part in one round. again says that nothing was stored, and that the call starts over.
+func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
+	r, begun, err := u.join(ctx)
+	if err != nil {
+		return v, false, u.c.unsent(err)
+	}
+	old, err := u.input(ctx, r, begun)
+	if err != nil {
+		return v, begun || u.rereads(ctx, err), err
+	}
+	tentative := r.write != nil // old is not stored yet
+	miss, w := r.miss, new(result)
+	v, holds, err := u.apply(ctx, r, old, w)
+	if err != nil && !tentative {
+		if err := u.confirmMiss(ctx, r, miss, holds); err != nil {
+			return v, false, u.c.unsent(err)
+		}
+	}
+	if holds {
+		u.leave(ctx, r, w, err == nil)
+	}
+	switch {
+	case err != nil && !tentative:
+		return v, false, err
+	case !r.wait(ctx):
+		return v, false, u.c.n.ended(ctx)
+	case holds && err == nil:
+		if r.write != w {
+			r.countShared()
+		}
+		return v, errors.Is(r.err, ErrChanged), r.err
+	case r.err != nil: // f has seen a value that may never have been stored
+		return v, true, nil
+	case err != nil:
+		return v, false, err
+	}
+	w.write.If = protocol.UnchangedSince(r.version.on) // the round has gone on without this caller
+	err = r.send(ctx, w)
+	if again = errors.Is(err, ErrChanged); again {
+		u.namespace.Streaks.Contended(r.hash)
+	}
+	return v, again, err
+}
+
+// join waits until the caller holds a round. begun says whether that has read the key.
+func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) {
+	n := u.c.n
+	var scope any = u.c // other handles may have other Options
+	if u.edit != nil {
+		scope = editsOf[V]{u.c}
+	}
+	q, ticket := u.namespace.Updates.Join(tasks.QueueKey{Scope: scope, Key: u.key})
+	if q == nil {
+		return nil, false, errQueueFull
+	}
+	if ticket != nil {
+		var handed any
+		select { // after Close every round fails at once, and so the queue ends
+		case handed = <-ticket.Called:
+		case <-ctx.Done():
+			if q.Withdraw(ticket) {
+				return nil, false, n.ended(ctx)
+			}
+			handed = <-ticket.Called
+		}
+		switch handed := handed.(type) {
+		case *round:
+			return handed, true, nil
+		case dissolved:
+			q = nil
+		}
+	}
+	return &round{n: n, namespace: u.namespace, hash: u.namespace.Hasher.Hash(u.key), queue: q, done: make(chan struct{})}, false, nil
+}
+
+// input returns the value for f. If there is an error, the round has ended.
+func (u *update[V]) input(ctx context.Context, r *round, begun bool) (old V, err error) {
+	c, ok := u.c, false
+	defer func() { // also if the Codec or Clone panics
+		switch {
+		case ok:
+		case begun:
+			r.end()
+		default:
+			r.close(ctx.Err() == nil)
+		}
+	}()
+	switch {
+	case !begun:
+		old, err = u.read(ctx, r)
+	case r.found:
+		if old, err = c.codec.Decode(slices.Clip(r.value)); err == nil && c.o.Clone != nil {
+			old = c.o.Clone(old)
+		}
+	}
+	ok = err == nil
+	return old, err
+}
+
+// read begins a round.
+func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
+	if u.attempts > 1 { // a permit has not helped, and some other writer must get through
+		tasks.Sleep(ctx, rand.N(time.Millisecond<<min(u.attempts-2, 4)))
+	}
+	if r.queue != nil {
+		r.permit = r.n.awaitPermit(ctx, r.namespace, r.hash)
+		r.last = r.queue.Last()
+	}
+	var (
+		f    found
+		item Item[V]
+		err  error
+	)
+	if u.edit == nil {
+		item, err = u.c.read(ctx, u.key, &f)
+	} else {
+		item, err = u.readWhole(ctx, r, &f)
+	}
+	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
+	if isMiss(err) {
+		err, r.miss = nil, f.miss
+	} else if errors.Is(err, errFenced) {
+		err = errFenced // without ErrNotFound, which callers may take for "nothing to change"
+	}
+	return item.Value, err
+}
+
+// apply calls f and makes *w the write of its result. holds is false if that took too long. Then
+// the round has ended, as it has if f does not return. So f may even call Update for the same key.
+func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V, holds bool, err error) {
+	before, begin, limit := r.state, r.n.clock.Uptime(), quickFor+u.took
+	if u.took > slowFor {
+		limit = 0
+	}
+	overdue := time.AfterFunc(limit, r.end)
+	defer func() {
+		if overdue.Stop() {
+			r.end()
+		}
+	}()
+	if u.edit != nil {
+		err = u.applyEdit(ctx, &before, old, w)
+	} else if v, err = u.f(old, before.found); err == nil {
+		err = u.c.buildSet(ctx, u.key, v, u.opts, &w.writeOp)
+	}
+	u.took = r.n.clock.Uptime() - begin
+	return v, overdue.Stop(), err
+}
+
+// leave passes the round on, with w if the caller has a result. The last caller ends the round.
+func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool) {
+	shared := r.write != nil
+	if writes {
+		r.add(ctx, w)
+	}
+	switch {
+	case r.handOn():
+	case writes && !shared:
+		r.commit(ctx)
+	default:
+		r.end()
+	}
+}
+
+// rereads reports whether an Update or an Edit starts over after its read has failed.
+func (u *update[V]) rereads(ctx context.Context, err error) bool {
+	return u.c.n.clock.Uptime() < u.until && ctx.Err() == nil && errors.Is(err, ErrUnavailable) && errors.Is(err, context.DeadlineExceeded)
+}
+
+// confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
+// the round, it does that for the later callers too. After an error the round has ended.
+func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss ownersMiss, holds bool) error {
+	read := op{namespace: u.namespace, key: u.key, hash: r.hash, writeTimeout: u.c.o.WriteTimeout}
+	err := r.n.confirmMiss(ctx, &read, miss)
+	if !holds {
+		return err
+	}
+	if err != nil {
+		r.close(ctx.Err() == nil)
+		return err
+	}
+	r.miss = ownersMiss{}
+	return nil
+}

@@ -1,0 +1,120 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/tasks"
+)
+
+// Of nodes that race to update a key, the one nearest to the owner would always win. So they ask the
+// owner for a permit before they read, and get it in the order of their requests. A permit only
+// gives fairness: the write still depends on the version that was read. So a node goes on without
+// one if the owner is silent, is busy, or has a version without permits.
+
+// permitService is the service of Ask that every node has for permits. A request is one of the bytes
+// below, the three numbers of a tasks.Claim, and the name of the cache. The answer to permitWanted
+// has one byte if another node was ahead, and is empty otherwise.
+const permitService = "\x00update"
+
+const (
+	permitWanted byte = iota + 1
+	permitReturned
+)
+
+// permit is a claim that this node must release. The zero value is none.
+type permit struct {
+	tasks.Claim
+	namespace *registry.Namespace
+	owner     *peers.Peer // nil: this node
+}
+
+// awaitPermit waits until it is this node's turn to update a key, for half of the call's time at
+// most. It asks another node only if the key is contended, or may be.
+func (n *Node) awaitPermit(ctx context.Context, ns *registry.Namespace, hash uint64) permit {
+	h := n.members.View().Owner(ring.SlotOf(hash))
+	if h == nil || h.Peer != nil && !ns.Streaks.Due(hash) || n.authority.FencedOff() {
+		return permit{}
+	}
+	p := permit{Claim: tasks.Claim{Key: hash, Node: uint64(n.id), Number: rand.Uint64()}, namespace: ns, owner: h.Peer}
+	if p.owner == nil {
+		n.awaitPermitHere(ctx, p)
+		return p
+	}
+	answer, err := p.owner.Call(ctx, codec.KindAsk, p.request(permitWanted), n.timeout(ctx)/2)
+	if len(answer) > 0 {
+		ns.Streaks.Contended(hash)
+	}
+	if err != nil && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // the owner does not have the claim
+		return permit{}
+	}
+	return p
+}
+
+func (n *Node) awaitPermitHere(ctx context.Context, p permit) {
+	granted := make(chan struct{}, 1)
+	if !p.namespace.Permits.Request(p.Claim, func(bool) { granted <- struct{}{} }) || len(granted) > 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.timeout(ctx)/2)
+	defer cancel()
+	select {
+	case <-granted:
+	case <-ctx.Done():
+	case <-n.tasks.Context().Done():
+	}
+}
+
+// releasePermit does not wait for the owner. If the request is lost, the permit expires.
+func (n *Node) releasePermit(p permit) {
+	switch {
+	case p.owner != nil:
+		n.tasks.Go(func(ctx context.Context) { // ends with the call
+			_, _ = p.owner.Call(ctx, codec.KindAsk, p.request(permitReturned), tasks.PermitFor)
+		})
+	case p.namespace != nil:
+		p.namespace.Permits.Release(p.Claim)
+	}
+}
+
+func (p permit) request(what byte) []byte {
+	b := append(codec.AppendAsk(nil, permitService, ""), what)
+	for _, number := range []uint64{p.Key, p.Node, p.Number} {
+		b = binary.BigEndian.AppendUint64(b, number)
+	}
+	return append(b, p.namespace.Name...)
+}
+
+// onPermit answers another node's request as the key's owner.
+func (n *Node) onPermit(request string, done func([]byte, error)) error {
+	const head = 1 + 3*8
+	if len(request) <= head || request[0] != permitWanted && request[0] != permitReturned {
+		return fmt.Errorf("%w: a request for a permit", codec.ErrMalformed)
+	}
+	number := func(i int) uint64 { return binary.BigEndian.Uint64([]byte(request[1+8*i:][:8])) }
+	claim := tasks.Claim{Key: number(0), Node: number(1), Number: number(2)}
+	answer := func(contended bool) {
+		var b []byte
+		if contended {
+			b = []byte{1}
+		}
+		done(b, nil)
+	}
+	switch ns := n.caches.Get(request[head:]); {
+	case ns == nil: // no write of this cache has come yet
+		answer(false)
+	case request[0] == permitReturned:
+		ns.Permits.Release(claim)
+		answer(false)
+	case !ns.Permits.Request(claim, answer):
+		return fmt.Errorf("%w: %d requests for permits wait", ErrOverloaded, tasks.MaxClaims)
+	}
+	return nil
+}

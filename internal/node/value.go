@@ -1,0 +1,160 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"reflect"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/jsonvalue"
+)
+
+// mismatched is the decoded form of a value that was written for another version of V. It is no V,
+// so a hit does not return it unchecked.
+type mismatched[V any] struct{ value V }
+
+var errMismatch = errors.New("cluster: the value was written for another version of its type")
+
+// value returns the value that was found, or an error if a caller with the loader l cannot use it.
+func (c *Cache[V]) value(hash uint64, key string, l *loader, f *found) (v V, err error) {
+	if c.raw {
+		v = rawValue[V](f.Value)
+	} else if v, err = c.decoded(hash, key, l, f); err != nil {
+		return v, err
+	}
+	if c.o.Clone != nil {
+		v = c.o.Clone(v)
+	}
+	return v, nil
+}
+
+// decoded decodes a value. If this node has its bytes in memory, it may keep the decoded form too.
+func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V, err error) {
+	ns := c.known() // the read may have brought this node's first entry of the cache
+	if f.source.peer != "" {
+		f.Decoded = c.n.store.Decoded(cache.Near, hash, ns.Number, key, f.Value)
+	}
+	if v, ok := f.Decoded.(V); ok {
+		return v, nil
+	}
+	m, ok := f.Decoded.(mismatched[V])
+	if !ok {
+		v, mismatch, err := c.decode(f.Value)
+		if err != nil {
+			ns.Counts.Undecodable.Add(1)
+			c.told.Do(func() {
+				c.n.log.Warn("cluster: a value cannot be decoded, and counts as a miss; further ones are only counted", "cache", c.Name(), "type", reflect.TypeFor[V]().String(), "err", err)
+			})
+			return none, err
+		}
+		if c.keep(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}, f, v, mismatch); !mismatch {
+			return v, nil
+		}
+		m.value = v
+	}
+	ns.Counts.Mismatched.Add(1)
+	if l != nil || c.o.MissOnMismatch {
+		return none, errMismatch
+	}
+	return m.value, nil
+}
+
+// keep puts the decoded form of the value v beside its bytes, and charges the memory that it takes.
+func (c *Cache[V]) keep(ref cache.Ref, f *found, v V, mismatch bool) {
+	if !c.n.store.WantsDecoded(ref, f.Version) {
+		return
+	}
+	switch size := c.weigh(v, len(f.Value)); {
+	case size < 0:
+	case mismatch:
+		c.n.store.KeepDecoded(ref, f.Version, mismatched[V]{v}, size)
+	default:
+		c.n.store.KeepDecoded(ref, f.Version, v, size)
+	}
+}
+
+// weigh returns the memory that a value takes, which was just decoded from that many bytes.
+func (c *Cache[V]) weigh(v V, encoded int) int64 {
+	if c.o.Weigher != nil {
+		return c.o.Weigher(v)
+	}
+	if j, ok := c.codec.(jsonCodec[V]); ok && j.known != nil {
+		return j.known.Size(&v, encoded)
+	}
+	return jsonvalue.Estimate(reflect.TypeFor[V](), encoded)
+}
+
+// decode also reports whether b was written for another version of V, and logs the first such value.
+func (c *Cache[V]) decode(b []byte) (v V, mismatch bool, err error) {
+	j, ok := c.codec.(jsonCodec[V])
+	if !ok || j.known == nil {
+		v, err = c.codec.Decode(b)
+		return v, false, err
+	}
+	v, lacks, err := j.read(b)
+	if lacks != "" {
+		j.told.Do(func() {
+			c.n.log.Warn("cluster: a value was written for another version of its type: it lacks a field and has an unknown one. "+
+				"With a loader or Options.MissOnMismatch it is a miss, and otherwise the field reads as zero; further ones are only counted",
+				"cache", c.Name(), "type", reflect.TypeFor[V]().String(), "field", lacks)
+		})
+	}
+	return v, lacks != "", err
+}
+
+// reloaded returns the result of a load that replaces an unusable value. A replica of another
+// version may have been first again. Then the caller's loader runs without a turn, and its result
+// is not stored. So two versions do not keep each other loading within one call.
+func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loader, f *found, err error) (none V, _ error) {
+	if err != nil {
+		return none, err
+	}
+	if v, err := c.value(hash, key, l, f); err == nil {
+		return v, nil
+	}
+	t := &turn{op: *reading(c.namespace(), hash, key, codec.Want{Load: true}), done: make(chan struct{})}
+	c.n.startLoading(ctx, l, t)
+	if *f, err = t.wait(ctx, c.n); err != nil {
+		return none, err
+	}
+	return c.value(hash, key, l, f)
+}
+
+// reloadMany replaces the unusable values of a GetMany, and adds the new ones to values. The keys
+// whose turn it gets at once share one run of Options.LoadMany.
+func (c *Cache[V]) reloadMany(ctx context.Context, r *manyRead, unusable []int, values map[string]V) {
+	asking, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	asked := make([]found, len(unusable))
+	each(len(unusable), func(j int) {
+		o := r.op(unusable[j])
+		if o.want.Over = r.got[unusable[j]].Version; asking.Err() == nil {
+			_ = c.n.read(asking, &o, &asked[j]) // a key without a turn is asked for again below
+		}
+	})
+	var turns []*turn
+	for j := range asked {
+		if t := asked[j].turn; t != nil {
+			turns = append(turns, t)
+		}
+	}
+	if len(turns) > 0 {
+		c.n.startLoading(ctx, c.loader, turns...)
+	}
+	errs := make([]error, len(unusable))
+	each(len(unusable), func(j int) {
+		i := unusable[j]
+		if f := &r.got[i]; asked[j].turn != nil {
+			*f, errs[j] = asked[j].turn.wait(ctx, c.n)
+		} else {
+			errs[j] = c.load(ctx, r.hashes[i], r.keys[i], f.Version, c.loader, f)
+		}
+	})
+	for j, i := range unusable { // the Codec and Clone run in the caller's goroutine
+		v, err := c.reloaded(ctx, r.hashes[i], r.keys[i], c.loader, &r.got[i], errs[j])
+		if r.errs[i] = err; err == nil {
+			values[r.keys[i]] = v
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/peercache/peercache/internal/node/registry"
+)
+
+// Wait is documented at cluster.Cache.Wait.
+func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V], error) {
+	ns, err := c.enterWait(ctx, key)
+	if err != nil {
+		return Item[V]{}, err
+	}
+	defer c.n.waits.leave(ns)
+	return c.next(ctx, key, read.on.Entry)
+}
+
+// Watch is documented at cluster.Cache.Watch.
+func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], error] {
+	return func(yield func(Item[V], error) bool) {
+		ns, err := c.enterWait(ctx, key)
+		if err != nil {
+			yield(Item[V]{}, err)
+			return
+		}
+		defer c.n.waits.leave(ns)
+		for version := unread; ; {
+			item, err := c.next(ctx, key, version)
+			if !yield(item, err) || err != nil && !isMiss(err) {
+				return
+			}
+			version = item.Version.on.Entry
+		}
+	}
+}
+
+// maxWaiters is how many calls of Wait and Watch a node has at a time.
+const maxWaiters = 100_000
+
+var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this node, which is the limit", ErrOverloaded, maxWaiters)
+
+// enterWait counts a waiter, if the call can be made.
+func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespace, error) {
+	ns := c.known()
+	if err := c.n.check(context.WithoutCancel(ctx), key); err != nil {
+		return nil, counted(ns, nil, err)
+	}
+	if !c.n.waits.enter(ns) {
+		return nil, counted(ns, nil, errTooManyWaiters)
+	}
+	return ns, nil
+}
+
+var errNoLook = errors.New("its owner has not answered yet")
+
+// next returns what a key has once that is not the version of an entry, or of none if it is 0.
+func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V], error) {
+	doubt := errNoLook // why the last look has failed
+	for target := unread; ctx.Err() == nil; {
+		l, err := c.n.waits.look(ctx, c.known(), key, target)
+		switch {
+		case errors.Is(err, ErrClosed):
+			return Item[V]{}, err
+		case err != nil: // ctx has ended
+		case l.err != nil && !isMiss(l.err):
+			doubt, target = l.err, unread
+		case l.found.Version == version:
+			doubt, target = nil, version
+		default:
+			if version != unread {
+				c.known().Counts.WaitsWoken.Add(1)
+			}
+			return c.looked(key, l)
+		}
+	}
+	if doubt == nil && c.n.authority.LacksQuorum() {
+		doubt = errFenced
+	}
+	if doubt != nil { // its own errors must not look like that of ctx
+		return Item[V]{}, fmt.Errorf("%w: the key may have changed (%v): %w", ErrUnavailable, doubt, ctx.Err())
+	}
+	return Item[V]{}, fmt.Errorf("cluster: no change of the key was seen: %w", ctx.Err())
+}
+
+// looked returns the result of a look to one of its callers.
+func (c *Cache[V]) looked(key string, l *look) (Item[V], error) {
+	f, err := l.found, l.err
+	var v V
+	if err == nil {
+		if v, err = c.value(c.known().Hasher.Hash(key), key, nil, &f); err != nil { // it cannot be decoded
+			err = ErrNotFound
+		}
+	}
+	return c.item(v, &f, err)
+}

@@ -1,0 +1,190 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// unread stands for a key that the waiter has not read. It differs from every version.
+const unread uint64 = math.MaxUint64
+
+// waits are the calls of Wait and Watch on a node.
+type waits struct {
+	n       *Node
+	waiters atomic.Int64
+	ids     atomic.Uint64 // counts the waits that were parked at other members
+	// gates limit the reads in flight, so that a Clear does not start thousands at once. Each owner has
+	// its own, as far as they go round, so that one that hangs does not delay the keys of the others.
+	gates [16]chan struct{}
+
+	mu   sync.Mutex // guards open, and the field callers of all looks
+	open map[lookKey]*look
+}
+
+// readsPerGate is how many reads of waiters one gate lets through at a time.
+const readsPerGate = 32
+
+func newWaits(n *Node) *waits {
+	w := &waits{n: n, open: make(map[lookKey]*look)}
+	for i := range w.gates {
+		w.gates[i] = make(chan struct{}, readsPerGate)
+	}
+	return w
+}
+
+// enter counts a waiter, and reports whether there was room.
+func (w *waits) enter(ns *registry.Namespace) bool {
+	if w.waiters.Add(1) > maxWaiters {
+		w.waiters.Add(-1)
+		return false
+	}
+	ns.Counts.Waiters.Add(1)
+	return true
+}
+
+func (w *waits) leave(ns *registry.Namespace) {
+	w.waiters.Add(-1)
+	ns.Counts.Waiters.Add(-1)
+}
+
+type lookKey struct {
+	cache, key string
+	version    uint64
+}
+
+// look sleeps until a key may no longer have a version, and then reads it once at its owner. All waiters
+// of a node for that version share it. It takes no more of them once its read begins, because the
+// result might be older than what they have seen.
+type look struct {
+	lookKey
+	callers int
+	cancel  context.CancelFunc
+
+	done  chan struct{} // closed when what follows is set
+	found found
+	err   error
+}
+
+// look returns the next look at a key, when that is done. With unread it does not sleep. The error is
+// that of ctx, or ErrClosed.
+func (w *waits) look(ctx context.Context, ns *registry.Namespace, key string, version uint64) (*look, error) {
+	l := w.join(ns, lookKey{ns.Name, key, version})
+	if l == nil {
+		return nil, ErrClosed
+	}
+	select {
+	case <-l.done:
+		if w.n.shut.Load() { // its memory may be empty by now
+			return nil, ErrClosed
+		}
+		return l, nil
+	case <-ctx.Done():
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if l.callers--; l.callers == 0 {
+		w.closeLook(l)
+		l.cancel()
+	}
+	return nil, ctx.Err()
+}
+
+// join adds a caller to the open look, or starts one. It returns nil if the node is closed.
+func (w *waits) join(ns *registry.Namespace, k lookKey) *look {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l := w.open[k]
+	if l == nil {
+		ctx, cancel := context.WithCancel(w.n.tasks.Context())
+		l = &look{lookKey: k, cancel: cancel, done: make(chan struct{})}
+		if !w.n.tasks.Go(func(context.Context) { w.run(ctx, ns, l) }) { // ends with its last caller
+			cancel()
+			return nil
+		}
+		w.open[k] = l
+	}
+	l.callers++
+	return l
+}
+
+// closeLook makes later callers start another look. The caller holds mu.
+func (w *waits) closeLook(l *look) {
+	if w.open[l.lookKey] == l {
+		delete(w.open, l.lookKey)
+	}
+}
+
+// afterFailure is how long a failed read keeps its place in the gate, unless the table changes. That
+// limits the attempts during a failover, however many calls wait.
+const afterFailure = 50 * time.Millisecond
+
+func (w *waits) run(ctx context.Context, ns *registry.Namespace, l *look) {
+	defer close(l.done)
+	defer l.cancel()
+	o := reading(ns, ns.Hasher.Hash(l.key), l.key, codec.Want{Near: protocol.NoLease})
+	begin := w.n.clock.Uptime()
+	if l.version != unread {
+		w.sleep(ctx, o, l.version)
+	}
+	gate := w.gateOf(ring.SlotOf(o.hash))
+	select {
+	case gate <- struct{}{}:
+		defer func() { <-gate }()
+	case <-ctx.Done():
+	}
+	w.mu.Lock()
+	w.closeLook(l)
+	w.mu.Unlock()
+	if l.err = ctx.Err(); l.err != nil {
+		return
+	}
+	v := w.n.members.View()
+	if l.err = w.n.readOnce(ctx, o, &l.found); l.err != nil && !isMiss(l.err) && ctx.Err() == nil {
+		ns.Counts.WaitsInDoubt.Add(1)
+		w.n.await(ctx, v, afterFailure)
+	} else if l.found.Version == l.version { // owner and reader may disagree for a while, as during a Clear
+		w.n.await(ctx, v, begin+firstRetry-w.n.clock.Uptime())
+	}
+}
+
+func (w *waits) gateOf(slot int) chan struct{} {
+	if holders := w.n.members.View().Ring.Holders(slot); len(holders) > 0 {
+		return w.gates[int(holders[0])%len(w.gates)]
+	}
+	return w.gates[0]
+}
+
+var errNotServed = errors.New("no owner serves the key")
+
+// readOnce makes one attempt to read a key at its owner. Unlike Node.sendToOwner it does not count towards the
+// limit of calls that wait. *f is zero before.
+func (n *Node) readOnce(ctx context.Context, o *op, f *found) error {
+	var (
+		a protocol.Answer
+		t attempt
+	)
+	now := n.clock.Uptime()
+	n.makeAttempt(ctx, o, nil, &a, &t, timing{now: now, deadline: now + n.cfg.RequestTimeout})
+	switch {
+	case t.barred:
+		return t.err
+	case t.err != nil:
+		return unanswered(t.owner, t.err)
+	case n.needsAnother(o, &a, &t):
+		return unanswered(t.owner, errNotServed)
+	}
+	err := n.heard(o, t.owner, &a, n.answerError(&a), f)
+	if isMiss(err) && o.namespace.Number != registry.Unlisted {
+		n.dropOwnCopies(ctx, o)
+	}
+	return err
+}

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+const (
+	// shortestPoll is how often a key is read whose owner cannot park a wait.
+	shortestPoll = 100 * time.Millisecond
+	// pollPerLook makes that time longer if many keys are waited for: 2,000 reads a second at most.
+	pollPerLook = 500 * time.Microsecond
+)
+
+// sleep returns when a key may no longer have the version, or when ctx has ended. It parks a wait at the
+// key's owner. If that is too old or has no room, it only pauses.
+func (w *waits) sleep(ctx context.Context, o *op, version uint64) {
+	n := w.n
+	id := ring.Mix(uint64(n.id)) + w.ids.Add(1)
+	// Waits that began together are renewed apart.
+	x := codec.Wait{ID: id, Cache: o.namespace.Name, Key: o.key, Version: version}
+	x.For = server.LongestWait - time.Duration(ring.Mix(id)%uint64(server.LongestWait/2))
+	v := n.members.View()
+	h := v.Owner(ring.SlotOf(o.hash))
+	if h == nil {
+		return
+	}
+	if h.Peer == nil {
+		n.server.AwaitChange(x, ctx.Done(), nil)
+		return
+	}
+	c := h.Peer.Conn()
+	if c != nil && (!parksWaits(c) || !w.park(ctx, c, x, v, ring.SlotOf(o.hash))) {
+		o.namespace.Counts.WaitsPolled.Add(1)
+		w.mu.Lock()
+		looks := len(w.open)
+		w.mu.Unlock()
+		tasks.Sleep(ctx, max(shortestPoll, time.Duration(looks)*pollPerLook))
+	}
+}
+
+// park keeps a wait at the slot's owner in v, until that says that it is over, the connection ends, or the
+// slot has another owner. It returns false if there was no room. Waits are one-way messages, so they take
+// nothing of a connection's limit of requests.
+func (w *waits) park(ctx context.Context, c *wire.Conn, x codec.Wait, v *members.View, slot int) bool {
+	n, owner := w.n, v.Owner(slot).ID
+	over, refused := n.topics.Subscribe(server.WaitTopic(x.ID, codec.WaitOver)), n.topics.Subscribe(server.WaitTopic(x.ID, codec.WaitRefused))
+	defer over.Close()
+	defer refused.Close()
+	n.peers.Requests[codec.KindWait].Add(1)
+	if c.Send(codec.KindWait, codec.AppendWait(nil, x)) != nil {
+		return false
+	}
+	late := time.NewTimer(x.For + n.cfg.RequestTimeout)
+	defer late.Stop()
+	for ctx.Err() == nil {
+		select {
+		case <-over.Woken:
+			return true
+		case <-refused.Woken:
+			return false
+		case <-c.Done():
+			return true
+		case <-late.C:
+			return true
+		case <-ctx.Done():
+		case <-v.Replaced:
+		}
+		v = n.members.View()
+		if h := v.Owner(slot); h == nil || h.ID != owner {
+			break
+		}
+	}
+	// If this is lost, the owner keeps the wait until its time is over.
+	_ = c.Send(codec.KindWait, codec.AppendWait(nil, codec.Wait{Step: codec.WaitCancelled, ID: x.ID}))
+	return true
+}

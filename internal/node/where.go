@@ -1,0 +1,84 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Delete is documented at cluster.Node.Delete.
+func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
+	if err := n.check(ctx, key); err != nil {
+		return err
+	}
+	if err := checkName(len(cacheName)); err != nil {
+		return err
+	}
+	ns := n.caches.GetOrUnlisted(cacheName)
+	if ns.Number == registry.Unlisted { // a mistyped name must not take a place in the registry
+		_, err := n.sendToOwner(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), nil, new(protocol.Answer))
+		if err == nil {
+			ns, err = n.caches.Add([]byte(cacheName))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return n.deleteAll(ctx, ns, []string{key}, 0)
+}
+
+// Where is documented at cluster.Where.
+type Where struct {
+	Slot    int
+	Owner   string
+	Backups []string
+	Serving bool
+	Held    *Held
+}
+
+// Held is documented at cluster.Held.
+type Held struct {
+	Kind      string
+	Bytes     int
+	Version   uint64
+	Tombstone bool
+	Expires   float64
+	Lease     float64
+}
+
+// Where is documented at cluster.Node.Where.
+func (n *Node) Where(cacheName, key string) Where {
+	hash := ring.NewHasher(cacheName).Hash(key)
+	w := Where{Slot: ring.SlotOf(hash), Backups: []string{}}
+	if holders := n.Holders(w.Slot); len(holders) > 0 {
+		w.Owner, w.Backups = holders[0], holders[1:]
+	}
+	w.Serving = n.slots.Serving(w.Slot)&1 == 1
+	ns := n.caches.Get(cacheName)
+	if ns == nil {
+		return w
+	}
+	for _, kind := range []cache.Kind{cache.Owned, cache.Near, cache.Staged} {
+		e, ok := n.store.Peek(ns.Ref(key), kind)
+		if !ok {
+			continue
+		}
+		w.Held = &Held{Kind: kind.String(), Bytes: len(e.Value), Version: e.Version, Tombstone: e.Tombstone}
+		if kind == cache.Owned && slices.Contains(w.Backups, n.cfg.Name) {
+			w.Held.Kind = "backup"
+		}
+		if e.Expires != 0 {
+			w.Held.Expires = (e.Expires - n.clock.Uptime()).Seconds()
+		}
+		if kind == cache.Near {
+			w.Held.Lease = (e.LeaseEnd - n.clock.Uptime()).Seconds()
+		}
+		break
+	}
+	return w
+}

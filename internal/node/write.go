@@ -1,0 +1,151 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// writeOp is a call that writes a key.
+type writeOp struct {
+	op
+	write  protocol.WriteCall // see call.go
+	answer protocol.Answer    // of the key's owner
+}
+
+// write brings a write to the key's owner, and returns the caller's error.
+func (n *Node) write(ctx context.Context, o *writeOp) (err error) {
+	ctx, end := n.observe(ctx, StepCall, codec.KindName(o.kind), o.namespace.Name)
+	defer func() { end.with(err) }()
+	o.namespace.Counts.Writes.Add(1)
+	_, err = n.sendToOwner(ctx, &o.op, &o.write, &o.answer)
+	return n.concludeWrite(ctx, o, err)
+}
+
+// concludeWrite does what follows the last attempt of a write, and returns the caller's error.
+func (n *Node) concludeWrite(ctx context.Context, o *writeOp, err error) error {
+	if errors.Is(err, errNoConditions) {
+		err = n.setAtOlderOwner(ctx, o)
+	} else if !o.unmet() {
+		err = o.admitDoubt(err)
+	}
+	switch status := o.answer.Status; status {
+	case protocol.Missing:
+		if o.write.If.Kind == protocol.IfPresent {
+			err = whyMissing(&o.answer)
+		}
+		err = cmp.Or(n.confirmMiss(ctx, &o.op, missOf(&o.answer)), err)
+	case protocol.Changed, protocol.Deleted:
+		o.namespace.Counts.Refused.Add(1)
+		if status == protocol.Deleted {
+			n.noteDeleted(o.namespace, o.answer.DeletionKnown)
+		}
+		// The owner may have evicted the value that the caller has read. The next read asks it.
+		n.store.Drop(o.ref(), cache.NearOnly)
+	case protocol.Full:
+		o.namespace.Counts.Full.Add(1)
+	}
+	return n.wrote(o.namespace, err)
+}
+
+// noteDeleted counts a write that KeepDeleted has refused, and logs it if the owner was in doubt.
+func (n *Node) noteDeleted(ns *registry.Namespace, certain bool) {
+	if certain {
+		ns.Counts.RefusedDeleted.Add(1)
+		return
+	}
+	if count := ns.Counts.RefusedInDoubt.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
+		n.log.Warn("cluster: a write was refused, because a recent deletion of its key cannot be ruled out", "cache", ns.Name, "count", count)
+	}
+}
+
+// wrote counts a write or a Clear that failed, and returns its error.
+func (n *Node) wrote(ns *registry.Namespace, err error) error {
+	if err == nil {
+		return nil
+	}
+	_, partial := n.cfg.Errors.AsPartial(err)
+	switch {
+	case errors.Is(err, ErrNotFound), errors.Is(err, ErrChanged), errors.Is(err, ErrDeleted), errors.Is(err, context.Canceled):
+	case partial:
+		ns.Counts.Unconfirmed.Add(1)
+	default:
+		ns.Counts.FailedWrites.Add(1)
+	}
+	return err
+}
+
+// deleteAll deletes every key, even if others fail.
+func (n *Node) deleteAll(ctx context.Context, ns *registry.Namespace, keys []string, writeTimeout time.Duration) (err error) {
+	if len(keys) == 1 {
+		return n.write(ctx, &writeOp{op: deleting(ns, ns.Hasher.Hash(keys[0]), keys[0], writeTimeout)})
+	}
+	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindDelete), ns.Name)
+	defer func() { end.with(err) }()
+	ctx, cancel := context.WithTimeout(ctx, n.timeoutWith(ctx, writeTimeout))
+	defer cancel()
+	errs := make([]error, len(keys))
+	b := n.newBatch(batchWrites)
+	for i, key := range keys {
+		hash := ns.Hasher.Hash(key)
+		if !b.hasRoomFor(hash) {
+			b.send(ctx) // without a wait, so that a key that hangs does not use up the time of the others
+		}
+		b.addWrite("", &errs[i], func(o *writeOp) error {
+			o.op = deleting(ns, hash, key, writeTimeout)
+			return nil
+		})
+	}
+	b.Run(ctx)
+	return n.cfg.Errors.joinPartial(keys, errs)
+}
+
+// joinPartial joins the PartialErrors of all keys into one, and puts the other errors into a
+// KeysError. If there is only one key, it returns its error.
+func (t *ErrorTypes) joinPartial(keys []string, errs []error) error {
+	if len(errs) == 1 {
+		return errs[0]
+	}
+	var unconfirmed []string
+	anyPartial := false
+	for i, err := range errs {
+		if names, ok := t.AsPartial(err); ok {
+			errs[i] = nil
+			anyPartial = true
+			unconfirmed = append(unconfirmed, names...)
+		}
+	}
+	failed := t.keysError(keys, errs)
+	if !anyPartial {
+		return failed
+	}
+	slices.Sort(unconfirmed)
+	partial := t.NewPartial(slices.Compact(unconfirmed))
+	if failed == nil {
+		return partial
+	}
+	return errors.Join(partial, failed)
+}
+
+// deleteAgain carries on a deletion whose caller has got a PartialError, after this node
+// lost the slot. It ends when the new owner has the deletion.
+func (n *Node) deleteAgain(ref cache.Ref) {
+	n.tasks.Go(func(ctx context.Context) {
+		o := deleting(n.caches.Numbered(ref.Cache), ref.Hash, ref.Key, 0)
+		forever := timing{deadline: math.MaxInt64}
+		_ = n.repeat(ctx, forever, new(retry.Past), func(timing) outcome { // gives up only when the node ends
+			var a protocol.Answer
+			_, err := n.sendToOwner(ctx, &o, &protocol.WriteCall{}, &a)
+			return outcome{retry.Attempt{Call: retry.Background, Err: err, Status: a.Status}, n.members.View()}
+		})
+	})
+}
