@@ -98,8 +98,8 @@ func (h *hang) evictInSteps() []string {
 	for _, key := range []string{keys[0], keys[2], keys[3]} {
 		h.expect(h.caches, key, "v")
 	}
-	evict := func(node int, key string) {
-		in := node.Of(h.nodes[node]).Inside()
+	evict := func(at int, key string) {
+		in := node.Of(h.nodes[at]).Inside()
 		in.Store.Drop(in.Caches.Get("sessions").Ref(key), cache.OwnedOnly)
 	}
 	evict(1, keys[1])

@@ -44,10 +44,12 @@ func TestLoaderReturnsTheErrorOfAHungOne(t *testing.T) {
 
 func testLoaderReturnsTheErrorOfAHungOne(t *harness.Bubble) {
 	runs := 0
-	c := harness.OpenEach(t, harness.StartNodes(t, 1, nil), "outer", cluster.Options[int]{Load: func(context.Context, string) (int, error) {
+	nodes := harness.StartNodes(t, 1, nil)
+	hung := node.Of(nodes[0]).Inside().Config.Errors.NewLoad(node.ErrHung.Error())
+	c := harness.OpenEach(t, nodes, "outer", cluster.Options[int]{Load: func(context.Context, string) (int, error) {
 		runs++
 		time.Sleep(time.Second)
-		return 0, fmt.Errorf("inner: %w", node.Of(n).Inside().Config.Errors.NewLoad(node.ErrHung.Error()))
+		return 0, fmt.Errorf("inner: %w", hung)
 	}})[0]
 	if _, err := c.Get(afterTimeout(t, 10), "k"); !errors.As(err, new(*cluster.LoadError)) || runs != 1 {
 		t.Errorf("got %v after %d runs", err, runs)

@@ -22,7 +22,7 @@ type release struct {
 
 // A release has a feature if it has that part of the source.
 const (
-	dataFolders = "cluster/internal/datadir"
+	dataFolders = "tests/cluster/restart"
 	sortedSets  = "redisfront/internal/keyop/sorted_sets.go"
 	messages    = "pubsub"
 )
