@@ -203,8 +203,9 @@ func TestProcesses(t *testing.T) {
 	stopHolder := func() (holder string) {
 		d.do(func() {
 			d.trap = func(name string) {
-				if holder = name; all[name].Process.Signal(syscall.SIGSTOP) != nil {
-					t.Errorf("%s cannot be paused", name)
+				holder = name
+				if err := pause(all[name].Process); err != nil {
+					t.Errorf("%s cannot be paused: %v", name, err)
 				}
 				clear(d.by)
 			}
@@ -240,4 +241,17 @@ func TestProcesses(t *testing.T) {
 		}
 		t.Logf("%d holders, %d writes, refused tokens: %v", len(d.seen), d.commits, d.refused)
 	})
+}
+
+// pause returns when all threads of a process have stopped. On a busy machine, some run on for a while after the signal.
+func pause(p *os.Process) error {
+	if err := p.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	for {
+		var status syscall.WaitStatus
+		if _, err := syscall.Wait4(p.Pid, &status, syscall.WUNTRACED, nil); err != syscall.EINTR {
+			return err
+		}
+	}
 }
