@@ -1,0 +1,87 @@
+package datadir
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+)
+
+func TestLedgerExpects(t *testing.T) {
+	b, c := need("b", 1, Stopped), need("c", 1, Stopped)
+	other := func(why Absence, files ...Need) *History {
+		n := note("x", 1, Saved).keeps(1, why, files...)
+		return &n.History
+	}
+	for name, x := range map[string]struct {
+		events func(*Ledger)
+		want   []string
+	}{
+		"a late node":              {func(*Ledger) {}, []string{"b"}},
+		"it has come":              {func(l *Ledger) { l.Member("b", 'b') }, nil},
+		"its name is taken":        {func(l *Ledger) { l.Member("b", 7) }, nil},
+		"a day later":              {func(l *Ledger) { l.Prune(LostFor) }, nil},
+		"another member is lost":   {func(l *Ledger) { l.Lost(c, 0) }, []string{"c"}},
+		"a member expects it too":  {func(l *Ledger) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},
+		"a member does not":        {func(l *Ledger) { l.Meet(other(Late, c), 0) }, nil},
+		"this node expects anyone": {func(l *Ledger) { l.ExpectAny(1, 0, time.Minute); l.Meet(other(Late, b, c), 0); l.Prune(time.Hour) }, []string{"b", "c"}},
+	} {
+		l := NewLedger('a')
+		l.Expect([]Need{b}, Late, 0)
+		x.events(&l)
+		var h History
+		var got []string
+		l.Fill(&h, 0)
+		for _, e := range h.Expected {
+			got = append(got, e.Name)
+		}
+		if !slices.Equal(got, x.want) {
+			t.Errorf("%s: it expects %q, want %q", name, got, x.want)
+		}
+	}
+}
+
+// Another member may still list a node as trusted when this one has seen it return. Its later crash is an ordinary one.
+func TestReturnedNodeIsNotTrustedAgain(t *testing.T) {
+	l := NewLedger('a')
+	l.Trust([]Need{need("b", 1, Stopped)}, 5, 1, 0)
+	var stale History
+	l.Fill(&stale, 0)
+	returned, crashed := note("b", 1, Saved).is(Going), note("b", 2, Voided).is(Going)
+	l.Returned(&returned)
+	l.Meet(&stale, 0)
+	if l.Returned(&crashed); l.DropUpTo != 0 {
+		t.Errorf("it drops entries up to %d", l.DropUpTo)
+	}
+}
+
+func TestListingsMiss(t *testing.T) {
+	var l, full Listings
+	l.add(Listing{Cache: "sessions", Tag: 1, Found: []uint64{10, 11}}, 4)
+	l.add(Listing{Cache: "sessions", Tag: 1, OrNone: true, Found: []uint64{10}}, 6)
+	l.add(Listing{Cache: "sessions", Tag: 2}, 5)
+	for tag := range uint64(maxListedTags + 1) {
+		full.add(Listing{Tag: 100 + tag}, 6)
+	}
+	for name, x := range map[string]struct {
+		listings *Listings
+		cache    string
+		hash     uint64
+		tags     []uint64
+		want     bool
+	}{
+		"not found":                  {&l, "sessions", 12, []uint64{3, 1}, true},
+		"found":                      {&l, "sessions", 10, []uint64{1}, false},
+		"found only before the stop": {&l, "sessions", 11, []uint64{1}, true},
+		"listed before the stop":     {&l, "sessions", 12, []uint64{2}, false},
+		"without a tag":              {&l, "sessions", 12, nil, true},
+		"that in another cache":      {&l, "pages", 12, nil, false},
+		"too many tags":              {&full, "sessions", 12, []uint64{3}, true},
+	} {
+		it := cache.Item{Ref: cache.Ref{Hash: x.hash}, Entry: cache.Entry{Tags: x.tags}}
+		if got := x.listings.missed(x.cache, &it, 5); got != x.want {
+			t.Errorf("%s: %v, want %v", name, got, x.want)
+		}
+	}
+}
