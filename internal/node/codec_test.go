@@ -42,8 +42,8 @@ func TestTypesWithoutJSON(t *testing.T) {
 		{opens[func()](n), "func()"},
 		{opens[chan int](n), "chan int"},
 		{opens[complex128](n), "complex128"},
-		{opens[hidden](n), "cluster_test.hidden"},
-		{opens[*hidden](n), "*cluster_test.hidden"},
+		{opens[hidden](n), "node_test.hidden"},
+		{opens[*hidden](n), "*node_test.hidden"},
 		{opens[struct{}](n), ""},
 		{opens[struct{ user }](n), ""},
 		{opens[time.Time](n), ""}, // writes itself
@@ -141,7 +141,7 @@ func testValuesThatDoNotDecode(t *harness.Bubble) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := cluster.NewCache(n, "users", cluster.Options[string]{}); err == nil || !strings.Contains(err.Error(), "values of type cluster_test.user, not string") {
+	if _, err := cluster.NewCache(n, "users", cluster.Options[string]{}); err == nil || !strings.Contains(err.Error(), "values of type node_test.user, not string") {
 		t.Errorf("a second type on one node: error %v", err)
 	}
 	for range 3 {

@@ -91,15 +91,15 @@ func TestEditAndExpiry(t *testing.T) {
 			end := byDefault()
 			time.Sleep(time.Second)
 			editing(t, c, addOne)()
-			expectEntry(t, c, cluster.Entry[int]{2, true, end})
+			expectEntry(t, c, cluster.Entry[int]{Value: 2, Found: true, Expires: end})
 
 			end = time.Now().Add(time.Hour)
 			editing(t, c, expireAt(end))()
-			expectEntry(t, c, cluster.Entry[int]{2, true, end})
+			expectEntry(t, c, cluster.Entry[int]{Value: 2, Found: true, Expires: end})
 			editing(t, c, expireAt(time.Time{}))()
-			expectEntry(t, c, cluster.Entry[int]{2, true, byDefault()})
+			expectEntry(t, c, cluster.Entry[int]{Value: 2, Found: true, Expires: byDefault()})
 			editing(t, c, expireAt(time.Now().AddDate(1000, 0, 0)))()
-			expectEntry(t, c, cluster.Entry[int]{2, true, time.Now().Add(node.MaxTTL)})
+			expectEntry(t, c, cluster.Entry[int]{Value: 2, Found: true, Expires: time.Now().Add(node.MaxTTL)})
 			editing(t, c, expireAt(time.Unix(0, 0)))()
 			expectEntry(t, c, cluster.Entry[int]{})
 		})
@@ -175,7 +175,7 @@ func TestEditsShareAWrite(t *testing.T) {
 			}
 			return addOne(e)
 		})
-		expectEntry(t, c, cluster.Entry[int]{4, true, end})
+		expectEntry(t, c, cluster.Entry[int]{Value: 4, Found: true, Expires: end})
 	})
 }
 
@@ -241,7 +241,7 @@ func TestEditOfALoadedValueThatWasNotStored(t *testing.T) {
 	onEachNode(t, o, func(t *harness.Bubble, c *cluster.Cache[int]) {
 		end := time.Now().Add(time.Minute)
 		editing(t, c, func(e *cluster.Entry[int]) (bool, error) { e.Value -= 10; return true, nil })()
-		expectEntry(t, c, cluster.Entry[int]{7, true, end})
+		expectEntry(t, c, cluster.Entry[int]{Value: 7, Found: true, Expires: end})
 	})
 }
 
