@@ -126,7 +126,8 @@ func (f *Folder) LoadAside(ctx context.Context, image *Image) *Fault {
 	}
 	age := max(f.cfg.Wall().Sub(f.aside.savedAt), 0)
 	failed := f.readFile(f.aside.file(), entriesFile, keys, func(r *frameReader) *Fault {
-		return image.read(context.WithoutCancel(ctx), r, anyFile, age)
+		image.readsAside = true
+		return image.read(context.WithoutCancel(ctx), r, 0, age)
 	})
 	if failed == nil {
 		f.usedAside, f.aside = f.aside.file(), aside{}

@@ -125,6 +125,7 @@ func decodeHistory(d *codec.Decoder) History {
 }
 
 func appendAbsentees(b []byte, list []Absentee) []byte {
+	list = list[:min(len(list), maxNeeds)]
 	b = appendNumbers(b, uint64(len(list)))
 	for _, x := range list {
 		b = codec.AppendString(b, x.Name)

@@ -15,6 +15,8 @@ type Image struct {
 	tags    []uint64     // of the last entry
 	expired []cache.Item // tombstones for the expired entries of the slot that is being read
 	savedAt time.Duration
+	// readsAside: the file was set aside, and is added to what the node has.
+	readsAside bool
 
 	TooLarge int // values over this node's MaxValue
 }

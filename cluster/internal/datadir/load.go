@@ -13,9 +13,6 @@ import (
 // copiedUpTo is the longest value that the store copies. It would keep a longer one, and with it the frame's buffer.
 const copiedUpTo = 4000
 
-// anyFile is a name that every file has.
-const anyFile = 0
-
 // read reads the file of that name, which was made age ago.
 func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time.Duration) *Fault {
 	im.caches, im.savedAt = []uint32{cache.AnyCache}, im.memory.Clock.Uptime()-age
@@ -27,7 +24,7 @@ func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time
 		d := codec.NewDecoder(b)
 		if first {
 			record, name := d.Uvarint(), d.Uvarint()
-			if record != recordFile || name != file && file != anyFile {
+			if record != recordFile || name != file && !im.readsAside {
 				return fault(Damaged, "the file %q is not the one that the note names", r.name)
 			}
 			im.memory.Clock.Observe(d.Uvarint())
@@ -55,7 +52,9 @@ func (im *Image) record(d *codec.Decoder) {
 			return
 		}
 		im.caches = append(im.caches, ns.Number)
-		m.Caches.Merge(protocol.Scope{Cache: ns.Number}, g)
+		if !im.readsAside {
+			m.Caches.Merge(protocol.Scope{Cache: ns.Number}, g)
+		}
 	case recordTag:
 		m.Caches.MergeTags([]cache.CacheTag{{Cache: im.cache(d), Tag: cache.Tag{Hash: d.Uvarint(), Version: d.Uvarint()}}})
 	case recordEntry:
@@ -81,6 +80,10 @@ func (im *Image) entry(d *codec.Decoder) {
 	e.Tags, ref.Key, e.Value = im.tags, codec.Text(d.Bytes()), d.Bytes()
 	if d.Failed() {
 		return
+	}
+	if im.readsAside && ref.Cache != cache.AnyCache {
+		// The runs since may not have known the file's clears, which would now remove all that they have stored.
+		e.Generation = min(e.Generation, im.memory.Caches.Of(ref.Cache).Count)
 	}
 	if len(e.Value) > copiedUpTo {
 		e.Value = bytes.Clone(e.Value)

@@ -56,7 +56,10 @@ func withOtherSecret(first, wrong, last string) story {
 	return story{1, nil, func(s *site, all ...*machine) {
 		m := all[0]
 		m.change = harness.WithSecret(first)
-		s.filled(m)
+		s.start(m)
+		s.must(m.cache().Clear(ctx)) // the runs without the file do not know that
+		time.Sleep(10 * time.Second)
+		s.fill(m)
 		s.stop(m)
 		m.change = harness.WithSecret(wrong)
 		s.start(m)
