@@ -87,7 +87,7 @@ func (d *dashboard) shown(cache, key string) string {
 // showsKeysOf reports whether the keys of a cache may be shown in full.
 func (d *dashboard) showsKeysOf(cache string) bool {
 	for name := range strings.SplitSeq(d.o.ShowKeysOf, ",") {
-		if strings.TrimSpace(name) == cache {
+		if cache != "" && strings.TrimSpace(name) == cache { // the empty name stands for many caches
 			return true
 		}
 	}

@@ -53,3 +53,13 @@ func testFirstStatusListsHotKeys(t *harness.Bubble) {
 		t.Errorf("the status is:\n%s", got)
 	}
 }
+
+// The reads of the caches beyond a node's limit are counted under the empty name.
+func TestKeyOfACacheWithoutANameIsMasked(t *testing.T) {
+	for _, list := range []string{"", "pages,"} {
+		d := &dashboard{o: Options{ShowKeysOf: list}}
+		if got := d.shown("", "0123456789abcdef"); got != "0123…" {
+			t.Errorf("with %q it shows %q", list, got)
+		}
+	}
+}
