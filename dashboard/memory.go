@@ -138,18 +138,26 @@ func (s *state) safetyOfCopies(r *recent, members map[string]*member) verdict {
 		}
 		return v
 	}
+	allCount := !slices.ContainsFunc(s.Nodes, func(n nodeState) bool {
+		m := members[n.Name]
+		return n.State == "alive" && m != nil && !m.countsCopies()
+	})
 	for _, n := range s.Nodes {
-		if m := members[n.Name]; n.State == "alive" && m != nil && m.mayLackCopies() {
+		if m := members[n.Name]; n.State == "alive" && m != nil && m.mayLackCopies(allCount) {
 			return verdict{Level: "off", Title: n.Name + " may lack copies", Text: unknownBackups}
 		}
 	}
 	return s.Safety
 }
 
-// mayLackCopies reports whether a member is too old to count its missing copies, and shows signs of having some.
-func (m *member) mayLackCopies() bool {
-	if m.Health == nil {
-		return m.isFull()
+func (m *member) countsCopies() bool { return m.Health != nil && m.Health.CountsCopies }
+
+// mayLackCopies reports whether a member shows signs of missing copies that it cannot count. To count those that
+// it had no room for when slots moved, it needs the counts of all other members.
+func (m *member) mayLackCopies(allCount bool) bool {
+	if allCount {
+		return false
 	}
-	return !m.Health.CountsCopies && (m.isFull() || m.Health.Last[evicted] != 0)
+	hasUncountedEvictions := m.Health != nil && !m.Health.CountsCopies && m.Health.Last[evicted] != 0
+	return m.isFull() || hasUncountedEvictions
 }

@@ -108,3 +108,20 @@ func TestEvictionsOfAnOlderMember(t *testing.T) {
 		t.Errorf("it says:\n%s", s)
 	}
 }
+
+// Beside an older member, a full node cannot count the copies that it had no room for when it joined.
+func TestFullNodeBesideAnOlderMember(t *testing.T) {
+	now := time.Now()
+	for countsCopies, want := range map[bool]string{false: "n1 may lack copies", true: "Every entry has a backup"} {
+		backedUp := figures{Slots: slots{Served: 4096, BackedUp: 4096}}
+		members := map[string]*member{
+			"n1": {report: report{Health: &health{CountsCopies: true}, figures: figures{Bytes: 99 << 20, Budget: 100 << 20}}},
+			"n2": {report: report{Health: &health{CountsCopies: countsCopies}, Backups: 1, figures: backedUp}},
+		}
+		s := &state{Now: now.UnixMilli(), Slots: 4096, Nodes: []nodeState{{Name: "n1", State: "alive"}, {Name: "n2", State: "alive"}}}
+		s.judge(now, members, []*member{members["n1"], members["n2"]})
+		if s.Safety.Title != want {
+			t.Errorf("want %q in:\n%s", want, s)
+		}
+	}
+}
