@@ -32,7 +32,8 @@ type outcome int
 const (
 	away      outcome = iota
 	replaced          // the cluster has its old size again
-	restarted         // or it is back, and does not say how
+	returned          // it is back, and does not say how
+	restarted         // a new process has its name
 	cutOff            // its process has run all the time
 	paused
 	outcomes
@@ -86,13 +87,17 @@ func lastFailures(failures []event, members map[string]*member) (list []event) {
 // ranAt reports whether a member's present process is known to have started before a time, and to have answered after it.
 func ranAt(m *member, at int64) bool {
 	const slack = 2000 // ms; a failure may be noticed only when the next process runs
-	return m != nil && m.Health != nil && m.Health.Started != 0 && m.Health.Started+slack < at && m.answered.UnixMilli() > at
+	return tellsItsStart(m) && m.Health.Started+slack < at && m.answered.UnixMilli() > at
 }
+
+func tellsItsStart(m *member) bool { return m != nil && m.Health != nil && m.Health.Started != 0 }
 
 func (s *state) outcomeOf(e event, members map[string]*member) outcome {
 	isBack := slices.ContainsFunc(s.Nodes, func(n nodeState) bool { return n.Name == e.Name && n.State == "alive" })
 	m := members[e.Name]
 	switch {
+	case isBack && !tellsItsStart(m):
+		return returned
 	case isBack && !ranAt(m, e.At):
 		return restarted
 	case isBack && (m.Health.PausedAt >= e.At || near(m.Health.PausedAt, e.At)):
@@ -122,6 +127,9 @@ func (s *state) ofOutcome(o outcome, events []event) verdict {
 	case replaced:
 		v.Title = who + " failed"
 		v.Text = fmt.Sprintf("That was %s. A new node has joined since.", when)
+	case returned:
+		v.Title = who + " was dropped and came back"
+		v.Text = fmt.Sprintf("Contact was lost %s, and the cause is unknown.", when)
 	case restarted:
 		v.Title = who + " failed and came back"
 		v.Text = fmt.Sprintf("The failure was %s.", when)

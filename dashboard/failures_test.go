@@ -67,3 +67,13 @@ func TestPresentComesFirst(t *testing.T) {
 		t.Errorf("it says:\n%s", s)
 	}
 }
+
+// A node that wakes up drops the others. If they do not say when they started, nobody knows that they have failed.
+func TestNoFailureIsClaimedOfAMemberWithoutAReport(t *testing.T) {
+	now := time.Now()
+	woke := now.Add(-time.Minute).UnixMilli()
+	s := headlineOf(now, &health{PausedAt: woke, Failures: []event{{At: woke, Name: "n1", Members: 2}}})
+	if got := s.String(); strings.Contains(got, "n1 failed") || !strings.Contains(got, "Earlier: n1 was dropped and came back") {
+		t.Errorf("it says:\n%s", got)
+	}
+}
