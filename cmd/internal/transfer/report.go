@@ -36,6 +36,7 @@ var (
 	overBudget   = outcome{missing, "the hash, set or sorted set is too large to be written in one step"}
 	noDatabase   = outcome{missing, "the target has no database with that number"}
 	changing     = outcome{missing, "its type changed while it was read"}
+	contended    = outcome{missing, "another client has removed and written the key in the target meanwhile; try again"}
 	evicted      = outcome{missing, "copied or found in the target, and gone again; the target may have too little memory"}
 	failed       = outcome{missing, "the write failed, and may still take effect"}
 

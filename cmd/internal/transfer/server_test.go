@@ -196,3 +196,16 @@ func TestScanGoesOnOnlyInTheSameProcess(t *testing.T) {
 		})
 	}
 }
+
+// A full target may evict a key between the write that finds it and the write that replaces it.
+func TestKeyGoesBeforeItIsReplaced(t *testing.T) {
+	for third, want := range map[any]outcome{"OK": copied, redis.Error("DELETED"): deleted, nil: contended} {
+		target := accepting.with(mock{"SET": inTurn(nil, nil, third)})
+		synctest.Test(t, func(t *testing.T) {
+			report, err := Copy(t.Context(), oneString.end(), target.end(), Options{Databases: []int{0}, Overwrite: true, MaxValue: 1 << 20})
+			if err != nil || report.counts[want] != 1 || report.Seen() != 1 {
+				t.Errorf("after %v: got %v and %v, want %v", third, report.counts, err, want)
+			}
+		})
+	}
+}

@@ -80,8 +80,18 @@ func (w writer) write(batch []item) error {
 	if !w.Overwrite {
 		return w.keep(present)
 	}
+	return w.replace(present)
+}
+
+// replace writes over the keys that the target has already. A key that has gone meanwhile may have been evicted
+// or have expired, so it is written as a new one. A node refuses that if keep-deleted protects the key.
+func (w writer) replace(present []item) error {
 	gone, err := w.put(present, true, replaced)
-	w.count(deleted, len(gone))
+	if err != nil {
+		return err
+	}
+	back, err := w.put(gone, false, copied)
+	w.count(contended, len(back))
 	return err
 }
 
