@@ -19,7 +19,8 @@ archives:
 
 nfpms:
   - formats: [deb]
-    maintainer: The peercache authors <peercache@users.noreply.github.com>
+    # Debian wants an address. This one is no mailbox: report problems at the homepage.
+    maintainer: The peercache authors <no-reply@peercache.invalid>
     homepage: https://github.com/peercache/peercache
     section: database
     priority: optional
