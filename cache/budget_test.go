@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+	"time"
 )
 
 // The stores of these tests have 32 shards, as one with the default Config has.
@@ -329,5 +330,23 @@ func TestBudgetAndReserveHoldUnderConcurrentWrites(t *testing.T) {
 	writers.Wait()
 	if u := s.Usage(1); u.Entries != reserved {
 		t.Errorf("of %d entries in the reserve, the store has %+v", reserved, u)
+	}
+}
+
+// Each INFO of a Redis client reads the figures, and that must not stop the writes to all shards.
+func TestStatsLocksOneShardAtATime(t *testing.T) {
+	s := openWide(t)
+	put(t, s, numbered(0, 1), costing(Owned, 1000))
+	s.several.mu.Lock()
+	defer s.several.mu.Unlock()
+	read := make(chan int64, 1)
+	go func() { read <- s.Stats().Bytes }()
+	select {
+	case bytes := <-read:
+		if bytes != 1000 {
+			t.Errorf("%d bytes, want 1000", bytes)
+		}
+	case <-time.After(10 * time.Second):
+		t.Error("Stats waits for the right to lock all shards")
 	}
 }

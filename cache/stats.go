@@ -20,7 +20,7 @@ type KindStats struct {
 	Misses uint64 `json:"misses"`
 }
 
-// Stats are a store's figures since New.
+// Stats are a store's figures since New. They need not be from one instant.
 type Stats struct {
 	Owned      KindStats `json:"owned"`
 	Near       KindStats `json:"near"`
@@ -34,16 +34,34 @@ type Stats struct {
 // Stats returns the store's figures.
 func (s *Store) Stats() Stats {
 	st := Stats{Budget: s.budget, Shards: len(s.shards)}
-	defer s.lockAll().unlock() // or room that moves between shards could count twice
 	for i := range s.shards {
-		sh := &s.shards[i]
-		st.Owned.plus(&sh.kinds[Owned].KindStats)
-		st.Near.plus(&sh.kinds[Near].KindStats)
-		st.Staged.plus(&sh.kinds[Staged].KindStats)
-		st.Tombstones += sh.kinds[Owned].tombstones + sh.kinds[Staged].tombstones
-		st.Bytes += sh.bytes()
+		sh := s.lock(uint64(i))
+		st.add(sh)
+		sh.unlock()
+	}
+	if st.Bytes > s.budget { // room that has moved between shards may have counted twice
+		return s.statsAtOnce()
 	}
 	return st
+}
+
+// statsAtOnce returns the figures of one instant. All writes wait for it.
+func (s *Store) statsAtOnce() Stats {
+	st := Stats{Budget: s.budget, Shards: len(s.shards)}
+	defer s.lockAll().unlock()
+	for i := range s.shards {
+		st.add(&s.shards[i])
+	}
+	return st
+}
+
+// add adds the figures of a shard, which the caller has locked.
+func (st *Stats) add(sh *shard) {
+	st.Owned.plus(&sh.kinds[Owned].KindStats)
+	st.Near.plus(&sh.kinds[Near].KindStats)
+	st.Staged.plus(&sh.kinds[Staged].KindStats)
+	st.Tombstones += sh.kinds[Owned].tombstones + sh.kinds[Staged].tombstones
+	st.Bytes += sh.bytes()
 }
 
 func (k *KindStats) plus(s *KindStats) {
