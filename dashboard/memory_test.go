@@ -125,3 +125,28 @@ func TestFullNodeBesideAnOlderMember(t *testing.T) {
 		}
 	}
 }
+
+// A node leaves, and the one that takes over has no room. No backup is left to show what is missing.
+func TestHandoverToAFullNode(t *testing.T) { harness.Virtual(t, testHandoverToAFullNode) }
+
+func testHandoverToAFullNode(t *harness.Bubble) {
+	var log harness.NodeLog
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Memory, c.Backups, c.Logger = 8<<20, -1, log.Logger() })
+	d := New(nodes[0], Options{}).(*dashboard)
+	c := open(t, nodes[0], "sessions", cluster.Options[[]byte]{KeepDeleted: time.Minute})
+	fill(t, c)
+	if err := nodes[1].Leave(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	lost := 0
+	for i := range filled {
+		if _, err := c.Get(t.Context(), fmt.Sprint(i)); err != nil {
+			lost++
+		}
+	}
+	if got := nodes[0].Stats().Caches["sessions"].Evictions; lost == 0 || got != uint64(lost) {
+		t.Fatalf("%d entries are lost, and %d evictions are counted", lost, got)
+	}
+	await(t, d, "the loss", func(s *state) bool { return s.Headline.Title == fmt.Sprintf("%d evictions from sessions", lost) })
+	harness.Eventually(t, "a log line", func() bool { return log.Count("level=WARN", "loses entries", "cache=sessions") == 1 })
+}

@@ -43,23 +43,31 @@ func (c *Contents) Fetch(f protocol.Fetch) {
 }
 
 func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
-	wanted := false
-	c.Slots.Look(f.Slot, func(s *protocol.Slot) { wanted = s.Wants(f) })
+	wanted, takesOver := false, false
+	c.Slots.Look(f.Slot, func(s *protocol.Slot) { wanted, takesOver = s.Wants(f), !f.All && s.Owner() != f.From })
 	from := c.Peers.Get(f.From)
 	if from == nil || !wanted {
 		return nil
 	}
 	ask, staged := codec.Fetch{Slot: f.Slot, Term: f.Term}, map[codec.EntryID]cache.Ref{}
+	coming := make(arrivals)
 	if !f.All {
-		ask.Have = c.staged(f.Slot, staged)
+		ask.Have = c.staged(f.Slot, staged, coming)
 	}
 	for {
 		piece, next, err := c.fetchPiece(ctx, from, &ask, staged)
 		if err != nil {
 			return err
 		}
-		wanted := false
-		c.Slots.Visit(f.Slot, func(s *protocol.Slot, out *protocol.Out) { wanted = s.Fetched(f, &piece, c.Now(), out) })
+		if takesOver {
+			c.addPiece(coming, &piece)
+		}
+		c.Slots.Visit(f.Slot, func(s *protocol.Slot, out *protocol.Out) {
+			wanted = s.Fetched(f, &piece, c.Now(), out)
+			if wanted && piece.Last && takesOver {
+				c.countUnfit(f.Slot, coming)
+			}
+		})
 		if piece.Last || !wanted {
 			return nil
 		}
@@ -68,7 +76,7 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 }
 
 // staged names the entries of a slot that were copied ahead.
-func (c *Contents) staged(slot int, refs map[codec.EntryID]cache.Ref) (ids []codec.EntryID) {
+func (c *Contents) staged(slot int, refs map[codec.EntryID]cache.Ref, coming arrivals) (ids []codec.EntryID) {
 	var items []cache.Item
 	c.Slots.Look(slot, func(*protocol.Slot) { items = c.Store.AppendSlot(nil, slot, cache.StagedOnly) })
 	if len(items) > maxHave { // too many to compare: all are fetched again
@@ -76,6 +84,7 @@ func (c *Contents) staged(slot int, refs map[codec.EntryID]cache.Ref) (ids []cod
 		return nil
 	}
 	for i := range items {
+		coming.add(items[i])
 		id := codec.IDOf(items[i].Ref.Hash, items[i].Entry.Version, items[i].Entry.Tombstone)
 		refs[id] = items[i].Ref
 		ids = append(ids, id)
