@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -124,54 +123,4 @@ func (n *Node) leaveAfterStart(ctx context.Context) {
 	defer cancel()
 	_ = n.Leave(ctx) // Start has an error already
 	<-n.hasLeft
-}
-
-var errNotLast = errors.New("cluster: entries were not handed over, and another member may still serve")
-
-// leaveWithFolder does the rest of leaving after the handover, whose error it gets. A node saves what it still has when
-// no other node reaches it any more. It calls warn unless the node is among the last, and its entries are saved.
-func (n *Node) leaveWithFolder(ctx context.Context, handover error, warn func()) {
-	farewell := n.members.Farewell(ctx)
-	n.shut.Store(true)
-	n.members.SayGoodbye(ctx)
-	hungUp := n.hangUp()
-	var memory *datadir.Memory
-	if farewell.Saves {
-		m := n.members.Memory()
-		memory = &m
-		n.saving.Store(farewell.Last)
-	}
-	if farewell.Last {
-		handover = nil
-	} else if handover == nil && n.hasServed() && n.slots.Held() > 0 {
-		handover = errNotLast
-	}
-	saved, err := n.folder.Leave(farewell.Needs, farewell.History, memory)
-	n.folder.Close()
-	if err != nil {
-		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", n.cfg.DataDir, err)
-	}
-	if saved.File != "" {
-		n.logSaved(saved, farewell.Needs)
-	}
-	if !farewell.Last || err != nil {
-		warn()
-	}
-	err = errors.Join(handover, err)
-	n.handoverErr.Store(&err)
-	n.logLeaving("cluster: left", errors.Join(err, hungUp))
-}
-
-func (n *Node) logSaved(saved datadir.Result, needs []datadir.Need) {
-	var all, lost []string
-	for _, x := range needs {
-		if all = append(all, x.Name); x.Fate == datadir.MayServe {
-			lost = append(lost, x.Name)
-		}
-	}
-	slices.Sort(all)
-	n.log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
-	if len(lost) > 0 {
-		n.log.Warn("cluster: the file will be used only together with the files of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
-	}
 }

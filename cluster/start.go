@@ -104,7 +104,7 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	peer := at.peerAddr(ln)
 	n.members.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs("", peer) })
-	if n.listener, err = n.peers.Listen(ln, n.members.OnAccepted); err != nil {
+	if n.listener, err = n.peers.Listen(ln, n.members.Reach.OnAccepted); err != nil {
 		_ = ln.Close()
 		return err
 	}
@@ -144,9 +144,9 @@ func (c Config) history() *gossip.History {
 
 // join returns when the node serves.
 func (n *Node) join(ctx context.Context) error {
-	join := n.members.Join
+	join := n.members.Joiner.Join
 	if n.cfg.Client {
-		join = n.members.AwaitTable
+		join = n.members.Follower.AwaitTable
 	}
 	if err := join(ctx); err != nil {
 		return err

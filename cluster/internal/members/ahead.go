@@ -19,10 +19,10 @@ import (
 
 // copyForJoin copies what this node will hold when it has joined. It returns false if the
 // members have changed meanwhile: then it has to be done again.
-func (m *Members) copyForJoin(ctx context.Context) bool {
-	v, self := m.View(), m.Self()
-	m.copyAhead(ctx, v, m.ringWith(v, &self))
-	return m.View().Ring == v.Ring
+func (j *Joiner) copyForJoin(ctx context.Context) bool {
+	v, self := j.m.View(), j.m.Self()
+	j.m.copyAhead(ctx, v, j.m.ringWith(v, &self))
+	return j.m.View().Ring == v.Ring
 }
 
 // prepareOthers lets the other members copy what they will hold when this node has left. It
@@ -46,7 +46,7 @@ func (m *Members) prepareOthers(ctx context.Context) {
 // OnPrepare copies what this node will hold when the sender has left, and then calls done.
 // Its goroutine ends then.
 func (m *Members) OnPrepare(from protocol.Member, timeout time.Duration, done func()) {
-	m.noteLeaving(from)
+	m.Restarts.noteLeaving(from)
 	started := m.Tasks.Single(task{"prepare", from}, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, min(timeout, LeaveFor))
 		defer cancel()

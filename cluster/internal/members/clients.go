@@ -37,87 +37,88 @@ const (
 
 var errTooManyClients = fmt.Errorf("cluster: the member has %d clients, which is the limit", maxClients)
 
-// clients are the connections of the clients that follow this member.
-type clients struct {
+// Clients answers the clients that follow this member, and keeps their connections. Its own mu guards them.
+type Clients struct {
+	m *Members
+
 	mu    sync.Mutex          // guards conns
 	conns map[*wire.Conn]bool // true while a request is open
 }
 
-// Clients counts the clients that are connected to this member.
-func (m *Members) Clients() int {
-	m.clients.mu.Lock()
-	defer m.clients.mu.Unlock()
-	return len(m.clients.conns)
+// Count counts the clients that are connected to this member.
+func (cl *Clients) Count() int {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	return len(cl.conns)
 }
 
-// ClientConns returns their connections.
-func (m *Members) ClientConns() []*wire.Conn {
-	m.clients.mu.Lock()
-	defer m.clients.mu.Unlock()
-	return slices.Collect(maps.Keys(m.clients.conns))
+// Conns returns their connections.
+func (cl *Clients) Conns() []*wire.Conn {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	return slices.Collect(maps.Keys(cl.conns))
 }
 
 // admit notes an open request of a client. held is false if it has another one.
-func (m *Members) admit(c *wire.Conn) (held bool, err error) {
-	all := &m.clients
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	open, known := all.conns[c]
+func (cl *Clients) admit(c *wire.Conn) (held bool, err error) {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	open, known := cl.conns[c]
 	if !known {
-		if len(all.conns) >= maxClients {
+		if len(cl.conns) >= maxClients {
 			return false, errTooManyClients
 		}
-		m.Tasks.Go(func(ctx context.Context) { // ends with the connection
+		cl.m.Tasks.Go(func(ctx context.Context) { // ends with the connection
 			select {
 			case <-c.Done():
 			case <-ctx.Done():
 			}
-			all.mu.Lock()
-			defer all.mu.Unlock()
-			delete(all.conns, c)
+			cl.mu.Lock()
+			defer cl.mu.Unlock()
+			delete(cl.conns, c)
 		})
 	}
-	all.conns[c] = true
+	cl.conns[c] = true
 	return !open, nil
 }
 
-func (m *Members) answered(c *wire.Conn) {
-	m.clients.mu.Lock()
-	defer m.clients.mu.Unlock()
-	if m.clients.conns[c] {
-		m.clients.conns[c] = false
+func (cl *Clients) answered(c *wire.Conn) {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	if cl.conns[c] {
+		cl.conns[c] = false
 	}
 }
 
 // OnTable takes a client's request for the table. It does not wait, and calls done once.
-func (m *Members) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) {
+func (cl *Clients) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) {
 	d := codec.NewDecoder(body)
 	had := marks{outline: d.Uint64(), clears: d.Uint64()}
-	clock := m.Clock.Present() // the stamps of an older client have moved this clock to its own
+	clock := cl.m.Clock.Present() // the stamps of an older client have moved this clock to its own
 	if codec.HasClientClock.In(c.PeerVersion()) && d.More() {
 		clock = d.Uvarint()
 	}
-	if m.compareOpened("", &d); d.Failed() {
+	if cl.m.compareOpened("", &d); d.Failed() {
 		done(nil, codec.ErrMalformed)
 		return
 	}
-	m.Clock.ExpectFrom(clock)
-	held, err := m.admit(c)
+	cl.m.Clock.ExpectFrom(clock)
+	held, err := cl.admit(c)
 	if err != nil {
-		m.Log.Warn("cluster: a client is refused", "limit", maxClients)
+		cl.m.Log.Warn("cluster: a client is refused", "limit", maxClients)
 		done(nil, err)
-		m.Tasks.Go(func(context.Context) { c.Close() }) // ends within 2 s
+		cl.m.Tasks.Go(func(context.Context) { c.Close() }) // ends within 2 s
 		return
 	}
-	v := m.View()
-	if !held || had.outline != outlineMark(v) || had.clears != m.Caches.ClearsDigest() {
+	v := cl.m.View()
+	if !held || had.outline != outlineMark(v) || had.clears != cl.m.Caches.ClearsDigest() {
 		if held {
-			m.answered(c)
+			cl.answered(c)
 		}
-		done(m.tableFor(had), nil)
+		done(cl.tableFor(had), nil)
 		return
 	}
-	m.Tasks.Go(func(ctx context.Context) { // ends after holdFor
+	cl.m.Tasks.Go(func(ctx context.Context) { // ends after holdFor
 		t := time.NewTimer(holdFor)
 		defer t.Stop()
 		select {
@@ -128,8 +129,8 @@ func (m *Members) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) {
 		case <-ctx.Done():
 			return
 		}
-		m.answered(c)
-		done(m.tableFor(had), nil)
+		cl.answered(c)
+		done(cl.tableFor(had), nil)
 	})
 }
 
@@ -149,39 +150,30 @@ func outlineMark(v *View) uint64 {
 	return mark
 }
 
-// Seated reports whether this node is in its own table. Then it knows the earlier clears.
-func (m *Members) Seated() bool { return m.View().has(m.ID) }
-
-// OthersMayHaveSaved reports whether no member is active, and the last ones save their entries. Their files would miss a
-// clear that this node confirms.
-func (m *Members) OthersMayHaveSaved() bool {
-	return m.Folder != nil && len(m.View().Table.Active) == 0
-}
-
 func (v *View) has(id protocol.Member) bool { return slices.Contains(v.Table.Members, id) }
 
 // tableFor encodes the answer to a client.
-func (m *Members) tableFor(had marks) []byte {
-	v, flags := m.View(), byte(0)
-	if v.has(m.ID) {
+func (cl *Clients) tableFor(had marks) []byte {
+	v, flags := cl.m.View(), byte(0)
+	if v.has(cl.m.ID) {
 		flags |= flagSeated
 	}
-	now := marks{outline: outlineMark(v), clears: m.Caches.ClearsDigest()}
+	now := marks{outline: outlineMark(v), clears: cl.m.Caches.ClearsDigest()}
 	if now.outline != had.outline {
 		flags |= flagOutline
 	}
-	if m.Authority.MayAnswer() {
+	if cl.m.Authority.MayAnswer() {
 		flags |= flagServes
 	}
 	if now.clears != had.clears {
 		flags |= flagClears
 	}
-	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), m.Clock.Now())
+	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), cl.m.Clock.Now())
 	if flags&flagOutline != 0 {
 		b = appendOutline(b, v.outline)
 	}
 	if flags&flagClears != 0 {
-		b = codec.AppendGenerations(b, m.Caches.List(), m.Caches)
+		b = codec.AppendGenerations(b, cl.m.Caches.List(), cl.m.Caches)
 	}
 	return b
 }
@@ -197,7 +189,7 @@ type report struct {
 }
 
 // decodeReport reads an answer that follows the report last.
-func (m *Members) decodeReport(b []byte, last report) (r report, clock uint64, err error) {
+func (f *Follower) decodeReport(b []byte, last report) (r report, clock uint64, err error) {
 	d, r := codec.NewDecoder(b), last
 	flags := d.Byte()
 	r.seated, r.serves = flags&flagSeated != 0, flags&flagSeated != 0 && flags&flagServes != 0
@@ -207,7 +199,7 @@ func (m *Members) decodeReport(b []byte, last report) (r report, clock uint64, e
 		r.Outline = decodeOutline(&d)
 	}
 	if flags&flagClears != 0 {
-		r.generations = codec.DecodeGenerations(&d, m.Caches)
+		r.generations = codec.DecodeGenerations(&d, f.m.Caches)
 	}
 	return r, clock, d.Err()
 }

@@ -64,7 +64,7 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 		m.Heard(roster.FromOthers, list[1:]...)
 	}
 	m.Update(func(r *roster.Roster, now time.Duration) { r.OthersMiss(now, missing) })
-	m.knowsClears.Store(true)
+	m.Joiner.knowsClears.Store(true)
 	return nil
 }
 

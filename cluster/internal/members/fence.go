@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/authority"
@@ -37,17 +38,24 @@ const (
 	PingEvery = authority.FenceFor / 4
 )
 
+// Pinger sends and answers the pings. It needs no lock of its own: its state is atomic.
+type Pinger struct {
+	m *Members
+
+	wantsVersion atomic.Bool // see WantVersion
+}
+
 // outliveAnswers waits until the answers of an earlier run of this node do not count any
 // more.
-func (m *Members) outliveAnswers(ctx context.Context) {
-	if left := authority.FenceFor + fenceMargin - m.Clock.Uptime(); m.Fence > 0 && left > 0 {
+func (pg *Pinger) outliveAnswers(ctx context.Context) {
+	if left := authority.FenceFor + fenceMargin - pg.m.Clock.Uptime(); pg.m.Fence > 0 && left > 0 {
 		tasks.Sleep(ctx, left)
 	}
 }
 
 // AwaitFencedOff returns when this node lacks its quorum, or ctx has ended.
-func (m *Members) AwaitFencedOff(ctx context.Context) {
-	for ctx.Err() == nil && !m.Authority.FencedOff() {
+func (pg *Pinger) AwaitFencedOff(ctx context.Context) {
+	for ctx.Err() == nil && !pg.m.Authority.FencedOff() {
 		tasks.Sleep(ctx, PingEvery/10)
 	}
 }
@@ -55,62 +63,62 @@ func (m *Members) AwaitFencedOff(ctx context.Context) {
 // pings sends a ping to the members of the table: only to that one, or to all if
 // only is nil. It is called also when the table changes and when a member is connected, so that
 // new members need not wait.
-func (m *Members) pings(only *peers.Peer) {
-	if m.Fence == 0 {
+func (pg *Pinger) pings(only *peers.Peer) {
+	if pg.m.Fence == 0 {
 		return
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for id, p := range m.Peers.All() {
+	pg.m.mu.Lock()
+	defer pg.m.mu.Unlock()
+	for id, p := range pg.m.Peers.All() {
 		if only != nil && p != only {
 			continue
 		}
-		if drops, ok := m.roster.Seated(id); ok && p.Connected() {
-			ping := codec.Ping{Sent: uint64(m.Clock.Uptime()), Drops: drops, UpTo: m.Clock.Announce()}
+		if drops, ok := pg.m.roster.Seated(id); ok && p.Connected() {
+			ping := codec.Ping{Sent: uint64(pg.m.Clock.Uptime()), Drops: drops, UpTo: pg.m.Clock.Announce()}
 			p.Queue(func(b []byte) []byte { return codec.AppendPing(b, ping) })
 		}
 	}
 }
 
 // WantVersion makes the next Tick send pings, which announce higher versions. It does not wait.
-func (m *Members) WantVersion() {
-	m.wantsVersion.Store(true)
-	m.Alarm.By(0)
+func (pg *Pinger) WantVersion() {
+	pg.wantsVersion.Store(true)
+	pg.m.Alarm.By(0)
 }
 
 // OnPing answers a ping if the roster allows it.
-func (m *Members) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
+func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	p, err := codec.DecodePing(b)
 	if err != nil {
-		m.Peers.NoteMalformed(from, err)
+		pg.m.Peers.NoteMalformed(from, err)
 		return
 	}
-	if m.Fence == 0 {
+	if pg.m.Fence == 0 {
 		return
 	}
-	confirmed, ok := m.ConfirmVersion(from, p.Drops, p.UpTo)
+	confirmed, ok := pg.ConfirmVersion(from, p.Drops, p.UpTo)
 	if !ok {
 		return
 	}
-	m.Clock.Expect(p.UpTo)
+	pg.m.Clock.Expect(p.UpTo)
 	if err := c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{Sent: p.Sent, UpTo: confirmed})); err != nil {
-		m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
+		pg.m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
 	}
 }
 
 // ConfirmVersion asks the roster for the answer to a ping.
-func (m *Members) ConfirmVersion(id protocol.Member, drops, upTo uint64) (version uint64, ok bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.roster.ConfirmVersion(id, drops, upTo)
+func (pg *Pinger) ConfirmVersion(id protocol.Member, drops, upTo uint64) (version uint64, ok bool) {
+	pg.m.mu.Lock()
+	defer pg.m.mu.Unlock()
+	return pg.m.roster.ConfirmVersion(id, drops, upTo)
 }
 
 // OnPong takes the answer to a ping.
-func (m *Members) OnPong(from protocol.Member, b []byte) {
+func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
 	p, err := codec.DecodePong(b)
-	if err != nil || p.Sent > uint64(m.Clock.Uptime()) || p.UpTo > m.Clock.Announced() {
-		m.Peers.NoteMalformed(from, codec.ErrMalformed)
+	if err != nil || p.Sent > uint64(pg.m.Clock.Uptime()) || p.UpTo > pg.m.Clock.Announced() {
+		pg.m.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return
 	}
-	m.Authority.Answered(from, time.Duration(p.Sent), p.UpTo)
+	pg.m.Authority.Answered(from, time.Duration(p.Sent), p.UpTo)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/authority"
@@ -16,8 +17,11 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// folder is what a node with a data folder knows of the others that have one. Members.mu guards it.
-type folder struct {
+// Restarts starts and stops a node with a data folder, and keeps what it knows of the others that have one. Members.mu
+// guards all but saving.
+type Restarts struct {
+	m *Members
+
 	status   datadir.Status
 	heard    map[protocol.Member]heard
 	needs    datadir.Needs
@@ -39,6 +43,7 @@ type folder struct {
 	lastTable   []roster.Record // the members of the last table in which one was active
 	takingOver  bool            // a member has begun to leave
 	unfitBefore uint64          // see logUnfit
+	saving      atomic.Bool     // see Saving
 }
 
 // heard is what is known of another node.
@@ -60,13 +65,13 @@ type Restart struct {
 	Joined   bool           // a cluster served already
 }
 
-// Restart returns what has become of the file. It is empty without a folder.
-func (m *Members) Restart() Restart {
-	return Query(m, func(*roster.Roster) Restart { return m.folder.outcome })
+// Outcome returns what has become of the file. It is empty without a folder.
+func (rs *Restarts) Outcome() Restart {
+	return Query(rs.m, func(*roster.Roster) Restart { return rs.outcome })
 }
 
 // open prepares the exchange of statuses, and adds the folder to this node's record.
-func (f *folder) open(cfg *Config, self *roster.Record) {
+func (rs *Restarts) open(cfg *Config, self *roster.Record) {
 	if cfg.Folder == nil {
 		return
 	}
@@ -75,37 +80,38 @@ func (f *folder) open(cfg *Config, self *roster.Record) {
 	note.Name = cfg.Name
 	cfg.Clock.Observe(note.Clock) // so its deletions are newer than the entries of a late file
 	self.Folder, self.Run = note.Folder, note.Run+1
-	*f = folder{
-		status: datadir.Status{ID: cfg.ID, Note: note, Renamed: renamed}, outcome: Restart{Fault: fault},
-		heard: make(map[protocol.Member]heard), needs: make(datadir.Needs), ledger: datadir.NewLedger(note.Folder),
-	}
+	rs.status = datadir.Status{ID: cfg.ID, Note: note, Renamed: renamed}
+	rs.outcome = Restart{Fault: fault}
+	rs.heard = make(map[protocol.Member]heard)
+	rs.needs = make(datadir.Needs)
+	rs.ledger = datadir.NewLedger(note.Folder)
 }
 
-// Memory returns the parts of the node that a folder saves.
-func (m *Members) Memory() datadir.Memory {
-	return datadir.Memory{Store: m.Store, Caches: m.Caches, Slots: m.Slots, Clock: m.Clock}
+// memory returns the parts of the node that a folder saves.
+func (rs *Restarts) memory() datadir.Memory {
+	return datadir.Memory{Store: rs.m.Store, Caches: rs.m.Caches, Slots: rs.m.Slots, Clock: rs.m.Clock}
 }
 
 // OnFolder takes the status of another node, and answers with this node's.
-func (m *Members) OnFolder(from protocol.Member, body []byte) ([]byte, error) {
+func (rs *Restarts) OnFolder(from protocol.Member, body []byte) ([]byte, error) {
 	theirs, err := datadir.DecodeStatus(from, body)
 	if err != nil {
 		return nil, err
 	}
-	if m.Folder == nil {
+	if rs.m.Folder == nil {
 		return nil, errNoFolder
 	}
-	m.mu.Lock()
-	mine := m.folderStatus()
-	m.hearStatus(theirs, mine.Phase == datadir.Serving)
-	m.mu.Unlock()
-	m.dropDoubted()
+	rs.m.mu.Lock()
+	mine := rs.folderStatus()
+	rs.hearStatus(theirs, mine.Phase == datadir.Serving)
+	rs.m.mu.Unlock()
+	rs.dropDoubted()
 	return mine.Append(nil), nil
 }
 
 // swapStatus tells a node this one's status, and reports whether it has answered with its own.
-func (m *Members) swapStatus(ctx context.Context, p *peers.Peer) bool {
-	mine := Query(m, func(*roster.Roster) datadir.Status { return m.folderStatus() })
+func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
+	mine := Query(rs.m, func(*roster.Roster) datadir.Status { return rs.folderStatus() })
 	b, err := p.Call(ctx, codec.KindFolder, mine.Append(nil), tellFor)
 	if err != nil {
 		return false
@@ -114,19 +120,19 @@ func (m *Members) swapStatus(ctx context.Context, p *peers.Peer) bool {
 	if err != nil {
 		return false
 	}
-	m.mu.Lock()
-	m.hearStatus(theirs, false)
-	m.mu.Unlock()
-	m.dropDoubted()
+	rs.m.mu.Lock()
+	rs.hearStatus(theirs, false)
+	rs.m.mu.Unlock()
+	rs.dropDoubted()
 	return true
 }
 
 // swapStatusWithAll swaps statuses with all others that have a folder, and returns those that have answered.
-func (m *Members) swapStatusWithAll(ctx context.Context) (answered map[protocol.Member]bool) {
+func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protocol.Member]bool) {
 	var mu sync.Mutex // guards answered
 	answered = make(map[protocol.Member]bool)
-	tasks.Each(slices.Values(Query(m, (*roster.Roster).Others)), func(o roster.Record) {
-		if p := m.Peers.Get(o.ID); p != nil && o.Folder != 0 && m.swapStatus(ctx, p) {
+	tasks.Each(slices.Values(Query(rs.m, (*roster.Roster).Others)), func(o roster.Record) {
+		if p := rs.m.Peers.Get(o.ID); p != nil && o.Folder != 0 && rs.swapStatus(ctx, p) {
 			mu.Lock()
 			defer mu.Unlock()
 			answered[o.ID] = true
@@ -136,15 +142,15 @@ func (m *Members) swapStatusWithAll(ctx context.Context) (answered map[protocol.
 }
 
 // swapStatusSoon swaps statuses with a member, and tries until it has answered or is gone. The goroutine ends then.
-func (m *Members) swapStatusSoon(o *roster.Record) {
-	if m.Folder == nil || o.Folder == 0 || !codec.HasHistories.In(o.Speaks) {
+func (rs *Restarts) swapStatusSoon(o *roster.Record) {
+	if rs.m.Folder == nil || o.Folder == 0 || !codec.HasHistories.In(o.Speaks) {
 		return
 	}
 	id := o.ID
-	m.Tasks.Go(func(ctx context.Context) {
+	rs.m.Tasks.Go(func(ctx context.Context) {
 		for wait := 10 * time.Millisecond; ctx.Err() == nil; wait = min(2*wait, time.Second) {
-			p := m.Peers.Get(id)
-			if p == nil || m.swapStatus(ctx, p) {
+			p := rs.m.Peers.Get(id)
+			if p == nil || rs.swapStatus(ctx, p) {
 				return
 			}
 			tasks.Sleep(ctx, wait)
@@ -152,101 +158,105 @@ func (m *Members) swapStatusSoon(o *roster.Record) {
 	})
 }
 
-// hearStatus keeps a status unless a newer one has come before. mu is held.
-func (m *Members) hearStatus(s datadir.Status, invited bool) {
-	f := &m.folder
-	h := f.heard[s.ID]
+// hearStatus keeps a status unless a newer one has come before. Members.mu is held.
+func (rs *Restarts) hearStatus(s datadir.Status, invited bool) {
+	h := rs.heard[s.ID]
 	h.invited = h.invited || invited
 	if s.Sequence > h.Sequence {
-		h.Status, h.at = s, m.Clock.Uptime()
-		f.copied = f.copied || f.status.MustRenumber(&s)
-		m.compareHistory(&s)
+		h.Status, h.at = s, rs.m.Clock.Uptime()
+		rs.copied = rs.copied || rs.status.MustRenumber(&s)
+		rs.compareHistory(&s)
 	}
-	f.heard[s.ID] = h
-	m.progress()
+	rs.heard[s.ID] = h
+	rs.m.progress()
 }
 
-// folderStatus returns what this node tells the others now. mu is held.
-func (m *Members) folderStatus() datadir.Status {
-	own := &m.folder.status
+// folderStatus returns what this node tells the others now. Members.mu is held.
+func (rs *Restarts) folderStatus() datadir.Status {
+	own := &rs.status
 	own.Sequence++
-	if own.Phase < datadir.Serving && slices.Contains(m.View().Table.Active, m.ID) {
+	if own.Phase < datadir.Serving && slices.Contains(rs.m.View().Table.Active, rs.m.ID) {
 		own.Phase = datadir.Serving
 	}
 	s := *own
-	s.Age, s.DropUpTo = m.Folder.Age(), m.folder.ledger.DropUpTo
+	s.Age, s.DropUpTo = rs.m.Folder.Age(), rs.ledger.DropUpTo
 	if s.Phase >= datadir.Serving {
-		s.Needs, s.Age = m.needsNow(), 0
+		s.Needs, s.Age = rs.needsNow(), 0
 	}
 	if s.Phase >= datadir.Going {
-		m.folder.ledger.Fill(&s.History, m.Clock.Uptime())
+		rs.ledger.Fill(&s.History, rs.m.Clock.Uptime())
 	}
 	return s
 }
 
-// needsNow returns the nodes that this one would need if it left now. mu is held.
-func (m *Members) needsNow() []datadir.Need {
-	now := m.Clock.Uptime()
-	m.trackFolders(now)
-	return m.folder.needs.List(m.folder.status.Folder, now)
+// needsNow returns the nodes that this one would need if it left now. Members.mu is held.
+func (rs *Restarts) needsNow() []datadir.Need {
+	now := rs.m.Clock.Uptime()
+	rs.trackFolders(now)
+	return rs.needs.List(rs.status.Folder, now)
 }
 
-// applyToFolder notes the changes of the members, before the slots get the next table. mu is held.
-func (m *Members) applyToFolder(e *roster.Effects) {
-	if m.Folder == nil {
+// applyToFolder notes the changes of the members, before the slots get the next table. Members.mu is held.
+func (rs *Restarts) applyToFolder(e *roster.Effects) {
+	if rs.m.Folder == nil {
 		return
 	}
-	now := m.Clock.Uptime()
+	now := rs.m.Clock.Uptime()
 	for _, d := range e.Departed {
 		if !d.Left {
-			m.folder.ledger.Lost(datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}, now)
+			rs.ledger.Lost(datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}, now)
 		}
 	}
 	if e.Table != nil || len(e.Departed) > 0 {
-		m.trackFolders(now)
+		rs.trackFolders(now)
 	}
 	if e.Table != nil {
-		m.noteLastTable(e.Table)
-		m.checkKeepers(e.Table)
+		rs.noteLastTable(e.Table)
+		rs.checkKeepers(e.Table)
 	}
 }
 
-// trackFolders brings the needs up to date, and forgets the statuses of nodes that are gone. mu is held.
-func (m *Members) trackFolders(now time.Duration) {
-	if m.Folder == nil {
+// trackFolders brings the needs up to date, and forgets the statuses of nodes that are gone. Members.mu is held.
+func (rs *Restarts) trackFolders(now time.Duration) {
+	if rs.m.Folder == nil {
 		return
 	}
-	f := &m.folder
-	maps.DeleteFunc(f.heard, func(id protocol.Member, h heard) bool {
-		return m.roster.Gone(id) || m.Peers.Get(id) == nil && now >= h.at+heardFor
+	maps.DeleteFunc(rs.heard, func(id protocol.Member, h heard) bool {
+		return rs.m.roster.Gone(id) || rs.m.Peers.Get(id) == nil && now >= h.at+heardFor
 	})
-	m.logUnfit(false)
-	f.needs.Prune(now)
-	quorum := m.Fence > 0 && m.Authority.MayAnswer()
-	for _, g := range m.roster.Formers() {
+	rs.logUnfit(false)
+	rs.needs.Prune(now)
+	quorum := rs.m.Fence > 0 && rs.m.Authority.MayAnswer()
+	for _, g := range rs.m.roster.Formers() {
 		fate := datadir.MayServe
 		if g.Stopped || quorum && now > g.At+authority.FenceFor+fenceMargin {
 			fate = datadir.Stopped
 		} else if g.Died {
 			fate = datadir.Died
 		}
-		f.needs.Gone(datadir.Need{Name: g.Name, Folder: g.Folder, Run: g.Run, Fate: fate}, g.At)
+		rs.needs.Gone(datadir.Need{Name: g.Name, Folder: g.Folder, Run: g.Run, Fate: fate}, g.At)
 	}
-	for _, o := range append(m.roster.Others(), m.roster.Self()) {
+	for _, o := range append(rs.m.roster.Others(), rs.m.roster.Self()) {
 		x := datadir.Need{Name: o.Name, Folder: o.Folder, Run: o.Run}
 		if o.State == roster.Leaving {
 			x.Fate = datadir.Stopped
 		}
 		if o.InTable() {
-			f.needs.Member(x, now)
-			f.ledger.Member(o.Name, o.Folder)
+			rs.needs.Member(x, now)
+			rs.ledger.Member(o.Name, o.Folder)
 		}
 	}
-	m.trackLedger(now)
+	rs.trackLedger(now)
 }
 
-func (m *Members) setPhase(p datadir.Phase) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.folder.status.Phase = p
+func (rs *Restarts) setPhase(p datadir.Phase) {
+	rs.m.mu.Lock()
+	defer rs.m.mu.Unlock()
+	rs.status.Phase = p
+}
+
+// OthersMayHaveSaved reports whether no member is active, and the last ones save their entries. Their files would miss a
+// clear that this node confirms.
+func (rs *Restarts) OthersMayHaveSaved() bool {
+	return rs.m.Folder != nil && len(rs.m.View().Table.Active) == 0
 }

@@ -13,113 +13,110 @@ import (
 // A node may come with its file after the others have begun to serve. It turns active with those copies, and the owners
 // merge them with their own, as after a network partition. datadir.Ledger says which files the members expect.
 
-// trackLedger makes the store keep what an expected file must not undo. mu is held.
-func (m *Members) trackLedger(now time.Duration) {
-	f := &m.folder
-	f.ledger.Prune(now)
-	if f.ledger.Expects() {
-		f.keepUntil = now + roster.RememberAfter
+// trackLedger makes the store keep what an expected file must not undo. Members.mu is held.
+func (rs *Restarts) trackLedger(now time.Duration) {
+	rs.ledger.Prune(now)
+	if rs.ledger.Expects() {
+		rs.keepUntil = now + roster.RememberAfter
 	}
-	if f.ledger.LacksFiles() {
-		f.lacksUntil = now + roster.RememberAfter
+	if rs.ledger.LacksFiles() {
+		rs.lacksUntil = now + roster.RememberAfter
 	}
-	m.Store.KeepExpired(now < f.lacksUntil)
+	rs.m.Store.KeepExpired(now < rs.lacksUntil)
 }
 
 // NoteListing remembers a listing by tag for the files that may come. It returns false if the listing must be repeated,
 // because a node has got the earlier ones, and is about to bring its entries.
-func (m *Members) NoteListing(x *codec.ListTagged, found []uint64) bool {
-	if m.Folder == nil {
+func (rs *Restarts) NoteListing(x *codec.ListTagged, found []uint64) bool {
+	if rs.m.Folder == nil {
 		return true
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	v := m.View()
-	for id, h := range m.folder.heard {
+	rs.m.mu.Lock()
+	defer rs.m.mu.Unlock()
+	v := rs.m.View()
+	for id, h := range rs.heard {
 		loaded := h.Stage == datadir.Saved && h.Phase >= datadir.Loaded && h.Phase < datadir.Serving
-		if loaded && !v.has(id) && !m.roster.Gone(id) {
+		if loaded && !v.has(id) && !rs.m.roster.Gone(id) {
 			return false
 		}
 	}
-	m.folder.ledger.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, m.folder.status.Era)
+	rs.ledger.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, rs.status.Era)
 	return v.Table.Digest == x.Digest // that node may have come during the listing
 }
 
-// compareHistories is compareHistory for all that this node has heard before it made its own decision. mu is held.
-func (m *Members) compareHistories() {
-	for _, h := range m.folder.heard {
-		m.compareHistory(&h.Status)
+// compareHistories is compareHistory for all that this node has heard before it made its own decision. Members.mu is held.
+func (rs *Restarts) compareHistories() {
+	for _, h := range rs.heard {
+		rs.compareHistory(&h.Status)
 	}
 }
 
-// compareHistory takes in the status of a node that has decided with which memory it serves. mu is held.
-func (m *Members) compareHistory(s *datadir.Status) {
-	f := &m.folder
-	own := &f.status
+// compareHistory takes in the status of a node that has decided with which memory it serves. Members.mu is held.
+func (rs *Restarts) compareHistory(s *datadir.Status) {
+	own := &rs.status
 	if own.Phase < datadir.Resuming {
 		return
 	}
 	if s.Folder == own.Folder && s.File == own.File && own.Renamed { // this node has restored the file of an image
-		f.ledger.DropUpTo = max(f.ledger.DropUpTo, f.restoredAt)
+		rs.ledger.DropUpTo = max(rs.ledger.DropUpTo, rs.restoredAt)
 	}
 	if s.Phase < datadir.Resuming {
 		return
 	}
 	if s.Phase >= datadir.Serving && own.Phase >= datadir.Serving {
-		f.ledger.Meet(&s.History, m.Clock.Uptime())
+		rs.ledger.Meet(&s.History, rs.m.Clock.Uptime())
 		own.Lineage, own.Era = max(own.Lineage, s.Lineage), max(own.Era, s.Era)
 	}
-	if f.skipped && s.Stage == datadir.Saved { // it has brought its file after all
-		f.outcome.Fault, f.skipped = nil, false
+	if rs.skipped && s.Stage == datadir.Saved { // it has brought its file after all
+		rs.outcome.Fault, rs.skipped = nil, false
 	}
-	f.ledger.DropUpTo = max(f.ledger.DropUpTo, s.DropUpTo)
-	if missed := f.ledger.Returned(s); missed != nil {
-		f.missed = append(f.missed, missed)
+	rs.ledger.DropUpTo = max(rs.ledger.DropUpTo, s.DropUpTo)
+	if missed := rs.ledger.Returned(s); missed != nil {
+		rs.missed = append(rs.missed, missed)
 	}
 }
 
 // dropDoubted drops the entries that other runs have deleted without a trace, or may have. It takes too long for mu.
-func (m *Members) dropDoubted() {
-	m.mu.Lock()
-	missed := m.folder.missed
-	m.folder.missed = nil
-	m.mu.Unlock()
+func (rs *Restarts) dropDoubted() {
+	rs.m.mu.Lock()
+	missed := rs.missed
+	rs.missed = nil
+	rs.m.mu.Unlock()
 	for _, x := range missed {
-		m.dropMissed(x)
+		rs.dropMissed(x)
 	}
-	m.dropBeforeStop()
+	rs.dropBeforeStop()
 }
 
-func (m *Members) dropMissed(x *datadir.Missed) {
-	memory := m.Memory()
+func (rs *Restarts) dropMissed(x *datadir.Missed) {
+	memory := rs.memory()
 	if count := memory.DropMissed(x); count > 0 {
-		m.Log.Info("cluster: restored entries are dropped: other nodes have listed their tags meanwhile, as to end a user's sessions", "entries", count)
+		rs.m.Log.Info("cluster: restored entries are dropped: other nodes have listed their tags meanwhile, as to end a user's sessions", "entries", count)
 	}
 }
 
 // dropBeforeStop drops the entries that a run with a lost memory may have deleted, and tells the other members.
-func (m *Members) dropBeforeStop() {
-	m.mu.Lock()
-	f := &m.folder
-	upTo, others := f.ledger.DropUpTo, m.roster.Others()
-	isNew := upTo > f.dropped
-	f.dropped = max(f.dropped, upTo)
-	m.mu.Unlock()
+func (rs *Restarts) dropBeforeStop() {
+	rs.m.mu.Lock()
+	upTo, others := rs.ledger.DropUpTo, rs.m.roster.Others()
+	isNew := upTo > rs.dropped
+	rs.dropped = max(rs.dropped, upTo)
+	rs.m.mu.Unlock()
 	if !isNew {
 		return
 	}
-	count := m.Store.DropUpTo(upTo)
+	count := rs.m.Store.DropUpTo(upTo)
 	for i := range others {
-		m.swapStatusSoon(&others[i])
+		rs.swapStatusSoon(&others[i])
 	}
 	if count == 0 {
 		return
 	}
 	const why = "a node has served apart since the stop and has lost its memory, or the folder is a copy"
-	m.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	f.outcome.Fault = &datadir.Fault{Cause: datadir.Outdated, Why: why}
+	rs.m.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
+	rs.m.mu.Lock()
+	defer rs.m.mu.Unlock()
+	rs.outcome.Fault = &datadir.Fault{Cause: datadir.Outdated, Why: why}
 }
 
 // merging is a restored file that is safe only together with the memory of other nodes.
@@ -130,45 +127,44 @@ type merging struct {
 }
 
 // hasMerged reports whether the cluster has merged this node's file, if it had to.
-func (m *Members) hasMerged() bool {
-	x := Query(m, func(*roster.Roster) *merging { return m.folder.merging })
+func (rs *Restarts) hasMerged() bool {
+	x := Query(rs.m, func(*roster.Roster) *merging { return rs.merging })
 	if x != nil && !x.image.Merged() {
 		return false
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.folder.merging = nil
+	rs.m.mu.Lock()
+	defer rs.m.mu.Unlock()
+	rs.merging = nil
 	return true
 }
 
-// checkKeepers abandons the merge if the next table lacks a keeper's memory. mu is held.
-func (m *Members) checkKeepers(next *roster.Table) {
-	x := m.folder.merging
-	if x == nil || !slices.Contains(next.Members, m.ID) {
+// checkKeepers abandons the merge if the next table lacks a keeper's memory. Members.mu is held.
+func (rs *Restarts) checkKeepers(next *roster.Table) {
+	x := rs.merging
+	if x == nil || !slices.Contains(next.Members, rs.m.ID) {
 		return
 	}
 	for _, id := range x.keepers {
-		h := m.folder.heard[id]
+		h := rs.heard[id]
 		hasFile := h.Phase >= datadir.Resuming && h.Stage == datadir.Saved
 		if !slices.Contains(next.Members, id) || x.resumes && !hasFile {
-			m.abandonMerge()
+			rs.abandonMerge()
 			return
 		}
 	}
 }
 
 // abandonMerge drops the restored copies that are not merged yet, because nobody may know any more what was deleted in
-// them. mu is held.
-func (m *Members) abandonMerge() {
-	f := &m.folder
-	x := f.merging
+// them. Members.mu is held.
+func (rs *Restarts) abandonMerge() {
+	x := rs.merging
 	if x == nil || len(x.keepers) == 0 {
 		return
 	}
-	f.merging = nil
+	rs.merging = nil
 	if count := x.image.DropUnmerged(); count > 0 {
 		const why = "a node that has served since the stop went away during the merge"
-		m.Log.Warn("cluster: restored entries are dropped: "+why, "slots", count)
-		f.outcome.Fault = &datadir.Fault{Cause: datadir.Outdated, Why: why}
+		rs.m.Log.Warn("cluster: restored entries are dropped: "+why, "slots", count)
+		rs.outcome.Fault = &datadir.Fault{Cause: datadir.Outdated, Why: why}
 	}
 }

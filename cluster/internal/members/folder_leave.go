@@ -3,7 +3,10 @@ package members
 import (
 	"context"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,177 +17,145 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
+// A node with a data folder stops in two calls. Between them it still serves, and runs the application's functions.
+//
+// HandOver lingers, so that members that are stopped together hear of each other. Then it hands the entries over to the
+// members that stay. If none stays, all leave together, and each keeps its entries.
+//
+// Stop notes what the next start must know, says goodbye, hangs up, saves what the node still has, and logs the result.
+
 // lingerFor is how long a node waits for the next one to be told to leave: 2 s, and the time of the message.
 const lingerFor = 2100 * time.Millisecond
 
-// Farewell is what a leaving node writes into its folder.
-type Farewell struct {
-	Needs   []datadir.Need
-	History datadir.History
-	// Last says that no member can confirm a write any more.
-	Last bool
-	// Saves says that the node writes a file: it is among the last, or still has copies that nobody has taken.
-	Saves bool
-}
-
-// Farewell returns what this node knows at the end of its run. Call it after HandOver and before SayGoodbye, because a
-// member may confirm writes without this node after that.
-func (m *Members) Farewell(ctx context.Context) Farewell {
-	m.until(ctx, func() bool { return !m.Authority.Behind() })
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	f, now := &m.folder, m.Clock.Uptime()
-	m.trackFolders(now)
-	m.logUnfit(true)
-	m.abandonMerge()
-	table := m.View().Table
-	leaving := m.roster.Self().State == roster.Leaving
-	last := leaving && len(table.Active) == 0 && !m.Authority.Behind()
-	for _, o := range m.roster.Others() {
-		last = last && o.State != roster.Active
-		if o.State == roster.Joining && o.Folder != 0 { // it must not have served in this run
-			f.needs.Inherit([]datadir.Need{{Name: o.Name, Folder: o.Folder, Run: o.Run - 1, Fate: datadir.Stopped, For: datadir.NeededFor}}, now)
-		}
-	}
-	unhanded := leaving && !slices.Contains(table.Active, m.ID) && m.Slots.Held() > 0
-	return Farewell{Needs: f.needs.List(f.status.Folder, now), History: m.lastHistory(now), Last: last, Saves: last || unhanded}
-}
-
-// lastHistory returns the history for this node's note. mu is held.
-func (m *Members) lastHistory(now time.Duration) datadir.History {
-	f := &m.folder
-	h := f.status.History
-	h.Clock = m.Clock.Now()
-	f.ledger.Fill(&h, now)
-	var ids []byte
-	for _, o := range f.lastTable {
-		ids = binary.BigEndian.AppendUint64(ids, uint64(o.ID))
-		if o.ID != m.ID && o.Folder != 0 { // no write was confirmed without its copies
-			h.Expected = append(h.Expected, datadir.Absentee{Name: o.Name, Folder: o.Folder, Run: o.Run, For: datadir.LostFor})
-		}
-	}
-	h.Table = datadir.Table{ID: xxhash.Sum64(ids), Members: len(f.lastTable), Fence: m.Fence}
-	if m.roster.Self().Together {
-		h.Table.Spare = m.Backups
-	}
-	return h
-}
-
-// noteLastTable keeps the members of a table in which one can confirm writes. When the nodes leave together, those that
-// still seem active turn leaving before they have this table. mu is held.
-func (m *Members) noteLastTable(t *roster.Table) {
-	f := &m.folder
-	mayConfirm := func(id protocol.Member) bool { return !m.roster.Self().Together || !f.heard[id].Leaves }
-	if !slices.ContainsFunc(t.Active, mayConfirm) {
-		return
-	}
-	f.lastTable = f.lastTable[:0]
-	records := append(m.roster.Others(), m.roster.Self())
-	for _, id := range t.Members {
-		i := slices.IndexFunc(records, func(o roster.Record) bool { return o.ID == id })
-		f.lastTable = append(f.lastTable, records[i])
-	}
-}
-
-// noteLeaving notes that a member has begun to leave.
-func (m *Members) noteLeaving(id protocol.Member) {
-	if m.Folder == nil {
-		return
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h := m.folder.heard[id]
-	h.handsOver = true
-	m.folder.heard[id] = h
-	if !m.folder.takingOver {
-		m.folder.takingOver, m.folder.unfitBefore = true, m.unfit()
-	}
-	m.progress()
-}
-
-// anyOther reports whether f holds for another member.
-func (m *Members) anyOther(f func(roster.Record, heard) bool) bool {
-	return Query(m, func(r *roster.Roster) bool {
-		return slices.ContainsFunc(r.Others(), func(o roster.Record) bool { return f(o, m.folder.heard[o.ID]) })
-	})
-}
-
-// prepareWithFolder is what a node with a folder does before it turns leaving.
+// HandOver is Members.HandOver for a node with a data folder. ctx must have a deadline.
 //
 // It copies nothing to members that leave too: each saves its own entries, and one node may have no room for all.
-func (m *Members) prepareWithFolder(ctx context.Context) {
+func (rs *Restarts) HandOver(ctx context.Context) error {
+	if rs.m.QuitJoining() {
+		return nil
+	}
 	end, _ := ctx.Deadline()
 	lingerEnds := time.Now().Add(time.Until(end) / 4)
-	m.admitNoMore(ctx)
-	m.announceLeaving()
+	rs.admitNoMore(ctx)
+	rs.announceLeaving()
 	lingering, cancel := context.WithDeadline(ctx, lingerEnds)
-	m.linger(lingering)
+	rs.linger(lingering)
 	cancel()
 
 	preparing, cancel := context.WithCancel(ctx)
 	var prepared sync.WaitGroup
-	if !m.allLeave() {
+	if !rs.allLeave() {
 		prepared.Go(func() { // ends with preparing
 			defer cancel()
-			m.prepareOthers(preparing)
+			rs.m.prepareOthers(preparing)
 		})
 	}
-	m.until(preparing, m.allLeave)
+	rs.m.until(preparing, rs.allLeave)
 	cancel()
 	prepared.Wait()
 
 	silent := func(o roster.Record, h heard) bool { return o.State == roster.Active && !h.Leaves }
-	if !m.anyOther(silent) {
-		m.Update(func(r *roster.Roster, _ time.Duration) { r.LeaveTogether() })
+	if !rs.anyOther(silent) {
+		rs.m.Update(func(r *roster.Roster, _ time.Duration) { r.LeaveTogether() })
 	}
+	return rs.m.turnLeaving(ctx)
 }
+
+// Node is what Stop needs of the node.
+type Node struct {
+	DataDir     string // as the application has named it
+	HasServed   func() bool
+	RefuseCalls func()
+	HangUp      func() // no other node reaches this one afterwards
+	LogGivenUp  func() // warns of the entries that the node still has
+}
+
+var errNotLast = errors.New("cluster: entries were not handed over, and another member may still serve")
+
+// Stop does the rest of leaving after HandOver, whose error it gets, and returns the result of both. A node saves what it
+// still has when no other node reaches it any more. It calls LogGivenUp unless the node is among the last, and its entries
+// are saved.
+func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
+	farewell := rs.farewell(ctx)
+	node.RefuseCalls()
+	rs.m.SayGoodbye(ctx)
+	node.HangUp()
+
+	var memory *datadir.Memory
+	if farewell.Saves {
+		parts := rs.memory()
+		memory = &parts
+		rs.saving.Store(farewell.Last)
+	}
+	if farewell.Last {
+		handover = nil
+	} else if handover == nil && node.HasServed() && rs.m.Slots.Held() > 0 {
+		handover = errNotLast
+	}
+	saved, err := rs.m.Folder.Leave(farewell.Needs, farewell.History, memory)
+	rs.m.Folder.Close()
+	if err != nil {
+		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", node.DataDir, err)
+	}
+
+	if saved.File != "" {
+		rs.logSaved(saved, farewell.Needs)
+	}
+	if !farewell.Last || err != nil {
+		node.LogGivenUp()
+	}
+	return errors.Join(handover, err)
+}
+
+// Saving reports whether the node is among the last, and has begun to write its file.
+func (rs *Restarts) Saving() bool { return rs.saving.Load() }
 
 // admitNoMore lets those turn active that this node has told to join. Otherwise they would find nobody, and serve
 // without entries.
-func (m *Members) admitNoMore(ctx context.Context) {
+func (rs *Restarts) admitNoMore(ctx context.Context) {
 	joins := func(o roster.Record, _ heard) bool { return o.State == roster.Joining }
 	waiting, cancel := context.WithTimeout(ctx, joinerFor)
 	defer cancel()
-	m.until(waiting, func() bool { return !m.nobodyActive() || !m.anyOther(joins) })
+	rs.m.until(waiting, func() bool { return !rs.m.nobodyActive() || !rs.anyOther(joins) })
 
-	m.setPhase(datadir.Stopping)
+	rs.setPhase(datadir.Stopping)
 	end, _ := ctx.Deadline()
 	waiting, cancel = context.WithTimeout(ctx, time.Until(end)/2)
 	defer cancel()
-	m.until(waiting, func() bool {
-		return !m.anyOther(func(o roster.Record, h heard) bool { return h.invited && joins(o, h) })
+	rs.m.until(waiting, func() bool {
+		return !rs.anyOther(func(o roster.Record, h heard) bool { return h.invited && joins(o, h) })
 	})
 }
 
 // announceLeaving tells the others that this node was told to leave.
-func (m *Members) announceLeaving() {
-	m.mu.Lock()
-	m.folder.status.Leaves = true
-	m.roster.WillLeave()
-	others := m.roster.Others()
-	m.mu.Unlock()
+func (rs *Restarts) announceLeaving() {
+	rs.m.mu.Lock()
+	rs.status.Leaves = true
+	rs.m.roster.WillLeave()
+	others := rs.m.roster.Others()
+	rs.m.mu.Unlock()
 	for i := range others {
-		m.swapStatusSoon(&others[i])
+		rs.swapStatusSoon(&others[i])
 	}
 }
 
 // linger goes on serving until all members were told to leave, or no further one was for lingerFor.
-func (m *Members) linger(ctx context.Context) {
+func (rs *Restarts) linger(ctx context.Context) {
 	cannotSave := func(o roster.Record, _ heard) bool { return o.State == roster.Active && o.Folder == 0 }
-	told, since := 0, m.Clock.Uptime()
-	m.until(ctx, func() bool {
-		if count := m.toldToLeave(); count > told {
-			told, since = count, m.Clock.Uptime()
+	told, since := 0, rs.m.Clock.Uptime()
+	rs.m.until(ctx, func() bool {
+		if count := rs.toldToLeave(); count > told {
+			told, since = count, rs.m.Clock.Uptime()
 		}
-		return m.allLeave() || m.anyOther(cannotSave) || m.Clock.Uptime() >= since+lingerFor
+		return rs.allLeave() || rs.anyOther(cannotSave) || rs.m.Clock.Uptime() >= since+lingerFor
 	})
 }
 
 // toldToLeave counts the others that have announced it.
-func (m *Members) toldToLeave() (count int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, h := range m.folder.heard {
+func (rs *Restarts) toldToLeave() (count int) {
+	rs.m.mu.Lock()
+	defer rs.m.mu.Unlock()
+	for _, h := range rs.heard {
 		if h.Leaves {
 			count++
 		}
@@ -193,27 +164,130 @@ func (m *Members) toldToLeave() (count int) {
 }
 
 // allLeave reports whether no member stays.
-func (m *Members) allLeave() bool {
+func (rs *Restarts) allLeave() bool {
 	stays := func(o roster.Record, h heard) bool { return o.State == roster.Active && !h.Leaves && !h.handsOver }
-	return m.Self().Together || !m.anyOther(stays)
+	return rs.m.Self().Together || !rs.anyOther(stays)
+}
+
+// anyOther reports whether f holds for another member.
+func (rs *Restarts) anyOther(f func(roster.Record, heard) bool) bool {
+	return Query(rs.m, func(r *roster.Roster) bool {
+		return slices.ContainsFunc(r.Others(), func(o roster.Record) bool { return f(o, rs.heard[o.ID]) })
+	})
+}
+
+// farewell is what a leaving node writes into its folder.
+type farewell struct {
+	Needs   []datadir.Need
+	History datadir.History
+	// Last says that no member can confirm a write any more.
+	Last bool
+	// Saves says that the node writes a file: it is among the last, or still has copies that nobody has taken.
+	Saves bool
+}
+
+// farewell returns what this node knows at the end of its run. Call it after HandOver and before SayGoodbye, because a
+// member may confirm writes without this node after that.
+func (rs *Restarts) farewell(ctx context.Context) farewell {
+	rs.m.until(ctx, func() bool { return !rs.m.Authority.Behind() })
+	rs.m.mu.Lock()
+	defer rs.m.mu.Unlock()
+	now := rs.m.Clock.Uptime()
+	rs.trackFolders(now)
+	rs.logUnfit(true)
+	rs.abandonMerge()
+	table := rs.m.View().Table
+	leaving := rs.m.roster.Self().State == roster.Leaving
+	last := leaving && len(table.Active) == 0 && !rs.m.Authority.Behind()
+	for _, o := range rs.m.roster.Others() {
+		last = last && o.State != roster.Active
+		if o.State == roster.Joining && o.Folder != 0 { // it must not have served in this run
+			rs.needs.Inherit([]datadir.Need{{Name: o.Name, Folder: o.Folder, Run: o.Run - 1, Fate: datadir.Stopped, For: datadir.NeededFor}}, now)
+		}
+	}
+	unhanded := leaving && !slices.Contains(table.Active, rs.m.ID) && rs.m.Slots.Held() > 0
+	return farewell{Needs: rs.needs.List(rs.status.Folder, now), History: rs.lastHistory(now), Last: last, Saves: last || unhanded}
+}
+
+// lastHistory returns the history for this node's note. Members.mu is held.
+func (rs *Restarts) lastHistory(now time.Duration) datadir.History {
+	h := rs.status.History
+	h.Clock = rs.m.Clock.Now()
+	rs.ledger.Fill(&h, now)
+	var ids []byte
+	for _, o := range rs.lastTable {
+		ids = binary.BigEndian.AppendUint64(ids, uint64(o.ID))
+		if o.ID != rs.m.ID && o.Folder != 0 { // no write was confirmed without its copies
+			h.Expected = append(h.Expected, datadir.Absentee{Name: o.Name, Folder: o.Folder, Run: o.Run, For: datadir.LostFor})
+		}
+	}
+	h.Table = datadir.Table{ID: xxhash.Sum64(ids), Members: len(rs.lastTable), Fence: rs.m.Fence}
+	if rs.m.roster.Self().Together {
+		h.Table.Spare = rs.m.Backups
+	}
+	return h
+}
+
+func (rs *Restarts) logSaved(saved datadir.Result, needs []datadir.Need) {
+	var all, lost []string
+	for _, x := range needs {
+		if all = append(all, x.Name); x.Fate == datadir.MayServe {
+			lost = append(lost, x.Name)
+		}
+	}
+	slices.Sort(all)
+	rs.m.Log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
+	if len(lost) > 0 {
+		rs.m.Log.Warn("cluster: the file will be used only together with the files of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
+	}
+}
+
+// noteLastTable keeps the members of a table in which one can confirm writes. When the nodes leave together, those that
+// still seem active turn leaving before they have this table. Members.mu is held.
+func (rs *Restarts) noteLastTable(t *roster.Table) {
+	mayConfirm := func(id protocol.Member) bool { return !rs.m.roster.Self().Together || !rs.heard[id].Leaves }
+	if !slices.ContainsFunc(t.Active, mayConfirm) {
+		return
+	}
+	rs.lastTable = rs.lastTable[:0]
+	records := append(rs.m.roster.Others(), rs.m.roster.Self())
+	for _, id := range t.Members {
+		i := slices.IndexFunc(records, func(o roster.Record) bool { return o.ID == id })
+		rs.lastTable = append(rs.lastTable, records[i])
+	}
+}
+
+// noteLeaving notes that a member has begun to leave.
+func (rs *Restarts) noteLeaving(id protocol.Member) {
+	if rs.m.Folder == nil {
+		return
+	}
+	rs.m.mu.Lock()
+	defer rs.m.mu.Unlock()
+	h := rs.heard[id]
+	h.handsOver = true
+	rs.heard[id] = h
+	if !rs.takingOver {
+		rs.takingOver, rs.unfitBefore = true, rs.unfit()
+	}
+	rs.m.progress()
 }
 
 // unfit counts the entries for which this node has had no room, and a few that have ended during a take.
-func (m *Members) unfit() uint64 { return m.Store.Stats().Owned.Evictions + m.Slots.Lacked() }
+func (rs *Restarts) unfit() uint64 { return rs.m.Store.Stats().Owned.Evictions + rs.m.Slots.Lacked() }
 
-// logUnfit says what a handover to this node has cost, once no member hands over any more, or at the end. mu is held.
-func (m *Members) logUnfit(end bool) {
-	f := &m.folder
-	for _, h := range f.heard {
+// logUnfit says what a handover to this node has cost, once no member hands over any more, or at the end. Members.mu is held.
+func (rs *Restarts) logUnfit(end bool) {
+	for _, h := range rs.heard {
 		if h.handsOver && !end {
 			return
 		}
 	}
-	if f.takingOver {
-		st := m.Store.Stats()
-		if count := m.unfit() - f.unfitBefore; count > 0 && st.Bytes > st.Budget/2 {
-			m.Log.Warn("cluster: Memory is full: entries were dropped while members handed theirs over", "entries", count)
+	if rs.takingOver {
+		st := rs.m.Store.Stats()
+		if count := rs.unfit() - rs.unfitBefore; count > 0 && st.Bytes > st.Budget/2 {
+			rs.m.Log.Warn("cluster: Memory is full: entries were dropped while members handed theirs over", "entries", count)
 		}
 	}
-	f.takingOver = false
+	rs.takingOver = false
 }

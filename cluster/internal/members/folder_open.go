@@ -15,82 +15,82 @@ import (
 )
 
 // A starting node has decided with which memory it serves. It takes over the needs and the history of that memory, and
-// then opens its folder. mu is held for the functions above open.
+// then opens its folder. Members.mu is held for the functions above open.
 
 // join takes over what the members know.
 func (r *restart) join(others []datadir.Status, now time.Duration) {
-	f := &r.folder
+	rs := r.restarts
 	members := slices.DeleteFunc(slices.Clone(others), func(o datadir.Status) bool { return o.Phase < datadir.Serving })
-	f.ledger = datadir.NewLedger(f.status.Folder) // an earlier attempt may have seen other members
+	rs.ledger = datadir.NewLedger(rs.status.Folder) // an earlier attempt may have seen other members
 	for i := range members {
 		if i == 0 {
-			f.ledger.Inherit(&members[i].History, now)
+			rs.ledger.Inherit(&members[i].History, now)
 		} else {
-			f.ledger.Meet(&members[i].History, now)
+			rs.ledger.Meet(&members[i].History, now)
 		}
 	}
 	r.inheritNeeds(members, now)
-	hasTakenOver := func(o datadir.Status) bool { return o.Lineage != 0 && o.Lineage == f.status.Lineage }
-	if f.status.Stage != datadir.Saved && !slices.ContainsFunc(members, hasTakenOver) {
-		f.status.LoseMemory()
+	hasTakenOver := func(o datadir.Status) bool { return o.Lineage != 0 && o.Lineage == rs.status.Lineage }
+	if rs.status.Stage != datadir.Saved && !slices.ContainsFunc(members, hasTakenOver) {
+		rs.status.LoseMemory()
 	}
 	for i := range members {
-		f.status.Lineage = max(f.status.Lineage, members[i].Lineage)
-		f.status.Era = max(f.status.Era, members[i].Era)
+		rs.status.Lineage = max(rs.status.Lineage, members[i].Lineage)
+		rs.status.Era = max(rs.status.Era, members[i].Era)
 	}
 }
 
 // begin starts a cluster without entries. With DataTrust it will merge the files that come later.
 func (r *restart) begin(d datadir.Decision, others []datadir.Status, now time.Duration) {
-	f := &r.folder
-	r.inheritNeeds(append(others, r.folderStatus()), now)
-	f.status.LoseMemory()
-	f.status.NameLineage()
+	rs := r.restarts
+	r.inheritNeeds(append(others, rs.folderStatus()), now)
+	rs.status.LoseMemory()
+	rs.status.NameLineage()
 	r.beginEra(others)
-	f.ledger = datadir.NewLedger(f.status.Folder)
-	if r.DataTrust > 0 {
-		f.ledger.Expect(d.Missing, datadir.Skipped, now)
-		f.ledger.ExpectAny(r.Clock.Present(), now, r.DataTrust)
+	rs.ledger = datadir.NewLedger(rs.status.Folder)
+	if r.m.DataTrust > 0 {
+		rs.ledger.Expect(d.Missing, datadir.Skipped, now)
+		rs.ledger.ExpectAny(r.m.Clock.Present(), now, r.m.DataTrust)
 	}
 }
 
 // resume starts a cluster from the files.
 func (r *restart) resume(d datadir.Decision, others []datadir.Status, now time.Duration) {
-	f := &r.folder
+	rs := r.restarts
 	// The files name all that was known at the stop. An older note may know less.
-	files := slices.DeleteFunc(append(slices.Clone(others), r.folderStatus()), func(o datadir.Status) bool { return o.Stage != datadir.Saved })
+	files := slices.DeleteFunc(append(slices.Clone(others), rs.folderStatus()), func(o datadir.Status) bool { return o.Stage != datadir.Saved })
 	r.inheritNeeds(files, now)
-	r.roster.Await(d.With)
+	r.m.roster.Await(d.With)
 	r.beginEra(others)
-	f.ledger = datadir.NewLedger(f.status.Folder)
-	if f.status.Stage != datadir.Saved {
-		f.status.LoseMemory()
+	rs.ledger = datadir.NewLedger(rs.status.Folder)
+	if rs.status.Stage != datadir.Saved {
+		rs.status.LoseMemory()
 		return
 	}
-	f.status.NameLineage()
+	rs.status.NameLineage()
 	if !overridden(files) {
-		f.ledger.Inherit(&f.status.History, now-r.Folder.Age())
+		rs.ledger.Inherit(&rs.status.History, now-r.m.Folder.Age())
 	}
 	r.useFile(d, others, now)
 }
 
 // beginEra gives the cluster an era above those of all files.
 func (r *restart) beginEra(others []datadir.Status) {
-	era := r.folder.status.Era
+	era := r.restarts.status.Era
 	for i := range others {
 		era = max(era, others[i].Era)
 	}
-	r.folder.status.Era = max(era+1, r.Clock.Present())
+	r.restarts.status.Era = max(era+1, r.m.Clock.Present())
 }
 
 // useFile notes what the use of the file rests on.
 func (r *restart) useFile(d datadir.Decision, others []datadir.Status, now time.Duration) {
-	f := &r.folder
-	f.restoredAt = min(max(f.status.Clock, hlc.At(f.status.At)), r.Clock.Present())
-	f.ledger.Learn(&f.status.History, now-r.Folder.Age())
-	f.ledger.Expect(d.Missing, datadir.Late, now)
-	found, _ := r.Folder.Found()
-	f.ledger.Trust(d.Trusted, f.restoredAt, found.Era, now)
+	rs := r.restarts
+	rs.restoredAt = min(max(rs.status.Clock, hlc.At(rs.status.At)), r.m.Clock.Present())
+	rs.ledger.Learn(&rs.status.History, now-r.m.Folder.Age())
+	rs.ledger.Expect(d.Missing, datadir.Late, now)
+	found, _ := r.m.Folder.Found()
+	rs.ledger.Trust(d.Trusted, rs.restoredAt, found.Era, now)
 	r.missed = datadir.Missed{Era: found.Era, Version: math.MaxUint64}
 	for i := range others {
 		if o := &others[i]; slices.Contains(d.Keepers, o.Folder) {
@@ -111,10 +111,10 @@ func overridden(list []datadir.Status) bool {
 func (r *restart) inheritNeeds(from []datadir.Status, now time.Duration) {
 	for _, s := range from {
 		if !overridden(from) {
-			r.folder.needs.Inherit(s.Needs, now-s.Age)
+			r.restarts.needs.Inherit(s.Needs, now-s.Age)
 		}
 		if s.Phase < datadir.Serving && s.Run > 0 { // its last run has ended, whatever the notes say
-			r.folder.needs.Inherit([]datadir.Need{{Name: s.Name, Folder: s.Folder, Run: s.Run, Fate: datadir.Stopped, For: datadir.NeededFor}}, now)
+			r.restarts.needs.Inherit([]datadir.Need{{Name: s.Name, Folder: s.Folder, Run: s.Run, Fate: datadir.Stopped, For: datadir.NeededFor}}, now)
 		}
 	}
 }
@@ -122,17 +122,17 @@ func (r *restart) inheritNeeds(from []datadir.Status, now time.Duration) {
 // open voids the folder, gives the slots their copies if there are any, and says what has become of the file.
 func (r *restart) open(ctx context.Context, d datadir.Decision) error {
 	if d.Step == datadir.Join {
-		r.setPhase(datadir.Going)
+		r.restarts.setPhase(datadir.Going)
 	}
-	outcome := r.Restart()
+	outcome := r.restarts.Outcome()
 	outcome.Joined = d.Step == datadir.Join
 	if r.image != nil {
 		r.logUse(d)
-		r.dropMissed(&r.missed)
+		r.restarts.dropMissed(&r.missed)
 	}
 	usesAside := r.loadAside(ctx)
-	last := Query(r.Members, func(*roster.Roster) datadir.Note { return r.folder.status.Note })
-	if err := r.Folder.Void(&last, outcome.Fault); err != nil {
+	last := Query(r.m, func(*roster.Roster) datadir.Note { return r.restarts.status.Note })
+	if err := r.m.Folder.Void(&last, outcome.Fault); err != nil {
 		return fmt.Errorf("cluster: DataDir cannot be marked as used: %w", err)
 	}
 	skipped := outcome.Fault == nil && d.Step == datadir.Begin && len(d.Missing) > 0
@@ -147,59 +147,59 @@ func (r *restart) open(ctx context.Context, d datadir.Decision) error {
 	if usesAside {
 		outcome.Fault = nil
 	}
-	r.mu.Lock()
-	r.folder.outcome, r.folder.skipped = outcome, skipped
-	r.compareHistories()
-	r.mu.Unlock()
-	r.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it serves
-	r.dropDoubted()
+	r.m.mu.Lock()
+	r.restarts.outcome, r.restarts.skipped = outcome, skipped
+	r.restarts.compareHistories()
+	r.m.mu.Unlock()
+	r.restarts.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it serves
+	r.restarts.dropDoubted()
 	return nil
 }
 
 // loadAside adds the entries of the file that was set aside, if the override names it.
 func (r *restart) loadAside(ctx context.Context) (loaded bool) {
-	if !r.Folder.NamesAside() {
+	if !r.m.Folder.NamesAside() {
 		return false
 	}
-	name, _ := r.Folder.Aside()
+	name, _ := r.m.Folder.Aside()
 	image := r.image
 	if image == nil {
-		image = datadir.NewImage(r.Memory())
+		image = datadir.NewImage(r.restarts.memory())
 	}
-	if fault := r.Folder.LoadAside(ctx, image); fault != nil {
-		r.Log.Error("cluster: DataOverride has no effect: "+fault.Why, "file", name)
+	if fault := r.m.Folder.LoadAside(ctx, image); fault != nil {
+		r.m.Log.Error("cluster: DataOverride has no effect: "+fault.Why, "file", name)
 		if r.image == nil {
 			image.Drop()
 		}
 		return false
 	}
 	r.image = image
-	r.Log.Warn("cluster: the file that was set aside is used, so values that were deleted since may be back", "file", name)
+	r.m.Log.Warn("cluster: the file that was set aside is used, so values that were deleted since may be back", "file", name)
 	return true
 }
 
 // restore gives the slots their copies, and returns the number of values.
 func (r *restart) restore(usesAside bool) (values int) {
 	values = r.image.Restore()
-	r.Log.Info("cluster: entries are restored from the data folder", "entries", values)
+	r.m.Log.Info("cluster: entries are restored from the data folder", "entries", values)
 	if r.image.TooLarge > 0 {
-		r.Log.Warn("cluster: saved values are over MaxValue, and are dropped", "entries", r.image.TooLarge)
+		r.m.Log.Warn("cluster: saved values are over MaxValue, and are dropped", "entries", r.image.TooLarge)
 	}
 	if len(r.keepers) > 0 || usesAside {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.folder.merging = &merging{image: r.image, keepers: r.keepers, resumes: r.folder.status.Phase == datadir.Resuming}
+		r.m.mu.Lock()
+		defer r.m.mu.Unlock()
+		r.restarts.merging = &merging{image: r.image, keepers: r.keepers, resumes: r.restarts.status.Phase == datadir.Resuming}
 	}
 	return values
 }
 
 // keepAside returns the name of the file that is set aside, if there is one, and removes that file when it expires.
 func (r *restart) keepAside() string {
-	name, left := r.Folder.Aside()
+	name, left := r.m.Folder.Aside()
 	if name == "" {
 		return ""
 	}
-	m := r.Members                         // and not the image
+	m := r.m                               // and not the image
 	m.Tasks.Go(func(ctx context.Context) { // ends with the file
 		if tasks.Sleep(ctx, left); ctx.Err() != nil {
 			return
@@ -210,7 +210,7 @@ func (r *restart) keepAside() string {
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.folder.outcome.Aside = ""
+		m.Restarts.outcome.Aside = ""
 	})
 	return name
 }
@@ -218,20 +218,20 @@ func (r *restart) keepAside() string {
 func (r *restart) logUse(d datadir.Decision) {
 	if len(d.Missing)+len(d.Trusted) > 0 {
 		without := datadir.Names(slices.Concat(d.Missing, d.Trusted))
-		r.Log.Warn("cluster: using the file without nodes that stopped with this one: their files are merged if they come", "nodes", strings.Join(without, ","))
+		r.m.Log.Warn("cluster: using the file without nodes that stopped with this one: their files are merged if they come", "nodes", strings.Join(without, ","))
 	}
 }
 
 func (r *restart) logFault(outcome Restart, usesAside bool) {
 	if f := outcome.Fault; f != nil && usesAside {
-		r.Log.Warn("cluster: the entries of the last run are not restored: "+f.Why, "cause", string(f.Cause))
+		r.m.Log.Warn("cluster: the entries of the last run are not restored: "+f.Why, "cause", string(f.Cause))
 	} else if f != nil {
-		r.Log.Warn("cluster: starting without saved entries: "+f.Why, "cause", string(f.Cause))
+		r.m.Log.Warn("cluster: starting without saved entries: "+f.Why, "cause", string(f.Cause))
 	}
 	if outcome.Aside == "" {
 		return
 	}
-	_, left := r.Folder.Aside()
-	r.Log.Warn("cluster: an unused file is set aside: a later start with -data-override (Config.DataOverride) and its name "+
+	_, left := r.m.Folder.Aside()
+	r.m.Log.Warn("cluster: an unused file is set aside: a later start with -data-override (Config.DataOverride) and its name "+
 		"brings its entries back, once, and may undo deletions since then", "file", outcome.Aside, "for", left.Round(time.Minute))
 }

@@ -34,9 +34,10 @@ type Waiting struct {
 	Trusted bool
 }
 
-// restart is the state of openWithFolder.
+// restart is the state of openWithFolder. Only that goroutine uses it.
 type restart struct {
-	*Members
+	m        *Members
+	restarts *Restarts
 	image    *datadir.Image
 	waiting  Waiting // as last reported
 	searched time.Duration
@@ -46,27 +47,27 @@ type restart struct {
 }
 
 // hasFile reports whether this node has a file that may yet be used.
-func (m *Members) hasFile() bool {
-	return Query(m, func(*roster.Roster) bool { return m.folder.status.Stage == datadir.Saved })
+func (rs *Restarts) hasFile() bool {
+	return Query(rs.m, func(*roster.Roster) bool { return rs.status.Stage == datadir.Saved })
 }
 
 // expectsOthers reports whether this node's folder makes it wait, so that it need not wait for another to start first.
-func (m *Members) expectsOthers() bool {
-	return m.hasFile() || Query(m, func(*roster.Roster) bool { return len(m.folder.status.Needs) > 0 })
+func (rs *Restarts) expectsOthers() bool {
+	return rs.hasFile() || Query(rs.m, func(*roster.Roster) bool { return len(rs.status.Needs) > 0 })
 }
 
 // openWithFolder returns when the node may turn active, and its folder is void. If it has yet to prepare for joining a
 // cluster that serves, it returns again instead.
-func (m *Members) openWithFolder(ctx context.Context) (again bool, err error) {
-	if m.Folder == nil {
+func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) {
+	if rs.m.Folder == nil {
 		return false, nil
 	}
-	r := &restart{Members: m}
+	r := &restart{m: rs.m, restarts: rs}
 	defer r.report(Waiting{})
-	prepared := m.Active() > 0 && !m.hasFile()
+	prepared := rs.m.Active() > 0 && !rs.hasFile()
 	for ctx.Err() == nil {
 		r.beginRound()
-		answered := m.swapStatusWithAll(ctx)
+		answered := rs.swapStatusWithAll(ctx)
 		r.renumberIfCopied()
 		if r.awaitsClock() {
 			r.wait(ctx, Waiting{Clock: true})
@@ -103,25 +104,25 @@ func (m *Members) openWithFolder(ctx context.Context) (again bool, err error) {
 	case len(r.waiting.Nodes) > 0:
 		return false, fmt.Errorf("cluster: the node still waits for %s: %w", strings.Join(r.waiting.Nodes, ", "), context.Cause(ctx))
 	}
-	return false, m.notJoined(ctx)
+	return false, rs.m.Joiner.notJoined(ctx)
 }
 
 // beginRound begins the wait, or notes that it is over.
 func (r *restart) beginRound() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	f, now := &r.folder, r.Clock.Uptime()
-	if f.status.Phase == datadir.Starting {
-		f.status.Phase, f.waitEnds = datadir.Waiting, now+r.DataWait
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+	rs, now := r.restarts, r.m.Clock.Uptime()
+	if rs.status.Phase == datadir.Starting {
+		rs.status.Phase, rs.waitEnds = datadir.Waiting, now+r.m.DataWait
 	}
-	f.status.Late = now >= f.waitEnds
+	rs.status.Late = now >= rs.waitEnds
 }
 
 // exchangeWithAll learns the members and the clears, and reports whether all have answered.
 func (r *restart) exchangeWithAll(ctx context.Context) bool {
 	var failed atomic.Bool
-	tasks.Each(slices.Values(Query(r.Members, (*roster.Roster).Others)), func(o roster.Record) {
-		if p := r.Peers.Get(o.ID); p != nil && r.exchange(ctx, p) != nil {
+	tasks.Each(slices.Values(Query(r.m, (*roster.Roster).Others)), func(o roster.Record) {
+		if p := r.m.Peers.Get(o.ID); p != nil && r.m.exchange(ctx, p) != nil {
 			failed.Store(true)
 		}
 	})
@@ -131,27 +132,27 @@ func (r *restart) exchangeWithAll(ctx context.Context) bool {
 // renumberIfCopied gives the folder a number of its own if another node has the same, as machines have that were made
 // from one image. Nothing that the folder says is true of this node then.
 func (r *restart) renumberIfCopied() {
-	if !Query(r.Members, func(*roster.Roster) bool { return r.folder.copied }) {
+	if !Query(r.m, func(*roster.Roster) bool { return r.restarts.copied }) {
 		return
 	}
-	if r.hasFile() {
+	if r.restarts.hasFile() {
 		r.refuse(&datadir.Fault{Cause: datadir.Outdated, Why: "another node has a copy of the same folder"})
 	}
-	r.Update(func(ro *roster.Roster, _ time.Duration) {
-		r.folder.copied = false
-		r.folder.status.Note = datadir.Renumbered(r.Name)
-		ro.SetFolder(r.folder.status.Folder, 1)
+	r.m.Update(func(ro *roster.Roster, _ time.Duration) {
+		r.restarts.copied = false
+		r.restarts.status.Note = datadir.Renumbered(r.m.Name)
+		ro.SetFolder(r.restarts.status.Folder, 1)
 	})
-	r.Log.Warn("cluster: another node has a copy of this data folder, so the folder gets a new number: leave it out of images and backups")
+	r.m.Log.Warn("cluster: another node has a copy of this data folder, so the folder gets a new number: leave it out of images and backups")
 }
 
 // awaitsClock reports whether the file is from the future, and the wait is not over. A machine may set its clock only
 // some time after its boot. It refuses a file whose age is wrong otherwise.
 func (r *restart) awaitsClock() bool {
-	if !r.hasFile() {
+	if !r.restarts.hasFile() {
 		return false
 	}
-	fault, early := r.Folder.CheckAge()
+	fault, early := r.m.Folder.CheckAge()
 	if early && r.waitLeft() > 0 {
 		return true
 	}
@@ -162,23 +163,23 @@ func (r *restart) awaitsClock() bool {
 }
 
 func (r *restart) waitLeft() time.Duration {
-	return Query(r.Members, func(*roster.Roster) time.Duration { return max(r.folder.waitEnds-r.Clock.Uptime(), 0) })
+	return Query(r.m, func(*roster.Roster) time.Duration { return max(r.restarts.waitEnds-r.m.Clock.Uptime(), 0) })
 }
 
 // staysTrusted reports whether the file will still be young enough for a decision at the end of the wait.
 func (r *restart) staysTrusted(d datadir.Decision) bool {
-	return len(d.Trusted) == 0 || r.Folder.Age()+r.waitLeft() < r.DataTrust
+	return len(d.Trusted) == 0 || r.m.Folder.Age()+r.waitLeft() < r.m.DataTrust
 }
 
 // decide takes the next step, and changes the phase under the same lock under which other nodes are answered.
 func (r *restart) decide(answered map[protocol.Member]bool) datadir.Decision {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	f, now := &r.folder, r.Clock.Uptime()
-	if f.copied { // it was heard just now
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+	rs, now := r.restarts, r.m.Clock.Uptime()
+	if rs.copied { // it was heard just now
 		return datadir.Decision{}
 	}
-	r.trackFolders(now)
+	rs.trackFolders(now)
 	s := r.situation(answered)
 	d := datadir.Decide(s)
 	switch {
@@ -187,28 +188,28 @@ func (r *restart) decide(answered map[protocol.Member]bool) datadir.Decision {
 	case d.Step == datadir.Merge && r.informed:
 		r.join(s.Others, now)
 		r.useFile(d, s.Others, now)
-		f.status.Phase = datadir.Going
+		rs.status.Phase = datadir.Going
 	case d.Step == datadir.Begin:
 		r.begin(d, s.Others, now)
-		f.status.Phase = datadir.Going
+		rs.status.Phase = datadir.Going
 	case d.Step == datadir.Resume:
 		r.resume(d, s.Others, now)
-		f.status.Phase, f.status.With = datadir.Resuming, d.With
+		rs.status.Phase, rs.status.With = datadir.Resuming, d.With
 	}
 	return d
 }
 
-// situation returns what this node knows after a round of questions. mu is held.
+// situation returns what this node knows after a round of questions. Members.mu is held.
 func (r *restart) situation(answered map[protocol.Member]bool) datadir.Situation {
-	s := datadir.Situation{Me: &r.folder.status, Trusts: r.Folder.Age() < r.DataTrust, Fence: r.Fence}
-	for id, h := range r.folder.heard {
+	s := datadir.Situation{Me: &r.restarts.status, Trusts: r.m.Folder.Age() < r.m.DataTrust, Fence: r.m.Fence}
+	for id, h := range r.restarts.heard {
 		if answered[id] {
 			s.Others = append(s.Others, h.Status)
 		} else {
 			s.Silent = true
 		}
 	}
-	for _, o := range r.roster.Others() {
+	for _, o := range r.m.roster.Others() {
 		s.Silent = s.Silent || o.Folder != 0 && !answered[o.ID]
 		if o.Folder == 0 && o.InTable() {
 			member := datadir.Status{ID: o.ID, Phase: datadir.Serving, Note: datadir.Note{Name: o.Name}}
@@ -222,13 +223,13 @@ func (r *restart) situation(answered map[protocol.Member]bool) datadir.Situation
 }
 
 func (r *restart) load(ctx context.Context) {
-	image, fault := r.Folder.Load(ctx, r.Memory())
+	image, fault := r.m.Folder.Load(ctx, r.restarts.memory())
 	if fault != nil {
 		r.refuse(fault)
 		return
 	}
 	r.image = image
-	r.setPhase(datadir.Loaded)
+	r.restarts.setPhase(datadir.Loaded)
 }
 
 func (r *restart) refuse(fault *datadir.Fault) {
@@ -236,11 +237,11 @@ func (r *restart) refuse(fault *datadir.Fault) {
 		r.image.Drop()
 		r.image = nil
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	f := &r.folder
-	f.status.Stage, f.status.Phase, f.outcome.Fault = datadir.Left, datadir.Waiting, fault
-	f.status.LoseMemory()
+	r.m.mu.Lock()
+	defer r.m.mu.Unlock()
+	rs := r.restarts
+	rs.status.Stage, rs.status.Phase, rs.outcome.Fault = datadir.Left, datadir.Waiting, fault
+	rs.status.LoseMemory()
 }
 
 // wait is the pause between two rounds of questions.
@@ -248,9 +249,9 @@ func (r *restart) wait(ctx context.Context, w Waiting) {
 	if w.Clock || len(w.Nodes) > 0 { // otherwise it is short, and the last reason may be back in the next round
 		r.report(w)
 	}
-	if now := r.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
+	if now := r.m.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
 		r.searched = now
-		r.Gossip.Search()
+		r.m.Gossip.Search()
 	}
 	tasks.Sleep(ctx, askEvery)
 }
@@ -262,13 +263,13 @@ func (r *restart) report(w Waiting) {
 	}
 	r.waiting = w
 	if !w.Clock && len(w.Nodes) == 0 {
-		r.Waits(Waiting{})
+		r.m.Waits(Waiting{})
 		return
 	}
 	w.Left = r.waitLeft()
 	args := []any{"for", w.Left.Round(time.Second)}
-	if r.hasFile() {
-		own, _ := r.Folder.Found()
+	if r.restarts.hasFile() {
+		own, _ := r.m.Folder.Found()
 		w.File = own.FileName()
 		then := "sets its file aside"
 		if w.Trusted {
@@ -276,10 +277,10 @@ func (r *restart) report(w Waiting) {
 		}
 		args = append(args, "file", w.File, "then", then)
 	}
-	r.Waits(w)
+	r.m.Waits(w)
 	if w.Clock {
-		r.Log.Warn("cluster: waiting for the clock to be set: the saved file is from the future", args...)
+		r.m.Log.Warn("cluster: waiting for the clock to be set: the saved file is from the future", args...)
 		return
 	}
-	r.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
+	r.m.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
 }

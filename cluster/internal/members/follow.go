@@ -29,8 +29,10 @@ const (
 	askAgainAfter = 250 * time.Millisecond
 )
 
-// follower is the state of a client.
-type follower struct {
+// Follower finds the members for a client, and follows their table. Its own mu guards it.
+type Follower struct {
+	m *Members
+
 	// mu guards what follows. It is taken before the roster's lock, and never held across the network.
 	mu         sync.Mutex
 	sources    map[*peers.Peer]*source
@@ -49,23 +51,23 @@ type source struct {
 }
 
 // Follow makes this node a client, which looks for members at the seeds in cfg. dial may be nil.
-func (m *Members) Follow(cfg gossip.Config, dial dialFunc) error {
+func (f *Follower) Follow(cfg gossip.Config, dial dialFunc) error {
 	cfg.Foreign = func(label string) string { return peers.Foreign(cfg.Label, label) }
-	if _, err := gossip.Survey(m.Tasks.Context(), cfg, dial); err != nil {
+	if _, err := gossip.Survey(f.m.Tasks.Context(), cfg, dial); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
-	m.client.seeds, m.client.dial = cfg, dial
-	m.Tasks.Go(m.seek) // ends with the node
+	f.seeds, f.dial = cfg, dial
+	f.m.Tasks.Go(f.seek) // ends with the node
 	return nil
 }
 
 // ask keeps a request for the table open at one member. It ends when that is no peer any more.
-func (m *Members) ask(ctx context.Context, p *peers.Peer, s *source) {
+func (f *Follower) ask(ctx context.Context, p *peers.Peer, s *source) {
 	var last report
-	for ctx.Err() == nil && m.Peers.Get(p.ID) == p {
-		next, err := m.askOnce(ctx, p, last)
+	for ctx.Err() == nil && f.m.Peers.Get(p.ID) == p {
+		next, err := f.askOnce(ctx, p, last)
 		last = next
-		m.reported(s, next, err)
+		f.reported(s, next, err)
 		if err != nil {
 			t := time.NewTimer(askAgainAfter)
 			select {
@@ -78,8 +80,8 @@ func (m *Members) ask(ctx context.Context, p *peers.Peer, s *source) {
 	}
 }
 
-func (m *Members) askOnce(ctx context.Context, p *peers.Peer, last report) (report, error) {
-	m.Stall()
+func (f *Follower) askOnce(ctx context.Context, p *peers.Peer, last report) (report, error) {
+	f.m.Stall()
 	v, err := p.Speaks()
 	if err != nil {
 		return report{}, cmp.Or(p.Err(), err)
@@ -89,19 +91,19 @@ func (m *Members) askOnce(ctx context.Context, p *peers.Peer, last report) (repo
 	}
 	request := last.append(nil)
 	if codec.HasClientClock.In(v) {
-		request = binary.AppendUvarint(request, hlc.At(m.Clock.Wall()))
+		request = binary.AppendUvarint(request, hlc.At(f.m.Clock.Wall()))
 	}
-	last.at = m.Clock.Uptime()
-	b, err := p.Poll(ctx, codec.KindTable, m.appendReserves(request), reportFor)
+	last.at = f.m.Clock.Uptime()
+	b, err := p.Poll(ctx, codec.KindTable, f.m.appendReserves(request), reportFor)
 	if err != nil {
 		return report{}, err
 	}
-	next, clock, err := m.decodeReport(b, last)
+	next, clock, err := f.decodeReport(b, last)
 	if err != nil {
-		m.Peers.NoteMalformed(p.ID, err)
+		f.m.Peers.NoteMalformed(p.ID, err)
 		return report{}, err
 	}
-	m.Clock.Observe(clock)
+	f.m.Clock.Observe(clock)
 	return next, nil
 }
 
@@ -110,8 +112,7 @@ func errTooOld(member string, speaks wire.Version) error {
 }
 
 // reported takes a member's answer, or the lack of one.
-func (m *Members) reported(s *source, r report, err error) {
-	f := m.client
+func (f *Follower) reported(s *source, r report, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	old := s.report
@@ -120,17 +121,16 @@ func (m *Members) reported(s *source, r report, err error) {
 		s.err = err
 	}
 	if r.seated && (r.clears != old.clears || !old.seated) {
-		m.Caches.MergeAll(r.generations)
+		f.m.Caches.MergeAll(r.generations)
 	}
 	if r.outline != old.outline || r.seated != old.seated || r.serves != old.serves {
-		m.choose(false)
+		f.choose(false)
 	}
-	m.progress()
+	f.m.progress()
 }
 
 // choose adopts the table that most members have. The caller holds the follower's lock.
-func (m *Members) choose(newCandidates bool) {
-	f := m.client
+func (f *Follower) choose(newCandidates bool) {
 	best := f.best()
 	if best.serves {
 		newCandidates, f.candidates = newCandidates || len(f.candidates) > 0, nil
@@ -144,24 +144,24 @@ func (m *Members) choose(newCandidates bool) {
 		return
 	}
 	if best.outline != f.adopted.outline {
-		m.Caches.Replace(best.generations) // a member that is gone may have been the only one to know of a clear
+		f.m.Caches.Replace(best.generations) // a member that is gone may have been the only one to know of a clear
 	}
 	f.adopted = best
 	f.remember(best.Records)
-	m.Update(func(r *roster.Roster, now time.Duration) { r.Adopt(now, best.Outline, f.candidates) })
+	f.m.Update(func(r *roster.Roster, now time.Duration) { r.Adopt(now, best.Outline, f.candidates) })
 	sources := make(map[*peers.Peer]*source)
-	for _, p := range m.Peers.All() {
+	for _, p := range f.m.Peers.All() {
 		if sources[p] = f.sources[p]; sources[p] == nil {
-			s := &source{wake: make(chan struct{}, 1), connects: m.Clock.Uptime()}
+			s := &source{wake: make(chan struct{}, 1), connects: f.m.Clock.Uptime()}
 			sources[p] = s
-			m.Tasks.Go(func(ctx context.Context) { m.ask(ctx, p, s) })
+			f.m.Tasks.Go(func(ctx context.Context) { f.ask(ctx, p, s) })
 		}
 	}
 	f.sources = sources
 }
 
 // best returns the report to follow. It is not seated if no member's is.
-func (f *follower) best() (best report) {
+func (f *Follower) best() (best report) {
 	type kind struct {
 		serves bool
 		digest uint64
@@ -198,7 +198,7 @@ func signal(c chan struct{}) {
 }
 
 // connected lets a client ask a member at once that it has a new connection to.
-func (f *follower) connected(p *peers.Peer) {
+func (f *Follower) connected(p *peers.Peer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s := f.sources[p]; s != nil {
@@ -208,8 +208,7 @@ func (f *follower) connected(p *peers.Peer) {
 
 // Coordinator returns the member that a client asks to clear a cache, or nil if none serves. It is the
 // one that has answered last, so hardly ever one that is paused.
-func (m *Members) Coordinator() (chosen *peers.Peer) {
-	f := m.client
+func (f *Follower) Coordinator() (chosen *peers.Peer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var rank []int64
@@ -217,7 +216,7 @@ func (m *Members) Coordinator() (chosen *peers.Peer) {
 		if !s.serves || !p.Connected() {
 			continue
 		}
-		active := slices.Contains(m.View().Table.Active, p.ID)
+		active := slices.Contains(f.m.View().Table.Active, p.ID)
 		if r := []int64{int64(one(s.digest == f.adopted.digest)), int64(one(active)), int64(s.at)}; slices.Compare(r, rank) > 0 {
 			chosen, rank = p, r
 		}
@@ -226,15 +225,15 @@ func (m *Members) Coordinator() (chosen *peers.Peer) {
 }
 
 // Behind reports whether this node is a client that may have missed a clear more than reportFor ago.
-func (m *Members) Behind() bool {
-	f := m.client
+// On a member, f is nil.
+func (f *Follower) Behind() bool {
 	if f == nil {
 		return false
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range f.sources {
-		if s.serves && m.Clock.Uptime() < s.at+reportFor {
+		if s.serves && f.m.Clock.Uptime() < s.at+reportFor {
 			return false
 		}
 	}

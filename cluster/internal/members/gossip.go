@@ -38,8 +38,8 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
 	m.spreadState()
 	m.Tasks.Go(m.watch)
-	m.Tasks.Go(m.renewLease)
-	m.Tasks.Go(m.watchReach)
+	m.Tasks.Go(m.BackupLeases.renewLease)
+	m.Tasks.Go(m.Reach.watchReach)
 	return nil
 }
 
@@ -86,7 +86,7 @@ func (m *Members) hear(e gossip.Event) {
 		return
 	}
 	rec.Gossip = e.Member.Addr
-	m.noteRecord(&rec)
+	m.Reach.noteRecord(&rec)
 	// Anybody can say that a member has left: only the record is signed.
 	if e.Kind == gossip.Failed || e.Kind == gossip.Left && rec.State != roster.Left {
 		m.confirmDead(rec.ID)
@@ -106,7 +106,7 @@ func (m *Members) OnGossipState(b []byte) {
 	}
 	m.Caches.MergeAll(gens)
 	member := d.String()
-	m.noteExchange(member)
+	m.Reach.noteExchange(member)
 	m.compareOpened(member, &d)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cluster/internal/peers"
@@ -13,102 +14,112 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
+// Joiner finds the members for a node that starts, and makes it one of them. It needs no lock: its state is atomic.
+type Joiner struct {
+	m *Members
+
+	knowsClears atomic.Bool           // see AwaitClears
+	nameTaken   atomic.Pointer[error] // see NameError
+}
+
 // Join brings the node from its start to being active. First it looks for an active member.
 // If several nodes start together and find none, one of them starts alone, and the others
 // join it.
-func (m *Members) Join(ctx context.Context) error {
-	if m.Seeks && !m.findMembers(ctx) {
-		return m.notJoined(ctx)
+func (j *Joiner) Join(ctx context.Context) error {
+	if j.m.Seeks && !j.findMembers(ctx) {
+		return j.notJoined(ctx)
 	}
-	m.warnOfHangUps()
+	j.warnOfHangUps()
 	for ctx.Err() == nil {
-		if err := Query(m, (*roster.Roster).Disagreement); err != nil {
+		if err := Query(j.m, (*roster.Roster).Disagreement); err != nil {
 			return err
 		}
-		if m.hasFile() || m.copyForJoin(ctx) { // the entries of a file need that room
+		if j.m.Restarts.hasFile() || j.copyForJoin(ctx) { // the entries of a file need that room
 			break
 		}
 	}
-	if !m.nameIsFree(ctx) {
-		return m.notJoined(ctx)
+	if !j.nameIsFree(ctx) {
+		return j.notJoined(ctx)
 	}
-	m.knowsClears.Store(true)
-	m.outliveAnswers(ctx)
-	if again, err := m.openWithFolder(ctx); err != nil {
+	j.knowsClears.Store(true)
+	j.m.Pinger.outliveAnswers(ctx)
+	if again, err := j.m.Restarts.openWithFolder(ctx); err != nil {
 		return err
 	} else if again {
-		return m.Join(ctx)
+		return j.Join(ctx)
 	}
-	m.Advance(roster.Active)
-	m.until(ctx, func() bool { return slices.Contains(m.View().Table.Members, m.ID) || m.Self().State == roster.Left })
-	m.until(ctx, m.hasMerged)
-	m.until(ctx, func() bool { return m.Slots.Served() >= m.View().Owned })
-	if ctx.Err() != nil || m.Self().State == roster.Left {
-		return m.notJoined(ctx)
+	j.m.Advance(roster.Active)
+	j.m.until(ctx, func() bool {
+		return slices.Contains(j.m.View().Table.Members, j.m.ID) || j.m.Self().State == roster.Left
+	})
+	j.m.until(ctx, j.m.Restarts.hasMerged)
+	j.m.until(ctx, func() bool { return j.m.Slots.Served() >= j.m.View().Owned })
+	if ctx.Err() != nil || j.m.Self().State == roster.Left {
+		return j.notJoined(ctx)
 	}
 	return nil
 }
 
 // AwaitClears waits until this node knows the earlier clears of the cluster. It returns false if ctx
 // ends first.
-func (m *Members) AwaitClears(ctx context.Context) bool {
-	m.until(ctx, m.knowsClears.Load)
-	return m.knowsClears.Load()
+func (j *Joiner) AwaitClears(ctx context.Context) bool {
+	j.m.until(ctx, j.knowsClears.Load)
+	return j.knowsClears.Load()
 }
 
 // findMembers waits until an active member is known and has told all that it knows, or until
 // this node may start alone. It returns false if a seed refuses this node, and at the end of
 // ctx.
-func (m *Members) findMembers(ctx context.Context) bool {
-	start, told := m.Clock.Uptime(), false
-	hangUpsUntil := max(m.JoinWait, hangUpWait)
+func (j *Joiner) findMembers(ctx context.Context) bool {
+	start, told := j.m.Clock.Uptime(), false
+	hangUpsUntil := max(j.m.JoinWait, hangUpWait)
 	for ctx.Err() == nil {
-		alone, lowest := m.alone()
-		waited := m.Clock.Uptime() - start
+		alone, lowest := j.alone()
+		waited := j.m.Clock.Uptime() - start
 		switch {
-		case m.needsBind():
+		case j.needsBind():
 			return false
 		case !alone:
-			tells := func(h Holder) bool { return h.Peer != nil && m.exchange(ctx, h.Peer) == nil }
-			if slices.ContainsFunc(m.View().Holders, tells) {
+			tells := func(h Holder) bool { return h.Peer != nil && j.m.exchange(ctx, h.Peer) == nil }
+			if slices.ContainsFunc(j.m.View().Holders, tells) {
 				return true
 			}
-		case waited < m.JoinWait || len(m.unreachable()) > 0:
+		case waited < j.m.JoinWait || len(j.unreachable()) > 0:
 		default:
-			refused, absent := m.askedSeeds()
+			refused, absent := j.askedSeeds()
 			if refused {
 				return false
 			}
-			wait := m.JoinWait
-			if len(m.hangUps()) > 0 {
+			wait := j.m.JoinWait
+			if len(j.hangUps()) > 0 {
 				wait = hangUpsUntil
 			}
-			if lowest != m.ID && !m.expectsOthers() { // that node starts first
-				wait += m.JoinWait
+			if lowest != j.m.ID && !j.m.Restarts.expectsOthers() { // that node starts first
+				wait += j.m.JoinWait
 			}
 			if absent && waited >= wait {
-				if m.namesPeerPort(ctx) {
+				if j.namesPeerPort(ctx) {
 					hangUpsUntil = waited + hangUpWait
-					told = told || m.logNotJoined()
+					told = told || j.logNotJoined()
 					continue
 				}
-				if why := m.seedResults(false); len(why) > 0 && len(m.Peers.All()) == 0 && !m.expectsOthers() {
-					m.Log.Warn("cluster: starting alone: " + strings.Join(why, "; "))
+				if why := j.seedResults(false); len(why) > 0 && len(j.m.Peers.All()) == 0 && !j.m.Restarts.expectsOthers() {
+					j.m.Log.Warn("cluster: starting alone: " + strings.Join(why, "; "))
 				}
 				return true
 			}
-			told = told || !absent && m.logNotJoined()
+			told = told || !absent && j.logNotJoined()
 		}
-		m.pause(ctx, 20*time.Millisecond)
+		j.m.pause(ctx, 20*time.Millisecond)
 	}
 	return false
 }
 
 // alone reports whether no other member is active or leaving, and returns the lowest
 // incarnation of all members.
-func (m *Members) alone() (yes bool, lowest protocol.Member) {
-	yes, lowest = true, m.ID
-	for _, o := range Query(m, (*roster.Roster).Others) {
+func (j *Joiner) alone() (yes bool, lowest protocol.Member) {
+	yes, lowest = true, j.m.ID
+	for _, o := range Query(j.m, (*roster.Roster).Others) {
 		yes = yes && !o.InTable()
 		lowest = min(lowest, o.ID)
 	}
@@ -119,8 +130,8 @@ func (m *Members) alone() (yes bool, lowest protocol.Member) {
 var ErrName = errors.New("cluster: name is taken")
 
 // NameError returns an ErrName while that keeps this node from joining.
-func (m *Members) NameError() error {
-	if err := m.nameTaken.Load(); err != nil {
+func (j *Joiner) NameError() error {
+	if err := j.nameTaken.Load(); err != nil {
 		return *err
 	}
 	return nil
@@ -132,12 +143,12 @@ const nameFor = 3 * time.Second
 
 // nameIsFree waits until no other living member has this node's name. It returns false if
 // one still answers after nameFor, and at the end of ctx.
-func (m *Members) nameIsFree(ctx context.Context) bool {
-	for start := m.Clock.Uptime(); ctx.Err() == nil; m.pause(ctx, 100*time.Millisecond) {
+func (j *Joiner) nameIsFree(ctx context.Context) bool {
+	for start := j.m.Clock.Uptime(); ctx.Err() == nil; j.m.pause(ctx, 100*time.Millisecond) {
 		free := true
-		for _, o := range Query(m, (*roster.Roster).Others) {
-			p := m.Peers.Get(o.ID)
-			if p == nil || o.Name != m.Name || !o.InTable() {
+		for _, o := range Query(j.m, (*roster.Roster).Others) {
+			p := j.m.Peers.Get(o.ID)
+			if p == nil || o.Name != j.m.Name || !o.InTable() {
 				continue
 			}
 			free = false
@@ -145,16 +156,16 @@ func (m *Members) nameIsFree(ctx context.Context) bool {
 				continue
 			}
 			err := fmt.Errorf("%w: %q is that of a living node at %s", ErrName, o.Name, p.Addr)
-			if m.nameTaken.Swap(&err) == nil {
-				m.Log.Error("cluster: not joining", "err", err)
+			if j.nameTaken.Swap(&err) == nil {
+				j.m.Log.Error("cluster: not joining", "err", err)
 			}
 			// The connection alone proves nothing: its host may have just lost its power.
-			if m.Clock.Uptime()-start >= nameFor && m.Peers.Reach(ctx, p.ID, p.Addr, peers.DialFor) == nil {
+			if j.m.Clock.Uptime()-start >= nameFor && j.m.Peers.Reach(ctx, p.ID, p.Addr, peers.DialFor) == nil {
 				return false
 			}
 		}
 		if free {
-			m.nameTaken.Store(nil)
+			j.nameTaken.Store(nil)
 			return true
 		}
 	}

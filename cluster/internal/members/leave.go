@@ -17,17 +17,19 @@ import (
 const LeaveFor = 30 * time.Second
 
 // HandOver returns when the others have all entries of this node, and have freed its copies. A
-// node that is still joining has none. ctx must have a deadline.
+// node that is still joining has none. ctx must have a deadline. A node with a data folder calls
+// Restarts.HandOver instead.
 func (m *Members) HandOver(ctx context.Context) error {
 	if m.Client || m.QuitJoining() {
 		return nil
 	}
-	if m.Folder != nil {
-		m.prepareWithFolder(ctx)
-	} else {
-		m.awaitJoiner(ctx)
-		m.prepareOthers(ctx)
-	}
+	m.awaitJoiner(ctx)
+	m.prepareOthers(ctx)
+	return m.turnLeaving(ctx)
+}
+
+// turnLeaving takes this node's slots from it, and waits until the new owners have freed its copies.
+func (m *Members) turnLeaving(ctx context.Context) error {
 	m.Advance(roster.Leaving)
 	done := func() bool {
 		return m.nobodyActive() || m.Slots.Held() == 0 && m.Slots.Lost() == 0

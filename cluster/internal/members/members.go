@@ -1,20 +1,21 @@
 // Package members runs the state machine of package roster. It adds what that lacks: a lock, timers,
 // gossip, and requests to other members. The result is the View, which says where each slot is.
 //
-// All events but pings go through Update (update.go). It tells the roster, and carries out the effects.
+// Members keeps the roster, its lock and the View. All events but pings go through Members.Update (update.go). It tells
+// the roster, and carries out the effects. Each other job has a type of its own, which is a field of Members.
 //
 // # Joining and leaving
 //
-// A node that starts is joining. It finds an active member (join.go, seeds.go). It copies its
+// A node that starts is joining. Its Joiner finds an active member (join.go, seeds.go). It copies its
 // future slots while their owners go on serving (ahead.go). Then it turns active. That changes
 // every member's table (view.go), and the new owners take their slots.
 //
 // A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
 // waits until the new owners have freed all its copies, and says goodbye.
 //
-// With a data folder, a node first waits for those that stopped with it (folder_start.go), and restores its entries
-// (folder_open.go). While it serves, it keeps track of the nodes that it would need after the next stop (folder.go), and
-// of the files that may still come (folder_late.go). It leaves together with the others if it can (folder_leave.go).
+// Restarts does all that a data folder adds. A node first waits for those that stopped with it (folder_start.go), and
+// restores its entries (folder_open.go). While it serves, it keeps track of the nodes that it would need after the next
+// stop (folder.go), and of the files that may still come (folder_late.go). folder_leave.go has the whole stop.
 //
 // # Learning about members
 //
@@ -22,19 +23,19 @@
 //   - exchange.go swaps lists of members with a node whose table differs.
 //   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
 //   - confirm.go dials a member that seems dead, before the roster drops it.
-//   - reach.go finds out whether the others reach this node at the addresses that it advertises.
+//   - Reach (reach.go) finds out whether the others reach this node at the addresses that it advertises.
 //   - settings.go and opened.go log the settings that differ between members.
 //
 // # Clients
 //
-//   - seek.go finds members for a client, and follow.go keeps its table equal to theirs.
-//   - clients.go is the members' side of that.
+//   - Follower finds members for a client (seek.go), and keeps its table equal to theirs (follow.go).
+//   - Clients (clients.go) is the members' side of that.
 //
 // # Keeping the authority
 //
 //   - wake.go notices that the process was stopped, and asks the members what it missed.
-//   - fence.go sends and answers the pings of Config.Fence.
-//   - lease.go asks for and gives the leases under which backups answer reads.
+//   - Pinger (fence.go) sends and answers the pings of Config.Fence.
+//   - BackupLeases (lease.go) asks for and gives the leases under which backups answer reads.
 package members
 
 import (
@@ -98,44 +99,48 @@ type Config struct {
 	Stall func()
 }
 
-// Members is one node's membership. Any goroutine may call its methods, except Tick and StartGossip.
+// Members is one node's membership. Any goroutine may call its methods and those of its parts, except Tick and StartGossip.
 type Members struct {
 	Config
 	Gossip *gossip.Gossip // nil before StartGossip, and on a client
 	view   atomic.Pointer[View]
 
-	// mu guards roster, lost, leased, folder, and writes to view. It is held while the slots switch tables, and
-	// taken before any lock of the slots. It is never held across the network.
+	// The parts. Each one says which lock guards it.
+	Joiner       Joiner
+	Restarts     Restarts
+	Follower     *Follower // nil on a member
+	Clients      Clients
+	BackupLeases BackupLeases
+	Pinger       Pinger
+	Reach        Reach
+
+	// mu guards roster, lost, writes to view, and the state of Restarts and BackupLeases. It is held while the slots switch
+	// tables, and taken before any lock of the slots. It is never held across the network.
 	mu     sync.Mutex
 	roster *roster.Roster
 	lost   losses // the members lost since this node was complete
-	leased *View  // the last table for which this node has had a backup lease
-	folder folder
 
-	knowsClears  atomic.Bool           // see AwaitClears
-	wantsVersion atomic.Bool           // see WantVersion
-	nameTaken    atomic.Pointer[error] // see NameError
-	logged       loggedOnce
-	reach        reach
-	clients      clients
-	client       *follower // nil on a member
-	read         backupReads
-	spreading    chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
-	changed      chan struct{} // see progress
-	nextTick     time.Duration // only Tick uses it
+	logged    loggedOnce
+	spreading chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
+	changed   chan struct{} // see progress
+	nextTick  time.Duration // only Tick uses it
 }
 
 // New returns the membership of a joining node that knows no other.
 func New(cfg Config) *Members {
 	self := roster.Record{Speaks: cmp.Or(cfg.Speaks, codec.Protocol), ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
 	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
-	m.folder.open(&cfg, &self)
-	m.roster = roster.New(self, cfg.Seeks)
-	m.reach.witnesses = make(map[string]*witness)
-	m.clients.conns = make(map[*wire.Conn]bool)
+	m.Joiner = Joiner{m: m}
+	m.Restarts = Restarts{m: m}
+	m.Clients = Clients{m: m, conns: make(map[*wire.Conn]bool)}
+	m.BackupLeases = BackupLeases{m: m}
+	m.Pinger = Pinger{m: m}
+	m.Reach = Reach{m: m, witnesses: make(map[string]*witness)}
 	if cfg.Client {
-		m.client = &follower{lost: make(chan struct{}, 1)}
+		m.Follower = &Follower{m: m, lost: make(chan struct{}, 1)}
 	}
+	m.Restarts.open(&cfg, &self)
+	m.roster = roster.New(self, cfg.Seeks)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))
 	return m
 }
@@ -168,3 +173,6 @@ func (m *Members) NameOf(id protocol.Member) string {
 	}
 	return fmt.Sprintf("member %x", uint64(id))
 }
+
+// Seated reports whether this node is in its own table. Then it knows the earlier clears.
+func (m *Members) Seated() bool { return m.View().has(m.ID) }

@@ -66,8 +66,10 @@ type witness struct {
 	logged    bool // that this node cannot reach it
 }
 
-// reach is the evidence on who reaches whom.
-type reach struct {
+// Reach is the evidence on who reaches whom. Its own mu guards it.
+type Reach struct {
+	m *Members
+
 	mu        sync.Mutex          // guards all below; no other lock is taken with it
 	witnesses map[string]*witness // by name, because gossip state has only that
 	all       exchanges           // with any witness
@@ -76,16 +78,16 @@ type reach struct {
 }
 
 // witness changes what is known about another node.
-func (m *Members) witness(name string, change func(w *witness, now time.Duration)) {
-	if name == m.Name || name == "" || len(name) > roster.MaxName {
+func (r *Reach) witness(name string, change func(w *witness, now time.Duration)) {
+	if name == r.m.Name || name == "" || len(name) > roster.MaxName {
 		return
 	}
-	r, now := &m.reach, m.Clock.Uptime()
+	now := r.m.Clock.Uptime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := r.witnesses[name]
 	if w == nil {
-		m.makeRoomForWitness()
+		r.makeRoomForWitness()
 		w = new(witness)
 		r.witnesses[name] = w
 	}
@@ -95,14 +97,14 @@ func (m *Members) witness(name string, change func(w *witness, now time.Duration
 
 // makeRoomForWitness forgets the older half of the witnesses if there are too many. It keeps the
 // members: they have connected long ago, and would not do it again.
-func (m *Members) makeRoomForWitness() {
-	all := m.reach.witnesses
+func (r *Reach) makeRoomForWitness() {
+	all := r.witnesses
 	if len(all) < maxWitnesses {
 		return
 	}
-	for _, p := range m.Peers.All() {
+	for _, p := range r.m.Peers.All() {
 		if w := all[p.Name]; w != nil {
-			w.seen = m.Clock.Uptime()
+			w.seen = r.m.Clock.Uptime()
 		}
 	}
 	names := slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Compare(all[a].seen, all[b].seen) })
@@ -111,29 +113,29 @@ func (m *Members) makeRoomForWitness() {
 	}
 }
 
-func (m *Members) noteRecord(rec *roster.Record) {
-	m.witness(rec.Name, func(w *witness, _ time.Duration) { w.state, w.peer = rec.State, rec.Peer })
+func (r *Reach) noteRecord(rec *roster.Record) {
+	r.witness(rec.Name, func(w *witness, _ time.Duration) { w.state, w.peer = rec.State, rec.Peer })
 }
 
-func (m *Members) noteExchange(name string) {
-	m.witness(name, func(w *witness, now time.Duration) {
+func (r *Reach) noteExchange(name string) {
+	r.witness(name, func(w *witness, now time.Duration) {
 		w.add(now)
-		m.reach.all.add(now)
-		m.reach.last = name
+		r.all.add(now)
+		r.last = name
 	})
 }
 
 // OnAccepted is told when another node has connected to this one, directly or through a relay.
-func (m *Members) OnAccepted(name string) {
-	m.witness(name, func(w *witness, _ time.Duration) { w.reachedUs, m.reach.reached = true, true })
+func (r *Reach) OnAccepted(name string) {
+	r.witness(name, func(w *witness, _ time.Duration) { w.reachedUs, r.reached = true, true })
 }
 
 // AddressError returns an error if other nodes cannot reach this one at what it advertises.
 //
 // If some node has reached this one, a joining node that cannot is no reason. That one does not
 // start, and must not make a whole cluster unready.
-func (m *Members) AddressError() error {
-	self, r, now := m.Self(), &m.reach, m.Clock.Uptime()
+func (r *Reach) AddressError() error {
+	self, now := r.m.Self(), r.m.Clock.Uptime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	unreached := ""
@@ -152,7 +154,7 @@ func (m *Members) AddressError() error {
 	if unreached != "" {
 		return fmt.Errorf("cluster: %s cannot reach this node at %s: check Advertise, and that the port of Peer is open", unreached, self.Peer)
 	}
-	if r.all.at(now) >= gossipExchanges && !m.Gossip.Reached() {
+	if r.all.at(now) >= gossipExchanges && !r.m.Gossip.Reached() {
 		return fmt.Errorf("cluster: no member reaches this node's gossip at %s: check Advertise, and that the port of Bind is open", self.Gossip)
 	}
 	return nil
@@ -160,35 +162,35 @@ func (m *Members) AddressError() error {
 
 // watchReach logs what the evidence says, until ctx ends. Gossip exchanges state only every ten
 // seconds, so it asks for more exchanges while it is in doubt.
-func (m *Members) watchReach(ctx context.Context) {
+func (r *Reach) watchReach(ctx context.Context) {
 	logged := false
 	for tasks.Sleep(ctx, time.Second); ctx.Err() == nil; tasks.Sleep(ctx, time.Second) {
-		m.Stall()
-		err := m.AddressError()
+		r.m.Stall()
+		err := r.AddressError()
 		if err != nil && !logged {
-			m.Log.Error(err.Error())
+			r.m.Log.Error(err.Error())
 		} else if err == nil && logged {
-			m.Log.Info("cluster: no node fails to reach this one any more")
+			r.m.Log.Info("cluster: no node fails to reach this one any more")
 		}
 		logged = err != nil
-		doubt, unreached := m.reviewWitnesses()
+		doubt, unreached := r.reviewWitnesses()
 		for name, addr := range unreached {
-			m.Log.Warn("cluster: a node runs, but was never reached at the address that it advertises: check its Advertise", "member", name, "addr", addr)
+			r.m.Log.Warn("cluster: a node runs, but was never reached at the address that it advertises: check its Advertise", "member", name, "addr", addr)
 		}
 		if doubt && err == nil {
-			m.Gossip.Refresh()
+			r.m.Gossip.Refresh()
 		}
 	}
 }
 
 // reviewWitnesses reports whether a recent exchange was not followed by a connection. It also
 // returns the addresses of the nodes that this one cannot reach, each only once.
-func (m *Members) reviewWitnesses() (doubt bool, unreached map[string]string) {
+func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 	const recent = 3 * time.Second
-	r, now := &m.reach, m.Clock.Uptime()
+	now := r.m.Clock.Uptime()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	doubt = r.all.count > 0 && now < r.all.last+recent && !m.Gossip.Reached()
+	doubt = r.all.count > 0 && now < r.all.last+recent && !r.m.Gossip.Reached()
 	unreached = make(map[string]string)
 	for name, w := range r.witnesses {
 		count := w.at(now)

@@ -18,9 +18,9 @@ import (
 // askedSeeds reports whether a seed refuses this node, and whether none of
 // them runs. A member that accepts connections and does not answer may run, in a cluster
 // that has entries. So may one whose name could not be looked up. One that hangs up counts as absent.
-func (m *Members) askedSeeds() (refused, absent bool) {
+func (j *Joiner) askedSeeds() (refused, absent bool) {
 	absent = true
-	for _, s := range m.Gossip.Seeds() {
+	for _, s := range j.m.Gossip.Seeds() {
 		refused = refused || s.Refused()
 		absent = absent && s.Tried && (!s.MayRun || s.HungUp)
 	}
@@ -32,38 +32,38 @@ func (m *Members) askedSeeds() (refused, absent bool) {
 const hangUpWait = 5 * time.Second
 
 // hangUps returns the seeds that accept a connection and hang up.
-func (m *Members) hangUps() []gossip.Seed {
-	return slices.DeleteFunc(m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.HungUp })
+func (j *Joiner) hangUps() []gossip.Seed {
+	return slices.DeleteFunc(j.m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.HungUp })
 }
 
 // namesPeerPort reports whether a seed hangs up because it is the Peer port of a node that runs.
-func (m *Members) namesPeerPort(ctx context.Context) bool {
-	return slices.ContainsFunc(m.hangUps(), func(s gossip.Seed) bool {
-		return errors.Is(m.Peers.ReachDirectly(ctx, m.ID, s.Addr, peers.DialFor), peers.ErrReplaced)
+func (j *Joiner) namesPeerPort(ctx context.Context) bool {
+	return slices.ContainsFunc(j.hangUps(), func(s gossip.Seed) bool {
+		return errors.Is(j.m.Peers.ReachDirectly(ctx, j.m.ID, s.Addr, peers.DialFor), peers.ErrReplaced)
 	})
 }
 
 // warnOfHangUps logs the seeds that hang up when this node goes on without them.
-func (m *Members) warnOfHangUps() {
+func (j *Joiner) warnOfHangUps() {
 	var list []string
-	for _, s := range m.hangUps() {
+	for _, s := range j.hangUps() {
 		list = append(list, s.String())
 	}
 	if len(list) > 0 {
-		m.Log.Warn("cluster: starting without the seeds that hang up, and still looking for them: " + strings.Join(list, "; "))
+		j.m.Log.Warn("cluster: starting without the seeds that hang up, and still looking for them: " + strings.Join(list, "; "))
 	}
 }
 
 // needsBind reports whether a seed is on another host. It could not reach this one,
 // which listens on loopback.
-func (m *Members) needsBind() bool {
-	return slices.ContainsFunc(m.Gossip.Seeds(), func(s gossip.Seed) bool { return errors.Is(s.Err, gossip.ErrLoopback) })
+func (j *Joiner) needsBind() bool {
+	return slices.ContainsFunc(j.m.Gossip.Seeds(), func(s gossip.Seed) bool { return errors.Is(s.Err, gossip.ErrLoopback) })
 }
 
 // unreachable says which members gossip lists although they refuse this node's connections.
-func (m *Members) unreachable() []string {
+func (j *Joiner) unreachable() []string {
 	var list []string
-	for _, o := range Query(m, (*roster.Roster).Unreachable) {
+	for _, o := range Query(j.m, (*roster.Roster).Unreachable) {
 		list = append(list, o.Name+" refuses connections at "+o.Peer)
 	}
 	return list
@@ -71,9 +71,9 @@ func (m *Members) unreachable() []string {
 
 // seedResults says in words how the attempt to reach each seed ended: for all of them, or
 // only for those that failed.
-func (m *Members) seedResults(all bool) []string {
+func (j *Joiner) seedResults(all bool) []string {
 	var list []string
-	for _, s := range m.Gossip.Seeds() {
+	for _, s := range j.m.Gossip.Seeds() {
 		switch {
 		case s.Self:
 		case s.Err != nil || !s.Tried:
@@ -86,11 +86,11 @@ func (m *Members) seedResults(all bool) []string {
 }
 
 // Unfound says for each entry of cluster.Config.Join that leads to no node how the attempt ended.
-func (m *Members) Unfound() (list []string) {
-	if m.Client {
+func (j *Joiner) Unfound() (list []string) {
+	if j.m.Client {
 		return nil
 	}
-	seeds := m.Gossip.Seeds()
+	seeds := j.m.Gossip.Seeds()
 	for _, s := range seeds {
 		if !slices.ContainsFunc(seeds, func(o gossip.Seed) bool { return o.Entry == s.Entry && o.Err == nil }) {
 			list = append(list, s.String())
@@ -101,26 +101,26 @@ func (m *Members) Unfound() (list []string) {
 
 // logNotJoined logs why this node has not joined yet, once every seed was tried. It reports
 // whether it did.
-func (m *Members) logNotJoined() bool {
-	if slices.ContainsFunc(m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.Tried }) {
+func (j *Joiner) logNotJoined() bool {
+	if slices.ContainsFunc(j.m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.Tried }) {
 		return false
 	}
-	m.Log.Warn("cluster: not joined yet, still trying: " + strings.Join(m.seedResults(true), "; "))
+	j.m.Log.Warn("cluster: not joined yet, still trying: " + strings.Join(j.seedResults(true), "; "))
 	return true
 }
 
 // notJoined says why this node does not serve when its time to start is over.
-func (m *Members) notJoined(ctx context.Context) error {
-	if err := m.NameError(); err != nil {
+func (j *Joiner) notJoined(ctx context.Context) error {
+	if err := j.NameError(); err != nil {
 		return err
 	}
-	why := append(m.seedResults(true), m.unreachable()...)
-	for _, p := range m.Peers.All() {
+	why := append(j.seedResults(true), j.unreachable()...)
+	for _, p := range j.m.Peers.All() {
 		if err := p.Err(); err != nil {
 			why = append(why, fmt.Sprintf("%s (%s): %v", p.Name, p.Addr, err))
 		}
 	}
-	if err := m.AddressError(); err != nil {
+	if err := j.m.Reach.AddressError(); err != nil {
 		why = []string{strings.TrimPrefix(err.Error(), "cluster: ")}
 	}
 	text := "cluster: the node cannot join: " + strings.Join(why, "; ")
@@ -133,7 +133,7 @@ func (m *Members) notJoined(ctx context.Context) error {
 // Shortage returns an error if this node has too few members. Call it only after Join.
 func (m *Members) Shortage() error {
 	if m.Client {
-		if err := m.Unserved(); err != nil || m.Active() >= m.MinMembers {
+		if err := m.Follower.Unserved(); err != nil || m.Active() >= m.MinMembers {
 			return err
 		}
 		return fmt.Errorf("cluster: %d of %d members (MinMembers)", m.Active(), m.MinMembers)
@@ -151,5 +151,5 @@ func (m *Members) Shortage() error {
 		return nil
 	}
 	lack := fmt.Sprintf("cluster: %d of %d members (MinMembers)", members, m.MinMembers)
-	return errors.New(strings.Join(append([]string{lack}, m.seedResults(false)...), "; "))
+	return errors.New(strings.Join(append([]string{lack}, m.Joiner.seedResults(false)...), "; "))
 }

@@ -52,47 +52,50 @@ func (k *seeking) remember(records []roster.Record) {
 
 // SetGossipKeys changes the keys of gossip, or those with which a client asks its seeds.
 func (m *Members) SetGossipKeys(keys [][]byte) error {
-	if m.client == nil {
+	if m.Follower == nil {
 		return m.Gossip.SetKeys(keys)
 	}
-	m.client.mu.Lock()
-	defer m.client.mu.Unlock()
-	m.client.seeds.Keys = keys
+	m.Follower.setKeys(keys)
 	return nil
 }
 
+func (f *Follower) setKeys(keys [][]byte) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.seeds.Keys = keys
+}
+
 // seek looks for members whenever none serves, until ctx ends.
-func (m *Members) seek(ctx context.Context) {
+func (f *Follower) seek(ctx context.Context) {
 	for {
-		for pause := firstSurvey; ctx.Err() == nil && !m.served(); pause = min(2*pause, lastSurvey) {
-			m.survey(ctx)
+		for pause := firstSurvey; ctx.Err() == nil && !f.served(); pause = min(2*pause, lastSurvey) {
+			f.survey(ctx)
 			tasks.Sleep(ctx, pause)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-m.client.lost:
+		case <-f.lost:
 		}
 	}
 }
 
 // served reports whether a member with authority answers this client.
-func (m *Members) served() bool {
-	m.client.mu.Lock()
-	defer m.client.mu.Unlock()
-	return m.client.best().serves
+func (f *Follower) served() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.best().serves
 }
 
 // survey asks one seed after another, until a member serves.
-func (m *Members) survey(ctx context.Context) {
-	f := m.client
+func (f *Follower) survey(ctx context.Context) {
 	f.mu.Lock()
 	cfg, join := f.seeds, f.seeds.Join
 	cfg.Former = slices.Clone(f.known)
 	f.mu.Unlock()
 	answers, err := gossip.Survey(ctx, cfg, f.dial)
 	if err != nil { // Follow has checked all but the addresses that members have told
-		m.Log.Warn("cluster: the address of a member cannot be used", "err", err)
+		f.m.Log.Warn("cluster: the address of a member cannot be used", "err", err)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.known = nil
@@ -103,32 +106,32 @@ func (m *Members) survey(ctx context.Context) {
 	for seed, list := range answers {
 		if slices.Contains(join, seed.Entry) {
 			outcomes = append(outcomes, seed)
-		} else if seed.Refused() && m.logged.first("refused at "+seed.Addr) {
-			m.Log.Warn("cluster: the node at a lost member's address is refused: "+seed.Err.Error(), "addr", seed.Addr)
+		} else if seed.Refused() && f.m.logged.first("refused at "+seed.Addr) {
+			f.m.Log.Warn("cluster: the node at a lost member's address is refused: "+seed.Err.Error(), "addr", seed.Addr)
 		}
 		before := len(named)
-		if named = m.appendNamed(named, list); len(named) > before {
-			m.consider(named, nil)
-			for end := m.Clock.Uptime() + candidatesFor; !m.served() && m.Clock.Uptime() < end && ctx.Err() == nil; {
+		if named = f.appendNamed(named, list); len(named) > before {
+			f.consider(named, nil)
+			for end := f.m.Clock.Uptime() + candidatesFor; !f.served() && f.m.Clock.Uptime() < end && ctx.Err() == nil; {
 				tasks.Sleep(ctx, 5*time.Millisecond)
 			}
 		}
-		if m.served() {
+		if f.served() {
 			return
 		}
 	}
 	if ctx.Err() == nil {
-		m.consider(named, outcomes)
+		f.consider(named, outcomes)
 	}
 }
 
 // appendNamed appends the records of the members that a seed has named, each once.
-func (m *Members) appendNamed(named []roster.Record, list []gossip.Member) []roster.Record {
+func (f *Follower) appendNamed(named []roster.Record, list []gossip.Member) []roster.Record {
 	for _, member := range list {
 		d := codec.NewDecoder(member.Meta)
 		rec := roster.DecodeRecord(&d)
 		usable := d.Err() == nil && rec.ID != 0 && rec.State != roster.Left && rec.Peer != "" && len(named) < gossip.MaxMembers
-		if usable && !slices.ContainsFunc(named, func(o roster.Record) bool { return o.ID == rec.ID }) && m.believes(&rec) {
+		if usable && !slices.ContainsFunc(named, func(o roster.Record) bool { return o.ID == rec.ID }) && f.m.believes(&rec) {
 			named = append(named, rec)
 		}
 	}
@@ -137,8 +140,7 @@ func (m *Members) appendNamed(named []roster.Record, list []gossip.Member) []ros
 
 // consider connects to the members that seeds have named. The outcomes come when the survey is over. Until
 // then the candidates of the last survey stay, because a connection to them may take longer than a survey.
-func (m *Members) consider(named []roster.Record, outcomes []gossip.Seed) {
-	f := m.client
+func (f *Follower) consider(named []roster.Record, outcomes []gossip.Seed) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	named = slices.Clone(named)
@@ -152,19 +154,19 @@ func (m *Members) consider(named []roster.Record, outcomes []gossip.Seed) {
 		}
 	}
 	f.candidates = named
-	m.choose(true)
-	m.progress()
+	f.choose(true)
+	f.m.progress()
 }
 
 // AwaitTable returns when a client has a table, and has had the time to connect to its members.
-func (m *Members) AwaitTable(ctx context.Context) error {
-	f, start := m.client, m.Clock.Uptime()
+func (f *Follower) AwaitTable(ctx context.Context) error {
+	start := f.m.Clock.Uptime()
 	var ready, hopeless bool
-	m.until(ctx, func() bool {
+	f.m.until(ctx, func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		now := m.Clock.Uptime()
-		ready, hopeless = f.ready(now), f.hopeless(now >= start+m.JoinWait)
+		now := f.m.Clock.Uptime()
+		ready, hopeless = f.ready(now), f.hopeless(now >= start+f.m.JoinWait)
 		return ready || hopeless
 	})
 	if ready {
@@ -178,7 +180,7 @@ func (m *Members) AwaitTable(ctx context.Context) error {
 	return f.unserved()
 }
 
-func (f *follower) ready(now time.Duration) bool {
+func (f *Follower) ready(now time.Duration) bool {
 	for p, s := range f.sources {
 		if s.at == 0 && p.Err() == nil && !errors.Is(s.err, errors.ErrUnsupported) && now < s.connects+connectFor {
 			return false
@@ -189,7 +191,7 @@ func (f *follower) ready(now time.Duration) bool {
 
 // hopeless reports whether the start of a client should fail. That is at once if its seeds refuse it, or all
 // members are too old. If no seed runs, it is once the client has waited.
-func (f *follower) hopeless(waited bool) bool {
+func (f *Follower) hopeless(waited bool) bool {
 	if f.outcomes == nil || f.adopted.seated {
 		return false
 	}
@@ -202,7 +204,7 @@ func (f *follower) hopeless(waited bool) bool {
 }
 
 // tooOld returns an error if some members are too old, and all others refuse connections.
-func (f *follower) tooOld() (err error) {
+func (f *Follower) tooOld() (err error) {
 	for _, s := range f.sources {
 		if errors.Is(s.err, errors.ErrUnsupported) {
 			err = s.err
@@ -214,7 +216,7 @@ func (f *follower) tooOld() (err error) {
 }
 
 // unserved says why no member serves a client.
-func (f *follower) unserved() error {
+func (f *Follower) unserved() error {
 	if err := f.tooOld(); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
@@ -242,8 +244,7 @@ func (f *follower) unserved() error {
 }
 
 // Unserved returns an error while no member serves this client.
-func (m *Members) Unserved() error {
-	f := m.client
+func (f *Follower) Unserved() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.best().serves {

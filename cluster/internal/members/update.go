@@ -30,8 +30,8 @@ func (m *Members) Heard(from roster.Source, records ...roster.Record) {
 // there is no new table.
 func (m *Members) apply(e *roster.Effects) (finish func()) {
 	m.Clock.Raise(e.Raise)
-	m.applyToFolder(e)
-	m.Store.KeepDeletions(e.KeepDeletions || m.Clock.Uptime() < m.folder.keepUntil)
+	m.Restarts.applyToFolder(e)
+	m.Store.KeepDeletions(e.KeepDeletions || m.Clock.Uptime() < m.Restarts.keepUntil)
 	if e.TellState {
 		m.tellState()
 	}
@@ -66,10 +66,10 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	}
 	if finish != nil {
 		finish()
-		m.pings(nil)
+		m.Pinger.pings(nil)
 	}
 	for i := range e.Joined {
-		m.swapStatusSoon(&e.Joined[i])
+		m.Restarts.swapStatusSoon(&e.Joined[i])
 	}
 	for _, rec := range e.Meet {
 		m.meetSoon(rec.ID)
@@ -116,7 +116,7 @@ func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
 	v.outline = m.roster.Outline(m.Clock.Uptime())
 	m.view.Store(v)
 	m.Authority.SetTable(t.Members, m.ID)
-	m.switchLeases(t, v)
+	m.BackupLeases.switchLeases(t, v)
 	finish = m.Slots.Switch(v.Table, t.Anew, forget, t.Ended)
 	if t.Anew { // revocations that were sent meanwhile did not reach this node
 		m.dropNear()
@@ -162,14 +162,14 @@ func (m *Members) move(event func(*roster.Roster) bool) (moved bool) {
 // Tick sends the pings that writes wait for, and tells the roster the time twice a second. Only
 // the Alarm's goroutine calls it.
 func (m *Members) Tick() {
-	if m.wantsVersion.Swap(false) {
-		m.pings(nil)
+	if m.Pinger.wantsVersion.Swap(false) {
+		m.Pinger.pings(nil)
 	}
 	if now := m.Clock.Uptime(); now >= m.nextTick {
 		m.nextTick = now + roster.TickEvery
 		seeks := m.Gossip.Sought()
 		m.Update(func(r *roster.Roster, now time.Duration) {
-			m.trackFolders(now)
+			m.Restarts.trackFolders(now)
 			r.Tick(now, seeks)
 		})
 	}

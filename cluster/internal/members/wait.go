@@ -38,12 +38,12 @@ func (m *Members) progress() {
 // OnConnected is told when a member has a connection.
 func (m *Members) OnConnected(p *peers.Peer) {
 	if m.Client {
-		m.client.connected(p)
+		m.Follower.connected(p)
 		return
 	}
-	m.witness(p.Name, func(w *witness, _ time.Duration) { w.weReached = true })
+	m.Reach.witness(p.Name, func(w *witness, _ time.Duration) { w.weReached = true })
 	m.progress()
-	m.pings(p)
+	m.Pinger.pings(p)
 }
 
 // OnServing is told how many slots are served here, whenever one more is.

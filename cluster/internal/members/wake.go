@@ -58,7 +58,7 @@ func (m *Members) watch(ctx context.Context) {
 		m.Authority.Awake(now)
 		if m.Fence > 0 && now >= pinged+PingEvery-watchPause/2 || m.Clock.RunsShort() {
 			pinged = now
-			m.pings(nil)
+			m.Pinger.pings(nil)
 		}
 	}
 }
