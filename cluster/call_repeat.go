@@ -66,7 +66,7 @@ func (n *Node) clearedSince(o *op, w *protocol.WriteCall, waited time.Duration) 
 	if waited == 0 || o.writeTimeout == 0 || o.kind != codec.KindSet || w.FollowsRead() || o.past == retry.InDoubt {
 		return nil
 	}
-	behind := w.Keep > 0 && n.members.Behind()
+	behind := w.Keep > 0 && n.members.Follower.Behind()
 	if cleared := n.caches.Of(o.namespace.Number).Count; cleared > 0 && n.clock.Age(cleared) < min(waited, w.Keep) {
 		return ErrMaybeDeleted
 	} else if behind {

@@ -46,7 +46,7 @@ func (n *Node) follow() (err error) {
 			return err
 		}
 	}
-	return n.members.Follow(cfg, n.cfg.env.Dial)
+	return n.members.Follower.Follow(cfg, n.cfg.env.Dial)
 }
 
 // errBehind holds back a Set of a client until it knows whether the cache was cleared, see clearedSince.
@@ -62,7 +62,7 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 			return err
 		}
 		v := n.members.View()
-		if p := n.members.Coordinator(); p != nil {
+		if p := n.members.Follower.Coordinator(); p != nil {
 			var a protocol.Answer
 			switch err := n.ask(ctx, p, codec.KindClear, request, &a, deadline-n.clock.Uptime()); {
 			case err == nil && a.Status != protocol.NotExecuted:
@@ -72,7 +72,7 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 			}
 		}
 		if n.await(ctx, v, min(wait, deadline-n.clock.Uptime())); n.clock.Uptime() >= deadline {
-			if err := n.members.Unserved(); err != nil {
+			if err := n.members.Follower.Unserved(); err != nil {
 				return fmt.Errorf("%w: %w: %w", ErrUnavailable, err, errTimeout)
 			}
 			return fmt.Errorf("%w: clearing: %w", ErrUnavailable, errTimeout)

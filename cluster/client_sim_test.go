@@ -223,7 +223,9 @@ func TestSimClientInFailover(t *testing.T) {
 				cleared, _ := cluster.NewCache(client.Node, "keep", o)
 				c, _ := cluster.NewCache(client.Node, "c", o)
 				s.Fill(50)
-				victim := nodes[slices.IndexFunc(nodes, func(n *harness.SimNode) bool { return n.Inside().ID == client.Inside().Members.Coordinator().ID })]
+				victim := nodes[slices.IndexFunc(nodes, func(n *harness.SimNode) bool {
+					return n.Inside().ID == client.Inside().Members.Follower.Coordinator().ID
+				})]
 				key := s.OwnedBy(victim, "c", 1)[0]
 				if err := c.Set(ctx, key, []byte("v")); err != nil {
 					s.T.Fatal(err)

@@ -50,7 +50,7 @@ func testAnswersAfterADrop(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Fence = 1 })
 	a, b := nodes[0], nodes[1]
 	upholds := func(drops uint64) bool {
-		_, ok := a.Inside().Members.ConfirmVersion(b.Inside().ID, drops, 0)
+		_, ok := a.Inside().Members.Pinger.ConfirmVersion(b.Inside().ID, drops, 0)
 		return ok
 	}
 	if !upholds(0) || upholds(1) {
@@ -80,7 +80,7 @@ func testConfirmedVersions(t *harness.Bubble) {
 		nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Fence = 2 })
 		a, b := nodes[0], nodes[1]
 		far := hlc.At(time.Now()) + 1<<40
-		if got, ok := a.Inside().Members.ConfirmVersion(b.Inside().ID, 0, far); got != far || !ok {
+		if got, ok := a.Inside().Members.Pinger.ConfirmVersion(b.Inside().ID, 0, far); got != far || !ok {
 			t.Fatalf("%d is confirmed, %v", got, ok)
 		}
 		if a.Inside().Clock.Now() >= far {
@@ -94,7 +94,7 @@ func testConfirmedVersions(t *harness.Bubble) {
 		if a.Inside().Clock.Now() < far {
 			t.Errorf("leaving itself: %v; the clock is not moved on", leaves)
 		}
-		if got, ok := a.Inside().Members.ConfirmVersion(b.Inside().ID, 0, far+9); got > far || ok != leaves {
+		if got, ok := a.Inside().Members.Pinger.ConfirmVersion(b.Inside().ID, 0, far+9); got > far || ok != leaves {
 			t.Errorf("leaving itself: %v; %d is confirmed after that, %v", leaves, got, ok)
 		}
 	}

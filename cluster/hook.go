@@ -87,7 +87,7 @@ func (h hookedCache[V]) ClearedWithin(d time.Duration) bool {
 		return false
 	}
 	cleared := h.c.n.caches.Of(ns.Number).Count
-	return cleared > 0 && h.c.n.clock.Age(cleared) < d || h.c.n.members.Behind()
+	return cleared > 0 && h.c.n.clock.Age(cleared) < d || h.c.n.members.Follower.Behind()
 }
 
 func (h hookedCache[V]) Staying() bool { return h.c.n.errands.Open() && !h.c.n.shut.Load() }

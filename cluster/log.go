@@ -49,7 +49,7 @@ func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
 		case <-t.C:
 			lacking = n.logLack(lacking)
 		case <-late.C:
-			if why := n.members.Unfound(); len(why) > 0 {
+			if why := n.members.Joiner.Unfound(); len(why) > 0 {
 				n.log.Warn("cluster: entries of Join lead to no member: " + strings.Join(why, "; "))
 			}
 		}

@@ -83,7 +83,7 @@ func (n *Node) Ready() error {
 	case n.quit.Load():
 		return errors.New("cluster: leaving")
 	}
-	if err := cmp.Or(n.members.NameError(), n.members.AddressError()); err != nil {
+	if err := cmp.Or(n.members.Joiner.NameError(), n.members.Reach.AddressError()); err != nil {
 		return err
 	}
 	select {

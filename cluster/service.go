@@ -88,7 +88,7 @@ func (n *Node) serviceMembers() (list []hook.Remote) {
 func (n *Node) serviceClients() (list []hook.Remote) {
 	n.services.adding.Lock()
 	defer n.services.adding.Unlock()
-	for _, c := range append(n.members.ClientConns(), n.services.refused...) {
+	for _, c := range append(n.members.Clients.Conns(), n.services.refused...) {
 		if c.Err() == nil && codec.HasServices.In(c.PeerVersion()) {
 			list = append(list, hook.Remote{ID: uint64(peers.SenderOf(c.Peer())), Client: true, Conn: c})
 		}

@@ -181,7 +181,7 @@ func (n *Node) Stats() Stats {
 		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v), SlotsLost: n.slots.LostAllCopies(),
 		SlotsInOneZone: n.members.InOneZone(v), Fence: n.cfg.Fence,
 	}
-	restart := n.members.Restart()
+	restart := n.members.Restarts.Outcome()
 	if s.Restored = restart.Restored; restart.Fault != nil {
 		s.NotRestored = string(restart.Fault.Cause)
 		s.NotRestoredWhy = restart.Fault.Why
@@ -189,7 +189,7 @@ func (n *Node) Stats() Stats {
 	}
 	s.Pauses, _ = n.authority.Stops()
 	s.FileAside = restart.Aside
-	s.Client, s.Clients = n.cfg.Client, n.members.Clients()
+	s.Client, s.Clients = n.cfg.Client, n.members.Clients.Count()
 	if n.clock.Uptime() < n.leases.Held() {
 		s.SlotsReadable = n.slots.Backed()
 	}

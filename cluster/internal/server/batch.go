@@ -60,16 +60,16 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 		s.onClears(x.from, entry[1:])
 	case codec.EntryPing:
 		x.flush(s)
-		s.Members.OnPing(x.from, x.conn, entry[1:])
+		s.Members.Pinger.OnPing(x.from, x.conn, entry[1:])
 	case codec.EntryPong:
 		x.handle(s)
-		s.Members.OnPong(x.from, entry[1:])
+		s.Members.Pinger.OnPong(x.from, entry[1:])
 	case codec.EntryAskLease:
 		x.flush(s)
-		s.Members.OnAskLease(x.from, x.conn, entry[1:])
+		s.Members.BackupLeases.OnAskLease(x.from, x.conn, entry[1:])
 	case codec.EntryLease:
 		x.handle(s)
-		s.Members.OnLease(x.from, entry[1:])
+		s.Members.BackupLeases.OnLease(x.from, entry[1:])
 	default:
 		s.onMessage(x, entry)
 	}

@@ -79,7 +79,7 @@ func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
 		}
 		return refs, examined, s.copiesCount(slot, before, x.Digest)
 	})
-	if len(x.Slots) > 0 && !s.Members.NoteListing(&x, found) { // stall at the first slot
+	if len(x.Slots) > 0 && !s.Members.Restarts.NoteListing(&x, found) { // stall at the first slot
 		return s.list(x.ListKeys, func([]cache.Ref, int) ([]cache.Ref, int, bool) { return nil, 0, false })
 	}
 	return p

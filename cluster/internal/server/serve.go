@@ -65,14 +65,14 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 	case codec.KindMeet:
 		s.serveSlow(from, c, r, s.Members.OnMeet)
 	case codec.KindFolder:
-		s.serveSlow(from, c, r, s.Members.OnFolder)
+		s.serveSlow(from, c, r, s.Members.Restarts.OnFolder)
 	case codec.KindReach:
 		s.serveSlow(from, c, r, s.Peers.OnReach)
 	case codec.KindRelay:
 		s.serveSlow(from, c, r, s.Peers.OnRelay)
 	case codec.KindTable:
 		id := r.ID
-		s.Members.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })
+		s.Members.Clients.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })
 	case codec.KindClear:
 		err = s.onClientsClear(c, r)
 	case codec.KindService:
