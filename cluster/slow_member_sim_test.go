@@ -12,7 +12,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-// These tests hold the section "Details of a hang" of docs/internals/corner-cases.md.
+// These tests hold the section "What if a member hangs?" of docs/internals/protocol.md.
 
 // An owner that answers within 20 ms lends a copy. Otherwise the backup answers, and lends none.
 func TestSimSlowOwnerIsHedged(t *testing.T) {

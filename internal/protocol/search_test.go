@@ -36,7 +36,7 @@ import (
 //	mistakes_test.go   the search finds every deliberate mistake
 //
 // A short search visits the first states of each case. A full one visits all of them, or as
-// many as -search.max says. See docs/internals/evidence.md for the results.
+// many as -search.max says. docs/internals/evidence.md says what it checks.
 //
 //	go test ./internal/protocol -run 'TestSearch$' -search.full -search.max 4000000 -v -timeout 12h
 //
@@ -291,7 +291,7 @@ func searchAll(t *testing.T, list []*scenario, limit int) {
 	t.Logf("%d scenarios, %d of them to the end, %d states\n%s%s\n%s", len(list), complete, total, header, b.String(), byGroup(results))
 }
 
-// byGroup sums up the results of each group, in the form of docs/internals/evidence.md.
+// byGroup sums up the results of each group, as a Markdown table.
 func byGroup(results []result) string {
 	var b strings.Builder
 	b.WriteString("| cases | scenarios | to the end | states | depth | time |\n| --- | --- | --- | --- | --- | --- |\n")

@@ -12,7 +12,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-// hangUpWait is how long nodes wait for a seed that hangs up. docs/internals/corner-cases.md states it.
+// hangUpWait is how long nodes wait for a seed that hangs up. docs/reference.md states it.
 const hangUpWait = 5 * time.Second
 
 // proxy accepts connections at a host's gossip port, and passes each to serve.
