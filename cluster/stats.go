@@ -183,7 +183,7 @@ func (n *Node) Stats() Stats {
 		BackupsWanted: v.Backups, SlotsWithoutBackup: parts.Members.WithoutBackup(v), SlotsLost: parts.Slots.LostAllCopies(),
 		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence,
 	}
-	restart := parts.Members.Restart()
+	restart := parts.Members.Restarts.Outcome()
 	if s.Restored = restart.Restored; restart.Fault != nil {
 		s.NotRestored = string(restart.Fault.Cause)
 		s.NotRestoredWhy = restart.Fault.Why
@@ -191,7 +191,7 @@ func (n *Node) Stats() Stats {
 	}
 	s.Pauses, _ = parts.Authority.Stops()
 	s.FileAside = restart.Aside
-	s.Client, s.Clients = parts.Config.Client, parts.Members.Clients()
+	s.Client, s.Clients = parts.Config.Client, parts.Members.Clients.Count()
 	if parts.Clock.Uptime() < parts.Leases.Held() {
 		s.SlotsReadable = parts.Slots.Backed()
 	}

@@ -108,3 +108,45 @@ func TestEvictionsOfAnOlderMember(t *testing.T) {
 		t.Errorf("it says:\n%s", s)
 	}
 }
+
+// Beside an older member, a full node cannot count the copies that it had no room for when it joined.
+func TestFullNodeBesideAnOlderMember(t *testing.T) {
+	now := time.Now()
+	for countsCopies, want := range map[bool]string{false: "n1 may lack copies", true: "Every entry has a backup"} {
+		backedUp := figures{Slots: slots{Served: 4096, BackedUp: 4096}}
+		members := map[string]*member{
+			"n1": {report: report{Health: &health{CountsCopies: true}, figures: figures{Bytes: 99 << 20, Budget: 100 << 20}}},
+			"n2": {report: report{Health: &health{CountsCopies: countsCopies}, Backups: 1, figures: backedUp}},
+		}
+		s := &state{Now: now.UnixMilli(), Slots: 4096, Nodes: []nodeState{{Name: "n1", State: "alive"}, {Name: "n2", State: "alive"}}}
+		s.judge(now, members, []*member{members["n1"], members["n2"]})
+		if s.Safety.Title != want {
+			t.Errorf("want %q in:\n%s", want, s)
+		}
+	}
+}
+
+// A node leaves, and the one that takes over has no room. No backup is left to show what is missing.
+func TestHandoverToAFullNode(t *testing.T) { harness.Virtual(t, testHandoverToAFullNode) }
+
+func testHandoverToAFullNode(t *harness.Bubble) {
+	var log harness.NodeLog
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Memory, c.Backups, c.Logger = 8<<20, -1, log.Logger() })
+	d := New(nodes[0], Options{}).(*dashboard)
+	c := open(t, nodes[0], "sessions", cluster.Options[[]byte]{KeepDeleted: time.Minute})
+	fill(t, c)
+	if err := nodes[1].Leave(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	lost := 0
+	for i := range filled {
+		if _, err := c.Get(t.Context(), fmt.Sprint(i)); err != nil {
+			lost++
+		}
+	}
+	if got := nodes[0].Stats().Caches["sessions"].Evictions; lost == 0 || got != uint64(lost) {
+		t.Fatalf("%d entries are lost, and %d evictions are counted", lost, got)
+	}
+	await(t, d, "the loss", func(s *state) bool { return s.Headline.Title == fmt.Sprintf("%d evictions from sessions", lost) })
+	harness.Eventually(t, "a log line", func() bool { return log.Count("level=WARN", "loses entries", "cache=sessions") == 1 })
+}

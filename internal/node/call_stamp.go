@@ -46,7 +46,7 @@ func (n *Node) clearedWhileWaiting(o *op, w *protocol.WriteCall, waited time.Dur
 	if o.past == retry.InDoubt { // the Set keeps its first stamp, which shows the owner any later clear
 		return false, false
 	}
-	behind := w.Keep > 0 && n.members.Behind()
+	behind := w.Keep > 0 && n.members.Follower.Behind()
 	lastClear := n.caches.Of(o.namespace.Number).Count
 	cleared = lastClear > 0 && n.clock.Age(lastClear) < min(waited, w.Keep)
 	return cleared, behind

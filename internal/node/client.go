@@ -34,7 +34,7 @@ func (n *Node) follow() (err error) {
 			return err
 		}
 	}
-	return n.members.Follow(cfg, n.cfg.Env.Dial)
+	return n.members.Follower.Follow(cfg, n.cfg.Env.Dial)
 }
 
 // errBehind holds back a Set of a client until it knows whether the cache was cleared, see clearedWhileWaiting.
@@ -52,7 +52,7 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 			return outcome{}
 		}
 		v := n.members.View()
-		p := n.members.Coordinator()
+		p := n.members.Follower.Coordinator()
 		if p == nil {
 			return outcome{retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, v}
 		}
@@ -71,7 +71,7 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 	if n.clock.Uptime() < when.deadline {
 		return cmp.Or(n.check(ctx), gaveUp)
 	}
-	if err := n.members.Unserved(); err != nil {
+	if err := n.members.Follower.Unserved(); err != nil {
 		return fmt.Errorf("%w: %w: %w", ErrUnavailable, err, errTimeout)
 	}
 	return fmt.Errorf("%w: clearing: %w", ErrUnavailable, errTimeout)

@@ -31,7 +31,9 @@ func testCrashIsNoticedAtOnce(t *harness.Bubble) {
 	begin := time.Now()
 	node.Of(victim).Inside().Listener.Close() // before its gossip, which takes its time
 	for _, n := range rest {
-		harness.Eventually(t, "it is dropped", func() bool { return node.Of(n).Inside().Peers.Get(node.Of(victim).Inside().ID) == nil })
+		harness.Eventually(t, "it is dropped", func() bool {
+			return node.Of(n).Inside().Peers.Get(node.Of(victim).Inside().ID) == nil
+		})
 	}
 	dropped := time.Since(begin)
 	for i, key := range keys {
@@ -51,7 +53,7 @@ func testAnswersAfterADrop(t *harness.Bubble) {
 	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Fence = 1 })
 	a, b := nodes[0], nodes[1]
 	upholds := func(drops uint64) bool {
-		_, ok := node.Of(a).Inside().Members.ConfirmVersion(node.Of(b).Inside().ID, drops, 0)
+		_, ok := node.Of(a).Inside().Members.Pinger.ConfirmVersion(node.Of(b).Inside().ID, drops, 0)
 		return ok
 	}
 	if !upholds(0) || upholds(1) {
@@ -81,7 +83,7 @@ func testConfirmedVersions(t *harness.Bubble) {
 		nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Fence = 2 })
 		a, b := nodes[0], nodes[1]
 		far := hlc.At(time.Now()) + 1<<40
-		if got, ok := node.Of(a).Inside().Members.ConfirmVersion(node.Of(b).Inside().ID, 0, far); got != far || !ok {
+		if got, ok := node.Of(a).Inside().Members.Pinger.ConfirmVersion(node.Of(b).Inside().ID, 0, far); got != far || !ok {
 			t.Fatalf("%d is confirmed, %v", got, ok)
 		}
 		if node.Of(a).Inside().Clock.Now() >= far {
@@ -95,7 +97,7 @@ func testConfirmedVersions(t *harness.Bubble) {
 		if node.Of(a).Inside().Clock.Now() < far {
 			t.Errorf("leaving itself: %v; the clock is not moved on", leaves)
 		}
-		if got, ok := node.Of(a).Inside().Members.ConfirmVersion(node.Of(b).Inside().ID, 0, far+9); got > far || ok != leaves {
+		if got, ok := node.Of(a).Inside().Members.Pinger.ConfirmVersion(node.Of(b).Inside().ID, 0, far+9); got > far || ok != leaves {
 			t.Errorf("leaving itself: %v; %d is confirmed after that, %v", leaves, got, ok)
 		}
 	}

@@ -89,7 +89,7 @@ func (n *Node) serviceMembers() (list []messaging.Remote) {
 func (n *Node) serviceClients() (list []messaging.Remote) {
 	n.services.adding.Lock()
 	defer n.services.adding.Unlock()
-	for _, c := range append(n.members.ClientConns(), n.services.refused...) {
+	for _, c := range append(n.members.Clients.Conns(), n.services.refused...) {
 		if c.Err() == nil && codec.HasServices.In(c.PeerVersion()) {
 			list = append(list, messaging.Remote{ID: uint64(peers.SenderOf(c.Peer())), Client: true, Conn: c})
 		}

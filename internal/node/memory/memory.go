@@ -103,7 +103,7 @@ func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, acce
 			hit.At = r.Clock.Uptime()
 		}
 		if (hit.Expires == 0 || hit.At+lastStretch < hit.Expires) && hit.At < leaseEnd && r.Slots.Unchanged(ring.SlotOf(hash), access) {
-			r.Members.NoteBackupRead(hash)
+			r.Members.BackupLeases.NoteBackupRead(hash)
 			return true
 		}
 	}
