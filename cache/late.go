@@ -1,8 +1,21 @@
 package cache
 
+import "time"
+
 // KeepExpired tells the store whether a member may still come with entries that this one has never seen. A new value may
-// replace one of those without knowing it. So while this is on, an owned entry that expires leaves a tombstone.
+// replace one of those without knowing it. So while this is on, an owned entry that expires leaves a tombstone. And tombstones
+// last for as long as there is room, because the floor that replaces them would drop all of that member's entries.
 func (s *Store) KeepExpired(on bool) { s.keepExpired.Store(on) }
+
+// renew gives the tombstones that have ended some more time.
+func (l tombstones) renew(now time.Duration) {
+	for i, d := range l {
+		if d.until(now) <= now {
+			e := Entry{Version: d.version, Expires: now + clearedFor, RaisesFloor: d.raisesFloor(), AfterDelete: d.inherited}
+			l[i] = newTombstone(d.hash, d.cache, &e, now)
+		}
+	}
+}
 
 // DropUpTo removes all values up to a version, and refuses them from then on. It raises every slot's floor to that
 // version, and returns how many owned values it has removed.

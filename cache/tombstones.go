@@ -114,6 +114,9 @@ func (s *shard) tombstone(kind Kind, hash uint64) *tombstone {
 		return d
 	}
 	s.expireTombstones(sl, kind)
+	if at, renewed := sl.tombstones[kind].find(hash); renewed {
+		return &sl.tombstones[kind][at]
+	}
 	return nil
 }
 
@@ -206,6 +209,9 @@ func (s *shard) setTombstones(sl *slot, kind Kind, l tombstones) {
 
 // expireTombstones removes the tombstones of a slot and kind that have ended.
 func (s *shard) expireTombstones(sl *slot, kind Kind) {
+	if kind == Owned && s.store.keepExpired.Load() {
+		sl.tombstones[kind].renew(s.now())
+	}
 	s.setTombstones(sl, kind, slices.DeleteFunc(sl.tombstones[kind], func(d tombstone) bool {
 		end := d.until(s.now())
 		if end > s.now() {

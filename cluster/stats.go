@@ -160,6 +160,9 @@ type Stats struct {
 	NotRestoredWhy string `json:"not_restored_why,omitempty"`
 	// FileAside names the unused file that the folder keeps, for Config.DataOverride. It is empty if there is none.
 	FileAside string `json:"file_aside,omitempty"`
+	// FilesMissing names the nodes whose files this node serves without, and will merge when they come. Until then,
+	// entries that only they have are misses, and their slots do not count in SlotsLost.
+	FilesMissing []string `json:"files_missing,omitempty"`
 	// RestoreFailed says that entries may be missing because of NotRestored. It is false for a node that
 	// has crashed and joined a cluster that kept serving, because the backups had its entries.
 	RestoreFailed bool `json:"restore_failed"`
@@ -178,7 +181,7 @@ func (n *Node) Stats() Stats {
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
 		Dropped: n.peers.Dropped.Load(), Malformed: n.peers.Malformed.Load(), Copied: n.contents.Ahead.Load(),
 		Traffic: n.traffic(), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
-		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v), SlotsLost: n.slots.LostAllCopies(),
+		BackupsWanted: v.Backups, SlotsWithoutBackup: n.members.WithoutBackup(v),
 		SlotsInOneZone: n.members.InOneZone(v), Fence: n.cfg.Fence,
 	}
 	restart := n.members.Restarts.Outcome()
@@ -188,7 +191,7 @@ func (n *Node) Stats() Stats {
 		s.RestoreFailed = restart.Fault.Cause != datadir.Crashed || !restart.Joined
 	}
 	s.Pauses, _ = n.authority.Stops()
-	s.FileAside = restart.Aside
+	s.FileAside, s.FilesMissing, s.SlotsLost = restart.Aside, restart.FilesMissing, restart.SlotsLost
 	s.Client, s.Clients = n.cfg.Client, n.members.Clients.Count()
 	if n.clock.Uptime() < n.leases.Held() {
 		s.SlotsReadable = n.slots.Backed()

@@ -31,6 +31,8 @@ func copiesThatCount(granted []grant) []grant {
 func superseded(g *grant, granted []grant) bool {
 	return slices.ContainsFunc(granted, func(h grant) bool {
 		later := h.Term.Raiser == g.Term.Raiser && h.Term.Count > g.Term.Count
+		beganAnew := h.Origin.Lost && g.Origin.Since != 0 && h.Origin.Since > g.Origin.Since // the raiser had dropped its copy
+		later = later && !beganAnew
 		return later || slices.Contains(h.Merged, Copy{g.from, g.Term, g.Writes})
 	})
 }

@@ -17,7 +17,11 @@ import (
 // That name is a part of the file's name, and the time of the stop is the file's time of modification. So neither
 // needs the secret with which the file was written.
 
-const asidePrefix = "unused-"
+const (
+	asidePrefix = "unused-"
+	// shortRun is how long an operator may need to notice a mistake.
+	shortRun = 30 * time.Minute
+)
 
 var asideName = regexp.MustCompile(`^` + asidePrefix + `[0-9a-f]{16}$`)
 
@@ -51,7 +55,7 @@ func (f *Folder) findAside() error {
 	return nil
 }
 
-// Aside returns the name of the file that is set aside, and for how much longer it is kept. The name is empty if there is none.
+// Aside returns the name of the file that is set aside, and when it expires, from now. The name is empty if there is none.
 func (f *Folder) Aside() (name string, left time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -78,8 +82,8 @@ func (f *Folder) removeAside() error {
 
 // setAside takes the file of entries away. It keeps the file unless that is of no use to anybody.
 //
-// Of two files it keeps the larger. After a start with a wrong secret, the node has also saved with that secret. The
-// next start cannot read that file either, and must not let it replace the one with all the sessions.
+// Of two files it keeps the later, but a smaller one must be readable and of a run that has lasted. After a start with a
+// wrong secret, or without the others, the node has saved again. That file must not replace the one with all the sessions.
 func (f *Folder) setAside(why *Fault) error {
 	info, err := os.Lstat(f.path(entriesFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -92,9 +96,9 @@ func (f *Folder) setAside(why *Fault) error {
 	if f.note.Stage == Saved || f.note.Stage == Reading {
 		next.name, next.savedAt = f.note.FileName(), f.note.At
 	}
-	expired := f.cfg.Wall().Sub(next.savedAt) > f.cfg.MaxAge
-	worse := f.aside.name != "" && (next.size < f.aside.size || why.Cause == Damaged)
-	if expired || worse || why.Cause == Unsaved || why.Cause == Crashed {
+	lasted := why.Cause != Foreign && why.Cause != Newer && next.savedAt.Sub(f.aside.savedAt) > shortRun
+	worse := f.aside.name != "" && (next.size < f.aside.size && !lasted || why.Cause == Damaged)
+	if worse || why.Cause == Unsaved || why.Cause == Crashed {
 		return f.remove(entriesFile)
 	}
 	if err := f.removeAside(); err != nil {

@@ -29,7 +29,7 @@ type History struct {
 	Expected []Absentee
 	// Trusted are the runs that were missing when the memory was restored. Nobody knows whether later ones have served.
 	Trusted []Absentee
-	// Listed is what was listed by tag while files were lacking.
+	// Listed is what was listed by tag while files were expected.
 	Listed Listings
 }
 
@@ -47,10 +47,14 @@ type Absence uint8
 
 // The kinds of absence.
 const (
-	CutOff  Absence = iota // the run was lost without a goodbye, or has stopped together with this one
-	Skipped                // the cluster has begun without any file
-	Late                   // the cluster has resumed from the other files of that stop
+	CutOff   Absence = iota // the run was lost without a goodbye, or has stopped together with this one
+	Skipped                 // the cluster has begun without any file
+	Late                    // the cluster has resumed from the other files of that stop
+	Departed                // the run has said goodbye, but may have saved copies that nobody had taken
 )
+
+// lacksFile reports whether a cluster has begun to serve without the file, and merges it while it serves.
+func (a Absence) lacksFile() bool { return a == Skipped || a == Late }
 
 // anyFolder is the Folder of an absentee that a node does not know, because it has no list of needs.
 const anyFolder = 0
@@ -138,7 +142,7 @@ func appendAbsentees(b []byte, list []Absentee) []byte {
 func decodeAbsentees(d *codec.Decoder) (list []Absentee) {
 	for range d.UpTo(maxNeeds) {
 		list = append(list, Absentee{
-			Name: d.String(), Folder: d.Uvarint(), Run: d.Uvarint(), Absence: Absence(d.UpTo(int(Late))),
+			Name: d.String(), Folder: d.Uvarint(), Run: d.Uvarint(), Absence: Absence(d.UpTo(int(Departed))),
 			Version: d.Uvarint(), Era: d.Uvarint(), For: d.Duration(),
 		})
 	}

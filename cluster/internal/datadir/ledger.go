@@ -66,7 +66,7 @@ func (l *Ledger) Meet(h *History, now time.Duration) {
 	_, expectsAny := l.expected[anyFolder]
 	maps.DeleteFunc(l.expected, func(folder uint64, x absentee) bool {
 		theirs := func(y Absentee) bool { return y.Folder == folder || y.Folder == anyFolder }
-		return x.Absence != CutOff && !slices.ContainsFunc(h.Expected, theirs)
+		return x.Absence.lacksFile() && !slices.ContainsFunc(h.Expected, theirs)
 	})
 	for _, x := range h.Expected {
 		if expectsAny && x.Absence == Late {
@@ -110,19 +110,56 @@ func (l *Ledger) Trust(needs []Need, version, era uint64, now time.Duration) {
 }
 
 // Lost notes that a member is gone without a goodbye. It may have had the only record of a deletion, so no file of an
-// earlier stop is safe any more. The member itself may come back with its file, as it could with its memory.
+// earlier stop is safe any more. The member itself may have saved, like one side of a partition.
 func (l *Ledger) Lost(x Need, now time.Duration) {
-	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.Absence != CutOff })
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.Absence.lacksFile() })
 	if x.Folder != anyFolder {
 		l.Expect([]Need{x}, CutOff, now)
 	}
 }
 
-// Member notes that a node is in the cluster, so that no file is to come from its folder or under its name.
-func (l *Ledger) Member(name string, folder uint64) {
+// Left notes that a member has said goodbye.
+func (l *Ledger) Left(x Need, now time.Duration) {
+	if x.Folder != anyFolder {
+		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: Departed, For: NeededFor}, now)
+	}
+}
+
+// ExpectOnly stops expecting all other files, because the memory lacks deletions for them.
+func (l *Ledger) ExpectOnly(folders ...uint64) {
+	maps.DeleteFunc(l.expected, func(folder uint64, _ absentee) bool {
+		return folder == anyFolder || !slices.Contains(folders, folder)
+	})
+}
+
+// Forget stops expecting a file of a node.
+func (l *Ledger) Forget(folder uint64, name string) {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool {
 		return x.Folder != anyFolder && (x.Folder == folder || x.Name == name)
 	})
+}
+
+// Member notes that a run is in the cluster, so that no file is to come from its folder or under its name. If it
+// replaces a lost run whose memory has not come back, that run's deletions are gone.
+func (l *Ledger) Member(run Need) {
+	for folder, x := range l.expected {
+		if folder == anyFolder || folder != run.Folder && x.Name != run.Name {
+			continue
+		}
+		if x.Absence == CutOff && (folder != run.Folder || x.Run != run.Run) {
+			l.ExpectOnly()
+		}
+		delete(l.expected, folder)
+	}
+}
+
+// Came notes that a node serves with the memory of a note. It reports whether that is a file which the cluster has lacked.
+func (l *Ledger) Came(n *Note) (lacked bool) {
+	x, known := l.expected[n.Folder]
+	if known && x.Absence == CutOff && n.From <= x.Run && n.Run >= x.Run {
+		delete(l.expected, n.Folder)
+	}
+	return known && x.Absence.lacksFile() && n.Stage == Saved
 }
 
 // Returned notes that a node has decided with which memory it serves. If that lacks a run which this cluster has
@@ -145,9 +182,9 @@ func (l *Ledger) Returned(s *Status) *Missed {
 	return &Missed{Listings: s.Listed, Era: x.Era, Version: x.Version}
 }
 
-// Listed notes a listing by tag, if the cluster lacks files.
+// Listed notes a listing by tag, if a file may come.
 func (l *Ledger) Listed(x Listing, era uint64) {
-	if l.LacksFiles() {
+	if l.Expects() {
 		l.listed.add(x, era)
 	}
 }
@@ -158,11 +195,22 @@ func (l *Ledger) Expects() bool { return len(l.expected) > 0 }
 // LacksFiles reports whether the cluster has begun to serve without a file that may yet come.
 func (l *Ledger) LacksFiles() bool {
 	for _, x := range l.expected {
-		if x.Absence != CutOff {
+		if x.Absence.lacksFile() {
 			return true
 		}
 	}
 	return false
+}
+
+// Lacking returns the sorted names of the nodes whose files those are, as far as they are known.
+func (l *Ledger) Lacking() (names []string) {
+	for _, x := range l.expected {
+		if x.Absence.lacksFile() && x.Folder != anyFolder {
+			names = append(names, x.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 // Prune forgets what does not count any more.
@@ -170,7 +218,7 @@ func (l *Ledger) Prune(now time.Duration) {
 	over := func(_ uint64, x absentee) bool { return now >= x.until }
 	maps.DeleteFunc(l.expected, over)
 	maps.DeleteFunc(l.trusted, over)
-	if l.LacksFiles() {
+	if l.Expects() {
 		l.listedUntil = now + listedFor
 	} else if now >= l.listedUntil {
 		l.listed = Listings{}

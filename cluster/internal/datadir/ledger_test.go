@@ -19,8 +19,8 @@ func TestLedgerExpects(t *testing.T) {
 		want   []string
 	}{
 		"a late node":              {func(*Ledger) {}, []string{"b"}},
-		"it has come":              {func(l *Ledger) { l.Member("b", 'b') }, nil},
-		"its name is taken":        {func(l *Ledger) { l.Member("b", 7) }, nil},
+		"it has come":              {func(l *Ledger) { l.Member(need("b", 2, MayServe)) }, nil},
+		"its name is taken":        {func(l *Ledger) { l.Member(Need{Name: "b", Folder: 7}) }, nil},
 		"a day later":              {func(l *Ledger) { l.Prune(LostFor) }, nil},
 		"another member is lost":   {func(l *Ledger) { l.Lost(c, 0) }, []string{"c"}},
 		"a member expects it too":  {func(l *Ledger) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},

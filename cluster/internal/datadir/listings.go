@@ -19,7 +19,7 @@ const (
 	maxListedKeys = 4096
 )
 
-// Listings are the listings by tag that a memory has answered while it lacked files. The zero value has none.
+// Listings are the listings by tag that a memory has answered while it expected files. The zero value has none.
 type Listings struct {
 	tags eras
 	// keys are the hashes of the keys that were found. If the application has deleted one, its tombstone says so.

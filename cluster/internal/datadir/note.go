@@ -71,6 +71,16 @@ func (n *Note) knows(folder, run uint64) bool {
 		slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == folder && run <= x.Run })
 }
 
+// MayHaveFile reports whether a needed run may have saved copies. One that has left before the last table has handed them over.
+func (n *Note) MayHaveFile(need Need) bool {
+	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == need.Folder && x.Absence != Departed })
+}
+
+// WasCutOff reports whether other runs may have served while this one did, so that their listings have its era.
+func (n *Note) WasCutOff() bool {
+	return slices.ContainsFunc(n.Needs, func(x Need) bool { return x.Fate != Stopped })
+}
+
 func appendNumbers(b []byte, numbers ...uint64) []byte {
 	for _, x := range numbers {
 		b = binary.AppendUvarint(b, x)

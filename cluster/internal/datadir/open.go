@@ -20,8 +20,7 @@ const maxEarly = time.Minute
 
 var errInUse = errors.New("another node uses this folder")
 
-// Open makes a folder if there is none, locks it, and reads its note. It changes nothing that an earlier run has left,
-// except that it removes an expired file that was set aside.
+// Open makes a folder if there is none, locks it, and reads its note. It changes nothing that an earlier run has left.
 func Open(cfg Config) (*Folder, error) {
 	var err error
 	if cfg.Path, err = filepath.Abs(cfg.Path); err != nil { // the application may change its working directory
@@ -67,13 +66,7 @@ func (f *Folder) open() error {
 	}
 	f.found = f.note
 	f.assess()
-	if err := f.findAside(); err != nil {
-		return err
-	}
-	if _, left := f.Aside(); left <= 0 {
-		return f.removeAside()
-	}
-	return nil
+	return f.findAside()
 }
 
 func newNote() Note { return Note{Folder: random(), History: History{From: 1}} }

@@ -109,7 +109,8 @@ func (j *judge) absent(need Need) {
 // keeper judges a node that has served since, and has not lost its memory. If it has handed that over, or has stopped
 // beside others, the file needs those too.
 func (j *judge) keeper(o *Note) *Fault {
-	if _, ok := o.expects(j.file); !ok {
+	why, ok := o.expects(j.file)
+	if !ok || o.serves && !why.lacksFile() { // a cluster that has failed over does not need the file
 		if i := slices.IndexFunc(j.file.Needs, func(x Need) bool { return x.Folder == o.Folder && x.Run == o.Run }); i >= 0 {
 			return lostBefore(o)
 		}
@@ -119,7 +120,9 @@ func (j *judge) keeper(o *Note) *Fault {
 		j.Keepers = append(j.Keepers, o.Folder)
 	}
 	for _, x := range o.Expected {
-		j.needUnknown(x.Name, x.Folder, x.Run)
+		if x.Absence != Departed {
+			j.needUnknown(x.Name, x.Folder, x.Run)
+		}
 	}
 	return nil
 }

@@ -31,9 +31,10 @@ type Restarts struct {
 
 	// See folder_late.go.
 	ledger     datadir.Ledger
-	keepUntil  time.Duration     // until then the store keeps deletions for a file
-	lacksUntil time.Duration     // and the versions of expired entries
-	skipped    bool              // the outcome only says that this node has begun without the files of others
+	keepUntil  time.Duration // until then the store keeps deletions for a file
+	lacksUntil time.Duration // and the versions of expired entries
+	skipped    bool          // the outcome only says that this node has begun without the files of others
+	late       lateFiles
 	restoredAt uint64            // the version of the stop whose file this node has restored, or 0
 	dropped    uint64            // the ledger's DropUpTo that the store has got
 	missed     []*datadir.Missed // of nodes that have served apart; not applied yet
@@ -63,11 +64,20 @@ type Restart struct {
 	Fault    *datadir.Fault // why the node serves without its file, or nil
 	Aside    string         // the name of the file that is set aside, if there is one
 	Joined   bool           // a cluster served already
+	// FilesMissing are the nodes whose files the cluster serves without, and will merge.
+	FilesMissing []string
+	// SlotsLost is slots.LostAllCopies without the slots that are in those files, or have come with them.
+	SlotsLost uint64
 }
 
 // Outcome returns what has become of the file. It is empty without a folder.
 func (rs *Restarts) Outcome() Restart {
-	return Query(rs.m, func(*roster.Roster) Restart { return rs.outcome })
+	rs.m.mu.Lock()
+	defer rs.m.mu.Unlock()
+	outcome := rs.outcome
+	outcome.FilesMissing = rs.ledger.Lacking()
+	outcome.SlotsLost = rs.late.lostSlots(len(outcome.FilesMissing), rs.m.Slots.LostAllCopies())
+	return outcome
 }
 
 // open prepares the exchange of statuses, and adds the folder to this node's record.
@@ -84,6 +94,7 @@ func (rs *Restarts) open(cfg *Config, self *roster.Record) {
 	rs.outcome = Restart{Fault: fault}
 	rs.heard = make(map[protocol.Member]heard)
 	rs.needs = make(datadir.Needs)
+	rs.late.came = make(map[uint64]bool)
 	rs.ledger = datadir.NewLedger(note.Folder)
 }
 
@@ -143,7 +154,7 @@ func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protoco
 
 // swapStatusSoon swaps statuses with a member, and tries until it has answered or is gone. The goroutine ends then.
 func (rs *Restarts) swapStatusSoon(o *roster.Record) {
-	if rs.m.Folder == nil || o.Folder == 0 || !codec.HasHistories.In(o.Speaks) {
+	if rs.m.Folder == nil || !keepsHistory(o) {
 		return
 	}
 	id := o.ID
@@ -203,9 +214,19 @@ func (rs *Restarts) applyToFolder(e *roster.Effects) {
 	}
 	now := rs.m.Clock.Uptime()
 	for _, d := range e.Departed {
-		if !d.Left {
-			rs.ledger.Lost(datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}, now)
+		run := datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}
+		if d.Left {
+			rs.ledger.Left(run, now)
+		} else {
+			rs.ledger.Lost(run, now)
 		}
+	}
+	if e.Forget { // only the members from before the pause have the deletions that this node drops
+		var folders []uint64
+		for _, o := range rs.lastTable {
+			folders = append(folders, o.Folder)
+		}
+		rs.ledger.ExpectOnly(folders...)
 	}
 	if e.Table != nil || len(e.Departed) > 0 {
 		rs.trackFolders(now)
@@ -243,11 +264,17 @@ func (rs *Restarts) trackFolders(now time.Duration) {
 		}
 		if o.InTable() {
 			rs.needs.Member(x, now)
-			rs.ledger.Member(o.Name, o.Folder)
+			rs.ledger.Member(x)
+		}
+		if o.InTable() && !keepsHistory(&o) {
+			rs.ledger.ExpectOnly()
 		}
 	}
 	rs.trackLedger(now)
 }
+
+// keepsHistory reports whether a member keeps its deletions for the files that the others expect.
+func keepsHistory(o *roster.Record) bool { return o.Folder != 0 && codec.HasHistories.In(o.Speaks) }
 
 func (rs *Restarts) setPhase(p datadir.Phase) {
 	rs.m.mu.Lock()

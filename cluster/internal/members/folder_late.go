@@ -23,6 +23,25 @@ func (rs *Restarts) trackLedger(now time.Duration) {
 		rs.lacksUntil = now + roster.RememberAfter
 	}
 	rs.m.Store.KeepExpired(now < rs.lacksUntil)
+	rs.late.lostSlots(len(rs.ledger.Lacking()), rs.m.Slots.LostAllCopies())
+}
+
+// lateFiles tells slots that are only late from those that are lost.
+type lateFiles struct {
+	most  int             // that were missing at once
+	came  map[uint64]bool // by folder
+	slots uint64          // that had no copy while files were missing
+}
+
+// lostSlots returns how many of the slots that this node has found without a copy are lost.
+func (l *lateFiles) lostSlots(missing int, withoutCopy uint64) uint64 {
+	l.most = max(l.most, missing)
+	if missing > 0 {
+		l.slots = withoutCopy
+	} else if len(l.came) < l.most {
+		l.slots = 0
+	}
+	return withoutCopy - l.slots
 }
 
 // NoteListing remembers a listing by tag for the files that may come. It returns false if the listing must be repeated,
@@ -57,7 +76,8 @@ func (rs *Restarts) compareHistory(s *datadir.Status) {
 	if own.Phase < datadir.Resuming {
 		return
 	}
-	if s.Folder == own.Folder && s.File == own.File && own.Renamed { // this node has restored the file of an image
+	if s.Folder == own.Folder && s.File == own.File && own.Renamed && len(own.Needs) == 0 {
+		// This node has restored the file of an image. One that others have stopped with has only moved.
 		rs.ledger.DropUpTo = max(rs.ledger.DropUpTo, rs.restoredAt)
 	}
 	if s.Phase < datadir.Resuming {
@@ -69,6 +89,9 @@ func (rs *Restarts) compareHistory(s *datadir.Status) {
 	}
 	if rs.skipped && s.Stage == datadir.Saved { // it has brought its file after all
 		rs.outcome.Fault, rs.skipped = nil, false
+	}
+	if rs.ledger.Came(&s.Note) {
+		rs.late.came[s.Folder] = true
 	}
 	rs.ledger.DropUpTo = max(rs.ledger.DropUpTo, s.DropUpTo)
 	if missed := rs.ledger.Returned(s); missed != nil {

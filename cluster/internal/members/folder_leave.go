@@ -221,6 +221,9 @@ func (rs *Restarts) lastHistory(now time.Duration) datadir.History {
 			h.Expected = append(h.Expected, datadir.Absentee{Name: o.Name, Folder: o.Folder, Run: o.Run, For: datadir.LostFor})
 		}
 	}
+	if slices.ContainsFunc(rs.lastTable, func(o roster.Record) bool { return !keepsHistory(&o) }) {
+		h.Expected = nil // that member may have the only record of a deletion
+	}
 	h.Table = datadir.Table{ID: xxhash.Sum64(ids), Members: len(rs.lastTable), Fence: rs.m.Fence}
 	if rs.m.roster.Self().Together {
 		h.Table.Spare = rs.m.Backups

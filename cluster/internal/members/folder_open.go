@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -34,13 +35,15 @@ func (r *restart) join(others []datadir.Status, now time.Duration) {
 	if rs.status.Stage != datadir.Saved && !slices.ContainsFunc(members, hasTakenOver) {
 		rs.status.LoseMemory()
 	}
+	rs.ledger.Came(&rs.status.Note)
+	rs.ledger.Member(datadir.Need{Name: rs.status.Name, Folder: rs.status.Folder, Run: rs.status.Run + 1})
 	for i := range members {
 		rs.status.Lineage = max(rs.status.Lineage, members[i].Lineage)
 		rs.status.Era = max(rs.status.Era, members[i].Era)
 	}
 }
 
-// begin starts a cluster without entries. With DataTrust it will merge the files that come later.
+// begin starts a cluster without entries. With DataTrust or the fence it will merge the files that come later.
 func (r *restart) begin(d datadir.Decision, others []datadir.Status, now time.Duration) {
 	rs := r.restarts
 	r.inheritNeeds(append(others, rs.folderStatus()), now)
@@ -48,8 +51,10 @@ func (r *restart) begin(d datadir.Decision, others []datadir.Status, now time.Du
 	rs.status.NameLineage()
 	r.beginEra(others)
 	rs.ledger = datadir.NewLedger(rs.status.Folder)
-	if r.m.DataTrust > 0 {
+	if r.m.DataTrust > 0 || r.m.Fence > 1 { // the missing nodes may be a quorum
 		rs.ledger.Expect(d.Missing, datadir.Skipped, now)
+	}
+	if r.m.DataTrust > 0 {
 		rs.ledger.ExpectAny(r.m.Clock.Present(), now, r.m.DataTrust)
 	}
 }
@@ -67,9 +72,15 @@ func (r *restart) resume(d datadir.Decision, others []datadir.Status, now time.D
 		rs.status.LoseMemory()
 		return
 	}
+	if len(d.Trusted) > 0 { // the missing nodes may go on with the old one
+		rs.status.Lineage = 0
+	}
 	rs.status.NameLineage()
 	if !overridden(files) {
 		rs.ledger.Inherit(&rs.status.History, now-r.m.Folder.Age())
+	}
+	for i := range others { // their runs have ended with this stop, and the rule has judged them
+		rs.ledger.Forget(others[i].Folder, others[i].Name)
 	}
 	r.useFile(d, others, now)
 }
@@ -88,10 +99,14 @@ func (r *restart) useFile(d datadir.Decision, others []datadir.Status, now time.
 	rs := r.restarts
 	rs.restoredAt = min(max(rs.status.Clock, hlc.At(rs.status.At)), r.m.Clock.Present())
 	rs.ledger.Learn(&rs.status.History, now-r.m.Folder.Age())
-	rs.ledger.Expect(d.Missing, datadir.Late, now)
 	found, _ := r.m.Folder.Found()
+	withFiles := slices.DeleteFunc(slices.Clone(d.Missing), func(x datadir.Need) bool { return !found.MayHaveFile(x) })
+	rs.ledger.Expect(withFiles, datadir.Late, now)
 	rs.ledger.Trust(d.Trusted, rs.restoredAt, found.Era, now)
 	r.missed = datadir.Missed{Era: found.Era, Version: math.MaxUint64}
+	if found.WasCutOff() {
+		r.missed.Era = 0
+	}
 	for i := range others {
 		if o := &others[i]; slices.Contains(d.Keepers, o.Folder) {
 			r.missed.Merge(&o.Listed)
@@ -110,7 +125,7 @@ func overridden(list []datadir.Status) bool {
 // inheritNeeds makes this node need what others need.
 func (r *restart) inheritNeeds(from []datadir.Status, now time.Duration) {
 	for _, s := range from {
-		if !overridden(from) {
+		if !overridden(from) && (s.Phase >= datadir.Serving || !r.overridesAside) {
 			r.restarts.needs.Inherit(s.Needs, now-s.Age)
 		}
 		if s.Phase < datadir.Serving && s.Run > 0 { // its last run has ended, whatever the notes say
@@ -124,42 +139,57 @@ func (r *restart) open(ctx context.Context, d datadir.Decision) error {
 	if d.Step == datadir.Join {
 		r.restarts.setPhase(datadir.Going)
 	}
-	outcome := r.restarts.Outcome()
-	outcome.Joined = d.Step == datadir.Join
 	if r.image != nil {
 		r.logUse(d)
 		r.restarts.dropMissed(&r.missed)
 	}
-	usesAside := r.loadAside(ctx)
+	unused := r.restarts.Outcome().Fault
+	usesAside, unreadable := r.loadAside(ctx)
+	r.noteDecision(d, usesAside, unreadable)
+	r.restarts.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it counts a run
+	r.restarts.dropDoubted()
+
 	last := Query(r.m, func(*roster.Roster) datadir.Note { return r.restarts.status.Note })
-	if err := r.m.Folder.Void(&last, outcome.Fault); err != nil {
+	if err := r.m.Folder.Void(&last, unused); err != nil {
 		return fmt.Errorf("cluster: DataDir cannot be marked as used: %w", err)
 	}
-	skipped := outcome.Fault == nil && d.Step == datadir.Begin && len(d.Missing) > 0
-	if skipped {
-		outcome.Fault = datadir.GaveUp(d.Missing)
-	}
+	restored := 0
 	if r.image != nil {
-		outcome.Restored = r.restore(usesAside)
+		restored = r.restore(usesAside)
 	}
-	outcome.Aside = r.keepAside()
-	r.logFault(outcome, usesAside)
-	if usesAside {
-		outcome.Fault = nil
-	}
+	aside := r.keepAside()
 	r.m.mu.Lock()
-	r.restarts.outcome, r.restarts.skipped = outcome, skipped
-	r.restarts.compareHistories()
-	r.m.mu.Unlock()
-	r.restarts.swapStatusWithAll(ctx) // they learn with which memory this node comes, before it serves
-	r.restarts.dropDoubted()
+	defer r.m.mu.Unlock()
+	r.restarts.outcome.Restored, r.restarts.outcome.Aside = restored, aside
 	return nil
 }
 
+// noteDecision logs why entries are missing, and keeps that for the status. unreadable is why the override has no effect.
+func (r *restart) noteDecision(d datadir.Decision, usesAside bool, unreadable *datadir.Fault) {
+	rs := r.restarts
+	r.m.mu.Lock()
+	fault := rs.outcome.Fault
+	rs.skipped = fault == nil && d.Step == datadir.Begin && len(d.Missing) > 0
+	if rs.skipped {
+		fault = datadir.GaveUp(d.Missing)
+	}
+	rs.outcome.Fault, rs.outcome.Joined = cmp.Or(unreadable, fault), d.Step == datadir.Join
+	if usesAside && (fault == nil || fault.Cause == datadir.Crashed || rs.skipped) { // no later file is lost
+		rs.outcome.Fault = nil
+	}
+	rs.compareHistories()
+	r.m.mu.Unlock()
+	if fault != nil && usesAside {
+		r.m.Log.Warn("cluster: the entries of the last run are not restored: "+fault.Why, "cause", string(fault.Cause))
+	} else if fault != nil {
+		r.m.Log.Warn("cluster: starting without saved entries: "+fault.Why, "cause", string(fault.Cause))
+	}
+}
+
 // loadAside adds the entries of the file that was set aside, if the override names it.
-func (r *restart) loadAside(ctx context.Context) (loaded bool) {
-	if !r.m.Folder.NamesAside() {
-		return false
+func (r *restart) loadAside(ctx context.Context) (loaded bool, unreadable *datadir.Fault) {
+	if !r.overridesAside {
+		return false, nil
 	}
 	name, _ := r.m.Folder.Aside()
 	image := r.image
@@ -171,11 +201,11 @@ func (r *restart) loadAside(ctx context.Context) (loaded bool) {
 		if r.image == nil {
 			image.Drop()
 		}
-		return false
+		return false, fault
 	}
 	r.image = image
 	r.m.Log.Warn("cluster: the file that was set aside is used, so values that were deleted since may be back", "file", name)
-	return true
+	return true, nil
 }
 
 // restore gives the slots their copies, and returns the number of values.
@@ -193,15 +223,25 @@ func (r *restart) restore(usesAside bool) (values int) {
 	return values
 }
 
+// asideAtLeast is how long a node keeps a file that has expired by its clock, which may be wrong after a boot.
+const asideAtLeast = 10 * time.Minute
+
 // keepAside returns the name of the file that is set aside, if there is one, and removes that file when it expires.
 func (r *restart) keepAside() string {
-	name, left := r.m.Folder.Aside()
+	m := r.m // so that the goroutine does not keep the image
+	name, left := m.Folder.Aside()
 	if name == "" {
 		return ""
 	}
-	m := r.m                               // and not the image
+	left = max(left, asideAtLeast)
+	m.Log.Warn("cluster: an unused file is set aside: a later start with -data-override (Config.DataOverride) and its name "+
+		"brings its entries back, once, and may undo deletions since then", "file", name, "for", left.Round(time.Minute))
 	m.Tasks.Go(func(ctx context.Context) { // ends with the file
-		if tasks.Sleep(ctx, left); ctx.Err() != nil {
+		for left > 0 && ctx.Err() == nil {
+			tasks.Sleep(ctx, left)
+			_, left = m.Folder.Aside()
+		}
+		if ctx.Err() != nil {
 			return
 		}
 		if err := m.Folder.RemoveAside(); err != nil {
@@ -220,18 +260,4 @@ func (r *restart) logUse(d datadir.Decision) {
 		without := datadir.Names(slices.Concat(d.Missing, d.Trusted))
 		r.m.Log.Warn("cluster: using the file without nodes that stopped with this one: their files are merged if they come", "nodes", strings.Join(without, ","))
 	}
-}
-
-func (r *restart) logFault(outcome Restart, usesAside bool) {
-	if f := outcome.Fault; f != nil && usesAside {
-		r.m.Log.Warn("cluster: the entries of the last run are not restored: "+f.Why, "cause", string(f.Cause))
-	} else if f != nil {
-		r.m.Log.Warn("cluster: starting without saved entries: "+f.Why, "cause", string(f.Cause))
-	}
-	if outcome.Aside == "" {
-		return
-	}
-	_, left := r.m.Folder.Aside()
-	r.m.Log.Warn("cluster: an unused file is set aside: a later start with -data-override (Config.DataOverride) and its name "+
-		"brings its entries back, once, and may undo deletions since then", "file", outcome.Aside, "for", left.Round(time.Minute))
 }

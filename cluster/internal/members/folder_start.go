@@ -36,14 +36,15 @@ type Waiting struct {
 
 // restart is the state of openWithFolder. Only that goroutine uses it.
 type restart struct {
-	m        *Members
-	restarts *Restarts
-	image    *datadir.Image
-	waiting  Waiting // as last reported
-	searched time.Duration
-	informed bool           // members that serve have told all that they know
-	missed   datadir.Missed // the listings of the nodes that have served since the file was made
-	keepers  []protocol.Member
+	m              *Members
+	restarts       *Restarts
+	image          *datadir.Image
+	waiting        Waiting // as last reported
+	searched       time.Duration
+	overridesAside bool           // an operator brings back a file, and accepts that missing nodes may have served
+	informed       bool           // members that serve have told all that they know
+	missed         datadir.Missed // the listings of the nodes that have served since the file was made
+	keepers        []protocol.Member
 }
 
 // hasFile reports whether this node has a file that may yet be used.
@@ -63,6 +64,7 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 		return false, nil
 	}
 	r := &restart{m: rs.m, restarts: rs}
+	r.overridesAside = rs.m.Folder.NamesAside()
 	defer r.report(Waiting{})
 	prepared := rs.m.Active() > 0 && !rs.hasFile()
 	for ctx.Err() == nil {
@@ -168,7 +170,7 @@ func (r *restart) waitLeft() time.Duration {
 
 // staysTrusted reports whether the file will still be young enough for a decision at the end of the wait.
 func (r *restart) staysTrusted(d datadir.Decision) bool {
-	return len(d.Trusted) == 0 || r.m.Folder.Age()+r.waitLeft() < r.m.DataTrust
+	return len(d.Trusted) == 0 || r.overridesAside || r.m.Folder.Age()+r.waitLeft() < r.m.DataTrust
 }
 
 // decide takes the next step, and changes the phase under the same lock under which other nodes are answered.
@@ -201,7 +203,7 @@ func (r *restart) decide(answered map[protocol.Member]bool) datadir.Decision {
 
 // situation returns what this node knows after a round of questions. Members.mu is held.
 func (r *restart) situation(answered map[protocol.Member]bool) datadir.Situation {
-	s := datadir.Situation{Me: &r.restarts.status, Trusts: r.m.Folder.Age() < r.m.DataTrust, Fence: r.m.Fence}
+	s := datadir.Situation{Me: &r.restarts.status, Trusts: r.m.Folder.Age() < r.m.DataTrust || r.overridesAside, Fence: r.m.Fence}
 	for id, h := range r.restarts.heard {
 		if answered[id] {
 			s.Others = append(s.Others, h.Status)

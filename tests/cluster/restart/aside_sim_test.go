@@ -146,17 +146,23 @@ var fileStories = map[string]story{
 	"the first secret":            withOtherSecret("", oneSecret, oneSecret),
 	"the files of a cluster are brought back": {3, nil, func(s *site, m ...*machine) {
 		s.filled(m...)
-		s.must(m[0].cache().Set(ctx, "brief", "x", cluster.TTL(time.Hour)))
+		s.must(m[0].cache().Set(ctx, "brief", "x", cluster.TTL(5*time.Minute)))
 		s.stop(m...)
 		s.start(m[:2]...)
 		s.has(0, m[0])
-		time.Sleep(time.Hour)
+		s.must(m[0].cache().Set(ctx, "since", "x"))
+		time.Sleep(5 * time.Minute) // the next files still need c
 		m[0].change, m[1].change = overriding(s.aside(m[0])), overriding(s.aside(m[1]))
 		s.stop(m[:2]...)
 		s.start(m[:2]...)
 		s.has(keys, m[:2]...)
 		if s.get(m[0], "brief") != "" {
 			s.Errorf("the time to live has not run while the file was set aside")
+		}
+		s.stop(m[:2]...)
+		s.start(m[:2]...) // c is not needed any more
+		if s.has(keys, m[0]); s.get(m[0], "since") == "" {
+			s.Errorf("a value that was stored since is lost")
 		}
 	}},
 	"a file is brought back into a running cluster": {2, nil, func(s *site, m ...*machine) {
@@ -167,6 +173,60 @@ var fileStories = map[string]story{
 		m[1].change = overriding(s.aside(m[1]))
 		s.stop(m[1])
 		s.start(m[1])
+		s.has(keys, m...)
+	}},
+	"a later file replaces a larger one, but not at once": {2, nil, func(s *site, m ...*machine) {
+		s.filled(m...)
+		s.stop(m...)
+		s.start(m[0])
+		first := s.aside(m[0])
+		s.stop(m[0])
+		s.start(m[0])
+		if s.aside(m[0]) != first {
+			s.Errorf("the file of a short run has replaced the good one")
+		}
+		s.start(m[1])
+		time.Sleep(time.Hour)
+		s.stop(m...)
+		s.start(m[0])
+		if s.aside(m[0]) == first || len(s.filesAside(m[0])) != 1 {
+			s.Errorf("the folder has %q", s.filesAside(m[0]))
+		}
+	}},
+	"the clock is ahead at the boot": {1, nil, func(s *site, all ...*machine) {
+		m := all[0]
+		s.filled(m)
+		s.stop(m)
+		m.change = func(c *cluster.Config) {
+			harness.Env(c).Wall = func() time.Time { return time.Now().Add(48 * time.Hour) }
+		}
+		s.start(m)
+		m.change = overriding(s.aside(m))
+		kill(m)
+		s.start(m)
+		s.has(keys, m)
+	}},
+	"an override with the wrong secret has no effect": {1, nil, func(s *site, all ...*machine) {
+		m := all[0]
+		m.change = harness.WithSecret(oneSecret)
+		s.filled(m)
+		s.stop(m)
+		m.change = harness.WithSecret(otherSecret)
+		s.start(m)
+		file := s.aside(m)
+		s.stop(m)
+		m.change = both(m.change, overriding(file))
+		s.start(m)
+		if st := m.node().Stats(); st.NotRestored != "foreign" || st.FileAside != file {
+			s.Errorf("it reports %q, and the file %q", st.NotRestored, st.FileAside)
+		}
+	}},
+	"a folder has moved, and the old machine boots": {3, nil, func(s *site, m ...*machine) {
+		s.filled(m[:2]...)
+		s.stop(m[:2]...)
+		s.copyFolder(m[2], m[0])
+		s.start(m[1:]...)
+		s.start(m[0])
 		s.has(keys, m...)
 	}},
 	"the file is removed when it expires": {1, func(c *cluster.Config) { c.DataMaxAge = time.Hour }, func(s *site, all ...*machine) {

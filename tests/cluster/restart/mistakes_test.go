@@ -37,11 +37,12 @@ func TestSimStoriesNeedRulesOfFolders(t *testing.T) {
 	for mistake, x := range map[string]story{
 		"ignores-lost-run":       lateStories["a node has crashed in between, and serves again"],
 		"trusts-lost-node":       lateStories["the missing node was not seen to stop"],
-		"merges-unexpected":      lateStories["a member crashes before the late node comes"],
+		"merges-unexpected":      strictStories["a node that was cut off comes back to a serving cluster"],
 		"expects-after-crash":    lateStories["a member crashes before the late node comes"],
 		"merges-without-keeper":  lateStories["the other crashes as the late node comes"],
 		"lists-beside-late-node": lateStories["a user's sessions are ended just as the late node comes"],
 		"forgets-expired":        lateStories["a new value expires before the late node comes"],
+		"supersedes-dropped":     strictStories["the same, and they have little time"],
 		"counts-any-file":        strictStories["not with a file of an earlier table"],
 		"hands-over-at-once":     stopStories["three are 80 % full, 1 s apart"],
 		"leaves-by-itself":       stopStories["each node saves the copies that it had"],

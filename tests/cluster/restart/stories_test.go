@@ -128,3 +128,31 @@ func (s *site) fillLarge(m *machine, count int) (check func(*machine)) {
 	check(m)
 	return check
 }
+
+func noFolder(c *cluster.Config) { c.DataDir = "" }
+
+// stopCutOff cuts the first machine off and stops it, so that it saves while the others go on.
+func (s *site) stopCutOff(how sim.Cut, m []*machine) {
+	s.cutOff(how, m[:1], m[1:]...)
+	s.agreed(m[0])
+	s.agreed(m[1:]...)
+	s.stop(m[0])
+	time.Sleep(20 * time.Second) // for its leases
+	s.Net.Heal()
+}
+
+// replaceBriefly gives the first keys of fill new values, and waits until these have expired.
+func (s *site) replaceBriefly(m *machine, count int) {
+	for i := range count {
+		item, _ := m.cache().Read(ctx, key(i)) // a miss has a version too
+		s.must(m.cache().SetIf(ctx, key(i), "brief", item.Version, cluster.TTL(time.Second)))
+	}
+	time.Sleep(time.Minute)
+}
+
+// tagFirst gives the first keys of fill a tag.
+func (s *site) tagFirst(m *machine, count int, tag string) {
+	for i := range count {
+		s.must(m.cache().Set(ctx, key(i), key(i), cluster.Tags(tag)))
+	}
+}

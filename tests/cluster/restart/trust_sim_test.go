@@ -1,6 +1,7 @@
 package restart
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"testing"
@@ -79,6 +80,9 @@ var lateStories = map[string]story{
 		s.stop(m[1])
 		s.start(m[1])
 		s.has(keys, m[1])
+		if missing := m[1].node().Stats().FilesMissing; len(missing) > 0 {
+			s.Errorf("b misses the files of %q", missing)
+		}
 	}},
 	"the node that has handed everything over is first": {2, trusting, func(s *site, m ...*machine) {
 		s.filled(m...)
@@ -125,11 +129,7 @@ var lateStories = map[string]story{
 		s.filled(m...)
 		s.stop(m...)
 		s.start(m[0])
-		for i := range 20 {
-			item, _ := m[0].cache().Read(ctx, key(i)) // a miss has a version too
-			s.must(m[0].cache().SetIf(ctx, key(i), "brief", item.Version, cluster.TTL(time.Second)))
-		}
-		time.Sleep(time.Minute)
+		s.replaceBriefly(m[0], 20)
 		s.start(m[1])
 		s.hasAllBut(20, m...)
 	}},
@@ -153,9 +153,7 @@ var lateStories = map[string]story{
 	}},
 	"a user's sessions are ended just as the late node comes": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
-		for i := range 20 {
-			s.must(m[0].cache().Set(ctx, key(i), key(i), cluster.Tags("ada")))
-		}
+		s.tagFirst(m[0], 20, "ada")
 		s.stop(m...)
 		s.start(m[0])
 		var ended error
@@ -223,6 +221,74 @@ var lateStories = map[string]story{
 		s.lacks(100, m...)
 		s.without(m[2], "outdated", "serves already")
 	}},
+	"the missing node has handed over to one that crashed": {3, trusting, func(s *site, m ...*machine) {
+		s.filled(m[:2]...)
+		s.stop(m[:2]...)
+		s.start(m[1])
+		s.start(m[2])
+		s.remove(m[1], 20)
+		s.stop(m[1])
+		kill(m[2])
+		s.start(m[0])
+		s.start(m[1])
+		s.lacks(20, m[0])
+	}},
+	"a member without a folder comes and goes": {3, both(trusting, noBackups), func(s *site, m ...*machine) {
+		m[2].change = noFolder
+		s.filled(m[:2]...)
+		s.stop(m[:2]...)
+		s.start(m[0])
+		s.start(m[2])
+		s.replaceBriefly(m[0], 50)
+		s.stop(m[2])
+		s.start(m[1])
+		s.lacks(50, m[0])
+	}},
+	"the late node dies before it has served": {2, trusting, func(s *site, m ...*machine) {
+		s.filled(m...)
+		s.stop(m...)
+		s.start(m[0])
+		voids := false
+		m[1].disk = func(step string) error {
+			voids = voids || step == "remove entries"
+			if voids && step == "sync" {
+				return m[1].run.Load().die()
+			}
+			return nil
+		}
+		<-m[1].begin().started
+		kill(m[1])
+		m[1].disk = nil
+		s.start(m[1])
+		s.has(keys, m...)
+	}},
+	"other keys were deleted long before the late node comes": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
+		s.filled(m...)
+		s.stop(m...)
+		s.start(m[0])
+		for i := range 1000 {
+			s.must(m[0].cache().Delete(ctx, fmt.Sprint("other", i)))
+		}
+		time.Sleep(time.Hour)
+		if st := m[0].node().Stats(); st.SlotsLost > 0 || !slices.Equal(st.FilesMissing, []string{"b"}) {
+			s.Errorf("a reports %d lost slots, and misses the files of %q", st.SlotsLost, st.FilesMissing)
+		}
+		s.start(m[1])
+		s.has(keys, m...)
+		if st := m[0].node().Stats(); st.SlotsLost > 0 || len(st.FilesMissing) > 0 {
+			s.Errorf("a reports %d lost slots, and misses the files of %q", st.SlotsLost, st.FilesMissing)
+		}
+	}},
+	"the late node has lost its file": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
+		s.filled(m...)
+		s.stop(m...)
+		s.start(m[0])
+		s.must(os.RemoveAll(m[1].dir))
+		s.start(m[1])
+		if st := m[0].node().Stats(); st.SlotsLost == 0 || len(st.FilesMissing) > 0 {
+			s.Errorf("a reports %d lost slots, and misses the files of %q", st.SlotsLost, st.FilesMissing)
+		}
+	}},
 	"the other crashes as the late node comes": {2, trusting, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stop(m...)
@@ -250,92 +316,4 @@ func endSessions(m *machine, user string) error {
 		found = append(found, k)
 	}
 	return m.cache().Delete(ctx, found...)
-}
-
-func TestSimFilesWithoutTrust(t *testing.T) { tellAll(t, strictStories) }
-
-func networkGoesFirst(how sim.Cut) func(s *site, m ...*machine) {
-	return func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.remove(m[0], 20)
-		s.cutAll(how)
-		time.Sleep(300 * time.Millisecond)
-		each(0, m, func(m *machine) { _ = m.leave() }) // with an error if it has not dropped the others yet
-		s.Net.Heal()
-		s.start(m...)
-		s.agreed(m...)
-		s.hasAllBut(20, m...)
-		s.noTrouble(m...)
-	}
-}
-
-var strictStories = map[string]story{
-	"the network goes before the nodes": {3, nil, networkGoesFirst(sim.BlackHole)},
-	"the same with the fence":           {3, fenced, networkGoesFirst(sim.BlackHole)},
-	"the same, and it rejects":          {3, nil, networkGoesFirst(sim.Refuse)},
-	"both sides of a partition have deleted": {3, nil, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.cutOff(sim.BlackHole, m[:1], m[1:]...)
-		s.agreed(m[0])
-		s.agreed(m[1:]...)
-		s.remove(m[0], 10)
-		for i := 10; i < 20; i++ {
-			s.must(m[1].cache().Delete(ctx, key(i)))
-		}
-		s.stop(m[1]) // and one side has had a rolling restart
-		s.start(m[1])
-		s.stop(m...)
-		s.Net.Heal()
-		s.start(m...)
-		s.hasAllBut(20, m...)
-	}},
-	"one of three is killed during the stop": {3, nil, func(s *site, m ...*machine) {
-		s.filled(m...)
-		time.AfterFunc(500*time.Millisecond, func() { _ = m[2].run.Load().die() })
-		s.stop(m[:2]...)
-		kill(m[2])
-		s.start(m...)
-		s.has(keys, m...)
-	}},
-	"a majority is enough with the fence": {3, fenced, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stopApart(300*time.Millisecond, m...)
-		if took := s.start(m[:2]...); took > 10*time.Second {
-			s.Errorf("they have waited for %v", took)
-		}
-		s.agreed(m[:2]...)
-		s.remove(m[0], 20)
-		s.hasAllBut(20, m[:2]...)
-		s.start(m[2])
-		s.agreed(m...)
-		s.hasAllBut(20, m...)
-		s.noTrouble(m...)
-	}},
-	"not with a file of an earlier table": {3, both(fenced, noBackups), func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.cutOff(sim.BlackHole, m[:1], m[1:]...)
-		s.agreed(m[1:]...)
-		s.remove(m[1], 100)
-		each(0, m, func(m *machine) { _ = m.leave() })
-		s.Net.Heal()
-		s.start(m[:2]...)
-		s.agreed(m[:2]...)
-		s.lacks(100, m[0])
-	}},
-	"a node comes back with an empty folder just before the stop": {3, nil, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m[2])
-		s.must(os.RemoveAll(m[2].dir))
-		s.start(m[2])
-		s.stop(m...)
-		s.start(m...)
-		s.has(keys, m...)
-	}},
-	"the nodes start in another order, and with other names": {2, nil, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stop(m...)
-		m[0].name, m[1].name = "x", "y"
-		s.start(slices.Concat(m[1:], m[:1])...)
-		s.has(keys, m...)
-	}},
 }
