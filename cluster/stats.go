@@ -161,6 +161,9 @@ type Stats struct {
 	NotRestoredWhy string `json:"not_restored_why,omitempty"`
 	// FileAside names the unused file that the folder keeps, for Config.DataOverride. It is empty if there is none.
 	FileAside string `json:"file_aside,omitempty"`
+	// FilesMissing names the nodes whose files this node serves without, and will merge when they come. Until then,
+	// entries that only they have are misses, and their slots do not count in SlotsLost.
+	FilesMissing []string `json:"files_missing,omitempty"`
 	// RestoreFailed says that entries may be missing because of NotRestored. It is false for a node that
 	// has crashed and joined a cluster that kept serving, because the backups had its entries.
 	RestoreFailed bool `json:"restore_failed"`
@@ -180,7 +183,7 @@ func (n *Node) Stats() Stats {
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
 		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead.Load(),
 		Traffic: traffic(parts), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
-		BackupsWanted: v.Backups, SlotsWithoutBackup: parts.Members.WithoutBackup(v), SlotsLost: parts.Slots.LostAllCopies(),
+		BackupsWanted: v.Backups, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
 		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence,
 	}
 	restart := parts.Members.Restarts.Outcome()
@@ -190,7 +193,7 @@ func (n *Node) Stats() Stats {
 		s.RestoreFailed = restart.Fault.Cause != datadir.Crashed || !restart.Joined
 	}
 	s.Pauses, _ = parts.Authority.Stops()
-	s.FileAside = restart.Aside
+	s.FileAside, s.FilesMissing, s.SlotsLost = restart.Aside, restart.FilesMissing, restart.SlotsLost
 	s.Client, s.Clients = parts.Config.Client, parts.Members.Clients.Count()
 	if parts.Clock.Uptime() < parts.Leases.Held() {
 		s.SlotsReadable = parts.Slots.Backed()
