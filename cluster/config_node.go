@@ -52,7 +52,7 @@ func (c Config) forNode() node.Config {
 		Observer:       observerForNode(c.Observer),
 		HandleTimeout:  DefaultLoadTimeout,
 		Errors:         errorTypes,
-		Env:            *node.Of(&c),
+		Env:            *node.Of(&c.seams),
 	}
 	if report := c.OnDataWait; report != nil {
 		cfg.OnDataWait = func(w node.DataWaiting) { report(DataWaiting(w)) }
