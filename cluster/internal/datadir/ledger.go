@@ -111,18 +111,16 @@ func (l *Ledger) Trust(needs []Need, version, era uint64, now time.Duration) {
 
 // Lost notes that a member is gone without a goodbye. It may have had the only record of a deletion, so no file of an
 // earlier stop is safe any more. The member itself may have saved, like one side of a partition.
-func (l *Ledger) Lost(x Need, now time.Duration) {
+func (l *Ledger) Lost(x Need, era uint64, now time.Duration) {
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return x.Absence.lacksFile() })
 	if x.Folder != anyFolder {
-		l.Expect([]Need{x}, CutOff, now)
+		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: CutOff, Era: era, For: LostFor}, now)
 	}
 }
 
-// Left notes that a member has said goodbye.
+// Left notes that a member with a folder has said goodbye.
 func (l *Ledger) Left(x Need, now time.Duration) {
-	if x.Folder != anyFolder {
-		l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: Departed, For: NeededFor}, now)
-	}
+	l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: Departed, For: NeededFor}, now)
 }
 
 // ExpectOnly stops expecting all other files, because the memory lacks deletions for them.

@@ -22,7 +22,7 @@ func TestLedgerExpects(t *testing.T) {
 		"it has come":              {func(l *Ledger) { l.Member(need("b", 2, MayServe)) }, nil},
 		"its name is taken":        {func(l *Ledger) { l.Member(Need{Name: "b", Folder: 7}) }, nil},
 		"a day later":              {func(l *Ledger) { l.Prune(LostFor) }, nil},
-		"another member is lost":   {func(l *Ledger) { l.Lost(c, 0) }, []string{"c"}},
+		"another member is lost":   {func(l *Ledger) { l.Lost(c, 1, 0) }, []string{"c"}},
 		"a member expects it too":  {func(l *Ledger) { l.Meet(other(Late, b, c), 0) }, []string{"b"}},
 		"a member does not":        {func(l *Ledger) { l.Meet(other(Late, c), 0) }, nil},
 		"this node expects anyone": {func(l *Ledger) { l.ExpectAny(1, 0, time.Minute); l.Meet(other(Late, b, c), 0); l.Prune(time.Hour) }, []string{"b", "c"}},

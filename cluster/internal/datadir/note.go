@@ -3,6 +3,7 @@ package datadir
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -76,9 +77,15 @@ func (n *Note) MayHaveFile(need Need) bool {
 	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == need.Folder && x.Absence != Departed })
 }
 
-// WasCutOff reports whether other runs may have served while this one did, so that their listings have its era.
-func (n *Note) WasCutOff() bool {
-	return slices.ContainsFunc(n.Needs, func(x Need) bool { return x.Fate != Stopped })
+// Missed returns the listings that another memory has answered without the entries of this note's file.
+func (n *Note) Missed(by *History) *Missed {
+	missed := &Missed{Listings: by.Listed, Era: n.Era, Version: math.MaxUint64}
+	for _, x := range by.Expected {
+		if x.Folder == n.Folder && x.Era != 0 { // they have parted before the stop
+			missed.Era = x.Era
+		}
+	}
+	return missed
 }
 
 func appendNumbers(b []byte, numbers ...uint64) []byte {

@@ -215,10 +215,14 @@ func (rs *Restarts) applyToFolder(e *roster.Effects) {
 	now := rs.m.Clock.Uptime()
 	for _, d := range e.Departed {
 		run := datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}
-		if d.Left {
+		switch {
+		case !d.Left:
+			rs.ledger.Lost(run, rs.status.Era, now)
+			rs.status.Era++
+		case d.Folder != 0 && rs.m.roster.Self().State >= roster.Leaving: // it has stopped together with this node
+			rs.ledger.Expect([]datadir.Need{run}, datadir.CutOff, now)
+		case d.Folder != 0:
 			rs.ledger.Left(run, now)
-		} else {
-			rs.ledger.Lost(run, now)
 		}
 	}
 	if e.Forget { // only the members from before the pause have the deletions that this node drops

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -103,13 +102,9 @@ func (r *restart) useFile(d datadir.Decision, others []datadir.Status, now time.
 	withFiles := slices.DeleteFunc(slices.Clone(d.Missing), func(x datadir.Need) bool { return !found.MayHaveFile(x) })
 	rs.ledger.Expect(withFiles, datadir.Late, now)
 	rs.ledger.Trust(d.Trusted, rs.restoredAt, found.Era, now)
-	r.missed = datadir.Missed{Era: found.Era, Version: math.MaxUint64}
-	if found.WasCutOff() {
-		r.missed.Era = 0
-	}
 	for i := range others {
 		if o := &others[i]; slices.Contains(d.Keepers, o.Folder) {
-			r.missed.Merge(&o.Listed)
+			r.missed = append(r.missed, found.Missed(&o.History))
 			if o.Phase != datadir.Going { // a node that is still joining has nothing yet
 				r.keepers = append(r.keepers, o.ID)
 			}
@@ -141,7 +136,9 @@ func (r *restart) open(ctx context.Context, d datadir.Decision) error {
 	}
 	if r.image != nil {
 		r.logUse(d)
-		r.restarts.dropMissed(&r.missed)
+		for _, missed := range r.missed {
+			r.restarts.dropMissed(missed)
+		}
 	}
 	unused := r.restarts.Outcome().Fault
 	usesAside, unreadable := r.loadAside(ctx)

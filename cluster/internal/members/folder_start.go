@@ -41,9 +41,9 @@ type restart struct {
 	image          *datadir.Image
 	waiting        Waiting // as last reported
 	searched       time.Duration
-	overridesAside bool           // an operator brings back a file, and accepts that missing nodes may have served
-	informed       bool           // members that serve have told all that they know
-	missed         datadir.Missed // the listings of the nodes that have served since the file was made
+	overridesAside bool              // an operator brings back a file, and accepts that missing nodes may have served
+	informed       bool              // members that serve have told all that they know
+	missed         []*datadir.Missed // the listings of the nodes that have served since the file was made
 	keepers        []protocol.Member
 }
 
