@@ -29,16 +29,41 @@ func Decode(text string) string {
 // space, or the end-of-file mark of DOS.
 func Blank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) || r == '\x1a' }
 
+// quotePairs are the opening quotes, each with its closing one.
+var quotePairs = [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}, {"‘", "’"}}
+
 // Trim removes blanks around a value, and a pair of quotes. Docker's --env-file keeps both.
 func Trim(value string) string {
 	value = strings.TrimFunc(value, Blank)
-	for _, quotes := range [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}, {"‘", "’"}} {
+	for _, quotes := range quotePairs {
 		rest, opens := strings.CutPrefix(value, quotes[0])
 		if inner, closes := strings.CutSuffix(rest, quotes[1]); opens && closes {
 			return strings.TrimFunc(inner, Blank)
 		}
 	}
 	return value
+}
+
+// OpensQuote reports whether a value begins with a quote that it never closes.
+func OpensQuote(value string) bool {
+	value = strings.TrimFunc(value, Blank)
+	for _, quotes := range quotePairs {
+		if rest, opens := strings.CutPrefix(value, quotes[0]); opens {
+			return !strings.Contains(rest, quotes[1])
+		}
+	}
+	return false
+}
+
+// HasLoneQuote reports whether a value begins or ends with a quote that has no partner.
+func HasLoneQuote(value string) bool {
+	value = strings.TrimFunc(value, Blank)
+	for _, quotes := range quotePairs {
+		if rest, closes := strings.CutSuffix(value, quotes[1]); closes && !strings.Contains(rest, quotes[0]) {
+			return true
+		}
+	}
+	return OpensQuote(value)
 }
 
 // List splits a list at blanks, commas and semicolons. It ignores quotes and empty entries.

@@ -26,6 +26,7 @@ type config struct {
 	program            Program
 	redis              redisConfig
 	leaveWithStdin     bool
+	loneQuotes         []string // the flags and variables that have a quote at only one end
 }
 
 // memoryPerValue is the least -memory for each byte of a raised -max-value. Writes that wait for their backups may take an eighth of it.
@@ -69,6 +70,10 @@ func (prog Program) parseConfig(args []string, env func(string) string) (config,
 		if err := o.take(from, values...); err != nil {
 			return config{}, err
 		}
+		c.noteLoneQuote(from, values...)
+	}
+	for _, name := range prog.secretVariables() {
+		c.noteLoneQuote(name, env(name))
 	}
 	if err := prog.checkSecretVariables(env); err != nil {
 		return config{}, err

@@ -46,7 +46,7 @@ func (c *config) options() []option {
 		{"min-members", "1", "how many members, with this one, /readyz needs to answer 200", number(&c.MinMembers, 1, cluster.MaxFence)},
 		{"request-timeout", cluster.DefaultRequestTimeout.String(), "how long a call may take; the same on all nodes", duration(&c.RequestTimeout, time.Millisecond, time.Hour)},
 		{"leave-timeout", "10s", "how long the node may take to hand its entries over and leave; a save into -data-dir may take longer", duration(&c.leaveTimeout, time.Millisecond, time.Hour)},
-		{"data-dir", "", "folder of this node alone, in which it keeps its entries across an orderly stop of all nodes", fileName(&c.DataDir)},
+		{"data-dir", "", "folder of this node alone, in which it keeps its entries across an orderly stop of all nodes", folderName(&c.DataDir)},
 		{"data-wait", "1m", "how long the node waits at its start for the nodes that stopped with it; then it serves without its saved entries, unless -data-trust allows them", duration(&c.DataWait, time.Millisecond, 24*time.Hour)},
 		{"data-trust", "0", "for how long after a stop the nodes serve with their saved entries although a node that stopped with them is missing; 0 or off for never", duration(&c.DataTrust, 0, 365*24*time.Hour)},
 		{"data-max-age", "24h", "how old saved entries may be", duration(&c.DataMaxAge, time.Second, 365*24*time.Hour)},

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -59,16 +60,21 @@ func (r *redisConfig) setAddr(v string) (err error) {
 	case credentials.MatchString(v):
 		return errRedisUserInfo
 	case socket != nil && socket[1] != "":
-		r.addr = unixScheme + socket[1]
+		r.addr, err = socketAddr(socket[1])
 	case tcp != nil:
 		r.wantsTLS = tcp[1] != ""
 		r.addr, err = hostPort(tcp[2], true)
 	case isPath(v):
-		r.addr = unixScheme + v
+		r.addr, err = socketAddr(v)
 	default:
 		r.addr, err = hostPort(v, false)
 	}
 	return err
+}
+
+func socketAddr(path string) (string, error) {
+	path, err := expandHome(path)
+	return unixScheme + path, err
 }
 
 func isPath(v string) bool {
@@ -117,12 +123,20 @@ func (r *listFlag) Set(v string) error {
 	return nil
 }
 
+// errQuotedPrefix refuses a pattern that would match no session, and so protect none.
+var errQuotedPrefix = errors.New(`the prefix begins with a quote: a closing quote is probably missing; ` +
+	`if the keys do begin with one, want a JSON list like ["\"sess:*=logins"]`)
+
 // patterns takes patterns in their text form.
 func patterns(to *[]redisfront.Pattern) func(string) error {
 	return func(v string) error {
 		texts := splitPatterns(v)
+		isJSON := json.Valid([]byte(typed.Trim(v)))
 		for i, text := range texts {
 			p, err := redisfront.ParsePattern(text)
+			if err == nil && !isJSON && typed.OpensQuote(p.Match) {
+				err = errQuotedPrefix
+			}
 			if err != nil && len(texts) > 1 {
 				err = fmt.Errorf("pattern %d of %d: %w", i+1, len(texts), err)
 			}

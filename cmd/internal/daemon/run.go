@@ -70,6 +70,7 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	log := cfg.logger(stderr)
 	prog.warnOfVariables(log, os.Environ(), env)
 	cfg.warnOfNames(log)
+	cfg.warnOfSlips(log)
 	systemd := newNotifier(cfg, env, log)
 	if cfg.hasFolder() {
 		systemd.extendTimeout(cfg.DataWait + cfg.diskTime())

@@ -48,14 +48,14 @@ func firstOf(to *string) func(string) error {
 
 func unprintable(r rune) bool { return !unicode.IsPrint(r) }
 
-// fileName takes the name of a file. It keeps blanks and quotes if that file exists.
+// fileName takes the name of a file. It keeps blanks and quotes if that file exists. A leading ~ is the home folder.
 func fileName(to *string) func(string) error {
-	return func(v string) error {
+	return func(v string) (err error) {
 		if _, err := os.Stat(v); err != nil {
 			v = typed.Trim(v)
 		}
-		*to = v
-		return nil
+		*to, err = expandHome(v)
+		return err
 	}
 }
 

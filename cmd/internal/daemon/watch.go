@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,7 +22,9 @@ func (prog Program) runStatus(ctx context.Context, args []string, env func(strin
 		return status
 	}
 	cfg := config{token: env(tokenVariable)}
-	_ = fileName(&cfg.tokenFile)(*tokenFile) // it takes any text
+	if err := fileName(&cfg.tokenFile)(*tokenFile); err != nil {
+		return fs.fail(stderr, fmt.Errorf("-%s: %w", tokenFlag, err))
+	}
 	token, err := cfg.readToken()
 	if err != nil {
 		return fs.fail(stderr, err)
@@ -51,8 +55,13 @@ func (prog Program) runStatus(ctx context.Context, args []string, env func(strin
 // readStatus gets the text from a node.
 func readStatus(ctx context.Context, at, token string) (string, error) {
 	code, body, err := fetch(ctx, http.DefaultClient, at, "/status", token)
-	if err == nil && code != http.StatusOK {
-		err = fmt.Errorf("%s answered %d %s: %.200s", at, code, http.StatusText(code), body)
+	if err != nil || code == http.StatusOK {
+		return string(body), err
 	}
-	return string(body), err
+	var said problem
+	_ = json.Unmarshal(body, &said) // what is no JSON leaves it empty
+	if code == http.StatusServiceUnavailable && strings.HasPrefix(said.Message, startingMessage(nil)) {
+		return "", errors.New("the node is starting, and has no status yet: ask again in a few seconds")
+	}
+	return "", fmt.Errorf("%s answered %d %s: %.200s", at, code, http.StatusText(code), body)
 }
