@@ -6,12 +6,14 @@ import (
 	"flag"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/browser"
 	"github.com/peercache/peercache/tests/tools/fleet"
 
@@ -82,6 +84,25 @@ func TestBrowser(t *testing.T) {
 	for _, url := range requests {
 		if !strings.HasPrefix(url, home) && !strings.HasPrefix(url, "data:") {
 			t.Errorf("the page has asked for %s", url)
+		}
+	}
+}
+
+func TestFlagStaysOnOneLine(t *testing.T) {
+	slow.Long(t)
+	slow.Programs(t)
+	server := httptest.NewServer(Waiting("a", cluster.DataWaiting{Nodes: []string{"b"}, File: someFile}))
+	defer server.Close()
+	b := browser.Start(t)
+	b.Open(server.URL + "/")
+	const flags = `[...document.querySelectorAll('#headline .advice span')]`
+	b.Await(time.Minute, flags+`.some(e => e.textContent === '-data-override')`)
+	for width := 320; width <= 420; width += 10 {
+		b.Look(width, false)
+		var broken []string
+		b.Eval(flags+`.filter(e => e.getClientRects().length > 1).map(e => e.textContent)`, &broken)
+		if len(broken) > 0 {
+			t.Errorf("on a screen of %d pixels, a line breaks within %q", width, broken)
 		}
 	}
 }

@@ -24,6 +24,7 @@ func (s *state) troubles(r *recent, members map[string]*member) []verdict {
 	list := slices.Concat(
 		s.ofLosses(r),
 		s.ofFiles(r, members),
+		s.ofLateFiles(members),
 		s.ofEvictions(r, members),
 		s.ofCopies(r, members),
 		s.ofPatterns(members),

@@ -31,6 +31,8 @@ type health struct {
 	CountsCopies bool        `json:"counts_copies,omitempty"` // the rows of Caches have CopiesMissing
 	PausedAt     int64       `json:"paused_at,omitempty"`     // when the last pause of the process was over
 	Unused       *unusedFile `json:"unused,omitempty"`
+	Restored     bool        `json:"restored,omitempty"`      // the node has got entries from its file
+	FilesMissing []string    `json:"files_missing,omitempty"` // see cluster.Stats
 }
 
 const maxFailures = 10
@@ -69,7 +71,7 @@ func (r *recorder) health(s *cluster.Stats, notReady error) *health {
 	h := &health{
 		Run: t.started.UnixMicro(), Started: millis(t.started), LostAt: millis(t.lostAt),
 		WasUnready: r.readiness.why, UnreadyAt: millis(r.readiness.at),
-		CountsCopies: true, PausedAt: millis(t.pausedAt),
+		CountsCopies: true, PausedAt: millis(t.pausedAt), Restored: s.Restored > 0,
 	}
 	if s.RestoreFailed {
 		h.Unused = &unusedFile{Cause: s.NotRestored, Why: s.NotRestoredWhy, Aside: s.FileAside}

@@ -106,9 +106,13 @@ func (g gap) String() string {
 // ofCopies tells of the protected caches that a crash would take entries from, or may have.
 func (s *state) ofCopies(r *recent, members map[string]*member) (list []verdict) {
 	if g := s.gapOf(members, r.isProtected); len(g.nodes) > 0 {
-		caches, _ := largestFirst(g.caches)
+		caches, missing := largestFirst(g.caches)
+		text := g.String()
+		if evictions := r.total(evictedProtected); evictions > 0 && evictions != uint64(missing) {
+			text += " That is what is missing now, while the evictions are those of the last 15 minutes."
+		}
 		list = append(list, verdict{
-			Level: "bad", Title: "A crash could lose entries of " + few(caches), Text: g.String(),
+			Level: "bad", Title: "A crash could lose entries of " + few(caches), Text: text,
 			Advice: raiseMemory + " on " + few(g.nodes) + ". Until then, stop no other node.",
 		})
 	}
@@ -133,8 +137,10 @@ func (r *recent) isProtected(cache string) bool { return r.caches[cache].Protect
 func (s *state) safetyOfCopies(r *recent, members map[string]*member) verdict {
 	if g := s.gapOf(members, func(string) bool { return true }); len(g.nodes) > 0 {
 		v := verdict{Level: "off", Title: "Not every entry has its backups", Text: g.String() + " A crash of the nodes that hold them would lose them."}
-		if len(s.gapOf(members, r.isProtected).nodes) > 0 {
+		if len(s.gapOf(members, r.isProtected).nodes) > 0 { // ofCopies gives the number
+			caches, _ := largestFirst(g.caches)
 			v.Level = "bad"
+			v.Text = "No node may crash now, because that could lose entries of " + few(caches) + "."
 		}
 		return v
 	}

@@ -53,7 +53,8 @@ func testFullNodeWithSessions(t *harness.Bubble) {
 	harness.Eventually(t, "an audit", func() bool { return log.Count("level=WARN", "a crash of another node", "cache=sessions") == 1 })
 	s = d.state(0)
 	if !s.says("bad", "A crash could lose entries of sessions") || s.Safety.Level != "bad" ||
-		!strings.Contains(s.Safety.Text, fmt.Sprintf("n3 had no room for a copy of about %d entries of sessions", evictions)) {
+		strings.Count(s.String(), "had no room") != 1 ||
+		!strings.Contains(s.String(), fmt.Sprintf("n3 had no room for a copy of about %d entries of sessions", evictions)) {
 		t.Errorf("after %d evictions it says:\n%s", evictions, s)
 	}
 
@@ -149,4 +150,13 @@ func testHandoverToAFullNode(t *harness.Bubble) {
 	}
 	await(t, d, "the loss", func(s *state) bool { return s.Headline.Title == fmt.Sprintf("%d evictions from sessions", lost) })
 	harness.Eventually(t, "a log line", func() bool { return log.Count("level=WARN", "loses entries", "cache=sessions") == 1 })
+}
+
+func TestMissingCopiesAreToldApartFromEvictions(t *testing.T) {
+	var sessions cluster.CacheStats
+	sessions.Protected, sessions.Evictions, sessions.CopiesMissing = true, 30, 70
+	got := statusOf(cluster.Stats{Caches: map[string]cluster.CacheStats{"sessions": sessions}})
+	if !strings.Contains(got, "about 70 entries of sessions. That is what is missing now") {
+		t.Errorf("it says:\n%s", got)
+	}
 }

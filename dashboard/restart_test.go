@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func TestUnusedFileIsTrouble(t *testing.T) {
 		{someFile, 0, "!!!  Saved entries were not restored on n2. n2 started 0 s ago without them (incomplete): c has not come."},
 		{someFile, 0, "start them again, n2 with -data-override " + someFile},
 		{someFile, time.Hour, "Earlier: Saved entries were not restored"},
-		{"", 0, "There is no way back"},
+		{"", 0, "No file is kept on n2"},
 		{"", time.Hour, "ok   No trouble"},
 	} {
 		stats := cluster.Stats{RestoreFailed: true, NotRestored: "incomplete", NotRestoredWhy: "c has not come", FileAside: c.aside}
@@ -30,6 +31,50 @@ func TestUnusedFileIsTrouble(t *testing.T) {
 		r.tally.note(now, &stats)
 		if got := headlineOf(now.Add(c.after), r.health(&stats, nil)).String(); !strings.Contains(got, c.want) {
 			t.Errorf("want %q in:\n%s", c.want, got)
+		}
+	}
+}
+
+// statusOf returns the status of the nodes n1, n2 and so on, which have these figures.
+func statusOf(all ...cluster.Stats) string {
+	now := time.Now()
+	s := &state{Now: now.UnixMilli(), Slots: 4096}
+	members := make(map[string]*member)
+	for i, stats := range all {
+		var r recorder
+		r.tally.note(now, &stats)
+		name := fmt.Sprint("n", i+1)
+		members[name] = &member{report: report{Health: r.health(&stats, nil)}}
+		s.Nodes = append(s.Nodes, nodeState{Name: name, State: "alive"})
+	}
+	s.judge(now, members, nil)
+	return s.String()
+}
+
+func TestAdviceFitsTheCause(t *testing.T) {
+	unused := func(cause, why string) cluster.Stats {
+		return cluster.Stats{RestoreFailed: true, NotRestored: cause, NotRestoredWhy: why, FileAside: someFile}
+	}
+	type nodes = []cluster.Stats
+	const override, fact = "with -data-override " + someFile, "users were logged out"
+	for _, c := range []struct {
+		nodes     nodes
+		want, not string
+	}{
+		{nodes{unused("foreign", "x")}, "First give n1 the secret and the cluster's name", "cannot"},
+		{nodes{unused("foreign", "x")}, "needs only the override. To get the entries back, stop all nodes and start them again, n1 " + override, "cannot"},
+		{nodes{unused("damaged", "x")}, "Check the disk of n1", override},
+		{nodes{unused("newer", "x")}, "only the later version", override},
+		{nodes{unused("unsaved", "x")}, "Give n1 enough disk space", override},
+		{nodes{unused("damaged", "x"), unused("damaged", "x")}, "n1, n2 started 0 s ago without them (damaged): x. If they are sessions, " + fact, override},
+		{nodes{unused("unsaved", "x"), {Restored: 9}}, "restored on n2, so the backups may have had every one", fact},
+		{nodes{unused("interrupted", "x"), {Restored: 9}}, "If entries are missing, stop all nodes", fact},
+		{nodes{unused("outdated", "x"), {}}, "users may have been logged out", fact},
+		{nodes{unused("damaged", "x"), unused("outdated", "y")}, "(damaged): x. n2 started 0 s ago without them (outdated): y.", "n1 " + override},
+		{nodes{unused("incomplete", "these nodes have not come: n2, n3"), {}}, "n2, n3 had not come when the wait ended. n2 joined later.", "have not come"},
+	} {
+		if got := statusOf(c.nodes...); !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
+			t.Errorf("want %q, and not %q, in:\n%s", c.want, c.not, got)
 		}
 	}
 }

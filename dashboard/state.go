@@ -174,7 +174,10 @@ type hotKey struct {
 	Reads float64 `json:"reads"` // a second, by all nodes
 }
 
-const hotShown = 10
+const (
+	hotShown      = 10
+	leastHotReads = 0.5 // a second; fewer would be shown as 0
+)
 
 // hot adds up what the members say about their hot keys.
 func (d *dashboard) hot(members []*member) []hotKey {
@@ -185,6 +188,7 @@ func (d *dashboard) hot(members []*member) []hotKey {
 			sums[id{k.Cache, string(k.Key)}] += k.Reads
 		}
 	}
+	maps.DeleteFunc(sums, func(_ id, reads float64) bool { return reads < leastHotReads })
 	ids := slices.SortedFunc(maps.Keys(sums), func(a, b id) int {
 		return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a.cache, b.cache), cmp.Compare(a.key, b.key))
 	})

@@ -49,7 +49,7 @@ func ofUnmatched(reports []listenerReport) (list []verdict) {
 		list = append(list, verdict{
 			Level: "warn", Title: "The Redis pattern " + printable(pattern) + " has matched no key",
 			Text:   "Clients write other keys. If sessions are among them, the pattern does not protect these.",
-			Advice: printable(patterns[pattern].Remedy),
+			Advice: printable(patterns[pattern].Remedy) + " Correcting the pattern logs everybody out once.",
 		})
 	}
 	return list

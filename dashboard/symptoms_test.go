@@ -60,7 +60,7 @@ func TestListenerReachesThePageOfAnotherNode(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		nodes, all := start(t, 2, Options{})
 		sendToListener(t, nodes[0], redisfront.Pattern{Match: "sess:*", Cache: "logins"}, "SELECT 1\nSET sess:a v\n")
-		expectTrouble(t, all[1], `The Redis pattern "sess:*=logins" has matched no key`, "db=1")
+		expectTrouble(t, all[1], `The Redis pattern "sess:*=logins" has matched no key`, "db=1", "logs everybody out once")
 	})
 }
 

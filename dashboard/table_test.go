@@ -63,3 +63,13 @@ func TestKeyOfACacheWithoutANameIsMasked(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyWithoutReadsIsNotHot(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		_, all := start(t, 1, Options{})
+		m := &member{report: report{Hot: []hotRead{{"warm", []byte("k"), 3}, {"cold", []byte("k"), 0.4}}}}
+		if hot := all[0].hot([]*member{m}); len(hot) != 1 || hot[0].Cache != "warm" {
+			t.Errorf("the hot keys are %+v", hot)
+		}
+	})
+}

@@ -92,10 +92,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has started without its saved entries: {{ $labels.cause }}"
           description: >-
-            Users may have been logged out. The node's status and its log give the cause in full.
-            {{ if $labels.file }}To get the entries back, stop all nodes, and start this one with -data-override {{ $labels.file }}.
-            Newer entries stay, and deletions since the stop may be undone.{{ else }}No
-            file is kept, so there is no way back.{{ end }}
+            Users may have been logged out, unless other nodes had the backups. The node's status gives the cause in full.
+            {{ if match "^(damaged|newer|unsaved)$" $labels.cause }}-data-override cannot read this file.
+            {{- else if $labels.file }}{{ if eq $labels.cause "foreign" }}First restore the secret or the cluster's name,
+            unless the file is from before the first secret. {{ end }}If entries are missing, stop all nodes,
+            and start this one with -data-override {{ $labels.file }}. That may undo deletions since the stop.
+            {{- else }}This node keeps no file.{{ end }}
 
       - alert: PeercacheWaitsAtStart
         expr: peercache_start_waiting_for == 1

@@ -79,6 +79,43 @@ tests:
         exp_samples: [{ labels: '{alertname="PeercacheCopiesMissing", job="shop", instance="a", cache="sessions"}', value: 1 }]
       - { expr: *firing, eval_time: 20m, exp_samples: [] }
 
+  - name: the advice for an unused file fits its cause
+    interval: 1m
+    input_series:
+      - { series: 'peercache_restore_failed_timestamp_seconds{instance="a", cause="damaged", file="f"}', values: "0x2" }
+      - { series: 'peercache_restore_failed_timestamp_seconds{instance="a", cause="foreign", file="f"}', values: "0x2" }
+      - { series: 'peercache_restore_failed_timestamp_seconds{instance="a", cause="outdated", file="f"}', values: "0x2" }
+      - { series: 'peercache_restore_failed_timestamp_seconds{instance="a", cause="crashed"}', values: "0x2" }
+    alert_rule_test:
+      - alertname: PeercacheRestoreFailed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, cause: damaged, file: f }
+            exp_annotations:
+              summary: "a has started without its saved entries: damaged"
+              description: >-
+                Users may have been logged out, unless other nodes had the backups. The node's status gives the cause in full.
+                -data-override cannot read this file.
+          - exp_labels: { severity: critical, instance: a, cause: foreign, file: f }
+            exp_annotations:
+              summary: "a has started without its saved entries: foreign"
+              description: >-
+                Users may have been logged out, unless other nodes had the backups. The node's status gives the cause in full.
+                First restore the secret or the cluster's name, unless the file is from before the first secret.
+                If entries are missing, stop all nodes, and start this one with -data-override f. That may undo deletions since the stop.
+          - exp_labels: { severity: critical, instance: a, cause: outdated, file: f }
+            exp_annotations:
+              summary: "a has started without its saved entries: outdated"
+              description: >-
+                Users may have been logged out, unless other nodes had the backups. The node's status gives the cause in full.
+                If entries are missing, stop all nodes, and start this one with -data-override f. That may undo deletions since the stop.
+          - exp_labels: { severity: critical, instance: a, cause: crashed }
+            exp_annotations:
+              summary: "a has started without its saved entries: crashed"
+              description: >-
+                Users may have been logged out, unless other nodes had the backups. The node's status gives the cause in full.
+                This node keeps no file.
+
   - name: PeercacheRestoreFailed, but not for a node that has rejoined after a crash
     interval: 1m
     input_series:

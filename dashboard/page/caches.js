@@ -14,14 +14,14 @@ function showHeadline(s) {
     return [item, v => {
       item.className = v.level
       text(title, (v.past ? 'Earlier: ' : '') + v.title + '.')
-      text(words, v.text)
+      prose(words, v.text)
       showAdvice(advice, v)
     }]
   })
 }
 
 function showAdvice(element, v) {
-  text(element, v.advice ? 'What to do: ' + v.advice : '')
+  prose(element, v.advice ? 'What to do: ' + v.advice : '')
   element.hidden = !v.advice
 }
 

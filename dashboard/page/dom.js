@@ -39,6 +39,13 @@ function text(e, value) {
   if (e.textContent !== value) e.textContent = value
 }
 
+// prose is text for sentences that name flags. A line never breaks within a flag.
+function prose(e, value) {
+  if (e.textContent === value) return
+  const isFlag = word => /^\(?-[a-z-]{2,24}\W?$/.test(word)
+  e.replaceChildren(...value.split(/( )/).map(word => isFlag(word) ? make('span', { className: 'flag', textContent: word }) : word))
+}
+
 const number = n => Math.round(n).toLocaleString('en')
 const percent = part => (part === 1 ? '100' : (Math.floor(part * 1000) / 10).toFixed(1)) + '%'
 const milliseconds = n => (n < 1 ? n.toFixed(2) : n < 10 ? n.toFixed(1) : number(n)) + ' ms'

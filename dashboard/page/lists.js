@@ -50,7 +50,7 @@ function showHot(s) {
   })
   $('#hot table').hidden = !hot.length
   const hint = hot.some(k => k.key.endsWith('…')) ? 'To see the keys of a cache in full, name it in -show-keys (Options.ShowKeysOf).' : ''
-  text($('#hot .note'), hot.length ? hint : 'No key is read often. Keys are counted while this page is open.')
+  prose($('#hot .note'), hot.length ? hint : 'No key is read often. Keys are counted while this page is open.')
 }
 
 function showEvents(s) {
@@ -64,7 +64,7 @@ function showEvents(s) {
 function showVerdict(section, v) {
   section.className = 'verdict ' + v.level
   text(section.querySelector('h2'), v.title)
-  text(section.querySelector('.text'), v.text)
+  prose(section.querySelector('.text'), v.text)
 }
 
 function showVerdicts(s) {
