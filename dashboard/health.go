@@ -71,7 +71,8 @@ func (r *recorder) health(s *cluster.Stats, notReady error) *health {
 	h := &health{
 		Run: t.started.UnixMicro(), Started: millis(t.started), LostAt: millis(t.lostAt),
 		WasUnready: r.readiness.why, UnreadyAt: millis(r.readiness.at),
-		CountsCopies: true, PausedAt: millis(t.pausedAt), Restored: s.Restored > 0,
+		CountsCopies: true, PausedAt: millis(t.pausedAt),
+		Restored: s.Restored > 0, FilesMissing: s.FilesMissing,
 	}
 	if s.RestoreFailed {
 		h.Unused = &unusedFile{Cause: s.NotRestored, Why: s.NotRestoredWhy, Aside: s.FileAside}

@@ -1,9 +1,11 @@
 package dashboard
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -101,6 +103,42 @@ func TestCrashWithADataFolder(t *testing.T) {
 		if s := d.state(0); s.Headline.Title != "Saved entries were not restored on n1" || !strings.Contains(s.Headline.Text, "(crashed)") {
 			t.Errorf("after a crash of all it says:\n%s", s)
 		}
+	})
+}
+
+func TestLateFileIsTroubleUntilItIsMerged(t *testing.T) {
+	folders := map[string]string{"n1": t.TempDir(), "n2": t.TempDir(), "n3": t.TempDir()}
+	harness.Virtual(t, func(t *harness.Bubble) {
+		startNode := func(name string, join ...*cluster.Node) (*cluster.Node, *dashboard) {
+			n := harness.StartNode(t, name, join, func(c *cluster.Config) {
+				c.DataDir, c.DataWait, c.DataTrust = folders[name], time.Second, time.Hour
+			})
+			return n, New(n, Options{}).(*dashboard)
+		}
+		n1, _ := startNode("n1")
+		n2, _ := startNode("n2", n1)
+		n3, d := startNode("n3", n1)
+		await(t, d, "backups", func(s *state) bool { return s.Safety.Level == "good" })
+		fill(t, open(t, n1, "sessions", cluster.Options[[]byte]{}))
+		var leaving sync.WaitGroup
+		for _, n := range []*cluster.Node{n1, n2, n3} {
+			leaving.Go(func() {
+				if err := errors.Join(n.Leave(t.Context()), n.Close()); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		leaving.Wait()
+
+		n1, d = startNode("n1")
+		s := expectTrouble(t, d, "The saved entries of n2, n3 are still missing", "are misses", "may be refused", "Start n2, n3")
+		if s.Headline.Level != "bad" || strings.Contains(s.String(), "Entries were lost") {
+			t.Errorf("it says:\n%s", s)
+		}
+		startNode("n2", n1)
+		expectTrouble(t, d, "The saved entries of n3 are still missing")
+		startNode("n3", n1)
+		await(t, d, "no trouble", func(s *state) bool { return s.Headline.Level == "good" && len(s.Troubles) == 0 })
 	})
 }
 
