@@ -196,7 +196,7 @@ func (use *patternUse) name() string {
 func (use *patternUse) remedy() string {
 	if db := use.otherDB.Load() - 1; db >= 0 {
 		return fmt.Sprintf("Clients write keys with this prefix to database %d, and the pattern is for database %d. "+
-			"Give it db=%[1]d in -redis-cache on all nodes.", db, use.place.DB)
+			"Give it db=%[1]d in -redis-cache on all nodes, which logs everybody out once.", db, use.place.DB)
 	}
 	return "Log in once. If this warning stays, compare the prefix and db= in -redis-cache with the keys that redis-cli --scan lists."
 }
