@@ -5,7 +5,7 @@ import "slices"
 // copiesThatCount returns the granted copies that a new owner must merge. That is every copy that is
 // not superseded. Of equal copies, such as the owner's and a backup's, it returns the first.
 func copiesThatCount(granted []grant) []grant {
-	list := make([]grant, 0, 1)
+	var list []grant
 	for i := range granted {
 		g := &granted[i]
 		if !g.Term.held() || superseded(g, granted) {

@@ -137,7 +137,9 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 		return
 	}
 	t.collecting = true
-	all := slices.Insert(t.grants, 0, grant{Message: s.copy(), from: s.shared.Self})
+	all := make([]grant, 0, 4) // on the stack, because a join takes thousands of slots at once
+	all = append(all, grant{Message: s.copy(), from: s.shared.Self})
+	all = append(all, t.grants...)
 	t.grants, s.holders = copiesThatCount(all), nil
 	for i := range all {
 		g := &all[i]
