@@ -37,7 +37,8 @@ func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys
 // member is asked. The first call for a cache makes each build an index of its tags, and later calls are quick.
 //
 // A loop that deletes the listed keys leaves no copy behind. Unlike InvalidateTags, the loop can spare
-// a key, and Options.KeepDeleted refuses no new key afterwards.
+// a key, and Options.KeepDeleted refuses no new key afterwards. For that, a node that is late with its
+// data folder leaves out the entries with this tag that the listing has not found.
 //
 // For values that were stored without tags, see Options.BackfillTags.
 func (c *Cache[V]) KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error] {

@@ -65,7 +65,7 @@ func (s *Store[V]) List(ctx context.Context, user string) ([]Listed[V], error) {
 	if user == "" {
 		return nil, ErrNoUser
 	}
-	tokens, err := Keys(ctx, s.byUser, s.tag(user))
+	tokens, err := collect(s.byUser.KeysToShow(ctx, s.tag(user)))
 	if err != nil {
 		return nil, err
 	}
@@ -149,8 +149,12 @@ type Cache interface {
 }
 
 // Keys returns the keys with a tag. With an error they are incomplete.
-func Keys(ctx context.Context, c Cache, tag string) (keys []string, err error) {
-	for key, err := range c.KeysWithTag(ctx, tag) {
+func Keys(ctx context.Context, c Cache, tag string) ([]string, error) {
+	return collect(c.KeysWithTag(ctx, tag))
+}
+
+func collect(listing iter.Seq2[string, error]) (keys []string, err error) {
+	for key, err := range listing {
 		if err != nil {
 			return keys, err
 		}

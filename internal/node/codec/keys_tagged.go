@@ -4,6 +4,8 @@ package codec
 type TagFilter struct {
 	Tag    uint64
 	OrNone bool // also those without any tag
+	// OnlyShown says that the caller will delete none of the keys, so a late file may add to them. Older members skip it.
+	OnlyShown bool
 }
 
 // ListTagged asks a member for the keys with a tag, in all copies that it has of some slots. A KeysPiece
@@ -15,7 +17,7 @@ type ListTagged struct {
 }
 
 func (x *ListTagged) fields(c *coder) {
-	c.flags(&x.OrNone)
+	c.flags(&x.OrNone, &x.OnlyShown)
 	fixed(c, &x.Tag)
 	fixed(c, &x.Digest)
 	x.ListKeys.fields(c)

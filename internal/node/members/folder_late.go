@@ -47,7 +47,7 @@ func (l *lateFiles) lostSlots(missing int, withoutCopy uint64) uint64 {
 // NoteListing remembers a listing by tag for the files that may come. It returns false if the listing must be repeated,
 // because a node has got the earlier ones, and is about to bring its entries.
 func (rs *Restarts) NoteListing(x *codec.ListTagged, found []uint64) bool {
-	if rs.m.Folder == nil {
+	if rs.m.Folder == nil || x.OnlyShown {
 		return true
 	}
 	rs.m.mu.Lock()

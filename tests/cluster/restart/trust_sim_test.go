@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -150,6 +151,20 @@ var lateStories = map[string]story{
 		s.stop(m[0])
 		s.start(m[2])
 		s.hasAllBut(20, m[1:]...)
+	}},
+	"a store ends one user's sessions, and only shows another's": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
+		s.filled(m...)
+		s.tagFirst(m[0], 40, "bob")
+		s.tagFirst(m[0], 20, "ada")
+		s.stop(m...)
+		s.start(m[0])
+		store, err := usersessions.New(m[0].cache(), usersessions.Config[string]{Database: true})
+		s.must(err)
+		s.must(store.EndOthers(ctx, "ada"))
+		_, err = store.List(ctx, "bob")
+		s.must(err)
+		s.start(m[1])
+		s.hasAllBut(20, m...)
 	}},
 	"a user's sessions are ended just as the late node comes": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
