@@ -70,3 +70,16 @@ func TestFill(t *testing.T) {
 		})
 	}
 }
+
+// The reader's next write must be newer than the deletion that it has seen, even if its clock is behind.
+func TestMissMovesTheClock(t *testing.T) {
+	sc := scenario{tabs: []tab{ownA}}
+	sc.prepare()
+	n := newNode(member(1), sc.limits(), false)
+	n.slot.Switch(sc.tables[0], false, now, &Out{})
+	f := n.slot.Begin(ref, 0, now)
+	n.slot.End(&f, &Answer{Status: Missing, Newest: 70}, now)
+	if got := n.slot.shared.Clock.Now(); got != 70 {
+		t.Errorf("the clock is at %d", got)
+	}
+}
