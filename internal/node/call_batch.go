@@ -162,7 +162,8 @@ func (b *batch) send(ctx context.Context) {
 func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 	n := b.n
 	var groups []readGroup
-	begun := 0
+	var later []*batchCall
+	begun, parked := 0, 0
 	for i := range b.calls {
 		c := &b.calls[i]
 		w, t := c.writeOrNil(), &c.attempt
@@ -172,11 +173,18 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 			groups = b.addToGroup(groups, c)
 			continue
 		}
+		if w == nil && parked >= b.limit { // each read that waits at this node takes memory
+			later = append(later, c)
+			continue
+		}
 		if w == nil {
 			n.noteRead(c.namespace.Name, c.key)
 		}
 		if routed {
 			n.begin(c.ctx, &c.op, w, &c.answer, t, when)
+		}
+		if t.local != nil && len(t.local) == 0 {
+			parked++
 		}
 		t.inBatch = true
 		begun++
@@ -193,6 +201,9 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 	}
 	if begun > 0 {
 		b.finishFirstAttempts(when)
+	}
+	for _, c := range later {
+		b.goOnAlone(c, when)
 	}
 	b.groups.Wait()
 }

@@ -72,3 +72,20 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 		}
 	})
 }
+
+// Reads of slots that the node is still taking wait in its memory. Those of one GetMany must not fill that.
+func TestSimGetManyWaitsForAHandoff(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.Memory, c.RequestTimeout, c.Fence = 8<<20, time.Minute, 2 }
+		nodes := s.Cluster(3)
+		c := harness.OpenBytes(t, nodes[0].Node, "rows")
+		harness.FillCache(t, c, 10) // a cache that nobody has written is answered without its slots
+		s.Crash(false, nodes[2])
+		harness.Eventually(t, "the failover begins", func() bool { return len(nodes[0].Ring()) == 2 }) // the fence makes it last
+		begin := time.Now()
+		_, err := c.GetMany(context.Background(), s.OwnedBy(nodes[0], "rows", 40_000))
+		if took := time.Since(begin); err != nil || took < time.Second {
+			t.Errorf("after %v: %.200v", took, err)
+		}
+	})
+}
