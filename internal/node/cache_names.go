@@ -23,14 +23,16 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 	failed := []error{n.awaitQuorum(ctx)}
 	names := n.ownCacheNames()
 	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
-		switch {
-		case m.State != roster.Active && m.State != roster.Leaving:
-		case !codec.HasCacheNames.In(m.Speaks):
-			failed = append(failed, fmt.Errorf("cluster: all members must be upgraded to list caches, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported))
-		default:
-			more, err := n.cacheNamesOf(ctx, m.Name)
-			names, failed = append(names, more...), append(failed, err)
+		if !m.InTable() {
+			continue
 		}
+		if err := canListCaches(&m); err != nil {
+			failed = append(failed, err)
+			continue
+		}
+		more, err := n.cacheNamesOf(ctx, m.Name)
+		names = append(names, more...)
+		failed = append(failed, err)
 	}
 	slices.Sort(names)
 	return slices.Compact(names), errors.Join(failed...)

@@ -69,6 +69,12 @@ func (n *Node) repeat(ctx context.Context, when timing, past *retry.Past, attemp
 	}
 }
 
+// readsAgain reports whether the read before a write is made again. timeLeft is about the write.
+func readsAgain(err error, timeLeft bool) bool {
+	again, _ := retry.Attempt{Call: retry.Preparation, Err: err, TimeLeft: timeLeft}.Again()
+	return again
+}
+
 // interrupted returns the error of ctx if that has ended, or else ErrClosed if the node has.
 func (n *Node) interrupted(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {

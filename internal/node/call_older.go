@@ -65,7 +65,7 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 		_, err := n.readWhole(ctx, o.namespace, o.hash, o.key, &f)
 		hasValue := err == nil
 		switch {
-		case errors.Is(err, context.DeadlineExceeded) && n.timeout(ctx) > lastRetry:
+		case readsAgain(err, n.timeout(ctx) > lastRetry):
 			continue
 		case errors.Is(err, errFenced):
 			return errFenced // without ErrNotFound
@@ -179,6 +179,17 @@ func (n *Node) membersThatCannotCount() map[protocol.Member]wire.Version {
 	}
 	return older
 }
+
+// canListCaches returns an error if a member cannot answer for CacheNames.
+func canListCaches(m *roster.Record) error {
+	if !codec.HasCacheNames.In(m.Speaks) {
+		return fmt.Errorf("cluster: all members must be upgraded to list caches, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
+	}
+	return nil
+}
+
+// knowsServices reports whether a node takes the messages of packages like pubsub.
+func knowsServices(speaks wire.Version) bool { return codec.HasServices.In(speaks) }
 
 // parksWaits reports whether the member at the other end can park a wait. If not, the key is polled.
 func parksWaits(c *wire.Conn) bool { return codec.HasWaits.In(c.PeerVersion()) }

@@ -52,10 +52,10 @@ func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, err
 		}
 		v := n.members.View()
 		counts, err = n.countInTable(ctx, v, ask)
-		if errors.Is(err, ErrUnavailable) && !errors.Is(err, errors.ErrUnsupported) { // slots may be on their way to a new owner
-			return outcome{retry.Attempt{Call: retry.Read, Status: protocol.NotExecuted}, v}
+		if !errors.Is(err, ErrUnavailable) { // the members have answered
+			return outcome{}
 		}
-		return outcome{}
+		return outcome{retry.Attempt{Call: retry.Count, Err: err}, v}
 	})
 	return counts, err
 }

@@ -74,7 +74,7 @@ func (n *Node) Service(number byte, create func(messaging.Host) messaging.Servic
 
 func (n *Node) serviceMembers() (list []messaging.Remote) {
 	for _, rec := range n.members.View().Records() {
-		if rec.ID == n.id || !rec.InTable() || !codec.HasServices.In(rec.Speaks) {
+		if rec.ID == n.id || !rec.InTable() || !knowsServices(rec.Speaks) {
 			continue
 		}
 		member := messaging.Remote{ID: uint64(rec.ID), Name: rec.Name}
@@ -90,7 +90,7 @@ func (n *Node) serviceClients() (list []messaging.Remote) {
 	n.services.adding.Lock()
 	defer n.services.adding.Unlock()
 	for _, c := range append(n.members.Clients.Conns(), n.services.refused...) {
-		if c.Err() == nil && codec.HasServices.In(c.PeerVersion()) {
+		if c.Err() == nil && knowsServices(c.PeerVersion()) {
 			list = append(list, messaging.Remote{ID: uint64(peers.SenderOf(c.Peer())), Client: true, Conn: c})
 		}
 	}

@@ -229,7 +229,8 @@ func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool)
 
 // rereads reports whether an Update or an Edit starts over after its read has failed.
 func (u *update[V]) rereads(ctx context.Context, err error) bool {
-	return u.c.n.clock.Uptime() < u.until && ctx.Err() == nil && errors.Is(err, ErrUnavailable) && errors.Is(err, context.DeadlineExceeded)
+	timeLeft := u.c.n.clock.Uptime() < u.until && ctx.Err() == nil
+	return errors.Is(err, ErrUnavailable) && readsAgain(err, timeLeft)
 }
 
 // confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds

@@ -2,6 +2,7 @@
 package retry
 
 import (
+	"context"
 	"errors"
 
 	"github.com/peercache/peercache/internal/protocol"
@@ -26,6 +27,10 @@ const (
 	Replacement
 	// Background is a Delete that no caller waits for. It is sent until an owner has it.
 	Background
+	// Preparation is the whole read before a write that may wait for longer than a read does.
+	Preparation
+	// Count asks all members at once. It fails while slots are on their way to a new owner.
+	Count
 )
 
 // Past is what the earlier attempts of a call have done. It only rises.
@@ -60,6 +65,10 @@ func (a Attempt) Again() (bool, Past) {
 	case a.Call == Background:
 		arrived := a.Status == protocol.Written || a.Status == protocol.Partial
 		return !arrived, a.Past
+	case a.Call == Preparation:
+		return errors.Is(a.Err, context.DeadlineExceeded) && a.TimeLeft, a.Past
+	case a.Call == Count:
+		return a.Err != nil && !errors.Is(a.Err, errors.ErrUnsupported), a.Past
 	case errors.Is(a.Err, wire.ErrNotSent):
 		return true, a.Past
 	case errors.Is(a.Err, wire.ErrBroken) && harmless:

@@ -2,6 +2,7 @@ package retry
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -73,6 +74,24 @@ func TestBackgroundDeleteGoesOnUntilAnOwnerHasIt(t *testing.T) {
 		again, _ := Attempt{Call: Background, Status: status, Err: context.DeadlineExceeded}.Again()
 		if want := status != protocol.Written && status != protocol.Partial; again != want {
 			t.Errorf("after %v, again is %v", status, again)
+		}
+	}
+}
+
+func TestAgainForWholeCalls(t *testing.T) {
+	for _, row := range []struct {
+		after Attempt
+		again bool
+	}{
+		{Attempt{Call: Preparation, Err: context.DeadlineExceeded, TimeLeft: true}, true},
+		{Attempt{Call: Preparation, Err: context.DeadlineExceeded}, false},
+		{Attempt{Call: Preparation, Err: wire.ErrBroken, TimeLeft: true}, false},
+		{Attempt{Call: Count, Err: wire.ErrBroken}, true},
+		{Attempt{Call: Count, Err: errors.ErrUnsupported}, false},
+		{Attempt{Call: Count}, false},
+	} {
+		if again, _ := row.after.Again(); again != row.again {
+			t.Errorf("%+v: again is %v", row.after, again)
 		}
 	}
 }
