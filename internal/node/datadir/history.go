@@ -15,7 +15,7 @@ type History struct {
 	From uint64
 	// Lineage is a random number that a cluster gets when it begins without entries. Of two that meet, the higher stays.
 	Lineage uint64
-	// Era rises each time that the cluster starts, or loses a member. It begins at the time of day, because an empty folder has none.
+	// Era rises each time that the cluster starts, and when a member goes. It begins at the time of day, because an empty folder has none.
 	Era uint64
 	// Crashed says that the run before From did not leave in order.
 	Crashed bool
@@ -66,7 +66,7 @@ type Absentee struct {
 	Absence     Absence
 	// Version is above all entries of the stop for a trusted run, and below all of the cluster's for anyFolder.
 	Version uint64
-	Era     uint64        // that ended when a trusted run stopped, or when a run was lost
+	Era     uint64        // that ended when a trusted run stopped, or when an expected run went
 	For     time.Duration // how much longer it counts, from the time of the note
 }
 

@@ -69,7 +69,7 @@ func (l *Ledger) Meet(h *History, now time.Duration) {
 		return x.Absence.lacksFile() && !slices.ContainsFunc(h.Expected, theirs)
 	})
 	for _, x := range h.Expected {
-		if expectsAny && x.Absence == Late {
+		if expectsAny && x.Absence == Late && !l.returned[x.Folder] {
 			l.expected.put(x, now)
 		}
 	}
@@ -119,8 +119,8 @@ func (l *Ledger) Lost(x Need, era uint64, now time.Duration) {
 }
 
 // Left notes that a member with a folder has said goodbye.
-func (l *Ledger) Left(x Need, now time.Duration) {
-	l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: Departed, For: NeededFor}, now)
+func (l *Ledger) Left(x Need, era uint64, now time.Duration) {
+	l.expected.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Absence: Departed, Era: era, For: NeededFor}, now)
 }
 
 // ExpectOnly stops expecting all other files, because the memory lacks deletions for them.
@@ -130,11 +130,20 @@ func (l *Ledger) ExpectOnly(folders ...uint64) {
 	})
 }
 
-// Forget stops expecting a file of a node.
-func (l *Ledger) Forget(folder uint64, name string) {
+// Resumed notes that a node was present when the cluster resumed, so that no file is to come from it.
+func (l *Ledger) Resumed(n *Note) {
+	if x, known := l.expected[n.Folder]; known && x.Absence == CutOff && n.From > x.Run {
+		l.dropParted()
+	}
 	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool {
-		return x.Folder != anyFolder && (x.Folder == folder || x.Name == name)
+		return x.Folder != anyFolder && (x.Folder == n.Folder || x.Name == n.Name)
 	})
+}
+
+// dropParted stops expecting the runs that have parted from this memory, because a lost run has taken deletions with it.
+// Lost has dropped the files of the stops before that.
+func (l *Ledger) dropParted() {
+	maps.DeleteFunc(l.expected, func(_ uint64, x absentee) bool { return !x.Absence.lacksFile() })
 }
 
 // Member notes that a run is in the cluster, so that no file is to come from its folder or under its name. If it
@@ -145,7 +154,7 @@ func (l *Ledger) Member(run Need) {
 			continue
 		}
 		if x.Absence == CutOff && (folder != run.Folder || x.Run != run.Run) {
-			l.ExpectOnly()
+			l.dropParted()
 		}
 		delete(l.expected, folder)
 	}

@@ -137,6 +137,9 @@ func (im *Image) slot(d *codec.Decoder) {
 		im.memory.Store.RaiseFloor(num, floor)
 	}
 	known := max(im.slots[num].Known, saved.Known)
+	if !im.readsAside {
+		known = max(known, 1) // every slot has had an owner, also if this node has never heard of its term
+	}
 	if im.slots[num].Term == (protocol.Term{}) { // a file that was set aside is added to the copy of the present one
 		im.slots[num] = saved
 	}

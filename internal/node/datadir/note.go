@@ -72,9 +72,10 @@ func (n *Note) knows(folder, run uint64) bool {
 		slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == folder && run <= x.Run })
 }
 
-// MayHaveFile reports whether a needed run may have saved copies. One that has left before the last table has handed them over.
+// MayHaveFile reports whether a needed run may have saved copies at this note's stop. One that was not in the last table
+// has handed them over, or the others have failed over.
 func (n *Note) MayHaveFile(need Need) bool {
-	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == need.Folder && x.Absence != Departed })
+	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == need.Folder && x.Era == 0 })
 }
 
 // Missed returns the listings that another memory has answered without the entries of this note's file.

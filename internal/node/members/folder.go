@@ -33,6 +33,7 @@ type Restarts struct {
 	ledger     datadir.Ledger
 	keepUntil  time.Duration // until then the store keeps deletions for a file
 	lacksUntil time.Duration // and the versions of expired entries
+	lookedAt   time.Duration // see hasEmptiedSlot
 	skipped    bool          // the outcome only says that this node has begun without the files of others
 	late       lateFiles
 	restoredAt uint64            // the version of the stop whose file this node has restored, or 0
@@ -218,11 +219,13 @@ func (rs *Restarts) applyToFolder(e *roster.Effects) {
 		switch {
 		case !d.Left:
 			rs.ledger.Lost(run, rs.status.Era, now)
+			rs.lacksUntil = now + roster.RememberAfter // some slots may begin empty now
 			rs.status.Era++
 		case d.Folder != 0 && rs.m.roster.Self().State >= roster.Leaving: // it has stopped together with this node
 			rs.ledger.Expect([]datadir.Need{run}, datadir.CutOff, now)
 		case d.Folder != 0:
-			rs.ledger.Left(run, now)
+			rs.ledger.Left(run, rs.status.Era, now)
+			rs.status.Era++
 		}
 	}
 	if e.Forget { // only the members from before the pause have the deletions that this node drops

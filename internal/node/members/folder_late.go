@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -19,11 +20,21 @@ func (rs *Restarts) trackLedger(now time.Duration) {
 	if rs.ledger.Expects() {
 		rs.keepUntil = now + roster.RememberAfter
 	}
-	if rs.ledger.LacksFiles() {
+	endsSoon := rs.lacksUntil < now+roster.RememberAfter/2 && now >= rs.lookedAt+roster.RememberAfter/8
+	if rs.ledger.LacksFiles() || rs.ledger.Expects() && endsSoon && rs.hasEmptiedSlot(now) {
 		rs.lacksUntil = now + roster.RememberAfter
 	}
 	rs.m.Store.KeepExpired(now < rs.lacksUntil)
 	rs.late.lostSlots(len(rs.ledger.Lacking()), rs.m.Slots.LostAllCopies())
+}
+
+// hasEmptiedSlot reports whether a copy of this node has begun empty, so that only an absent node has its older entries.
+func (rs *Restarts) hasEmptiedSlot(now time.Duration) (found bool) {
+	rs.lookedAt = now
+	for num := 0; num < cache.Slots && !found; num++ {
+		rs.m.Slots.Look(num, func(s *protocol.Slot) { found = s.BeganEmpty() })
+	}
+	return found
 }
 
 // lateFiles tells slots that are only late from those that are lost.
@@ -31,17 +42,19 @@ type lateFiles struct {
 	most  int             // that were missing at once
 	came  map[uint64]bool // by folder
 	slots uint64          // that had no copy while files were missing
+	lost  uint64          // the last result of lostSlots
 }
 
-// lostSlots returns how many of the slots that this node has found without a copy are lost.
+// lostSlots returns how many of the slots that this node has found without a copy are lost. The result never falls.
 func (l *lateFiles) lostSlots(missing int, withoutCopy uint64) uint64 {
 	l.most = max(l.most, missing)
 	if missing > 0 {
-		l.slots = withoutCopy
+		l.slots = withoutCopy - l.lost
 	} else if len(l.came) < l.most {
 		l.slots = 0
 	}
-	return withoutCopy - l.slots
+	l.lost = withoutCopy - l.slots
+	return l.lost
 }
 
 // NoteListing remembers a listing by tag for the files that may come. It returns false if the listing must be repeated,

@@ -79,7 +79,7 @@ func (r *restart) resume(d datadir.Decision, others []datadir.Status, now time.D
 		rs.ledger.Inherit(&rs.status.History, now-r.m.Folder.Age())
 	}
 	for i := range others { // their runs have ended with this stop, and the rule has judged them
-		rs.ledger.Forget(others[i].Folder, others[i].Name)
+		rs.ledger.Resumed(&others[i].Note)
 	}
 	r.useFile(d, others, now)
 }

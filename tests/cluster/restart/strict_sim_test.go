@@ -121,6 +121,48 @@ var strictStories = map[string]story{
 		s.start(m...)
 		s.lacks(100, m...)
 	}},
+	"a new value has expired while it was away": {2, noBackups, func(s *site, m ...*machine) {
+		s.filled(m...)
+		s.stopCutOff(sim.BlackHole, m)
+		time.Sleep(5 * time.Minute)
+		s.replaceBriefly(m[1], 20)
+		s.stop(m[1])
+		s.start(m...)
+		s.hasAllBut(20, m...)
+	}},
+	"the majority has ended sessions, and restarts": {3, both(fenced, noBackups), func(s *site, m ...*machine) {
+		s.filled(m...)
+		s.tagFirst(m[0], 20, "ada")
+		s.cutOff(sim.BlackHole, m[:1], m[1:]...)
+		s.agreed(m[1:]...)
+		time.Sleep(30 * time.Second)
+		_ = m[0].leave() // below the fence
+		s.Net.Heal()
+		s.must(endSessions(m[1], "ada"))
+		s.stop(m[1:]...)
+		s.start(m[1:]...)
+		s.start(m[0])
+		s.lacks(20, m[1])
+	}},
+	"the other side has had a crash, and a reboot": {3, noBackups, func(s *site, m ...*machine) {
+		s.filled(m[:2]...)
+		s.cutOff(sim.Refuse, m[:1], m[1:]...)
+		s.agreed(m[0])
+		s.agreed(m[1])
+		s.start(m[2])
+		s.agreed(m[1:]...)
+		s.stop(m[0])
+		time.Sleep(11 * time.Minute) // so the others do not wait for it
+		s.Net.Heal()
+		s.remove(m[1], 100)
+		kill(m[2])
+		s.agreed(m[1])
+		s.stop(m[1])
+		s.start(m[1:]...)
+		s.stop(m[1:]...)
+		s.start(m...)
+		s.lacks(100, m[1])
+	}},
 	"one node has given up below the fence": {3, fenced, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stop(m...)

@@ -294,6 +294,17 @@ var lateStories = map[string]story{
 			s.Errorf("a reports %d lost slots, and misses the files of %q", st.SlotsLost, st.FilesMissing)
 		}
 	}},
+	"a node that crashed long before comes before the late ones": {4, trusting, func(s *site, m ...*machine) {
+		s.filled(m...)
+		kill(m[3])
+		s.agreed(m[:3]...)
+		time.Sleep(time.Hour)
+		s.stop(m[:3]...)
+		s.start(m[0])
+		s.start(m[3])
+		s.start(m[1:3]...)
+		s.has(keys, m[0])
+	}},
 	"the late node has lost its file": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stop(m...)
