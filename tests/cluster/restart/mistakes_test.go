@@ -35,18 +35,24 @@ func TestSimNeedsRulesOfFolders(t *testing.T) {
 func TestSimStoriesNeedRulesOfFolders(t *testing.T) {
 	defer mistakes.Make("")
 	for mistake, x := range map[string]story{
-		"ignores-lost-run":       lateStories["a node has crashed in between, and serves again"],
-		"trusts-lost-node":       lateStories["the missing node was not seen to stop"],
-		"merges-unexpected":      strictStories["a node that was cut off comes back to a serving cluster"],
-		"expects-after-crash":    lateStories["a member crashes before the late node comes"],
-		"merges-without-keeper":  lateStories["the other crashes as the late node comes"],
-		"lists-beside-late-node": lateStories["a user's sessions are ended just as the late node comes"],
-		"forgets-expired":        lateStories["a new value expires before the late node comes"],
-		"supersedes-dropped":     strictStories["the same, and they have little time"],
-		"counts-any-file":        strictStories["not with a file of an earlier table"],
-		"hands-over-at-once":     stopStories["three are 80 % full, 1 s apart"],
-		"leaves-by-itself":       stopStories["each node saves the copies that it had"],
-		"keeps-image-file":       fileStories["machines from one image start in turn"],
+		"ignores-lost-run":          lateStories["a node has crashed in between, and serves again"],
+		"trusts-lost-node":          lateStories["the missing node was not seen to stop"],
+		"merges-unexpected":         strictStories["a node that was cut off comes back to a serving cluster"],
+		"expects-after-crash":       lateStories["a member crashes before the late node comes"],
+		"merges-without-keeper":     lateStories["the other crashes as the late node comes"],
+		"lists-beside-late-node":    lateStories["a user's sessions are ended just as the late node comes"],
+		"forgets-expired":           lateStories["a new value expires before the late node comes"],
+		"supersedes-dropped":        strictStories["the same, and they have little time"],
+		"expects-beside-folderless": lateStories["a member without a folder comes and goes"],
+		"ends-tombstones":           lateStories["other keys were deleted long before the late node comes"],
+		"keeps-lineage":             lateStories["the missing node has handed over to one that crashed"],
+		"vouches-for-folderless":    strictStories["the other side has handed over to a node without a folder"],
+		"expects-after-lost-run":    strictStories["the other side has had a crash"],
+		"forgets-expired-apart":     strictStories["a new value has expired while it was away"],
+		"counts-any-file":           strictStories["not with a file of an earlier table"],
+		"hands-over-at-once":        stopStories["three are 80 % full, 1 s apart"],
+		"leaves-by-itself":          stopStories["each node saves the copies that it had"],
+		"keeps-image-file":          fileStories["machines from one image start in turn"],
 	} {
 		mistakes.Make("restart/" + mistake)
 		if x.tell(t, true) == 0 {
