@@ -37,7 +37,7 @@ func TestSimStoriesNeedRulesOfFolders(t *testing.T) {
 	for mistake, x := range map[string]story{
 		"ignores-lost-run":          lateStories["a node has crashed in between, and serves again"],
 		"trusts-lost-node":          lateStories["the missing node was not seen to stop"],
-		"merges-unexpected":         strictStories["a node that was cut off comes back to a serving cluster"],
+		"merges-unexpected":         lateStories["a member crashes before the late node comes"],
 		"expects-after-crash":       lateStories["a member crashes before the late node comes"],
 		"merges-without-keeper":     lateStories["the other crashes as the late node comes"],
 		"lists-beside-late-node":    lateStories["a user's sessions are ended just as the late node comes"],
@@ -46,7 +46,7 @@ func TestSimStoriesNeedRulesOfFolders(t *testing.T) {
 		"expects-beside-folderless": lateStories["a member without a folder comes and goes"],
 		"ends-tombstones":           lateStories["other keys were deleted long before the late node comes"],
 		"keeps-lineage":             lateStories["the missing node has handed over to one that crashed"],
-		"vouches-for-folderless":    strictStories["the other side has handed over to a node without a folder"],
+		"vouches-for-folderless":    strictStories["a node without a folder outlasts both sides"],
 		"expects-after-lost-run":    strictStories["the other side has had a crash"],
 		"forgets-expired-apart":     strictStories["a new value has expired while it was away"],
 		"counts-any-file":           strictStories["not with a file of an earlier table"],

@@ -110,6 +110,24 @@ var strictStories = map[string]story{
 		s.start(m[:2]...)
 		s.lacks(20, m[0])
 	}},
+	"a node without a folder outlasts both sides": {3, nil, func(s *site, m ...*machine) {
+		m[2].change = noFolder
+		s.filled(m...)
+		s.cutOff(sim.BlackHole, m[:1], m[1:]...)
+		each(0, m[:2], func(m *machine) {
+			leaving, cancel := context.WithTimeout(ctx, time.Second)
+			defer cancel()
+			_ = m.node().Leave(leaving) // it has not dropped the other yet
+			_ = m.node().Leave(ctx)
+			kill(m)
+		})
+		time.Sleep(20 * time.Second)
+		s.remove(m[2], 20)
+		s.stop(m[2])
+		s.Net.Heal()
+		s.start(m[:2]...)
+		s.lacks(20, m[0])
+	}},
 	"the other side has had a crash": {3, noBackups, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stopCutOff(sim.Refuse, m) // so a takes the others for dead
