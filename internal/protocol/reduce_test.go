@@ -68,7 +68,7 @@ func (r *runner) hearsAtOnce(w *world, x uint8, a *Answer) bool {
 	case callGet:
 		kept := a.Lease && w.sides[x].get.fresh
 		n := w.nodes[x]
-		return !kept && (a.Status == NotMine || a.Generation == n.gen.now && a.Version <= n.clock.last)
+		return !kept && (a.Status == NotMine || a.Generation == n.gen.now && max(a.Version, a.Newest) <= n.clock.last)
 	}
 	return false
 }
