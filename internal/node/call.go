@@ -62,6 +62,11 @@ func (n *Node) sendToOwner(ctx context.Context, o *op, w *protocol.WriteCall, a 
 		return nil, errCrowded
 	}
 	defer waiting.Leave()
+	return n.sendCounted(ctx, o, w, a)
+}
+
+// sendCounted is sendToOwner for a call that is already counted as waiting.
+func (n *Node) sendCounted(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer) (*members.Holder, error) {
 	if w == nil {
 		n.noteRead(o.namespace.Name, o.key)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -36,6 +37,7 @@ type batch struct {
 	bytes  int      // that the owners charge for its writes
 
 	waiting *registry.Waiting // counts the batch as one call; nil: it is not counted
+	lent    atomic.Bool       // a call that goes on alone has the batch's place in waiting
 	groups  sync.WaitGroup    // the goroutines of readGroups
 	alone   errgroup.Group    // the goroutines of calls that go on alone
 	limit   int               // of alone
@@ -241,6 +243,7 @@ func (b *batch) finishFirstAttempts(when timing) {
 // batch can take further calls meanwhile.
 func (b *batch) goOnAlone(inBatch *batchCall, when timing) {
 	n, c := b.n, *inBatch
+	counted := b.waiting != nil
 	b.alone.Go(func() error { // ends by the call's deadline
 		w, t := c.writeOrNil(), &c.attempt
 		if t.inBatch {
@@ -255,7 +258,12 @@ func (b *batch) goOnAlone(inBatch *batchCall, when timing) {
 			}
 		}
 		c.answer = protocol.Answer{}
-		owner, err := n.sendToOwner(c.ctx, &c.op, w, &c.answer)
+		send := n.sendToOwner
+		if counted && b.lent.CompareAndSwap(false, true) { // otherwise a batch of one call would count twice
+			defer b.lent.Store(false)
+			send = n.sendCounted
+		}
+		owner, err := send(c.ctx, &c.op, w, &c.answer)
 		b.deliver(&c, owner, err)
 		return nil
 	})
