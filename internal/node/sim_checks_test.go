@@ -178,6 +178,13 @@ func (s *faultSim) compareAnswers(living []*nodeRun, keys []string) string {
 		}
 	}
 	for _, key := range keys {
+		for i, a := range living {
+			if answers[i][key] != nil && s.outlivesEviction(a, living, key) {
+				harness.FaultTotals.Add("values that only a backup still had", 1)
+				s.checkNoneIsBack(a, []string{key})
+				delete(answers[i], key) // all others must miss it
+			}
+		}
 		for i := range living {
 			if string(answers[i][key]) != string(answers[0][key]) {
 				return fmt.Sprintf("%s has %.20q at %s and %.20q at %s:\n%s", key, answers[0][key], living[0].Name(),
@@ -186,6 +193,35 @@ func (s *faultSim) compareAnswers(living []*nodeRun, keys []string) string {
 		}
 	}
 	return ""
+}
+
+// outlivesEviction reports whether a is the key's backup, and has a value that the owner has evicted.
+// An eviction is not replicated, so a goes on answering with that value.
+func (s *faultSim) outlivesEviction(a *nodeRun, living []*nodeRun, key string) bool {
+	if !s.plan.evicts() {
+		return false
+	}
+	refAt := func(run *nodeRun) cache.Ref {
+		ns := node.Of(run.C).Inside().Namespace()
+		return cache.Ref{Hash: ns.Hasher.Hash(key), Cache: ns.Number, Key: key}
+	}
+	backup := node.Of(a).Inside()
+	ref := refAt(a)
+	slot := ring.SlotOf(ref.Hash)
+	view := backup.Members.View()
+	if h := view.Backup(slot); h == nil || h.ID != backup.ID {
+		return false
+	}
+	kept, ok := backup.Store.Peek(ref, cache.Owned)
+	at := slices.IndexFunc(living, func(run *nodeRun) bool { return node.Of(run).Inside().ID == view.Owner(slot).ID })
+	if !ok || kept.Tombstone || at < 0 {
+		return false
+	}
+	owners := node.Of(living[at]).Inside().Store
+	if e, ok := owners.Peek(refAt(living[at]), cache.Owned); ok && (!e.Tombstone || e.Version >= kept.Version) {
+		return false
+	}
+	return owners.Forgotten(slot) >= kept.Version
 }
 
 // checkNoneIsBack checks that no key has a value that was overwritten, deleted or cleared.
