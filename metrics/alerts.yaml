@@ -99,6 +99,16 @@ groups:
             and start this one with -data-override {{ $labels.file }}. That may undo deletions since the stop.
             {{- else }}This node keeps no file.{{ end }}
 
+      - alert: PeercacheFilesMissing
+        expr: peercache_files_missing > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} serves without the saved entries of other nodes"
+          description: >-
+            Entries that only those nodes have are misses until they come. The node's status names them.
+            Start them with the same -data-dir as before the stop, or check -join and the network.
+
       - alert: PeercacheWaitsAtStart
         expr: peercache_start_waiting_for == 1
         for: 30s

@@ -127,6 +127,17 @@ tests:
         exp_samples: [{ labels: '{alertname="PeercacheRestoreFailed", job="shop", instance="a"}', value: 1 }]
       - { expr: *firing, eval_time: 61m, exp_samples: [] }
 
+  - name: PeercacheFilesMissing, but not for a node that is only a little late
+    interval: 1m
+    input_series:
+      - { series: 'peercache_files_missing{job="shop", instance="a"}', values: "1x9 0x9" }
+      - { series: 'peercache_files_missing{job="shop", instance="b"}', values: "1 0x18" }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: [{ labels: '{alertname="PeercacheFilesMissing", job="shop", instance="a"}', value: 1 }]
+      - { expr: *firing, eval_time: 11m, exp_samples: [] }
+
   - name: PeercacheWaitsAtStart
     interval: 1m
     input_series:

@@ -148,6 +148,8 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.Copied) }),
 	node(gauge, "restored_entries", "Entries that this node has restored from its data folder at its start.",
 		func(s *cluster.Stats) float64 { return float64(s.Restored) }),
+	node(gauge, "files_missing", "Nodes whose saved entries this node still serves without. Entries that only they have are misses.",
+		func(s *cluster.Stats) float64 { return float64(len(s.FilesMissing)) }),
 	node(counter, "pauses_total", "How often the process was paused for over a second.",
 		func(s *cluster.Stats) float64 { return float64(s.Pauses) }),
 	node(gauge, "leases", "Near copies that other nodes may have of entries of this node.",

@@ -2,7 +2,9 @@ package metrics
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -63,6 +65,33 @@ func TestLastNode(t *testing.T) {
 	}
 	if scrape()["slots_lost_total"] == 0 {
 		t.Error("no slot is lost")
+	}
+}
+
+// Slots that only a late file has do not count as lost, so the file itself must show.
+func TestMissingFile(t *testing.T) {
+	folders := t.TempDir()
+	withFolder := func(c *cluster.Config) {
+		c.DataDir = filepath.Join(folders, c.Name)
+		c.DataTrust = time.Hour
+		c.DataWait = time.Second
+	}
+	nodes := clustertest.Start(t, 2, withFolder)
+	if got, ok := scraper(t, nodes[0])()["files_missing"]; !ok || got != 0 {
+		t.Errorf("before the stop, %v files are missing (exported: %v)", got, ok)
+	}
+	var leaving sync.WaitGroup
+	for _, n := range nodes {
+		leaving.Go(func() {
+			if err := n.Leave(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	leaving.Wait()
+	alone := clustertest.Start(t, 1, withFolder)[0]
+	if got := scraper(t, alone)()["files_missing"]; got != 1 {
+		t.Errorf("%v files are missing, want 1", got)
 	}
 }
 
