@@ -167,6 +167,33 @@ func TestUnitRestartsAfterACrash(t *testing.T) {
 	}
 }
 
+// Without a closing quote, systemd gives a variable the rest of the settings. Go's runtime prints a GOMEMLIMIT
+// that it cannot parse before the program runs, so only the unit can keep that from the log.
+func TestUnitKeepsAnUnclosedMemoryLimitFromTheLog(t *testing.T) {
+	const secret = "nobody-may-see-this"
+	unit := assignments(t, "../../deploy/debian/peercache.service")
+	quoted, ok := strings.CutPrefix(unit["ExecStartPre"], "/bin/sh -c ")
+	if !ok {
+		t.Fatalf("ExecStartPre is %q: want a shell script", unit["ExecStartPre"])
+	}
+	script := strings.ReplaceAll(strings.Trim(quoted, "'"), "$$", "$")
+	check := func(env ...string) (string, error) {
+		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", script)
+		cmd.Env = append([]string{}, env...)
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	for _, env := range [][]string{nil, {"GOMEMLIMIT="}, {"GOMEMLIMIT=448MiB"}, {"GOMEMLIMIT=off"}} {
+		if out, err := check(env...); err != nil || out != "" {
+			t.Errorf("with %q: %q, error %v", env, out, err)
+		}
+	}
+	out, err := check("GOMEMLIMIT=448MiB\nPEERCACHE_SECRET=" + secret)
+	if err == nil || !strings.Contains(out, "GOMEMLIMIT") || strings.Contains(out, secret) {
+		t.Errorf("without a closing quote: %q, error %v", out, err)
+	}
+}
+
 func TestLintianFindsNoError(t *testing.T) {
 	t.Log(run(t, "", "lintian", "--fail-on", "error", built(t, "*.deb")))
 }
