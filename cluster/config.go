@@ -29,7 +29,7 @@ const (
 	DefaultRequestTimeout = time.Second
 	DefaultJoinWait       = 2 * time.Second
 	DefaultBackups        = 1
-	MaxBackups            = roster.MaxBackups // 2
+	MaxBackups            = roster.MaxBackups // 4
 	MaxNearTTL            = roster.MaxNearTTL // 30 s
 	MaxKey                = codec.MaxKey      // 4 KiB
 	maxName               = roster.MaxName
@@ -95,14 +95,14 @@ type Config struct {
 	OldSecrets []string
 	// Backups is how many other nodes keep a copy of each entry. Set returns nil only when
 	// all of them have it, so this many nodes may crash at once without a loss. Stats tells
-	// when the next ones may. Default 1, at most 2; negative: none.
+	// when the next ones may. Default 1, at most 4; negative: none.
 	//
 	// A single backup also answers reads: those of its own application, and those of other nodes
 	// while the owner is slow. With 2, only the owner does.
 	//
 	// The highest value of all nodes counts. To change it, restart one node after another.
-	// A cluster with too few nodes keeps fewer copies. Copies count towards Memory where
-	// they are kept.
+	// A cluster with too few nodes keeps fewer copies, and one with a member of v0.3.0 or older
+	// keeps 2 at most. Copies count towards Memory where they are kept.
 	Backups int
 	// Zone names what may fail together with this node: its availability zone, its rack or its machine.
 	// A backup is in another zone than its owner if there is one. So a zone with few nodes holds more

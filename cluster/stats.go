@@ -136,6 +136,9 @@ type Stats struct {
 	Unwritten map[string]CacheStats `json:"unwritten"`
 	// BackupsWanted is how many backups a slot has if there are enough members. See Config.Backups.
 	BackupsWanted int `json:"backups_wanted"`
+	// BackupsLimitedBy names a member of an older version that keeps BackupsWanted below Config.Backups.
+	// It is empty if there is none.
+	BackupsLimitedBy string `json:"backups_limited_by,omitempty"`
 	// SlotsWithoutBackup are the owned slots that no connected member is known to have a full copy
 	// of. If this node crashes now, their entries may be lost. On a single node these are all slots.
 	SlotsWithoutBackup int `json:"slots_without_backup"`
@@ -183,7 +186,7 @@ func (n *Node) Stats() Stats {
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
 		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead.Load(),
 		Traffic: traffic(parts), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
-		BackupsWanted: v.Backups, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
+		BackupsWanted: v.Backups, BackupsLimitedBy: v.LimitedBy, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
 		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence,
 	}
 	restart := parts.Members.Restarts.Outcome()

@@ -31,6 +31,8 @@ type report struct {
 	Health   *health     `json:"health"` // nil from an older version
 	Patterns *verdict    `json:"patterns,omitempty"`
 
+	LimitedBy string `json:"limited_by,omitempty"` // cluster.Stats.BackupsLimitedBy
+
 	Growing  []growth.Collection `json:"growing,omitempty"`
 	Symptoms symptoms.Report     `json:"symptoms,omitzero"`
 }
@@ -64,7 +66,7 @@ func (d *dashboard) report(ctx context.Context, since float64) (report, error) {
 	s, notReady := d.observe()
 	r := report{
 		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
-		Now:     time.Now().UnixMilli(), Backups: s.Backups, Fence: s.Fence,
+		Now:     time.Now().UnixMilli(), Backups: s.Backups, LimitedBy: s.BackupsLimitedBy, Fence: s.Fence,
 		Sampling: d.o.Sampler, Patterns: d.patternTrouble(ctx, &s), Growing: d.growing(),
 		Symptoms: symptoms.Of(d.node).Report(),
 	}

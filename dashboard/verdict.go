@@ -23,11 +23,12 @@ const unknownBackups = "So nobody knows whether all entries have a backup."
 
 // safety says whether a node may crash without a loss.
 func (s *state) safety(here []*member) verdict {
-	backedUp, served, copies := 0, 0, 0
+	backedUp, served, copies, limitedBy := 0, 0, 0, ""
 	for _, m := range here {
 		backedUp += m.Slots.BackedUp
 		served += m.Slots.Served
 		copies = max(copies, m.Backups)
+		limitedBy = max(limitedBy, m.LimitedBy)
 	}
 	serving, unknown := 0, ""
 	for _, n := range s.Nodes {
@@ -56,7 +57,11 @@ func (s *state) safety(here []*member) verdict {
 	case copies == 1:
 		return verdict{Level: "good", Title: "Every entry has a backup", Text: "Any one node may crash now."}
 	}
-	return verdict{Level: "good", Title: fmt.Sprintf("Every entry has %d backups", copies), Text: fmt.Sprintf("Any %d nodes may crash at once now.", copies)}
+	v := verdict{Level: "good", Title: fmt.Sprintf("Every entry has %d backups", copies), Text: fmt.Sprintf("Any %d nodes may crash at once now.", copies)}
+	if limitedBy != "" {
+		v.Text += " More backups are configured, but " + limitedBy + " runs an older version."
+	}
+	return v
 }
 
 // freshness says whether a sampler has found a stale read in the last 15 minutes. It also returns

@@ -226,7 +226,7 @@ func (rs *Restarts) lastHistory(now time.Duration) datadir.History {
 	}
 	h.Table = datadir.Table{ID: xxhash.Sum64(ids), Members: len(rs.lastTable), Fence: rs.m.Fence}
 	if rs.m.roster.Self().Together {
-		h.Table.Spare = rs.m.Backups
+		h.Table.Spare = min(rs.m.Backups, roster.BackupLimit(rs.lastTable))
 	}
 	return h
 }

@@ -5,17 +5,21 @@ type losses struct {
 	names []string
 	zone  string // that all of them were in, with their backups in other zones; otherwise empty
 	told  bool
+	// backups is the lowest count since the first loss. A table may ask for more, as after the loss of the
+	// last older member, but those are not made yet.
+	backups int
 }
 
 // add notes the loss of a member of v. It returns all names when they first take entries with them.
 func (l *losses) add(name string, v *View, backups int) (tooMany []string) {
 	if zone := v.zoneThatMayFail(name); len(l.names) == 0 {
-		l.zone = zone
+		l.zone, l.backups = zone, v.Backups
 	} else if zone != l.zone {
 		l.zone = ""
 	}
 	l.names = append(l.names, name)
-	if l.told || len(l.names) <= backups || l.zone != "" {
+	l.backups = min(l.backups, backups)
+	if l.told || len(l.names) <= l.backups || l.zone != "" {
 		return nil
 	}
 	l.told = true

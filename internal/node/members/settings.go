@@ -1,6 +1,7 @@
 package members
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -24,8 +25,12 @@ func (m *Members) compareSettings(o *roster.Record) {
 	if o.Name == m.Name {
 		return
 	}
+	backupsInForce := "the higher"
+	if m.Backups > o.BackupLimit() {
+		backupsInForce = fmt.Sprint(o.BackupLimit(), " while that member runs an older version")
+	}
 	m.logDifferences([]difference{
-		{o.Name, "Backups", "", o.Backups, m.Backups, "the higher"},
+		{o.Name, "Backups", "", o.Backups, m.Backups, backupsInForce},
 		{o.Name, "MaxValue", "", o.MaxValue, m.MaxValue, "the lower"},
 		{o.Name, "Fence", "", o.Fence, m.Fence, "each on its own node"},
 	})

@@ -19,11 +19,13 @@ type View struct {
 	Holders  []Holder       // beside Ring.Names()
 	Owned    int            // slots that this node owns
 	Backing  int            // slots that it is a backup of
-	Backups  int            // that the members want
+	Backups  int            // that the members want and allow
 	MaxValue int            // the longest value that all members keep
 	Oldest   roster.Record  // see roster.Table
 	Replaced chan struct{}  // closed when there is a newer view
 	outline  roster.Outline // for clients
+
+	LimitedBy string // see roster.Table
 
 	zones map[string]string // by name; nil: they do not count
 }
@@ -60,6 +62,7 @@ func (v *View) holds(slot int) bool {
 func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
 	v := &View{
 		Table: &t.Table, Backups: t.Backups, Oldest: t.Oldest, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
+		LimitedBy: t.LimitedBy,
 	}
 	if t.ZonesCount {
 		v.zones = t.Zones
@@ -92,10 +95,12 @@ func (m *Members) ringWith(v *View, joiner *roster.Record) *ring.Ring {
 		zones = maps.Clone(v.zones)
 		zones[joiner.Name] = joiner.Zone
 	}
-	return m.Rings.InZones(append([]string{joiner.Name}, v.Ring.Names()...), zones, max(joiner.Backups, v.Backups))
+	backups := min(max(joiner.Backups, v.Backups), joiner.BackupLimit(), roster.BackupLimit(v.Records()))
+	return m.Rings.InZones(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups)
 }
 
-// ringWithout returns the ring that follows v when a member leaves or is gone.
+// ringWithout returns the ring that follows v when a member leaves or is gone. After the last older member, the
+// slots may get further backups, which are not copied ahead.
 func (m *Members) ringWithout(v *View, member string) *ring.Ring {
 	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
 	return m.Rings.InZones(names, v.zones, v.Backups)

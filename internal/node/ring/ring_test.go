@@ -44,7 +44,7 @@ func moved(a, b []string) int {
 
 func TestRingSharesSlotsEvenly(t *testing.T) {
 	for _, nodes := range []int{1, 2, 3, 5, 10, 50, 100, 300} {
-		for _, backups := range []int{0, 1, 2} {
+		for _, backups := range []int{0, 1, 2, 4} {
 			r := New(namesOf(nodes), backups)
 			loads := make([]int, nodes)
 			holders := make([]int, nodes)
@@ -214,10 +214,10 @@ func FuzzRing(f *testing.F) {
 		for i := range names {
 			names[i] = prefix + fmt.Sprint(i*i%7)
 		}
-		r := New(names, int(backups%4))
+		r := New(names, int(backups%5))
 		for slot := 0; slot < cache.Slots; slot += 97 {
 			o := r.Holders(slot)
-			if len(o) != min(len(r.names), int(backups%4)+1) {
+			if len(o) != min(len(r.names), int(backups%5)+1) {
 				t.Fatalf("slot %d of %v has holders %v", slot, names, o)
 			}
 			for i, m := range o {

@@ -61,6 +61,27 @@ func TestHoldersAreInDifferentZones(t *testing.T) {
 	}
 }
 
+// An older client places 2 backups where the members place more, and the cluster moves between the two counts.
+func TestFurtherBackupsMoveNoCopy(t *testing.T) {
+	for _, sizes := range [][]int{{7}, {3, 2}, {2, 2, 2}, {6, 2}, {9, 2, 2}, {2, 2, 1, 1, 1, 1}} {
+		names, zones := inZones(sizes...)
+		two, four := new(Recent).InZones(names, zones, 2), new(Recent).InZones(names, zones, 4)
+		for slot := range cache.Slots {
+			holders := four.Holders(slot)
+			members, in := make(map[uint16]bool), make(map[string]bool)
+			for _, h := range holders {
+				members[h], in[zones[four.names[h]]] = true, true
+			}
+			if len(members) != 5 || len(in) != min(5, len(sizes)) {
+				t.Fatalf("%v: slot %d is on %d members in %d zones", sizes, slot, len(members), len(in))
+			}
+			if !slices.Equal(holders[:3], two.Holders(slot)) {
+				t.Fatalf("%v: slot %d is on %v with 2 backups, and on %v with 4", sizes, slot, two.Holders(slot), holders)
+			}
+		}
+	}
+}
+
 // The first member that gets a zone must not get all backups of the others.
 func TestZonesThatMakeNoDifference(t *testing.T) {
 	names, rings := []string{"a", "b", "c", "d"}, new(Recent)

@@ -13,10 +13,13 @@ const (
 	MaxName     = 128 // bytes
 	MaxZone     = 128 // bytes
 	MaxNearTTL  = 30 * time.Second
-	MaxBackups  = 2
+	MaxBackups  = 4
 	MaxFence    = 1024
 	MaxMaxValue = 16 << 20 // bytes
 )
+
+// OldMaxBackups is the limit of members before protocol 5.4, which reject a record with more.
+const OldMaxBackups = 2
 
 const (
 	// MaxRecord is the size limit of a record in bytes. It must fit into gossip's metadata.
@@ -24,6 +27,10 @@ const (
 	recordHead   = 2 // bytes: the length of the rest
 	flagSeeks    = 1
 	flagTogether = 2
+	// Two bits of the flags count the backups beyond OldMaxBackups. Older members ignore these bits, and the
+	// longest record has no room for another byte.
+	moreBackupsShift = 2
+	moreBackupsMask  = 3
 )
 
 // Append encodes a record with its length before it, so that later versions may add to it. signer
@@ -50,8 +57,10 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.Together {
 		flags |= flagTogether
 	}
+	backups := min(r.Backups, OldMaxBackups)
+	flags |= byte(r.Backups-backups) << moreBackupsShift
 	b = append(b, flags)
-	for _, x := range []int{r.Backups, r.Fence, r.MaxValue} {
+	for _, x := range []int{backups, r.Fence, r.MaxValue} {
 		b = binary.AppendUvarint(b, uint64(x))
 	}
 	if r.KnowsZones() {
@@ -101,14 +110,15 @@ func decodeFields(d *codec.Decoder) Record {
 	r.Near = d.Duration()
 	flags := d.Byte()
 	r.Seeks, r.Together = flags&flagSeeks != 0, flags&flagTogether != 0
-	r.Backups, r.Fence, r.MaxValue = d.UpTo(MaxBackups), d.UpTo(MaxFence), d.UpTo(MaxMaxValue)
+	r.Backups, r.Fence, r.MaxValue = d.UpTo(OldMaxBackups), d.UpTo(MaxFence), d.UpTo(MaxMaxValue)
+	r.Backups += int(flags >> moreBackupsShift & moreBackupsMask)
 	if r.KnowsZones() {
 		r.Zone = d.String()
 	}
 	if codec.HasFolders.In(r.Speaks) {
 		r.Folder, r.Run = d.Uvarint(), d.Uvarint()
 	}
-	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL {
+	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL || r.Backups > MaxBackups {
 		d.Fail()
 	}
 	return r

@@ -48,6 +48,25 @@ func (r *Record) InTable() bool { return r.State == Active || r.State == Leaving
 // KnowsZones reports whether the member's version places backups by zones.
 func (r *Record) KnowsZones() bool { return codec.HasZones.In(r.Speaks) }
 
+// BackupLimit returns the most backups that a table with this member can have.
+func (r *Record) BackupLimit() int {
+	if codec.HasMoreBackups.In(r.Speaks) {
+		return MaxBackups
+	}
+	return OldMaxBackups
+}
+
+// BackupLimit returns the most backups that all these members allow. Joining ones do not count.
+func BackupLimit(members []Record) int {
+	limit := MaxBackups
+	for i := range members {
+		if members[i].InTable() {
+			limit = min(limit, members[i].BackupLimit())
+		}
+	}
+	return limit
+}
+
 // replaces reports whether two records have one name and one address. Then the process
 // that the other record is about has ended.
 func (r *Record) replaces(o *Record) bool {

@@ -8,7 +8,7 @@ import (
 // Settings are the parts of a member's Config that others have to know. Most of them can
 // be changed by restarting one node after another:
 //
-//   - Backups: the highest count of the active members is used.
+//   - Backups: the highest count of the active members is used, but 2 at most beside an older member.
 //   - MaxValue: the lowest of all members is used, so it can be raised. A node that allows
 //     less than all members is refused, since it could not keep their values.
 //   - Fence: each node uses its own. It must be more than half of the nodes, so raise it

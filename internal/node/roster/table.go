@@ -18,9 +18,12 @@ type Table struct {
 	protocol.Table
 	// Names are the active members by their names. If two share a name, the higher incarnation wins.
 	Names    map[string]protocol.Member
-	Backups  int    // the highest count that an active member wants
 	MaxValue int    // the longest value that all members keep
 	Oldest   Record // a member or a joining one with the lowest version of the protocol
+	// Backups is the highest count that an active member wants, as far as all members allow it. LimitedBy
+	// names an older member that allows fewer, and is empty if there is none.
+	Backups   int
+	LimitedBy string
 	// Zones are those of the active members, by name. They count if ZonesCount: no member is so old that
 	// it places backups without them.
 	Zones      map[string]string
@@ -83,6 +86,11 @@ func (r *Roster) newTable() *Table {
 			t.Backups = max(t.Backups, m.Backups)
 			t.Names[m.Name] = max(t.Names[m.Name], m.ID)
 			t.Zones[m.Name] = m.Zone // the highest incarnation comes last
+		}
+	}
+	for _, m := range members { // an older member makes the same table, because it reads each count as 2 at most
+		if limit := m.BackupLimit(); limit < t.Backups {
+			t.Backups, t.LimitedBy = limit, m.Name
 		}
 	}
 	t.Reach = slices.Clone(t.Members)

@@ -38,7 +38,7 @@ func TestConfigMistakes(t *testing.T) {
 		{"old secrets alone", cluster.Config{OldSecrets: []string{secret}}, []string{"OldSecrets", "Secret"}},
 		{"zone", cluster.Config{Zone: "a\nb"}, []string{"Zone", `"a\nb"`, "128 bytes"}},
 		{"cluster", cluster.Config{Cluster: "a\nb"}, []string{"Cluster", `"a\nb"`, "64 bytes"}},
-		{"backups", cluster.Config{Backups: 3}, []string{"Backups", "3", "limit is 2"}},
+		{"backups", cluster.Config{Backups: 5}, []string{"Backups", "5", "limit is 4"}},
 		{"negative memory", cluster.Config{Memory: -1}, []string{"Memory", "-1"}},
 		{"little memory", cluster.Config{Memory: 1000}, []string{"Memory", "1000"}},
 		{"negative value size", cluster.Config{MaxValue: -1}, []string{"MaxValue", "-1"}},

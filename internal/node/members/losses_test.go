@@ -1,0 +1,14 @@
+package members
+
+import "testing"
+
+// The loss of the last older member raises the count of backups, but the entries still have the old number.
+func TestLossesCountAgainstTheBackupsThatWereMade(t *testing.T) {
+	var l losses
+	if l.add("old", &View{Backups: 2}, 4) != nil || l.add("a", &View{Backups: 4}, 4) != nil {
+		t.Error("two losses are too many for two backups")
+	}
+	if names := l.add("b", &View{Backups: 4}, 4); len(names) != 3 {
+		t.Errorf("after three losses with two backups, the lost members are %v", names)
+	}
+}
