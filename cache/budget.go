@@ -118,6 +118,9 @@ func (s *shard) takeSpare(from *shard) {
 	}
 }
 
+// room returns how many bytes the call could take now.
+func (s *shard) room() int64 { return s.store.free.Load() + s.taken - s.bytes() }
+
 // takeRoom reports whether the budget has room for more bytes. If so, the room is the shard's until it
 // is unlocked.
 func (s *shard) takeRoom(bytes int64) bool {

@@ -126,7 +126,7 @@ func TestCopiesAndFormsOfOtherShardsGoFirst(t *testing.T) {
 	}
 	written := 0
 	for _, want := range []struct{ more, near, staged int }{
-		{count / 8, count / 4, count / 4}, // the forms shrink to an eighth
+		{count / 4, count / 4, count / 4}, // the forms go
 		{count / 4, 0, count / 4},
 		{count / 4, 0, 0},
 	} {

@@ -90,7 +90,7 @@ func (s *Store) ClearedEverywhere(cacheNumber uint32, generation uint64) bool {
 // Usage are the figures of one cache.
 type Usage struct {
 	Entries     int    `json:"entries"`     // now: owned ones, backups and near copies
-	Bytes       int64  `json:"bytes"`       // now, as charged to the budget
+	Bytes       int64  `json:"bytes"`       // now, without decoded values
 	Evictions   uint64 `json:"evictions"`   // owned entries and backups removed to make room
 	Expirations uint64 `json:"expirations"` // entries removed because their time or lease was over
 	Expired     uint64 `json:"expired"`     // of these, owned values and backups

@@ -2,6 +2,9 @@ package cache
 
 import "testing"
 
+// charged returns what entries and forms take of the budget.
+func charged(s *Store) int64 { return s.budget - s.free.Load() }
+
 func TestDecoded(t *testing.T) {
 	s, clock := openRoomy(t)
 	r := sizedRef(1)
@@ -9,23 +12,23 @@ func TestDecoded(t *testing.T) {
 	put(t, s, r, sized(Near, 5, 5000))
 	decoded := func(kind Kind) any { h, _ := get(s, kind, r); return h.Decoded }
 	s.SetDecoded(r, 4, "of another version")
-	if decoded(Owned) != nil || s.Stats().Bytes != 10_000 {
+	if decoded(Owned) != nil || charged(s) != 10_000 {
 		t.Errorf("%v, %+v", decoded(Owned), s.Stats())
 	}
 	const value = 5000 - Overhead - 8
 	for _, v := range []any{"first", "second"} {
 		s.SetDecoded(r, 5, v)
-		if decoded(Owned) != v || decoded(Near) != v || s.Stats().Bytes != 10_000+2*value {
+		if decoded(Owned) != v || decoded(Near) != v || charged(s) != 10_000+2*value {
 			t.Errorf("%v, %v, %+v", decoded(Owned), decoded(Near), s.Stats())
 		}
 	}
 	s.SetDecoded(r, 5, nil)
-	if decoded(Owned) != nil || s.Stats().Bytes != 10_000 {
+	if decoded(Owned) != nil || charged(s) != 10_000 {
 		t.Errorf("%v, %+v", decoded(Owned), s.Stats())
 	}
 	s.SetDecoded(r, 5, "again")
 	put(t, s, r, sized(Owned, 6, 3000)) // removes the decoded value of the old entry
-	if decoded(Owned) != nil || decoded(Near) != "again" || s.Stats().Bytes != 8000+value {
+	if decoded(Owned) != nil || decoded(Near) != "again" || charged(s) != 8000+value {
 		t.Errorf("%v, %v, %+v", decoded(Owned), decoded(Near), s.Stats())
 	}
 	put(t, s, r, Entry{Version: 7, Tombstone: true, Expires: 2000})
@@ -43,6 +46,11 @@ func TestDecodedNeedsRoom(t *testing.T) {
 	for i := range 8 {
 		put(t, s, sizedRef(i), sized(Owned, 1, 5000))
 	}
+	s.SetDecoded(sizedRef(0), 1, "would cause the first eviction")
+	if st := s.Stats(); st.DecodedBytes != 0 || st.Owned.Evictions != 0 {
+		t.Errorf("%+v", st)
+	}
+	s.noteEviction(Owned)
 	s.SetDecoded(sizedRef(0), 1, "decoded") // the oldest entry, which must not evict itself
 	if h, ok := get(s, Owned, sizedRef(0)); !ok || h.Decoded != "decoded" {
 		t.Errorf("%+v, %v", h, ok)
@@ -73,7 +81,7 @@ func TestDecodedFormsGiveWay(t *testing.T) {
 	for i := range 10 {
 		s.KeepDecoded(sizedRef(i), 1, i, size)
 	}
-	if got := s.Stats().Bytes; kept() != 10 || got != 35_000 {
+	if got := charged(s); kept() != 10 || got != 35_000 {
 		t.Errorf("%d forms in free memory, %d bytes", kept(), got)
 	}
 	fill(t, s, 0, 10, 25)

@@ -32,6 +32,7 @@
 //
 // The store evicts only when the whole budget has no room for an entry, and then in any shard.
 //
+// Decoded values give way before anything is evicted (full.go).
 // Near copies are evicted first: one request brings them back. Staged copies are next. Owned
 // entries are evicted last, because they cannot be fetched again. A near or staged copy never
 // evicts an owned entry, except for a staged copy within its cache's reserve. A cache with a reserve
@@ -67,6 +68,7 @@
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
 //   - changes.go tells of changes to callers that wait for one.
-//   - decoded.go keeps a decoded value beside its bytes, and hot.go only while it is read often.
+//   - decoded.go keeps a decoded value beside its bytes. full.go says how much room these get, and hot.go
+//     which values get it when it is scarce.
 //   - stats.go has the store's figures.
 package cache

@@ -35,38 +35,32 @@ func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) error {
 // freeUnprotected drops decoded forms and evicts records until there is room for more bytes, or nothing
 // is left that may go.
 func (s *shard) freeUnprotected(bytes int64, forKind Kind, keep *record) error {
-	forms := s.store.budget / decodedShare
-	if last := s.forms.last; last != nil { // the newest may be as large as roomForForm allows
-		forms = max(forms, min(last.bytes, s.store.largestForm()))
-	}
-	if err := s.dropForms(bytes, forms); err != nil {
-		return err
-	}
-	if err := s.evictFor(bytes, forKind, keep); err != nil {
-		return err
-	}
-	return s.dropForms(bytes, 0)
-}
-
-// evictFor evicts records, but never the one to keep or one that a reserve protects, until there is
-// room for more bytes. Only an owned entry evicts owned ones.
-func (s *shard) evictFor(bytes int64, forKind Kind, keep *record) error {
 	for _, kind := range kindsToEvict {
-		if kind == Owned && forKind != Owned {
-			return nil
-		}
-		if kind != Owned && s.evictableCopies(kind) <= 0 {
+		if !s.mayEvict(kind, forKind) {
 			continue
+		}
+		if err := s.dropForms(bytes, s.formsKeptFrom(kind)); err != nil {
+			return err
 		}
 		if err := s.evictKind(bytes, kind, keep); err != nil {
 			return err
 		}
 	}
-	return nil
+	return s.dropForms(bytes, 0)
 }
 
-// evictKind is evictFor for the records of one kind, in all shards. A live record that Get has found since it
-// last moved gets a second chance and moves to the end.
+// mayEvict reports whether there may be records of a kind that can make room for another kind. Only an
+// owned entry evicts owned ones.
+func (s *shard) mayEvict(kind, forKind Kind) bool {
+	if kind == Owned {
+		return forKind == Owned
+	}
+	return s.evictableCopies(kind) > 0
+}
+
+// evictKind evicts records of one kind in all shards, but never the one to keep or one that a reserve protects,
+// until there is room for more bytes. A live record that Get has found since it last moved gets a second
+// chance and moves to the end.
 func (s *shard) evictKind(bytes int64, kind Kind, keep *record) error {
 	var spent shardSet // have no record to evict
 	from := s
@@ -94,6 +88,9 @@ func (s *shard) evictKind(bytes int64, kind Kind, keep *record) error {
 			k.promote(r)
 			continue
 		}
+		if kind == Near || from.ended(r) == live { // a near copy that has ended may get a new lease
+			s.store.noteEviction(kind)
+		}
 		from.evict(r)
 		s.takeSpare(from)
 		chances = maxSecondChances
@@ -111,15 +108,18 @@ func (s *shard) evictableCopies(kind Kind) int64 {
 }
 
 // fits returns ErrFull if eviction cannot free that many bytes. Near and staged entries cannot
-// evict owned ones, their share of decoded forms, tombstones, and what a reserve protects.
+// evict owned ones, tombstones, and what a reserve protects. A near copy also leaves the decoded forms
+// of a full store their share.
 func (s *shard) fits(kind Kind, bytes int64) error {
 	if kind == Owned {
 		return nil
 	}
 	budget := s.store.budget
-	room := s.store.free.Load() + s.taken - s.bytes()
-	room += s.evictableCopies(Near) + s.evictableCopies(Staged)
-	room += max(0, s.store.formBytes[Owned].Load()-budget/decodedShare)
+	forms := s.store.formBytes[Owned].Load()
+	if kind == Near && s.store.evictsAnyway(Near) {
+		forms = max(0, forms-budget/decodedShare)
+	}
+	room := s.room() + forms + s.evictableCopies(Near) + s.evictableCopies(Staged)
 	if bytes <= room {
 		return nil
 	}

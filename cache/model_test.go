@@ -19,6 +19,7 @@ type model struct {
 	everywhere    map[uint32]uint64 // generations that all members have reached
 	floors        map[int]uint64
 	keepDeletions bool
+	evicting      Kinds
 	decodings     int // how many entries have got a decoded form
 	stats         [kindCount]KindStats
 }
@@ -136,7 +137,7 @@ func (m *model) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, bool)
 	if m.absorb(e.Kind, hash, e.Version, e.RaisesFloor) {
 		return Older, true
 	}
-	if e.Kind != Owned && m.reserved()+tombstoneBytes > m.share {
+	if e.Kind != Owned && m.reserved(e.Kind)+tombstoneBytes > m.share {
 		return 0, false
 	}
 	m.removeUpTo(hash, e.Kind, e.Version)
@@ -156,8 +157,11 @@ func (m *model) removeUpTo(hash uint64, kind Kind, version uint64) {
 	}
 }
 
-func (m *model) reserved() int64 {
-	sum := m.bytes(OwnedOnly) - max(0, m.formBytes(OwnedOnly)-m.share/decodedShare)
+func (m *model) reserved(forKind Kind) int64 {
+	sum := m.bytes(OwnedOnly) - m.formBytes(OwnedOnly)
+	if forKind == Near && m.evicting != 0 {
+		sum += min(m.formBytes(OwnedOnly), m.share/decodedShare)
+	}
 	for _, g := range m.tombstones {
 		if g.kind != Owned {
 			sum += tombstoneBytes
@@ -241,25 +245,32 @@ func (m *model) dropForms(bytes, keep int64) {
 }
 
 func (m *model) makeRoom(bytes int64, forKind Kind, keep *modelEntry) {
-	if forms := m.forms(); len(forms) > 0 {
-		m.dropForms(bytes, max(m.share/decodedShare, int64(len(forms[len(forms)-1].e.Value))))
+	for _, kind := range kindsToEvict {
+		if kind == Owned && forKind != Owned || kind != Owned && len(m.of(kind)) == 0 {
+			continue
+		}
+		var kept int64
+		if forms := m.forms(); len(forms) > 0 && m.evicting.has(kind) {
+			kept = max(m.share/decodedShare, int64(len(forms[len(forms)-1].e.Value)))
+		}
+		m.dropForms(bytes, kept)
+		m.evictKind(bytes, kind, keep)
 	}
-	m.evictFor(bytes, forKind, keep)
 	m.dropForms(bytes, 0)
 }
 
-func (m *model) evictFor(bytes int64, forKind Kind, keep *modelEntry) {
-	for _, kind := range []Kind{Near, Staged, Owned} {
-		if kind == Owned && forKind != Owned {
+func (m *model) evictKind(bytes int64, kind Kind, keep *modelEntry) {
+	for m.bytes(AllKinds)+bytes > m.share {
+		x := m.victim(kind, keep)
+		if x == nil {
 			return
 		}
-		for m.bytes(AllKinds)+bytes > m.share {
-			x := m.victim(kind, keep)
-			if x == nil {
-				break
+		if kind == Near || m.ended(x.ref, &x.e) == live {
+			for _, k := range kindsToEvict[:slices.Index(kindsToEvict[:], kind)+1] {
+				m.evicting |= 1 << k
 			}
-			m.evict(x)
 		}
+		m.evict(x)
 	}
 }
 
@@ -355,7 +366,7 @@ func (m *model) put(ref Ref, e Entry) (Result, bool) {
 	case end != live:
 		return Older, true
 	}
-	if e.Kind != Owned && m.reserved()+x.cost() > m.share {
+	if e.Kind != Owned && m.reserved(e.Kind)+x.cost() > m.share {
 		return 0, false
 	}
 	if old != nil {
@@ -389,15 +400,31 @@ func (m *model) setDecoded(ref Ref, version uint64, v any) {
 		}
 		x.decoded = nil
 		more := int64(len(x.e.Value))
-		if m.bytes(AllKinds)+more > m.share && x.cost()+more <= m.share/2 && (kind == Owned || m.reserved()+x.cost()+more <= m.share) {
-			m.dropForms(more, m.share/decodedShare-more)
-			m.orders[kind].refresh(x.record)
-			m.evictFor(more, kind, x)
+		if m.bytes(AllKinds)+more > m.share && x.cost()+more <= m.share/2 {
+			m.roomForForm(x, more)
 		}
 		if m.bytes(AllKinds)+more <= m.share {
 			m.decodings++
 			x.decoded, x.since = v, m.decodings
 		}
+	}
+}
+
+func (m *model) roomForForm(x *modelEntry, more int64) {
+	if m.evicting != 0 {
+		if x.e.Kind == Near && m.reserved(Near)+x.cost()+more > m.share {
+			return
+		}
+		m.dropForms(more, m.share/decodedShare-more)
+		m.orders[x.e.Kind].refresh(x.record)
+		for _, kind := range kindsToEvict {
+			if m.evicting.has(kind) && (kind != Owned || x.e.Kind == Owned) {
+				m.evictKind(more, kind, x)
+			}
+		}
+	}
+	if m.bytes(AllKinds)-m.formBytes(AllKinds)+more <= m.share {
+		m.dropForms(more, 0)
 	}
 }
 

@@ -265,6 +265,9 @@ func compare(t *testing.T, s *Store, m *model, slots, step int, what string) {
 	for kind, k := range []KindStats{st.Owned, st.Near, st.Staged} {
 		want := m.stats[kind]
 		want.Bytes = m.bytes(1 << kind)
+		if m.evicting == 0 {
+			want.Bytes -= m.formBytes(1 << kind)
+		}
 		for _, x := range m.entries {
 			if x.e.Kind == Kind(kind) {
 				want.Entries++

@@ -82,14 +82,16 @@ type Store struct {
 	reserving sync.Mutex // guards reserves; taken before a shard's lock
 	reserves  []*reserve // only grows
 
-	_            [64]byte                 // hits read what is above, and writes change what follows
-	free         atomic.Int64             // of the budget, see budget.go; only pinned entries make it negative
-	copyBytes    [kindCount]atomic.Int64  // of near and of staged records, without their decoded forms
-	pinnedStaged atomic.Int64             // bytes
-	formBytes    [Near + 1]atomic.Int64   // of the decoded forms of owned and of near records
-	earliest     [laneCount]atomic.Uint64 // when the first shard is due, see turns.go
-	ticks        atomic.Uint32            // of the sweeper
-	several      several
+	_              [64]byte                 // hits read what is above, and writes change what follows
+	free           atomic.Int64             // of the budget, see budget.go; only pinned entries make it negative
+	copyBytes      [kindCount]atomic.Int64  // of near and of staged records, without their decoded forms
+	pinnedStaged   atomic.Int64             // bytes
+	formBytes      [Near + 1]atomic.Int64   // of the decoded forms of owned and of near records
+	estimatedBytes atomic.Int64             // of the decoded forms whose size is a guess
+	evicting       atomic.Uint32            // Kinds, see full.go
+	earliest       [laneCount]atomic.Uint64 // when the first shard is due, see turns.go
+	ticks          atomic.Uint32            // of the sweeper
+	several        several
 
 	stop    context.CancelFunc
 	sweeper sync.WaitGroup

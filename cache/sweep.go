@@ -23,6 +23,7 @@ func (s *Store) sweep(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
+		s.noteRoom()
 		s.cool()
 		for i := 0; i < Slots/sweepTicks && ctx.Err() == nil; i++ {
 			s.sweepSlot(n)

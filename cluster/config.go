@@ -109,7 +109,7 @@ type Config struct {
 	// entries on each. At most 128 bytes, printable; case does not matter. Default: unknown.
 	Zone string
 	// Memory is the budget in bytes for keys, values and a fixed overhead for each entry,
-	// copies included. A full node evicts. Default 256 MiB.
+	// copies included. A full node evicts. Decoded values use what entries leave free. Default 256 MiB.
 	Memory int64
 	// MaxValue is the longest value in bytes. Default 1 MiB, at most 16 MiB.
 	//

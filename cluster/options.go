@@ -101,8 +101,9 @@ type Options[V any] struct {
 	// beside its bytes. With a negative result it does not keep it. Weigher is called from many goroutines.
 	//
 	// By default the node measures what encoding/json has made. It never looks into what a Codec or an
-	// unmarshaler has made, and charges four times the encoded size for that. So set Weigher if your values
-	// are much larger, as with a Codec that compresses. It is not used for []byte and string without a Codec.
+	// unmarshaler has made, and charges four times the encoded size for that. It then keeps only hot values
+	// decoded, even if memory is free. So set Weigher to keep them all, or if your values are much larger, as
+	// with a Codec that compresses. It is not used for []byte and string without a Codec.
 	Weigher func(V) int64
 }
 

@@ -68,6 +68,7 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 	ttl, keep, writeTimeout := orDefault(o.TTL, DefaultTTL), orDefault(o.KeepDeleted, DefaultKeepDeleted), orDefault(o.WriteTimeout, DefaultWriteTimeout)
 	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{
 		Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve), WriteTimeout: writeTimeout,
+		Weigher: (*CachedSession).weight,
 	})
 	if err != nil {
 		return nil, wrap("new", err)

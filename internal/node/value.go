@@ -32,8 +32,8 @@ func (c *Cache[V]) value(hash uint64, key string, l *loader, f *found) (v V, err
 // decoded decodes a value. If this node has its bytes in memory, it may keep the decoded form too.
 func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V, err error) {
 	ns := c.known() // the read may have brought this node's first entry of the cache
-	if f.source.peer != "" {
-		f.Decoded = c.n.store.Decoded(cache.Near, hash, ns.Number, key, f.Value)
+	if f.Decoded == nil {
+		f.Decoded = c.decodedByOthers(hash, ns.Number, key, f.Value)
 	}
 	if v, ok := f.Decoded.(V); ok {
 		return v, nil
@@ -60,29 +60,48 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 	return m.value, nil
 }
 
+// decodedByOthers returns the decoded form that this node has of these bytes, or nil. So readers
+// that have waited for the same value share the decoding of the first.
+func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, value []byte) any {
+	if decoded := c.n.store.Decoded(cache.Owned, hash, number, key, value); decoded != nil {
+		return decoded
+	}
+	return c.n.store.Decoded(cache.Near, hash, number, key, value)
+}
+
 // keep puts the decoded form of the value v beside its bytes, and charges the memory that it takes.
+// Free memory is only for values whose size is measured, because estimates could overfill the heap.
 func (c *Cache[V]) keep(ref cache.Ref, f *found, v V, mismatch bool) {
-	if !c.n.store.WantsDecoded(ref, f.Version) {
+	store := c.n.store
+	hasRoom := store.HasRoomForDecoded(ref, f.Version)
+	if !hasRoom && !store.WantsDecoded(ref, f.Version) {
 		return
 	}
-	switch size := c.weigh(v, len(f.Value)); {
-	case size < 0:
-	case mismatch:
-		c.n.store.KeepDecoded(ref, f.Version, mismatched[V]{v}, size)
-	default:
-		c.n.store.KeepDecoded(ref, f.Version, v, size)
+	size, measured := c.weigh(v, len(f.Value))
+	if size < 0 || hasRoom && !measured && !store.WantsDecoded(ref, f.Version) {
+		return
+	}
+	var form any = v
+	if mismatch {
+		form = mismatched[V]{v}
+	}
+	if measured {
+		store.KeepMeasured(ref, f.Version, form, size)
+	} else {
+		store.KeepDecoded(ref, f.Version, form, size)
 	}
 }
 
-// weigh returns the memory that a value takes, which was just decoded from that many bytes.
-func (c *Cache[V]) weigh(v V, encoded int) int64 {
+// weigh returns the memory that a value takes, which was just decoded from that many bytes. It also
+// reports whether that is measured, and no estimate.
+func (c *Cache[V]) weigh(v V, encoded int) (size int64, measured bool) {
 	if c.o.Weigher != nil {
-		return c.o.Weigher(v)
+		return c.o.Weigher(v), true
 	}
 	if j, ok := c.codec.(jsonCodec[V]); ok && j.known != nil {
 		return j.known.Size(&v, encoded)
 	}
-	return jsonvalue.Estimate(reflect.TypeFor[V](), encoded)
+	return jsonvalue.Estimate(reflect.TypeFor[V](), encoded), false
 }
 
 // decode also reports whether b was written for another version of V, and logs the first such value.

@@ -16,15 +16,16 @@ func Estimate(t reflect.Type, encoded int) int64 { return int64(t.Size()) + expa
 // it from that many encoded bytes, and no other goroutine has it yet.
 //
 // Size reads only what the decoder has filled in. An unmarshaler may have pointed to memory that the whole
-// program shares, and a map that changes during a range ends the process. So its part is estimated.
-func (t *Type) Size(p any, encoded int) int64 {
+// program shares, and a map that changes during a range ends the process. So its part is estimated, and
+// measured is false.
+func (t *Type) Size(p any, encoded int) (bytes int64, measured bool) {
 	var w weighing
 	w.allocate(t.root.t.Size())
 	w.behind(reflect.ValueOf(p).Elem(), t.root)
 	if w.foreign {
 		w.bytes += expansion * int64(max(encoded-w.text, 0))
 	}
-	return w.bytes
+	return w.bytes, !w.foreign
 }
 
 // weighing adds up the blocks of a decoded value. They form a tree, which is no deeper than its JSON.

@@ -19,7 +19,8 @@ func sized[V any](doc string) func() (any, int64) {
 		if err := typ.Unmarshal([]byte(doc), &v); err != nil {
 			panic(err)
 		}
-		return v, typ.Size(&v, len(doc))
+		size, _ := typ.Size(&v, len(doc))
+		return v, size
 	}
 }
 

@@ -97,12 +97,13 @@ func TestValueWithALockIsCharged(t *testing.T) {
 		Text string
 	}
 	harness.Virtual(t, func(t *harness.Bubble) {
-		c := harness.OpenEach(t, harness.StartNodes(t, 1, nil), "c", cluster.Options[*cart]{})[0]
+		nodes := harness.StartNodes(t, 1, nil)
+		c := harness.OpenEach(t, nodes, "c", cluster.Options[*cart]{})[0]
 		if err := c.Set(context.Background(), "k", &cart{Text: strings.Repeat("x", 100_000)}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Get(context.Background(), "k"); err != nil || c.Stats().Bytes < 200_000 {
-			t.Errorf("100,000 bytes and their decoded form are charged %d bytes: %v", c.Stats().Bytes, err)
+		if _, err := c.Get(context.Background(), "k"); err != nil || nodes[0].Stats().Store.DecodedBytes < 100_000 {
+			t.Errorf("the decoded form of 100,000 bytes is charged %d bytes: %v", nodes[0].Stats().Store.DecodedBytes, err)
 		}
 	})
 }

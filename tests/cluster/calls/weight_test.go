@@ -2,9 +2,11 @@ package calls
 
 import (
 	"encoding/json"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -49,11 +51,11 @@ func charged[V any](t *harness.Bubble, n *cluster.Node, name string, o cluster.O
 	if err := c.Set(t.Context(), "k", v); err != nil {
 		t.Fatal(err)
 	}
-	before := n.Stats().Store.Bytes
+	before := n.Stats().Store.DecodedBytes
 	if _, err := c.Get(t.Context(), "k"); err != nil {
 		t.Fatal(err)
 	}
-	return n.Stats().Store.Bytes - before
+	return n.Stats().Store.DecodedBytes - before
 }
 
 // Go ends a process that ranges over a map while another goroutine writes it. A Get that reads the shared
@@ -100,6 +102,69 @@ func TestDecodedValuesAreCharged(t *testing.T) {
 			if got := charged(t, n, name, c.o, text); got < c.want || got > c.want*11/10 {
 				t.Errorf("%s: charged %d bytes, want about %d", name, got, c.want)
 			}
+		}
+	})
+}
+
+// countedJSON counts the values that it decodes.
+type countedJSON struct {
+	plainJSON[[]string]
+	decoded *int
+}
+
+func (c countedJSON) Decode(b []byte) ([]string, error) {
+	*c.decoded++
+	return c.plainJSON.Decode(b)
+}
+
+func TestColdValuesStayDecodedIfTheyAreWeighed(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		const count, weight = 40, 1 << 20
+		n, text := harness.StartNode(t, "solo", nil, nil), []string{strings.Repeat("x", weight/4)}
+		for name, weigher := range map[string]func([]string) int64{"estimated": nil, "weighed": func([]string) int64 { return weight }} {
+			decoded := 0
+			o := cluster.Options[[]string]{Codec: countedJSON{decoded: &decoded}, Weigher: weigher}
+			c := harness.OpenEach(t, []*cluster.Node{n}, name, o)[0]
+			for i := range count {
+				if err := c.Set(t.Context(), strconv.Itoa(i), text); err != nil {
+					t.Fatal(err)
+				}
+			}
+			filled := n.Stats().Store.Bytes
+			for range 2 {
+				for i := range count {
+					if _, err := c.Get(t.Context(), strconv.Itoa(i)); err != nil {
+						t.Fatal(err)
+					}
+				}
+				time.Sleep(10 * time.Second) // the values become cold
+			}
+			if stay := decoded == count; stay != (weigher != nil) {
+				t.Errorf("%s: two reads of %d values have decoded %d", name, count, decoded)
+			}
+			if got := n.Stats().Store.Bytes; got != filled {
+				t.Errorf("%s: reads have changed the bytes of the entries from %d to %d", name, filled, got)
+			}
+		}
+	})
+}
+
+// An Edit gets its value from the owner's slot, as a read does that has waited for a write.
+func TestReadAtTheOwnerSharesTheDecodedValue(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		decoded := 0
+		o := cluster.Options[[]string]{Codec: countedJSON{decoded: &decoded}}
+		c := harness.OpenEach(t, []*cluster.Node{harness.StartNode(t, "solo", nil, nil)}, "shared", o)[0]
+		if err := c.Set(t.Context(), "k", []string{"v"}); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			if err := c.Edit(t.Context(), "k", func(*cluster.Entry[[]string]) (bool, error) { return false, nil }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if decoded != 1 {
+			t.Errorf("the value was decoded %d times", decoded)
 		}
 	})
 }
