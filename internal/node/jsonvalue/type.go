@@ -6,7 +6,7 @@
 //   - write.go visits the parts of a value that need a look, and replaces what would be written wrongly
 //     with a stand-in (standin.go). methods.go does that for types with marshalers and unmarshalers.
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
-//   - quick.go decodes the usual values in one pass, with the results of encoding/json.
+//   - quick.go decodes the usual values in one pass, with the results of encoding/json. quick_write.go encodes them.
 //   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
 //   - size.go says how much memory a decoded value takes.
 //
@@ -26,8 +26,9 @@ import (
 
 // Type encodes and decodes the values of one Go type. Any goroutine may use it.
 type Type struct {
-	root *shape
-	held sync.Map // reflect.Type to *shape, for the types that were found in interfaces
+	root    *shape
+	held    sync.Map  // reflect.Type to *shape, for the types that were found in interfaces
+	writers sync.Pool // of *writer
 }
 
 // For returns the Type of t.
@@ -158,6 +159,8 @@ func (all shapes) addFields(s *shape) {
 	for i := range s.fields {
 		f := &s.fields[i]
 		f.shape, s.byName[f.name] = all.add(f.declared.Type), i
+		label, _ := json.Marshal(f.name) // a string cannot fail
+		f.label = string(label) + ":"
 		s.has |= structs
 		if f.sealed {
 			s.has |= doubts

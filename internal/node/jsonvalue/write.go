@@ -24,7 +24,7 @@ func (t *Type) Marshal(v any) ([]byte, error) {
 			out = standIn
 		}
 	}
-	b, err := json.Marshal(out)
+	b, err := t.encode(out)
 	if err != nil {
 		if _, r := t.walk(v, true); r != nil {
 			return nil, r
@@ -38,6 +38,14 @@ func (t *Type) Marshal(v any) ([]byte, error) {
 		return nil, tooDeep()
 	}
 	return b, nil
+}
+
+// encode is json.Marshal for a value of the Type's type, or for its stand-in.
+func (t *Type) encode(v any) ([]byte, error) {
+	if b := t.encodeQuickly(v); b != nil {
+		return b, nil
+	}
+	return json.Marshal(v)
 }
 
 // reader is what will decode a part of a value.
