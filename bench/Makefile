@@ -1,13 +1,16 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-redis bench-quick one build micro scale scale-together scale-restart scale-gib vet
+.PHONY: bench bench-reads bench-redis bench-quick one build micro scale scale-together scale-restart scale-gib vet
 
 bench: build ## everything, 5 rounds; writes results/
 	$(BIN)/bench $(ARGS)
 
-bench-redis: build ## the comparisons with Redis, 5 rounds (10 minutes); replaces their tables in results/ and README.md
-	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,two,tenfold,rates,redis,full,hash,pubsub -time 400ms -update $(ARGS)
+bench-reads: build ## the figures of the project's README, 5 rounds; replaces their tables in results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,two,five,tenfold,delay,redis -time 400ms -update $(ARGS)
+
+bench-redis: build ## the comparisons with Redis, 5 rounds; replaces their tables in results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,two,five,tenfold,delay,rates,redis,full,hash,pubsub -time 400ms -update $(ARGS)
 
 bench-quick: build ## one short round of everything (2 minutes); writes results/quick/
 	$(BIN)/bench -quick -out results/quick $(ARGS)

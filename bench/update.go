@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/peercache/peercache/bench/internal/bench"
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
@@ -61,13 +60,13 @@ func (r *results) keepOthers(dir string, measured []string) error {
 	return nil
 }
 
-// summarize rewrites the tables of the README.
-func summarize(path string, rows []report.Row) error {
+// summarize rewrites the tables of a README.
+func summarize(path string, rewrite func(string, []report.Row) (string, error), rows []report.Row) error {
 	old, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	page, err := bench.Summarize(string(old), rows)
+	page, err := rewrite(string(old), rows)
 	if err != nil {
 		return err
 	}

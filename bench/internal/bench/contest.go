@@ -18,8 +18,13 @@ type entrant struct {
 	tls  bool
 	run  func(ctx context.Context, t load.Task) (measured, error)
 
+	// deployment is nil unless the entrant's processes are members.
+	deployment *deployment
+
 	got  map[int][]measured // by callers, one a round
 	gone bool               // it has failed
+	// collection is the mean of its clients. chargeCollections sets it.
+	collection load.Collection
 }
 
 // contest lets entrants take turns: in each round every one is measured with
@@ -129,6 +134,11 @@ func (r *Run) deployed(ctx context.Context, p *product.Product, l layout) *deplo
 	if !r.wanted(p.Name) && p.Name != product.Floor && p.Name != product.FloorThrough {
 		return nil
 	}
+	return r.start(ctx, p, l)
+}
+
+// start is deployed for a product that is known to be wanted.
+func (r *Run) start(ctx context.Context, p *product.Product, l layout) *deployment {
 	if m := p.Missing(); m != "" {
 		r.Note("%s is left out: %s", p.Name, m)
 		return nil
@@ -149,7 +159,7 @@ func (r *Run) entrant(ctx context.Context, d *deployment, kase string, w member.
 		return nil
 	}
 	return &entrant{
-		name: d.product.Name, kase: kase, tls: d.product.TLS,
+		name: d.product.Name, kase: kase, tls: d.product.TLS, deployment: d,
 		run: func(ctx context.Context, t load.Task) (measured, error) { return d.run(ctx, w.Name, t) },
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
+	"github.com/peercache/peercache/cluster"
 )
 
 const hangRole = "hang"
@@ -31,36 +32,46 @@ var faults = []fault{
 // hanging measures what one sick replica of three costs the two others. Each round has a new cluster.
 // Counts are sums of all rounds, and the longest call is that of all rounds.
 func hanging(ctx context.Context, r *Run) error {
-	for _, f := range faults {
-		if !r.wanted(product.Peercache + ", " + f.kase) {
-			continue
-		}
-		var rounds [][]hang.Outcome
-		for round := range r.Rounds {
-			r.Log("%s, round %d of %d", f.kase, round+1, r.Rounds)
-			healthy, err := r.withFault(ctx, f)
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
+	for _, backups := range []int{1, 2} {
+		for _, f := range faults {
+			kase := backupCases[backups] + ", " + f.kase
+			if !r.wanted(product.Peercache + ", " + kase) {
+				continue
 			}
-			if err != nil {
-				r.Fail(f.kase, err)
+			if err := r.hangRounds(ctx, kase, f, backups); err != nil {
+				return err
 			}
-			if healthy != nil {
-				rounds = append(rounds, healthy)
-			}
-		}
-		if len(rounds) > 0 {
-			r.Add(r.hangRow(f.kase, rounds))
 		}
 	}
 	return nil
 }
 
+func (r *Run) hangRounds(ctx context.Context, kase string, f fault, backups int) error {
+	var rounds [][]hang.Outcome
+	for round := range r.Rounds {
+		r.Log("%s, round %d of %d", kase, round+1, r.Rounds)
+		healthy, err := r.withFault(ctx, f, backups)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			r.Fail(kase, err)
+		}
+		if healthy != nil {
+			rounds = append(rounds, healthy)
+		}
+	}
+	if len(rounds) > 0 {
+		r.Add(r.hangRow(kase, rounds))
+	}
+	return nil
+}
+
 // withFault lets three replicas make calls while the last has a fault. It returns what the others saw.
-func (r *Run) withFault(ctx context.Context, f fault) ([]hang.Outcome, error) {
+func (r *Run) withFault(ctx context.Context, f fault, backups int) ([]hang.Outcome, error) {
 	var g proc.Group
 	defer g.Stop()
-	o := hang.Open{Replicas: 3, For: 10 * r.Time}
+	o := hang.Open{Replicas: 3, Backups: backups, For: 10 * r.Time}
 	replicas, err := startReplicas(ctx, &g, o)
 	if err != nil {
 		return nil, err
@@ -100,14 +111,16 @@ func startReplicas(ctx context.Context, g *proc.Group, o hang.Open) (replicas []
 		}
 		replicas, o.Join = append(replicas, c), append(o.Join, addr)
 	}
-	for _, do := range []string{hang.DoFill, hang.DoWarm} {
-		for _, c := range replicas {
-			if err := ask(ctx, c, do, nil, nil, prepareFor); err != nil {
-				return nil, err
-			}
-		}
+	askAll := func(do string) error {
+		return together(replicas, func(_ int, c *proc.Child) error { return ask(ctx, c, do, nil, nil, prepareFor) })
 	}
-	return replicas, nil
+	if err := askAll(hang.DoFill); err != nil {
+		return nil, err
+	}
+	if err := sleepUntil(ctx, leasesEnd(cluster.DefaultNearTTL)); err != nil {
+		return nil, err
+	}
+	return replicas, askAll(hang.DoWarm)
 }
 
 // hangRow sums up the rounds of a fault. A note names the cause of a failed call.

@@ -21,7 +21,9 @@ var rateShares = []struct {
 
 // atRates gives all products the same number of calls a second.
 func (s shop) atRates(ctx context.Context, r *Run) error {
-	products := s.open(ctx, r, ourShop(ctx, r), plainRedis, cachingRedis, shopEntry{name: product.NoCache})
+	s.backups = []int{1}
+	s.rivals = []shopEntry{{name: product.NoCache}}
+	products := s.open(ctx, r, s.entries(ctx, r)...)
 	redis := plainRedis.in(products)
 	if redis == nil {
 		r.Note("it is left out: the rates are shares of what %s can do", plainRedis.name)

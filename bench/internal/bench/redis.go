@@ -16,14 +16,12 @@ import (
 	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
+	"github.com/peercache/peercache/cluster"
 )
 
 const (
 	redisBenchmark = "redis-benchmark"
 	redisClients   = 50
-	// leasesEnd is a little more than the default NearTTL. For that long after a handoff, a node cannot
-	// know who has leases from the last owner, and each write revokes at all members.
-	leasesEnd = 5500 * time.Millisecond
 )
 
 // redisLoad is one way to run redis-benchmark.
@@ -48,6 +46,8 @@ type redisEntrant struct {
 	// commands and cpu are sums over the rounds. A median could leave out the rounds with a garbage collection.
 	commands int
 	cpu      time.Duration
+	perCPUs  []float64 // the commands per processor second of each round
+	rss      []float64 // the resident MB after each round
 }
 
 // redisProtocol runs redis-benchmark against redis-server and cmd/peercache. No process is pinned.
@@ -56,7 +56,10 @@ func redisProtocol(ctx context.Context, r *Run) error {
 	if r.Quick {
 		keys = 10_000
 	}
-	return r.withPairs(ctx, oneAndThree, nil, func(pairs []pair) error {
+	sizes := slices.DeleteFunc([]pairSize{oneNode[0], threeNodes(1), threeNodes(2)}, func(size pairSize) bool {
+		return !slices.ContainsFunc(redisLoads, func(l redisLoad) bool { return r.wantedCase(l.kase(size.kase)) })
+	})
+	return r.withPairs(ctx, sizes, nil, func(pairs []pair) error {
 		var all []*redisEntrant // each base, followed by the entrant that is compared with it
 		var field []*entrant
 		for _, p := range pairs {
@@ -72,11 +75,9 @@ func redisProtocol(ctx context.Context, r *Run) error {
 				}
 			}
 		}
-		if len(pairs) > 1 {
-			select {
-			case <-time.After(leasesEnd):
-			case <-ctx.Done():
-				return context.Cause(ctx)
+		if slices.ContainsFunc(pairs, func(p pair) bool { return p.kase != noBackup }) {
+			if err := sleepUntil(ctx, leasesEnd(cluster.DefaultNearTTL)); err != nil {
+				return err
 			}
 		}
 		r.Warm, r.Time = r.Time/5, 2*r.Time
@@ -128,6 +129,8 @@ func (l redisLoad) entrant(s *product.Server, kase string, keys int) *redisEntra
 		}
 		after, err := s.Usage()
 		e.rates, e.commands, e.cpu = append(e.rates, last), e.commands+requests, e.cpu+after.CPU-before.CPU
+		e.perCPUs = append(e.perCPUs, float64(requests)/(after.CPU-before.CPU).Seconds())
+		e.rss = append(e.rss, float64(after.RSS)/1e6)
 		if err == nil && l.command == "GET" {
 			err = allHits(ctx, s)
 		}
@@ -192,9 +195,16 @@ func (e *redisEntrant) rowBeside(base *redisEntrant) report.Row {
 		ops, p50, p99 = append(ops, x.perSecond), append(p50, x.p50), append(p99, x.p99)
 		ratio = append(ratio, x.perSecond/base.rates[round].perSecond)
 	}
+	var cpuRatios []float64
+	for round, perCPU := range e.perCPUs {
+		cpuRatios = append(cpuRatios, perCPU/base.perCPUs[round])
+	}
 	return report.Row{
 		Product: e.name, Case: e.kase, Callers: redisClients, Rounds: len(ops),
 		Ops: report.Median(ops), Ratio: report.Median(ratio), P50: report.Median(p50), P99: report.Median(p99),
-		Figures: map[string]float64{"ops_per_cpu_s": e.perCPU(), "ops_per_cpu_s_ratio": e.perCPU() / base.perCPU()},
+		Figures: map[string]float64{
+			"ops_per_cpu_s": e.perCPU(), "ops_per_cpu_s_ratio": e.perCPU() / base.perCPU(),
+			"ops_per_cpu_s_ratio_median": report.Median(cpuRatios), "rss_mb": report.Median(e.rss),
+		},
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"os/exec"
+	"slices"
+	"strconv"
 	"sync"
 
 	"github.com/redis/go-redis/v9"
@@ -22,12 +24,17 @@ type pair struct {
 type pairSize struct {
 	kase         string
 	redis, nodes int
+	backups      int
 }
 
 var (
-	oneNode     = []pairSize{{noBackup, 1, 1}}
-	oneAndThree = []pairSize{{noBackup, 1, 1}, {oneBackup, 2, 3}}
+	oneNode     = []pairSize{{kase: noBackup, redis: 1, nodes: 1}}
+	oneAndThree = []pairSize{oneNode[0], threeNodes(1)}
 )
+
+func threeNodes(backups int) pairSize {
+	return pairSize{kase: backupCases[backups], redis: 2, nodes: 3, backups: backups}
+}
 
 // withPairs runs f with a pair of each size. The nodes get these flags.
 // It does nothing if Redis is not installed.
@@ -54,7 +61,7 @@ func (r *Run) withPairs(ctx context.Context, sizes []pairSize, flags []string, f
 	}
 	var pairs []pair
 	for _, l := range sizes {
-		if l.kase == oneBackup && !r.canBackup(ctx) {
+		if l.backups > 0 && !r.canHave(ctx, l.backups) {
 			continue
 		}
 		theirs, err := product.StartRedis(ctx, l.redis)
@@ -62,7 +69,11 @@ func (r *Run) withPairs(ctx context.Context, sizes []pairSize, flags []string, f
 			return err
 		}
 		defer theirs.Stop()
-		ours, err := product.StartNodes(path, l.nodes, flags...)
+		nodeFlags := slices.Clone(flags)
+		if l.backups > 0 {
+			nodeFlags = append(nodeFlags, "-backups", strconv.Itoa(l.backups))
+		}
+		ours, err := product.StartNodes(path, l.nodes, nodeFlags...)
 		if err != nil {
 			return err
 		}

@@ -14,6 +14,9 @@ const (
 	oneBackup = "one backup"
 )
 
+// backupCases name peercache's settings, by the number of backups.
+var backupCases = []string{noBackup, oneBackup, "two backups", "three backups", "four backups"}
+
 // set measures sets with two copies of each entry on three processes: one makes
 // the calls and has processor 0, the others share processor 1. Redis has a
 // replica there and is told to WAIT for it; peercache's and Olric's caller owns a
@@ -45,13 +48,16 @@ func set(ctx context.Context, r *Run) error {
 }
 
 // canBackup tells whether to measure with backups.
-func (r *Run) canBackup(ctx context.Context) bool {
+func (r *Run) canBackup(ctx context.Context) bool { return r.canHave(ctx, 1) }
+
+// canHave tells whether to measure with that many backups.
+func (r *Run) canHave(ctx context.Context, backups int) bool {
 	if !r.Backups {
-		r.Note("peercache with one backup is left out: -backups=false")
+		r.Note("peercache with %s is left out: -backups=false", backupCases[backups])
 		return false
 	}
-	if err := product.Backups(ctx); err != nil {
-		r.Note("peercache with one backup is left out: %v", err)
+	if err := product.Backups(ctx, backups); err != nil {
+		r.Note("peercache with %s is left out: %v", backupCases[backups], err)
 		return false
 	}
 	return true

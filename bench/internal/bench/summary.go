@@ -12,28 +12,36 @@ import (
 
 // summaries make the tables of the README. Each stands between two comments with its name.
 var summaries = map[string]func(results) *report.Table{
-	"sessions": sessionsSummary, "rates": ratesSummary, "redis": redisSummary,
-	"full": fullSummary, "hash": hashSummary, "pubsub": pubsubSummary,
+	"sessions": sessionsSummary, "rivals": rivalsSummary, "delay": delaySummary, "rates": ratesSummary,
+	"redis": redisSummary, "full": fullSummary, "hash": hashSummary, "pubsub": pubsubSummary,
 }
 
 // Summarize returns the README with the tables of these rows. A table without rows stays as it is.
 func Summarize(readme string, rows []report.Row) (string, error) {
 	for name, summary := range summaries {
-		begin, end := fmt.Sprintf("<!-- %s -->\n", name), fmt.Sprintf("<!-- /%s -->\n", name)
-		before, rest, _ := strings.Cut(readme, begin)
-		_, after, found := strings.Cut(rest, end)
-		if !found {
-			return "", fmt.Errorf("the README lacks %q or %q", begin, end)
-		}
-		if t := summary(rows); len(t.Rows) > 0 {
-			var table strings.Builder
-			if err := t.Write(&table); err != nil {
-				return "", err
-			}
-			readme = before + begin + "\n" + table.String() + "\n" + end + after
+		var err error
+		if readme, err = replaceTable(readme, name, summary(rows)); err != nil {
+			return "", err
 		}
 	}
 	return readme, nil
+}
+
+func replaceTable(page, name string, t *report.Table) (string, error) {
+	begin, end := fmt.Sprintf("<!-- %s -->\n", name), fmt.Sprintf("<!-- /%s -->\n", name)
+	before, rest, _ := strings.Cut(page, begin)
+	_, after, found := strings.Cut(rest, end)
+	if !found {
+		return "", fmt.Errorf("the README lacks %q or %q", begin, end)
+	}
+	if len(t.Rows) == 0 {
+		return page, nil
+	}
+	var table strings.Builder
+	if err := t.Write(&table); err != nil {
+		return "", err
+	}
+	return before + begin + "\n" + table.String() + "\n" + end + after, nil
 }
 
 type results []report.Row
@@ -52,22 +60,66 @@ func (all results) row(name, kase string) report.Row {
 
 func count(v float64) string { return cmp.Or(number(v), "0") }
 
+// setting names a number of backups as a user writes it.
+func setting(backups int) string {
+	if backups == 1 {
+		return "default"
+	}
+	return fmt.Sprintf("`Backups: %d`", backups)
+}
+
+// label names a row's product, with its case where the product has several.
+func label(r report.Row) string {
+	if backups := slices.Index(backupCases, r.Case); backups > 0 {
+		return r.Product + ", " + setting(backups)
+	}
+	if r.Case == withReplica {
+		return r.Product + ", " + r.Case
+	}
+	return r.Product
+}
+
 func sessionsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "3 replicas", "2 replicas", "3 replicas, a million sessions", "stale reads in a million", "resident MB"}}
-	for _, r := range all.of("sessions") {
-		cells := []any{r.Product}
-		if r.Case == withReplica {
-			cells[0] = r.Product + ", " + r.Case
-		}
-		for _, bench := range []string{"sessions", "two", "tenfold"} {
-			f := all.of(bench).row(r.Product, r.Case).Figures
-			if r.Product == product.Peercache && f != nil {
-				cells = append(cells, number(1e6/f["cpu_s_per_million"]))
-			} else {
-				cells = append(cells, number(f["peercache_over_this"]))
+	t := &report.Table{Head: []string{
+		"", "setting", "over Redis", "over Redis with client-side caching", "resident MB", "MB with Redis", "MB with client-side caching",
+	}}
+	for _, size := range []struct{ bench, label string }{
+		{"two", "2 replicas"}, {"sessions", "3 replicas"}, {"tenfold", "3 replicas, a million sessions"}, {"five", "5 replicas"},
+	} {
+		rows := all.of(size.bench)
+		plain := rows.row(plainRedis.name, plainRedis.kase)
+		caching := rows.row(cachingRedis.name, cachingRedis.kase)
+		for backups, kase := range backupCases {
+			if f := rows.row(product.Peercache, kase).Figures; f != nil {
+				t.Add(size.label, setting(backups), number(f["ops_per_cpu_s_ratio"]), number(f["ops_per_cpu_s_ratio_to_caching"]),
+					number(f["rss_mb"]), number(plain.Figures["rss_mb"]), number(caching.Figures["rss_mb"]))
 			}
 		}
-		t.Add(append(cells, count(r.Figures["stale_per_million_reads"]), number(r.Figures["rss_mb"]))...)
+	}
+	return t
+}
+
+func rivalsSummary(all results) *report.Table {
+	t := &report.Table{Head: []string{"", "calls per processor second", "over Redis", "stale reads in a million", "resident MB"}}
+	for _, r := range all.of("sessions") {
+		f := r.Figures
+		t.Add(label(r), number(1e6/f["cpu_s_per_million"]), number(f["ops_per_cpu_s_ratio"]), count(f["stale_per_million_reads"]), number(f["rss_mb"]))
+	}
+	return t
+}
+
+func delaySummary(all results) *report.Table {
+	t := &report.Table{Head: []string{"µs", "read, p50", "p99", "p99.9", "write, p50", "p99", "resident MB"}}
+	for _, r := range all.of("delay") {
+		if r.Product == bareRoundTrip {
+			t.Add(r.Product, number(r.P50), number(r.P99), number(r.P999), "", "", "")
+			continue
+		}
+		cells := []any{label(r)}
+		for _, name := range []string{"read_p50_us", "read_p99_us", "read_p999_us", "write_p50_us", "write_p99_us", "rss_mb"} {
+			cells = append(cells, number(r.Figures[name]))
+		}
+		t.Add(cells...)
 	}
 	return t
 }
@@ -81,14 +133,18 @@ func ratesSummary(all results) *report.Table {
 }
 
 func redisSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "per processor second, `-P 1`", "`-P 16`", "per second, `-P 1`", "`-P 16`"}}
-	for _, size := range []struct{ kase, label string }{{noBackup, "one node"}, {oneBackup, "three nodes"}} {
+	t := &report.Table{Head: []string{"", "per processor second, `-P 1`", "`-P 16`", "per second, `-P 1`", "`-P 16`", "resident MB", "Redis's"}}
+	for _, size := range []struct{ kase, label string }{
+		{noBackup, "one node"}, {oneBackup, "three nodes"}, {backupCases[2], "three nodes, `-backups 2`"},
+	} {
 		for _, command := range []string{"GET", "SET"} {
 			one := all.of("redis").row(product.Peercache, redisLoad{command, 1}.kase(size.kase))
 			many := all.of("redis").row(product.Peercache, redisLoad{command, 16}.kase(size.kase))
+			theirs := all.of("redis").row(product.Redis, many.Case)
 			if one.Rounds+many.Rounds > 0 {
 				t.Add(fmt.Sprintf("`%s`, %s", command, size.label),
-					number(one.Figures["ops_per_cpu_s_ratio"]), number(many.Figures["ops_per_cpu_s_ratio"]), number(one.Ratio), number(many.Ratio))
+					number(one.Figures["ops_per_cpu_s_ratio"]), number(many.Figures["ops_per_cpu_s_ratio"]), number(one.Ratio), number(many.Ratio),
+					number(many.Figures["rss_mb"]), number(theirs.Figures["rss_mb"]))
 			}
 		}
 	}

@@ -40,3 +40,27 @@ func TestSummarizeNamesTheStrongestRival(t *testing.T) {
 		t.Errorf("a second run changes the README: %v", err)
 	}
 }
+
+func TestHeadlineNeedsEveryFigure(t *testing.T) {
+	readme, err := os.ReadFile("../../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rows []report.Row
+	for _, bench := range []string{"sessions", "tenfold", "delay"} {
+		for i, p := range []shopEntry{ourEntry(1), ourEntry(2), plainRedis, cachingRedis} {
+			figures := make(map[string]float64)
+			for _, h := range headlines {
+				figures[h.figure] = float64(i + 1)
+			}
+			rows = append(rows, report.Row{Bench: bench, Product: p.name, Case: p.kase, Figures: figures})
+		}
+	}
+	page, err := Headline(string(readme), rows)
+	if want := `for a call +\| +1.0 µs \| +2.0 µs \| +3.0 µs \| +4.0 µs`; err != nil || !regexp.MustCompile(want).MatchString(page) {
+		t.Errorf("there is no %s: %v", want, err)
+	}
+	if same, err := Headline(string(readme), rows[1:]); err != nil || same != string(readme) {
+		t.Errorf("the README has changed although a row is missing: %v", err)
+	}
+}

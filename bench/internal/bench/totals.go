@@ -37,6 +37,18 @@ func (e *entrant) compareCPU(to map[string]float64, name string, base *entrant, 
 	}
 }
 
+// cpuPerCall returns the microseconds of all processes.
+func (m *measured) cpuPerCall() float64 { return micros(m.CPU+m.ServerCPU) / float64(m.Ops) }
+
+// cpuRatios returns, for each round, the calls per processor second over those of base.
+func (e *entrant) cpuRatios(base *entrant, callers int) []float64 {
+	var ratios []float64
+	for round, m := range e.got[callers] {
+		ratios = append(ratios, base.got[callers][round].cpuPerCall()/m.cpuPerCall())
+	}
+	return ratios
+}
+
 // median returns the median of a figure over the rounds.
 func (e *entrant) median(callers int, figure func(*measured) float64) float64 {
 	var all []float64
@@ -44,4 +56,9 @@ func (e *entrant) median(callers int, figure func(*measured) float64) float64 {
 		all = append(all, figure(&m))
 	}
 	return report.Median(all)
+}
+
+// residentMB returns the memory of all processes.
+func (e *entrant) residentMB(callers int) float64 {
+	return e.median(callers, func(m *measured) float64 { return float64(m.RSS) / 1e6 })
 }

@@ -1,5 +1,5 @@
-// Package hang is one replica of a shop whose sessions are in scsstore, with default settings. It makes
-// calls at a fixed rate, so a slow call does not hold back the next one.
+// Package hang is one replica of a shop whose sessions are in scsstore, with default settings but for Backups.
+// It makes calls at a fixed rate, so a slow call does not hold back the next one.
 package hang
 
 import (
@@ -35,6 +35,7 @@ const (
 type Open struct {
 	Index    int           `json:"index"`
 	Replicas int           `json:"replicas"`
+	Backups  int           `json:"backups"`
 	Join     []string      `json:"join"`
 	For      time.Duration `json:"for"` // how long it makes calls
 }
@@ -76,7 +77,7 @@ func New() (map[string]proc.Handler, func()) {
 
 func (r *replica) open(o Open) (_ string, err error) {
 	r.Open = o
-	if r.node, err = cluster.Start(r.ctx, cluster.Config{Name: fmt.Sprint("n", o.Index), Join: o.Join}); err != nil {
+	if r.node, err = cluster.Start(r.ctx, cluster.Config{Name: fmt.Sprint("n", o.Index), Join: o.Join, Backups: o.Backups}); err != nil {
 		return "", err
 	}
 	r.store, err = scsstore.New(r.node, scsstore.Options{})

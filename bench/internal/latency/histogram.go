@@ -107,6 +107,13 @@ func (s Sparse) Histogram() *Histogram {
 	return h
 }
 
+// Plus returns a histogram with the calls of both.
+func (s Sparse) Plus(o Sparse) Sparse {
+	h := s.Histogram()
+	h.Merge(o.Histogram())
+	return h.Sparse()
+}
+
 // Over returns how many calls took longer than d, to the width of a bucket.
 func (h *Histogram) Over(d time.Duration) uint64 {
 	n := uint64(0)

@@ -15,20 +15,19 @@ func paced(ctx context.Context, t Task, length time.Duration, call Call) (Outcom
 	dueBy := func(d time.Duration) int { return int(t.Rate * min(d, length).Seconds()) }
 	due := make(chan time.Time, dueBy(length)) // holds all calls, so that the clock never waits
 	start := time.Now()
-	clock, err := newClock(tick)
+	alarm, err := NewAlarm()
 	if err != nil {
 		return Outcome{}, err
 	}
-	defer clock.stop()
 	ticked := make(chan error, 1)
 	go func() { // ends when all calls are due
 		defer close(due)
+		defer alarm.Close()
 		var err error
-		for sent, at := 0, tick; sent < cap(due) && err == nil; {
-			for err = clock.wait(); at <= time.Since(start); at += tick {
-				for ; sent < dueBy(at); sent++ {
-					due <- start.Add(at)
-				}
+		for sent, at := 0, tick; sent < cap(due) && err == nil; at += tick {
+			err = alarm.SleepUntil(start.Add(at))
+			for ; sent < dueBy(at); sent++ {
+				due <- start.Add(at)
 			}
 		}
 		ticked <- err

@@ -36,6 +36,8 @@ type Work struct {
 	Of    int `json:"of,omitempty"`
 	// Ledger is the file in which all processes record their writes, with Sessions.
 	Ledger string `json:"ledger,omitempty"`
+	// Apart times reads and writes apart, with Sessions. That takes a lock for each call.
+	Apart bool `json:"apart,omitempty"`
 }
 
 // work is calls that are ready to be made.

@@ -57,7 +57,14 @@ type Place struct {
 	Callers int `json:"callers"`
 	// Saturated lets a client give up latency to save processor time.
 	Saturated bool `json:"saturated"`
+	// NearTTL replaces peercache's default, unless it is 0.
+	NearTTL time.Duration `json:"near_ttl"`
+	// Delay is added to each direction between two processes. Only peercache and rueidis support it.
+	Delay time.Duration `json:"delay"`
 }
+
+// memory is the budget of each process that keeps entries. It is large enough that nothing is evicted.
+func (p Place) memory() int64 { return memory * int64(max(p.Sessions/500_000, 1)) }
 
 // Part is what Open has opened. A function is nil where there is no such thing.
 type Part struct {

@@ -55,4 +55,10 @@ func TestStale(t *testing.T) {
 		t.Errorf("a failed write returns %v", err)
 	}
 	check("after a failed write", inner, false)
+
+	write(0, func() {
+		check("before a read has returned the write in flight", inner, false)
+		writer.Visible(0, Ticket(writer.last.Load()))
+		check("after a read has returned the write in flight", inner, true)
+	})
 }
