@@ -49,11 +49,13 @@ func (s *Server) openDatabases() error {
 	return nil
 }
 
-// openCache returns a handle that does not copy a collection again after a command has built it.
+// openCache returns a handle that does not copy a collection again after a command has built it. Its reads
+// outlast a node that hangs, as its writes do.
 func (s *Server) openCache(name string, o cluster.Options[[]byte]) (*cluster.Cache[[]byte], error) {
 	cache, err := cluster.NewCache(s.node, name, o)
 	if err == nil {
 		node.Of(cache).AdoptEdits()
+		node.Of(cache).LetReadsWait()
 	}
 	return cache, err
 }

@@ -3,6 +3,7 @@ package redisfront
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -53,5 +54,41 @@ func TestSimMonitoringAndMessagesWhileNodesHang(t *testing.T) {
 		late.talk("SUBSCRIBE x => [subscribe x :1]")
 		late.hears("closed") // the silent nodes may publish without knowing of it
 		fronts[0].expectErrors("gap", 1)
+	})
+}
+
+// No backup may answer these reads, so they wait for the failover.
+func TestSimReadsOutlastAHangingNode(t *testing.T) {
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		s.Near = time.Second
+		nodes := s.Cluster(3)
+		f := simulated(s, nodes[0])
+		defer f.Close()
+		absent := s.OwnedBy(nodes[2], "redis-0", 2)
+		written := ""
+		for _, key := range s.OwnedBy(nodes[1], "redis-0", 50) {
+			if nodes[0].Where("redis-0", key).Backups[0] == nodes[2].Name() {
+				written = key
+			}
+		}
+		s.Settled()
+		f.dialInMemory().talk("SET " + written + " v => +OK")
+		harness.BackupsRead(s.T, harness.OnlyNodes(nodes)...)
+
+		nodes[2].Freeze()
+		defer nodes[2].Thaw()
+		var clients sync.WaitGroup
+		clients.Go(func() { f.dialInMemory().talk("SET " + written + " v => +OK") })
+		time.Sleep(100 * time.Millisecond) // the write waits for the backup
+		for _, script := range []string{
+			"GET " + written + " => v",
+			"GET " + absent[0] + " => nil",
+			"TTL " + absent[0] + " => :-2",
+			"MGET " + absent[0] + " " + absent[1] + " => [nil nil]",
+			"WATCH " + absent[0] + " => +OK",
+		} {
+			clients.Go(func() { f.dialInMemory().talk(script) })
+		}
+		clients.Wait()
 	})
 }

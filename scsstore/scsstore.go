@@ -53,7 +53,7 @@ type Options struct {
 	// Reserve is the part of each node's memory that other caches cannot take from the sessions: see
 	// cluster.Options.Reserve. The default is 0.5. A negative value turns it off.
 	Reserve float64
-	// WriteTimeout is how long Commit and Delete may take while a replica hangs: see
+	// WriteTimeout is how long Find, Commit and Delete may take while a replica hangs: see
 	// cluster.Options.WriteTimeout. The default is 8 s. A negative value turns it off.
 	WriteTimeout time.Duration
 	// User names the user of a session: see UserFunc. Sessions, EndSessions and their like need it. With it,

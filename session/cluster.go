@@ -37,7 +37,7 @@ type Options struct {
 	// Reserve is the part of each node's memory that other caches cannot take from the sessions: see
 	// cluster.Options.Reserve. The default is DefaultReserve. A negative value turns it off.
 	Reserve float64
-	// WriteTimeout is how long a write may take while a replica hangs: see cluster.Options.WriteTimeout.
+	// WriteTimeout is how long a write or a Get may take while a replica hangs: see cluster.Options.WriteTimeout.
 	// The default is DefaultWriteTimeout. A negative value turns it off.
 	WriteTimeout time.Duration
 	// Logger gets the failures that Get and Set do not return. The default is slog.Default.

@@ -30,6 +30,8 @@ type Cache[V any] struct {
 	plain   bool      // without Options.Clone and Fresh: a hit is returned as it is
 	told    sync.Once // that a value could not be decoded
 	toldTTL sync.Once // that the TTL of a call seems to lack its unit
+
+	readTimeout time.Duration // see LetReadsWait
 }
 
 // namespace returns the namespace that found noted last.

@@ -29,7 +29,7 @@ type op struct {
 	hash         uint64
 	want         codec.Want    // of a read
 	past         retry.Past    // of its attempts
-	writeTimeout time.Duration // of a write: Options.WriteTimeout
+	writeTimeout time.Duration // of a write: Options.WriteTimeout; of a read: see readWithin
 	begun        time.Duration // when its first attempt has begun
 }
 

@@ -57,7 +57,7 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 	ctx, end := c.n.observe(ctx, StepCall, "get", ns.Name)
 	var err error
 	if l == nil {
-		err = c.n.read(ctx, reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL}), f)
+		err = c.n.readWithin(ctx, reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL}), f, c.readTimeout)
 	} else {
 		err = c.load(ctx, hash, key, 0, l, f)
 		ns = c.namespace()

@@ -36,9 +36,11 @@ type Store[V any] struct {
 	tokens *tokens        // nil without KeepDeleted
 }
 
-// New returns a store that keeps its sessions in a *cluster.Cache.
+// New returns a store that keeps its sessions in a *cluster.Cache, which nobody has used yet. Its reads
+// then outlast a replica that hangs, as its writes do.
 func New[V any](cache node.Facade[node.Cache[V]], cfg Config[V]) (*Store[V], error) {
 	c := node.Of(cache)
+	c.LetReadsWait()
 	s := &Store[V]{Cache: c, cfg: cfg, byUser: c}
 	if keep := c.Options().KeepDeleted; keep > 0 && cfg.Database {
 		s.tokens = newTokens(keep)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -111,6 +112,28 @@ func (s *site) saveLate(r *request, token string) {
 		s.t.Errorf("one refusal should be counted: before %+v, after %+v", before, after)
 	}
 	s.want("", "", token)
+}
+
+// viewDuringHang freezes the third node, and changes a session. Meanwhile both replicas view that session,
+// and the others run.
+func (s *site) viewDuringHang(token string, others ...func()) {
+	r := s.begin(s.b, token)
+	s.nodes[2].Freeze()
+	defer s.nodes[2].Thaw()
+	var requests sync.WaitGroup
+	requests.Go(func() { s.save(r, "ada", "tea") })
+	time.Sleep(100 * time.Millisecond) // the write has come as far as it can
+	for _, at := range []store{s.a, s.b} {
+		requests.Go(func() {
+			if view := s.begin(at, token); view.user != "ada" {
+				s.t.Errorf("a page view finds the user %q", view.user)
+			}
+		})
+	}
+	for _, other := range others {
+		requests.Go(other)
+	}
+	requests.Wait()
 }
 
 // rules hold for all three stores.
@@ -224,6 +247,26 @@ var faults = map[string]func(*site){
 		defer s.nodes[2].Thaw()
 		s.save(r, "ada", "tea")
 		s.want("ada", "tea", token)
+	},
+	"page views while the owner hangs": func(s *site) {
+		changed, ended := s.loginAt("ada"), s.loginAt("bob")
+		s.must(s.a.logout(s.ctx, ended))
+		unknown := s.OwnedBy(s.nodes[2], cacheName, 1)[0]
+		s.viewDuringHang(changed, func() {
+			hurried, cancel := context.WithTimeout(s.ctx, 2*time.Second)
+			defer cancel()
+			began := time.Now()
+			if _, err := s.a.begin(hurried, unknown); !errors.Is(err, cluster.ErrUnavailable) || time.Since(began) > 2*time.Second {
+				s.t.Errorf("a request that has 2 s ends after %v: %v", time.Since(began), err)
+			}
+		}, func() { s.want("", "", ended) }, func() { s.want("", "", unknown) })
+	},
+	"page views while the backup hangs": func(s *site) {
+		token := s.login(s.a, "ada")
+		for s.nodes[0].Where(cacheName, token).Backups[0] != s.nodes[2].Name() {
+			token = s.login(s.a, "ada")
+		}
+		s.viewDuringHang(token)
 	},
 	"a closed node": func(s *site) {
 		token := s.login(s.a, "ada")

@@ -96,7 +96,8 @@ export class Pool {
 
     /** Sends a command, unless the time `sendBy` of performance.now() passes first. */
     async send(command: Command, sendBy = performance.now() + this.limits.callMs, onSend: () => void = ignore): Promise<unknown> {
-        const lane = command[0] === 'GET' ? this.#reads : this.#writes;
+        const isRead = command[0] === 'GET';
+        const lane = isRead ? this.#reads : this.#writes;
         await lane.enter(sendBy);
         let connection: Redis | undefined;
         try {
@@ -109,7 +110,7 @@ export class Pool {
             const reply = connection.call(name, args);
             // A connection without a reply is out of step. An error reply leaves it usable.
             const sentOn = connection;
-            await within(this.limits.replyMs, reply.then(ignore, ignore)).catch((error: unknown) => {
+            await within(isRead ? this.limits.readMs : this.limits.replyMs, reply.then(ignore, ignore)).catch((error: unknown) => {
                 this.#close(sentOn);
                 throw error;
             });

@@ -1,8 +1,10 @@
 /** The limits of time and size. Only tests change them. */
 export const defaultLimits = {
-    /** How long the shop waits for a call. The node gives up a read after 1 s by default, and a write after 8 s. */
+    /** How long the shop waits for a call. The node gives up after 8 s. */
     callMs: 2_000,
-    /** How long a connection waits for a reply before it is closed. */
+    /** How long a connection waits for the reply to a read before it is closed, so that other reads get its place. */
+    readMs: 2_000,
+    /** The same for other commands. */
     replyMs: 10_000,
     /** How long the node may go on with a set whose connection was lost. */
     writeMs: 10_000,

@@ -203,3 +203,14 @@ test('connect says why it cannot reach the node', async t => {
     const connect = `${await runningNode(t)}.absent`;
     await assert.rejects(new Instance({ connect }, { connectMs: 100 }).start(t), /cannot use the node .*ENOENT/);
 });
+
+test('reads that wait for a failover give their connections up', async t => {
+    const { a, proxy } = await start(t, { readMs: 1_000, replyMs: 3_600_000, callMs: 3_600_000 });
+    proxy.hold = /^GET .*hanging/;
+    const tokens = Array.from({ length: 64 }, (_, i) => `hanging-${i}`);
+    const reads = Promise.all(tokens.map(token => a.sessions.get(token)));
+    await until('all connections for reads wait', () => proxy.held.length === tokens.length);
+    await until('a read fails', () => a.client.stats().sessions.failedGets > 0);
+    assert.deepEqual(await reads, tokens.map(() => undefined));
+    await until('another session is found', () => readSession(a));
+});

@@ -22,7 +22,7 @@ export const binary = resolve(__dirname, '../peercache');
 
 // A busy machine must not fail a call.
 process.env.PEERCACHE_REQUEST_TIMEOUT = '30s';
-const patient: Limits = { ...defaultLimits, callMs: 60_000, replyMs: 60_000, flushMs: 60_000, silentMs: 60_000 };
+const patient: Limits = { ...defaultLimits, callMs: 60_000, readMs: 60_000, replyMs: 60_000, flushMs: 60_000, silentMs: 60_000 };
 
 const cleanups = new WeakMap<TestContext, Array<() => unknown>>();
 

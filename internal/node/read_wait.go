@@ -1,0 +1,33 @@
+package node
+
+import (
+	"context"
+	"time"
+)
+
+// While a member hangs, no backup may answer some reads: most misses, and keys in the middle of a write. The
+// application's own reads then fail after RequestTimeout. Those of the session stores and of the Redis listener
+// wait for the failover, because their callers have no other source.
+
+// LetReadsWait gives Get and Read of this handle as much time as its writes have. Call it before the handle is used.
+func (c *Cache[V]) LetReadsWait() { c.readTimeout = c.o.WriteTimeout }
+
+// readWithin is read for a call that may take that long, if that is more than RequestTimeout.
+//
+// It begins like any read. Only once that has timed out does it count among the calls that outlast a member
+// that hangs. So writes that wait leave room for reads, and so do reads that wait.
+func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Duration) error {
+	err := n.read(ctx, o, f)
+	if err == nil || timeout <= n.cfg.RequestTimeout {
+		return err
+	}
+	left := min(o.begun+timeout-n.clock.Uptime(), n.timeoutWith(ctx, timeout))
+	if !readsAgain(err, left > lastRetry) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, left)
+	defer cancel()
+	o.writeTimeout = left
+	*f = found{}
+	return n.read(ctx, o, f)
+}
