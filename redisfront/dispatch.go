@@ -3,7 +3,6 @@ package redisfront
 import (
 	"bytes"
 
-	"github.com/peercache/peercache/internal/socket"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -73,7 +72,6 @@ func (c *conn) execute(cmd *command, args [][]byte) {
 	if !c.p.inBlock || cmd.flags&usesKeys != 0 {
 		c.barrier()
 	}
-	socket.WakeMonitor()
 	c.reply(cmd.run(c, args))
 }
 

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/socket"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -19,7 +18,6 @@ func (c *conn) addScript(args [][]byte) {
 		return
 	}
 	run := func(r *keyop.Record, now int64) resp.Reply {
-		socket.WakeMonitor()
 		return call.Run(ctx, r, now)
 	}
 	key, ok := call.Key()

@@ -16,5 +16,5 @@ func NewWriter(net.Conn) *Direct { return nil }
 // Some does nothing.
 func (*Direct) Some([]byte) (int, error) { return 0, nil }
 
-// WakeMonitor does nothing, because the usual system calls keep the runtime's monitor awake.
-func WakeMonitor() {}
+// UseRawCalls does nothing.
+func UseRawCalls() {}

@@ -12,9 +12,8 @@ import (
 // maxCall limits the bytes of one system call.
 const maxCall = 64 << 10
 
-// Direct reads or writes a TCP or Unix socket. Go's sockets never block in a system call, so a short
-// call need not tell the scheduler that it may take long (see calls_linux.go). If there is
-// nothing to read, RawConn waits for it, as net.Conn does. Writing does not wait.
+// Direct reads or writes a TCP or Unix socket. If there is nothing to read, RawConn waits for it, as
+// net.Conn does. Writing does not wait.
 //
 // Only one goroutine at a time may use a Direct.
 type Direct struct {

@@ -1,3 +1,3 @@
-// Package socket reads and writes sockets with cheaper system calls than package net makes, and can
-// write without waiting.
+// Package socket writes to sockets without waiting. For the programs, it also reads and writes with
+// cheaper system calls than package net makes: see UseRawCalls.
 package socket

@@ -38,6 +38,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/memlimit"
+	"github.com/peercache/peercache/internal/socket"
 )
 
 // Program is one of the programs in cmd.
@@ -68,6 +69,7 @@ func (prog Program) Main() {
 	signals := make(chan os.Signal, 2) // see untilSignals
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	prog.steerCollector(os.Args[1:], os.Getenv)
+	socket.UseRawCalls()
 	os.Exit(prog.run(os.Args[1:], os.Getenv, os.Stdout, os.Stderr, signals))
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/socket"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -82,9 +81,6 @@ func (u unit) apply(r keyop.Record, now int64) (*keyop.Record, error) {
 // step runs a command, and reports whether there is room for its reply. A decoded hash or set may
 // take 30 times its size, and no budget has that. So only a few large ones are decoded at once.
 func (u unit) step(s *Step, r *keyop.Record, now int64) bool {
-	if len(r.Stored) > smallWrite && (s.op.Access == keyop.Edits || keyop.TypeOf(r.Stored) != "string") {
-		socket.WakeMonitor() // the command may go through the whole value
-	}
 	if len(r.Stored) > largeCollection && keyop.TypeOf(r.Stored) != "string" {
 		permits := u.batch.Runner.decoding
 		permits <- struct{}{}

@@ -20,8 +20,6 @@ import (
 const (
 	maxChunk  = 64 << 10
 	chunkCost = 64 // beside its bytes
-	// bulk is the size of a read or write from which the connection may stay busy for long.
-	bulk = 12 << 10
 )
 
 // Conn is a connection whose Write waits only if the queue is full. One goroutine at a time may
@@ -59,19 +57,10 @@ func New(c net.Conn, memory *budget.Account, timeout time.Duration) *Conn {
 }
 
 // Read reads from the socket. One goroutine at a time may call it.
-func (o *Conn) Read(p []byte) (int, error) {
-	n, err := o.from.Read(p)
-	if n >= bulk {
-		socket.WakeMonitor()
-	}
-	return n, err
-}
+func (o *Conn) Read(p []byte) (int, error) { return o.from.Read(p) }
 
 // Write writes what the socket takes at once, and queues the rest.
 func (o *Conn) Write(p []byte) (n int, err error) {
-	if len(p) >= bulk {
-		socket.WakeMonitor()
-	}
 	o.mu.Lock()
 	idle := len(o.queue) == 0 && o.err == nil
 	o.mu.Unlock()
