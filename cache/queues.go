@@ -27,7 +27,8 @@ type queues struct {
 	// find returns the record with that hash and element.
 	find func(hash uint64, element uint32) *record
 
-	chunks []*[chunkLen]element
+	// Each chunk has chunkLen elements. A pointer to an array would cost a cache miss for its nil check.
+	chunks [][]element
 	free   uint32 // first of the free elements, linked by next; 0 if there is none
 	lens   [allQueues]int
 }
@@ -59,7 +60,7 @@ func (s *queues) push(q queue, r *record) {
 // grow adds a chunk of free elements. The first chunk begins with the sentinels.
 func (s *queues) grow() {
 	first := uint32(len(s.chunks)) * chunkLen
-	s.chunks = append(s.chunks, new([chunkLen]element))
+	s.chunks = append(s.chunks, make([]element, chunkLen))
 	for n := first; n < first+chunkLen; n++ {
 		if n < uint32(allQueues) {
 			*s.at(n) = element{next: n, prev: n}

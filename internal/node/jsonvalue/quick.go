@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+	"unsafe"
 
 	"github.com/peercache/peercache/internal/jsonscan"
 )
@@ -92,6 +93,10 @@ func (q *quick) decode(v reflect.Value, s *shape) bool {
 	switch s.decoding {
 	case byMethod:
 		text := q.Value()
+		if s.raw { // as its method does
+			v.SetBytes(append([]byte(nil), text...))
+			return text != nil
+		}
 		return text != nil && v.Addr().Interface().(json.Unmarshaler).UnmarshalJSON(text) == nil
 	case byStandard:
 		q.unchecked = q.unchecked || s.has&structs != 0
@@ -176,7 +181,7 @@ func (q *quick) object(v reflect.Value, s *shape) bool {
 }
 
 func (q *quick) slice(v reflect.Value, s *shape) bool {
-	if s.elem.t == reflect.TypeFor[string]() && q.plainStrings(v) {
+	if s.hasStrings() && q.plainStrings(v) {
 		return true
 	}
 	n := 0
@@ -198,27 +203,36 @@ const maxShared = 4 << 10
 // plainStrings decodes a short list of plain strings, such as permissions, with one allocation for all of
 // them. If the list is of another kind, it returns false and does not move.
 func (q *quick) plainStrings(v reflect.Value) bool {
-	ahead, n := q.Scanner, 0
+	type span struct{ from, to uint16 } // of a string's content, from the start of the list
+	spans, ahead := make([]span, 0, 128), q.Scanner
 	ok := ahead.List('[', ']', func() bool {
-		_, plain := ahead.Str()
-		n++
-		return plain && ahead.At-q.At <= maxShared
+		quoted, plain := ahead.Str()
+		end := ahead.At - q.At
+		spans = append(spans, span{uint16(end - len(quoted) + 1), uint16(end - 1)})
+		return plain && end <= maxShared
 	})
-	if !ok || n < 2 || ahead.At-q.At > maxShared {
+	if !ok || len(spans) == 0 {
 		return false
 	}
-	rest := string(q.Text[q.At:ahead.At])
-	v.Grow(n)
-	v.SetLen(n)
-	for i := range n {
-		rest = rest[strings.IndexByte(rest, '"')+1:]
-		end := strings.IndexByte(rest, '"')
-		v.Index(i).SetString(rest[:end])
-		rest = rest[end+1:]
+	start, end := spans[0].from, spans[len(spans)-1].to
+	text := string(q.Text[q.At:][start:end])
+	v.Grow(len(spans))
+	v.SetLen(len(spans))
+	list := stringsIn(v)
+	for i, s := range spans {
+		list[i] = text[s.from-start : s.to-start]
 	}
 	q.At = ahead.At
 	return true
 }
+
+// hasStrings reports whether a type is a slice of string. These are common, and often long.
+func (s *shape) hasStrings() bool {
+	return s.elem.t == reflect.TypeFor[string]() && s.t.Kind() == reflect.Slice
+}
+
+// stringsIn returns the elements of a slice whose shape hasStrings.
+func stringsIn(v reflect.Value) []string { return unsafe.Slice((*string)(v.UnsafePointer()), v.Len()) }
 
 func (q *quick) entries(v reflect.Value, s *shape) bool {
 	v.Set(reflect.MakeMap(s.t))

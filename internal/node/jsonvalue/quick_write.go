@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"strconv"
 	"time"
+	"unsafe"
 
 	"github.com/peercache/peercache/internal/jsonscan"
 )
@@ -62,7 +63,7 @@ func (w *writer) encode(v reflect.Value, s *shape, depth int) bool {
 	}
 	switch kind := v.Kind(); {
 	case kind == reflect.String:
-		return w.str(v)
+		w.str(v.String())
 	case kind == reflect.Struct:
 		return w.object(v, s, depth+1)
 	case kind == reflect.Bool:
@@ -77,6 +78,8 @@ func (w *writer) encode(v reflect.Value, s *shape, depth int) bool {
 		w.text = append(w.text, "null"...)
 	case kind == reflect.Pointer:
 		return w.encode(v.Elem(), s.elem, depth+1)
+	case s.hasStrings():
+		w.strings(stringsIn(v))
 	default:
 		return w.slice(v, s, depth+1)
 	}
@@ -112,19 +115,12 @@ func (w *writer) object(v reflect.Value, s *shape, depth int) bool {
 }
 
 func (w *writer) slice(v reflect.Value, s *shape, depth int) bool {
-	hasStrings := s.elem.t == reflect.TypeFor[string]() // common, and saves finding the kind of each
 	w.text = append(w.text, '[')
 	for i := range v.Len() {
 		if i > 0 {
 			w.text = append(w.text, ',')
 		}
-		var ok bool
-		if hasStrings {
-			ok = w.str(v.Index(i))
-		} else {
-			ok = w.encode(v.Index(i), s.elem, depth)
-		}
-		if !ok {
+		if !w.encode(v.Index(i), s.elem, depth) {
 			return false
 		}
 	}
@@ -132,16 +128,26 @@ func (w *writer) slice(v reflect.Value, s *shape, depth int) bool {
 	return true
 }
 
-func (w *writer) str(v reflect.Value) bool {
-	start := len(w.text)
-	w.text = append(w.text, '"')
-	w.text = append(w.text, v.String()...)
-	if needsEscape(w.text[start+1:]) {
-		w.text = w.text[:start]
-		return w.byStandard(v)
+func (w *writer) strings(list []string) {
+	w.text = append(w.text, '[')
+	for i, text := range list {
+		if i > 0 {
+			w.text = append(w.text, ',')
+		}
+		w.str(text)
+	}
+	w.text = append(w.text, ']')
+}
+
+func (w *writer) str(text string) {
+	if needsEscape(unsafe.Slice(unsafe.StringData(text), len(text))) {
+		quoted, _ := json.Marshal(text) // a string cannot fail
+		w.text = append(w.text, quoted...)
+		return
 	}
 	w.text = append(w.text, '"')
-	return true
+	w.text = append(w.text, text...)
+	w.text = append(w.text, '"')
 }
 
 // needsEscape reports whether text has a byte that encoding/json may not write as it is. It looks at eight bytes

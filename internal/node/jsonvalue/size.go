@@ -66,7 +66,7 @@ func (w *weighing) behind(v reflect.Value, s *shape) {
 	case kind == reflect.Struct:
 		w.fields(v, s)
 	case kind == reflect.Array:
-		w.elements(v, s.elem)
+		w.elements(v, s)
 	case v.IsZero():
 	case kind == reflect.Interface:
 		w.held(v.Interface())
@@ -75,7 +75,7 @@ func (w *weighing) behind(v reflect.Value, s *shape) {
 		w.behind(v.Elem(), s.elem)
 	case kind == reflect.Slice:
 		w.allocate(uintptr(v.Cap()) * s.elem.t.Size())
-		w.elements(v, s.elem)
+		w.elements(v, s)
 	case kind == reflect.Map:
 		w.entries(v, s)
 	}
@@ -84,6 +84,9 @@ func (w *weighing) behind(v reflect.Value, s *shape) {
 func (w *weighing) fields(v reflect.Value, s *shape) {
 	for i := range s.fields {
 		f := &s.fields[i]
+		if f.shape.flat && !f.indirect {
+			continue
+		}
 		if value, err := v.FieldByIndexErr(f.declared.Index); err == nil {
 			if f.indirect { // its share of the embedded struct
 				w.bytes += int64(f.declared.Type.Size())
@@ -93,9 +96,15 @@ func (w *weighing) fields(v reflect.Value, s *shape) {
 	}
 }
 
-func (w *weighing) elements(v reflect.Value, elem *shape) {
-	for i := 0; !elem.flat && i < v.Len(); i++ {
-		w.behind(v.Index(i), elem)
+func (w *weighing) elements(v reflect.Value, s *shape) {
+	if s.hasStrings() {
+		for _, text := range stringsIn(v) {
+			w.str(len(text))
+		}
+		return
+	}
+	for i := 0; !s.elem.flat && i < v.Len(); i++ {
+		w.behind(v.Index(i), s.elem)
 	}
 }
 

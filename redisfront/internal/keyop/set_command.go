@@ -64,6 +64,10 @@ func (o setOptions) end(command string, now int64) (int64, resp.Reply) {
 }
 
 func parseSet(args [][]byte) (Op, resp.Reply) {
+	if value := args[2]; len(args) == 3 { // without options, the closure takes a third of the memory
+		run := func(r *Record, now int64) resp.Reply { return setOptions{}.set(r, "set", value, now) }
+		return Op{Access: Overwrites, Replaces: true, Run: run}, resp.Reply{}
+	}
 	o, ok := parseSetOptions(args[3:])
 	if !ok || o.persist {
 		return Op{}, errSyntax
