@@ -343,10 +343,26 @@ func (s *faultSim) checkReads(t *testing.T) {
 	for key, in := range s.log.Stale(t, periods) {
 		s.broken("P1", "%s: a stale read %v:\n%s", key, in, s.log.Tail(key, in.To, 40))
 	}
+	s.checkRevivals(periods)
 	s.checkDeletions(periods)
 	s.checkClaims(periods)
 	for key, d := range s.log.Invented() {
 		s.broken("P1", "%s: at %v %s returned %s, which nobody had set:\n%s", key, d.Call, d.Node, d.Value, s.log.Tail(key, d.Ret, 20))
+	}
+}
+
+// checkRevivals checks that no read goes back behind a miss, unless the value may have been evicted or lost.
+func (s *faultSim) checkRevivals(periods []harness.Span) {
+	if s.plan.evicts() {
+		return
+	}
+	for _, r := range s.log.Revivals(periods) {
+		if in := harness.CacheOf(r.Key); in == "fill" || in == "fresh" { // a miss there is the loader's answer
+			continue
+		}
+		if !s.kept.mayHaveLost(r.In) && !s.splits.overlap(r.In) {
+			s.broken("P1", "%s: a deleted value came back %v:\n%s", r.Key, r.In, s.log.Tail(r.Key, r.In.To, 40))
+		}
 	}
 }
 

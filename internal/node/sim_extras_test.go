@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -32,7 +34,8 @@ const fullMemory = 64 << 10
 // drawExtras adds the extras. The seed's remainder chooses the main one, so that a few seeds have them all.
 func (s *faultSim) drawExtras() {
 	p, r := s.plan, rand.New(rand.NewPCG(s.Seed, 20))
-	if p.nodes > 9 { // its stories would take too long
+	defer p.drawBackups(rand.New(rand.NewPCG(s.Seed, 21))) // when the nodes are known
+	if p.nodes > 9 {                                       // its stories would take too long
 		return
 	}
 	p.stories, p.guests = true, r.IntN(3)
@@ -46,11 +49,27 @@ func (s *faultSim) drawExtras() {
 		p.drawRestarts(r)
 	}
 	if s.Seed%5 == 4 || harness.OneIn(r, 8) {
-		p.old, p.oldMinor, p.secret = true, []byte{0, 2, 2}[r.IntN(3)], false
+		p.old, p.oldMinor, p.secret = true, []byte{0, 2, 3}[r.IntN(3)], false
 	}
 	if p.hasOld(0) { // a client cannot start if only that member is left
 		p.guests = 0
 	}
+}
+
+// drawBackups gives half of the clusters that are large enough the most backups.
+func (p *plan) drawBackups(r *rand.Rand) {
+	if p.nodes > cluster.MaxBackups && harness.OneIn(r, 2) {
+		p.backups = cluster.MaxBackups
+	}
+	p.backups = cmp.Or(*harness.BackupCount, p.backups)
+}
+
+// sureBackups is how many backups the cluster keeps at least, if it has enough nodes.
+func (p *plan) sureBackups() int {
+	if p.old {
+		return min(p.backups, roster.OldMaxBackups)
+	}
+	return p.backups
 }
 
 // drawRestarts replaces the faults by rolling restarts of a cluster with a fence.
@@ -92,6 +111,7 @@ func (s *faultSim) speakAsPlanned(p *replica, c *cluster.Config) {
 	old, dial := s.replica(0), harness.Env(c).Dial
 	if p == old {
 		harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: s.plan.oldMinor}
+		c.Backups = min(c.Backups, roster.OldMaxBackups)
 	}
 	dialAs(c, s.plan.oldMinor)
 	dialOld := harness.Env(c).Dial

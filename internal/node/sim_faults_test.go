@@ -124,7 +124,7 @@ func (s *faultSim) freeze(k *fault) {
 	}
 	keys := s.setBeforeFreeze(a)
 	if k.lasts >= countsAsCrash {
-		s.kept.killed(s.log.Now(), len(s.living()), s.plan.backups, s.splits.open())
+		s.kept.killed(s.log.Now(), len(s.living()), s.plan.sureBackups(), s.splits.open())
 	}
 	s.stateMu.Lock()
 	a.frozen = true

@@ -154,7 +154,7 @@ func (s *faultSim) killRun(a *nodeRun, power bool) {
 	s.stateMu.Lock()
 	a.killed = s.log.Now()
 	s.stateMu.Unlock()
-	s.kept.killed(s.log.Now(), len(s.living())+1, s.plan.backups, s.splits.open())
+	s.kept.killed(s.log.Now(), len(s.living())+1, s.plan.sureBackups(), s.splits.open())
 	s.Drop(a.SimNode)
 	if power {
 		a.Host.Crash()

@@ -17,9 +17,6 @@ import (
 // faultSeeds is how many seeds TestSim runs without -seeds.
 const faultSeeds = 4
 
-// maxBackups is the most backups that a plan asks for.
-const maxBackups = 2
-
 // smallMemory is about the least that a store accepts if values have up to smallValue bytes.
 // Even a short plan fills it, so entries are evicted.
 const (
@@ -148,7 +145,7 @@ func newPlan(seed uint64) *plan {
 	r := rand.New(rand.NewPCG(seed, 11))
 	p := &plan{
 		nodes:    []int{1, 2, 2, 3, 3, 3, 4, 4, 5, 5, 6, 7, 9}[r.IntN(13)],
-		backups:  r.IntN(maxBackups + 1),
+		backups:  r.IntN(3), // drawBackups may give it more
 		near:     []time.Duration{-1, 100 * time.Millisecond, time.Second, cluster.DefaultNearTTL}[r.IntN(4)],
 		memory:   64 << 20,
 		secret:   harness.OneIn(r, 8),
@@ -174,6 +171,7 @@ func newPlan(seed uint64) *plan {
 	if harness.OneIn(r, 50) {
 		p.nodes, p.lasts, p.near = 30, min(p.lasts, 40*time.Second), time.Second
 	}
+	p.nodes = max(p.nodes, *harness.BackupCount+1)
 	p.most = p.nodes
 	p.bursts = min(20+int(p.lasts/(2*time.Second)), 60)
 	p.drawFaults(r)

@@ -193,7 +193,7 @@ func (s *faultSim) watchTables(over <-chan struct{}) {
 			s.say("all %d nodes agree again", len(living))
 		}
 		frozen := slices.ContainsFunc(living, func(a *nodeRun) bool { return s.wasFrozen(a, now) })
-		if s.plan.backups > 0 && !frozen && allAgree(living) && allBackedUp(living, s.plan.backups) {
+		if s.plan.backups > 0 && !frozen && allAgree(living) && allBackedUp(living, s.plan.sureBackups()) {
 			s.kept.allBackedUp()
 		}
 		if rounds%50 == 0 {

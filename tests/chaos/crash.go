@@ -10,14 +10,14 @@ import (
 )
 
 // killBackups kills as many nodes at once as each slot has backups, right after the last
-// write. When every slot has its backups again, it repeats that. Nothing may be lost.
+// write. When every slot has its backups again, it repeats that if enough nodes are left. Nothing may be lost.
 func killBackups(b int) func(context.Context, *lab) {
 	return func(ctx context.Context, l *lab) {
-		l.notef("kill -9 of %d at once, twice", b)
-		for round := range 2 {
+		for round := 0; round < 2 && len(l.nodes) >= b+2; round++ {
 			if round > 0 {
 				l.notef("all backed up after %v", l.c.AwaitBackups(ctx, l.nodes))
 			}
+			l.notef("kill -9 of %d at once", b)
 			for _, n := range l.pick(b) {
 				fleet.Must(n.Process.Signal(os.Kill))
 			}

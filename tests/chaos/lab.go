@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/fleet"
@@ -22,7 +24,18 @@ type trial struct {
 	open  bool // the nodes have no secret
 	play  func(ctx context.Context, l *lab)
 
+	// backups is the nodes' setting. With 0 an upgrade has the default, and another trial one of backupCounts.
+	backups int
+
 	program string // the package that an upgrade runs; its nodes begin with the release
+}
+
+// argsWith returns the arguments of a node with so many backups, or with the default for 0.
+func (t *trial) argsWith(backups int) []string {
+	if backups == 0 {
+		return t.args
+	}
+	return slices.Concat(t.args, []string{"-backups", strconv.Itoa(backups)})
 }
 
 // lab runs a trial: it has the cluster, the load on it, and the result. Only one goroutine
@@ -43,7 +56,7 @@ type lab struct {
 }
 
 func newLab(f *fleet.Fleet, tab *table, rng *rand.Rand, t trial) *lab {
-	f.Args, f.Wrap = t.args, nil
+	f.Args, f.Wrap = t.argsWith(t.backups), nil
 	f.UseFolders(t.saves)
 	f.NoSecret = t.open
 	c := fleet.NewClient()
@@ -69,7 +82,7 @@ func (l *lab) run(ctx context.Context, from *release, needSplit bool) (err error
 		if l.released, l.next, err = from.build(ctx, l.trial.program); err != nil {
 			return err
 		}
-		l.f.Program = l.released.program
+		l.use(l.released)
 	}
 	if l.trial.split {
 		switch err := createNetworks(ctx, l.trial.nodes); {
@@ -99,6 +112,12 @@ func (l *lab) run(ctx context.Context, from *release, needSplit bool) (err error
 		}
 	}
 	return err
+}
+
+// use makes the nodes that start from now on run a build.
+func (l *lab) use(b build) {
+	l.f.Program = b.program
+	l.f.Args = l.trial.argsWith(min(l.trial.backups, b.maxBackups))
 }
 
 // add starts a node and lets it join the others.

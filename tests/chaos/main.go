@@ -63,7 +63,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	short := fs.Bool("short", false, "small clusters and short waits")
 	needSplit := fs.Bool("need-split", false, "fail if network namespaces cannot be created")
 	minutes := fs.Float64("minutes", 0, "repeat all trials for this long; 0 runs them once")
-	seed := fs.Uint64("seed", rand.Uint64(), "seed of all random choices: which nodes are hit, and which keys are called")
+	seed := fs.Uint64("seed", rand.Uint64(), "seed of all random choices: how many backups a trial has, which nodes are hit, and which keys are called")
 	only := fs.String("only", "", "run only trials whose name matches this regular expression")
 	commits := fs.String("from", "", "run only the upgrades, from each of these commits to the working tree and back; separate them by blanks")
 	switch err := fs.Parse(args); {
@@ -114,10 +114,15 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 }
 
 func playAll(ctx context.Context, f *fleet.Fleet, tab *table, rng *rand.Rand, list []trial, releases []*release, needSplit bool) error {
+	turn := rng.IntN(len(backupCounts))
 	for _, from := range releases {
 		for _, t := range list {
 			if from != nil {
 				t.name = from.commit + " " + t.name
+			} else if t.backups == 0 {
+				turn++
+				t.backups = backupCounts[turn%len(backupCounts)]
+				t.name += fmt.Sprint(", backups ", t.backups)
 			}
 			if err := newLab(f, tab, rng, t).run(ctx, from, needSplit); err != nil {
 				return fmt.Errorf("%s: %w", t.name, err)

@@ -25,10 +25,14 @@ const (
 	dataFolders = "tests/cluster/restart"
 	sortedSets  = "redisfront/internal/keyop/sorted_sets.go"
 	messages    = "pubsub"
+	fourBackups = "internal/node/roster/backups_test.go"
 )
 
 // build is a program that was built from one version.
-type build struct{ name, program string }
+type build struct {
+	name, program string
+	maxBackups    int
+}
 
 func checkOutAll(ctx context.Context, goTool string, commits []string, shared string) ([]*release, error) {
 	var all []*release
@@ -77,8 +81,11 @@ func (r *release) has(pkg string) bool {
 
 // build builds a package of the module from the release and from this version. The go command skips a program that is there.
 func (r *release) build(ctx context.Context, pkg string) (released, next build, err error) {
-	released = build{r.commit, filepath.Join(r.dir, "released-"+path.Base(pkg))}
-	next = build{"this version", filepath.Join(r.shared, "next-"+path.Base(pkg))}
+	released = build{r.commit, filepath.Join(r.dir, "released-"+path.Base(pkg)), 2}
+	if r.has(fourBackups) {
+		released.maxBackups = 4
+	}
+	next = build{"this version", filepath.Join(r.shared, "next-"+path.Base(pkg)), 4}
 	if _, err = command(ctx, filepath.Join(r.dir, "source"), r.goTool, "build", "-o", released.program, "./"+pkg); err == nil {
 		_, err = command(ctx, r.root, r.goTool, "build", "-o", next.program, "./"+pkg)
 	}

@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// backupCounts are given in turn to the trials that name none.
+var backupCounts = []int{1, 2, 4}
+
 // trials returns all trials.
 func trials(short bool) []trial {
 	many, some, restarts, most := 100_000, 100_000, 5, 7
@@ -14,8 +17,9 @@ func trials(short bool) []trial {
 		long, cuts = 10*time.Second, cuts[:1]
 	}
 	return []trial{
-		{name: "kill 1 of 7, backups 1", nodes: 7, keys: many, play: killBackups(1)},
-		{name: "kill 2 of 7, backups 2", args: []string{"-backups", "2"}, nodes: 7, keys: many, play: killBackups(2)},
+		{name: "kill 1 of 7, backups 1", backups: 1, nodes: 7, keys: many, play: killBackups(1)},
+		{name: "kill 2 of 7, backups 2", backups: 2, nodes: 7, keys: many, play: killBackups(2)},
+		{name: "kill 4 of 6, backups 4", backups: 4, nodes: 6, keys: many, play: killBackups(4)},
 		{name: fmt.Sprintf("rolling restart of %d", restarts), nodes: restarts, keys: many, rate: 2000, play: underLoad(rollingRestart)},
 		{name: fmt.Sprintf("from 1 to %d and back to 1", most), nodes: 1, keys: some, rate: 2000, play: underLoad(scaleOutAndIn(most))},
 		{name: "reboot of 3", nodes: 3, keys: many, rate: 2000, saves: true, play: stopAll},

@@ -14,7 +14,7 @@ import (
 func upgradeTrials() []trial {
 	args := []string{"-request-timeout", "5s"} // times are not judged here
 	return []trial{
-		{name: "upgrade demo-node", program: "cmd/demo-node", args: args, nodes: 3, keys: 5000, rate: 500, play: upgrade(newKeys, inOrder)},
+		{name: "upgrade demo-node, backups 4", program: "cmd/demo-node", args: args, backups: 4, nodes: 4, keys: 5000, rate: 500, play: upgrade(newKeys, inOrder)},
 		{name: "upgrade with tags, clears, logins", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, inOrder)},
 		{name: "upgrade by kill -9", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, byKill)},
 		{name: "upgrade with Redis clients", program: "cmd/peercache", args: slices.Concat(args, redisArgs), nodes: 3, play: upgrade(newRedisClients, inOrder)},
@@ -45,8 +45,8 @@ func upgrade(newWorkload func(*lab) workload, end func(context.Context, *lab, wo
 		w.use(l.nodes)
 		l.checkStage(ctx, w, "before the upgrade")
 		for _, to := range []build{l.next, l.released} {
-			l.f.Program = to.program
-			for range len(l.nodes) {
+			l.use(to)
+			for i := range len(l.nodes) {
 				n := l.nodes[0]
 				l.nodes = l.nodes[1:]
 				w.use(l.nodes)
@@ -56,12 +56,28 @@ func upgrade(newWorkload func(*lab) workload, end func(context.Context, *lab, wo
 				l.c.AwaitReady(ctx, l.nodes)
 				w.use(l.nodes)
 				l.c.AwaitBackups(ctx, l.nodes)
+				l.checkBackups(ctx, to == l.next && i == len(l.nodes)-1)
 				awaitCalls(ctx, w)
 				w.stop()
 				l.checkStage(ctx, w, fmt.Sprintf("after %s changed to %s", n.Name, to.name))
 			}
 		}
 		l.notef("%d nodes from %s to %s and back", len(l.nodes), l.released.name, l.next.name)
+	}
+}
+
+// checkBackups checks that all nodes keep as many backups as the oldest one allows.
+func (l *lab) checkBackups(ctx context.Context, allUpgraded bool) {
+	want := min(max(l.trial.backups, 1), len(l.nodes)-1)
+	if !allUpgraded {
+		want = min(want, l.released.maxBackups)
+	}
+	for _, n := range l.nodes {
+		s, err := l.c.Slots(ctx, n)
+		fleet.Must(err)
+		if s.Backups != want {
+			fleet.Must(fmt.Errorf("%s keeps %d backups, want %d", n.Name, s.Backups, want))
+		}
 	}
 }
 

@@ -156,7 +156,11 @@ func (w *workload) run(clients int, lasts time.Duration, least, most int) []stri
 		}
 	})
 	wg.Wait()
-	return slices.Collect(maps.Keys(w.history.Stale(w.t, harness.Always)))
+	wrong := slices.Collect(maps.Keys(w.history.Stale(w.t, harness.Always)))
+	for _, r := range w.history.Revivals(harness.Always) {
+		wrong = append(wrong, r.Key)
+	}
+	return wrong
 }
 
 func newWorkload(t testing.TB, nodes []*cluster.Node, change func(*cluster.Config)) *workload {
@@ -181,7 +185,7 @@ func shortLeases(c *cluster.Config) { c.NearTTL = 400 * time.Millisecond }
 // newest value or nothing.
 func TestCoherence(t *testing.T) {
 	slow.Test(t)
-	for _, tt := range []struct{ nodes, backups int }{{3, 0}, {3, 1}, {7, 1}} {
+	for _, tt := range []struct{ nodes, backups int }{{3, 0}, {5, 1}, {3, 2}, {5, 4}} {
 		nodes := tt.nodes
 		t.Run(fmt.Sprint(nodes, "/", tt.backups), func(t *testing.T) {
 			change := func(c *cluster.Config) {
@@ -189,7 +193,7 @@ func TestCoherence(t *testing.T) {
 				harness.Backups(tt.backups)(c)
 			}
 			w := newWorkload(t, harness.StartNodes(t, nodes, change), change)
-			wrong := w.run(16, cmp.Or(*harness.For, 300*time.Millisecond), nodes-1, nodes+1)
+			wrong := w.run(16, cmp.Or(*harness.For, 225*time.Millisecond), nodes-1, nodes+1)
 			for _, key := range wrong {
 				t.Errorf("%s: a stale read:\n%s", key, w.history.Tail(key, harness.ForEver, 40))
 			}

@@ -1,6 +1,7 @@
 package coherence
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -40,7 +41,8 @@ func newOrderly(s *harness.Simulation) *orderly {
 	s.Near = []time.Duration{-1, 100 * time.Millisecond, time.Second, cluster.DefaultNearTTL}[sc.r.IntN(4)]
 	sc.most = 1 + sc.r.IntN(7)
 	sc.entries = 100 + sc.r.IntN(400)
-	sc.backups = int(s.Seed % 3)
+	sc.backups = cmp.Or(*harness.BackupCount, []int{0, 1, 2, 4}[s.Seed%4])
+	sc.most = max(sc.most, sc.backups+1)
 	s.Change = harness.Backups(sc.backups)
 	if sc.r.IntN(4) == 0 {
 		sc.Secret = harness.TestSecret
@@ -59,7 +61,7 @@ func (s *orderly) name() string {
 
 // run lives through all of it.
 func (s *orderly) run() {
-	first := 1 + s.r.IntN(s.most)
+	first := max(1+s.r.IntN(s.most), s.backups)
 	s.say("%d nodes at first, %d at most, %d backups, near copies for %v, uneven links: %v, secret: %v", first, s.most, s.backups, s.Near, s.uneven, s.Secret != "")
 	for range first {
 		s.Join(s.name())
@@ -85,6 +87,9 @@ func (s *orderly) run() {
 		s.Leave(s.Pick(s.r))
 	}
 	s.NoneLost(s.entries)
+	for _, r := range s.History.Revivals(harness.Always) {
+		s.Errorf("%s: a deleted value came back:\n%s", r.Key, s.History.Tail(r.Key, r.In.To, 40))
+	}
 }
 
 // step lets one thing happen. Calls go on meanwhile.

@@ -1,6 +1,7 @@
 package failures
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -14,13 +15,14 @@ import (
 )
 
 // TestSimStops stops processes at random, several at once too, lets them go on, starts others and
-// kills some. No read returns a value that was overwritten before. Two cases are left out, since
-// docs/guarantees.md excepts them: the first second after a stop, and processes that are stopped again
-// or killed after they have gone on.
+// kills some. No read returns a value that was overwritten before, or older than that of an earlier read.
+// Two cases are left out, since docs/guarantees.md excepts them: the first second after a stop, and
+// processes that are stopped again or killed after they have gone on.
 func TestSimStops(t *testing.T) {
 	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			x := &stops{Simulation: s, r: rand.New(rand.NewPCG(seed, 99))}
+			x.backups = cmp.Or(*harness.BackupCount, []int{1, 2, 4}[seed%3])
 			x.run()
 		})
 	})
@@ -29,6 +31,7 @@ func TestSimStops(t *testing.T) {
 type stops struct {
 	*harness.Simulation
 	r         *rand.Rand
+	backups   int
 	up        []*harness.SimNode // processes that were never stopped
 	down      []*harness.SimNode // those that are stopped
 	again     []*harness.SimNode // those that went on
@@ -38,7 +41,8 @@ type stops struct {
 }
 
 func (x *stops) run() {
-	addrs := make([]string, 3+x.r.IntN(2))
+	x.Change = harness.Backups(x.backups)
+	addrs := make([]string, max(3+x.r.IntN(2), x.backups+1))
 	hosts := make([]*sim.Host, len(addrs))
 	for i := range hosts {
 		hosts[i] = x.Host()
@@ -54,7 +58,7 @@ func (x *stops) run() {
 		}
 	}
 	x.Settled()
-	x.BackedUp(1)
+	x.BackedUp(x.backups)
 	x.write()
 	for range 14 {
 		x.event()
@@ -87,7 +91,7 @@ func (x *stops) event() {
 		n := x.pick(&x.up)
 		x.T.Log(time.Since(x.Start), n.Name(), "is killed")
 		x.Kill(n)
-	case len(x.running()) > 0 && len(x.running())+len(x.down) < 5:
+	case len(x.running()) > 0 && len(x.running())+len(x.down) < max(5, x.backups+2):
 		n := x.StartOn(x.Host(), fmt.Sprint("n", x.Hosts), x.Addrs(), nil)
 		x.T.Log(time.Since(x.Start), n.Name(), "is started")
 		x.Use(n)
@@ -131,7 +135,10 @@ func (x *stops) write() {
 	x.newest++
 	for k := range x.confirmed {
 		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-		if n.C.Set(ctx, strconv.Itoa(k), []byte(strconv.Itoa(x.newest))) == nil {
+		d := harness.CallRecord{Node: n.Name(), Kind: harness.CallSet, Value: strconv.Itoa(x.newest), Call: x.History.Now()}
+		err := n.C.Set(ctx, strconv.Itoa(k), []byte(d.Value))
+		x.History.End("c/"+strconv.Itoa(k), d, err)
+		if err == nil {
 			x.confirmed[k] = x.newest
 		}
 		cancel()
@@ -144,10 +151,14 @@ func (x *stops) read() {
 		return
 	}
 	for _, n := range x.running() {
+		time.Sleep(time.Microsecond) // calls of one instant would count as concurrent
 		for k, want := range x.confirmed {
 			ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
+			d := harness.CallRecord{Node: n.Name(), Call: x.History.Now()}
 			v, err := n.C.Get(ctx, strconv.Itoa(k))
 			cancel()
+			d.Value = string(v)
+			x.History.End("c/"+strconv.Itoa(k), d, err)
 			if got, _ := strconv.Atoi(string(v)); err == nil && got < want {
 				x.Errorf("after %v %s reads value %d of key %d, after value %d was confirmed", time.Since(x.Start), n.Name(), got, k, want)
 			}

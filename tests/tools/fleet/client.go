@@ -110,6 +110,7 @@ func (c *Client) Backups(ctx context.Context, n *Node, cache, key string) ([]str
 // Slots are the equal parts into which a cluster divides all keys.
 type Slots struct {
 	Members  int `json:"members"` // that the node sees
+	Backups  int `json:"backups"` // of each slot
 	All      int `json:"slots"`
 	Active   int `json:"slots_active"`    // owned by the node
 	BackedUp int `json:"slots_backed_up"` // of these, with all their backups

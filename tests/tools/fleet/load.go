@@ -45,6 +45,8 @@ const (
 	workers    = 16
 	listLength = 500 // keys in one request
 	maxNotes   = 8
+	// readsBesideWrite is the most reads that a worker makes of a key while it writes it.
+	readsBesideWrite = 3
 )
 
 // NewLoad returns a Load for a number of keys, without workers. The caller calls Use first.
@@ -71,7 +73,7 @@ func (l *Load) Fill(ctx context.Context, rng *rand.Rand) {
 	l.run(rng, func(w int, own *rand.Rand) { // ends after its keys, or with ctx
 		for k := w; k < len(l.keys) && ctx.Err() == nil; k += workers {
 			if !l.keys[k].exists() {
-				l.write(ctx, own, k, false)
+				l.write(ctx, own, k, false, 0)
 			}
 		}
 	})
@@ -94,10 +96,8 @@ func (l *Load) Start(ctx context.Context, rng *rand.Rand, rate int) {
 			}
 			k := w + workers*own.IntN((len(l.keys)-w+workers-1)/workers)
 			switch dice := own.IntN(20); {
-			case dice == 0:
-				l.write(ctx, own, k, true)
 			case dice < 5:
-				l.write(ctx, own, k, false)
+				l.write(ctx, own, k, dice == 0, own.IntN(1+readsBesideWrite))
 			default:
 				l.read(ctx, own, k)
 			}
@@ -140,7 +140,9 @@ func (l *Load) begin() *target {
 	return l.target
 }
 
-func (l *Load) write(ctx context.Context, rng *rand.Rand, k int, del bool) {
+// write sets or deletes a key. Until that returns, it makes up to so many reads of the key, one after another and at
+// any node. None of them may go back behind an earlier one.
+func (l *Load) write(ctx context.Context, rng *rand.Rand, k int, del bool, reads int) {
 	t := l.begin()
 	defer t.calls.Done()
 	r := &l.keys[k]
@@ -149,17 +151,34 @@ func (l *Load) write(ctx context.Context, rng *rand.Rand, k int, del bool) {
 	if del {
 		method, body = http.MethodDelete, nil
 	}
-	if got, err := l.call(ctx, t.pick(k, rng), method, k, body); err != nil || got.Status != http.StatusNoContent {
-		r.failed(c)
-		l.fail(ctx, method, k, got, err)
-		return
+	n, confirmed := t.pick(k, rng), make(chan bool, 1)
+	go func() { // ends with its call
+		got, err := l.call(ctx, n, method, k, body)
+		ok := err == nil && got.Status == http.StatusNoContent
+		if !ok {
+			l.fail(ctx, method, k, got, err)
+		}
+		confirmed <- ok
+	}()
+	r.inFlight = &c
+	for i := 0; i < reads && len(confirmed) == 0; i++ {
+		l.readAt(ctx, t, rng, k)
 	}
-	r.done(c)
+	r.inFlight = nil
+	if <-confirmed {
+		r.done(c)
+	} else {
+		r.failed(c)
+	}
 }
 
 func (l *Load) read(ctx context.Context, rng *rand.Rand, k int) {
 	t := l.begin()
 	defer t.calls.Done()
+	l.readAt(ctx, t, rng, k)
+}
+
+func (l *Load) readAt(ctx context.Context, t *target, rng *rand.Rand, k int) {
 	begin := time.Now()
 	got, err := l.call(ctx, t.pick(k, rng), http.MethodGet, k, nil)
 	switch {

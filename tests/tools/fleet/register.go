@@ -18,6 +18,8 @@ type register struct {
 	last change // the last one that was acknowledged or read
 	// maybe has the failed changes that may have taken effect, or still may.
 	maybe []change
+	// inFlight is the change whose call has not returned, or nil.
+	inFlight *change
 }
 
 // change is a write or a delete. The zero change means that the key never existed.
@@ -61,6 +63,10 @@ func (r *register) forget(at time.Time) {
 // read judges a read that found the value of a change, or 0 for nothing.
 func (r *register) read(found int, begin time.Time) verdict {
 	if found == r.last.value {
+		return right
+	}
+	if r.inFlight != nil && found == r.inFlight.value {
+		r.last = *r.inFlight
 		return right
 	}
 	i := slices.IndexFunc(r.maybe, func(c change) bool { return c.value == found })

@@ -31,3 +31,32 @@ func TestRegisterAndFailedDeletes(t *testing.T) {
 		t.Error("the register accepts a stale read")
 	}
 }
+
+// While a write is in flight, a read may find the old or the new state. But once one has found the new, none finds the old.
+func TestReadThatGoesBackIsFound(t *testing.T) {
+	for _, c := range []struct {
+		name           string
+		write          CallRecord
+		reads          []string
+		stale, revived int
+	}{
+		{"forward", CallRecord{Kind: CallSet, Value: "2"}, []string{"1", "2", "2"}, 0, 0},
+		{"back", CallRecord{Kind: CallSet, Value: "2"}, []string{"1", "2", "1"}, 1, 0},
+		{"back behind a failed write", CallRecord{Kind: CallSet, Value: "2", Pending: true}, []string{"2", "1"}, 1, 0},
+		{"forward to a miss", CallRecord{Kind: CallDelete}, []string{"1", "", ""}, 0, 0},
+		{"back behind a miss", CallRecord{Kind: CallDelete}, []string{"1", "", "1"}, 0, 1},
+		{"a clear on its way", CallRecord{Kind: CallClear}, []string{"1", "", "1"}, 0, 0},
+	} {
+		log := NewCallLog()
+		log.Add("c/k", CallRecord{Kind: CallSet, Value: "1", Call: 1, Ret: 2})
+		c.write.Call, c.write.Ret = 3, 100
+		log.Add("c/k", c.write)
+		for i, value := range c.reads {
+			at := time.Duration(10 * (i + 1))
+			log.Add("c/k", CallRecord{Client: i + 1, Value: value, Call: at, Ret: at + 1})
+		}
+		if stale, revived := log.Stale(t, Always), log.Revivals(Always); len(stale) != c.stale || len(revived) != c.revived {
+			t.Errorf("%s: stale %v, revived %v", c.name, stale, revived)
+		}
+	}
+}

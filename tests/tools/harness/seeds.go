@@ -22,6 +22,8 @@ var (
 	Seeds = flag.Uint64("seeds", 0, "how many seeds a random test runs")
 	For   = flag.Duration("for", 0, "how long a random test makes calls or faults; in a simulation, this is virtual time")
 	Nodes = flag.Int("nodes", 0, "how many nodes a test of scaling starts")
+
+	BackupCount = flag.Int("backups", 0, "how many backups TestSim, TestSimStops and TestSimOrderly have")
 )
 
 // EachSeed runs a simulation with one seed, in a long run with a few, or as -seed and -seeds say. It runs
