@@ -143,6 +143,7 @@ func (s *shard) evict(r *record) {
 	}
 	if r.kind() == Owned {
 		s.store.caches.of(r.cache()).evictions.Add(1)
+		s.slot(r.hash).evictions++
 	}
 	s.slot(r.hash).forget(r.kind(), r.version, true)
 	if !r.negative() {

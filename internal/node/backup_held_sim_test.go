@@ -9,8 +9,17 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
+
+// olderBackup makes node 2 one that shows a write at once, so that its owner holds reads back.
+func olderBackup(c *cluster.Config) {
+	if c.Name == "n3" {
+		harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 3}
+	}
+}
 
 // writeSlowly begins a write of a key of node 1. Its backup, node 2, answers that late.
 func (h *hang) writeSlowly(latency time.Duration) (key string) {
@@ -42,13 +51,17 @@ func (h *hang) crowd(key string, expected func(got string, err error) bool) {
 }
 
 func TestSimManyReadsOfAKeyThatIsWritten(t *testing.T) {
-	simulateHang(t, nil, func(h *hang) {
+	simulateHang(t, olderBackup, func(h *hang) {
 		h.crowd(h.writeSlowly(15*time.Millisecond), func(got string, _ error) bool { return got == "new" })
 	})
 }
 
 func TestSimHeldBackReadNamesItsCause(t *testing.T) {
-	simulateHang(t, func(c *cluster.Config) { c.RequestTimeout = 200 * time.Millisecond }, func(h *hang) {
+	impatient := func(c *cluster.Config) {
+		olderBackup(c)
+		c.RequestTimeout = 200 * time.Millisecond
+	}
+	simulateHang(t, impatient, func(h *hang) {
 		h.crowd(h.writeSlowly(400*time.Millisecond), func(_ string, err error) bool {
 			return errors.Is(err, cluster.ErrUnavailable) && strings.Contains(err.Error(), "a write of the key waits for a backup")
 		})

@@ -180,9 +180,9 @@ func TestSimGoneBackupHasNoLease(t *testing.T) {
 	}
 }
 
-// The backup has a write, and its answer is late.
+// An older backup has a write, and its answer is late.
 func TestSimOwnerHoldsBackReads(t *testing.T) {
-	simulateHang(t, nil, func(h *hang) {
+	simulateHang(t, olderBackup, func(h *hang) {
 		key := h.heldBy(1, 2, 1)[0]
 		h.set(key, "old")
 		late := sim.LAN()
@@ -266,8 +266,12 @@ func TestSimOwnerKeepsWhatTheBackupReads(t *testing.T) {
 	})
 }
 
-func TestSimTwoBackupsAnswerNoReads(t *testing.T) {
-	simulateHang(t, func(c *cluster.Config) { c.Backups = 2 }, func(h *hang) {
+func TestSimTwoBackupsAnswerNoReadsBesideAnOlderMember(t *testing.T) {
+	change := func(c *cluster.Config) {
+		olderBackup(c)
+		c.Backups = 2
+	}
+	simulateHang(t, change, func(h *hang) {
 		key := h.heldBy(1, 2, 1)[0]
 		h.set(key, "v")
 		if got := h.from(2, key); got != "v from peer "+h.nodes[1].Name() {

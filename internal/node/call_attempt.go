@@ -30,7 +30,8 @@ type attempt struct {
 	// In flight at another member:
 	sent    bool
 	request peers.Request
-	fill    protocol.Fill // of a read
+	fill    protocol.Fill  // of a read
+	offer   protocol.Offer // of a write
 }
 
 func (t *attempt) isRemote() bool { return t.owner != nil && t.owner.Peer != nil }
@@ -104,6 +105,9 @@ func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *proto
 		t.err = n.beginRemoteWrite(ctx, o, w, t, when)
 	}
 	t.sent = t.err == nil
+	if !t.sent && t.offer.Version != 0 {
+		n.settleOffer(o, a, t, false)
+	}
 }
 
 // beginRemoteRead queues the request of a read. The slot notes it, so that the answer may become a near copy.
@@ -124,7 +128,10 @@ func (n *Node) beginRemoteWrite(ctx context.Context, o *op, w *protocol.WriteCal
 	}
 	buf := n.buffers.Take()
 	defer n.buffers.Give(buf)
+	t.offer = n.offer(o, w, t.owner.Peer, when.now)
+	w.Offer = t.offer
 	*buf = codec.AppendWrite((*buf)[:0], o.namespace.Name, o.key, w)
+	w.Offer = protocol.Offer{} // it holds for this attempt alone
 	t.request, err = t.owner.Peer.Start(ctx, o.kind, *buf, nil, when.left())
 	return err
 }
@@ -161,11 +168,13 @@ func (n *Node) finish(ctx context.Context, o *op, a *protocol.Answer, t *attempt
 	}
 	t.sent = false
 	reply, err := t.request.Finish()
-	if err != nil {
-		t.err = err
-		return
+	if err == nil {
+		err = n.takeReply(reply, o, a, t)
 	}
-	t.err = n.takeReply(reply, o, a, t)
+	t.err = err
+	if t.offer.Version != 0 {
+		n.settleOffer(o, a, t, true)
+	}
 }
 
 // takeReply decodes the answer of another member, and lets this node learn from it.

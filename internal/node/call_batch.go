@@ -169,6 +169,10 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 	for i := range b.calls {
 		c := &b.calls[i]
 		w, t := c.writeOrNil(), &c.attempt
+		if w != nil && n.setAtOnce(&c.writeOp, when.now) {
+			b.deliver(c, nil, n.answerError(&c.answer))
+			continue
+		}
 		c.begun = when.now
 		routed := n.route(&c.op, w, &c.answer, t, when.now)
 		if routed && w == nil && t.isRemote() {

@@ -16,7 +16,7 @@ import (
 )
 
 // A read whose owner is slow also goes to the key's backup (Dean and Barroso, The Tail at Scale, 2013). The
-// request to the owner stays open, because only a hit counts at a backup.
+// request to the owner stays open, because a backup may not know the answer.
 
 // hedgeAfter is how long a read waits for an owner that is not known to be slow.
 const hedgeAfter = 20 * time.Millisecond
@@ -27,10 +27,7 @@ func (o *op) hedgesAt(v *members.View) *members.Holder {
 	if o.want.Near == protocol.NoLease || o.want.Over != 0 || o.want.Wait {
 		return nil
 	}
-	if h := v.Backup(ring.SlotOf(o.hash)); h != nil && h.Peer != nil {
-		return h
-	}
-	return nil
+	return v.OtherBackup(ring.SlotOf(o.hash))
 }
 
 // hedge calls first, which asks an owner. If that takes long or returns false, it calls second in another
@@ -100,7 +97,7 @@ func (h *hedging) Slow() context.Context {
 // owner is slow. If the backup wins, it becomes t.owner.
 func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, backup *members.Holder, when timing) {
 	var spare *protocol.Answer
-	ns, key, hash := o.namespace, o.key, o.hash // the first request may change o
+	ns, key, hash, bare := o.namespace, o.key, o.hash, o.want.Bare // the first request may change o
 	atOwner := func(ctx context.Context) bool {
 		n.begin(ctx, o, nil, a, t, when)
 		t.request.Flush()
@@ -110,12 +107,12 @@ func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *att
 	atBackup := func(ctx context.Context) bool {
 		ns.Counts.Hedged.Add(1)
 		spare = new(protocol.Answer)
-		read := reading(ns, hash, key, codec.Want{})
+		read := reading(ns, hash, key, codec.Want{Bare: bare})
 		second := &attempt{owner: backup}
 		n.begin(ctx, read, nil, spare, second, timing{now: n.clock.Uptime(), deadline: when.deadline})
 		second.request.Flush()
 		n.finish(ctx, read, spare, second, when.deadline)
-		return second.err == nil && spare.Status == protocol.Found
+		return second.err == nil && (spare.Status == protocol.Found || bare && spare.Status == protocol.Missing)
 	}
 	if !hedge(ctx, t.owner.Peer, atOwner, atBackup) {
 		return
@@ -142,43 +139,53 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) {
 		b.askTogether(ctx, g)
 		return
 	}
-	var spare []found
+	var spare []spareRead
 	atOwner := func(ctx context.Context) bool {
 		b.askTogether(ctx, g)
 		return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done })
 	}
 	atBackups := func(ctx context.Context) bool {
 		spare = b.askBackups(ctx, v, g.calls)
-		return !slices.ContainsFunc(spare, func(f found) bool { return f.Version == 0 })
+		return !slices.ContainsFunc(spare, func(r spareRead) bool { return !r.counts })
 	}
 	hedge(ctx, g.owner.Peer, atOwner, atBackups)
 	for i := range spare {
 		c := g.calls[i]
-		if !c.done && spare[i].Version != 0 {
-			*c.found = spare[i]
+		if !c.done && spare[i].counts {
+			*c.found, *c.err = spare[i].found, spare[i].err
 			c.done = true
 			c.namespace.Counts.HedgesWon.Add(1)
 		}
 	}
 }
 
-// askBackups reads the keys of some calls at their backups, and returns the hits beside the calls. It
+// spareRead is a backup's answer to a read of a batch.
+type spareRead struct {
+	found  found
+	err    error
+	counts bool // it can stand for the owner's
+}
+
+// askBackups reads the keys of some calls at their backups, and returns the answers beside the calls. It
 // does not change the calls, because their owner is asked at the same time.
-func (b *batch) askBackups(ctx context.Context, v *members.View, calls []*batchCall) []found {
-	hits := make([]found, len(calls))
-	ignored := make([]error, len(calls))
+func (b *batch) askBackups(ctx context.Context, v *members.View, calls []*batchCall) []spareRead {
+	spare := make([]spareRead, len(calls))
 	byBackup := make(map[*members.Holder][]*batchCall)
 	for i, c := range calls {
-		h := v.Backup(ring.SlotOf(c.hash))
-		if h == nil || h.Peer == nil {
+		h := v.OtherBackup(ring.SlotOf(c.hash))
+		if h == nil {
 			continue
 		}
-		second := &batchCall{found: &hits[i], err: &ignored[i]}
-		second.op = *reading(c.namespace, c.hash, c.key, codec.Want{})
+		second := &batchCall{found: &spare[i].found, err: &spare[i].err}
+		second.op = *reading(c.namespace, c.hash, c.key, codec.Want{Bare: c.want.Bare})
 		second.attempt.owner = h
 		byBackup[h] = append(byBackup[h], second)
 		c.namespace.Counts.Hedged.Add(1)
 	}
 	tasks.Each(maps.Keys(byBackup), func(h *members.Holder) { b.askTogether(ctx, readGroup{h, byBackup[h]}) })
-	return hits
+	for i := range spare {
+		r := &spare[i]
+		r.counts = r.found.Version != 0 || calls[i].want.Bare && isMiss(r.err)
+	}
+	return spare
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
@@ -41,6 +42,23 @@ func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *at
 	t.call = n.slots.Write(caller, write, when.now)
 }
 
+// setAtOnce carries out a plain Set without the engine, if this node owns the key and no other member is
+// concerned. It reports whether it has. The result is in o.answer then.
+func (n *Node) setAtOnce(o *writeOp, now time.Duration) bool {
+	served := n.slots.Access(ring.SlotOf(o.hash))&slots.Served != 0
+	if o.kind != codec.KindSet || !served || n.members.View().Ring.Backups() > 0 || !n.authority.MayAnswerAt(now) {
+		return false
+	}
+	o.write.Ref = o.ref()
+	version := n.slots.SetAtOnce(&o.write, now)
+	if version == 0 {
+		return false
+	}
+	o.answer.Status, o.answer.Version = protocol.Written, version
+	n.server.Guard(&o.answer)
+	return true
+}
+
 // callHere starts a call and waits for its answer. giveUp returns false if the answer is
 // on its way.
 func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Duration, start func(slots.Caller) protocol.Call, giveUp func(protocol.Call) bool) error {
@@ -67,6 +85,9 @@ func (n *Node) stopTimer(t *time.Timer) {
 	}
 }
 
+// tickSlack is how long after its deadline a call at this node waits for the answer that the slot's timer brings.
+const tickSlack = 2 * slots.TickEvery
+
 // awaitHere waits for the answer to a call that has started.
 func (n *Node) awaitHere(ctx context.Context, local server.LocalCall, call protocol.Call, a *protocol.Answer, deadline time.Duration, giveUp func(protocol.Call) bool) error {
 	select {
@@ -74,7 +95,7 @@ func (n *Node) awaitHere(ctx context.Context, local server.LocalCall, call proto
 		return nil
 	default:
 	}
-	t := n.timer(deadline - n.clock.Uptime() + 2*slots.TickEvery)
+	t := n.timer(deadline - n.clock.Uptime() + tickSlack)
 	defer n.stopTimer(t)
 	var err error
 	select {

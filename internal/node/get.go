@@ -12,7 +12,7 @@ import (
 // Get is documented at cluster.Cache.Get.
 func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 	var f found
-	return c.get(ctx, key, c.loader, &f)
+	return c.get(ctx, key, c.loader, bareMiss, &f)
 }
 
 // GetOrLoad is documented at cluster.Cache.GetOrLoad.
@@ -21,19 +21,27 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 		return *new(V), ErrNeverEvictLoads
 	}
 	var f found
-	return c.get(ctx, key, c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil), &f)
+	return c.get(ctx, key, c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil), bareMiss, &f)
 }
+
+// missKind says what a caller needs to know of a key without a value.
+type missKind bool
+
+const (
+	bareMiss      missKind = true  // nothing, so a backup may answer
+	versionedMiss missKind = false // what a write can depend on, which only the owner knows
+)
 
 // get looks into this node's memory first, and then asks the key's owner. With a loader it
 // loads what is not there. *f is zero before.
-func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v V, err error) {
+func (c *Cache[V]) get(ctx context.Context, key string, l *loader, miss missKind, f *found) (v V, err error) {
 	ns := c.namespace()
 	if ns.Number == registry.Unlisted { // saves a hit one call
 		ns = c.known()
 	}
 	hash := ns.Hasher.Hash(key)
 	if !c.n.hit(ns, hash, key, f) {
-		if err = c.ask(ctx, ns, hash, key, l, f); err != nil {
+		if err = c.ask(ctx, ns, hash, key, l, miss, f); err != nil {
 			return v, err
 		}
 	} else if c.plain && !c.raw {
@@ -49,16 +57,19 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loader, f *found) (v 
 
 // ask gets a key that is not in this node's memory. *f may have the rest of an attempt to find it
 // there.
-func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, f *found) error {
+func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, miss missKind, f *found) error {
 	*f = found{}
 	if err := c.n.check(ctx, key); err != nil {
 		return counted(ns, f, err)
 	}
 	ctx, end := c.n.observe(ctx, StepCall, "get", ns.Name)
-	var err error
-	if l == nil {
-		err = c.n.readWithin(ctx, reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL}), f, c.readTimeout)
-	} else {
+	o := reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Bare: l == nil && miss == bareMiss})
+	answered, err := c.n.readCopy(ctx, o, f)
+	switch {
+	case answered:
+	case l == nil:
+		err = c.n.readWithin(ctx, o, f, c.readTimeout)
+	default:
 		err = c.load(ctx, hash, key, 0, l, f)
 		ns = c.namespace()
 	}

@@ -26,7 +26,7 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 
 // read is Read. *f is zero before, and gets the encoded value.
 func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], error) {
-	v, err := c.get(ctx, key, c.loader, f)
+	v, err := c.get(ctx, key, c.loader, versionedMiss, f)
 	switch {
 	case c.loader != nil && isMiss(err):
 		// The loader has found nothing. Only the key's owner knows what a write can depend on.
@@ -35,7 +35,7 @@ func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], err
 		// A write must depend on a miss from before the load, or it could undo a Delete.
 		before := c.miss(ctx, key)
 		*f = found{}
-		if v, err = c.get(ctx, key, c.loader, f); err == nil && f.basis == unfitBasis {
+		if v, err = c.get(ctx, key, c.loader, versionedMiss, f); err == nil && f.basis == unfitBasis {
 			f.basis = before.basis
 		}
 	}

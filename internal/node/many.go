@@ -78,12 +78,17 @@ func (r *manyRead) release() {
 // With a loader, the owners say at once which keys this node is to load. It loads them before
 // it waits for others, so two calls never wait for each other.
 func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader) *manyRead {
-	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: l != nil})
+	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: l != nil, Bare: l == nil})
 	missing := make([]int, 0, len(keys)) // in this node's memory
 	for i, key := range keys {
 		r.hashes[i] = ns.Hasher.Hash(key)
-		if !n.hit(ns, r.hashes[i], key, &r.got[i]) {
-			r.got[i] = found{}
+		if n.hit(ns, r.hashes[i], key, &r.got[i]) {
+			continue
+		}
+		r.got[i] = found{}
+		if l == nil && n.missesAsBackup(ns, r.hashes[i], key) {
+			r.errs[i] = counted(ns, &r.got[i], ErrNotFound)
+		} else {
 			missing = append(missing, i)
 		}
 	}

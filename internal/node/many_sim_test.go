@@ -76,7 +76,10 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 // Reads of slots that the node is still taking wait in its memory. Those of one GetMany must not fill that.
 func TestSimGetManyWaitsForAHandoff(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		s.Change = func(c *cluster.Config) { c.Memory, c.RequestTimeout, c.Fence = 8<<20, time.Minute, 2 }
+		s.Change = func(c *cluster.Config) {
+			c.Memory, c.RequestTimeout, c.Fence = 8<<20, time.Minute, 2
+			c.Backups = -1 // a backup would answer the misses
+		}
 		nodes := s.Cluster(3)
 		c := harness.OpenBytes(t, nodes[0].Node, "rows")
 		harness.FillCache(t, c, 10) // a cache that nobody has written is answered without its slots

@@ -56,6 +56,8 @@ func counted(ns *registry.Namespace, f *found, err error) error {
 		ns.Counts.Misses.Add(1)
 	case err == nil && f.source == sourceOwned:
 		ns.Counts.Hits.Add(cache.Owned)
+	case err == nil && f.source == sourceBackup:
+		ns.Counts.Hits.AddBackup()
 	case err == nil:
 		ns.Counts.FromPeers.Add(1)
 	case !errors.Is(err, context.Canceled):
@@ -98,12 +100,17 @@ func (n *Node) heard(o *op, h *members.Holder, a *protocol.Answer, err error, f 
 	case a.Status == protocol.Loading:
 		f.loading = true
 	case err == nil:
-		f.Value, f.Version, f.source = a.Value, a.Version, sourceOf(h, a)
-		if a.Left > 0 {
-			f.Expires = n.clock.Uptime() + a.Left
-		}
+		n.takeValue(a, sourceOf(h, a), f)
 	}
 	return err
+}
+
+// takeValue notes the value of an answer.
+func (n *Node) takeValue(a *protocol.Answer, from Source, f *found) {
+	f.Value, f.Version, f.source = a.Value, a.Version, from
+	if a.Left > 0 {
+		f.Expires = n.clock.Uptime() + a.Left
+	}
 }
 
 // sourceOf says where the value of an answer comes from.

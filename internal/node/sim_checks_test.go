@@ -209,7 +209,7 @@ func (s *faultSim) outlivesEviction(a *nodeRun, living []*nodeRun, key string) b
 	ref := refAt(a)
 	slot := ring.SlotOf(ref.Hash)
 	view := backup.Members.View()
-	if h := view.Backup(slot); h == nil || h.ID != backup.ID {
+	if !view.BackupsRead() || slices.Index(view.Table.Place(slot), backup.ID) < 1 {
 		return false
 	}
 	kept, ok := backup.Store.Peek(ref, cache.Owned)

@@ -27,6 +27,9 @@ func (n *Node) write(ctx context.Context, o *writeOp) (err error) {
 	ctx, end := n.observe(ctx, StepCall, codec.KindName(o.kind), o.namespace.Name)
 	defer func() { end.with(err) }()
 	o.namespace.Counts.Writes.Add(1)
+	if n.setAtOnce(o, n.clock.Uptime()) {
+		return n.wrote(o.namespace, n.answerError(&o.answer))
+	}
 	_, err = n.sendToOwner(ctx, &o.op, &o.write, &o.answer)
 	return n.concludeWrite(ctx, o, err)
 }

@@ -9,10 +9,11 @@ import (
 // An Add changes a number at its owner. Numbers are decimal text, as JSON has them. The Adds of
 // a key that wait while it is written become one write.
 
-// joined is an Add that became part of an earlier one.
+// joined is a write that became part of another one.
 type joined struct {
 	call  Call
-	value []byte // the number after it
+	op    Op
+	value []byte // of an Add: the number after it
 }
 
 // numberOf returns the entry's value as a number, or 0 if it is not one.
@@ -31,8 +32,8 @@ func fits(e *cache.Entry, delta int64) bool {
 }
 
 // join adds up an Add and those that wait behind it. The number keeps its expiry and its tags.
-func (s *Slot) join(w *write, old *cache.Entry) {
-	c, sum, k := &w.call, *old, s.keys.add(w.call.Ref)
+func (s *Slot) join(k *key, w *write, old *cache.Entry) {
+	c, sum := &w.call, *old
 	count := func(delta int64) []byte {
 		sum.Value = strconv.AppendInt(nil, numberOf(&sum)+delta, 10)
 		return sum.Value
@@ -41,7 +42,7 @@ func (s *Slot) join(w *write, old *cache.Entry) {
 	for len(k.queue) > 0 && k.queue[0].call.Op == OpAdd && fits(&sum, k.queue[0].call.Delta) {
 		next := k.queue[0]
 		c.Deadline = max(c.Deadline, next.call.Deadline)
-		w.joined = append(w.joined, joined{next.call.Call, count(next.call.Delta)})
+		w.joined = append(w.joined, joined{next.call.Call, OpAdd, count(next.call.Delta)})
 		s.shared.Writes.release(next.cost)
 		k.queue[0] = nil
 		k.queue = k.queue[1:]

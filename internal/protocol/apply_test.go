@@ -32,6 +32,9 @@ func (r *runner) make(w *world, st step) {
 		w.drop(st.p)
 		w.lose--
 		w.lostOne = true
+		if st.p.kind == aWrite {
+			w.ops[st.p.w].state = failed
+		}
 	case twice:
 		w.dup--
 		r.deliver(w, st.p)
@@ -254,6 +257,8 @@ func (r *runner) fallDue(w *world, st step) {
 		w.deadlines--
 	case turnEnds:
 		w.turns = max(w.turns, 1) - 1
+	case turnsUnsure:
+		w.unsure--
 	}
 	r.local(w, st.x, falls, uint32(st.kind)|uint32(st.y)<<8, func(n *node) { r.due1(n, st) })
 }
@@ -298,7 +303,10 @@ func (r *runner) due1(n *node, st step) {
 				x.deadline = now
 			}
 		}
+	case turnsUnsure:
+		s.pending.loseHope()
 	case resend:
+		s.pending.loseHope()
 		if s.take != nil {
 			s.take.resend.at = now
 		}

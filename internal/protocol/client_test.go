@@ -15,6 +15,7 @@ type op struct {
 	removed  bool   // its answer says that it has removed a value (report_test.go)
 	spared   bool   // it began after every write that removes values had returned (tags_test.go)
 	sum      uint8  // of an Add: the Adds in its answer (adds_test.go)
+	offer    Offer  // of its last attempt (offer_test.go)
 }
 
 type opState uint8
@@ -64,42 +65,52 @@ func (r *runner) sendWrite(w *world, x, id uint8, once bool) {
 	case o.target == x || once:
 		r.serveWrite(w, o.target, id, writeCall(id), o.repeated)
 	default:
+		if r.sc.offers {
+			r.offer(w, x, id)
+		}
 		r.send(w, packet{from: x, to: o.target, kind: aWrite, w: id, all: o.repeated})
 	}
 }
 
 // serveWrite gives a write to y.
 func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
-	basis := w.ops[id].basis
-	arg := uint32(call) | uint32(basis)<<12
+	basis, offer := w.ops[id].basis, w.ops[id].offer // a write has one of them at most
+	arg := uint32(call) | uint32(basis)<<12 | offer.packed()<<12
 	if repeated {
 		arg |= 1 << 31
 	}
 	r.local(w, y, writes, arg, func(n *node) {
-		c := WriteCall{Call: call, Ref: ref, Value: values[id], Tags: r.sc.tagsOf(id), Deadline: never}
-		r.sc.asAdd(&c, id)
-		if call&^0xff == callAgain || r.sc.kinds[id-1] == 'd' {
-			c.Op, c.Value = OpDelete, nil
-		}
-		if id != 0 && r.sc.kinds[id-1] == 'r' {
-			c.Op, c.Value, c.Reports = OpDelete, nil, true
-		}
-		if id != 0 && r.sc.stamped(id) {
-			switch r.sc.kinds[id-1] {
-			case 'p':
-				c.If.Kind = IfPresent
-			case 'n':
-				c.If.Kind = IfAbsent
-			}
-			c.Stamp = stampOf(r.store.basis(basis), repeated)
-		} else if basis != 0 {
-			c.If = UnchangedSince(r.store.basis(basis))
-		}
-		if r.sc.keeps {
-			c.Keep = 2 * clearedFor
-		}
-		n.slot.Write(c, now, &r.out)
+		c := r.writeCall(id, call, basis, repeated)
+		c.Offer = offer
+		r.writeBothWays(n, c)
 	})
+}
+
+// writeCall returns a write as its owner gets it.
+func (r *runner) writeCall(id uint8, call Call, basis uint16, repeated bool) WriteCall {
+	c := WriteCall{Call: call, Ref: ref, Value: values[id], Tags: r.sc.tagsOf(id), Deadline: never}
+	r.sc.asAdd(&c, id)
+	if call&^0xff == callAgain || r.sc.kinds[id-1] == 'd' {
+		c.Op, c.Value = OpDelete, nil
+	}
+	if id != 0 && r.sc.kinds[id-1] == 'r' {
+		c.Op, c.Value, c.Reports = OpDelete, nil, true
+	}
+	if id != 0 && r.sc.stamped(id) {
+		switch r.sc.kinds[id-1] {
+		case 'p':
+			c.If.Kind = IfPresent
+		case 'n':
+			c.If.Kind = IfAbsent
+		}
+		c.Stamp = stampOf(r.store.basis(basis), repeated)
+	} else if basis != 0 {
+		c.If = UnchangedSince(r.store.basis(basis))
+	}
+	if r.sc.keeps {
+		c.Keep = 2 * clearedFor
+	}
+	return c
 }
 
 // sendAgain continues a delete whose caller got Partial.
@@ -237,6 +248,9 @@ func (r *runner) hearWrite(w *world, id uint8, status Status, known uint8) {
 		r.forbid(w, id)
 	case NotMine, NotExecuted:
 		o.state = idle
+		if !r.withdraw(w, o) {
+			o.state = failed
+		}
 	case Changed, Deleted:
 		if status == Deleted && !r.mayRefuse(w) {
 			w.why = refused

@@ -30,6 +30,7 @@ func cloneSlot(s *Slot, sh *Shared) Slot {
 		c.take = &t
 	}
 	c.former = slices.Clone(s.former)
+	c.pending = s.pending.clone()
 	c.askers = slices.Clone(s.askers)
 	c.stagers = slices.Clone(s.stagers)
 	c.holders = slices.Clone(s.holders)
@@ -63,6 +64,7 @@ func cloneWrite(w *write) *write {
 	}
 	c := *w
 	c.wait = slices.Clone(w.wait)
+	c.joined = slices.Clone(w.joined)
 	return &c
 }
 
@@ -93,13 +95,16 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained readable take sync term writes origin merged ancestors freed known taken askers shared holders open stagers former incoming window deferredWrites oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo keys parked",
+	"Slot":          "table owner backups num epoch backup active drained readable validates take sync term writes origin merged ancestors freed known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo lastLoad keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
-	"write":         "call revokeNonce load result value joined answered entry replicateNonce wait revoking resend cost",
+	"write":         "call revokeNonce load result value joined offeredBy answered entry replicateNonce wait revoking resend cost",
 	"waitFor":       "member until",
-	"joined":        "call value",
-	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry Reports Pinned Reserve Stamp Keep Deadline",
+	"joined":        "call op value",
+	"pending":       "marks offers reads asked",
+	"mark":          "hash nonce since",
+	"offer":         "ref op value tags ttl version generation since",
+	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry Reports Pinned Reserve Stamp Offer Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting origin granted fetching newestEntries",
@@ -108,7 +113,7 @@ var known = map[string]string{
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open former",
 	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp tag",
-	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Freed Ancestors Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait",
+	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Freed Ancestors Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait Left",
 	"repeat":        "at wait",
 	"syncing":       "nonce waiting freeing resend",
 	"deferredWrite": "write given",
@@ -117,7 +122,7 @@ var known = map[string]string{
 	"Answer":        "Call Status Lease Loaded DeletionKnown DeletionPossible Exists HeldBack AtBackup Value Tags Version Newest Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
-	"Shared":        "Self Memory Generations Clock Readers Serving Revoked Emptied Lacks Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
+	"Shared":        "Self Memory Generations Clock Readers Serving Holding Revoked Emptied Lacks Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
 	"Out":           "Messages Answers Fetches Again Differ ended",
 }
 
@@ -129,6 +134,9 @@ func TestCloneKnowsAllFields(t *testing.T) {
 		write{},
 		waitFor{},
 		joined{},
+		pending{},
+		mark{},
+		offer{},
 		WriteCall{},
 		Basis{},
 		load{},

@@ -184,9 +184,11 @@ func (s *Slot) merge(g *grant, items []Item, now time.Duration) {
 // or has expired, no older value may stay, and the floor keeps out those of other members.
 func (s *Slot) put(ref cache.Ref, e cache.Entry) bool {
 	mem := s.shared.Memory
-	if res, err := mem.Put(ref, e); err == nil && res == cache.Stored {
+	res, err := mem.Put(ref, e)
+	if err == nil && res == cache.Stored {
 		return true
 	}
+	s.whole = s.whole && err == nil
 	if old, ok := mem.Peek(ref, cache.Owned); !ok || old.Version < e.Version {
 		mem.Drop(ref, cache.OwnedOnly)
 		mem.RaiseFloor(s.num, e.Version)

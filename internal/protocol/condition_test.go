@@ -31,7 +31,11 @@ func (r *runner) forgot(w *world) bool {
 // newNode returns a member that has just started.
 func (r *runner) newNode(x uint8) *node {
 	n := newNode(member(x), r.sc.limits(), r.sc.sweeps)
-	n.mem.tracks = r.sc.depends()
+	n.mem.tracks = r.sc.depends() || r.sc.offers || r.sc.buries
+	if r.sc.offers {
+		n.clock.step = 4 // there are two backups at most
+	}
+	n.mem.cramped = r.sc.cramped>>x&1 == 1
 	return n
 }
 

@@ -25,7 +25,11 @@
 //   - write.go, revoke.go, version.go, backup.go: A write revokes all leases, takes its version and
 //     goes to every backup. Then it becomes visible. So all readers see the old value, or
 //     all see the new one, and a confirmed write survives its owner.
-//   - reader.go: A slot's only backup answers reads too, under a lease that writes wait out.
+//   - combine.go, atonce.go: Plain writes that wait for one key become one. A plain Set that concerns no
+//     other member takes a single step.
+//   - reader.go, miss.go: The backups answer reads too, under a lease that writes wait out.
+//   - pending.go: A backup holds a new value back until the owner says that all have it.
+//   - offer.go: A backup that writes keeps its value, and is not sent it.
 //   - condition.go: A write may depend on what its caller has read, or on how long ago the key was
 //     deleted. The owner checks that just before the write takes its version.
 //   - deleted.go: The owner tells a deletion that it knows from one that it cannot rule out.

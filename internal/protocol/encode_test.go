@@ -20,6 +20,7 @@ type encoder struct {
 	stamps  bool  // the scenario has sets with a stamp
 	tags    bool  // the scenario has a tag
 	adds    bool  // the scenario has Adds
+	offers  bool  // the scenario has offers
 }
 
 func (e *encoder) sum() uint64 { return xxhash.Sum64(e.b) }
@@ -234,6 +235,9 @@ func (e *encoder) writeCall(c *WriteCall) {
 		e.num(c.Stamp.Count)
 		e.bit(c.Stamp.Within > 0)
 	}
+	if e.offers {
+		e.num(uint64(c.Offer.packed()))
+	}
 	if depends {
 		e.basis(c.If.Read)
 	}
@@ -264,6 +268,7 @@ func (e *encoder) write(w *write) {
 		e.bit(e.keeps && w.entry.AfterDelete)
 		e.bit(len(w.entry.Tags) > 0)
 		e.joined(w.joined)
+		e.num(uint64(w.offeredBy))
 	}
 	e.members = e.members[:0]
 	for _, x := range w.wait {

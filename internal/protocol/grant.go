@@ -51,6 +51,10 @@ func (s *Slot) onTake(from Member, m *Message, now time.Duration, out *Out) {
 		g.Generations = sh.Generations.List()
 	}
 	s.noteGranted()
+	s.awaitTake(now)
+	if sh.Readers != nil { // the take may bring offers to light
+		s.dropNear()
+	}
 	out.send(from, g)
 }
 

@@ -200,6 +200,9 @@ func (r *runner) unsettled(w *world) string {
 			}
 		}
 	}
+	if w.holdsBack() {
+		return heldBack
+	}
 	return ""
 }
 

@@ -92,7 +92,7 @@ type runner struct {
 func newRunner(sc *scenario) *runner { return newRunnerIn(sc, newStore()) }
 
 func newRunnerIn(sc *scenario, st *store) *runner {
-	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds()}, memo: make(map[uint64]*effect)}
+	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds(), offers: sc.offers}, memo: make(map[uint64]*effect)}
 }
 
 // effect is the result of a step at a node.
@@ -127,6 +127,8 @@ const (
 	clears
 	falls
 	loaded
+	offers
+	withdraws
 )
 
 // local makes a step at x.
@@ -186,7 +188,7 @@ func (r *runner) settle(n *node) *node {
 	e.node(n)
 	n.hash, n.values = e.sum(), e.values
 	n.served, n.near, n.wrong = 0, 0, ""
-	n.backed = n.asBackup()
+	n.backed, n.misses = n.asBackup(), n.missesAsBackup()
 	if _, ok := n.readable(0); ok {
 		n.served = writesIn(n.mem.entries[0].Value)
 	}
@@ -195,6 +197,9 @@ func (r *runner) settle(n *node) *node {
 	}
 	if n.alive {
 		n.wrong = n.slot.miscounts()
+	}
+	if n.differs {
+		n.wrong = twoWays
 	}
 	return r.store.node(n)
 }

@@ -19,6 +19,7 @@ type Memory interface {
 	RaiseFloor(slot int, version uint64)
 	ResetFloor(slot int) uint64
 	Forgotten(slot int) uint64
+	Evictions(slot int) uint64
 	Deletions(ref cache.Ref, tags []uint64, lost uint64) cache.Deletions
 	InvalidatedIn(cacheNumber uint32, tags []uint64, version uint64) bool
 	ForgottenDeletions(slot int) []cache.Watermark
@@ -62,7 +63,7 @@ type ScopeGeneration struct {
 // physical time.
 type Clock interface {
 	// Next returns a version above floor and above every version that it returned or
-	// observed.
+	// observed. It is a multiple of VersionStep.
 	//
 	// If Shared.Fenced is set, other members must first hear how high versions may get.
 	// Until enough have, Next returns false and the write waits. A node that removes a
@@ -94,6 +95,8 @@ type Shared struct {
 	// Serving is called when this node starts or stops serving a slot, before anything else
 	// happens.
 	Serving func(slot int, active bool)
+	// Holding is called before a backup stores a write that it holds back. Optional.
+	Holding func(slot int)
 	// Revoked is told how long a write has waited until no near copy was left. Optional.
 	Revoked func(took time.Duration)
 	// Emptied is told when this node takes over a slot of which no member has a copy any more. Optional.

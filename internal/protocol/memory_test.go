@@ -39,6 +39,9 @@ type memory struct {
 	sweeps bool
 	misses bool // as after cache.Store.Remember; it follows from the node's place in its tables
 
+	evictions uint64 // only whether it has changed matters
+	cramped   bool   // staged entries do not fit
+
 	nearPuts int // near copies kept so far
 }
 
@@ -76,6 +79,9 @@ func (m *memory) Peek(_ cache.Ref, kind cache.Kind) (cache.Entry, bool) {
 }
 
 func (m *memory) Put(_ cache.Ref, e cache.Entry) (cache.Result, error) {
+	if m.cramped && e.Kind == cache.Staged {
+		return 0, cache.ErrFull
+	}
 	m.bury(e.Kind)
 	old, deletion := &m.entries[e.Kind], e.Tombstone && !e.Negative
 	if m.has[e.Kind] && old.Version >= e.Version {
@@ -244,6 +250,7 @@ func (m *memory) crowdOut() {
 
 func (m *memory) Forgotten(int) uint64              { return max(m.forgotten, m.floor) }
 func (m *memory) DropSlot(_ int, kinds cache.Kinds) { m.remove(kinds) }
+func (m *memory) Evictions(int) uint64              { return m.evictions }
 func (m *memory) Floor(int) uint64                  { return m.floor }
 func (m *memory) RaiseFloor(_ int, version uint64)  { m.floor = max(m.floor, version) }
 
@@ -263,6 +270,7 @@ func (m *memory) evict() {
 	e, deleted := m.entries[cache.Owned], m.deleted[cache.Owned]
 	if m.has[cache.Owned] {
 		m.RaiseFloor(0, e.Version)
+		m.evictions++
 	}
 	m.remove(cache.OwnedOnly)
 	m.leaveTombstone(cache.Owned, deleted)
@@ -349,12 +357,15 @@ func (g *generations) List() []ScopeGeneration {
 // logical is a Clock that only counts, because wall clocks may be wrong. If self is not 0,
 // no two nodes make the same version. Told is the highest version that others have
 // announced, and made is the version of this step.
-type logical struct{ last, self, told, made uint64 }
+//
+// Only a scenario with offers needs a step between its versions.
+type logical struct{ last, self, told, made, step uint64 }
 
 func (c *logical) Next(floor uint64) (uint64, bool) {
-	c.last = max(c.last, floor) + 1
-	for c.self != 0 && c.last%4 != c.self%4 {
-		c.last++
+	step := max(c.step, 1)
+	c.last = max(c.last, floor)/step*step + step
+	for c.self != 0 && c.last/step%4 != c.self%4 {
+		c.last += step
 	}
 	c.made = c.last
 	return c.last, true

@@ -77,6 +77,8 @@ func (r *runner) name(w *world, st step) string {
 		return x + ": its backup lease ends"
 	case backupFenced:
 		return x + ": knows that " + y + " has lost its quorum"
+	case turnsUnsure:
+		return x + ": has waited long for the owner's word"
 	case copyAhead:
 		return x + ": copies ahead from " + y
 	}

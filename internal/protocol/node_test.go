@@ -37,6 +37,8 @@ type node struct {
 	hash         uint64
 	served, near uint8  // the value that a read finds here, as a set
 	backed       uint8  // the same for its copy as a backup
+	misses       bool   // a read finds a certain miss in that copy
+	differs      bool   // see writeBothWays
 	values       uint8  // the values that it has or must write
 	wrong        string // a wrong count, if there is one
 }
@@ -90,6 +92,7 @@ func (e *encoder) node(n *node) {
 	e.u8(1 + n.at)
 	e.num(uint64(n.shared.Self))
 	e.bit(n.slot.table != nil)
+	e.bit(n.differs)
 	e.slot(&n.slot)
 	e.clears(&n.clears)
 	e.leases(n)

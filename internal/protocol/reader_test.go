@@ -47,7 +47,7 @@ const loops = "a write is refused, and the backup still serves the value that it
 // asBackup returns the value that a read finds in the node's backup copy, as a set.
 func (n *node) asBackup() uint8 {
 	e := &n.mem.entries[cache.Owned]
-	if !n.alive || n.leases.held == 0 || !n.slot.Readable() || !n.mem.live(cache.Owned) || e.Tombstone {
+	if !n.alive || n.leases.held == 0 || !n.slot.Readable() || n.slot.Holding(ref.Hash) || !n.mem.live(cache.Owned) || e.Tombstone {
 		return 0
 	}
 	return writesIn(e.Value)
@@ -230,7 +230,7 @@ func (r *runner) lease(w *world, x uint8) {
 	}
 	r.local(w, x, falls, uint32(backupLease)|uint32(held)<<8|uint32(shown)<<12, func(n *node) {
 		n.leases.held, n.leases.shown = held, shown
-		n.slot.Leased()
+		n.slot.Leased(now + 1)
 	})
 }
 
@@ -242,6 +242,7 @@ func (e *encoder) leases(n *node) {
 	e.b = append(e.b, l.given, l.held, l.shown)
 	e.bit(l.any)
 	e.bit(n.slot.readable)
+	e.pending(n)
 	for _, list := range [][]lease{n.slot.former, n.clears.former} {
 		set := uint8(0)
 		for _, f := range list {
@@ -316,6 +317,22 @@ func readerCases() (list []scenario) {
 	)
 	for i := range list {
 		list[i] = withBackupReads(list[i])
+	}
+	return append(list, besideOlder(list)...)
+}
+
+// besideOlder returns some of these cases with a member that knows no Validate.
+func besideOlder(cases []scenario) (list []scenario) {
+	for _, name := range []string{
+		"stable, backup", "join, set+del, backup", "leave of a backup", "crash of the owner, set+del, backup", "two backups, stable",
+		"B dropped, set", "a second backup comes", "backup moves B->C, one set",
+	} {
+		for _, older := range []uint8{inB, inC} {
+			sc := cases[slices.IndexFunc(cases, func(sc scenario) bool { return sc.name == name+", backups read" })]
+			sc.name += ", " + letters(older) + " is older"
+			sc.older = older
+			list = append(list, sc)
+		}
 	}
 	return list
 }

@@ -34,15 +34,15 @@ import (
 //   - A near copy ends when something waits for its end. For the protocol it makes no
 //     difference, and one more read forbids more values.
 //
-// With a stamp or a careless client, a write may be on its way twice, and the part about
-// writes does not hold. TestReductionsChangeNothing compares with a search that leaves
+// With a stamp or a careless client, a write may be on its way twice. With an offer, its
+// sender changes. Then the part about writes does not hold. TestReductionsChangeNothing compares with a search that leaves
 // nothing out. TestRulesNeeded shows that the search still finds every mistake.
 
 // reduces reports whether the search leaves events out.
 func (r *runner) reduces() bool { return !r.sc.plain }
 
 // fuses reports whether a write arrives when it is sent, and its answer too.
-func (r *runner) fuses() bool { return !r.sc.plain && !r.enc.stamps && !r.sc.careless }
+func (r *runner) fuses() bool { return !r.sc.plain && !r.enc.stamps && !r.sc.careless && !r.sc.offers }
 
 // readAll reads every value that is readable without asking the owner.
 func (r *runner) readAll(w *world) {

@@ -5,6 +5,9 @@ import "slices"
 // rest returns the error in a world in which no packet is on its way and no table is to
 // come.
 func (r *runner) rest(w *world) string {
+	if len(w.packets) == 0 && r.staysUnsure(w) {
+		return heldBack
+	}
 	if len(w.packets) > 0 || w.lostOne && r.mayResend(w) {
 		return ""
 	}
@@ -127,6 +130,12 @@ func (r *runner) atRest(w *world, owner *node) string {
 	}
 	if r.losesSpared(w, owner) {
 		return lost
+	}
+	if r.lacksTombstone(w, owner) {
+		return unburied
+	}
+	if !w.lostOne && w.holdsBack() {
+		return heldBack
 	}
 	for id, o := range w.ops {
 		if !o.partial {

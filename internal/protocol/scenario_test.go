@@ -72,6 +72,14 @@ type scenario struct {
 	renewals    uint8   // how many leases may be given after the first
 	rereads     bool    // the caller of a refused write must not find the same value again
 	lax         laxness // a condition for a lease that is left out
+	older       uint8   // members that know no Validate
+
+	// See pending_test.go and offer_test.go.
+	unsure  uint8 // how often a backup may say Unsure although nothing was lost
+	stray   uint8 // a member with an old copy that the owner has not seen
+	cramped uint8 // members at which staged entries do not fit
+	offers  bool  // backups keep the values of their own writes
+	buries  bool  // a confirmed Delete must have left a tombstone
 
 	tables []*Table
 }
@@ -141,7 +149,7 @@ func (sc *scenario) prepare() {
 		place := append([]Member{member(t.owner)}, membersOf(t.backups)...)
 		sc.tables = append(sc.tables, &Table{
 			Digest: digest, Members: membersOf(t.members), Active: membersOf(t.members &^ t.leaving),
-			Reach: membersOf(t.members | t.joining), MaxNear: nearFor,
+			Reach: membersOf(t.members | t.joining), Older: membersOf(t.members & sc.older), MaxNear: nearFor,
 			Place: func(int) []Member { return place },
 		})
 	}
@@ -182,7 +190,7 @@ func (r *runner) begin() *world {
 	w := &world{core: core{
 		gets: sc.gets, evict: sc.evict, floors: sc.floors, expire: sc.expire, retry: sc.retry,
 		deadlines: sc.deadlines, lose: sc.lose, dup: sc.dup, turns: sc.turns,
-		lostOne: sc.split != 0, renewals: sc.renewals,
+		lostOne: sc.split != 0, renewals: sc.renewals, unsure: sc.unsure,
 	}}
 	for x := range w.nodes {
 		w.nodes[x] = nobody
@@ -237,6 +245,9 @@ func (r *runner) begin() *world {
 	for x := range uint8(4) {
 		if sc.backupReads && !joins(x) {
 			r.lease(w, x)
+		}
+		if sc.stray>>x&1 == 1 {
+			r.leaveStray(w, x)
 		}
 	}
 	for x := range uint8(4) {

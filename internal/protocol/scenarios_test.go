@@ -29,6 +29,8 @@ var groups = []struct {
 	{"floors of freed copies", freedCases},
 	{"the fence", fenceCases},
 	{"reads at backups", readerCases},
+	{"reads at several backups", pendingCases},
+	{"backups that write", offerCases},
 }
 
 // scenarios lists the small cases that the search visits.

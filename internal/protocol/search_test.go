@@ -25,6 +25,8 @@ import (
 //	tags_test.go       the tag, and its invalidation
 //	adds_test.go       Adds, and what a sum must have
 //	reader_test.go     reads at backups, and their leases
+//	pending_test.go    keys that backups hold back, and their misses
+//	offer_test.go      backups that keep their own writes, and the owner's shortcuts
 //	oracle_test.go     what a read must not return
 //	memory_test.go     the store, the generations and the clock, for one key
 //	clone_test.go      copies of a node, because each step changes a copy

@@ -52,6 +52,7 @@ const (
 	backupLease
 	backupLeaseEnds
 	backupFenced // x knows that y has lost its quorum
+	turnsUnsure  // x has waited long for a Validate or an Accept
 	told         // a version is announced: part of other steps
 )
 
@@ -77,6 +78,9 @@ func (r *runner) next(w *world) []step {
 			continue
 		}
 		r.add(deliver, p.to, p.from, p)
+		if p.kind == aWrite && r.sc.offers && w.lose > 0 {
+			r.add(loseIt, p.to, p.from, p)
+		}
 		if p.kind == aMessage {
 			if w.lose > 0 {
 				r.add(loseIt, p.to, p.from, p)
@@ -251,6 +255,9 @@ func (r *runner) due(w *world, x uint8) {
 	if r.repeats(w, x) {
 		r.add(resend, x, 0, nil)
 	}
+	if w.unsure > 0 && s.Pending() {
+		r.add(turnsUnsure, x, 0, nil)
+	}
 }
 
 // repeats reports whether x repeats a message that got no useful answer.
@@ -270,7 +277,7 @@ func (r *runner) repeats(w *world, x uint8) bool {
 	}
 	return w.lostOne && (writing && len(k.write.wait) > 0 ||
 		s.take != nil && len(s.take.waiting) > 0 || s.sync != nil && len(s.sync.waiting) > 0 ||
-		len(s.deferredWrites) > 0 || len(n.clears.open) > 0)
+		len(s.deferredWrites) > 0 || len(n.clears.open) > 0 || s.unsureAt() < noEnd)
 }
 
 func (k *key) waitsFor(m Member) bool {

@@ -33,6 +33,7 @@ func (s *Slot) beginSync(now time.Duration, out *Out) {
 	s.nonces++
 	s.noteLostBackups()
 	s.raiseTerm()
+	s.validates = s.allValidate()
 	if len(s.oldHolders()) > 0 {
 		s.addAncestors(Ancestor{Term: s.term})
 	}
@@ -127,6 +128,9 @@ func (s *Slot) adopt(out *Out) {
 	s.shared.Memory.RaiseFloor(s.num, m.Floor)
 	s.term, s.writes, s.merged = m.Term, 0, m.Merged
 	s.origin, s.window = m.Origin, window{}
+	s.validates = s.allValidate()
+	s.endPending()
+	s.noteWhole(m.Have)
 	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)
 	s.ancestors = m.Ancestors

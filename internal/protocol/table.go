@@ -15,6 +15,8 @@ type Table struct {
 	Active []Member
 	// Reach are the Members and the joining ones. Revocations and clears go to all of them.
 	Reach []Member
+	// Older are the Members that know no Validate. As backups they show a write at once.
+	Older []Member
 	// MaxNear is the longest lease that a member of this table or the last one may have.
 	MaxNear time.Duration
 	// These are for Shared.Fenced. Until Barred, on this node's clock, a member may still

@@ -69,6 +69,8 @@ func (s *Slot) drop() {
 		s.term, s.writes, s.merged = Term{}, 0, nil
 		s.ancestors = nil
 	}
+	s.whole = false
+	s.endPending()
 }
 
 // Forget drops this node's copy because it may be out of date: others may have served the slot
@@ -173,6 +175,7 @@ func (s *Slot) activate(now time.Duration, out *Out) {
 	s.oldLeasesEnd = now + s.table.MaxNear
 	s.active = true
 	s.readable = false
+	s.endPending()
 	s.activated = now
 	s.shared.Serving(s.num, true)
 	s.sendDone(s.table.Members, out)

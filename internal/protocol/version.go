@@ -7,22 +7,40 @@ import (
 )
 
 // version gives the write its version, and reports whether the clock had one. The version
-// is above the key's last one, all that the slot has forgotten, and every version in a message. A
-// Delete sets RaisesFloor, which distinguishes its tombstone from that of a cleared entry.
-func (s *Slot) version(w *write, now time.Duration) bool {
+// is above the key's last one, all that the slot has forgotten, and every version in a message.
+func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 	sh, c := s.shared, &w.call
 	old, _ := sh.Memory.Peek(c.Ref, cache.Owned)
 	version, ok := sh.Clock.Next(s.newest(&old))
 	if !ok {
 		return false
 	}
+	s.combine(k, w)
+	if s.accepts(c.Offer, &old, version) {
+		w.offeredBy = c.Offer.From
+	}
+	if w.load {
+		s.lastLoad = version
+	}
 	generation := sh.Generations.Of(c.Ref.Cache).Count
 	if c.Op > OpDelete { // it keeps something of old, which a clear may have removed meanwhile
 		old, _ = sh.Memory.Peek(c.Ref, cache.Owned)
 	}
 	if c.Op == OpAdd {
-		s.join(w, &old)
+		s.join(k, w, &old)
 	}
+	if c.Op == OpDelete && c.Reports {
+		w.value = report(hasValue(&old))
+	}
+	w.entry = s.entryOf(c, &old, version, generation, now)
+	return true
+}
+
+func hasValue(e *cache.Entry) bool { return e.Version != 0 && !e.Tombstone }
+
+// entryOf returns the entry with which a write replaces the old one. A Delete sets RaisesFloor, which
+// distinguishes its tombstone from that of a cleared entry.
+func (s *Slot) entryOf(c *WriteCall, old *cache.Entry, version, generation uint64, now time.Duration) cache.Entry {
 	e := cache.Entry{
 		Kind:       cache.Owned,
 		Version:    version,
@@ -31,13 +49,10 @@ func (s *Slot) version(w *write, now time.Duration) bool {
 		Tags:       c.Tags,
 		Expires:    until(c.TTL, now),
 	}
-	switch has := old.Version != 0 && !old.Tombstone; {
+	switch has := hasValue(old); {
 	case c.Op == OpDelete:
 		e.Tombstone, e.Value, e.Tags = true, nil, nil
-		e.Expires = max(now+sh.Tombstone, old.Expires)
-		if c.Reports {
-			w.value = report(has)
-		}
+		e.Expires = max(now+s.shared.Tombstone, old.Expires)
 	case c.Op == OpTouch:
 		e.Value, e.Tags = old.Value, old.Tags
 	case c.Op == OpAdd && has:
@@ -46,10 +61,9 @@ func (s *Slot) version(w *write, now time.Duration) bool {
 		e.Expires = old.Expires
 	}
 	e.Pinned = c.Pinned || c.Op > OpDelete && old.Pinned
-	e.RaisesFloor = c.Op == OpDelete || outlives(&old, &e)
+	e.RaisesFloor = c.Op == OpDelete || outlives(old, &e)
 	e.AfterDelete = c.overrulesKeep() && s.afterDelete(c.Ref, c.Keep)
-	w.entry = e
-	return true
+	return e
 }
 
 // report returns the value of the answer to a Delete that reports.

@@ -20,6 +20,7 @@ type core struct {
 	gets, evict, floors, expire, retry, deadlines, lose, dup, turns uint8 // how many more may happen
 
 	renewals uint8 // of backup leases
+	unsure   uint8 // see scenario.unsure
 
 	crashed, crashed2, restarted, left, lostOne bool
 	cut, healed                                 bool
@@ -159,7 +160,7 @@ func (r *runner) hash(w *world) uint64 {
 	if r.reduces() {
 		r.forget(w, &c)
 	}
-	e.b = append(e.b, c.gets, c.evict, c.floors, c.expire, c.retry, c.deadlines, c.lose, c.dup, c.turns, c.renewals, c.switching)
+	e.b = append(e.b, c.gets, c.evict, c.floors, c.expire, c.retry, c.deadlines, c.lose, c.dup, c.turns, c.renewals, c.unsure, c.switching)
 	for k := range c.know {
 		e.b = append(e.b, c.know[k].stale, c.know[k].seen)
 		e.b = append(e.b, c.know[k].before[:]...)
@@ -174,6 +175,9 @@ func (r *runner) hash(w *world) uint64 {
 		e.bit(o.spared)
 		e.b = append(e.b, o.known, o.on, o.later, o.sum)
 		r.encodeBasis(o.basis)
+		if e.offers && o.state == waiting {
+			e.num(uint64(o.offer.packed()))
+		}
 	}
 	for i := range c.sides {
 		s := &c.sides[i]
@@ -286,6 +290,7 @@ func (r *runner) check(w *world) {
 			r.checkSumsAt(w, x)
 		}
 		r.checkBackup(w, x)
+		r.checkMiss(w, x)
 		served, near := r.reads(w, x)
 		if w.dooms(served | near) {
 			w.why = revived

@@ -60,8 +60,8 @@ func TestWritesOfAKeyQueue(t *testing.T) {
 	wantStatus(t, &out, nil)
 	n.slot.Handle(member(1), &Message{Kind: Revoked, Ref: ref, Nonce: nonce}, now, &out)
 	wantStatus(t, &out, map[Call]Status{3: Written, 4: Written})
-	if e, _ := n.mem.Peek(ref, cache.Owned); e.Value[0] != 4 || e.Version != 3 {
-		t.Errorf("the entry is %d v%d, want 4 v3", e.Value[0], e.Version)
+	if e, _ := n.mem.Peek(ref, cache.Owned); e.Value[0] != 4 || e.Version != 2 { // the two have become one
+		t.Errorf("the entry is %d v%d, want 4 v2", e.Value[0], e.Version)
 	}
 }
 

@@ -63,7 +63,7 @@ func Possible(token string) bool { return token != "" && len(token) <= node.MaxK
 // Find returns the session of a request. If there is none for certain, it returns no error. If usable
 // is not nil, a session that it rejects counts as none.
 func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) (item node.Item[V], found bool, err error) {
-	item, err = s.Cache.Read(ctx, token)
+	item, err = s.Cache.Find(ctx, token)
 	if err == nil && (usable == nil || usable(item.Value)) {
 		s.Hold(token)
 		return item, true, nil

@@ -13,8 +13,8 @@ const (
 	// LeaseFor is how long a backup lease lasts. It outlasts an owner that hangs until the others drop that
 	// one, which takes 2 to 5 s. A write that waits it out for a hanging backup still ends within 6 s.
 	LeaseFor = 5250 * time.Millisecond
-	// heldFor is how long the holder uses a lease. It is shorter, because its clock may run slower than a giver's.
-	heldFor = LeaseFor - LeaseFor/64
+	// HeldFor is how long the holder uses a lease. It is shorter, because its clock may run slower than a giver's.
+	HeldFor = LeaseFor - LeaseFor/64
 	// RenewEvery is the time between two renewals.
 	RenewEvery = 500 * time.Millisecond
 	// silentAfter is when a member that has not asked again seems to hang.
@@ -98,7 +98,7 @@ func (l *Leases) Answered(m protocol.Member, sent time.Duration) (until time.Dur
 		}
 		sent = min(sent, x.answered)
 	}
-	return sent + heldFor
+	return sent + HeldFor
 }
 
 // Hold begins or renews this node's lease.

@@ -33,7 +33,7 @@ func TestClockAnnounces(t *testing.T) {
 	}
 	// A clock that jumps is not followed until that is announced.
 	c.Wall = func() time.Time { return time.Now().Add(time.Hour) }
-	if w, ok := c.Next(0); !ok || w != v+1 {
+	if w, ok := c.Next(0); !ok || w != v+protocol.VersionStep {
 		t.Errorf("after a jump Next is %d, %v, after %d", w, ok, v)
 	}
 	second := c.Announce()

@@ -68,6 +68,16 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 	case protocol.Replicated:
 		c.term(&m.Term)
 		c.known(&m.Ref)
+	case protocol.Validate:
+		c.term(&m.Term)
+	case protocol.Accept:
+		c.term(&m.Term)
+		c.version(&m.Version)
+		c.version(&m.Generation.Count)
+		c.duration(&m.Left)
+	case protocol.Unsure:
+		c.term(&m.Term)
+		c.version(&m.Version)
 	default:
 		c.Decoder = Decoder{} // nothing is wrong with it
 		return false

@@ -14,6 +14,7 @@ type Want struct {
 	Load bool
 	Wait bool
 	Over uint64
+	Bare bool // a miss needs no protocol.Basis, so a backup may answer with one; older members ignore this
 }
 
 // Get asks a key's owner for its value. The bytes are those of the frame.
@@ -30,7 +31,7 @@ func AppendGet(b []byte, cache, key string, w *Want) []byte {
 
 // appendGetHead uses no coder, because that would move b from its caller's stack to the heap.
 func appendGetHead(b []byte, cache string, w *Want) []byte {
-	b = AppendDuration(append(b, flags(w.Load, w.Wait)), w.Near)
+	b = AppendDuration(append(b, flags(w.Load, w.Wait, w.Bare)), w.Near)
 	if w.Load {
 		b = binary.AppendUvarint(b, w.Over)
 	}
@@ -39,7 +40,7 @@ func appendGetHead(b []byte, cache string, w *Want) []byte {
 
 func (g *Get) decodeHead(c *coder) {
 	flags := c.Byte()
-	g.Load, g.Wait = flags&1 != 0, flags&2 != 0
+	g.Load, g.Wait, g.Bare = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	g.Near = c.Duration()
 	if g.Load {
 		c.version(&g.Over)
@@ -105,7 +106,7 @@ func DecodeAsk(b []byte) (service, request string, err error) {
 type Write struct {
 	Cache []byte
 	Key   []byte
-	Call  protocol.WriteCall // without Call, Op, Ref and Deadline
+	Call  protocol.WriteCall // without Call, Op, Ref, Deadline and Offer.From
 }
 
 // AppendWrite appends a Write.
@@ -127,10 +128,11 @@ func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	stamped := w.Stamp.Version != 0
 	present := w.If.Kind == protocol.IfPresent
 	depends := w.If.Kind == protocol.IfAbsent || w.If.Kind == protocol.IfUnchanged
-	more := w.Pinned || present // a second byte of flags follows
+	offered := w.Offer.Version != 0
+	more := w.Pinned || present || offered // a second byte of flags follows
 	c.flags(&tagged, &keeps, &depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped, &more)
 	if more {
-		c.flags(&w.Pinned, &present)
+		c.flags(&w.Pinned, &present, &offered)
 		c.check(!present || !depends)
 	}
 	if present {
@@ -158,6 +160,11 @@ func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 		c.version(&w.Stamp.Count)
 		c.duration(&w.Stamp.Within)
 		c.check(w.Stamp.Version != 0)
+	}
+	if offered {
+		c.term(&w.Offer.Term)
+		c.version(&w.Offer.Version)
+		c.check(w.Offer.Version != 0)
 	}
 	c.key(cache, key)
 	c.rest(&w.Value)

@@ -39,6 +39,7 @@ const (
 
 	HasHistories   = minor4 // a folder's status has a history, members swap it too, and nodes stop together
 	HasFreedFloors = minor4 // protocol.Message.Freed and Ancestors, which older members skip
+	HasValidates   = minor4 // protocol.Validate, Accept and Unsure, the Offer of a write, and reads at several backups
 	HasMoreBackups = minor4 // records may ask for 3 or 4 backups
 )
 

@@ -90,7 +90,7 @@ func (c *Clock) RunsShort() bool {
 func (c *Clock) nextAnnounced(floor uint64) (uint64, bool) {
 	for {
 		last, limit := c.last.Load(), c.confirmed.Load()
-		v := max(last, floor) + 1
+		v := after(max(last, floor))
 		if v > limit {
 			c.Raise(min(floor, maxVersion-1)) // the next announcement covers it
 			c.wanted()

@@ -8,6 +8,8 @@ package hlc
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // Clock is a hybrid logical clock (Kulkarni et al., Logical Physical Clocks,
@@ -46,7 +48,7 @@ const (
 
 // New returns the clock of the node with this incarnation.
 func New(incarnation uint64) *Clock {
-	return &Clock{Wall: time.Now, start: time.Now(), offset: incarnation % (1 << offsetBits)}
+	return &Clock{Wall: time.Now, start: time.Now(), offset: incarnation % (1 << offsetBits / protocol.VersionStep) * protocol.VersionStep}
 }
 
 // Uptime is the time since New, on Go's monotonic clock. Deadlines and leases use it.
@@ -82,7 +84,7 @@ func (c *Clock) Next(floor uint64) (uint64, bool) {
 	}
 	for {
 		last := counter.Load()
-		v := max(last, floor) + 1
+		v := after(max(last, floor))
 		if counter == &c.last {
 			v = max(v, now+c.offset)
 		}
@@ -91,6 +93,9 @@ func (c *Clock) Next(floor uint64) (uint64, bool) {
 		}
 	}
 }
+
+// after returns the next version. Package protocol uses the numbers in between.
+func after(version uint64) uint64 { return (version/protocol.VersionStep + 1) * protocol.VersionStep }
 
 // Now returns the newest version made or observed.
 func (c *Clock) Now() uint64 { return c.last.Load() }

@@ -21,26 +21,37 @@ import (
 // firstAskAgain is how soon a member is asked again under a new table. It gives no lease while it takes or syncs slots.
 const firstAskAgain = 5 * time.Millisecond
 
-// BackupLeases asks for this node's backup lease, and gives the other members theirs. Members.mu guards leased.
+// BackupLeases asks for this node's backup lease, and gives the other members theirs.
 type BackupLeases struct {
-	m *Members
-
-	leased *View       // the last table for which this node has had a backup lease
-	read   backupReads // needs no lock
+	m    *Members
+	read backupReads // needs no lock
 }
 
-// BackupsRead reports whether backups answer reads under this table. An older member would not wait
-// for their leases when it takes a slot.
+// BackupsRead reports whether backups answer reads under this table. A member of protocol 5.0 would not wait
+// for their leases when it takes a slot, and one before 5.4 only for that of a single backup.
 func (v *View) BackupsRead() bool {
-	return v.Ring.Backups() == 1 && codec.HasBackupReads.In(v.Oldest.Speaks)
+	switch v.Ring.Backups() {
+	case 0:
+		return false
+	case 1:
+		return codec.HasBackupReads.In(v.Oldest.Speaks)
+	}
+	return codec.HasValidates.In(v.Oldest.Speaks)
 }
 
-// Backup returns the backup that answers reads of a slot, or nil.
-func (v *View) Backup(slot int) *Holder {
-	if h := v.Ring.Holders(slot); len(h) == 2 && v.BackupsRead() {
-		return &v.Holders[h[1]]
+// OtherBackup returns another member that answers reads of a slot as a backup, or nil. It prefers one that is not slow.
+func (v *View) OtherBackup(slot int) (backup *Holder) {
+	holders := v.Ring.Holders(slot)
+	if len(holders) == 0 || !v.BackupsRead() {
+		return nil
 	}
-	return nil
+	for _, at := range holders[1:] {
+		h := &v.Holders[at]
+		if h.Peer != nil && (backup == nil || backup.Peer.Slow.Load()) {
+			backup = h
+		}
+	}
+	return backup
 }
 
 // renewLease asks for this node's lease again and again. It ends with the node.
@@ -148,9 +159,8 @@ func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
 	if until == 0 || bl.m.Slots.Served() != v.Owned { // a slot that it still takes is read under the last owner's lease
 		return
 	}
-	if bl.leased != v {
-		bl.leased = v
-		bl.m.Slots.Leased()
+	if bl.m.Slots.Backed() < v.Backing {
+		bl.m.Slots.Leased(until - authority.HeldFor)
 	}
 	bl.m.Leases.Hold(until)
 }

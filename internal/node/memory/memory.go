@@ -1,4 +1,4 @@
-// Package memory answers a read from the node's own memory, without the lock of the key's slot.
+// Package memory answers a read from the node's own memory. A hit seldom takes the lock of the key's slot.
 // The application's hits take this way, and so do the simple reads of other members.
 package memory
 
@@ -47,7 +47,7 @@ func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 	switch {
 	case access&slots.Served != 0:
 		// This check comes first. A write that leaves for the backup after it is later than this read.
-		if access&slots.Replicating != 0 && r.holdsBack(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}) {
+		if access&slots.Holding != 0 && r.holdsBack(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}) {
 			return 0
 		}
 		if !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) || !r.Slots.Unchanged(slot, access) {
@@ -89,24 +89,4 @@ func (r *Reader) Prefetch(hashes []uint64, values bool) {
 func (r *Reader) holdsBack(ref cache.Ref) (holds bool) {
 	r.Slots.Look(ring.SlotOf(ref.Hash), func(slot *protocol.Slot) { holds = slot.HoldsBack(ref) })
 	return holds
-}
-
-// lastStretch is how long before its end a backup stops answering with an entry. It ends later at the backup
-// than at the owner, by as long as it was on its way. A member that is so late has lost its lease.
-const lastStretch = authority.LeaseFor
-
-// backupHas looks a key up in a backup copy. If the result is false, hit is zero.
-func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, access slots.Access, hit *cache.Hit) bool {
-	leaseEnd := r.Leases.Held() // first, because a later lease says nothing about what was here before it
-	if r.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
-		if hit.At == 0 {
-			hit.At = r.Clock.Uptime()
-		}
-		if (hit.Expires == 0 || hit.At+lastStretch < hit.Expires) && hit.At < leaseEnd && r.Slots.Unchanged(ring.SlotOf(hash), access) {
-			r.Members.BackupLeases.NoteBackupRead(hash)
-			return true
-		}
-	}
-	*hit = cache.Hit{}
-	return false
 }

@@ -66,7 +66,7 @@ type Peers struct {
 	reaching singleflight.Group                        // attempts to reach members for others
 	all      atomic.Pointer[map[protocol.Member]*Peer] // replaced by Set, never changed
 
-	Messages  [16]atomic.Uint64              // protocol messages sent, by kind
+	Messages  [protocol.Kinds]atomic.Uint64  // protocol messages sent, by kind
 	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind
 	Took      [codec.KindCount]latency.Histogram
 	Dropped   atomic.Uint64 // messages and answers that could not be sent

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -80,6 +81,9 @@ func (r *Roster) newTable() *Table {
 	t.Digest = digest(members)
 	for _, m := range members {
 		t.Members = append(t.Members, m.ID)
+		if !codec.HasValidates.In(m.Speaks) {
+			t.Older = append(t.Older, m.ID)
+		}
 		t.ZonesCount = t.ZonesCount && m.KnowsZones()
 		if m.State == Active {
 			t.Active = append(t.Active, m.ID)

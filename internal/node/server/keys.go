@@ -57,6 +57,8 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 	case s.lendsNot(ns, g, key) && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
 		s.deliver(c, &a, nil) // ReadMemory has checked the authority
 		return
+	case g.Bare && s.missesAsBackup(ns, codec.Text(key)):
+		a.Status = protocol.Missing
 	case g.Load && !s.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
 		a.Status = protocol.Unavailable
 	default:
@@ -93,7 +95,7 @@ func (s *Server) UnheardOf(name, key string) (a protocol.Answer) {
 }
 
 // onWrite executes a write as the key's owner.
-func (s *Server) onWrite(c *wire.Conn, r wire.Request) error {
+func (s *Server) onWrite(from protocol.Member, c *wire.Conn, r wire.Request) error {
 	if !codec.Writes(r.Kind) {
 		return fmt.Errorf("cluster: nothing serves requests of kind %d", r.Kind)
 	}
@@ -110,6 +112,9 @@ func (s *Server) onWrite(c *wire.Conn, r wire.Request) error {
 	}
 	if w.Pinned {
 		_ = s.Caches.Reserve(s.Caches.Name(w.Ref.Cache), w.Reserve, false) // without a reserve, the write is refused as Full
+	}
+	if w.Offer.Version != 0 {
+		w.Offer.From = from
 	}
 	w.Op, w.Deadline = codec.OpOf(r.Kind), now+s.timeForWrite(r)
 	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, *w, now)

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
@@ -115,13 +117,14 @@ func (s *Server) list(x codec.ListKeys, scan func(refs []cache.Ref, slot int) (_
 			p.Next = codec.SlotStart(slot)
 			break
 		}
+		offered := s.Slots.Offered(slot) // the owner knows whether these keys have a value
 		found, work, valid := scan(refs[:0], slot)
 		if refs, examined = found, examined+work; !valid {
 			p.Next, p.Stalled = max(codec.SlotStart(slot), x.From), true
 			break
 		}
 		for _, ref := range refs {
-			if at := codec.PositionOf(ref.Hash); at >= x.From {
+			if at := codec.PositionOf(ref.Hash); at >= x.From && !slices.Contains(offered, ref.Hash) {
 				p.Keys, bytes = append(p.Keys, codec.ListedKey{At: at, Key: ref.Key}), bytes+len(ref.Key)
 			}
 		}

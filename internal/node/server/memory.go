@@ -26,3 +26,8 @@ func (s *Server) owned(ns *registry.Namespace, key string, a *protocol.Answer) b
 	}
 	return true
 }
+
+// missesAsBackup reports whether this node is sure, as a key's backup, that the key has no value.
+func (s *Server) missesAsBackup(ns *registry.Namespace, key string) bool {
+	return s.Memory.ReadCopy(ns.Ref(key), nil).Status == protocol.Missing
+}

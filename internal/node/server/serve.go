@@ -85,7 +85,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		id := r.ID
 		err = s.Ask(s.contextOf(c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })
 	default:
-		err = s.onWrite(c, r)
+		err = s.onWrite(from, c, r)
 	}
 	s.refuse(from, c, r.ID, err)
 }

@@ -1,6 +1,10 @@
 package slots
 
-import "github.com/peercache/peercache/internal/protocol"
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
 
 // Access says how a slot's entries may be read without its lock.
 type Access uint32
@@ -8,10 +12,11 @@ type Access uint32
 const (
 	// Served: this node serves the slot.
 	Served Access = 1 << iota
-	// Backing: it may answer with hits as the slot's backup, while its lease runs.
+	// Backing: it may answer as the slot's backup, while its lease runs.
 	Backing
-	// Replicating: a write waits for backups. Its key may be held back, see protocol.Slot.HoldsBack.
-	Replicating
+	// Holding: a write is under way, and its key may be held back. See protocol.Slot.HoldsBack for an owner,
+	// and Holding for a backup.
+	Holding
 	// The higher bits count the changes of Served and Backing.
 	oneChange
 )
@@ -21,13 +26,13 @@ func (s *Slots) Access(num int) Access { return Access(s.access[num].Load()) }
 
 // Unchanged reports whether a slot was Served or Backing all the while since Access has returned before.
 func (s *Slots) Unchanged(num int, before Access) bool {
-	return (s.Access(num)^before)&^Replicating == 0
+	return (s.Access(num)^before)&^Holding == 0
 }
 
 // Serving returns a number that is odd while the slot is served here. It changes whenever
 // that begins or ends. So a reader that finds the same odd number before and after it has
 // looked into the store knows that the slot was served all the while.
-func (s *Slots) Serving(num int) uint32 { return uint32(s.Access(num) &^ Replicating) }
+func (s *Slots) Serving(num int) uint32 { return uint32(s.Access(num) &^ Holding) }
 
 // setAccess publishes a slot's state. The part's lock is held.
 func (s *Slots) setAccess(num int, state Access) {
@@ -39,28 +44,40 @@ func (s *Slots) setAccess(num int, state Access) {
 	if is != was {
 		s.access[num].Store(uint32(is))
 	}
+	switch {
+	case is&^was&Backing != 0:
+		s.backed.Add(1)
+	case was&^is&Backing != 0:
+		s.backed.Add(-1)
+	}
 }
+
+// onHolding is called by the protocol before a backup stores a write that it holds back.
+func (s *Slots) onHolding(num int) { s.access[num].Or(uint32(Holding)) }
 
 // accessTo returns the state of a slot after an event. The messages of that event have not left yet.
 func accessTo(slot *protocol.Slot) Access {
 	switch {
 	case slot.Active() && slot.Replicating():
-		return Served | Replicating
+		return Served | Holding
 	case slot.Active():
 		return Served
+	case slot.Readable() && slot.Pending():
+		return Backing | Holding
 	case slot.Readable():
 		return Backing
 	}
 	return 0
 }
 
-// Leased tells all slots that this node has a backup lease for their table. The roster's lock is held.
-func (s *Slots) Leased() {
+// Leased tells all slots that this node has a backup lease for their table, which it has asked for at
+// that time or later. The roster's lock is held.
+func (s *Slots) Leased(asked time.Duration) {
 	for i := range s.parts {
 		p := &s.parts[i]
 		p.mu.Lock()
 		for j := range p.slots {
-			p.slots[j].Leased()
+			p.slots[j].Leased(asked)
 			s.setAccess(i+j*partCount, accessTo(&p.slots[j]))
 		}
 		p.mu.Unlock()
@@ -68,11 +85,4 @@ func (s *Slots) Leased() {
 }
 
 // Backed returns how many slots are Backing.
-func (s *Slots) Backed() (count int) {
-	for num := range s.access {
-		if s.Access(num)&Backing != 0 {
-			count++
-		}
-	}
-	return count
-}
+func (s *Slots) Backed() int { return int(s.backed.Load()) }

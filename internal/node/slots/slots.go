@@ -37,7 +37,7 @@ import (
 // Config is what the slots need of the node around them. All functions may be called
 // from any goroutine.
 type Config struct {
-	// Protocol is for the state machines. New sets its fields Serving, Emptied and Lacks.
+	// Protocol is for the state machines. New sets its fields Serving, Holding, Emptied and Lacks.
 	Protocol *protocol.Shared
 	// Now is the time since the node's start.
 	Now func() time.Duration
@@ -70,6 +70,7 @@ type Slots struct {
 	access  [cache.Slots]atomic.Uint32
 	safe    atomic.Int64  // see SafeCount
 	served  atomic.Int64  // slots that are served here
+	backed  atomic.Int64  // see Backed
 	ever    atomic.Bool   // a slot was ever served here
 	moved   atomic.Int64  // slots that went to other owners, see HandedOver
 	emptied atomic.Uint64 // see LostAllCopies
@@ -81,6 +82,7 @@ func New(cfg Config) *Slots {
 	s := &Slots{cfg: cfg}
 	s.outcomes.New = func() any { return new(Outcome) }
 	cfg.Protocol.Serving = s.onServing
+	cfg.Protocol.Holding = s.onHolding
 	cfg.Protocol.Lacks = func(entries uint32) { s.lacked.Add(uint64(entries)) }
 	cfg.Protocol.Emptied = func() { s.emptied.Add(1) }
 	for i := range s.parts {

@@ -40,7 +40,7 @@ func TestCosts(t *testing.T) {
 
 func costs(t testing.TB, backups uint64) {
 	ctx := context.Background()
-	nodes := harness.StartNodes(t, 4, func(c *cluster.Config) {
+	nodes := harness.StartNodes(t, 5, func(c *cluster.Config) {
 		c.NearTTL = 2 * time.Second
 		if c.Backups = int(backups); backups == 0 {
 			c.Backups = -1
@@ -51,22 +51,29 @@ func costs(t testing.TB, backups uint64) {
 		if want == nil {
 			want = make(map[string]uint64)
 		}
-		want["replicate"], want["replicated"] = backups, backups
+		want["replicate"], want["replicated"], want["validate"] = backups, backups, backups
+		return want
+	}
+	// kept is copied for a caller that is a backup itself, if there is one.
+	kept := func(want map[string]uint64) map[string]uint64 {
+		if backups > 0 {
+			want["replicate"], want["replicated"], want["validate"] = backups-1, backups-1, backups-1
+			want["accept"] = 1
+		}
 		return want
 	}
 	caches := harness.OpenAll(t, nodes, "c")
 	key := "the key"
-	owner := -1
-	for i, n := range nodes {
-		if n.Where("c", key).Serving {
-			owner = i
+	// The owner comes first, and the backups last, because their reads send nothing.
+	where := nodes[0].Where("c", key)
+	rank := func(i int) int {
+		if nodes[i].Name() == where.Owner {
+			return -2
 		}
+		return slices.Index(where.Backups, nodes[i].Name())
 	}
-	order := []int{owner, (owner + 1) % 4, (owner + 2) % 4, (owner + 3) % 4}
-	if backups == 1 { // it comes last, because its reads send nothing
-		at := slices.IndexFunc(order, func(i int) bool { return nodes[i].Name() == nodes[0].Where("c", key).Backups[0] })
-		order[at], order[3] = order[3], order[at]
-	}
+	order := []int{0, 1, 2, 3, 4}
+	slices.SortFunc(order, func(a, b int) int { return rank(a) - rank(b) })
 	other := func(i int) *cluster.Cache[[]byte] { return caches[order[i]] }
 	must := func(err error) {
 		t.Helper()
@@ -96,7 +103,7 @@ func costs(t testing.TB, backups uint64) {
 		{"a first Get elsewhere", func() { get(other(1)) }, map[string]uint64{"get": 1}},
 		{"a near hit", func() { get(other(1)) }, nil},
 		{"another node's first Get", func() { get(other(2)) }, map[string]uint64{"get": 1}},
-		{"a Set with two holders", func() { must(other(3).Set(ctx, key, []byte("w"))) }, copied(map[string]uint64{"set": 1, "revoke": 2, "revoked": 2})},
+		{"a Set with two holders", func() { must(other(4).Set(ctx, key, []byte("w"))) }, kept(map[string]uint64{"set": 1, "revoke": 2, "revoked": 2})},
 		{"a Delete at the owner", func() { must(other(0).Delete(ctx, key)) }, copied(nil)},
 		{"a Delete elsewhere", func() { must(other(1).Delete(ctx, key)) }, copied(map[string]uint64{"delete": 1})},
 		{"a Set and a Get", func() { must(other(0).Set(ctx, key, []byte("v"))); get(other(1)) }, copied(map[string]uint64{"get": 1})},
@@ -107,7 +114,7 @@ func costs(t testing.TB, backups uint64) {
 			}
 		}, map[string]uint64{"get": 1}},
 		// In the first minute of a node with Join nothing is forgotten (missing.go; TestSimGrowth counts later).
-		{"a Clear", func() { must(caches[1].Clear(ctx)) }, map[string]uint64{"clear": 3, "cleared": 3}},
+		{"a Clear", func() { must(caches[1].Clear(ctx)) }, map[string]uint64{"clear": 4, "cleared": 4}},
 	} {
 		before := traffic(nodes)
 		c.do()

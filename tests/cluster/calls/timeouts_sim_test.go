@@ -16,6 +16,7 @@ import (
 // deadline if that is sooner.
 func TestSimSilentOwner(t *testing.T) {
 	harness.Simulate(t, 2, sim.LAN(), func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) { c.Backups = -1 } // a backup would answer the reads
 		nodes := s.Cluster(3)
 		s.Settled()
 		key := s.OwnedBy(nodes[1], "c", 1)[0]

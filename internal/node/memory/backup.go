@@ -1,0 +1,67 @@
+package memory
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// lastStretch is how long before its end a backup stops answering with an entry. It ends later at the backup
+// than at the owner, by as long as it was on its way. A member that is so late has lost its lease.
+const lastStretch = authority.LeaseFor
+
+// backupHas looks a key up in a backup copy. If the result is false, hit is zero.
+//
+// The key must not be held back before the look, because the owner may have accepted an offer. It must not be
+// held back after it either, because the entry may be that of a write that has just arrived.
+func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, access slots.Access, hit *cache.Hit) bool {
+	leaseEnd := r.Leases.Held() // first, because a later lease says nothing about what was here before it
+	if r.holding(hash, access) || !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
+		return false
+	}
+	if hit.At == 0 {
+		hit.At = r.Clock.Uptime()
+	}
+	slot := ring.SlotOf(hash)
+	lasts := hit.Expires == 0 || hit.At+lastStretch < hit.Expires
+	if lasts && hit.At < leaseEnd && !r.holding(hash, r.Slots.Access(slot)) && r.Slots.Unchanged(slot, access) {
+		r.Members.BackupLeases.NoteBackupRead(hash)
+		return true
+	}
+	*hit = cache.Hit{}
+	return false
+}
+
+// holding reports whether this node holds a key back as a backup. It takes the lock only if the slot has such a key.
+func (r *Reader) holding(hash uint64, access slots.Access) (holds bool) {
+	if access&slots.Holding != 0 {
+		r.Slots.Look(ring.SlotOf(hash), func(slot *protocol.Slot) { holds = slot.Holding(hash) })
+	}
+	return holds
+}
+
+// ReadCopy reads a key that Find has missed, as its backup and under the slot's lock. The result is Found, Missing, or
+// NotMine if the owner must be asked. If the key is held back and await is not nil, that waits for the answer.
+func (r *Reader) ReadCopy(ref cache.Ref, await func(now time.Duration) protocol.Answer) protocol.Answer {
+	a, held := protocol.Answer{Status: protocol.NotMine}, false
+	num := ring.SlotOf(ref.Hash)
+	if r.Slots.Access(num)&slots.Backing == 0 || ref.Cache == registry.Unlisted {
+		return a
+	}
+	leaseEnd, now := r.Leases.Held(), r.Clock.Uptime()
+	r.Slots.Look(num, func(slot *protocol.Slot) { a, held = slot.ReadCopy(ref, now) })
+	if held && await != nil {
+		a = await(now)
+	}
+	now = r.Clock.Uptime()
+	endsSoon := a.Left > 0 && a.Left <= lastStretch
+	if endsSoon || now >= leaseEnd || !r.Authority.MayAnswerAt(now) {
+		return protocol.Answer{Status: protocol.NotMine}
+	}
+	return a
+}

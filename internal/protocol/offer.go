@@ -1,0 +1,168 @@
+package protocol
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// A backup that sends a plain write to the owner has the value already. So it keeps it as an offer, and
+// holds the key back. The owner sends it no Replicate, and does not wait for it. When the write is visible,
+// an Accept brings the version.
+//
+// Until then the backup does not know whether the write is visible, so the offer must count as its copy:
+//
+//   - An offer has a version from the backup's clock. The owner accepts it only if all that the key has
+//     had is older. Otherwise the write goes to this backup as to any other.
+//   - So a Replicate of the key with a higher version ends the offer. It has overwritten the write, or the
+//     owner no longer accepts the offer.
+//   - If the owner is dropped from the table, the backup stores its offers with their own versions. No near copy
+//     was revoked for these writes, so each member drops its near copies of a slot when it grants that.
+//   - A Sync ends all offers, and the owner accepts none of an earlier term.
+
+// Offer is the part of a write that says that its caller keeps the value. The zero Offer is none.
+type Offer struct {
+	From    Member
+	Term    Term // of the caller's copy
+	Version uint64
+}
+
+// offer is a write of this backup that the owner may have made visible.
+type offer struct {
+	ref        cache.Ref
+	op         Op
+	value      []byte
+	tags       []uint64
+	ttl        time.Duration
+	version    uint64
+	generation uint64
+	since      time.Duration
+}
+
+// VersionStep is the distance between two versions of a Clock, at least. The versions in between are for the
+// offers of the first, the second and each further backup. So two writes of a key never have the same version.
+const VersionStep = 8
+
+// maxOffers bounds the offers of a slot, and maxOffered the value of each. Other writes are sent without one.
+const (
+	maxOffers  = 4
+	maxOffered = 16 << 10
+)
+
+// Offer keeps a write that this node is about to send to the owner, if it is a backup that may do so. The
+// result belongs into that write. Withdraw must follow if the write is certainly not executed.
+func (s *Slot) Offer(c *WriteCall, now time.Duration) Offer {
+	if !c.plain() || len(c.Value) > maxOffered || !s.mayOffer(c.Ref, now) {
+		return Offer{}
+	}
+	version, ok := s.shared.Clock.Next(0)
+	if !ok {
+		return Offer{}
+	}
+	version += 1 + uint64(slices.Index(s.backups, s.shared.Self)) // see VersionStep
+	s.shared.Clock.Observe(version)
+	o := offer{ref: c.Ref, op: c.Op, value: c.Value, tags: c.Tags, ttl: c.TTL, version: version, since: now}
+	o.generation = s.shared.Generations.Of(c.Ref.Cache).Count
+	if c.Borrowed {
+		o.value = bytes.Clone(c.Value)
+	}
+	s.pending.offers = append(s.pending.offers, o)
+	return Offer{From: s.shared.Self, Term: s.term, Version: version}
+}
+
+// mayOffer is false if the owner seems to hang, because the key would be held back until the failover.
+func (s *Slot) mayOffer(ref cache.Ref, now time.Duration) bool {
+	if !s.backup || !s.readable || len(s.table.Older) > 0 || s.shared.Readers.Silent(s.owner, now) {
+		return false
+	}
+	return len(s.pending.offers) < maxOffers && !s.Holding(ref.Hash)
+}
+
+// Withdraw ends an offer that the owner has not accepted, and never will. It returns false if the write
+// may have taken effect all the same, because this node has dropped that owner.
+func (s *Slot) Withdraw(x Offer, now time.Duration, out *Out) bool {
+	s.endOffers(func(o offer) bool { return o.version == x.Version })
+	s.resumeReads(now, out)
+	return x.Version > s.storedOffers
+}
+
+// Offered returns the hashes of the keys with an offer. This node's copy may lack a confirmed write of them.
+func (s *Slot) Offered() (hashes []uint64) {
+	for i := range s.pending.offers {
+		hashes = append(hashes, s.pending.offers[i].ref.Hash)
+	}
+	return hashes
+}
+
+func (s *Slot) endOffers(which func(offer) bool) {
+	s.pending.offers = shrunk(slices.DeleteFunc(s.pending.offers, which))
+}
+
+// accepts reports whether the caller of a write needs no Replicate. old is the key's entry. The write's version
+// is above the offer's, unless the caller's clock is too far ahead to follow.
+func (s *Slot) accepts(x Offer, old *cache.Entry, version uint64) bool {
+	if x.Term != s.term || !s.validates || !slices.Contains(s.backups, x.From) {
+		return false
+	}
+	return max(s.newest(old), s.lastLoad) < x.Version && x.Version < version
+}
+
+// hasOffer reports whether a write with that offer is in flight, or waits.
+func (s *Slot) hasOffer(from Member, version uint64) bool {
+	has := func(w *write) bool { return w != nil && w.call.Offer.From == from && w.call.Offer.Version == version }
+	for k := range s.keys.all {
+		if has(k.write) || slices.ContainsFunc(k.queue, has) {
+			return true
+		}
+	}
+	return false
+}
+
+// acceptance returns the Accept for a write that is visible.
+func (s *Slot) acceptance(w *write, now time.Duration) Message {
+	return Message{
+		Kind: Accept, Slot: s.num, Nonce: w.call.Offer.Version, Term: s.term,
+		Version: w.entry.Version, Generation: Generation{Count: w.entry.Generation}, Left: left(w.entry.Expires, now),
+	}
+}
+
+// onAccept stores an offer. As with a Replicate, a copy that may have been granted does not change.
+func (s *Slot) onAccept(from Member, m *Message, now time.Duration, out *Out) {
+	i := slices.IndexFunc(s.pending.offers, func(o offer) bool { return o.version == m.Nonce })
+	if i < 0 || s.owner != from || s.term != m.Term {
+		return
+	}
+	o := s.pending.offers[i]
+	o.version, o.generation = m.Version, m.Generation.Count
+	o.since, o.ttl = now, m.Left
+	s.shared.Clock.Observe(m.Version)
+	s.storeOffer(&o)
+	s.pending.offers = shrunk(slices.Delete(s.pending.offers, i, i+1))
+	s.resumeReads(now, out)
+}
+
+// storeOffers is called when no Accept will come. The keys stay held back, because other backups may lack the writes.
+//
+// An older member that has joined meanwhile keeps its near copies. Then neither value may stay.
+func (s *Slot) storeOffers(besideOlder bool) {
+	for i := range s.pending.offers {
+		o := &s.pending.offers[i]
+		s.hold(mark{hash: o.ref.Hash, since: o.since})
+		if besideOlder {
+			s.leaveTombstone(o.ref, o.version, o.since)
+		} else {
+			s.storeOffer(o)
+		}
+		s.storedOffers = o.version
+	}
+	s.pending.offers = nil
+}
+
+func (s *Slot) storeOffer(o *offer) {
+	old, _ := s.shared.Memory.Peek(o.ref, cache.Owned)
+	c := WriteCall{Op: o.op, Ref: o.ref, Value: o.value, Tags: o.tags, TTL: o.ttl}
+	s.writes++
+	s.put(o.ref, s.entryOf(&c, &old, o.version, o.generation, o.since))
+}
