@@ -54,3 +54,15 @@ func TestColdFormsGo(t *testing.T) {
 		}
 	}
 }
+
+func TestMeasuredFormsStayBesideColdOnes(t *testing.T) {
+	s := withColdForms(t)
+	for i := range 100 {
+		put(t, s, numbered(2, i), Entry{Version: 1})
+		s.KeepMeasured(numbered(2, i), 1, i, 0)
+	}
+	tickOften(s)
+	if got, want := s.allFormBytes(), int64(coldForms+100*formOverhead); got != want {
+		t.Errorf("the forms take %d bytes, want %d", got, want)
+	}
+}
