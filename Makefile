@@ -84,13 +84,18 @@ sim-seeds: ## 45 seeds of the simulations that make up their own faults
 sim-mistakes: ## simulations and the dashboard find their deliberate mistakes
 	$(MISTAKES) test -timeout 20m -cpu 1 -run $(call tests,$(MUTATING)) $(sort $(dir $(MUTATING)))
 
+# Go's race detector crashes if two threads fire timers of one synctest bubble at once (golang/go#78156).
+# It finds races on one thread too. The store's hits take no lock, so its tests get all threads.
+RACE = $(TEST) -race -cpu 1
+
 # The model checker, TestModel and TestHitRatio use one goroutine, and so does the ring.
 race: ## the race detector, on all but the simulations
-	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' $$($(GO) list ./... | grep -vE '/(internal/node|tests/cluster/.*|protocol|ring|pubsub)$$')
-	$(TEST) -race $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
+	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' ./cache
+	$(RACE) $$($(GO) list ./... | grep -vE '/(cache|internal/node|tests/cluster/.*|protocol|ring|pubsub)$$')
+	$(RACE) $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
 sim-race: ## the race detector, on the simulations with the most calls
-	$(TEST) -race $(FEWSLOTS) -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' $(CLUSTERS) -seeds 2
+	$(RACE) $(FEWSLOTS) -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' $(CLUSTERS) -seeds 2
 
 search-short: ## the model checker, for 30,000 states of each case
 	$(TEST) -run 'TestSearch$$|TestReductionsChangeNothing|TestFenceIsNeeded' ./internal/protocol -search.max 30000
