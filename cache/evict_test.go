@@ -141,9 +141,27 @@ func TestEndedEntriesAreNotCountedAsEvicted(t *testing.T) {
 		e := sized(Owned, 1, 5000)
 		e.Generation = 1
 		put(t, s, sizedRef(100), e)
-		if st := s.Stats(); s.Floor(0) != 0 || st.Owned.Evictions != 0 || st.Owned.Expirations+st.Owned.Cleared != 1 {
+		if st := s.Stats(); s.Floor(0) != 0 || s.Evictions(0) != 0 || st.Owned.Evictions != 0 || st.Owned.Expirations+st.Owned.Cleared != 1 {
 			t.Errorf("%s: floor %d, %+v", name, s.Floor(0), st)
 		}
+	}
+}
+
+// Each entry has a slot of its own.
+func TestEvictionsOfASlot(t *testing.T) {
+	s, _ := openRoomy(t)
+	for i := range 20 {
+		put(t, s, sizedRef(i), sized(Owned, 50, 5000))
+	}
+	for i := range 20 {
+		ref := sizedRef(i)
+		_, kept := s.Peek(ref, Owned)
+		if count := s.Evictions(int(ref.Hash % Slots)); kept != (count == 0) {
+			t.Errorf("entry %d is kept: %v, and its slot counts %d evictions", i, kept, count)
+		}
+	}
+	if s.Stats().Owned.Evictions == 0 {
+		t.Error("nothing was evicted")
 	}
 }
 

@@ -97,8 +97,9 @@ type Config struct {
 	// all of them have it, so this many nodes may crash at once without a loss. Stats tells
 	// when the next ones may. Default 1, at most 4; negative: none.
 	//
-	// A single backup also answers reads: those of its own application, and those of other nodes
-	// while the owner is slow. With 2, only the owner does.
+	// Each backup also answers reads: those of its own application, and those of other nodes while
+	// the owner is slow. So with one less than there are nodes, no read crosses the network. Each write
+	// then goes to every node, and waits while any of them hangs.
 	//
 	// The highest value of all nodes counts. To change it, restart one node after another.
 	// A cluster with too few nodes keeps fewer copies, and one with a member of v0.3.0 or older

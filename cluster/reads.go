@@ -13,7 +13,7 @@ import (
 )
 
 // Get returns the value of a key, or ErrNotFound. What is in this node's memory is found even if ctx
-// has ended, except while a write of the key is on its way from this node to the key's backup. A read waits for that.
+// has ended, except while a write of the key is on its way between its owner and its backups.
 func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 	return c.cache.Get(ctx, key)
 }

@@ -145,7 +145,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"misses-by-old-tombstone", "two backups, evictions, backups read"},
 	{"misses-after-short-sync", "a new backup has no room for what it has fetched, backups read"},
 	{"set-swallows-delete", "two backups, sets and a delete, backups read"},
-	{"combines-conditions", "two backups, set-if beside sets, backups read"},
+	{"combines-any-write", "two backups, adds, backups read"},
 	{"offer-holds-nothing", "two backups write, backups read and offer"},
 	{"offer-ends-with-owner", "two sets, crash of the owner, backups read and offer"},
 	{"shows-stored-offer", "two backups, crash of the owner, backups read and offer"},
