@@ -108,6 +108,10 @@ func (r *runner) hearAdd(w *world, id uint8, a *Answer) {
 	if r.sc.kinds[id-1] != 'a' || a.Status != Written {
 		return
 	}
+	if len(a.Value) == 0 {
+		w.why = addLost
+		return
+	}
 	o.sum = writesIn(a.Value)
 	r.checkSum(w, o.sum, o.later, o.on)
 	if o.sum>>id&1 == 0 {
