@@ -46,8 +46,7 @@ type peer struct {
 	ended   uint64        // the number of the last link
 	conn    *wire.Conn    // to knock on
 	knockAt time.Duration // when the next knock is due
-	// dialed is this node's own connection to a member, and replaced the one before. A relayed one stays open for a while.
-	dialed, replaced *wire.Conn
+	current *wire.Conn    // the connection that this node's calls to a member take
 }
 
 func (p *peer) String() string {
@@ -78,11 +77,11 @@ func (b *Bus) review() (calm bool) {
 	for _, node := range b.host.Members() {
 		p := b.peer(node)
 		p.name, p.client, p.listed, listed[p.id] = node.Name, false, true, true
-		if node.Conn != nil && node.Conn != p.dialed {
-			p.conn, p.dialed, p.replaced, p.knockAt = node.Conn, node.Conn, p.dialed, 0
+		if node.Conn != nil && node.Conn != p.current {
+			p.conn, p.current, p.knockAt = node.Conn, node.Conn, 0
 			b.knockAgain(p)
 		}
-		if p.link != nil && p.link.conn == p.replaced { // better a gap now, at the end of an outage, than a minute later
+		if p.link != nil && p.link.conn == node.Replaced { // better a gap now, at the end of an outage, than a minute later
 			b.cut(p.link, "has a new connection to this node")
 		}
 	}

@@ -47,12 +47,12 @@ func TestOvertakenMessageBecomesAGap(t *testing.T) {
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(3)
 		sub := subscribe(t, nodes[2], "news")
-		publish(t, nodes[0], "other", "", 0)
+		publish(t, nodes[0], "news", "0", 1) // from frames that come in time, the subscriber's node learns the sender's clock
 		s.Net.SetLink(nodes[0].Host.Name(), nodes[2].Host.Name(), sim.Link{Latency: 800 * time.Millisecond})
 		publish(t, nodes[0], "news", "1", 1)
 		publish(t, nodes[1], "news", "2", 1)
 		time.Sleep(time.Second)
-		expect(t, sub, "2", gap)
+		expect(t, sub, "0", "2", gap)
 	})
 }
 
@@ -273,5 +273,27 @@ func TestUnreadMessageDoesNotKeepTheOthersOfItsCall(t *testing.T) {
 			t.Errorf("%d short messages keep %d bytes", calls, kept)
 		}
 		expect(t, sub, slices.Repeat([]string{"short"}, calls)...)
+	})
+}
+
+// After a reset both members dial, and a link may begin on the connection that they do not share.
+func TestLinkOutlivesTheMoveToASharedConnection(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		sub := subscribe(t, nodes[0], "news")
+		publish(t, nodes[1], "news", "first", 1)
+		expect(t, sub, "first")
+		a, b := nodes[0].Host.Name(), nodes[1].Host.Name()
+		for _, late := range [][2]string{{a, b}, {b, a}} {
+			s.Net.ResetStreams(a, b)
+			s.Net.Cut(late[0], late[1], sim.Refuse)
+			time.Sleep(20 * time.Millisecond)
+			s.Net.Heal()
+			time.Sleep(20 * time.Millisecond)
+			publish(t, nodes[1], "news", "linked", 1)
+			time.Sleep(3 * time.Minute)
+			publish(t, nodes[1], "news", "later", 1)
+			expect(t, sub, gap, "linked", "later")
+		}
 	})
 }

@@ -79,7 +79,7 @@ func (n *Node) serviceMembers() (list []messaging.Remote) {
 		}
 		member := messaging.Remote{ID: uint64(rec.ID), Name: rec.Name}
 		if p := n.peers.Get(rec.ID); p != nil {
-			member.Conn = p.Conn()
+			member.Conn, member.Replaced = p.Conn(), p.Replaced()
 		}
 		list = append(list, member)
 	}

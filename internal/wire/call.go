@@ -66,7 +66,7 @@ func (c *Conn) Begin(ctx context.Context, kind Kind, body, room []byte, timeout 
 func (p *Pending) Flush() {
 	if p.write {
 		p.write = false
-		p.c.flush(true)
+		p.c.flushSoon()
 	}
 }
 
@@ -98,7 +98,7 @@ func (p *Pending) Wait(ctx context.Context) (reply []byte, took time.Duration, e
 	return reply, took, err
 }
 
-// start puts a request into the queue. If write is true, the caller must call flush.
+// start puts a request into the queue. If write is true, the caller must call flushSoon.
 func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller Impatient) (k *call, write bool, err error) {
 	size := headSize + timeoutSize + len(body)
 	k = c.records.Get().(*call)
@@ -118,6 +118,7 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller
 		return nil, false, err
 	}
 	c.calls.add(k)
+	c.used = true
 	k.body = room[:0]
 	k.pos = c.added
 	c.expect(min(k.over, k.slowAt), k.began)

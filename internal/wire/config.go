@@ -65,6 +65,8 @@ type Config struct {
 	Known func(Kind) bool
 	// Credentials encrypt and authenticate. Default: neither.
 	Credentials *Credentials
+	// Flusher writes the frames. All connections of a node should share one. Default: a new one.
+	Flusher *Flusher
 	// Logger gets the log lines. Default: no logging.
 	Logger *slog.Logger
 	// Dial makes connections. Default: a net.Dialer.
@@ -94,6 +96,9 @@ func (c Config) withDefaults() (*Config, error) {
 	}
 	if c.Relay == nil {
 		c.Relay = func([]byte) string { return "" }
+	}
+	if c.Flusher == nil {
+		c.Flusher = NewFlusher()
 	}
 	if c.Dial == nil {
 		c.Dial = new(net.Dialer).DialContext

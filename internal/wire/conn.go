@@ -47,6 +47,7 @@ type Conn struct {
 	certs   []*x509.Certificate // the peer's last certificates that this side accepted
 	err     error               // why it has ended; nil before
 	closing bool                // Close was called
+	used    bool                // see AwaitUnused
 
 	done    chan struct{} // closed when ended
 	running sync.WaitGroup

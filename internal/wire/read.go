@@ -111,7 +111,7 @@ func (c *Conn) handle(f *frame) {
 		}
 		if !c.corked {
 			c.mu.Lock()
-			c.corked = true
+			c.corked, c.used = true, true
 			c.mu.Unlock()
 		}
 		c.handler(c, Request{Kind: Kind(f.kind), ID: f.id, Body: f.body, Timeout: f.timeout})

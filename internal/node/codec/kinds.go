@@ -32,6 +32,7 @@ const (
 	KindTaggedKeys
 	KindFolder
 	KindService
+	KindShare
 
 	KindCount = iota + 1
 )
@@ -77,6 +78,7 @@ var kinds = [KindCount]kind{
 	KindTaggedKeys: {name: "tagged_keys", always: true}, // like KindKeys
 	KindFolder:     {name: "folder", always: true},      // what a starting node has found in its data folder
 	KindService:    {name: "service", always: true},     // one-way, between packages above cluster
+	KindShare:      {name: "share", always: true},       // offers a connection; as a request, leaves one for the offered one
 }
 
 // Known reports whether a node handles a kind.

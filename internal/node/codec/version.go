@@ -41,6 +41,7 @@ const (
 	HasFreedFloors = minor4 // protocol.Message.Freed and Ancestors, which older members skip
 	HasValidates   = minor4 // protocol.Validate, Accept and Unsure, the Offer of a write, and reads at several backups
 	HasMoreBackups = minor4 // records may ask for 3 or 4 backups
+	HasSharing     = minor4 // KindShare
 )
 
 // In reports whether a member of that version knows the feature.

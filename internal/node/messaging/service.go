@@ -45,4 +45,6 @@ type Remote struct {
 	Name   string
 	Client bool
 	Conn   *wire.Conn // nil while there is none
+	// Replaced is a former connection that will soon be closed, even if it is in use. Usually it is nil.
+	Replaced *wire.Conn
 }

@@ -30,11 +30,13 @@ type Peer struct {
 	Name string
 	Addr string
 
-	peers   *Peers
-	conn    atomic.Pointer[wire.Conn] // nil while there is none
-	failed  atomic.Pointer[error]     // of the last dial; nil if that made a connection
-	queue   queue
-	hadTags atomic.Bool // see AwaitTags
+	peers    *Peers
+	conn     atomic.Pointer[wire.Conn] // nil while there is none
+	failed   atomic.Pointer[error]     // of the last dial; nil if that made a connection
+	replaced atomic.Pointer[wire.Conn] // see Replaced
+	offered  chan struct{}             // has room for one; filled when the peer offers a connection
+	queue    queue
+	hadTags  atomic.Bool // see AwaitTags
 
 	Reads    latency.Histogram // how long requests for keys took, the failed ones included
 	Failures atomic.Uint64     // requests without an answer, for want of a connection too
@@ -58,6 +60,10 @@ func (p *Peer) Connected() bool { return p.conn.Load() != nil }
 
 // Conn returns the connection, or nil.
 func (p *Peer) Conn() *wire.Conn { return p.conn.Load() }
+
+// Replaced returns a relayed connection that a direct one has replaced, or nil. It will soon be closed,
+// even if it is in use.
+func (p *Peer) Replaced() *wire.Conn { return p.replaced.Load() }
 
 // Err returns why there is no connection, if a dial has failed.
 func (p *Peer) Err() error {
@@ -92,8 +98,8 @@ func (p *Peer) run(ctx context.Context) {
 	}
 }
 
-// use makes c the peer's connection until it ends. A direct connection may replace a relayed one
-// meanwhile. The result is the time when the last connection began.
+// use keeps the peer connected, beginning with c, until it must dial again. A direct connection may replace
+// a relayed one meanwhile. The result is the time when the last dial succeeded.
 func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.Duration) {
 	cfg := &p.peers.cfg
 	if !relayed && p.warned != "" {
@@ -102,18 +108,23 @@ func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.
 	}
 	p.failed.Store(nil)
 	p.Relayed.Store(relayed)
-	p.conn.Store(c)
-	cfg.Connected(p)
 	began = cfg.Now()
 	if !relayed {
-		p.pump(ctx, c)
-	} else if direct := p.pumpRelayed(ctx, c); direct != nil {
+		p.useDirect(ctx, c)
+	} else if direct := p.useRelayed(ctx, c); direct != nil {
 		return p.use(ctx, direct, false) // even if ctx has ended, because that closes it
 	}
 	p.conn.Store(nil)
 	p.Relayed.Store(false)
 	c.Close()
 	return began
+}
+
+// adopt sends all further requests over c.
+func (p *Peer) adopt(c *wire.Conn) {
+	if p.conn.Swap(c) != c {
+		p.peers.cfg.Connected(p)
+	}
 }
 
 // warn logs why the direct way is closed, once for each outage.

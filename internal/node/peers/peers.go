@@ -3,6 +3,7 @@
 //
 //   - peers.go has the peers, and sends messages to several of them.
 //   - peer.go keeps one peer's connection, and makes it again whenever it ends.
+//   - share.go lets two members use the same connection.
 //   - call.go sends requests.
 //   - queue.go has the messages that wait for the connection and go together in frames.
 //   - dial.go makes a connection, and hello.go refuses nodes of other clusters.
@@ -65,6 +66,7 @@ type Peers struct {
 	wire     wire.Config
 	reaching singleflight.Group                        // attempts to reach members for others
 	all      atomic.Pointer[map[protocol.Member]*Peer] // replaced by Set, never changed
+	offers   offers
 
 	Messages  [protocol.Kinds]atomic.Uint64  // protocol messages sent, by kind
 	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind
@@ -83,6 +85,7 @@ func New(cfg Config) *Peers {
 	s.wire = wire.Config{
 		Protocol: codec.Protocol, Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
+		Flusher: wire.NewFlusher(),
 	}
 	if cfg.Client {
 		s.wire.Hello = append(s.wire.Hello, helloClient)
@@ -102,7 +105,7 @@ func (s *Peers) Listen(ln net.Listener, accepted func(name string)) (*wire.Serve
 		}
 		return err
 	}
-	return wire.Serve(ln, set, s.cfg.Serve)
+	return wire.Serve(ln, set, s.serveAccepted)
 }
 
 // Credentials returns this node's keys, or nil without a secret.
@@ -127,10 +130,7 @@ func (s *Peers) Set(members []roster.Contact) {
 	for _, m := range members {
 		p := old[m.ID]
 		if p == nil || p.Addr != m.Addr {
-			p = &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, queue: queue{wake: make(chan struct{}, 1)}}
-		}
-		if m.Connect && p.end == nil {
-			p.start()
+			p = &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, offered: make(chan struct{}, 1), queue: queue{wake: make(chan struct{}, 1)}}
 		}
 		all[m.ID] = p
 	}
@@ -140,10 +140,16 @@ func (s *Peers) Set(members []roster.Contact) {
 		}
 	}
 	s.all.Store(&all)
+	for _, m := range members { // only now, so that a peer that runs is told of each offer
+		if p := all[m.ID]; m.Connect && p.end == nil {
+			p.start()
+		}
+	}
+	s.offers.forgetEnded()
 }
 
-// Send queues messages, and sets To to 0 in those that it has taken. It leaves out members that
-// are no peers.
+// Send sends or queues messages, and sets To to 0 in those that it has taken. It leaves out members
+// that are no peers. It does not wait, and makes no system call.
 func (s *Peers) Send(list []protocol.Envelope) {
 	all := s.All()
 	for i := range list {
@@ -163,7 +169,7 @@ func (s *Peers) Send(list []protocol.Envelope) {
 				e.To = 0
 			}
 		}
+		p.queue.forward()
 		p.queue.mu.Unlock()
-		p.queue.poke()
 	}
 }

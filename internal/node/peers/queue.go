@@ -18,28 +18,50 @@ const (
 	maxFrame  = 1 << 20 // bytes of messages in a frame
 )
 
-// queue has the messages that wait for a peer.
+// queue has the messages that wait for a peer. Usually none does: its sender puts a message straight
+// into the connection's buffer. Messages wait for the pump if there is no connection, or if one of them
+// needs the clears and tags before it. All later messages then wait too, so they keep their order.
 type queue struct {
 	wake chan struct{} // has room for one; filled when there are new messages
 
 	mu     sync.Mutex // guards what follows
 	out    []byte
 	clears bool // a message in out needs the generations before it
+	// open is the connection while the pump has sent all that it took. Otherwise it is nil.
+	open *wire.Conn
 }
 
-func (q *queue) poke() {
+// forward gives the messages to the connection if they need not wait, and otherwise wakes the pump.
+// The caller holds mu.
+func (q *queue) forward() {
+	if q.open != nil && !q.clears && len(q.out) <= maxFrame && q.open.Append(codec.KindBatch, q.out) == nil {
+		q.out = q.out[:0]
+		return
+	}
+	signal(q.wake)
+}
+
+// signal fills a channel that has room for one.
+func signal(wake chan struct{}) {
 	select {
-	case q.wake <- struct{}{}:
+	case wake <- struct{}{}:
 	default:
 	}
+}
+
+// setOpen lets senders use a connection themselves, or with nil forbids it.
+func (q *queue) setOpen(c *wire.Conn) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.open = c
 }
 
 // Queue queues an entry that is no protocol message. There are few of them.
 func (p *Peer) Queue(entry func([]byte) []byte) {
 	p.queue.mu.Lock()
+	defer p.queue.mu.Unlock()
 	p.queue.out = entry(p.queue.out)
-	p.queue.mu.Unlock()
-	p.queue.poke()
+	p.queue.forward()
 }
 
 // Queued returns how many bytes of messages wait for the connection.
@@ -68,13 +90,13 @@ func (p *Peer) put(m *protocol.Message) {
 }
 
 // Take empties the queue. clears says that the messages need the generations before them.
-// spare is the queue's memory from then on.
+// spare is the queue's memory from then on. Later messages wait until the pump has sent these.
 func (p *Peer) Take(spare []byte) (out []byte, clears bool) {
 	q := &p.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	out, clears = q.out, q.clears
-	q.out, q.clears = spare[:0], false
+	q.out, q.clears, q.open = spare[:0], false, nil
 	return out, clears
 }
 
@@ -86,12 +108,13 @@ func (p *Peer) putBack(out []byte) {
 	q.out, q.clears = append(out, q.out...), true
 }
 
-// pump sends what is queued until the connection ends.
+// pump sends what is queued until the connection or ctx ends, or the peer offers a better connection.
 func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 	var spare []byte
 	sent := uint64(0) // the digest of the generations that c has brought
 	tags, stop := p.startTags(ctx, c)
 	defer stop()
+	defer p.queue.setOpen(nil)
 	for {
 		runtime.Gosched() // other goroutines may have more for the same frame
 		out, clears := p.Take(spare)
@@ -105,11 +128,16 @@ func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 		if spare = out; cap(spare) > maxFrame {
 			spare = nil
 		}
+		p.queue.setOpen(c)
 		select {
 		case <-ctx.Done():
 			return
 		case <-c.Done():
 			return
+		case <-p.offered:
+			if !p.Relayed.Load() && p.peers.offers.latest(p) != c {
+				return
+			}
 		case <-p.queue.wake:
 		}
 	}

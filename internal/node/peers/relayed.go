@@ -15,7 +15,7 @@ const (
 	// directEvery is the longest pause before the direct way is tried again.
 	directEvery = 5 * time.Second
 	// finishFor is how long a relayed connection stays open after it was replaced, for the calls that
-	// it carries. Hardly any call takes longer.
+	// it carries. Hardly any call takes longer. A direct one stays until it was unused for so long.
 	finishFor = time.Minute
 )
 
@@ -37,23 +37,26 @@ func (p *Peer) dial(ctx context.Context, timeout time.Duration) (c *wire.Conn, r
 	return nil, false, err
 }
 
-// pumpRelayed sends what is queued, and tries the direct way meanwhile. It returns the direct
+// useRelayed uses a relayed connection, and tries the direct way meanwhile. It returns the direct
 // connection, or nil if the relayed one has ended first.
-func (p *Peer) pumpRelayed(ctx context.Context, c *wire.Conn) (direct *wire.Conn) {
+func (p *Peer) useRelayed(ctx context.Context, c *wire.Conn) (direct *wire.Conn) {
 	relayed, end := context.WithCancel(ctx)
 	var dialing sync.WaitGroup
 	dialing.Go(func() { // ends with relayed
 		defer end()
 		direct = p.dialDirectly(relayed)
 	})
+	p.adopt(c)
 	p.pump(relayed, c)
 	end()
 	dialing.Wait()
 	if direct != nil {
+		p.replaced.Store(c)
 		finish, cancel := context.WithTimeout(ctx, finishFor)
 		context.AfterFunc(finish, func() {
 			cancel()
 			c.Close()
+			p.replaced.CompareAndSwap(c, nil)
 		})
 	}
 	return direct

@@ -1,0 +1,69 @@
+package wire
+
+import (
+	"runtime"
+	"sync"
+)
+
+// Flusher writes the frames of all connections of a node, in rounds. Before each round it lets
+// the other goroutines run, so that their frames leave with the same system calls.
+//
+// It never waits for a socket: what a socket does not take at once is left to the writer of that
+// connection. So a peer that does not read delays no other.
+type Flusher struct {
+	run func() // rounds; made once, so that starting it allocates nothing
+
+	mu      sync.Mutex // guards what follows; no other lock is taken with it
+	listed  []*Conn    // for the next round; each at most once, because it has given its right to write
+	spare   []*Conn    // the memory of the last round
+	running bool
+}
+
+// NewFlusher returns a Flusher for Config. It has a goroutine only while frames wait.
+func NewFlusher() *Flusher {
+	f := new(Flusher)
+	f.run = f.rounds
+	return f
+}
+
+// add takes over the right to write on a connection.
+func (f *Flusher) add(c *Conn) {
+	f.mu.Lock()
+	f.listed = append(f.listed, c)
+	wasRunning := f.running
+	f.running = true
+	f.mu.Unlock()
+	if !wasRunning {
+		go f.run() // ends when no connection is listed
+	}
+}
+
+func (f *Flusher) rounds() {
+	for more := true; more; {
+		runtime.Gosched()
+		round := f.take()
+		for _, c := range round {
+			c.flush()
+		}
+		more = f.finish(round)
+	}
+}
+
+// take returns the connections of a round.
+func (f *Flusher) take() []*Conn {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	round := f.listed
+	f.listed, f.spare = f.spare, nil
+	return round
+}
+
+// finish ends a round, and reports whether another one must follow.
+func (f *Flusher) finish(round []*Conn) bool {
+	clear(round)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.spare = round[:0]
+	f.running = len(f.listed) > 0
+	return f.running
+}
