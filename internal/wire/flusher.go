@@ -38,6 +38,12 @@ func (f *Flusher) add(c *Conn) {
 	}
 }
 
+func (f *Flusher) idle() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return !f.running
+}
+
 func (f *Flusher) rounds() {
 	for more := true; more; {
 		runtime.Gosched()

@@ -31,9 +31,7 @@ func (c *Conn) read() error {
 		}
 		_, _ = in.Discard(in.Buffered() - len(b)) // these are in the buffer
 		if c.corked {
-			c.mu.Lock()
-			c.corked = false
-			c.release()
+			c.uncork()
 		}
 		if len(b) == 0 {
 			if long.Len() == 0 {
