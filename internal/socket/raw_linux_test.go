@@ -23,11 +23,11 @@ func TestCallsAreRawOnlyWhileATimerRuns(t *testing.T) {
 			if p.allows() {
 				t.Fatal("the first call of a period is raw, so the monitor sleeps on")
 			}
-			time.Sleep(rawFor - 1)
+			time.Sleep(rawFor - time.Nanosecond)
 			if !p.allows() {
 				t.Fatal("a later call is not raw")
 			}
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 			synctest.Wait()
 		}
 	})
