@@ -118,10 +118,10 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller
 		return nil, false, err
 	}
 	c.calls.add(k)
-	c.used = true
 	k.body = room[:0]
 	k.pos = c.added
 	c.expect(min(k.over, k.slowAt), k.began)
+	c.used = true
 	c.out = appendRequest(c.out, k.id, kind, timeout, body)
 	return k, c.appended(size), nil
 }
