@@ -29,13 +29,16 @@ func testCrashIsNoticedAtOnce(t *harness.Bubble) {
 		}
 	}
 	begin := time.Now()
-	node.Of(victim).Inside().Listener.Close() // before its gossip, which takes its time
+	t.Procs[victim.Name()].Kill()
 	for _, n := range rest {
 		harness.Eventually(t, "it is dropped", func() bool {
 			return node.Of(n).Inside().Peers.Get(node.Of(victim).Inside().ID) == nil
 		})
 	}
 	dropped := time.Since(begin)
+	if dropped > 200*time.Millisecond {
+		t.Errorf("it is dropped after %v, so gossip has noticed it first", dropped)
+	}
 	for i, key := range keys {
 		if err := caches[i%4].Set(context.Background(), key, []byte("v")); err != nil {
 			t.Fatal(err)
