@@ -19,6 +19,7 @@ import (
 type orderly struct {
 	*harness.Simulation
 	r       *rand.Rand
+	least   int // nodes at first
 	most    int
 	entries int
 	names   int
@@ -41,8 +42,7 @@ func newOrderly(s *harness.Simulation) *orderly {
 	s.Near = []time.Duration{-1, 100 * time.Millisecond, time.Second, cluster.DefaultNearTTL}[sc.r.IntN(4)]
 	sc.most = 1 + sc.r.IntN(7)
 	sc.entries = 100 + sc.r.IntN(400)
-	sc.backups = cmp.Or(*harness.BackupCount, []int{0, 1, 2, 4}[s.Seed%4])
-	sc.most = max(sc.most, sc.backups+1)
+	sc.backups = int(s.Seed % 3)
 	s.Change = harness.Backups(sc.backups)
 	if sc.r.IntN(4) == 0 {
 		sc.Secret = harness.TestSecret
@@ -54,6 +54,12 @@ func newOrderly(s *harness.Simulation) *orderly {
 	return sc
 }
 
+// useBackups gives the cluster that many backups, and begins with enough nodes for them.
+func (s *orderly) useBackups(count int) {
+	s.backups, s.least, s.most = count, count+1, max(s.most, count+2)
+	s.Change = harness.Backups(count)
+}
+
 func (s *orderly) name() string {
 	s.names++
 	return fmt.Sprint("n", s.names)
@@ -61,7 +67,7 @@ func (s *orderly) name() string {
 
 // run lives through all of it.
 func (s *orderly) run() {
-	first := max(1+s.r.IntN(s.most), s.backups)
+	first := max(1+s.r.IntN(s.most), s.least)
 	s.say("%d nodes at first, %d at most, %d backups, near copies for %v, uneven links: %v, secret: %v", first, s.most, s.backups, s.Near, s.uneven, s.Secret != "")
 	for range first {
 		s.Join(s.name())
@@ -149,6 +155,9 @@ func TestSimOrderly(t *testing.T) {
 		}()
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			sc = newOrderly(s)
+			if *harness.BackupCount > 0 || seed%6 == 5 {
+				sc.useBackups(cmp.Or(*harness.BackupCount, cluster.MaxBackups))
+			}
 			sc.run()
 		})
 	})
