@@ -16,7 +16,7 @@ import (
 // The calls of TestSimOrderly find these mistakes in the protocol. The others need crashes or splits, or only
 // the search finds them.
 func TestSimNeedsRules(t *testing.T) {
-	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "forgets-old-leases", "lends-during-write", "clear-does-not-wait", "takes-from-one", "depends-on-forgotten"} {
+	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "lends-during-write", "clear-does-not-wait", "takes-from-one", "depends-on-forgotten", "shows-before-validate"} {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make("protocol/" + mistake)
 			defer mistakes.Make("")
@@ -24,7 +24,11 @@ func TestSimNeedsRules(t *testing.T) {
 			for seed := range uint64(most) {
 				s := harness.Simulate(t, seed+1, sim.LAN(), func(s *harness.Simulation) {
 					s.ExpectsErrors = true
-					newOrderly(s).run()
+					sc := newOrderly(s)
+					if mistake == "shows-before-validate" { // it lets a read at one backup go back behind a read at another
+						sc.useBackups(2)
+					}
+					sc.run()
 				})
 				if s.ErrorCount.Load() > 0 {
 					t.Logf("found with seed %d: %d faults", seed+1, s.ErrorCount.Load())
@@ -39,7 +43,7 @@ func TestSimNeedsRules(t *testing.T) {
 // What TestCoherence does finds these mistakes in the protocol: it sees a stale read. The other mistakes
 // need rarer interleavings, which the search in package protocol finds.
 func TestCoherenceNeedsRules(t *testing.T) {
-	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "forgets-old-leases", "lends-during-write", "clear-does-not-wait"} {
+	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "lends-during-write", "clear-does-not-wait"} {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make("protocol/" + mistake)
 			defer mistakes.Make("")
