@@ -39,6 +39,7 @@ func (s *shard) removeEnded(r *record, why end) {
 		c := s.store.caches.of(r.cache())
 		if c.expirations.Add(1); r.kind() == Owned && !r.negative() {
 			c.expired.Add(1)
+			sl.expired = max(sl.expired, r.expires)
 		}
 		sl.forget(r.kind(), r.version, r.raisesFloor())
 		if r.kind() == Owned && !r.raisesFloor() && s.store.keepExpired.Load() {

@@ -90,6 +90,7 @@ type Store struct {
 	estimatedBytes atomic.Int64             // of the decoded forms whose size is a guess
 	evicting       atomic.Uint32            // Kinds, see full.go
 	earliest       [laneCount]atomic.Uint64 // when the first shard is due, see turns.go
+	forgotTags     atomic.Int64             // when, see LastEnd
 	ticks          atomic.Uint32            // of the sweeper
 	several        several
 

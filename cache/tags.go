@@ -144,6 +144,7 @@ func (t *tags) oldestQuarter(cacheNumber uint32) uint64 {
 // forgetTags raises the watermark of a cache, and drops the tags that it covers. The caller holds mu.
 func (s *Store) forgetTags(cacheNumber uint32, upTo uint64) {
 	t, before := &s.tags, s.tags.total
+	s.forgotTags.Store(int64(s.clock()))
 	if cacheNumber == AnyCache {
 		raise(&t.all, upTo)
 	} else {

@@ -176,34 +176,9 @@ func TestSimListingOmitsWhatABackupHasDeleted(t *testing.T) {
 	})
 }
 
-// The connections end while the Validate is on its way.
-func TestSimBackupLosesTheValidate(t *testing.T) {
-	withBackups(t, nil, func(h *hang, _ int) {
-		key := h.heldBy(1, 2, 1)[0]
-		h.delay(1, 2, 100*time.Millisecond)
-		h.set(key, "v")
-		time.Sleep(time.Millisecond)
-		h.Net.ResetStreams(h.nodes[1].Host.Name(), h.nodes[2].Host.Name())
-		h.delay(1, 2, time.Millisecond)
-		if got, want := h.from(2, key), "v from peer "; !strings.HasPrefix(got, want) {
-			h.Errorf("the backup reads %s, want %s", got, want)
-		}
-		time.Sleep(2 * time.Second)
-		if got := h.from(2, key); got != "v from backup" {
-			h.Errorf("later the backup reads %s", got)
-		}
-	})
-}
-
 // Only the backup is short of memory.
 func TestSimFullBackupAnswersNoFalseMiss(t *testing.T) {
-	small := func(c *cluster.Config) {
-		c.MaxValue = 16 << 10
-		if c.Name == "n3" {
-			c.Memory = 1 << 20
-		}
-	}
-	withBackups(t, small, func(h *hang, _ int) {
+	withBackups(t, smallBackup, func(h *hang, _ int) {
 		keys, value := h.heldBy(1, 2, 200), strings.Repeat("v", 10<<10)
 		for _, key := range keys {
 			h.set(key, value)

@@ -106,7 +106,7 @@ func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *proto
 	}
 	t.sent = t.err == nil
 	if !t.sent && t.offer.Version != 0 {
-		n.settleOffer(o, a, t, false)
+		n.withdrawOffer(o, a, t)
 	}
 }
 
@@ -172,9 +172,10 @@ func (n *Node) finish(ctx context.Context, o *op, a *protocol.Answer, t *attempt
 		err = n.takeReply(reply, o, a, t)
 	}
 	t.err = err
-	if t.offer.Version != 0 {
-		n.settleOffer(o, a, t, true)
+	if t.offer.Version != 0 && !mayBeExecuted(a, err) {
+		n.withdrawOffer(o, a, t)
 	}
+	t.offer = protocol.Offer{}
 }
 
 // takeReply decodes the answer of another member, and lets this node learn from it.

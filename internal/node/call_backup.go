@@ -65,20 +65,14 @@ func (n *Node) offer(o *op, w *protocol.WriteCall, owner *peers.Peer, now time.D
 // errOfferStored ends an attempt that the owner has not executed, after this node has taken that owner for dead.
 var errOfferStored = fmt.Errorf("the owner was dropped during the call, and the write may have taken effect: %w", wire.ErrBroken)
 
-// settleOffer withdraws the offer of an attempt that has ended, if the owner will never accept it.
-func (n *Node) settleOffer(o *op, a *protocol.Answer, t *attempt, sent bool) {
-	offer := t.offer
+// withdrawOffer ends the offer of an attempt that was not executed.
+func (n *Node) withdrawOffer(o *op, a *protocol.Answer, t *attempt) {
+	offer, undone := t.offer, false
 	t.offer = protocol.Offer{}
-	declined := a.Status == protocol.Written && a.Version <= offer.Version
-	executed := sent && mayBeExecuted(a, t.err)
-	if executed && !declined {
-		return
-	}
-	unused := false
 	n.slots.Visit(ring.SlotOf(o.hash), func(slot *protocol.Slot, out *protocol.Out) {
-		unused = slot.Withdraw(offer, n.clock.Uptime(), out)
+		undone = slot.Withdraw(offer, n.clock.Uptime(), out)
 	})
-	if !unused && !executed {
+	if !undone {
 		*a = protocol.Answer{}
 		t.err = errOfferStored
 	}

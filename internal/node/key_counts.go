@@ -182,7 +182,7 @@ func (n *Node) tally(ask codec.Tally) codec.Tallied {
 		if access&role == 0 || v.Holders[holders[len(holders)-1]].Peer != nil && role == slots.Backing {
 			continue
 		}
-		if access&slots.Holding != 0 && len(n.slots.Offered(slot)) > 0 {
+		if access&slots.Writing != 0 && len(n.slots.Offered(slot)) > 0 {
 			continue
 		}
 		if counted[owner]++; sums[owner] == nil {

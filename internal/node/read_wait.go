@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// While a member hangs, no backup may answer some reads: most misses, and keys in the middle of a write. The
+// While a member hangs, no backup may answer some reads: uncertain misses, and keys in the middle of a write. The
 // application's own reads then fail after RequestTimeout. Those of the session stores and of the Redis listener
 // wait for the failover, because their callers have no other source.
 

@@ -24,7 +24,7 @@ func TestCopiesHoldNothingUp(t *testing.T) {
 		return nodes[0].Stats().SlotsBackedUp+nodes[1].Stats().SlotsBackedUp == cache.Slots
 	})
 	harness.BackupsRead(t, nodes...) // the reader would need the lock of slot 0 to begin a backup lease
-	settled := func() { // the answer comes after all that was sent before the question
+	settled := func() {              // the answer comes after all that was sent before the question
 		harness.Eventually(t, "the last message about a slot was sent", func() bool { return from.Queued() == 0 })
 		if _, err := from.Call(ctx, codec.KindRelay, make([]byte, 8), time.Minute); err != nil {
 			t.Error(err)

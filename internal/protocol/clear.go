@@ -231,12 +231,24 @@ func (c *Clears) Switch(t *Table, now time.Duration, out *Out) {
 				x.drop(m)
 			}
 		}
+		c.askReturned(x, old, out)
 		if c.shared.Fenced {
 			c.ask(x, t.Reach)
 			x.wait = append(x.wait[:0], x.asked...)
 			c.send(x, x.wait, out)
 		}
 		c.finish(x, out)
+	}
+}
+
+// askReturned asks the members again that a clear has given up, and that are back in the table.
+func (c *Clears) askReturned(x *clearing, old *Table, out *Out) {
+	for _, m := range c.table.Reach {
+		if slices.Contains(x.gone, m) && !slices.Contains(old.Reach, m) {
+			x.gone = without(x.gone, m)
+			c.ask(x, []Member{m})
+			c.send(x, []Member{m}, out)
+		}
 	}
 }
 

@@ -214,3 +214,17 @@ func TestClearGivesUpUnknownMembers(t *testing.T) {
 		t.Error("the clear is still open")
 	}
 }
+
+func TestClearAsksAMemberThatIsBack(t *testing.T) {
+	n := serving(t, nil)
+	sc := scenario{tabs: []tab{{members: inAC}, ownA}}
+	sc.prepare()
+	var out Out
+	n.clears.Start(1, Scope{Cache: ref.Cache}, never, now, &out)
+	n.clears.Switch(sc.tables[0], now, &out)
+	out.Reset()
+	n.clears.Switch(sc.tables[1], now, &out)
+	if asked := sent(&out, Clear); len(asked) != 1 || asked[0].To != member(1) {
+		t.Errorf("the clear asks %+v, want B", asked)
+	}
+}

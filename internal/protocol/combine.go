@@ -10,7 +10,7 @@ func (c *WriteCall) plain() bool {
 	return c.Op <= OpDelete && c.If.Kind == Always && c.Keep == 0 && c.Stamp.Version == 0 && !c.Reports && !c.Pinned
 }
 
-func (w *write) plain() bool { return !w.load && !w.answered && w.call.plain() }
+func (w *write) plain() bool { return !w.load && !w.result && !w.answered && w.call.plain() }
 
 // combine lets a write that takes its version stand for the plain ones behind it. The last of them is stored.
 func (s *Slot) combine(k *key, w *write) {

@@ -257,6 +257,7 @@ func (e *encoder) write(w *write) {
 	e.bit(w.load)
 	e.bit(w.answered)
 	e.bit(w.result)
+	e.bit(w.repairs)
 	e.num(w.entry.Version)
 	e.num(w.replicateNonce)
 	if w.versioned() {

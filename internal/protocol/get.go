@@ -26,8 +26,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 		return
 	}
 	if !s.active || s.HoldsBack(g.Ref) {
-		held := g
-		s.park(parked{g.Call, g.Deadline, costOf(g.Ref, 0), &held, nil}, out)
+		s.parkRead(g, out)
 		return
 	}
 	e, ok := s.shared.Memory.Peek(g.Ref, cache.Owned)
@@ -41,6 +40,10 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 		out.answer(a)
 		return
 	}
+	if s.renews(g.Ref) {
+		s.parkRead(g, out)
+		return
+	}
 	if g.Load && !(ok && e.Negative) {
 		s.load(g, now, out)
 		return
@@ -49,6 +52,17 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 	a.Loaded = ok && e.Negative
 	a.AtBackup = g.Near == NoLease && s.mayBeAtBackup(g.Ref)
 	out.answer(a)
+}
+
+// renews reports whether a write waits for backups that has found the key's value, and leaves one. If the old
+// value expires meanwhile, a miss would be wrong.
+func (s *Slot) renews(ref cache.Ref) bool {
+	k := s.keys.get(ref)
+	if k == nil || k.write == nil || !k.write.versioned() || k.write.entry.Tombstone {
+		return false
+	}
+	c := &k.write.call
+	return c.Op == OpTouch || c.If.Kind == IfPresent || c.If.Read.Entry != 0
 }
 
 func (s *Slot) found(call Call, ref cache.Ref, e cache.Entry, now time.Duration) Answer {

@@ -129,6 +129,7 @@ const (
 	loaded
 	offers
 	withdraws
+	hears
 )
 
 // local makes a step at x.

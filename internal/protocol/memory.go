@@ -95,8 +95,8 @@ type Shared struct {
 	// Serving is called when this node starts or stops serving a slot, before anything else
 	// happens.
 	Serving func(slot int, active bool)
-	// Holding is called before a backup stores a write that it holds back. Optional.
-	Holding func(slot int)
+	// Withholding is called before a backup stores a write that it holds back. Optional.
+	Withholding func(slot int)
 	// Revoked is told how long a write has waited until no near copy was left. Optional.
 	Revoked func(took time.Duration)
 	// Emptied is told when this node takes over a slot of which no member has a copy any more. Optional.

@@ -11,6 +11,8 @@ import (
 
 // ReadCopy reads a key as a backup. The caller checks the backup lease. The answer is Found, Missing, or
 // NotMine if only the owner knows. wait says that the key is held back, and that AwaitCopy may soon know more.
+//
+// A miss without DeletionKnown may be due to an expiry here. The caller knows how much later that may be at the owner.
 func (s *Slot) ReadCopy(ref cache.Ref, now time.Duration) (a Answer, wait bool) {
 	a.Status = NotMine
 	if !s.readable {
@@ -23,7 +25,10 @@ func (s *Slot) ReadCopy(ref cache.Ref, now time.Duration) (a Answer, wait bool) 
 	switch {
 	case ok && !e.Tombstone:
 		a = s.found(0, ref, e, now)
-	case s.validates && (s.isWhole() || ok && !s.hidesValue(&e)):
+	case !s.validates:
+	case ok && !s.hidesValue(&e):
+		a.Status, a.DeletionKnown = Missing, isDeletion(&e)
+	case s.isWhole():
 		a.Status = Missing
 	}
 	return a, false

@@ -14,10 +14,9 @@ import (
 //
 // Until then the backup does not know whether the write is visible, so the offer must count as its copy:
 //
-//   - An offer has a version from the backup's clock. The owner accepts it only if all that the key has
-//     had is older. Otherwise the write goes to this backup as to any other.
-//   - So a Replicate of the key with a higher version ends the offer. It has overwritten the write, or the
-//     owner no longer accepts the offer.
+//   - An offer has a version from the backup's clock, which is above that of the key's entry.
+//   - A Replicate of the key ends the offer. Either it has overwritten the write, or the write is still to
+//     come. So the answer tells the owner not to accept the offer. The write then goes to this backup as to any other.
 //   - If the owner is dropped from the table, the backup stores its offers with their own versions. No near copy
 //     was revoked for these writes, so each member drops its near copies of a slot when it grants that.
 //   - A Sync ends all offers, and the owner accepts none of an earlier term.
@@ -77,14 +76,16 @@ func (s *Slot) mayOffer(ref cache.Ref, now time.Duration) bool {
 	if !s.backup || !s.readable || len(s.table.Older) > 0 || s.shared.Readers.Silent(s.owner, now) {
 		return false
 	}
-	return len(s.pending.offers) < maxOffers && !s.Holding(ref.Hash)
+	return len(s.pending.offers) < maxOffers && !s.Withholds(ref.Hash)
 }
 
 // Withdraw ends an offer that the owner has not accepted, and never will. It returns false if the write
 // may have taken effect all the same, because this node has dropped that owner.
-func (s *Slot) Withdraw(x Offer, now time.Duration, out *Out) bool {
-	s.endOffers(func(o offer) bool { return o.version == x.Version })
-	s.resumeReads(now, out)
+func (s *Slot) Withdraw(x Offer, now time.Duration, out *Out) (undone bool) {
+	if i := s.pending.findOffer(x.Version); i >= 0 {
+		s.pending.removeOffer(i)
+		s.resumeReads(now, out)
+	}
 	return x.Version > s.storedOffers
 }
 
@@ -96,9 +97,12 @@ func (s *Slot) Offered() (hashes []uint64) {
 	return hashes
 }
 
-func (s *Slot) endOffers(which func(offer) bool) {
-	s.pending.offers = shrunk(slices.DeleteFunc(s.pending.offers, which))
+// findOffer returns the place of the offer with a version, or -1.
+func (p *pending) findOffer(version uint64) int {
+	return slices.IndexFunc(p.offers, func(o offer) bool { return o.version == version })
 }
+
+func (p *pending) removeOffer(i int) { p.offers = shrunk(slices.Delete(p.offers, i, i+1)) }
 
 // accepts reports whether the caller of a write needs no Replicate. old is the key's entry. The write's version
 // is above the offer's, unless the caller's clock is too far ahead to follow.
@@ -106,18 +110,15 @@ func (s *Slot) accepts(x Offer, old *cache.Entry, version uint64) bool {
 	if x.Term != s.term || !s.validates || !slices.Contains(s.backups, x.From) {
 		return false
 	}
-	return max(s.newest(old), s.lastLoad) < x.Version && x.Version < version
+	return max(old.Version, s.endedOffers) < x.Version && x.Version < version
 }
 
-// hasOffer reports whether a write with that offer is in flight, or waits.
-func (s *Slot) hasOffer(from Member, version uint64) bool {
-	has := func(w *write) bool { return w != nil && w.call.Offer.From == from && w.call.Offer.Version == version }
-	for k := range s.keys.all {
-		if has(k.write) || slices.ContainsFunc(k.queue, has) {
-			return true
-		}
+// endOffer is called when a Replicate of a key has arrived.
+func (s *Slot) endOffer(ref cache.Ref) {
+	if i := slices.IndexFunc(s.pending.offers, func(o offer) bool { return o.ref == ref }); i >= 0 {
+		s.endedOffers = max(s.endedOffers, s.pending.offers[i].version)
+		s.pending.removeOffer(i)
 	}
-	return false
 }
 
 // acceptance returns the Accept for a write that is visible.
@@ -130,16 +131,13 @@ func (s *Slot) acceptance(w *write, now time.Duration) Message {
 
 // onAccept stores an offer. As with a Replicate, a copy that may have been granted does not change.
 func (s *Slot) onAccept(from Member, m *Message, now time.Duration, out *Out) {
-	i := slices.IndexFunc(s.pending.offers, func(o offer) bool { return o.version == m.Nonce })
+	i := s.pending.findOffer(m.Nonce)
 	if i < 0 || s.owner != from || s.term != m.Term {
 		return
 	}
-	o := s.pending.offers[i]
-	o.version, o.generation = m.Version, m.Generation.Count
-	o.since, o.ttl = now, m.Left
 	s.shared.Clock.Observe(m.Version)
-	s.storeOffer(&o)
-	s.pending.offers = shrunk(slices.Delete(s.pending.offers, i, i+1))
+	s.storeOffer(&s.pending.offers[i], m.Version, m.Generation.Count, m.Left, now)
+	s.pending.removeOffer(i)
 	s.resumeReads(now, out)
 }
 
@@ -149,20 +147,20 @@ func (s *Slot) onAccept(from Member, m *Message, now time.Duration, out *Out) {
 func (s *Slot) storeOffers(besideOlder bool) {
 	for i := range s.pending.offers {
 		o := &s.pending.offers[i]
-		s.hold(mark{hash: o.ref.Hash, since: o.since})
+		s.withhold(mark{hash: o.ref.Hash, since: o.since})
 		if besideOlder {
 			s.leaveTombstone(o.ref, o.version, o.since)
 		} else {
-			s.storeOffer(o)
+			s.storeOffer(o, o.version, o.generation, o.ttl, o.since)
 		}
 		s.storedOffers = o.version
 	}
 	s.pending.offers = nil
 }
 
-func (s *Slot) storeOffer(o *offer) {
+func (s *Slot) storeOffer(o *offer, version, generation uint64, ttl, from time.Duration) {
 	old, _ := s.shared.Memory.Peek(o.ref, cache.Owned)
-	c := WriteCall{Op: o.op, Ref: o.ref, Value: o.value, Tags: o.tags, TTL: o.ttl}
+	c := WriteCall{Op: o.op, Ref: o.ref, Value: o.value, Tags: o.tags, TTL: ttl}
 	s.writes++
-	s.put(o.ref, s.entryOf(&c, &old, o.version, o.generation, o.since))
+	s.put(o.ref, s.entryOf(&c, &old, version, generation, from))
 }

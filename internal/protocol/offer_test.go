@@ -101,6 +101,8 @@ func offerCases() (list []scenario) {
 		crash("deadline", "sss", func(sc *scenario) { sc.tabs[0], sc.deadlines = ownABC, 1 }),
 		scenario{name: "two backups write", tabs: []tab{ownABC}, seq: all(0), kinds: "sssd", pre: true, who: inBC, none: true, buries: true},
 		scenario{name: "a message or a write lost", tabs: []tab{ownABC}, seq: all(0), kinds: "sss", pre: true, who: inAB, none: true, lose: 1, p2: true},
+		scenario{name: "a second backup comes", tabs: []tab{ownAB, ownABC}, seq: all(0, 1), kinds: "ss", pre: true, who: inB, none: true, p2: true},
+		scenario{name: "a message lost, evict", tabs: []tab{ownAB}, seq: all(0), kinds: "ssd", pre: true, who: inB, none: true, lose: 1, evict: 1},
 		scenario{name: "three sets", tabs: []tab{ownAB}, seq: all(0), kinds: "ssss", pre: true, who: inAB, none: true, p2: true},
 		scenario{name: "the backup is unsure early", tabs: []tab{ownAB}, seq: all(0), kinds: "ss", pre: true, who: inB, none: true, unsure: 1, p2: true},
 		scenario{name: "two backups, A->B", tabs: []tab{ownABC, ownBAC}, seq: all(0, 1), kinds: "sss", pre: true, who: inBC, none: true, p2: true},
@@ -164,5 +166,19 @@ func TestOfferIsForgottenBesideAnOlderMember(t *testing.T) {
 	}
 	if n.slot.Withdraw(x, now, &out) {
 		t.Error("the write may be sent again, although it has removed the value")
+	}
+}
+
+// A write that waits for a tick stores the value of a later one, whose caller gets its buffer back.
+func TestCombinedWriteOwnsItsValue(t *testing.T) {
+	owner := newRunner(scenarioNamed(t, "two backups write, backups read and offer")).begin().nodes[0].clone()
+	owner.slot.former = []lease{{member(1), now + 1}}
+	var out Out
+	owner.slot.Write(set(1, 2, never), now, &out)
+	buffer := []byte{3}
+	owner.slot.Write(WriteCall{Call: 2, Ref: ref, Value: buffer, Borrowed: true, Deadline: never}, now+1, &out)
+	buffer[0] = 7
+	if got := owner.slot.keys.get(ref).write.entry.Value; got[0] != 3 {
+		t.Errorf("the write stores %v, want 3", got)
 	}
 }

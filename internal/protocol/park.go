@@ -30,6 +30,10 @@ func (s *Slot) park(p parked, out *Out) {
 	s.parked = append(s.parked, p)
 }
 
+func (s *Slot) parkRead(g Get, out *Out) {
+	s.park(parked{g.Call, g.Deadline, costOf(g.Ref, 0), &g, nil}, out)
+}
+
 // unpark removes and returns all parked calls.
 func (s *Slot) unpark() []parked {
 	calls := s.parked

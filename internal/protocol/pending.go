@@ -12,7 +12,7 @@ import (
 // owner says with a Validate that the write is visible (Katsarakis and others, Hermes, 2020). Meanwhile the
 // owner answers with the old value, and a reader that does not want to wait asks it (Terrace and Freedman, CRAQ, 2009).
 //
-// A Validate has no answer. A backup that has waited long says Unsure, and the owner syncs the slot.
+// A Validate has no answer. A backup that has waited long says Unsure, and gets it again.
 
 // mark is a write that a backup has stored, and that may not be visible yet.
 type mark struct {
@@ -42,11 +42,11 @@ const (
 	unsureAfter = 4
 )
 
-// Pending reports whether this node holds keys back as a backup. Otherwise Holding is false for every key.
+// Pending reports whether this node holds keys back as a backup. Otherwise Withholds is false for every key.
 func (s *Slot) Pending() bool { return len(s.pending.marks)+len(s.pending.offers) > 0 }
 
-// Holding reports whether this node must not answer for a key from its backup copy.
-func (s *Slot) Holding(hash uint64) bool { return s.pending.since(hash) != noEnd }
+// Withholds reports whether this node must not answer for a key from its backup copy.
+func (s *Slot) Withholds(hash uint64) bool { return s.pending.since(hash) != noEnd }
 
 // since returns since when a key is held back, or noEnd.
 func (p *pending) since(hash uint64) time.Duration {
@@ -60,11 +60,11 @@ func (p *pending) since(hash uint64) time.Duration {
 	return since
 }
 
-// hold marks a key. It must come before the write is stored, because hits take no lock.
-func (s *Slot) hold(m mark) {
+// withhold marks a key. It must come before the write is stored, because hits take no lock.
+func (s *Slot) withhold(m mark) {
 	s.pending.marks = append(s.pending.marks, m)
-	if s.shared.Holding != nil {
-		s.shared.Holding(s.num)
+	if s.shared.Withholding != nil {
+		s.shared.Withholding(s.num)
 	}
 }
 
@@ -133,35 +133,44 @@ func (s *Slot) unsureAt() time.Duration {
 	if !s.Pending() || s.hasOldCopy() {
 		return noEnd
 	}
-	_, since := s.pending.oldest()
-	return max(since, s.pending.asked) + unsureAfter*s.shared.Resend
-}
-
-// oldest returns an Unsure that names the oldest mark or offer, and the time of that one.
-func (p *pending) oldest() (Message, time.Duration) {
-	if len(p.offers) == 0 || len(p.marks) > 0 && p.marks[0].since <= p.offers[0].since {
-		return Message{Kind: Unsure, Nonce: p.marks[0].nonce}, p.marks[0].since
+	p, oldest := &s.pending, noEnd
+	if len(p.marks) > 0 {
+		oldest = p.marks[0].since
 	}
-	return Message{Kind: Unsure, Version: p.offers[0].version}, p.offers[0].since
+	if len(p.offers) > 0 {
+		oldest = min(oldest, p.offers[0].since)
+	}
+	return max(oldest, p.asked) + unsureAfter*s.shared.Resend
 }
 
 func (s *Slot) tickPending(now time.Duration, out *Out) {
 	if now < s.unsureAt() {
 		return
 	}
-	m, _ := s.pending.oldest()
-	m.Slot, m.Term = s.num, s.term
-	out.send(s.owner, m)
+	for _, m := range s.pending.marks {
+		if m.nonce != 0 {
+			out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.term, Nonce: m.nonce})
+		}
+	}
+	for i := range s.pending.offers {
+		out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.term, Ref: s.pending.offers[i].ref})
+	}
 	s.pending.asked = now
 	s.resumeReads(now, out)
 }
 
-// onUnsure syncs the slot, unless the write that the backup waits for is still in flight.
+// onUnsure repeats a Validate: while the term lasts, each write that waits no longer has become visible. An offer
+// ends with any write of its key, so the owner starts one that changes nothing.
 func (s *Slot) onUnsure(from Member, m *Message, now time.Duration, out *Out) {
-	inFlight := slices.Contains(s.open, m.Nonce) || m.Version != 0 && s.hasOffer(from, m.Version)
-	if !s.Safe() || m.Term != s.term || inFlight {
+	if !s.active || m.Term != s.term || slices.Contains(s.open, m.Nonce) {
 		return
 	}
-	s.restartSync()
-	s.afterDrain(now, out)
+	if m.Nonce != 0 {
+		out.send(from, Message{Kind: Validate, Slot: s.num, Nonce: m.Nonce, Term: s.term})
+		return
+	}
+	if k := s.keys.get(m.Ref); k == nil || k.write == nil {
+		s.nonces++
+		s.enqueue(&write{call: WriteCall{Ref: m.Ref, Deadline: noEnd}, revokeNonce: s.nonces, load: true, repairs: true}, now, out)
+	}
 }

@@ -85,7 +85,7 @@ func (e *encoder) pending(n *node) {
 		return
 	}
 	e.num(s.storedOffers)
-	e.num(s.lastLoad)
+	e.num(s.endedOffers)
 	e.num(uint64(len(s.pending.offers)))
 	for _, o := range s.pending.offers {
 		e.value(o.value)

@@ -39,6 +39,7 @@ type laxness uint8
 const (
 	anyTable  laxness = iota + 1 // the member has another table
 	anySlot                      // its slot is not Safe
+	noClears                     // it does not send its clears first
 	onlyOwner                    // the other members are not asked
 )
 
@@ -47,7 +48,7 @@ const loops = "a write is refused, and the backup still serves the value that it
 // asBackup returns the value that a read finds in the node's backup copy, as a set.
 func (n *node) asBackup() uint8 {
 	e := &n.mem.entries[cache.Owned]
-	if !n.alive || n.leases.held == 0 || !n.slot.Readable() || n.slot.Holding(ref.Hash) || !n.mem.live(cache.Owned) || e.Tombstone {
+	if !n.alive || n.leases.held == 0 || !n.slot.Readable() || n.slot.Withholds(ref.Hash) || !n.mem.live(cache.Owned) || e.Tombstone {
 		return 0
 	}
 	return writesIn(e.Value)
@@ -224,6 +225,7 @@ func (r *runner) lease(w *world, x uint8) {
 		held |= r.sc.sideOf(index(m))
 	}
 	for _, m := range membersOf(set) {
+		r.bringClears(w, index(m), x)
 		r.local(w, index(m), falls, uint32(backupLease)|uint32(x)<<8|1<<16, func(n *node) {
 			n.leases.given, n.leases.any = n.leases.given|1<<x, true
 		})
@@ -231,6 +233,19 @@ func (r *runner) lease(w *world, x uint8) {
 	r.local(w, x, falls, uint32(backupLease)|uint32(held)<<8|uint32(shown)<<12, func(n *node) {
 		n.leases.held, n.leases.shown = held, shown
 		n.slot.Leased(now + 1)
+	})
+}
+
+// bringClears tells x of the clear and the invalidation that a lender knows.
+func (r *runner) bringClears(w *world, lender, x uint8) {
+	from, to := w.nodes[lender], w.nodes[x]
+	if r.sc.lax == noClears || to.gen.now.Merge(from.gen.now) == to.gen.now && from.mem.tag <= to.mem.tag {
+		return
+	}
+	arg := uint32(from.gen.now.Count) | uint32(from.gen.now.Raiser)<<8 | uint32(from.mem.tag)<<12
+	r.local(w, x, hears, arg, func(n *node) {
+		n.gen.Merge(Scope{}, from.gen.now)
+		n.gen.mergeTag(from.mem.tag)
 	})
 }
 
@@ -290,6 +305,10 @@ func readerCases() (list []scenario) {
 	list = append(list,
 		dropped("B dropped, set", "ss", acAC, ownAB, 0),
 		dropped("B dropped, clear", "sc", acAC, ownAB, 0),
+		scenario{
+			name: "B is back, and C clears without it", tabs: []tab{ownAB, acAC, ownAB}, seq: [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}},
+			need: [4][]need{nil, {wasOut}}, kinds: "sc", pre: true, who: inC, none: true, strange: inB, split: inB,
+		},
 		dropped("B dropped, C takes, delete", "sd", acCA, ownCB, 0),
 		dropped("fence, B dropped, set", "ss", acAC, ownAB, 2),
 		dropped("fence, B dropped, C takes, clear", "sc", acCA, ownAB, 2),
@@ -342,6 +361,7 @@ func TestLeaseConditionsAreNeeded(t *testing.T) {
 	for lax, name := range map[laxness]string{
 		anyTable:  "B dropped, set",
 		anySlot:   "B dropped, set",
+		noClears:  "B is back, and C clears without it",
 		onlyOwner: "B dropped, crash of A, C takes",
 	} {
 		sc := scenarioNamed(t, name+", backups read")

@@ -33,8 +33,8 @@ func (r *runner) rest(w *world) string {
 	if owner == nil {
 		return ""
 	}
-	if !owner.serves() && len(owner.slot.open) > 0 {
-		// A backup refused a write when it had another table. The owner repeats the write.
+	if !owner.serves() && (len(owner.slot.open) > 0 || r.sc.offers && owner.slot.sync != nil) {
+		// A backup refused a write when it had another table, or gave up the fetch of its own write. The owner asks again.
 		w = r.repeat(w, at)
 		if owner = w.nodes[at]; owner.serves() {
 			return r.rest(w)

@@ -34,6 +34,7 @@ func (s *Slot) beginSync(now time.Duration, out *Out) {
 	s.noteLostBackups()
 	s.raiseTerm()
 	s.validates = s.allValidate()
+	s.endedOffers = 0
 	if len(s.oldHolders()) > 0 {
 		s.addAncestors(Ancestor{Term: s.term})
 	}
@@ -130,6 +131,7 @@ func (s *Slot) adopt(out *Out) {
 	s.origin, s.window = m.Origin, window{}
 	s.validates = s.allValidate()
 	s.endPending()
+	s.endedOffers = 0
 	s.noteWhole(m.Have)
 	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)

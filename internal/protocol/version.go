@@ -15,12 +15,13 @@ func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 	if !ok {
 		return false
 	}
-	s.combine(k, w)
+	if w.repairs && !s.mayHaveLost(k.ref) && old.Version != 0 {
+		w.load, w.result, w.entry = false, true, old
+		return true
+	}
+	s.combine(k, w) // from here on c is the last of the combined calls
 	if s.accepts(c.Offer, &old, version) {
 		w.offeredBy = c.Offer.From
-	}
-	if w.load {
-		s.lastLoad = version
 	}
 	generation := sh.Generations.Of(c.Ref.Cache).Count
 	if c.Op > OpDelete { // it keeps something of old, which a clear may have removed meanwhile

@@ -39,8 +39,9 @@ type Leases struct {
 
 // lender is what another member has done under the present table.
 type lender struct {
-	answered time.Duration // when this node sent the last request that it has answered
-	asked    time.Duration // when it last asked for a lease with this table; 0: never
+	answered   time.Duration // when this node sent the last request that it has answered
+	asked      time.Duration // when it last asked for a lease with this table; 0: never
+	firstGiven time.Duration // when it first got one; 0: never
 }
 
 // Held returns the end of this node's lease.
@@ -108,8 +109,9 @@ func (l *Leases) Hold(until time.Duration) {
 	l.until.Store(max(l.until.Load(), int64(until)))
 }
 
-// Give notes that a member gets a lease now.
-func (l *Leases) Give(m protocol.Member, now time.Duration) {
+// Give notes that a member gets a lease now. It reports whether that may be its first under the present table,
+// because the answers so far may have been lost.
+func (l *Leases) Give(m protocol.Member, now time.Duration) (first bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.given == nil {
@@ -117,6 +119,11 @@ func (l *Leases) Give(m protocol.Member, now time.Duration) {
 	}
 	l.given[m] = now + LeaseFor
 	l.any.Store(true)
+	x := l.members[m]
+	if x != nil && x.firstGiven == 0 {
+		x.firstGiven = now
+	}
+	return x != nil && now < x.firstGiven+LeaseFor
 }
 
 // Asked notes that a member has the present table. It reports whether it is the last one to show that.

@@ -68,6 +68,9 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 	case protocol.Replicated:
 		c.term(&m.Term)
 		c.known(&m.Ref)
+		if c.extended() {
+			c.version(&m.Version)
+		}
 	case protocol.Validate:
 		c.term(&m.Term)
 	case protocol.Accept:
@@ -77,7 +80,9 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.duration(&m.Left)
 	case protocol.Unsure:
 		c.term(&m.Term)
-		c.version(&m.Version)
+		if m.Nonce == 0 {
+			c.known(&m.Ref)
+		}
 	default:
 		c.Decoder = Decoder{} // nothing is wrong with it
 		return false

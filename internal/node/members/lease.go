@@ -107,31 +107,37 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, c *wire.Conn, b []byte)
 	for _, hash := range ask.Read {
 		bl.m.Store.Touch(hash)
 	}
-	if !bl.giveLease(from, ask.Digest) {
+	given, first := bl.giveLease(from, ask.Digest)
+	if !given {
 		return
 	}
 	ask.Read = nil
+	if first { // a clear may have ended while the member was out of the table
+		if p := bl.m.Peers.Get(from); p != nil {
+			p.QueueAfterClears(func(b []byte) []byte { return codec.AppendLease(b, codec.EntryLease, ask) })
+		}
+		return
+	}
 	if err := c.Send(codec.KindBatch, codec.AppendLease(nil, codec.EntryLease, ask)); err != nil {
 		bl.m.Log.Debug("cluster: a request for a backup lease was not answered", "from", uint64(from), "err", err)
 	}
 }
 
-func (bl *BackupLeases) giveLease(to protocol.Member, digest uint64) bool {
+func (bl *BackupLeases) giveLease(to protocol.Member, digest uint64) (given, first bool) {
 	bl.m.mu.Lock()
 	defer bl.m.mu.Unlock()
 	v, now := bl.m.View(), bl.m.Clock.Uptime()
 	if digest != v.Table.Digest || !v.BackupsRead() || !slices.Contains(v.Table.Members, to) {
-		return false
+		return false, false
 	}
 	if bl.m.Leases.Asked(to, now) && bl.m.Fence > 0 && len(v.Table.Members) >= bl.m.Fence {
 		// A quorum answers no more pings of the nodes that are not in this table.
 		bl.m.Leases.Shorten(now+authority.FenceFor+fenceMargin, func(protocol.Member) bool { return true })
 	}
 	if !bl.backedUp(v) {
-		return false
+		return false, false
 	}
-	bl.m.Leases.Give(to, now)
-	return true
+	return true, bl.m.Leases.Give(to, now)
 }
 
 // backedUp reports whether this node may answer, and all its slots are served and complete at their backups.

@@ -21,7 +21,7 @@ const lastStretch = authority.LeaseFor
 // held back after it either, because the entry may be that of a write that has just arrived.
 func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, access slots.Access, hit *cache.Hit) bool {
 	leaseEnd := r.Leases.Held() // first, because a later lease says nothing about what was here before it
-	if r.holding(hash, access) || !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
+	if r.withholds(hash, access) || !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) {
 		return false
 	}
 	if hit.At == 0 {
@@ -29,7 +29,7 @@ func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, acce
 	}
 	slot := ring.SlotOf(hash)
 	lasts := hit.Expires == 0 || hit.At+lastStretch < hit.Expires
-	if lasts && hit.At < leaseEnd && !r.holding(hash, r.Slots.Access(slot)) && r.Slots.Unchanged(slot, access) {
+	if lasts && hit.At < leaseEnd && !r.withholds(hash, r.Slots.Access(slot)) && r.Slots.Unchanged(slot, access) {
 		r.Members.BackupLeases.NoteBackupRead(hash)
 		return true
 	}
@@ -37,10 +37,10 @@ func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, acce
 	return false
 }
 
-// holding reports whether this node holds a key back as a backup. It takes the lock only if the slot has such a key.
-func (r *Reader) holding(hash uint64, access slots.Access) (holds bool) {
-	if access&slots.Holding != 0 {
-		r.Slots.Look(ring.SlotOf(hash), func(slot *protocol.Slot) { holds = slot.Holding(hash) })
+// withholds reports whether this node holds a key back as a backup. It takes the lock only if the slot has such a key.
+func (r *Reader) withholds(hash uint64, access slots.Access) (holds bool) {
+	if access&slots.Writing != 0 {
+		r.Slots.Look(ring.SlotOf(hash), func(slot *protocol.Slot) { holds = slot.Withholds(hash) })
 	}
 	return holds
 }
@@ -59,9 +59,18 @@ func (r *Reader) ReadCopy(ref cache.Ref, await func(now time.Duration) protocol.
 		a = await(now)
 	}
 	now = r.Clock.Uptime()
-	endsSoon := a.Left > 0 && a.Left <= lastStretch
-	if endsSoon || now >= leaseEnd || !r.Authority.MayAnswerAt(now) {
+	if r.nearAnEnd(&a, num, now) || now >= leaseEnd || !r.Authority.MayAnswerAt(now) {
 		return protocol.Answer{Status: protocol.NotMine}
 	}
 	return a
+}
+
+// nearAnEnd reports whether an answer depends on the end of an entry, which comes at another moment at the owner.
+// The owner may also have renewed the entry just before.
+func (r *Reader) nearAnEnd(a *protocol.Answer, slot int, now time.Duration) bool {
+	if a.Status != protocol.Missing {
+		return a.Left > 0 && a.Left <= lastStretch
+	}
+	ended := r.Store.LastEnd(slot)
+	return !a.DeletionKnown && ended > 0 && now < ended+lastStretch
 }

@@ -47,7 +47,7 @@ func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 	switch {
 	case access&slots.Served != 0:
 		// This check comes first. A write that leaves for the backup after it is later than this read.
-		if access&slots.Holding != 0 && r.holdsBack(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}) {
+		if access&slots.Writing != 0 && r.holdsBack(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}) {
 			return 0
 		}
 		if !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) || !r.Slots.Unchanged(slot, access) {

@@ -64,6 +64,14 @@ func (p *Peer) Queue(entry func([]byte) []byte) {
 	p.queue.forward()
 }
 
+// QueueAfterClears is Queue for an entry that must not arrive before the clears and tags that this node knows.
+func (p *Peer) QueueAfterClears(entry func([]byte) []byte) {
+	p.Queue(func(b []byte) []byte {
+		p.queue.clears = true
+		return entry(b)
+	})
+}
+
 // Queued returns how many bytes of messages wait for the connection.
 func (p *Peer) Queued() int {
 	p.queue.mu.Lock()

@@ -14,9 +14,9 @@ const (
 	Served Access = 1 << iota
 	// Backing: it may answer as the slot's backup, while its lease runs.
 	Backing
-	// Holding: a write is under way, and its key may be held back. See protocol.Slot.HoldsBack for an owner,
-	// and Holding for a backup.
-	Holding
+	// Writing: a write is under way, and its key may be held back. See protocol.Slot.HoldsBack for an owner,
+	// and Withholds for a backup.
+	Writing
 	// The higher bits count the changes of Served and Backing.
 	oneChange
 )
@@ -26,13 +26,13 @@ func (s *Slots) Access(num int) Access { return Access(s.access[num].Load()) }
 
 // Unchanged reports whether a slot was Served or Backing all the while since Access has returned before.
 func (s *Slots) Unchanged(num int, before Access) bool {
-	return (s.Access(num)^before)&^Holding == 0
+	return (s.Access(num)^before)&^Writing == 0
 }
 
 // Serving returns a number that is odd while the slot is served here. It changes whenever
 // that begins or ends. So a reader that finds the same odd number before and after it has
 // looked into the store knows that the slot was served all the while.
-func (s *Slots) Serving(num int) uint32 { return uint32(s.Access(num) &^ Holding) }
+func (s *Slots) Serving(num int) uint32 { return uint32(s.Access(num) &^ Writing) }
 
 // setAccess publishes a slot's state. The part's lock is held.
 func (s *Slots) setAccess(num int, state Access) {
@@ -52,18 +52,18 @@ func (s *Slots) setAccess(num int, state Access) {
 	}
 }
 
-// onHolding is called by the protocol before a backup stores a write that it holds back.
-func (s *Slots) onHolding(num int) { s.access[num].Or(uint32(Holding)) }
+// onWithholding is called by the protocol before a backup stores a write that it holds back.
+func (s *Slots) onWithholding(num int) { s.access[num].Or(uint32(Writing)) }
 
 // accessTo returns the state of a slot after an event. The messages of that event have not left yet.
 func accessTo(slot *protocol.Slot) Access {
 	switch {
 	case slot.Active() && slot.Replicating():
-		return Served | Holding
+		return Served | Writing
 	case slot.Active():
 		return Served
 	case slot.Readable() && slot.Pending():
-		return Backing | Holding
+		return Backing | Writing
 	case slot.Readable():
 		return Backing
 	}

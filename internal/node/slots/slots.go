@@ -37,7 +37,7 @@ import (
 // Config is what the slots need of the node around them. All functions may be called
 // from any goroutine.
 type Config struct {
-	// Protocol is for the state machines. New sets its fields Serving, Holding, Emptied and Lacks.
+	// Protocol is for the state machines. New sets its fields Serving, Withholding, Emptied and Lacks.
 	Protocol *protocol.Shared
 	// Now is the time since the node's start.
 	Now func() time.Duration
@@ -82,7 +82,7 @@ func New(cfg Config) *Slots {
 	s := &Slots{cfg: cfg}
 	s.outcomes.New = func() any { return new(Outcome) }
 	cfg.Protocol.Serving = s.onServing
-	cfg.Protocol.Holding = s.onHolding
+	cfg.Protocol.Withholding = s.onWithholding
 	cfg.Protocol.Lacks = func(entries uint32) { s.lacked.Add(uint64(entries)) }
 	cfg.Protocol.Emptied = func() { s.emptied.Add(1) }
 	for i := range s.parts {

@@ -1,0 +1,136 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// These tests are about messages between an owner and its backups that are late or lost.
+
+// smallBackup leaves node 2 little memory.
+func smallBackup(c *cluster.Config) {
+	c.MaxValue = 16 << 10
+	if c.Name == "n3" {
+		c.Memory = 1 << 20
+	}
+}
+
+// reconnect ends the connections between nodes 1 and 2, and makes their link fast again.
+func (h *hang) reconnect() {
+	h.Net.ResetStreams(h.nodes[1].Host.Name(), h.nodes[2].Host.Name())
+	h.delay(1, 2, time.Millisecond)
+	h.delay(2, 1, time.Millisecond)
+}
+
+// loseValidate sets a key of node 1, and its backup, node 2, gets no Validate.
+func (h *hang) loseValidate(key, value string) {
+	h.delay(1, 2, 100*time.Millisecond)
+	h.set(key, value)
+	time.Sleep(time.Millisecond)
+	h.reconnect()
+}
+
+// loseSet begins a Set at node 2 that never reaches its owner, node 1.
+func (h *hang) loseSet(key, value string) {
+	h.delay(2, 1, 20*time.Millisecond)
+	time.AfterFunc(5*time.Millisecond, h.reconnect)
+	if err := h.caches[2].Set(context.Background(), key, value); !errors.Is(err, cluster.ErrUnavailable) {
+		h.T.Fatalf("the Set returns %v", err)
+	}
+}
+
+func (h *hang) expectSource(node int, key, want string) {
+	h.T.Helper()
+	if got := h.from(node, key); !strings.HasPrefix(got, want) {
+		h.Errorf("node %d reads %s, want %s", node, got, want)
+	}
+}
+
+func TestSimBackupLosesTheValidate(t *testing.T) {
+	withBackups(t, nil, func(h *hang, _ int) {
+		key := h.heldBy(1, 2, 1)[0]
+		h.loseValidate(key, "v")
+		h.expectSource(2, key, "v from peer")
+		time.Sleep(2 * time.Second)
+		h.expectSource(2, key, "v from backup")
+	})
+}
+
+func TestSimBackupLosesItsOwnWrite(t *testing.T) {
+	withBackups(t, nil, func(h *hang, _ int) {
+		key := h.heldBy(1, 2, 1)[0]
+		h.set(key, "old")
+		time.Sleep(10 * time.Millisecond)
+		h.loseSet(key, "lost")
+		h.expectSource(2, key, "old from peer")
+		time.Sleep(2 * time.Second)
+		h.expectSource(2, key, "old from backup")
+	})
+}
+
+// A sync would cost a full backup its copy of the slot, because what it fetches does not fit.
+func TestSimFullBackupLosesTheValidate(t *testing.T) {
+	simulateHang(t, smallBackup, func(h *hang) {
+		fill, value := h.heldBy(1, 2, 200), strings.Repeat("v", 10<<10)
+		hasher := ring.NewHasher("sessions")
+		var newest []string
+		for i := 0; len(newest) < 10; i++ {
+			if key := fmt.Sprint("same", i); ring.SlotOf(hasher.Hash(key)) == ring.SlotOf(hasher.Hash(fill[0])) {
+				newest = append(newest, key)
+			}
+		}
+		for _, key := range append(fill, newest...) {
+			h.set(key, value)
+		}
+		h.loseValidate(newest[0], value)
+		time.Sleep(3 * time.Second)
+		for _, key := range newest {
+			if h.nodes[2].Where("sessions", key).Held == nil {
+				h.Errorf("the backup has lost %s", key)
+			}
+		}
+	})
+}
+
+// The backup's clock is ahead, so the Delete gets a lower version than the lost Set has as an offer.
+func TestSimLostSetUndoesNoDelete(t *testing.T) {
+	ahead := func(c *cluster.Config) {
+		if wall := harness.Env(c).Wall; c.Name == "n3" {
+			harness.Env(c).Wall = func() time.Time { return wall().Add(500 * time.Millisecond) }
+		}
+	}
+	withBackups(t, ahead, func(h *hang, _ int) {
+		key := h.heldBy(1, 2, 1)[0]
+		h.loseSet(key, "lost")
+		if err := h.caches[2].Delete(context.Background(), key); err != nil {
+			h.T.Fatal(err)
+		}
+		h.Crash(true, h.nodes[1])
+		time.Sleep(8 * time.Second)
+		h.expect([]*cluster.Cache[string]{h.caches[0], h.caches[2]}, key, "")
+	})
+}
+
+// The old expiry passes while the Touch is on its way to a backup.
+func TestSimTouchedKeyIsNeverMissing(t *testing.T) {
+	withBackups(t, nil, func(h *hang, _ int) {
+		key := h.heldBy(1, 2, 1)[0]
+		h.set(key, "v", cluster.TTL(time.Second))
+		time.Sleep(900 * time.Millisecond)
+		h.delay(1, 2, 300*time.Millisecond)
+		h.must("a Touch", func(ctx context.Context) error { return h.caches[1].Touch(ctx, key, time.Hour) })
+		time.Sleep(150 * time.Millisecond)
+		for i := range h.caches {
+			h.calls.Go(func() { h.expect(h.caches[i:i+1], key, "v") })
+		}
+		h.calls.Wait()
+	})
+}
