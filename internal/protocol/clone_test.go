@@ -98,7 +98,7 @@ var known = map[string]string{
 	"Slot":          "table owner backups num epoch backup active drained readable validates take sync term writes origin merged ancestors freed known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo endedOffers keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
-	"write":         "call revokeNonce load result repairs value joined offeredBy answered entry replicateNonce wait revoking resend cost",
+	"write":         "call revokeNonce load result repairs value joined buried offeredBy answered entry replicateNonce wait revoking resend cost",
 	"waitFor":       "member until",
 	"joined":        "call op value",
 	"pending":       "marks offers reads asked",

@@ -1,9 +1,14 @@
 package protocol
 
-import "slices"
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+)
 
 // Plain writes that wait for the same key become one. All of them are in flight at the same time, so each
-// may count as overwritten at once by the next. Only a Delete stands for other Deletes, so the tombstone is never left out.
+// may count as overwritten at once by the next. A Delete among them still leaves its tombstone, under the last value.
 
 // plain reports whether a write is a Set or a Delete that the owner never refuses, and whose answer says no more than that.
 func (c *WriteCall) plain() bool {
@@ -12,12 +17,30 @@ func (c *WriteCall) plain() bool {
 
 func (w *write) plain() bool { return !w.load && !w.result && !w.answered && w.call.plain() }
 
-// combine lets a write that takes its version stand for the plain ones behind it. The last of them is stored.
-func (s *Slot) combine(k *key, w *write) {
-	if !w.plain() {
-		return
+// burial is the tombstone of a Delete that a later Set has overwritten at once. The zero burial is none.
+type burial struct {
+	version uint64
+	expires time.Duration
+}
+
+// combinable returns how many writes of the key's queue can become one with the write before them. buries says
+// that the last is a Set, and that one of the others is a Delete.
+func (k *key) combinable() (count int, buries bool) {
+	if !k.write.plain() {
+		return 0, false
 	}
-	count := combinable(w, k.queue)
+	last, deleted := k.write, false
+	for count < len(k.queue) && k.queue[count].plain() {
+		deleted = deleted || last.call.Op == OpDelete
+		last = k.queue[count]
+		count++
+	}
+	return count, deleted && last.call.Op == OpSet
+}
+
+// combine lets the key's write stand for so many behind it. It takes on the call of the last.
+func (s *Slot) combine(k *key, count int) {
+	w := k.write
 	for _, next := range k.queue[:count] {
 		w.joined = append(w.joined, joined{call: w.call.Call, op: w.call.Op})
 		deadline := max(w.call.Deadline, next.call.Deadline)
@@ -29,17 +52,18 @@ func (s *Slot) combine(k *key, w *write) {
 	k.queue = slices.Delete(k.queue, 0, count)
 }
 
-// combinable returns how many writes of a queue can become one with the write before them.
-func combinable(first *write, queue []*write) (count int) {
-	deleted := first.call.Op == OpDelete
-	for i, w := range queue {
-		if !w.plain() {
-			break
-		}
-		deleted = deleted || w.call.Op == OpDelete
-		if !deleted || w.call.Op == OpDelete {
-			count = i + 1
-		}
+// tombstone returns the entry of the Delete that a write has buried.
+func (w *write) tombstone() cache.Entry {
+	return cache.Entry{
+		Kind: cache.Owned, Tombstone: true, RaisesFloor: true,
+		Version: w.buried.version, Generation: w.entry.Generation, Expires: w.buried.expires,
 	}
-	return count
+}
+
+// store puts a write into this node's copy, and reports whether it is there now.
+func (s *Slot) store(w *write) bool {
+	if w.buried.version != 0 {
+		s.put(w.call.Ref, w.tombstone())
+	}
+	return s.put(w.call.Ref, w.entry)
 }

@@ -270,6 +270,7 @@ func (e *encoder) write(w *write) {
 		e.bit(len(w.entry.Tags) > 0)
 		e.joined(w.joined)
 		e.num(uint64(w.offeredBy))
+		e.num(w.buried.version)
 	}
 	e.members = e.members[:0]
 	for _, x := range w.wait {

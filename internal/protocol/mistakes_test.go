@@ -145,6 +145,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"misses-by-old-tombstone", "two backups, evictions, backups read"},
 	{"misses-after-short-sync", "a new backup has no room for what it has fetched, backups read"},
 	{"set-swallows-delete", "two backups, sets and a delete, backups read"},
+	{"backup-lacks-tombstone", "two backups, sets and a delete, backups read"},
 	{"combines-any-write", "two backups, adds, backups read"},
 	{"offer-holds-nothing", "two backups write, backups read and offer"},
 	{"offer-ends-with-owner", "two sets, crash of the owner, backups read and offer"},

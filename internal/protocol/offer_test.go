@@ -58,9 +58,12 @@ func (r *runner) writeBothWays(n *node, c WriteCall) {
 	n.differs = !answered || len(r.out.Messages) > 0 || !slices.Equal(one.b, other.b)
 }
 
-// lacksTombstone reports whether the owner knows of no deletion, although one was confirmed and nothing evicted.
-func (r *runner) lacksTombstone(w *world, owner *node) bool {
-	return r.sc.buries && w.evict == r.sc.evict && r.hasAcked(w, 'd') && owner.clone().mem.Deletions(ref, nil, 0).Known == 0
+// lacksTombstone reports whether a holder knows of no deletion, although one was confirmed and nothing evicted.
+func (r *runner) lacksTombstone(w *world) bool {
+	lacks := func(n *node) bool {
+		return n.alive && n.slot.Holds() && n.clone().mem.Deletions(ref, nil, 0).Known == 0
+	}
+	return r.sc.buries && w.evict == r.sc.evict && r.hasAcked(w, 'd') && slices.ContainsFunc(w.nodes[:], lacks)
 }
 
 func (r *runner) hasAcked(w *world, kind byte) bool {

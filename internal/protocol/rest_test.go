@@ -131,7 +131,7 @@ func (r *runner) atRest(w *world, owner *node) string {
 	if r.losesSpared(w, owner) {
 		return lost
 	}
-	if r.lacksTombstone(w, owner) {
+	if r.lacksTombstone(w) {
 		return unburied
 	}
 	if !w.lostOne && w.holdsBack() {

@@ -21,7 +21,7 @@ func (s *Slot) Save(list []cache.Item) (Saved, []cache.Item) {
 	s.storeOffers(false)
 	for k := range s.keys.all {
 		if w := k.write; w != nil && w.versioned() && !w.load {
-			s.put(k.ref, w.entry)
+			s.store(w)
 		}
 	}
 	if s.term.held() {

@@ -11,16 +11,23 @@ import (
 func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 	sh, c := s.shared, &w.call
 	old, _ := sh.Memory.Peek(c.Ref, cache.Owned)
-	version, ok := sh.Clock.Next(s.newest(&old))
-	if !ok {
-		return false
-	}
-	if w.repairs && !s.mayHaveLost(k.ref) && old.Version != 0 {
+	if w.repairs && old.Version != 0 && !s.hidesValue(&old) {
 		w.load, w.result, w.entry = false, true, old
 		return true
 	}
-	s.combine(k, w) // from here on c is the last of the combined calls
-	if s.accepts(c.Offer, &old, version) {
+	count, buries := k.combinable()
+	version, ok := sh.Clock.Next(s.newest(&old))
+	if ok && buries {
+		old = s.entryOf(&WriteCall{Op: OpDelete}, &old, version, 0, now)
+		version, ok = sh.Clock.Next(version)
+	}
+	if !ok {
+		return false
+	}
+	s.combine(k, count) // from here on c is the last of the combined calls
+	if buries {
+		w.buried = burial{old.Version, old.Expires}
+	} else if s.accepts(c.Offer, &old, version) {
 		w.offeredBy = c.Offer.From
 	}
 	generation := sh.Generations.Of(c.Ref.Cache).Count
