@@ -5,13 +5,16 @@ package cache
 //
 // A store that has to evict all the same is full. It would then decode even its hottest values at each
 // read. So from then on, hot forms keep a share of the budget against the kinds of records that the store
-// evicts anyway. That ends when entries leave room again.
+// evicts anyway. That ends when entries leave room again. It also ends from time to time, because the
+// share itself may be all that keeps the store evicting. A store that is still too small is soon full again.
 
 const (
 	// decodedShare is the part of the budget, 1/8, that decoded forms keep in a full store.
 	decodedShare = 8
 	// roomyShare is the part of the budget, 1/16, that entries must leave for a store to be full no longer.
 	roomyShare = 16
+	// fullTicks is for how many ticks of the sweeper a store counts as full, at most.
+	fullTicks = 60
 )
 
 // isFull reports whether the store has had to evict, and has not had room since.
@@ -32,7 +35,7 @@ func (s *Store) noteEviction(kind Kind) {
 // noteRoom is called at each tick of the sweeper. It notices that a store is no longer full.
 func (s *Store) noteRoom() {
 	beyondShare := max(s.allFormBytes()-s.budget/decodedShare, 0)
-	if s.free.Load()+beyondShare >= s.budget/roomyShare {
+	if s.free.Load()+beyondShare >= s.budget/roomyShare || s.ticks.Load()%fullTicks == fullTicks-1 {
 		s.evicting.Store(0)
 	}
 }

@@ -134,3 +134,39 @@ func TestColdFormsLeaveAFullStore(t *testing.T) {
 		t.Errorf("the forms take %d bytes, want %d", got, coldForms)
 	}
 }
+
+// The entries would fit, but not beside the share that forms have had since one burst.
+func TestFormsDoNotKeepAStoreFull(t *testing.T) {
+	s, _ := open(t, Config{})
+	s.Close() // the test is the sweeper
+	live := allRoom * 92 / 100
+	tick := func() {
+		for i := range live {
+			if !has(s, numbered(1, i), Owned) {
+				putLarge(t, s, Owned, i, i+1)
+			}
+		}
+		for i := range 32 {
+			if !hasForm(s, numbered(1, i)) {
+				decode(s, numbered(1, i), formSize)
+			}
+		}
+		s.noteRoom()
+		s.cool()
+	}
+	putLarge(t, s, Owned, live, live+allRoom+1)
+	for i := range allRoom + 1 {
+		s.Drop(numbered(1, live+i), AllKinds)
+	}
+	if tick(); !s.isFull() {
+		t.Fatal("the burst has not filled the store")
+	}
+	for range fullTicks {
+		tick()
+	}
+	before := s.Stats().Owned.Evictions
+	tick()
+	if evicted := s.Stats().Owned.Evictions - before; s.isFull() || evicted > 0 {
+		t.Errorf("the store is full: %v, and has evicted %d entries in the last tick", s.isFull(), evicted)
+	}
+}

@@ -66,7 +66,7 @@ func traffic(parts *node.Parts) Traffic {
 		}
 	}
 	for _, ns := range parts.Caches.All() {
-		t.Waiting += ns.Waiting.Calls() + ns.Lasting.Calls()
+		t.Waiting += ns.Waiting.Calls() + ns.Lasting.Calls() + ns.Patient.Calls()
 	}
 	return t
 }

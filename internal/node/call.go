@@ -49,10 +49,13 @@ func (o *op) ref() cache.Ref {
 
 // waiting returns the count that the call is part of while it waits.
 func (o *op) waiting() *registry.Waiting {
-	if o.writeTimeout > 0 {
-		return &o.namespace.Lasting
+	switch {
+	case o.writeTimeout == 0:
+		return o.namespace.Waiting
+	case o.kind == codec.KindGet:
+		return &o.namespace.Patient
 	}
-	return o.namespace.Waiting
+	return &o.namespace.Lasting
 }
 
 // sendToOwner brings a call to its key's owner, and returns the member that has answered.

@@ -14,8 +14,8 @@ func (c *Cache[V]) LetReadsWait() { c.readTimeout = c.o.WriteTimeout }
 
 // readWithin is read for a call that may take that long, if that is more than RequestTimeout.
 //
-// It begins like any read. Only once that has timed out does it count among the calls that outlast a member
-// that hangs. So writes that wait leave room for reads, and so do reads that wait.
+// It begins like any read. Only once that has timed out does it count among the reads that outlast a member
+// that hangs. These have their own limit, and so leave room for other reads and for writes.
 func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Duration) error {
 	err := n.read(ctx, o, f)
 	if err == nil || timeout <= n.cfg.RequestTimeout {

@@ -28,7 +28,8 @@ type Namespace struct {
 	// The rest is about the calls of this node's application.
 	Counts    Counts
 	Waiting   *Waiting
-	Lasting   Waiting      // calls that outlast a member that hangs, which would leave no room for other reads
+	Lasting   Waiting      // writes with a WriteTimeout, which would leave no room for reads while a member hangs
+	Patient   Waiting      // reads that wait as long, which would leave no room for those writes
 	Turns     tasks.Shared // requests for the turn to load a key
 	Alone     tasks.Shared // loaders without a turn
 	Refreshes atomic.Int64 // how many values this node refreshes

@@ -22,7 +22,6 @@ type part struct {
 	mu    sync.Mutex // guards slots, calls and due, and writes to the rest
 	calls calls
 	due   [partSlots]time.Duration // when the next timer of each slot is due, or never
-	next  atomic.Int64             // the earliest of these, or before
 	holds atomic.Uint64            // slots of which there is a copy here
 	lost  atomic.Uint64            // slots that are being handed over
 	safe  atomic.Uint64            // slots that are served here, and complete at all backups
@@ -80,8 +79,8 @@ func (s *Slots) update(p *part, num int) {
 		due = slot.Due()
 	}
 	p.due[num/partCount] = due
-	if int64(due) < p.next.Load() {
-		p.next.Store(int64(due))
+	if next := &s.next[num%partCount]; int64(due) < next.Load() {
+		next.Store(int64(due))
 		s.cfg.WakeBy(due)
 	}
 	set(&p.holds, bit, slot.Holds())

@@ -66,6 +66,9 @@ type Slots struct {
 	parts    [partCount]part
 	clears   clears
 	outcomes sync.Pool // of *Outcome
+	// next has the earliest due time of each part, or a time before that. It is written under the part's lock.
+	// Every tick reads all of them, so they lie together.
+	next [partCount]atomic.Int64
 	// access has each slot's Access. It is written under the lock of the slot's part.
 	access  [cache.Slots]atomic.Uint32
 	safe    atomic.Int64  // see SafeCount

@@ -11,9 +11,8 @@ const never = time.Duration(math.MaxInt64)
 
 // Tick runs the timers that are due, and asks to be called for the next ones.
 func (s *Slots) Tick(now time.Duration) {
-	for i := range s.parts {
-		p := &s.parts[i]
-		if int64(now) >= p.next.Load() {
+	for i := range s.next {
+		if int64(now) >= s.next[i].Load() {
 			s.tickPart(i)
 		}
 	}
@@ -28,8 +27,8 @@ func (s *Slots) Tick(now time.Duration) {
 // Due returns when the next timer of a slot is due, or a time before that.
 func (s *Slots) Due() time.Duration {
 	due := never
-	for i := range s.parts {
-		due = min(due, time.Duration(s.parts[i].next.Load()))
+	for i := range s.next {
+		due = min(due, time.Duration(s.next[i].Load()))
 	}
 	return due
 }
@@ -45,7 +44,7 @@ func (s *Slots) tickPart(i int) {
 			}
 			next = min(next, p.due[j])
 		}
-		p.next.Store(int64(next))
+		s.next[i].Store(int64(next))
 	})
 }
 
