@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -53,7 +54,7 @@ func TestWrongMessagesDoNoLastingHarm(t *testing.T) {
 
 func tellLies(t *harness.Bubble, lie func(*protocol.Message, uint64)) {
 	change := func(c *cluster.Config) { c.RequestTimeout = time.Second }
-	l := &liar{lie: lie, rng: rand.New(rand.NewPCG(1, 2))}
+	l := &liar{lie: lie, rng: rand.New(rand.NewPCG(1, 2)), told: make(map[protocol.Member]int)}
 	nodes := harness.StartNodes(t, 2, change)
 	t.Wrap = func(c net.Conn) net.Conn { return &lyingConn{Conn: c, liar: l} }
 	nodes = append(nodes, harness.StartNode(t, "liar", nodes, change))
@@ -79,6 +80,11 @@ func tellLies(t *harness.Bubble, lie func(*protocol.Message, uint64)) {
 		_ = other.Close()
 		time.Sleep(3 * time.Second)
 	}
+	for _, n := range nodes[:2] {
+		if l.toldTo(n) == 0 {
+			t.Errorf("%s was told no lie", n.Name())
+		}
+	}
 	if err := nodes[2].Close(); err != nil {
 		t.Error(err)
 	}
@@ -101,7 +107,14 @@ type liar struct {
 
 	mu   sync.Mutex // guards what follows
 	rng  *rand.Rand
-	node *cluster.Node // nil: it tells the truth still
+	node *cluster.Node           // nil: it tells the truth still
+	told map[protocol.Member]int // how many messages to each member it has changed
+}
+
+func (l *liar) toldTo(n *cluster.Node) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.told[node.Of(n).Inside().ID]
 }
 
 func (l *liar) begin(n *cluster.Node) {
@@ -114,6 +127,18 @@ type lyingConn struct {
 	net.Conn
 	*liar
 	rest []byte // a frame of which not all was written yet
+	head []byte // the first bytes that were read; complete before the first frame is written
+}
+
+// helloAt is where the hello begins in an opening.
+const helloAt = 19
+
+func (c *lyingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if missing := helloAt + 8 - len(c.head); missing > 0 {
+		c.head = append(c.head, b[:min(n, missing)]...)
+	}
+	return n, err
 }
 
 func (c *lyingConn) Write(b []byte) (int, error) {
@@ -125,7 +150,7 @@ func (c *lyingConn) Write(b []byte) (int, error) {
 			if size > len(c.rest) {
 				break
 			}
-			out = append(out, c.change(c.rest[:size])...)
+			out = append(out, c.change(c.rest[:size], peers.SenderOf(c.head[helloAt:]))...)
 			c.rest = c.rest[size:]
 		}
 	}
@@ -136,7 +161,7 @@ func (c *lyingConn) Write(b []byte) (int, error) {
 }
 
 // change lies in some of the messages that are in a frame.
-func (l *liar) change(frame []byte) []byte {
+func (l *liar) change(frame []byte, to protocol.Member) []byte {
 	const head = 10 // length, number, type, kind
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,6 +174,7 @@ func (l *liar) change(frame []byte) []byte {
 		m, known, err := codec.DecodeMessage(b[4:size], node.Of(l.node).Inside().Caches)
 		if err == nil && known && l.rng.IntN(4) == 0 {
 			l.lie(&m, l.number())
+			l.told[to]++
 			out = codec.AppendMessage(out, &m, node.Of(l.node).Inside().Caches)
 		} else {
 			out = append(out, b[:size]...)

@@ -33,20 +33,6 @@ const (
 	onlyKeepAlives                  // keep-alives are answered, and nothing else
 )
 
-// stuckListener is the listener of a member that a test can make stuck.
-type stuckListener struct {
-	net.Listener
-	how *atomic.Int32
-}
-
-func (l stuckListener) Accept() (net.Conn, error) {
-	c, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
-	}
-	return &stuckConn{Conn: c, how: l.how}, nil
-}
-
 // stuckConn gives its reader whole frames, and only those that a stuck member still reads.
 type stuckConn struct {
 	net.Conn
@@ -166,11 +152,7 @@ func TestSimUnresponsiveMember(t *testing.T) {
 						first := s.Join("n1")
 						h, p := s.Host(), atomic.Int32{}
 						stuck := s.StartOn(h, "n2", s.Addrs(), func(c *cluster.Config) {
-							listen := harness.Env(c).Listen
-							harness.Env(c).Listen = func(ctx context.Context, network, addr string) (net.Listener, error) {
-								ln, err := listen(ctx, network, addr)
-								return stuckListener{ln, &p}, err
-							}
+							harness.WrapConns(c, func(nc net.Conn) net.Conn { return &stuckConn{Conn: nc, how: &p} })
 						})
 						s.Use(stuck)
 						harness.WaitActive(t, stuck.Node)

@@ -109,7 +109,7 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err = c.room(size)
+	err = c.room(ownFrames, size)
 	if err == nil && c.calls.count >= maxCalls {
 		err = fmt.Errorf("%w: %d calls are under way", ErrOverloaded, c.calls.count)
 	}
@@ -123,7 +123,7 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller
 	c.expect(min(k.over, k.slowAt), k.began)
 	c.used = true
 	c.out = appendRequest(c.out, k.id, kind, timeout, body)
-	return k, c.appended(size), nil
+	return k, c.appended(ownFrames, size), nil
 }
 
 func notAnswered(why error) error { return fmt.Errorf("wire: call not answered: %w", why) }

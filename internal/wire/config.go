@@ -21,8 +21,8 @@ const (
 	// before the connection ends with ErrSilent. It may take a quarter longer to notice.
 	MaxSilence = 2 * time.Second
 
-	// maxQueue is how many bytes may wait to be written on one connection. A single frame may
-	// be longer. The queue uses at most twice as much memory.
+	// maxQueue is how many bytes of each sort may wait to be written on one connection, see queue.go.
+	// A single frame may be longer. The queue uses at most twice as much memory.
 	maxQueue = 16 << 20
 	// maxCalls limits the calls in flight on one connection.
 	maxCalls = 16 << 10

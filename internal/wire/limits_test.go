@@ -47,10 +47,10 @@ func TestQueueIsBounded(t *testing.T) {
 		if err := c.Send(1, make([]byte, maxQueue+1)); err != nil { // a single frame may always wait
 			t.Fatal(err)
 		}
-		wantErr(t, c.Send(1, nil), ErrOverloaded, ErrNotSent)
-		_, _, err = c.Call(context.Background(), 1, nil, time.Second)
+		long := make([]byte, shortFrame)
+		wantErr(t, c.Send(1, long), ErrOverloaded, ErrNotSent)
+		_, _, err = c.Call(context.Background(), 1, long, time.Second)
 		wantErr(t, err, ErrOverloaded, ErrNotSent)
-		wantErr(t, c.Reply(1, nil), ErrOverloaded)
 		if _, err := io.ReadFull(peer, make([]byte, headSize+maxQueue+1)); err != nil {
 			t.Fatal(err)
 		}
@@ -64,6 +64,45 @@ func TestQueueIsBounded(t *testing.T) {
 			t.Errorf("%d frames of 1 MiB were queued, not %d", sent-1, maxQueue>>20)
 		}
 	})
+}
+
+// Own frames and replies each have their limit, and headroom for short ones.
+func TestEachSortHasItsRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPipes()
+		got := rawAccept(t, p, opening{maxFrame: maxQueue})
+		c, err := Dial(context.Background(), "", Config{Dial: p.dial}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		peer := <-got
+		defer peer.Close()
+		send := func(body []byte) error { return c.Send(1, body) }
+		reply := func(body []byte) error { return c.Reply(1, body) }
+		for _, order := range [][]func([]byte) error{{send, reply}, {reply, send}} {
+			for _, put := range order {
+				wantRoom(t, put, 1<<20, maxQueue)
+				wantRoom(t, put, shortFrame, headroom)
+			}
+			if _, err := io.CopyN(io.Discard, peer, 2*(maxQueue+headroom)); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+		}
+	})
+}
+
+// wantRoom checks that put takes frames of a size until these have so many bytes, and then no more.
+func wantRoom(t *testing.T, put func(body []byte) error, size, room int) {
+	t.Helper()
+	body := make([]byte, size-headSize)
+	for i := range room / size {
+		if err := put(body); err != nil {
+			t.Fatalf("frame %d of %d bytes: %v", i, size, err)
+		}
+	}
+	wantErr(t, put(body), ErrOverloaded, ErrNotSent)
 }
 
 func TestCallsAreBounded(t *testing.T) {

@@ -82,11 +82,12 @@ func (s *Peers) onOffer(c *wire.Conn) {
 // returns when neither is left, or ctx has ended. The caller closes own.
 func (p *Peer) useDirect(ctx context.Context, own *wire.Conn) {
 	cfg := &p.peers.cfg
-	if !cfg.Client && cfg.ID < p.ID && codec.HasSharing.In(own.PeerVersion()) {
+	shares := codec.HasSharing.In(own.PeerVersion())
+	if !cfg.Client && cfg.ID < p.ID && shares {
 		_ = own.Send(codec.KindShare, nil) // the queue is empty, so this fails only if own has ended
 	}
 	for {
-		if shared := p.peers.offers.latest(p); shared != nil {
+		if shared := p.peers.offers.latest(p); shared != nil && shares {
 			p.useShared(ctx, shared, own)
 		} else if !hasEnded(own) {
 			p.adopt(own)
@@ -105,7 +106,8 @@ func (p *Peer) useDirect(ctx context.Context, own *wire.Conn) {
 func (p *Peer) useShared(ctx context.Context, shared, own *wire.Conn) {
 	if p.conn.Load() == own {
 		// The reply says that the peer has handled all messages on own, so later ones do not overtake them.
-		// Without a reply own is broken, and the protocol copes as with any new connection.
+		// Without a reply in time they may, as after any new connection, and the protocol copes with that.
+		// Closing own would not prevent it, because the peer still handles what it has received.
 		_, _, _ = own.Call(ctx, codec.KindShare, nil, wire.MaxSilence)
 	}
 	using, stop := context.WithCancel(ctx)

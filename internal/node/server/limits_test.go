@@ -1,10 +1,14 @@
 package server
 
 import (
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/wire"
@@ -38,7 +42,7 @@ func TestSlowRequestsAreBounded(t *testing.T) {
 		frame, finish := []byte("first"), make(chan struct{})
 		room := maxSlowBytes / (besideBody + len(frame))
 		for range room {
-			s.inBackground(frame, func(body []byte) {
+			s.inBackground(frame, func(body []byte, _ bool) {
 				if <-finish; string(body) != "first" {
 					t.Errorf("the body is %q after its frame was used again", body)
 				}
@@ -46,7 +50,7 @@ func TestSlowRequestsAreBounded(t *testing.T) {
 		}
 		copy(frame, "later")
 		inReader := false
-		s.inBackground(frame, func([]byte) {
+		s.inBackground(frame, func([]byte, bool) {
 			time.Sleep(time.Second)
 			inReader = true
 		})
@@ -59,4 +63,31 @@ func TestSlowRequestsAreBounded(t *testing.T) {
 			t.Errorf("%d bytes are counted after the last answer", left)
 		}
 	})
+}
+
+// The replies that a copy waits for may come on the same connection, so its reader must not wait for them.
+func TestCopyAwaitsTagsOnlyInTheBackground(t *testing.T) {
+	for taken, waits := range map[int64]bool{0: true, maxSlowBytes: false} {
+		synctest.Test(t, func(t *testing.T) {
+			store, err := cache.New(cache.Config{Budget: 64 << 20})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer store.Close()
+			for tag := range uint64(1000) {
+				store.InvalidateTag(tag+1, 1)
+			}
+			others := peers.New(peers.Config{Store: store, Log: slog.New(slog.DiscardHandler)})
+			others.Set([]roster.Contact{{ID: 2}}) // it never gets the tags
+			s := New(Config{Tasks: tasks.New(), Peers: others})
+			defer s.Tasks.Stop()
+			s.slowBytes.Store(taken)
+			begin := time.Now()
+			s.onCopy(2, nil, wire.Request{Timeout: time.Second})
+			s.Tasks.Wait()
+			if took := time.Since(begin); took > 0 != waits {
+				t.Errorf("with %d bytes of slow requests a copy has waited for %v", taken, took)
+			}
+		})
+	}
 }

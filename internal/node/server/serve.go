@@ -124,16 +124,19 @@ const (
 
 // serveSlow answers a slow request with what f returns.
 func (s *Server) serveSlow(from protocol.Member, c *wire.Conn, r wire.Request, f func(protocol.Member, []byte) ([]byte, error)) {
-	s.inBackground(r.Body, func(body []byte) {
+	s.inBackground(r.Body, func(body []byte, _ bool) {
 		reply, err := f(from, body)
 		s.finish(from, c, r.ID, reply, err)
 	})
 }
 
 // onCopy is like serveSlow, but reuses the buffers of its answers: all entries pass through them.
+//
+// On the reader it does not wait for the tags, because their replies may need that reader. The member
+// then gets them later, but still before any Grant or Sync.
 func (s *Server) onCopy(from protocol.Member, c *wire.Conn, r wire.Request) {
-	s.inBackground(r.Body, func(body []byte) {
-		if p := s.Peers.Get(from); p != nil {
+	s.inBackground(r.Body, func(body []byte, onReader bool) {
+		if p := s.Peers.Get(from); p != nil && !onReader {
 			ctx, cancel := context.WithTimeout(s.Tasks.Context(), min(r.Timeout/2, maxWait))
 			p.AwaitTags(ctx)
 			cancel()
@@ -147,18 +150,19 @@ func (s *Server) onCopy(from protocol.Member, c *wire.Conn, r wire.Request) {
 }
 
 // inBackground answers a request in a goroutine, so that the frames after it need not
-// wait. If there are too many of these, they do wait.
-func (s *Server) inBackground(body []byte, answer func(body []byte)) {
+// wait. If there are too many of these, they do wait: answer then runs on the connection's
+// reader, and must not wait for a reply of that member.
+func (s *Server) inBackground(body []byte, answer func(body []byte, onReader bool)) {
 	size := int64(len(body) + besideBody)
 	if s.slowBytes.Add(size) > maxSlowBytes {
 		s.slowBytes.Add(-size)
-		answer(body)
+		answer(body, true)
 		return
 	}
 	kept := bytes.Clone(body)
 	started := s.Tasks.Go(func(context.Context) { // ends with the answer
 		defer s.slowBytes.Add(-size)
-		answer(kept)
+		answer(kept, false)
 	})
 	if !started {
 		s.slowBytes.Add(-size)

@@ -192,7 +192,7 @@ func OpenAll(t testing.TB, nodes []*cluster.Node, name string) []*cluster.Cache[
 type Bubble struct {
 	*testing.T
 	Host  *sim.Host
-	Wrap  func(net.Conn) net.Conn // what nodes dial, if not nil
+	Wrap  func(net.Conn) net.Conn // for what nodes dial and accept, if not nil
 	mu    sync.Mutex              // guards Procs while nodes start together
 	Procs map[string]*sim.Process // by the names of the nodes; the latest of each
 }
@@ -213,14 +213,8 @@ func (b *Bubble) settle(cfg *cluster.Config) {
 	b.Procs[cfg.Name] = p
 	b.mu.Unlock()
 	Env(cfg).Listen, Env(cfg).Dial = p.Listen, p.Dial
-	if wrap := b.Wrap; wrap != nil {
-		Env(cfg).Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
-			c, err := p.Dial(ctx, network, addr)
-			if err != nil {
-				return nil, err
-			}
-			return wrap(c), nil
-		}
+	if b.Wrap != nil {
+		WrapConns(cfg, b.Wrap)
 	}
 	Env(cfg).Transport = transport(p)
 }

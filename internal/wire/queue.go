@@ -1,0 +1,55 @@
+package wire
+
+import "fmt"
+
+// A connection that both sides use carries this side's own frames, and its replies to the other side. They leave
+// in one order, but each sort has its own limit. So long requests take no room from replies, nor the other way round.
+// Short frames may go beyond the limit, so that long ones of the same sort do not crowd them out.
+
+const (
+	shortFrame = 32 << 10 // a frame up to this size may use the headroom
+	headroom   = 2 << 20  // bytes beyond maxQueue
+)
+
+// frameSort says for which limit a frame counts.
+type frameSort int
+
+const (
+	ownFrames frameSort = iota
+	replyFrames
+	frameSorts
+)
+
+func sortOf(typ byte) frameSort {
+	if typ == typeReply || typ == typeFailure || typ == typeAlive {
+		return replyFrames
+	}
+	return ownFrames
+}
+
+// waiting returns how many bytes of a sort wait or are being written. It may say too many while
+// a batch with both sorts is being written. The caller holds mu.
+func (c *Conn) waiting(sort frameSort) int {
+	restOfBatch := c.queued - len(c.out)
+	return c.inOut[sort] + min(c.inBatch[sort], restOfBatch)
+}
+
+// room returns an error if a frame cannot be queued. The limit does not apply while nothing of its
+// sort waits. The caller holds mu.
+func (c *Conn) room(sort frameSort, size int) error {
+	waiting, limit := c.waiting(sort), maxQueue
+	if size <= shortFrame {
+		limit += headroom
+	}
+	switch {
+	case c.err != nil:
+		return notSent(c.err)
+	case c.closing:
+		return notSent(ErrClosed)
+	case size-lengthSize > int(c.peer.maxFrame):
+		return tooLong(size-lengthSize, int(c.peer.maxFrame))
+	case waiting > 0 && waiting+size > limit:
+		return fmt.Errorf("%w: %d bytes wait to be written, and %d more are over the limit of %d", ErrOverloaded, waiting, size, limit)
+	}
+	return nil
+}
