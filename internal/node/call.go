@@ -107,6 +107,8 @@ func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.Writ
 		gaveUp = n.interrupted(ctx)
 	}
 	switch {
+	case errors.Is(t.err, wire.ErrBroken) && n.shut.Load(): // a member that hears the goodbye closes the connection
+		return ErrClosed
 	case gaveUp == nil, errors.Is(gaveUp, errTimeout) && errors.Is(t.err, wire.ErrOverloaded):
 		return callError(t.err, t.owner.Name)
 	case errors.Is(gaveUp, ErrClosed):

@@ -251,15 +251,18 @@ var faults = map[string]func(*site){
 	"page views while the owner hangs": func(s *site) {
 		changed, ended := s.loginAt("ada"), s.loginAt("bob")
 		s.must(s.a.logout(s.ctx, ended))
-		unknown := s.OwnedBy(s.nodes[2], cacheName, 1)[0]
+		keys := s.OwnedBy(s.nodes[2], cacheName, 2)
+		expired, unknown := keys[0], keys[1]
+		raw := harness.OpenBytes(s.T, s.nodes[0].Node, cacheName)
+		s.must(raw.Set(s.ctx, expired, []byte("{}"), cluster.TTL(time.Millisecond))) // no backup is sure of that miss
 		s.viewDuringHang(changed, func() {
 			hurried, cancel := context.WithTimeout(s.ctx, 2*time.Second)
 			defer cancel()
 			began := time.Now()
-			if _, err := s.a.begin(hurried, unknown); !errors.Is(err, cluster.ErrUnavailable) || time.Since(began) > 2*time.Second {
+			if _, err := s.a.begin(hurried, expired); !errors.Is(err, cluster.ErrUnavailable) || time.Since(began) > 2*time.Second {
 				s.t.Errorf("a request that has 2 s ends after %v: %v", time.Since(began), err)
 			}
-		}, func() { s.want("", "", ended) }, func() { s.want("", "", unknown) })
+		}, func() { s.want("", "", ended) }, func() { s.want("", "", unknown) }, func() { s.want("", "", expired) })
 	},
 	"page views while the backup hangs": func(s *site) {
 		token := s.login(s.a, "ada")

@@ -11,7 +11,8 @@ import (
 
 // extends reports whether protocol 5.2 adds to a message.
 func extends(m *protocol.Message) bool {
-	return m.NeedsClears() || m.Scope.Tag != 0 || slices.ContainsFunc(m.Content, func(it protocol.Item) bool { return it.Deletion() })
+	hasDeletion := slices.ContainsFunc(m.Content, func(it protocol.Item) bool { return it.Deletion() })
+	return m.NeedsClears() || m.Scope.Tag != 0 || hasDeletion || m.Kind == protocol.Replicated
 }
 
 // Without the fields of protocol 5.2, every doubt counts for all caches.

@@ -221,7 +221,7 @@ func reads(s *harness.Simulation, keys map[*harness.SimNode][]string) time.Durat
 			for _, key := range list {
 				for {
 					called := time.Now()
-					_, err := from.Keep.Get(context.Background(), key)
+					_, err := from.Keep.Read(context.Background(), key) // a backup would answer a Get
 					if took := time.Since(called); took > cluster.DefaultRequestTimeout {
 						s.Errorf("a call took %v", took)
 					}
