@@ -234,3 +234,24 @@ func TestNearAndStagedFitBesideTombstones(t *testing.T) {
 		}
 	}
 }
+
+func TestLastEnd(t *testing.T) {
+	s, clock := openRoomy(t)
+	found, late := sizedRef(0), sizedRef(1)
+	e := sized(Owned, 1, 5000)
+	e.Expires = 2000
+	put(t, s, found, e)
+	if end := s.LastEnd(int(found.Hash % Slots)); end != 0 {
+		t.Errorf("an entry has ended at %v", end)
+	}
+	clock.at = 3000
+	s.Peek(found, Owned)
+	if _, err := s.Put(late, e); err != nil {
+		t.Fatal(err)
+	}
+	for _, ref := range []Ref{found, late} {
+		if end := s.LastEnd(int(ref.Hash % Slots)); end != e.Expires {
+			t.Errorf("%s has ended at %v, want %v", ref.Key, end, e.Expires)
+		}
+	}
+}

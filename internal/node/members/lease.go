@@ -11,7 +11,6 @@ import (
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/wire"
 )
 
 // A node answers reads from its backup copies while it holds a lease of all members of its table. So each
@@ -98,7 +97,7 @@ func (bl *BackupLeases) askForLease(all bool) *View {
 
 // OnAskLease gives a member a backup lease if it has this node's table, and if all slots here are served
 // and backed up. Then the member's copies of them have every confirmed write.
-func (bl *BackupLeases) OnAskLease(from protocol.Member, c *wire.Conn, b []byte) {
+func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 	ask, err := codec.DecodeLease(b)
 	if err != nil {
 		bl.m.Peers.NoteMalformed(from, err)
@@ -108,18 +107,16 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, c *wire.Conn, b []byte)
 		bl.m.Store.Touch(hash)
 	}
 	given, first := bl.giveLease(from, ask.Digest)
-	if !given {
+	p := bl.m.Peers.Get(from)
+	if !given || p == nil {
 		return
 	}
 	ask.Read = nil
+	answer := func(b []byte) []byte { return codec.AppendLease(b, codec.EntryLease, ask) }
 	if first { // a clear may have ended while the member was out of the table
-		if p := bl.m.Peers.Get(from); p != nil {
-			p.QueueAfterClears(func(b []byte) []byte { return codec.AppendLease(b, codec.EntryLease, ask) })
-		}
-		return
-	}
-	if err := c.Send(codec.KindBatch, codec.AppendLease(nil, codec.EntryLease, ask)); err != nil {
-		bl.m.Log.Debug("cluster: a request for a backup lease was not answered", "from", uint64(from), "err", err)
+		p.QueueAfterClears(answer)
+	} else {
+		p.Queue(answer) // so it does not overtake those that still wait for the clears
 	}
 }
 

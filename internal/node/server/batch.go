@@ -66,7 +66,7 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 		s.Members.Pinger.OnPong(x.from, entry[1:])
 	case codec.EntryAskLease:
 		x.flush(s)
-		s.Members.BackupLeases.OnAskLease(x.from, x.conn, entry[1:])
+		s.Members.BackupLeases.OnAskLease(x.from, entry[1:])
 	case codec.EntryLease:
 		x.handle(s)
 		s.Members.BackupLeases.OnLease(x.from, entry[1:])
