@@ -1,64 +1,57 @@
 package pubsub
 
-import (
-	"sync"
-	"sync/atomic"
-	"time"
-)
+import "time"
 
-// A burst can fill a buffer before its subscriber gets a processor. So publishers give the subscriber
-// a moment to catch up. They do not wait for one that is simply slow.
-const (
-	// A burst is burstBytes within burstFor.
-	burstBytes = MaxBuffer / 8
-	burstFor   = time.Second
-	// catchUpFor is how long publishers wait until the buffer is empty.
-	catchUpFor = 100 * time.Millisecond
-	// In one period, publishers begin no further wait for a subscriber after allowance, or if it has not caught up.
-	period    = 10 * time.Second
-	allowance = 500 * time.Millisecond
-)
+// burstShare is the part of its buffer that a burst may fill before publishers wait for a subscriber.
+const burstShare = 8
 
 // buffer has what a subscriber has not read yet.
 type buffer struct {
 	ready    chan struct{}   // has room for one; closed at the end
 	canceled <-chan struct{} // of the subscription's context
-	crowded  *atomic.Int32   // counts the buffers that have a caughtUp
+	all      *backlogs       // of the node
 
-	mu       sync.Mutex // guards what follows
-	items    fifo[item]
-	bytes    int
-	since    time.Duration // when it was last empty
-	renewAt  time.Duration // the end of the period
-	spent    time.Duration // of the allowance
-	heldAt   time.Time     // when the last wait began
-	caughtUp chan struct{} // not nil while publishers wait
-	timer    *time.Timer   // ends that wait
-	over     error         // why the subscription has ended
+	brake // its lock guards what follows
+	items fifo[item]
+	bytes int   // of the messages among items
+	over  error // why the subscription has ended
+
+	// These are for a reader that passes the messages on, see feed.Feed.
+	disconnect func(error) // nil: there is no such reader, or no longer
+	sending    *parcel     // the message that it has taken last
+	held       int         // bytes that it has copied
 }
 
 // item is a message or a gap.
 type item struct {
-	Message
-	gap error
+	parcel    *parcel // nil for a gap
+	pattern   string
+	byPattern bool
+	gap       error
 }
 
-func (it *item) size() int { return overhead + len(it.Channel) + len(it.Payload) }
+func (it *item) size() int { return overhead + it.parcel.size() }
+
+func (it *item) message() Message {
+	p := it.parcel
+	return Message{Channel: p.channel, Payload: p.payload, Pattern: it.pattern, ByPattern: it.byPattern, Sharded: p.sharded}
+}
 
 // put adds a message. A buffer that is full drops all it has, so that the subscriber learns of the gap at once.
-func (q *buffer) put(m Message, now time.Duration) (overflow bool) {
-	it := item{Message: m}
+func (q *buffer) put(it item, limit int, now time.Duration) (overflow bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if overflow = q.bytes+it.size() > MaxBuffer; overflow {
-		q.items, q.bytes = fifo[item]{}, 0
-		q.push(item{gap: ErrOverflow})
+	overflow = q.bytes+it.size() > limit
+	if overflow {
+		q.overflow(bufferFull(limit))
 	}
 	if q.items.len == 0 {
 		q.since = now
 	}
+	q.all.share(it.parcel)
+	q.bytes += it.size()
 	q.push(it)
-	if q.bytes > burstBytes && q.caughtUp == nil && now < q.since+burstFor {
+	if q.bytes > limit/burstShare {
 		q.holdPublishers(now)
 	}
 	return overflow
@@ -66,7 +59,7 @@ func (q *buffer) put(m Message, now time.Duration) (overflow bool) {
 
 func (q *buffer) push(it item) {
 	q.items.push(it)
-	if q.bytes += it.size(); q.items.len == 1 {
+	if q.items.len == 1 {
 		signal(q.ready)
 	}
 }
@@ -88,14 +81,72 @@ func (q *buffer) take() (m Message, ok bool, err error) {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.sent()
 	if q.items.len == 0 {
 		return Message{}, q.over != nil, q.over
 	}
 	it := q.items.pop()
-	if q.bytes -= it.size(); q.items.len == 0 {
+	if q.items.len == 0 {
 		q.releasePublishers()
 	}
-	return it.Message, true, it.gap
+	if it.gap != nil {
+		return Message{}, true, it.gap
+	}
+	q.bytes -= it.size()
+	q.sending = it.parcel
+	if q.disconnect == nil {
+		q.sent()
+	}
+	return it.message(), true, nil
+}
+
+// sent takes the last message that was read out of the backlog.
+func (q *buffer) sent() {
+	if q.sending != nil {
+		q.all.unshare(q.sending)
+		q.sending = nil
+	}
+}
+
+// backlog returns the bytes that the subscriber keeps in memory, alone or with others.
+func (q *buffer) backlog() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.sending == nil {
+		return q.bytes + q.held
+	}
+	return q.bytes + q.held + q.sending.size()
+}
+
+// hold counts bytes that the reader has copied. After an overflow they no longer count, because they are about to go.
+func (q *buffer) hold(bytes int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.disconnect != nil {
+		q.held += bytes
+		q.all.add(bytes)
+	}
+}
+
+// overflow replaces the backlog with a gap. The caller holds mu.
+func (q *buffer) overflow(why error) {
+	if q.disconnect != nil {
+		go q.disconnect(why) // it only closes a connection
+	}
+	q.drop()
+	q.push(item{gap: why})
+}
+
+// drop frees the backlog. The caller holds mu.
+func (q *buffer) drop() {
+	for q.items.len > 0 {
+		if it := q.items.pop(); it.parcel != nil {
+			q.all.unshare(it.parcel)
+		}
+	}
+	q.sent()
+	q.all.add(-q.held)
+	q.bytes, q.held, q.disconnect = 0, 0, nil
 }
 
 // end lets err follow the last item.
@@ -107,7 +158,7 @@ func (q *buffer) end(err error, drop bool) {
 		close(q.ready)
 	}
 	if drop {
-		q.items, q.bytes = fifo[item]{}, 0
+		q.drop()
 	}
 	q.releasePublishers()
 }
@@ -116,41 +167,4 @@ func (q *buffer) why() error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.over
-}
-
-func (q *buffer) holdPublishers(now time.Duration) {
-	if now >= q.renewAt {
-		q.renewAt, q.spent = now+period, 0
-	}
-	if q.spent >= allowance {
-		return
-	}
-	wait := make(chan struct{})
-	q.heldAt = time.Now()
-	q.crowded.Add(1)
-	q.caughtUp, q.timer = wait, time.AfterFunc(catchUpFor, func() {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		if q.caughtUp == wait {
-			q.spent = allowance
-			q.releasePublishers()
-		}
-	})
-}
-
-func (q *buffer) releasePublishers() {
-	if q.caughtUp != nil {
-		q.timer.Stop()
-		q.spent += time.Since(q.heldAt)
-		close(q.caughtUp)
-		q.caughtUp = nil
-		q.crowded.Add(-1)
-	}
-}
-
-// crowd returns a channel that publishers should wait for, or nil.
-func (q *buffer) crowd() <-chan struct{} {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return q.caughtUp
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/glob"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
@@ -17,14 +18,22 @@ import (
 
 // The limits.
 const (
-	MaxName    = 1 << 10 // bytes of a channel or a pattern
-	MaxPayload = 1 << 20 // bytes
+	MaxName = 1 << 10 // bytes of a channel or a pattern
+	// MaxPayload is the length in bytes that a payload may always have. If cluster.Node.MaxValue is higher, that
+	// is the limit, once no member is of v0.3.0 or older.
+	MaxPayload = 1 << 20
 	// MaxBuffer is how many bytes may wait for one subscriber. A message counts with its channel, and 64 bytes more.
+	// The buffer grows by 4 bytes for each byte by which cluster.Node.MaxValue exceeds MaxPayload.
+	// Stats.MaxBuffered is the limit for all subscribers of a node.
 	MaxBuffer = 16 << 20
 
 	MaxSubscriptions = 100_000 // of one node
-	MaxChannels      = 100_000 // different ones that the subscriptions of one node have
-	MaxPatterns      = 4096    // likewise
+	// MaxChannels is how many different channels the subscriptions of one node may have. They may have as many
+	// patterns, and as many sharded channels.
+	MaxChannels = 100_000
+	// MaxPatterns is how many of a node's patterns one channel may have to be compared with. A channel is compared
+	// with a pattern if it begins with the pattern's plain text, which ends before the first *, ? or [.
+	MaxPatterns = 4096
 )
 
 // The errors of this package. Test for them with errors.Is. Calls also return cluster.ErrTooLarge,
@@ -33,7 +42,7 @@ var (
 	// ErrGap tells a subscriber that it may have missed messages. The subscription goes on.
 	ErrGap = errors.New("pubsub: messages may be missing")
 	// ErrOverflow is the ErrGap of a subscriber that has read too slowly, so that its buffer was dropped.
-	ErrOverflow = fmt.Errorf("%w: the subscriber has fallen behind by more than %d bytes", ErrGap, MaxBuffer)
+	ErrOverflow = fmt.Errorf("%w: the subscriber has fallen behind", ErrGap)
 	// ErrTooMany says that the node is at its limit of subscriptions, channels or patterns. Nothing was added.
 	ErrTooMany = errors.New("pubsub: too many")
 )
@@ -47,9 +56,11 @@ type Bus struct {
 	born    time.Time
 	changed chan struct{} // wakes run
 	started chan struct{} // closed when no peer is awaited any more
-	crowded atomic.Int32  // subscriptions that publishers wait for
+	crowded atomic.Int32  // brakes that publishers wait for
 	failed  atomic.Uint64
 	active  sync.WaitGroup // publishes that have begun; added to under mu, unless leaving
+
+	backlogs backlogs
 
 	// mu guards what follows, and all peers, links and calls. It is taken before a buffer's lock. End it with unlock.
 	mu            sync.Mutex
@@ -57,7 +68,7 @@ type Bus struct {
 	ended         bool // the subscriptions have ended
 	subscriptions map[*Subscription]struct{}
 	local         [kinds]map[string]map[*Subscription]struct{} // by name
-	searched      int                                          // of the patterns in local
+	patterns      glob.Index                                   // of those in local
 	version       uint64                                       // of local; rises with each barrier
 	barriers      []*barrier                                   // by version
 	peers         map[uint64]*peer
@@ -90,6 +101,7 @@ func newBus(host messaging.Host) *Bus {
 		host: host, born: time.Now(), changed: make(chan struct{}, 1), started: make(chan struct{}),
 		subscriptions: make(map[*Subscription]struct{}), peers: make(map[uint64]*peer),
 	}
+	b.backlogs.crowded = &b.crowded
 	for kind := range b.local {
 		b.local[kind] = make(map[string]map[*Subscription]struct{})
 	}
@@ -153,6 +165,7 @@ func (b *Bus) end() {
 	for kind := range b.local {
 		clear(b.local[kind])
 	}
+	b.patterns = glob.Index{}
 	b.progress()
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -26,10 +27,10 @@ func (b *Bus) publishAtMember(ctx context.Context, messages []Message) (receiver
 		rest := messages[len(receivers):]
 		var body []byte
 		count := 0
-		for ; count < len(rest) && len(body) < window; count++ {
+		for ; count < len(rest) && len(body) < window && rest[count].Sharded == rest[0].Sharded; count++ {
 			body = appendString(appendString(body, rest[count].Channel), rest[count].Payload)
 		}
-		result, err := b.askMember(ctx, entry{typ: typePublish, name: rest[0].Channel, body: string(body)})
+		result, err := b.askMember(ctx, entry{typ: typePublish, sharded: rest[0].Sharded, name: rest[0].Channel, body: string(body)})
 		if err != nil && len(receivers) > 0 {
 			err = errors.Join(err, cluster.ErrUnavailable) // some were published
 		}
@@ -56,7 +57,7 @@ func (b *Bus) censusAtMember(ctx context.Context, question string, names []strin
 	if len(body) > maxBody {
 		return nil, fmt.Errorf("pubsub: names of %d bytes are over a client's limit of %d: %w", len(body), maxBody, cluster.ErrTooLarge)
 	}
-	result, err := b.askMember(ctx, entry{typ: typeCount, name: question, body: string(body)})
+	result, err := b.askMember(ctx, entry{typ: typeCount, sharded: kindOf(question) == bySharded, name: question, body: string(body)})
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +89,7 @@ func (b *Bus) askMember(ctx context.Context, e entry) (string, error) {
 			return "", fmt.Errorf("pubsub: %w", err)
 		}
 	}
-	return "", b.unserved()
+	return "", b.unserved(e)
 }
 
 func (b *Bus) askOnce(ctx context.Context, e entry, deadline time.Duration) (result string, err error) {
@@ -97,12 +98,12 @@ func (b *Bus) askOnce(ctx context.Context, e entry, deadline time.Duration) (res
 	if b.ended {
 		return "", cluster.ErrClosed
 	}
-	l := b.chooseMember(e.name)
+	l := b.chooseMember(Message{Channel: e.name, Sharded: e.sharded})
 	if l == nil {
 		return resultRefused, nil
 	}
 	e.at, e.call = b.now(), newCall(0)
-	b.enqueue(l, e)
+	b.enqueueLong(l, e)
 	e.call.finish()
 	b.unlock()
 	err = await(ctx, e.call.done, deadline-e.at)
@@ -119,10 +120,13 @@ func (b *Bus) askOnce(ctx context.Context, e entry, deadline time.Duration) (res
 }
 
 // chooseMember returns the link to a member that answers, or nil. It prefers one that needs the channel's messages anyway.
-func (b *Bus) chooseMember(channel string) (best *link) {
+func (b *Bus) chooseMember(m Message) (best *link) {
 	now, bestRank := b.now(), 0
 	for _, l := range b.links {
-		rank := 1 + min(1, l.receivers(channel))
+		if m.Sharded && l.older {
+			continue
+		}
+		rank := 1 + min(1, l.receivers(m))
 		if !l.late(now) {
 			rank += 2
 		}
@@ -134,9 +138,12 @@ func (b *Bus) chooseMember(channel string) (best *link) {
 }
 
 // unserved returns why no member has taken a request.
-func (b *Bus) unserved() error {
+func (b *Bus) unserved(e entry) error {
 	b.mu.Lock()
 	defer b.unlock()
+	if e.sharded && len(b.links) > 0 && !slices.ContainsFunc(b.links, func(l *link) bool { return !l.older }) {
+		return fmt.Errorf("pubsub: for sharded channels, a client needs a member that is newer than v0.3.0: %w", errors.ErrUnsupported)
+	}
 	for _, p := range b.peers {
 		if !p.idle() {
 			return fmt.Errorf("pubsub: no member has answered: %w", cluster.ErrUnavailable)
@@ -152,7 +159,7 @@ func (b *Bus) onPublish(l *link, f *frame, overdue bool) bool {
 	d := decoder{rest: f.body}
 	for d.more() {
 		// With copies, a message in a buffer does not keep the whole frame.
-		messages = append(messages, Message{Channel: strings.Clone(d.text(MaxName)), Payload: strings.Clone(d.text(MaxPayload))})
+		messages = append(messages, Message{Channel: strings.Clone(d.text(MaxName)), Payload: strings.Clone(d.text(longestPayload)), Sharded: f.sharded})
 	}
 	if d.failed {
 		return false
@@ -179,7 +186,7 @@ func (b *Bus) onCount(l *link, f *frame) bool {
 	for d.more() {
 		names = append(names, d.text(MaxName))
 	}
-	if d.failed || question != askSubscribers && len(names) != 1 {
+	if d.failed || !asksForCounts(question) && len(names) != 1 {
 		return false
 	}
 	b.answer(l, f.seq, func() {}, func(ctx context.Context) (result []byte, err error) {

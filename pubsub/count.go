@@ -14,12 +14,35 @@ const (
 	askSubscribers = "s"
 	askChannels    = "c"
 	askPatterns    = "p"
+
+	askShardedSubscribers = "S"
+	askShardedChannels    = "C"
 )
+
+// kindOf returns the kind of names that a question is about.
+func kindOf(question string) kind {
+	switch question {
+	case askPatterns:
+		return byPattern
+	case askShardedSubscribers, askShardedChannels:
+		return bySharded
+	}
+	return byChannel
+}
+
+// asksForCounts reports whether a question comes with channels. The others come with one pattern, and ask for a list.
+func asksForCounts(question string) bool {
+	return question == askSubscribers || question == askShardedSubscribers
+}
 
 // Subscribers returns how many subscriptions on all nodes have each of the channels. Patterns do not count.
 // If a node that may have some does not answer within RequestTimeout, it returns cluster.ErrUnavailable.
 func (b *Bus) Subscribers(ctx context.Context, channels ...string) ([]int, error) {
-	found, err := b.census(ctx, askSubscribers, channels)
+	return b.subscribers(ctx, askSubscribers, channels)
+}
+
+func (b *Bus) subscribers(ctx context.Context, question string, channels []string) ([]int, error) {
+	found, err := b.census(ctx, question, channels)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +78,7 @@ func (b *Bus) census(ctx context.Context, question string, names []string) (map[
 		return nil, err
 	}
 	all, err := b.gather(ctx, question, names)
-	if question != askSubscribers { // without the lock, since there may be many
+	if !asksForCounts(question) { // without the lock, since there may be many
 		maps.DeleteFunc(all, func(name string, _ int) bool { return !matches(names[0], name) })
 	}
 	return all, err
@@ -74,25 +97,21 @@ func (b *Bus) gather(ctx context.Context, question string, names []string) (map[
 	case len(silent) > 0:
 		return nil, fmt.Errorf("pubsub: %v has not said how many subscribers it has: %w", silent[0], cluster.ErrUnavailable)
 	}
-	found := make(map[string]int)
-	if question == askSubscribers {
+	found, kind := make(map[string]int), kindOf(question)
+	if asksForCounts(question) {
 		for _, name := range names {
-			found[name] = len(b.local[byChannel][name])
+			found[name] = len(b.local[kind][name])
 			for _, l := range b.links {
-				found[name] += l.wants[byChannel][name]
+				found[name] += l.wants.counts[kind][name]
 			}
 		}
 		return found, nil
-	}
-	kind := byChannel
-	if question == askPatterns {
-		kind = byPattern
 	}
 	for name, subscriptions := range b.local[kind] {
 		found[name] = len(subscriptions)
 	}
 	for _, l := range b.links {
-		for name, count := range l.wants[kind] {
+		for name, count := range l.wants.counts[kind] {
 			found[name] += count
 		}
 	}

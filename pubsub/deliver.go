@@ -1,6 +1,9 @@
 package pubsub
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // arrival says how a message has reached this node.
 type arrival struct {
@@ -28,23 +31,29 @@ func (o *order) overtaken(a arrival) bool {
 	return a.unawaited && o.mixed && o.otherAt >= a.sentAt-transit
 }
 
-// matching calls f for each subscription of this node that wants a channel, and for each of its patterns that matches.
-func (b *Bus) matching(channel string, f func(s *Subscription, kind kind, pattern string)) {
-	for s := range b.local[byChannel][channel] {
+// matching calls f for each subscription of this node that wants a message, and for each of its patterns that matches.
+func (b *Bus) matching(m Message, f func(s *Subscription, kind kind, pattern string)) {
+	if m.Sharded {
+		for s := range b.local[bySharded][m.Channel] {
+			f(s, bySharded, "")
+		}
+		return
+	}
+	for s := range b.local[byChannel][m.Channel] {
 		f(s, byChannel, "")
 	}
-	for pattern, subscriptions := range b.local[byPattern] {
-		if matches(pattern, channel) {
-			for s := range subscriptions {
-				f(s, byPattern, pattern)
-			}
+	for pattern := range b.patterns.Matching(m.Channel) {
+		for s := range b.local[byPattern][pattern] {
+			f(s, byPattern, pattern)
 		}
 	}
 }
 
 // deliver gives a message to this node's subscribers, and counts them.
-func (b *Bus) deliver(channel, payload string, a arrival) (receivers int) {
-	b.matching(channel, func(s *Subscription, kind kind, pattern string) {
+func (b *Bus) deliver(m Message, a arrival) (receivers int) {
+	var p *parcel
+	limit, buffered := b.maxBuffer(), b.backlogs.bytes.Load()
+	b.matching(m, func(s *Subscription, kind kind, pattern string) {
 		receivers++
 		s.reached = true
 		if s.order.overtaken(a) {
@@ -52,20 +61,27 @@ func (b *Bus) deliver(channel, payload string, a arrival) (receivers int) {
 			return
 		}
 		b.stats.Delivered++
-		if s.buffer.put(Message{Channel: channel, Payload: payload, Pattern: pattern, ByPattern: kind == byPattern}, a.at) {
+		if p == nil {
+			p = &parcel{channel: m.Channel, payload: m.Payload, sharded: m.Sharded}
+		}
+		if s.buffer.put(item{parcel: p, pattern: pattern, byPattern: kind == byPattern}, limit, a.at) {
 			b.stats.Overflows++
 			b.stats.Gaps++
 		}
 	})
+	if p != nil {
+		b.shed()
+		b.backlogs.watchForBurst(buffered, b.maxBuffered(), a.at)
+	}
 	return receivers
 }
 
-// crowd returns what a channel's publishers should wait for while a subscriber catches up, or nil.
-func (b *Bus) crowd(channel string) (caughtUp <-chan struct{}) {
+// crowd returns what a message's publisher should wait for while subscribers catch up, or nil.
+func (b *Bus) crowd(m Message) (caughtUp <-chan struct{}) {
 	if b.crowded.Load() > 0 {
-		b.matching(channel, func(s *Subscription, _ kind, _ string) {
+		b.matching(m, func(s *Subscription, _ kind, _ string) {
 			if caughtUp == nil {
-				caughtUp = s.buffer.crowd()
+				caughtUp = cmp.Or(s.buffer.crowd(), b.backlogs.crowd())
 			}
 		})
 	}

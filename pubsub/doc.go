@@ -18,8 +18,9 @@
 //   - bus.go opens and ends a bus, and stats.go has its figures.
 //   - peers.go finds the other buses, and meet.go begins and ends the links to them.
 //   - link.go sends frames and takes their acknowledgements, frame.go encodes them, and receive.go handles them.
-//   - subscription.go changes what a subscriber wants, and interest.go tells the other nodes.
-//   - publish.go sends a message to the nodes that want it, and waits until they have it.
+//   - subscription.go, sharded.go and names.go change what a subscriber wants. interest.go tells the other nodes, and wants.go has their copy.
+//   - publish.go sends a message to the nodes that want it, and waits until they have it. long.go cuts a long one into parts.
 //   - deliver.go gives it to the subscriptions, and buffer.go keeps it until the subscriber reads it.
+//   - backlogs.go limits all buffers together, and brake.go lets publishers wait for a subscriber. feed.go serves the Redis listener.
 //   - count.go counts subscribers, and client.go has a member publish and count for a client.
 package pubsub

@@ -23,17 +23,26 @@ const (
 	typeBye      // nothing follows
 	typePublish  // of a client: channels and payloads. Result: see client.go.
 	typeCount    // of a client: name is the question, body its names
+	typePart     // the beginning of the next frame's body, see long.go
 )
+
+// shardedBit is set in the type of a frame whose channels are sharded.
+const shardedBit = 0x40
 
 type frame struct {
 	typ        byte
+	sharded    bool
 	link, seq  uint64
 	clock      time.Duration
 	name, body string
 }
 
 func (f *frame) append(b []byte) []byte {
-	b = binary.AppendUvarint(append(b, serviceNumber, f.typ), f.link)
+	typ := f.typ
+	if f.sharded {
+		typ |= shardedBit
+	}
+	b = binary.AppendUvarint(append(b, serviceNumber, typ), f.link)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, f.seq), uint64(f.clock/time.Microsecond))
 	return append(appendString(b, f.name), f.body...)
 }
@@ -41,7 +50,8 @@ func (f *frame) append(b []byte) []byte {
 // parseFrame reads what follows the service's number. The frame has its own memory.
 func parseFrame(b []byte) (f frame, ok bool) {
 	d := decoder{rest: string(b)}
-	f = frame{typ: byte(d.below(256)), link: d.number(), seq: d.number(), clock: time.Duration(d.number()) * time.Microsecond, name: d.text(MaxName)}
+	f = frame{typ: byte(d.below(128)), link: d.number(), seq: d.number(), clock: time.Duration(d.number()) * time.Microsecond, name: d.text(MaxName)}
+	f.typ, f.sharded = f.typ&^shardedBit, f.typ&shardedBit != 0
 	f.body = d.rest
 	return f, !d.failed && len(f.body) <= maxBody
 }

@@ -4,57 +4,41 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/feed"
 	"github.com/peercache/peercache/internal/glob"
 )
 
 // A node's interest is the number of its subscribers for each channel and pattern. Every peer has a copy.
 
-// kind says whether a name is a channel or a pattern.
-type kind int
+// kind says what a name stands for.
+type kind = feed.Kind
 
 const (
-	byChannel kind = iota
-	byPattern
-	kinds
+	byChannel = feed.Channel
+	byPattern = feed.Pattern
+	bySharded = feed.Sharded
+	kinds     = feed.Kinds
 )
 
-var (
-	kindNames = [kinds]string{"channel", "pattern"}
-	maxNames  = [kinds]int{MaxChannels, MaxPatterns}
-)
+var kindNames = [kinds]string{"channel", "pattern", "sharded channel"}
 
 // interestBytes is where a frame of interest ends.
 const interestBytes = 32 << 10
 
-// maxSearched limits the sum of searched over a node's patterns, because they are matched while connections wait.
-const maxSearched = 32 << 10
-
-// searched returns how many bytes of a pattern may be compared anew at each byte of a channel.
-func searched(kind kind, name string) int {
-	if kind != byPattern {
-		return 0
-	}
-	_, afterStar, _ := strings.Cut(name, "*")
-	return len(afterStar)
+func countNames[V any](names [kinds]map[string]V) int {
+	return len(names[byChannel]) + len(names[byPattern]) + len(names[bySharded])
 }
 
 func matches(pattern, channel string) bool { return glob.Match([]byte(pattern), []byte(channel)) }
 
-// receivers counts the peer's subscribers of a channel.
-func (l *link) receivers(channel string) int {
+// receivers counts the peer's subscribers of a message.
+func (l *link) receivers(m Message) int {
 	if !l.heard {
 		return 0
 	}
-	n := l.wants[byChannel][channel]
-	for pattern, count := range l.wants[byPattern] {
-		if matches(pattern, channel) {
-			n += count
-		}
-	}
-	return n
+	return l.wants.receivers(m)
 }
 
 func (b *Bus) sendInterest(l *link) {
@@ -65,32 +49,41 @@ func (b *Bus) sendInterest(l *link) {
 
 // tell sends the present numbers of subscribers for some names.
 func (b *Bus) tell(links []*link, kind kind, names []string) {
-	var body []byte
-	for i, name := range names {
-		body = appendNumber(appendString(appendNumber(body, int(kind)), name), len(b.local[kind][name]))
-		if len(body) >= interestBytes || i == len(names)-1 {
-			e := entry{typ: typeInterest, at: b.now(), body: string(body)}
-			for _, l := range links {
-				b.enqueue(l, e)
+	for _, l := range links {
+		if l.older && kind == bySharded { // it cannot publish to them
+			continue
+		}
+		var body []byte
+		for i, name := range names {
+			name, count := b.interestFor(l, kind, name)
+			body = appendNumber(appendString(appendNumber(body, int(kind)), name), count)
+			if len(body) >= interestBytes || i == len(names)-1 {
+				b.enqueue(l, entry{typ: typeInterest, at: b.now(), body: string(body)})
+				body = body[:0]
 			}
-			body = body[:0]
 		}
 	}
+}
+
+// interestFor returns what a peer is told after the subscribers of a name have changed.
+func (b *Bus) interestFor(l *link, kind kind, name string) (told string, count int) {
+	if !l.older || kind != byPattern {
+		return name, len(b.local[kind][name])
+	}
+	told = l.told.translate(name, b.local[kind][name] != nil)
+	count = len(b.local[kind][told])
+	if told == everything && len(l.told.untold) > 0 {
+		count++
+	}
+	return told, count
 }
 
 // onInterest updates the copy of a peer's interest. It returns false if the frame is malformed.
 func (b *Bus) onInterest(l *link, f *frame) bool {
 	for d := (decoder{rest: f.body}); d.more(); {
-		kind, name, count := d.below(int(kinds)), d.text(MaxName), d.count()
-		if l.wants[kind] == nil {
-			l.wants[kind] = make(map[string]int)
-		}
-		if count == 0 {
-			delete(l.wants[kind], name)
-		} else {
-			l.wants[kind][strings.Clone(name)] = count
-		}
-		if d.failed || len(l.wants[kind]) > maxNames[kind] {
+		kind, name, count := kind(d.below(int(kinds))), d.text(MaxName), d.count()
+		l.wants.set(kind, name, count)
+		if d.failed || len(l.wants.counts[kind]) > MaxChannels {
 			return false
 		}
 	}
@@ -112,7 +105,7 @@ func (p *peer) holdsUp(w *barrier) bool {
 	switch {
 	case p.idle():
 		return false
-	case p.client && (!w.clients || !p.awaited && (l == nil || len(l.wants[byChannel])+len(l.wants[byPattern]) == 0)):
+	case p.client && (!w.clients || !p.awaited && (l == nil || l.wants.empty())):
 		return false
 	case l == nil:
 		return p.listed || p.awaited

@@ -12,9 +12,6 @@ const (
 	patience = 500 * time.Millisecond
 	// window is how many bytes may be on their way. It leaves the connection's queue to the cache.
 	window = 1 << 20
-	// maxBacklog is how many bytes may wait for a late link before it is ended. Until a link is late, each
-	// message has a caller that waits for it.
-	maxBacklog = 32 << 20
 	// overhead is about what a frame or a message takes beside its strings.
 	overhead = 64
 )
@@ -35,15 +32,20 @@ type link struct {
 	applied uint64                   // the version of this node's interest that the peer has; 0 until it is synced
 	doubts  map[*Subscription]uint64 // have stopped waiting for that version
 
-	wants  [kinds]map[string]int // the peer's subscribers, by name
-	heard  bool                  // wants is complete
-	offset time.Duration         // this node's clock less the peer's, see sentAt
-	parted bool                  // it has ended with a goodbye
+	older bool      // the peer lacks codec.HasWideMessages
+	told  olderCopy // of such a peer
+	parts []string  // of a long body that is arriving
+
+	wants  wants         // the peer's subscribers
+	heard  bool          // wants is complete
+	offset time.Duration // this node's clock less the peer's, see sentAt
+	parted bool          // it has ended with a goodbye
 }
 
 // entry is a frame that waits to be sent or acknowledged.
 type entry struct {
 	typ        byte
+	sharded    bool
 	acked      bool
 	at         time.Duration
 	name, body string
@@ -77,9 +79,13 @@ func (l *link) late(now time.Duration) bool {
 	return l.queue.len > 0 && now-l.queue.at(0).at >= patience
 }
 
+// maxBacklog is how many bytes may wait for a late link before it is ended. Until a link is late, each
+// message has a caller that waits for it.
+func (b *Bus) maxBacklog() int { return 2 * b.maxBuffer() }
+
 // enqueue sends a frame after all earlier ones. It never ends the link, so callers may range over b.links.
 func (b *Bus) enqueue(l *link, e entry) {
-	if l.backlog > maxBacklog && l.late(e.at) {
+	if l.late(e.at) && l.backlog > b.maxBacklog() {
 		b.cut(l, "is too far behind")
 	}
 	if l.peer.cut != "" {
@@ -99,7 +105,7 @@ func (b *Bus) pump(l *link) {
 	for ; l.sent < l.queue.len && l.inFlight < window; l.sent++ {
 		e := l.queue.at(l.sent)
 		l.inFlight += e.size()
-		b.send(l, &frame{typ: e.typ, seq: l.firstSeq + uint64(l.sent), clock: e.at, name: e.name, body: e.body})
+		b.send(l, &frame{typ: e.typ, sharded: e.sharded, seq: l.firstSeq + uint64(l.sent), clock: e.at, name: e.name, body: e.body})
 	}
 }
 

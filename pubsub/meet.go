@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -53,6 +54,7 @@ func (b *Bus) link(p *peer, c *wire.Conn, number uint64) {
 		}
 	}
 	l := &link{peer: p, conn: c, number: number, over: make(chan struct{}), offset: math.MaxInt64 / 2}
+	l.older = !codec.HasWideMessages.In(c.PeerVersion())
 	p.link, b.links = l, append(b.links, l)
 	b.sendInterest(l)
 	b.enqueue(l, entry{typ: typeSynced, at: b.now(), body: string(others), version: b.version})

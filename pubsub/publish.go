@@ -34,8 +34,8 @@ func (b *Bus) PublishMany(ctx context.Context, messages []Message) (receivers []
 		if err := checkNames(ctx, byChannel, m.Channel); err != nil {
 			return nil, err
 		}
-		if len(m.Payload) > MaxPayload {
-			return nil, fmt.Errorf("pubsub: a payload of %d bytes is over the limit of %d: %w", len(m.Payload), MaxPayload, cluster.ErrTooLarge)
+		if err := b.checkPayload(m.Payload); err != nil {
+			return nil, err
 		}
 	}
 	b.mu.Lock()
@@ -73,7 +73,7 @@ func (b *Bus) publish(ctx context.Context, messages []Message) ([]int, error) {
 	start := b.now()
 	now := start
 	for i, m := range messages {
-		for crowd := b.crowd(m.Channel); crowd != nil && now < start+patience && ctx.Err() == nil; crowd = b.crowd(m.Channel) {
+		for crowd := b.crowd(m); crowd != nil && now < start+patience && ctx.Err() == nil; crowd = b.crowd(m) {
 			b.unlock()
 			<-crowd // for catchUpFor at most
 			b.mu.Lock()
@@ -134,19 +134,19 @@ func (b *Bus) startError() error {
 // route gives the call's i-th message to the subscribers here, and to the nodes that have some.
 func (b *Bus) route(c *call, i int, m Message, now time.Duration) {
 	b.stats.Published++
-	c.receivers[i] = b.deliver(m.Channel, m.Payload, arrival{at: now})
+	c.receivers[i] = b.deliver(m, arrival{at: now})
 	for _, l := range b.links {
-		n := l.receivers(m.Channel)
+		n := l.receivers(m)
 		if n == 0 {
 			continue
 		}
-		e := entry{typ: typeMessage, at: now, name: m.Channel, body: m.Payload, call: c, index: i, guess: n}
+		e := entry{typ: typeMessage, sharded: m.Sharded, at: now, name: m.Channel, body: m.Payload, call: c, index: i, guess: n}
 		if l.late(now) {
 			e.typ, e.call = typeLate, nil
 		}
 		c.receivers[i] += n
 		b.stats.Sent++
-		b.enqueue(l, e)
+		b.enqueueLong(l, e)
 	}
 }
 

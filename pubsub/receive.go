@@ -38,7 +38,10 @@ func (b *Bus) onFrame(l *link, f *frame) bool {
 	now := b.now()
 	sentAt := l.sentAt(f, now)
 	overdue := now-sentAt >= patience-transit // its sender may have stopped waiting
+	l.completeBody(f)
 	switch f.typ {
+	case typePart:
+		return b.onPart(l, f)
 	case typeAck:
 		return b.onAck(l, f)
 	case typeInterest:
@@ -63,9 +66,10 @@ func (b *Bus) onFrame(l *link, f *frame) bool {
 // onMessage delivers a message. If a subscriber has to catch up, the acknowledgement waits for it.
 func (b *Bus) onMessage(l *link, f *frame, a arrival) {
 	b.stats.Received++
+	m := Message{Channel: f.name, Payload: f.body, Sharded: f.sharded}
 	var room [8]byte
-	result, seq := string(appendNumber(room[:0], b.deliver(f.name, f.body, a))), f.seq
-	crowd := b.crowd(f.name)
+	result, seq := string(appendNumber(room[:0], b.deliver(m, a))), f.seq
+	crowd := b.crowd(m)
 	if crowd == nil {
 		b.acknowledge(l, seq, result)
 		return

@@ -7,13 +7,18 @@ type Stats struct {
 	Patterns      int // likewise
 	Unreachable   int // members that may have a bus, and have no link to this one
 
+	ShardedChannels int // different ones that the subscriptions have
+	// Buffered is how many bytes wait for the subscribers, also in the queues of Redis connections. A message
+	// counts once, and 64 bytes for each subscriber. Beyond MaxBuffered, the largest backlogs are dropped.
+	Buffered, MaxBuffered int
+
 	Published uint64 // messages that this node has published, also for clients
 	Failed    uint64 // calls of Publish and PublishMany that returned an error
 	Sent      uint64 // messages for other nodes, counted for each node
 	Received  uint64 // messages from other nodes
 	Delivered uint64 // messages that were put into a subscriber's buffer
 	Gaps      uint64 // that subscribers were told of
-	Overflows uint64 // times that a subscriber's buffer was full
+	Overflows uint64 // times that a subscriber's backlog was dropped
 }
 
 // Stats returns the figures of this node.
@@ -22,6 +27,8 @@ func (b *Bus) Stats() Stats {
 	defer b.unlock()
 	s := b.stats
 	s.Subscriptions, s.Channels, s.Patterns = len(b.subscriptions), len(b.local[byChannel]), len(b.local[byPattern])
+	s.ShardedChannels = len(b.local[bySharded])
+	s.Buffered, s.MaxBuffered = int(b.backlogs.bytes.Load()), int(b.maxBuffered())
 	s.Failed = b.failed.Load()
 	for _, p := range b.peers {
 		if p.listed && !p.resolved() {

@@ -6,9 +6,10 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/feed"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // Message is what was published.
@@ -18,11 +19,14 @@ type Message struct {
 	// ByPattern is true if the subscriber gets the message because the channel matches Pattern.
 	Pattern   string
 	ByPattern bool
+	// Sharded is true for a sharded channel, see Subscription.AddSharded.
+	Sharded bool
 }
 
 // Subscription is one ordered stream of the messages for some channels and patterns. It gets a message once for each
 // of them that matches. Any goroutine may call its methods, but only one should read.
 type Subscription struct {
+	feedRef
 	bus    *Bus
 	stop   func() bool // takes back the watch of the context
 	buffer buffer
@@ -51,7 +55,7 @@ func (b *Bus) SubscribePatterns(ctx context.Context, patterns ...string) (*Subsc
 }
 
 func (b *Bus) subscribe(ctx context.Context, kind kind, names []string) (*Subscription, error) {
-	s := &Subscription{bus: b, adding: make(chan struct{}, 1), buffer: buffer{ready: make(chan struct{}, 1), crowded: &b.crowded}}
+	s := newSubscription(b)
 	if err := b.admit(ctx, s); err != nil {
 		return nil, err
 	}
@@ -60,6 +64,14 @@ func (b *Bus) subscribe(ctx context.Context, kind kind, names []string) (*Subscr
 		return nil, err
 	}
 	return s, nil
+}
+
+func newSubscription(b *Bus) *Subscription {
+	s := &Subscription{bus: b, adding: make(chan struct{}, 1)}
+	s.buffer = buffer{ready: make(chan struct{}, 1), all: &b.backlogs, brake: brake{crowded: &b.crowded}}
+	var f feed.Feed = subscriptionFeed{s}
+	s.feedRef = node.RefTo(&f)
+	return s
 }
 
 func (b *Bus) admit(ctx context.Context, s *Subscription) error {
@@ -105,13 +117,22 @@ func (s *Subscription) add(ctx context.Context, kind kind, names []string) error
 		return err
 	}
 	b.tell(b.links, kind, added)
+	if err := s.confirm(ctx); err != nil {
+		b.tell(b.links, kind, s.delete(kind, added))
+		return err
+	}
+	return nil
+}
+
+// confirm waits until the members know of the subscription's names. The caller holds mu, but not while it waits.
+func (s *Subscription) confirm(ctx context.Context) error {
+	b := s.bus
 	version, deadline := b.version+1, b.now()+b.host.RequestTimeout
 	silent, err := b.pass(ctx, false)
 	if err != nil {
-		b.tell(b.links, kind, s.delete(kind, added))
 		return fmt.Errorf("pubsub: subscribing: %w", err)
 	}
-	s.promised = true
+	s.promised = countNames(s.names) > 0
 	for _, p := range silent {
 		b.gap(s, gapError(p, "has not confirmed the subscription"))
 		if l := p.link; l != nil {
@@ -130,57 +151,6 @@ func (s *Subscription) add(ctx context.Context, kind kind, names []string) error
 		}
 	}
 	return nil
-}
-
-// insert adds names to this node's interest, and returns those that the subscription did not have.
-func (s *Subscription) insert(kind kind, names []string) (added []string, err error) {
-	local := s.bus.local[kind]
-	if _, open := s.bus.subscriptions[s]; !open {
-		return nil, s.buffer.why()
-	}
-	if s.names[kind] == nil {
-		s.names[kind] = make(map[string]struct{})
-	}
-	for _, name := range names {
-		if _, has := s.names[kind][name]; has {
-			continue
-		}
-		name = strings.Clone(name) // it may be a part of something long
-		if local[name] == nil {
-			if len(local) >= maxNames[kind] {
-				s.delete(kind, added)
-				return nil, fmt.Errorf("%w %ss: the limit is %d on a node", ErrTooMany, kindNames[kind], maxNames[kind])
-			}
-			if s.bus.searched+searched(kind, name) > maxSearched {
-				s.delete(kind, added)
-				return nil, fmt.Errorf("%w patterns: the limit is %d bytes after their first stars on a node", ErrTooMany, maxSearched)
-			}
-			s.bus.searched += searched(kind, name)
-			local[name] = make(map[*Subscription]struct{})
-		}
-		local[name][s], s.names[kind][name], added = struct{}{}, struct{}{}, append(added, name)
-	}
-	return added, nil
-}
-
-// delete is the opposite of insert.
-func (s *Subscription) delete(kind kind, names []string) (deleted []string) {
-	local := s.bus.local[kind]
-	for _, name := range names {
-		if _, has := s.names[kind][name]; !has {
-			continue
-		}
-		delete(s.names[kind], name)
-		if delete(local[name], s); len(local[name]) == 0 {
-			delete(local, name)
-			s.bus.searched -= searched(kind, name)
-		}
-		deleted = append(deleted, name)
-	}
-	if len(s.names[byChannel])+len(s.names[byPattern]) == 0 {
-		s.promised, s.reached = false, false
-	}
-	return deleted
 }
 
 // Remove removes channels. It does not wait. Messages that are already in the buffer stay there.

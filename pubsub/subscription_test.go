@@ -66,7 +66,7 @@ func TestMessagesEndWithTheirContext(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		publish(t, nodes[1], "news", "2", 0)
-		if stats := bus(nodes[0]).Stats(); stats != (pubsub.Stats{Received: 1, Delivered: 1}) {
+		if stats := bus(nodes[0]).Stats(); stats != (pubsub.Stats{MaxBuffered: maxBuffered, Received: 1, Delivered: 1}) {
 			t.Errorf("%+v", stats)
 		}
 		if err := sub.Add(context.Background(), "more"); !errors.Is(err, context.Canceled) {
@@ -116,7 +116,7 @@ func TestLimitsAreNamedAndNamesAreNot(t *testing.T) {
 			names = append(names, fmt.Sprint("xx", i))
 		}
 		check(sub.Add(ctx, names...), pubsub.ErrTooMany, pubsub.MaxChannels)
-		check(sub.AddPatterns(ctx, names...), pubsub.ErrTooMany, pubsub.MaxPatterns)
+		check(sub.AddPatterns(ctx, patternsOfUsers("xx?%d", pubsub.MaxPatterns+1)...), pubsub.ErrTooMany, pubsub.MaxPatterns)
 		var costly []string
 		for _, name := range names[:33] {
 			costly = append(costly, "*"+longest[:1000]+name)
@@ -128,7 +128,7 @@ func TestLimitsAreNamedAndNamesAreNot(t *testing.T) {
 			}
 			sub.RemovePatterns(costly...)
 		}
-		if stats := b.Stats(); stats != (pubsub.Stats{Subscriptions: 1, Channels: 1, Failed: 2}) {
+		if stats := b.Stats(); stats != (pubsub.Stats{Subscriptions: 1, Channels: 1, MaxBuffered: maxBuffered, Failed: 2}) {
 			t.Errorf("after the refusals: %+v", stats)
 		}
 		if err := sub.Add(ctx, names[1:]...); err != nil {

@@ -164,7 +164,7 @@ func TestBadSubscriptions(t *testing.T) {
 func TestNamesHaveLimits(t *testing.T) {
 	args := []string{"PSUBSCRIBE"}
 	for i := range pubsub.MaxPatterns + 1 {
-		args = append(args, fmt.Sprint(i))
+		args = append(args, fmt.Sprint("?", i))
 	}
 	c := startOne(t, Options{}).dial()
 	c.expect("too many patterns", c.do(args...), "-TOOLARGE …4096…")

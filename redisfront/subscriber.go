@@ -56,7 +56,7 @@ func (c *conn) takeTurn() {
 
 // catchUp writes all messages that wait now. After a gap the connection ends.
 func (c *conn) catchUp() {
-	if c.writeMessages(pubsub.MaxBuffer); c.sub.ended {
+	if c.writeMessages(c.bus().Stats().MaxBuffered); c.sub.ended {
 		c.quit = true
 	}
 }

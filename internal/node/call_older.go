@@ -197,6 +197,13 @@ func canListCaches(m *roster.Record) error {
 // knowsServices reports whether a node takes the messages of packages like pubsub.
 func knowsServices(speaks wire.Version) bool { return codec.HasServices.In(speaks) }
 
+func (n *Node) memberWithoutWideMessages() string {
+	if m := n.members.View().Oldest; !codec.HasWideMessages.In(m.Speaks) {
+		return m.Name
+	}
+	return ""
+}
+
 // parksWaits reports whether the member at the other end can park a wait. If not, the key is polled.
 func parksWaits(c *wire.Conn) bool { return codec.HasWaits.In(c.PeerVersion()) }
 

@@ -29,7 +29,7 @@ type Env struct {
 	Disk func(step string) error
 	// Rings lets nodes share the rings that they compute, to save time.
 	Rings *ring.Recent
-	// Speaks is the version of the protocol that the node's record names, to pose as an older member.
+	// Speaks is the version of the protocol that the node's record and connections name, to pose as an older node.
 	Speaks wire.Version
 	// JoinsLater makes Start return while the node is joining.
 	JoinsLater bool

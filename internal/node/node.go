@@ -163,7 +163,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Stopped: func(slot int) { n.topics.Wake(uint64(slot)) },
 	})
 	n.peers = peers.New(peers.Config{
-		ID: n.id, Name: cfg.Name, Client: cfg.Client, Label: peers.Label(cfg.Cluster), Credentials: credentials,
+		ID: n.id, Name: cfg.Name, Client: cfg.Client, Label: peers.Label(cfg.Cluster), Credentials: credentials, Speaks: cfg.Env.Speaks,
 		Tasks: n.tasks, Caches: n.caches, Store: n.store, Now: n.clock.Uptime, Log: n.log, Dial: cfg.Env.Dial, Observe: observeRequest,
 		Serve:     func(c *wire.Conn, r wire.Request) { n.server.Serve(c, r) },
 		Connected: func(p *peers.Peer) { n.members.OnConnected(p); n.services.changed() },

@@ -53,6 +53,7 @@ func (n *Node) Service(number byte, create func(messaging.Host) messaging.Servic
 	service := create(messaging.Host{
 		Self: messaging.Remote{ID: uint64(n.id), Name: n.cfg.Name, Client: n.cfg.Client},
 		Kind: codec.KindService, RequestTimeout: n.cfg.RequestTimeout, Log: n.log,
+		Memory: n.cfg.Memory, MaxValue: n.MaxValue, OlderMember: n.memberWithoutWideMessages,
 		Members: n.serviceMembers, Clients: n.serviceClients, Serves: n.authority.MayAnswer, Go: n.tasks.Go,
 		HasLeft: func(id uint64) bool { return n.members.View().HasLeft(protocol.Member(id)) },
 	})

@@ -24,6 +24,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	send(prometheus.GaugeValue, "subscriptions", "Subscriptions on this node.", float64(s.Subscriptions))
 	send(prometheus.GaugeValue, "channels", "Different channels that they have.", float64(s.Channels))
 	send(prometheus.GaugeValue, "patterns", "Different patterns that they have.", float64(s.Patterns))
+	send(prometheus.GaugeValue, "sharded_channels", "Different sharded channels that they have.", float64(s.ShardedChannels))
+	send(prometheus.GaugeValue, "buffered_bytes", "Bytes that wait for the subscribers.", float64(s.Buffered))
+	send(prometheus.GaugeValue, "buffered_limit_bytes", "The most bytes that may wait. Beyond it, the largest backlogs are dropped.", float64(s.MaxBuffered))
 	send(prometheus.GaugeValue, "unreachable_members", "Members with which this node cannot exchange messages.", float64(s.Unreachable))
 	send(prometheus.CounterValue, "published_total", "Messages that this node has published, also for clients.", float64(s.Published))
 	send(prometheus.CounterValue, "failed_total", "Calls that publish and have returned an error.", float64(s.Failed))
@@ -31,5 +34,5 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	send(prometheus.CounterValue, "received_total", "Messages from other nodes.", float64(s.Received))
 	send(prometheus.CounterValue, "delivered_total", "Messages that were put into a subscriber's buffer.", float64(s.Delivered))
 	send(prometheus.CounterValue, "gaps_total", "Times that a subscriber was told that it may have missed messages.", float64(s.Gaps))
-	send(prometheus.CounterValue, "overflows_total", "Times that a subscriber's buffer was full.", float64(s.Overflows))
+	send(prometheus.CounterValue, "overflows_total", "Times that a subscriber's backlog was dropped.", float64(s.Overflows))
 }

@@ -42,6 +42,8 @@ const (
 	HasValidates   = minor4 // protocol.Validate, Accept and Unsure, the Offer of a write, and reads at several backups
 	HasMoreBackups = minor4 // records may ask for 3 or 4 backups
 	HasSharing     = minor4 // KindShare
+
+	HasWideMessages = minor4 // pubsub has payloads over 1 MiB, more than 4,096 patterns, and sharded channels
 )
 
 // In reports whether a member of that version knows the feature.

@@ -28,6 +28,11 @@ type Host struct {
 	Kind           wire.Kind // of the service's messages
 	RequestTimeout time.Duration
 	Log            *slog.Logger
+	Memory         int64 // the node's budget for entries
+	// MaxValue returns the longest value that the cluster takes now.
+	MaxValue func() int
+	// OlderMember names a member without codec.HasWideMessages, and is empty if there is none.
+	OlderMember func() string
 	// Members lists the other members of the table, and Clients the clients that are connected.
 	// Both leave out the nodes whose version knows no services.
 	Members, Clients func() []Remote

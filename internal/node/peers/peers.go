@@ -11,6 +11,7 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"log/slog"
@@ -31,6 +32,8 @@ import (
 
 // Config is what the peers need of the node around them.
 type Config struct {
+	Speaks wire.Version // zero, except in a test that poses as an older node
+
 	ID          protocol.Member
 	Name        string
 	Label       string
@@ -83,7 +86,7 @@ const MaxFrame = roster.MaxMaxValue + 64<<10
 func New(cfg Config) *Peers {
 	s := &Peers{cfg: cfg}
 	s.wire = wire.Config{
-		Protocol: codec.Protocol, Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
+		Protocol: cmp.Or(cfg.Speaks, codec.Protocol), Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
 		Flusher: wire.NewFlusher(),
 	}

@@ -1,0 +1,189 @@
+package pubsub_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/pubsub"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+func withMaxValue(bytes int) func(*cluster.Config) {
+	return func(c *cluster.Config) {
+		if !c.Client {
+			c.MaxValue, c.Memory = bytes, 256<<20
+		}
+	}
+}
+
+// posingAsV030 lets a node say that it speaks the protocol of v0.3.0.
+func posingAsV030(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 3} }
+
+func startOlderClient(s *harness.Simulation, name string) *harness.SimNode {
+	usual := s.Change
+	defer func() { s.Change = usual }()
+	s.Change = posingAsV030
+	return startClient(s, name)
+}
+
+// numbered returns a payload in which no two parts are equal.
+func numbered(bytes int) string {
+	var text strings.Builder
+	for i := 0; text.Len() < bytes; i++ {
+		fmt.Fprint(&text, i, longest[:1000])
+	}
+	return text.String()[:bytes]
+}
+
+func expectTooLarge(t *testing.T, n *harness.SimNode, payload string, words ...any) {
+	t.Helper()
+	_, err := bus(n).Publish(context.Background(), "news", payload)
+	for _, word := range words {
+		if !errors.Is(err, cluster.ErrTooLarge) || !strings.Contains(err.Error(), fmt.Sprint(word)) {
+			t.Errorf("%s has got the error %v, want ErrTooLarge with %v", n.Name(), err, word)
+		}
+	}
+}
+
+func TestPayloadFollowsMaxValue(t *testing.T) {
+	const limit = 16 << 20
+	payload := numbered(limit)
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		s.Change = withMaxValue(limit)
+		nodes := append(s.Cluster(2), startClient(s, "c"))
+		member, client := subscribe(t, nodes[1], "news"), subscribe(t, nodes[2], "news")
+		for _, n := range nodes {
+			publish(t, n, "news", payload, 2)
+			publish(t, n, "news", "short", 2)
+			expectTooLarge(t, n, payload+"x", limit, "-max-value")
+		}
+		want := slices.Repeat([]string{payload, "short"}, len(nodes))
+		expect(t, member, want...)
+		expect(t, client, want...)
+	})
+}
+
+func TestLowestMaxValueCountsButNotBelowMaxPayload(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		low := s.JoinWith(s.Host(), "low", withMaxValue(1000))
+		high := s.JoinWith(s.Host(), "high", withMaxValue(2<<20))
+		sub := subscribe(t, low, "news")
+		publish(t, high, "news", longest, 1)
+		expectTooLarge(t, high, longest+"x", pubsub.MaxPayload)
+		expect(t, sub, longest)
+		s.Leave(low)
+		s.Agreed()
+		publish(t, high, "news", longest+longest, 0)
+	})
+}
+
+func TestLongPayloadBesideOlderNodes(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		s.Change = withMaxValue(2 << 20)
+		member := s.Cluster(1)[0]
+		sub := subscribe(t, startOlderClient(s, "c1"), "news")
+		publish(t, member, "news", longest, 1)
+		publish(t, member, "news", longest+"x", 1)
+		time.Sleep(time.Second)
+		publish(t, member, "news", "later", 1)
+		expect(t, sub, longest, gap, "later")
+
+		s.JoinWith(s.Host(), "older", posingAsV030)
+		s.Agreed()
+		expectTooLarge(t, member, longest+"x", pubsub.MaxPayload, "older")
+		expectTooLarge(t, startClient(s, "c2"), longest+"x", pubsub.MaxPayload, "older")
+	})
+}
+
+func TestLongMessagesLeaveRoomForTheCache(t *testing.T) {
+	payload := numbered(16 << 20)
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		s.Change = withMaxValue(len(payload))
+		t, nodes := s.T, s.Cluster(2)
+		received := readAll(subscribe(t, nodes[1], "news"))
+		messages := slices.Repeat([]pubsub.Message{{Channel: "news", Payload: payload}}, 7)
+		done := make(chan error)
+		go func() {
+			_, err := bus(nodes[0]).PublishMany(context.Background(), messages)
+			done <- err
+		}()
+		for i := range 10 {
+			time.Sleep(70 * time.Millisecond)
+			var err error
+			d := took(func() { err = nodes[0].Keep.Set(context.Background(), fmt.Sprint(i), []byte("v")) })
+			if err != nil || d > 80*time.Millisecond {
+				t.Errorf("a Set took %v, error %v", d, err)
+			}
+		}
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		publish(t, nodes[0], "news", "last", 1)
+		if got, gaps := received(); got != len(messages)+1 || gaps != 0 {
+			t.Errorf("%d messages and %d gaps", got, gaps)
+		}
+	})
+}
+
+func patternsOfUsers(format string, count int) (patterns []string) {
+	for i := range count {
+		patterns = append(patterns, fmt.Sprintf(format, i))
+	}
+	return patterns
+}
+
+func TestPatternsWithTheirOwnBeginningHaveTheLimitOfChannels(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes, ctx := s.Cluster(2), context.Background()
+		sub := subscribe(t, nodes[0])
+		if err := sub.AddPatterns(ctx, patternsOfUsers("user:%d:*:events", pubsub.MaxChannels)...); err != nil {
+			t.Fatal(err)
+		}
+		if err := sub.AddPatterns(ctx, "more*"); !errors.Is(err, pubsub.ErrTooMany) {
+			t.Errorf("one more pattern: %v", err)
+		}
+		for _, n := range nodes {
+			publish(t, n, "user:99999:cart:events", "1", 1)
+			publish(t, n, "user:99999:cart", "none", 0)
+		}
+		expect(t, sub, "1", "1")
+	})
+}
+
+// A node of v0.3.0 ends its link if it is told of more than MaxPatterns.
+func TestOlderNodeReachesMorePatternsThanItAccepts(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		member, ctx := s.Cluster(1)[0], context.Background()
+		early := s.JoinWith(s.Host(), "early", posingAsV030)
+		publish(t, early, "none", "", 0)
+		sub, patterns := subscribe(t, member), patternsOfUsers("user:%d:*", pubsub.MaxPatterns+10)
+		if err := sub.AddPatterns(ctx, patterns...); err != nil {
+			t.Fatal(err)
+		}
+		for _, older := range []*harness.SimNode{early, s.JoinWith(s.Host(), "late", posingAsV030)} {
+			if known, err := bus(older).Patterns(ctx); len(known) > pubsub.MaxPatterns || err != nil {
+				t.Errorf("%s was told of %d patterns, error %v", older.Name(), len(known), err)
+			}
+			var messages []pubsub.Message
+			for _, pattern := range patterns {
+				messages = append(messages, pubsub.Message{Channel: pattern, Payload: "m"})
+			}
+			if _, err := bus(older).PublishMany(ctx, messages); err != nil {
+				t.Fatal(err)
+			}
+			publish(t, older, "other", "none", 0)
+			expect(t, sub, slices.Repeat([]string{"m"}, len(patterns))...)
+		}
+		sub.RemovePatterns(patterns...)
+		if known, err := bus(early).Patterns(ctx); len(known) != 0 || err != nil {
+			t.Errorf("after their removal there are %d patterns, error %v", len(known), err)
+		}
+	})
+}

@@ -1,0 +1,66 @@
+package pubsub
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/roster"
+)
+
+// A long body travels in parts. In one frame it would fill the connection's queue, which the cache needs too.
+
+const (
+	// partBytes is the length of all parts but the last.
+	partBytes = window
+	// longestPayload is the most that any settings allow. A receiver takes it whatever its own settings are,
+	// because the publisher may have a newer table.
+	longestPayload = roster.MaxMaxValue
+	// maxParts has room for a client's request, which ends with the message that fills the window.
+	maxParts = longestPayload/partBytes + 2
+)
+
+// checkPayload returns an error if a member would not take a payload.
+func (b *Bus) checkPayload(payload string) error {
+	if len(payload) <= MaxPayload {
+		return nil
+	}
+	const tooLong = "pubsub: a payload of %d bytes is over the limit of %d (%s): %w"
+	if limit := b.maxPayload(); len(payload) > limit {
+		return fmt.Errorf(tooLong, len(payload), limit, "the lowest Config.MaxValue or -max-value of all members", cluster.ErrTooLarge)
+	}
+	if name := b.host.OlderMember(); name != "" {
+		return fmt.Errorf(tooLong, len(payload), MaxPayload, "until the member "+name+" is upgraded", cluster.ErrTooLarge)
+	}
+	return nil
+}
+
+// enqueueLong is enqueue for a frame whose body may be long.
+func (b *Bus) enqueueLong(l *link, e entry) {
+	if l.older && e.typ != typePublish && e.typ != typeCount && len(e.body) > MaxPayload {
+		b.cut(l, "is too old for a long message") // it is a client, or has joined since checkPayload
+	}
+	for !l.older && len(e.body) > partBytes {
+		b.enqueue(l, entry{typ: typePart, at: e.at, body: e.body[:partBytes]})
+		e.body = e.body[partBytes:]
+	}
+	b.enqueue(l, e)
+}
+
+// onPart keeps a part for the frame that ends the body. It returns false if there are too many.
+func (b *Bus) onPart(l *link, f *frame) bool {
+	if len(l.parts) == maxParts || len(f.body) != partBytes {
+		return false
+	}
+	l.parts = append(l.parts, f.body)
+	b.acknowledge(l, f.seq, "")
+	return true
+}
+
+// completeBody puts the parts that have preceded a frame before its body.
+func (l *link) completeBody(f *frame) {
+	if len(l.parts) > 0 && f.typ != typePart && f.typ != typeAck {
+		f.body = strings.Join(append(l.parts, f.body), "")
+		l.parts = nil
+	}
+}

@@ -1,0 +1,73 @@
+package pubsub
+
+import (
+	"strings"
+
+	"github.com/peercache/peercache/internal/glob"
+)
+
+// wants is this node's copy of a peer's interest. Its zero value is empty.
+type wants struct {
+	counts   [kinds]map[string]int // subscribers, by name
+	patterns glob.Index            // of the patterns in counts
+}
+
+// set notes a name's number of subscribers.
+func (w *wants) set(kind kind, name string, count int) {
+	if w.counts[kind] == nil {
+		w.counts[kind] = make(map[string]int)
+	}
+	_, had := w.counts[kind][name]
+	if count == 0 {
+		delete(w.counts[kind], name)
+		if had && kind == byPattern {
+			w.patterns.Remove(name)
+		}
+		return
+	}
+	name = strings.Clone(name) // it is a part of a frame
+	w.counts[kind][name] = count
+	if !had && kind == byPattern {
+		w.patterns.Add(name)
+	}
+}
+
+func (w *wants) empty() bool { return countNames(w.counts) == 0 }
+
+// receivers counts the subscribers of a message.
+func (w *wants) receivers(m Message) int {
+	if m.Sharded {
+		return w.counts[bySharded][m.Channel]
+	}
+	n := w.counts[byChannel][m.Channel]
+	for pattern := range w.patterns.Matching(m.Channel) {
+		n += w.counts[byPattern][pattern]
+	}
+	return n
+}
+
+// olderCopy is what a peer of protocol 5.3 was told of this node's patterns. Such a peer accepts MaxPatterns. So one
+// place is kept for "*", which stands in for all further patterns. The peer then sends every message, and
+// this node's acknowledgement corrects its number of receivers.
+type olderCopy struct{ told, untold map[string]struct{} }
+
+const everything = "*"
+
+// translate returns the pattern to tell the peer of, after the subscribers of a pattern have changed.
+func (o *olderCopy) translate(pattern string, wanted bool) string {
+	if o.told == nil {
+		o.told, o.untold = make(map[string]struct{}), make(map[string]struct{})
+	}
+	_, told := o.told[pattern]
+	_, untold := o.untold[pattern]
+	set, name := o.told, pattern
+	if untold || !told && len(o.told) == MaxPatterns-1 {
+		set, name = o.untold, everything
+	}
+	if wanted && pattern != everything {
+		set[pattern] = struct{}{}
+	} else {
+		delete(set, pattern)
+	}
+	return name
+}
