@@ -57,7 +57,7 @@ func TestSimMonitoringAndMessagesWhileNodesHang(t *testing.T) {
 	})
 }
 
-// No backup may answer these reads, so they wait for the failover.
+// A backup answers these reads at once, except that of WATCH. It needs a version, and so waits for the failover.
 func TestSimReadsOutlastAHangingNode(t *testing.T) {
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Near = time.Second
@@ -85,10 +85,14 @@ func TestSimReadsOutlastAHangingNode(t *testing.T) {
 			"GET " + absent[0] + " => nil",
 			"TTL " + absent[0] + " => :-2",
 			"MGET " + absent[0] + " " + absent[1] + " => [nil nil]",
-			"WATCH " + absent[0] + " => +OK",
 		} {
-			clients.Go(func() { f.dialInMemory().talk(script) })
+			began := time.Now()
+			f.dialInMemory().talk(script)
+			if took := time.Since(began); took > 100*time.Millisecond {
+				s.T.Errorf("%s takes %v", script, took)
+			}
 		}
+		f.dialInMemory().talk("WATCH " + absent[0] + " => +OK")
 		clients.Wait()
 	})
 }

@@ -12,13 +12,6 @@ import (
 // Options returns the cache's options. Do not change them.
 func (c *Cache[V]) Options() *Options[V] { return &c.o }
 
-// Find is Read for a caller that needs no version of a miss. So a backup may answer with one.
-func (c *Cache[V]) Find(ctx context.Context, key string) (Item[V], error) {
-	var f found
-	v, err := c.get(ctx, key, c.loader, bareMiss, &f)
-	return c.item(v, &f, err)
-}
-
 // WithBackfill opens the cache again, with these Options.Tags and with Options.BackfillTags.
 func (c *Cache[V]) WithBackfill(tags func(key string, v V) []string) (*Cache[V], error) {
 	o := c.o

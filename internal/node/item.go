@@ -24,6 +24,13 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 	return c.read(ctx, key, new(found))
 }
 
+// Find is Read for a caller that needs no version of a miss. So a backup may answer with one.
+func (c *Cache[V]) Find(ctx context.Context, key string) (Item[V], error) {
+	var f found
+	v, err := c.get(ctx, key, c.loader, bareMiss, &f)
+	return c.item(v, &f, err)
+}
+
 // read is Read. *f is zero before, and gets the encoded value.
 func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], error) {
 	v, err := c.get(ctx, key, c.loader, versionedMiss, f)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -64,7 +65,7 @@ func (u unit) get(ctx context.Context) error {
 }
 
 func (u unit) read(ctx context.Context) error {
-	item, err := u.first.space.Cache.Read(ctx, u.first.key)
+	item, err := node.Of(u.first.space.Cache).Find(ctx, u.first.key)
 	if err != nil && !miss.Is(err) {
 		return err
 	}
