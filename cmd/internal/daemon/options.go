@@ -37,7 +37,7 @@ func (c *config) options() []option {
 		{"join", "", "members to join: host or host:port, separated by commas; a host may be a DNS name", list(&c.Join)},
 		{clientFlag, "off", "on or off: be a client of the members in -join, which holds no entries and opens no port for the cluster", oneOf(&c.Client, switches, "on or off")},
 		{secretFlag, "", "file with the secret that all nodes share, made with: openssl rand -base64 32; the lines below are old secrets that still work; read again when it changes (or set " + secretVariable + " to the secret)", fileName(&c.secretFile)},
-		{"backups", strconv.Itoa(cluster.DefaultBackups), fmt.Sprintf("copies of each entry on other nodes, up to %d; the same on all nodes", cluster.MaxBackups), number(&c.Backups, 0, cluster.MaxBackups)},
+		{"backups", strconv.Itoa(cluster.DefaultBackups), fmt.Sprintf("copies of each entry on other nodes, which also answer reads; up to %d, the same on all nodes", cluster.MaxBackups), number(&c.Backups, 0, cluster.MaxBackups)},
 		{"zone", "", "what may fail together with this node, such as its availability zone or its machine; backups go to other zones; of a list with commas, the first that is not empty", firstOf(&c.Zone)},
 		{"memory", "256MiB", "memory for keys, values and their overhead; 512MiB, 512Mi and 512m are the same, and MB is 1000 kB", size(&c.Memory)},
 		{"max-value", "", "the longest value, up to 16MiB; the lowest of all nodes counts, and a node with a lower one than all others cannot join (default: 1MiB, and for a client that of the members)", valueSize(&c.MaxValue)},
