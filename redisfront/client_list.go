@@ -43,10 +43,10 @@ func (c *conn) clientList(filter [][]byte) resp.Reply {
 // clientInfo has all fields of Redis 7.0 in their order, because clients expect each of them. Those that
 // describe the insides of Redis are constant.
 func (c *conn) clientInfo(command string) resp.Reply {
-	flags, channels, patterns := "", 0, 0
+	flags, channels, patterns, sharded := "", 0, 0, 0
 	if c.sub.count() > 0 {
 		flags += "P"
-		channels, patterns = len(c.sub.names[byChannel]), len(c.sub.names[byPattern])
+		channels, patterns, sharded = len(c.sub.names[byChannel]), len(c.sub.names[byPattern]), len(c.sub.names[bySharded])
 	}
 	if c.socket.LocalAddr().Network() == "unix" {
 		flags += "U"
@@ -55,8 +55,8 @@ func (c *conn) clientInfo(command string) resp.Reply {
 		flags = "N"
 	}
 	age := int64(time.Since(c.connected).Seconds())
-	line := fmt.Appendf(nil, "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=0 flags=%s db=%d sub=%d psub=%d ssub=0 multi=-1 ",
-		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.clientName(), age, flags, c.db, channels, patterns)
+	line := fmt.Appendf(nil, "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=0 flags=%s db=%d sub=%d psub=%d ssub=%d multi=-1 ",
+		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.clientName(), age, flags, c.db, channels, patterns, sharded)
 	line = fmt.Appendf(line, "qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=%d ", c.memory.Held())
 	line = fmt.Appendf(line, "events=r cmd=%s user=default redir=-1 resp=%d\n", command, c.version())
 	return resp.Reply{Type: resp.TypeText, Bytes: line}

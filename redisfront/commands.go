@@ -28,10 +28,11 @@ type command struct {
 type flags uint8
 
 const (
-	forGuests flags = 1 << iota // allowed before AUTH
-	unqueued                    // runs at once after MULTI
-	usesKeys                    // in a block, too, all commands before it have run
-	fromHTTP                    // closes the connection
+	forGuests    flags = 1 << iota // allowed before AUTH
+	unqueued                       // runs at once after MULTI
+	usesKeys                       // in a block, too, all commands before it have run
+	fromHTTP                       // closes the connection
+	changesNames                   // of a subscription; see confirm.go
 )
 
 // maxName is longer than the name of any command.
@@ -92,12 +93,17 @@ func ownCommands() []command {
 		{name: "script", arity: -2, run: (*conn).script, subs: map[string]int{"load": 3, "exists": -3, "flush": -2, "help": 2}},
 		{name: "function", arity: -2, run: flushFunctions, subs: map[string]int{"flush": -2}},
 
-		{name: "subscribe", arity: -2, flags: unqueued, add: byChannel.subscribe},
-		{name: "psubscribe", arity: -2, flags: unqueued, add: byPattern.subscribe},
-		{name: "unsubscribe", arity: -1, flags: unqueued, add: byChannel.unsubscribe},
-		{name: "punsubscribe", arity: -1, flags: unqueued, add: byPattern.unsubscribe},
+		{name: "subscribe", arity: -2, flags: unqueued | changesNames, add: byChannel.subscribe},
+		{name: "psubscribe", arity: -2, flags: unqueued | changesNames, add: byPattern.subscribe},
+		{name: "ssubscribe", arity: -2, flags: unqueued | changesNames, add: bySharded.subscribe},
+		{name: "unsubscribe", arity: -1, flags: unqueued | changesNames, add: byChannel.unsubscribe},
+		{name: "punsubscribe", arity: -1, flags: unqueued | changesNames, add: byPattern.unsubscribe},
+		{name: "sunsubscribe", arity: -1, flags: unqueued | changesNames, add: bySharded.unsubscribe},
 		{name: "publish", arity: 3, add: (*conn).addPublish},
-		{name: "pubsub", arity: -2, run: (*conn).describeChannels, subs: map[string]int{"channels": -2, "numsub": -2, "numpat": 2, "help": 2}},
+		{name: "spublish", arity: 3, add: (*conn).addPublish},
+		{name: "pubsub", arity: -2, run: (*conn).describeChannels, subs: map[string]int{
+			"channels": -2, "numsub": -2, "numpat": 2, "shardchannels": -2, "shardnumsub": -2, "help": 2,
+		}},
 
 		{name: "auth", arity: -2, flags: forGuests, run: (*conn).auth},
 		{name: "hello", arity: -1, flags: forGuests, run: (*conn).hello},

@@ -159,6 +159,7 @@ func (c *conn) answer() error {
 		}
 	}
 	c.counts.commands.Add(commands)
+	c.confirmChanges()
 	c.finish()
 	c.p.batch.Memory = nil
 	c.pipelines.Put(c.p)
@@ -172,6 +173,9 @@ func (c *conn) answer() error {
 
 // badInput answers a command that was skipped, or input that ends the connection.
 func (c *conn) badInput(err error) {
+	if !c.confirmChanges() {
+		return
+	}
 	switch {
 	case errors.Is(err, resp.ErrTooLarge):
 		c.refuseSkipped(c.in.Skipped())

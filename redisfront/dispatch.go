@@ -25,6 +25,10 @@ type slot struct {
 // dispatch checks a command in the order of Redis, and then runs or queues it.
 func (c *conn) dispatch(args [][]byte) {
 	cmd := c.lookup(args[0])
+	sharesWait := cmd != nil && cmd.flags&changesNames != 0 && cmd.accepts(len(args))
+	if !sharesWait && !c.confirmChanges() {
+		return
+	}
 	var problem resp.Reply
 	if cmd == nil {
 		problem = c.unknown(args)

@@ -56,18 +56,25 @@ func (c *conn) info(args [][]byte) resp.Reply {
 		"maxmemory", node.Store.Budget, "maxmemory_human", humanBytes(node.Store.Budget), "maxmemory_policy", evictionPolicy)
 	section("Persistence", "loading", 0, "aof_enabled", 0)
 	sum := c.sumOfCaches(&node)
-	var expired, evicted, channels, patterns any
-	if !node.Client { // it holds no keys, and INFO must not open its bus
+	var expired, evicted any
+	if !node.Client { // it holds no keys
+		expired, evicted = sum.Expired, sum.Evictions
+	}
+	var channels, patterns, sharded, backlog, maxBacklog any
+	if c.hasBus.Load() { // INFO must not open the bus of a client
 		bus := c.bus().Stats()
-		expired, evicted, channels, patterns = sum.Expired, sum.Evictions, bus.Channels, bus.Patterns
+		channels, patterns, sharded = bus.Channels, bus.Patterns, bus.ShardedChannels
+		backlog, maxBacklog = bus.Buffered, bus.MaxBuffered
 	}
 	section("Stats", "keyspace_hits", sum.HitsOwned+sum.HitsNear+sum.HitsPeer, "keyspace_misses", sum.Misses, "expired_keys", expired, "evicted_keys", evicted,
-		"pubsub_channels", channels, "pubsub_patterns", patterns, "total_connections_received", s.Accepted, "total_commands_processed", s.Commands,
+		"pubsub_channels", channels, "pubsub_patterns", patterns, "pubsubshard_channels", sharded,
+		"total_connections_received", s.Accepted, "total_commands_processed", s.Commands,
 		"rejected_connections", s.Errors[causeNames[causeConnections]], "total_error_replies", s.ErrorReplies)
 	section("Replication", "role", "master", "connected_slaves", 0)
 	section("Cluster", "cluster_enabled", 0)
 	own := []any{
 		"peercache_node", node.Name, "peercache_members", node.Members, "peercache_buffered_bytes", s.Buffered,
+		"peercache_pubsub_buffered_bytes", backlog, "peercache_pubsub_buffered_limit_bytes", maxBacklog,
 		"peercache_refused_auths", s.RefusedAuths, "peercache_refused_deleted", s.RefusedDeleted,
 	}
 	for _, name := range causeNames {

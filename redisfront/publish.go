@@ -2,6 +2,7 @@ package redisfront
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -10,12 +11,12 @@ import (
 // publishAtATime is how many messages of a pipeline wait for the other nodes together.
 const publishAtATime = 1024
 
-// addPublish is PUBLISH. It follows all commands before it, also in a block, so that a subscriber finds what these
+// addPublish is PUBLISH or SPUBLISH. It follows all commands before it, also in a block, so that a subscriber finds what these
 // have written. It reads on in a pipeline, to send the messages that come next in the same call.
 func (c *conn) addPublish(args [][]byte) {
 	c.barrier()
 	if c.p.inBlock || c.sub != nil || !fitsMessage(args) {
-		reply := c.publishOne(args[1], args[2])
+		reply := c.publishOne(args)
 		if c.sub != nil && !c.p.inBlock { // as in Redis, its own message precedes the reply
 			c.catchUp()
 		}
@@ -25,11 +26,11 @@ func (c *conn) addPublish(args [][]byte) {
 	var messages []pubsub.Message
 	var err error
 	for joins := true; joins; {
-		messages = append(messages, pubsub.Message{Channel: string(args[1]), Payload: string(args[2])})
+		messages = append(messages, messageOf(args))
 		if args, err = nil, nil; len(messages) < publishAtATime {
 			args, err = c.in.Next()
 		}
-		joins = len(args) == 3 && hasOption(args[:1], "publish") && fitsMessage(args)
+		joins = len(args) == 3 && (hasOption(args[:1], "publish") || isSharded(args)) && fitsMessage(args)
 	}
 	c.counts.commands.Add(uint64(len(messages) - 1))
 	receivers, failure := c.bus().PublishMany(c.runner.Context(), messages)
@@ -50,26 +51,37 @@ func (c *conn) addPublish(args [][]byte) {
 	}
 }
 
-// fitsMessage reports whether a PUBLISH is within the limits. One that is not would fail the others of its call.
+func isSharded(args [][]byte) bool { return hasOption(args[:1], "spublish") }
+
+func messageOf(args [][]byte) pubsub.Message {
+	return pubsub.Message{Channel: string(args[1]), Payload: string(args[2]), Sharded: isSharded(args)}
+}
+
+// fitsMessage reports whether a PUBLISH is within the limits of any cluster. Another one could fail the others of its call.
 func fitsMessage(args [][]byte) bool {
 	return len(args[1]) <= pubsub.MaxName && len(args[2]) <= pubsub.MaxPayload
 }
 
-func (s *Server) publishOne(channel, payload []byte) resp.Reply {
-	receivers, err := s.bus().Publish(s.runner.Context(), string(channel), string(payload))
+func (s *Server) publishOne(args [][]byte) resp.Reply {
+	receivers, err := s.bus().PublishMany(s.runner.Context(), []pubsub.Message{messageOf(args)})
 	if err != nil {
 		return s.failure(err)
 	}
-	return resp.Int(int64(receivers))
+	return resp.Int(int64(receivers[0]))
 }
 
 // describeChannels is PUBSUB. It covers the whole cluster, and fails if a node does not answer.
 func (c *conn) describeChannels(args [][]byte) resp.Reply {
 	ctx := c.runner.Context()
 	var items []resp.Reply
-	switch sub := word(args[1]); {
+	sub := word(args[1])
+	subscribers, channels := c.bus().Subscribers, c.bus().Channels
+	if rest, sharded := strings.CutPrefix(sub, "shard"); sharded {
+		sub, subscribers, channels = rest, c.bus().ShardedSubscribers, c.bus().ShardedChannels
+	}
+	switch {
 	case sub == "help":
-		return help("PUBSUB", "CHANNELS [<pattern>]", "NUMSUB [<channel> ...]", "NUMPAT")
+		return help("PUBSUB", "CHANNELS [<pattern>]", "NUMSUB [<channel> ...]", "NUMPAT", "SHARDCHANNELS [<pattern>]", "SHARDNUMSUB [<channel> ...]")
 	case sub == "numpat":
 		patterns, err := c.bus().Patterns(ctx)
 		if err != nil {
@@ -77,9 +89,9 @@ func (c *conn) describeChannels(args [][]byte) resp.Reply {
 		}
 		return resp.Int(int64(len(patterns)))
 	case sub == "numsub" && len(args) > 2+pubsub.MaxChannels:
-		return c.tooLarge(fmt.Sprintf("PUBSUB NUMSUB may have %d channels", pubsub.MaxChannels))
+		return c.tooLarge(fmt.Sprintf("PUBSUB %s may have %d channels", strings.ToUpper(word(args[1])), pubsub.MaxChannels))
 	case sub == "numsub":
-		counts, err := c.bus().Subscribers(ctx, asStrings(args[2:])...)
+		counts, err := subscribers(ctx, asStrings(args[2:])...)
 		if err != nil {
 			return c.failure(err)
 		}
@@ -89,11 +101,11 @@ func (c *conn) describeChannels(args [][]byte) resp.Reply {
 	case len(args) > 3:
 		return errorf("ERR unknown subcommand or wrong number of arguments for '%s'. Try PUBSUB HELP.", args[1])
 	default:
-		channels, err := c.bus().Channels(ctx, append(asStrings(args[2:]), "*")[0])
+		names, err := channels(ctx, append(asStrings(args[2:]), "*")[0])
 		if err != nil {
 			return c.failure(err)
 		}
-		for _, name := range channels {
+		for _, name := range names {
 			items = append(items, text(name))
 		}
 	}

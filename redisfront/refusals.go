@@ -10,7 +10,6 @@ func refusals() map[string]string {
 			zinterstore zmpop zrangestore zunion zunionstore`,
 		"streams": `xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange
 			xsetid xtrim`,
-		"sharded pub/sub: use PUBLISH and SUBSCRIBE": "spublish ssubscribe sunsubscribe pubsub|shardchannels pubsub|shardnumsub",
 		"set algebra": "sdiff sdiffstore sinter sintercard sinterstore smove sunion sunionstore",
 		"bitmaps":     "bitcount bitfield bitfield_ro bitop bitpos getbit setbit",
 		"HyperLogLog": "pfadd pfcount pfdebug pfmerge pfselftest",

@@ -33,6 +33,7 @@ type Server struct {
 	agreement *agreement
 	runner    *keyspace.Runner
 	bus       func() *pubsub.Bus
+	hasBus    atomic.Bool // bus was called
 	scripts   *script.Engine
 	buffers   budget.Pool
 	commands  map[string]*command
@@ -94,7 +95,10 @@ func New(node *cluster.Node, o Options) (*Server, error) {
 	}
 	s.runner = keyspace.NewRunner(node)
 	s.runner.Guard, s.runner.OnGrowth = s.agreement, s.noteGrowth
-	s.bus = sync.OnceValue(func() *pubsub.Bus { return pubsub.Open(node) })
+	s.bus = sync.OnceValue(func() *pubsub.Bus {
+		s.hasBus.Store(true)
+		return pubsub.Open(node)
+	})
 	if !node.Stats().Client { // clients of the cluster publish through a member. One that only copies keys needs no bus.
 		s.bus()
 	}

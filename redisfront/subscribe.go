@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/peercache/peercache/internal/feed"
 	"github.com/peercache/peercache/internal/glob"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
@@ -16,17 +17,21 @@ const nameCost = 256
 func costOfName(name string) int { return nameCost + 2*len(name) }
 
 // nameKind indexes subscriber.names.
-type nameKind int
+type nameKind feed.Kind
 
 const (
-	byChannel nameKind = iota
-	byPattern
+	byChannel = nameKind(feed.Channel)
+	byPattern = nameKind(feed.Pattern)
+	bySharded = nameKind(feed.Sharded)
 )
 
 // command returns the name of a command for this kind, such as "psubscribe" for "subscribe".
 func (k nameKind) command(name string) string {
-	if k == byPattern {
+	switch k {
+	case byPattern:
 		return "p" + name
+	case bySharded:
+		return "s" + name
 	}
 	return name
 }
@@ -39,13 +44,14 @@ func asStrings(args [][]byte) []string {
 	return list
 }
 
-// subscribe is SUBSCRIBE or PSUBSCRIBE. It adds all names or none, and confirms them when all nodes know of them.
+// subscribe is SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE. It adds all names or none.
 func (k nameKind) subscribe(c *conn, args [][]byte) {
-	if !c.outsideBlock(k.command("subscribe")) {
+	command := k.command("subscribe")
+	if !c.outsideBlock(command) {
 		return
 	}
 	if slices.ContainsFunc(args[1:], k.isKeyspaceEvent) {
-		c.reply(c.notServed(k.command("subscribe"), "keyspace notifications, so none would arrive"))
+		c.replyAfterChanges(c.notServed(command, "keyspace notifications, so none would arrive"))
 		return
 	}
 	if c.sub == nil {
@@ -54,79 +60,78 @@ func (k nameKind) subscribe(c *conn, args [][]byte) {
 			return
 		}
 	}
-	if c.catchUp(); c.quit {
-		return
-	}
 	s, cost := c.sub, 0
 	for _, name := range args[1:] {
 		cost += nameCost + 2*len(name)
 	}
 	if !c.memory.Take(cost) {
-		c.reply(c.noMemory())
+		c.replyAfterChanges(c.noMemory())
 		return
 	}
-	names, add := asStrings(args[1:]), s.Add
-	if k == byPattern {
-		add = s.AddPatterns
-	}
-	if err := add(c.runner.Context(), names...); err != nil {
+	ch := change{command: command, names: asStrings(args[1:]), adds: true, after: s.end()}
+	if err := s.feed.Add(c.runner.Context(), feed.Kind(k), ch.names); err != nil {
 		c.memory.Give(cost)
-		c.reply(c.failure(err))
+		c.replyAfterChanges(c.failure(err))
 		return
 	}
-	for _, name := range names {
+	for _, name := range ch.names {
 		if _, has := s.names[k][name]; has {
 			c.memory.Give(costOfName(name))
 		}
 		s.names[k][name] = struct{}{}
-		c.confirm(k.command("subscribe"), text(name))
+		ch.counts = append(ch.counts, s.countFor(k))
 	}
+	c.confirmLater(ch)
 }
 
-// unsubscribe is UNSUBSCRIBE or PUNSUBSCRIBE. No message for a name follows its confirmation.
+// unsubscribe is UNSUBSCRIBE, PUNSUBSCRIBE or SUNSUBSCRIBE. No message for a name follows its confirmation.
 func (k nameKind) unsubscribe(c *conn, args [][]byte) {
-	command := k.command("unsubscribe")
-	if !c.outsideBlock(command) {
+	ch := change{command: k.command("unsubscribe"), names: asStrings(args[1:])}
+	if !c.outsideBlock(ch.command) {
 		return
 	}
-	s, names := c.sub, asStrings(args[1:])
+	s := c.sub
 	var has map[string]struct{}
 	if s != nil {
-		if has = s.names[k]; len(names) == 0 {
-			names = slices.Sorted(maps.Keys(has))
+		has = s.names[k]
+		if len(ch.names) == 0 {
+			ch.names = slices.Sorted(maps.Keys(has))
 		}
-		s.remove(k, names)
-		if c.catchUp(); c.quit {
-			return
-		}
+		s.feed.Remove(feed.Kind(k), ch.names)
+		ch.after = s.end()
 	}
-	if len(names) == 0 {
-		c.confirm(command, resp.Reply{})
+	if len(ch.names) == 0 {
+		ch.counts = []int{s.countFor(k)}
 	}
-	for _, name := range names {
+	for _, name := range ch.names {
 		if _, ok := has[name]; ok {
 			delete(has, name)
 			c.memory.Give(costOfName(name))
 		}
-		c.confirm(command, text(name))
+		ch.counts = append(ch.counts, s.countFor(k))
 	}
+	c.confirmLater(ch)
 }
 
-func (s *subscriber) remove(k nameKind, names []string) {
-	if k == byPattern {
-		s.RemovePatterns(names...)
-	} else {
-		s.Remove(names...)
+// countFor returns the number in a confirmation. Redis counts sharded channels apart from the other names.
+func (s *subscriber) countFor(k nameKind) int {
+	switch {
+	case s == nil:
+		return 0
+	case k == bySharded:
+		return len(s.names[bySharded])
 	}
+	return len(s.names[byChannel]) + len(s.names[byPattern])
 }
 
 // unsubscribeAll is a part of RESET, and confirms nothing.
 func (c *conn) unsubscribeAll() {
 	for k, names := range c.sub.names {
-		c.sub.remove(nameKind(k), slices.Collect(maps.Keys(names)))
+		c.sub.feed.Remove(feed.Kind(k), slices.Collect(maps.Keys(names)))
 	}
 	c.catchUp()
 	c.forgetNames()
+	c.sub.confirmed = 0
 }
 
 func (c *conn) forgetNames() {
@@ -138,7 +143,7 @@ func (c *conn) forgetNames() {
 	}
 }
 
-// outsideBlock answers all commands so far. It refuses the command within MULTI, because EXEC has one reply for
+// outsideBlock runs all commands on keys so far. It refuses the command within MULTI, because EXEC has one reply for
 // each command, and these have one for each name.
 func (c *conn) outsideBlock(command string) bool {
 	if c.block != nil {
@@ -149,16 +154,11 @@ func (c *conn) outsideBlock(command string) bool {
 	return true
 }
 
-func (c *conn) confirm(command string, name resp.Reply) {
-	count := resp.Int(int64(c.sub.count()))
-	c.out.BeginPush(3)
-	c.out.WriteString(command)
-	c.out.Write(&name)
-	c.out.Write(&count)
-}
-
 // isKeyspaceEvent reports whether a name is meant for the channels on which Redis itself reports changes of keys.
 func (k nameKind) isKeyspaceEvent(name []byte) bool {
+	if k == bySharded { // Redis sends none there
+		return false
+	}
 	begins := string(name[:min(len(name), maxQuoted)])
 	if k == byPattern {
 		begins = string(glob.Prefix([]byte(begins)))
@@ -172,11 +172,11 @@ func (k nameKind) isKeyspaceEvent(name []byte) bool {
 // answersAsSubscriber reports whether it has answered a command. In RESP2 a client cannot tell replies from
 // messages, so it may send only a few commands while it has a subscription.
 func (c *conn) answersAsSubscriber(cmd *command, args [][]byte) bool {
-	if c.out.RESP3 || c.sub.count() == 0 {
+	if c.out.RESP3 || c.sub.count() == 0 || cmd.flags&changesNames != 0 {
 		return false
 	}
 	switch name := cmd.name; name {
-	case "subscribe", "psubscribe", "unsubscribe", "punsubscribe", "quit", "reset":
+	case "quit", "reset":
 		return false
 	case "ping":
 		if len(args) > 2 {

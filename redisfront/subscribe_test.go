@@ -147,7 +147,7 @@ func TestBadSubscriptions(t *testing.T) {
 		PUBLISH x v                          => :0
 		PUBLISH x                            => -ERR wrong number…
 		PUBSUB CHANNELS a b                  => -ERR unknown subcommand or wrong number…
-		PUBSUB SHARDCHANNELS                 => -UNSUPPORTED…
+		PUBSUB SHARDCHANNELS a b             => -ERR unknown subcommand or wrong number…
 		PUBSUB NUMSUB                        => []
 		PSUBSCRIBE __keys                    => [psubscribe __keys :1]
 		RESET                                => +RESET
@@ -224,17 +224,18 @@ func fallBehind(f *front) {
 	payload := strings.Repeat("v", pubsub.MaxPayload)
 	const count = pubsub.MaxBuffer/pubsub.MaxPayload + 3
 	for i := range count {
-		publisher.expect("PUBLISH", publisher.do("PUBLISH", "secret", fmt.Sprint(i%10)+payload[1:]), ":2")
+		receivers := ":2"
+		if i >= pubsub.MaxBuffer/pubsub.MaxPayload { // the slow one is being closed
+			receivers = ":…"
+		}
+		publisher.expect("PUBLISH", publisher.do("PUBLISH", "secret", fmt.Sprint(i%10)+payload[1:]), receivers)
 		quick.hears(fmt.Sprintf("[message secret %d…]", i%10))
 	}
 	if s := f.Stats(); s.Buffered > 4*pubsub.MaxPayload {
 		f.t.Errorf("the connections hold %d bytes", s.Buffered)
 	}
-	frame := slow.next()
-	if frame != "closed" { // the one that was on its way
-		slow.expect("the first frame", frame, "[message secret 0…]")
-		slow.hears("closed")
-	}
+	await(f.t, "the slow subscriber is closed, although it reads nothing", func() bool { return f.Stats().Connections == 2 })
+	slow.hears("closed")
 	f.expectErrors("gap", 1)
 	f.expectClosed("fell_behind")
 }

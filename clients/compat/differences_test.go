@@ -18,7 +18,6 @@ var differences = []struct {
 	{"lists are not served", lines("LPUSH k v"), "-UNSUPPORTED", ":1"},
 	{"commands on several sorted sets are not served", lines("ZUNION 2 a b"), "-UNSUPPORTED", "*[]"},
 	{"streams are not served", lines("XADD k 1-1 f v"), "-UNSUPPORTED", `$"1-1"`},
-	{"sharded pub/sub is not served", lines("SPUBLISH channel v"), "-UNSUPPORTED", ":0"},
 	{"no keyspace notification would arrive", lines("PSUBSCRIBE __key*__:*"), "-UNSUPPORTED", `*[$"psubscribe"`},
 	{"a channel has at most 1 KiB", lines("PUBLISH " + strings.Repeat("c", 1025) + " v"), "-TOOLARGE", ":0"},
 	{"a script with a key may run several times", eval("return redis.call('publish', 'channel', 'v')", "k"), "-UNSUPPORTED", ":0"},

@@ -12,6 +12,8 @@ var messageForms = []string{
 	"SUBSCRIBE key+", "SUBSCRIBE key", "PSUBSCRIBE glob+", "UNSUBSCRIBE key+", "PUNSUBSCRIBE glob+", "UNSUBSCRIBE", "PUNSUBSCRIBE",
 	"PUBLISH key value", "PUBLISH key value", "PUBLISH key value", "PUBLISH key value", "PUBLISH key value",
 	"PUBSUB CHANNELS glob?", "PUBSUB NUMSUB key? key?", "PUBSUB NUMPAT", "PUBSUB JUNK",
+	"SSUBSCRIBE key+", "SSUBSCRIBE key", "SUNSUBSCRIBE key+", "SUNSUBSCRIBE", "SPUBLISH key value", "SPUBLISH key value", "SPUBLISH key value",
+	"PUBSUB SHARDCHANNELS glob?", "PUBSUB SHARDNUMSUB key? key?",
 	"PING value?", "SET key value", "GET key", "CLIENT GETNAME", "JUNK",
 }
 
@@ -64,9 +66,10 @@ func (g generator) messageStep() step {
 	case n == 0:
 		s.commands = []command{newCommand("RESET"), hello(g.protocol), newCommand("JUNK")}
 	case n == 1 && s.node >= 2:
-		s.commands = []command{newCommand("MULTI"), g.fill("PUBLISH key value"), g.fill("SET key value"), g.fill("PUBLISH key value"), newCommand("EXEC")}
+		s.commands = []command{newCommand("MULTI"), g.fill("PUBLISH key value"), g.fill("SET key value"), g.fill("SPUBLISH key value"), newCommand("EXEC")}
 	case n == 2 && s.node >= 2:
 		script := "for i = 2, #ARGV do redis.call('publish', ARGV[i], ARGV[1]) end return redis.pcall('publish', unpack(ARGV))"
+		script = strings.Replace(script, "publish", "spublish", g.IntN(3))
 		s.commands = []command{newCommand(append([]string{pick(g, []string{"EVAL", "EVAL", "EVAL_RO"}), script, "0"}, g.expand("value key+")...)...)}
 	default:
 		for range 1 + g.IntN(4) {
@@ -119,7 +122,7 @@ func frames(t *testing.T, c *conn, commands []command) (texts []string) {
 		case strings.HasSuffix(first, "unsubscribe"):
 			group, text = first, fmt.Sprintf("%c%v", r.kind, r.items[:2])
 			texts = append(texts, r.items[2].String())
-		case r.kind == '*' && first != "message" && first != "pong" && !slices.ContainsFunc(r.items, func(r reply) bool { return r.kind != '$' }):
+		case r.kind == '*' && first != "message" && first != "smessage" && first != "pong" && !slices.ContainsFunc(r.items, func(r reply) bool { return r.kind != '$' }):
 			text = fmt.Sprint(sorted(r.items, 1))
 		}
 		if group == "" || group != runOf {

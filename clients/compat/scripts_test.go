@@ -44,12 +44,19 @@ func needNode(t *testing.T) {
 func TestNode(t *testing.T) {
 	t.Parallel()
 	needNode(t)
-	for _, name := range []string{"connect-redis", "ioredis", "keyv", "rate-limiter-flexible", "rate-limit-redis", "socket-io"} {
+	for _, name := range []string{"connect-redis", "ioredis", "keyv", "rate-limiter-flexible", "rate-limit-redis"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			startPair(t).expect(t, "ok", "node", "node/"+name+".js")
 		})
 	}
+}
+
+// The script uses both adapters, and sends a message of over 1 MiB.
+func TestSocketIO(t *testing.T) {
+	t.Parallel()
+	needNode(t)
+	startPair(t, "-max-value", "2MiB").expect(t, "ok", "node", "node/socket-io.js")
 }
 
 // Without the pattern, the same script shows that the late save does bring the session back.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { createAdapter } from '@socket.io/redis-adapter';
+import { createAdapter, createShardedAdapter } from '@socket.io/redis-adapter';
 import Redis from 'ioredis5';
 import { Server } from 'socket.io';
 import { io as dial } from 'socket.io-client';
@@ -10,10 +10,10 @@ import { connect, finish, urls, waitFor } from './support.js';
 const patience = 60_000;
 
 // start returns a server with one client. The adapter subscribes in the background.
-async function start(url, open, key) {
+async function start(url, open, adapter) {
   const http = createServer().listen(0, '127.0.0.1');
   await once(http, 'listening');
-  const server = new Server(http, { adapter: createAdapter(await open(url), await open(url), { key, requestsTimeout: patience }) });
+  const server = new Server(http, { adapter: adapter(await open(url), await open(url)) });
   const client = dial(`http://127.0.0.1:${http.address().port}`, { transports: ['websocket'], timeout: patience, reconnection: false });
   const heard = [];
   client.on('news', (text) => heard.push(text));
@@ -24,11 +24,21 @@ async function start(url, open, key) {
 // node-redis speaks RESP3, and ioredis 5 RESP2.
 const libraries = { 'node-redis': connect, ioredis: (url) => new Redis(url, { connectTimeout: patience }) };
 
-for (const [key, open] of Object.entries(libraries)) {
-  const [a, b] = await Promise.all(urls.map((url) => start(url, open, key)));
+const setups = Object.entries(libraries).flatMap(([key, open]) => [
+  { open, adapter: (pub, sub) => createAdapter(pub, sub, { key, requestsTimeout: patience }) },
+  { open, adapter: (pub, sub) => createShardedAdapter(pub, sub, { channelPrefix: key }), roomChannel: `${key}#/#room#` },
+]);
+const referee = await connect(urls[0]);
+
+for (const { open, adapter, roomChannel } of setups) {
+  const [a, b] = await Promise.all(urls.map((url) => start(url, open, adapter)));
   await waitFor(async () => (await a.server.of('/').adapter.serverCount()) === 2);
 
   b.socket.join('room');
+  if (roomChannel) {
+    // The sharded adapter subscribes to a channel for the room, and does not wait for that.
+    await waitFor(async () => (await referee.sendCommand(['PUBSUB', 'SHARDNUMSUB', roomChannel]))[1] === 1);
+  }
   a.server.emit('news', 'for all');
   a.server.to('room').emit('news', 'for the room');
   a.server.except('room').emit('news', 'for the others');
@@ -37,7 +47,11 @@ for (const [key, open] of Object.entries(libraries)) {
   assert.deepEqual(a.heard, ['for all', 'for the others', Buffer.from([0, 255])]);
   assert.deepEqual(b.heard, ['for all', 'for the room', Buffer.from([0, 255])]);
 
-  // These wait for as many answers as PUBSUB NUMSUB counts servers.
+  const long = 'x'.repeat(1_100_000);
+  a.server.emit('news', long);
+  await waitFor(() => b.heard.at(-1) === long);
+
+  // These wait for as many answers as PUBSUB counts servers.
   const ids = async (operator) => (await operator.fetchSockets()).map(({ id }) => id).sort();
   assert.deepEqual(await ids(b.server), [a.socket.id, b.socket.id].sort());
   assert.deepEqual(await ids(a.server.in('room')), [b.socket.id]);

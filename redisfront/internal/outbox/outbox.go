@@ -28,6 +28,9 @@ type Conn struct {
 	net.Conn
 	// Limit is how many bytes may be queued, beyond one chunk. The caller of Write may change it.
 	Limit int
+	// Meter, if not nil, is told of the bytes that Write queues. When they have left the queue, it gets their
+	// negative number. The caller of Write may change it.
+	Meter func(bytes int)
 
 	from    io.Reader
 	direct  *socket.Direct // nil: all bytes go through the queue
@@ -36,13 +39,19 @@ type Conn struct {
 
 	mu      sync.Mutex // guards all below
 	changed sync.Cond
-	queue   [][]byte // drain runs while this is not empty
-	queued  int      // its cost in bytes
-	grown   bool     // since drain began its write
-	err     error    // that ended drain
+	queue   []entry // drain runs while this is not empty
+	queued  int     // its cost in bytes
+	grown   bool    // since drain began its write
+	err     error   // that ended drain
 	// While the queue is not empty:
 	sentAt  time.Time // when drain began with its chunk
 	grownAt time.Time // when the last chunk was added
+}
+
+// entry is a chunk in the queue.
+type entry struct {
+	chunk []byte
+	meter func(bytes int) // may be nil
 }
 
 // New returns a connection that closes c if the client neither reads nor asks for more within the
@@ -93,8 +102,11 @@ func (o *Conn) enqueue(chunk []byte) error {
 			o.changed.Wait()
 			continue
 		}
-		o.queue, o.queued, o.grown = append(o.queue, bytes.Clone(chunk)), o.queued+cost, true
+		o.queue, o.queued, o.grown = append(o.queue, entry{bytes.Clone(chunk), o.Meter}), o.queued+cost, true
 		o.grownAt = time.Now()
+		if o.Meter != nil {
+			o.Meter(cost)
+		}
 		return nil
 	}
 }
@@ -103,14 +115,17 @@ func (o *Conn) drain() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for len(o.queue) > 0 {
-		chunk := o.queue[0]
+		chunk, meter := o.queue[0].chunk, o.queue[0].meter
 		if o.err == nil {
 			o.err = o.send(chunk)
 			o.sentAt = time.Now()
 		}
-		o.queue[0], o.queue = nil, o.queue[1:]
+		o.queue[0], o.queue = entry{}, o.queue[1:]
 		o.queued -= len(chunk) + chunkCost
 		o.memory.Give(len(chunk) + chunkCost)
+		if meter != nil {
+			meter(-len(chunk) - chunkCost)
+		}
 		o.changed.Broadcast()
 	}
 	if o.queue = nil; o.err != nil {

@@ -15,7 +15,19 @@ func (w *Writer) BeginPush(items int) {
 
 // WriteString adds a bulk string to a frame that BeginPush has begun.
 func (w *Writer) WriteString(s string) {
-	w.number('$', int64(len(s)))
+	w.BeginString(len(s))
+	w.WritePart(s)
+	w.EndString()
+}
+
+// BeginString is WriteString for a string whose bytes follow with WritePart. Flush may come between the parts.
+func (w *Writer) BeginString(length int) { w.number('$', int64(length)) }
+
+// WritePart adds bytes to the string that BeginString has begun.
+func (w *Writer) WritePart(s string) {
+	if w.buf == nil {
+		w.buf = buffers.Get().(*[]byte)
+	}
 	for len(*w.buf)+len(s) >= flushAt {
 		part := s[:min(len(s), flushAt)]
 		w.text(part)
@@ -23,5 +35,7 @@ func (w *Writer) WriteString(s string) {
 		s = s[len(part):]
 	}
 	w.text(s)
-	w.text("\r\n")
 }
+
+// EndString follows the last WritePart at once.
+func (w *Writer) EndString() { w.text("\r\n") }

@@ -19,8 +19,8 @@ const maxReusedMemory, maxReusedSteps = 256 << 10, 20_000
 
 // Call is a script with its keys and arguments.
 type Call struct {
-	// Publish serves PUBLISH, if it is not nil. A message cannot be taken back, so set it only for a call that runs once.
-	Publish func(channel, payload []byte) resp.Reply
+	// Publish serves PUBLISH and SPUBLISH, if it is not nil. A message cannot be taken back, so set it only for a call that runs once.
+	Publish func(args [][]byte) resp.Reply
 
 	engine     *Engine
 	script     *Script

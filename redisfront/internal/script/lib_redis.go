@@ -107,7 +107,7 @@ func (m *machine) command(L *lua.LState) resp.Reply {
 			return resp.Bulk(args[1])
 		}
 		return resp.Status("PONG")
-	case "publish":
+	case "publish", "spublish":
 		return m.publish(args)
 	case "del", "unlink", "exists", "touch", "mget":
 		return m.onKeys(name, args)

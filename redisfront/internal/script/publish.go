@@ -16,5 +16,5 @@ func (m *machine) publish(args [][]byte) resp.Reply {
 		return resp.Error("UNSUPPORTED PUBLISH is served only in a script that has no key, and is outside MULTI")
 	}
 	m.spend(publishSteps)
-	return m.call.Publish(args[1], args[2])
+	return m.call.Publish(args)
 }
