@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-reads bench-redis bench-quick one build micro scale scale-together scale-restart scale-gib vet
+.PHONY: bench bench-reads bench-redis bench-hang bench-quick one build micro scale scale-together scale-restart scale-gib vet
 
 bench: build ## everything, 5 rounds; writes results/
 	$(BIN)/bench $(ARGS)
@@ -12,7 +12,10 @@ bench-reads: build ## the figures of the project's README, 5 rounds; replaces th
 bench-redis: build ## the comparisons with Redis, 5 rounds; replaces their tables in results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,two,five,tenfold,delay,rates,redis,full,hash,pubsub -time 400ms -update $(ARGS)
 
-bench-quick: build ## one short round of everything (2 minutes); writes results/quick/
+bench-hang: build ## what a paused replica costs the others, 5 rounds; replaces the table of hang in results/
+	$(BIN)/bench -bench hang -only 'for good' -update $(ARGS)
+
+bench-quick: build ## one short round of everything (5 minutes); writes results/quick/
 	$(BIN)/bench -quick -out results/quick $(ARGS)
 
 one: build ## one of them: make one BENCH=remote

@@ -2,9 +2,8 @@ package bench
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"sync"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/bench/internal/hang"
@@ -12,138 +11,123 @@ import (
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
-	"github.com/peercache/peercache/cluster"
 )
 
-const hangRole = "hang"
-
-// fault says how the sick replica runs: it is paused for a part of each period.
-type fault struct {
-	kase           string
-	paused, period time.Duration
+// hangCase is a cluster and the fault of its last replica.
+type hangCase struct {
+	name    string
+	cluster hang.Open
+	fault   fault
 }
 
-var faults = []fault{
-	{"paused", time.Hour, time.Hour},
-	{"a tenth of the time", 90 * time.Millisecond, 100 * time.Millisecond}, // the period of a container's processor limit
-	{"paused 300 ms of each second", 300 * time.Millisecond, time.Second},
-}
+func hangCases() []hangCase {
+	var (
+		one    = hang.Open{Replicas: 3, Backups: 1}
+		two    = hang.Open{Replicas: 3, Backups: 2}
+		four   = hang.Open{Replicas: 5, Backups: 4}
+		fenced = hang.Open{Replicas: 3, Backups: 1, Fence: 2}
 
-// hanging measures what one sick replica of three costs the two others. Each round has a new cluster.
-// Counts are sums of all rounds, and the longest call is that of all rounds.
-func hanging(ctx context.Context, r *Run) error {
-	for _, backups := range []int{1, 2} {
-		for _, f := range faults {
-			kase := backupCases[backups] + ", " + f.kase
-			if !r.wanted(product.Peercache + ", " + kase) {
-				continue
-			}
-			if err := r.hangRounds(ctx, kase, f, backups); err != nil {
-				return err
-			}
-		}
+		forGood = throttled(time.Hour, time.Hour)
+		// This replica wakes up after it was dropped, and before the NearTTL of its copies is over.
+		once  = throttled(4*time.Second, time.Hour)
+		often = throttled(300*time.Millisecond, time.Second)
+	)
+	return []hangCase{
+		{"one backup, paused for good", one, forGood},
+		{"two backups, paused for good", two, forGood},
+		{"five nodes, four backups, paused for good", four, forGood},
+		{"the fence, paused for good", fenced, forGood},
+		{"one backup, paused for 4 s", one, once},
+		{"one backup, a tenth of the time", one, aTenth},
+		{"two backups, a tenth of the time", two, aTenth},
+		{"one backup, paused 300 ms of each second", one, often},
+		{"two backups, paused 300 ms of each second", two, often},
 	}
-	return nil
 }
 
-func (r *Run) hangRounds(ctx context.Context, kase string, f fault, backups int) error {
-	var rounds [][]hang.Outcome
-	for round := range r.Rounds {
-		r.Log("%s, round %d of %d", kase, round+1, r.Rounds)
-		healthy, err := r.withFault(ctx, f, backups)
+// hanging measures what one sick replica costs the others.
+func hanging(ctx context.Context, r *Run) error {
+	for _, c := range hangCases() {
+		if !r.wanted(product.Peercache + ", " + c.name) {
+			continue
+		}
+		rounds, err := r.hangRounds(ctx, c)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			r.Fail(kase, err)
+			r.Fail(c.name, err)
 		}
-		if healthy != nil {
-			rounds = append(rounds, healthy)
+		if len(rounds) > 0 {
+			r.Add(r.hangRow(c.name, rounds))
 		}
-	}
-	if len(rounds) > 0 {
-		r.Add(r.hangRow(kase, rounds))
 	}
 	return nil
 }
 
-// withFault lets three replicas make calls while the last has a fault. It returns what the others saw.
-func (r *Run) withFault(ctx context.Context, f fault, backups int) ([]hang.Outcome, error) {
-	var g proc.Group
-	defer g.Stop()
-	o := hang.Open{Replicas: 3, Backups: backups, For: 10 * r.Time}
-	replicas, err := startReplicas(ctx, &g, o)
+// hangRounds gives each round a new cluster. It starts one round ahead, and idles into its usual state meanwhile.
+func (r *Run) hangRounds(ctx context.Context, c hangCase) (rounds [][]seen, _ error) {
+	c.cluster.For = 10 * r.Time
+	groups := make([]proc.Group, r.Rounds)
+	defer func() {
+		for i := range groups {
+			groups[i].Stop()
+		}
+	}()
+	next, err := startReplicas(ctx, &groups[0], c.cluster)
 	if err != nil {
 		return nil, err
 	}
-	healthy, sick := replicas[:o.Replicas-1], replicas[o.Replicas-1]
-	outcomes, errs := make([]hang.Outcome, len(healthy)), make([]error, len(healthy))
-	faulty, cure := context.WithCancel(ctx)
-	var calling, sickness sync.WaitGroup // the questions have a time limit, and the fault ends with cure
-	var pausing error
-	sickness.Go(func() { _ = ask(ctx, sick, hang.DoCall, nil, nil, o.For+time.Minute) })
-	sickness.Go(func() { pausing = sick.Throttle(faulty, f.paused, f.period) })
-	for i, c := range healthy {
-		calling.Go(func() {
-			if errs[i] = ask(ctx, c, hang.DoCall, nil, &outcomes[i], o.For+time.Minute); errs[i] == nil {
-				errs[i] = ask(ctx, c, hang.DoCheck, nil, nil, time.Minute)
+	for round := range r.Rounds {
+		r.Log("%s, round %d of %d", c.name, round+1, r.Rounds)
+		current := next
+		if round+1 < r.Rounds {
+			if next, err = startReplicas(ctx, &groups[round+1], c.cluster); err != nil {
+				return rounds, err
 			}
-		})
-	}
-	calling.Wait()
-	cure()
-	sickness.Wait()
-	if pausing != nil {
-		return nil, pausing
-	}
-	return outcomes, errors.Join(errs...)
-}
-
-func startReplicas(ctx context.Context, g *proc.Group, o hang.Open) (replicas []*proc.Child, _ error) {
-	for o.Index = range o.Replicas {
-		c, err := g.Start(hangRole, proc.Options{Name: fmt.Sprint("replica ", o.Index)})
+		}
+		if err := sleepUntil(ctx, current.usual); err != nil {
+			return rounds, err
+		}
+		time.Sleep(rand.N(time.Second)) // the fault must not always begin at the same point between two probes
+		results, err := current.callDuring(ctx, c.fault)
 		if err != nil {
-			return nil, err
+			return rounds, err
 		}
-		var addr string
-		if err := ask(ctx, c, hang.DoOpen, o, &addr, openFor); err != nil {
-			return nil, err
-		}
-		replicas, o.Join = append(replicas, c), append(o.Join, addr)
+		rounds = append(rounds, results)
+		groups[round].Stop()
 	}
-	askAll := func(do string) error {
-		return together(replicas, func(_ int, c *proc.Child) error { return ask(ctx, c, do, nil, nil, prepareFor) })
-	}
-	if err := askAll(hang.DoFill); err != nil {
-		return nil, err
-	}
-	if err := sleepUntil(ctx, leasesEnd(cluster.DefaultNearTTL)); err != nil {
-		return nil, err
-	}
-	return replicas, askAll(hang.DoWarm)
+	return rounds, nil
 }
 
-// hangRow sums up the rounds of a fault. A note names the cause of a failed call.
-func (r *Run) hangRow(kase string, rounds [][]hang.Outcome) report.Row {
+// hangRow sums up the calls of the healthy replicas. Counts are sums of all rounds, and a longest call is that of
+// all rounds. Only writes_longest_median_ms and reads_p99_ms are medians of the rounds.
+func (r *Run) hangRow(kase string, rounds [][]seen) report.Row {
 	figures := make(map[string]float64)
-	var p99 []float64
-	for _, healthy := range rounds {
+	var p99, longestWrites []float64
+	for _, round := range rounds {
 		var reads latency.Histogram
-		for _, o := range healthy {
-			reads.Merge(o.Reads.Took.Histogram())
-			figures["member_changes"] += float64(o.Changes)
-			for name, c := range map[string]hang.Calls{"reads": o.Reads, "logins": o.Logins, "logouts": o.Logouts} {
-				figures[name] += float64(c.Took.Total)
-				figures[name+"_failed"] += float64(c.Failed)
-				figures[name+"_longest_ms"] = max(figures[name+"_longest_ms"], micros(c.Took.Longest)/1000)
-				if c.Failed > 0 {
-					r.Note("%s: one of the %s failed with: %s", kase, name, c.Error)
-				}
+		var longestWrite time.Duration
+		for _, s := range round[:len(round)-1] {
+			reads.Merge(s.Reads.Took.Histogram())
+			for _, c := range []hang.Calls{s.Logins, s.Logouts, s.Changes} {
+				longestWrite = max(longestWrite, c.Took.Longest)
+				figures["writes"] += float64(c.Took.Total)
 			}
+			figures["member_changes"] += float64(s.MemberChanges)
+			figures["reads"] += float64(s.Reads.Took.Total + s.Rereads.Took.Total)
+			figures["reads_failed"] += r.countFailed(kase, s.Reads, s.Rereads)
+			figures["writes_failed"] += r.countFailed(kase, s.Logins, s.Logouts, s.Changes)
+			figures["reads_longest_ms"] = max(figures["reads_longest_ms"], millis(s.Reads.Took.Longest))
+			figures["rereads_longest_ms"] = max(figures["rereads_longest_ms"], millis(s.Rereads.Took.Longest))
 		}
 		figures["reads_over_50ms"] += float64(reads.Over(slow))
-		p99 = append(p99, micros(reads.At(0.99))/1000)
+		p99 = append(p99, millis(reads.At(0.99)))
+		longestWrites = append(longestWrites, millis(longestWrite))
 	}
 	figures["reads_p99_ms"] = report.Median(p99)
+	figures["writes_longest_ms"] = slices.Max(longestWrites)
+	figures["writes_longest_median_ms"] = report.Median(longestWrites)
+	r.addChecks(kase, figures, rounds)
 	return report.Row{Product: product.Peercache, Case: kase, Rounds: len(rounds), Figures: figures}
 }

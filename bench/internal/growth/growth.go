@@ -7,13 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/peercache/peercache/bench/internal/load"
+	"github.com/peercache/peercache/bench/internal/loopback"
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/cluster"
 )
@@ -85,7 +83,7 @@ func New() (map[string]proc.Handler, func()) {
 
 func (p *process) start(s Start) (any, error) {
 	if s.Own {
-		return nil, loopbackUp()
+		return nil, loopback.Up()
 	}
 	return nil, nil
 }
@@ -122,13 +120,13 @@ func (p *process) served() error {
 }
 
 func (p *process) idle(wait time.Duration) (float64, error) {
-	before, err := sent()
+	before, err := loopback.Sent()
 	if err != nil {
 		return 0, err
 	}
 	time.Sleep(wait)
-	after, err := sent()
-	return float64(after-before) / wait.Seconds(), err
+	after, err := loopback.Sent()
+	return float64(after.Bytes-before.Bytes) / wait.Seconds(), err
 }
 
 // cost makes calls on one node, one after the other, for keys that others own
@@ -153,7 +151,7 @@ func (p *process) cost(c Calls) (Cost, error) {
 		return Cost{}, fmt.Errorf("growth: there is no %q", c.Op)
 	}
 	messages := p.messages()
-	before, err := sent()
+	before, err := loopback.Sent()
 	if err != nil {
 		return Cost{}, err
 	}
@@ -164,11 +162,11 @@ func (p *process) cost(c Calls) (Cost, error) {
 		}
 	}
 	took := time.Since(start)
-	after, err := sent()
+	after, err := loopback.Sent()
 	n := float64(c.Count)
 	return Cost{
 		Messages: float64(p.messages()-messages) / n,
-		Bytes:    max(float64(after-before)-c.Idle*took.Seconds(), 0) / n,
+		Bytes:    max(float64(after.Bytes-before.Bytes)-c.Idle*took.Seconds(), 0) / n,
 		Took:     took / time.Duration(c.Count),
 	}, err
 }
@@ -214,19 +212,4 @@ func (p *process) join(within time.Duration) (Joined, error) {
 		}
 	}
 	return j, fmt.Errorf("with %d nodes not all serve after %v: %w", len(p.nodes), within, p.served())
-}
-
-// sent returns how many bytes the loopback interface has sent.
-func sent() (uint64, error) {
-	b, err := os.ReadFile("/proc/self/net/dev")
-	if err != nil {
-		return 0, err
-	}
-	for line := range strings.Lines(string(b)) {
-		name, rest, ok := strings.Cut(strings.TrimSpace(line), ":")
-		if f := strings.Fields(rest); ok && name == "lo" && len(f) > 8 {
-			return strconv.ParseUint(f[8], 10, 64)
-		}
-	}
-	return 0, errors.New("growth: /proc/self/net/dev has no loopback interface")
 }

@@ -10,11 +10,17 @@ import (
 
 // Outcome is what a replica has seen while it made calls.
 type Outcome struct {
-	Reads   Calls `json:"reads"`
+	Reads   Calls `json:"reads"` // the first of each session
 	Logins  Calls `json:"logins"`
 	Logouts Calls `json:"logouts"`
-	// Changes counts the members that it has lost or got back.
-	Changes int `json:"changes"`
+	// Rereads and Changes are the reads and the writes of the shared sessions.
+	Rereads Calls `json:"rereads"`
+	Changes Calls `json:"changes"`
+	// MemberChanges counts the members that it has dropped or got back, and Drops only the former.
+	MemberChanges int `json:"member_changes"`
+	Drops         int `json:"drops"`
+	// Recoveries counts how often its node has noticed a pause, and has asked the members what it missed.
+	Recoveries int `json:"recoveries"`
 }
 
 // Calls are the calls of one kind. Took includes those that failed.
@@ -22,54 +28,87 @@ type Calls struct {
 	Took   latency.Sparse `json:"took"`
 	Failed int            `json:"failed"`
 	Error  string         `json:"error,omitempty"` // of one that failed
+	// Late is the longest time by which the process was too late to begin a call.
+	Late time.Duration `json:"late"`
 }
 
-func (r *replica) call(struct{}) (o Outcome, _ error) {
+// All returns the calls of all kinds.
+func (o *Outcome) All() []Calls { return []Calls{o.Reads, o.Rereads, o.Logins, o.Logouts, o.Changes} }
+
+func (r *replica) call(start time.Time) (o Outcome, _ error) {
+	r.start = start
 	events, stop := r.node.Events()
+	pauses := r.node.Stats().Pauses
 	var logins, logouts []string
 	var all sync.WaitGroup // each ends with its last call, which has a deadline
-	all.Go(func() { o.Reads, _ = r.paced(read, r.find) })
-	all.Go(func() { o.Logins, logins = r.paced(login, r.commit) })
-	all.Go(func() { o.Logouts, logouts = r.paced(logout, r.destroy) })
+	all.Go(func() { o.Reads, _ = r.eachSession(read, r.find) })
+	all.Go(func() { o.Logins, logins = r.eachSession(login, r.commit) })
+	all.Go(func() { o.Logouts, logouts = r.eachSession(logout, r.destroy) })
+	all.Go(func() { o.Rereads, _ = r.paced(r.callsAt(RereadsPerSecond), r.shared.read) })
+	all.Go(func() {
+		// The replicas take turns, so they change different sessions at a time.
+		o.Changes, _ = r.paced(r.callsAt(WritesPerSecond), func(i int) error { return r.shared.change(i*r.Replicas + r.Index) })
+	})
 	all.Wait()
 	r.confirmed = map[kind][]string{login: logins, logout: logouts}
+	o.Recoveries = int(r.node.Stats().Pauses - pauses)
 	stop()
 	for e := range events {
 		if e.Kind != cluster.HandedOver {
-			o.Changes++
+			o.MemberChanges++
+		}
+		if e.Kind == cluster.MemberFailed {
+			o.Drops++
 		}
 	}
 	return o, nil
 }
 
-// paced calls f for the sessions of a kind, evenly over the time. It also returns those for which f
-// returned nil. A replica that was paused until the end leaves out the rest.
-func (r *replica) paced(k kind, f func(token string) error) (c Calls, confirmed []string) {
+// eachSession calls f for the sessions of a kind. It also returns those for which f returned nil.
+func (r *replica) eachSession(k kind, f func(token string) error) (c Calls, confirmed []string) {
+	tokens := r.tokens(r.Index, k)
+	c, succeeded := r.paced(len(tokens), func(i int) error { return f(tokens[i]) })
+	for _, i := range succeeded {
+		confirmed = append(confirmed, tokens[i])
+	}
+	return c, confirmed
+}
+
+// backlog is how long a request waits for a paused process. A longer queue would overload the node on waking.
+const backlog = time.Second
+
+// paced makes that many calls, evenly over the time. After a pause, it makes those of the backlog at once, and
+// leaves out the older ones. It also returns the calls that returned nil.
+func (r *replica) paced(count int, f func(i int) error) (c Calls, succeeded []int) {
 	var (
 		calls sync.WaitGroup
 		mu    sync.Mutex // guards took and the results
 		took  latency.Histogram
+		late  time.Duration
 	)
-	tokens, start := r.tokens(r.Index, k), time.Now()
-	for i, token := range tokens {
-		time.Sleep(time.Until(start.Add(r.For * time.Duration(i) / time.Duration(len(tokens)))))
-		if time.Since(start) > r.For {
-			break
+	for i := range count {
+		due := r.start.Add(r.For * time.Duration(i) / time.Duration(count))
+		time.Sleep(time.Until(due))
+		overdue := time.Since(due)
+		late = max(late, overdue)
+		if overdue > backlog {
+			continue
 		}
 		calls.Go(func() {
 			began := time.Now()
-			err := f(token)
+			err := f(i)
 			d := time.Since(began)
 			mu.Lock()
 			defer mu.Unlock()
-			if took.Add(d); err != nil {
+			took.Add(d)
+			if err != nil {
 				c.Failed, c.Error = c.Failed+1, err.Error()
-			} else {
-				confirmed = append(confirmed, token)
+				return
 			}
+			succeeded = append(succeeded, i)
 		})
 	}
 	calls.Wait()
-	c.Took = took.Sparse()
-	return c, confirmed
+	c.Took, c.Late = took.Sparse(), late
+	return c, succeeded
 }

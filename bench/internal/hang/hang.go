@@ -1,4 +1,4 @@
-// Package hang is one replica of a shop whose sessions are in scsstore, with default settings but for Backups.
+// Package hang is one replica of a shop whose sessions are in scsstore, with default settings but for Backups and Fence.
 // It makes calls at a fixed rate, so a slow call does not hold back the next one.
 package hang
 
@@ -21,14 +21,17 @@ const (
 	DoOpen  = "open"  // Open: its gossip address
 	DoFill  = "fill"  // nothing
 	DoWarm  = "warm"  // nothing
-	DoCall  = "call"  // Outcome
-	DoCheck = "check" // an error if a confirmed login or logout is not visible
+	DoCall  = "call"  // time.Time, of the first call: Outcome
+	DoCheck = "check" // Checked
+	DoUsed  = "used"  // time.Duration: its processor time so far
 )
 
 // Calls of each replica in a second.
 const (
 	ReadsPerSecond  = 500
-	WritesPerSecond = 10 // logins, and as many logouts
+	WritesPerSecond = 10 // logins, and as many logouts and changes
+	// RereadsPerSecond are reads of the shared sessions.
+	RereadsPerSecond = 300
 )
 
 // Open says which replica to start.
@@ -36,11 +39,13 @@ type Open struct {
 	Index    int           `json:"index"`
 	Replicas int           `json:"replicas"`
 	Backups  int           `json:"backups"`
+	Fence    int           `json:"fence"`
 	Join     []string      `json:"join"`
-	For      time.Duration `json:"for"` // how long it makes calls
+	For      time.Duration `json:"for"`    // how long it makes calls
+	Ledger   string        `json:"ledger"` // the file for stale.Open
 }
 
-// kind is what happens to a session. Each session is used once, so no read finds a near copy.
+// kind is what happens to a session that is not shared. Each is used once, so no read finds a near copy.
 type kind int
 
 const (
@@ -51,9 +56,11 @@ const (
 
 type replica struct {
 	Open
-	ctx   context.Context
-	node  *cluster.Node
-	store *scsstore.Store
+	ctx    context.Context
+	node   *cluster.Node
+	store  *scsstore.Store
+	shared *shared
+	start  time.Time // of the calls
 	// confirmed has the logins and logouts that returned nil.
 	confirmed map[kind][]string
 }
@@ -71,18 +78,25 @@ func New() (map[string]proc.Handler, func()) {
 		}
 	}
 	return map[string]proc.Handler{
-		DoOpen: proc.Handle(r.open), DoFill: step(r.fill), DoWarm: step(r.warm), DoCall: proc.Handle(r.call), DoCheck: step(r.check),
+		DoOpen: proc.Handle(r.open), DoFill: step(r.fill), DoWarm: step(r.warm), DoCall: proc.Handle(r.call),
+		DoCheck: proc.Handle(r.check), DoUsed: proc.Handle(used),
 	}, end
 }
 
 func (r *replica) open(o Open) (_ string, err error) {
 	r.Open = o
-	if r.node, err = cluster.Start(r.ctx, cluster.Config{Name: fmt.Sprint("n", o.Index), Join: o.Join, Backups: o.Backups}); err != nil {
+	cfg := cluster.Config{Name: fmt.Sprint("n", o.Index), Join: o.Join, Backups: o.Backups, Fence: o.Fence}
+	if r.node, err = cluster.Start(r.ctx, cfg); err != nil {
 		return "", err
 	}
-	r.store, err = scsstore.New(r.node, scsstore.Options{})
+	if r.store, err = scsstore.New(r.node, scsstore.Options{}); err != nil {
+		return "", err
+	}
+	r.shared, err = openShared(r.ctx, r.store, o.Ledger)
 	return r.node.GossipAddr(), err
 }
+
+func used(struct{}) (time.Duration, error) { return load.CPU(), nil }
 
 // tokens returns the sessions that a replica uses for one kind of call.
 func (r *replica) tokens(index int, k kind) []string {
@@ -90,19 +104,27 @@ func (r *replica) tokens(index int, k kind) []string {
 	if k == read {
 		rate = ReadsPerSecond
 	}
-	return load.Keys((3*index+int(k))<<24, max(int(r.For.Seconds()*float64(rate)), 1))
+	return load.Keys((3*index+int(k))<<24, r.callsAt(rate))
 }
+
+// callsAt returns how many calls a replica makes at a rate.
+func (r *replica) callsAt(perSecond int) int { return max(int(r.For.Seconds()*float64(perSecond)), 1) }
 
 // fill stores the sessions that this replica reads and ends, once every slot has its backup.
 func (r *replica) fill() error {
 	if err := product.BackedUp(r.ctx, r.node, r.Replicas); err != nil {
 		return err
 	}
+	if r.Index == 0 {
+		if err := load.Each(sharedSessions, r.shared.change); err != nil {
+			return err
+		}
+	}
 	tokens := append(r.tokens(r.Index, read), r.tokens(r.Index, logout)...)
 	return load.Each(len(tokens), func(i int) error { return r.commit(tokens[i]) })
 }
 
-// warm reads the sessions that any replica will end. So a logout also has near copies to revoke.
+// warm reads the sessions that any replica will end or change. So such a write also has near copies to revoke.
 func (r *replica) warm() error {
 	const reads = 3 // an owner lends only what is read again
 	for i := range reads * r.Replicas {
@@ -111,7 +133,7 @@ func (r *replica) warm() error {
 			return err
 		}
 	}
-	return nil
+	return load.Each(reads*sharedSessions, r.shared.read)
 }
 
 var errMiss = errors.New("a stored session was not found")
@@ -134,19 +156,3 @@ func (r *replica) commit(token string) error {
 }
 
 func (r *replica) destroy(token string) error { return r.store.DeleteCtx(r.ctx, token) }
-
-func (r *replica) check() error {
-	for _, token := range r.confirmed[login] {
-		if err := r.find(token); err != nil {
-			return fmt.Errorf("after a login: %w", err)
-		}
-	}
-	for _, token := range r.confirmed[logout] {
-		if err := r.find(token); err == nil {
-			return errors.New("a session was found after its logout")
-		} else if !errors.Is(err, errMiss) {
-			return fmt.Errorf("after a logout: %w", err)
-		}
-	}
-	return nil
-}
