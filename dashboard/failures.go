@@ -35,6 +35,7 @@ const (
 	returned          // it is back, and does not say how
 	restarted         // a new process has its name
 	cutOff            // its process has run all the time
+	left              // it came back, and has left in order
 	paused
 	outcomes
 )
@@ -44,7 +45,7 @@ const (
 func (s *state) ofFailures(r *recent, members map[string]*member, bad bool) (list []verdict) {
 	var groups [outcomes][]event
 	for _, e := range lastFailures(r.failures, members) {
-		if o := s.outcomeOf(e, members); o != paused {
+		if o := s.outcomeOf(e, r, members); o != paused {
 			groups[o] = append(groups[o], e)
 		}
 	}
@@ -92,8 +93,10 @@ func ranAt(m *member, at int64) bool {
 
 func tellsItsStart(m *member) bool { return m != nil && m.Health != nil && m.Health.Started != 0 }
 
-func (s *state) outcomeOf(e event, members map[string]*member) outcome {
-	isBack := slices.ContainsFunc(s.Nodes, func(n nodeState) bool { return n.Name == e.Name && n.State == "alive" })
+func (s *state) outcomeOf(e event, r *recent, members map[string]*member) outcome {
+	isBack := slices.ContainsFunc(s.Nodes, func(n nodeState) bool {
+		return n.Name == e.Name && (n.State == "alive" || n.State == "leaving")
+	})
 	m := members[e.Name]
 	switch {
 	case isBack && !tellsItsStart(m):
@@ -104,6 +107,8 @@ func (s *state) outcomeOf(e event, members map[string]*member) outcome {
 		return paused
 	case isBack:
 		return cutOff
+	case r.hasLeftSince(e):
+		return left
 	case e.Members > 0 && s.serving() >= e.Members:
 		return replaced
 	}
@@ -137,6 +142,9 @@ func (s *state) ofOutcome(o outcome, events []event) verdict {
 		v.Title = who + " lost contact and came back"
 		v.Text = fmt.Sprintf("Contact was lost %s, and no process has ended.", when)
 		v.Advice = "If it happens again, check the network between the nodes."
+	case left:
+		v.Title = who + " was dropped, came back and left"
+		v.Text = fmt.Sprintf("Contact was lost %s. The stop after that was in order.", when)
 	case paused:
 		v.Title = who + " hung and came back"
 		v.Text = fmt.Sprintf("The process was paused until %s.", when)

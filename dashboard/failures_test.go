@@ -36,6 +36,33 @@ func TestNodeThatHungIsBack(t *testing.T) {
 	})
 }
 
+// A node that was killed, restarted and then stopped in order is not missing. One that is killed again is.
+func TestNodeThatFailedHasLeft(t *testing.T) {
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		d := New(nodes[0].Node, Options{}).(*dashboard)
+		name, host := nodes[1].Name(), nodes[1].Host
+		expect := func(level, want string, listed int) {
+			s.T.Helper()
+			s.Agreed()
+			time.Sleep(2 * step)
+			got := d.state(0)
+			if text := got.String(); got.Headline.Level != level || !strings.Contains(text, want) || len(got.Nodes) != listed {
+				s.T.Errorf("want the level %s, %q and %d nodes in:\n%s", level, want, listed, text)
+			}
+		}
+		s.Crash(false, nodes[1])
+		s.Agreed()
+		restarted := s.JoinOn(host, name)
+		s.BackedUp(1)
+		time.Sleep(step) // virtual time stands still otherwise, and the events would have no order
+		s.Leave(restarted)
+		expect("warn", "Earlier: n2 was dropped, came back and left", 1) // one node has no backups
+		s.Crash(false, s.JoinOn(host, name))
+		expect("bad", "n2 failed. Not back yet", 2)
+	})
+}
+
 func TestWhatBecameOfADroppedMember(t *testing.T) {
 	now := time.Now()
 	ago := func(d time.Duration) int64 { return now.Add(-d).UnixMilli() }
@@ -52,6 +79,20 @@ func TestWhatBecameOfADroppedMember(t *testing.T) {
 		if got := s.String(); !strings.Contains(got, want) || (s.Headline.Level == "good") != strings.Contains(want, "Earlier") {
 			t.Errorf("want %q in:\n%s", want, got)
 		}
+	}
+}
+
+// The node that tells of a failure may have missed the goodbye, and a leaving node has not said it yet.
+func TestFailedNodeThatLeavesIsNotMissing(t *testing.T) {
+	now := time.Now()
+	failure := &health{Run: 1, Failures: []event{{At: now.Add(-time.Minute).UnixMilli(), Name: "n3", Members: 3}}}
+	goodbye := &health{Run: 2, Goodbyes: []event{{At: now.UnixMilli(), Name: "n3"}}}
+	if got := headlineOf(now, failure, goodbye).String(); !strings.Contains(got, "Earlier: n3 was dropped, came back and left") {
+		t.Errorf("it says:\n%s", got)
+	}
+	leaving := state{Nodes: []nodeState{{Name: "n3", State: "leaving"}}}
+	if leaving.outcomeOf(failure.Failures[0], &recent{}, nil) == away {
+		t.Error("a node that is leaving is not back yet")
 	}
 }
 

@@ -141,7 +141,8 @@ func (s *state) ofExposed(r *recent, members map[string]*member) []verdict {
 	v := verdict{Level: "warn", Title: plural(float64(min(exposed, s.Slots)), "slot") + " without a second copy", Text: "Stop no node until the backups are made."}
 	if serving < 2 {
 		v.Text = "Only one node serves. If it crashes, all entries are gone. Start another."
-		if len(r.failures) > 0 { // otherwise it may be meant to run alone
+		unintended := func(e event) bool { return !r.hasLeftSince(e) }
+		if slices.ContainsFunc(r.failures, unintended) { // otherwise it may be meant to run alone
 			v.Level = "bad"
 		}
 	}

@@ -33,6 +33,7 @@ type health struct {
 	Unused       *unusedFile `json:"unused,omitempty"`
 	Restored     bool        `json:"restored,omitempty"`      // the node has got entries from its file
 	FilesMissing []string    `json:"files_missing,omitempty"` // see cluster.Stats
+	Goodbyes     []event     `json:"goodbyes,omitempty"`      // the members that have left in order
 }
 
 const maxFailures = 10
@@ -91,6 +92,9 @@ func (r *recorder) health(s *cluster.Stats, notReady error) *health {
 		if e.Kind == cluster.MemberFailed.String() && len(h.Failures) < maxFailures {
 			h.Failures = append(h.Failures, e)
 		}
+		if e.Kind == cluster.MemberLeft.String() && time.Since(time.UnixMilli(e.At)) < kept {
+			h.Goodbyes = append(h.Goodbyes, e)
+		}
 	}
 	return h
 }
@@ -107,6 +111,9 @@ func (h *health) shift(by int64) {
 	times := []*int64{&h.Started, &h.LostAt, &h.UnreadyAt, &h.PausedAt}
 	for i := range h.Failures {
 		times = append(times, &h.Failures[i].At)
+	}
+	for i := range h.Goodbyes {
+		times = append(times, &h.Goodbyes[i].At)
 	}
 	for kind := range h.Last {
 		times = append(times, &h.Last[kind])
@@ -136,12 +143,13 @@ type recent struct {
 	last      [kinds]int64
 	slotsLost uint64
 	lostAt    int64
-	failures  []event // one for each node that has noticed it
+	failures  []event          // one for each node that has noticed it
+	leftAt    map[string]int64 // when a member of each name last left in order
 }
 
 // gather adds up the reports. Only the members that are here still hold entries.
 func gather(now time.Time, members map[string]*member, here []*member) *recent {
-	r := &recent{since: now.Add(-kept).UnixMilli(), caches: make(rows)}
+	r := &recent{since: now.Add(-kept).UnixMilli(), caches: make(rows), leftAt: make(map[string]int64)}
 	for _, m := range members {
 		for _, h := range m.earlier {
 			r.add(h, false)
@@ -179,7 +187,13 @@ func (r *recent) add(h *health, here bool) {
 			r.failures = append(r.failures, e)
 		}
 	}
+	for _, e := range h.Goodbyes {
+		r.leftAt[e.Name] = max(r.leftAt[e.Name], e.At)
+	}
 }
+
+// hasLeftSince reports whether a member that was dropped has come back, and has then left in order.
+func (r *recent) hasLeftSince(failure event) bool { return r.leftAt[failure.Name] > failure.At }
 
 // total returns a count of all caches.
 func (r *recent) total(kind int) (sum uint64) {

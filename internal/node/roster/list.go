@@ -49,14 +49,21 @@ func (r *Roster) Told() []Record {
 const lostFor = time.Minute
 
 // Lost lists the members that were lost in the last minute and are not back, each name
-// once.
+// once. A member that has come back and left in order is not listed.
 func (r *Roster) Lost(now time.Duration) (list []Record) {
 	listed := map[string]bool{r.self.Name: true}
 	for _, o := range r.others {
 		listed[o.Name] = true
 	}
+	leftAt := make(map[string]time.Duration)
 	for _, g := range r.gone {
-		if !g.goodbye && g.InTable() && now < g.at+lostFor && !listed[g.Name] {
+		if g.goodbye {
+			leftAt[g.Name] = max(leftAt[g.Name], g.at)
+		}
+	}
+	for _, g := range r.gone {
+		leftSince := leftAt[g.Name] > g.at
+		if !g.goodbye && !leftSince && g.InTable() && now < g.at+lostFor && !listed[g.Name] {
 			listed[g.Name] = true
 			list = append(list, g.Record)
 		}
