@@ -112,7 +112,8 @@ type Config struct {
 	// Memory is the budget in bytes for keys, values and a fixed overhead for each entry,
 	// copies included. A full node evicts. Decoded values use what entries leave free. Default 256 MiB.
 	Memory int64
-	// MaxValue is the longest value in bytes. Default 1 MiB, at most 16 MiB.
+	// MaxValue is the longest value in bytes. Default 1 MiB, at most 16 MiB. Above 1 MiB, it is
+	// also the longest payload of package pubsub.
 	//
 	// The lowest value of all nodes counts. To raise it, restart one node after another. To
 	// lower it, stop all nodes first: a node with a lower value than all others does not

@@ -20,7 +20,7 @@
 // table of commands.go. A command on keys becomes steps of a batch (keys.go), which
 // internal/keyspace runs when the input is used up. errors.go turns failures into replies.
 // publish.go and subscribe.go have the commands for messages, which subscriber.go writes to a connection.
-// confirm.go lets the subscriptions of a pipeline wait for the other nodes together.
+// With confirm.go, the subscriptions of a pipeline wait for the other nodes together.
 // agreement.go keeps the servers of a cluster from using different patterns for one key.
 //
 // # Trouble without an error
