@@ -52,7 +52,7 @@ func expectTooLarge(t *testing.T, n *harness.SimNode, payload string, words ...a
 	}
 }
 
-func TestPayloadFollowsMaxValue(t *testing.T) {
+func TestSimPayloadFollowsMaxValue(t *testing.T) {
 	const limit = 16 << 20
 	payload := numbered(limit)
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
@@ -102,7 +102,7 @@ func TestLongPayloadBesideOlderNodes(t *testing.T) {
 	})
 }
 
-func TestLongMessagesLeaveRoomForTheCache(t *testing.T) {
+func TestSimLongMessagesLeaveRoomForTheCache(t *testing.T) {
 	payload := numbered(16 << 20)
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Change = withMaxValue(len(payload))
@@ -139,7 +139,7 @@ func patternsOfUsers(format string, count int) (patterns []string) {
 	return patterns
 }
 
-func TestPatternsWithTheirOwnBeginningHaveTheLimitOfChannels(t *testing.T) {
+func TestSimPatternsWithTheirOwnBeginningHaveTheLimitOfChannels(t *testing.T) {
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes, ctx := s.Cluster(2), context.Background()
 		sub := subscribe(t, nodes[0])
@@ -184,6 +184,25 @@ func TestOlderNodeReachesMorePatternsThanItAccepts(t *testing.T) {
 		sub.RemovePatterns(patterns...)
 		if known, err := bus(early).Patterns(ctx); len(known) != 0 || err != nil {
 			t.Errorf("after their removal there are %d patterns, error %v", len(known), err)
+		}
+	})
+}
+
+func TestResetLeavesNoPartOfALongMessage(t *testing.T) {
+	payload := numbered(4 << 20)
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		s.Change = withMaxValue(len(payload))
+		t, nodes := s.T, s.Cluster(2)
+		sub := subscribe(t, nodes[1], "news")
+		publish(t, nodes[0], "news", "before", 1)
+		time.AfterFunc(20*time.Millisecond, func() { s.Net.ResetStreams(nodes[0].Host.Name(), nodes[1].Host.Name()) })
+		publish(t, nodes[0], "news", payload, 1)
+		time.Sleep(time.Second)
+		publish(t, nodes[0], "news", "after", 1)
+		got := drain(sub)
+		whole := slices.Equal(slices.DeleteFunc(slices.Clone(got), func(m string) bool { return m == gap }), []string{"before", payload, "after"})
+		if !whole && !slices.Equal(got, []string{"before", gap, "after"}) {
+			t.Errorf("the subscriber has got %.40q", got)
 		}
 	})
 }

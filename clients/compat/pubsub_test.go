@@ -68,7 +68,7 @@ func (g generator) messageStep() step {
 	case n == 1 && s.node >= 2:
 		s.commands = []command{newCommand("MULTI"), g.fill("PUBLISH key value"), g.fill("SET key value"), g.fill("SPUBLISH key value"), newCommand("EXEC")}
 	case n == 2 && s.node >= 2:
-		script := "for i = 2, #ARGV do redis.call('publish', ARGV[i], ARGV[1]) end return redis.pcall('publish', unpack(ARGV))"
+		script := "for i = 2, #ARGV do redis.call('publish', ARGV[i], ARGV[1]) end return redis.pcall('publish', unpack(ARGV, 2))"
 		script = strings.Replace(script, "publish", "spublish", g.IntN(3))
 		s.commands = []command{newCommand(append([]string{pick(g, []string{"EVAL", "EVAL", "EVAL_RO"}), script, "0"}, g.expand("value key+")...)...)}
 	default:
