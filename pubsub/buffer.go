@@ -1,6 +1,11 @@
 package pubsub
 
-import "time"
+import (
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/pubsub/internal/fifo"
+)
 
 // burstShare is the part of its buffer that a burst may fill before publishers wait for a subscriber.
 const burstShare = 8
@@ -12,7 +17,7 @@ type buffer struct {
 	all      *backlogs       // of the node
 
 	brake // its lock guards what follows
-	items fifo[item]
+	items fifo.Queue[item]
 	bytes int   // of the messages among items
 	over  error // why the subscription has ended
 
@@ -45,7 +50,7 @@ func (q *buffer) put(it item, limit int, now time.Duration) (overflow bool) {
 	if overflow {
 		q.overflow(bufferFull(limit))
 	}
-	if q.items.len == 0 {
+	if q.items.Len() == 0 {
 		q.since = now
 	}
 	q.all.share(it.parcel)
@@ -58,21 +63,29 @@ func (q *buffer) put(it item, limit int, now time.Duration) (overflow bool) {
 }
 
 func (q *buffer) push(it item) {
-	q.items.push(it)
-	if q.items.len == 1 {
+	q.items.Push(it)
+	if q.items.Len() == 1 {
 		signal(q.ready)
 	}
 }
 
-// gap adds a gap, unless one is the last item already.
+// gap adds a gap, unless the last item is one that says as much.
 func (q *buffer) gap(err error) (added bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.over != nil || q.items.len > 0 && q.items.at(q.items.len-1).gap != nil {
+	if q.over != nil {
 		return false
 	}
-	q.push(item{gap: err})
-	return true
+	if q.items.Len() == 0 || q.items.At(q.items.Len()-1).gap == nil {
+		q.push(item{gap: err})
+		return true
+	}
+	last := q.items.At(q.items.Len() - 1)
+	if errors.Is(last.gap, ErrDoubt) && !errors.Is(err, ErrDoubt) {
+		last.gap = err
+		return true
+	}
+	return false
 }
 
 func (q *buffer) take() (m Message, ok bool, err error) {
@@ -82,11 +95,11 @@ func (q *buffer) take() (m Message, ok bool, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.sent()
-	if q.items.len == 0 {
+	if q.items.Len() == 0 {
 		return Message{}, q.over != nil, q.over
 	}
-	it := q.items.pop()
-	if q.items.len == 0 {
+	it := q.items.Pop()
+	if q.items.Len() == 0 {
 		q.releasePublishers()
 	}
 	if it.gap != nil {
@@ -139,8 +152,8 @@ func (q *buffer) overflow(why error) {
 
 // drop frees the backlog. The caller holds mu.
 func (q *buffer) drop() {
-	for q.items.len > 0 {
-		if it := q.items.pop(); it.parcel != nil {
+	for q.items.Len() > 0 {
+		if it := q.items.Pop(); it.parcel != nil {
 			q.all.unshare(it.parcel)
 		}
 	}

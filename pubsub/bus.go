@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 // The limits.
@@ -41,6 +42,9 @@ const (
 var (
 	// ErrGap tells a subscriber that it may have missed messages. The subscription goes on.
 	ErrGap = errors.New("pubsub: messages may be missing")
+	// ErrDoubt is the ErrGap that reports no known loss. A member is out of reach, and its messages come late
+	// unless it has crashed. Or late messages have come, in an uncertain order among those of other nodes.
+	ErrDoubt = fmt.Errorf("%w or late", ErrGap)
 	// ErrOverflow is the ErrGap of a subscriber that has read too slowly, so that its buffer was dropped.
 	ErrOverflow = fmt.Errorf("%w: the subscriber has fallen behind", ErrGap)
 	// ErrTooMany says that the node is at its limit of subscriptions, channels or patterns. Nothing was added.
@@ -73,7 +77,10 @@ type Bus struct {
 	barriers      []*barrier                                   // by version
 	peers         map[uint64]*peer
 	links         []*link
-	opened        uint64 // the number of the last link that this node has opened
+	routes        []*link // of all peers, see peer.route
+	member        *peer   // has taken this client's last request
+	rules         *rules.Node
+	absence       absence
 	stats         Stats
 	scratch       []byte       // for encoding
 	held          []*wire.Conn // have frames that unlock must write
@@ -101,6 +108,7 @@ func newBus(host messaging.Host) *Bus {
 		host: host, born: time.Now(), changed: make(chan struct{}, 1), started: make(chan struct{}),
 		subscriptions: make(map[*Subscription]struct{}), peers: make(map[uint64]*peer),
 	}
+	b.rules = rules.NewNode(rules.Limits{Patience: patience, KeepFor: keepFor, Window: window, History: historyBytes})
 	b.backlogs.crowded = &b.crowded
 	for kind := range b.local {
 		b.local[kind] = make(map[string]map[*Subscription]struct{})
@@ -117,10 +125,11 @@ func (b *Bus) start() {
 		return
 	}
 	b.version = 1
+	b.absence = absence{dueAt: b.now(), goodbyes: make(map[uint64]time.Duration)}
 	for _, node := range append(b.host.Members(), b.host.Clients()...) {
 		b.peer(node).awaited = true
 	}
-	b.review()
+	b.review(nil)
 	if !b.host.Go(b.run) {
 		b.end()
 	}
@@ -131,19 +140,24 @@ func (b *Bus) run(ctx context.Context) {
 	beat := time.NewTicker(beatEvery)
 	defer beat.Stop()
 	for ctx.Err() == nil {
-		var again <-chan time.Time
+		goodbyes := b.host.Left()
 		b.mu.Lock()
-		if !b.review() {
-			again = time.After(knockEvery)
+		wait := beatEvery
+		if !b.review(goodbyes) {
+			wait = knockEvery
+		} else if len(b.subscriptions) > 0 {
+			wait = watchEvery
 		}
+		b.absence.dueAt = b.now() + wait
 		b.unlock()
 		select {
 		case <-b.changed:
-		case <-again:
+		case <-time.After(wait):
 		case <-beat.C:
 			b.beat()
 		case <-ctx.Done():
 		}
+		b.host.Stall()
 	}
 	b.mu.Lock()
 	defer b.unlock()
@@ -151,6 +165,11 @@ func (b *Bus) run(ctx context.Context) {
 	for len(b.links) > 0 {
 		b.unlink(b.links[0], "")
 	}
+	for _, p := range b.peers {
+		p.rules.Left()
+	}
+	b.routes = nil
+	b.rules.Expire(b.now() + 2*keepFor) // frees the history
 }
 
 // end refuses further calls, and ends the subscriptions.
@@ -205,7 +224,10 @@ func (s service) Leave(ctx context.Context) {
 	b.end()
 	goodbye := newCall(0)
 	for _, l := range b.links {
-		b.enqueue(l, entry{typ: typeBye, at: b.now(), call: goodbye})
+		if now := b.now(); l.peer.rules.Goodbye(tag{call: goodbye}, now) {
+			goodbye.left++
+			b.pump(l, now)
+		}
 	}
 	goodbye.finish()
 	b.unlock()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 // A client has no link to other clients, so a member publishes and counts for it. As a subscriber it is like any node.
@@ -30,7 +31,7 @@ func (b *Bus) publishAtMember(ctx context.Context, messages []Message) (receiver
 		for ; count < len(rest) && len(body) < window && rest[count].Sharded == rest[0].Sharded; count++ {
 			body = appendString(appendString(body, rest[count].Channel), rest[count].Payload)
 		}
-		result, err := b.askMember(ctx, entry{typ: typePublish, sharded: rest[0].Sharded, name: rest[0].Channel, body: string(body)})
+		result, err := b.askMember(ctx, frame{Type: rules.Publish, Sharded: rest[0].Sharded, Name: rest[0].Channel, Body: string(body)})
 		if err != nil && len(receivers) > 0 {
 			err = errors.Join(err, cluster.ErrUnavailable) // some were published
 		}
@@ -57,7 +58,7 @@ func (b *Bus) censusAtMember(ctx context.Context, question string, names []strin
 	if len(body) > maxBody {
 		return nil, fmt.Errorf("pubsub: names of %d bytes are over a client's limit of %d: %w", len(body), maxBody, cluster.ErrTooLarge)
 	}
-	result, err := b.askMember(ctx, entry{typ: typeCount, sharded: kindOf(question) == bySharded, name: question, body: string(body)})
+	result, err := b.askMember(ctx, frame{Type: rules.Count, Sharded: kindOf(question) == bySharded, Name: question, Body: string(body)})
 	if err != nil {
 		return nil, err
 	}
@@ -70,13 +71,13 @@ func (b *Bus) censusAtMember(ctx context.Context, question string, names []strin
 }
 
 // askMember sends a request to a member and returns its result. It asks again only if that cannot publish anything twice.
-func (b *Bus) askMember(ctx context.Context, e entry) (string, error) {
+func (b *Bus) askMember(ctx context.Context, f frame) (string, error) {
 	deadline := b.now() + max(b.host.RequestTimeout, 2*patience) // the member may wait for a third node
 	if err := await(ctx, b.started, min(patience, b.host.RequestTimeout)-b.now()); err != nil {
 		return "", fmt.Errorf("pubsub: %w", err)
 	}
 	for b.now() < deadline {
-		result, err := b.askOnce(ctx, e, deadline)
+		result, err := b.askOnce(ctx, f, deadline)
 		switch {
 		case err != nil:
 			return "", err
@@ -89,37 +90,46 @@ func (b *Bus) askMember(ctx context.Context, e entry) (string, error) {
 			return "", fmt.Errorf("pubsub: %w", err)
 		}
 	}
-	return "", b.unserved(e)
+	return "", b.unserved(f)
 }
 
-func (b *Bus) askOnce(ctx context.Context, e entry, deadline time.Duration) (result string, err error) {
+func (b *Bus) askOnce(ctx context.Context, f frame, deadline time.Duration) (result string, err error) {
 	b.mu.Lock()
 	defer b.unlock()
 	if b.ended {
 		return "", cluster.ErrClosed
 	}
-	l := b.chooseMember(Message{Channel: e.name, Sharded: e.sharded})
+	l := b.chooseMember(Message{Channel: f.Name, Sharded: f.Sharded})
 	if l == nil {
 		return resultRefused, nil
 	}
-	e.at, e.call = b.now(), newCall(0)
-	b.enqueueLong(l, e)
-	e.call.finish()
+	b.member = l.peer
+	now, c := b.now(), newCall(0)
+	if f.Type == rules.Publish && !l.older { // the member has to be done when this call gives up
+		latest := max(now+patience, deadline-patience)
+		f.Type, f.Detail = rules.TimedPublish, &rules.Detail{Deadline: l.peer.rules.TheirTime(latest)}
+	}
+	b.enqueue(l, f, tag{call: c})
+	c.finish()
 	b.unlock()
-	err = await(ctx, e.call.done, deadline-e.at)
+	err = await(ctx, c.done, deadline-now)
 	b.mu.Lock()
 	switch {
-	case e.call.result != "":
-		return e.call.result, nil
+	case c.result == resultRefused && b.member == l.peer: // it may be leaving
+		b.member = nil
+		return resultRefused, nil
+	case c.result != "":
+		return c.result, nil
 	case err != nil:
 		return "", fmt.Errorf("pubsub: %w: %w", cluster.ErrUnavailable, err)
-	case l.parted || e.typ == typeCount: // before its goodbye, a member answers all that it has published
+	case l.parted || f.Type == rules.Count: // before its goodbye, a member answers all that it has published
 		return resultRefused, nil
 	}
 	return "", fmt.Errorf("pubsub: %v has not answered: %w", l.peer, cluster.ErrUnavailable)
 }
 
-// chooseMember returns the link to a member that answers, or nil. It prefers one that needs the channel's messages anyway.
+// chooseMember returns the link to a member that answers, or nil. It stays with the last one, because
+// a member keeps the order of its messages for a node that is away. Otherwise it prefers one that needs the message anyway.
 func (b *Bus) chooseMember(m Message) (best *link) {
 	now, bestRank := b.now(), 0
 	for _, l := range b.links {
@@ -127,8 +137,11 @@ func (b *Bus) chooseMember(m Message) (best *link) {
 			continue
 		}
 		rank := 1 + min(1, l.receivers(m))
-		if !l.late(now) {
+		if l.peer == b.member {
 			rank += 2
+		}
+		if !l.peer.rules.Slow(now) {
+			rank += 4
 		}
 		if l.heard && l.peer.cut == "" && rank > bestRank {
 			best, bestRank = l, rank
@@ -138,10 +151,10 @@ func (b *Bus) chooseMember(m Message) (best *link) {
 }
 
 // unserved returns why no member has taken a request.
-func (b *Bus) unserved(e entry) error {
+func (b *Bus) unserved(f frame) error {
 	b.mu.Lock()
 	defer b.unlock()
-	if e.sharded && len(b.links) > 0 && !slices.ContainsFunc(b.links, func(l *link) bool { return !l.older }) {
+	if f.Sharded && len(b.links) > 0 && !slices.ContainsFunc(b.links, func(l *link) bool { return !l.older }) {
 		return fmt.Errorf("pubsub: for sharded channels, a client needs a member that is newer than v0.3.0: %w", errors.ErrUnsupported)
 	}
 	for _, p := range b.peers {
@@ -156,20 +169,20 @@ func (b *Bus) unserved(e entry) error {
 // the client may have given up and published later messages through another member.
 func (b *Bus) onPublish(l *link, f *frame, overdue bool) bool {
 	var messages []Message
-	d := decoder{rest: f.body}
+	d := decoder{rest: f.Body}
 	for d.more() {
 		// With copies, a message in a buffer does not keep the whole frame.
-		messages = append(messages, Message{Channel: strings.Clone(d.text(MaxName)), Payload: strings.Clone(d.text(longestPayload)), Sharded: f.sharded})
+		messages = append(messages, Message{Channel: strings.Clone(d.text(MaxName)), Payload: strings.Clone(d.text(longestPayload)), Sharded: f.Sharded})
 	}
 	if d.failed {
 		return false
 	}
 	b.stats.Received += uint64(len(messages))
 	if overdue || !b.begin() {
-		b.acknowledge(l, f.seq, resultRefused)
+		b.acknowledge(l, f.Seq, resultRefused)
 		return true
 	}
-	b.answer(l, f.seq, b.active.Done, func(ctx context.Context) (result []byte, err error) {
+	b.answer(l, f.Seq, b.active.Done, func(ctx context.Context) (result []byte, err error) {
 		receivers, err := b.publish(ctx, messages)
 		for _, n := range receivers {
 			result = appendNumber(result, n)
@@ -182,14 +195,14 @@ func (b *Bus) onPublish(l *link, f *frame, overdue bool) bool {
 // onCount counts for a client. It returns false if the frame is malformed.
 func (b *Bus) onCount(l *link, f *frame) bool {
 	var names []string
-	d, question := decoder{rest: f.body}, f.name
+	d, question := decoder{rest: f.Body}, f.Name
 	for d.more() {
 		names = append(names, d.text(MaxName))
 	}
 	if d.failed || !asksForCounts(question) && len(names) != 1 {
 		return false
 	}
-	b.answer(l, f.seq, func() {}, func(ctx context.Context) (result []byte, err error) {
+	b.answer(l, f.Seq, func() {}, func(ctx context.Context) (result []byte, err error) {
 		found, err := b.census(ctx, question, names)
 		for name, count := range found {
 			result = appendNumber(appendString(result, name), count)

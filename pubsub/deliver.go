@@ -7,13 +7,16 @@ import (
 
 // arrival says how a message has reached this node.
 type arrival struct {
-	from       *peer // nil: it was published here
-	at, sentAt time.Duration
-	unawaited  bool // Publish may have returned before at
+	from *peer // nil: it was published here
+	at   time.Duration
+
+	// These are estimates for a message of an older member. Others report their late messages afterwards.
+	unawaited bool // Publish may have returned before at
+	sentAfter time.Duration
 }
 
-// order keeps the messages of successive calls in order, if the calls were made on different nodes. Usually that needs
-// nothing, because a call returns only when its message is in the buffers. But no publisher waits long for a node that hangs.
+// order watches the order of successive calls that were made on different nodes. Usually that holds,
+// because a call returns only when its message is in the buffers. But no publisher waits long for a node that hangs.
 type order struct {
 	from    *peer         // of the last message
 	at      time.Duration // when that came
@@ -22,13 +25,21 @@ type order struct {
 	mixed   bool // there is an otherAt
 }
 
-// overtaken notes a message, and reports whether that of a later call may have come before it.
+// overtaken notes a message, and reports whether it must be dropped because that of a later call may have come before it.
 func (o *order) overtaken(a arrival) bool {
 	if o.started && a.from != o.from {
 		o.otherAt, o.mixed = o.at, true
 	}
 	o.from, o.at, o.started = a.from, a.at, true
-	return a.unawaited && o.mixed && o.otherAt >= a.sentAt-transit
+	return a.unawaited && o.heardOthers(a.from, a.sentAfter)
+}
+
+// heardOthers reports whether a message of another node than p has come since a time.
+func (o *order) heardOthers(p *peer, since time.Duration) bool {
+	if o.from != p {
+		return o.started && o.at >= since
+	}
+	return o.mixed && o.otherAt >= since
 }
 
 // matching calls f for each subscription of this node that wants a message, and for each of its patterns that matches.
@@ -57,7 +68,7 @@ func (b *Bus) deliver(m Message, a arrival) (receivers int) {
 		receivers++
 		s.reached = true
 		if s.order.overtaken(a) {
-			b.gap(s, gapError(a.from, "has sent messages that came too late to keep their order"))
+			b.gap(s, lossError(a.from, "has sent messages that came too late to keep their order"))
 			return
 		}
 		b.stats.Delivered++

@@ -38,7 +38,7 @@ func (f subscriptionFeed) Waiting() int {
 	q := &f.s.buffer
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.items.len
+	return q.items.Len()
 }
 
 func (f subscriptionFeed) OnOverflow(disconnect func(error)) {

@@ -4,62 +4,97 @@ import (
 	"encoding/binary"
 	"math"
 	"time"
+
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 // A frame has the service's number, its type, and three numbers: of the link, of the frame in the link, and
-// the sender's clock in microseconds. A name and a body follow. Numbers are varints, and a name follows its length.
-
-// The types of frames. They go over the wire.
-const (
-	// These are outside a link's order, and are not acknowledged.
-	typeKnock byte = iota + 1 // "I have a bus, and no link to you." link is the last one; name is the node's, empty for a client.
-	typeOpen                  // begins a link; name as before
-	typeAck                   // seq is the frame that was handled; body is the result
-
-	typeInterest // names, each with its kind and its number of subscribers
-	typeSynced   // all interest has been sent; body lists the sender's peers. Result: whether the receiver has published.
-	typeMessage  // name is the channel. Result: the number of receivers.
-	typeLate     // a message whose publisher does not wait for the acknowledgement
-	typeBye      // nothing follows
-	typePublish  // of a client: channels and payloads. Result: see client.go.
-	typeCount    // of a client: name is the question, body its names
-	typePart     // the beginning of the next frame's body, see long.go
-)
+// the sender's clock in microseconds. Some types then have a position and a detail. A name and a body follow.
+// Numbers are varints, and a name follows its length.
 
 // shardedBit is set in the type of a frame whose channels are sharded.
 const shardedBit = 0x40
 
-type frame struct {
-	typ        byte
-	sharded    bool
-	link, seq  uint64
-	clock      time.Duration
-	name, body string
-}
+type frame = rules.Frame
 
-func (f *frame) append(b []byte) []byte {
-	typ := f.typ
-	if f.sharded {
+func appendFrame(b []byte, f *frame) []byte {
+	typ := byte(f.Type)
+	if f.Sharded {
 		typ |= shardedBit
 	}
-	b = binary.AppendUvarint(append(b, serviceNumber, typ), f.link)
-	b = binary.AppendUvarint(binary.AppendUvarint(b, f.seq), uint64(f.clock/time.Microsecond))
-	return append(appendString(b, f.name), f.body...)
+	b = binary.AppendUvarint(append(b, serviceNumber, typ), f.Link)
+	b = appendTime(binary.AppendUvarint(b, f.Seq), f.Clock)
+	if f.Type >= rules.Numbered {
+		b = binary.AppendUvarint(b, f.Position)
+	}
+	if f.Type > rules.Numbered {
+		b = appendDetail(b, f.Detail)
+	}
+	return append(appendString(b, f.Name), f.Body...)
 }
 
 // parseFrame reads what follows the service's number. The frame has its own memory.
 func parseFrame(b []byte) (f frame, ok bool) {
 	d := decoder{rest: string(b)}
-	f = frame{typ: byte(d.below(128)), link: d.number(), seq: d.number(), clock: time.Duration(d.number()) * time.Microsecond, name: d.text(MaxName)}
-	f.typ, f.sharded = f.typ&^shardedBit, f.typ&shardedBit != 0
-	f.body = d.rest
-	return f, !d.failed && len(f.body) <= maxBody
+	typ := d.below(2 * shardedBit)
+	f = frame{Type: rules.Type(typ &^ shardedBit), Sharded: typ&shardedBit != 0, Link: d.number(), Seq: d.number(), Clock: d.time()}
+	if f.Type >= rules.Numbered {
+		f.Position = d.number()
+	}
+	if f.Type > rules.Numbered {
+		f.Detail = d.detail()
+	}
+	f.Name = d.text(MaxName)
+	f.Body = d.rest
+	return f, !d.failed && len(f.Body) <= maxBody
+}
+
+// The marks in a list of channels. A name follows each of the last two.
+const (
+	endOfChannels = iota
+	allChannels   // ends the list too
+	plainChannel
+	shardedChannel
+)
+
+func appendDetail(b []byte, d *rules.Detail) []byte {
+	b = appendTime(appendTime(appendTime(b, d.Since), d.Promised), d.Deadline)
+	if d.Channels.All {
+		return append(b, allChannels)
+	}
+	for c := range d.Channels.Each() {
+		mark := byte(plainChannel)
+		if c.Sharded {
+			mark = shardedChannel
+		}
+		b = appendString(append(b, mark), c.Name)
+	}
+	return append(b, endOfChannels)
+}
+
+func (d *decoder) detail() *rules.Detail {
+	detail := &rules.Detail{Since: d.time(), Promised: d.time(), Deadline: d.time()}
+	for {
+		switch mark := d.below(shardedChannel + 1); mark {
+		case endOfChannels:
+			return detail
+		case allChannels:
+			detail.Channels = rules.Channels{All: true}
+			return detail
+		default:
+			detail.Channels.Add(rules.Channel{Name: d.text(MaxName), Sharded: mark == shardedChannel})
+		}
+	}
 }
 
 // maxBody is the longest body. It fits into a frame of the connection.
 const maxBody = 8 << 20
 
 func appendNumber(b []byte, n int) []byte { return binary.AppendUvarint(b, uint64(n)) }
+
+func appendTime(b []byte, t time.Duration) []byte {
+	return binary.AppendUvarint(b, uint64(t/time.Microsecond))
+}
 
 func appendString(b []byte, s string) []byte { return append(appendNumber(b, len(s)), s...) }
 
@@ -90,6 +125,10 @@ func (d *decoder) below(limit int) int {
 		return 0
 	}
 	return int(n)
+}
+
+func (d *decoder) time() time.Duration {
+	return time.Duration(min(d.number(), math.MaxInt64/1000)) * time.Microsecond
 }
 
 func (d *decoder) count() int { return d.below(math.MaxInt32) }

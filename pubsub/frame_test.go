@@ -1,25 +1,32 @@
 package pubsub
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 func FuzzFrame(f *testing.F) {
-	whole := (&frame{typ: typeMessage, link: 1 << 40, seq: 300, clock: time.Hour, name: "news", body: "text"}).append(nil)[1:]
-	for i := range len(whole) + 1 {
-		f.Add(whole[:i])
+	lost := frame{Type: rules.Lost, Link: 1 << 40, Seq: 300, Clock: time.Hour, Position: 7, Detail: &rules.Detail{Since: time.Second}}
+	lost.Detail.Channels.Add(rules.Channel{Name: "news", Sharded: true})
+	for _, sample := range []frame{lost, {Type: rules.Numbered, Position: 300, Name: "news", Body: "text"}} {
+		whole := appendFrame(nil, &sample)[1:]
+		for i := range len(whole) + 1 {
+			f.Add(whole[:i])
+		}
 	}
-	f.Add((&frame{name: strings.Repeat("x", MaxName+1)}).append(nil)[1:])
+	f.Add(appendFrame(nil, &frame{Name: strings.Repeat("x", MaxName+1)})[1:])
 	f.Add([]byte(strings.Repeat("\xff", 30)))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		first, ok := parseFrame(b)
 		if !ok {
 			return
 		}
-		second, ok := parseFrame(first.append(nil)[1:])
-		if second.clock = first.clock; !ok || second != first || len(first.name) > MaxName { // a clock may overflow
+		second, ok := parseFrame(appendFrame(nil, &first)[1:])
+		if !ok || !reflect.DeepEqual(first, second) || len(first.Name) > MaxName {
 			t.Errorf("%+v has become %+v", first, second)
 		}
 	})

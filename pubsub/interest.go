@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/feed"
 	"github.com/peercache/peercache/internal/glob"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 // A node's interest is the number of its subscribers for each channel and pattern. Every peer has a copy.
@@ -58,7 +60,7 @@ func (b *Bus) tell(links []*link, kind kind, names []string) {
 			name, count := b.interestFor(l, kind, name)
 			body = appendNumber(appendString(appendNumber(body, int(kind)), name), count)
 			if len(body) >= interestBytes || i == len(names)-1 {
-				b.enqueue(l, entry{typ: typeInterest, at: b.now(), body: string(body)})
+				b.enqueue(l, frame{Type: rules.Interest, Body: string(body)}, tag{})
 				body = body[:0]
 			}
 		}
@@ -80,14 +82,18 @@ func (b *Bus) interestFor(l *link, kind kind, name string) (told string, count i
 
 // onInterest updates the copy of a peer's interest. It returns false if the frame is malformed.
 func (b *Bus) onInterest(l *link, f *frame) bool {
-	for d := (decoder{rest: f.body}); d.more(); {
+	for d := (decoder{rest: f.Body}); d.more(); {
 		kind, name, count := kind(d.below(int(kinds))), d.text(MaxName), d.count()
 		l.wants.set(kind, name, count)
 		if d.failed || len(l.wants.counts[kind]) > MaxChannels {
 			return false
 		}
 	}
-	b.acknowledge(l, f.seq, "")
+	result := ""
+	if f.Body == "" && l.peer.rules.Owes() {
+		result = "owes"
+	}
+	b.acknowledge(l, f.Seq, result)
 	return true
 }
 
@@ -117,27 +123,34 @@ func (p *peer) holdsUp(w *barrier) bool {
 // The caller holds mu, but not while it waits.
 func (b *Bus) pass(ctx context.Context, clients bool) (silent []*peer, err error) {
 	b.version++
-	w := &barrier{version: b.version, clients: clients, done: make(chan struct{})}
+	w := &barrier{version: b.version, clients: clients}
 	for _, l := range b.links {
 		if clients || !l.peer.client {
-			b.enqueue(l, entry{typ: typeInterest, at: b.now(), version: w.version})
+			b.enqueue(l, frame{Type: rules.Interest}, tag{version: w.version})
 		}
 	}
-	if silent = b.holdingUp(w); len(silent) == 0 {
-		return nil, nil
+	deadline := b.now() + b.host.RequestTimeout
+	for { // links may begin and end between the barrier's end and the lock
+		silent = b.holdingUp(w)
+		if len(silent) == 0 {
+			return nil, nil
+		}
+		if err != nil || b.now() >= deadline {
+			return silent, err
+		}
+		w.done = make(chan struct{})
+		i, _ := slices.BinarySearchFunc(b.barriers, w, func(v, w *barrier) int { return cmp.Compare(v.version, w.version) })
+		b.barriers = slices.Insert(b.barriers, i, w)
+		b.unlock()
+		err = await(ctx, w.done, deadline-b.now())
+		b.mu.Lock()
+		if b.ended {
+			return nil, cluster.ErrClosed
+		}
+		if !isClosed(w.done) {
+			b.barriers = slices.DeleteFunc(b.barriers, func(o *barrier) bool { return o == w })
+		}
 	}
-	b.barriers = append(b.barriers, w)
-	b.unlock()
-	err = await(ctx, w.done, b.host.RequestTimeout)
-	b.mu.Lock()
-	switch {
-	case b.ended:
-		return nil, cluster.ErrClosed
-	case isClosed(w.done): // a link may have ended since
-		return slices.DeleteFunc(b.holdingUp(w), func(p *peer) bool { return p.ended == 0 }), nil
-	}
-	b.barriers = slices.DeleteFunc(b.barriers, func(o *barrier) bool { return o == w })
-	return b.holdingUp(w), err
 }
 
 func (b *Bus) holdingUp(w *barrier) (list []*peer) {
@@ -149,16 +162,10 @@ func (b *Bus) holdingUp(w *barrier) (list []*peer) {
 	return list
 }
 
-// onApplied notes that a peer has this node's interest. A subscriber that did not wait for that gets its gap now,
-// because only now the peer has stopped leaving it out.
+// onApplied notes that a peer has this node's interest.
 func (b *Bus) onApplied(l *link, version uint64) {
 	l.applied = version
-	for s, needed := range l.doubts {
-		if needed <= version {
-			delete(l.doubts, s)
-			b.gap(s, gapError(l.peer, "has learned of the subscription late"))
-		}
-	}
+	b.endDoubts(l)
 	b.progress()
 }
 

@@ -199,10 +199,6 @@ func TestResetLeavesNoPartOfALongMessage(t *testing.T) {
 		publish(t, nodes[0], "news", payload, 1)
 		time.Sleep(time.Second)
 		publish(t, nodes[0], "news", "after", 1)
-		got := drain(sub)
-		whole := slices.Equal(slices.DeleteFunc(slices.Clone(got), func(m string) bool { return m == gap }), []string{"before", payload, "after"})
-		if !whole && !slices.Equal(got, []string{"before", gap, "after"}) {
-			t.Errorf("the subscriber has got %.40q", got)
-		}
+		expect(t, sub, "before", doubt, payload, "after")
 	})
 }

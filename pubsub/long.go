@@ -6,9 +6,10 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
-// A long body travels in parts. In one frame it would fill the connection's queue, which the cache needs too.
+// A long body arrives in parts, see rules.Peer.Queue.
 
 const (
 	// partBytes is the length of all parts but the last.
@@ -35,32 +36,20 @@ func (b *Bus) checkPayload(payload string) error {
 	return nil
 }
 
-// enqueueLong is enqueue for a frame whose body may be long.
-func (b *Bus) enqueueLong(l *link, e entry) {
-	if l.older && e.typ != typePublish && e.typ != typeCount && len(e.body) > MaxPayload {
-		b.cut(l, "is too old for a long message") // it is a client, or has joined since checkPayload
-	}
-	for !l.older && len(e.body) > partBytes {
-		b.enqueue(l, entry{typ: typePart, at: e.at, body: e.body[:partBytes]})
-		e.body = e.body[partBytes:]
-	}
-	b.enqueue(l, e)
-}
-
 // onPart keeps a part for the frame that ends the body. It returns false if there are too many.
 func (b *Bus) onPart(l *link, f *frame) bool {
-	if len(l.parts) == maxParts || len(f.body) != partBytes {
+	if len(l.parts) == maxParts || len(f.Body) != partBytes {
 		return false
 	}
-	l.parts = append(l.parts, f.body)
-	b.acknowledge(l, f.seq, "")
+	l.parts = append(l.parts, f.Body)
+	b.acknowledge(l, f.Seq, "")
 	return true
 }
 
 // completeBody puts the parts that have preceded a frame before its body.
 func (l *link) completeBody(f *frame) {
-	if len(l.parts) > 0 && f.typ != typePart && f.typ != typeAck {
-		f.body = strings.Join(append(l.parts, f.body), "")
+	if len(l.parts) > 0 && f.Type != rules.Part && f.Type != rules.Ack {
+		f.Body = strings.Join(append(l.parts, f.Body), "")
 		l.parts = nil
 	}
 }

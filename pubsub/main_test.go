@@ -48,7 +48,8 @@ func publish(t *testing.T, n *harness.SimNode, channel, payload string, receiver
 	}
 }
 
-const gap, closed = "(gap)", "(closed)"
+// A gap is one that is no doubt.
+const gap, doubt, closed = "(gap)", "(doubt)", "(closed)"
 
 // drain returns the payloads in a subscriber's buffer, and a word for each error.
 func drain(sub *pubsub.Subscription) (got []string) {
@@ -56,6 +57,8 @@ func drain(sub *pubsub.Subscription) (got []string) {
 		switch m, ok, err := sub.Poll(); {
 		case !ok:
 			return got
+		case errors.Is(err, pubsub.ErrDoubt):
+			got = append(got, doubt)
 		case errors.Is(err, pubsub.ErrGap):
 			got = append(got, gap)
 		case err != nil:

@@ -3,49 +3,71 @@ package pubsub
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
+	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
+// canResume is the body of a greeting between nodes of protocol 5.4.
+const canResume = "r"
+
+// greet sends a knock, or opens a link.
+func (b *Bus) greet(c *wire.Conn, f frame) error {
+	if !b.host.Self.Client {
+		f.Name = b.host.Self.Name
+	}
+	if b.resumesWith(c.PeerVersion()) {
+		f.Body = canResume
+	}
+	return b.write(c, &f)
+}
+
+func (b *Bus) resumesWith(v wire.Version) bool {
+	return codec.HasResumingLinks.In(b.host.Self.Speaks) && codec.HasResumingLinks.In(v)
+}
+
 // onGreeting takes a knock, or the opening of a link.
-func (b *Bus) onGreeting(from messaging.Remote, f *frame) {
+func (b *Bus) onGreeting(from messaging.Remote, f *frame, now time.Duration) {
 	p := b.peer(from)
 	if p.state == left {
 		return
 	}
 	if p.state == absent {
-		p.since = b.now()
+		p.since = now
 	}
-	p.state, p.name, p.client = present, f.name, f.name == ""
+	if p.state != present {
+		p.rules.Resumes = f.Body == canResume && b.resumesWith(from.Conn.PeerVersion())
+	}
+	p.state, p.name, p.client = present, f.Name, f.Name == ""
 	if !p.listed || p.conn == nil || p.conn.Err() != nil {
 		p.conn = from.Conn
 	}
-	isNew := f.typ == typeOpen && f.link > p.ended && (p.link == nil || f.link > p.link.number)
-	if p.link != nil && (isNew || f.typ == typeKnock && f.link >= p.link.number) {
+	if p.rules.Outdates(f) {
 		b.unlink(p.link, "has ended its link")
 	}
-	switch {
-	case isNew:
-		b.link(p, from.Conn, f.link)
-	case p.link != nil || f.typ == typeOpen:
-	case b.host.Self.ID < p.id:
-		b.opened++
-		if b.write(from.Conn, &frame{typ: typeOpen, link: b.opened, name: b.ownName()}) == nil {
-			b.link(p, from.Conn, b.opened)
-		}
-	default:
-		b.knock(p, from.Conn)
+	p.silent = false
+	reply, begun := p.rules.Greet(f, now)
+	var err error
+	if reply.Type != 0 {
+		err = b.greet(from.Conn, reply)
+	}
+	if begun {
+		b.link(p, from.Conn, now)
+	}
+	if begun && err != nil {
+		b.cut(p.link, "cannot be sent to")
 	}
 	signal(b.changed)
 }
 
 // link begins a link, and sends all that the peer must know.
-func (b *Bus) link(p *peer, c *wire.Conn, number uint64) {
+func (b *Bus) link(p *peer, c *wire.Conn, now time.Duration) {
 	var others []byte
 	for _, l := range b.links {
 		if !p.client || !l.peer.client {
@@ -53,14 +75,15 @@ func (b *Bus) link(p *peer, c *wire.Conn, number uint64) {
 			others = appendString(others, l.peer.name)
 		}
 	}
-	l := &link{peer: p, conn: c, number: number, over: make(chan struct{}), offset: math.MaxInt64 / 2}
-	l.older = !codec.HasWideMessages.In(c.PeerVersion())
+	l := &link{peer: p, conn: c, over: make(chan struct{}), older: !p.rules.Resumes}
+	l.offset = math.MaxInt64 / 2
 	p.link, b.links = l, append(b.links, l)
 	b.sendInterest(l)
-	b.enqueue(l, entry{typ: typeSynced, at: b.now(), body: string(others), version: b.version})
+	p.rules.Sync(string(others), tag{version: b.version}, now)
 	if b.ended {
-		b.enqueue(l, entry{typ: typeBye, at: b.now()})
+		p.rules.Goodbye(tag{}, now)
 	}
+	b.pump(l, now)
 	b.host.Go(func(context.Context) { // ends with the link
 		select {
 		case <-l.over:
@@ -72,9 +95,24 @@ func (b *Bus) link(p *peer, c *wire.Conn, number uint64) {
 	})
 }
 
+// onResume sends the peer what it lacks. It returns false if the frame is malformed.
+func (b *Bus) onResume(l *link, f *frame, now time.Duration) bool {
+	p := l.peer
+	wanted := func(c rules.Channel) bool { return p.route != nil && p.route.wants.has(c) }
+	if !p.rules.OnResume(f, l.wants.has, wanted, now) {
+		return false
+	}
+	ok := b.onSynced(l, f, "")
+	if b.ended {
+		p.rules.Goodbye(tag{}, now)
+	}
+	b.pump(l, now)
+	return ok
+}
+
 // onSynced completes what is known of a peer. It returns false if the frame is malformed.
-func (b *Bus) onSynced(l *link, f *frame) bool {
-	d := decoder{rest: f.body}
+func (b *Bus) onSynced(l *link, f *frame, result string) bool {
+	d := decoder{rest: f.Body}
 	for d.more() && !isClosed(b.started) {
 		node := messaging.Remote{ID: d.number(), Name: d.text(MaxName)}
 		if node.Client = node.Name == ""; !d.failed && node.ID != b.host.Self.ID {
@@ -82,64 +120,68 @@ func (b *Bus) onSynced(l *link, f *frame) bool {
 		}
 	}
 	l.heard = true
-	result := ""
-	if b.stats.Published > 0 {
-		result = "published"
-	}
-	b.acknowledge(l, f.seq, result)
+	b.setRoute(l.peer, l)
+	b.acknowledge(l, f.Seq, result)
 	signal(b.changed)
 	return !d.failed
 }
 
+// setRoute names the link whose interest decides which messages a peer gets. With nil it gets none.
+func (b *Bus) setRoute(p *peer, l *link) {
+	b.routes = slices.DeleteFunc(b.routes, func(o *link) bool { return o == p.route })
+	p.route = l
+	if l != nil {
+		b.routes = append(b.routes, l)
+	}
+}
+
 // part ends a link after a goodbye.
 func (b *Bus) part(l *link) {
-	l.peer.state, l.parted = left, true
+	l.parted = true
+	l.peer.state = left
 	b.unlink(l, "")
 }
 
-// unlink ends a link. Both ends report a gap, since neither knows what was lost. Clients publish through members,
+// unlink ends a link. Both ends report a gap, since neither knows yet what is missing. Clients publish through members,
 // so the link to a client carries nothing for this node's subscribers.
 func (b *Bus) unlink(l *link, why string) {
 	p := l.peer
 	if p.link != l {
 		return
 	}
-	p.link, p.cut, p.ended, p.since, p.warned, p.knockAt = nil, "", l.number, b.now(), true, 0
+	p.link, p.cut, p.since, p.warned, p.knockAt = nil, "", b.now(), true, 0
+	err := l.conn.Err()
+	p.silent = err == nil || errors.Is(err, wire.ErrSilent) || errors.Is(err, wire.ErrClosed)
 	b.links = slices.DeleteFunc(b.links, func(o *link) bool { return o == l })
+	l.parts = nil
 	close(l.over)
-	for l.queue.len > 0 {
-		if e := l.queue.pop(); e.call != nil {
-			e.call.finish()
+	for _, t := range p.rules.End(p.since) {
+		if t.call != nil {
+			t.call.finish()
 		}
 	}
-	l.sent = 0
+	b.expire(p, p.since)
 	if p.state != left && !p.client && len(b.subscriptions) > 0 {
-		b.host.Log.Warn("pubsub: subscribers may miss messages, because a member "+why, "member", p.name)
+		what := "messages are delayed"
+		if l.older {
+			what = "subscribers may miss messages"
+		}
+		b.host.Log.Warn("pubsub: "+what+", because a member "+why, "member", p.name)
 		for s := range b.subscriptions {
 			s.promised = s.promised || s.reached
 		}
-		b.gapForAll(p, why)
+		b.gapForAll(p, doubtError(p, why))
 	}
 	signal(b.changed)
 }
 
-// gapForAll tells the subscribers that they may have missed messages of a member.
-func (b *Bus) gapForAll(p *peer, why string) {
-	if p.client {
-		return
+// expire ends the keeping of messages for a peer without a link, when its time or its bytes are used up.
+func (b *Bus) expire(p *peer, now time.Duration) {
+	if p.state == left {
+		p.rules.Left()
 	}
-	err := gapError(p, why)
-	for s := range b.subscriptions {
-		if s.promised {
-			b.gap(s, err)
-		}
-	}
-}
-
-func gapError(p *peer, why string) error { return fmt.Errorf("%w: %v %s", ErrGap, p, why) }
-
-func (b *Bus) gap(s *Subscription, err error) {
-	if s.buffer.gap(err) {
-		b.stats.Gaps++
+	p.rules.Expire(now)
+	if p.route != nil && !p.rules.Keeps() {
+		b.setRoute(p, nil)
 	}
 }

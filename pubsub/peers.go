@@ -5,6 +5,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 // A bus knocks at every member until it has a link, or hears that the member has no bus. Of two buses, the one with
@@ -18,6 +19,8 @@ const (
 	beatEvery  = 5 * time.Second
 	// idleFor is how long an idle node is remembered after it has left the table, in case it is listed again.
 	idleFor = time.Minute
+	// rememberFor is how long a lost member's position is remembered. A client is forgotten after idleFor.
+	rememberFor = time.Hour
 )
 
 // state is what is known of a peer's bus. It only grows.
@@ -41,9 +44,14 @@ type peer struct {
 	since   time.Duration // when it was found, lost its link or left the table
 	warned  bool          // the subscribers know that it has no link
 
+	silent  bool // its last link has ended without a sign from it
+	suspect bool // it may have messages that this node missed while it was away, see away.go
+	gone    bool // the table says that it has left in order
+
+	rules   *rules.Peer[tag]
 	link    *link
+	route   *link         // has the interest that its messages follow; it may have ended
 	cut     string        // why the link has to end
-	ended   uint64        // the number of the last link
 	conn    *wire.Conn    // to knock on
 	knockAt time.Duration // when the next knock is due
 	current *wire.Conn    // the connection that this node's calls to a member take
@@ -66,48 +74,60 @@ func (b *Bus) peer(node messaging.Remote) *peer {
 	p := b.peers[node.ID]
 	if p == nil {
 		p = &peer{id: node.ID, name: node.Name, client: node.Client, conn: node.Conn, since: b.now()}
+		p.rules = rules.NewPeer[tag](b.rules, b.host.Self.ID < node.ID)
+		p.rules.Resumes = b.resumesWith(b.host.Self.Speaks) // until the table or a greeting says otherwise
 		b.peers[node.ID] = p
 	}
 	return p
 }
 
 // review compares the peers with the table, and knocks. It returns false if it has to run again soon.
-func (b *Bus) review() (calm bool) {
+func (b *Bus) review(goodbyes []uint64) (calm bool) {
+	now := b.now()
+	b.rules.Backlog = b.maxBacklog()
+	b.rules.Expire(now)
+	b.noticeAbsence(now)
 	listed := make(map[uint64]bool)
 	for _, node := range b.host.Members() {
 		p := b.peer(node)
+		if !p.listed && b.absence.recent(now) {
+			p.suspect = true
+		}
+		if p.state < present {
+			p.rules.Resumes = b.resumesWith(node.Speaks)
+		}
 		p.name, p.client, p.listed, listed[p.id] = node.Name, false, true, true
 		if node.Conn != nil && node.Conn != p.current {
 			p.conn, p.current, p.knockAt = node.Conn, node.Conn, 0
 			b.knockAgain(p)
 		}
-		if p.link != nil && p.link.conn == node.Replaced { // better a gap now, at the end of an outage, than a minute later
+		if p.link != nil && p.link.conn == node.Replaced { // better a new link now, at the end of an outage, than a minute later
 			b.cut(p.link, "has a new connection to this node")
 		}
 	}
+	b.noticeGoodbyes(goodbyes, now)
 	calm = true
 	for _, p := range b.peers {
 		if p.cut != "" {
 			b.unlink(p.link, p.cut)
 		}
+		if p.suspect || p.gone {
+			b.reviewSuspect(p, now)
+		}
 		if p.listed && !listed[p.id] {
 			b.unlist(p)
 		}
-		calm = b.reviewPeer(p) && calm
+		calm = b.reviewPeer(p) && !p.suspect && calm
 	}
 	b.progress()
 	return calm
 }
 
-// unlist notes that a member has left the table. Without a link, it may have published since the last gap. A bus that
-// leaves in order links to all members first, so one that has never greeted this node had no bus.
+// unlist notes that a member has left the table. Without a link, it may have published since the last gap.
 func (b *Bus) unlist(p *peer) {
 	p.listed, p.awaited, p.since = false, false, b.now()
-	if p.state == unknown && b.host.HasLeft(p.id) {
-		p.state = left
-	}
 	if p.link == nil && !p.idle() {
-		b.gapForAll(p, "is no member any more")
+		b.gapForAll(p, doubtError(p, "is no member any more"))
 	}
 }
 
@@ -117,21 +137,25 @@ func (b *Bus) reviewPeer(p *peer) (calm bool) {
 		p.awaited = false
 	}
 	connected := p.conn != nil && p.conn.Err() == nil
-	switch {
-	case p.link != nil:
+	if p.link != nil {
 		return !p.awaited
+	}
+	b.expire(p, now)
+	switch {
 	case p.idle():
 		if !p.listed && now >= p.since+idleFor {
 			delete(b.peers, p.id)
 		}
 		return true
 	case !p.listed && !p.awaited && !connected:
-		delete(b.peers, p.id)
+		if !p.suspect && now >= p.since+p.remembered() {
+			delete(b.peers, p.id)
+		}
 		return true
 	}
 	if p.listed && !p.warned && now >= p.since+timeout+patience {
 		p.warned = true
-		b.gapForAll(p, "does not answer")
+		b.gapForAll(p, doubtError(p, "does not answer"))
 	}
 	if connected && now >= p.knockAt {
 		p.knockAt = now + knockEvery
@@ -140,8 +164,19 @@ func (b *Bus) reviewPeer(p *peer) (calm bool) {
 	return false
 }
 
+// remembered returns how long a peer that is out of reach may come back and resume.
+func (p *peer) remembered() time.Duration {
+	switch {
+	case p.state != present || !p.rules.Resumes:
+		return 0
+	case p.client:
+		return idleFor
+	}
+	return rememberFor
+}
+
 func (b *Bus) knock(p *peer, c *wire.Conn) {
-	_ = b.write(c, &frame{typ: typeKnock, link: p.ended, name: b.ownName()}) // review repeats it
+	_ = b.greet(c, p.rules.Knock(b.now())) // review repeats it
 }
 
 // knockAgain asks a member without a bus once more. A new bus knocks by itself, but it cannot find a client
@@ -152,21 +187,14 @@ func (b *Bus) knockAgain(p *peer) {
 	}
 }
 
-// beat sends an empty frame on each quiet link, so that its offset follows the clocks.
+// beat sends an empty frame on each quiet link, so that each end follows the other one's clock.
 func (b *Bus) beat() {
 	b.mu.Lock()
 	defer b.unlock()
 	for _, p := range b.peers {
 		b.knockAgain(p)
-		if p.link != nil && p.link.queue.len == 0 {
-			b.enqueue(p.link, entry{typ: typeInterest, at: b.now()})
+		if p.link != nil && p.rules.Idle() {
+			b.enqueue(p.link, frame{Type: rules.Interest}, tag{})
 		}
 	}
-}
-
-func (b *Bus) ownName() string {
-	if b.host.Self.Client {
-		return ""
-	}
-	return b.host.Self.Name
 }

@@ -7,13 +7,15 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 // Publish sends a message to the subscribers of a channel on all nodes, and returns how many there are. A subscription
 // counts once for the channel, and once for each pattern that matches.
 //
 // nil means that each subscriber gets the message or an ErrGap. Publish waits until the subscribers' nodes have the
-// message. It waits 500 ms for a node that hangs, and later calls do not wait for that node at all. After
+// message. It waits 500 ms for a node that hangs, and later calls do not wait for that node at all. Their messages
+// are kept for that node for about 30 s, and it gets them when it is back. After
 // cluster.ErrUnavailable, some subscribers may still get the message. After other errors none does.
 func (b *Bus) Publish(ctx context.Context, channel, payload string) (receivers int, err error) {
 	counts, err := b.PublishMany(ctx, []Message{{Channel: channel, Payload: payload}})
@@ -83,13 +85,15 @@ func (b *Bus) publish(ctx context.Context, messages []Message) ([]int, error) {
 	}
 	c.finish()
 	b.unlock()
-	if err := await(ctx, c.done, patience); err != nil {
+	err := await(ctx, c.done, patience)
+	receivers := b.settle(c)
+	if err != nil {
 		return nil, fmt.Errorf("pubsub: publishing: %w: %w", cluster.ErrUnavailable, err)
 	}
 	if unheard != nil {
 		return nil, unheard
 	}
-	return b.settle(c), nil
+	return receivers, nil
 }
 
 // awaitStart waits until this node knows the other nodes' subscribers, and may serve.
@@ -117,14 +121,14 @@ func (b *Bus) awaitServing(ctx context.Context, timeout time.Duration) error {
 	return nil
 }
 
-// startError names a member that has not answered since this bus was opened. It may think that this node has
-// no bus, and then reports no gap. A client asks again by itself.
+// startError names an older member that has not answered since this bus was opened. It may think that this node has
+// no bus, and then reports no gap. Other nodes get their messages from the history.
 func (b *Bus) startError() error {
 	if isClosed(b.started) {
 		return nil
 	}
 	for _, p := range b.peers {
-		if p.awaited && p.listed && !p.resolved() {
+		if p.awaited && p.listed && !p.resolved() && !p.rules.Resumes {
 			return fmt.Errorf("pubsub: %v has not said whether it has subscribers: %w", p, cluster.ErrUnavailable)
 		}
 	}
@@ -135,27 +139,39 @@ func (b *Bus) startError() error {
 func (b *Bus) route(c *call, i int, m Message, now time.Duration) {
 	b.stats.Published++
 	c.receivers[i] = b.deliver(m, arrival{at: now})
-	for _, l := range b.links {
-		n := l.receivers(m)
+	published := b.rules.Publish(rules.Channel{Name: m.Channel, Sharded: m.Sharded}, m.Payload, now)
+	c.position = published.Position
+	for _, route := range b.routes {
+		p, n := route.peer, route.receivers(m)
 		if n == 0 {
 			continue
 		}
-		e := entry{typ: typeMessage, sharded: m.Sharded, at: now, name: m.Channel, body: m.Payload, call: c, index: i, guess: n}
-		if l.late(now) {
-			e.typ, e.call = typeLate, nil
+		if p.link == route || p.listed { // a node that has been dropped may have crashed
+			c.receivers[i] += n
 		}
-		c.receivers[i] += n
+		if route.older && len(m.Payload) > MaxPayload {
+			b.cut(route, "is too old for a long message") // it is a client, or has joined since checkPayload
+		}
 		b.stats.Sent++
-		b.enqueueLong(l, e)
+		b.shared = b.shared || !p.rules.Idle()
+		if p.rules.Send(published, tag{call: c, index: i, guess: n}) {
+			c.left++
+		}
+		if p.link == route {
+			b.pump(route, now)
+		}
 	}
 }
 
-// settle returns a call's numbers of receivers. Acknowledgements may still be changing them.
+// settle ends a call's wait, and returns its numbers of receivers. Acknowledgements may still be changing them.
 func (b *Bus) settle(c *call) []int {
 	if isClosed(c.done) {
 		return c.receivers
 	}
 	b.mu.Lock()
 	defer b.unlock()
+	for _, l := range b.links {
+		l.peer.rules.StopWaiting(c.position)
+	}
 	return slices.Clone(c.receivers)
 }

@@ -5,10 +5,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/messaging"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
-
-// transit is more than the fastest frame of a link takes.
-const transit = 50 * time.Millisecond
 
 // Receive takes a frame of another node. It does not wait.
 func (s service) Receive(from messaging.Remote, body []byte) {
@@ -16,7 +14,7 @@ func (s service) Receive(from messaging.Remote, body []byte) {
 	f, ok := parseFrame(body)
 	b.mu.Lock()
 	defer b.unlock()
-	p := b.peers[from.ID]
+	p, now := b.peers[from.ID], b.now()
 	switch {
 	case b.version == 0: // start knocks soon, and the peer repeats its own knock
 	case len(body) == 0:
@@ -24,40 +22,54 @@ func (s service) Receive(from messaging.Remote, body []byte) {
 			p.state = max(p.state, absent)
 			signal(b.changed)
 		}
-	case ok && (f.typ == typeKnock || f.typ == typeOpen):
-		b.onGreeting(from, &f)
-	case p == nil || p.link == nil || p.link.conn != from.Conn || ok && p.link.number != f.link: // of a link that has ended
-	case !ok || !b.onFrame(p.link, &f):
-		b.cut(p.link, "has sent a malformed frame")
-		b.unlink(p.link, p.cut)
+	case ok && (f.Type == rules.Knock || f.Type == rules.Open):
+		b.onGreeting(from, &f, now)
+	case p == nil || p.link == nil || p.link.conn != from.Conn || ok && f.Link != p.rules.Link(): // of a link that has ended
+	case !ok || !b.onFrame(p.link, &f, now):
+		b.unlink(p.link, "has sent a malformed frame")
 	}
 }
 
 // onFrame handles a frame of a link. It returns false if the frame is malformed.
-func (b *Bus) onFrame(l *link, f *frame) bool {
-	now := b.now()
-	sentAt := l.sentAt(f, now)
-	overdue := now-sentAt >= patience-transit // its sender may have stopped waiting
+func (b *Bus) onFrame(l *link, f *frame, now time.Duration) bool {
+	if l.older {
+		return b.onOlderFrame(l, f, now)
+	}
+	l.peer.rules.Accept(f, now)
 	l.completeBody(f)
-	switch f.typ {
-	case typePart:
+	switch f.Type {
+	case rules.Part:
 		return b.onPart(l, f)
-	case typeAck:
-		return b.onAck(l, f)
-	case typeInterest:
-		return b.onInterest(l, f)
-	case typeSynced:
-		return b.onSynced(l, f)
-	case typeMessage, typeLate:
-		b.onMessage(l, f, arrival{from: l.peer, at: now, sentAt: sentAt, unawaited: overdue || f.typ == typeLate})
+	case rules.Resume:
+		return b.onResume(l, f, now)
+	case rules.Numbered:
+		b.onMessage(l, f, arrival{from: l.peer, at: now})
 		return true
-	case typeBye:
-		b.acknowledge(l, f.seq, "")
+	case rules.Lost:
+		b.onLost(l.peer, f.Detail)
+	case rules.Unordered:
+		b.onUnordered(l.peer, f.Detail)
+	case rules.TimedPublish:
+		return b.onPublish(l, f, now >= f.Detail.Deadline)
+	default:
+		return b.onCommonFrame(l, f, now)
+	}
+	b.acknowledge(l, f.Seq, "")
+	return true
+}
+
+// onCommonFrame handles the frames that are alike in all versions.
+func (b *Bus) onCommonFrame(l *link, f *frame, now time.Duration) bool {
+	switch f.Type {
+	case rules.Ack:
+		return b.onAck(l, f, now)
+	case rules.Interest:
+		return b.onInterest(l, f)
+	case rules.Bye:
+		b.acknowledge(l, f.Seq, "")
 		b.part(l)
 		return true
-	case typePublish:
-		return b.onPublish(l, f, overdue)
-	case typeCount:
+	case rules.Count:
 		return b.onCount(l, f)
 	}
 	return false
@@ -66,9 +78,9 @@ func (b *Bus) onFrame(l *link, f *frame) bool {
 // onMessage delivers a message. If a subscriber has to catch up, the acknowledgement waits for it.
 func (b *Bus) onMessage(l *link, f *frame, a arrival) {
 	b.stats.Received++
-	m := Message{Channel: f.name, Payload: f.body, Sharded: f.sharded}
+	m := Message{Channel: f.Name, Payload: f.Body, Sharded: f.Sharded}
 	var room [8]byte
-	result, seq := string(appendNumber(room[:0], b.deliver(m, a))), f.seq
+	result, seq := string(appendNumber(room[:0], b.deliver(m, a))), f.Seq
 	crowd := b.crowd(m)
 	if crowd == nil {
 		b.acknowledge(l, seq, result)

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"time"
+
+	"github.com/peercache/peercache/pubsub"
 )
 
 const (
@@ -32,8 +34,11 @@ func (w *world) check() (wrong []string) {
 			report("a slow call: Subscribe on %s at %v took %v", s.node, s.began.at, took)
 		}
 		for _, g := range s.gaps {
-			if w.faultIn(g.at, g.at) == nil {
+			switch f := w.faultIn(g.at, g.at); {
+			case f == nil:
 				report("a gap without a fault on %s at %v: %v", s.node, g.at, g.err)
+			case g.isLoss() && f.effect < loses:
+				report("a loss is reported for a delay on %s at %v: %v", s.node, g.at, g.err)
 			}
 		}
 	}
@@ -70,42 +75,64 @@ func (s *subscriber) wants(channel string) bool {
 	return ok
 }
 
-// checkOrder checks what a subscriber has got, and returns it.
-func (w *world) checkOrder(s *subscriber, report func(string, ...any)) map[*published]bool {
-	got, latest := make(map[*published]bool), &published{}
+func (g gapSeen) isLoss() bool { return !errors.Is(g.err, pubsub.ErrDoubt) }
+
+// checkOrder checks what a subscriber has got, and returns when it got each message.
+func (w *world) checkOrder(s *subscriber, report func(string, ...any)) map[*published]moment {
+	got, latest := make(map[*published]moment), &published{}
+	last := make(map[string]*published) // by node
 	for _, m := range s.messages {
 		p := w.published[m.Payload]
-		switch {
-		case p == nil || p.channel != m.Channel || !s.wants(m.Channel):
+		if p == nil || p.channel != m.Channel || !s.wants(m.Channel) {
 			report("a wrong message on %s: %+v", s.node, m)
 			continue
-		case got[p]:
-			report("a second copy on %s of what %s published at %v", s.node, p.node, p.began.at)
-		case p.err == nil && p.ended.step < latest.began.step:
-			report("out of order on %s: %+v came after %+v", s.node, *p, *latest)
 		}
-		if got[p] = true; p.began.step > latest.began.step {
+		_, twice := got[p]
+		switch f := w.faultIn(p.began.at, p.ended.at); {
+		case twice:
+			report("a second copy on %s of what %s published at %v", s.node, p.node, p.began.at)
+		case !p.byClient && last[p.node] != nil && p.precedes(last[p.node]):
+			report("out of its publisher's order on %s: %+v came after %+v", s.node, *p, *last[p.node])
+		case !p.precedes(latest):
+		case f == nil:
+			report("out of order on %s: %+v came after %+v", s.node, *p, *latest)
+		case s.until.at > f.to && !slices.ContainsFunc(s.gaps, func(g gapSeen) bool { return g.step > m.step && g.at <= f.to }):
+			report("no gap after a late message on %s: %+v came after %+v", s.node, *p, *latest)
+		}
+		got[p], last[p.node] = m.moment, p
+		if p.began.step > latest.began.step {
 			latest = p
 		}
 	}
 	return got
 }
 
-// checkLosses checks that each lost message has a fault, a gap soon after that began, and a gap after the loss.
-func (w *world) checkLosses(s *subscriber, got map[*published]bool, report func(string, ...any)) {
-	hasGap := func(from, to time.Duration) bool {
-		return s.until.at <= to || slices.ContainsFunc(s.gaps, func(g gapSeen) bool { return g.at >= from && g.at <= to })
+func (p *published) precedes(o *published) bool { return p.err == nil && p.ended.step < o.began.step }
+
+// checkLosses checks that each message that is lost or very late has a fault, and a gap soon after that began.
+// A lost one needs a fault that may lose it, and a gap afterwards that is no doubt.
+func (w *world) checkLosses(s *subscriber, got map[*published]moment, report func(string, ...any)) {
+	hasGap := func(from, to time.Duration, loss bool) bool {
+		fits := func(g gapSeen) bool { return g.at >= from && g.at <= to && (!loss || g.isLoss()) }
+		return s.until.at <= to || slices.ContainsFunc(s.gaps, fits)
 	}
 	for _, p := range w.published {
-		if got[p] || p.err != nil || !s.wants(p.channel) || p.began.step < s.since.step || p.ended.at >= s.until.at {
+		if p.err != nil || !s.wants(p.channel) || p.began.step < s.since.step || p.ended.at >= s.until.at {
+			continue
+		}
+		arrival, has := got[p]
+		if has && arrival.at <= p.began.at+noticeWithin {
 			continue
 		}
 		switch f := w.faultIn(p.began.at, p.ended.at); {
 		case f == nil:
 			report("a loss without a fault on %s: %+v", s.node, *p)
-		case s.since.at < f.from && !hasGap(f.from, p.began.at+noticeWithin):
+		case s.since.at < f.from && !hasGap(f.from, p.began.at+noticeWithin, false):
 			report("no gap in time on %s for %+v", s.node, *p)
-		case !hasGap(p.began.at, f.to):
+		case has || s.until.at <= f.to:
+		case f.effect < loses:
+			report("a loss in place of a delay on %s: %+v; since %v", s.node, *p, s.since.at)
+		case !hasGap(p.began.at, f.to, true):
 			report("no gap after the loss on %s of %+v; since %v, gaps %v", s.node, *p, s.since.at, s.gaps)
 		}
 	}

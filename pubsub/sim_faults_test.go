@@ -8,25 +8,33 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-// episode is something that happens to the cluster. Unless it is a fault, it must cause no gap, no error and no wait.
+// effect is the worst that an episode may do.
+type effect int
+
+const (
+	nothing effect = iota // no gap, no error and no wait
+	delays                // each message comes once and in its publisher's order, and each gap is a doubt
+	loses
+)
+
+// episode is something that happens to the cluster.
 type episode struct {
-	name  string
-	fault bool
-	run   func(w *world)
+	name   string
+	effect effect
+	run    func(w *world)
 }
 
 var episodes = []episode{
-	{"a member joins and another leaves", false, func(w *world) {
+	{"a member joins and another leaves", nothing, func(w *world) {
 		w.act(w.join(nil), false)
 		w.sleep(time.Millisecond, time.Second)
 		a := w.pick(false)
 		w.retire(a)
 		w.Leave(a.SimNode)
 	}},
-	{"a member opens its bus late", false, func(w *world) {
+	{"a member opens its bus late", nothing, func(w *world) {
 		n := w.join(nil)
 		w.sleep(time.Millisecond, 2*time.Second)
 		a := w.act(n, false)
@@ -34,42 +42,75 @@ var episodes = []episode{
 		w.retire(a)
 		w.Leave(n)
 	}},
-	{"a client comes and another is killed", false, func(w *world) {
+	{"a client comes and another is killed", nothing, func(w *world) {
 		w.act(startClient(w.Simulation, fmt.Sprint("c", w.Hosts)), true)
 		a := w.pick(true)
 		w.retire(a)
 		a.Proc.Kill()
 		w.Cleanup(a.SimNode)
 	}},
-	{"a member without a bus hangs and is killed", false, func(w *world) { w.hangAndKill(w.join(nil)) }},
-	{"an older member hangs and is killed", false, func(w *world) {
+	{"a member without a bus hangs and is killed", nothing, func(w *world) { w.hangAndKill(w.join(nil)) }},
+	{"an older member hangs and is killed", nothing, func(w *world) {
 		w.hangAndKill(w.join(func(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 2} }))
 	}},
-	{"a member crashes", true, func(w *world) {
+	{"a member crashes", delays, func(w *world) {
 		a := w.pick(false)
 		w.retire(a)
 		w.Crash(w.rand.IntN(2) == 0, a.SimNode)
 		w.Agreed()
 		w.act(w.join(nil), false)
 	}},
-	{"a node is paused briefly", true, func(w *world) { w.pause(600*time.Millisecond, 1900*time.Millisecond) }},
-	{"a node is paused for long", true, func(w *world) { w.pause(2*time.Second, 12*time.Second) }},
-	{"connections are reset", true, func(w *world) {
+	{"a node is paused briefly", delays, func(w *world) { w.pause(600*time.Millisecond, 1900*time.Millisecond) }},
+	{"a node is paused for long", delays, func(w *world) { w.pause(2*time.Second, 12*time.Second) }},
+	{"connections are reset", delays, func(w *world) {
 		for range 3 {
 			w.Net.ResetStreams(w.any().Host.Name(), w.any().Host.Name())
 			w.sleep(time.Millisecond, 300*time.Millisecond)
 		}
 	}},
-	{"a firewall forgets connections", true, func(w *world) {
+	{"a firewall forgets connections", delays, func(w *world) {
 		w.Net.ForgetStreams(w.any().Host.Name(), w.pick(false).Host.Name())
 		time.Sleep(3 * time.Second)
 	}},
-	{"a node is cut off", true, func(w *world) {
-		name := w.any().Host.Name()
-		others := slices.DeleteFunc(w.Net.Hosts(), func(h string) bool { return h == name })
-		w.Net.Split([]string{name}, others, sim.BlackHole)
+	{"a node is cut off", delays, func(w *world) {
+		defer cutOff(w.Simulation, w.any().SimNode)()
 		w.sleep(time.Second, 15*time.Second)
-		w.Net.Heal()
+	}},
+	{"a member joins while a client is paused", delays, func(w *world) {
+		a := w.pick(true)
+		a.Freeze()
+		defer a.Thaw()
+		w.act(w.join(nil), false)
+		w.sleep(time.Second, 4*time.Second)
+	}},
+	{"a member ends while a client is paused", loses, func(w *world) {
+		w.act(w.join(nil), false)
+		time.Sleep(time.Second)
+		client, member := w.pick(true), w.pick(false)
+		client.Freeze()
+		w.sleep(1100*time.Millisecond, 5*time.Second)
+		w.retire(member)
+		if w.rand.IntN(2) == 0 {
+			w.Leave(member.SimNode)
+		} else {
+			w.Crash(false, member.SimNode)
+		}
+		client.Thaw()
+		time.Sleep(2 * time.Second)
+	}},
+	{"a node is cut off for too long", loses, func(w *world) {
+		defer cutOff(w.Simulation, w.any().SimNode)()
+		w.sleep(31*time.Second, 35*time.Second)
+	}},
+	{"an older member comes, is paused and leaves", loses, func(w *world) {
+		a := w.act(w.join(posingAsV030), false)
+		time.Sleep(time.Second)
+		a.Freeze()
+		w.sleep(600*time.Millisecond, 5*time.Second)
+		a.Thaw()
+		w.linked()
+		w.retire(a)
+		w.Leave(a.SimNode)
 	}},
 }
 
@@ -78,9 +119,9 @@ func (w *world) play(e episode) {
 	from := time.Since(w.Start)
 	e.run(w)
 	w.Agreed()
-	if e.fault {
+	if e.effect > nothing {
 		w.linked()
-		w.locked(func() { w.faults = append(w.faults, fault{e.name, from, time.Since(w.Start)}) })
+		w.locked(func() { w.faults = append(w.faults, fault{e.name, e.effect, from, time.Since(w.Start)}) })
 	}
 }
 

@@ -58,6 +58,7 @@ type actor struct {
 
 type published struct {
 	channel, node string
+	byClient      bool
 	began, ended  moment
 	err           error
 }
@@ -66,8 +67,13 @@ type subscriber struct {
 	node, pattern string
 	began, since  moment // of the call, and of its return
 	until         moment // when it stopped reading
-	messages      []pubsub.Message
+	messages      []received
 	gaps          []gapSeen
+}
+
+type received struct {
+	moment
+	pubsub.Message
 }
 
 type gapSeen struct {
@@ -77,6 +83,7 @@ type gapSeen struct {
 
 type fault struct {
 	name     string
+	effect   effect
 	from, to time.Duration
 }
 
@@ -165,7 +172,7 @@ func (w *world) hop(ctx context.Context, r *rand.Rand) {
 }
 
 func (w *world) publish(a *actor, r *rand.Rand) {
-	p, payload := &published{channel: channels[r.IntN(len(channels))], node: a.Name()}, ""
+	p, payload := &published{channel: channels[r.IntN(len(channels))], node: a.Name(), byClient: a.client}, ""
 	w.locked(func() {
 		p.began = w.now()
 		payload = fmt.Sprint(p.began.step)
@@ -199,7 +206,7 @@ func (w *world) subscribe(ctx context.Context, a *actor, name string) {
 			if errors.Is(err, pubsub.ErrGap) {
 				s.gaps = append(s.gaps, gapSeen{w.now(), err})
 			} else if err == nil {
-				s.messages = append(s.messages, m)
+				s.messages = append(s.messages, received{w.now(), m})
 			}
 		})
 	}

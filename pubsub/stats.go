@@ -12,12 +12,19 @@ type Stats struct {
 	// counts once, and 64 bytes for each subscriber. Beyond MaxBuffered, the largest backlogs are dropped.
 	Buffered, MaxBuffered int
 
+	// Kept is how many bytes of messages other nodes have not confirmed yet, counted for each node.
+	// History is how many bytes of its last messages this node has, for subscriptions that it does not know yet.
+	Kept, History int
+
 	Published uint64 // messages that this node has published, also for clients
 	Failed    uint64 // calls of Publish and PublishMany that returned an error
 	Sent      uint64 // messages for other nodes, counted for each node
 	Received  uint64 // messages from other nodes
 	Delivered uint64 // messages that were put into a subscriber's buffer
 	Gaps      uint64 // that subscribers were told of
+	Doubts    uint64 // those of the gaps that were an ErrDoubt
+	Resent    uint64 // kept messages that were sent when a node came back
+	Dropped   uint64 // kept messages that were given up, because their node stayed away or they took too many bytes
 	Overflows uint64 // times that a subscriber's backlog was dropped
 }
 
@@ -30,7 +37,9 @@ func (b *Bus) Stats() Stats {
 	s.ShardedChannels = len(b.local[bySharded])
 	s.Buffered, s.MaxBuffered = int(b.backlogs.bytes.Load()), int(b.maxBuffered())
 	s.Failed = b.failed.Load()
+	s.History, s.Resent, s.Dropped = b.rules.HistoryBytes(), b.rules.Resent, b.rules.Dropped
 	for _, p := range b.peers {
+		s.Kept += p.rules.KeptBytes()
 		if p.listed && !p.resolved() {
 			s.Unreachable++
 		}

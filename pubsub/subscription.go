@@ -43,7 +43,7 @@ type Subscription struct {
 // any node. It ends with ctx, with Close or with the node.
 //
 // Subscribe waits until the members know of it, but for RequestTimeout at most. If one stays silent, the
-// subscription gets an ErrGap. A name may have any bytes.
+// subscription gets an ErrGap, and that member's messages follow when it is back. A name may have any bytes.
 func (b *Bus) Subscribe(ctx context.Context, channels ...string) (*Subscription, error) {
 	return b.subscribe(ctx, byChannel, channels)
 }
@@ -82,6 +82,9 @@ func (b *Bus) admit(ctx context.Context, s *Subscription) error {
 		return cluster.ErrClosed
 	case len(b.subscriptions) >= MaxSubscriptions:
 		return fmt.Errorf("%w subscriptions: the limit is %d on a node", ErrTooMany, MaxSubscriptions)
+	}
+	if len(b.subscriptions) == 0 {
+		signal(b.changed) // run begins to watch for pauses
 	}
 	b.subscriptions[s] = struct{}{}
 	s.stop = context.AfterFunc(ctx, s.Close)
@@ -133,21 +136,13 @@ func (s *Subscription) confirm(ctx context.Context) error {
 		return fmt.Errorf("pubsub: subscribing: %w", err)
 	}
 	s.promised = countNames(s.names) > 0
-	for _, p := range silent {
-		b.gap(s, gapError(p, "has not confirmed the subscription"))
-		if l := p.link; l != nil {
-			if l.doubts == nil {
-				l.doubts = make(map[*Subscription]uint64)
-			}
-			l.doubts[s] = max(l.doubts[s], version)
-		}
-	}
+	b.onUnconfirmed(s, version, silent)
 	if !b.host.Serves() { // after a pause it soon does
 		b.unlock()
 		err := b.awaitServing(ctx, deadline-b.now())
 		b.mu.Lock()
 		if err != nil {
-			b.gap(s, fmt.Errorf("%w: this node lacks its quorum, or was paused", ErrGap))
+			b.gap(s, fmt.Errorf("%w: this node lacks its quorum, or was paused", ErrDoubt))
 		}
 	}
 	return nil

@@ -43,16 +43,19 @@ func TestShortPauseHoldsUpOneCallAndLosesNothing(t *testing.T) {
 	})
 }
 
-func TestOvertakenMessageBecomesAGap(t *testing.T) {
+func TestOvertakenMessageIsFollowedByADoubt(t *testing.T) {
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		nodes := s.Cluster(3)
-		sub := subscribe(t, nodes[2], "news")
-		publish(t, nodes[0], "news", "0", 1) // from frames that come in time, the subscriber's node learns the sender's clock
-		s.Net.SetLink(nodes[0].Host.Name(), nodes[2].Host.Name(), sim.Link{Latency: 800 * time.Millisecond})
+		sub, other := subscribe(t, nodes[2], "news"), subscribe(t, nodes[2], "other")
+		s.Net.SetLink(nodes[0].Host.Name(), nodes[2].Host.Name(), sim.Link{Latency: 600 * time.Millisecond})
+		bus(nodes[0])
+		time.Sleep(3 * time.Second) // no frame of this link has been fast
+		publish(t, nodes[1], "other", "0", 1)
 		publish(t, nodes[0], "news", "1", 1)
 		publish(t, nodes[1], "news", "2", 1)
 		time.Sleep(time.Second)
-		expect(t, sub, "0", "2", gap)
+		expect(t, sub, "2", "1", doubt)
+		expect(t, other, "0")
 	})
 }
 
@@ -73,49 +76,10 @@ func TestSilentMemberIsAGapAndFailsCounts(t *testing.T) {
 			t.Errorf("Subscribe took %v", d)
 		}
 		counting.Wait()
-		expect(t, sub, gap)
+		expect(t, sub, doubt)
 		nodes[1].Thaw()
 		time.Sleep(time.Second)
-		expect(t, sub, gap) // the member may have published until now
-	})
-}
-
-// The silent member believes that the publisher has no bus, so it would report no gap.
-func TestNewBusFailsWhileAMemberIsSilent(t *testing.T) {
-	simulate(t, func(t *testing.T, s *harness.Simulation) {
-		nodes := s.Cluster(2)
-		sub := subscribe(t, nodes[1], "news")
-		nodes[1].Freeze()
-		if _, err := bus(nodes[0]).Publish(context.Background(), "news", "1"); !errors.Is(err, cluster.ErrUnavailable) {
-			t.Errorf("publishing: %v", err)
-		}
-		nodes[1].Thaw()
-		time.Sleep(time.Second)
-		publish(t, nodes[0], "news", "2", 1)
-		expect(t, sub, gap, "2")
-	})
-}
-
-func TestFloodForAHangingNodeIsBounded(t *testing.T) {
-	simulate(t, func(t *testing.T, s *harness.Simulation) {
-		nodes := s.Cluster(2)
-		sub := subscribe(t, nodes[1], "news")
-		publish(t, nodes[0], "news", "1", 1)
-		nodes[1].Freeze()
-		before := s.Net.Stats().Bytes
-		for range 40 {
-			if _, err := bus(nodes[0]).Publish(context.Background(), "news", longest); err != nil {
-				t.Fatal(err)
-			}
-		}
-		time.Sleep(time.Millisecond)
-		publish(t, nodes[0], "news", "the link has ended", 0)
-		nodes[1].Thaw()
-		time.Sleep(2 * time.Second)
-		if sent := s.Net.Stats().Bytes - before; sent > 3<<20 {
-			t.Errorf("%d bytes were given to the connection", sent)
-		}
-		expect(t, sub, "1", longest, gap)
+		expect(t, sub)
 	})
 }
 
@@ -218,7 +182,7 @@ func TestNodeWithoutQuorumDoesNotPublish(t *testing.T) {
 		publish(t, nodes[2], "news", "", 0)
 		s.Isolate(nodes[2])
 		time.Sleep(20 * time.Second)
-		if d := took(func() { expect(t, subscribe(t, nodes[2], "news"), gap) }); d > cluster.DefaultRequestTimeout {
+		if d := took(func() { expect(t, subscribe(t, nodes[2], "news"), doubt) }); d > cluster.DefaultRequestTimeout {
 			t.Errorf("Subscribe took %v", d)
 		}
 		if _, err := bus(nodes[2]).Publish(context.Background(), "news", ""); !errors.Is(err, cluster.ErrUnavailable) {
@@ -238,7 +202,7 @@ func TestLinkLeavesARelayWhenTheWayIsOpen(t *testing.T) {
 		publish(t, nodes[1], "news", "relayed", 1)
 		s.Net.Heal()
 		time.Sleep(8 * time.Second)
-		expect(t, sub, "1", gap, "relayed", gap)
+		expect(t, sub, "1", doubt, "relayed", doubt)
 		s.Leave(nodes[2])
 		time.Sleep(time.Second)
 		publish(t, nodes[1], "news", "direct", 1)
@@ -293,7 +257,7 @@ func TestLinkOutlivesTheMoveToASharedConnection(t *testing.T) {
 			publish(t, nodes[1], "news", "linked", 1)
 			time.Sleep(3 * time.Minute)
 			publish(t, nodes[1], "news", "later", 1)
-			expect(t, sub, gap, "linked", "later")
+			expect(t, sub, doubt, "linked", "later")
 		}
 	})
 }

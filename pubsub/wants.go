@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/internal/glob"
+	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 // wants is this node's copy of a peer's interest. Its zero value is empty.
@@ -44,6 +45,10 @@ func (w *wants) receivers(m Message) int {
 		n += w.counts[byPattern][pattern]
 	}
 	return n
+}
+
+func (w *wants) has(c rules.Channel) bool {
+	return w.receivers(Message{Channel: c.Name, Sharded: c.Sharded}) > 0
 }
 
 // olderCopy is what a peer of protocol 5.3 was told of this node's patterns. Such a peer accepts MaxPatterns. So one

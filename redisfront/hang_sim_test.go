@@ -52,8 +52,36 @@ func TestSimMonitoringAndMessagesWhileNodesHang(t *testing.T) {
 		}
 		late := fronts[0].dialInMemory()
 		late.talk("SUBSCRIBE x => [subscribe x :1]")
-		late.hears("closed") // the silent nodes may publish without knowing of it
-		fronts[0].expectErrors("gap", 1)
+		c.do("PUBLISH", "x", "later")
+		late.hears("[message x later]")
+		fronts[0].expectErrors("gap", 0)
+	})
+}
+
+func TestSimSubscriberIsClosedOnlyForALoss(t *testing.T) {
+	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		here, there := simulated(s, nodes[0]), simulated(s, nodes[1])
+		defer here.Close()
+		defer there.Close()
+		publisher, subscriber, other := here.dialInMemory(), there.dialInMemory(), there.dialInMemory()
+		subscriber.talk("SUBSCRIBE x => [subscribe x :1]")
+		other.talk("SUBSCRIBE y => [subscribe y :1]")
+		partition := func(length time.Duration) {
+			s.Isolate(nodes[1])
+			publisher.talk("PUBLISH x v => :1")
+			time.Sleep(length)
+			s.Net.Heal()
+			time.Sleep(10 * time.Second)
+		}
+		partition(10 * time.Second)
+		subscriber.hears("[message x v]")
+		partition(40 * time.Second)
+		subscriber.hears("closed")
+		publisher.talk("PUBLISH y v => :1")
+		other.hears("[message y v]")
+		there.expectErrors("gap", 1)
+		there.expectClosed("gap")
 	})
 }
 

@@ -282,8 +282,8 @@ func TestSubscribersWhenNodesGo(t *testing.T) {
 			t.Fatal(err)
 		}
 		crashes.hears("[message x v]", "closed")
-		stays.hears("closed")
-		stays.front.expectErrors("gap", 1)
-		stays.front.expectClosed("gap")
+		stays.front.dialInMemory().do("PUBLISH", "x", "later")
+		stays.hears("[message x later]")
+		stays.front.expectErrors("gap", 0)
 	})
 }

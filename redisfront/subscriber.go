@@ -104,6 +104,7 @@ func (c *conn) writeMessages(position uint64, limit int) (more bool) {
 		}
 		s.position++
 		switch {
+		case errors.Is(err, pubsub.ErrDoubt): // the messages still come, or a loss follows
 		case errors.Is(err, pubsub.ErrGap) && s.confirmed == 0: // it is about names that the client has given up
 		case err != nil:
 			c.missed(err)

@@ -43,8 +43,11 @@ func onlyPeercache(t *testing.T) {
 	}
 }
 
-// addresses is the line that a node prints when it serves.
-type addresses struct{ Redis, Gossip string }
+// addresses is the line that a node prints when it serves, and its process.
+type addresses struct {
+	Redis, Gossip string
+	process       *os.Process
+}
 
 func startNode(t *testing.T, flags []string) (at addresses) {
 	t.Helper()
@@ -54,11 +57,12 @@ func startNode(t *testing.T, flags []string) (at addresses) {
 		program, "-bind", "127.0.0.1:0", "-redis", "127.0.0.1:0", "-http", "off",
 		"-request-timeout", "30s", // a busy machine must not fail a test
 	}, flags...)
-	line, ok := startServer(t, command, `"redis"`)
+	process, line, ok := startServer(t, command, `"redis"`)
 	if !ok {
 		t.Fatal("the node ended before it served")
 	}
 	check(t, json.Unmarshal([]byte(line), &at))
+	at.process = process
 	return at
 }
 
@@ -76,7 +80,7 @@ func startRedis(t *testing.T, settings ...string) string {
 			"redis-server", "--bind", host, "--port", port, "--requirepass", password, "--save", "", "--dir", t.TempDir(),
 			"--hash-max-listpack-value", "1mb", // HSCAN returns such a hash in one page
 		}
-		if _, ok := startServer(t, append(command, settings...), "Ready to accept connections"); ok {
+		if _, _, ok := startServer(t, append(command, settings...), "Ready to accept connections"); ok {
 			return addr
 		}
 	}
@@ -84,9 +88,9 @@ func startRedis(t *testing.T, settings ...string) string {
 	return ""
 }
 
-// startServer starts a process that ends with the test. It returns the first line of its standard
+// startServer starts a process that ends with the test. It also returns the first line of its standard
 // output that contains ready, or false if there is none. A test that fails prints the end of its log.
-func startServer(t *testing.T, command []string, ready string) (string, bool) {
+func startServer(t *testing.T, command []string, ready string) (*os.Process, string, bool) {
 	t.Helper()
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	check(t, err)
@@ -106,8 +110,8 @@ func startServer(t *testing.T, command []string, ready string) (string, bool) {
 	defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
 	for lines := bufio.NewScanner(io.TeeReader(stdout, log)); lines.Scan(); {
 		if strings.Contains(lines.Text(), ready) {
-			return lines.Text(), true
+			return cmd.Process, lines.Text(), true
 		}
 	}
-	return "", false
+	return nil, "", false
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -8,8 +9,10 @@ import (
 	"sync/atomic"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -51,11 +54,11 @@ func (n *Node) Service(number byte, create func(messaging.Host) messaging.Servic
 		return service
 	}
 	service := create(messaging.Host{
-		Self: messaging.Remote{ID: uint64(n.id), Name: n.cfg.Name, Client: n.cfg.Client},
+		Self: messaging.Remote{ID: uint64(n.id), Name: n.cfg.Name, Client: n.cfg.Client, Speaks: cmp.Or(n.cfg.Env.Speaks, codec.Protocol)},
 		Kind: codec.KindService, RequestTimeout: n.cfg.RequestTimeout, Log: n.log,
 		Memory: n.cfg.Memory, MaxValue: n.MaxValue, OlderMember: n.memberWithoutWideMessages,
 		Members: n.serviceMembers, Clients: n.serviceClients, Serves: n.authority.MayAnswer, Go: n.tasks.Go,
-		HasLeft: func(id uint64) bool { return n.members.View().HasLeft(protocol.Member(id)) },
+		Left: n.leftMembers, Stall: n.members.Stall,
 	})
 	all := map[byte]messaging.Service{number: service}
 	maps.Copy(all, n.services.list())
@@ -78,13 +81,21 @@ func (n *Node) serviceMembers() (list []messaging.Remote) {
 		if rec.ID == n.id || !rec.InTable() || !knowsServices(rec.Speaks) {
 			continue
 		}
-		member := messaging.Remote{ID: uint64(rec.ID), Name: rec.Name}
+		member := messaging.Remote{ID: uint64(rec.ID), Name: rec.Name, Speaks: rec.Speaks}
 		if p := n.peers.Get(rec.ID); p != nil {
 			member.Conn, member.Replaced = p.Conn(), p.Replaced()
 		}
 		list = append(list, member)
 	}
 	return list
+}
+
+func (n *Node) leftMembers() (ids []uint64) {
+	now := n.clock.Uptime()
+	for _, id := range members.Query(n.members, func(r *roster.Roster) []protocol.Member { return r.Goodbyes(now) }) {
+		ids = append(ids, uint64(id))
+	}
+	return ids
 }
 
 func (n *Node) serviceClients() (list []messaging.Remote) {

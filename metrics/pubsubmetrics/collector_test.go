@@ -15,12 +15,13 @@ import (
 func TestMetricsMatchTheStatsAndTheDocs(t *testing.T) {
 	stats := pubsub.Stats{
 		Subscriptions: 1, Channels: 2, Patterns: 3, Unreachable: 4, Published: 5, Failed: 6, Sent: 7, Received: 8, Delivered: 9, Gaps: 10, Overflows: 11,
-		ShardedChannels: 12, Buffered: 13, MaxBuffered: 14,
+		ShardedChannels: 12, Buffered: 13, MaxBuffered: 14, Kept: 15, History: 16, Resent: 17, Dropped: 18, Doubts: 19,
 	}
 	want := map[string]float64{
 		"subscriptions": 1, "channels": 2, "patterns": 3, "unreachable_members": 4, "published_total": 5, "failed_total": 6,
 		"sent_total": 7, "received_total": 8, "delivered_total": 9, "gaps_total": 10, "overflows_total": 11,
 		"sharded_channels": 12, "buffered_bytes": 13, "buffered_limit_bytes": 14,
+		"kept_bytes": 15, "history_bytes": 16, "resent_total": 17, "dropped_total": 18, "doubts_total": 19,
 	}
 	docs, err := os.ReadFile("../../docs/reference.md")
 	if err != nil {

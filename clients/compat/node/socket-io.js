@@ -1,25 +1,8 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { createServer } from 'node:http';
 import { createAdapter, createShardedAdapter } from '@socket.io/redis-adapter';
 import Redis from 'ioredis5';
-import { Server } from 'socket.io';
-import { io as dial } from 'socket.io-client';
+import { patience, start } from './socket-io-server.js';
 import { connect, finish, urls, waitFor } from './support.js';
-
-const patience = 60_000;
-
-// start returns a server with one client. The adapter subscribes in the background.
-async function start(url, open, adapter) {
-  const http = createServer().listen(0, '127.0.0.1');
-  await once(http, 'listening');
-  const server = new Server(http, { adapter: adapter(await open(url), await open(url)) });
-  const client = dial(`http://127.0.0.1:${http.address().port}`, { transports: ['websocket'], timeout: patience, reconnection: false });
-  const heard = [];
-  client.on('news', (text) => heard.push(text));
-  const [[socket]] = await Promise.all([once(server, 'connection'), new Promise((resolve) => client.once('connect', resolve))]);
-  return { server, client, socket, heard };
-}
 
 // node-redis speaks RESP3, and ioredis 5 RESP2.
 const libraries = { 'node-redis': connect, ioredis: (url) => new Redis(url, { connectTimeout: patience }) };

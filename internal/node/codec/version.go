@@ -43,7 +43,8 @@ const (
 	HasMoreBackups = minor4 // records may ask for 3 or 4 backups
 	HasSharing     = minor4 // KindShare
 
-	HasWideMessages = minor4 // pubsub has payloads over 1 MiB, more than 4,096 patterns, and sharded channels
+	HasWideMessages  = minor4 // pubsub has payloads over 1 MiB, more than 4,096 patterns, and sharded channels
+	HasResumingLinks = minor4 // a link of pubsub resumes where the last one has ended
 )
 
 // In reports whether a member of that version knows the feature.

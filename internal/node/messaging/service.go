@@ -36,8 +36,10 @@ type Host struct {
 	// Members lists the other members of the table, and Clients the clients that are connected.
 	// Both leave out the nodes whose version knows no services.
 	Members, Clients func() []Remote
-	// HasLeft reports whether a member has left in order a short time ago.
-	HasLeft func(id uint64) bool
+	// Left lists the members that have left in order a short time ago. It waits while the table changes.
+	Left func() []uint64
+	// Stall blocks while a simulation pauses the process. A goroutine calls it when its timer has fired.
+	Stall func()
 	// Serves is false while the node lacks its quorum, or was paused and has not caught up.
 	Serves func() bool
 	// Go runs f in a goroutine that ends with the node. It returns false if the node is closed.
@@ -49,7 +51,8 @@ type Remote struct {
 	ID     uint64 // new at each start
 	Name   string
 	Client bool
-	Conn   *wire.Conn // nil while there is none
+	Speaks wire.Version // of Host.Self and of Host.Members
+	Conn   *wire.Conn   // nil while there is none
 	// Replaced is a former connection that will soon be closed, even if it is in use. Usually it is nil.
 	Replaced *wire.Conn
 }

@@ -1,0 +1,139 @@
+package pubsub
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/messaging"
+	"github.com/peercache/peercache/pubsub/internal/rules"
+)
+
+// A member that ends takes its backlogs with it. If this node was running and in reach, the backlog for it had
+// next to nothing, and the end is a doubt. If this node was away, the end is a loss.
+//
+// So a node that finds that it was away suspects all members of holding messages for it. It asks each, until the
+// member says that it owes nothing, or has been out of the table for returnFor after this node came back.
+
+const (
+	// returnFor is how long the members get to link to a node that was away.
+	returnFor = 5 * time.Second
+	// A node with subscribers reviews its peers after watchEvery at the latest. If that is late by as much
+	// again, the process was paused.
+	watchEvery = patience
+)
+
+// absence is what a node knows of the times when it was away.
+type absence struct {
+	served bool          // it has served once; before that it is only starting
+	dueAt  time.Duration // of the next review
+	was    bool          // it has been away
+	lastAt time.Duration // when it last was
+
+	// goodbyes has the members that have left, and when the table last said so. A client's table may say it again later.
+	goodbyes map[uint64]time.Duration
+}
+
+func (a *absence) recent(now time.Duration) bool { return a.was && now < a.lastAt+returnFor }
+
+// noticeAbsence finds out whether this node is or was away. It precedes the comparison with the table, because
+// a member that was dropped before was itself the one that was away.
+func (b *Bus) noticeAbsence(now time.Duration) {
+	a, serves := &b.absence, b.host.Serves()
+	paused := now > a.dueAt+watchEvery
+	a.served = a.served || serves
+	if !paused && (serves || !a.served) && !b.cutOff(now) {
+		for _, p := range b.peers { // if it fell silent alone, it was the one that was away
+			p.silent = p.silent && now < p.since+returnFor
+		}
+		return
+	}
+	a.was, a.lastAt = true, now
+	others := false
+	for _, p := range b.peers {
+		if !p.client && (p.listed || p.link != nil || p.fellSilent(now)) {
+			p.suspect, others = true, true
+		}
+	}
+	if paused && others { // a member may have come and crashed meanwhile
+		b.gapForPromised(fmt.Errorf("%w: this node was paused", ErrDoubt))
+	}
+}
+
+func (p *peer) fellSilent(now time.Duration) bool {
+	return p.silent && p.state == present && now < p.since+keepFor
+}
+
+// cutOff reports whether more than half of the members have fallen silent.
+func (b *Bus) cutOff(now time.Duration) bool {
+	silent, others := 0, 0
+	if !b.host.Self.Client {
+		others++
+	}
+	for _, p := range b.peers {
+		switch {
+		case p.client:
+		case p.fellSilent(now):
+			silent++
+		case p.listed:
+			others++
+		}
+	}
+	return silent > others
+}
+
+// noticeGoodbyes marks the members that have left in order. This node may never have heard of them.
+func (b *Bus) noticeGoodbyes(ids []uint64, now time.Duration) {
+	known := b.absence.goodbyes
+	for _, id := range ids {
+		if _, has := known[id]; !has && id != b.host.Self.ID {
+			p := b.peer(messaging.Remote{ID: id})
+			p.gone = true
+			p.suspect = p.suspect || b.absence.recent(now)
+		}
+		known[id] = now
+	}
+	maps.DeleteFunc(known, func(_ uint64, at time.Duration) bool { return now > at+rememberFor })
+}
+
+// reviewSuspect asks a member whether it owes messages, or reports that it has ended with them.
+func (b *Bus) reviewSuspect(p *peer, now time.Duration) {
+	switch {
+	case p.state == left:
+		p.suspect = false
+	case p.link != nil:
+		if p.link.older {
+			p.suspect = false
+		} else if p.link.heard && now >= p.knockAt {
+			p.knockAt = now + knockEvery
+			b.enqueue(p.link, frame{Type: rules.Interest}, tag{})
+		}
+	case p.gone:
+		// A bus that leaves says goodbye to all nodes in its reach. So if this node was not away, a
+		// member that has never greeted it had no bus.
+		if p.suspect || p.state == present {
+			b.loseAll(p, "has left while it had no link to this node")
+		}
+		p.state, p.since = left, now
+	case b.absence.recent(now):
+	case p.state == absent || !p.rules.Resumes: // the end of an older member's link was a loss already
+		p.suspect = false
+	case !p.listed:
+		b.loseAll(p, "has ended or is out of reach, and this node was away")
+	}
+}
+
+func (b *Bus) loseAll(p *peer, why string) {
+	p.suspect = false
+	if len(b.subscriptions) > 0 {
+		b.host.Log.Warn("pubsub: subscribers may have missed messages, because a member "+why, "member", p.String())
+	}
+	b.gapForAll(p, lossError(p, why))
+}
+
+// onNothingOwed takes a member's answer to a question that was asked at that time.
+func (b *Bus) onNothingOwed(p *peer, askedAt time.Duration) {
+	if askedAt > b.absence.lastAt {
+		p.suspect = false
+	}
+}

@@ -1,0 +1,140 @@
+package pubsub_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/pubsub"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+func TestPausedClientLearnsOfAMemberThatCameAndLeft(t *testing.T) {
+	for pause := 1100 * time.Millisecond; pause <= 2*time.Second; pause += 300 * time.Millisecond {
+		t.Run(fmt.Sprint(pause), func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *harness.Simulation) {
+				bus(s.Cluster(2)[0])
+				client := startClient(s, "c")
+				sub := subscribe(t, client, "news")
+				client.Freeze()
+				end := time.Now().Add(pause)
+				visitor := s.Join("visitor")
+				publish(t, visitor, "news", "1", 0)
+				s.Leave(visitor)
+				if time.Now().After(end) {
+					t.Fatal("the visit took longer than the pause")
+				}
+				time.Sleep(time.Until(end))
+				client.Thaw()
+				time.Sleep(3 * time.Second)
+				if got := drain(sub); !slices.Contains(got, gap) {
+					t.Errorf("the subscriber has got %q, want a loss", got)
+				}
+			})
+		})
+	}
+}
+
+func TestAbsentMemberLearnsOfAMemberThatCameAndLeft(t *testing.T) {
+	for absence, goAway := range absences {
+		t.Run(absence, func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *harness.Simulation) {
+				nodes := s.Cluster(3)
+				host, sub := s.Host(), subscribe(t, nodes[2], "news")
+				publish(t, nodes[0], "news", "1", 1)
+				publish(t, nodes[1], "news", "2", 1)
+				comeBack := goAway(s, nodes[2])
+				s.Drop(nodes[2])
+				time.Sleep(8 * time.Second)
+				visitor := s.JoinOn(host, "visitor")
+				publish(t, visitor, "news", "3", 0)
+				s.Leave(visitor)
+				comeBack()
+				s.Use(nodes[2])
+				if losses(sub) == 0 {
+					t.Error("the node reports no loss")
+				}
+			})
+		})
+	}
+}
+
+// losses counts the gaps that would close a Redis connection, after all have had the time to come.
+func losses(sub *pubsub.Subscription) (count int) {
+	time.Sleep(time.Minute)
+	for _, text := range drain(sub) {
+		if text == gap {
+			count++
+		}
+	}
+	return count
+}
+
+func TestEndOfAMemberIsALossOnlyForANodeThatWasAway(t *testing.T) {
+	ends := map[string]func(*harness.Simulation, *harness.SimNode){
+		"is killed":       func(s *harness.Simulation, n *harness.SimNode) { s.Crash(false, n) },
+		"loses its power": func(s *harness.Simulation, n *harness.SimNode) { s.Crash(true, n) },
+		"leaves":          (*harness.Simulation).Leave,
+	}
+	for end, run := range ends {
+		for absence, goAway := range absences {
+			t.Run(end+" while a node "+absence, func(t *testing.T) {
+				simulate(t, func(t *testing.T, s *harness.Simulation) {
+					nodes := s.Cluster(3)
+					healthy, away := subscribe(t, nodes[1], "news"), subscribe(t, nodes[2], "news")
+					publish(t, nodes[0], "news", "1", 2)
+					comeBack := goAway(s, nodes[2])
+					time.Sleep(8 * time.Second)
+					publish(t, nodes[0], "news", "2", 1)
+					run(s, nodes[0])
+					comeBack()
+					if lost := losses(away); lost == 0 {
+						t.Error("the node that was away reports no loss")
+					}
+					if lost := losses(healthy); lost > 0 {
+						t.Errorf("the other node reports %d losses", lost)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestCrashAfterAPauseIsNoLoss(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		sub := subscribe(t, nodes[1], "news")
+		publish(t, nodes[0], "news", "1", 1)
+		nodes[1].Freeze()
+		time.Sleep(4 * time.Second)
+		nodes[1].Thaw()
+		time.Sleep(3 * time.Second)
+		s.Crash(false, nodes[0])
+		if lost := losses(sub); lost > 0 {
+			t.Errorf("%d losses", lost)
+		}
+	})
+}
+
+func TestHangOfAnyLengthIsNoLossForTheOtherNode(t *testing.T) {
+	for _, killed := range []bool{false, true} {
+		simulate(t, func(t *testing.T, s *harness.Simulation) {
+			nodes := s.Cluster(2)
+			sub := subscribe(t, nodes[0], "news")
+			publish(t, nodes[1], "news", "1", 1)
+			nodes[1].Freeze()
+			time.Sleep(3 * time.Second)
+			expect(t, sub, "1", doubt)
+			time.Sleep(3 * time.Minute)
+			if killed {
+				s.Kill(nodes[1])
+				defer s.Cleanup(nodes[1])
+			}
+			nodes[1].Thaw()
+			if lost := losses(sub); lost > 0 {
+				t.Errorf("%d losses; killed: %v", lost, killed)
+			}
+		})
+	}
+}

@@ -1,0 +1,106 @@
+package rules
+
+import "time"
+
+// backlog is what a publishing node keeps for one peer.
+type backlog struct {
+	state     backlogState
+	resumed   bool          // the link has had the peer's Resume, so it carries messages
+	endedAt   time.Duration // of the last link that had resumed
+	changedAt time.Duration // when the peer's interest last changed
+	givenUpAt time.Duration // the backlog lacks the messages from this time on
+
+	kept      messages // wanted by the peer, and not confirmed
+	confirmed uint64   // the peer has all messages up to this position
+	loss      loss     // not confirmed either
+}
+
+type backlogState uint8
+
+const (
+	unused  backlogState = iota // no link has resumed yet
+	keeping                     // it gets each message that the peer wanted when it last said so
+	givenUp                     // it has exceeded a limit
+)
+
+// loss stands for the messages that a peer will never get. Its position is that of the last one, or 0.
+type loss struct {
+	position uint64
+	channels Channels
+}
+
+// Keeps reports whether Send keeps messages while there is no link.
+func (p *Peer[T]) Keeps() bool { return p.state == keeping }
+
+// KeptBytes returns the size of the backlog.
+func (p *Peer[T]) KeptBytes() int { return p.kept.bytes }
+
+// Send takes a message that the peer wants, according to the interest of its last Synced or Resume and the changes
+// since. It reports whether the publisher should wait for the acknowledgement. Otherwise it has dropped the tag.
+func (p *Peer[T]) Send(m Message, tag T) (awaited bool) {
+	if !p.Resumes {
+		return p.sendOnce(m, tag)
+	}
+	if !p.Keeps() {
+		return false
+	}
+	p.kept.add(m)
+	if !p.resumed {
+		p.Expire(m.At)
+		return false
+	}
+	awaited = !p.Slow(m.At)
+	if !awaited {
+		var none T
+		tag = none
+		p.StopWaiting(m.Position)
+	}
+	p.Queue(m.frame(m.At), tag)
+	return awaited
+}
+
+func (m *Message) frame(now time.Duration) Frame {
+	return Frame{Type: Numbered, Clock: now, Name: m.Channel.Name, Sharded: m.Channel.Sharded, Body: m.Payload, Position: m.Position}
+}
+
+// sendOnce sends a message to a peer of protocol 5.3.
+func (p *Peer[T]) sendOnce(m Message, tag T) (awaited bool) {
+	f := Frame{Type: Awaited, Clock: m.At, Name: m.Channel.Name, Body: m.Payload}
+	if p.Slow(m.At) {
+		var none T
+		f.Type, tag = Late, none
+	}
+	p.Queue(f, tag)
+	return f.Type == Awaited
+}
+
+// confirm notes that the peer has all up to a position.
+func (p *Peer[T]) confirm(position uint64) {
+	p.confirmed = max(p.confirmed, position)
+	for p.kept.Len() > 0 && p.kept.At(0).Position <= position {
+		p.noteIfLate(p.kept.take())
+	}
+	if p.loss.position <= position {
+		p.loss = loss{}
+	}
+}
+
+// Expire gives the backlog up if it is too large, or the peer has been away for too long. The next link
+// then has only the history.
+func (p *Peer[T]) Expire(now time.Duration) {
+	if !p.Keeps() || p.resumed {
+		return
+	}
+	oldest := now
+	if p.kept.Len() > 0 {
+		oldest = p.kept.At(0).At
+	}
+	if p.kept.bytes <= p.node.Backlog && now-min(oldest, p.endedAt) <= p.node.KeepFor {
+		return
+	}
+	p.node.Dropped += uint64(p.kept.Len())
+	p.state, p.givenUpAt, p.kept = givenUp, oldest, messages{}
+}
+
+// Left frees the backlog of a peer that has left in order.
+func (p *Peer[T]) Left() { p.backlog = backlog{} }

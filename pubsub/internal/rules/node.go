@@ -1,0 +1,107 @@
+package rules
+
+import (
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/pubsub/internal/fifo"
+)
+
+// Limits bound what a node sends and keeps.
+type Limits struct {
+	Patience time.Duration // how long a publisher waits for a peer
+	KeepFor  time.Duration // how long a message is kept
+	Window   int           // bytes in flight on a link, and the length of a Part
+	Backlog  int           // bytes that are kept for one peer
+	History  int           // bytes
+}
+
+// Message is a message that this node has published.
+type Message struct {
+	stamp
+	Channel Channel
+	Payload string
+}
+
+// stamp says when a message was published. Positions begin at 1.
+type stamp struct {
+	Position uint64
+	At       time.Duration
+}
+
+// messages are in the order of their positions.
+type messages struct {
+	fifo.Queue[Message]
+	bytes int
+}
+
+func (m *Message) size() int { return overhead + len(m.Channel.Name) + len(m.Payload) }
+
+func (q *messages) add(m Message) {
+	q.Push(m)
+	q.bytes += m.size()
+}
+
+func (q *messages) take() Message {
+	m := q.Pop()
+	q.bytes -= m.size()
+	return m
+}
+
+// Node is what the links of one node share. One lock must guard it and all its peers.
+type Node struct {
+	Limits
+	Resent  uint64 // messages that were sent when a link resumed
+	Dropped uint64 // messages of the backlogs that were given up
+
+	opened   uint64        // the number of the last link that this node has opened
+	promised time.Duration // when its first subscription began
+	position uint64        // of its last message
+
+	history   messages
+	forgotten map[Channel]*stamp // the last message of each channel that has left the history
+	unnamed   stamp              // the last message that has left forgotten too
+}
+
+// NewNode returns a node that has neither published nor subscribed.
+func NewNode(limits Limits) *Node {
+	return &Node{Limits: limits, promised: never, forgotten: make(map[Channel]*stamp)}
+}
+
+// Publish gives a message its position. Pass the result to Send for each peer that wants it.
+func (n *Node) Publish(channel Channel, payload string, now time.Duration) Message {
+	n.position++
+	m := Message{stamp: stamp{Position: n.position, At: now}, Channel: channel, Payload: payload}
+	n.history.add(m)
+	n.Expire(now)
+	return m
+}
+
+// Subscribed notes that a subscription has begun. Call Unconfirmed for each peer that has not confirmed it.
+func (n *Node) Subscribed(now time.Duration) { n.promised = min(n.promised, now) }
+
+// HistoryBytes returns the size of the history.
+func (n *Node) HistoryBytes() int { return n.history.bytes }
+
+// Expire keeps the history within its limits.
+func (n *Node) Expire(now time.Duration) {
+	for n.history.Len() > 0 && (n.history.bytes > n.History || now-n.history.At(0).At > n.KeepFor) {
+		n.forgetOldest()
+	}
+}
+
+func (n *Node) forgetOldest() {
+	m := n.history.take()
+	if last := n.forgotten[m.Channel]; last != nil {
+		*last = m.stamp
+		return
+	}
+	if len(n.forgotten) == MaxChannels {
+		clear(n.forgotten)
+		n.unnamed = m.stamp
+		return
+	}
+	last := m.stamp
+	m.Channel.Name = strings.Clone(m.Channel.Name) // it may be a part of something long
+	n.forgotten[m.Channel] = &last
+}

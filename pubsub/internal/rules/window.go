@@ -1,0 +1,105 @@
+package rules
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/pubsub/internal/fifo"
+)
+
+// window has the frames of a link that wait to be sent or acknowledged.
+type window[T any] struct {
+	queue    fifo.Queue[Entry[T]] // from the oldest frame without an acknowledgement
+	firstSeq uint64               // of that frame
+	sent     int                  // how many of queue are in flight
+	inFlight int                  // their bytes
+	queued   int                  // bytes of all
+}
+
+// Entry is a frame with its tag.
+type Entry[T any] struct {
+	Frame
+	Tag   T
+	acked bool
+}
+
+func (f *Frame) size() int { return overhead + len(f.Name) + len(f.Body) }
+
+// Queue adds a frame behind all earlier ones. It needs a link, and the frame's Clock must be the present time.
+// A long body travels in parts, because one frame would fill the connection's queue, which the cache needs too.
+func (p *Peer[T]) Queue(f Frame, tag T) {
+	for p.Resumes && len(f.Body) > p.node.Window {
+		var none T
+		p.push(Frame{Type: Part, Clock: f.Clock, Body: f.Body[:p.node.Window]}, none)
+		f.Body = f.Body[p.node.Window:]
+	}
+	p.push(f, tag)
+}
+
+func (p *Peer[T]) push(f Frame, tag T) {
+	f.Link, f.Seq = p.number, p.firstSeq+uint64(p.queue.Len())
+	p.queue.Push(Entry[T]{Frame: f, Tag: tag})
+	p.queued += f.size()
+}
+
+// Next returns the next frame to send, or nil if there is none or the window is full. The frame is
+// valid until the next call of any method.
+func (p *Peer[T]) Next() *Frame {
+	if p.sent == p.queue.Len() || p.inFlight >= p.node.Window {
+		return nil
+	}
+	f := &p.queue.At(p.sent).Frame
+	p.sent++
+	p.inFlight += f.size()
+	return f
+}
+
+// Acknowledge returns the Ack for a frame of the peer.
+func (p *Peer[T]) Acknowledge(seq uint64, result string, now time.Duration) Frame {
+	return Frame{Type: Ack, Link: p.number, Seq: seq, Clock: now, Body: result}
+}
+
+// OnAck takes an Ack, and returns what it acknowledges. It returns false if no such frame is in flight.
+func (p *Peer[T]) OnAck(ack *Frame, now time.Duration) (e Entry[T], ok bool) {
+	i := ack.Seq - p.firstSeq
+	if i >= uint64(p.sent) || p.queue.At(int(i)).acked {
+		return e, false
+	}
+	e = *p.queue.At(int(i))
+	*p.queue.At(int(i)) = Entry[T]{acked: true}
+	p.inFlight -= e.size()
+	p.queued -= e.size()
+	for p.queue.Len() > 0 && p.queue.At(0).acked {
+		p.queue.Pop()
+		p.firstSeq++
+		p.sent--
+	}
+	switch e.Type {
+	case Numbered, Lost:
+		p.confirm(e.Position)
+		p.reportLate(now)
+	case Resume:
+		p.unconfirmed = never
+	}
+	return e, true
+}
+
+// Idle reports whether all frames are acknowledged.
+func (p *Peer[T]) Idle() bool { return p.queue.Len() == 0 }
+
+// Slow reports whether a frame has waited for longer than a publisher does. Nobody waits for such a link.
+func (p *Peer[T]) Slow(now time.Duration) bool {
+	return !p.Idle() && now-p.queue.At(0).Clock >= p.node.Patience
+}
+
+// Overflows reports whether the link must end because too much waits. Until a link is slow, each message has a
+// caller that waits for it.
+func (p *Peer[T]) Overflows(now time.Duration) bool { return p.queued > p.node.Backlog && p.Slow(now) }
+
+func (w *window[T]) unacknowledged() (tags []T) {
+	for i := range w.queue.Len() {
+		if e := w.queue.At(i); !e.acked {
+			tags = append(tags, e.Tag)
+		}
+	}
+	return tags
+}
