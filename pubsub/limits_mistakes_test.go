@@ -18,6 +18,7 @@ func TestSimNeedsStandInForPatterns(t *testing.T) {
 	simulate(t, func(t *testing.T, s *harness.Simulation) {
 		member, older := s.Join("member"), s.JoinWith(s.Host(), "older", posingAsV030)
 		publish(t, older, "none", "", 0)
+		publish(t, member, "none", "", 0) // with a link, the patterns are told in their order
 		sub, patterns := subscribe(t, member), patternsOfUsers("user:%d:*", pubsub.MaxPatterns)
 		if err := sub.AddPatterns(context.Background(), patterns...); err != nil {
 			t.Fatal(err)

@@ -163,6 +163,7 @@ func TestOlderNodeReachesMorePatternsThanItAccepts(t *testing.T) {
 		member, ctx := s.Cluster(1)[0], context.Background()
 		early := s.JoinWith(s.Host(), "early", posingAsV030)
 		publish(t, early, "none", "", 0)
+		publish(t, member, "none", "", 0) // the two have their link before the patterns come
 		sub, patterns := subscribe(t, member), patternsOfUsers("user:%d:*", pubsub.MaxPatterns+10)
 		if err := sub.AddPatterns(ctx, patterns...); err != nil {
 			t.Fatal(err)
