@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func withMaxValue(bytes int) func(*cluster.Config) {
@@ -201,5 +202,19 @@ func TestResetLeavesNoPartOfALongMessage(t *testing.T) {
 		time.Sleep(time.Second)
 		publish(t, nodes[0], "news", "after", 1)
 		expect(t, sub, "before", doubt, payload, "after")
+	})
+}
+
+// The parts need more than half a second, so the client needs more than the usual RequestTimeout.
+func TestSimClientPublishesALongMessageOnASlowNetwork(t *testing.T) {
+	payload := numbered(8 << 20)
+	harness.Simulate(t, 1, sim.Link{Latency: time.Millisecond, Bandwidth: 100e6 / 8}, func(s *harness.Simulation) {
+		s.Change = func(c *cluster.Config) {
+			withMaxValue(len(payload))(c)
+			c.RequestTimeout = 3 * time.Second
+		}
+		sub := subscribe(s.T, s.Cluster(1)[0], "news")
+		publish(s.T, startClient(s, "c"), "news", payload, 1)
+		expect(s.T, sub, payload)
 	})
 }
