@@ -107,6 +107,8 @@ type Hit struct {
 	Expires time.Duration
 	// At is the time at which the entry was live, or 0 if Get did not read the clock.
 	At time.Duration
+	// LeaseEnd is that of a near copy.
+	LeaseEnd time.Duration
 }
 
 // Digest summarizes the live entries of a slot: their keys and versions, and which are

@@ -1,5 +1,7 @@
 package cache
 
+import "time"
+
 // Get finds a live value that is owned or near, and counts as its use. On a hit it fills in
 // the caller's hit, which must be zero; on a miss the hit stays zero. It does not allocate.
 // Tombstones and staged entries are misses.
@@ -45,6 +47,9 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	hit.Version = r.version
 	hit.Kind = kind
 	hit.Expires = r.expires
+	if kind == Near {
+		hit.LeaseEnd = time.Duration(r.lease().Load())
+	}
 	if f != nil {
 		if hit.Decoded = f.decoded; !f.used.Load() {
 			f.used.Store(true)

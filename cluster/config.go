@@ -15,9 +15,9 @@ import (
 
 	"github.com/peercache/peercache/internal/address"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -29,6 +29,9 @@ const (
 	DefaultRequestTimeout = time.Second
 	DefaultJoinWait       = 2 * time.Second
 	DefaultBackups        = 1
+	DefaultFailover       = timing.Default    // 2.5 s
+	MinFailover           = timing.Min        // 1 s
+	MaxFailover           = timing.Max        // 30 s
 	MaxBackups            = roster.MaxBackups // 4
 	MaxNearTTL            = roster.MaxNearTTL // 30 s
 	MaxKey                = codec.MaxKey      // 4 KiB
@@ -38,9 +41,9 @@ const (
 	MaxFence              = roster.MaxFence    // 1,024
 )
 
-// FenceFor is how long a member's answer counts for Config.Fence, and how long the others
-// wait before they serve the slots of a member that was taken out.
-const FenceFor = authority.FenceFor // 2 s
+// FenceFor is how long a member's answer counts for Config.Fence, and so how long the others may
+// wait before they serve the slots of a member that was taken out. A Config.Failover below the default shortens that time.
+const FenceFor = timing.FenceFor // 2 s
 
 // Config says how a node runs. The zero value works on one machine: the node
 // listens on free ports of the loopback address, and is alone.
@@ -120,8 +123,8 @@ type Config struct {
 	// start.
 	MaxValue int
 	// NearTTL is how long this node may keep copies of entries that other nodes own. Default
-	// 5 s, at most 30 s; negative: it keeps none. A Set may wait as long for a node that has
-	// a copy and does not answer.
+	// 5 s, at most 30 s; negative: it keeps none. If a node that has a copy does not answer, a Set waits
+	// for Failover at most. For a node of v0.3.0 or older it waits until the copy ends.
 	NearTTL time.Duration
 	// RequestTimeout limits every call, in addition to its context. Only Update and callers with
 	// a loader wait as long as their contexts allow. A cache can give its writes more time: see
@@ -130,6 +133,13 @@ type Config struct {
 	// JoinWait is how long a node that finds no active member waits before it starts
 	// alone, or a Client before it gives up. Default 2 s. Without Join it does not wait.
 	JoinWait time.Duration
+	// Failover is how long writes wait while one member hangs. A member that is silent for about two thirds of that
+	// time is dropped, and one that pauses for under half of it stays. Raise it on a slow network, or if replicas
+	// often pause for over a second. From 1 s to 30 s. Default 2.5 s, and 5 s with over 16 members.
+	//
+	// The largest value of all nodes counts, so a lower one takes effect when all have it. Beside a member
+	// of v0.3.0 or older it has no effect, and writes wait for up to 6 s.
+	Failover time.Duration
 	// Fence prevents old values while the network is split, or after a process was stopped
 	// for long. A node serves only while this many members, itself included, have answered
 	// it within the last FenceFor. Otherwise every call returns ErrUnavailable. For a Get
@@ -138,7 +148,7 @@ type Config struct {
 	//
 	// Set it to more than half of the largest number of nodes that ever run together, on
 	// all nodes or on none. Nodes with and without a fence do not join each other. The
-	// price: after a crash, the dead node's keys are served again FenceFor later than
+	// price: after a crash, the dead node's keys are served again up to FenceFor later than
 	// without. And of two nodes, neither serves without the other.
 	Fence int
 	// MinMembers is how many members, this one included, the node must know before Ready
@@ -253,6 +263,10 @@ func (c Config) sizes() (Config, error) {
 	if c.NearTTL > MaxNearTTL {
 		return c, fmt.Errorf("cluster: NearTTL is %v: the limit is %v", c.NearTTL, MaxNearTTL)
 	}
+	if c.Failover != 0 && (c.Failover < MinFailover || c.Failover > MaxFailover) {
+		return c, fmt.Errorf("cluster: Failover is %v: it must be from %v to %v, or 0 for the default", c.Failover, MinFailover, MaxFailover)
+	}
+	c.Failover = c.Failover.Truncate(time.Millisecond)
 	c.Memory = cmp.Or(c.Memory, DefaultMemory)
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, DefaultRequestTimeout)
 	c.JoinWait = cmp.Or(c.JoinWait, DefaultJoinWait)

@@ -41,6 +41,7 @@ func (c Config) forNode() node.Config {
 		NearTTL:        c.NearTTL,
 		RequestTimeout: c.RequestTimeout,
 		JoinWait:       c.JoinWait,
+		Failover:       c.Failover,
 		Fence:          c.Fence,
 		MinMembers:     c.MinMembers,
 		DataDir:        c.DataDir,

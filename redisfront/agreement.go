@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/layout"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 )
 
@@ -62,7 +63,7 @@ func (s *Server) agree() (*agreement, error) {
 	a.stop, a.ended = stop, ctx.Done()
 	a.running.Go(func() { a.run(ctx) }) // ends with close
 	a.ask()
-	for end := time.Now().Add(keyspace.WriteTimeout); a.reading.Load().waits && time.Now().Before(end); a.ask() {
+	for end := time.Now().Add(node.Of(a.node).WriteTimeout()); a.reading.Load().waits && time.Now().Before(end); a.ask() {
 		time.Sleep(disputedPoll)
 	}
 	return a, nil
@@ -139,7 +140,7 @@ func (a *agreement) run(ctx context.Context) {
 func (a *agreement) round(ctx context.Context, began time.Time) {
 	timeout := layout.Renew
 	if a.record == nil { // no command can run yet
-		timeout = keyspace.WriteTimeout
+		timeout = node.Of(a.node).WriteTimeout()
 	}
 	call, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

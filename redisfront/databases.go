@@ -23,7 +23,7 @@ func (s *Server) openDatabases() error {
 	var all [databases]keyspace.Database
 	for _, p := range s.patterns {
 		cache, err := s.openCache(p.Cache, cluster.Options[[]byte]{
-			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags, WriteTimeout: keyspace.WriteTimeout,
+			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags, WriteTimeout: node.Of(s.node).WriteTimeout(),
 		})
 		if err != nil {
 			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
@@ -42,7 +42,7 @@ func (s *Server) openDatabases() error {
 			if len(d) > 0 && d[len(d)-1].Prefix == "" { // the pattern "*"
 				return d
 			}
-			cache, _ := s.openCache(databaseCache(db), cluster.Options[[]byte]{WriteTimeout: keyspace.WriteTimeout}) // the name and the options are valid
+			cache, _ := s.openCache(databaseCache(db), cluster.Options[[]byte]{WriteTimeout: node.Of(s.node).WriteTimeout()}) // the name and the options are valid
 			return append(d, keyspace.NewSpace(keyspace.Space{DB: db, Cache: cache, OnKey: s.matches.onKey(db, nil)}))
 		})
 	}

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/redisfront/internal/keyspace"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // A client that gives up before a write's own timeout sends the write again, and an INCR counts twice.
 func TestManualGivesEachFrameworkATimeout(t *testing.T) {
 	const advised = 10 * time.Second
-	if keyspace.WriteTimeout >= advised {
-		t.Errorf("a write may take %v, and the manual advises %v", keyspace.WriteTimeout, advised)
+	if timing.WriteTimeout(0) >= advised {
+		t.Errorf("a write may take %v, and the manual advises %v", timing.WriteTimeout(0), advised)
 	}
 	manual, err := os.ReadFile("../docs/redis.md")
 	if err != nil {

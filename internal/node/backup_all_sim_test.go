@@ -105,7 +105,7 @@ func TestSimNoReadFailsWhileABackupHangs(t *testing.T) {
 		h.nodes[0].Freeze()
 		defer h.resume()
 		h.store(h.caches[2], key, "new")
-		for range 30 {
+		for range 19 { // the write waits for the backup's lease, which has 2 s left at least
 			time.Sleep(100 * time.Millisecond)
 			h.expectSoon(h.caches[1:], key, "old")
 		}

@@ -112,7 +112,7 @@ func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *proto
 
 // beginRemoteRead queues the request of a read. The slot notes it, so that the answer may become a near copy.
 func (n *Node) beginRemoteRead(ctx context.Context, o *op, t *attempt, when timing) (err error) {
-	t.fill = n.slots.Begin(o.ref(), o.want.Near, when.now)
+	t.fill = n.slots.Begin(o.ref(), t.owner.ID, o.want.Near, when.now)
 	var room [96]byte // on the stack, and enough for most keys
 	body := codec.AppendGet(room[:0], o.namespace.Name, o.key, &o.want)
 	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.left())

@@ -52,7 +52,7 @@ func (b *batch) askTogether(ctx context.Context, g readGroup) {
 	now := n.clock.Uptime()
 	*buf = codec.AppendGetMany(*buf, first.namespace.Name, first.want, len(g.calls))
 	for _, c := range g.calls {
-		c.attempt.fill = n.slots.Begin(c.ref(), c.want.Near, now)
+		c.attempt.fill = n.slots.Begin(c.ref(), g.owner.ID, c.want.Near, now)
 		*buf = codec.AppendString(*buf, c.key)
 	}
 	reply, err := g.owner.Peer.CallInto(ctx, codec.KindGetMany, *buf, *buf, n.timeout(ctx))

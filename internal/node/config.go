@@ -23,6 +23,7 @@ type Config struct {
 	NearTTL        time.Duration
 	RequestTimeout time.Duration
 	JoinWait       time.Duration
+	Failover       time.Duration
 	Fence          int
 	MinMembers     int
 	DataDir        string

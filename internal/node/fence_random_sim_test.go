@@ -12,7 +12,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -34,7 +33,7 @@ func newFenced(s *harness.Simulation, fence int) *fenced {
 		s.JoinWith(s.Host(), fmt.Sprint("n", i+1), func(c *cluster.Config) { c.Fence = fence })
 	}
 	s.Agreed()
-	time.Sleep(2 * members.PingEvery)
+	time.Sleep(cluster.FenceFor / 2)
 	return f
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -204,7 +203,7 @@ func TestSimFenceWrongClocks(t *testing.T) {
 			for _, n := range two {
 				n.Host.SetClock(ahead, 0)
 			}
-			time.Sleep(2 * members.PingEvery)
+			time.Sleep(cluster.FenceFor / 2)
 			s.Fill(50)
 			if err := nodes[0].Keep.Delete(ctx, harness.Kept(0)); err != nil {
 				t.Fatal(err)

@@ -154,7 +154,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	if cfg.Observer == nil {
 		observeRequest, observeServe = nil, nil
 	}
-	n.authority = authority.New(cfg.Fence, n.clock, func() { n.members.Pinger.WantVersion() })
+	n.authority = authority.New(cfg.Fence, cfg.Failover, n.clock, func() { n.members.Pinger.WantVersion() })
 	n.slots = slots.New(slots.Config{
 		Protocol: n.shared, Now: n.clock.Uptime, WakeBy: n.alarm.By,
 		Act:     func(o *slots.Outcome) { n.server.Act(o) },
@@ -173,7 +173,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Peers: n.peers, Slots: n.slots, Store: n.store, Caches: n.caches, Now: n.clock.Uptime, Log: n.log, Go: n.tasks.Go,
 	})
 	n.members = members.New(members.Config{
-		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue},
+		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
 		NearTTL: cfg.NearTTL, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Seeks: len(cfg.Join) > 0, Client: cfg.Client,
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Contents: n.contents,
@@ -193,6 +193,9 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 
 // Name returns the node's name.
 func (n *Node) Name() string { return n.cfg.Name }
+
+// WriteTimeout returns the default Options.WriteTimeout of the session stores and the Redis listener.
+func (n *Node) WriteTimeout() time.Duration { return n.members.WriteTimeout() }
 
 // GossipAddr returns the address that the node listens on for gossip. A client has none.
 func (n *Node) GossipAddr() string { return n.members.Self().Gossip }

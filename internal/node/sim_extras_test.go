@@ -26,6 +26,7 @@ type extras struct {
 	guests   int  // nodes with Config.Client
 	old      bool // the replica n1 speaks an older protocol
 	oldMinor byte
+	failover time.Duration // 0: the default
 }
 
 // fullMemory has room for the reserves of locks and sessions, and for some hundred entries.
@@ -39,6 +40,7 @@ func (s *faultSim) drawExtras() {
 		return
 	}
 	p.stories, p.guests = true, r.IntN(3)
+	p.failover = harness.FailoverOf(s.Seed)
 	switch s.Seed % 5 {
 	case 2:
 		if p.memory > smallMemory { // with right clocks, so that logouts are checked

@@ -55,7 +55,10 @@ func TestSimOldInvalidationAfterPause(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-				s.Change = func(c *cluster.Config) { c.RequestTimeout = 20 * time.Second }
+				s.Change = func(c *cluster.Config) {
+					c.RequestTimeout = 20 * time.Second
+					c.Failover = 5 * time.Second // so the connection ends before the member is dropped
+				}
 				nodes := s.Cluster(3)
 				s.Settled()
 				c := harness.OpenBytes(t, nodes[0].Node, "sessions")
@@ -66,7 +69,7 @@ func TestSimOldInvalidationAfterPause(t *testing.T) {
 				// A frozen process of the simulation closes its sockets. So the test keeps the frame itself.
 				paused := node.Of(nodes[0]).Inside().Peers.Get(node.Of(nodes[2]).Inside().ID)
 				harness.Eventually(t, "the connection has ended", func() bool { return !paused.Connected() })
-				removed := make(chan error)
+				removed := make(chan error, 1)
 				go func() { removed <- remove(c) }()
 				harness.Eventually(t, "a message waits", func() bool { return paused.Queued() > 0 })
 				frame, _ := paused.Take(nil)

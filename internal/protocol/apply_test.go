@@ -46,6 +46,8 @@ func (r *runner) make(w *world, st step) {
 		r.makeChange(w, st)
 	case backupLease, backupLeaseEnds, backupFenced:
 		r.makeLease(w, st)
+	case nearLapses:
+		r.lapse(w, x, y)
 	case evictIt:
 		w.evict--
 		r.local(w, x, falls, uint32(evictIt), func(n *node) { n.mem.evict() })

@@ -309,7 +309,7 @@ func (r *runner) fill(w *world, x uint8, p *packet, g *reading) bool {
 		arg |= 1
 	}
 	return r.local(w, x, ends, arg, func(n *node) {
-		f := n.slot.Begin(ref, r.sc.near(), now)
+		f := n.slot.Begin(ref, n.slot.owner, r.sc.near(), now)
 		f.since = uint64(g.since)
 		if !g.fresh {
 			f.epoch--

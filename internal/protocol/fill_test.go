@@ -49,7 +49,7 @@ func TestFill(t *testing.T) {
 			if tt.before != nil {
 				tt.before(n)
 			}
-			f := n.slot.Begin(ref, g.Near, now)
+			f := n.slot.Begin(ref, n.slot.owner, g.Near, now)
 			if tt.during != nil {
 				tt.during(n)
 			}
@@ -77,7 +77,7 @@ func TestMissMovesTheClock(t *testing.T) {
 	sc.prepare()
 	n := newNode(member(1), sc.limits(), false)
 	n.slot.Switch(sc.tables[0], false, now, &Out{})
-	f := n.slot.Begin(ref, 0, now)
+	f := n.slot.Begin(ref, n.slot.owner, 0, now)
 	n.slot.End(&f, &Answer{Status: Missing, Newest: 70}, now)
 	if got := n.slot.shared.Clock.Now(); got != 70 {
 		t.Errorf("the clock is at %d", got)

@@ -34,6 +34,11 @@ func (r *runner) name(w *world, st step) string {
 		return x + ": its near copy ends"
 	case lentEnds:
 		return x + ": what it lent to " + y + " ends"
+	case nearLapses:
+		if st.y == removed {
+			y = "those that it has removed"
+		}
+		return x + ": the lease lapses that it gave " + y
 	case oldLeasesEnd:
 		return x + ": the last owner's leases end"
 	case switchTable:

@@ -86,6 +86,11 @@ func offerCases() (list []scenario) {
 	for i := range list {
 		list[i].who |= inB
 	}
+	// B stores its offer when it drops A. For C, which has a near copy, the owner never changes.
+	list = append(list, scenario{
+		name: "only B drops A", tabs: []tab{ownAB, bcBC, ownAB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 2}}, need: [4][]need{{wasOut}},
+		kinds: "ss", pre: true, nearPre: inC, who: inB, getWho: inC, strange: inAB, lose: 1,
+	})
 	crash := func(name, kinds string, change func(*scenario)) scenario {
 		sc := scenario{
 			name: name + ", crash of the owner", tabs: []tab{ownAB, bcBC}, seq: [4][]int{{0}, {0, 1}, {0, 1}},

@@ -19,6 +19,8 @@ type backupLeases struct {
 	any   bool
 	held  uint8 // the oracles of the members that gave it; 0: there is none
 	shown uint8 // the oracles that know what this node reads with it
+
+	lapsed *Member // only within a step, see near_test.go
 }
 
 func (l *backupLeases) Any() bool { return l.any }
@@ -130,6 +132,7 @@ func (r *runner) nextLeases(w *world, x uint8) {
 	if !n.alive {
 		return
 	}
+	r.nextLapses(w, x)
 	if _, ok := r.lenders(w, x); ok && w.renewals > 0 {
 		r.add(backupLease, x, 0, nil)
 	}

@@ -51,6 +51,12 @@ func (s *Slot) begin(k *key, w *write, now time.Duration, out *Out) {
 	s.revoke(w, out)
 }
 
+// lapsed reports whether a silent member has stopped using its near copies. One that does not know this owner
+// may have copies of the last one, which end a lease after that one has stopped.
+func (s *Slot) lapsed(m Member, now time.Duration) bool {
+	return s.shared.Readers != nil && now >= s.activated+s.table.Lease && now >= s.shared.Readers.NearUntil(m)
+}
+
 // revoked reports the time that a write waited for lease holders, if any, to Shared.Revoked.
 func (s *Slot) revoked(w *write, now time.Duration) {
 	if w.revoking != 0 && s.shared.Revoked != nil {

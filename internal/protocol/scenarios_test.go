@@ -29,6 +29,7 @@ var groups = []struct {
 	{"floors of freed copies", freedCases},
 	{"the fence", fenceCases},
 	{"reads at backups", readerCases},
+	{"lapses", lapseCases},
 	{"reads at several backups", pendingCases},
 	{"backups that write", offerCases},
 }

@@ -25,6 +25,7 @@ import (
 //	tags_test.go       the tag, and its invalidation
 //	adds_test.go       Adds, and what a sum must have
 //	reader_test.go     reads at backups, and their leases
+//	near_test.go       the lease that near copies need
 //	pending_test.go    keys that backups hold back, and their misses
 //	offer_test.go      backups that keep their own writes, and the owner's shortcuts
 //	oracle_test.go     what a read must not return

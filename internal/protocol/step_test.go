@@ -53,6 +53,7 @@ const (
 	backupLeaseEnds
 	backupFenced // x knows that y has lost its quorum
 	turnsUnsure  // x has waited long for a Validate or an Accept
+	nearLapses   // the lease for near copies that x has given y is over
 	told         // a version is announced: part of other steps
 )
 

@@ -19,6 +19,8 @@ type Table struct {
 	Older []Member
 	// MaxNear is the longest lease that a member of this table or the last one may have.
 	MaxNear time.Duration
+	// Lease is how long a silent member goes on using its near copies, see Readers.NearUntil.
+	Lease time.Duration
 	// These are for Shared.Fenced. Until Barred, on this node's clock, a member may still
 	// serve that this node has removed without a goodbye. Lost is when the last such member
 	// was removed, or negative if there is none.

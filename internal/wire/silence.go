@@ -54,6 +54,9 @@ func (e *ear) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// Turns returns a number that changes whenever bytes arrive. It is even while this side is too busy to listen.
+func (c *Conn) Turns() uint64 { return c.ear.turns.Load() }
+
 // listen ends the connection when the peer is silent. It ends with the connection.
 //
 // All connections of a node end their quarters at the same moments, since each moment wakes the

@@ -183,6 +183,16 @@ func duration(to *time.Duration, least, most time.Duration) func(string) error {
 	}
 }
 
+// unlessEmpty leaves a setting at its zero value if nothing is given.
+func unlessEmpty(set func(string) error) func(string) error {
+	return func(v string) error {
+		if typed.Trim(v) == "" {
+			return nil
+		}
+		return set(v)
+	}
+}
+
 func size(to *int64) func(string) error {
 	return func(v string) (err error) {
 		*to, err = typed.Size(typed.Trim(v))

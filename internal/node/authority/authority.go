@@ -1,8 +1,10 @@
 // Package authority says until when a node may answer from its own memory. That concerns the
 // entries that it owns, and its near copies. The authority ends
 //
-//   - AwakeFor after the process last ran for sure (stops.go);
-//   - with cluster.Config.Fence, FenceFor after a quorum last answered (quorum.go).
+//   - a short time after the process last ran for sure (stops.go);
+//   - with cluster.Config.Fence, a short time after a quorum last answered (quorum.go).
+//
+// Backup copies and near copies also need a lease (leases.go, near.go). Package timing says how long all these times are.
 //
 // A read first reads the value, then the clock, and then checks the authority. So the answer was
 // right at some moment during the call.
@@ -17,6 +19,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Authority is the right of one node to answer. All methods may be called from any goroutine.
@@ -26,8 +29,9 @@ type Authority struct {
 	_     [64]byte
 
 	clock       *hlc.Clock
-	quorum      int          // members that have to answer, this node included; 0: no fence
-	quorumUntil atomic.Int64 // until when their answers count
+	awakeFor    time.Duration // the longest stop that the node need not notice
+	quorum      int           // members that have to answer, this node included; 0: no fence
+	quorumUntil atomic.Int64  // until when their answers count
 
 	mu          sync.Mutex    // guards what follows, and the writing of until and quorumUntil
 	awakeUntil  time.Duration // the process surely was not stopped until then
@@ -38,13 +42,14 @@ type Authority struct {
 	others      map[protocol.Member]pong
 }
 
-// New returns the authority of a node that has no table yet. The clock calls wantVersion when a
+// New returns the authority of a node that has no table yet. failover is its own setting. The clock calls wantVersion when a
 // write waits for a ping to announce its version.
-func New(quorum int, clock *hlc.Clock, wantVersion func()) *Authority {
+func New(quorum int, failover time.Duration, clock *hlc.Clock, wantVersion func()) *Authority {
 	if quorum > 1 {
 		clock.RequireAnnouncements(headroom, wantVersion)
 	}
-	a := &Authority{clock: clock, quorum: quorum, awakeUntil: AwakeFor}
+	awakeFor := timing.OwnOf(failover).Awake
+	a := &Authority{clock: clock, quorum: quorum, awakeFor: awakeFor, awakeUntil: awakeFor}
 	a.count()
 	return a
 }

@@ -7,18 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
-)
-
-const (
-	// LeaseFor is how long a backup lease lasts. It outlasts an owner that hangs until the others drop that
-	// one, which takes 2 to 5 s. A write that waits it out for a hanging backup still ends within 6 s.
-	LeaseFor = 5250 * time.Millisecond
-	// HeldFor is how long the holder uses a lease. It is shorter, because its clock may run slower than a giver's.
-	HeldFor = LeaseFor - LeaseFor/64
-	// RenewEvery is the time between two renewals.
-	RenewEvery = 500 * time.Millisecond
-	// silentAfter is when a member that has not asked again seems to hang.
-	silentAfter = RenewEvery * 3 / 2
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Leases are the backup lease that this node holds, and those that it has given. Package protocol says what
@@ -26,26 +15,36 @@ const (
 //
 // All methods may be called from any goroutine, also under a slot's lock. The zero value has no leases.
 type Leases struct {
-	_     [64]byte     // every hit at a backup reads until
-	until atomic.Int64 // of the lease that this node holds
-	any   atomic.Bool
-	_     [64]byte
+	Near NearLeases
+
+	_       [64]byte     // every hit at a backup reads until
+	until   atomic.Int64 // of the lease that this node holds
+	longest atomic.Int64 // of all leases that it has held
+	any     atomic.Bool
+	_       [64]byte
 
 	mu      sync.Mutex // guards what follows, and the writing of until
 	given   map[protocol.Member]time.Duration
 	members map[protocol.Member]*lender // the others in the table
 	since   time.Duration               // when the table came
+	times   timing.Cluster              // of the table
 }
 
 // lender is what another member has done under the present table.
 type lender struct {
 	answered   time.Duration // when this node sent the last request that it has answered
+	until      time.Duration // when that answer stops counting
 	asked      time.Duration // when it last asked for a lease with this table; 0: never
 	firstGiven time.Duration // when it first got one; 0: never
 }
 
 // Held returns the end of this node's lease.
 func (l *Leases) Held() time.Duration { return time.Duration(l.until.Load()) }
+
+// Lateness returns how late a write can have come to a node that has kept its lease.
+func (l *Leases) Lateness() time.Duration {
+	return max(time.Duration(l.longest.Load()), timing.OldLease)
+}
 
 // End ends this node's lease.
 func (l *Leases) End() {
@@ -56,9 +55,10 @@ func (l *Leases) End() {
 
 // SetTable names the other members of a new table. Answers to earlier requests do not count any more.
 // The lease that this node holds goes on.
-func (l *Leases) SetTable(others []protocol.Member, now time.Duration) {
+func (l *Leases) SetTable(others []protocol.Member, times timing.Cluster, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.times = times
 	l.since, l.members = now, make(map[protocol.Member]*lender, len(others))
 	for _, m := range others {
 		l.members[m] = new(lender)
@@ -83,23 +83,23 @@ func (l *Leases) Lacking(since time.Duration) (list []protocol.Member) {
 	return list
 }
 
-// Answered notes that a member has answered the request of that time. It returns the end of the lease
-// that all members have given under the present table, or 0.
-func (l *Leases) Answered(m protocol.Member, sent time.Duration) (until time.Duration) {
+// Answered notes that a member has given a lease of that length, in answer to the request of the time sent. It returns the
+// end of the lease that all members have given under the present table, or 0. asked is the time of the oldest of those requests.
+func (l *Leases) Answered(m protocol.Member, sent, length time.Duration) (asked, until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	x := l.members[m]
 	if x == nil || sent < l.since {
-		return 0
+		return 0, 0
 	}
+	l.longest.Store(max(l.longest.Load(), int64(length)))
 	x.answered = max(x.answered, sent)
+	x.until = max(x.until, sent+timing.Held(length))
+	asked, until = forever, forever
 	for _, x := range l.members {
-		if x.answered == 0 {
-			return 0
-		}
-		sent = min(sent, x.answered)
+		asked, until = min(asked, x.answered), min(until, x.until)
 	}
-	return sent + HeldFor
+	return asked, until
 }
 
 // Hold begins or renews this node's lease.
@@ -109,7 +109,7 @@ func (l *Leases) Hold(until time.Duration) {
 	l.until.Store(max(l.until.Load(), int64(until)))
 }
 
-// Give notes that a member gets a lease now. It reports whether that may be its first under the present table,
+// Give notes that a member gets the table's lease now. It reports whether that may be its first under the present table,
 // because the answers so far may have been lost.
 func (l *Leases) Give(m protocol.Member, now time.Duration) (first bool) {
 	l.mu.Lock()
@@ -117,13 +117,13 @@ func (l *Leases) Give(m protocol.Member, now time.Duration) (first bool) {
 	if l.given == nil {
 		l.given = make(map[protocol.Member]time.Duration)
 	}
-	l.given[m] = now + LeaseFor
+	l.given[m] = max(l.given[m], now+l.times.Lease)
 	l.any.Store(true)
 	x := l.members[m]
 	if x != nil && x.firstGiven == 0 {
 		x.firstGiven = now
 	}
-	return x != nil && now < x.firstGiven+LeaseFor
+	return x != nil && now < x.firstGiven+l.times.Lease
 }
 
 // Asked notes that a member has the present table. It reports whether it is the last one to show that.
@@ -165,12 +165,15 @@ func (l *Leases) Until(m protocol.Member) time.Duration {
 	return l.given[m]
 }
 
+// NearUntil is NearLeases.Until.
+func (l *Leases) NearUntil(m protocol.Member) time.Duration { return l.Near.Until(m) }
+
 // Silent reports whether a member has a lease, and is late in renewing it.
 func (l *Leases) Silent(m protocol.Member, now time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	x := l.members[m]
-	return x != nil && x.asked != 0 && now > x.asked+silentAfter && now < l.given[m]
+	return x != nil && x.asked != 0 && now > x.asked+l.times.Overdue && now < l.given[m]
 }
 
 // Any reports whether this node has ever given a lease.

@@ -7,20 +7,17 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
-const (
-	// FenceFor is how long a member's answer to a ping counts.
-	FenceFor = 2 * time.Second
-	// headroom is how far ahead of the time of day a node announces versions. A departure may make
-	// durations that much longer: docs/reference.md states the margin.
-	headroom = 2 * FenceFor
-)
+// headroom is how far ahead of the time of day a node announces versions. A departure may make
+// durations that much longer: docs/reference.md states the margin.
+const headroom = 2 * timing.FenceFor
 
 // pong is the last answer of another member of the table; zero before there was one.
 type pong struct {
-	sent time.Duration // when this node sent the ping that it answers
-	upTo uint64        // the version up to which it lets this node count, see package hlc
+	until time.Duration // when it stops counting
+	upTo  uint64        // the version up to which it lets this node count, see package hlc
 }
 
 // FencedOff reports whether fewer members answer than the fence asks for. A pause ends the quorum
@@ -52,11 +49,11 @@ func (a *Authority) count() {
 		}
 		a.clock.Confirm(confirmed)
 		made := a.clock.Made() // after Confirm, so that no version is missed
-		pongs = slices.DeleteFunc(pongs, func(p pong) bool { return p.sent == 0 || p.upTo < made })
-		slices.SortFunc(pongs, func(a, b pong) int { return cmp.Compare(b.sent, a.sent) })
+		pongs = slices.DeleteFunc(pongs, func(p pong) bool { return p.until == 0 || p.upTo < made })
+		slices.SortFunc(pongs, func(a, b pong) int { return cmp.Compare(b.until, a.until) })
 		until = 0
 		if len(pongs) >= needed {
-			until = pongs[needed-1].sent + FenceFor
+			until = pongs[needed-1].until
 		}
 	}
 	if a.quorum > 0 && !a.inTable {
@@ -86,13 +83,13 @@ func (a *Authority) SetTable(members []protocol.Member, self protocol.Member) {
 	a.count()
 }
 
-// Answered notes that a member has answered the ping of that time, and lets this node
+// Answered notes that a member has answered a ping. The answer counts until a time, and lets this node
 // count up to a version.
-func (a *Authority) Answered(m protocol.Member, sent time.Duration, upTo uint64) {
+func (a *Authority) Answered(m protocol.Member, until time.Duration, upTo uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if old, ok := a.others[m]; ok && sent > old.sent {
-		a.others[m] = pong{sent, max(upTo, old.upTo)}
+	if old, ok := a.others[m]; ok {
+		a.others[m] = pong{max(until, old.until), max(upTo, old.upTo)}
 		a.count()
 	}
 }
@@ -104,7 +101,7 @@ func (a *Authority) Answering(now time.Duration) int {
 	defer a.mu.Unlock()
 	count, made := 1, a.clock.Made()
 	for _, p := range a.others {
-		if p.sent > 0 && now < p.sent+FenceFor && p.upTo >= made {
+		if now < p.until && p.upTo >= made {
 			count++
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // is not part of the quorum.
 func TestClockAnnounces(t *testing.T) {
 	c, wanted := hlc.New(1), false
-	s := New(3, c, func() { wanted = true })
+	s := New(3, 0, c, func() { wanted = true })
 	s.SetTable([]protocol.Member{1, 2, 3, 4}, 1)
 	if v, ok := c.Next(0); ok {
 		t.Fatalf("version %d, and nobody has heard of it", v)

@@ -1,16 +1,16 @@
 package authority
 
-import "time"
+import (
+	"time"
 
-// AwakeFor is the longest stop that a node need not notice. Gossip takes at least two seconds
-// to report a silent member dead. So after a shorter stop the node is still in every table.
-const AwakeFor = time.Second
+	"github.com/peercache/peercache/internal/timing"
+)
 
 // Awake notes that the process runs.
 func (a *Authority) Awake(now time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.awakeUntil = now + AwakeFor
+	a.awakeUntil = now + a.awakeFor
 	a.publish()
 }
 
@@ -28,7 +28,7 @@ func (a *Authority) Behind() bool {
 	return a.stopped || a.clock.Uptime() > a.awakeUntil
 }
 
-// waking reports whether the node is behind, or has caught up less than FenceFor ago.
+// waking reports whether the node is behind, or has caught up less than timing.FenceFor ago.
 func (a *Authority) waking() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -53,7 +53,7 @@ func (a *Authority) CaughtUp(stop uint64) bool {
 	if a.stops != stop {
 		return false
 	}
-	a.stopped, a.wakingUntil = false, a.clock.Uptime()+FenceFor
+	a.stopped, a.wakingUntil = false, a.clock.Uptime()+timing.FenceFor
 	a.publish()
 	return true
 }

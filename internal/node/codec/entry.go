@@ -2,8 +2,10 @@ package codec
 
 import (
 	"encoding/binary"
+	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // A Batch frame has any number of entries, each with its length before it. The first
@@ -53,12 +55,20 @@ type Ping struct {
 	Sent  uint64 // the sender's time, which the answer repeats
 	Drops uint64 // how often the receiver has dropped the sender, as far as the sender has acted on it
 	UpTo  uint64 // the sender wants to make versions up to this one
+
+	For time.Duration // how long the answer counts; before protocol 5.4 always timing.FenceFor
 }
 
 func (p *Ping) fields(c *coder) {
 	number(c, &p.Sent)
 	number(c, &p.Drops)
 	c.version(&p.UpTo)
+	if !c.extended() {
+		p.For = timing.FenceFor
+		return
+	}
+	c.duration(&p.For)
+	c.check(p.For <= timing.FenceFor)
 }
 
 // AppendPing appends an entry with a ping.
@@ -70,7 +80,7 @@ func AppendPing(b []byte, p Ping) []byte {
 // DecodePing reads what follows EntryPing.
 func DecodePing(b []byte) (Ping, error) { return read[Ping](b, nil) }
 
-// Pong answers a Ping with its Sent. UpTo is confirmed, and Drops is not used.
+// Pong answers a Ping with its Sent and For. UpTo is confirmed, and Drops is not used.
 type Pong = Ping
 
 // AppendPong appends an entry with the answer to a ping.

@@ -1,5 +1,11 @@
 package codec
 
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/timing"
+)
+
 // MaxRead is how many reads one Lease may report.
 const MaxRead = 1 << 13
 
@@ -8,6 +14,11 @@ type Lease struct {
 	Sent   uint64   // the time at the node that asks
 	Digest uint64   // of its table
 	Read   []uint64 // hashes of the receiver's keys that the node has read as their backup
+
+	// Protocol 5.4:
+	For      time.Duration // of an answer: how long the lease lasts
+	Near     bool          // the near copies of the node that asks end with this lease
+	NearOnly bool          // of an answer: it is no backup lease
 }
 
 func (l *Lease) fields(c *coder) {
@@ -17,6 +28,13 @@ func (l *Lease) fields(c *coder) {
 	for i := range read {
 		fixed(c, &read[i])
 	}
+	if !c.extended() {
+		l.For = timing.OldLease
+		return
+	}
+	c.duration(&l.For)
+	c.flags(&l.Near, &l.NearOnly)
+	c.check(l.For <= timing.MaxLease)
 }
 
 // AppendLease appends an entry of the kind EntryAskLease or EntryLease.

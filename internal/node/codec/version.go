@@ -42,6 +42,7 @@ const (
 	HasValidates   = minor4 // protocol.Validate, Accept and Unsure, the Offer of a write, and reads at several backups
 	HasMoreBackups = minor4 // records may ask for 3 or 4 backups
 	HasSharing     = minor4 // KindShare
+	HasFailover    = minor4 // records have a Failover, leases and pings say their length, and near copies need a lease
 
 	HasWideMessages  = minor4 // pubsub has payloads over 1 MiB, more than 4,096 patterns, and sharded channels
 	HasResumingLinks = minor4 // a link of pubsub resumes where the last one has ended

@@ -25,6 +25,9 @@ import (
 // Gossip still takes the member for alive for some seconds. So the node does not believe
 // gossip about it until the member answers at its address.
 //
+// A member that hangs is dropped for its silence (heartbeat.go). That leaves to gossip the members
+// that this node has never heard, and all members while one is of an older version.
+//
 // A member that does not answer one member's probes is reported dead by gossip, and
 // everybody believes it until the member has objected. A node that comes back from a split
 // reports all others dead for a moment. To drop a member that lives is expensive:
@@ -38,7 +41,7 @@ const (
 	refusalPause = 30 * time.Millisecond
 	refusalFor   = 100 * time.Millisecond // how long such a dial may take
 
-	// The pauses between two attempts to reach a member that has refused connections and
+	// The pauses between two attempts to reach a member that was dropped and
 	// that gossip lists.
 	firstReturn = 100 * time.Millisecond
 	lastReturn  = 5 * time.Second
@@ -62,7 +65,7 @@ func (m *Members) suspect(p *peers.Peer) {
 		v := m.View()
 		m.Tasks.Go(func(context.Context) { m.ringWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
 		// A relay may have connected the two meanwhile.
-		if !m.refusesAgain(ctx, p) || m.Peers.OthersReach(ctx, p.ID) || p.Connected() || m.Peers.Reach(ctx, p.ID, p.Addr, peers.ConfirmFor) == nil {
+		if !m.refusesAgain(ctx, p) || m.Peers.OthersReach(ctx, p.ID) || p.Connected() || m.Peers.Reach(ctx, p.ID, p.Addr, m.View().Times.Dial) == nil {
 			return
 		}
 		if ctx.Err() == nil && m.Peers.Get(p.ID) == p {
@@ -90,7 +93,7 @@ func (m *Members) confirmDead(id protocol.Member) {
 		return // it is gone
 	}
 	m.Tasks.Go(func(ctx context.Context) {
-		alive := m.Peers.Reach(ctx, id, p.Addr, peers.ConfirmFor) == nil
+		alive := m.Peers.Reach(ctx, id, p.Addr, m.View().Times.Dial) == nil
 		if alive {
 			m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
 		}
@@ -100,7 +103,7 @@ func (m *Members) confirmDead(id protocol.Member) {
 	})
 }
 
-// awaitReturn tries a member that has refused connections until it answers, and lets it in
+// awaitReturn tries a member that was dropped until it answers, and lets it in
 // again. It gives up when gossip does not list the member any more. The goroutine ends
 // then.
 func (m *Members) awaitReturn(rec roster.Record) {

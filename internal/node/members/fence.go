@@ -5,38 +5,34 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
 // With Config.Fence, a node that others take for dead stops to serve before anybody else
-// serves its slots. A node sends every member of its table a ping, four times in authority.FenceFor.
+// serves its slots. A node sends every member of its table a ping, four times in a quorum lease (timing.Cluster.Quorum).
 // It answers from its memory only while a quorum (more than half of all members that there
-// can be) has answered a ping that it sent less than FenceFor ago. A member does not answer
+// can be) has answered a ping that it sent less than that lease ago. A member does not answer
 //
 //   - a node that is not in its table;
 //   - a node that was taken out of its table, and has not taken all its slots anew since: a
 //     ping says how many such times its sender knows (package roster).
 //
-// So a node serves nothing FenceFor after the members of a new table have taken it out.
+// So a node serves nothing a lease after the members of a new table have last answered it.
 // Until then they do not serve its slots: a grant says until when the giver's answers may
 // still count (protocol.Table.Barred), and the taker waits for the latest of them. Only the
 // member's own goodbye makes that shorter, not the end of its process.
 //
 // A node that was restarted does not know any more which pings it has answered. So it turns
-// active only FenceFor after its start. Before that, nobody counts its answers or asks for
+// active only timing.FenceFor after its start. Before that, nobody counts its answers or asks for
 // its grants.
 
-const (
-	// fenceMargin is for clocks that do not run equally fast.
-	fenceMargin = authority.FenceFor / 16
-	// PingEvery is the time between two regular pings.
-	PingEvery = authority.FenceFor / 4
-)
+// fencedOffPoll is the time between two looks of AwaitFencedOff.
+const fencedOffPoll = 50 * time.Millisecond
 
 // Pinger sends and answers the pings. It needs no lock of its own: its state is atomic.
 type Pinger struct {
@@ -48,7 +44,7 @@ type Pinger struct {
 // outliveAnswers waits until the answers of an earlier run of this node do not count any
 // more.
 func (pg *Pinger) outliveAnswers(ctx context.Context) {
-	if left := authority.FenceFor + fenceMargin - pg.m.Clock.Uptime(); pg.m.Fence > 0 && left > 0 {
+	if left := timing.Outwaited(timing.FenceFor) - pg.m.Clock.Uptime(); pg.m.Fence > 0 && left > 0 {
 		tasks.Sleep(ctx, left)
 	}
 }
@@ -56,7 +52,7 @@ func (pg *Pinger) outliveAnswers(ctx context.Context) {
 // AwaitFencedOff returns when this node lacks its quorum, or ctx has ended.
 func (pg *Pinger) AwaitFencedOff(ctx context.Context) {
 	for ctx.Err() == nil && !pg.m.Authority.FencedOff() {
-		tasks.Sleep(ctx, PingEvery/10)
+		tasks.Sleep(ctx, fencedOffPoll)
 	}
 }
 
@@ -74,7 +70,7 @@ func (pg *Pinger) pings(only *peers.Peer) {
 			continue
 		}
 		if drops, ok := pg.m.roster.Seated(id); ok && p.Connected() {
-			ping := codec.Ping{Sent: uint64(pg.m.Clock.Uptime()), Drops: drops, UpTo: pg.m.Clock.Announce()}
+			ping := codec.Ping{Sent: uint64(pg.m.Clock.Uptime()), Drops: drops, UpTo: pg.m.Clock.Announce(), For: pg.m.View().Times.Quorum}
 			p.Queue(func(b []byte) []byte { return codec.AppendPing(b, ping) })
 		}
 	}
@@ -96,21 +92,21 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	if pg.m.Fence == 0 {
 		return
 	}
-	confirmed, ok := pg.ConfirmVersion(from, p.Drops, p.UpTo)
+	confirmed, ok := pg.ConfirmVersion(from, p)
 	if !ok {
 		return
 	}
 	pg.m.Clock.Expect(p.UpTo)
-	if err := c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{Sent: p.Sent, UpTo: confirmed})); err != nil {
+	if err := c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{Sent: p.Sent, UpTo: confirmed, For: p.For})); err != nil {
 		pg.m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
 	}
 }
 
 // ConfirmVersion asks the roster for the answer to a ping.
-func (pg *Pinger) ConfirmVersion(id protocol.Member, drops, upTo uint64) (version uint64, ok bool) {
+func (pg *Pinger) ConfirmVersion(id protocol.Member, p codec.Ping) (version uint64, ok bool) {
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
-	return pg.m.roster.ConfirmVersion(id, drops, upTo)
+	return pg.m.roster.ConfirmVersion(id, p.Drops, p.UpTo, pg.m.Clock.Uptime()+timing.Outwaited(p.For))
 }
 
 // OnPong takes the answer to a ping.
@@ -120,5 +116,5 @@ func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
 		pg.m.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return
 	}
-	pg.m.Authority.Answered(from, time.Duration(p.Sent), p.UpTo)
+	pg.m.Authority.Answered(from, time.Duration(p.Sent)+p.For, p.UpTo)
 }

@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Restarts starts and stops a node with a data folder, and keeps what it knows of the others that have one. Members.mu
@@ -257,7 +257,7 @@ func (rs *Restarts) trackFolders(now time.Duration) {
 	quorum := rs.m.Fence > 0 && rs.m.Authority.MayAnswer()
 	for _, g := range rs.m.roster.Formers() {
 		fate := datadir.MayServe
-		if g.Stopped || quorum && now > g.At+authority.FenceFor+fenceMargin {
+		if g.Stopped || quorum && now > g.At+timing.Outwaited(timing.FenceFor) {
 			fate = datadir.Stopped
 		} else if g.Died {
 			fate = datadir.Died

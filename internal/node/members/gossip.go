@@ -38,6 +38,7 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
 	m.spreadState()
 	m.Tasks.Go(m.watch)
+	m.Tasks.Go(m.heartbeat)
 	m.Tasks.Go(m.BackupLeases.renewLease)
 	m.Tasks.Go(m.Reach.watchReach)
 	return nil

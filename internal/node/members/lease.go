@@ -6,16 +6,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // A node answers reads from its backup copies while it holds a lease of all members of its table. So each
 // member knows by itself how long a node that it drops may go on reading. Package protocol has the rules
 // (reader.go), and package authority keeps the times. This file asks for the lease and gives it.
+//
+// The same messages carry the lease for near copies (authority.NearLeases), and are the heartbeat that the members watch.
 
 // firstAskAgain is how soon a member is asked again under a new table. It gives no lease while it takes or syncs slots.
 const firstAskAgain = 5 * time.Millisecond
@@ -53,11 +55,11 @@ func (v *View) OtherBackup(slot int) (backup *Holder) {
 	return backup
 }
 
-// renewLease asks for this node's lease again and again. It ends with the node.
+// renewLease asks for this node's lease under each new table, again and again at first. Later the heartbeat does that. It ends with the node.
 func (bl *BackupLeases) renewLease(ctx context.Context) {
 	t := time.NewTimer(0)
 	defer t.Stop()
-	for v, wait := bl.m.View(), firstAskAgain; ; {
+	for v, wait := bl.m.View(), firstAskAgain; ; wait = wait * 3 / 2 {
 		select {
 		case <-ctx.Done():
 			return
@@ -66,37 +68,34 @@ func (bl *BackupLeases) renewLease(ctx context.Context) {
 		case <-t.C:
 		}
 		bl.m.Stall()
-		if v = bl.askForLease(wait == authority.RenewEvery); v.BackupsRead() {
+		v = bl.askForLease(false)
+		if wait < v.Times.Renew {
 			t.Reset(wait)
 		}
-		wait = min(wait*3/2, authority.RenewEvery)
 	}
 }
 
-// askForLease asks all members, or only those that have not answered lately. It returns the present table.
+// askForLease asks all members, or only those that have not just given a backup lease. It returns the present table.
 func (bl *BackupLeases) askForLease(all bool) *View {
 	bl.m.mu.Lock() // the time of the request must be one at which this node has the table
 	v, now := bl.m.View(), bl.m.Clock.Uptime()
 	bl.m.mu.Unlock()
-	if !v.BackupsRead() {
-		return v
-	}
-	since := now - authority.RenewEvery/2
+	since := now - v.Times.Renew/2
 	if all {
 		since = now
 	}
 	read := bl.read.byOwner(v)
 	for _, id := range bl.m.Leases.Lacking(since) {
-		if p := bl.m.Peers.Get(id); p != nil && p.Connected() {
-			ask := codec.Lease{Sent: uint64(now), Digest: v.Table.Digest, Read: read[id]}
+		ask := codec.Lease{Sent: uint64(now), Digest: v.Table.Digest, Read: read[id], Near: bl.m.Leases.Near.Needs(id)}
+		if p := bl.m.Peers.Get(id); p != nil && p.Connected() && (ask.Near || v.BackupsRead()) {
 			p.Queue(func(b []byte) []byte { return codec.AppendLease(b, codec.EntryAskLease, ask) })
 		}
 	}
 	return v
 }
 
-// OnAskLease gives a member a backup lease if it has this node's table, and if all slots here are served
-// and backed up. Then the member's copies of them have every confirmed write.
+// OnAskLease gives a member a lease for its near copies. That is also a backup lease if the member has this node's table, and if all
+// slots here are served and backed up. Then the member's copies of them have every confirmed write.
 func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 	ask, err := codec.DecodeLease(b)
 	if err != nil {
@@ -106,13 +105,16 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 	for _, hash := range ask.Read {
 		bl.m.Store.Touch(hash)
 	}
-	given, first := bl.giveLease(from, ask.Digest)
 	p := bl.m.Peers.Get(from)
-	if !given || p == nil {
+	if p == nil {
 		return
 	}
-	ask.Read = nil
-	answer := func(b []byte) []byte { return codec.AppendLease(b, codec.EntryLease, ask) }
+	p.NoteAlive() // the request may have come over another connection than the one that this node watches
+	lease, first := bl.giveLease(from, ask)
+	if lease.NearOnly && !lease.Near {
+		return
+	}
+	answer := func(b []byte) []byte { return codec.AppendLease(b, codec.EntryLease, lease) }
 	if first { // a clear may have ended while the member was out of the table
 		p.QueueAfterClears(answer)
 	} else {
@@ -120,21 +122,25 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 	}
 }
 
-func (bl *BackupLeases) giveLease(to protocol.Member, digest uint64) (given, first bool) {
+// giveLease returns the answer to a request. first is as for authority.Leases.Give.
+func (bl *BackupLeases) giveLease(to protocol.Member, ask codec.Lease) (lease codec.Lease, first bool) {
 	bl.m.mu.Lock()
 	defer bl.m.mu.Unlock()
 	v, now := bl.m.View(), bl.m.Clock.Uptime()
-	if digest != v.Table.Digest || !v.BackupsRead() || !slices.Contains(v.Table.Members, to) {
-		return false, false
+	lease = codec.Lease{Sent: ask.Sent, Digest: ask.Digest, For: v.Times.Lease, NearOnly: true}
+	lease.Near = ask.Near && bl.m.Leases.Near.Give(to, now+lease.For)
+	if ask.Digest != v.Table.Digest || !v.BackupsRead() || !slices.Contains(v.Table.Members, to) {
+		return lease, false
 	}
 	if bl.m.Leases.Asked(to, now) && bl.m.Fence > 0 && len(v.Table.Members) >= bl.m.Fence {
 		// A quorum answers no more pings of the nodes that are not in this table.
-		bl.m.Leases.Shorten(now+authority.FenceFor+fenceMargin, func(protocol.Member) bool { return true })
+		bl.m.Leases.Shorten(now+timing.Outwaited(timing.FenceFor), func(protocol.Member) bool { return true })
 	}
 	if !bl.backedUp(v) {
-		return false, false
+		return lease, false
 	}
-	return true, bl.m.Leases.Give(to, now)
+	lease.NearOnly = false
+	return lease, bl.m.Leases.Give(to, now)
 }
 
 // backedUp reports whether this node may answer, and all its slots are served and complete at their backups.
@@ -151,19 +157,22 @@ func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
 	}
 	bl.m.mu.Lock()
 	defer bl.m.mu.Unlock()
+	if l.Near {
+		bl.m.Leases.Near.Answered(from, time.Duration(l.Sent), l.For, bl.m.Clock.Uptime())
+	}
 	v := bl.m.View()
-	if l.Digest != v.Table.Digest || !v.BackupsRead() {
+	if l.NearOnly || l.Digest != v.Table.Digest || !v.BackupsRead() {
 		return
 	}
 	if p := bl.m.Peers.Get(from); p != nil {
 		p.Slow.Store(false)
 	}
-	until := bl.m.Leases.Answered(from, time.Duration(l.Sent))
+	asked, until := bl.m.Leases.Answered(from, time.Duration(l.Sent), l.For)
 	if until == 0 || bl.m.Slots.Served() != v.Owned { // a slot that it still takes is read under the last owner's lease
 		return
 	}
 	if bl.m.Slots.Backed() < v.Backing {
-		bl.m.Slots.Leased(until - authority.HeldFor)
+		bl.m.Slots.Leased(asked)
 	}
 	bl.m.Leases.Hold(until)
 }
@@ -171,7 +180,8 @@ func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
 // switchLeases is called with Members.mu held, before the slots get a new table.
 func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
 	others := slices.DeleteFunc(slices.Clone(t.Members), func(id protocol.Member) bool { return id == bl.m.ID })
-	bl.m.Leases.SetTable(others, bl.m.Clock.Uptime())
+	bl.m.Leases.SetTable(others, t.Times, bl.m.Clock.Uptime())
+	bl.m.Leases.Near.SetTable(v.Table, bl.m.ID, bl.m.Clock.Uptime())
 	bl.m.Leases.Shorten(0, bl.m.roster.AnswersNoMore)
 	if t.Anew || !codec.HasBackupReads.In(v.Oldest.Speaks) {
 		bl.m.Leases.End()

@@ -76,6 +76,9 @@ func (m *Members) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 		m.ProcessEnded(from, rec.Raw)
 		return nil, nil
 	}
+	if p := m.Peers.Get(from); p != nil {
+		p.NoteAlive() // after a pause the member relies on this answer, so it must not be dropped for that pause
+	}
 	self, mine := m.met(rec, theirs)
 	return mine.Append(self.Append(nil, m.Peers.Credentials())), nil
 }

@@ -22,7 +22,7 @@
 //   - gossip.go takes the events of gossip, and identity.go checks who wrote a record.
 //   - exchange.go swaps lists of members with a node whose table differs.
 //   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
-//   - confirm.go dials a member that seems dead, before the roster drops it.
+//   - confirm.go dials a member that seems dead, before the roster drops it. heartbeat.go does that for a silent one.
 //   - Reach (reach.go) finds out whether the others reach this node at the addresses that it advertises.
 //   - settings.go and opened.go log the settings that differ between members.
 //
@@ -35,7 +35,7 @@
 //
 //   - wake.go notices that the process was stopped, and asks the members what it missed.
 //   - Pinger (fence.go) sends and answers the pings of Config.Fence.
-//   - BackupLeases (lease.go) asks for and gives the leases under which backups answer reads.
+//   - BackupLeases (lease.go) asks for and gives the leases under which backups and near copies answer reads.
 package members
 
 import (
@@ -60,6 +60,7 @@ import (
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -123,13 +124,14 @@ type Members struct {
 	logged    loggedOnce
 	spreading chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed   chan struct{} // see progress
+	beats     chan struct{} // has room for one; the watchdog wakes the heartbeat
 	nextTick  time.Duration // only Tick uses it
 }
 
 // New returns the membership of a joining node that knows no other.
 func New(cfg Config) *Members {
 	self := roster.Record{Speaks: cmp.Or(cfg.Speaks, codec.Protocol), ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
-	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
+	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1), beats: make(chan struct{}, 1)}
 	m.Joiner = Joiner{m: m}
 	m.Restarts = Restarts{m: m}
 	m.Clients = Clients{m: m, conns: make(map[*wire.Conn]bool)}
@@ -147,6 +149,9 @@ func New(cfg Config) *Members {
 
 // View returns the present table. It takes no lock.
 func (m *Members) View() *View { return m.view.Load() }
+
+// WriteTimeout returns a time that outlasts a failover, if all members have this node's setting.
+func (m *Members) WriteTimeout() time.Duration { return timing.WriteTimeout(m.Failover) }
 
 // Active counts the members that serve.
 func (m *Members) Active() int { return len(m.View().Table.Active) }

@@ -5,7 +5,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Some settings should be the same on all nodes (roster.Settings, opened.go). Each node
@@ -29,10 +31,15 @@ func (m *Members) compareSettings(o *roster.Record) {
 	if m.Backups > o.BackupLimit() {
 		backupsInForce = fmt.Sprint(o.BackupLimit(), " while that member runs an older version")
 	}
+	failoverInForce := "the larger"
+	if !codec.HasFailover.In(o.Speaks) {
+		failoverInForce = "neither while that member runs an older version"
+	}
 	m.logDifferences([]difference{
 		{o.Name, "Backups", "", o.Backups, m.Backups, backupsInForce},
 		{o.Name, "MaxValue", "", o.MaxValue, m.MaxValue, "the lower"},
 		{o.Name, "Fence", "", o.Fence, m.Fence, "each on its own node"},
+		{o.Name, "Failover", "", timing.Wanted(o.Failover, 0), timing.Wanted(m.Failover, 0), failoverInForce},
 	})
 }
 

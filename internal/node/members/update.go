@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/gossip"
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/roster"
 )
@@ -77,6 +76,9 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	for _, id := range e.Try {
 		m.confirmDead(id)
 	}
+	for _, rec := range e.Probe {
+		m.probe(rec)
+	}
 	for _, rec := range e.Return {
 		m.awaitReturn(rec)
 	}
@@ -109,9 +111,6 @@ func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
 	if m.complete() {
 		m.lost = losses{}
 	}
-	if t.Lost >= 0 && m.Fence > 0 {
-		t.Barred = t.Lost + authority.FenceFor + fenceMargin
-	}
 	v := newView(m.ID, t, m.Rings, m.Peers.Get)
 	v.outline = m.roster.Outline(m.Clock.Uptime())
 	m.view.Store(v)
@@ -121,6 +120,7 @@ func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
 	if t.Anew { // revocations that were sent meanwhile did not reach this node
 		m.dropNear()
 	}
+	m.Leases.Near.Renew(m.Clock.Uptime())
 	close(old.Replaced)
 	m.progress()
 	return finish

@@ -9,12 +9,14 @@ import (
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // View is one table as the node uses it: which member holds which slot, and the way to
 // it. It never changes.
 type View struct {
 	Table    *protocol.Table
+	Times    timing.Cluster
 	Ring     *ring.Ring
 	Holders  []Holder       // beside Ring.Names()
 	Owned    int            // slots that this node owns
@@ -59,7 +61,7 @@ func (v *View) holds(slot int) bool {
 func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
 	v := &View{
 		Table: &t.Table, Backups: t.Backups, Oldest: t.Oldest, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
-		LimitedBy: t.LimitedBy,
+		LimitedBy: t.LimitedBy, Times: t.Times,
 	}
 	if t.ZonesCount {
 		v.zones = t.Zones

@@ -8,40 +8,34 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // A process can be stopped: by SIGSTOP, by a debugger, or because its host has no processor
 // for it. The others may take it for dead and serve its slots before it goes on. So it may
-// answer from its memory only for authority.AwakeFor after a goroutine of its own last ran. After a
+// answer from its memory only for timing.Own.Awake after a goroutine of its own last ran. After a
 // longer stop, the next call finds that this time is over. Then the node asks every member
 // of its table for its terms, as in meet.go, and those that are new or back. A
 // member that has dropped this node says so, and all slots are taken anew. When all have answered
 // or left the table, the node goes on. Calls wait meanwhile.
 //
-// A busy machine may make that goroutine late. That costs one such round, and termsFor if a lost
+// A busy machine may make that goroutine late. That costs one such round, and a dial's time if a lost
 // member is silent.
 
-const (
-	watchPause = 250 * time.Millisecond
-	// catchUpPause is the time between two rounds of questions.
-	catchUpPause = 10 * time.Millisecond
-	// termsFor is how long a member has to answer. After that it is asked again.
-	termsFor = 250 * time.Millisecond
-	// unmetFor is long enough for gossip to report a silent member dead.
-	unmetFor = 5 * time.Second
-)
+// catchUpPause is the time between two rounds of questions.
+const catchUpPause = 10 * time.Millisecond
 
-// watch notices that the process was stopped, and sends the pings of fence.go. It ends with
-// the node.
+// watch is the watchdog. It notices that the process was stopped, sends the pings of fence.go, and
+// wakes the heartbeat. It ends with the node.
 func (m *Members) watch(ctx context.Context) {
-	t := time.NewTicker(watchPause)
+	own := timing.OwnOf(m.Failover)
+	t := time.NewTicker(own.Beat)
 	defer t.Stop()
 	last := m.Clock.Uptime()
-	pinged := -PingEvery
+	pinged := -timing.Max
 	for {
 		select {
 		case <-ctx.Done():
@@ -50,13 +44,17 @@ func (m *Members) watch(ctx context.Context) {
 		}
 		m.Stall()
 		now := m.Clock.Uptime()
-		if stopped := now - last; stopped > authority.AwakeFor {
+		if stopped := now - last; stopped > own.Awake {
 			m.Log.Warn("cluster: the process was stopped: asking the members what it missed", "for", stopped.Round(time.Millisecond))
 			m.resume(last, now)
 		}
 		last = now
 		m.Authority.Awake(now)
-		if m.Fence > 0 && now >= pinged+PingEvery-watchPause/2 || m.Clock.RunsShort() {
+		select {
+		case m.beats <- struct{}{}:
+		default:
+		}
+		if m.Fence > 0 && now+own.Beat/2 >= pinged+m.View().Times.PingEvery() || m.Clock.RunsShort() {
 			pinged = now
 			m.Pinger.pings(nil)
 		}
@@ -91,19 +89,20 @@ func (m *Members) resume(since, now time.Duration) {
 func (m *Members) tryLost(ctx context.Context) {
 	lost := Query(m, func(r *roster.Roster) []roster.Absence { return r.Missing(m.Clock.Uptime()) })
 	tasks.Each(slices.Values(lost), func(a roster.Absence) {
-		if m.Peers.Reach(ctx, a.ID, a.Peer, termsFor) == nil {
+		if m.Peers.Reach(ctx, a.ID, a.Peer, m.View().Times.Dial) == nil {
 			m.Heard(roster.FromDial, a.Record)
 		}
 	})
 }
 
-// catchUp returns when every member of the table has told its terms or is gone. For at most unmetFor it
-// also waits for members that are back, or that the node has only heard of.
+// catchUp returns when every member of the table has told its terms or is gone. It also waits for members
+// that are back or that the node has only heard of, but only until gossip would have reported them dead.
 func (m *Members) catchUp(ctx context.Context) {
 	var met sync.Map // by protocol.Member
+	times := m.View().Times
 	for begin := m.Clock.Uptime(); ctx.Err() == nil; tasks.Sleep(ctx, catchUpPause) {
 		members := m.View().Table.Members
-		if m.Clock.Uptime() < begin+unmetFor {
+		if m.Clock.Uptime() < begin+max(times.Lease, timing.OldLease) {
 			members = slices.Concat(members, Query(m, (*roster.Roster).Unmet))
 		}
 		left := make(map[*peers.Peer]bool)
@@ -117,7 +116,7 @@ func (m *Members) catchUp(ctx context.Context) {
 			return
 		}
 		tasks.Each(maps.Keys(left), func(p *peers.Peer) {
-			if m.meetOnce(ctx, p, termsFor) {
+			if m.meetOnce(ctx, p, times.Dial) {
 				met.Store(p.ID, nil)
 			}
 		})

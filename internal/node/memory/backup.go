@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -12,8 +11,8 @@ import (
 )
 
 // lastStretch is how long before its end a backup stops answering with an entry. It ends later at the backup
-// than at the owner, by as long as it was on its way. A member that is so late has lost its lease.
-const lastStretch = authority.LeaseFor
+// than at the owner, by as long as it was on its way.
+func (r *Reader) lastStretch() time.Duration { return r.Leases.Lateness() }
 
 // backupHas looks a key up in a backup copy. If the result is false, hit is zero.
 //
@@ -28,7 +27,7 @@ func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, acce
 		hit.At = r.Clock.Uptime()
 	}
 	slot := ring.SlotOf(hash)
-	lasts := hit.Expires == 0 || hit.At+lastStretch < hit.Expires
+	lasts := hit.Expires == 0 || hit.At+r.lastStretch() < hit.Expires
 	if lasts && hit.At < leaseEnd && !r.withholds(hash, r.Slots.Access(slot)) && r.Slots.Unchanged(slot, access) {
 		r.Members.BackupLeases.NoteBackupRead(hash)
 		return true
@@ -69,8 +68,8 @@ func (r *Reader) ReadCopy(ref cache.Ref, await func(now time.Duration) protocol.
 // The owner may also have renewed the entry just before.
 func (r *Reader) nearAnEnd(a *protocol.Answer, slot int, now time.Duration) bool {
 	if a.Status != protocol.Missing {
-		return a.Left > 0 && a.Left <= lastStretch
+		return a.Left > 0 && a.Left <= r.lastStretch()
 	}
 	ended := r.Store.LastEnd(slot)
-	return !a.DeletionKnown && ended > 0 && now < ended+lastStretch
+	return !a.DeletionKnown && ended > 0 && now < ended+r.lastStretch()
 }

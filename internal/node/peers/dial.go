@@ -14,9 +14,6 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// ConfirmFor is how long a member has to answer a dial that checks whether it lives.
-const ConfirmFor = 300 * time.Millisecond
-
 // ErrReplaced says that the member's process has ended, and another one has its address.
 var ErrReplaced = errors.New("cluster: another node answers at the member's address")
 
@@ -62,7 +59,12 @@ func (s *Peers) Reach(ctx context.Context, id protocol.Member, addr string, time
 	defer cancel()
 	var through *wire.Conn
 	var trying sync.WaitGroup
-	trying.Go(func() { through = s.dialThrough(ctx, id, addr, timeout) }) // ends with ctx
+	trying.Go(func() { // ends with ctx
+		through = s.dialThrough(ctx, id, addr, timeout)
+		if through != nil {
+			cancel()
+		}
+	})
 	err := s.ReachDirectly(ctx, id, addr, timeout)
 	replaced := errors.Is(err, ErrReplaced)
 	if err == nil || replaced {

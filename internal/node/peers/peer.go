@@ -43,6 +43,9 @@ type Peer struct {
 	Slow     atomic.Bool       // a backup has answered a read before this member did, and it has been silent since
 	Relayed  atomic.Bool       // see relayed.go
 
+	alive atomic.Bool // see NoteAlive
+	heard heard       // only Heard uses it
+
 	warned string             // the last warning; empty while the direct way is open. Only run and dialDirectly use it, in turn.
 	end    context.CancelFunc // nil until start. Only Set uses it.
 }
@@ -72,6 +75,29 @@ func (p *Peer) Err() error {
 	}
 	return nil
 }
+
+// heard is how far a connection was read.
+type heard struct {
+	conn  *wire.Conn
+	turns uint64
+}
+
+// Heard reports whether the member has given a sign of life since the last call. Only one goroutine may call it.
+func (p *Peer) Heard() bool {
+	alive := p.alive.Swap(false)
+	c := p.Conn()
+	if c == nil {
+		p.heard = heard{}
+		return alive
+	}
+	before := p.heard
+	p.heard = heard{c, c.Turns()}
+	busy := p.heard.turns%2 == 0
+	return alive || busy || p.heard != before
+}
+
+// NoteAlive notes a sign of life that has not come over the peer's connection.
+func (p *Peer) NoteAlive() { p.alive.Store(true) }
 
 // run connects, and connects again, until ctx ends.
 func (p *Peer) run(ctx context.Context) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -100,7 +101,9 @@ func (s *Peers) reachAgain(id []byte) error {
 	if p == nil {
 		return ErrReplaced
 	}
-	_, err, _ := s.reaching.Do(string(id), func() (any, error) { return nil, s.ReachDirectly(s.cfg.Tasks.Context(), p.ID, p.Addr, ConfirmFor) })
+	_, err, _ := s.reaching.Do(string(id), func() (any, error) {
+		return nil, s.ReachDirectly(s.cfg.Tasks.Context(), p.ID, p.Addr, timing.LeastDial)
+	})
 	return err
 }
 

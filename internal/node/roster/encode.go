@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -31,6 +32,7 @@ const (
 	// longest record has no room for another byte.
 	moreBackupsShift = 2
 	moreBackupsMask  = 3
+	flagFailover     = 16 // the record ends with a Failover
 )
 
 // Append encodes a record with its length before it, so that later versions may add to it. signer
@@ -57,6 +59,9 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.Together {
 		flags |= flagTogether
 	}
+	if r.Failover != 0 {
+		flags |= flagFailover
+	}
 	backups := min(r.Backups, OldMaxBackups)
 	flags |= byte(r.Backups-backups) << moreBackupsShift
 	b = append(b, flags)
@@ -68,6 +73,9 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	}
 	if codec.HasFolders.In(r.Speaks) {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, r.Folder), r.Run)
+	}
+	if r.Failover != 0 {
+		b = binary.AppendUvarint(b, uint64(r.Failover.Milliseconds()))
 	}
 	if signer != nil {
 		b = appendProof(b, start+recordHead, signer)
@@ -117,6 +125,9 @@ func decodeFields(d *codec.Decoder) Record {
 	}
 	if codec.HasFolders.In(r.Speaks) {
 		r.Folder, r.Run = d.Uvarint(), d.Uvarint()
+	}
+	if flags&flagFailover != 0 {
+		r.Failover = time.Duration(d.UpTo(int(timing.Max/time.Millisecond))) * time.Millisecond
 	}
 	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL || r.Backups > MaxBackups {
 		d.Fail()

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
 func TestRecordThereAndBack(t *testing.T) {
-	want := Record{Speaks: codec.Protocol, ID: 5, State: Leaving, Name: "n", Gossip: "10.0.0.1:7946", Peer: "10.0.0.1:7947", Near: 5 * time.Second, Seeks: true, Zone: "z", Settings: Settings{Backups: 2, Fence: 3, MaxValue: 4}}
+	want := Record{Speaks: codec.Protocol, ID: 5, State: Leaving, Name: "n", Gossip: "10.0.0.1:7946", Peer: "10.0.0.1:7947", Near: 5 * time.Second, Seeks: true, Zone: "z", Settings: Settings{Backups: 2, Fence: 3, MaxValue: 4, Failover: 1234 * time.Millisecond}}
 	b := want.Append(nil, nil)
 	d := codec.NewDecoder(b)
 	got := DecodeRecord(&d)
@@ -24,7 +25,7 @@ func TestRecordThereAndBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	longest := Record{Speaks: codec.Protocol, ID: 1, State: Active, Resets: 1 << 20, Name: string(make([]byte, MaxName)), Zone: string(make([]byte, MaxZone)), Gossip: longestAddr, Peer: longestAddr, Near: MaxNearTTL, Settings: Settings{Backups: MaxBackups, Fence: MaxFence, MaxValue: MaxMaxValue}}
+	longest := Record{Speaks: codec.Protocol, ID: 1, State: Active, Resets: 1 << 20, Name: string(make([]byte, MaxName)), Zone: string(make([]byte, MaxZone)), Gossip: longestAddr, Peer: longestAddr, Near: MaxNearTTL, Settings: Settings{Backups: MaxBackups, Fence: MaxFence, MaxValue: MaxMaxValue, Failover: timing.Max}}
 	if n := len(longest.Append(nil, signer)); n > MaxRecord {
 		t.Errorf("a record may have %d bytes, which is over gossip's %d", n, MaxRecord)
 	}

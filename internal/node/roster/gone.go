@@ -62,6 +62,7 @@ func (r *Roster) drop(now time.Duration, o *other, g departed) {
 		}
 		if !g.goodbye {
 			r.lostAt = now
+			r.barred = max(r.barred, o.upheldUntil)
 		}
 		r.out.Departed = append(r.out.Departed, g.departure())
 	}
@@ -140,7 +141,7 @@ func (r *Roster) Refused(now time.Duration, id protocol.Member) {
 	}
 }
 
-// tryToReturn asks the node to redial a member that refused connections but is still reported alive.
+// tryToReturn asks the node to redial a member that was dropped but is still reported alive.
 func (r *Roster) tryToReturn(g *departed, rec *Record, gossiped bool) {
 	g.gossiped = g.gossiped || gossiped
 	if !g.tried {
@@ -149,11 +150,11 @@ func (r *Roster) tryToReturn(g *departed, rec *Record, gossiped bool) {
 	}
 }
 
-// MayReturn reports whether the node has to go on trying a member that has refused
-// connections. It stops when gossip does not list the member any more.
+// MayReturn reports whether the node has to go on trying a member that it has
+// dropped. It stops when gossip does not list the member any more.
 func (r *Roster) MayReturn(id protocol.Member) bool {
 	g := r.gone[id]
-	if g == nil || !g.refused || g.ended {
+	if g == nil || g.ended {
 		return false
 	}
 	g.tried = g.gossiped

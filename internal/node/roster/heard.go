@@ -48,7 +48,7 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 			return
 		}
 	}
-	o.gossiped = o.gossiped || from == FromGossip || from == FromDial && g != nil && g.gossiped
+	o.gossiped = o.gossiped || from == FromGossip || g != nil && g.gossiped
 	if from == FromGossip {
 		o.suspected = false
 	}
@@ -131,12 +131,12 @@ func (r *Roster) Suspects(id protocol.Member) bool {
 	return r.others[id] != nil && r.others[id].suspected
 }
 
-// Tried drops a member that gossip reports dead, unless it answers or gossip has heard of
-// it since.
+// Tried drops a member that gossip reports dead, unless it answers, gossip has heard of
+// it since, or this node watches the member itself.
 func (r *Roster) Tried(now time.Duration, id protocol.Member, answers bool) {
 	switch o := r.others[id]; {
 	case o == nil || !o.suspected:
-	case answers:
+	case answers || r.watches(o):
 		o.suspected, o.gossiped, o.until = false, false, now+hearsayFor
 	default:
 		r.drop(now, o, departed{})

@@ -72,15 +72,17 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 // ConfirmVersion promises to advance this node's clock past a version before others take over the
 // member's slots. The member must be in the table. It must also have retaken its slots after each
 // removal: drops is the number of removals that it has handled. A leaving node confirms no higher
-// versions than before. ConfirmVersion returns the version that the member may use.
+// versions than before. ConfirmVersion returns the version that the member may use. Nobody else serves
+// the member's slots before the time until.
 //
 // The roster's order makes it safe: a table without the member comes later, and Effects
 // says then which version the clock must pass.
-func (r *Roster) ConfirmVersion(id protocol.Member, drops, upTo uint64) (version uint64, ok bool) {
+func (r *Roster) ConfirmVersion(id protocol.Member, drops, upTo uint64, until time.Duration) (version uint64, ok bool) {
 	o := r.others[id]
 	if o == nil || !o.met || !r.self.InTable() || o.byUs != drops {
 		return 0, false
 	}
+	o.upheldUntil = max(o.upheldUntil, until)
 	if r.self.State < Leaving {
 		o.confirmedVersion = max(o.confirmedVersion, upTo)
 	}

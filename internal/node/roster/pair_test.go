@@ -147,7 +147,7 @@ func TestTwoMembersFindEachOther(t *testing.T) {
 		}
 		for i, e := range p.ends {
 			drops, seated := e.Seated(e.other)
-			_, answers := p.ends[1-i].ConfirmVersion(e.self.ID, drops, 1)
+			_, answers := p.ends[1-i].ConfirmVersion(e.self.ID, drops, 1, 0)
 			if e.apart || !seated || !answers {
 				t.Fatalf("seed %d: %s has taken its slots anew: %v, has the other in its table: %v, gets answers: %v\n%s",
 					seed, e.self.Name, !e.apart, seated, answers, strings.Join(p.log, "\n"))

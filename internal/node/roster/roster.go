@@ -6,7 +6,8 @@
 // the node has to do: switch the slots to another table, meet a member, log a loss.
 //
 // record.go says what members tell each other about a member. heard.go takes such
-// records in. gone.go takes members out, and remembers them. meet.go finds out whether
+// records in. gone.go takes members out, and remembers them. silence.go decides when.
+// meet.go finds out whether
 // two members served the same slots without each other. table.go makes the list of
 // members that the slots work with. stopped.go keeps that list while the node finds out
 // what it missed when its process was stopped. missing.go says whether a lost member may
@@ -36,6 +37,8 @@ type Roster struct {
 	// lostAt is when a member was last taken out of the table without its goodbye; below
 	// zero: never.
 	lostAt time.Duration
+	// barred is when the last answer to the pings of such a member stops counting.
+	barred time.Duration
 	ended  []protocol.Member // see Table.Ended
 	stop   stop
 	// awaited are members that have to be in the first table of this node, see resume.go.
@@ -69,6 +72,9 @@ type other struct {
 	known bool
 	// confirmedVersion is the highest one that this node has let it use, see ConfirmVersion.
 	confirmedVersion uint64
+	upheldUntil      time.Duration // by then the answers to its pings have stopped counting
+	watched          bool          // it was heard once, see silence.go
+	silent           time.Duration // how long this node has run since it last heard the member
 	drops
 }
 
@@ -127,6 +133,7 @@ type Effects struct {
 	Found       []Record          // members that are new here
 	Meet        []Record          // compare terms with these members, see Met
 	Try         []protocol.Member // try these members: gossip does not list them
+	Probe       []Record          // try these members: their connections are silent
 	Return      []Record          // try these members until they answer, see Refused
 	Full        bool              // a member was ignored: there are too many
 	FenceTooLow int               // the number of active members, if Fence is too low for it

@@ -120,7 +120,7 @@ func (s *script) event(t *testing.T, w []string) string {
 	case w[1] == "meets":
 		s.Met(s.now, from(w[0], Active), Terms{Known: has("known"), Served: has("served"), Behind: has("behind"), Drops: number("drops=")}, s.served, false)
 	case w[1] == "pings":
-		v, ok := s.ConfirmVersion(member(w[0]), number("drops="), number("version="))
+		v, ok := s.ConfirmVersion(member(w[0]), number("drops="), number("version="), s.now+2*time.Second)
 		return fmt.Sprintf("%v %d; ", ok, v)
 	default:
 		t.Fatalf("no such event: %v", w)

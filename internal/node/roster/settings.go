@@ -14,10 +14,12 @@ import (
 //   - Fence: each node uses its own. It must be more than half of the nodes, so raise it
 //     before you add some. But a node with a fence and one without never come into one
 //     table: the one without would serve what the others have overwritten.
+//   - Failover: the largest of all members is used.
 type Settings struct {
 	Backups  int // copies that the member wants beside the owner's
 	Fence    int
-	MaxValue int // bytes
+	MaxValue int           // bytes
+	Failover time.Duration // whole milliseconds; 0: the default
 }
 
 // fencedLike reports whether two members may be in one table.

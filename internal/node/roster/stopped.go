@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // While a process was stopped, other members may have served its slots. Then its copies may hold
@@ -17,10 +18,6 @@ import (
 //   - Members that have dropped it do not let it into their tables before it knows what it missed.
 //   - Members that have dropped their own copies count that in Record.Resets. So their table has a
 //     new digest, and they ignore messages for the old one.
-
-// droppedAfter is how long a process has to be stopped before others can serve its slots:
-// gossip takes at least that long to report a silent member dead.
-const droppedAfter = 2 * time.Second
 
 // stop is a stop of the process, while the members are being asked what it missed.
 type stop struct {
@@ -35,6 +32,9 @@ func (r *Roster) Stopped(number uint64, since, now time.Duration) {
 		r.stop.since = since
 	}
 	r.stop.number, r.stop.over, r.stop.lasted = number, false, now-r.stop.since
+	for _, o := range r.others { // what they have sent meanwhile is not read yet
+		o.silent = 0
+	}
 }
 
 // Unmet lists the members that may have served slots and that this node has not met yet. Those that only
@@ -68,7 +68,7 @@ func (r *Roster) goOn() {
 
 // outdated reports whether members may have served slots without this node.
 func (r *Roster) outdated() bool {
-	if r.stop.lasted < droppedAfter {
+	if r.stop.lasted < timing.OwnOf(r.self.Failover).Dropped {
 		return false
 	}
 	gone := func(m protocol.Member) bool { return m != r.self.ID && r.others[m] == nil }

@@ -11,12 +11,14 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Table is a list of members for the slots.
 type Table struct {
-	// Table has no Place and no Barred yet.
+	// Table has no Place yet.
 	protocol.Table
+	Times timing.Cluster
 	// Names are the active members by their names. If two share a name, the higher incarnation wins.
 	Names    map[string]protocol.Member
 	MaxValue int    // the longest value that all members keep
@@ -109,10 +111,20 @@ func (r *Roster) newTable() *Table {
 		t.MaxValue = min(t.MaxValue, m.MaxValue)
 	}
 	t.MaxNear = max(t.near, r.table.near)
+	t.Times = timesOf(slices.Concat(members, joiners, r.selfIfAbsent()))
+	t.Lease = max(t.Times.Lease, r.table.Times.Lease)
 	if r.self.Fence > 0 {
-		t.Lost = r.lostAt
+		t.Lost, t.Barred = r.lostAt, r.barred
 	}
 	return t
+}
+
+// selfIfAbsent lists this node if it is not in its own table.
+func (r *Roster) selfIfAbsent() []*Record {
+	if r.self.InTable() {
+		return nil
+	}
+	return []*Record{&r.self}
 }
 
 // digest stands for name, incarnation, state and resets of a table's members.

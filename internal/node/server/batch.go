@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -28,7 +28,7 @@ const (
 	maxTogether = 64
 	// maxWait bounds how long another node can make this one wait for members that it
 	// has dropped.
-	maxWait = 2 * authority.FenceFor
+	maxWait = timing.MaxLease
 )
 
 // OnBatch takes a frame of messages. A malformed message does not stop the others.
@@ -84,7 +84,7 @@ func (s *Server) onMessage(x *batch, entry []byte) {
 	if err != nil || !known {
 		return
 	}
-	m.Wait = min(m.Wait, max(maxWait, authority.LeaseFor))
+	m.Wait = min(m.Wait, maxWait)
 	if len(x.list) == maxTogether {
 		x.handle(s)
 	}

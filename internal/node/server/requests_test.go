@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
@@ -101,7 +101,7 @@ func TestNoAnswerWithoutAuthority(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Procs[nodes[1].Name()].Kill()
-		time.Sleep(2 * authority.FenceFor)
+		time.Sleep(2 * timing.FenceFor)
 		for what, a := range map[string]answer{
 			"Get":                     p.get("c", key),
 			"GetMany":                 p.getMany(key)[0],

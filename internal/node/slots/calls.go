@@ -129,11 +129,11 @@ func (o *Outcome) findCallers(c *calls) {
 
 // Begin starts a read at another owner. It may end in a near copy, which is kept for near
 // from now on. Without one it takes no lock.
-func (s *Slots) Begin(ref cache.Ref, near, now time.Duration) (fill protocol.Fill) {
+func (s *Slots) Begin(ref cache.Ref, from protocol.Member, near, now time.Duration) (fill protocol.Fill) {
 	if near <= 0 {
 		return s.cfg.Protocol.Begin(ref)
 	}
-	s.Look(ring.SlotOf(ref.Hash), func(slot *protocol.Slot) { fill = slot.Begin(ref, near, now) })
+	s.Look(ring.SlotOf(ref.Hash), func(slot *protocol.Slot) { fill = slot.Begin(ref, from, near, now) })
 	return fill
 }
 

@@ -32,7 +32,7 @@ func (u unit) runInBudget(ctx context.Context) error {
 	if err := u.run(ctx); !errors.Is(err, errNoRoom) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, u.writeTimeout())
 	defer cancel()
 	room := u.roomNeeded()
 	if err := u.batch.Runner.large.Acquire(ctx, room); err != nil {

@@ -14,9 +14,8 @@ import (
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
-// WriteTimeout is the cluster.Options.WriteTimeout of all caches. It also bounds the retries of a
-// write that depends on a read.
-const WriteTimeout = 8 * time.Second
+// writeTimeout is that of the unit's cache. It also bounds the retries of a write that depends on a read.
+func (u unit) writeTimeout() time.Duration { return node.Of(u.first.space.Cache).WriteTimeout() }
 
 // run sets the replies of the steps, with the cheapest call that is enough.
 func (u unit) run(ctx context.Context) error {
@@ -139,7 +138,7 @@ func (u unit) overwriteIf(ctx context.Context) error {
 // Edit would bring back a key that KeepDeleted protects. But a slow request may send HSET as well
 // as SET. So there a key is created by SetIf with the zero Version, which KeepDeleted refuses.
 func (u unit) edit(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, u.writeTimeout())
 	defer cancel()
 	space, key := u.first.space, u.first.key
 	for {

@@ -47,7 +47,7 @@ func (b *Batch) RunWatched(d Database, key []byte, w *Watch) error {
 
 // runIf is run, if the key has not changed since w.
 func (u unit) runIf(ctx context.Context, w *Watch) error {
-	ctx, cancel := context.WithTimeout(ctx, WriteTimeout)
+	ctx, cancel := context.WithTimeout(ctx, u.writeTimeout())
 	defer cancel()
 	space, key := u.first.space, u.first.key
 	if !w.found {

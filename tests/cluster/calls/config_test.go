@@ -43,6 +43,8 @@ func TestConfigMistakes(t *testing.T) {
 		{"little memory", cluster.Config{Memory: 1000}, []string{"Memory", "1000"}},
 		{"negative value size", cluster.Config{MaxValue: -1}, []string{"MaxValue", "-1"}},
 		{"large value size", cluster.Config{MaxValue: 1 << 30}, []string{"MaxValue", "1073741824", "16777216"}},
+		{"failover without a unit", cluster.Config{Failover: 2500}, []string{"Failover", "2.5µs", "1s", "30s"}},
+		{"long failover", cluster.Config{Failover: time.Minute}, []string{"Failover", "1m0s", "30s"}},
 		{"negative fence", cluster.Config{Fence: -1}, []string{"Fence", "-1", "1024"}},
 		{"high fence", cluster.Config{Fence: 1025}, []string{"Fence", "1025", "1024"}},
 		{"negative members", cluster.Config{MinMembers: -1}, []string{"MinMembers", "-1"}},

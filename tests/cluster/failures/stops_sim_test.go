@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -41,7 +42,10 @@ type stops struct {
 }
 
 func (x *stops) run() {
-	x.Change = harness.Backups(x.backups)
+	x.Change = func(c *cluster.Config) {
+		harness.Backups(x.backups)(c)
+		c.Failover = harness.FailoverOf(x.Seed)
+	}
 	addrs := make([]string, max(3+x.r.IntN(2), x.backups+1))
 	hosts := make([]*sim.Host, len(addrs))
 	for i := range hosts {

@@ -22,12 +22,15 @@ import (
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-// A paused node has a near copy for 30 s. So a delete cannot be confirmed, and shows how much time it has.
+// A paused node has a near copy for 30 s, and has asked for so long a failover. So a delete cannot be confirmed, and shows how much time it has.
 func TestSimDefaultTimeOfWrites(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
 		s.Change = func(c *cluster.Config) { c.NearTTL, c.Backups = 30*time.Second, -1 }
-		nodes := s.Cluster(2)
+		s.Join("n1")
+		s.JoinWith(s.Host(), "n2", func(c *cluster.Config) { c.Failover = cluster.MaxFailover })
+		s.Agreed()
+		nodes := s.All()
 		time.Sleep(time.Minute) // the leases of earlier owners end
 		n, ctx := nodes[0], context.Background()
 		shop, err1 := session.New(n.Node, session.Options{Name: "session"})

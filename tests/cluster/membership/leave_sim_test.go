@@ -91,7 +91,7 @@ func TestSimLeaveTwice(t *testing.T) {
 			n.Proc.Freeze()
 		}
 		var wg sync.WaitGroup
-		for _, within := range []time.Duration{8 * time.Second, time.Second, 3 * time.Second} {
+		for _, within := range []time.Duration{8 * time.Second, time.Second, 2 * time.Second} { // the short ones end before the others are dropped
 			wg.Go(func() {
 				ctx, cancel := context.WithTimeout(context.Background(), within)
 				defer cancel()

@@ -11,8 +11,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -24,7 +26,16 @@ var (
 	Nodes = flag.Int("nodes", 0, "how many nodes a test of scaling starts")
 
 	BackupCount = flag.Int("backups", 0, "how many backups TestSim, TestSimStops and TestSimOrderly have")
+	failover    = flag.Duration("failover", 0, "the Config.Failover of TestSim and TestSimStops")
 )
+
+// FailoverOf returns the Config.Failover of a random simulation: the smallest for every fourth seed, unless -failover says otherwise.
+func FailoverOf(seed uint64) time.Duration {
+	if *failover == 0 && seed%4 == 2 {
+		return cluster.MinFailover
+	}
+	return *failover
+}
 
 // EachSeed runs a simulation with one seed, in a long run with a few, or as -seed and -seeds say. It runs
 // one on each processor at a time, and starts no more when one has failed.

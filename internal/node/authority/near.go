@@ -1,0 +1,140 @@
+package authority
+
+import (
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+const forever = time.Duration(math.MaxInt64)
+
+// NearLeases bound how long a write waits for a silent member's near copies, whatever NearTTL is. A node uses its near copies only
+// while every member of its table has just answered it. So each member knows by itself when a silent node has stopped using them.
+//
+// A write goes on at that moment, without having revoked the copy. So after a lapse, the node never uses a copy that it asked for before.
+//
+// A member before protocol 5.4 neither gives nor needs this lease. It waits for the end of each copy, and the others wait for its copies.
+//
+// All methods may be called from any goroutine, also under a slot's lock. The zero value has no lease.
+type NearLeases struct {
+	_     [64]byte     // every hit of a near copy reads until and since
+	until atomic.Int64 // of the lease that this node holds
+	since atomic.Int64 // when it began after its last lapse
+	_     [64]byte
+
+	mu     sync.Mutex                        // guards what follows, and the writing of until and since
+	givers map[protocol.Member]time.Duration // until when each one's last answer counts
+	given  map[protocol.Member]time.Duration
+	reach  []protocol.Member // of the table
+	former time.Duration     // until then a node that is no longer among them may use near copies
+}
+
+// Covers reports whether a near copy counts at a time. asked is when this node asked for the copy.
+func (l *NearLeases) Covers(asked, at time.Duration) bool {
+	return int64(at) < l.until.Load() && int64(asked) >= l.since.Load() // in this order, see renew
+}
+
+// Held returns the end of this node's lease.
+func (l *NearLeases) Held() time.Duration { return time.Duration(l.until.Load()) }
+
+// SetTable takes a new table. A new member has given no lease yet, so this node's lease lapses.
+func (l *NearLeases) SetTable(t *protocol.Table, self protocol.Member, now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	givers := make(map[protocol.Member]time.Duration, len(t.Members))
+	for _, m := range t.Members {
+		if m != self && !slices.Contains(t.Older, m) {
+			givers[m] = l.givers[m]
+			l.until.Store(min(l.until.Load(), int64(givers[m])))
+		}
+	}
+	l.givers = givers
+	for _, m := range l.reach {
+		if m != self && !slices.Contains(t.Reach, m) {
+			l.former = max(l.former, min(l.givenUntil(m), now+t.MaxNear))
+		}
+	}
+	l.reach = t.Reach
+	for m, until := range l.given {
+		if until+t.MaxNear < now && !slices.Contains(t.Reach, m) { // no write waits for it any more
+			delete(l.given, m)
+		}
+	}
+}
+
+// Needs reports whether this node's lease depends on a member.
+func (l *NearLeases) Needs(m protocol.Member) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, needs := l.givers[m]
+	return needs
+}
+
+// Answered notes that a member has given a lease of that length, in answer to the request of the time sent.
+func (l *NearLeases) Answered(m protocol.Member, sent, length, now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if until, ok := l.givers[m]; ok {
+		l.givers[m] = max(until, sent+timing.Held(length))
+	}
+	l.renew(now)
+}
+
+// Renew extends this node's lease as far as the members of the table have given it. Call it when the slots have that table,
+// and so have dropped the copies of owners that are gone.
+func (l *NearLeases) Renew(now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.renew(now)
+}
+
+func (l *NearLeases) renew(now time.Duration) {
+	until := forever
+	for _, end := range l.givers {
+		until = min(until, end)
+	}
+	if until <= now {
+		return
+	}
+	if now >= l.Held() {
+		l.since.Store(int64(now)) // first, so that a reader that sees the new lease sees this too
+	}
+	l.until.Store(int64(until))
+}
+
+// Give notes that a member gets a lease. It refuses a node that revocations do not reach.
+func (l *NearLeases) Give(m protocol.Member, until time.Duration) (given bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !slices.Contains(l.reach, m) {
+		return false
+	}
+	if l.given == nil {
+		l.given = make(map[protocol.Member]time.Duration)
+	}
+	l.given[m] = max(l.given[m], until)
+	return true
+}
+
+// Until returns when a member stops using its near copies, unless it gets another lease. Member 0 stands for all that were removed.
+func (l *NearLeases) Until(m protocol.Member) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if m == 0 {
+		return l.former
+	}
+	return l.givenUntil(m)
+}
+
+// givenUntil is forever for a node that has never asked, because its copies do not depend on this one.
+func (l *NearLeases) givenUntil(m protocol.Member) time.Duration {
+	if until, ok := l.given[m]; ok {
+		return until
+	}
+	return forever
+}

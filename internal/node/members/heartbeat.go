@@ -1,0 +1,67 @@
+package members
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// heartbeat tells the roster which members are silent, and renews this node's leases. The watchdog wakes it, and does not
+// do that itself, because a wait for the roster's lock would look like a stop of the process. It ends with the node.
+func (m *Members) heartbeat(ctx context.Context) {
+	beat := timing.OwnOf(m.Failover).Beat
+	last, asked := m.Clock.Uptime(), -timing.Max
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-m.beats:
+		}
+		m.Update(func(r *roster.Roster, now time.Duration) {
+			if !m.Authority.Overdue() { // otherwise the process was just stopped, and has read nothing yet
+				r.Beat(now, ranFor(now-last, beat), m.heardOf)
+			}
+			last = now
+		})
+		if last+beat/2 >= asked+m.View().Times.Renew {
+			asked = last
+			m.BackupLeases.askForLease(true)
+		}
+	}
+}
+
+// ranFor returns how much of the time between two beats counts as silence of others. What a beat is late does not count, because
+// this node may not have run. Neither does a beat that follows a late one at once.
+func ranFor(gap, beat time.Duration) time.Duration {
+	if gap < beat*3/4 {
+		return 0
+	}
+	return beat
+}
+
+func (m *Members) heardOf(id protocol.Member) bool {
+	p := m.Peers.Get(id)
+	return p != nil && p.Heard()
+}
+
+// probe tries a member whose connection is silent, in a goroutine that ends then. A ping of gossip comes first, because it is cheap.
+func (m *Members) probe(rec roster.Record) {
+	m.Tasks.Single(task{"probe", rec.ID}, func(ctx context.Context) {
+		p := m.Peers.Get(rec.ID)
+		if p == nil {
+			return
+		}
+		v := m.View()
+		if m.Gossip.Ping(GossipID(&rec), rec.Gossip) == nil {
+			p.NoteAlive()
+			return
+		}
+		m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { m.ringWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
+		if m.Peers.Reach(ctx, rec.ID, rec.Peer, v.Times.Dial) == nil {
+			p.NoteAlive()
+		}
+	})
+}
