@@ -2,11 +2,13 @@ package pubsub_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -176,5 +178,44 @@ func TestMessagesOfAClientKeepTheirOrderDuringAPause(t *testing.T) {
 		}
 		paused.Thaw()
 		expectSoon(t, sub, want...)
+	})
+}
+
+func TestLateSubscriberAloneLosesWhatHasLeftTheHistory(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		early := subscribe(t, nodes[1], "early")
+		publish(t, nodes[0], "early", "1", 1)
+		time.Sleep(time.Second)
+		heal := cutOff(s, nodes[1])
+		late := subscribe(t, nodes[1], "late")
+		send(t, nodes[0], "early", "2")
+		send(t, nodes[0], "late", "2")
+		for range 5 {
+			send(t, nodes[0], "other", longest)
+		}
+		heal()
+		expectSoon(t, early, "1", "2")
+		expectSoon(t, late, gap)
+	})
+}
+
+// Otherwise the message could follow later ones that the client has published through another member.
+func TestMemberRefusesWhatItsClientHasGivenUp(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		member, client := s.Cluster(1)[0], startClient(s, "c")
+		sub := subscribe(t, member, "news")
+		publish(t, client, "news", "1", 1)
+		member.Freeze()
+		if _, err := bus(client).Publish(context.Background(), "news", "2"); !errors.Is(err, cluster.ErrUnavailable) {
+			t.Errorf("publishing: %v", err)
+		}
+		member.Thaw()
+		time.Sleep(time.Second)
+		publish(t, client, "news", "3", 1)
+		if received := bus(member).Stats().Received; received != 3 {
+			t.Errorf("the member has received %d messages", received)
+		}
+		expectSoon(t, sub, "1", "3")
 	})
 }
