@@ -1,19 +1,19 @@
 package pubsub
 
 import (
+	"encoding/binary"
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/messaging"
-	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
 // A member that ends takes its backlogs with it. If this node was running and in reach, the backlog for it had
 // next to nothing, and the end is a doubt. If this node was away, the end is a loss.
 //
 // So a node that finds that it was away suspects all members of holding messages for it. It asks each, until the
-// member says that it owes nothing, or has been out of the table for returnFor after this node came back.
+// member says that it owes nothing, or has been out of the table for returnFor after this node came back. The answers
+// also name the members that have ended meanwhile, because this node may never have heard of them.
 
 const (
 	// returnFor is how long the members get to link to a node that was away.
@@ -29,9 +29,7 @@ type absence struct {
 	dueAt  time.Duration // of the next review
 	was    bool          // it has been away
 	lastAt time.Duration // when it last was
-
-	// goodbyes has the members that have left, and when the table last said so. A client's table may say it again later.
-	goodbyes map[uint64]time.Duration
+	since  time.Duration // when it was surely not yet away
 }
 
 func (a *absence) recent(now time.Duration) bool { return a.was && now < a.lastAt+returnFor }
@@ -48,6 +46,9 @@ func (b *Bus) noticeAbsence(now time.Duration) {
 		}
 		return
 	}
+	if !a.recent(now) && !b.suspects() {
+		a.since = min(now, a.dueAt) - returnFor // noticing a silence takes less
+	}
 	a.was, a.lastAt = true, now
 	others := false
 	for _, p := range b.peers {
@@ -58,6 +59,15 @@ func (b *Bus) noticeAbsence(now time.Duration) {
 	if paused && others { // a member may have come and crashed meanwhile
 		b.gapForPromised(fmt.Errorf("%w: this node was paused", ErrDoubt))
 	}
+}
+
+func (b *Bus) suspects() bool {
+	for _, p := range b.peers {
+		if p.suspect {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *peer) fellSilent(now time.Duration) bool {
@@ -82,18 +92,13 @@ func (b *Bus) cutOff(now time.Duration) bool {
 	return silent > others
 }
 
-// noticeGoodbyes marks the members that have left in order. This node may never have heard of them.
-func (b *Bus) noticeGoodbyes(ids []uint64, now time.Duration) {
-	known := b.absence.goodbyes
-	for _, id := range ids {
-		if _, has := known[id]; !has && id != b.host.Self.ID {
-			p := b.peer(messaging.Remote{ID: id})
-			p.gone = true
-			p.suspect = p.suspect || b.absence.recent(now)
-		}
-		known[id] = now
+// onMissedGoodbye notes that a member without a link has left in order. A bus that leaves says goodbye to all
+// nodes in its reach. So if this node was not away, a member that has never greeted it had no bus.
+func (b *Bus) onMissedGoodbye(p *peer, now time.Duration) {
+	if p.state == present || p.state == unknown && p.suspect {
+		b.loseAll(p, "has left while it had no link to this node")
 	}
-	maps.DeleteFunc(known, func(_ uint64, at time.Duration) bool { return now > at+rememberFor })
+	p.state, p.since = left, now
 }
 
 // reviewSuspect asks a member whether it owes messages, or reports that it has ended with them.
@@ -106,15 +111,9 @@ func (b *Bus) reviewSuspect(p *peer, now time.Duration) {
 			p.suspect = false
 		} else if p.link.heard && now >= p.knockAt {
 			p.knockAt = now + knockEvery
-			b.enqueue(p.link, frame{Type: rules.Interest}, tag{})
+			p.rules.Inquire(b.absence.since, now)
+			b.pump(p.link, now)
 		}
-	case p.gone:
-		// A bus that leaves says goodbye to all nodes in its reach. So if this node was not away, a
-		// member that has never greeted it had no bus.
-		if p.suspect || p.state == present {
-			b.loseAll(p, "has left while it had no link to this node")
-		}
-		p.state, p.since = left, now
 	case b.absence.recent(now):
 	case p.state == absent || !p.rules.Resumes: // the end of an older member's link was a loss already
 		p.suspect = false
@@ -131,9 +130,38 @@ func (b *Bus) loseAll(p *peer, why string) {
 	b.gapForAll(p, lossError(p, why))
 }
 
-// onNothingOwed takes a member's answer to a question that was asked at that time.
-func (b *Bus) onNothingOwed(p *peer, askedAt time.Duration) {
-	if askedAt > b.absence.lastAt {
-		p.suspect = false
+// onInquiry answers a node that was away.
+func (b *Bus) onInquiry(l *link, f *frame) {
+	result := []byte{0}
+	if l.peer.rules.Owes() {
+		result[0] = 1
 	}
+	for _, p := range b.peers {
+		if !p.client && p.link == nil && p.hadLink && p.endedAt >= f.Detail.Since {
+			result = appendString(binary.AppendUvarint(result, p.id), p.name)
+		}
+	}
+	b.acknowledge(l, f.Seq, string(result))
+}
+
+// onInquiryAnswer takes a member's answer. It returns false if that is malformed.
+func (b *Bus) onInquiryAnswer(from *peer, askedAt time.Duration, result string) bool {
+	d := decoder{rest: result}
+	owes := d.below(2) == 1
+	for d.more() {
+		member := messaging.Remote{ID: d.number(), Name: d.text(MaxName)}
+		if d.failed {
+			break
+		}
+		if p := b.peer(member); !p.hadLink && p.link == nil {
+			p.suspect = true
+			if p.idle() { // it has had a bus after all
+				p.state = unknown
+			}
+		}
+	}
+	if !owes && !d.failed && askedAt > b.absence.lastAt {
+		from.suspect = false
+	}
+	return !d.failed
 }

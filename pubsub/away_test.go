@@ -27,9 +27,9 @@ func TestPausedClientLearnsOfAMemberThatCameAndLeft(t *testing.T) {
 				}
 				time.Sleep(time.Until(end))
 				client.Thaw()
-				time.Sleep(3 * time.Second)
-				if got := drain(sub); !slices.Contains(got, gap) {
-					t.Errorf("the subscriber has got %q, want a loss", got)
+				time.Sleep(time.Second)
+				if got := drain(sub); len(got) == 0 || !slices.Contains(got, gap) && losses(sub) == 0 {
+					t.Errorf("the subscriber has got %q, want a gap at once, and a loss", got)
 				}
 			})
 		})
@@ -137,4 +137,23 @@ func TestHangOfAnyLengthIsNoLossForTheOtherNode(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestGoodbyeBeforeTheStartOfANodeIsNoLoss(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		bus(nodes[0])
+		publish(t, nodes[1], "news", "1", 0)
+		s.Leave(nodes[1])
+		time.Sleep(10 * time.Second)
+		joiner := s.Join("joiner")
+		sub := subscribe(t, joiner, "news")
+		time.Sleep(time.Second)
+		joiner.Freeze()
+		time.Sleep(6 * time.Second)
+		joiner.Thaw()
+		if lost := losses(sub); lost > 0 {
+			t.Errorf("%d losses", lost)
+		}
+	})
 }

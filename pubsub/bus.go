@@ -125,11 +125,11 @@ func (b *Bus) start() {
 		return
 	}
 	b.version = 1
-	b.absence = absence{dueAt: b.now(), goodbyes: make(map[uint64]time.Duration)}
+	b.absence = absence{dueAt: b.now()}
 	for _, node := range append(b.host.Members(), b.host.Clients()...) {
 		b.peer(node).awaited = true
 	}
-	b.review(nil)
+	b.review()
 	if !b.host.Go(b.run) {
 		b.end()
 	}
@@ -140,10 +140,9 @@ func (b *Bus) run(ctx context.Context) {
 	beat := time.NewTicker(beatEvery)
 	defer beat.Stop()
 	for ctx.Err() == nil {
-		goodbyes := b.host.Left()
 		b.mu.Lock()
 		wait := beatEvery
-		if !b.review(goodbyes) {
+		if !b.review() {
 			wait = knockEvery
 		} else if len(b.subscriptions) > 0 {
 			wait = watchEvery

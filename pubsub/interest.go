@@ -89,11 +89,7 @@ func (b *Bus) onInterest(l *link, f *frame) bool {
 			return false
 		}
 	}
-	result := ""
-	if f.Body == "" && l.peer.rules.Owes() {
-		result = "owes"
-	}
-	b.acknowledge(l, f.Seq, result)
+	b.acknowledge(l, f.Seq, "")
 	return true
 }
 

@@ -139,8 +139,8 @@ func (b *Bus) onAck(l *link, f *frame, now time.Duration) bool {
 		return true
 	case l.older:
 		b.onOlderAck(l, &e.Frame, f)
-	case e.Type == rules.Interest && e.Body == "" && f.Body == "":
-		b.onNothingOwed(l.peer, e.Clock)
+	case e.Type == rules.Inquiry && !b.onInquiryAnswer(l.peer, e.Clock, f.Body):
+		return false
 	}
 	if e.Tag.version > 0 {
 		b.onApplied(l, e.Tag.version)

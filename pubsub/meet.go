@@ -150,6 +150,7 @@ func (b *Bus) unlink(l *link, why string) {
 		return
 	}
 	p.link, p.cut, p.since, p.warned, p.knockAt = nil, "", b.now(), true, 0
+	p.hadLink, p.endedAt = true, p.since
 	err := l.conn.Err()
 	p.silent = err == nil || errors.Is(err, wire.ErrSilent) || errors.Is(err, wire.ErrClosed)
 	b.links = slices.DeleteFunc(b.links, func(o *link) bool { return o == l })

@@ -19,11 +19,11 @@ const (
 	beatEvery  = 5 * time.Second
 	// idleFor is how long an idle node is remembered after it has left the table, in case it is listed again.
 	idleFor = time.Minute
-	// rememberFor is how long a lost member's position is remembered. A client is forgotten after idleFor.
+	// rememberFor is how long a member is remembered after its last link. A client is forgotten after idleFor.
 	rememberFor = time.Hour
 )
 
-// state is what is known of a peer's bus. It only grows.
+// state is what is known of a peer's bus. It only grows, unless another node knows of a bus that this one has missed.
 type state uint8
 
 const (
@@ -41,12 +41,13 @@ type peer struct {
 	state   state
 	listed  bool          // it is in this node's table
 	awaited bool          // the start of this bus waits for it
+	endedAt time.Duration // when its last link ended
 	since   time.Duration // when it was found, lost its link or left the table
 	warned  bool          // the subscribers know that it has no link
 
 	silent  bool // its last link has ended without a sign from it
 	suspect bool // it may have messages that this node missed while it was away, see away.go
-	gone    bool // the table says that it has left in order
+	hadLink bool
 
 	rules   *rules.Peer[tag]
 	link    *link
@@ -82,7 +83,7 @@ func (b *Bus) peer(node messaging.Remote) *peer {
 }
 
 // review compares the peers with the table, and knocks. It returns false if it has to run again soon.
-func (b *Bus) review(goodbyes []uint64) (calm bool) {
+func (b *Bus) review() (calm bool) {
 	now := b.now()
 	b.rules.Backlog = b.maxBacklog()
 	b.rules.Expire(now)
@@ -105,13 +106,15 @@ func (b *Bus) review(goodbyes []uint64) (calm bool) {
 			b.cut(p.link, "has a new connection to this node")
 		}
 	}
-	b.noticeGoodbyes(goodbyes, now)
 	calm = true
 	for _, p := range b.peers {
 		if p.cut != "" {
 			b.unlink(p.link, p.cut)
 		}
-		if p.suspect || p.gone {
+		if p.link == nil && p.state != left && !listed[p.id] && b.host.HasLeft(p.id) {
+			b.onMissedGoodbye(p, now)
+		}
+		if p.suspect {
 			b.reviewSuspect(p, now)
 		}
 		if p.listed && !listed[p.id] {
@@ -143,7 +146,7 @@ func (b *Bus) reviewPeer(p *peer) (calm bool) {
 	b.expire(p, now)
 	switch {
 	case p.idle():
-		if !p.listed && now >= p.since+idleFor {
+		if !p.listed && now >= p.since+max(idleFor, p.remembered()) {
 			delete(b.peers, p.id)
 		}
 		return true
@@ -164,10 +167,10 @@ func (b *Bus) reviewPeer(p *peer) (calm bool) {
 	return false
 }
 
-// remembered returns how long a peer that is out of reach may come back and resume.
+// remembered returns how long a peer without a link may come back and resume, or be named to a node that was away.
 func (p *peer) remembered() time.Duration {
 	switch {
-	case p.state != present || !p.rules.Resumes:
+	case !p.hadLink:
 		return 0
 	case p.client:
 		return idleFor

@@ -49,6 +49,9 @@ func (b *Bus) onFrame(l *link, f *frame, now time.Duration) bool {
 		b.onLost(l.peer, f.Detail)
 	case rules.Unordered:
 		b.onUnordered(l.peer, f.Detail)
+	case rules.Inquiry:
+		b.onInquiry(l, f)
+		return true
 	case rules.TimedPublish:
 		return b.onPublish(l, f, now >= f.Detail.Deadline)
 	default:

@@ -98,6 +98,17 @@ var episodes = []episode{
 		client.Thaw()
 		time.Sleep(2 * time.Second)
 	}},
+	{"a member comes and leaves while a client is paused", loses, func(w *world) {
+		client := w.pick(true)
+		client.Freeze()
+		w.sleep(time.Millisecond, 3*time.Second)
+		visitor := w.act(w.join(nil), false)
+		w.sleep(1100*time.Millisecond, 2*time.Second)
+		w.retire(visitor)
+		w.Leave(visitor.SimNode)
+		client.Thaw()
+		time.Sleep(2 * time.Second)
+	}},
 	{"a node is cut off for too long", loses, func(w *world) {
 		defer cutOff(w.Simulation, w.any().SimNode)()
 		w.sleep(31*time.Second, 35*time.Second)

@@ -9,10 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/node/peers"
-	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -58,7 +56,8 @@ func (n *Node) Service(number byte, create func(messaging.Host) messaging.Servic
 		Kind: codec.KindService, RequestTimeout: n.cfg.RequestTimeout, Log: n.log,
 		Memory: n.cfg.Memory, MaxValue: n.MaxValue, OlderMember: n.memberWithoutWideMessages,
 		Members: n.serviceMembers, Clients: n.serviceClients, Serves: n.authority.MayAnswer, Go: n.tasks.Go,
-		Left: n.leftMembers, Stall: n.members.Stall,
+		HasLeft: func(id uint64) bool { return n.members.View().HasLeft(protocol.Member(id)) },
+		Stall:   n.members.Stall,
 	})
 	all := map[byte]messaging.Service{number: service}
 	maps.Copy(all, n.services.list())
@@ -88,14 +87,6 @@ func (n *Node) serviceMembers() (list []messaging.Remote) {
 		list = append(list, member)
 	}
 	return list
-}
-
-func (n *Node) leftMembers() (ids []uint64) {
-	now := n.clock.Uptime()
-	for _, id := range members.Query(n.members, func(r *roster.Roster) []protocol.Member { return r.Goodbyes(now) }) {
-		ids = append(ids, uint64(id))
-	}
-	return ids
 }
 
 func (n *Node) serviceClients() (list []messaging.Remote) {

@@ -147,9 +147,6 @@ func outlineMark(v *View) uint64 {
 	for _, id := range v.Table.Reach {
 		mark += uint64(id)
 	}
-	for _, id := range v.outline.Goodbyes { // a member may have come and left since the client last asked
-		mark -= uint64(id)
-	}
 	return mark
 }
 

@@ -52,6 +52,9 @@ func (v *View) Owner(slot int) *Holder {
 // Records returns those of the table's members, and of the joining ones. Do not change them.
 func (v *View) Records() []roster.Record { return v.outline.Records }
 
+// HasLeft reports whether a member had said goodbye shortly before this table.
+func (v *View) HasLeft(id protocol.Member) bool { return slices.Contains(v.outline.Goodbyes, id) }
+
 // holds tells whether this node holds the slot.
 func (v *View) holds(slot int) bool {
 	return slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return v.Holders[h].Peer == nil })

@@ -36,8 +36,8 @@ type Host struct {
 	// Members lists the other members of the table, and Clients the clients that are connected.
 	// Both leave out the nodes whose version knows no services.
 	Members, Clients func() []Remote
-	// Left lists the members that have left in order a short time ago. It waits while the table changes.
-	Left func() []uint64
+	// HasLeft reports whether a member has left in order a short time ago.
+	HasLeft func(id uint64) bool
 	// Stall blocks while a simulation pauses the process. A goroutine calls it when its timer has fired.
 	Stall func()
 	// Serves is false while the node lacks its quorum, or was paused and has not caught up.

@@ -29,18 +29,12 @@ func (r *Roster) Outline(now time.Duration) (o Outline) {
 		rec.Raw = "" // it may be older than the fields
 		o.Records = append(o.Records, rec)
 	}
-	o.Goodbyes = r.Goodbyes(now)
-	return o
-}
-
-// Goodbyes returns the members that have left in order a short time ago.
-func (r *Roster) Goodbyes(now time.Duration) (ids []protocol.Member) {
 	for id, g := range r.gone {
 		if g.goodbye && now < g.at+lostFor {
-			ids = append(ids, id)
+			o.Goodbyes = append(o.Goodbyes, id)
 		}
 	}
-	return ids
+	return o
 }
 
 // Adopt makes a client's roster equal to an outline. The client also connects to the candidates,
@@ -74,13 +68,6 @@ func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
 			left := slices.Contains(o.Goodbyes, id)
 			r.keep(now, &departed{Record: was.Record, goodbye: left})
 			r.out.Departed = append(r.out.Departed, Departure{Name: was.Name, Peer: was.Peer, Left: left, Why: "the members do not list it any more"})
-		}
-	}
-	for _, id := range o.Goodbyes { // a client that was paused may never have listed them
-		if g := r.gone[id]; g != nil {
-			g.goodbye = true
-		} else {
-			r.keep(now, &departed{Record: Record{ID: id, State: Left}, goodbye: true})
 		}
 	}
 	r.nextTable.wanted = true

@@ -17,7 +17,7 @@ const (
 	Open                  // begins a link; Name as before
 	Ack                   // Seq is the frame that was handled; Body is the result
 
-	Interest // names, each with its kind and its number of subscribers. Result, if there are none: see Peer.Owes.
+	Interest // names, each with its kind and its number of subscribers.
 	Synced   // all interest has been sent; Body lists the sender's peers. Result: whether the receiver has published.
 	Awaited  // a message; Name is the channel. Result: the number of receivers.
 	Late     // a message whose publisher does not wait for the acknowledgement
@@ -36,6 +36,7 @@ const (
 	Lost                          // messages for Channels are lost, up to Position
 	Unordered                     // messages for Channels were published at Since or later, and nobody waited for them
 	TimedPublish                  // in place of Publish. It must be refused after Deadline.
+	Inquiry                       // of a node that was away from Since on. Result: whether it is owed messages, and whose links have ended since.
 )
 
 // Frame is what one bus sends to another.

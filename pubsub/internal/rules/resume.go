@@ -86,3 +86,9 @@ func (p *Peer[T]) resend(now time.Duration) {
 
 // Owes reports whether the peer lacks a message although its publisher no longer waits.
 func (p *Peer[T]) Owes() bool { return p.loss.position > 0 || p.holdsLate() }
+
+// Inquire queues an Inquiry. What has ended before this node's first subscription does not concern it.
+func (p *Peer[T]) Inquire(awaySince, now time.Duration) {
+	var none T
+	p.Queue(Frame{Type: Inquiry, Clock: now, Detail: &Detail{Since: p.TheirTime(max(awaySince, p.node.promised))}}, none)
+}
