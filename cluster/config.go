@@ -31,7 +31,7 @@ const (
 	DefaultBackups        = 1
 	DefaultFailover       = timing.Default    // 2.5 s
 	MinFailover           = timing.Min        // 1 s
-	MaxFailover           = timing.Max        // 30 s
+	MaxFailover           = timing.Max        // 15 s
 	MaxBackups            = roster.MaxBackups // 4
 	MaxNearTTL            = roster.MaxNearTTL // 30 s
 	MaxKey                = codec.MaxKey      // 4 KiB
@@ -85,7 +85,7 @@ type Config struct {
 	// is in no table and counts for no quorum. No write waits for it, and it need not say goodbye.
 	//
 	// It never starts a cluster: if no member runs, Start fails after JoinWait. It ignores Bind, Peer,
-	// Advertise, Backups, Memory, NearTTL and Fence, so it can have the members' Config. Their fence
+	// Advertise, Backups, Memory, NearTTL, Failover and Fence, so it can have the members' Config. Their fence
 	// holds for its calls too. One member at least must speak protocol 5.2. Each takes 512 clients.
 	Client bool
 	// Secret encrypts and authenticates everything between the nodes. It is the same on
@@ -135,7 +135,7 @@ type Config struct {
 	JoinWait time.Duration
 	// Failover is how long writes wait while one member hangs. A member that is silent for about two thirds of that
 	// time is dropped, and one that pauses for under half of it stays. Raise it on a slow network, or if replicas
-	// often pause for over a second. From 1 s to 30 s. Default 2.5 s, and 5 s with over 16 members.
+	// often pause for over a second. From 1 s to 15 s. Default 2.5 s, and 5 s with over 16 members.
 	//
 	// The largest value of all nodes counts, so a lower one takes effect when all have it. Beside a member
 	// of v0.3.0 or older it has no effect, and writes wait for up to 6 s.

@@ -15,6 +15,7 @@ func (c Config) forClient() (Config, error) {
 		return c, errors.New("cluster: a Client needs Join, because it never starts a cluster of its own")
 	}
 	c.Bind, c.Peer, c.Advertise, c.NearTTL, c.Fence = "", "", "", -1, 0
+	c.Failover = 0
 	if c.MaxValue == 0 {
 		c.MaxValue = maxValueLimit // that of the members counts
 	}

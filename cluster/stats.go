@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"time"
+
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/codec"
@@ -108,12 +110,14 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 
 // Stats are what a node has counted since its start, and what it holds now.
 type Stats struct {
-	Name        string `json:"name"`
-	Members     int    `json:"members"`      // active and leaving
-	Backups     int    `json:"backups"`      // of each slot, beside the owner's copy
-	Slots       int    `json:"slots"`        // of all nodes
-	SlotsOwned  int    `json:"slots_owned"`  // by the table
-	SlotsActive int    `json:"slots_active"` // of these, served
+	Name    string `json:"name"`
+	Members int    `json:"members"` // active and leaving
+	Backups int    `json:"backups"` // of each slot, beside the owner's copy
+	// Failover is the Config.Failover that applies among the present members. It is 6 s beside one of v0.3.0 or older.
+	Failover    time.Duration `json:"failover"`
+	Slots       int           `json:"slots"`        // of all nodes
+	SlotsOwned  int           `json:"slots_owned"`  // by the table
+	SlotsActive int           `json:"slots_active"` // of these, served
 	// SlotsBackedUp are the served slots of which every backup has a full copy and is connected.
 	// Slots that this node has lost to an owner that does not serve them yet are subtracted. If
 	// this adds up to Slots over all nodes, Backups nodes may be killed at once. That holds for a
@@ -187,7 +191,7 @@ func (n *Node) Stats() Stats {
 		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead.Load(),
 		Traffic: traffic(parts), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
 		BackupsWanted: v.Backups, BackupsLimitedBy: v.LimitedBy, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
-		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence,
+		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence, Failover: v.Times.Failover,
 	}
 	restart := parts.Members.Restarts.Outcome()
 	if s.Restored = restart.Restored; restart.Fault != nil {

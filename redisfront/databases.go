@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/redisfront/internal/keyspace"
 	"github.com/peercache/peercache/session"
 )
@@ -23,10 +24,13 @@ func (s *Server) openDatabases() error {
 	var all [databases]keyspace.Database
 	for _, p := range s.patterns {
 		cache, err := s.openCache(p.Cache, cluster.Options[[]byte]{
-			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags, WriteTimeout: node.Of(s.node).WriteTimeout(),
+			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags, WriteTimeout: timing.LeastWriteTimeout,
 		})
 		if err != nil {
 			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
+		}
+		if !p.isVendures() {
+			node.Of(cache).FollowFailover()
 		}
 		all[p.DB] = append(all[p.DB], keyspace.NewSpace(keyspace.Space{
 			DB: p.DB, Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0,
@@ -42,7 +46,8 @@ func (s *Server) openDatabases() error {
 			if len(d) > 0 && d[len(d)-1].Prefix == "" { // the pattern "*"
 				return d
 			}
-			cache, _ := s.openCache(databaseCache(db), cluster.Options[[]byte]{WriteTimeout: node.Of(s.node).WriteTimeout()}) // the name and the options are valid
+			cache, _ := s.openCache(databaseCache(db), cluster.Options[[]byte]{WriteTimeout: timing.LeastWriteTimeout}) // the name and the options are valid
+			node.Of(cache).FollowFailover()
 			return append(d, keyspace.NewSpace(keyspace.Space{DB: db, Cache: cache, OnKey: s.matches.onKey(db, nil)}))
 		})
 	}
@@ -58,4 +63,10 @@ func (s *Server) openCache(name string, o cluster.Options[[]byte]) (*cluster.Cac
 		node.Of(cache).LetReadsWait()
 	}
 	return cache, err
+}
+
+// isVendures reports whether the pattern is one of the Vendure plugin's. That plugin does not wait for a failover, and
+// counts on a write being given up within timing.LeastWriteTimeout.
+func (p *Pattern) isVendures() bool {
+	return p.Match == "vendure-session-cache:*" || p.Match == "vendure-cache:*"
 }

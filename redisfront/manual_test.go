@@ -13,8 +13,8 @@ import (
 // A client that gives up before a write's own timeout sends the write again, and an INCR counts twice.
 func TestManualGivesEachFrameworkATimeout(t *testing.T) {
 	const advised = 10 * time.Second
-	if timing.WriteTimeout(0) >= advised {
-		t.Errorf("a write may take %v, and the manual advises %v", timing.WriteTimeout(0), advised)
+	if timing.LeastWriteTimeout >= advised {
+		t.Errorf("a write may take %v, and the manual advises %v", timing.LeastWriteTimeout, advised)
 	}
 	manual, err := os.ReadFile("../docs/redis.md")
 	if err != nil {

@@ -54,7 +54,7 @@ type Options struct {
 	// cluster.Options.Reserve. The default is 0.5. A negative value turns it off.
 	Reserve float64
 	// WriteTimeout is how long Find, Commit and Delete may take while a replica hangs: see
-	// cluster.Options.WriteTimeout. The default is 8 s, or twice Config.Failover if that is more. A negative value turns it off.
+	// cluster.Options.WriteTimeout. The default is 8 s, and grows with a long Config.Failover. A negative value turns it off.
 	WriteTimeout time.Duration
 	// User names the user of a session: see UserFunc. Sessions, EndSessions and their like need it. With it,
 	// each Commit decodes its session.
@@ -102,7 +102,8 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if o.Codec == nil {
 		o.Codec = scs.GobCodec{}
 	}
-	o.WriteTimeout = max(cmp.Or(o.WriteTimeout, usersessions.WriteTimeout(node)), 0)
+	cfg := usersessions.Config[[]byte]{OwnTimeout: o.WriteTimeout != 0}
+	o.WriteTimeout = max(cmp.Or(o.WriteTimeout, 8*time.Second), 0)
 	s := &Store{o: o}
 	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{
 		KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: o.WriteTimeout,
@@ -110,7 +111,6 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	var cfg usersessions.Config[[]byte]
 	if o.User != nil {
 		cfg.UserOf = s.userOf
 	}

@@ -38,7 +38,7 @@ type Options struct {
 	// cluster.Options.Reserve. The default is DefaultReserve. A negative value turns it off.
 	Reserve float64
 	// WriteTimeout is how long a write or a Get may take while a replica hangs: see cluster.Options.WriteTimeout.
-	// The default is DefaultWriteTimeout, or twice Config.Failover if that is more. A negative value turns it off.
+	// The default is DefaultWriteTimeout, and grows with a long Config.Failover. A negative value turns it off.
 	WriteTimeout time.Duration
 	// Logger gets the failures that Get and Set do not return. The default is slog.Default.
 	Logger *slog.Logger
@@ -65,8 +65,7 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	ttl, keep := orDefault(o.TTL, DefaultTTL), orDefault(o.KeepDeleted, DefaultKeepDeleted)
-	writeTimeout := orDefault(o.WriteTimeout, usersessions.WriteTimeout(node))
+	ttl, keep, writeTimeout := orDefault(o.TTL, DefaultTTL), orDefault(o.KeepDeleted, DefaultKeepDeleted), orDefault(o.WriteTimeout, DefaultWriteTimeout)
 	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{
 		Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve), WriteTimeout: writeTimeout,
 		Weigher: (*CachedSession).weight,
@@ -75,7 +74,8 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 		return nil, wrap("new", err)
 	}
 	kept, err := usersessions.New(c, usersessions.Config[*CachedSession]{
-		Database: true, UserOf: func(s *CachedSession) (string, bool) { return s.userID(), true },
+		OwnTimeout: o.WriteTimeout != 0,
+		Database:   true, UserOf: func(s *CachedSession) (string, bool) { return s.userID(), true },
 	})
 	if err != nil {
 		return nil, wrap("new", err)

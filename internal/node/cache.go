@@ -31,7 +31,8 @@ type Cache[V any] struct {
 	told    sync.Once // that a value could not be decoded
 	toldTTL sync.Once // that the TTL of a call seems to lack its unit
 
-	readTimeout time.Duration // see LetReadsWait
+	readsWait       bool // see LetReadsWait
+	followsFailover bool // see FollowFailover
 }
 
 // namespace returns the namespace that found noted last.
@@ -144,7 +145,7 @@ func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, o
 	if err != nil {
 		return c.unsent(err)
 	}
-	o.op = op{kind: kind, namespace: ns, key: key, hash: ns.Hasher.Hash(key), writeTimeout: c.o.WriteTimeout}
+	o.op = op{kind: kind, namespace: ns, key: key, hash: ns.Hasher.Hash(key), writeTimeout: c.WriteWait()}
 	w := &o.write
 	w.Keep = c.o.KeepDeleted
 	if c.o.NeverEvict && kind != codec.KindDelete {
@@ -187,7 +188,7 @@ func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 	if err != nil {
 		return c.unsent(err)
 	}
-	return c.n.deleteAll(ctx, ns, keys, c.o.WriteTimeout)
+	return c.n.deleteAll(ctx, ns, keys, c.WriteWait())
 }
 
 // DeleteIf is documented at cluster.Cache.DeleteIf.
@@ -207,7 +208,7 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 		return c.n.wrote(c.namespace(), err)
 	}
 	ns.Counts.Clears.Add(1)
-	return c.n.clear(ctx, ns, protocol.Scope{Cache: ns.Number}, c.o.WriteTimeout)
+	return c.n.clear(ctx, ns, protocol.Scope{Cache: ns.Number}, c.WriteWait())
 }
 
 // InvalidateTags is documented at cluster.Cache.InvalidateTags.
@@ -217,7 +218,7 @@ func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 		return c.n.wrote(ns, errors.New("cluster: a tag is empty"))
 	}
 	errs := make([]error, len(tags))
-	each(len(tags), func(i int) { errs[i] = c.n.clear(ctx, ns, protocol.Scope{Tag: ns.Tag(tags[i])}, c.o.WriteTimeout) })
+	each(len(tags), func(i int) { errs[i] = c.n.clear(ctx, ns, protocol.Scope{Tag: ns.Tag(tags[i])}, c.WriteWait()) })
 	return c.n.cfg.Errors.joinPartial(tags, errs)
 }
 

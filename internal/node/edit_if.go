@@ -36,7 +36,7 @@ func (u *update[V]) readAlone(ctx context.Context) (r *round, old V, err error) 
 	if err != nil {
 		return nil, old, c.unsent(err)
 	}
-	u.until = c.n.clock.Uptime() + c.o.WriteTimeout - c.n.cfg.RequestTimeout
+	u.until = c.n.clock.Uptime() + c.WriteWait() - c.n.cfg.RequestTimeout
 	r = &round{n: c.n, namespace: u.namespace, hash: u.namespace.Hasher.Hash(u.key)}
 	old, err = u.read(ctx, r)
 	for err != nil && u.rereads(ctx, err) {

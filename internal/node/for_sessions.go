@@ -17,12 +17,16 @@ func (c *Cache[V]) WithBackfill(tags func(key string, v V) []string) (*Cache[V],
 	o := c.o
 	o.Tags = tags
 	o.BackfillTags = true
-	return NewCache(c.n, c.Name(), o)
+	again, err := NewCache(c.n, c.Name(), o)
+	if err == nil {
+		again.followsFailover = c.followsFailover
+	}
+	return again, err
 }
 
 // WriteTimeout returns how long a write may take.
 func (c *Cache[V]) WriteTimeout() time.Duration {
-	return max(c.n.cfg.RequestTimeout, c.o.WriteTimeout)
+	return max(c.n.cfg.RequestTimeout, c.WriteWait())
 }
 
 // ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a

@@ -68,7 +68,7 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 	switch {
 	case answered:
 	case l == nil:
-		err = c.n.readWithin(ctx, o, f, c.readTimeout)
+		err = c.n.readWithin(ctx, o, f, c.readTimeout())
 	default:
 		err = c.load(ctx, hash, key, 0, l, f)
 		ns = c.namespace()

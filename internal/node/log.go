@@ -18,7 +18,8 @@ const (
 func (n *Node) logServing() {
 	events, end := Events(n, func(e Event) Event { return e })
 	if n.cfg.Client {
-		n.log.Info("cluster: serving as a client", "name", n.cfg.Name, "members", n.members.Active())
+		n.log.Info("cluster: serving as a client", "name", n.cfg.Name, "members", n.members.Active(),
+			"failover", n.members.View().Times.Failover)
 	} else {
 		n.log.Info("cluster: serving", "name", n.cfg.Name, "gossip", n.GossipAddr(), "peer", n.PeerAddr(), "members", n.members.Active())
 	}

@@ -194,8 +194,8 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 // Name returns the node's name.
 func (n *Node) Name() string { return n.cfg.Name }
 
-// WriteTimeout returns the default Options.WriteTimeout of the session stores and the Redis listener.
-func (n *Node) WriteTimeout() time.Duration { return n.members.WriteTimeout() }
+// WriteTimeout returns a time that outlasts a failover among the present members.
+func (n *Node) WriteTimeout() time.Duration { return n.members.View().Times.WriteTimeout() }
 
 // GossipAddr returns the address that the node listens on for gossip. A client has none.
 func (n *Node) GossipAddr() string { return n.members.Self().Gossip }

@@ -10,7 +10,25 @@ import (
 // wait for the failover, because their callers have no other source.
 
 // LetReadsWait gives Get and Read of this handle as much time as its writes have. Call it before the handle is used.
-func (c *Cache[V]) LetReadsWait() { c.readTimeout = c.o.WriteTimeout }
+func (c *Cache[V]) LetReadsWait() { c.readsWait = true }
+
+func (c *Cache[V]) readTimeout() time.Duration {
+	if !c.readsWait {
+		return 0
+	}
+	return c.WriteWait()
+}
+
+// FollowFailover lets the WriteTimeout of this handle grow with the cluster's Failover. Call it before the handle is used.
+func (c *Cache[V]) FollowFailover() { c.followsFailover = true }
+
+// WriteWait returns the WriteTimeout that applies now, or 0 for none.
+func (c *Cache[V]) WriteWait() time.Duration {
+	if !c.followsFailover {
+		return c.o.WriteTimeout
+	}
+	return max(c.o.WriteTimeout, c.n.WriteTimeout())
+}
 
 // readWithin is read for a call that may take that long, if that is more than RequestTimeout.
 //

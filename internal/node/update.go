@@ -47,8 +47,8 @@ type update[V any] struct {
 // run makes attempts until one ends the call.
 func (u *update[V]) run(ctx context.Context) (v V, err error) {
 	c := u.c
-	if c.o.WriteTimeout > 0 {
-		u.until = c.n.clock.Uptime() + c.o.WriteTimeout - c.n.cfg.RequestTimeout
+	if c.WriteWait() > 0 {
+		u.until = c.n.clock.Uptime() + c.WriteWait() - c.n.cfg.RequestTimeout
 	}
 	for again := true; again; u.attempts++ {
 		if err = c.n.check(ctx, u.key); err == nil {
@@ -236,7 +236,7 @@ func (u *update[V]) rereads(ctx context.Context, err error) bool {
 // confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
 // the round, it does that for the later callers too. After an error the round has ended.
 func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss ownersMiss, holds bool) error {
-	read := op{namespace: u.namespace, key: u.key, hash: r.hash, writeTimeout: u.c.o.WriteTimeout}
+	read := op{namespace: u.namespace, key: u.key, hash: r.hash, writeTimeout: u.c.WriteWait()}
 	err := r.n.confirmMiss(ctx, &read, miss)
 	if !holds {
 		return err

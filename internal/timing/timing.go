@@ -17,8 +17,9 @@
 //   - Lease and Quorum count from the last answer that the member got, and not from its drop. So they run
 //     beside Silence, and leave a tenth of Failover for the write itself.
 //
-// Two times do not depend on Failover. A silent connection is replaced after wire.MaxSilence, and gossip reports a
-// silent member after GossipSilence or later. Neither drops a member that this package's detector watches.
+// Connections and gossip have fixed times of their own. A silent connection is replaced after wire.MaxSilence, and gossip
+// reports a silent member after GossipSilence or later. Neither drops a member that this node has heard once. A member
+// whose process is gone refuses connections, and is dropped at once.
 package timing
 
 import (
@@ -30,7 +31,7 @@ import (
 const (
 	Default = 2500 * time.Millisecond
 	Min     = time.Second
-	Max     = 30 * time.Second
+	Max     = 15 * time.Second // so a start, a leave and a request over HTTP outlast a failover
 
 	// In a cluster of over ManyMembers the default is twice as long, because each member watches all others.
 	ManyMembers = 16
@@ -56,26 +57,29 @@ type Cluster struct {
 	Overdue  time.Duration // after that long without such a request, a member seems to hang
 	// Silence is how long a member must be silent to be dropped. It is 0 if gossip decides that.
 	Silence time.Duration
-	// Patience replaces Silence if several members are silent, or if this node was just paused itself.
+	// Patience replaces Silence if several members are silent, or if this node has just had a short pause itself.
 	// Then the fault may be here, and a drop could lose all copies of a slot.
 	Patience time.Duration
-	Lease    time.Duration // of backup copies and near copies
-	Quorum   time.Duration // how long an answer to a ping of the fence counts
-	Dial     time.Duration // how long a member has to answer a dial or a question that checks whether it lives
+	// AfterPause replaces it after a long pause. The others may be paused too, and a drop costs this node all its copies then.
+	AfterPause time.Duration
+	Lease      time.Duration // of backup copies and near copies
+	Quorum     time.Duration // how long an answer to a ping of the fence counts
+	Dial       time.Duration // how long a member has to answer a dial or a question that checks whether it lives
 }
 
 // Of returns the times for a Failover from Min to Max.
 func Of(failover time.Duration) Cluster {
 	tenth := failover / 10
 	return Cluster{
-		Failover: failover,
-		Renew:    tenth,
-		Overdue:  2 * tenth,
-		Silence:  6 * tenth,
-		Patience: 9 * tenth,
-		Lease:    9 * tenth,
-		Quorum:   min(8*tenth, FenceFor),
-		Dial:     max(tenth, LeastDial),
+		Failover:   failover,
+		Renew:      tenth,
+		Overdue:    2 * tenth,
+		Silence:    6 * tenth,
+		Patience:   9 * tenth,
+		AfterPause: max(failover+Default, 2*Default),
+		Lease:      9 * tenth,
+		Quorum:     min(8*tenth, FenceFor),
+		Dial:       max(tenth, LeastDial),
 	}
 }
 
@@ -97,6 +101,14 @@ func Wanted(setting time.Duration, members int) time.Duration {
 		return 2 * Default
 	}
 	return cmp.Or(setting, Default)
+}
+
+// LeastWriteTimeout is the WriteTimeout of the session stores and the Redis listener, unless Failover is long.
+const LeastWriteTimeout = 8 * time.Second
+
+// WriteTimeout returns a time that outlasts a failover.
+func (c *Cluster) WriteTimeout() time.Duration {
+	return max(LeastWriteTimeout, c.Failover+2*time.Second)
 }
 
 // PingEvery returns the time between two pings of the fence.
@@ -123,6 +135,3 @@ func OwnOf(setting time.Duration) Own {
 	beat := min(c.Renew, Default/10)
 	return Own{Beat: beat, Awake: 4 * beat, Dropped: min(c.Silence-c.Renew, GossipSilence)}
 }
-
-// WriteTimeout returns a time that outlasts the failover of a node with that setting, also beside an older member.
-func WriteTimeout(setting time.Duration) time.Duration { return max(8*time.Second, 2*setting) }

@@ -24,15 +24,13 @@ func TestTimesFitTogether(t *testing.T) {
 				"backups answer until the hanging owner is dropped": latestDrop+c.Renew < Held(c.Lease),
 				"a write has a tenth of the time for itself":        max(latestDrop, c.Lease, Outwaited(c.Quorum)) <= largest*9/10,
 				"a node that starts outwaits what it has granted":   c.Quorum <= FenceFor,
+				"the stores outlast the failover":                   c.WriteTimeout() > largest,
 				"other members accept the lease":                    c.Lease <= MaxLease,
 			} {
 				if !holds {
 					t.Errorf("%v beside %v: it is not true that %s", setting, largest, reason)
 				}
 			}
-		}
-		if WriteTimeout(setting) <= max(setting, Old().Failover) {
-			t.Errorf("%v: the stores give up after %v", setting, WriteTimeout(setting))
 		}
 	}
 }

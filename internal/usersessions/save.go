@@ -10,20 +10,6 @@ import (
 	"github.com/peercache/peercache/internal/node"
 )
 
-// nodePointer is *cluster.Node, which this package may not import.
-type nodePointer[T any] interface {
-	*T
-	node.Facade[node.Node]
-}
-
-// WriteTimeout returns the default cluster.Options.WriteTimeout of the stores. It leaves a nil node for cluster.NewCache to refuse.
-func WriteTimeout[T any, P nodePointer[T]](n P) time.Duration {
-	if n == nil {
-		return 0
-	}
-	return node.Of(n).WriteTimeout()
-}
-
 // Save is a session that a request stores.
 type Save[V any] struct {
 	Token string

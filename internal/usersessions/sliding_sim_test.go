@@ -109,7 +109,7 @@ var slidingRules = map[string]func(*site){
 // hang pauses the third node, and waits until writes hold back no reads.
 func (s *site) hang() {
 	s.nodes[2].Freeze()
-	time.Sleep(time.Second)
+	time.Sleep(cluster.DefaultFailover / 5) // it has missed two heartbeats
 }
 
 var slidingFaults = map[string]func(*site){

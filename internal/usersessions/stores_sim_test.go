@@ -256,11 +256,11 @@ var faults = map[string]func(*site){
 		raw := harness.OpenBytes(s.T, s.nodes[0].Node, cacheName)
 		s.must(raw.Set(s.ctx, expired, []byte("{}"), cluster.TTL(time.Millisecond))) // no backup is sure of that miss
 		s.viewDuringHang(changed, func() {
-			hurried, cancel := context.WithTimeout(s.ctx, 2*time.Second)
+			hurried, cancel := context.WithTimeout(s.ctx, 1200*time.Millisecond)
 			defer cancel()
 			began := time.Now()
-			if _, err := s.a.begin(hurried, expired); !errors.Is(err, cluster.ErrUnavailable) || time.Since(began) > 2*time.Second {
-				s.t.Errorf("a request that has 2 s ends after %v: %v", time.Since(began), err)
+			if _, err := s.a.begin(hurried, expired); !errors.Is(err, cluster.ErrUnavailable) || time.Since(began) > 1200*time.Millisecond {
+				s.t.Errorf("a request that has 1.2 s ends after %v: %v", time.Since(began), err)
 			}
 		}, func() { s.want("", "", ended) }, func() { s.want("", "", unknown) }, func() { s.want("", "", expired) })
 	},

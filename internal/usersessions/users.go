@@ -116,7 +116,7 @@ func (s *Store[V]) end(ctx context.Context, user string, ends func(token string)
 	}
 	ctx, cancel := Detach(ctx)
 	defer cancel()
-	return End(ctx, s.byUser, s.tag(user), s.Cache.Options().WriteTimeout, ends)
+	return End(ctx, s.byUser, s.tag(user), s.Cache.WriteWait(), ends)
 }
 
 // refuseFills invalidates the tag of a user's fills. It first takes that tag from the sessions that stay.

@@ -63,7 +63,10 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 		m.Heard(roster.FromItself, list[0])
 		m.Heard(roster.FromOthers, list[1:]...)
 	}
-	m.Update(func(r *roster.Roster, now time.Duration) { r.OthersMiss(now, missing) })
+	m.Update(func(r *roster.Roster, now time.Duration) {
+		r.Disowned(now, missing, list)
+		r.OthersMiss(now, missing)
+	})
 	m.Joiner.knowsClears.Store(true)
 	return nil
 }

@@ -33,8 +33,8 @@ func (m *Members) heartbeat(ctx context.Context) {
 	}
 }
 
-// ranFor returns how much of the time between two beats counts as silence of others. What a beat is late does not count, because
-// this node may not have run. Neither does a beat that follows a late one at once.
+// ranFor returns how much of the time between two beats counts as silence of others. A late beat counts like a punctual one,
+// because this node may not have run in between. A beat that follows it at once does not count.
 func ranFor(gap, beat time.Duration) time.Duration {
 	if gap < beat*3/4 {
 		return 0

@@ -24,8 +24,9 @@ const firstAskAgain = 5 * time.Millisecond
 
 // BackupLeases asks for this node's backup lease, and gives the other members theirs.
 type BackupLeases struct {
-	m    *Members
-	read backupReads // needs no lock
+	m         *Members
+	read      backupReads   // needs no lock
+	connected chan struct{} // has room for one; filled when a member has a new connection
 }
 
 // BackupsRead reports whether backups answer reads under this table. A member of protocol 5.0 would not wait
@@ -55,16 +56,17 @@ func (v *View) OtherBackup(slot int) (backup *Holder) {
 	return backup
 }
 
-// renewLease asks for this node's lease under each new table, again and again at first. Later the heartbeat does that. It ends with the node.
+// renewLease asks for this node's lease over each new connection, and again and again under a new table. Later the heartbeat does that. It ends with the node.
 func (bl *BackupLeases) renewLease(ctx context.Context) {
 	t := time.NewTimer(0)
 	defer t.Stop()
-	for v, wait := bl.m.View(), firstAskAgain; ; wait = wait * 3 / 2 {
+	for v, wait := bl.m.View(), firstAskAgain; ; wait = min(wait*3/2, timing.Max) {
 		select {
 		case <-ctx.Done():
 			return
 		case <-v.Replaced:
 			wait = firstAskAgain
+		case <-bl.connected: // writes wait for a backup that has not asked for long
 		case <-t.C:
 		}
 		bl.m.Stall()
@@ -181,7 +183,11 @@ func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
 func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
 	others := slices.DeleteFunc(slices.Clone(t.Members), func(id protocol.Member) bool { return id == bl.m.ID })
 	bl.m.Leases.SetTable(others, t.Times, bl.m.Clock.Uptime())
-	bl.m.Leases.Near.SetTable(v.Table, bl.m.ID, bl.m.Clock.Uptime())
+	near := *v.Table
+	if !codec.HasFailover.In(bl.m.roster.Self().Speaks) { // it poses as an older node, whose near copies need no lease
+		near.Older = near.Members
+	}
+	bl.m.Leases.Near.SetTable(&near, bl.m.ID, bl.m.Clock.Uptime())
 	bl.m.Leases.Shorten(0, bl.m.roster.AnswersNoMore)
 	if t.Anew || !codec.HasBackupReads.In(v.Oldest.Speaks) {
 		bl.m.Leases.End()
@@ -214,7 +220,7 @@ func (bl *BackupLeases) NoteBackupRead(hash uint64) {
 
 // byOwner returns the hashes, and forgets them.
 func (r *backupReads) byOwner(v *View) map[protocol.Member][]uint64 {
-	if !r.any.Swap(false) {
+	if !r.any.Swap(false) || !v.BackupsRead() { // then the slots may have no owners
 		return nil
 	}
 	lists, hashes := make(map[protocol.Member][]uint64), r.hashes.Load()

@@ -60,7 +60,6 @@ import (
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -135,7 +134,7 @@ func New(cfg Config) *Members {
 	m.Joiner = Joiner{m: m}
 	m.Restarts = Restarts{m: m}
 	m.Clients = Clients{m: m, conns: make(map[*wire.Conn]bool)}
-	m.BackupLeases = BackupLeases{m: m}
+	m.BackupLeases = BackupLeases{m: m, connected: make(chan struct{}, 1)}
 	m.Pinger = Pinger{m: m}
 	m.Reach = Reach{m: m, witnesses: make(map[string]*witness)}
 	if cfg.Client {
@@ -149,9 +148,6 @@ func New(cfg Config) *Members {
 
 // View returns the present table. It takes no lock.
 func (m *Members) View() *View { return m.view.Load() }
-
-// WriteTimeout returns a time that outlasts a failover, if all members have this node's setting.
-func (m *Members) WriteTimeout() time.Duration { return timing.WriteTimeout(m.Failover) }
 
 // Active counts the members that serve.
 func (m *Members) Active() int { return len(m.View().Table.Active) }

@@ -44,6 +44,10 @@ func (m *Members) OnConnected(p *peers.Peer) {
 	m.Reach.witness(p.Name, func(w *witness, _ time.Duration) { w.weReached = true })
 	m.progress()
 	m.Pinger.pings(p)
+	select {
+	case m.BackupLeases.connected <- struct{}{}:
+	default:
+	}
 }
 
 // OnServing is told how many slots are served here, whenever one more is.

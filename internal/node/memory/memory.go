@@ -56,7 +56,8 @@ func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 	case access&slots.Backing != 0 && r.backupHas(ns, hash, key, access, hit):
 		place = AsBackup
 	case r.NearTTL > 0 && r.Store.Get(cache.Near, hash, ns.Number, key, hit):
-		if !r.Leases.Near.Covers(hit.LeaseEnd-r.NearTTL, hit.At) {
+		asked := hit.LeaseEnd - r.NearTTL // every copy is asked for with that lease
+		if !r.Leases.Near.Covers(asked, hit.At) {
 			return 0
 		}
 		place = AsNearCopy

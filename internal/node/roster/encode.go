@@ -28,8 +28,8 @@ const (
 	recordHead   = 2 // bytes: the length of the rest
 	flagSeeks    = 1
 	flagTogether = 2
-	// Two bits of the flags count the backups beyond OldMaxBackups. Older members ignore these bits, and the
-	// longest record has no room for another byte.
+	// Two bits of the flags count the backups beyond OldMaxBackups. Older members ignore these bits,
+	// and the longest record has few bytes to spare.
 	moreBackupsShift = 2
 	moreBackupsMask  = 3
 	flagFailover     = 16 // the record ends with a Failover

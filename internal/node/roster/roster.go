@@ -41,6 +41,8 @@ type Roster struct {
 	barred time.Duration
 	ended  []protocol.Member // see Table.Ended
 	stop   stop
+	// silence is the limit that applied at the last Beat.
+	silence time.Duration
 	// awaited are members that have to be in the first table of this node, see resume.go.
 	awaited []protocol.Member
 	// willLeave: this node has told the others that it is about to leave, see resume.go.

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -38,13 +39,16 @@ func (r *Roster) times() timing.Cluster {
 // Beat notes that this node has run for a while. heard says whether a member has given a sign of life since the last call.
 func (r *Roster) Beat(now, ran time.Duration, heard func(protocol.Member) bool) {
 	times := r.times()
+	shortened := times.Silence < r.silence // until now, members were neither asked nor tried as often
+	r.silence = times.Silence
 	var overdue []*other
 	for id, o := range r.others {
 		if heard(id) {
 			o.watched, o.silent = true, 0
 			continue
 		}
-		if !o.watched || times.Silence == 0 {
+		if !o.watched || times.Silence == 0 || shortened {
+			o.silent = 0
 			continue
 		}
 		o.silent += ran
@@ -53,7 +57,10 @@ func (r *Roster) Beat(now, ran time.Duration, heard func(protocol.Member) bool) 
 		}
 	}
 	limit := times.Silence
-	if len(overdue) > 1 || r.stop.number != 0 {
+	switch {
+	case r.stoppedLong():
+		limit = times.AfterPause
+	case len(overdue) > 1 || r.stop.number != 0:
 		limit = times.Patience
 	}
 	for _, o := range overdue {
@@ -75,3 +82,17 @@ func (r *Roster) dropSilent(now time.Duration, o *other) {
 
 // watches reports whether Beat decides about a member, and not gossip.
 func (r *Roster) watches(o *other) bool { return o.watched && r.times().Silence > 0 }
+
+// Disowned drops the members that this node has never heard, if another member misses them and no longer lists them. A node
+// that joins while a member hangs would otherwise keep that one in its table long after the others have dropped it.
+func (r *Roster) Disowned(now time.Duration, missing []Absence, listed []Record) {
+	for _, a := range missing {
+		o := r.others[a.ID]
+		if o == nil || slices.ContainsFunc(listed, func(rec Record) bool { return rec.ID == a.ID }) {
+			continue
+		}
+		if !o.firsthand || o.met && !o.watched {
+			r.dropSilent(now, o)
+		}
+	}
+}

@@ -54,13 +54,14 @@ func TestSilentMemberIsDropped(t *testing.T) {
 		unheard        bool
 		tried, dropped time.Duration
 	}{
-		"one member":             {tried: 500 * ms, dropped: 1500 * ms},
-		"two members":            {silent: []string{"c"}, tried: 500 * ms, dropped: 2250 * ms},
-		"after a pause of a":     {before: func(r *Roster) { r.Stopped(1, 0, 0) }, tried: 500 * ms, dropped: 2250 * ms},
-		"c has a large Failover": {change: func(c *Record) { c.Failover = 10 * time.Second }, tried: 2000 * ms, dropped: 6000 * ms},
-		"c has a small Failover": {change: func(c *Record) { c.Failover = time.Second }, tried: 500 * ms, dropped: 1500 * ms},
-		"c is older":             {change: func(c *Record) { c.Speaks = wire.Version{Major: 5, Minor: 3} }},
-		"b was never heard":      {unheard: true},
+		"one member":              {tried: 500 * ms, dropped: 1500 * ms},
+		"two members":             {silent: []string{"c"}, tried: 500 * ms, dropped: 2250 * ms},
+		"after a pause of a":      {before: func(r *Roster) { r.Stopped(1, 0, 0) }, tried: 500 * ms, dropped: 2250 * ms},
+		"after a long pause of a": {before: func(r *Roster) { r.Stopped(1, 0, time.Minute) }, tried: 500 * ms, dropped: 5000 * ms},
+		"c has a large Failover":  {change: func(c *Record) { c.Failover = 10 * time.Second }, tried: 2000 * ms, dropped: 6000 * ms},
+		"c has a small Failover":  {change: func(c *Record) { c.Failover = time.Second }, tried: 500 * ms, dropped: 1500 * ms},
+		"c is older":              {change: func(c *Record) { c.Speaks = wire.Version{Major: 5, Minor: 3} }},
+		"b was never heard":       {unheard: true},
 	} {
 		r := watching(c.change)
 		r.Beat(0, beat, func(protocol.Member) bool { return !c.unheard })
@@ -70,6 +71,17 @@ func TestSilentMemberIsDropped(t *testing.T) {
 		if tried, dropped := silentUntilDropped(r, append(c.silent, "b")...); tried != c.tried || dropped != c.dropped {
 			t.Errorf("%s: tried after %v and dropped after %v, want %v and %v", name, tried, dropped, c.tried, c.dropped)
 		}
+	}
+}
+
+// b was asked seldom until now, so its silence says nothing under the shorter times.
+func TestSilenceBeginsAnewWithShorterTimes(t *testing.T) {
+	r := watching(func(c *Record) { c.Failover = timing.Max })
+	r.Beat(0, beat, func(protocol.Member) bool { return true })
+	r.Beat(0, timing.Max/10, func(id protocol.Member) bool { return id == member("c") })
+	r.Ended(0, member("c"), "goodbye")
+	if _, dropped := silentUntilDropped(r, "b"); dropped < timing.Of(timing.Default).Silence {
+		t.Errorf("b is dropped after %v", dropped)
 	}
 }
 

@@ -66,9 +66,12 @@ func (r *Roster) goOn() {
 	r.stop = stop{}
 }
 
+// stoppedLong reports whether the node is catching up after a stop in which others may have dropped it.
+func (r *Roster) stoppedLong() bool { return r.stop.lasted >= timing.OwnOf(r.self.Failover).Dropped }
+
 // outdated reports whether members may have served slots without this node.
 func (r *Roster) outdated() bool {
-	if r.stop.lasted < timing.OwnOf(r.self.Failover).Dropped {
+	if !r.stoppedLong() {
 		return false
 	}
 	gone := func(m protocol.Member) bool { return m != r.self.ID && r.others[m] == nil }

@@ -155,7 +155,7 @@ func TestSimPausesDropNobody(t *testing.T) {
 		"all, briefly":          {of: 3, lasts: 1700 * ms, runs: 330 * ms},
 		"all":                   {of: 3, lasts: 20 * s, runs: 730 * ms},
 		"the smallest Failover": {of: 1, lasts: 490 * ms, runs: 330 * ms, settings: []time.Duration{s, s, s}},
-		"the largest applies":   {of: 1, lasts: 9900 * ms, runs: 3 * s, settings: []time.Duration{s, 0, 20 * s}},
+		"the largest applies":   {of: 1, lasts: 7400 * ms, runs: 3 * s, settings: []time.Duration{s, 0, cluster.MaxFailover}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
@@ -186,6 +186,78 @@ func TestSimPausesDropNobody(t *testing.T) {
 				}
 				harness.CheckAll(t, nodes[2].Keep, keys)
 			})
+		})
+	}
+}
+
+// Nodes that wake first must not give up the others at once. They would drop their own copies, and then the others theirs.
+func TestSimNodesWakeOneAfterAnother(t *testing.T) {
+	for early := 1; early <= 2; early++ {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			nodes := s.Cluster(3)
+			s.BackedUp(1)
+			keys := harness.FillCache(t, nodes[0].Keep, 100)
+			for _, n := range nodes {
+				n.Freeze()
+			}
+			time.Sleep(10 * time.Second)
+			for i, n := range nodes {
+				if i == early {
+					time.Sleep(4500 * time.Millisecond)
+				}
+				n.Thaw()
+			}
+			time.Sleep(time.Second)
+			s.Settled()
+			harness.CheckAll(t, nodes[0].Keep, keys)
+		})
+	}
+}
+
+// An orchestrator starts a replacement. That never hears the hanging member, and so does not watch it.
+func TestSimNodeJoinsDuringAHang(t *testing.T) {
+	for _, after := range []time.Duration{200 * time.Millisecond, time.Second, 1600 * time.Millisecond} {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			nodes := s.Cluster(4)
+			s.BackedUp(1)
+			harness.BackupsRead(t, harness.OnlyNodes(nodes)...)
+			c := openPatient(s, nodes[0], "written")
+			nodes[1].Freeze()
+			defer nodes[1].Thaw()
+			var calls sync.WaitGroup
+			for i := range 120 {
+				calls.Go(func() {
+					time.Sleep(time.Duration(i) * 50 * time.Millisecond)
+					began := time.Now()
+					err := c.Set(context.Background(), fmt.Sprint("k", i), []byte("v"))
+					if took := time.Since(began); err != nil || took > cluster.DefaultFailover {
+						s.Errorf("with a join after %v, a Set takes %v: %v", after, took, err)
+					}
+				})
+			}
+			time.Sleep(after)
+			s.Use(s.StartOn(s.Host(), "new", []string{nodes[0].Host.Addr() + harness.SimPort}, nil))
+			calls.Wait()
+		})
+	}
+}
+
+// The pause outlasts the connection, but not the Failover.
+func TestSimWritesWaitOnlyForThePause(t *testing.T) {
+	for pause := 2500 * time.Millisecond; pause < 5*time.Second; pause += 400 * time.Millisecond {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.Change = func(c *cluster.Config) { c.Failover = 10 * time.Second }
+			nodes := s.Cluster(3)
+			s.BackedUp(1)
+			key := s.OwnedBy(nodes[1], "written", 1)[0]
+			c := openPatient(s, nodes[0], "written")
+			nodes[1].Freeze()
+			time.AfterFunc(pause, nodes[1].Thaw)
+			began := time.Now()
+			err := c.Delete(context.Background(), key)
+			if took := time.Since(began); err != nil || took > pause+500*time.Millisecond { // a dial may be under way
+				s.Errorf("during a pause of %v, a Delete takes %v: %v", pause, took, err)
+			}
 		})
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/gorillastore"
+	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/session"
@@ -22,13 +23,25 @@ import (
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
-// A paused node has a near copy for 30 s, and has asked for so long a failover. So a delete cannot be confirmed, and shows how much time it has.
+// A paused node of an older version has a near copy for 30 s. So a delete cannot be confirmed, and shows how much time it has.
 func TestSimDefaultTimeOfWrites(t *testing.T) {
+	older := func(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 3} }
+	deleteDuringPause(t, older, 8*time.Second, false)
+}
+
+// The stores outlast the largest Failover, also if their own node has the default.
+func TestSimTimeOfWritesFollowsFailover(t *testing.T) {
+	slow := func(c *cluster.Config) { c.Failover = cluster.MaxFailover }
+	deleteDuringPause(t, slow, cluster.MaxFailover*9/10, true)
+}
+
+// deleteDuringPause deletes keys of which a paused node has near copies. In the stores that takes the time stores, and succeeds or not.
+func deleteDuringPause(t *testing.T, paused func(*cluster.Config), stores time.Duration, succeeds bool) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
 		s.Change = func(c *cluster.Config) { c.NearTTL, c.Backups = 30*time.Second, -1 }
 		s.Join("n1")
-		s.JoinWith(s.Host(), "n2", func(c *cluster.Config) { c.Failover = cluster.MaxFailover })
+		s.JoinWith(s.Host(), "n2", paused)
 		s.Agreed()
 		nodes := s.All()
 		time.Sleep(time.Minute) // the leases of earlier owners end
@@ -44,7 +57,6 @@ func TestSimDefaultTimeOfWrites(t *testing.T) {
 		defer front.Close()
 		go func() { _ = front.Serve(listener) }() // ends with Close
 
-		const stores = 8 * time.Second
 		cases := []struct {
 			cache  string
 			want   time.Duration
@@ -69,8 +81,9 @@ func TestSimDefaultTimeOfWrites(t *testing.T) {
 			calls.Go(func() {
 				begun := time.Now()
 				err := c.delete(keys[c.cache])
-				if took := time.Since(begun); err == nil || took < c.want*8/10 || took > c.want*105/100 {
-					s.Errorf("a delete in %s has returned %v after %v, want an error after %v", c.cache, err, took, c.want)
+				wantsNil := succeeds && c.want == stores
+				if took := time.Since(begun); (err == nil) != wantsNil || took < c.want*8/10 || took > c.want*105/100 {
+					s.Errorf("a delete in %s has returned %v after %v, want success %v after %v", c.cache, err, took, wantsNil, c.want)
 				}
 			})
 		}

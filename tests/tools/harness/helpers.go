@@ -73,6 +73,7 @@ func OpenEach[V any](t testing.TB, nodes []*cluster.Node, name string, o cluster
 // Heap returns the bytes of live heap.
 func Heap() int64 {
 	runtime.GC()
+	runtime.GC() // pools let go of their buffers only in a second collection
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
