@@ -6,14 +6,16 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/messaging"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // A member that ends takes its backlogs with it. If this node was running and in reach, the backlog for it had
 // next to nothing, and the end is a doubt. If this node was away, the end is a loss.
 //
-// So a node that finds that it was away suspects all members of holding messages for it. It asks each, until the
-// member says that it owes nothing, or has been out of the table for returnFor after this node came back. The answers
-// also name the members that have ended meanwhile, because this node may never have heard of them.
+// So a node that finds that it was away suspects the members of holding messages for it. It asks each, until the
+// member says that it owes nothing, or is out of the table returnFor after this node came back. A member that alone
+// has fallen silent may only hang, so it gets keepFor. The answers also name the members that have ended meanwhile,
+// because this node may never have heard of them.
 
 const (
 	// returnFor is how long the members get to link to a node that was away.
@@ -25,40 +27,83 @@ const (
 
 // absence is what a node knows of the times when it was away.
 type absence struct {
-	served bool          // it has served once; before that it is only starting
-	dueAt  time.Duration // of the next review
-	was    bool          // it has been away
-	lastAt time.Duration // when it last was
-	since  time.Duration // when it was surely not yet away
+	served  bool          // it has served once; before that it is only starting
+	dueAt   time.Duration // of the next review
+	was     bool          // it has been away
+	beganAt time.Duration // the earliest time at which its last absence may have begun
+	lastAt  time.Duration // when it last was away
+	since   time.Duration // its inquiries ask about the time from here on
 }
 
 func (a *absence) recent(now time.Duration) bool { return a.was && now < a.lastAt+returnFor }
+
+// whereabouts is what tells a member's absence from that of this node.
+type whereabouts struct {
+	missing  bool          // it has lost its link, its connection or its place in the table
+	missedAt time.Duration // when that last happened
+	silent   bool          // its last link has ended in a silence that nothing else explains, so it may only hang
+	suspect  bool          // it may have messages that this node missed while it was away
+	askAt    time.Duration // when the next inquiry is due
+}
+
+func (p *peer) miss(now time.Duration) { p.missing, p.missedAt = true, now }
+
+func (p *peer) isMissing(now time.Duration) bool {
+	return p.missing && p.state != left && now < p.missedAt+keepFor
+}
+
+// watchWithoutBus follows the connection of a member that has no link to lose. c is the present one, or nil.
+func (p *peer) watchWithoutBus(c *wire.Conn, now time.Duration) {
+	switch {
+	case p.state == present:
+	case c != nil && c.Err() == nil:
+		p.missing = false
+	case p.current != nil:
+		p.current = nil
+		p.miss(now)
+	}
+}
 
 // noticeAbsence finds out whether this node is or was away. It precedes the comparison with the table, because
 // a member that was dropped before was itself the one that was away.
 func (b *Bus) noticeAbsence(now time.Duration) {
 	a, serves := &b.absence, b.host.Serves()
-	paused := now > a.dueAt+watchEvery
+	paused, cutOff := now > a.dueAt+watchEvery, b.cutOff(now)
 	a.served = a.served || serves
-	if !paused && (serves || !a.served) && !b.cutOff(now) {
-		for _, p := range b.peers { // if it fell silent alone, it was the one that was away
-			p.silent = p.silent && now < p.since+returnFor
+	if !paused && !cutOff && (serves || !a.served) {
+		for _, p := range b.peers { // if it went missing alone, it was the one that was away
+			p.missing = p.missing && now < p.missedAt+returnFor
 		}
 		return
 	}
-	if !a.recent(now) && !b.suspects() {
-		a.since = min(now, a.dueAt) - returnFor // noticing a silence takes less
+	if !a.recent(now) {
+		a.beganAt = now - returnFor // noticing a silence takes less
+		if paused {
+			a.beganAt = a.dueAt - watchEvery
+		}
+		if !b.suspects() {
+			a.since = min(now, a.dueAt) - returnFor
+		}
 	}
 	a.was, a.lastAt = true, now
 	others := false
 	for _, p := range b.peers {
-		if !p.client && (p.listed || p.link != nil || p.fellSilent(now)) {
+		lostInPartition := cutOff && p.isMissing(now)
+		if !p.client && (lostInPartition || p.inReachSince(a.beganAt)) {
 			p.suspect, others = true, true
+		}
+		if lostInPartition { // that explains its silence
+			p.silent = false
 		}
 	}
 	if paused && others { // a member may have come and crashed meanwhile
 		b.gapForPromised(fmt.Errorf("%w: this node was paused", ErrDoubt))
 	}
+}
+
+// inReachSince reports whether the peer may have been in reach at a time or later.
+func (p *peer) inReachSince(t time.Duration) bool {
+	return p.link != nil || p.listed && !p.silent || p.missing && p.hadLink && p.endedAt >= t
 }
 
 func (b *Bus) suspects() bool {
@@ -70,26 +115,22 @@ func (b *Bus) suspects() bool {
 	return false
 }
 
-func (p *peer) fellSilent(now time.Duration) bool {
-	return p.silent && p.state == present && now < p.since+keepFor
-}
-
-// cutOff reports whether more than half of the members have fallen silent.
+// cutOff reports whether more than half of the members are missing. One alone may as well have crashed.
 func (b *Bus) cutOff(now time.Duration) bool {
-	silent, others := 0, 0
+	missing, others := 0, 0
 	if !b.host.Self.Client {
 		others++
 	}
 	for _, p := range b.peers {
 		switch {
 		case p.client:
-		case p.fellSilent(now):
-			silent++
+		case p.isMissing(now):
+			missing++
 		case p.listed:
 			others++
 		}
 	}
-	return silent > others
+	return missing > max(others, 1)
 }
 
 // onMissedGoodbye notes that a member without a link has left in order. A bus that leaves says goodbye to all
@@ -98,7 +139,7 @@ func (b *Bus) onMissedGoodbye(p *peer, now time.Duration) {
 	if p.state == present || p.state == unknown && p.suspect {
 		b.loseAll(p, "has left while it had no link to this node")
 	}
-	p.state, p.since = left, now
+	p.state, p.unlistedAt = left, now
 }
 
 // reviewSuspect asks a member whether it owes messages, or reports that it has ended with them.
@@ -109,15 +150,15 @@ func (b *Bus) reviewSuspect(p *peer, now time.Duration) {
 	case p.link != nil:
 		if p.link.older {
 			p.suspect = false
-		} else if p.link.heard && now >= p.knockAt {
-			p.knockAt = now + knockEvery
+		} else if p.link.heard && now >= p.askAt {
+			p.askAt = now + knockEvery
 			p.rules.Inquire(b.absence.since, now)
 			b.pump(p.link, now)
 		}
 	case b.absence.recent(now):
 	case p.state == absent || !p.rules.Resumes: // the end of an older member's link was a loss already
 		p.suspect = false
-	case !p.listed:
+	case !p.listed && (!p.silent || now >= p.endedAt+keepFor):
 		b.loseAll(p, "has ended or is out of reach, and this node was away")
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 func TestPausedClientLearnsOfAMemberThatCameAndLeft(t *testing.T) {
@@ -154,6 +155,105 @@ func TestGoodbyeBeforeTheStartOfANodeIsNoLoss(t *testing.T) {
 		joiner.Thaw()
 		if lost := losses(sub); lost > 0 {
 			t.Errorf("%d losses", lost)
+		}
+	})
+}
+
+func TestNodeNoticesThatItWasCutOff(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		how    sim.Cut
+		length time.Duration
+		buses  int // of the two other members
+		client bool
+	}{
+		{name: "by resets", how: sim.Refuse, length: time.Second, buses: 2},
+		{name: "by a black hole", how: sim.BlackHole, length: 2500 * time.Millisecond, buses: 2},
+		{name: "by resets, beside a member without a bus", how: sim.Refuse, length: time.Second, buses: 1},
+		{name: "by a black hole, beside a member without a bus", how: sim.BlackHole, length: 8 * time.Second, buses: 1},
+		{name: "as a client", how: sim.Refuse, length: 8 * time.Second, buses: 2, client: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *harness.Simulation) {
+				nodes := s.Cluster(3)
+				away := nodes[2]
+				if c.client {
+					away = startClient(s, "c")
+				}
+				sub := subscribe(t, away, "news")
+				for _, n := range nodes[:c.buses] {
+					publish(t, n, "news", "1", 1)
+				}
+				time.AfterFunc(c.length, partition(s, away, c.how))
+				time.Sleep(c.length - 700*time.Millisecond)
+				send(t, nodes[0], "news", "2")
+				s.Crash(false, nodes[0])
+				time.Sleep(15 * time.Second)
+				if got := drain(sub); !slices.Contains(got, gap) {
+					t.Errorf("the subscriber has got %q, want a loss", got)
+				}
+			})
+		})
+	}
+}
+
+func TestShortPauseDuringAnotherMembersTroubleIsNoLoss(t *testing.T) {
+	for _, c := range []struct {
+		after   time.Duration
+		crashes bool // otherwise it hangs for 15 s
+	}{{time.Second, false}, {3 * time.Second, false}, {8 * time.Second, false}, {3 * time.Second, true}} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			simulate(t, func(t *testing.T, s *harness.Simulation) {
+				nodes := s.Cluster(3)
+				sub := subscribe(t, nodes[1], "news")
+				publish(t, nodes[0], "news", "1", 1)
+				if c.crashes {
+					s.Crash(true, nodes[0])
+				} else {
+					// In a simulation, a frozen node still resets silent connections. A paused process cannot.
+					time.AfterFunc(15*time.Second, cutOff(s, nodes[0]))
+					nodes[0].Freeze()
+					time.AfterFunc(15*time.Second, nodes[0].Thaw)
+				}
+				time.Sleep(c.after)
+				nodes[1].Freeze()
+				time.Sleep(1100 * time.Millisecond)
+				nodes[1].Thaw()
+				if lost := losses(sub); lost > 0 {
+					t.Errorf("%d losses", lost)
+				}
+			})
+		})
+	}
+}
+
+func TestCrashOfOneMemberIsNoLossForAClient(t *testing.T) {
+	for members := 1; members <= 2; members++ {
+		simulate(t, func(t *testing.T, s *harness.Simulation) {
+			nodes := s.Cluster(members)
+			sub := subscribe(t, startClient(s, "c"), "news")
+			publish(t, nodes[0], "news", "1", 1)
+			s.Crash(false, nodes[0])
+			if lost := losses(sub); lost > 0 {
+				t.Errorf("%d losses with %d members", lost, members)
+			}
+		})
+	}
+}
+
+func TestLeavingNodeCountsTheMessagesThatItDiscards(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		subscribe(t, nodes[1], "news")
+		subscribe(t, nodes[2], "news")
+		publisher := bus(nodes[0])
+		publish(t, nodes[0], "news", "1", 2)
+		cutOff(s, nodes[2])
+		time.Sleep(8 * time.Second)
+		send(t, nodes[0], "news", "2")
+		s.Leave(nodes[0])
+		if stats := publisher.Stats(); stats.Dropped != 1 {
+			t.Errorf("%+v", stats)
 		}
 	})
 }

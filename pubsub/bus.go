@@ -165,7 +165,9 @@ func (b *Bus) run(ctx context.Context) {
 		b.unlink(b.links[0], "")
 	}
 	for _, p := range b.peers {
-		p.rules.Left()
+		if count := p.rules.Discard(); count > 0 {
+			b.host.Log.Warn("pubsub: messages may be lost, because this node ends before another has confirmed them", "node", p.String(), "messages", count)
+		}
 	}
 	b.routes = nil
 	b.rules.Expire(b.now() + 2*keepFor) // frees the history

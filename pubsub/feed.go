@@ -21,7 +21,7 @@ func (f subscriptionFeed) Add(ctx context.Context, kind kind, names []string) er
 	b.mu.Lock()
 	defer b.unlock()
 	added, err := f.s.insert(kind, names)
-	b.tell(b.links, kind, added)
+	b.tellAdded(kind, added)
 	return err
 }
 

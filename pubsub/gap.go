@@ -71,10 +71,11 @@ func (b *Bus) onLost(p *peer, d *rules.Detail) {
 }
 
 // onUnordered takes a member's report of the messages that it has not waited for. They have all been delivered.
-func (b *Bus) onUnordered(p *peer, d *rules.Detail) {
+func (b *Bus) onUnordered(p *peer, f *frame) {
+	d, moved := f.Detail, f.Position != 0
 	err := doubtError(p, "has sent messages that came too late to keep their order")
 	b.subscribersOf(d.Channels, func(s *Subscription) {
-		if s.order.heardOthers(p, d.Since) {
+		if moved || s.order.heardOthers(p, d.Since) {
 			b.gap(s, err)
 		}
 	})
@@ -92,9 +93,8 @@ func (b *Bus) onUnconfirmed(s *Subscription, version uint64, silent []*peer) {
 		}
 	}
 	for _, p := range b.peers {
-		confirmed := p.link != nil && p.link.applied >= version
-		if !p.client && !confirmed && p.rules.Unconfirmed(now) {
-			b.unlink(p.link, "has not confirmed a subscription")
+		if p.link == nil { // it may not have been waited for until the deadline
+			p.rules.Unconfirmed(now)
 		}
 	}
 }

@@ -3,8 +3,10 @@ package pubsub
 import (
 	"cmp"
 	"context"
+	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/feed"
@@ -52,17 +54,52 @@ func (b *Bus) sendInterest(l *link) {
 // tell sends the present numbers of subscribers for some names.
 func (b *Bus) tell(links []*link, kind kind, names []string) {
 	for _, l := range links {
+		for body := range b.interestBodies(l, kind, names) {
+			b.enqueue(l, frame{Type: rules.Interest, Body: body}, tag{})
+		}
+	}
+}
+
+// tellAdded tells all peers of names that a subscription has added, and when it will stop waiting for them.
+func (b *Bus) tellAdded(kind kind, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	now := b.now()
+	deadline := now + b.host.RequestTimeout
+	b.rules.Subscribing(deadline)
+	for _, p := range b.peers {
+		switch l := p.link; {
+		case l == nil:
+			p.rules.Unconfirmed(deadline)
+		case l.older || p.client:
+			b.tell([]*link{l}, kind, names)
+		default:
+			for body := range b.interestBodies(l, kind, names) {
+				p.rules.Subscribe(body, deadline, now)
+			}
+			b.pump(l, now)
+		}
+	}
+}
+
+// interestBodies yields the bodies of the frames that tell a peer of some names.
+func (b *Bus) interestBodies(l *link, kind kind, names []string) iter.Seq[string] {
+	return func(yield func(string) bool) {
 		if l.older && kind == bySharded { // it cannot publish to them
-			continue
+			return
 		}
 		var body []byte
 		for i, name := range names {
 			name, count := b.interestFor(l, kind, name)
 			body = appendNumber(appendString(appendNumber(body, int(kind)), name), count)
-			if len(body) >= interestBytes || i == len(names)-1 {
-				b.enqueue(l, frame{Type: rules.Interest, Body: string(body)}, tag{})
-				body = body[:0]
+			if len(body) < interestBytes && i < len(names)-1 {
+				continue
 			}
+			if !yield(string(body)) {
+				return
+			}
+			body = body[:0]
 		}
 	}
 }
@@ -82,15 +119,21 @@ func (b *Bus) interestFor(l *link, kind kind, name string) (told string, count i
 
 // onInterest updates the copy of a peer's interest. It returns false if the frame is malformed.
 func (b *Bus) onInterest(l *link, f *frame) bool {
-	for d := (decoder{rest: f.Body}); d.more(); {
-		kind, name, count := kind(d.below(int(kinds))), d.text(MaxName), d.count()
-		l.wants.set(kind, name, count)
-		if d.failed || len(l.wants.counts[kind]) > MaxChannels {
-			return false
-		}
+	ok := l.wants.update(f.Body)
+	if ok {
+		b.acknowledge(l, f.Seq, "")
 	}
-	b.acknowledge(l, f.Seq, "")
-	return true
+	return ok
+}
+
+// onTimedInterest is onInterest for new subscriptions. If they come late, it sends what they have missed.
+func (b *Bus) onTimedInterest(l *link, f *frame, now time.Duration) (ok bool) {
+	served := l.peer.rules.OnInterest(f, l.wants.has, func() { ok = l.wants.update(f.Body) }, now)
+	if ok && served {
+		b.acknowledge(l, f.Seq, "")
+		b.pump(l, now)
+	}
+	return ok
 }
 
 // barrier is a caller that waits until the members have acknowledged all earlier frames. This node

@@ -39,7 +39,7 @@ func (b *Bus) onGreeting(from messaging.Remote, f *frame, now time.Duration) {
 		return
 	}
 	if p.state == absent {
-		p.since = now
+		p.foundAt = now
 	}
 	if p.state != present {
 		p.rules.Resumes = f.Body == canResume && b.resumesWith(from.Conn.PeerVersion())
@@ -51,7 +51,7 @@ func (b *Bus) onGreeting(from messaging.Remote, f *frame, now time.Duration) {
 	if p.rules.Outdates(f) {
 		b.unlink(p.link, "has ended its link")
 	}
-	p.silent = false
+	p.missing = false
 	reply, begun := p.rules.Greet(f, now)
 	var err error
 	if reply.Type != 0 {
@@ -149,19 +149,21 @@ func (b *Bus) unlink(l *link, why string) {
 	if p.link != l {
 		return
 	}
-	p.link, p.cut, p.since, p.warned, p.knockAt = nil, "", b.now(), true, 0
-	p.hadLink, p.endedAt = true, p.since
+	now := b.now()
+	p.link, p.cut, p.warned, p.knockAt = nil, "", true, 0
+	p.hadLink, p.endedAt = true, now
+	p.miss(now)
 	err := l.conn.Err()
 	p.silent = err == nil || errors.Is(err, wire.ErrSilent) || errors.Is(err, wire.ErrClosed)
 	b.links = slices.DeleteFunc(b.links, func(o *link) bool { return o == l })
 	l.parts = nil
 	close(l.over)
-	for _, t := range p.rules.End(p.since) {
+	for _, t := range p.rules.End(now) {
 		if t.call != nil {
 			t.call.finish()
 		}
 	}
-	b.expire(p, p.since)
+	b.expire(p, now)
 	if p.state != left && !p.client && len(b.subscriptions) > 0 {
 		what := "messages are delayed"
 		if l.older {

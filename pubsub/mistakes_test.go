@@ -24,6 +24,7 @@ func TestSimNeedsRulesOfMessages(t *testing.T) {
 		{"ignores-unordered", "a node is paused briefly", "a node is paused for long", "no gap after a late message"},
 		{"keeps-nothing", "a node is cut off", "a node is paused for long", "a loss in place of a delay"},
 		{"never-was-away", "a member ends while a client is paused", calm, "no gap after the loss"},
+		{"misses-only-the-silent", "a member crashes while a client is refused", calm, "no gap after the loss"},
 		{"hears-of-no-visitor", "a member comes and leaves while a client is paused", calm, "no gap after the loss"},
 		{"stays-suspicious", "a node is paused briefly", "a member crashes", "a loss is reported for a delay"},
 	} {

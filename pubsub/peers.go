@@ -39,15 +39,16 @@ type peer struct {
 	name    string
 	client  bool
 	state   state
-	listed  bool          // it is in this node's table
-	awaited bool          // the start of this bus waits for it
-	endedAt time.Duration // when its last link ended
-	since   time.Duration // when it was found, lost its link or left the table
-	warned  bool          // the subscribers know that it has no link
-
-	silent  bool // its last link has ended without a sign from it
-	suspect bool // it may have messages that this node missed while it was away, see away.go
+	listed  bool // it is in this node's table
+	awaited bool // the start of this bus waits for it
+	warned  bool // the subscribers know that it has no link
 	hadLink bool
+
+	foundAt    time.Duration // when this node learned of it, or of its bus
+	endedAt    time.Duration // when its last link ended
+	unlistedAt time.Duration // when it last left the table
+
+	whereabouts
 
 	rules   *rules.Peer[tag]
 	link    *link
@@ -74,7 +75,7 @@ func (p *peer) resolved() bool { return p.idle() || p.link != nil && p.link.hear
 func (b *Bus) peer(node messaging.Remote) *peer {
 	p := b.peers[node.ID]
 	if p == nil {
-		p = &peer{id: node.ID, name: node.Name, client: node.Client, conn: node.Conn, since: b.now()}
+		p = &peer{id: node.ID, name: node.Name, client: node.Client, conn: node.Conn, foundAt: b.now()}
 		p.rules = rules.NewPeer[tag](b.rules, b.host.Self.ID < node.ID)
 		p.rules.Resumes = b.resumesWith(b.host.Self.Speaks) // until the table or a greeting says otherwise
 		b.peers[node.ID] = p
@@ -98,6 +99,7 @@ func (b *Bus) review() (calm bool) {
 			p.rules.Resumes = b.resumesWith(node.Speaks)
 		}
 		p.name, p.client, p.listed, listed[p.id] = node.Name, false, true, true
+		p.watchWithoutBus(node.Conn, now)
 		if node.Conn != nil && node.Conn != p.current {
 			p.conn, p.current, p.knockAt = node.Conn, node.Conn, 0
 			b.knockAgain(p)
@@ -128,7 +130,10 @@ func (b *Bus) review() (calm bool) {
 
 // unlist notes that a member has left the table. Without a link, it may have published since the last gap.
 func (b *Bus) unlist(p *peer) {
-	p.listed, p.awaited, p.since = false, false, b.now()
+	p.listed, p.awaited, p.unlistedAt = false, false, b.now()
+	if p.link == nil {
+		p.miss(p.unlistedAt)
+	}
 	if p.link == nil && !p.idle() {
 		b.gapForAll(p, doubtError(p, "is no member any more"))
 	}
@@ -146,17 +151,17 @@ func (b *Bus) reviewPeer(p *peer) (calm bool) {
 	b.expire(p, now)
 	switch {
 	case p.idle():
-		if !p.listed && now >= p.since+max(idleFor, p.remembered()) {
+		if !p.listed && now >= p.lastNews()+max(idleFor, p.remembered()) {
 			delete(b.peers, p.id)
 		}
 		return true
 	case !p.listed && !p.awaited && !connected:
-		if !p.suspect && now >= p.since+p.remembered() {
+		if !p.suspect && now >= p.lastNews()+p.remembered() {
 			delete(b.peers, p.id)
 		}
 		return true
 	}
-	if p.listed && !p.warned && now >= p.since+timeout+patience {
+	if p.listed && !p.warned && now >= p.foundAt+timeout+patience {
 		p.warned = true
 		b.gapForAll(p, doubtError(p, "does not answer"))
 	}
@@ -166,6 +171,9 @@ func (b *Bus) reviewPeer(p *peer) (calm bool) {
 	}
 	return false
 }
+
+// lastNews returns when the peer last came or went.
+func (p *peer) lastNews() time.Duration { return max(p.foundAt, p.endedAt, p.unlistedAt) }
 
 // remembered returns how long a peer without a link may come back and resume, or be named to a node that was away.
 func (p *peer) remembered() time.Duration {

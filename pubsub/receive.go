@@ -48,7 +48,9 @@ func (b *Bus) onFrame(l *link, f *frame, now time.Duration) bool {
 	case rules.Lost:
 		b.onLost(l.peer, f.Detail)
 	case rules.Unordered:
-		b.onUnordered(l.peer, f.Detail)
+		b.onUnordered(l.peer, f)
+	case rules.TimedInterest:
+		return b.onTimedInterest(l, f, now)
 	case rules.Inquiry:
 		b.onInquiry(l, f)
 		return true
@@ -69,6 +71,9 @@ func (b *Bus) onCommonFrame(l *link, f *frame, now time.Duration) bool {
 	case rules.Interest:
 		return b.onInterest(l, f)
 	case rules.Bye:
+		if l.peer.rules.Overdue(now) {
+			b.loseAll(l.peer, "has left before it confirmed a subscription")
+		}
 		b.acknowledge(l, f.Seq, "")
 		b.part(l)
 		return true

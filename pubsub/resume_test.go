@@ -21,11 +21,16 @@ var absences = map[string]func(*harness.Simulation, *harness.SimNode) func(){
 		return n.Thaw
 	},
 	"is cut off": cutOff,
+	"is refused": func(s *harness.Simulation, n *harness.SimNode) func() { return partition(s, n, sim.Refuse) },
 }
 
 func cutOff(s *harness.Simulation, n *harness.SimNode) (heal func()) {
+	return partition(s, n, sim.BlackHole)
+}
+
+func partition(s *harness.Simulation, n *harness.SimNode, how sim.Cut) (heal func()) {
 	name := n.Host.Name()
-	s.Net.Split([]string{name}, slices.DeleteFunc(s.Net.Hosts(), func(h string) bool { return h == name }), sim.BlackHole)
+	s.Net.Split([]string{name}, slices.DeleteFunc(s.Net.Hosts(), func(h string) bool { return h == name }), how)
 	return s.Net.Heal
 }
 
@@ -47,7 +52,8 @@ func expectSoon(t *testing.T, sub *pubsub.Subscription, want ...string) {
 }
 
 func TestAbsenceDelaysMessagesAndOneCall(t *testing.T) {
-	for absence, goAway := range absences {
+	for _, absence := range []string{"is paused", "is cut off"} {
+		goAway := absences[absence]
 		for _, length := range []time.Duration{2500 * time.Millisecond, 4 * time.Second, 20 * time.Second} {
 			t.Run(fmt.Sprint("a node ", absence, " for ", length), func(t *testing.T) {
 				simulate(t, func(t *testing.T, s *harness.Simulation) {

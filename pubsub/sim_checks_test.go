@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/pubsub"
 )
 
@@ -80,26 +81,32 @@ func (g gapSeen) isLoss() bool { return !errors.Is(g.err, pubsub.ErrDoubt) }
 // checkOrder checks what a subscriber has got, and returns when it got each message.
 func (w *world) checkOrder(s *subscriber, report func(string, ...any)) map[*published]moment {
 	got, latest := make(map[*published]moment), &published{}
-	last := make(map[string]*published) // by node
+	last := make(map[string]*published) // by stream
+	// A publisher keeps its order across channels only for a subscription that it has confirmed.
+	confirmed := s.since.at-s.began.at < cluster.DefaultRequestTimeout
 	for _, m := range s.messages {
 		p := w.published[m.Payload]
 		if p == nil || p.channel != m.Channel || !s.wants(m.Channel) {
 			report("a wrong message on %s: %+v", s.node, m)
 			continue
 		}
+		stream := p.node
+		if !confirmed {
+			stream += " " + p.channel
+		}
 		_, twice := got[p]
 		switch f := w.faultIn(p.began.at, p.ended.at); {
 		case twice:
 			report("a second copy on %s of what %s published at %v", s.node, p.node, p.began.at)
-		case !p.byClient && last[p.node] != nil && p.precedes(last[p.node]):
-			report("out of its publisher's order on %s: %+v came after %+v", s.node, *p, *last[p.node])
+		case !p.byClient && last[stream] != nil && p.precedes(last[stream]):
+			report("out of its publisher's order on %s: %+v came after %+v", s.node, *p, *last[stream])
 		case !p.precedes(latest):
 		case f == nil:
 			report("out of order on %s: %+v came after %+v", s.node, *p, *latest)
 		case s.until.at > f.to && !slices.ContainsFunc(s.gaps, func(g gapSeen) bool { return g.step > m.step && g.at <= f.to }):
 			report("no gap after a late message on %s: %+v came after %+v", s.node, *p, *latest)
 		}
-		got[p], last[p.node] = m.moment, p
+		got[p], last[stream] = m.moment, p
 		if p.began.step > latest.began.step {
 			latest = p
 		}

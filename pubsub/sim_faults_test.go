@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // effect is the worst that an episode may do.
@@ -88,7 +89,8 @@ var episodes = []episode{
 		time.Sleep(time.Second)
 		client, member := w.pick(true), w.pick(false)
 		client.Freeze()
-		w.sleep(1100*time.Millisecond, 5*time.Second)
+		pause := harness.Between(w.rand, 1100*time.Millisecond, 5*time.Second)
+		time.Sleep(pause)
 		w.retire(member)
 		if w.rand.IntN(2) == 0 {
 			w.Leave(member.SimNode)
@@ -96,6 +98,20 @@ var episodes = []episode{
 			w.Crash(false, member.SimNode)
 		}
 		client.Thaw()
+		time.Sleep(2 * time.Second)
+		if pause < 3*time.Second { // this member's link alone may have fallen silent, and then it gets the time of a hang
+			time.Sleep(25 * time.Second)
+		}
+	}},
+	{"a member crashes while a client is refused", loses, func(w *world) {
+		w.act(w.join(nil), false)
+		time.Sleep(time.Second)
+		client, member := w.pick(true), w.pick(false)
+		heal := partition(w.Simulation, client.SimNode, sim.Refuse)
+		w.sleep(1100*time.Millisecond, 5*time.Second)
+		w.retire(member)
+		w.Crash(false, member.SimNode)
+		heal()
 		time.Sleep(2 * time.Second)
 	}},
 	{"a member comes and leaves while a client is paused", loses, func(w *world) {

@@ -23,8 +23,8 @@ type Stats struct {
 	Delivered uint64 // messages that were put into a subscriber's buffer
 	Gaps      uint64 // that subscribers were told of
 	Doubts    uint64 // those of the gaps that were an ErrDoubt
-	Resent    uint64 // kept messages that were sent when a node came back
-	Dropped   uint64 // kept messages that were given up, because their node stayed away or they took too many bytes
+	Resent    uint64 // kept messages that were sent when a node came back, or for a subscription that came late
+	Dropped   uint64 // kept messages that were given up, because their node stayed away, they took too many bytes, or this node ended
 	Overflows uint64 // times that a subscriber's backlog was dropped
 }
 

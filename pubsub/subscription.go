@@ -119,7 +119,7 @@ func (s *Subscription) add(ctx context.Context, kind kind, names []string) error
 	if err != nil {
 		return err
 	}
-	b.tell(b.links, kind, added)
+	b.tellAdded(kind, added)
 	if err := s.confirm(ctx); err != nil {
 		b.tell(b.links, kind, s.delete(kind, added))
 		return err

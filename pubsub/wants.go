@@ -13,6 +13,18 @@ type wants struct {
 	patterns glob.Index            // of the patterns in counts
 }
 
+// update takes the body of a frame of interest. It returns false if that is malformed.
+func (w *wants) update(body string) bool {
+	for d := (decoder{rest: body}); d.more(); {
+		kind, name, count := kind(d.below(int(kinds))), d.text(MaxName), d.count()
+		w.set(kind, name, count)
+		if d.failed || len(w.counts[kind]) > MaxChannels {
+			return false
+		}
+	}
+	return true
+}
+
 // set notes a name's number of subscribers.
 func (w *wants) set(kind kind, name string, count int) {
 	if w.counts[kind] == nil {

@@ -7,12 +7,12 @@ type backlog struct {
 	state     backlogState
 	resumed   bool          // the link has had the peer's Resume, so it carries messages
 	endedAt   time.Duration // of the last link that had resumed
-	changedAt time.Duration // when the peer's interest last changed
 	givenUpAt time.Duration // the backlog lacks the messages from this time on
 
-	kept      messages // wanted by the peer, and not confirmed
-	confirmed uint64   // the peer has all messages up to this position
-	loss      loss     // not confirmed either
+	kept      messages  // wanted by the peer, and not confirmed
+	given     positions // the messages of the history that are or were in kept
+	confirmed uint64    // the peer has all messages up to this position
+	loss      loss      // not confirmed either
 }
 
 type backlogState uint8
@@ -27,6 +27,11 @@ const (
 type loss struct {
 	position uint64
 	channels Channels
+}
+
+func (l *loss) add(channel Channel, position uint64) {
+	l.channels.Add(channel)
+	l.position = max(l.position, position)
 }
 
 // Keeps reports whether Send keeps messages while there is no link.
@@ -44,6 +49,7 @@ func (p *Peer[T]) Send(m Message, tag T) (awaited bool) {
 	if !p.Keeps() {
 		return false
 	}
+	p.give(m.Position)
 	p.kept.add(m)
 	if !p.resumed {
 		p.Expire(m.At)
@@ -98,9 +104,22 @@ func (p *Peer[T]) Expire(now time.Duration) {
 	if p.kept.bytes <= p.node.Backlog && now-min(oldest, p.endedAt) <= p.node.KeepFor {
 		return
 	}
+	for i := range p.kept.Len() {
+		if m := p.kept.At(i); m.movedFrom != 0 { // the peer's position will not show that it lacks this one
+			p.loss.add(m.Channel, m.Position)
+		}
+	}
 	p.node.Dropped += uint64(p.kept.Len())
 	p.state, p.givenUpAt, p.kept = givenUp, oldest, messages{}
 }
 
 // Left frees the backlog of a peer that has left in order.
 func (p *Peer[T]) Left() { p.backlog = backlog{} }
+
+// Discard frees the backlog when this node ends. It returns how many messages the peer has not confirmed.
+func (p *Peer[T]) Discard() int {
+	count := p.kept.Len()
+	p.node.Dropped += uint64(count)
+	p.backlog = backlog{}
+	return count
+}

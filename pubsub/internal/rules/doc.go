@@ -9,10 +9,11 @@
 //  3. On a new link each end sends all its interest, and then a Resume with the last position that it has got.
 //  4. The other end sends what follows that position, and names the channels of the messages that it no longer has.
 //
-// A subscriber may stop waiting before the peer has confirmed its subscription. Its node then ends the link, so that
-// its position stands still, and the next Resume says since when the peer may have left messages out.
+// A subscriber may stop waiting before the peer has confirmed its subscription. Its interest says when it does, and
+// the peer makes up for the time since then. No link ends because a confirmation is slow.
 //
 //   - frame.go has the frames, and node.go what the links of one node share.
 //   - peer.go begins and ends links, and window.go sends their frames.
 //   - backlog.go keeps messages, resume.go sends them again, and late.go reports those that nobody waited for.
+//   - interest.go makes up for subscriptions that come late.
 package rules

@@ -15,7 +15,7 @@ type step struct {
 
 var typeNames = map[Type]string{
 	Knock: "knock", Open: "open", Ack: "ack", Interest: "interest", Bye: "bye",
-	Numbered: "message", Resume: "resume", Lost: "lost", Unordered: "unordered",
+	Numbered: "message", Resume: "resume", Lost: "lost", Unordered: "unordered", TimedInterest: "timed interest",
 }
 
 func (s *step) String() string {
@@ -73,7 +73,7 @@ func (n *successors) calls() {
 		n.add(nodeP, "stops waiting", func(w *world) {
 			w.timeouts--
 			w.fates[waiting].returned = true
-			w.sides[nodeP].peer.StopWaiting(uint64(waiting + 1))
+			w.sides[nodeP].peer.StopWaiting(w.fates[waiting].position)
 		})
 	}
 	if w.leaves > 0 && waiting < 0 {
@@ -85,20 +85,19 @@ func (n *successors) calls() {
 		})
 	}
 	if w.subscribe != "" {
-		n.add(nodeS, "subscribes to "+w.subscribe, func(w *world) {
-			w.interest, w.subscribe = w.interest+w.subscribe, ""
-			if s.peer.Link() != 0 {
-				w.tell(confirms)
-				w.pump(nodeS)
-			}
-		})
+		n.add(nodeS, "subscribes to "+w.subscribe, (*world).beginSubscription)
 	}
-	if w.interest != w.promised {
-		n.add(nodeS, "stops waiting", func(w *world) {
+	if w.interest == w.promised {
+		return
+	}
+	n.add(nodeS, "stops waiting", func(w *world) {
+		w.now = max(w.now, w.deadline)
+		w.promise()
+	})
+	if s.peer.Link() == 0 && w.drops > 0 {
+		n.add(nodeS, "does not wait for a node that it has dropped", func(w *world) {
 			w.promise()
-			if w.sides[nodeS].peer.Unconfirmed(w.clock(nodeS)) {
-				w.end(nodeS)
-			}
+			w.sides[nodeS].peer.Unconfirmed(w.clock(nodeS))
 		})
 	}
 }
@@ -171,7 +170,7 @@ func (w *world) atRest() string {
 		switch {
 		case m.due && !m.delivered && !m.reported:
 			return silentLoss
-		case m.unordered:
+		case m.unordered || m.overtaken:
 			return noDoubt
 		}
 	}

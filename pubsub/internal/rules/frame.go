@@ -31,12 +31,13 @@ const Part = Count + 1
 
 // The other types of links that resume. They have a Position, and all but the first have a Detail.
 const (
-	Numbered     Type = iota + 32 // a message, in place of Awaited and Late
-	Resume                        // in place of Synced. The sender has all messages up to Position.
-	Lost                          // messages for Channels are lost, up to Position
-	Unordered                     // messages for Channels were published at Since or later, and nobody waited for them
-	TimedPublish                  // in place of Publish. It must be refused after Deadline.
-	Inquiry                       // of a node that was away from Since on. Result: whether it is owed messages, and whose links have ended since.
+	Numbered      Type = iota + 32 // a message, in place of Awaited and Late
+	Resume                         // in place of Synced. The sender has all messages up to Position.
+	Lost                           // messages for Channels are lost, up to Position
+	Unordered                      // messages for Channels were published at Since or later, and nobody waited for them. With a Position, some were moved.
+	TimedPublish                   // in place of Publish. It must be refused after Deadline.
+	Inquiry                        // of a node that was away from Since on. Result: whether it is owed messages, and whose links have ended since.
+	TimedInterest                  // in place of Interest, for subscriptions that count from Since on
 )
 
 // Frame is what one bus sends to another.
@@ -52,7 +53,7 @@ type Frame struct {
 
 // Detail has the fields that few frames need. Its times are on the receiver's clock. It never changes.
 type Detail struct {
-	Since    time.Duration // in a Resume: when the first subscription began that the receiver has not confirmed
+	Since    time.Duration // in a Resume: from when on the subscriptions count that the receiver has not confirmed
 	Promised time.Duration // in a Resume: when the sender's first subscription began
 	Deadline time.Duration
 	Channels Channels

@@ -13,6 +13,7 @@ type lateness struct {
 	// The late messages that the peer has confirmed since the last report.
 	lateChannels Channels
 	lateSince    time.Duration // when the first was published
+	lastMoved    uint64        // the position of the last one that was moved behind later messages, or 0
 	reportAt     uint64        // the report waits until the peer has confirmed this position
 }
 
@@ -33,7 +34,11 @@ func (p *Peer[T]) noteIfLate(m Message) {
 	if p.lateChannels.empty() {
 		p.lateSince, p.reportAt = m.At, p.lateUpTo
 	}
+	p.lateSince = min(p.lateSince, m.At)
 	p.lateChannels.Add(m.Channel)
+	if m.movedFrom != 0 {
+		p.lastMoved = m.Position
+	}
 }
 
 // reportLate queues one report for a whole run of late messages.
@@ -58,6 +63,7 @@ func (p *Peer[T]) queueReport(now time.Duration) {
 		return
 	}
 	var none T
-	p.Queue(Frame{Type: Unordered, Clock: now, Detail: &Detail{Since: p.TheirTime(p.lateSince), Channels: p.lateChannels}}, none)
-	p.lateChannels = Channels{}
+	detail := &Detail{Since: p.TheirTime(p.lateSince), Channels: p.lateChannels}
+	p.Queue(Frame{Type: Unordered, Clock: now, Position: p.lastMoved, Detail: detail}, none)
+	p.lateChannels, p.lastMoved = Channels{}, 0
 }

@@ -1,6 +1,9 @@
 package rules
 
 import (
+	"cmp"
+	"iter"
+	"sort"
 	"strings"
 	"time"
 
@@ -21,7 +24,12 @@ type Message struct {
 	stamp
 	Channel Channel
 	Payload string
+
+	movedFrom uint64 // its first position, if a backlog has it under a new one
 }
+
+// firstPosition returns the position under which the message was published.
+func (m *Message) firstPosition() uint64 { return cmp.Or(m.movedFrom, m.Position) }
 
 // stamp says when a message was published. Positions begin at 1.
 type stamp struct {
@@ -51,12 +59,12 @@ func (q *messages) take() Message {
 // Node is what the links of one node share. One lock must guard it and all its peers.
 type Node struct {
 	Limits
-	Resent  uint64 // messages that were sent when a link resumed
+	Resent  uint64 // messages that were sent when a link resumed, or for a late subscription
 	Dropped uint64 // messages of the backlogs that were given up
 
 	opened   uint64        // the number of the last link that this node has opened
 	promised time.Duration // when its first subscription began
-	position uint64        // of its last message
+	position uint64        // the last one that it has given out
 
 	history   messages
 	forgotten map[Channel]*stamp // the last message of each channel that has left the history
@@ -70,14 +78,37 @@ func NewNode(limits Limits) *Node {
 
 // Publish gives a message its position. Pass the result to Send for each peer that wants it.
 func (n *Node) Publish(channel Channel, payload string, now time.Duration) Message {
-	n.position++
-	m := Message{stamp: stamp{Position: n.position, At: now}, Channel: channel, Payload: payload}
+	m := Message{stamp: stamp{Position: n.nextPosition(), At: now}, Channel: channel, Payload: payload}
 	n.history.add(m)
 	n.Expire(now)
 	return m
 }
 
-// Subscribed notes that a subscription has begun. Call Unconfirmed for each peer that has not confirmed it.
+func (n *Node) nextPosition() uint64 {
+	n.position++
+	return n.position
+}
+
+// move returns a message with a new position, for a peer that has passed the old one.
+func (n *Node) move(m Message) Message {
+	m.movedFrom, m.Position = m.firstPosition(), n.nextPosition()
+	return m
+}
+
+func (n *Node) historySince(since time.Duration) iter.Seq[Message] {
+	return func(yield func(Message) bool) {
+		i := sort.Search(n.history.Len(), func(i int) bool { return n.history.At(i).At >= since })
+		for i < n.history.Len() && yield(*n.history.At(i)) {
+			i++
+		}
+	}
+}
+
+func (n *Node) hasUnnamedSince(since time.Duration) bool {
+	return n.unnamed.Position > 0 && n.unnamed.At >= since
+}
+
+// Subscribed notes that a subscription has begun. Call Unconfirmed for each peer without a link.
 func (n *Node) Subscribed(now time.Duration) { n.promised = min(n.promised, now) }
 
 // HistoryBytes returns the size of the history.

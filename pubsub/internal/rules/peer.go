@@ -19,7 +19,7 @@ type Peer[T any] struct {
 
 	// This node as a subscriber.
 	received    uint64        // it has got the peer's messages up to this position, or a Lost for them
-	unconfirmed time.Duration // when the first subscription began that the peer may not know
+	unconfirmed time.Duration // from when on the subscriptions count that the next link has to tell of
 
 	// This node as a publisher.
 	backlog
@@ -76,6 +76,7 @@ func (p *Peer[T]) Sync(body string, tag T, now time.Duration) {
 		f.Detail = &Detail{Since: p.TheirTime(p.unconfirmed), Promised: p.TheirTime(p.node.promised)}
 	}
 	p.Queue(f, tag)
+	p.lastEntry().since, p.unconfirmed = p.unconfirmed, never
 }
 
 // Accept notes a frame that has the link's number. Ignore the frames of other links.
@@ -83,19 +84,9 @@ func (p *Peer[T]) Accept(f *Frame, now time.Duration) {
 	if f.Type == Ack { // other frames may have waited in the peer's queue
 		p.theirClock, p.ownClock = f.Clock, now
 	}
-	switch {
-	case f.Type == Numbered || f.Type == Lost:
+	if f.Type == Numbered || f.Type == Lost {
 		p.received = f.Position
-	case f.Type == Interest && f.Body != "" && p.resumed:
-		p.changedAt = now
 	}
-}
-
-// Unconfirmed notes that a subscription has begun although the peer has not confirmed it. It returns
-// true if the link must End at once, because its messages would pass those that the peer leaves out.
-func (p *Peer[T]) Unconfirmed(now time.Duration) (end bool) {
-	p.unconfirmed = min(p.unconfirmed, now)
-	return p.Resumes && p.linked()
 }
 
 // Goodbye queues the last frame. It returns false if the link has not resumed yet: call it again then.
@@ -105,6 +96,7 @@ func (p *Peer[T]) Goodbye(tag T, now time.Duration) bool {
 	}
 	p.reportAllLate(now)
 	p.Queue(Frame{Type: Bye, Clock: now}, tag)
+	p.parting = true
 	return true
 }
 
@@ -112,6 +104,7 @@ func (p *Peer[T]) Goodbye(tag T, now time.Duration) bool {
 // from now on: they may miss messages, or have got late ones without an Unordered.
 func (p *Peer[T]) End(now time.Duration) (tags []T) {
 	tags = p.unacknowledged()
+	p.Unconfirmed(p.unconfirmedOnLink())
 	p.window = window[T]{}
 	p.number, p.ended = 0, p.number
 	p.lateness = lateness{}

@@ -25,43 +25,53 @@ func (p *Peer[T]) OnResume(f *Frame, wants, wanted func(Channel) bool, now time.
 	case givenUp:
 		since = min(since, p.givenUpAt)
 	}
-	complete := p.Keeps() && p.changedAt < since // for the channels that were wanted
-	lacks := func(s stamp) bool { return s.Position > p.confirmed && s.At >= since }
+	// Up to its position, the peer lacks only what was left out for a subscription that this node has not confirmed.
+	mayLack := func(s stamp) bool {
+		return s.At >= since && (s.Position > p.confirmed || s.At >= f.Detail.Since)
+	}
 
 	for channel, last := range p.node.forgotten {
-		if lacks(*last) && wants(channel) && !(complete && wanted(channel)) {
-			p.loss.channels.Add(channel)
-			p.loss.position = max(p.loss.position, last.Position)
+		if mayLack(*last) && wants(channel) && !(p.Keeps() && wanted(channel)) {
+			p.loss.add(channel, last.Position)
 		}
 	}
-	if lacks(p.node.unnamed) {
-		p.loss = loss{position: max(p.loss.position, p.node.unnamed.Position), channels: Channels{All: true}}
+	if last := p.node.unnamed; last.Position > 0 && mayLack(last) {
+		p.loss = loss{position: max(p.loss.position, last.Position), channels: Channels{All: true}}
 	}
-	p.addFromHistory(func(m *Message) bool { return lacks(m.stamp) && wants(m.Channel) })
+	var lacking []Message
+	for m := range p.node.historySince(since) {
+		received := m.Position <= p.confirmed && p.given.has(m.Position)
+		if mayLack(m.stamp) && !received && wants(m.Channel) {
+			p.give(m.Position)
+			lacking = append(lacking, m)
+		}
+	}
+	moved := p.merge(lacking)
+	if p.loss.position > 0 && (moved || p.loss.position <= p.confirmed) {
+		p.loss.position = p.node.nextPosition()
+	}
 
-	p.state, p.resumed, p.changedAt = keeping, true, now
+	p.state, p.resumed = keeping, true
 	p.resend(now)
 	return true
 }
 
-// addFromHistory merges some messages of the history into the backlog.
-func (p *Peer[T]) addFromHistory(needed func(*Message) bool) {
-	var all []Message
-	for i := range p.node.history.Len() {
-		if m := p.node.history.At(i); needed(m) {
-			all = append(all, *m)
-		}
-	}
-	if len(all) == 0 {
-		return
-	}
+// merge adds messages to the backlog, and puts all into the order in which they were published. It reports whether
+// some needed new positions for that. The peer must have none of them.
+func (p *Peer[T]) merge(all []Message) (moved bool) {
 	for p.kept.Len() > 0 {
 		all = append(all, p.kept.take())
 	}
-	slices.SortFunc(all, func(a, b Message) int { return cmp.Compare(a.Position, b.Position) })
-	for _, m := range slices.CompactFunc(all, func(a, b Message) bool { return a.Position == b.Position }) {
+	slices.SortStableFunc(all, func(a, b Message) int { return cmp.Compare(a.firstPosition(), b.firstPosition()) })
+	last := p.confirmed
+	for _, m := range slices.CompactFunc(all, func(a, b Message) bool { return a.firstPosition() == b.firstPosition() }) {
+		if m.Position <= last {
+			m, moved = p.node.move(m), true
+		}
 		p.kept.add(m)
+		last = m.Position
 	}
+	return moved
 }
 
 // resend queues the backlog. A loss is reported in the place of the last lost message, so that no older message
@@ -76,12 +86,17 @@ func (p *Peer[T]) resend(now time.Duration) {
 	}
 	if p.loss.position > 0 {
 		sendBelow(p.loss.position)
-		channels := Channels{All: p.loss.channels.All, names: maps.Clone(p.loss.channels.names)}
-		p.Queue(Frame{Type: Lost, Clock: now, Position: p.loss.position, Detail: &Detail{Channels: channels}}, none)
+		p.queueLoss(now)
 	}
 	sendBelow(p.node.position + 1)
 	p.node.Resent += uint64(p.kept.Len())
 	p.StopWaiting(p.node.position)
+}
+
+func (p *Peer[T]) queueLoss(now time.Duration) {
+	var none T
+	channels := Channels{All: p.loss.channels.All, names: maps.Clone(p.loss.channels.names)}
+	p.Queue(Frame{Type: Lost, Clock: now, Position: p.loss.position, Detail: &Detail{Channels: channels}}, none)
 }
 
 // Owes reports whether the peer lacks a message although its publisher no longer waits.

@@ -36,6 +36,7 @@ type budget struct {
 	cuts      int    // a node ends the link on a connection that goes on
 	expiries  int    // KeepFor passes
 	forgets   int
+	drops     int // S has no link, and P is not in its table
 	leaves    int
 	mayLose   bool
 }
@@ -43,6 +44,9 @@ type budget struct {
 type scenario struct {
 	name     string
 	unlinked bool // at the start; otherwise P has confirmed a subscription of x
+	apart    bool // at the start the link has ended, and a subscription of y has stopped waiting
+	// At the start S has got a message for x. P has left out an earlier one for y, whose subscription is still on its way.
+	overtaken bool
 	// How many messages fit into the history and the backlog. 0 means all.
 	history, backlog int
 	budget
@@ -55,9 +59,11 @@ var scenarios = []scenario{
 	{name: "a small history", history: 1, budget: budget{publishes: "xy", breaks: 1}},
 	{name: "late messages", budget: budget{publishes: "xxx", timeouts: 2, leaves: 1}},
 	{name: "a goodbye", budget: budget{publishes: "x", cuts: 1, leaves: 1}},
-	{name: "a subscription", budget: budget{publishes: "yx", subscribe: "y"}},
+	{name: "a subscription", budget: budget{publishes: "yxy", subscribe: "y"}},
+	{name: "a subscription and a goodbye", budget: budget{publishes: "xy", subscribe: "y", timeouts: 1, leaves: 1, mayLose: true}},
 	{name: "a subscription and a small history", history: 1, budget: budget{publishes: "yy", subscribe: "y", mayLose: true}},
-	{name: "the first link", unlinked: true, budget: budget{publishes: "x", subscribe: "x"}},
+	{name: "an overtaken message and a break", overtaken: true, budget: budget{publishes: "y", breaks: 1}},
+	{name: "the first link", unlinked: true, budget: budget{publishes: "x", subscribe: "x", drops: 1}},
 	{name: "a small backlog", history: 1, backlog: 1, budget: budget{publishes: "xx", breaks: 1, mayLose: true}},
 	{name: "a long outage", budget: budget{publishes: "x", breaks: 1, expiries: 1, forgets: 1, mayLose: true}},
 	{name: "a loss and two breaks", budget: budget{publishes: "x", breaks: 2, expiries: 1, mayLose: true}},
@@ -65,16 +71,20 @@ var scenarios = []scenario{
 
 // deepScenarios take about a second each.
 var deepScenarios = []scenario{
-	{name: "a subscription and a break", budget: budget{publishes: "y", subscribe: "y", breaks: 1}},
+	{name: "a subscription and a break", budget: budget{publishes: "y", subscribe: "y", breaks: 1, drops: 1}},
+	{name: "a subscription, two messages and a break", budget: budget{publishes: "yx", subscribe: "y", breaks: 1}},
+	{name: "an overtaken message and two breaks", overtaken: true, budget: budget{breaks: 2}},
+	{name: "an overtaken message, two breaks and a small history", overtaken: true, history: 1, budget: budget{breaks: 2, mayLose: true}},
+	{name: "an overtaken message and a small backlog", overtaken: true, backlog: 1, budget: budget{publishes: "x", breaks: 1, mayLose: true}},
 	{name: "two messages and the first link", unlinked: true, budget: budget{publishes: "xx", subscribe: "x"}},
 	{name: "a subscription and a long outage", budget: budget{publishes: "y", subscribe: "y", breaks: 1, expiries: 1, forgets: 1, mayLose: true}},
 	{name: "more messages", budget: budget{publishes: "xxx", breaks: 1, timeouts: 1}},
-	{name: "a loss between messages", history: 1, budget: budget{publishes: "xyx", subscribe: "y", mayLose: true}},
+	{name: "a loss between messages", apart: true, history: 1, budget: budget{publishes: "xyx", mayLose: true}},
 }
 
 const (
 	keepFor     = 100
-	messageSize = overhead + 1
+	messageSize = overhead + 2
 )
 
 func (c scenario) start(opener int) *world {
@@ -93,6 +103,21 @@ func (c scenario) start(opener int) *world {
 	if !c.unlinked {
 		w.interest = "x"
 		w = w.run()
+	}
+	if c.apart {
+		w.end(nodeP)
+		w.end(nodeS)
+	}
+	if c.apart || c.overtaken {
+		w.subscribe = "y"
+		w.beginSubscription()
+		w.now = w.deadline
+		w.promise()
+	}
+	if c.overtaken {
+		w.publish('y')
+		w.publish('x')
+		w.receive(nodeS)
 	}
 	w.budget, w.step = c.budget, nil
 	return w

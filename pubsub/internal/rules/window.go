@@ -13,6 +13,7 @@ type window[T any] struct {
 	sent     int                  // how many of queue are in flight
 	inFlight int                  // their bytes
 	queued   int                  // bytes of all
+	parting  bool                 // the Bye has been queued
 }
 
 // Entry is a frame with its tag.
@@ -20,6 +21,7 @@ type Entry[T any] struct {
 	Frame
 	Tag   T
 	acked bool
+	since time.Duration // Detail.Since of a Resume or a TimedInterest, on this node's clock
 }
 
 func (f *Frame) size() int { return overhead + len(f.Name) + len(f.Body) }
@@ -40,6 +42,8 @@ func (p *Peer[T]) push(f Frame, tag T) {
 	p.queue.Push(Entry[T]{Frame: f, Tag: tag})
 	p.queued += f.size()
 }
+
+func (w *window[T]) lastEntry() *Entry[T] { return w.queue.At(w.queue.Len() - 1) }
 
 // Next returns the next frame to send, or nil if there is none or the window is full. The frame is
 // valid until the next call of any method.
@@ -73,12 +77,9 @@ func (p *Peer[T]) OnAck(ack *Frame, now time.Duration) (e Entry[T], ok bool) {
 		p.firstSeq++
 		p.sent--
 	}
-	switch e.Type {
-	case Numbered, Lost:
+	if e.Type == Numbered || e.Type == Lost {
 		p.confirm(e.Position)
 		p.reportLate(now)
-	case Resume:
-		p.unconfirmed = never
 	}
 	return e, true
 }

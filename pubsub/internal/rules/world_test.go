@@ -19,7 +19,7 @@ const (
 	nodeS
 )
 
-// tag is the position of a message, or one of these.
+// tag is the number of a message from 1, or one of these.
 type tag int
 
 const (
@@ -33,7 +33,6 @@ type side struct {
 	connection int    // on which the link is
 	wants      string // the other side's interest on this link
 	route      string // the interest that Send follows
-	heard      bool
 	leaving    bool
 	gone       bool // the link has ended with a goodbye
 	outbox     []Frame
@@ -42,6 +41,9 @@ type side struct {
 // fate is what has happened to a message.
 type fate struct {
 	channel   byte
+	position  uint64 // under which it was published
+	leftOut   bool   // P did not know then that S wants it
+	overtaken bool   // it came after a later one, and no doubt has followed yet
 	at        time.Duration
 	due       bool // it was published after Subscribe had returned
 	returned  bool // its call has
@@ -53,7 +55,7 @@ type fate struct {
 type world struct {
 	sides [2]side
 	facts
-	fates []fate // by position, from 1
+	fates []fate // in order. A payload is an index of this.
 	wrong string
 	step  *step
 }
@@ -62,9 +64,10 @@ type facts struct {
 	budget
 	now        time.Duration
 	connection int
-	interest   string // of S
-	promised   string // the part of it for which Subscribe has returned
-	position   uint64 // of the last message or loss that S has got
+	interest   string        // of S
+	promised   string        // the part of it for which Subscribe has returned
+	deadline   time.Duration // at which the subscription that waits stops waiting
+	position   uint64        // the highest under which a message or a loss that S has got was published
 }
 
 // clock returns a side's time. The two clocks differ.
@@ -91,7 +94,7 @@ func (w *world) end(x int) {
 	}
 	if x == nodeS && !w.sides[x].gone {
 		for i := range w.fates {
-			w.fates[i].unordered = false
+			w.fates[i].unordered, w.fates[i].overtaken = false, false
 		}
 	}
 }
@@ -124,12 +127,14 @@ func (w *world) greet(x int, f *Frame) {
 	if !begun {
 		return
 	}
-	s.connection, s.wants, s.heard = w.connection, "", false
+	s.connection, s.wants = w.connection, ""
 	if x == nodeP {
 		s.peer.Sync("", noTag, now)
 		return
 	}
-	w.tell(noTag)
+	if w.interest != "" {
+		s.peer.Queue(Frame{Type: Interest, Clock: now, Body: w.interest}, noTag)
+	}
 	if w.interest == w.promised {
 		s.peer.Sync("", noTag, now)
 	} else {
@@ -137,45 +142,60 @@ func (w *world) greet(x int, f *Frame) {
 	}
 }
 
-// tell sends the whole interest of S.
-func (w *world) tell(t tag) {
-	if w.interest != "" {
-		w.sides[nodeS].peer.Queue(Frame{Type: Interest, Clock: w.clock(nodeS), Body: w.interest}, t)
+// waitFor is how long Subscribe waits. Only that wait lets so much time pass.
+const waitFor = 10
+
+func (w *world) beginSubscription() {
+	s, now := &w.sides[nodeS], w.clock(nodeS)
+	w.interest, w.subscribe, w.deadline = w.interest+w.subscribe, "", w.now+waitFor
+	s.node.Subscribing(now + waitFor)
+	if s.peer.Link() == 0 {
+		s.peer.Unconfirmed(now + waitFor)
+		return
 	}
+	s.peer.Subscribe(w.interest, now+waitFor, now)
+	w.pump(nodeS)
 }
 
 func (w *world) handle(x int, f *Frame) {
-	s, now := &w.sides[x], w.clock(x)
+	s, other, now := &w.sides[x], &w.sides[1-x], w.clock(x)
 	if f.Type == Ack {
 		w.onAck(x, f)
 		return
+	}
+	if f.Type == TimedInterest {
+		wants := func(c Channel) bool { return has(s.wants)(c) }
+		if !s.peer.OnInterest(f, wants, func() { s.wants, s.route = f.Body, f.Body }, now) {
+			return
+		}
 	}
 	w.send(x, s.peer.Acknowledge(f.Seq, "", now))
 	switch f.Type {
 	case Interest:
 		s.wants = f.Body
-		if s.heard {
-			s.route = s.wants
-		}
 	case Resume:
 		if !s.peer.OnResume(f, has(s.wants), has(s.route), now) {
 			w.wrong = malformed
 		}
-		s.heard, s.route = true, s.wants
+		s.route = s.wants
 		if s.leaving {
 			s.peer.Goodbye(noTag, now)
 		}
 	case Numbered:
-		w.deliver(f.Position)
+		w.deliver(int(f.Body[0] - '0'))
 	case Lost:
 		w.onLost(f)
 	case Unordered:
 		for i, m := range w.fates {
 			if m.in(f.Detail.Channels) && f.Detail.Since <= m.at {
 				w.fates[i].unordered = false
+				w.fates[i].overtaken = m.overtaken && f.Position == 0
 			}
 		}
 	case Bye:
+		if s.peer.Overdue(now) {
+			w.onLost(&Frame{Position: other.node.position, Detail: &Detail{Channels: Channels{All: true}}})
+		}
 		s.gone = true
 		w.end(x)
 	}
@@ -198,7 +218,7 @@ func (w *world) onAck(x int, f *Frame) {
 	case e.Type == Bye:
 		w.sides[x].gone = true
 		w.end(x)
-	case e.Tag == confirms && w.interest != w.promised:
+	case (e.Tag == confirms || e.Type == TimedInterest) && w.interest != w.promised:
 		w.promise()
 	case e.Tag > 0:
 		w.fates[e.Tag-1].returned = true
@@ -215,30 +235,38 @@ func (w *world) promise() {
 func (w *world) publish(channel byte) {
 	w.now++
 	p := &w.sides[nodeP]
-	m := p.node.Publish(Channel{Name: string(channel)}, "", w.clock(nodeP))
-	awaited := has(p.route)(m.Channel) && p.peer.Send(m, tag(m.Position))
-	w.fates = append(w.fates, fate{channel: channel, at: w.clock(nodeS), due: has(w.promised)(m.Channel), returned: !awaited})
+	m := p.node.Publish(Channel{Name: string(channel)}, strconv.Itoa(len(w.fates)), w.clock(nodeP))
+	wanted := has(p.route)(m.Channel)
+	awaited := wanted && p.peer.Send(m, tag(len(w.fates)+1))
+	w.fates = append(w.fates, fate{
+		channel: channel, position: m.Position, at: w.clock(nodeS),
+		due: has(w.promised)(m.Channel), leftOut: !wanted, returned: !awaited,
+	})
 	w.pump(nodeP)
 }
 
-func (w *world) deliver(position uint64) {
-	m := &w.fates[position-1]
+// deliver lets a message come after a later one only if it was left out, and that one is of another channel.
+func (w *world) deliver(i int) {
+	m := &w.fates[i]
+	m.overtaken = m.position < w.position
+	inItsChannel := func(later fate) bool { return later.delivered && later.channel == m.channel }
 	switch {
 	case m.delivered:
 		w.wrong = twice
-	case position < w.position:
+	case m.overtaken && !m.leftOut || slices.ContainsFunc(w.fates[i+1:], inItsChannel):
 		w.wrong = outOfOrder
 	}
-	m.delivered, m.unordered, w.position = true, m.returned, position
+	m.delivered, m.unordered, w.position = true, m.returned, max(w.position, m.position)
 }
 
 func (w *world) onLost(f *Frame) {
 	if !w.mayLose {
 		w.wrong = needlessLoss
 	}
-	w.position = f.Position
-	for i, m := range w.fates[:f.Position] {
-		w.fates[i].reported = m.reported || m.in(f.Detail.Channels)
+	for i, m := range w.fates {
+		if m.position <= f.Position && m.in(f.Detail.Channels) && !m.delivered {
+			w.fates[i].reported, w.position = true, max(w.position, m.position)
+		}
 	}
 }
 
@@ -262,6 +290,7 @@ func (w *world) clone() *world {
 		}
 		peer.node, peer.queue, peer.kept.Queue = &node, cloneQueue(peer.queue), cloneQueue(peer.kept.Queue)
 		peer.loss.channels.names, peer.lateChannels.names = maps.Clone(peer.loss.channels.names), maps.Clone(peer.lateChannels.names)
+		peer.given.words = slices.Clone(peer.given.words)
 		s.node, s.peer, s.outbox = &node, &peer, slices.Clone(s.outbox)
 	}
 	return &c
@@ -302,16 +331,17 @@ func (k *key) frame(f *Frame) {
 func (w *world) key() string {
 	k := key(fmt.Sprint(w.facts))
 	for _, m := range w.fates {
-		add(&k, time.Duration(m.channel), m.at)
-		k.flags(m.due, m.returned, m.delivered, m.reported, m.unordered)
+		add(&k, time.Duration(m.channel), m.at, time.Duration(m.position))
+		k.flags(m.due, m.returned, m.delivered, m.reported, m.unordered, m.leftOut, m.overtaken)
 	}
 	for _, s := range w.sides {
 		n, p := s.node, s.peer
 		k.text(s.wants, s.route)
-		k.flags(s.heard, s.leaving, s.gone, s.connection == w.connection, p.resumed)
+		k.flags(s.peer.parting, s.leaving, s.gone, s.connection == w.connection, p.resumed)
 		add(&k, len(s.outbox), n.history.Len(), p.queue.Len(), p.sent, p.kept.Len(), int(p.state))
-		add(&k, n.opened, p.number, p.ended, p.firstSeq, p.received, p.confirmed, p.loss.position, p.lateUpTo, p.reportAt)
-		add(&k, n.promised, p.theirClock-p.ownClock, p.unconfirmed, p.endedAt, p.changedAt, p.givenUpAt, p.lateSince)
+		add(&k, n.opened, p.number, p.ended, p.firstSeq, p.received, p.confirmed, p.loss.position, p.lateUpTo, p.reportAt, p.lastMoved, n.position)
+		add(&k, p.given.words...)
+		add(&k, n.promised, p.theirClock-p.ownClock, p.unconfirmed, p.endedAt, p.givenUpAt, p.lateSince)
 		k.channels(p.loss.channels)
 		k.channels(p.lateChannels)
 		for i := range s.outbox {
@@ -319,10 +349,10 @@ func (w *world) key() string {
 		}
 		for i := range p.queue.Len() {
 			k.frame(&p.queue.At(i).Frame)
-			add(&k, p.queue.At(i).Tag)
+			add(&k, time.Duration(p.queue.At(i).Tag), p.queue.At(i).since)
 		}
 		for i := range p.kept.Len() {
-			add(&k, p.kept.At(i).Position)
+			add(&k, p.kept.At(i).Position, p.kept.At(i).movedFrom)
 		}
 	}
 	return string(k)
