@@ -15,8 +15,8 @@ import (
 
 // With Config.Fence, a node that others take for dead stops to serve before anybody else
 // serves its slots. A node sends every member of its table a ping, four times in a quorum lease (timing.Cluster.Quorum).
-// It answers from its memory only while a quorum (more than half of all members that there
-// can be) has answered a ping that it sent less than that lease ago. A member does not answer
+// An answer counts for that lease from the ping. The node answers from its memory only while it has such
+// answers of a quorum, which is more than half of all members that there can be. A member does not answer
 //
 //   - a node that is not in its table;
 //   - a node that was taken out of its table, and has not taken all its slots anew since: a

@@ -22,6 +22,15 @@ func TestRoutingAllocatesNothing(t *testing.T) {
 	}
 }
 
+// When all nodes leave together, the last table has no owners.
+func TestReadsAreReportedToNobodyWithoutOwners(t *testing.T) {
+	var bl BackupLeases
+	bl.NoteBackupRead(1)
+	if lists := bl.read.byOwner(newView(1, new(roster.Table), &ring.Recent{}, nil)); len(lists) > 0 {
+		t.Errorf("the reads go to %d members", len(lists))
+	}
+}
+
 func BenchmarkRouteKey(b *testing.B) {
 	members := make(map[string]protocol.Member)
 	for i, name := range []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"} {

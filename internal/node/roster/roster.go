@@ -6,7 +6,7 @@
 // the node has to do: switch the slots to another table, meet a member, log a loss.
 //
 // record.go says what members tell each other about a member. heard.go takes such
-// records in. gone.go takes members out, and remembers them. silence.go decides when.
+// records in. silence.go finds silent members. gone.go takes members out, and remembers them.
 // meet.go finds out whether
 // two members served the same slots without each other. table.go makes the list of
 // members that the slots work with. stopped.go keeps that list while the node finds out
