@@ -60,7 +60,8 @@ type Cluster struct {
 	// Patience replaces Silence if several members are silent, or if this node has just had a short pause itself.
 	// Then the fault may be here, and a drop could lose all copies of a slot.
 	Patience time.Duration
-	// AfterPause replaces it after a long pause. The others may be paused too, and a drop costs this node all its copies then.
+	// AfterPause replaces it after a long pause, unless a member answers that has stayed awake. The others may be
+	// paused too, and a drop costs this node all its copies then.
 	AfterPause time.Duration
 	Lease      time.Duration // of backup copies and near copies
 	Quorum     time.Duration // how long an answer to a ping of the fence counts

@@ -48,6 +48,10 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 	if o == nil || !o.InTable() || !r.self.InTable() || !r.self.fencedLike(&o.Settings) {
 		return mine
 	}
+	o.watched = true
+	if r.stop.number != 0 && !theirs.Behind {
+		r.stop.witnessed = true
+	}
 	if theirs.Drops < o.byThem { // These terms may be old: newer ones may have come before them.
 		r.out.Meet = append(r.out.Meet, o.Record)
 	}

@@ -58,7 +58,7 @@ func (r *Roster) Beat(now, ran time.Duration, heard func(protocol.Member) bool) 
 	}
 	limit := times.Silence
 	switch {
-	case r.stoppedLong():
+	case r.stoppedLong() && !r.stop.witnessed:
 		limit = times.AfterPause
 	case len(overdue) > 1 || r.stop.number != 0:
 		limit = times.Patience
@@ -91,7 +91,7 @@ func (r *Roster) Disowned(now time.Duration, missing []Absence, listed []Record)
 		if o == nil || slices.ContainsFunc(listed, func(rec Record) bool { return rec.ID == a.ID }) {
 			continue
 		}
-		if !o.firsthand || o.met && !o.watched {
+		if !o.firsthand || o.known && !o.watched {
 			r.dropSilent(now, o)
 		}
 	}

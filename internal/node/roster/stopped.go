@@ -23,6 +23,7 @@ import (
 type stop struct {
 	number        uint64 // 0: there was none
 	over          bool   // every member has answered or is gone
+	witnessed     bool   // a member has answered that is not catching up itself
 	since, lasted time.Duration
 }
 
@@ -32,6 +33,7 @@ func (r *Roster) Stopped(number uint64, since, now time.Duration) {
 		r.stop.since = since
 	}
 	r.stop.number, r.stop.over, r.stop.lasted = number, false, now-r.stop.since
+	r.stop.witnessed = false
 	for _, o := range r.others { // what they have sent meanwhile is not read yet
 		o.silent = 0
 	}

@@ -242,6 +242,45 @@ func TestSimNodeJoinsDuringAHang(t *testing.T) {
 	}
 }
 
+// While the sides meet, one member still misses a node that another has just met.
+func TestSimHealingDropsNobody(t *testing.T) {
+	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {
+		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+			nodes := s.Cluster(5)
+			s.BackedUp(1)
+			s.Isolate(nodes[4])
+			time.Sleep(20 * time.Second)
+			dropped := departures(nodes)
+			s.Net.Heal()
+			s.Agreed()
+			s.Settled()
+			if n := dropped(); n > 0 {
+				t.Errorf("%d members were dropped", n)
+			}
+		})
+	})
+}
+
+// A node that wakes waits long for silent members only if nobody has stayed awake. Until then it holds up all takes.
+func TestSimPauseDuringAHang(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		s.BackedUp(1)
+		key := s.OwnedBy(nodes[1], "written", 1)[0]
+		c := openPatient(s, nodes[0], "written")
+		const pause = 1300 * time.Millisecond
+		nodes[1].Freeze()
+		defer nodes[1].Thaw()
+		nodes[2].Freeze()
+		time.AfterFunc(pause, nodes[2].Thaw)
+		began := time.Now()
+		err := c.Delete(context.Background(), key)
+		if took := time.Since(began); err != nil || took > pause+cluster.DefaultFailover {
+			t.Errorf("a Delete takes %v: %v", took, err)
+		}
+	})
+}
+
 // The pause outlasts the connection, but not the Failover.
 func TestSimWritesWaitOnlyForThePause(t *testing.T) {
 	for pause := 2500 * time.Millisecond; pause < 5*time.Second; pause += 400 * time.Millisecond {
