@@ -117,7 +117,8 @@ func (b *Bus) suspects() bool {
 
 // cutOff reports whether more than half of the members are missing. One alone may as well have crashed.
 func (b *Bus) cutOff(now time.Duration) bool {
-	missing, others := 0, 0
+	missing := make(map[string]bool) // by name, because a node that crashes again and again leaves several peers
+	others := 0
 	if !b.host.Self.Client {
 		others++
 	}
@@ -125,12 +126,12 @@ func (b *Bus) cutOff(now time.Duration) bool {
 		switch {
 		case p.client:
 		case p.isMissing(now):
-			missing++
+			missing[p.name] = true
 		case p.listed:
 			others++
 		}
 	}
-	return missing > max(others, 1)
+	return len(missing) > max(others, 1)
 }
 
 // onMissedGoodbye notes that a member without a link has left in order. A bus that leaves says goodbye to all

@@ -257,3 +257,23 @@ func TestLeavingNodeCountsTheMessagesThatItDiscards(t *testing.T) {
 		}
 	})
 }
+
+// Each run of a node that crashes again and again is a member of its own, but only one node is missing.
+func TestCrashLoopOfAnotherNodeIsNoLoss(t *testing.T) {
+	simulate(t, func(t *testing.T, s *harness.Simulation) {
+		nodes := s.Cluster(2)
+		sub := subscribe(t, nodes[0], "news")
+		crashing := nodes[1]
+		for range 3 {
+			send(t, crashing, "news", "up")
+			time.Sleep(time.Second)
+			s.Crash(false, crashing)
+			time.Sleep(time.Second)
+			crashing = s.Join(crashing.Name())
+		}
+		time.Sleep(time.Minute)
+		if got := drain(sub); slices.Contains(got, gap) {
+			t.Errorf("the subscriber has %q", got)
+		}
+	})
+}

@@ -50,11 +50,18 @@ func (p *Peer[T]) OnInterest(f *Frame, wants func(Channel) bool, apply func(), n
 			unwanted = append(unwanted, channel)
 		}
 	}
+	// The deadline is only a lower bound. An old message on a channel that was wanted in time must not follow newer ones.
+	var leftOut []Message
+	for m := range p.node.historySince(since) {
+		if !p.given.has(m.Position) && !wants(m.Channel) {
+			leftOut = append(leftOut, m)
+		}
+	}
 	apply()
 
 	var none T
-	for m := range p.node.historySince(since) {
-		if !p.given.has(m.Position) && wants(m.Channel) {
+	for _, m := range leftOut {
+		if wants(m.Channel) {
 			p.give(m.Position)
 			m = p.node.move(m)
 			p.kept.add(m)

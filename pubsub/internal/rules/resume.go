@@ -40,7 +40,8 @@ func (p *Peer[T]) OnResume(f *Frame, wants, wanted func(Channel) bool, now time.
 	}
 	var lacking []Message
 	for m := range p.node.historySince(since) {
-		received := m.Position <= p.confirmed && p.given.has(m.Position)
+		followed := p.Keeps() && wanted(m.Channel) // then older messages must not follow newer ones, as in OnInterest
+		received := m.Position <= p.confirmed && (p.given.has(m.Position) || followed)
 		if mayLack(m.stamp) && !received && wants(m.Channel) {
 			p.give(m.Position)
 			lacking = append(lacking, m)
