@@ -1,0 +1,188 @@
+package failures
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// departures returns a function that counts the members that the nodes have dropped since now.
+func departures(nodes []*harness.SimNode) func() int {
+	var lists []<-chan cluster.Event
+	for _, n := range nodes {
+		events, _ := n.Events() // closed with the node
+		lists = append(lists, events)
+	}
+	return func() (count int) {
+		for _, events := range lists {
+			for range len(events) {
+				if e := <-events; e.Kind == cluster.MemberFailed {
+					count++
+				}
+			}
+		}
+		return count
+	}
+}
+
+func TestSimPausesDropNobody(t *testing.T) {
+	type pauses struct {
+		of          int // members
+		lasts, runs time.Duration
+		settings    []time.Duration // Failover, by member
+	}
+	const s, ms = time.Second, time.Millisecond
+	for name, p := range map[string]pauses{
+		"a second":              {of: 1, lasts: s, runs: 730 * ms},
+		"just under half":       {of: 1, lasts: 1240 * ms, runs: 730 * ms},
+		"a tenth of the time":   {of: 1, lasts: 900 * ms, runs: 100 * ms},
+		"two members at once":   {of: 2, lasts: 1900 * ms, runs: 730 * ms},
+		"all, briefly":          {of: 3, lasts: 1700 * ms, runs: 330 * ms},
+		"all":                   {of: 3, lasts: 20 * s, runs: 730 * ms},
+		"the smallest Failover": {of: 1, lasts: 490 * ms, runs: 330 * ms, settings: []time.Duration{s, s, s}},
+		"the largest applies":   {of: 1, lasts: 7400 * ms, runs: 3 * s, settings: []time.Duration{s, 0, cluster.MaxFailover}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				for i := range 3 {
+					s.JoinWith(s.Host(), fmt.Sprint("n", i), func(c *cluster.Config) {
+						if p.settings != nil {
+							c.Failover = p.settings[i]
+						}
+					})
+				}
+				s.BackedUp(1)
+				nodes := s.All()
+				keys := harness.FillCache(t, nodes[2].Keep, 100)
+				dropped := departures(nodes)
+				for range 12 {
+					for _, n := range nodes[:p.of] {
+						n.Freeze()
+					}
+					time.Sleep(p.lasts)
+					for _, n := range nodes[:p.of] {
+						n.Thaw()
+					}
+					time.Sleep(p.runs)
+				}
+				s.Settled()
+				if n := dropped(); n > 0 {
+					t.Errorf("%d members were dropped", n)
+				}
+				harness.CheckAll(t, nodes[2].Keep, keys)
+			})
+		})
+	}
+}
+
+// Nodes that wake first must not give up the others at once. They would drop their own copies, and then the others theirs.
+func TestSimNodesWakeOneAfterAnother(t *testing.T) {
+	for early := 1; early <= 2; early++ {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			nodes := s.Cluster(3)
+			s.BackedUp(1)
+			keys := harness.FillCache(t, nodes[0].Keep, 100)
+			for _, n := range nodes {
+				n.Freeze()
+			}
+			time.Sleep(10 * time.Second)
+			for i, n := range nodes {
+				if i == early {
+					time.Sleep(4500 * time.Millisecond)
+				}
+				n.Thaw()
+			}
+			time.Sleep(time.Second)
+			s.Settled()
+			harness.CheckAll(t, nodes[0].Keep, keys)
+		})
+	}
+}
+
+// While the sides meet, one member still misses a node that another has just met.
+func TestSimHealingDropsNobody(t *testing.T) {
+	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {
+		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
+			nodes := s.Cluster(5)
+			s.BackedUp(1)
+			s.Isolate(nodes[4])
+			time.Sleep(20 * time.Second)
+			dropped := departures(nodes)
+			s.Net.Heal()
+			s.Agreed()
+			s.Settled()
+			if n := dropped(); n > 0 {
+				t.Errorf("%d members were dropped", n)
+			}
+		})
+	})
+}
+
+// A node that wakes waits long for silent members only if nobody has stayed awake. Until then it holds up all takes.
+func TestSimPauseDuringAHang(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		s.BackedUp(1)
+		key := s.OwnedBy(nodes[1], "written", 1)[0]
+		c := openPatient(s, nodes[0], "written")
+		const pause = 1300 * time.Millisecond
+		nodes[1].Freeze()
+		defer nodes[1].Thaw()
+		nodes[2].Freeze()
+		time.AfterFunc(pause, nodes[2].Thaw)
+		began := time.Now()
+		err := c.Delete(context.Background(), key)
+		if took := time.Since(began); err != nil || took > pause+cluster.DefaultFailover {
+			t.Errorf("a Delete takes %v: %v", took, err)
+		}
+	})
+}
+
+// The pause outlasts the connection, but not the Failover.
+func TestSimWritesWaitOnlyForThePause(t *testing.T) {
+	for pause := 2500 * time.Millisecond; pause < 5*time.Second; pause += 400 * time.Millisecond {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.Change = func(c *cluster.Config) { c.Failover = 10 * time.Second }
+			nodes := s.Cluster(3)
+			s.BackedUp(1)
+			key := s.OwnedBy(nodes[1], "written", 1)[0]
+			c := openPatient(s, nodes[0], "written")
+			nodes[1].Freeze()
+			time.AfterFunc(pause, nodes[1].Thaw)
+			began := time.Now()
+			err := c.Delete(context.Background(), key)
+			if took := time.Since(began); err != nil || took > pause+500*time.Millisecond { // a dial may be under way
+				s.Errorf("during a pause of %v, a Delete takes %v: %v", pause, took, err)
+			}
+		})
+	}
+}
+
+func TestSimMemberReturnsFromAShortPartition(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), shortPartition)
+}
+
+// shortPartition ends before gossip has reported a member dead.
+func shortPartition(s *harness.Simulation) {
+	s.Change = func(c *cluster.Config) { c.Failover = cluster.MinFailover }
+	nodes := s.Cluster(2)
+	s.BackedUp(1)
+	keys := harness.FillCache(s.T, nodes[0].Keep, 100)
+	s.Isolate(nodes[1])
+	s.Apart(nodes[:1], nodes[1:])
+	s.Net.Heal()
+	time.Sleep(3 * time.Second)
+	for _, n := range nodes {
+		if len(n.Ring()) != 2 {
+			s.Errorf("%s is still alone 3 s after the partition", n.Name())
+			return
+		}
+	}
+	s.Settled()
+	harness.CheckAll(s.T, nodes[1].Keep, keys)
+}
