@@ -84,6 +84,9 @@ func TestSimFindsFaults(t *testing.T) {
 						if m.mistake != "ignores-fence" {
 							s.plan.fence = 0 // it hides many other mistakes
 						}
+						if m.mistake == "drops-failures" || m.mistake == "late-events" { // gossip drops members only beside an older one
+							s.plan.old, s.plan.oldMinor, s.plan.secret = true, 3, false
+						}
 						s.plan.zones = 0
 						s.plan.faults = slices.DeleteFunc(s.plan.faults, func(k fault) bool { return k.kind == faultLink }) // the seeds are older
 					})

@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -30,8 +31,8 @@ type NearLeases struct {
 	mu     sync.Mutex                        // guards what follows, and the writing of until and since
 	givers map[protocol.Member]time.Duration // until when each one's last answer counts
 	given  map[protocol.Member]time.Duration
-	reach  []protocol.Member // of the table
-	former time.Duration     // until then a node that is no longer among them may use near copies
+	reach  []protocol.Member                 // of the table
+	former map[protocol.Member]time.Duration // until then a node that was removed from them may use the copies that it had
 }
 
 // Covers reports whether a near copy counts at a time. asked is when this node asked for the copy.
@@ -56,9 +57,13 @@ func (l *NearLeases) SetTable(t *protocol.Table, self protocol.Member, now time.
 	l.givers = givers
 	for _, m := range l.reach {
 		if m != self && !slices.Contains(t.Reach, m) {
-			l.former = max(l.former, min(l.givenUntil(m), now+t.MaxNear))
+			if l.former == nil {
+				l.former = make(map[protocol.Member]time.Duration)
+			}
+			l.former[m] = min(l.givenUntil(m), now+t.MaxNear)
 		}
 	}
+	maps.DeleteFunc(l.former, func(_ protocol.Member, until time.Duration) bool { return until <= now })
 	l.reach = t.Reach
 	for m, until := range l.given {
 		if until+t.MaxNear < now && !slices.Contains(t.Reach, m) { // no write waits for it any more
@@ -117,6 +122,9 @@ func (l *NearLeases) Give(m protocol.Member, until time.Duration) (given bool) {
 	if l.given == nil {
 		l.given = make(map[protocol.Member]time.Duration)
 	}
+	if _, asked := l.given[m]; !asked && l.former[m] > until {
+		l.former[m] = until // a joiner is out of the table until it is met, which may be before its first request
+	}
 	l.given[m] = max(l.given[m], until)
 	return true
 }
@@ -125,10 +133,14 @@ func (l *NearLeases) Give(m protocol.Member, until time.Duration) (given bool) {
 func (l *NearLeases) Until(m protocol.Member) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if m == 0 {
-		return l.former
+	if m != 0 {
+		return l.givenUntil(m)
 	}
-	return l.givenUntil(m)
+	var last time.Duration
+	for _, until := range l.former {
+		last = max(last, until)
+	}
+	return last
 }
 
 // givenUntil is forever for a node that has never asked, because its copies do not depend on this one.

@@ -38,7 +38,7 @@ func tableOf(members ...protocol.Member) *protocol.Table {
 }
 
 func cloneLeases(l *NearLeases) *NearLeases {
-	c := &NearLeases{givers: maps.Clone(l.givers), given: maps.Clone(l.given), reach: l.reach, former: l.former}
+	c := &NearLeases{givers: maps.Clone(l.givers), given: maps.Clone(l.given), reach: l.reach, former: maps.Clone(l.former)}
 	c.until.Store(l.until.Load())
 	c.since.Store(l.since.Load())
 	return c
@@ -160,5 +160,20 @@ func TestNoNearCopyOutlastsTheOwnersWait(t *testing.T) {
 	}
 	if hits == 0 || stales == 0 {
 		t.Errorf("%d worlds have a hit, and %d a stale copy", hits, stales)
+	}
+}
+
+// A joiner leaves the table for a moment before it is met. If it has not asked by then, its first request still bounds the wait.
+func TestFirstRequestBoundsTheWaitForAFormerMember(t *testing.T) {
+	var owner NearLeases
+	owner.SetTable(tableOf(holderID, ownerID), ownerID, 1)
+	owner.SetTable(tableOf(ownerID), ownerID, 2)
+	owner.SetTable(tableOf(holderID, ownerID), ownerID, 3)
+	if until := owner.Until(0); until < time.Hour {
+		t.Errorf("before the request, writes wait until %v", until)
+	}
+	owner.Give(holderID, time.Second)
+	if until := owner.Until(0); until != time.Second {
+		t.Errorf("after it, they wait until %v", until)
 	}
 }

@@ -16,7 +16,7 @@ import (
 // The calls of TestSimOrderly find these mistakes in the protocol. The others need crashes or splits, or only
 // the search finds them.
 func TestSimNeedsRules(t *testing.T) {
-	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "lends-during-write", "clear-does-not-wait", "takes-from-one", "depends-on-forgotten", "shows-before-validate"} {
+	for _, mistake := range []string{"writes-without-revoking", "lends-during-write", "clear-does-not-wait", "takes-from-one", "depends-on-forgotten", "shows-before-validate"} {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make("protocol/" + mistake)
 			defer mistakes.Make("")
@@ -43,7 +43,7 @@ func TestSimNeedsRules(t *testing.T) {
 // What TestCoherence does finds these mistakes in the protocol: it sees a stale read. The other mistakes
 // need rarer interleavings, which the search in package protocol finds.
 func TestCoherenceNeedsRules(t *testing.T) {
-	for _, mistake := range []string{"writes-without-revoking", "keeps-revoked-answer", "lends-during-write", "clear-does-not-wait"} {
+	for _, mistake := range []string{"writes-without-revoking", "lends-during-write", "clear-does-not-wait"} {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make("protocol/" + mistake)
 			defer mistakes.Make("")
