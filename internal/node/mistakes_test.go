@@ -51,7 +51,6 @@ var mistakeSeeds = []struct {
 	{"wakes-blindly", []uint64{302}},
 	{"ignores-fence", []uint64{378}},
 	{"ignores-condition", []uint64{5}},
-	{"counts-twice", []uint64{9}},
 	{"hits-tagged", []uint64{3}},
 	{"accepts-late-set", []uint64{5}},
 	{"stores-late-load", []uint64{2}},
@@ -113,7 +112,7 @@ func TestSimNeedsRulesOfTheNode(t *testing.T) {
 	defer mistakes.Make("")
 	for mistake, run := range map[string]func(*harness.Simulation){
 		"node/write-sent-twice":       setLosesItsAnswer,
-		"cluster/counts-twice":        addLosesItsAnswer,
+		"node/counts-twice":           addLosesItsAnswer,
 		"node/lists-only-owners":      deletingListedKeysLeavesNone,
 		"node/lists-no-near-copies":   keysOfEveryCopy,
 		"node/tags-stay":              joinerKnowsTags,

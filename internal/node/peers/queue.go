@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	maxQueued = 8 << 20 // bytes of messages that wait for one peer
-	maxFrame  = 1 << 20 // bytes of messages in a frame
+	maxQueued = 8 << 20  // bytes of messages that wait for one peer
+	maxFrame  = 1 << 20  // bytes of messages in a frame
+	maxIdle   = 32 << 10 // bytes of a buffer that are kept when a burst is over
 )
 
 // queue has the messages that wait for a peer. Usually none does: its sender puts a message straight
@@ -35,6 +36,9 @@ type queue struct {
 // The caller holds mu.
 func (q *queue) forward() {
 	if q.open != nil && !q.clears && len(q.out) <= maxFrame && q.open.Append(codec.KindBatch, q.out) == nil {
+		if cap(q.out) > maxIdle && len(q.out) < cap(q.out)/64 {
+			q.out = nil // a handoff has left it so large
+		}
 		q.out = q.out[:0]
 		return
 	}
@@ -133,7 +137,7 @@ func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 		case !clears || p.sendClears(c, &sent):
 			p.sendFrames(c, out)
 		}
-		if spare = out; cap(spare) > maxFrame {
+		if spare = out; cap(spare) > maxIdle {
 			spare = nil
 		}
 		p.queue.setOpen(c)
