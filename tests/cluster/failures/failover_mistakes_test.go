@@ -12,11 +12,15 @@ import (
 
 func TestSimNeedsRulesOfTheFailover(t *testing.T) {
 	defer mistakes.Make("")
-	for _, mistake := range []string{"near-copy-without-lease", "drops-without-probe"} {
+	for mistake, run := range map[string]func(*harness.Simulation){
+		"near-copy-without-lease": nearCopiesLapse,
+		"drops-without-probe":     nearCopiesLapse,
+		"drops-without-ping":      peerPortsWalled,
+	} {
 		mistakes.Make("members/" + mistake)
 		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			s.ExpectsErrors = true
-			nearCopiesLapse(s)
+			run(s)
 		})
 		if s.ErrorCount.Load() == 0 {
 			t.Errorf("found nothing wrong with the mistake %s", mistake)

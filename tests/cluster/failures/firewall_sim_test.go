@@ -1,0 +1,62 @@
+package failures
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+)
+
+// walledConn loses all bytes in both directions once the wall is up.
+type walledConn struct {
+	net.Conn
+	up *atomic.Bool
+}
+
+func (c walledConn) Write(b []byte) (int, error) {
+	if c.up.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
+func (c walledConn) Read(b []byte) (int, error) {
+	for {
+		n, err := c.Conn.Read(b)
+		if err != nil || !c.up.Load() {
+			return n, err
+		}
+	}
+}
+
+func TestSimFirewallDropsNobody(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), peerPortsWalled) }
+
+// peerPortsWalled silences all connections between two members, while gossip goes on. If they dropped each
+// other, both would serve alone, and a logout on one would not hold on the other.
+func peerPortsWalled(s *harness.Simulation) {
+	var up atomic.Bool
+	s.Change = func(c *cluster.Config) {
+		dial := harness.Env(c).Dial
+		harness.Env(c).Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			conn, err := dial(ctx, network, addr)
+			if err != nil {
+				return nil, err
+			}
+			return walledConn{conn, &up}, nil
+		}
+	}
+	nodes := s.Cluster(2)
+	s.BackedUp(1)
+	dropped := departures(nodes)
+	up.Store(true)
+	defer up.Store(false)
+	time.Sleep(30 * time.Second)
+	if n := dropped(); n > 0 {
+		s.Errorf("%d members were dropped", n)
+	}
+}
