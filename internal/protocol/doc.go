@@ -21,7 +21,8 @@
 //   - freed.go: A member that has dropped its copy keeps the floor apart, for later merges.
 //   - keys.go: The owner keeps a record of each key with leases, writes or loads.
 //   - get.go, lease.go, fill.go: A read may get a lease. Then the reader keeps a near copy,
-//     unless the key was revoked before the answer arrived.
+//     unless the key was revoked before the answer arrived. A write stops waiting for a silent
+//     holder when that member's lease for all its copies has lapsed (revoke.go).
 //   - write.go, revoke.go, version.go, backup.go: A write revokes all leases, takes its version and
 //     goes to every backup. Then it becomes visible. So all readers see the old value, or
 //     all see the new one, and a confirmed write survives its owner.

@@ -18,8 +18,8 @@
 //     beside Silence, and leave a tenth of Failover for the write itself.
 //
 // Connections and gossip have fixed times of their own. A silent connection is replaced after wire.MaxSilence, and gossip
-// reports a silent member after GossipSilence or later. Neither drops a member that this node has heard once. A member
-// whose process is gone refuses connections, and is dropped at once.
+// reports a silent member after GossipSilence or later. Neither drops a member that this node has heard once, except
+// beside a member before protocol 5.4 (see Old). A member whose process is gone refuses connections, and is dropped at once.
 package timing
 
 import (

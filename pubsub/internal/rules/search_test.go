@@ -11,9 +11,12 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// This is a model checker. It runs the real rules of two nodes through all orders of these events: a frame arrives, a node
-// knocks, P publishes, S subscribes, a caller stops waiting, the connection breaks, a node ends the link, the
-// messages expire, a node forgets the other, and P leaves.
+// This is a model checker. It runs the real rules of two nodes through all orders of these events:
+//
+//   - P publishes or leaves, S subscribes, or a caller stops waiting.
+//   - A frame arrives, or a node knocks.
+//   - The connection breaks, or a node ends the link.
+//   - The messages expire, or a node forgets the other.
 
 // What can go wrong.
 const (
