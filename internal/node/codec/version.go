@@ -4,7 +4,7 @@ import "github.com/peercache/peercache/internal/wire"
 
 // Protocol is the version of the messages between nodes. Nodes of different major versions
 // never become members of one cluster.
-var Protocol = wire.Version{Major: 5, Minor: uint8(minor4)}
+var Protocol = wire.Version{Major: 5, Minor: uint8(minor5)}
 
 // A Feature is something that a node uses only with members that know it. Its value is the first minor version that does.
 type Feature uint8
@@ -13,7 +13,8 @@ type Feature uint8
 const (
 	minor2 Feature = 2 // v0.2.0
 	minor3 Feature = 3 // v0.3.0
-	minor4 Feature = 4
+	minor4 Feature = 4 // v0.4.0
+	minor5 Feature = 5
 )
 
 // What each version allows, in order. A released row never changes. docs/internals/protocol.md says what a node does beside an older one.
@@ -46,6 +47,8 @@ const (
 
 	HasWideMessages  = minor4 // pubsub has payloads over 1 MiB, more than 4,096 patterns, and sharded channels
 	HasResumingLinks = minor4 // a link of pubsub resumes where the last one has ended
+
+	HasPatience = minor5 // members ping without the fence too, and a paused member keeps its copies
 )
 
 // In reports whether a member of that version knows the feature.
