@@ -46,6 +46,10 @@ test-clients: ## other people's Redis clients use two nodes, and random commands
 		then npm ci --no-audit --no-fund --loglevel error; fi
 	cd clients/compat && $(GO) test -vet=all -count=1 -timeout 20m -parallel 3 -v . $(ARGS)
 
+# The tag leaves out a part of Gin that takes long to compile. RACE says why there is one thread.
+test-frameworks: ## services on Gin, Fiber and other frameworks, under the race detector
+	cd tests/frameworks && $(RACE) -tags nomsgpack -count=1 ./... $(ARGS)
+
 # Since 1.27, encoding/json runs on encoding/json/v2. The go command fetches that version from the module proxy.
 NEXT_GO ?= go1.27.3
 test-next-go: ## the packages that encode values, with the Go version NEXT_GO
@@ -68,7 +72,7 @@ test test-long test-next-go: export GOGC = 400
 TEST = $(GO) test -vet=off -timeout 20m
 
 # The parts find their tests by what the files contain, so a new test needs no line here.
-files = $(shell grep -rlE '$(1)' --include='*_test.go' --exclude-dir=bench --exclude-dir=clients --exclude-dir=examples .)
+files = $(shell grep -rlE '$(1)' --include='*_test.go' --exclude-dir=bench --exclude-dir=clients --exclude-dir=examples --exclude-dir=frameworks .)
 LONG = $(filter-out ./internal/node/ ./tests/cluster/%,$(sort $(dir $(call files,slow\.(Is)?Long))))
 MUTATING = $(filter-out ./internal/protocol/%,$(call files,^//go:build mistakes))
 tests = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9]*\).*/\1/p' $(1) | paste -sd'|' -))$$'
@@ -153,7 +157,7 @@ lint: ## needs gofumpt, staticcheck and govulncheck
 	$(GO) vet ./...
 	$(MISTAKES) vet ./cluster ./internal/node/... ./tests/cluster/... ./internal/protocol ./internal/wire ./dashboard
 	staticcheck ./...
-	for module in bench examples/shop clients/compat; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
+	for module in bench examples/shop clients/compat tests/frameworks; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
 	govulncheck ./...
 
 ## Release
