@@ -29,8 +29,8 @@
 // process of a program cannot stop alone. Its host still accepts connections and packets
 // for it.
 //
-// Acknowledgements take no time and no bandwidth. There is no congestion control. A segment
-// is as long as the Write, up to 64 KiB. A killed process takes with it what has not
+// Acknowledgements take no time and no bandwidth. Streams share a bandwidth fairly only on an [Uplink].
+// A segment is as long as the Write, up to 64 KiB. A killed process takes with it what has not
 // arrived.
 //
 // # Time and chance
@@ -47,6 +47,7 @@
 //   - network.go has the network and its hosts.
 //   - host.go has hosts and processes, and clock.go their wall clocks.
 //   - link.go has the routes between hosts and what can happen to them.
+//   - uplink.go has the bandwidth and the queue that all routes from a host share.
 //   - listen.go makes connections.
 //   - stream.go is one side of a connection, and pipe.go carries its bytes to the other side.
 //   - packet.go is the transport for memberlist.

@@ -18,6 +18,8 @@ type Host struct {
 	port      uint16 // the next free port to try
 	processes []*Process
 	listeners map[uint16]*Listener
+
+	uplink *uplink // nil: it has no limit
 }
 
 // Name returns the host's name.

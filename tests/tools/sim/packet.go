@@ -69,7 +69,7 @@ func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 		return now, nil
 	}
 	p := &memberlist.Packet{Buf: slices.Clone(b), From: net.UDPAddrFromAddrPort(t.addr)}
-	n.at(w.travel(n.now(), len(b)), func() {
+	n.at(w.travel(n.now(), len(b))+t.proc.host.uplink.pass(n.now(), len(b)), func() {
 		l := h.listeners[to.Port()]
 		if w.Cut != Open || !h.reachable(to.Addr()) || l == nil || !l.deliver(p) {
 			n.stats.Lost++

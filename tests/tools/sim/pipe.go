@@ -20,6 +20,9 @@ type pipe struct {
 	resendWait time.Duration // doubles each time
 	// lost means that nothing arrives any more, see Network.ForgetStreams.
 	lost bool
+
+	unsent  int  // so many segments at the end of queue wait for the host's uplink
+	hasTurn bool // the uplink lists this stream
 }
 
 // segment is sent as one piece.
@@ -39,11 +42,20 @@ func (c *conn) send(s segment) {
 	}
 }
 
-// depart schedules the arrival of the next segments, which have size bytes together.
+// depart sends the next segments, which have size bytes together.
 func (c *conn) depart(size, segments int) {
+	if u := c.proc.host.uplink; u != nil {
+		u.add(c, segments)
+		return
+	}
+	c.travel(size, segments)
+}
+
+// travel schedules the arrival of segments that leave now.
+func (c *conn) travel(size, segments int) {
 	n, p, w := c.net, &c.out, c.route()
 	p.lastSent = n.now()
-	at := w.travel(p.lastSent, size)
+	at := w.travel(p.lastSent, size) + c.proc.host.uplink.pass(p.lastSent, size)
 	for wait := firstResend; w.loses(); wait = min(2*wait, lastResend) {
 		if at += wait; at > p.lastSent+retransmitFor {
 			p.later(n, p.lastSent+retransmitFor, func() { c.fail(syscall.ETIMEDOUT) })
@@ -100,7 +112,7 @@ func (c *conn) arrive(segments int) {
 func (c *conn) stall() {
 	p := &c.out
 	p.resendWait = min(max(2*p.resendWait, firstResend), lastResend)
-	p.stalled = true
+	p.stalled, p.unsent = true, 0
 	p.epoch++
 	p.later(c.net, max(c.net.now(), p.lastSent+p.resendWait), func() {
 		p.stalled = false
@@ -110,6 +122,6 @@ func (c *conn) stall() {
 
 // drop loses what has not arrived.
 func (p *pipe) drop() {
-	p.queue, p.size = nil, 0
+	p.queue, p.size, p.unsent = nil, 0, 0
 	p.epoch++
 }

@@ -111,7 +111,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		case done == len(b):
 			return done, nil
 		default:
-			if k := min(len(b)-done, c.room(), maxSegment); k > 0 {
+			if k := min(len(b)-done, c.room(), c.segmentSize()); k > 0 {
 				c.send(segment{data: slices.Clone(b[done : done+k])})
 				done += k
 				continue

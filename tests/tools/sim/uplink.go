@@ -1,0 +1,90 @@
+package sim
+
+import "time"
+
+// Uplink is the one link through which a host sends to all others, as with tc's tbf.
+//
+// What is sent waits in the link's queue. While that is full, the rest waits in the buffers of its streams, and
+// these take turns, as congestion control would make them. So a byte waits behind the queue and behind
+// its own stream, but not behind the buffers of other streams. A packet waits only behind the queue.
+type Uplink struct {
+	Bandwidth int           // bytes a second
+	Queue     time.Duration // how long a full queue takes to leave
+}
+
+// turnBytes is the longest segment on an uplink, and so what a stream sends in one turn.
+const turnBytes = 8 << 10
+
+// uplink is the state of an Uplink. Network.mu guards it.
+type uplink struct {
+	Uplink
+	busyUntil time.Duration // when the queue is empty
+	turns     []*conn       // the streams that wait for room in the queue
+	scheduled bool          // a timer will call serve
+}
+
+// SetUplink limits what a host sends from now on, beside the limits of its routes.
+func (n *Network) SetUplink(host string, u Uplink) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	h := n.hosts[host]
+	if h.uplink == nil {
+		h.uplink = new(uplink)
+	}
+	h.uplink.Uplink = u
+}
+
+// pass puts bytes into the queue, and returns how long it takes until they have left. u may be nil.
+func (u *uplink) pass(now time.Duration, size int) time.Duration {
+	if u == nil {
+		return 0
+	}
+	u.busyUntil = max(u.busyUntil, now) + time.Duration(size)*time.Second/time.Duration(u.Bandwidth)
+	return u.busyUntil - now
+}
+
+// add lets the last segments of a stream wait for their turn.
+func (u *uplink) add(c *conn, segments int) {
+	c.out.unsent += segments
+	if !c.out.hasTurn {
+		c.out.hasTurn = true
+		u.turns = append(u.turns, c)
+	}
+	u.serve(c.net)
+}
+
+// serve fills the queue from the streams that wait.
+func (u *uplink) serve(n *Network) {
+	for len(u.turns) > 0 && u.busyUntil <= n.now()+u.Queue {
+		c := u.turns[0]
+		u.turns = u.turns[1:]
+		p := &c.out
+		size, segments := 0, 0
+		for ; p.unsent > 0 && size < turnBytes; p.unsent-- {
+			size += len(p.queue[len(p.queue)-p.unsent].data)
+			segments++
+		}
+		if segments > 0 {
+			c.travel(size, segments)
+		}
+		p.hasTurn = p.unsent > 0
+		if p.hasTurn {
+			u.turns = append(u.turns, c)
+		}
+	}
+	if len(u.turns) > 0 && !u.scheduled {
+		u.scheduled = true
+		n.at(u.busyUntil-u.Queue, func() {
+			u.scheduled = false
+			u.serve(n)
+		})
+	}
+}
+
+// segmentSize returns the longest segment of a stream.
+func (c *conn) segmentSize() int {
+	if c.proc.host.uplink != nil {
+		return turnBytes
+	}
+	return maxSegment
+}
