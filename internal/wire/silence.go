@@ -39,6 +39,7 @@ type ear struct {
 	from io.Reader
 	// turns is odd while the reader waits for bytes.
 	turns atomic.Uint64
+	bytes atomic.Uint64 // that have arrived
 
 	// Only the reader uses what follows.
 	heard  time.Duration // when the last bytes came, or 0 if no reply was among them yet
@@ -50,12 +51,19 @@ func (e *ear) Read(b []byte) (int, error) {
 	e.turns.Add(1)
 	n, err := e.from.Read(b)
 	e.turns.Add(1)
+	e.bytes.Add(uint64(n))
 	e.heard, e.filled = 0, e.filled || n == len(b)
 	return n, err
 }
 
 // Turns returns a number that changes whenever bytes arrive. It is even while this side is too busy to listen.
 func (c *Conn) Turns() uint64 { return c.ear.turns.Load() }
+
+// Carried returns how many bytes this side has queued and received so far.
+func (c *Conn) Carried() uint64 {
+	_, added := c.progress()
+	return added + c.ear.bytes.Load()
+}
 
 // listen ends the connection when the peer is silent. It ends with the connection.
 //

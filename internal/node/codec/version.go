@@ -49,6 +49,8 @@ const (
 	HasResumingLinks = minor4 // a link of pubsub resumes where the last one has ended
 
 	HasPatience = minor5 // members ping without the fence too, and a paused member keeps its copies
+
+	HasLanes = minor5 // members open further connections to each other
 )
 
 // In reports whether a member of that version knows the feature.

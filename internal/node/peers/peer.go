@@ -36,6 +36,7 @@ type Peer struct {
 	replaced atomic.Pointer[wire.Conn] // see Replaced
 	offered  chan struct{}             // has room for one; filled when the peer offers a connection
 	queue    queue
+	pings    pings
 	hadTags  atomic.Bool // see AwaitTags
 
 	Reads    latency.Histogram // how long requests for keys took, the failed ones included
@@ -47,6 +48,7 @@ type Peer struct {
 	heard heard       // only Heard uses it
 
 	warned string             // the last warning; empty while the direct way is open. Only run and dialDirectly use it, in turn.
+	life   context.Context    // ends with the peer. It is set before the first connection.
 	end    context.CancelFunc // nil until start. Only Set uses it.
 }
 
@@ -54,7 +56,7 @@ type Peer struct {
 func (p *Peer) start() {
 	running := p.peers.cfg.Tasks
 	ctx, end := context.WithCancel(running.Context())
-	p.end = end
+	p.life, p.end = ctx, end
 	running.Go(func(context.Context) { p.run(ctx) })
 }
 

@@ -4,6 +4,7 @@
 //   - peers.go has the peers, and sends messages to several of them.
 //   - peer.go keeps one peer's connection, and makes it again whenever it ends.
 //   - share.go lets two members use the same connection.
+//   - lane.go opens further connections, and pings.go uses one so that pings do not wait behind data.
 //   - call.go sends requests.
 //   - queue.go has the messages that wait for the connection and go together in frames.
 //   - dial.go makes a connection, and hello.go refuses nodes of other clusters.

@@ -60,11 +60,13 @@ func (q *queue) setOpen(c *wire.Conn) {
 	q.open = c
 }
 
-// Queue queues an entry that is no protocol message. There are few of them.
+// Queue queues an entry that is no protocol message. There are few of them. A ping may arrive twice, see pings.go.
 func (p *Peer) Queue(entry func([]byte) []byte) {
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()
+	start := len(p.queue.out)
 	p.queue.out = entry(p.queue.out)
+	p.hurryPings(p.queue.out[start:])
 	p.queue.forward()
 }
 

@@ -114,6 +114,9 @@ func (s *side) serve(c *wire.Conn, r wire.Request) {
 		var entry []byte
 		entry, frame, _ = codec.NextEntry(frame)
 		s.entries = append(s.entries, entry[0])
+		if entry[0] == codec.EntryPing {
+			_ = c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{}))
+		}
 	}
 }
 

@@ -1,0 +1,105 @@
+package peers
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// A connection is one queue, and the kernel's buffers are part of it. So frames that must not wait for each
+// other need different connections. A lane is such a further connection to a member. It is dialed when it
+// is needed and closed when it is unused, so an idle cluster has none. The member serves it like any connection.
+//
+// A lane only saves time. Its failure says nothing about the member, and the main connection does its work then.
+
+// firstLaneDial bounds a dial for which messages wait.
+const firstLaneDial = 500 * time.Millisecond
+
+// lane is a further connection to a peer.
+type lane struct {
+	mu      sync.Mutex    // guards what follows; the queue's lock may be held
+	conn    *wire.Conn    // nil while there is none
+	running bool          // a goroutine dials, keeps conn, or pauses after a failure
+	failed  bool          // the last dial has failed, so nothing waits for the next
+	dialed  chan struct{} // closed at the end of the dial that is worth waiting for; otherwise nil
+	waiting []byte        // entries that wait for that dial
+}
+
+// hasLanes reports whether this node may open lanes beside c. A client does not, because a member
+// has many clients and a limit on its connections.
+func (p *Peer) hasLanes(c *wire.Conn) bool {
+	return c != nil && !p.peers.cfg.Client && codec.HasLanes.In(c.PeerVersion()) && codec.HasLanes.In(p.peers.wire.Protocol)
+}
+
+// open dials the lane unless that is done. The caller holds l.mu, and has seen a connection of p.
+func (l *lane) open(p *Peer) {
+	if l.running {
+		return
+	}
+	timeout := firstLaneDial
+	if l.failed {
+		timeout = DialFor
+	}
+	l.running = p.peers.cfg.Tasks.Go(func(context.Context) { l.run(p, timeout) }) // ends with the peer at the latest
+	if l.running && !l.failed {
+		l.dialed = make(chan struct{})
+	}
+}
+
+// send sends an entry, or keeps it until the lane is dialed. It returns false if the lane is out of order.
+func (l *lane) send(p *Peer, entry []byte) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open(p)
+	switch {
+	case l.conn != nil:
+		p.send(l.conn, entry)
+	case l.dialed != nil && len(l.waiting) < maxQueued:
+		l.waiting = append(l.waiting, entry...)
+	default:
+		return false
+	}
+	return true
+}
+
+// run dials the lane, and keeps it until it ends or is unused.
+func (l *lane) run(p *Peer, timeout time.Duration) {
+	c := p.dialLane(timeout)
+	l.mu.Lock()
+	if c != nil {
+		p.sendFrames(c, l.waiting)
+	}
+	if l.dialed != nil {
+		close(l.dialed)
+	}
+	retryAtOnce := !l.failed // the first dial had little time
+	l.conn, l.failed = c, c == nil
+	l.dialed, l.waiting = nil, nil
+	l.mu.Unlock()
+
+	if c != nil {
+		defer c.Close()
+		c.AwaitUnused(p.life, finishFor)
+	} else if !retryAtOnce {
+		tasks.Sleep(p.life, lastRedial)
+	}
+	l.mu.Lock()
+	l.conn, l.running = nil, false
+	l.mu.Unlock()
+}
+
+// dialLane connects the way that the main connection goes, or returns nil.
+func (p *Peer) dialLane(timeout time.Duration) *wire.Conn {
+	if p.Relayed.Load() {
+		return p.peers.dialThrough(p.life, p.ID, p.Addr, timeout)
+	}
+	c, err := p.peers.dialMember(p.life, p.ID, p.Addr, timeout)
+	if err != nil {
+		p.peers.cfg.Log.Debug("cluster: no further connection to a member", "member", p.Name, "err", err)
+	}
+	return c
+}

@@ -1,0 +1,50 @@
+package peers
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+)
+
+// A node whose pings are late loses its quorum. So while the main connection carries data in either
+// direction, each ping is also sent on a lane that carries nothing else. Its answer comes back there.
+//
+// The copy on the main connection stays, because it follows the member's record that it may depend on, and
+// because a lane may die unnoticed. So a ping may be answered twice, and answers may overtake each other.
+
+// busyBytes is how much the main connection must carry between two pings to get a lane for them.
+const busyBytes = 16 << 10
+
+// pings is the lane for pings. The queue's lock guards the other fields.
+type pings struct {
+	lane      lane
+	carried   uint64        // by the main connection, at the last ping
+	busyUntil time.Duration // the lane is used until then
+}
+
+// hurryPings sends the pings among some entries on their lane, if they might wait behind data. The queue's lock is held.
+func (p *Peer) hurryPings(entries []byte) {
+	for len(entries) > 0 {
+		entry, rest, err := codec.NextEntry(entries)
+		if err != nil {
+			return
+		}
+		if entry[0] == codec.EntryPing && p.needsPingLane() {
+			p.pings.lane.send(p, entries[:len(entries)-len(rest)])
+		}
+		entries = rest
+	}
+}
+
+func (p *Peer) needsPingLane() bool {
+	c := p.Conn()
+	if !p.hasLanes(c) {
+		return false
+	}
+	now, carried := p.peers.cfg.Now(), c.Carried()
+	if carried+uint64(len(p.queue.out)) > p.pings.carried+busyBytes {
+		p.pings.busyUntil = now + finishFor
+	}
+	p.pings.carried = carried
+	return now < p.pings.busyUntil
+}
