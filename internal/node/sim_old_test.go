@@ -5,11 +5,14 @@ import (
 	"context"
 	"encoding/binary"
 	"net"
+	"strings"
+	"testing"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // asProtocol50 makes the other members seem to speak protocol 5.0, as far as Edit and Remove can tell.
@@ -25,11 +28,22 @@ func dialAs(c *cluster.Config, minor byte) {
 	dial := harness.Env(c).Dial
 	harness.Env(c).Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		nc, err := dial(ctx, network, addr)
-		if err != nil {
-			return nil, err
+		if err != nil || strings.HasSuffix(addr, harness.SimPort) { // a client asks its seeds in the protocol of gossip
+			return nc, err
 		}
 		return &oldConn{Conn: nc, minor: minor}, nil
 	}
+}
+
+func TestSimClientFindsItsOnlySeedOlder(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.Cluster(1)
+		s.Change = asProtocol(2)
+		client := startClient(s, "worker", s.Addrs())
+		if err := client.C.Set(context.Background(), "key", []byte("v")); err != nil {
+			s.T.Error(err)
+		}
+	})
 }
 
 // oldConn sets the minor version in both openings. For 5.0 it removes from writes the flags that such a
