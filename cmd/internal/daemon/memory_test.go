@@ -9,11 +9,13 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// An idle node takes at most 15 MB of a process. The test compares processes with a node to one
+// An idle node takes at most 15 MB of a process with two processors. The test compares processes with a node to one
 // that only asks for the status of another.
 func TestProcessMemory(t *testing.T) {
 	slow.Programs(t)
 	t.Setenv("GOGC", "100") // the limit is for the default, and make test sets another
+	// The runtime takes memory for each processor that a process has used, which is not the node's.
+	t.Setenv("GOMAXPROCS", "2")
 	const limit = 15_000_000
 	var nodes []*program
 	for range 3 {
