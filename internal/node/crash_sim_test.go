@@ -215,3 +215,18 @@ func TestSimDeleteWhileOneIsTakenOut(t *testing.T) {
 		victim.Proc.Thaw()
 	})
 }
+
+// A member is killed before the first heartbeat, and one node is slower to check its refusals. If that node
+// dropped it on the other's word, it would wait for the member's leases, and a Clear would fail.
+func TestSimCrashOfANewMemberEndsItsLeases(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := s.Cluster(3)
+		victim, slower := nodes[0], nodes[1]
+		s.Fill(50)
+		s.Net.SetLink(slower.Host.Name(), victim.Host.Name(), sim.Link{Latency: 10 * time.Millisecond})
+		s.Kill(victim)
+		if err := slower.C.Clear(context.Background()); err != nil {
+			s.T.Error(err)
+		}
+	})
+}

@@ -3,6 +3,7 @@ package members
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -63,8 +64,10 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 		m.Heard(roster.FromItself, list[0])
 		m.Heard(roster.FromOthers, list[1:]...)
 	}
+	// A member whose refusals this node is checking is left to that check, which also ends its leases.
+	unchecked := slices.DeleteFunc(slices.Clone(missing), func(a roster.Absence) bool { return m.Tasks.Runs(task{"suspect", a.ID}) })
 	m.Update(func(r *roster.Roster, now time.Duration) {
-		r.Disowned(now, missing, list)
+		r.Disowned(now, unchecked, list)
 		r.OthersMiss(now, missing)
 	})
 	m.Joiner.knowsClears.Store(true)

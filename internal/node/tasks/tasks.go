@@ -55,6 +55,12 @@ func (g *Group) Single(key any, f func(context.Context)) bool {
 	})
 }
 
+// Runs reports whether a goroutine that Single has started with this key still runs.
+func (g *Group) Runs(key any) bool {
+	_, running := g.singles.Load(key)
+	return running
+}
+
 // Stop tells all goroutines to end.
 func (g *Group) Stop() {
 	g.mu.Lock()
