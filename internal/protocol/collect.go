@@ -45,6 +45,7 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 	if len(s.take.fetching) == 0 {
 		s.dropDoubted(now)
 		s.merged, s.origin = s.take.granted, s.take.origin
+		s.coverGivers()
 		s.inherit(s.take.grants)
 		s.beginSync(now, out)
 	}

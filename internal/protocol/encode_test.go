@@ -133,6 +133,7 @@ func (e *encoder) slot(s *Slot) {
 	e.origin(s.origin)
 	e.copies(s.merged)
 	e.freed(s.ancestors, s.freed)
+	e.freed(s.covered, nil)
 	e.num(s.taken)
 	if e.stamps {
 		e.num(s.unseenUpTo)

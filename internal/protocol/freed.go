@@ -94,11 +94,33 @@ func (s *Slot) inherit(merged []grant) {
 	s.addFreed(freed)
 }
 
-// noteLostBackups lists the copies of backups that were taken out. The owner calls it before it raises the term.
-func (s *Slot) noteLostBackups() {
-	for _, m := range s.holders {
-		if s.active && !slices.Contains(s.table.Members, m) {
-			s.addAncestors(Ancestor{s.term, m})
+// coverBackups notes that the owner's copy has all that its backups will get in this term.
+func (s *Slot) coverBackups() {
+	var copies []Ancestor
+	for _, m := range s.backups {
+		copies = append(copies, Ancestor{s.term, m})
+	}
+	s.covered = newestOf(s.covered, copies)
+}
+
+// coverGivers notes the copies that a take has merged, if their owner has granted too. Any other copy may
+// still accept writes.
+func (s *Slot) coverGivers() {
+	var copies []Ancestor
+	for _, c := range s.merged {
+		ofItsOwner := func(o Copy) bool { return o.Holder == c.Term.Raiser && o.Term == c.Term }
+		if slices.ContainsFunc(s.merged, ofItsOwner) {
+			copies = append(copies, Ancestor{c.Term, c.Holder})
+		}
+	}
+	s.covered = newestOf(s.covered, copies)
+}
+
+// noteLostHolders lists the covered copies of members that a new table has taken out.
+func (s *Slot) noteLostHolders() {
+	for _, c := range s.covered {
+		if !slices.Contains(s.table.Members, c.Holder) {
+			s.addAncestors(c)
 		}
 	}
 }
@@ -114,11 +136,14 @@ func (s *Slot) noteLostOwners(merged []grant) {
 	}
 }
 
-func (s *Slot) addAncestors(more ...Ancestor) {
-	all := slices.Concat(s.ancestors, more)
+func (s *Slot) addAncestors(more ...Ancestor) { s.ancestors = newestOf(s.ancestors, more) }
+
+// newestOf returns a new list with the newest MaxAncestors of two others.
+func newestOf(some, more []Ancestor) []Ancestor {
+	all := slices.Concat(some, more)
 	slices.SortFunc(all, newestFirst)
 	all = slices.Compact(all)
-	s.ancestors = all[:min(len(all), MaxAncestors)]
+	return all[:min(len(all), MaxAncestors)]
 }
 
 func newestFirst(a, b Ancestor) int {

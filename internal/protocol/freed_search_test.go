@@ -6,6 +6,7 @@ import "slices"
 func freedCases() []scenario {
 	aloneA, aloneB, aloneC := tab{members: inA, owner: 0}, tab{members: inB, owner: 1}, tab{members: inC, owner: 2}
 	acA, acC := tab{members: inAC, owner: 0}, tab{members: inAC, owner: 2}
+	abcBA, abcCB := tab{members: inABC, owner: 1, backups: inA}, tab{members: inABC, owner: 2, backups: inB}
 
 	// Another key raises a floor, and the entry stays untouched. It must be there in the end.
 	untouched := func(name string, split uint8, tabs []tab, seq [4][]int, needs [4][]need) scenario {
@@ -47,6 +48,12 @@ func freedCases() []scenario {
 		[4][]int{{0, 1, 4}, {0, 2, 0}, {0, 2, 3, 4}},
 		[4][]need{{hasCrashed}})
 	backAgain.crash = 2
+	// The same, but it is the giver that pauses.
+	giverBack := paused("the backup A is back with B, del, crash of B, A wakes up alone", "sd", 3,
+		[]tab{abcBA, aloneA, acC, aloneC, acA},
+		[4][]int{{0, 2, 0, 1, 4}, {0, 0}, {0, 2, 3, 4}},
+		[4][]need{{nothing, nothing, hasCrashed}, {hasCrashed}}) // B never sees the end of the split
+	giverBack.crash, giverBack.who, giverBack.split = 2, inB, inC
 	return []scenario{
 		untouched("A is freed and then alone", inB,
 			[]tab{abA, abB, aloneA, aloneB, abB},
@@ -90,11 +97,20 @@ func freedCases() []scenario {
 			[]tab{abBA, aloneA, aloneB, abBA},
 			[4][]int{{0, 1, 3}, {0, 2, 3}},
 			[4][]need{nil, {nothing, isSettled}}),
+		paused("the backup A is lost during B->C, and wakes up alone", "s", 2,
+			[]tab{abcBA, abcCB, aloneA, bcCB, abcCB},
+			[4][]int{{0, 1, 2, 4}, {0, 1, 3, 4}, {0, 1, 3, 4}},
+			[4][]need{nil, {nothing, nothing, isSettled}, {nothing, nothing, isSettled}}),
+		paused("the backup A is lost while C replaces it, and wakes up alone", "s", 2,
+			[]tab{abcBA, ownBC, aloneA, bcBC, ownBC},
+			[4][]int{{0, 1, 2, 4}, {0, 1, 3, 4}, {0, 1, 3, 4}},
+			[4][]need{nil, {nothing, nothing, isSettled}, {nothing, nothing, isSettled}}),
 		paused("A deletes alone, and is paused", "sd", 2,
 			[]tab{abAB, aloneA, aloneB, abAB},
 			[4][]int{{0, 1, 1, 3}, {0, 2, 3}},
 			[4][]need{}),
 		backAgain,
+		giverBack,
 	}
 }
 

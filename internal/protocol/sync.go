@@ -31,8 +31,8 @@ func (s *Slot) raiseTerm() {
 // beginSync raises the term and sends the slot to its backups.
 func (s *Slot) beginSync(now time.Duration, out *Out) {
 	s.nonces++
-	s.noteLostBackups()
 	s.raiseTerm()
+	s.coverBackups()
 	s.validates = s.allValidate()
 	s.endedOffers = 0
 	if len(s.oldHolders()) > 0 {
@@ -136,6 +136,7 @@ func (s *Slot) adopt(out *Out) {
 	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)
 	s.ancestors = m.Ancestors
+	s.covered = nil
 	s.addFreed(m.Freed)
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
 }
@@ -171,6 +172,8 @@ func (s *Slot) continueSync(now time.Duration, out *Out) {
 		return
 	}
 	s.sync, s.holders = nil, slices.Clone(s.backups)
+	s.covered = nil // all older copies are replaced or freed
+	s.coverBackups()
 	s.stagers = slices.DeleteFunc(s.stagers, func(m Member) bool { return slices.Contains(s.backups, m) })
 	if s.take != nil {
 		s.activate(now, out)

@@ -68,6 +68,7 @@ func (s *Slot) drop() {
 	if s.term.held() {
 		s.term, s.writes, s.merged = Term{}, 0, nil
 		s.ancestors = nil
+		s.covered = nil
 	}
 	s.whole = false
 	s.endPending()
