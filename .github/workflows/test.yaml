@@ -1,3 +1,4 @@
+# Runs all checks: for each pull request, for main, and before a release is published.
 name: test
 
 on:
@@ -12,10 +13,20 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 90
+    # .ci/run installs Debian's packages. Its tests create network namespaces, and build an image with Podman.
+    container:
+      image: golang:1-bookworm
+      options: --init --privileged
+      volumes: [/var/lib/containers]
+    env:
+      CHAOS_NEED_SPLIT: 1
     steps:
       - uses: actions/checkout@v4
-        with: { fetch-depth: 0, persist-credentials: false }
-      - uses: actions/setup-go@v5
-        with: { go-version: stable }
-      - run: make test
+        with: { fetch-depth: 0, persist-credentials: false } # the upgrades need the released commits
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-node@v4
+        with: { node-version: 22 }
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
+      - run: .ci/run
