@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/peercache/peercache/internal/node"
 )
@@ -31,10 +32,10 @@ func (c Config) forNode() node.Config {
 		Bind:           c.Bind,
 		Peer:           c.Peer,
 		Advertise:      c.Advertise,
-		Join:           c.Join,
+		Join:           slices.Clone(c.Join),
 		Client:         c.Client,
 		Secret:         c.Secret,
-		OldSecrets:     c.OldSecrets,
+		OldSecrets:     slices.Clone(c.OldSecrets),
 		Backups:        c.Backups,
 		Zone:           c.Zone,
 		Memory:         c.Memory,

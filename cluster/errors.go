@@ -88,7 +88,19 @@ func (e *KeysError) Unwrap() []error {
 
 // LoadError is the error of a loader that ran for another caller, on this node or on another
 // one. The caller for which it ran gets the error itself.
-type LoadError struct{ text string }
+type LoadError struct {
+	text  string
+	cause *error // nil on other nodes. A pointer keeps the struct comparable, whatever the error's type.
+}
+
+// Unwrap returns the loader's error on the node where it ran, for errors.Is and errors.As. Other
+// nodes have only its text, and get nil.
+func (e *LoadError) Unwrap() error {
+	if e.cause == nil {
+		return nil
+	}
+	return *e.cause
+}
 
 func (e *LoadError) Error() string { return "cluster: loading failed: " + e.text }
 
@@ -96,7 +108,8 @@ func (e *LoadError) Error() string { return "cluster: loading failed: " + e.text
 var errorTypes = node.ErrorTypes{
 	NewPartial: func(members []string) error { return &PartialError{members} },
 	AsPartial:  asPartial,
-	NewLoad:    func(text string) error { return &LoadError{text} },
+	NewLoad:    func(text string) error { return &LoadError{text: text} },
+	WrapLoad:   func(cause error) error { return &LoadError{text: fmt.Sprint(cause), cause: &cause} },
 	AsLoad:     asLoad,
 	NewKeys:    func(byKey map[string]error, first error) error { return &KeysError{byKey, first} },
 }

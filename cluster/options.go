@@ -65,11 +65,16 @@ type Options[V any] struct {
 
 	// Load, if not nil, gets a value that no node has. It runs where it is called, once for all
 	// callers that wait, on all nodes. It may return ErrNotFound. The caller for which it runs gets
-	// its error as it is, and the others a *LoadError with its text. So the text should not name a key.
+	// its error as it is, and the others a *LoadError, which wraps the error on that node. Other nodes
+	// get only its text, which should not name a key.
 	//
 	// Load sees the values of that caller's context, but not its end: others may wait for the
 	// result. Callers wait as long as their contexts allow, whatever Config.RequestTimeout is. A value
 	// that the cache cannot take goes to the callers, and is not stored.
+	//
+	// Gin, Fiber and fasthttp use their contexts again for later requests. Of a *gin.Context, Load gets a
+	// copy. With a context of Fiber or fasthttp it runs within the call, also for a refresh: if the caller
+	// gives up, Load is canceled, and another caller loads. LoadContext changes that.
 	Load func(ctx context.Context, key string) (V, error)
 	// LoadMany, if not nil, gets several values at once, for GetMany. Keys that are not in the
 	// result have no value. Without Load it is used for single keys too.
@@ -83,7 +88,22 @@ type Options[V any] struct {
 	// Fresh is how old a value may be before it is loaded anew in the background. Until that is
 	// done, and if it fails, the old value is served, until its TTL. One node at a time runs the
 	// loader. By default values are loaded only when there is none.
+	//
+	// The loader is that of the call which finds the old value: see Cache.GetOrLoad. The values of a GetMany
+	// share one run of LoadMany. A failure is logged, and counted in CacheStats.RefreshFailures. The node's
+	// next attempt follows after a second, and that pause doubles up to Fresh.
 	Fresh time.Duration
+	// MaxRefreshes is how many loaders may refresh values at the same time, through this handle. Further
+	// refreshes wait in the background. Loads of missing values do not count. Default 16. At most 1,024.
+	MaxRefreshes int
+	// LoadContext, if not nil, makes the context of a loader that may outlive its call: that of a refresh, and
+	// that of a miss, whose caller may give up. It runs before the call returns, and ctx has the caller's values.
+	// Copy what the loader needs into context.Background, and leave out what ends with the request, such as
+	// a transaction. Only the values of the result count. If it is nil, the loader runs within the call.
+	LoadContext func(ctx context.Context) context.Context
+	// DetachGetOrLoad says that the functions given to GetOrLoad use nothing that ends with their request.
+	// They then refresh values in the background, as Load does.
+	DetachGetOrLoad bool
 	// Tags, if not nil, returns the tags of a value that is stored or loaded, in addition to those
 	// that the call names. Add does not use it. See Cache.InvalidateTags.
 	Tags func(key string, v V) []string
@@ -110,6 +130,9 @@ type Options[V any] struct {
 // maxKeepDeleted is how long deletions are remembered at least.
 const maxKeepDeleted = protocol.MaxKeep
 
+// maxRefreshes is how many loaders of a cache can run at all.
+const maxRefreshes = 1024
+
 // check returns what is wrong with the options.
 func (o *Options[V]) check() error {
 	if err := cmp.Or(
@@ -125,10 +148,10 @@ func (o *Options[V]) check() error {
 		return fmt.Errorf("cluster: WriteTimeout is %v: the limit is %v", o.WriteTimeout, server.MaxWriteTimeout)
 	case !(o.Reserve >= 0 && o.Reserve <= 1):
 		return fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
-	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil):
+	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil || o.Fresh > 0):
 		return node.ErrNeverEvictLoads
-	case o.Fresh > 0 && o.Load == nil && o.LoadMany == nil:
-		return errors.New("cluster: Fresh needs Load or LoadMany")
+	case o.MaxRefreshes < 0 || o.MaxRefreshes > maxRefreshes:
+		return fmt.Errorf("cluster: MaxRefreshes is %d: want 0 for the default, or up to %d", o.MaxRefreshes, maxRefreshes)
 	case o.BackfillTags && o.Tags == nil:
 		return errors.New("cluster: BackfillTags needs Tags")
 	}
@@ -138,21 +161,24 @@ func (o *Options[V]) check() error {
 // forNode returns the options as package node takes them.
 func (o *Options[V]) forNode() node.Options[V] {
 	return node.Options[V]{
-		TTL:            o.TTL,
-		Codec:          o.Codec,
-		MissOnMismatch: o.MissOnMismatch,
-		KeepDeleted:    o.KeepDeleted,
-		WriteTimeout:   o.WriteTimeout,
-		Reserve:        o.Reserve,
-		NeverEvict:     o.NeverEvict,
-		Load:           o.Load,
-		LoadMany:       o.LoadMany,
-		LoadTimeout:    cmp.Or(o.LoadTimeout, DefaultLoadTimeout),
-		NegativeTTL:    o.NegativeTTL,
-		Fresh:          o.Fresh,
-		Tags:           o.Tags,
-		BackfillTags:   o.BackfillTags,
-		Clone:          o.Clone,
-		Weigher:        o.Weigher,
+		TTL:             o.TTL,
+		Codec:           o.Codec,
+		MissOnMismatch:  o.MissOnMismatch,
+		KeepDeleted:     o.KeepDeleted,
+		WriteTimeout:    o.WriteTimeout,
+		Reserve:         o.Reserve,
+		NeverEvict:      o.NeverEvict,
+		Load:            o.Load,
+		LoadMany:        o.LoadMany,
+		LoadTimeout:     cmp.Or(o.LoadTimeout, DefaultLoadTimeout),
+		NegativeTTL:     o.NegativeTTL,
+		Fresh:           o.Fresh,
+		MaxRefreshes:    o.MaxRefreshes,
+		LoadContext:     o.LoadContext,
+		DetachGetOrLoad: o.DetachGetOrLoad,
+		Tags:            o.Tags,
+		BackfillTags:    o.BackfillTags,
+		Clone:           o.Clone,
+		Weigher:         o.Weigher,
 	}
 }

@@ -21,6 +21,13 @@ func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 // GetOrLoad is like Get. If there is no value, it calls load and stores what that returns. The
 // function takes the place of Options.Load, and works like it: of all callers, on all nodes, one at
 // a time runs its load, and the others wait for the result.
+//
+// load also refreshes a value that is older than Options.Fresh. It may use the request's variables, so that
+// happens within the call, unless Options.DetachGetOrLoad is set. The call returns the new value, or the
+// old one if load fails or ctx ends. Other callers get the old value meanwhile.
+//
+// After a miss, load goes on if ctx ends. With a context of Gin, Fiber or fasthttp it is canceled instead,
+// and its result is dropped. With any other context it must not use memory that a later request overwrites.
 func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx context.Context) (V, error)) (V, error) {
 	return c.cache.GetOrLoad(ctx, key, load)
 }
@@ -60,8 +67,9 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 // to the newest state, and never sees an older value. ErrNotFound says that the key has no value, and the loop
 // goes on. Any other error is the last one, as when ctx has ended.
 func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], error] {
+	changes := c.cache.Watch(ctx, key)
 	return func(yield func(Item[V], error) bool) {
-		c.cache.Watch(ctx, key)(func(item node.Item[V], err error) bool {
+		changes(func(item node.Item[V], err error) bool {
 			return yield(itemOf(&item), err)
 		})
 	}

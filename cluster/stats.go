@@ -70,6 +70,9 @@ type CacheStats struct {
 	// session's end. PostponesFailed counts those that were given up in the background.
 	Postponed       uint64 `json:"postponed"`
 	PostponesFailed uint64 `json:"postpones_failed"`
+	// RefreshFailures counts values that stayed although they were older than Options.Fresh, because
+	// their loader failed or took too long.
+	RefreshFailures uint64 `json:"refresh_failures"`
 	// Protected says that the cache has a Reserve or KeepDeleted, on this node or on another. Evictions from
 	// such a cache are logged, and are trouble on the dashboard.
 	Protected bool `json:"protected"`
@@ -90,7 +93,8 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 		RefusedDeleted: c.RefusedDeleted.Load(), RefusedInDoubt: c.RefusedInDoubt.Load(),
 		Postponed: c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
-		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
+		RefreshFailures: c.RefreshFailures.Load(),
+		TagListings:     c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
 		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),
 	}

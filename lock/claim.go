@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // claim is one call that takes a lock. Each of its writes stores a random ID, and when that write began.
@@ -19,10 +20,19 @@ type claim struct {
 	name  string
 	id    string
 	begun time.Time
+
+	background context.Context // for the work that outlives the call
+	values     context.Context // for the holder. Only that may read it, because it may belong to a request.
 }
 
-func (l *Locker) newClaim(name string) *claim {
-	return &claim{Locker: l, name: name, id: rand.Text() + " ", begun: time.Now()}
+func (l *Locker) newClaim(ctx context.Context, name string) *claim {
+	c := &claim{Locker: l, name: strings.Clone(name), id: rand.Text() + " ", begun: time.Now()}
+	kept, ok := requestctx.Keep(ctx)
+	c.background, c.values = kept, kept
+	if !ok {
+		c.values = context.WithoutCancel(ctx)
+	}
+	return c
 }
 
 // entry is a lock as a claim has read it.
@@ -80,7 +90,7 @@ func (c *claim) acquire(ctx context.Context, wait bool) (*Lock, error) {
 	for err == nil {
 		switch {
 		case e.mine && time.Since(e.written) < c.ttl/3:
-			return c.hold(ctx, e), nil
+			return c.hold(e), nil
 		case e.mine, e.free: // an own entry that has come late is renewed first
 			if wait && e.free && c.turns.yield(ctx, c.name) {
 				break
@@ -109,7 +119,7 @@ func (c *claim) acquire(ctx context.Context, wait bool) (*Lock, error) {
 		released := make(chan struct{})
 		go func() { // ends within the TTL, and so does the entry
 			defer close(released)
-			_, _ = c.release(ctx)
+			_, _ = c.release(c.background)
 		}()
 		awaitRelease(ctx, released)
 	}

@@ -32,9 +32,9 @@ var (
 )
 
 // hold begins to hold a lock whose entry was read.
-func (c *claim) hold(ctx context.Context, e entry) *Lock {
+func (c *claim) hold(e entry) *Lock {
 	k := &Lock{claim: c, token: e.version.Number(), until: c.safeUntil(e.written), released: make(chan struct{})}
-	k.ctx, k.end = context.WithCancelCause(context.WithoutCancel(ctx))
+	k.ctx, k.end = context.WithCancelCause(c.background)
 	k.timer = time.AfterFunc(time.Until(k.until), k.endIfLate)
 	c.held.Add(1)
 	go k.run(e) // ends within the TTL after the context
@@ -62,6 +62,13 @@ func (k *Lock) Context() context.Context { return holding{k.ctx, k} }
 type holding struct {
 	context.Context
 	k *Lock
+}
+
+func (h holding) Value(key any) any {
+	if v := h.Context.Value(key); v != nil {
+		return v
+	}
+	return h.k.claim.values.Value(key)
 }
 
 func (h holding) Done() <-chan struct{} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 var (
@@ -73,22 +74,24 @@ func New(node *cluster.Node, o Options) (*Locker, error) {
 // another lock, or another error of package cluster that waiting does not cure. If ctx ends during
 // the write that takes the lock, Lock waits up to a second more to undo that write.
 func (l *Locker) Lock(ctx context.Context, name string) (*Lock, error) {
+	c := l.newClaim(ctx, name)
 	l.waiting.Add(1)
 	defer l.waiting.Add(-1)
-	leave, err := l.turns.enter(ctx, name)
+	leave, err := l.turns.enter(ctx, c.name)
 	if err != nil {
 		return l.counted(nil, err)
 	}
 	defer leave()
-	return l.counted(l.newClaim(name).acquire(ctx, true))
+	return l.counted(c.acquire(ctx, true))
 }
 
 // TryLock is like Lock, but returns ErrHeld if somebody holds the lock. If the cluster cannot say, it keeps
 // asking until ctx ends or Options.TTL is over. Then the error is a cluster.ErrUnavailable.
 func (l *Locker) TryLock(ctx context.Context, name string) (*Lock, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.ttl)
+	c := l.newClaim(ctx, name)
+	ctx, cancel := requestctx.WithTimeout(ctx, l.ttl)
 	defer cancel()
-	return l.counted(l.newClaim(name).acquire(ctx, false))
+	return l.counted(c.acquire(ctx, false))
 }
 
 // counted counts the result of a Lock or a TryLock.

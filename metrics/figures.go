@@ -83,6 +83,8 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.LoadFailures) }),
 	ofCache(counter, "loads_shared_total", "Reads that got the result of a loader that ran for another read.",
 		func(s *cluster.CacheStats) float64 { return float64(s.LoadsShared) }),
+	ofCache(counter, "refreshes_failed_total", "Refreshes whose loader failed or took too long. The old value is still served.",
+		func(s *cluster.CacheStats) float64 { return float64(s.RefreshFailures) }),
 	ofCache(gauge, "waiters", "Calls of Wait and Watch that run on this node.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Waiters) }),
 	ofCache(counter, "waits_woken_total", "Changes that Wait and Watch have returned.",

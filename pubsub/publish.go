@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -40,6 +41,7 @@ func (b *Bus) PublishMany(ctx context.Context, messages []Message) (receivers []
 			return nil, err
 		}
 	}
+	messages = appendCopies(make([]Message, 0, 1), messages)
 	b.mu.Lock()
 	began := b.begin()
 	b.unlock()
@@ -51,6 +53,20 @@ func (b *Bus) PublishMany(ctx context.Context, messages []Message) (receivers []
 		return b.publishAtMember(ctx, messages)
 	}
 	return b.publish(ctx, messages)
+}
+
+// appendCopies appends messages that share no memory with the caller's, because buffers keep them after the call.
+func appendCopies(dst, messages []Message) []Message {
+	dst = slices.Grow(dst, len(messages))
+	for _, m := range messages {
+		var both strings.Builder // one allocation
+		both.Grow(len(m.Channel) + len(m.Payload))
+		both.WriteString(m.Channel)
+		both.WriteString(m.Payload)
+		text, split := both.String(), len(m.Channel)
+		dst = append(dst, Message{Channel: text[:split], Payload: text[split:], Sharded: m.Sharded})
+	}
+	return dst
 }
 
 // begin counts a publish as active, unless the node is leaving.

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/feed"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Message is what was published.
@@ -56,7 +57,7 @@ func (b *Bus) SubscribePatterns(ctx context.Context, patterns ...string) (*Subsc
 
 func (b *Bus) subscribe(ctx context.Context, kind kind, names []string) (*Subscription, error) {
 	s := newSubscription(b)
-	if err := b.admit(ctx, s); err != nil {
+	if err := b.admit(requestctx.KeepEnd(ctx), s); err != nil {
 		return nil, err
 	}
 	if err := s.add(ctx, kind, names); err != nil {

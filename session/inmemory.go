@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -36,10 +37,35 @@ func (m *InMemory) Set(_ context.Context, s CachedSession) error {
 		return ErrNoToken
 	}
 	s = s.Clone()
+	copyStrings(&s)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.sessions.Add(s.Token, s)
 	return nil
+}
+
+// copyStrings replaces the strings of a clone by copies. Those of Fiber change with the next request.
+func copyStrings(o object) {
+	for _, f := range o.fields() {
+		switch v := f.value.(type) {
+		case *string:
+			*v = strings.Clone(*v)
+		case *ID:
+			v.text = strings.Clone(v.text)
+		case *[]string:
+			for i, s := range *v {
+				(*v)[i] = strings.Clone(s)
+			}
+		case **CachedSessionUser:
+			if *v != nil {
+				copyStrings(*v)
+			}
+		case *channels:
+			for i := range *v {
+				copyStrings(&(*v)[i])
+			}
+		}
+	}
 }
 
 // Get returns a copy of the session with this token.

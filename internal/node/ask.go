@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -11,7 +12,7 @@ import (
 
 // Handle is documented at cluster.Node.Handle.
 func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
-	n.handled.Store(service, &handler{f: f, running: make(chan struct{}, maxLoaders)})
+	n.handled.Store(strings.Clone(service), &handler{f: f, running: make(chan struct{}, maxLoaders)})
 }
 
 // handler is what Handle was given.

@@ -31,6 +31,8 @@ type Cache[V any] struct {
 	told    sync.Once // that a value could not be decoded
 	toldTTL sync.Once // that the TTL of a call seems to lack its unit
 
+	refreshes *refreshes // nil without Options.Fresh
+
 	readsWait       bool // see LetReadsWait
 	followsFailover bool // see FollowFailover
 }

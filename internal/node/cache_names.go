@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // namesService is the service of Ask that every member has for CacheNames. A request is a name, or empty.
@@ -40,7 +41,7 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 
 // awaitQuorum returns errFenced if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
 func (n *Node) awaitQuorum(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, n.timeout(ctx))
+	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx))
 	defer cancel()
 	for n.authority.LacksQuorum() {
 		if n.authority.FencedOff() || ctx.Err() != nil || n.tasks.Context().Err() != nil {

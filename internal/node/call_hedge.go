@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/requestctx"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -80,7 +81,7 @@ func (*hedging) Patience() time.Duration { return hedgeAfter }
 // Slow begins the second request, unless that has begun.
 func (h *hedging) Slow() context.Context {
 	if h.racing == nil {
-		h.racing, h.cancel = context.WithCancel(h.Context)
+		h.racing, h.cancel = requestctx.WithCancel(h.Context)
 		h.result = make(chan bool, 1)
 		go func() { // ends with its request
 			won := h.second(h.racing)

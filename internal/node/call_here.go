@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -38,6 +39,7 @@ func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *at
 	write := *w
 	write.Op = codec.OpOf(o.kind)
 	write.Ref = o.ref()
+	write.Ref.Key = strings.Clone(o.key) // the write may outlive its call
 	write.Deadline = deadline
 	t.call = n.slots.Write(caller, write, when.now)
 }

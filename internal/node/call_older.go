@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/requestctx"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -63,7 +64,7 @@ func knowsOffers(owner *peers.Peer) bool {
 // here, and sends a write that depends on the read. The read can be repeated while the owner hangs.
 func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 	deadline := o.begun + max(n.cfg.RequestTimeout, o.writeTimeout)
-	ctx, cancel := context.WithTimeout(ctx, deadline-n.clock.Uptime())
+	ctx, cancel := requestctx.WithTimeout(ctx, deadline-n.clock.Uptime())
 	defer cancel()
 	needsValue := o.write.If.Kind == protocol.IfPresent
 	for { // the owner's answers set the pace
@@ -103,7 +104,7 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 // of the time. These lose against other writers, are not repeated, and end with their deadline. So
 // if none succeeds, a plain Delete follows.
 func (n *Node) removeAtOlderOwner(ctx context.Context, del op) (bool, error) {
-	counting, cancel := context.WithTimeout(ctx, n.timeoutWith(ctx, del.writeTimeout)/2)
+	counting, cancel := requestctx.WithTimeout(ctx, n.timeoutWith(ctx, del.writeTimeout)/2)
 	defer cancel()
 	for { // the owner's answers set the pace
 		removed, err := n.removeIfUnchanged(counting, del)

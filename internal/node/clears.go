@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // clear clears a cache, or invalidates one of its tags, on every member.
@@ -59,7 +60,7 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 	}
 	timeout := n.timeoutWith(ctx, writeTimeout)
 	deadline := n.clock.Uptime() + timeout
-	joining, cancel := context.WithTimeout(ctx, timeout)
+	joining, cancel := requestctx.WithTimeout(ctx, timeout)
 	defer cancel()
 	for !n.authority.MayAnswer() || n.members.Restarts.OthersMayHaveSaved() { // the node could not confirm the clear yet
 		if n.authority.FencedOff() {

@@ -71,8 +71,10 @@ func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *found) (Item[V
 	r.readTook = r.n.clock.Uptime() - begin
 	var v V
 	if counted(ns, f, err) == nil {
-		if v, err = c.serve(ctx, r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
+		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
 			err = ErrNotFound
+		} else {
+			c.refreshWithoutWait(ctx, r.hash, u.key, f)
 		}
 	}
 	item, err := c.item(v, f, err)

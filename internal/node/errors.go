@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node/members"
@@ -46,6 +47,7 @@ type ErrorTypes struct {
 	NewPartial func(members []string) error
 	AsPartial  func(err error) (members []string, ok bool)
 	NewLoad    func(text string) error
+	WrapLoad   func(cause error) error
 	AsLoad     func(err error) (text string, ok bool)
 	NewKeys    func(byKey map[string]error, first error) error
 }
@@ -64,7 +66,7 @@ func (t *ErrorTypes) keysError(keys []string, errs []error) error {
 			first = err
 			byKey = make(map[string]error)
 		}
-		byKey[keys[i]] = err
+		byKey[strings.Clone(keys[i])] = err
 	}
 	if first == nil {
 		return nil

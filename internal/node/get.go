@@ -2,11 +2,10 @@ package node
 
 import (
 	"context"
-	"time"
+	"strings"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/registry"
-	"github.com/peercache/peercache/internal/node/ring"
 )
 
 // Get is documented at cluster.Cache.Get.
@@ -20,8 +19,10 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 	if c.o.NeverEvict {
 		return *new(V), ErrNeverEvictLoads
 	}
+	l := c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil)
+	l.holdsRequest = !c.o.DetachGetOrLoad
 	var f found
-	return c.get(ctx, key, c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil), bareMiss, &f)
+	return c.get(ctx, key, l, bareMiss, &f)
 }
 
 // missKind says what a caller needs to know of a key without a value.
@@ -81,15 +82,17 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loader, f *found) error {
 	ns, err := c.register()
 	if err == nil {
-		*f, err = c.n.load(ctx, reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: over}), l)
+		*f, err = c.n.load(ctx, reading(ns, hash, strings.Clone(key), codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: over}), l)
 	}
 	return err
 }
 
 // finish returns the value that was found. If the caller cannot use that, it counts as a miss.
 func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
-	v, err := c.serve(ctx, hash, key, l, f)
+	v, err := c.value(hash, key, l, f)
 	switch {
+	case err == nil && l != nil && c.isStale(f):
+		return c.refreshOne(ctx, hash, key, l, f, v)
 	case err == nil:
 		return v, nil
 	case l == nil:
@@ -97,21 +100,6 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loade
 	}
 	err = c.load(ctx, hash, key, f.Version, l, f)
 	return c.reloaded(ctx, hash, key, l, f, err)
-}
-
-// serve returns the value that was found. If it is too old, another one is loaded in the background.
-func (c *Cache[V]) serve(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
-	v, err := c.value(hash, key, l, f)
-	if err == nil && c.o.Fresh > 0 && f.Version != 0 && c.n.clock.Age(f.Version) > spread(c.o.Fresh, f.Version) {
-		c.n.refresh(ctx, reading(c.known(), hash, key, codec.Want{Load: true, Over: f.Version}), c.loader)
-	}
-	return v, err
-}
-
-// spread shortens a time by up to a tenth, by the entry's version. So values that came together
-// are not refreshed together.
-func spread(d time.Duration, version uint64) time.Duration {
-	return d - d/10*time.Duration(ring.Mix(version)%64)/64
 }
 
 // GetMany is documented at cluster.Cache.GetMany.
@@ -134,7 +122,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 		if r.errs[i] != nil {
 			continue
 		}
-		if v, err := c.serve(ctx, r.hashes[i], key, c.loader, &r.got[i]); err == nil {
+		if v, err := c.value(r.hashes[i], key, c.loader, &r.got[i]); err == nil {
 			values[key] = v
 		} else {
 			unusable = append(unusable, i)
@@ -142,6 +130,9 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 	}
 	if c.loader != nil && len(unusable) > 0 {
 		c.reloadMany(ctx, r, unusable, values)
+	}
+	if c.loader != nil {
+		c.refreshMany(ctx, r, values)
 	}
 	return values, c.n.cfg.Errors.keysError(keys, r.errs)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 const (
@@ -40,7 +41,7 @@ func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, err
 	for _, name := range caches {
 		ask.Caches = append(ask.Caches, []byte(name))
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.timeout(ctx))
+	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx))
 	defer cancel()
 	var (
 		counts []KeyCount

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // backfillsAtATime is how many keys a listing backfills at once. It is low, so that other calls get through.
@@ -43,7 +44,7 @@ func (c *Cache[V]) backfill(ctx context.Context, keys []string, tag uint64) ([]s
 // If the owner has no value, another member may still have a copy. Nothing tells which
 // tags that should have, so it is deleted.
 func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.n.cfg.RequestTimeout+c.n.timeoutWith(ctx, c.WriteWait()))
+	ctx, cancel := requestctx.WithTimeout(ctx, c.n.cfg.RequestTimeout+c.n.timeoutWith(ctx, c.WriteWait()))
 	defer cancel()
 	for { // a write of the key has come in between
 		var f found

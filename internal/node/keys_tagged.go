@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"strings"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/members"
@@ -20,6 +21,7 @@ func (c *Cache[V]) KeysToShow(ctx context.Context, tag string) iter.Seq2[string,
 }
 
 func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, onlyShown bool) iter.Seq2[string, error] {
+	tag = strings.Clone(tag)
 	return func(yield func(string, error) bool) {
 		ns := c.known()
 		ns.Counts.TagListings.Add(1)

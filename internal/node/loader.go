@@ -17,6 +17,10 @@ type loader struct {
 	recall  time.Duration // how long to remember that there is no value
 	timeout time.Duration
 	running chan struct{} // limits how many run at the same time
+
+	batchSize    int                                   // how many values one run may refresh
+	newContext   func(context.Context) context.Context // Options.LoadContext
+	holdsRequest bool                                  // it is the function of one call, and may use that request's variables
 }
 
 // loaded is what a loader has for one key.
@@ -62,6 +66,11 @@ func (n *Node) call(name string, f func() error) (err error) {
 // newLoader makes a loader from the functions of the application, of which one may be nil.
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
 	l := &loader{ttl: min(c.o.TTL, maxTTL), recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
+	l.newContext = c.o.LoadContext
+	l.batchSize = 1
+	if many != nil {
+		l.batchSize = maxClaimed
+	}
 	l.load = func(ctx context.Context, turns []*turn, done func(int, loaded)) {
 		name, get := "Load", func(key string) (v V, err error) {
 			if err = ctx.Err(); err != nil { // it has waited too long for its turn
@@ -85,6 +94,9 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(contex
 	}
 	var values map[string]V
 	err := c.n.call("LoadMany", func() (err error) {
+		if err = ctx.Err(); err != nil {
+			return err
+		}
 		values, err = many(ctx, keys)
 		return err
 	})

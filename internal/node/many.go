@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // keysAtATime is how many keys of one call are worked on at the same time, where each needs a
@@ -110,10 +112,15 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 		}
 	}
 	if len(turns) > 0 {
-		n.startLoading(ctx, l, turns...)
+		leave := n.startLoading(ctx, l, turns...)
+		defer leave()
 	}
 	each(len(wait), func(j int) {
 		i := wait[j]
+		if err := n.sharedFailure(ns, r.got[i].awaited); err != nil {
+			r.errs[i] = err
+			return
+		}
 		o := r.op(i)
 		r.got[i], r.errs[i] = n.load(ctx, &o, l)
 	})
@@ -139,12 +146,16 @@ func firstFailure(errs []error) error {
 
 // op returns the read of a key.
 func (r *manyRead) op(i int) op {
-	return *reading(r.namespace, r.hashes[i], r.keys[i], r.want)
+	key := r.keys[i]
+	if r.want.Load { // a load may outlive the call
+		key = strings.Clone(key)
+	}
+	return *reading(r.namespace, r.hashes[i], key, r.want)
 }
 
 // ask asks the owners for keys.
 func (r *manyRead) ask(ctx context.Context, keys []int) {
-	ctx, cancel := context.WithTimeout(ctx, r.n.cfg.RequestTimeout)
+	ctx, cancel := requestctx.WithTimeout(ctx, r.n.cfg.RequestTimeout)
 	defer cancel()
 	b := r.n.newBatch(keysAtATime)
 	for _, i := range keys {

@@ -73,6 +73,8 @@ type Node struct {
 	batches sync.Pool  // of *batch
 	setting sync.Mutex // held by SetSecrets
 
+	failedTurns failedTurns
+
 	// The stages of the node's life, in order.
 	joined      chan struct{}         // closed when this node first serves
 	quit        atomic.Bool           // Leave was called

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/jsonvalue"
@@ -14,22 +15,25 @@ import (
 
 // Options is documented at cluster.Options.
 type Options[V any] struct {
-	TTL            time.Duration
-	Codec          Codec[V]
-	MissOnMismatch bool
-	KeepDeleted    time.Duration
-	WriteTimeout   time.Duration
-	Reserve        float64
-	NeverEvict     bool
-	Load           func(ctx context.Context, key string) (V, error)
-	LoadMany       func(ctx context.Context, keys []string) (map[string]V, error)
-	LoadTimeout    time.Duration
-	NegativeTTL    time.Duration
-	Fresh          time.Duration
-	Tags           func(key string, v V) []string
-	BackfillTags   bool
-	Clone          func(V) V
-	Weigher        func(V) int64
+	TTL             time.Duration
+	Codec           Codec[V]
+	MissOnMismatch  bool
+	KeepDeleted     time.Duration
+	WriteTimeout    time.Duration
+	Reserve         float64
+	NeverEvict      bool
+	Load            func(ctx context.Context, key string) (V, error)
+	LoadMany        func(ctx context.Context, keys []string) (map[string]V, error)
+	LoadTimeout     time.Duration
+	NegativeTTL     time.Duration
+	Fresh           time.Duration
+	MaxRefreshes    int
+	LoadContext     func(ctx context.Context) context.Context
+	DetachGetOrLoad bool
+	Tags            func(key string, v V) []string
+	BackfillTags    bool
+	Clone           func(V) V
+	Weigher         func(V) int64
 }
 
 // NewCache opens a cache. Package cluster has checked the options, and has filled in LoadTimeout.
@@ -37,6 +41,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if err := checkName(len(name)); err != nil {
 		return nil, err
 	}
+	name = strings.Clone(name)
 	if o.Codec == nil {
 		if err := jsonvalue.Check(reflect.TypeFor[V]()); err != nil {
 			return nil, fmt.Errorf("cluster: %w: set Options.Codec", err)
@@ -68,6 +73,9 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		c.known().NoteKeepDeleted()
 	}
 	c.plain = o.Clone == nil && o.Fresh == 0
+	if o.Fresh > 0 {
+		c.refreshes = n.newRefreshes(o.Fresh, cmp.Or(o.MaxRefreshes, defaultMaxRefreshes))
+	}
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
 	}

@@ -75,6 +75,7 @@ type found struct {
 	source  Source         // zero: this node's memory
 	turn    *turn          // this node loads the value
 	loading bool           // another reader does
+	awaited *turnID        // the turn of that reader
 }
 
 // read asks a key's owner for its value. *f is zero before.
@@ -99,6 +100,7 @@ func (n *Node) heard(o *op, h *members.Holder, a *protocol.Answer, err error, f 
 		f.turn = &turn{op: *o, owner: h, number: a.Turn, done: make(chan struct{})}
 	case a.Status == protocol.Loading:
 		f.loading = true
+		f.awaited = &turnID{owner: h.ID, hash: o.hash, number: a.Turn}
 	case err == nil:
 		n.takeValue(a, sourceOf(h, a), f)
 	}

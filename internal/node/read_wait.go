@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"time"
+
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // While a member hangs, no backup may answer some reads: uncertain misses, and keys in the middle of a write. The
@@ -43,7 +45,7 @@ func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Dur
 	if !readsAgain(err, left > lastRetry) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, left)
+	ctx, cancel := requestctx.WithTimeout(ctx, left)
 	defer cancel()
 	o.writeTimeout = left
 	*f = found{}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Remove is documented at cluster.Cache.Remove.
@@ -32,7 +33,7 @@ func (n *Node) remove(ctx context.Context, o *writeOp) (bool, error) {
 	_, err := n.sendToOwner(ctx, &o.op, &o.write, &o.answer)
 	removed, known := o.answer.Removed()
 	if errors.Is(err, errNoReports) {
-		ctx, cancel := context.WithTimeout(ctx, deadline-n.clock.Uptime())
+		ctx, cancel := requestctx.WithTimeout(ctx, deadline-n.clock.Uptime())
 		defer cancel()
 		removed, err = n.removeAtOlderOwner(ctx, o.op)
 		known = true

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // When no node has a value, the key's owner gives one reader the turn to load it. That one runs
@@ -68,7 +70,7 @@ func (t *turn) wait(ctx context.Context, n *Node) (found, error) {
 	if !t.over() {
 		return found{}, n.ended(ctx)
 	}
-	if shared && errors.Is(t.err, errHung) {
+	if shared && errors.Is(t.err, errHung) || errors.Is(t.err, errCallerLeft) {
 		return found{}, n.cfg.Errors.NewLoad(errHung.Error())
 	}
 	return t.found, t.err
@@ -84,7 +86,7 @@ func (t *turn) over() bool {
 }
 
 // load returns the value of a key. If there is none, or only the one that o wants to replace, it
-// loads the value, or waits for another reader that does.
+// loads the value, or waits for another reader that does. The key of o must be a copy.
 //
 // If the loader of another reader hangs, it starts over, but not for ever. It goes by the time,
 // because a reader that waits in Turns for another request does not hear how a run has ended.
@@ -93,8 +95,10 @@ func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
 	givesUp := func() bool {
 		return o.namespace.Hung.Load() != hung && (n.clock.Uptime()-begun)/maxHung-returnWithin >= l.timeout
 	}
+	by := &caller{loader: l, n: n}
+	defer by.leave()
 	for {
-		f, err := n.loadOnce(ctx, o, l, givesUp)
+		f, err := n.loadOnce(ctx, o, by, givesUp)
 		returned := f.source == sourceLoaded // by a loader, which may pass on the error of another cache
 		if returned || !n.cfg.Errors.endedWith(err, errHung) || givesUp() {
 			return f, err
@@ -103,11 +107,11 @@ func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
 }
 
 // loadOnce is load until one run of a loader has ended.
-func (n *Node) loadOnce(ctx context.Context, o *op, l *loader, givesUp func() bool) (found, error) {
+func (n *Node) loadOnce(ctx context.Context, o *op, by *caller, givesUp func() bool) (found, error) {
 	if ctx.Err() != nil { // it may have waited too long for its turn
 		return found{}, n.ended(ctx)
 	}
-	f, err := n.askTurn(ctx, *o, l)
+	f, err := n.askTurn(ctx, *o, by)
 	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
 		switch {
 		case ctx.Err() != nil || n.tasks.Context().Err() != nil:
@@ -124,10 +128,43 @@ func (n *Node) loadOnce(ctx context.Context, o *op, l *loader, givesUp func() bo
 		case o.want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, wait)
 		}
-		waiting := *o
-		waiting.want.Wait = true
-		f, err = tasks.Share(ctx, &o.namespace.Turns, o.key, func(ctx context.Context) (found, error) { return n.askTurn(ctx, waiting, l) })
+		awaited := f.awaited
+		by.detach(ctx)
+		f, err = tasks.Share(ctx, &o.namespace.Turns, o.key, func() (found, error) { return n.awaitTurn(*o, by, awaited) })
+		if err == nil && !f.loading {
+			continue
+		}
+		if err := n.sharedFailure(o.namespace, awaited); err != nil {
+			return found{source: sourceLoaded}, err
+		}
+		if f.awaited == nil { // the owner was not asked
+			f.awaited = awaited
+		}
 	}
+}
+
+// awaitTurn waits at the owner for another reader's turn, for all readers of this node. If there is no need
+// for that any more, it says that the load goes on. Then each reader decides for itself.
+func (n *Node) awaitTurn(o op, by *caller, awaited *turnID) (found, error) {
+	if by.hasLeft() || n.failedTurns.errorOf(*awaited) != nil {
+		return found{loading: true}, nil
+	}
+	o.want.Wait = true
+	f, err := n.askTurn(context.WithoutCancel(by.values), o, by)
+	text, failed := n.cfg.Errors.AsLoad(err)
+	if isMiss(err) || failed && text != errHung.Error() && text != errUnfit.Error() {
+		n.failedTurns.add(*awaited, err)
+	}
+	return f, err
+}
+
+// sharedFailure returns the error of the turn that a reader has waited for, or nil.
+func (n *Node) sharedFailure(ns *registry.Namespace, awaited *turnID) error {
+	err := n.failedTurns.errorOf(*awaited)
+	if err != nil {
+		ns.Counts.LoadsShared.Add(1)
+	}
+	return err
 }
 
 // ended returns the error of a call whose context, or node, has ended.
@@ -140,8 +177,8 @@ func (n *Node) ended(ctx context.Context) error {
 
 // askTurn asks the owner for the value or the turn. If the owner is silent, or cannot pass on
 // the value, it loads without a turn.
-func (n *Node) askTurn(ctx context.Context, o op, l *loader) (found, error) {
-	f, err := n.askOwner(ctx, &o, l)
+func (n *Node) askTurn(ctx context.Context, o op, by *caller) (found, error) {
+	f, err := n.askOwner(ctx, &o, by)
 	if n.cfg.Errors.endedWith(err, errHung) {
 		o.namespace.Hung.Add(1)
 	}
@@ -149,24 +186,30 @@ func (n *Node) askTurn(ctx context.Context, o op, l *loader) (found, error) {
 	if !alone || ctx.Err() != nil || n.tasks.Context().Err() != nil {
 		return f, err
 	}
-	return tasks.Share(ctx, &o.namespace.Alone, o.key, func(ctx context.Context) (found, error) {
+	by.detach(ctx)
+	return tasks.Share(ctx, &o.namespace.Alone, o.key, func() (found, error) {
 		t := &turn{op: o, done: make(chan struct{})}
-		n.startLoading(ctx, l, t)
+		n.startTurns(by, t)
 		<-t.done
 		return found{turn: t}, nil
 	})
 }
 
 // askOwner asks the owner, and starts the loader if this node has the turn.
-func (n *Node) askOwner(ctx context.Context, o *op, l *loader) (f found, err error) {
-	timeout := patience
-	if end, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, time.Until(end)/partOfTime)
-	}
-	asking, cancel := context.WithTimeout(ctx, timeout)
+func (n *Node) askOwner(ctx context.Context, o *op, by *caller) (f found, err error) {
+	asking, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
 	defer cancel()
 	if err = n.read(asking, o, &f); f.turn != nil {
-		n.startLoading(ctx, l, f.turn)
+		by.detach(ctx)
+		n.startTurns(by, f.turn)
 	}
 	return f, err
+}
+
+// patienceOf returns how long a reader with a loader waits for the owner.
+func patienceOf(ctx context.Context) time.Duration {
+	if end, ok := ctx.Deadline(); ok {
+		return min(patience, time.Until(end)/partOfTime)
+	}
+	return patience
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"sync"
@@ -16,14 +17,23 @@ import (
 // unfitBasis marks a loaded value that the cache cannot take. No owner accepts a write that depends on it.
 var unfitBasis = protocol.Basis{Taken: math.MaxUint64}
 
-// startLoading runs a loader for some turns of one cache. It sees the values of ctx, and goes on
-// when that ends.
-func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) {
-	err := n.spawnOneOf(l.running, &turns[0].namespace.Abandoned, func(ending context.Context, r *run) {
-		ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+// startLoading runs a loader for some turns of one cache, whose keys must be copies. It sees the values
+// of ctx. The caller must call leave before its own call returns.
+func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) (leave func()) {
+	by := &caller{loader: l, n: n}
+	by.detach(ctx)
+	n.startTurns(by, turns...)
+	return by.leave
+}
+
+// startTurns is startLoading for a caller that is detached.
+func (n *Node) startTurns(by *caller, turns ...*turn) {
+	err := n.spawnOneOf(by.running, &turns[0].namespace.Abandoned, func(ending context.Context, r *run) {
+		by.returned.Store(&r.returned)
+		ctx, cancel := context.WithCancel(by.values)
 		defer cancel()
 		defer context.AfterFunc(ending, cancel)()
-		n.loadTurns(ctx, l, turns, r)
+		n.loadTurns(ctx, by, turns, r)
 	})
 	if err != nil {
 		for _, t := range turns {
@@ -35,8 +45,8 @@ func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) {
 
 // loadTurns runs the loader, and gives its results to the callers here and to the owners. If the
 // loader is overdue, its turns end without it.
-func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn, r *run) {
-	ns := turns[0].namespace
+func (n *Node) loadTurns(ctx context.Context, by *caller, turns []*turn, r *run) {
+	ns, l := turns[0].namespace, by.loader
 	ns.Counts.Loads.Add(uint64(len(turns)))
 	ctx, end := n.observe(ctx, StepLoad, "load", ns.Name)
 	running, cancel := context.WithTimeout(ctx, l.timeout)
@@ -47,10 +57,19 @@ func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn, r *run) 
 	}
 	results := make(chan result, len(turns)) // so that a slow owner does not hold up the loader
 	done := func(i int, r loaded) {
+		if by.hasLeft() {
+			r = loaded{err: errCallerLeft}
+		}
 		if !turns[i].ending.Swap(true) { // the first result counts
 			results <- result{turns[i], r}
 		}
 	}
+	failAll := func(err error) {
+		for i := range turns {
+			done(i, loaded{err: err})
+		}
+	}
+	defer context.AfterFunc(by.values, func() { failAll(errCallerLeft) })()
 	r.start(l.timeout, func() { l.load(running, turns, done) })
 	var keeping sync.WaitGroup
 	settled := make(chan struct{})
@@ -58,16 +77,14 @@ func (n *Node) loadTurns(ctx context.Context, l *loader, turns []*turn, r *run) 
 		if !n.keepTurns(turns, r.returned, r.overdue.C) && slices.ContainsFunc(turns, func(t *turn) bool { return !t.ending.Load() }) {
 			n.log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.timeout)
 			ns.Hung.Add(1)
-			for i := range turns {
-				done(i, loaded{err: errHung})
-			}
+			failAll(errHung)
 		}
 		n.keepTurns(turns, settled, nil)
 	})
 	errs := make([]error, len(turns))
 	each(len(turns), func(i int) {
 		next := <-results
-		n.settle(ctx, next.turn, l, &next.loaded)
+		n.settle(context.WithoutCancel(ctx), next.turn, l, &next.loaded)
 		errs[i] = next.turn.err
 	})
 	close(settled)
@@ -112,6 +129,8 @@ func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 	switch {
 	case isMiss(r.err):
 		result.Missing, result.Recall = true, l.recall
+	case errors.Is(r.err, errCallerLeft):
+		result.Err = errHung // makes the readers of every version start over
 	case r.err != nil:
 		ns.Counts.LoadFailures.Add(1)
 		result.Err = r.err
@@ -124,8 +143,21 @@ func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 		result.Value, result.Tags = r.Value, r.tags
 	}
 	if t.number != 0 {
+		n.noteFailure(t)
 		n.endTurn(ctx, t, result)
 	}
+}
+
+// noteFailure keeps the error of a loader for this node's other readers, before the owner wakes them.
+func (n *Node) noteFailure(t *turn) {
+	err := t.err
+	if err == nil || errors.Is(err, errHung) || errors.Is(err, errCallerLeft) {
+		return
+	}
+	if !isMiss(err) {
+		err = n.cfg.Errors.WrapLoad(err)
+	}
+	n.failedTurns.add(turnID{owner: t.owner.ID, hash: t.hash, number: t.number}, err)
 }
 
 // expireOlder ends the value that a turn was to replace, if it is still there. A deletion would make

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/registry"
@@ -47,6 +48,7 @@ type update[V any] struct {
 // run makes attempts until one ends the call.
 func (u *update[V]) run(ctx context.Context) (v V, err error) {
 	c := u.c
+	u.key = strings.Clone(u.key) // its queue and its round may outlive the call
 	if c.WriteWait() > 0 {
 		u.until = c.n.clock.Uptime() + c.WriteWait() - c.n.cfg.RequestTimeout
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Of nodes that race to update a key, the one nearest to the owner would always win. So they ask the
@@ -63,7 +64,7 @@ func (n *Node) awaitPermitHere(ctx context.Context, p permit) {
 	if !p.namespace.Permits.Request(p.Claim, func(bool) { granted <- struct{}{} }) || len(granted) > 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, n.timeout(ctx)/2)
+	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx)/2)
 	defer cancel()
 	select {
 	case <-granted:

@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // roundFor is how long a round goes on to further callers. Then it writes, so that other nodes get
@@ -35,7 +36,7 @@ type round struct {
 	miss     ownersMiss    // if its read was one
 
 	write  *result         // the last result of a function; nil: there is none
-	traced context.Context // of that caller
+	traced context.Context // has the values of that caller, for an Observer
 
 	done chan struct{}
 	err  error // of the write
@@ -65,7 +66,10 @@ func (r *round) add(ctx context.Context, w *result) {
 	if r.write != nil && !r.write.write.KeepsExpiry { // the caller has kept an end that the owner does not have yet
 		w.write.KeepsExpiry = false
 	}
-	r.write, r.traced = w, ctx
+	r.write, r.traced = w, context.Background()
+	if r.n.cfg.Observer != nil {
+		r.traced, _ = requestctx.Keep(ctx)
+	}
 	r.state = state{value: w.write.Value, found: w.kind == codec.KindSet, expires: w.expires, tags: w.write.Tags}
 }
 
@@ -96,7 +100,7 @@ func (r *round) end() {
 		r.close(false)
 		return
 	}
-	started := r.n.tasks.Go(func(context.Context) { r.commit(context.WithoutCancel(r.traced)) }) // ends with the write's timeout
+	started := r.n.tasks.Go(func(context.Context) { r.commit(r.traced) }) // ends with the write's timeout
 	if !started {
 		r.err = ErrClosed
 		r.close(true)

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"strings"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // mismatched is the decoded form of a value that was written for another version of V. It is no V,
@@ -132,8 +134,9 @@ func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loa
 	if v, err := c.value(hash, key, l, f); err == nil {
 		return v, nil
 	}
-	t := &turn{op: *reading(c.namespace(), hash, key, codec.Want{Load: true}), done: make(chan struct{})}
-	c.n.startLoading(ctx, l, t)
+	t := &turn{op: *reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), done: make(chan struct{})}
+	leave := c.n.startLoading(ctx, l, t)
+	defer leave()
 	if *f, err = t.wait(ctx, c.n); err != nil {
 		return none, err
 	}
@@ -143,7 +146,7 @@ func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loa
 // reloadMany replaces the unusable values of a GetMany, and adds the new ones to values. The keys
 // whose turn it gets at once share one run of Options.LoadMany.
 func (c *Cache[V]) reloadMany(ctx context.Context, r *manyRead, unusable []int, values map[string]V) {
-	asking, cancel := context.WithTimeout(ctx, patience)
+	asking, cancel := requestctx.WithTimeout(ctx, patience)
 	defer cancel()
 	asked := make([]found, len(unusable))
 	each(len(unusable), func(j int) {
@@ -159,7 +162,8 @@ func (c *Cache[V]) reloadMany(ctx context.Context, r *manyRead, unusable []int, 
 		}
 	}
 	if len(turns) > 0 {
-		c.n.startLoading(ctx, c.loader, turns...)
+		leave := c.n.startLoading(ctx, c.loader, turns...)
+		defer leave()
 	}
 	errs := make([]error, len(unusable))
 	each(len(unusable), func(j int) {

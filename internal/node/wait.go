@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 
 	"github.com/peercache/peercache/internal/node/registry"
 )
@@ -16,11 +17,13 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 		return Item[V]{}, err
 	}
 	defer c.n.waits.leave(ns)
+	key = strings.Clone(key)
 	return c.next(ctx, key, read.on.Entry)
 }
 
 // Watch is documented at cluster.Cache.Watch.
 func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], error] {
+	key = strings.Clone(key)
 	return func(yield func(Item[V], error) bool) {
 		ns, err := c.enterWait(ctx, key)
 		if err != nil {
@@ -58,6 +61,7 @@ func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespa
 var errNoLook = errors.New("its owner has not answered yet")
 
 // next returns what a key has once that is not the version of an entry, or of none if it is 0.
+// The key must be a copy, because other waiters share the look.
 func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V], error) {
 	doubt := errNoLook // why the last look has failed
 	for target := unread; ctx.Err() == nil; {

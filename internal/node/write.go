@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // writeOp is a call that writes a key.
@@ -94,7 +95,7 @@ func (n *Node) deleteAll(ctx context.Context, ns *registry.Namespace, keys []str
 	}
 	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindDelete), ns.Name)
 	defer func() { end.with(err) }()
-	ctx, cancel := context.WithTimeout(ctx, n.timeoutWith(ctx, writeTimeout))
+	ctx, cancel := requestctx.WithTimeout(ctx, n.timeoutWith(ctx, writeTimeout))
 	defer cancel()
 	errs := make([]error, len(keys))
 	b := n.newBatch(batchWrites)

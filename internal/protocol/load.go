@@ -56,7 +56,7 @@ func (s *Slot) load(g Get, now time.Duration, out *Out) {
 		current := l.over == 0 && !l.dirty && (l.version == 0 || l.generation == s.shared.Generations.Of(g.Ref.Cache).Count)
 		switch {
 		case current && !g.Wait:
-			out.answer(Answer{Call: g.Call, Status: Loading})
+			out.answer(Answer{Call: g.Call, Status: Loading, Turn: l.turn})
 			return
 		case current && len(l.waiters) < s.shared.MaxParked:
 			g.late = l.version != 0
@@ -202,7 +202,7 @@ func (s *Slot) tickLoads(k *key, now time.Duration, out *Out) {
 				s.lookAt(g.Deadline)
 				return false
 			}
-			a := Answer{Call: g.Call, Status: Loading}
+			a := Answer{Call: g.Call, Status: Loading, Turn: l.turn}
 			if l.loader == 0 { // a lease holder or a backup does not answer
 				a.Status = Unavailable
 			}

@@ -3,6 +3,7 @@ package protocol
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -64,6 +65,7 @@ func (s *Slot) Offer(c *WriteCall, now time.Duration) Offer {
 	s.shared.Clock.Observe(version)
 	o := offer{ref: c.Ref, op: c.Op, value: c.Value, tags: c.Tags, ttl: c.TTL, version: version, since: now}
 	o.generation = s.shared.Generations.Of(c.Ref.Cache).Count
+	o.ref.Key = strings.Clone(c.Ref.Key)
 	if c.Borrowed {
 		o.value = bytes.Clone(c.Value)
 	}

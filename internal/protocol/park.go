@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -31,6 +32,7 @@ func (s *Slot) park(p parked, out *Out) {
 }
 
 func (s *Slot) parkRead(g Get, out *Out) {
+	g.Ref.Key = strings.Clone(g.Ref.Key) // its caller may give up
 	s.park(parked{g.Call, g.Deadline, costOf(g.Ref, 0), &g, nil}, out)
 }
 

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -105,6 +106,7 @@ func shrunk[T any](list []T) []T {
 func (s *Slot) AwaitCopy(call Call, ref cache.Ref, now time.Duration, out *Out) {
 	a, wait := s.ReadCopy(ref, now)
 	if wait && len(s.pending.reads) < s.shared.MaxParked {
+		ref.Key = strings.Clone(ref.Key) // its caller may give up
 		s.pending.reads = append(s.pending.reads, heldRead{call, ref})
 		return
 	}

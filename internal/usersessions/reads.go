@@ -3,6 +3,7 @@ package usersessions
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -55,7 +56,7 @@ func (r *reads) note(ctx context.Context, token string, found read) {
 		r.sweep()
 	}
 	others := slices.DeleteFunc(r.all[token], func(q request) bool { return q.done == done || q.ended() })
-	r.all[token] = append(others, request{done, found})
+	r.all[strings.Clone(token)] = append(others, request{done, found})
 	r.bytes += found.size(token)
 }
 

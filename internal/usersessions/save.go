@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Save is a session that a request stores.
@@ -137,7 +138,7 @@ func fillTag(user string) string { return "\x00fill:" + user }
 func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (err error) {
 	if s.Cache.Options().WriteTimeout > 0 { // both writes share it
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.Cache.WriteTimeout())
+		ctx, cancel = requestctx.WithTimeout(ctx, s.Cache.WriteTimeout())
 		defer cancel()
 	}
 	begin, cached := time.Now(), false

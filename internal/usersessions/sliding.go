@@ -3,6 +3,7 @@ package usersessions
 import (
 	"bytes"
 	"context"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/node"
@@ -80,5 +81,5 @@ func (s *Sliding) postpone(ctx context.Context, w *Save[[]byte]) bool {
 		return true
 	}
 	tag := s.options(&Save[[]byte]{User: w.User, Tagged: w.Tagged})
-	return s.queue.add(&postponement{token: w.Token, from: now, to: end, ttl: w.TTL, tag: tag})
+	return s.queue.add(&postponement{token: strings.Clone(w.Token), from: now, to: end, ttl: w.TTL, tag: tag})
 }

@@ -81,6 +81,10 @@ func (c *coder) answer(a *protocol.Answer, digest *uint64) {
 		c.generation(&a.Generation)
 	case protocol.YourTurn:
 		number(c, &a.Turn)
+	case protocol.Loading:
+		if c.extended() { // since protocol 5.5
+			number(c, &a.Turn)
+		}
 	case protocol.Partial:
 		c.members(&a.Unconfirmed)
 	case protocol.NotMine:
@@ -91,7 +95,7 @@ func (c *coder) answer(a *protocol.Answer, digest *uint64) {
 		c.version(&a.Version)
 		c.rest(&a.Value)
 	case protocol.NotExecuted, protocol.Unavailable, protocol.Overloaded, protocol.Fenced,
-		protocol.Loading, protocol.Changed, protocol.Deleted, protocol.OutOfRange, protocol.Full:
+		protocol.Changed, protocol.Deleted, protocol.OutOfRange, protocol.Full:
 	default:
 		c.check(false)
 	}

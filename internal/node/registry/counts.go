@@ -17,7 +17,7 @@ type counters struct {
 	Hits                                               Hits
 	FromPeers, Misses, FailedReads, Undecodable        atomic.Uint64
 	Writes, Clears, Refused, FailedWrites, Unconfirmed atomic.Uint64
-	Loads, LoadFailures, LoadsShared                   atomic.Uint64
+	Loads, LoadFailures, LoadsShared, RefreshFailures  atomic.Uint64
 	RefusedDeleted, RefusedInDoubt                     atomic.Uint64
 	Full                                               atomic.Uint64
 	TagListings, TagsBackfilled                        atomic.Uint64

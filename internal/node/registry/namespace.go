@@ -32,7 +32,6 @@ type Namespace struct {
 	Patient   Waiting      // reads that wait as long, which would leave no room for those writes
 	Turns     tasks.Shared // requests for the turn to load a key
 	Alone     tasks.Shared // loaders without a turn
-	Refreshes atomic.Int64 // how many values this node refreshes
 	Abandoned atomic.Int64 // how many loaders still run after their deadline
 	Hung      atomic.Int64 // how often this node has heard that a loader was abandoned
 	Updates   tasks.Queues // calls of Update that wait for others

@@ -11,15 +11,14 @@ import (
 // is at most one run in flight for a key, and one that waits for its end.
 type Shared struct{ flight, next singleflight.Group }
 
-// Share returns the result of a run. f gets the context values of the caller that began the run, and
-// not its end.
-func Share[T any](ctx context.Context, s *Shared, key string, f func(context.Context) (T, error)) (T, error) {
+// Share returns the result of a run. f may begin and go on after ctx has ended.
+func Share[T any](ctx context.Context, s *Shared, key string, f func() (T, error)) (T, error) {
 	result := s.next.DoChan(key, func() (v any, err error) {
 		for began := false; !began; { // waits for the end of the run in flight
 			v, err, _ = s.flight.Do(key, func() (any, error) {
 				began = true
 				s.next.Forget(key) // callers that arrive from now on share another run
-				return f(context.WithoutCancel(ctx))
+				return f()
 			})
 		}
 		return v, err

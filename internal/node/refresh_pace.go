@@ -1,0 +1,118 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/quietlog"
+)
+
+const (
+	defaultMaxRefreshes = 16
+	// maxClaimed is how many values of a cache may wait for their refresh, or be in it.
+	maxClaimed = 4096
+	// firstFailurePause follows a failed refresh. It doubles with each further failure, up to Options.Fresh.
+	firstFailurePause = time.Second
+)
+
+// refreshes decides when a node may refresh the values of a cache.
+type refreshes struct {
+	fresh   time.Duration
+	now     func() time.Duration
+	log     *slog.Logger
+	running chan struct{} // limits the loaders that run at once
+
+	mu      sync.Mutex // guards the maps, which are by the hash of a key
+	claimed map[uint64]bool
+	pauses  recent[uint64, refreshPause]
+}
+
+// refreshPause follows each attempt to refresh a value.
+type refreshPause struct {
+	version uint64 // of that value
+	until   time.Duration
+	backoff time.Duration // the pause after its last failure; 0: there was none
+}
+
+func (n *Node) newRefreshes(fresh time.Duration, atOnce int) *refreshes {
+	return &refreshes{
+		fresh: fresh, now: n.clock.Uptime, log: quietlog.New(n.log, 1, quietlog.Message),
+		running: make(chan struct{}, atOnce), claimed: make(map[uint64]bool),
+	}
+}
+
+// claim reports whether a value may be refreshed now. If so, finish or release must follow.
+func (p *refreshes) claim(hash uint64) bool {
+	now := p.now()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.claimed[hash] || len(p.claimed) == maxClaimed || now < p.pauses.get(hash).until {
+		return false
+	}
+	p.claimed[hash] = true
+	return true
+}
+
+// tryRun takes a place in running, if one is free.
+func (p *refreshes) tryRun() bool {
+	select {
+	case p.running <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+// release gives back claims without an attempt.
+func (p *refreshes) release(list []*refresh) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range list {
+		delete(p.claimed, r.hash)
+	}
+}
+
+// finish gives back a claim after an attempt, and begins the pause.
+func (p *refreshes) finish(r *refresh, failed bool) {
+	if failed {
+		count := r.namespace.Counts.RefreshFailures.Add(1)
+		p.log.Warn("cluster: a refresh has failed, so the old value is still served",
+			"cache", r.namespace.Name, "count", count, "cause", causeWithoutKey(r.err))
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.claimed, r.hash)
+	pause := p.pauses.get(r.hash)
+	if pause.version != r.want.Over {
+		pause = refreshPause{version: r.want.Over}
+	}
+	length := patience // another node may be loading
+	if failed {
+		pause.backoff = min(max(2*pause.backoff, firstFailurePause), p.fresh)
+		length = max(length, pause.backoff)
+	}
+	pause.until = p.now() + length
+	p.pauses.put(r.hash, pause)
+}
+
+// causeWithoutKey describes a loader's error for the log. Its text may have a key or a value, so only
+// well-known texts are shown, and otherwise the type of the innermost error.
+func causeWithoutKey(err error) string {
+	for _, known := range []error{context.DeadlineExceeded, context.Canceled, ErrOverloaded} {
+		if errors.Is(err, known) {
+			return known.Error()
+		}
+	}
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	const finishedTransaction = "sql: transaction has already been committed or rolled back"
+	if fmt.Sprint(err) == finishedTransaction {
+		return finishedTransaction + " (see Options.LoadContext)"
+	}
+	return fmt.Sprintf("an error of type %T", err)
+}

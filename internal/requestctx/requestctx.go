@@ -1,0 +1,78 @@
+// Package requestctx keeps background work away from the contexts that web frameworks recycle.
+//
+// Gin, Fiber and fasthttp use one context for many requests in turn. So after a call has returned, its
+// context may have the values of another user. The package knows these types by name, and imports none of them.
+package requestctx
+
+import (
+	"context"
+	"reflect"
+	"strings"
+)
+
+const (
+	// ginKey is the key for which a *gin.Context returns itself. That works through any wrapper.
+	ginKey = "_gin-gonic/gin/contextkey"
+	// maxDepth ends the search in a type that embeds a pointer to itself.
+	maxDepth = 1000
+)
+
+// Recycled reports whether ctx is known to read memory that a later request overwrites.
+func Recycled(ctx context.Context) bool {
+	return ctx.Value(ginKey) != nil || ctx.Value(loanKey{}) != nil || wrapsRecycled(reflect.ValueOf(ctx), maxDepth)
+}
+
+// wrapsRecycled follows the parents of a context. It reads only embedded contexts, and the fields of
+// package context that never change.
+func wrapsRecycled(v reflect.Value, depth int) bool {
+	v = concrete(v)
+	if v.Kind() != reflect.Struct || depth == 0 {
+		return false
+	}
+	if isRecycled(v) || isValueContext(v) && isRecycled(concrete(v.FieldByName("val"))) {
+		return true
+	}
+	return wrapsRecycled(parentOf(v), depth-1)
+}
+
+// concrete returns what is behind an interface and a pointer. For nil it returns the zero Value.
+func concrete(v reflect.Value) reflect.Value {
+	if v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
+	return reflect.Indirect(v)
+}
+
+// parentOf returns the field of a struct that has its parent context, or the zero Value.
+func parentOf(v reflect.Value) reflect.Value {
+	if isStandard(v) && v.NumField() > 0 { // they all begin with their parent
+		return v.Field(0)
+	}
+	contextType := reflect.TypeFor[context.Context]()
+	for i := range v.NumField() {
+		field := v.Type().Field(i)
+		if !field.Anonymous {
+			continue
+		}
+		if field.Type.Implements(contextType) || reflect.PointerTo(field.Type).Implements(contextType) {
+			return v.Field(i)
+		}
+	}
+	return reflect.Value{}
+}
+
+func isStandard(v reflect.Value) bool { return v.IsValid() && v.Type().PkgPath() == "context" }
+
+func isValueContext(v reflect.Value) bool { return isStandard(v) && v.Type().Name() == "valueCtx" }
+
+// isNamed reports whether v has a type of a module, in any major version.
+func isNamed(v reflect.Value, module, name string) bool {
+	return v.IsValid() && v.Type().Name() == name && strings.HasPrefix(v.Type().PkgPath(), module)
+}
+
+func isGin(v reflect.Value) bool { return isNamed(v, "github.com/gin-gonic/gin", "Context") }
+
+func isRecycled(v reflect.Value) bool {
+	return isGin(v) || isNamed(v, "github.com/valyala/fasthttp", "RequestCtx") ||
+		isNamed(v, "github.com/gofiber/fiber", "DefaultCtx") || isNamed(v, "github.com/gofiber/fiber", "Ctx")
+}
