@@ -81,7 +81,7 @@ func (w *callers) note(n *fleet.Node, calls int, took time.Duration, err error) 
 	default:
 		w.seen.Failed++
 	}
-	w.seen.Notes = append(w.seen.Notes, fmt.Sprintf("%s %s: %v", time.Now().Format("15:04:05.000"), n.Name, err))
+	w.seen.Notes = append(w.seen.Notes, fmt.Sprintf("%s %s: %v", time.Now().Format(clockTime), n.Name, err))
 	return false
 }
 

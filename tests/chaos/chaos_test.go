@@ -45,7 +45,7 @@ func TestChaos(t *testing.T) {
 }
 
 func TestBadFlags(t *testing.T) {
-	for _, args := range [][]string{{"-x"}, {"y"}, {"-only", "("}, {"-only", "no such trial"}} {
+	for _, args := range [][]string{{"-x"}, {"y"}, {"-parallel", "0"}, {"-replicas", "1"}, {"-only", "("}, {"-only", "no such trial"}} {
 		var out, stderr bytes.Buffer
 		if status := run(t.Context(), args, &out, &stderr); status != 2 || stderr.Len() == 0 {
 			t.Errorf("%v: exit status %d, %s", args, status, stderr.String())

@@ -1,12 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/fleet"
@@ -14,20 +18,22 @@ import (
 
 // trial is one kind of disturbance, on a new cluster.
 type trial struct {
-	name  string
-	args  []string // more arguments of every node
-	nodes int
-	keys  int
-	rate  int // calls a second
-	split bool
-	saves bool // the nodes have data folders
-	open  bool // the nodes have no secret
-	play  func(ctx context.Context, l *lab)
+	name   string
+	args   []string // more arguments of every node
+	nodes  int
+	keys   int
+	rate   int // calls a second
+	split  bool
+	saves  bool // the nodes have data folders
+	open   bool // the nodes have no secret
+	alone  bool // it keeps the processors busy, so no other trial runs beside it
+	fenced bool // a slow trial whose nodes need a majority
+	play   func(ctx context.Context, l *lab)
 
 	// backups is the nodes' setting. With 0 an upgrade has the default, and another trial one of backupCounts.
 	backups int
 
-	program string // the package that an upgrade runs; its nodes begin with the release
+	program string // the package that the nodes run, or "" for demo-node; an upgrade begins with that of the release
 }
 
 // argsWith returns the arguments of a node with so many backups, or with the default for 0.
@@ -50,51 +56,63 @@ type lab struct {
 	nodes []*fleet.Node
 	row   row
 
+	network *network // of a trial with a split
+
 	measure        func() (seen fleet.Results, longest time.Duration) // for the row
 	from           *release                                           // of an upgrade
 	released, next build                                              // its programs
 }
 
-func newLab(f *fleet.Fleet, tab *table, rng *rand.Rand, t trial) *lab {
-	f.Args, f.Wrap = t.argsWith(t.backups), nil
-	f.UseFolders(t.saves)
-	f.NoSecret = t.open
-	c := fleet.NewClient()
-	l := &lab{Load: fleet.NewLoad(c, t.keys), c: c, f: f, tab: tab, rng: rng, trial: t, row: row{name: t.name}}
-	l.measure = keys{l}.results
-	return l
-}
-
-// run runs the trial, and leaves no process and no network behind.
-func (l *lab) run(ctx context.Context, from *release, needSplit bool) (err error) {
-	defer l.c.Close()
-	defer l.f.KillAll()
+// run runs the trial in a fleet of its own, and leaves no process and no network behind.
+func (l *lab) run(ctx context.Context, parent *fleet.Fleet, p *plan) (err error) {
+	l.f, err = parent.Another()
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, l.f.Close()) }()
+	l.f.Args = l.trial.argsWith(l.trial.backups)
+	l.f.UseFolders(l.trial.saves)
+	l.f.NoSecret = l.trial.open
 	if l.trial.program != "" {
-		if !from.has(l.trial.program) {
-			l.tab.skipped(l.trial.name, from.commit+" has no "+l.trial.program)
-			return nil
-		}
-		if l.trial.saves && !from.has(dataFolders) {
-			l.tab.skipped(l.trial.name, from.commit+" has no data folders")
-			return nil
-		}
-		l.from = from
-		if l.released, l.next, err = from.build(ctx, l.trial.program); err != nil {
-			return err
-		}
-		l.use(l.released)
+		l.use(cmp.Or(l.released, l.next))
 	}
 	if l.trial.split {
-		switch err := createNetworks(ctx, l.trial.nodes); {
-		case errors.Is(err, errNoNetworks) && !needSplit:
+		l.network, err = createNetwork(ctx, l.trial.nodes)
+		if errors.Is(err, errNoNetworks) && !p.needSplit {
 			l.tab.skipped(l.trial.name, err.Error())
 			return nil
-		case err != nil:
+		}
+		if err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, removeNetworks()) }()
-		l.f.Wrap = inNetwork
+		defer func() { err = errors.Join(err, l.network.close()) }()
+		l.f.Wrap = l.network.wrap
 	}
+	err = l.play(ctx)
+	switch {
+	case err == nil:
+	case p.logs == "":
+		l.row.logs = l.f.Logs()
+	default:
+		folder := strings.NewReplacer(" ", "-", ",", "", ":", "").Replace(l.trial.name)
+		err = errors.Join(err, l.f.CopyLogs(filepath.Join(p.logs, folder)))
+	}
+	l.tab.add(l.row)
+	return err
+}
+
+// play starts the cluster, disturbs it, and fills in the row. A panic becomes an error, because
+// this process has to stop the nodes of all trials.
+func (l *lab) play(ctx context.Context) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
+		}
+	}()
+	l.c = fleet.NewClient()
+	defer l.c.Close()
+	l.Load = fleet.NewLoad(l.c, l.trial.keys)
+	l.measure = keys{l}.results
 	err = fleet.Run(func() {
 		for i := range l.trial.nodes {
 			l.add(ctx, fmt.Sprint("n", i+1))
@@ -105,13 +123,7 @@ func (l *lab) run(ctx context.Context, from *release, needSplit bool) (err error
 		l.trial.play(ctx, l)
 	})
 	l.row.Results, l.row.longest = l.measure()
-	l.tab.add(l.row)
-	if err != nil {
-		for _, line := range l.f.Logs() {
-			fmt.Fprintln(l.tab.out, line)
-		}
-	}
-	return err
+	return errors.Join(l.row.verdict(), err)
 }
 
 // use makes the nodes that start from now on run a build.

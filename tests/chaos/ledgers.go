@@ -43,7 +43,7 @@ func newLedgers(l *lab) workload {
 	for _, cache := range eachKind("busy", l.rng) {
 		w.busy = append(w.busy, cache)
 	}
-	for _, store := range []call.Store{call.SCS, call.Gorilla, call.Vendure} {
+	for _, store := range sessionStores {
 		w.busy = append(w.busy, newLogins(store, l.rng))
 	}
 	return w
@@ -109,25 +109,28 @@ func (w *ledgers) onAnyNode(ctx context.Context, l model, c call.Call) bool {
 
 // send makes calls on a node, and reports whether all results were right.
 func (w *ledgers) send(ctx context.Context, l model, n *fleet.Node, calls ...call.Call) bool {
-	var results []call.Result
-	took, err := w.post(ctx, n, calls, &results)
-	if err == nil && len(results) != len(calls) {
-		err = fmt.Errorf("%d results for %d calls", len(results), len(calls))
-	}
+	begin := time.Now()
+	results, err := post(ctx, w.c, n, calls...)
+	took := time.Since(begin)
 	for i := 0; err == nil && i < len(calls); i++ {
 		err = l.record(calls[i], results[i])
 	}
 	return w.note(n, len(calls), took, err)
 }
 
-func (w *ledgers) post(ctx context.Context, n *fleet.Node, calls []call.Call, results *[]call.Result) (time.Duration, error) {
+// post has the program replica make calls, and returns a result for each.
+func post(ctx context.Context, c *fleet.Client, n *fleet.Node, calls ...call.Call) (results []call.Result, err error) {
 	body, err := json.Marshal(calls)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	r, err := w.c.Want(ctx, http.StatusOK, n, http.MethodPost, call.Path, body)
+	r, err := c.Want(ctx, http.StatusOK, n, http.MethodPost, call.Path, body)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	return r.Took, json.Unmarshal(r.Body, results)
+	err = json.Unmarshal(r.Body, &results)
+	if err == nil && len(results) != len(calls) {
+		err = fmt.Errorf("%d results for %d calls", len(results), len(calls))
+	}
+	return results, err
 }

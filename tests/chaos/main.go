@@ -2,22 +2,25 @@
 // cuts the network between them. Meanwhile it reads, writes and deletes keys, and counts
 // what was lost or wrong.
 //
-//	go run ./tests/chaos                 # every trial once, about ten minutes
+//	go run ./tests/chaos                 # every trial once, about 13 minutes
 //	go run ./tests/chaos -minutes 60     # repeat for an hour
-//	go run ./tests/chaos -short          # small clusters, about two minutes
+//	go run ./tests/chaos -short          # small clusters, about five minutes
 //	go run ./tests/chaos -only split     # the trials whose name matches
 //	go run ./tests/chaos -from COMMITS   # upgrades from each of these commits to this version and back
+//	go run ./tests/chaos -only slow -rounds 10 -parallel 6   # busy, paused and cut off replicas
 //
 // It prints a table. The exit status is 1 if an entry was lost, a read was wrong, or a call
 // failed that must not fail. It prints times but does not judge them, since they depend on
-// the machine.
+// the machine. Only after slow replicas, errors and waits must end within 3 s.
 //
 // The trials with a split need Linux and the right to create network namespaces. Without
 // these, chaos skips them and says so, or fails with -need-split.
 //
 // # Files
 //
-//   - trials.go lists the trials, and lab.go runs one.
+//   - trials.go lists the trials, plan.go runs them all, and lab.go runs one.
+//   - slow.go has the trials in which no process dies, and trouble.go runs one of these.
+//     visitors.go makes their calls, and history.go judges the answers.
 //   - crash.go, restart.go and split.go are what happens to the nodes.
 //   - networks.go cuts the network, and table.go prints the results.
 //   - upgrade.go replaces the nodes with another version, which release.go builds.
@@ -61,9 +64,15 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	fs.SetOutput(stderr)
 	goTool := fs.String("go", "go", "the go command to build with")
 	short := fs.Bool("short", false, "small clusters and short waits")
-	needSplit := fs.Bool("need-split", false, "fail if network namespaces cannot be created")
+	var p plan
+	fs.BoolVar(&p.needSplit, "need-split", false, "fail if network namespaces cannot be created")
 	minutes := fs.Float64("minutes", 0, "repeat all trials for this long; 0 runs them once")
-	seed := fs.Uint64("seed", rand.Uint64(), "seed of all random choices: how many backups a trial has, which nodes are hit, and which keys are called")
+	fs.Uint64Var(&p.seed, "seed", rand.Uint64(), "seed of all random choices: how many backups a trial has, which nodes are hit, and which keys are called")
+	fs.IntVar(&p.rounds, "rounds", 1, "run each trial so many times, also after a failure")
+	fs.IntVar(&p.parallel, "parallel", 1, "run so many trials side by side; those that keep the processors busy run alone")
+	fs.IntVar(&p.backups, "backups", 0, "backups in the trials whose name does not fix them, except upgrades; 0 leaves that to the trial")
+	replicas := fs.Int("replicas", 0, "replicas in the trials whose name begins with slow; 0 leaves that to the trial")
+	fs.StringVar(&p.logs, "logs", "", "keep the nodes' logs of failed trials in this folder, and do not print their ends")
 	only := fs.String("only", "", "run only trials whose name matches this regular expression")
 	commits := fs.String("from", "", "run only the upgrades, from each of these commits to the working tree and back; separate them by blanks")
 	switch err := fs.Parse(args); {
@@ -74,60 +83,49 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	case fs.NArg() > 0:
 		fmt.Fprintf(stderr, "chaos: want only flags, not %q\n", fs.Args())
 		return 2
+	case p.rounds < 1 || p.parallel < 1 || p.backups < 0 || *replicas < 0 || *replicas == 1:
+		fmt.Fprintln(stderr, "chaos: want at least 1 for -rounds, -parallel and -backups, and at least 2 for -replicas")
+		return 2
 	}
 	matching, err := regexp.Compile(*only)
 	if err != nil {
 		fmt.Fprintln(stderr, "chaos: -only:", err)
 		return 2
 	}
-	all := trials(*short)
+	all := append(trials(*short), slowTrials(*replicas, p.backups)...)
 	if *commits != "" {
 		all = upgradeTrials()
 	}
-	selected := slices.DeleteFunc(all, func(t trial) bool { return !matching.MatchString(t.name) })
-	if len(selected) == 0 {
+	p.trials = slices.DeleteFunc(all, func(t trial) bool { return !matching.MatchString(t.name) })
+	if len(p.trials) == 0 {
 		fmt.Fprintf(stderr, "chaos: -only %q matches no trial\n", *only)
 		return 2
 	}
-	f, err := fleet.New(ctx, *goTool)
-	if err == nil {
-		defer f.Close() // also after a panic
-
-		releases := []*release{nil} // only upgrades have one
-		if *commits != "" {
-			releases, err = checkOutAll(ctx, *goTool, strings.Fields(*commits), filepath.Dir(f.Program))
-		}
-		fmt.Fprintln(stdout, "seed", *seed)
-		tab := newTable(stdout)
-		end := time.Now().Add(time.Duration(*minutes * float64(time.Minute)))
-		for round := uint64(0); err == nil && (round == 0 || time.Now().Before(end)); round++ {
-			err = playAll(ctx, f, tab, rand.New(rand.NewPCG(*seed, round)), selected, releases, *needSplit)
-		}
-		tab.finish()
-		err = errors.Join(err, f.Close())
-	}
-	if err != nil {
+	if err := playFor(ctx, &p, *goTool, strings.Fields(*commits), seconds(*minutes*60), stdout); err != nil {
 		fmt.Fprintln(stdout, "\nFAILED:", err)
 		return 1
 	}
 	return 0
 }
 
-func playAll(ctx context.Context, f *fleet.Fleet, tab *table, rng *rand.Rand, list []trial, releases []*release, needSplit bool) error {
-	turn := rng.IntN(len(backupCounts))
-	for _, from := range releases {
-		for _, t := range list {
-			if from != nil {
-				t.name = from.commit + " " + t.name
-			} else if t.backups == 0 {
-				turn++
-				t.backups = backupCounts[turn%len(backupCounts)]
-				t.name += fmt.Sprint(", backups ", t.backups)
-			}
-			if err := newLab(f, tab, rng, t).run(ctx, from, needSplit); err != nil {
-				return fmt.Errorf("%s: %w", t.name, err)
-			}
-		}
+// playFor plays a plan, and repeats it until it fails or the time is over.
+func playFor(ctx context.Context, p *plan, goTool string, commits []string, duration time.Duration, stdout io.Writer) (err error) {
+	f, err := fleet.New(ctx, goTool)
+	if err != nil {
+		return err
 	}
-	return errors.Join(tab.errs...)
+	defer func() { err = errors.Join(err, f.Close()) }()
+	p.programs = &programs{goTool: goTool, dir: filepath.Dir(f.Program), built: make(map[string]bool)}
+	p.releases = []*release{nil}
+	if len(commits) > 0 {
+		p.releases, err = checkOutAll(ctx, goTool, commits, p.programs.dir)
+	}
+	fmt.Fprintln(stdout, "seed", p.seed)
+	tab := newTable(stdout)
+	defer tab.finish()
+	end := time.Now().Add(duration)
+	for round := 0; err == nil && (round == 0 || time.Now().Before(end)); round += p.rounds {
+		err = p.play(ctx, f, tab, round)
+	}
+	return err
 }

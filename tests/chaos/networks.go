@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/fleet"
@@ -16,22 +19,49 @@ import (
 // errNoNetworks is why the trials with a split are skipped.
 var errNoNetworks = errors.New("cannot create network namespaces: want Linux, root and the ip command")
 
-const (
-	prefix = "pcchaos"
-	group  = "77077" // of all links, to remove them together
-	// 198.18.0.0/15 is reserved for network tests (RFC 2544).
-	subnet = "198.18.77."
-	// nowhere is a hardware address that no interface has. Packets to it are lost silently.
-	nowhere = "02:00:00:00:00:fe"
-)
+// nowhere is a hardware address that no interface has. Packets to it are lost silently.
+const nowhere = "02:00:00:00:00:fe"
 
-// createNetworks creates a network namespace for each node, and a bridge that connects them and this
-// process. It returns errNoNetworks if this machine does not allow it.
-func createNetworks(ctx context.Context, count int) error {
-	if _, err := exec.LookPath("ip"); err != nil || os.Geteuid() != 0 {
-		return errNoNetworks
+// network has a namespace for each node of a trial, and a bridge that connects them and this process.
+type network struct {
+	prefix string // of all names
+	group  string // of all links, to remove them together
+	subnet string
+	claim  net.Listener // keeps other trials from these three, also those of other processes
+}
+
+// claimNetwork finds a number that no trial uses. The kernel releases an abstract socket when its process ends.
+func claimNetwork() (w *network, err error) {
+	for number := 100; number < 200; number++ {
+		// 198.18.0.0/15 is reserved for network tests (RFC 2544).
+		w = &network{prefix: fmt.Sprint("pctrial", number), group: fmt.Sprint(77000 + number), subnet: fmt.Sprint("198.19.", number, ".")}
+		w.claim, err = net.Listen("unix", "@"+w.prefix)
+		if err == nil {
+			return w, nil
+		}
 	}
-	_ = removeNetworks() // what an earlier run left
+	return nil, fmt.Errorf("no network is free: %w", err)
+}
+
+// createNetwork returns a network for so many nodes, or errNoNetworks if this machine does not allow it.
+func createNetwork(ctx context.Context, count int) (*network, error) {
+	if _, err := exec.LookPath("ip"); err != nil || os.Geteuid() != 0 {
+		return nil, errNoNetworks
+	}
+	w, err := claimNetwork()
+	if err != nil {
+		return nil, err
+	}
+	_ = w.remove() // what an earlier run left
+	if err := w.create(ctx, count); err != nil {
+		_ = w.close() // fails if nothing was created
+		return nil, err
+	}
+	return w, nil
+}
+
+func (w *network) create(ctx context.Context, count int) error {
+	prefix, group, subnet := w.prefix, w.group, w.subnet
 	if err := ip(ctx, "netns add "+prefix+"1"); err != nil {
 		return fmt.Errorf("%w: %w", errNoNetworks, err)
 	}
@@ -52,58 +82,70 @@ func createNetworks(ctx context.Context, count int) error {
 			fmt.Sprintf("-n %s link set eth0 up", ns),
 			fmt.Sprintf("-n %s link set lo up", ns))
 	}
-	if err := ip(ctx, commands...); err != nil {
-		return errors.Join(err, removeNetworks())
-	}
-	return nil
+	return ip(ctx, commands...)
 }
 
 // placeOf returns the namespace and the address of node "n3", the third ones.
-func placeOf(node string) (namespace, addr string) {
+func (w *network) placeOf(node string) (namespace, addr string) {
 	number := strings.TrimPrefix(node, "n")
-	return prefix + number, subnet + number
+	return w.prefix + number, w.subnet + number
 }
 
-// inNetwork runs a node in its namespace.
-func inNetwork(node string) (command []string, bind string) {
-	namespace, addr := placeOf(node)
+// wrap runs a node in its namespace.
+func (w *network) wrap(node string) (command []string, bind string) {
+	namespace, addr := w.placeOf(node)
 	return []string{"ip", "netns", "exec", namespace}, addr
 }
 
 // cut silently drops all packets between two sides.
-func cut(ctx context.Context, a, b []*fleet.Node) error {
-	var commands []string
-	for _, x := range a {
-		for _, y := range b {
-			here, addr := placeOf(x.Name)
-			there, other := placeOf(y.Name)
-			for namespace, lost := range map[string]string{here: other, there: addr} {
-				commands = append(commands, fmt.Sprintf("-n %s neigh replace %s dev eth0 lladdr %s nud permanent", namespace, lost, nowhere))
-			}
+func (w *network) cut(ctx context.Context, a, b []*fleet.Node) error {
+	return w.changeAll(ctx, slices.Concat(a, b), func(n *fleet.Node) (commands string) {
+		others := a
+		if slices.Contains(a, n) {
+			others = b
 		}
-	}
-	return ip(ctx, commands...)
+		for _, other := range others {
+			_, addr := w.placeOf(other.Name)
+			commands += fmt.Sprintf("neigh replace %s dev eth0 lladdr %s nud permanent\n", addr, nowhere)
+		}
+		return commands
+	})
 }
 
 // heal ends the cut.
-func heal(ctx context.Context, nodes []*fleet.Node) error {
-	var commands []string
-	for _, n := range nodes {
-		namespace, _ := placeOf(n.Name)
-		commands = append(commands, "-n "+namespace+" neigh flush dev eth0 nud permanent")
-	}
-	return ip(ctx, commands...)
+func (w *network) heal(ctx context.Context, nodes []*fleet.Node) error {
+	return w.changeAll(ctx, nodes, func(*fleet.Node) string { return "neigh flush dev eth0 nud permanent\n" })
 }
 
-// removeNetworks removes all namespaces and links.
-func removeNetworks() error {
+// changeAll runs commands of ip in the namespaces of all nodes at once, so that a cut has one beginning and one end.
+func (w *network) changeAll(ctx context.Context, nodes []*fleet.Node, commands func(*fleet.Node) string) error {
+	errs := make([]error, len(nodes))
+	var running sync.WaitGroup
+	for i, n := range nodes {
+		namespace, _ := w.placeOf(n.Name)
+		cmd := exec.CommandContext(ctx, "ip", "-n", namespace, "-batch", "-")
+		cmd.Stdin = strings.NewReader(commands(n))
+		running.Go(func() { // ends with the command
+			if out, err := cmd.CombinedOutput(); err != nil {
+				errs[i] = fmt.Errorf("ip in %s: %w: %s", namespace, err, bytes.TrimSpace(out))
+			}
+		})
+	}
+	running.Wait()
+	return errors.Join(errs...)
+}
+
+func (w *network) close() error { return errors.Join(w.remove(), w.claim.Close()) }
+
+// remove removes all namespaces and links.
+func (w *network) remove() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	err := ip(ctx, "link del group "+group) // the kernel would remove them some time after their namespaces
+	err := ip(ctx, "link del group "+w.group) // the kernel would remove them some time after their namespaces
 	list, listErr := exec.CommandContext(ctx, "ip", "netns", "list").Output()
 	err = errors.Join(err, listErr)
 	for line := range strings.Lines(string(list)) {
-		if name := strings.Fields(line)[0]; strings.HasPrefix(name, prefix) {
+		if name := strings.Fields(line)[0]; strings.HasPrefix(name, w.prefix) {
 			err = errors.Join(err, ip(ctx, "netns del "+name))
 		}
 	}

@@ -11,13 +11,12 @@ import (
 	"path/filepath"
 )
 
+const module = "github.com/peercache/peercache"
+
 // release is a copy of the source of an earlier commit.
 type release struct {
 	commit string
-	goTool string
-	root   string // of this version's source
 	dir    string // has the old source and its programs
-	shared string // has the programs of this version, for all releases
 }
 
 // A release has a feature if it has that part of the source.
@@ -52,11 +51,11 @@ func checkOut(ctx context.Context, goTool, commit, shared string) (*release, err
 	if err != nil {
 		return nil, err
 	}
-	root, err := command(ctx, "", goTool, "list", "-m", "-f", "{{.Dir}}", "github.com/peercache/peercache")
+	root, err := command(ctx, "", goTool, "list", "-m", "-f", "{{.Dir}}", module)
 	if err != nil {
 		return nil, err
 	}
-	r := &release{commit: commit, goTool: goTool, root: root, dir: dir, shared: shared}
+	r := &release{commit: commit, dir: dir}
 	archive := filepath.Join(dir, "release.tar")
 	if _, err := command(ctx, root, "git", "archive", "--prefix=source/", "-o", archive, "--end-of-options", commit); err != nil {
 		return nil, err
@@ -79,17 +78,45 @@ func (r *release) has(pkg string) bool {
 	return !errors.Is(err, os.ErrNotExist)
 }
 
-// build builds a package of the module from the release and from this version. The go command skips a program that is there.
-func (r *release) build(ctx context.Context, pkg string) (released, next build, err error) {
+// lacks names what a trial needs and the release does not have, or returns "".
+func (r *release) lacks(t trial) string {
+	switch {
+	case !r.has(t.program):
+		return t.program
+	case t.saves && !r.has(dataFolders):
+		return "data folders"
+	}
+	return ""
+}
+
+// programs builds each program once. Only one goroutine may use it.
+type programs struct {
+	goTool string
+	dir    string          // has the programs of this version
+	built  map[string]bool // by path
+}
+
+// build builds a package of the module from this version, and from a release unless that is nil.
+func (p *programs) build(ctx context.Context, r *release, pkg string) (released, next build, err error) {
+	next = build{"this version", filepath.Join(p.dir, "next-"+path.Base(pkg)), 4}
+	err = p.compile(ctx, "", pkg, next.program)
+	if err != nil || r == nil {
+		return build{}, next, err
+	}
 	released = build{r.commit, filepath.Join(r.dir, "released-"+path.Base(pkg)), 2}
 	if r.has(fourBackups) {
 		released.maxBackups = 4
 	}
-	next = build{"this version", filepath.Join(r.shared, "next-"+path.Base(pkg)), 4}
-	if _, err = command(ctx, filepath.Join(r.dir, "source"), r.goTool, "build", "-o", released.program, "./"+pkg); err == nil {
-		_, err = command(ctx, r.root, r.goTool, "build", "-o", next.program, "./"+pkg)
+	return released, next, p.compile(ctx, filepath.Join(r.dir, "source"), pkg, released.program)
+}
+
+func (p *programs) compile(ctx context.Context, source, pkg, program string) error {
+	if p.built[program] {
+		return nil
 	}
-	return released, next, err
+	_, err := command(ctx, source, p.goTool, "build", "-ldflags=-w", "-o", program, path.Join(module, pkg)) // -w links faster
+	p.built[program] = err == nil
+	return err
 }
 
 // command runs a program in a directory, and returns its output.

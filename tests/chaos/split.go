@@ -14,18 +14,22 @@ import (
 func splitAt(at int, duration []time.Duration) func(context.Context, *lab) {
 	return func(ctx context.Context, l *lab) {
 		defer l.Stop()
-		l.row.mayFail = true // until the nodes notice the cut
+		l.row.mayFail = true // until the nodes notice the cut, and on a minority until its patience is over
 		l.notef("cut for %v", duration)
 		for _, d := range duration {
 			l.c.AwaitBackups(ctx, l.nodes)
-			fleet.Must(cut(ctx, l.nodes[:at], l.nodes[at:]))
+			fleet.Must(l.network.cut(ctx, l.nodes[:at], l.nodes[at:]))
 			l.Use(l.nodes[:at], l.nodes[at:])
 			l.Start(ctx, l.rng, l.trial.rate)
 			fleet.Pause(ctx, d)
 			l.Stop()
-			fleet.Pause(ctx, fleet.LateEffect) // after that, no failed call takes effect
-			fleet.Must(heal(ctx, l.nodes))
+			fleet.Pause(ctx, fleet.LateEffect) // after that, no failed call is on its way
+			fleet.Must(l.network.heal(ctx, l.nodes))
 			l.notef("one cluster %v after a cut of %v", l.c.AwaitServed(ctx, l.nodes), d)
+			// A minority that was still patient has dropped nobody, so it counts all members before it has heard them.
+			// Its failed writes may have waited for their backups until now.
+			l.c.AwaitReady(ctx, l.nodes)
+			l.c.AwaitBackups(ctx, l.nodes)
 			l.Use(l.nodes)
 			l.awaitAgreement(ctx)
 			l.checkAll(ctx)

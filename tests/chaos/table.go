@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/fleet"
@@ -17,14 +18,26 @@ type row struct {
 	mayFail bool // calls may fail, since their node is gone or cut off
 	longest time.Duration
 	notes   []string // what was done, and what was seen
+	logs    []string // of the nodes, after a failure
 }
 
-// table prints each row when its trial has ended. Only one goroutine may use it.
+// clockTime is the format of times in notes, for the comparison with the nodes' logs.
+const clockTime = "15:04:05.000"
+
+// verdict returns an error if the row counts something that must not happen.
+func (r *row) verdict() error {
+	if r.Lost > 0 || r.Wrong > 0 || r.Failed > 0 && !r.mayFail {
+		return fmt.Errorf("%d reads found an entry lost, %d were wrong, and %d calls failed", r.Lost, r.Wrong, r.Failed)
+	}
+	return nil
+}
+
+// table prints each row when its trial has ended.
 type table struct {
+	mu     sync.Mutex // guards all fields while trials run
 	out    io.Writer
 	trials int
 	sum    row
-	errs   []error // what must not happen
 }
 
 func newTable(out io.Writer) *table {
@@ -33,14 +46,16 @@ func newTable(out io.Writer) *table {
 }
 
 func (t *table) add(r row) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	causes := r.Causes
 	if r.mayFail {
 		causes = causes[:min(1, len(causes))]
 	}
 	seen := strings.Join(slices.Concat(r.notes, r.Notes, causes), "\n"+strings.Repeat(" ", 85))
 	fmt.Fprintf(t.out, "%-42s %9d %7d %6d %6d %9s  %s\n", r.name, r.Calls, r.Failed, r.Lost, r.Wrong, r.longest.Round(100*time.Microsecond), seen)
-	if r.Lost > 0 || r.Wrong > 0 || r.Failed > 0 && !r.mayFail {
-		t.errs = append(t.errs, fmt.Errorf("%s: %d entries were lost, %d reads were wrong, and %d calls failed", r.name, r.Lost, r.Wrong, r.Failed))
+	for _, line := range r.logs {
+		fmt.Fprintln(t.out, line)
 	}
 	t.trials++
 	t.sum.Calls += r.Calls
@@ -51,7 +66,11 @@ func (t *table) add(r row) {
 }
 
 // skipped prints why a trial did not run.
-func (t *table) skipped(name, why string) { fmt.Fprintf(t.out, "%-42s skipped: %s\n", name, why) }
+func (t *table) skipped(name, why string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	fmt.Fprintf(t.out, "%-42s skipped: %s\n", name, why)
+}
 
 // finish prints the totals.
 func (t *table) finish() {

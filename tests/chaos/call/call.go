@@ -1,4 +1,4 @@
-// Package call has the messages between the upgrade trials and the program replica.
+// Package call has the messages between the trials and the program replica.
 package call
 
 import "time"
@@ -20,6 +20,15 @@ const (
 	Invalidate Op = "InvalidateTags"
 	Add        Op = "Add" // adds 1 in a second cache, which has only numbers
 )
+
+// Calls for the trials with slow replicas.
+const (
+	EndSessions Op = "EndSessions" // of the user Key in the store SCS; needs the flag -users
+	Rush        Op = "Rush"        // the application is busy from Value.At on, for RushFor
+)
+
+// RushFor is how long a Rush lasts.
+const RushFor = 20 * time.Second
 
 // Store is a kind of session store.
 type Store string

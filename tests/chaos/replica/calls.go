@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"runtime"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
@@ -12,7 +14,13 @@ import (
 
 // do makes a call, and notes in r what it has found.
 func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.Result) error {
-	if c.Store != "" {
+	switch {
+	case c.Op == call.Rush:
+		rush(c.Value.At)
+		return nil
+	case c.Op == call.EndSessions:
+		return s.endSessions(ctx, c.Key)
+	case c.Store != "":
 		return s.visit(ctx, c, r)
 	}
 	o := cluster.Options[call.Value]{TTL: call.TTL}
@@ -52,6 +60,19 @@ func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.R
 		return add(ctx, node, c, r)
 	}
 	return fmt.Errorf("there is no call %q", c.Op)
+}
+
+// rush lets 200 goroutines compute on two processors.
+func rush(begin time.Time) {
+	runtime.GOMAXPROCS(2)
+	for range 200 {
+		go func() { // ends with the rush
+			time.Sleep(time.Until(begin))
+			for time.Since(begin) < call.RushFor {
+				sha256.Sum256(make([]byte, 4096))
+			}
+		}()
+	}
 }
 
 // read reads a key twice: as a value, and as the bytes that are stored.

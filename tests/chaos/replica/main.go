@@ -1,5 +1,5 @@
-// Replica is an application for the upgrade trials. It offers the calls that demo-node has no
-// route for. The trials build it twice, against the release and against this version, so it may
+// Replica is an application for the trials. It offers the calls that demo-node has no
+// route for. The upgrades build it twice, against the release and against this version, so it may
 // use only what the release offers. It takes the flags that package fleet passes.
 package main
 
@@ -33,13 +33,13 @@ func main() {
 // cookieKey signs the cookies of all replicas.
 const cookieKey = "only these trials use this key, and it has over 32 bytes"
 
-// setDataDir sets the field by its name, so that this program also builds with a release that lacks it.
-func setDataDir(cfg *cluster.Config, dir string) error {
-	field := reflect.ValueOf(cfg).Elem().FieldByName("DataDir")
+// setField sets a field of a struct by its name, so that this program also builds with a release that lacks it.
+func setField(pointer any, name string, value any) error {
+	field := reflect.ValueOf(pointer).Elem().FieldByName(name)
 	if !field.IsValid() {
-		return errors.New("this version has no data folders")
+		return fmt.Errorf("this version has no %s", name)
 	}
-	field.SetString(dir)
+	field.Set(reflect.ValueOf(value))
 	return nil
 }
 
@@ -52,7 +52,11 @@ func run() error {
 	join := flag.String("join", "", "members to join, separated by commas")
 	secretFile := flag.String("secret-file", "", "file with the secret")
 	leaveTimeout := flag.Duration("leave-timeout", 10*time.Second, "how long the leave may take")
-	flag.Func("data-dir", "the data folder", func(dir string) error { return setDataDir(&cfg, dir) })
+	flag.Func("data-dir", "the data folder", func(dir string) error { return setField(&cfg, "DataDir", dir) })
+	flag.IntVar(&cfg.Backups, "backups", 0, "backups of each entry")
+	flag.IntVar(&cfg.Fence, "fence", 0, "the quorum")
+	users := flag.Bool("users", false, "the text of a session of scs is the name of its user")
+	tokenFile := flag.String("http-token-file", "", "file with the token that HTTP requests need")
 	flag.Parse()
 	if *secretFile != "" {
 		secret, err := os.ReadFile(*secretFile)
@@ -70,7 +74,11 @@ func run() error {
 		return err
 	}
 	defer node.Close()
-	s, err := newShop(node, []byte(cookieKey))
+	s, err := newShop(node, []byte(cookieKey), *users)
+	if err != nil {
+		return err
+	}
+	handler, err := withToken(*tokenFile, routes(node, s))
 	if err != nil {
 		return err
 	}
@@ -78,7 +86,7 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	server := &http.Server{Handler: routes(node, s), ReadHeaderTimeout: 5 * time.Second}
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: 5 * time.Second}
 	defer server.Close()
 	go func() { _ = server.Serve(ln) }() // ends with Close; if it ends sooner, the trial's calls fail
 	line := map[string]string{"name": node.Name(), "gossip": node.GossipAddr(), "http": ln.Addr().String()}
@@ -88,6 +96,21 @@ func run() error {
 	leaving, cancel := context.WithTimeout(context.Background(), *leaveTimeout)
 	defer cancel()
 	return errors.Join(err, node.Leave(leaving))
+}
+
+// withToken refuses requests that lack the token in a file, unless no file is named.
+func withToken(file string, next http.Handler) (http.Handler, error) {
+	if file == "" {
+		return next, nil
+	}
+	token, err := os.ReadFile(file)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "Bearer "+string(token) {
+			http.Error(w, "want the token", http.StatusUnauthorized)
+			return
+		}
+		next.ServeHTTP(w, r)
+	}), err
 }
 
 func routes(node *cluster.Node, s *shop) *http.ServeMux {

@@ -26,13 +26,36 @@ type shop struct {
 	vendure *session.Cluster
 }
 
-func newShop(node *cluster.Node, cookieKey []byte) (*shop, error) {
+func newShop(node *cluster.Node, cookieKey []byte, users bool) (*shop, error) {
+	var options scsstore.Options
+	if users {
+		if err := setField(&options, "User", textIsUser{}); err != nil {
+			return nil, err
+		}
+	}
 	s := &shop{scs: scs.New()}
 	var errs [3]error
-	s.scs.Store, errs[0] = scsstore.New(node, scsstore.Options{})
+	s.scs.Store, errs[0] = scsstore.New(node, options)
 	s.gorilla, errs[1] = gorillastore.New(node, "gorilla", cookieKey)
 	s.vendure, errs[2] = session.New(node, session.Options{})
 	return s, errors.Join(errs[:]...)
+}
+
+type textIsUser struct{}
+
+func (textIsUser) UserOf(values map[string]any) string {
+	user, _ := values["text"].(string)
+	return user
+}
+
+func (s *shop) endSessions(ctx context.Context, user string) error {
+	store, ok := s.scs.Store.(interface {
+		EndSessions(ctx context.Context, user string) error
+	})
+	if !ok {
+		return errors.New("this version has no EndSessions")
+	}
+	return store.EndSessions(ctx, user)
 }
 
 // visit serves one request of a user: it reads the session, and then does what c.Op says.

@@ -65,17 +65,36 @@ type Node struct {
 
 // New builds the program of the nodes in a new directory. The caller has to call Close.
 func New(ctx context.Context, goTool string) (*Fleet, error) {
+	f, err := inNewDirectory()
+	if err != nil {
+		return nil, err
+	}
+	f.Program = filepath.Join(f.dir, "demo-node")
+	out, err := exec.CommandContext(ctx, goTool, "build", "-ldflags=-w", "-o", f.Program, "github.com/peercache/peercache/cmd/demo-node").CombinedOutput()
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("building cmd/demo-node: %w\n%s", err, bytes.TrimSpace(out)), f.Close())
+	}
+	return f, nil
+}
+
+// Another returns an empty fleet with the same program and another secret, for another goroutine. The caller
+// has to close it before f.
+func (f *Fleet) Another() (*Fleet, error) {
+	other, err := inNewDirectory()
+	if err == nil {
+		other.Program = f.Program
+	}
+	return other, err
+}
+
+func inNewDirectory() (*Fleet, error) {
 	dir, err := os.MkdirTemp("", "peercache-")
 	if err != nil {
 		return nil, err
 	}
-	f := &Fleet{dir: dir, Program: filepath.Join(dir, "demo-node"), SecretFile: filepath.Join(dir, "secret"), secret: wire.NewSecret()}
+	f := &Fleet{dir: dir, SecretFile: filepath.Join(dir, "secret"), secret: wire.NewSecret()}
 	if err := os.WriteFile(f.SecretFile, []byte(f.secret), 0o600); err != nil {
 		return nil, errors.Join(err, f.Close())
-	}
-	out, err := exec.CommandContext(ctx, goTool, "build", "-o", f.Program, "github.com/peercache/peercache/cmd/demo-node").CombinedOutput()
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("building cmd/demo-node: %w\n%s", err, bytes.TrimSpace(out)), f.Close())
 	}
 	return f, nil
 }
@@ -212,6 +231,23 @@ func (f *Fleet) Close() error {
 func (f *Fleet) logs() []string {
 	paths, _ := filepath.Glob(filepath.Join(f.dir, "*.log")) // the pattern is right
 	return paths
+}
+
+// CopyLogs copies the logs of all nodes into a folder, which it creates.
+func (f *Fleet) CopyLogs(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	for _, path := range f.logs() {
+		b, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(filepath.Join(dir, filepath.Base(path)), b, 0o600); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // logTail is how many lines of each log are worth printing.

@@ -46,15 +46,13 @@ func Await(ctx context.Context, limit time.Duration, what string, ok func() (boo
 	begin := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		done, err := ok()
 		if done && err == nil {
 			return time.Since(begin).Round(time.Millisecond)
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(5*time.Millisecond + time.Since(begin)/20): // asking takes CPU time from the nodes
 		case <-ctx.Done():
 			Must(errors.Join(fmt.Errorf("after %v %s: %w", time.Since(begin).Round(time.Second), what, ctx.Err()), err))
 		}
