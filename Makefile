@@ -2,7 +2,7 @@
 
 GO ?= go
 # The commits of the releases, oldest first. Their programs keep working, and their clusters can be upgraded.
-RELEASED ?= 2a4b806 edcd6f76 1c2f73c4
+RELEASED ?= 2a4b806 edcd6f76 1c2f73c4 7c2e5f11
 
 # The go command, with the deliberate mistakes of testdata/mistakes built in.
 MISTAKES = $(GO) run ./tests/tools/mistakes/go
@@ -60,7 +60,7 @@ test-dist: ## make dist for this machine's platform, and its packages in use; ne
 	GO="$(GO)" tests/dist/run.sh
 
 upgrade: ## processes of each of RELEASED change to this version: one by one and back, and over a stop of all
-	$(GO) run ./tests/chaos -go "$(GO)" -from "$(RELEASED)" $(ARGS)
+	$(GO) run ./tests/chaos -go "$(GO)" -from "$(RELEASED)" -parallel 3 $(ARGS)
 
 ## The parts of test-long
 
