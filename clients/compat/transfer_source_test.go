@@ -5,6 +5,8 @@ import (
 	"net"
 	"strings"
 	"testing"
+
+	"github.com/redis/go-redis/v9"
 )
 
 // userURL creates a user with these rules and access to all keys. It returns that user's URL.
@@ -83,19 +85,62 @@ func TestImportNeverReadsWhatCannotBeStored(t *testing.T) {
 		fill(command, "fits "+command, 3000, 10) // but takes more than the limit in Redis
 		fill(command, "small "+command, 3, 10)
 	}
-	sent := func() (bytes int) {
-		_, rest, _ := strings.Cut(do(t, source, "INFO", "stats"), "total_net_output_bytes:")
-		_, err := fmt.Sscan(rest, &bytes)
-		check(t, err)
-		return bytes
-	}
 	for _, address := range []string{old, userURL(t, old, "reader", "+@read", "+select", "-memory")} {
 		do(t, database(t, node.Redis, 0), "FLUSHALL")
-		before := sent()
+		before := sentBy(t, source)
 		runTool(t, 5, []string{"import", "-join", node.Gossip, address}, " 6  copied", " 8  MISSING: the key or the value is over")
-		if bytes := sent() - before; bytes > 1_500_000 { // each of the 8 has a megabyte
+		if bytes := sentBy(t, source) - before; bytes > 1_500_000 { // each of the 8 has a megabyte
 			t.Errorf("Redis has sent %d bytes", bytes)
 		}
+	}
+}
+
+func sentBy(t *testing.T, server *redis.Client) (bytes int) {
+	t.Helper()
+	_, rest, _ := strings.Cut(do(t, server, "INFO", "stats"), "total_net_output_bytes:")
+	_, err := fmt.Sscan(rest, &bytes)
+	check(t, err)
+	return bytes
+}
+
+// A collection that was cut keeps its large table, and so takes as much memory as one with huge members.
+func TestImportTellsACutCollectionFromAHugeOne(t *testing.T) {
+	t.Parallel()
+	onlyPeercache(t)
+	old, node := startRedis(t), startNode(t, []string{"-max-value", "8KiB"})
+	source := database(t, old, 0)
+	const script = `
+		for i = 1, 40000 do
+			redis.call('ZADD', 'cut zset', i, 'm' .. i)
+			redis.call('SADD', 'cut set', 'm' .. i)
+			redis.call('HSET', 'cut hash', 'm' .. i, 'v')
+		end
+		redis.call('ZREMRANGEBYRANK', 'cut zset', 100, -1)
+		for i = 101, 40000 do
+			redis.call('SREM', 'cut set', 'm' .. i)
+			redis.call('HDEL', 'cut hash', 'm' .. i)
+		end
+		local huge = string.rep('x', 1000000)
+		redis.call('SADD', 'only a huge one', huge)
+		redis.call('ZADD', 'huge first', 0, huge)
+		redis.call('ZADD', 'huge last', 1000, huge)
+		for i = 1, 200 do
+			redis.call('ZADD', 'huge first', i, i)
+			redis.call('ZADD', 'huge last', i, i)
+		end
+		return 1`
+	do(t, source, "EVAL", script, 0)
+	do(t, source, "CONFIG", "SET", "hash-max-listpack-value", 10_000)
+	for i := range 120 {
+		do(t, source, "HSET", "compact", i, strings.Repeat("x", 9000))
+	}
+	before := sentBy(t, source)
+	runTool(t, 5, []string{"import", "-join", node.Gossip, old}, " 3  copied", " 4  MISSING: the key or the value is over")
+	if bytes := sentBy(t, source) - before; bytes > 500_000 { // each of the 4 has a megabyte
+		t.Errorf("Redis has sent %d bytes", bytes)
+	}
+	if got := do(t, database(t, node.Redis, 0), "ZCARD", "cut zset"); got != "100" {
+		t.Errorf("the sorted set has %s members, want 100", got)
 	}
 }
 

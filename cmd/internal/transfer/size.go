@@ -63,13 +63,18 @@ func (r *reader) examine(items []item) ([]item, error) {
 		return nil, err
 	}
 	fitting, others := split(items, func(it item) bool { return it.members == 0 }) // strings, and what is gone
-	others, err = r.sift(others, askMemory, r.judgeMemory)
+	others, err = r.sift(others, askMemory, noteMemory)
+	if err != nil {
+		return nil, err
+	}
+	bloated, others := split(others, func(it item) bool { return int64(it.size) > r.mostMemory(it.members) })
+	shrunk, err := r.measureBloated(bloated)
 	if err != nil {
 		return nil, err
 	}
 	small, doubtful := split(others, func(it item) bool { return it.size > 0 && it.size <= r.options.MaxValue })
 	measured, err := r.measure(doubtful)
-	return slices.Concat(fitting, small, measured), err
+	return slices.Concat(fitting, shrunk, small, measured), err
 }
 
 func split(items []item, test func(item) bool) (passed, others []item) {
@@ -149,15 +154,63 @@ func (r *reader) judgeLength(it *item, reply any) error {
 
 func askMemory(it *item) command { return cmd("MEMORY", "USAGE", it.key, "SAMPLES", 0) }
 
-// judgeMemory leaves the size at 0 if the server refuses the question.
-func (r *reader) judgeMemory(it *item, reply any) error {
+// noteMemory leaves the size at 0 if the server refuses the question.
+func noteMemory(it *item, reply any) error {
 	used, _ := reply.(int64)
+	it.size = int(used)
+	return nil
+}
+
+// mostMemory returns what Redis may take for so many members that fit into a value together.
+func (r *reader) mostMemory(members int) int64 {
 	limit := int64(r.options.MaxValue)
-	most := min(2*limit+memberOverhead*int64(it.members), maxOverhead*limit) + keyOverhead
-	if used > most {
+	return min(2*limit+memberOverhead*int64(members), maxOverhead*limit) + keyOverhead
+}
+
+// measureBloated returns the collections that fit, of those that take too much memory for that. A hash table
+// stays large long after most members were removed. A collection is scanned only if no page of it will be huge.
+func (r *reader) measureBloated(items []item) (fitting []item, err error) {
+	items, err = r.sift(items, askEncoding, judgeEncoding)
+	if err != nil {
+		return nil, err
+	}
+	items, err = r.sift(items, askSample, r.judgeSample)
+	if err != nil {
+		return nil, err
+	}
+	for _, part := range inParts(items) {
+		measured, err := r.measurePages(part)
+		if err != nil {
+			return nil, err
+		}
+		fitting = append(fitting, measured...)
+	}
+	return withFraming(fitting), nil
+}
+
+func askEncoding(it *item) command { return cmd("OBJECT", "ENCODING", it.key) }
+
+// judgeEncoding refuses the compact encodings. They have no unused room, and a scan returns them in one piece.
+func judgeEncoding(it *item, reply any) error {
+	encoding, known := reply.([]byte)
+	if known && string(encoding) != "hashtable" && string(encoding) != "skiplist" {
 		it.outcome = tooLarge
-	} else {
-		it.size = int(used)
+	}
+	return nil
+}
+
+// askSample asks what a collection would take if all members were like its first.
+func askSample(it *item) command { return cmd("MEMORY", "USAGE", it.key, "SAMPLES", 1) }
+
+// judgeSample refuses a collection if its first member may be huge, or if the others are. Both figures
+// include the table, so their difference comes from the members alone.
+func (r *reader) judgeSample(it *item, reply any) error {
+	likeFirst, _ := reply.(int64)
+	switch {
+	case reply == nil:
+		it.outcome = ended
+	case likeFirst/int64(it.members) > r.mostMemory(1), int64(it.size)-likeFirst > r.mostMemory(it.members):
+		it.outcome = tooLarge
 	}
 	return nil
 }
@@ -182,10 +235,15 @@ func (r *reader) measure(items []item) ([]item, error) {
 		}
 		fitting = append(append(fitting, hashes...), others...)
 	}
-	for i := range fitting {
-		fitting[i].size += framingBytes * fitting[i].members
+	return withFraming(fitting), nil
+}
+
+// withFraming turns the measured sizes into those of the replies.
+func withFraming(items []item) []item {
+	for i := range items {
+		items[i].size += framingBytes * items[i].members
 	}
-	return fitting, nil
+	return items
 }
 
 // grow adds to the size of an item that is measured.
