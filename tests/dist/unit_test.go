@@ -55,7 +55,7 @@ func unitCommand(t *testing.T, root string) *exec.Cmd {
 		settings[name] = "127.0.0.1:0"
 	}
 	args := strings.Fields(unit["ExecStart"])
-	cmd := exec.CommandContext(t.Context(), root+args[0], args[1:]...)
+	cmd := exec.CommandContext(t.Context(), root+args[0], root+args[1])
 	cmd.Dir, cmd.Stderr = root, t.Output()
 	cmd.Env = strings.Fields(strings.ReplaceAll(unit["Environment"], "%H", "host"))
 	for name, value := range settings {
@@ -167,30 +167,31 @@ func TestUnitRestartsAfterACrash(t *testing.T) {
 	}
 }
 
-// Without a closing quote, systemd gives a variable the rest of the settings. Go's runtime prints a GOMEMLIMIT
-// that it cannot parse before the program runs, so only the unit can keep that from the log.
-func TestUnitKeepsAnUnclosedMemoryLimitFromTheLog(t *testing.T) {
+// Go's runtime prints a GOMEMLIMIT that it cannot parse, and crashes before the program runs. Without a closing
+// quote, systemd gives that variable the rest of the settings.
+func TestUnitEndsForGoodOnAWrongMemoryLimit(t *testing.T) {
 	const secret = "nobody-may-see-this"
 	unit := assignments(t, "../../deploy/debian/peercache.service")
-	quoted, ok := strings.CutPrefix(unit["ExecStartPre"], "/bin/sh -c ")
-	if !ok {
-		t.Fatalf("ExecStartPre is %q: want a shell script", unit["ExecStartPre"])
+	if unit["ExecStartPre"] != "" {
+		t.Fatal("systemd restarts a unit after any failure of ExecStartPre")
 	}
-	script := strings.ReplaceAll(strings.Trim(quoted, "'"), "$$", "$")
-	check := func(env ...string) (string, error) {
-		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", script)
-		cmd.Env = append([]string{}, env...)
-		out, err := cmd.CombinedOutput()
-		return string(out), err
+	script := "../../deploy/debian/" + filepath.Base(strings.Fields(unit["ExecStart"])[0])
+	start := func(limit string) (status, output string) {
+		cmd := exec.CommandContext(t.Context(), script, os.Args[0], "-test.run=^$") // any program in Go
+		cmd.Env = append(strings.Fields(unit["Environment"]), "GOMEMLIMIT="+limit)
+		out, _ := cmd.CombinedOutput() // the status says it
+		return fmt.Sprint(cmd.ProcessState.ExitCode()), string(out)
 	}
-	for _, env := range [][]string{nil, {"GOMEMLIMIT="}, {"GOMEMLIMIT=448MiB"}, {"GOMEMLIMIT=off"}} {
-		if out, err := check(env...); err != nil || out != "" {
-			t.Errorf("with %q: %q, error %v", env, out, err)
+	for _, limit := range []string{"", "off", "448MiB", "1000000000", "900000000B", "900000KiB", "08GiB", "8388607TiB", "9223372036854775807"} {
+		if status, out := start(limit); status != "0" || !strings.Contains(out, "PASS") {
+			t.Errorf("with %q: status %s, %q", limit, status, out)
 		}
 	}
-	out, err := check("GOMEMLIMIT=448MiB\nPEERCACHE_SECRET=" + secret)
-	if err == nil || !strings.Contains(out, "GOMEMLIMIT") || strings.Contains(out, secret) {
-		t.Errorf("without a closing quote: %q, error %v", out, err)
+	for _, limit := range []string{"448MiB\nPEERCACHE_SECRET=" + secret, "448MB", "448M", "1.5GiB", "MiB", "-1", "Off", "8388608TiB", "9223372036854775808"} {
+		status, out := start(limit)
+		if status != unit["RestartPreventExitStatus"] || !strings.Contains(out, "want a size") || strings.Contains(out, secret) {
+			t.Errorf("with %q: status %s, %q", limit, status, out)
+		}
 	}
 }
 
@@ -218,6 +219,25 @@ func TestPurge(t *testing.T) {
 	left := run(t, newRoot(), "unshare", "--map-root-user", "--mount", "sh", "-c", "mount -t tmpfs none data && "+purge, control)
 	if left != "var/lib/peercache\n" {
 		t.Errorf("a purge of a mount point leaves %q", left)
+	}
+}
+
+func TestPurgeBehindALinkRemovesOnlyOurFiles(t *testing.T) {
+	postrm, err := filepath.Abs("../../deploy/debian/postrm")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const script = `
+		mkdir -p bin var/lib disk/other
+		ln -s /bin/true bin/deb-systemd-helper
+		(cd disk && touch lock note note.new entries unused-0123456789abcdef unused-photos notes other/entries)
+		for target in disk nowhere; do
+			ln -s ../../$target var/lib/peercache
+			DPKG_ROOT=$PWD PATH=$PWD/bin:$PATH sh "$0" purge
+		done
+		find disk var ! -type d | sort`
+	if left := run(t, t.TempDir(), "sh", "-ec", script, postrm); left != "disk/notes\ndisk/other/entries\ndisk/unused-photos\n" {
+		t.Errorf("a purge leaves %q", left)
 	}
 }
 
