@@ -7,7 +7,7 @@
 //	go run ./tests/chaos -short          # small clusters, about five minutes
 //	go run ./tests/chaos -only split     # the trials whose name matches
 //	go run ./tests/chaos -from COMMITS   # upgrades from each of these commits to this version and back
-//	go run ./tests/chaos -only slow -rounds 10 -parallel 6   # busy, paused and cut off replicas
+//	go run ./tests/chaos -only slow -rounds 10 -parallel 4   # busy, paused and cut off replicas
 //
 // It prints a table. The exit status is 1 if an entry was lost, a read was wrong, or a call
 // failed that must not fail. It prints times but does not judge them, since they depend on
