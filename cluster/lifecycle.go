@@ -120,7 +120,8 @@ func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
 // waits for it, and so does a second call of Leave, which returns its result.
 //
 // First of all, Leave sends the saves that session stores have in the background, for half of its time at most.
-// A client has nothing else to hand over. It closes after the functions of OnLeave, and Leave returns nil.
+// In that time it also finishes failed removals (see Cache.Delete). Its error says if any of this is left.
+// A client has nothing else to hand over. It closes after the functions of OnLeave.
 func (n *Node) Leave(ctx context.Context) error {
 	return n.node.Leave(ctx)
 }

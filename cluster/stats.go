@@ -73,6 +73,10 @@ type CacheStats struct {
 	// RefreshFailures counts values that stayed although they were older than Options.Fresh, because
 	// their loader failed or took too long.
 	RefreshFailures uint64 `json:"refresh_failures"`
+	// RemovalsPending are the keys, tags and clears that this node goes on removing after a failed call: see
+	// Cache.Delete. RemovalsDropped counts those that did not fit into the queue, so old values may have stayed.
+	RemovalsPending int    `json:"removals_pending"`
+	RemovalsDropped uint64 `json:"removals_dropped"`
 	// Protected says that the cache has a Reserve or KeepDeleted, on this node or on another. Evictions from
 	// such a cache are logged, and are trouble on the dashboard.
 	Protected bool `json:"protected"`
@@ -93,8 +97,8 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 		RefusedDeleted: c.RefusedDeleted.Load(), RefusedInDoubt: c.RefusedInDoubt.Load(),
 		Postponed: c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
-		RefreshFailures: c.RefreshFailures.Load(),
-		TagListings:     c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
+		RefreshFailures: c.RefreshFailures.Load(), RemovalsPending: int(c.RemovalsPending.Load()), RemovalsDropped: c.RemovalsDropped.Load(),
+		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
 		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),
 	}

@@ -57,6 +57,11 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 // Delete removes keys. Once it has returned nil, no node serves a value that they had. If a
 // key fails, the others are still deleted. A *PartialError names the members that have not
 // confirmed yet. If there are several keys, a *KeysError has those that failed.
+//
+// In a cache with a loader, the node goes on with a failed Delete in the background, even if ctx has ended. It
+// does the same for Remove, Clear and InvalidateTags. That removes the values from before the call, and what
+// loaders have stored since. It spares later writes, and does not start Options.KeepDeleted anew.
+// A handle has a loader if it has Load, LoadMany or Fresh, or once it was used with GetOrLoad.
 func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 	return c.cache.Delete(ctx, keys...)
 }

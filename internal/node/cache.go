@@ -31,7 +31,8 @@ type Cache[V any] struct {
 	told    sync.Once // that a value could not be decoded
 	toldTTL sync.Once // that the TTL of a call seems to lack its unit
 
-	refreshes *refreshes // nil without Options.Fresh
+	refreshes *refreshes  // nil without Options.Fresh
+	loads     atomic.Bool // it has a loader, or was used with GetOrLoad
 
 	readsWait       bool // see LetReadsWait
 	followsFailover bool // see FollowFailover
@@ -183,6 +184,13 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 
 // Delete is documented at cluster.Cache.Delete.
 func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
+	start := c.beginRemoval()
+	err := c.deleteKeys(ctx, keys)
+	c.goOnDeleting(start, err, keys...)
+	return err
+}
+
+func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
 	if err := c.n.check(ctx, keys...); err != nil {
 		return c.unsent(err)
 	}
@@ -210,7 +218,7 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 		return c.n.wrote(c.namespace(), err)
 	}
 	ns.Counts.Clears.Add(1)
-	return c.n.clear(ctx, ns, protocol.Scope{Cache: ns.Number}, c.WriteWait())
+	return c.clear(ctx, ns, 0)
 }
 
 // InvalidateTags is documented at cluster.Cache.InvalidateTags.
@@ -220,7 +228,7 @@ func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 		return c.n.wrote(ns, errors.New("cluster: a tag is empty"))
 	}
 	errs := make([]error, len(tags))
-	each(len(tags), func(i int) { errs[i] = c.n.clear(ctx, ns, protocol.Scope{Tag: ns.Tag(tags[i])}, c.WriteWait()) })
+	each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })
 	return c.n.cfg.Errors.joinPartial(tags, errs)
 }
 

@@ -54,6 +54,9 @@ func (n *Node) forgotTags(number uint32, count int) {
 	n.log.Warn("cluster: too many invalidated tags for a node of an older version: older tagged entries of all caches are removed", "forgotten", count)
 }
 
+// errClearing says that this node has begun a clear, and goes on with it.
+var errClearing = fmt.Errorf("%w: clearing", ErrUnavailable)
+
 func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeTimeout time.Duration) error {
 	if err := n.check(ctx); err != nil {
 		return err
@@ -81,7 +84,7 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 		if errors.Is(err, ErrClosed) {
 			return err
 		}
-		return fmt.Errorf("%w: clearing: %w", ErrUnavailable, err)
+		return fmt.Errorf("%w: %w", errClearing, err)
 	}
 	return n.answerError(&a)
 }

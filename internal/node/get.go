@@ -19,6 +19,9 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 	if c.o.NeverEvict {
 		return *new(V), ErrNeverEvictLoads
 	}
+	if !c.loads.Load() { // most calls only read
+		c.loads.Store(true)
+	}
 	l := c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil)
 	l.holdsRequest = !c.o.DetachGetOrLoad
 	var f found

@@ -33,11 +33,14 @@ func (n *Node) Leave(ctx context.Context) error {
 			warn() // the process may end before leave gets to it
 		}
 	}
+	unfinished := n.unfinishedRemovals()
 	switch err := n.handoverErr.Load(); {
 	case err == nil:
 		return fmt.Errorf("cluster: leaving is not over: %w", ctx.Err())
 	case !n.errands.Finished():
-		return errors.Join(*err, errErrands)
+		return errors.Join(*err, errErrands, unfinished)
+	case unfinished != nil:
+		return errors.Join(*err, unfinished)
 	default:
 		return *err
 	}
@@ -45,7 +48,7 @@ func (n *Node) Leave(ctx context.Context) error {
 
 var errErrands = errors.New("cluster: left before all background saves of sessions were confirmed, so these may end early")
 
-// finishErrands waits for the work of session stores, for half of the time of ctx at most. Below the fence that work
+// finishErrands waits for the work of session stores and for failed removals, for half of the time of ctx at most. Below the fence that work
 // cannot succeed.
 func (n *Node) finishErrands(ctx context.Context) {
 	end, _ := ctx.Deadline()
@@ -56,6 +59,8 @@ func (n *Node) finishErrands(ctx context.Context) {
 		cancel()
 	})
 	n.errands.Finish(ctx)
+	n.removals.await(ctx)
+	n.sweeps.await(ctx)
 }
 
 // awaitClosed waits for Close, but not for long: a loader that ignores its context holds that up.
@@ -143,6 +148,9 @@ func (n *Node) Close() error {
 	late := time.AfterFunc(freeAfter, n.free)
 	n.tasks.Wait()
 	late.Stop()
+	if err := n.unfinishedRemovals(); err != nil {
+		n.log.Warn("cluster: closed with work left", "err", err)
+	}
 	n.free()
 	n.events.close()
 	return err

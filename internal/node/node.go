@@ -74,6 +74,8 @@ type Node struct {
 	setting sync.Mutex // held by SetSecrets
 
 	failedTurns failedTurns
+	removals    removalQueue // of keys, and of clears that the protocol goes on with
+	sweeps      removalQueue // apart, so that a long one holds up no key
 
 	// The stages of the node's life, in order.
 	joined      chan struct{}         // closed when this node first serves
@@ -125,6 +127,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	if cfg.Env.Wall != nil {
 		n.clock.Wall = cfg.Env.Wall
 	}
+	n.sweeps.serial = true
 	n.waits = newWaits(n)
 	n.locals.New = func() any { return make(server.LocalCall, 1) }
 	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake})
@@ -137,13 +140,14 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases,
 		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / writeShare),
 		SyncBytes: syncBytes, Tombstone: tombstone, Resend: resend, Fenced: cfg.Fence > 0, Revoked: n.revoked.Add,
-		Admits: n.store.Admits,
+		Admits: n.store.Admits, MarksLoads: true,
 	}
 	if cfg.Client {
 		n.shared.Generations = ownersDecide{n.caches}
 	}
 	n.connectParts(credentials)
 	n.Handle(namesService, n.onCacheNames)
+	n.Handle(endLoadsService, n.onEndLoads)
 	n.Handle(tallyService, n.onTally)
 	return n, nil
 }

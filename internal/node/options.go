@@ -79,6 +79,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
 	}
+	c.loads.Store(c.loader != nil || o.Fresh > 0)
 	return c, nil
 }
 

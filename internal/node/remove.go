@@ -12,6 +12,8 @@ import (
 
 // Remove is documented at cluster.Cache.Remove.
 func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
+	start := c.beginRemoval()
+	defer func() { c.goOnDeleting(start, err, key) }()
 	var o writeOp
 	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
 		return false, err

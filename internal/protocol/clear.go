@@ -58,6 +58,16 @@ func NewClears(sh *Shared) *Clears {
 // Open returns how many clears are in flight.
 func (c *Clears) Open() int { return len(c.open) }
 
+// StillClears reports whether a clear of the scope is in flight that had begun by a time.
+func (c *Clears) StillClears(scope Scope, begunBy time.Duration) bool {
+	for _, x := range c.open {
+		if x.scope == scope && x.begun <= begunBy {
+			return true
+		}
+	}
+	return false
+}
+
 // Start clears a cache, or all entries with a tag, on every member.
 func (c *Clears) Start(call Call, scope Scope, deadline, now time.Duration, out *Out) {
 	if len(c.open) >= c.shared.MaxQueued {

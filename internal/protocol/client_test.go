@@ -91,7 +91,7 @@ func (r *runner) writeCall(id uint8, call Call, basis uint16, repeated bool) Wri
 	c := WriteCall{Call: call, Ref: ref, Value: values[id], Tags: r.sc.tagsOf(id), Deadline: never}
 	r.sc.asAdd(&c, id)
 	if call&^0xff == callAgain || r.sc.kinds[id-1] == 'd' {
-		c.Op, c.Value = OpDelete, nil
+		c.Op, c.Value, c.Expires = OpDelete, nil, r.sc.expires
 	}
 	if id != 0 && r.sc.kinds[id-1] == 'r' {
 		c.Op, c.Value, c.Reports = OpDelete, nil, true

@@ -104,7 +104,7 @@ var known = map[string]string{
 	"pending":       "marks offers reads asked",
 	"mark":          "hash nonce since",
 	"offer":         "ref op value tags ttl version generation since",
-	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry Reports Pinned Reserve Stamp Offer Keep Deadline",
+	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry Reports Expires refreshes Pinned Reserve Stamp Offer Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting origin granted fetching newestEntries",
@@ -122,7 +122,7 @@ var known = map[string]string{
 	"Answer":        "Call Status Lease Loaded DeletionKnown DeletionPossible Exists HeldBack AtBackup Value Tags Version Newest Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
-	"Shared":        "Self Memory Generations Clock Readers Serving Withholding Revoked Emptied Lacks Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced Resend",
+	"Shared":        "Self Memory Generations Clock Readers Serving Withholding Revoked Emptied Lacks Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend",
 	"Out":           "Messages Answers Fetches Again Differ ended",
 }
 

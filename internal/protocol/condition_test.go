@@ -99,7 +99,7 @@ func (r *runner) forbids(w *world, u, id uint8) bool {
 	case u == id || u == 0 || id == 0 || int(id) > len(r.sc.kinds):
 		return false
 	case r.sc.kinds[id-1] == 's':
-		return r.sc.keeps && (r.sc.kinds[u-1] == 'd' || r.sc.kinds[u-1] == 't') && o.state == unborn
+		return r.sc.keeps && (r.sc.kinds[u-1] == 'd' && !r.sc.expires || r.sc.kinds[u-1] == 't') && o.state == unborn
 	case r.sc.kinds[id-1] == 'p': // its scenarios store no value after these
 		return r.sc.kinds[u-1] == 'd' || isClear(r.sc.kinds[u-1])
 	case o.on != 0: // it is certain that u came after the value that was read

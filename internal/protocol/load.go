@@ -135,6 +135,7 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 	}
 	if l.over != 0 {
 		c := WriteCall{Call: r.Call, Ref: r.Ref, Value: r.Value, TTL: r.TTL, Tags: r.Tags, If: UnchangedSince(Basis{Entry: l.over, Newest: l.newest}), Deadline: r.Deadline}
+		c.refreshes = true
 		if r.Missing {
 			c.Op, c.Value = OpDelete, nil
 		}
@@ -237,6 +238,17 @@ func (k *key) dropLoads(out *Out) {
 		}
 	}
 	k.loads = nil
+}
+
+// AppendLoading appends the keys of a cache for which a loader runs, or whose loaded value is not visible yet.
+func (s *Slot) AppendLoading(keys []string, cacheNumber uint32) []string {
+	loaded := func(w *write) bool { return w != nil && (w.result || w.call.refreshes) }
+	for k := range s.keys.all {
+		if k.ref.Cache == cacheNumber && (len(k.loads) > 0 || loaded(k.write) || slices.ContainsFunc(k.queue, loaded)) {
+			keys = append(keys, k.ref.Key)
+		}
+	}
+	return keys
 }
 
 // findLoad returns the load with that turn and that loader, or nil.

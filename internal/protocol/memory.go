@@ -122,6 +122,8 @@ type Shared struct {
 	// So a member that was removed from the table stops at some time, and the others wait
 	// for that (Table.Barred).
 	Fenced bool
+	// MarksLoads makes ByLoader work. The Clock must leave a whole VersionStep between its versions.
+	MarksLoads bool
 	// Resend is the first wait before a message without an answer is sent again.
 	Resend time.Duration
 }

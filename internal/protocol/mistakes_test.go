@@ -96,6 +96,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"creates-missing-value", "set-if-present + delete"},
 	{"refused-set-lands-late", "repeated set-if-absent, set, expiry"},
 	{"disowns-created-value", "two repeated set-if-absent, crash of the owner, backup"},
+	{"expiry-like-delete", "expiring delete, backup"},
 	{"delete-like-clear", "kept delete, join"},
 	{"forgets-kept-deletions", "kept delete, join"},
 	{"forgets-with-lost-copy", "kept delete, crash of the owner without a backup"},

@@ -6,7 +6,7 @@ package protocol
 // hasDeleted reports whether a delete or an invalidation of the tag has begun.
 func (r *runner) hasDeleted(w *world) bool {
 	for id := range len(r.sc.kinds) {
-		if k := r.sc.kinds[id]; (k == 'd' || k == 't') && w.ops[id+1].state != unborn {
+		if k := r.sc.kinds[id]; (k == 'd' && !r.sc.expires || k == 't') && w.ops[id+1].state != unborn {
 			return true
 		}
 	}
@@ -50,6 +50,12 @@ func refusalCases() []scenario {
 		}
 	}
 	return []scenario{
+		{name: "expiring delete, backup", tabs: []tab{ownAB}, seq: all(0), kinds: "sds", pre: true, nearPre: inC, who: inC, gets: 1, keeps: true, expires: true, expire: 1},
+		{name: "expiring delete + load", tabs: []tab{ownA}, seq: all(0), kinds: "ld", who: inAB, gets: 2, load: true, keeps: true, expires: true, expire: 1},
+		{
+			name: "expiring delete, the owner was paused", tabs: []tab{ownAB, bcBC, ownAB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{{wasOut}},
+			kinds: "sd", pre: true, who: inB, none: true, expires: true, expire: 1, strange: inABC, stopped: inA, split: inBC,
+		},
 		paused("no delete, the owner was paused", "s", ownAB),
 		paused("kept delete, the owner was paused", "ds", ownAB),
 		cut("no delete, C cut off without a copy", "s", ownAB, 0),

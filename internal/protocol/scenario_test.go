@@ -61,6 +61,7 @@ type scenario struct {
 	slow      bool  // no message arrives at once
 	p2        bool  // a confirmed Set must be readable at the end
 	keeps     bool  // sets that do not depend on a read are refused after a delete (WriteCall.Keep)
+	expires   bool  // deletes have WriteCall.Expires
 
 	untagged uint8 // writes whose values lack the tag (tags_test.go)
 	spares   bool  // a Set that begins after the tag was invalidated must be readable at the end

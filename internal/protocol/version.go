@@ -24,6 +24,10 @@ func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 	if !ok {
 		return false
 	}
+	if sh.MarksLoads && (w.load || c.refreshes || c.Op == OpTouch && ByLoader(old.Version)) {
+		version += loaderMark
+		sh.Clock.Observe(version)
+	}
 	s.combine(k, count) // from here on c is the last of the combined calls
 	if buries {
 		w.buried = burial{old.Version, old.Expires}
@@ -44,6 +48,14 @@ func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 	return true
 }
 
+// loaderMark is added to the version of a loader's value. Offers use the lowest numbers between two versions,
+// and this is the highest. As a part of the version, it passes through older members and data folders.
+const loaderMark = VersionStep - 1
+
+// ByLoader reports whether a loader has stored the value with this version. An owner of protocol 5.4 marks
+// none, and an older one marks some values by chance.
+func ByLoader(version uint64) bool { return version%VersionStep == loaderMark }
+
 func hasValue(e *cache.Entry) bool { return e.Version != 0 && !e.Tombstone }
 
 // entryOf returns the entry with which a write replaces the old one. A Delete sets RaisesFloor, which
@@ -58,6 +70,9 @@ func (s *Slot) entryOf(c *WriteCall, old *cache.Entry, version, generation uint6
 		Expires:    until(c.TTL, now),
 	}
 	switch has := hasValue(old); {
+	case c.Op == OpDelete && c.Expires:
+		e.Tombstone, e.Negative, e.Value, e.Tags = true, true, nil, nil
+		e.Expires = max(now, 1)
 	case c.Op == OpDelete:
 		e.Tombstone, e.Value, e.Tags = true, nil, nil
 		e.Expires = max(now+s.shared.Tombstone, old.Expires)

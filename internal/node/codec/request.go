@@ -129,10 +129,10 @@ func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	present := w.If.Kind == protocol.IfPresent
 	depends := w.If.Kind == protocol.IfAbsent || w.If.Kind == protocol.IfUnchanged
 	offered := w.Offer.Version != 0
-	more := w.Pinned || present || offered // a second byte of flags follows
+	more := w.Pinned || present || offered || w.Expires // a second byte of flags follows
 	c.flags(&tagged, &keeps, &depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped, &more)
 	if more {
-		c.flags(&w.Pinned, &present, &offered)
+		c.flags(&w.Pinned, &present, &offered, &w.Expires)
 		c.check(!present || !depends)
 	}
 	if present {

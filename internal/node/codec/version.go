@@ -48,6 +48,7 @@ const (
 	HasWideMessages  = minor4 // pubsub has payloads over 1 MiB, more than 4,096 patterns, and sharded channels
 	HasResumingLinks = minor4 // a link of pubsub resumes where the last one has ended
 
+	HasRemovals = minor5 // protocol.ByLoader and WriteCall.Expires, and the service of KindAsk that ends loads
 	HasPatience = minor5 // members ping without the fence too, and a paused member keeps its copies
 
 	HasLanes = minor5 // members open further connections to each other

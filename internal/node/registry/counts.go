@@ -25,7 +25,8 @@ type counters struct {
 	Hedged, HedgesWon                                  atomic.Uint64
 	Mismatched, NotStored, TagsForgotten               atomic.Uint64
 	WaitsWoken, WaitsInDoubt, WaitsPolled              atomic.Uint64
-	Waiters                                            atomic.Int64
+	RemovalsDropped                                    atomic.Uint64
+	Waiters, RemovalsPending                           atomic.Int64
 
 	keepsDeleted atomic.Bool // see Namespace.NoteKeepDeleted
 }

@@ -40,6 +40,13 @@ func (s *Slots) Clear(caller Caller, scope protocol.Scope, deadline time.Duratio
 	return call
 }
 
+// StillClears is documented at protocol.Clears.
+func (s *Slots) StillClears(scope protocol.Scope, begunBy time.Duration) bool {
+	s.clears.mu.Lock()
+	defer s.clears.mu.Unlock()
+	return s.clears.state.StillClears(scope, begunBy)
+}
+
 // GiveUpClear is GiveUp for a Clear.
 func (s *Slots) GiveUpClear(call protocol.Call) bool {
 	s.clears.mu.Lock()

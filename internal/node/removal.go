@@ -1,0 +1,116 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// In a cache with a loader, a Delete says that the source has changed. If it fails, the old value would be
+// served until its TTL. So the node goes on with it in the background, and with a Clear or InvalidateTags too.
+//
+// Sending the call again would remove what was set since, and would start KeepDeleted anew. Instead the node
+// reads the key, and removes what it has read if that is outdated: older than the failed call, or stored
+// by a loader, which may have read the source before that call.
+
+// outdated says which entries a failed call was to remove, and how.
+type outdated struct {
+	upTo         uint64 // the version of a moment within that call
+	refreshes    bool   // the cache has Options.Fresh
+	keepsDeleted bool   // it has Options.KeepDeleted
+	keepsMisses  bool   // it has Options.NegativeTTL
+}
+
+// removalStart is when a call has begun that removes entries.
+type removalStart struct {
+	wall   time.Time // zero: the cache has no loader
+	uptime time.Duration
+	seen   uint64 // the newest version that the node knew
+}
+
+func (c *Cache[V]) beginRemoval() removalStart {
+	if !c.loads.Load() {
+		return removalStart{}
+	}
+	clock := c.n.clock
+	return removalStart{wall: clock.Wall(), uptime: clock.Uptime(), seen: clock.Now()}
+}
+
+// goesOnAfter reports whether the node goes on with a call that has ended like this.
+func (c *Cache[V]) goesOnAfter(start removalStart, err error) bool {
+	if err == nil || start.wall.IsZero() || errors.Is(err, errUncounted) {
+		return false
+	}
+	_, partial := c.n.cfg.Errors.AsPartial(err)
+	return partial || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded) || errors.Is(err, context.Canceled)
+}
+
+// outdatedBy describes a failed call, before it returns. The middle of the call leaves most room for clocks
+// that differ. Versions count whole milliseconds, so a call that has failed at once waits for the next one.
+func (c *Cache[V]) outdatedBy(start removalStart) outdated {
+	half := (c.n.clock.Uptime() - start.uptime) / 2
+	if !c.n.authority.FencedOff() { // otherwise the caller cannot write, and must hear that at once
+		time.Sleep(time.Millisecond - half)
+	}
+	return outdated{
+		upTo:      max(start.seen, hlc.At(start.wall.Add(half+time.Millisecond))-1),
+		refreshes: c.o.Fresh > 0, keepsDeleted: c.o.KeepDeleted > 0, keepsMisses: c.o.NegativeTTL > 0,
+	}
+}
+
+// goOnDeleting queues the keys of a Delete, if that has failed. An error does not say which keys are
+// unconfirmed, so all are queued.
+func (c *Cache[V]) goOnDeleting(start removalStart, err error, keys ...string) {
+	if !c.goesOnAfter(start, err) {
+		return
+	}
+	ns, err := c.register()
+	if err != nil {
+		c.n.dropRemoval(c.namespace(), err)
+		return
+	}
+	what := c.outdatedBy(start)
+	for _, key := range keys {
+		key := strings.Clone(key)
+		c.n.removals.add(c.n, removalTarget{namespace: ns, key: key}, what.upTo, func(ctx context.Context) error {
+			return c.n.removeOutdated(ctx, ns, key, what)
+		})
+	}
+}
+
+// maxRemovalRaces is how often removeOutdated reads a key that keeps changing.
+const maxRemovalRaces = 4
+
+// removeOutdated returns nil once a key has no outdated value, and no load in flight can store one. That
+// is why it deletes a key without a value too.
+func (n *Node) removeOutdated(ctx context.Context, ns *registry.Namespace, key string, what outdated) (err error) {
+	hash := ns.Hasher.Hash(key)
+	for range maxRemovalRaces {
+		var f found
+		if _, err := n.readWhole(ctx, ns, hash, key, &f); err != nil && !isMiss(err) {
+			return err
+		}
+		upgraded := codec.HasRemovals.In(n.members.View().Oldest.Speaks)
+		if what.refreshes && !upgraded { // an older owner's refresh looks like a later Set
+			what.upTo = math.MaxUint64
+		}
+		if f.Version > what.upTo && !protocol.ByLoader(f.Version) {
+			return nil
+		}
+		f.basis.Entry = f.Version
+		o := deleting(ns, hash, key, 0)
+		w := protocol.WriteCall{If: protocol.UnchangedSince(f.basis), Expires: what.keepsDeleted && upgraded}
+		_, err = n.sendToOwner(ctx, &o, &w, new(protocol.Answer))
+		if !errors.Is(err, ErrChanged) {
+			break
+		}
+	}
+	return err
+}
