@@ -29,12 +29,14 @@ const (
 	DefaultRequestTimeout = time.Second
 	DefaultJoinWait       = 2 * time.Second
 	DefaultBackups        = 1
-	DefaultFailover       = timing.Default    // 2.5 s
-	MinFailover           = timing.Min        // 1 s
-	MaxFailover           = timing.Max        // 15 s
-	MaxBackups            = roster.MaxBackups // 4
-	MaxNearTTL            = roster.MaxNearTTL // 30 s
-	MaxKey                = codec.MaxKey      // 4 KiB
+	DefaultFailover       = timing.Default         // 2.5 s
+	MinFailover           = timing.Min             // 1 s
+	MaxFailover           = timing.Max             // 15 s
+	DefaultPatience       = timing.DefaultPatience // 15 s
+	MaxPatience           = timing.MaxPatience     // 1 h
+	MaxBackups            = roster.MaxBackups      // 4
+	MaxNearTTL            = roster.MaxNearTTL      // 30 s
+	MaxKey                = codec.MaxKey           // 4 KiB
 	maxName               = roster.MaxName
 	maxClusterName        = 64                 // each connection begins with it
 	maxValueLimit         = roster.MaxMaxValue // 16 MiB
@@ -85,7 +87,7 @@ type Config struct {
 	// is in no table and counts for no quorum. No write waits for it, and it need not say goodbye.
 	//
 	// It never starts a cluster: if no member runs, Start fails after JoinWait. It ignores Bind, Peer,
-	// Advertise, Backups, Memory, NearTTL, Failover and Fence, so it can have the members' Config. Their fence
+	// Advertise, Backups, Memory, NearTTL, Failover, Patience and Fence, so it can have the members' Config. Their fence
 	// holds for its calls too. One member at least must speak protocol 5.2. Each takes 512 clients.
 	Client bool
 	// Secret encrypts and authenticates everything between the nodes. It is the same on
@@ -140,6 +142,14 @@ type Config struct {
 	// The largest value of all nodes counts, so a lower one takes effect when all have it. Beside a member
 	// of v0.3.0 or older it has no effect, and writes wait for up to 6 s.
 	Failover time.Duration
+	// Patience is how long a node waits for silent members if the fault may be its own, because less than half of the
+	// members are healthy. While it hears less than half, its calls wait and end with ErrUnavailable, and it keeps its
+	// entries. After that time it goes on without the silent members. Only time in which the node itself runs on time counts,
+	// so a rush may last for any time. For as long, a key whose holders are all silent is unavailable, and not a miss.
+	//
+	// Default 15 s, at most an hour, and never less than Failover. Negative: none, so each side of a partition goes on
+	// after about 2 s. That also applies beside a member of v0.4.0 or older. Give all nodes the same value.
+	Patience time.Duration
 	// Fence prevents old values while the network is split, or after a process was stopped
 	// for long. A node serves only while this many members, itself included, have answered
 	// it within the last FenceFor. Otherwise every call returns ErrUnavailable. For a Get
@@ -267,6 +277,10 @@ func (c Config) sizes() (Config, error) {
 		return c, fmt.Errorf("cluster: Failover is %v: it must be from %v to %v, or 0 for the default", c.Failover, MinFailover, MaxFailover)
 	}
 	c.Failover = c.Failover.Truncate(time.Millisecond)
+	if c.Patience > MaxPatience {
+		return c, fmt.Errorf("cluster: Patience is %v: it must be at most %v, 0 for the default, or negative for none", c.Patience, MaxPatience)
+	}
+	c.Patience = cmp.Or(c.Patience, DefaultPatience)
 	c.Memory = cmp.Or(c.Memory, DefaultMemory)
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, DefaultRequestTimeout)
 	c.JoinWait = cmp.Or(c.JoinWait, DefaultJoinWait)

@@ -17,6 +17,7 @@ func (c Config) forClient() (Config, error) {
 	}
 	c.Bind, c.Peer, c.Advertise, c.NearTTL, c.Fence = "", "", "", -1, 0
 	c.Failover = 0
+	c.Patience = -1
 	if c.MaxValue == 0 {
 		c.MaxValue = maxValueLimit // that of the members counts
 	}
@@ -44,6 +45,7 @@ func (c Config) forNode() node.Config {
 		RequestTimeout: c.RequestTimeout,
 		JoinWait:       c.JoinWait,
 		Failover:       c.Failover,
+		Patience:       c.Patience,
 		Fence:          c.Fence,
 		MinMembers:     c.MinMembers,
 		DataDir:        c.DataDir,

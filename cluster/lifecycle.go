@@ -73,10 +73,13 @@ func (n *Node) PeerAddr() string {
 }
 
 // Ready returns nil while the node takes its full part. Otherwise it says why not: the node
-// is joining, leaving or closed, its process was stopped a moment ago, or too few members answer for
+// is joining, leaving or closed, or too few members answer for
 // Config.Fence. It may also have found fewer members than Config.MinMembers, or be alone because the
 // others refuse it. Or other nodes cannot reach it at the addresses that it advertises, see
 // Config.Advertise. It takes some seconds to find that out. A client is ready while a member serves it.
+//
+// A node without the fence stays ready while it waits for silent members, so that a rush does not take all replicas out of
+// the load balancer. With the fence or without Config.Patience, it is not ready for a moment after a pause.
 func (n *Node) Ready() error {
 	return n.node.Ready()
 }

@@ -184,6 +184,12 @@ type Stats struct {
 	RestoreFailed bool `json:"restore_failed"`
 	// Pauses counts how often this process was paused for over a second.
 	Pauses uint64 `json:"pauses"`
+	// Patience is the Config.Patience that applies now. It is 0 if there is none, as beside a member of v0.4.0 or older.
+	Patience time.Duration `json:"patience"`
+	// Silent names the members that this node waits for: they seem to hang, or were dropped and may be back within Patience.
+	Silent []string `json:"silent,omitempty"`
+	// InMinority says that this node serves nothing, because less than half of the members answer. It is false with Config.Fence.
+	InMinority bool `json:"in_minority"`
 	Traffic
 }
 
@@ -208,6 +214,9 @@ func (n *Node) Stats() Stats {
 		s.RestoreFailed = restart.Fault.Cause != datadir.Crashed || !restart.Joined
 	}
 	s.Pauses, _ = parts.Authority.Stops()
+	s.Patience = parts.Members.PatienceNow()
+	s.Silent = parts.Members.SilentNames()
+	s.InMinority = parts.Members.InMinority()
 	s.FileAside, s.FilesMissing, s.SlotsLost = restart.Aside, restart.FilesMissing, restart.SlotsLost
 	s.Client, s.Clients = parts.Config.Client, parts.Members.Clients.Count()
 	if parts.Clock.Uptime() < parts.Leases.Held() {

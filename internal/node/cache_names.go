@@ -39,13 +39,13 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 	return slices.Compact(names), errors.Join(failed...)
 }
 
-// awaitQuorum returns errFenced if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
+// awaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
 func (n *Node) awaitQuorum(ctx context.Context) error {
 	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx))
 	defer cancel()
 	for n.authority.LacksQuorum() {
 		if n.authority.FencedOff() || ctx.Err() != nil || n.tasks.Context().Err() != nil {
-			return errFenced
+			return n.quorumError()
 		}
 		n.await(ctx, n.members.View(), firstRetry)
 	}

@@ -1,8 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -83,13 +85,19 @@ func (n *Node) sendCounted(ctx context.Context, o *op, w *protocol.WriteCall, a 
 // attemptUntilAnswered makes the attempts of a call, each at the owner that the table names by then.
 // It returns the caller's error. A batch may have begun the first attempt in t.
 func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) error {
-	heldBack := false // says the owner's last answer
+	heldBack, unknown := false, false // says the owner's last answer
 	gaveUp := n.repeat(ctx, when, &o.past, func(when timing) outcome {
 		if t.inBatch {
 			t.inBatch = false
 			n.finish(ctx, o, a, t, when.deadline)
 		} else {
 			n.makeAttempt(ctx, o, w, a, t, when)
+		}
+		if w == nil {
+			acceptMissOfNewKey(ctx, a)
+		}
+		if t.err == nil && a.Status != protocol.NotExecuted {
+			unknown = a.Status == protocol.Unknown
 		}
 		if t.err == nil || ctx.Err() == nil {
 			heldBack = a.HeldBack
@@ -106,9 +114,14 @@ func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.Writ
 	if gaveUp == nil {
 		gaveUp = n.interrupted(ctx)
 	}
+	timedOut := errors.Is(cmp.Or(gaveUp, t.err), context.DeadlineExceeded)
 	switch {
 	case errors.Is(t.err, wire.ErrBroken) && n.shut.Load(): // a member that hears the goodbye closes the connection
 		return ErrClosed
+	case timedOut && n.members.InMinority():
+		return fmt.Errorf("%w: %w", errMinority, errTimeout)
+	case timedOut && unknown:
+		return errHoldersTimeout
 	case gaveUp == nil, errors.Is(gaveUp, errTimeout) && errors.Is(t.err, wire.ErrOverloaded):
 		return callError(t.err, t.owner.Name)
 	case errors.Is(gaveUp, ErrClosed):

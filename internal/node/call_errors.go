@@ -42,6 +42,8 @@ func (n *Node) answerError(a *protocol.Answer) error {
 		return ErrFull
 	case protocol.Fenced:
 		return errFenced
+	case protocol.Unknown:
+		return errUnknownMiss
 	}
 	if a.HeldBack {
 		return errHeldBack

@@ -24,6 +24,7 @@ type Config struct {
 	RequestTimeout time.Duration
 	JoinWait       time.Duration
 	Failover       time.Duration
+	Patience       time.Duration
 	Fence          int
 	MinMembers     int
 	DataDir        string

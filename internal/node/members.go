@@ -85,6 +85,9 @@ func (n *Node) Ready() error {
 		if err := n.members.Shortage(); err != nil || n.authority.MayAnswer() {
 			return err
 		}
+		if n.cfg.Fence == 0 && n.members.PatienceNow() > 0 { // or a rush would take all replicas out of the load balancer
+			return nil
+		}
 		return errors.New("cluster: the process was stopped, and is asking the members what it missed")
 	default:
 		return errors.New("cluster: joining")

@@ -122,6 +122,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	}
 	warnOfUnit(n.log, "Config.NearTTL", cfg.NearTTL)
 	warnOfUnit(n.log, "Config.RequestTimeout", cfg.RequestTimeout)
+	warnOfUnit(n.log, "Config.Patience", cfg.Patience)
 	warnOfUnit(n.log, "Config.JoinWait", cfg.JoinWait)
 	warnOfMemory(n.log, &cfg)
 	if cfg.Env.Wall != nil {
@@ -161,6 +162,8 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		observeRequest, observeServe = nil, nil
 	}
 	n.authority = authority.New(cfg.Fence, cfg.Failover, n.clock, func() { n.members.Pinger.WantVersion() })
+	n.shared.MayServe = n.authority.MayAnswer
+	n.shared.AwaitsSince = func() uint64 { return n.members.AwaitsSince() }
 	n.slots = slots.New(slots.Config{
 		Protocol: n.shared, Now: n.clock.Uptime, WakeBy: n.alarm.By,
 		Act:     func(o *slots.Outcome) { n.server.Act(o) },
@@ -184,7 +187,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Contents: n.contents,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, Folder: n.folder, DataWait: cfg.DataWait,
-		DataTrust: cfg.DataTrust, Waits: n.reportWait,
+		DataTrust: cfg.DataTrust, Waits: n.reportWait, Patience: max(cfg.Patience, 0),
 	})
 	n.memory = memory.Reader{
 		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots, Members: n.members,

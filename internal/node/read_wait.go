@@ -38,11 +38,12 @@ func (c *Cache[V]) WriteWait() time.Duration {
 // that hangs. These have their own limit, and so leave room for other reads and for writes.
 func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Duration) error {
 	err := n.read(ctx, o, f)
-	if err == nil || timeout <= n.cfg.RequestTimeout {
+	waitsForHolders := timeout > 0 && awaitsHolders(err)
+	if err == nil || timeout <= n.cfg.RequestTimeout && !waitsForHolders {
 		return err
 	}
 	left := min(o.begun+timeout-n.clock.Uptime(), n.timeoutWith(ctx, timeout))
-	if !readsAgain(err, left > lastRetry) {
+	if !readsAgain(err, left > lastRetry) && !(waitsForHolders && left > 0) {
 		return err
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, left)

@@ -43,6 +43,8 @@ func (n *Node) remove(ctx context.Context, o *writeOp) (bool, error) {
 	switch {
 	case err != nil:
 		return false, err
+	case o.answer.RemovedUnknown():
+		return false, ErrRemovedUnknown
 	case !known || o.past == retry.InDoubt && !removed:
 		return false, fmt.Errorf("%w: the owner's answer was lost", errUncounted)
 	}

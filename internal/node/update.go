@@ -188,6 +188,8 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		err, r.miss = nil, f.miss
 	} else if errors.Is(err, errFenced) {
 		err = errFenced // without ErrNotFound, which callers may take for "nothing to change"
+	} else if errors.Is(err, errUnknownMiss) {
+		err = u.awaitHolders(ctx)
 	}
 	return item.Value, err
 }

@@ -82,7 +82,7 @@ func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V
 		}
 	}
 	if doubt == nil && c.n.authority.LacksQuorum() {
-		doubt = errFenced
+		doubt = c.n.quorumError()
 	}
 	if doubt != nil { // its own errors must not look like that of ctx
 		return Item[V]{}, fmt.Errorf("%w: the key may have changed (%v): %w", ErrUnavailable, doubt, ctx.Err())

@@ -18,7 +18,7 @@ func (s *Slot) SetAtOnce(c *WriteCall, now time.Duration) uint64 {
 	sh := s.shared
 	old, _ := sh.Memory.Peek(c.Ref, cache.Owned)
 	version, ok := sh.Clock.Next(s.newest(&old))
-	if !ok {
+	if !ok || !sh.mayWrite() {
 		return 0
 	}
 	s.put(c.Ref, s.entryOf(c, &old, version, sh.Generations.Of(c.Ref.Cache).Count, now))

@@ -47,6 +47,7 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 		s.merged, s.origin = s.take.granted, s.take.origin
 		s.coverGivers()
 		s.inherit(s.take.grants)
+		s.unmerged = false
 		s.beginSync(now, out)
 	}
 }

@@ -56,8 +56,12 @@ func (s *Slot) missing(g *Get, e *cache.Entry) Answer {
 			}
 		}
 	}
+	status := Missing
+	if s.isUnknown(e) {
+		status = Unknown
+	}
 	return Answer{
-		Call: g.Call, Status: Missing, Newest: newest, Taken: s.taken, Generation: s.shared.Generations.Of(g.Ref.Cache),
+		Call: g.Call, Status: status, Newest: newest, Taken: s.taken, Generation: s.shared.Generations.Of(g.Ref.Cache),
 		DeletionKnown: isDeletion(e),
 	}
 }
@@ -87,6 +91,8 @@ func (s *Slot) refusal(c *WriteCall) Status {
 	read := &c.If.Read
 	cleared := sh.Generations.Of(c.Ref.Cache).Count
 	switch {
+	case s.awaitsValue(c, &e):
+		return Unknown
 	case c.Op == OpTouch && !found:
 		return Missing
 	case c.Op == OpAdd && !fits(&e, c.Delta):

@@ -33,6 +33,7 @@ func superseded(g *grant, granted []grant) bool {
 		later := h.Term.Raiser == g.Term.Raiser && h.Term.Count > g.Term.Count
 		beganAnew := h.Origin.Lost && g.Origin.Since != 0 && h.Origin.Since > g.Origin.Since // the raiser had dropped its copy
 		later = later && !beganAnew
+		later = later && h.hasHistory()
 		return later || slices.Contains(h.Merged, Copy{g.from, g.Term, g.Writes})
 	})
 }

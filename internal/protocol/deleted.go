@@ -46,7 +46,7 @@ func (s *Slot) originOf(granted []grant) Origin {
 	var o Origin
 	held := false
 	for i := range granted {
-		if g := &granted[i]; g.Term.held() && !superseded(g, granted) {
+		if g := &granted[i]; g.hasHistory() && !superseded(g, granted) {
 			held = true
 			if g.Origin.Since != 0 && (o.Since == 0 || g.Origin.Since < o.Since || g.Origin.Since == o.Since && g.Origin.Lost) {
 				o = g.Origin

@@ -19,6 +19,8 @@
 //   - sync.go: It brings its backups up to date, and makes all other members drop their copies.
 //     Only then does it serve the slot.
 //   - freed.go: A member that has dropped its copy keeps the floor apart, for later merges.
+//   - resume.go: A member that was paused keeps its copy for the next take.
+//   - doubt.go: A copy that has begun empty answers no misses while the last holders are awaited.
 //   - keys.go: The owner keeps a record of each key with leases, writes or loads.
 //   - get.go, lease.go, fill.go: A read may get a lease. Then the reader keeps a near copy,
 //     unless the key was revoked before the answer arrived. A write stops waiting for a silent

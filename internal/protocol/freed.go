@@ -156,7 +156,8 @@ func (t *take) floorAgainst(g *grant, x *newestEntry) uint64 {
 	floor := g.Floor
 	for _, f := range g.Freed {
 		spared := slices.ContainsFunc(t.grants, func(h grant) bool {
-			return x.copies&h.bit != 0 && slices.Contains(h.Ancestors, f.Except)
+			sameTerm := f.Except.Holder != 0 && h.Term == f.Except.Term // so it has the same confirmed writes
+			return x.copies&h.bit != 0 && (slices.Contains(h.Ancestors, f.Except) || sameTerm)
 		})
 		if !spared {
 			floor = max(floor, f.Floor)

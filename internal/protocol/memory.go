@@ -103,6 +103,10 @@ type Shared struct {
 	Emptied func()
 	// Lacks is told how many entries of a slot that this node takes over have not fit, or have ended meanwhile. Optional.
 	Lacks func(entries uint32)
+	// MayServe reports whether this node knows that nobody else serves its slots. Optional.
+	MayServe func() bool
+	// AwaitsSince returns the version since which this node awaits members that it has dropped, or 0. Optional.
+	AwaitsSince func() uint64
 	// Admits reports whether there is room for a pinned value. Only pinned writes need it.
 	Admits func(ref cache.Ref, valueBytes int) bool
 	// The limits of one slot:

@@ -28,6 +28,7 @@ func (s *Slot) ReadCopy(ref cache.Ref, now time.Duration) (a Answer, wait bool) 
 	case !s.validates:
 	case ok && !s.hidesValue(&e):
 		a.Status, a.DeletionKnown = Missing, isDeletion(&e)
+	case s.isUnknown(&e):
 	case s.isWhole():
 		a.Status = Missing
 	}

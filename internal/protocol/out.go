@@ -50,9 +50,12 @@ const (
 	OutOfRange
 	// Full: a pinned value does not fit into its cache's reserve. Nothing was done.
 	Full
+	// Unknown: the owner has no value, but a silent member may have one (doubt.go). Nothing was done. The answer to
+	// a read has the fields of Missing.
+	Unknown
 )
 
-var statusNames = [...]string{"none", "found", "missing", "written", "partial", "not mine", "not executed", "unavailable", "overloaded", "failed", "fenced", "your turn", "loading", "changed", "deleted", "out of range", "full"}
+var statusNames = [...]string{"none", "found", "missing", "written", "partial", "not mine", "not executed", "unavailable", "overloaded", "failed", "fenced", "your turn", "loading", "changed", "deleted", "out of range", "full", "silent holders"}
 
 func (s Status) String() string {
 	if int(s) < len(statusNames) {

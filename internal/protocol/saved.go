@@ -18,6 +18,9 @@ type Saved struct {
 // Save appends the entries of this node's copy to a list. The slot must have no owner. A write that waits for its backups
 // is among the entries, because it may still be confirmed. So are this node's offers.
 func (s *Slot) Save(list []cache.Item) (Saved, []cache.Item) {
+	if s.hasRemnant() {
+		s.drop()
+	}
 	s.storeOffers(false)
 	for k := range s.keys.all {
 		if w := k.write; w != nil && w.versioned() && !w.load {

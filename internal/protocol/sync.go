@@ -133,6 +133,7 @@ func (s *Slot) adopt(out *Out) {
 	s.endPending()
 	s.endedOffers = 0
 	s.noteWhole(m.Have)
+	s.unmerged = false
 	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)
 	s.ancestors = m.Ancestors

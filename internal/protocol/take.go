@@ -71,37 +71,8 @@ func (s *Slot) drop() {
 		s.covered = nil
 	}
 	s.whole = false
+	s.unmerged = false
 	s.endPending()
-}
-
-// Forget drops this node's copy because it may be out of date: others may have served the slot
-// while the process was stopped. The slot's owner must take it again, so that it has its backups.
-// The floor rises, so that other members cannot bring back older entries.
-//
-// No write in flight is confirmed any more. A backup may have granted its copy before it got the write,
-// or may have served a newer value.
-func (s *Slot) Forget(out *Out) {
-	mem := s.shared.Memory
-	if s.term.held() {
-		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
-			mem.RaiseFloor(s.num, it.Entry.Version)
-		}
-	}
-	if s.sync != nil && s.sync.nonce == 0 { // writes of this term may have been confirmed without a backup
-		s.drop()
-	} else {
-		s.dropApart(Ancestor{s.term, s.shared.Self})
-	}
-	mem.DropSlot(s.num, cache.NearOnly)
-	for k := range s.keys.all {
-		if k.write != nil && k.write.versioned() {
-			k.write.answer(Answer{Status: Unavailable}, out)
-		}
-	}
-	for i := range s.deferredWrites {
-		s.deferredWrites[i].answer(Answer{Status: Unavailable}, out)
-	}
-	s.deferredWrites = nil
 }
 
 func (s *Slot) onGrant(from Member, m *Message, now time.Duration, out *Out) {
@@ -158,7 +129,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 		s.unseenUpTo = max(s.unseenUpTo, s.unseenIn(t.grants))
 	}
 	t.origin = s.originOf(all)
-	if len(t.grants) == 0 && t.origin.Lost && s.shared.Emptied != nil {
+	if !slices.ContainsFunc(t.grants, grant.hasHistory) && t.origin.Lost && s.shared.Emptied != nil {
 		s.shared.Emptied()
 	}
 	s.collect(out)

@@ -21,7 +21,7 @@ func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 		old = s.entryOf(&WriteCall{Op: OpDelete}, &old, version, 0, now)
 		version, ok = sh.Clock.Next(version)
 	}
-	if !ok {
+	if !ok || !sh.mayWrite() {
 		return false
 	}
 	if sh.MarksLoads && (w.load || c.refreshes || c.Op == OpTouch && ByLoader(old.Version)) {
@@ -43,6 +43,9 @@ func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 	}
 	if c.Op == OpDelete && c.Reports {
 		w.value = report(hasValue(&old))
+		if s.isUnknown(&old) {
+			w.value[0] = unknownReport
+		}
 	}
 	w.entry = s.entryOf(c, &old, version, generation, now)
 	return true

@@ -4,14 +4,16 @@
 //	0.25 s  Renew    Every member asks every other one for a lease. That is also its heartbeat.
 //	0.5 s   Overdue  The member seems to hang. The others try it by gossip, by a new connection and through a relay.
 //	1 s     Awake    The paused member has stopped answering from its memory.
-//	1.5 s   Silence  The others drop it, at their next beat. Then they take its slots.
+//	1.375 s Unfenced Without the fence, the last answers to its pings have stopped counting.
+//	1.5 s   Silence  If half of the members are healthy, they drop it at their next beat. Then they take its slots.
 //	2 s     Quorum   With the fence, the last answers to its pings have stopped counting.
 //	2.25 s  Lease    Its backup copies and near copies have stopped counting. Writes go on.
 //
 // These times fit together for the following reasons:
 //
 //   - Silence counts from the last heartbeat, so a pause of under Silence - Renew drops nobody. That is
-//     longer than Awake. So a paused member stops serving before it can be dropped.
+//     longer than Awake. So a paused member stops serving before it can be dropped. So does one that
+//     is cut off from most others, because Unfenced is shorter than Silence.
 //   - The lease of a healthy backup outlasts the drop by two Renew. So backups answer the reads of a hanging
 //     owner until its slots are taken.
 //   - Lease and Quorum count from the last answer that the member got, and not from its drop. So they run
@@ -37,6 +39,12 @@ const (
 	ManyMembers = 16
 )
 
+// The default and the limit of cluster.Config.Patience.
+const (
+	DefaultPatience = 15 * time.Second
+	MaxPatience     = time.Hour
+)
+
 const (
 	// FenceFor is the longest Quorum. A node that starts waits that long, because it does not know what it granted before.
 	FenceFor = 2 * time.Second
@@ -56,31 +64,25 @@ type Cluster struct {
 	Renew    time.Duration // between two requests for a lease
 	Overdue  time.Duration // after that long without such a request, a member seems to hang
 	// Silence is how long a member must be silent to be dropped. It is 0 if gossip decides that.
-	Silence time.Duration
-	// Patience replaces Silence if several members are silent, or if this node has just had a short pause itself.
-	// Then the fault may be here, and a drop could lose all copies of a slot.
-	Patience time.Duration
-	// AfterPause replaces it after a long pause, unless a member answers that has stayed awake. The others may be
-	// paused too, and a drop costs this node all its copies then.
-	AfterPause time.Duration
-	Lease      time.Duration // of backup copies and near copies
-	Quorum     time.Duration // how long an answer to a ping of the fence counts
-	Dial       time.Duration // how long a member has to answer a dial or a question that checks whether it lives
+	Silence  time.Duration
+	Lease    time.Duration // of backup copies and near copies
+	Quorum   time.Duration // how long an answer to a ping of the fence counts
+	Unfenced time.Duration // the same without the fence
+	Dial     time.Duration // how long a member has to answer a dial or a question that checks whether it lives
 }
 
 // Of returns the times for a Failover from Min to Max.
 func Of(failover time.Duration) Cluster {
 	tenth := failover / 10
 	return Cluster{
-		Failover:   failover,
-		Renew:      tenth,
-		Overdue:    2 * tenth,
-		Silence:    6 * tenth,
-		Patience:   9 * tenth,
-		AfterPause: max(failover+Default, 2*Default),
-		Lease:      9 * tenth,
-		Quorum:     min(8*tenth, FenceFor),
-		Dial:       max(tenth, LeastDial),
+		Failover: failover,
+		Renew:    tenth,
+		Overdue:  2 * tenth,
+		Silence:  6 * tenth,
+		Unfenced: 11 * tenth / 2,
+		Lease:    9 * tenth,
+		Quorum:   min(8*tenth, FenceFor),
+		Dial:     max(tenth, LeastDial),
 	}
 }
 
@@ -92,6 +94,7 @@ func Old() Cluster {
 		Overdue:  750 * time.Millisecond,
 		Lease:    OldLease,
 		Quorum:   FenceFor,
+		Unfenced: FenceFor,
 		Dial:     LeastDial,
 	}
 }

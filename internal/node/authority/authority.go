@@ -2,7 +2,7 @@
 // entries that it owns, and its near copies. The authority ends
 //
 //   - a short time after the process last ran for sure (stops.go);
-//   - with cluster.Config.Fence, a short time after a quorum last answered (quorum.go).
+//   - a short time after a quorum last answered (quorum.go): half of the members, or cluster.Config.Fence.
 //
 // Backup copies and near copies also need a lease (leases.go, near.go). Package timing says how long all these times are.
 //
@@ -30,14 +30,15 @@ type Authority struct {
 
 	clock       *hlc.Clock
 	awakeFor    time.Duration // the longest stop that the node need not notice
-	quorum      int           // members that have to answer, this node included; 0: no fence
-	quorumUntil atomic.Int64  // until when their answers count
+	fenced      bool
+	quorumUntil atomic.Int64 // until when the answers of a quorum count
 
 	mu          sync.Mutex    // guards what follows, and the writing of until and quorumUntil
 	awakeUntil  time.Duration // the process surely was not stopped until then
 	stopped     bool          // it was, and does not know yet what it missed
 	wakingUntil time.Duration // see waking
 	stops       uint64        // how often
+	quorum      int           // members that have to answer, this node included
 	inTable     bool          // this node is in its own table
 	others      map[protocol.Member]pong
 }
@@ -49,7 +50,7 @@ func New(quorum int, failover time.Duration, clock *hlc.Clock, wantVersion func(
 		clock.RequireAnnouncements(headroom, wantVersion)
 	}
 	awakeFor := timing.OwnOf(failover).Awake
-	a := &Authority{clock: clock, quorum: quorum, awakeFor: awakeFor, awakeUntil: awakeFor}
+	a := &Authority{clock: clock, quorum: quorum, fenced: quorum > 0, awakeFor: awakeFor, awakeUntil: awakeFor}
 	a.count()
 	return a
 }

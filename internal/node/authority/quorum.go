@@ -24,12 +24,12 @@ type pong struct {
 // too, but says nothing about the members. So until they have had the time to answer again, the node
 // only lacks its authority, and calls wait as they do without the fence.
 func (a *Authority) FencedOff() bool {
-	return a.LacksQuorum() && !a.waking()
+	return a.fenced && a.LacksQuorum() && !a.waking()
 }
 
-// LacksQuorum is like FencedOff, but also true while a node waits for its quorum after a pause.
+// LacksQuorum is like FencedOff, but also true without the fence, and while a node waits for its quorum after a pause.
 func (a *Authority) LacksQuorum() bool {
-	return a.quorum > 0 && int64(a.clock.Uptime()) >= a.quorumUntil.Load()
+	return int64(a.clock.Uptime()) >= a.quorumUntil.Load()
 }
 
 // count finds out until when a quorum has answered, and up to which version it lets this
@@ -56,19 +56,26 @@ func (a *Authority) count() {
 			until = pongs[needed-1].until
 		}
 	}
-	if a.quorum > 0 && !a.inTable {
+	if a.fenced && !a.inTable {
 		until = 0
 	}
 	a.quorumUntil.Store(int64(until))
 	a.publish()
 }
 
+// SetQuorum says how many members have to answer from now on, this node included.
+func (a *Authority) SetQuorum(quorum int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if quorum != a.quorum {
+		a.quorum = quorum
+		a.count()
+	}
+}
+
 // SetTable notes the members of this node's table: only their answers count. The caller
 // holds the roster's lock.
 func (a *Authority) SetTable(members []protocol.Member, self protocol.Member) {
-	if a.quorum == 0 {
-		return
-	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	old := a.others

@@ -75,7 +75,7 @@ func (c *coder) found(a *protocol.Answer, tagged bool) {
 
 func (c *coder) answer(a *protocol.Answer, digest *uint64) {
 	switch a.Status {
-	case protocol.Missing:
+	case protocol.Missing, protocol.Unknown:
 		c.version(&a.Newest)
 		number(c, &a.Taken)
 		c.generation(&a.Generation)

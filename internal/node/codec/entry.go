@@ -57,6 +57,10 @@ type Ping struct {
 	UpTo  uint64 // the sender wants to make versions up to this one
 
 	For time.Duration // how long the answer counts; before protocol 5.4 always timing.FenceFor
+
+	// Since protocol 5.5:
+	Late     bool          // the sender has lately been paused or starved
+	Patience time.Duration // how long it waits in a minority before it goes on
 }
 
 func (p *Ping) fields(c *coder) {
@@ -68,7 +72,13 @@ func (p *Ping) fields(c *coder) {
 		return
 	}
 	c.duration(&p.For)
-	c.check(p.For <= timing.FenceFor)
+	if !c.extended() {
+		c.check(p.For <= timing.FenceFor)
+		return
+	}
+	c.flags(&p.Late)
+	c.duration(&p.Patience)
+	c.check(p.For <= timing.MaxLease)
 }
 
 // AppendPing appends an entry with a ping.

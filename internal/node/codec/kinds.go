@@ -101,7 +101,7 @@ func NeedsAuthority(k wire.Kind) bool { return !Known(k) || !kinds[k].always }
 // of s.
 func WithoutAuthority(s protocol.Status) protocol.Status {
 	switch s {
-	case protocol.Found, protocol.Missing, protocol.YourTurn, protocol.OutOfRange:
+	case protocol.Found, protocol.Missing, protocol.Unknown, protocol.YourTurn, protocol.OutOfRange:
 		return protocol.NotExecuted
 	case protocol.Partial, protocol.NotMine, protocol.NotExecuted, protocol.Overloaded, protocol.Failed, protocol.Fenced, protocol.Loading:
 		return s // these do not depend on what the node has in memory

@@ -41,10 +41,11 @@ const (
 	refusalPause = 30 * time.Millisecond
 	refusalFor   = 100 * time.Millisecond // how long such a dial may take
 
-	// The pauses between two attempts to reach a member that was dropped and
-	// that gossip lists.
-	firstReturn = 100 * time.Millisecond
-	lastReturn  = 5 * time.Second
+	// The pauses between two attempts to reach a member that was dropped. They
+	// stay short while it is awaited, because its own calls may wait.
+	firstReturn   = 100 * time.Millisecond
+	awaitedReturn = 400 * time.Millisecond
+	lastReturn    = 5 * time.Second
 )
 
 // OnDialFailed takes the error of a dial to a member.
@@ -104,17 +105,22 @@ func (m *Members) confirmDead(id protocol.Member) {
 }
 
 // awaitReturn tries a member that was dropped until it answers, and lets it in
-// again. It gives up when gossip does not list the member any more. The goroutine ends
+// again. It gives up when the member is neither awaited nor listed by gossip. The goroutine ends
 // then.
 func (m *Members) awaitReturn(rec roster.Record) {
 	m.Tasks.Go(func(ctx context.Context) {
 		for wait := firstReturn; ctx.Err() == nil; wait = min(2*wait, lastReturn) {
+			if Query(m, func(r *roster.Roster) bool { return r.IsAwaited(rec.ID) }) {
+				wait = min(wait, awaitedReturn)
+			}
 			tasks.Sleep(ctx, wait)
 			switch err := m.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
 			case err == nil:
 				m.Heard(roster.FromDial, rec)
 			case errors.Is(err, peers.ErrReplaced):
 				m.ProcessEnded(rec.ID, "")
+			case peers.Refused(err):
+				m.Update(func(r *roster.Roster, _ time.Duration) { r.StopAwaiting(rec.ID) })
 			}
 			if !Query(m, func(r *roster.Roster) bool { return r.MayReturn(rec.ID) }) {
 				return

@@ -35,7 +35,8 @@ func (m *Members) Knowledge() []byte {
 		b = records[i].Append(b, m.Peers.Credentials())
 	}
 	b = codec.AppendGenerations(b, m.Caches.List(), m.Caches)
-	return roster.AppendMissing(b, missing, now)
+	b = roster.AppendMissing(b, missing, now)
+	return m.appendLossReport(b)
 }
 
 // learn takes in what another node knows. The first record is its own.
@@ -51,6 +52,7 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 	}
 	gens := codec.DecodeGenerations(&d, m.Caches)
 	missing := roster.DecodeMissing(&d, m.Clock.Uptime())
+	lost := m.decodeLossReport(&d)
 	if err := d.Err(); err != nil {
 		return err
 	}
@@ -69,6 +71,7 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 	m.Update(func(r *roster.Roster, now time.Duration) {
 		r.Disowned(now, unchecked, list)
 		r.OthersMiss(now, missing)
+		m.takeLossReport(lost)
 	})
 	m.Joiner.knowsClears.Store(true)
 	return nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
@@ -30,6 +31,9 @@ import (
 // A node that was restarted does not know any more which pings it has answered. So it turns
 // active only timing.FenceFor after its start. Before that, nobody counts its answers or asks for
 // its grants.
+//
+// Without the fence, the quorum is half of the members (roster/quorum.go). The lease is then so short that it ends before
+// its holder is dropped, and no take has to wait. The versions of a ping need no confirmation.
 
 // fencedOffPoll is the time between two looks of AwaitFencedOff.
 const fencedOffPoll = 50 * time.Millisecond
@@ -60,20 +64,32 @@ func (pg *Pinger) AwaitFencedOff(ctx context.Context) {
 // only is nil. It is called also when the table changes and when a member is connected, so that
 // new members need not wait.
 func (pg *Pinger) pings(only *peers.Peer) {
-	if pg.m.Fence == 0 {
-		return
-	}
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
+	ping := pg.newPing()
 	for id, p := range pg.m.Peers.All() {
-		if only != nil && p != only {
+		if only != nil && p != only || !pg.m.roster.Pings(id) {
 			continue
 		}
 		if drops, ok := pg.m.roster.Seated(id); ok && p.Connected() {
-			ping := codec.Ping{Sent: uint64(pg.m.Clock.Uptime()), Drops: drops, UpTo: pg.m.Clock.Announce(), For: pg.m.View().Times.Quorum}
+			ping.Drops = drops
 			p.Queue(func(b []byte) []byte { return codec.AppendPing(b, ping) })
 		}
 	}
+}
+
+// newPing is called with Members.mu held.
+func (pg *Pinger) newPing() codec.Ping {
+	clock, times := pg.m.Clock, &pg.m.View().Times
+	ping := codec.Ping{Sent: uint64(clock.Uptime()), Late: pg.m.roster.Late(), Patience: pg.m.roster.Patience()}
+	if pg.m.Fence > 0 {
+		ping.For = times.Quorum
+		ping.UpTo = clock.Announce()
+	} else {
+		ping.For = times.Unfenced
+		ping.UpTo = clock.Later(clock.Present(), ping.For)
+	}
+	return ping
 }
 
 // WantVersion makes the next Tick send pings, which announce higher versions. It does not wait.
@@ -89,9 +105,16 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 		pg.m.Peers.NoteMalformed(from, err)
 		return
 	}
-	if pg.m.Fence == 0 {
+	if pg.m.Fence > 0 && p.For > timing.FenceFor {
+		pg.m.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return
 	}
+	peer := pg.m.Peers.Get(from)
+	if peer == nil {
+		pg.m.Update(func(r *roster.Roster, _ time.Duration) { r.StillRuns(from) })
+		return
+	}
+	peer.NoteAlive()
 	confirmed, ok := pg.ConfirmVersion(from, p)
 	if !ok {
 		return
@@ -106,7 +129,7 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 func (pg *Pinger) ConfirmVersion(id protocol.Member, p codec.Ping) (version uint64, ok bool) {
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
-	return pg.m.roster.ConfirmVersion(id, p.Drops, p.UpTo, pg.m.Clock.Uptime()+timing.Outwaited(p.For))
+	return pg.m.roster.Pinged(pg.m.Clock.Uptime(), id, p)
 }
 
 // OnPong takes the answer to a ping.
@@ -116,5 +139,9 @@ func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
 		pg.m.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return
 	}
-	pg.m.Authority.Answered(from, time.Duration(p.Sent)+p.For, p.UpTo)
+	pg.m.mu.Lock()
+	defer pg.m.mu.Unlock()
+	if pg.m.roster.Answered(from, time.Duration(p.Sent)) {
+		pg.m.Authority.Answered(from, time.Duration(p.Sent)+p.For, p.UpTo)
+	}
 }

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"runtime"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/roster"
@@ -14,6 +15,8 @@ import (
 func (m *Members) heartbeat(ctx context.Context) {
 	beat := timing.OwnOf(m.Failover).Beat
 	last, asked := m.Clock.Uptime(), -timing.Max
+	var queued time.Duration
+	var minority minorityLog
 	for {
 		select {
 		case <-ctx.Done():
@@ -22,15 +25,29 @@ func (m *Members) heartbeat(ctx context.Context) {
 		}
 		m.Update(func(r *roster.Roster, now time.Duration) {
 			if !m.Authority.Overdue() { // otherwise the process was just stopped, and has read nothing yet
-				r.Beat(now, ranFor(now-last, beat), m.heardOf)
+				onTime := now-last < 2*beat && queued < beat
+				r.Beat(now, ranFor(now-last, beat), onTime, m.heardOf)
 			}
 			last = now
 		})
 		if last+beat/2 >= asked+m.View().Times.Renew {
 			asked = last
 			m.BackupLeases.askForLease(true)
+			if m.Fence == 0 { // here, so that both travel in one packet
+				m.Pinger.pings(nil)
+			}
 		}
+		minority.beat(m)
+		queued = m.timeInRunQueue()
 	}
+}
+
+// timeInRunQueue measures how long a goroutine waits for a processor. Go runs one that a timer wakes next, but one that the
+// network wakes last. So in a busy application the watchdog may be punctual while no connection is read for seconds.
+func (m *Members) timeInRunQueue() time.Duration {
+	begin := m.Clock.Uptime()
+	runtime.Gosched()
+	return m.Clock.Uptime() - begin
 }
 
 // ranFor returns how much of the time between two beats counts as silence of others. A late beat counts like a punctual one,

@@ -42,7 +42,11 @@ func (m *Members) meetSoon(id protocol.Member) {
 	m.Tasks.Go(func(ctx context.Context) {
 		for wait := 10 * time.Millisecond; ctx.Err() == nil; wait = min(2*wait, time.Second) {
 			p := m.Peers.Get(id)
-			if p == nil || m.meetOnce(ctx, p, tellFor) {
+			if p == nil {
+				return
+			}
+			if m.meetOnce(ctx, p, tellFor) {
+				m.Pinger.pings(p) // until now it may have refused them
 				return
 			}
 			tasks.Sleep(ctx, wait)
@@ -58,10 +62,13 @@ func (m *Members) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Dura
 	if err != nil {
 		return false
 	}
-	rec, theirs, err := m.saidBy(p.ID, reply)
-	if err != nil || m.Slots.EverServed() != mine.Served {
+	d := codec.NewDecoder(reply)
+	rec, theirs, err := m.decodeSaidBy(p.ID, &d)
+	lost := m.decodeLossReport(&d)
+	if err != nil || d.Failed() || m.Slots.EverServed() != mine.Served {
 		return false
 	}
+	m.Update(func(*roster.Roster, time.Duration) { m.takeLossReport(lost) })
 	m.met(rec, theirs)
 	return m.Slots.EverServed() == mine.Served
 }
@@ -80,13 +87,18 @@ func (m *Members) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 		p.NoteAlive() // after a pause the member relies on this answer, so it must not be dropped for that pause
 	}
 	self, mine := m.met(rec, theirs)
-	return mine.Append(self.Append(nil, m.Peers.Credentials())), nil
+	reply := mine.Append(self.Append(nil, m.Peers.Credentials()))
+	return m.appendLossReport(reply), nil
 }
 
 // saidBy reads what a member says about itself: its record, and its terms.
 func (m *Members) saidBy(from protocol.Member, b []byte) (rec roster.Record, theirs roster.Terms, err error) {
 	d := codec.NewDecoder(b)
-	rec, theirs = roster.DecodeRecord(&d), roster.DecodeTerms(&d)
+	return m.decodeSaidBy(from, &d)
+}
+
+func (m *Members) decodeSaidBy(from protocol.Member, d *codec.Decoder) (rec roster.Record, theirs roster.Terms, err error) {
+	rec, theirs = roster.DecodeRecord(d), roster.DecodeTerms(d)
 	if err = d.Err(); err == nil && (rec.ID != from || !m.believes(&rec)) {
 		err = errNotItself
 	}

@@ -34,7 +34,7 @@
 // # Keeping the authority
 //
 //   - wake.go notices that the process was stopped, and asks the members what it missed.
-//   - Pinger (fence.go) sends and answers the pings of Config.Fence.
+//   - Pinger (fence.go) sends and answers the pings of the quorum lease. patience.go reports the members that are awaited.
 //   - BackupLeases (lease.go) asks for and gives the leases under which backups and near copies answer reads.
 package members
 
@@ -71,6 +71,7 @@ type Config struct {
 	Speaks wire.Version // zero: this version of the protocol
 	roster.Settings
 	NearTTL, JoinWait   time.Duration
+	Patience            time.Duration // 0: none
 	MinMembers          int
 	Seeks               bool // the node has seeds
 	Client              bool
@@ -120,6 +121,8 @@ type Members struct {
 	roster *roster.Roster
 	lost   losses // the members lost since this node was complete
 
+	awaitsSince atomic.Uint64 // see AwaitsSince; it is written under mu
+
 	logged    loggedOnce
 	spreading chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed   chan struct{} // see progress
@@ -142,6 +145,7 @@ func New(cfg Config) *Members {
 	}
 	m.Restarts.open(&cfg, &self)
 	m.roster = roster.New(self, cfg.Seeks)
+	m.roster.SetPatience(cfg.Patience)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))
 	return m
 }

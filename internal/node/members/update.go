@@ -13,6 +13,9 @@ import (
 // roster.Effects.
 func (m *Members) Update(event func(r *roster.Roster, now time.Duration)) {
 	m.mu.Lock()
+	if m.roster.Merging() && m.Slots.Unmerged() == 0 {
+		m.roster.Merged()
+	}
 	event(m.roster, m.Clock.Uptime())
 	e := m.roster.Effects(m.Authority.Overdue())
 	finish := m.apply(&e)
@@ -29,6 +32,11 @@ func (m *Members) Heard(from roster.Source, records ...roster.Record) {
 // there is no new table.
 func (m *Members) apply(e *roster.Effects) (finish func()) {
 	m.Clock.Raise(e.Raise)
+	m.Clock.Observe(e.Observe)
+	m.Authority.SetQuorum(e.Quorum)
+	if e.Awaits {
+		m.beginAwaiting()
+	}
 	m.Restarts.applyToFolder(e)
 	m.Store.KeepDeletions(e.KeepDeletions || m.Clock.Uptime() < m.Restarts.keepUntil)
 	if e.TellState {
@@ -39,7 +47,10 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	}
 	old := m.View()
 	if e.Table != nil {
-		finish = m.switchTable(e.Table, e.Forget)
+		finish = m.switchTable(e.Table)
+	}
+	if !e.Awaits { // only now, because a member that is back has its entries merged under this table
+		m.awaitsSince.Store(0)
 	}
 	for _, d := range e.Departed {
 		var tooMany []string
@@ -94,7 +105,7 @@ func (m *Members) warn(e *roster.Effects) {
 		log.Debug("cluster: taking all slots anew: members have served them apart, or one has dropped its entries")
 	}
 	if e.Forget {
-		log.Warn("cluster: all entries of this node are dropped: the process was stopped, and others may have overwritten them")
+		log.Warn("cluster: the entries from before the pause of this process are dropped: other members may have overwritten them, and a merge could not tell")
 	}
 	if e.Full {
 		log.Warn("cluster: there are too many members: one is ignored", "limit", gossip.MaxMembers)
@@ -106,7 +117,7 @@ func (m *Members) warn(e *roster.Effects) {
 
 // switchTable gives the slots another table. The caller runs finish after it has released
 // mu.
-func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
+func (m *Members) switchTable(t *roster.Table) (finish func()) {
 	old := m.View()
 	if m.complete() {
 		m.lost = losses{}
@@ -116,7 +127,7 @@ func (m *Members) switchTable(t *roster.Table, forget bool) (finish func()) {
 	m.view.Store(v)
 	m.Authority.SetTable(t.Members, m.ID)
 	m.BackupLeases.switchLeases(t, v)
-	finish = m.Slots.Switch(v.Table, t.Anew, forget, t.Ended)
+	finish = m.Slots.Switch(v.Table, t.Anew, t.Resume, t.Ended)
 	if t.Anew { // revocations that were sent meanwhile did not reach this node
 		m.dropNear()
 	}

@@ -69,12 +69,13 @@ func (m *Members) resume(since, now time.Duration) {
 	m.Tasks.Go(func(ctx context.Context) {
 		m.Gossip.Refresh()
 		m.tryLost(ctx)
-		m.catchUp(ctx)
-		if ctx.Err() != nil {
+		m.catchUp(ctx, stop)
+		if ctx.Err() != nil || m.stoppedAgain(stop) {
 			return
 		}
 		m.Update(func(r *roster.Roster, _ time.Duration) { r.CaughtUp(stop) })
-		if m.Authority.CaughtUp(stop) {
+		m.until(ctx, func() bool { return !Query(m, (*roster.Roster).Behind) || m.stoppedAgain(stop) })
+		if ctx.Err() == nil && m.Authority.CaughtUp(stop) {
 			m.Log.Warn("cluster: the process goes on: it knows what it missed")
 			for id := range m.Peers.All() { // members that have dropped this node let it in now
 				m.meetSoon(id)
@@ -82,6 +83,12 @@ func (m *Members) resume(since, now time.Duration) {
 		}
 		m.progress()
 	})
+}
+
+// stoppedAgain reports whether a later stop has its own goroutine.
+func (m *Members) stoppedAgain(stop uint64) bool {
+	latest, _ := m.Authority.Stops()
+	return latest != stop
 }
 
 // tryLost tries the members that this node had lost. They may have come back while the process was
@@ -97,10 +104,11 @@ func (m *Members) tryLost(ctx context.Context) {
 
 // catchUp returns when every member of the table has told its terms or is gone. It also waits for members
 // that are back or that the node has only heard of, but only until gossip would have reported them dead.
-func (m *Members) catchUp(ctx context.Context) {
+func (m *Members) catchUp(ctx context.Context, stop uint64) {
 	var met sync.Map // by protocol.Member
 	times := m.View().Times
-	for begin := m.Clock.Uptime(); ctx.Err() == nil; tasks.Sleep(ctx, catchUpPause) {
+	timeout := times.Dial
+	for begin := m.Clock.Uptime(); ctx.Err() == nil && !m.stoppedAgain(stop); tasks.Sleep(ctx, catchUpPause) {
 		members := m.View().Table.Members
 		if m.Clock.Uptime() < begin+max(times.Lease, timing.OldLease) {
 			members = slices.Concat(members, Query(m, (*roster.Roster).Unmet))
@@ -116,10 +124,11 @@ func (m *Members) catchUp(ctx context.Context) {
 			return
 		}
 		tasks.Each(maps.Keys(left), func(p *peers.Peer) {
-			if m.meetOnce(ctx, p, times.Dial) {
+			if m.meetOnce(ctx, p, timeout) {
 				met.Store(p.ID, nil)
 			}
 		})
+		timeout = min(2*timeout, tellFor) // a busy member needs longer
 	}
 }
 

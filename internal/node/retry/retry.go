@@ -76,6 +76,8 @@ func (a Attempt) Again() (bool, Past) {
 	case a.Err != nil:
 	case a.Status == protocol.NotMine, a.Status == protocol.NotExecuted:
 		return true, a.Past
+	case a.Status == protocol.Unknown: // only a plain read does not wait for the silent members
+		return a.Call != Read || a.Lasting, a.Past
 	case a.Status == protocol.Fenced: // a read waits for a new owner, or until this one has its quorum back
 		return a.Call == Read && a.Remote, a.Past
 	case a.Status == protocol.Changed && a.Call == Stamped && !a.Exists && a.Past != InDoubt: // only the stamp is refused

@@ -54,6 +54,10 @@ func (g *departed) departure() Departure {
 
 // drop removes a member; g gives the reason.
 func (r *Roster) drop(now time.Duration, o *other, g departed) {
+	wasMember := o.met || r.votes(o)
+	if wasMember && o.watched && !g.goodbye {
+		r.noteLoss(Loss{ID: o.ID, At: now, Patience: r.Patience() - o.waited})
+	}
 	delete(r.others, o.ID)
 	g.Record, g.drops, g.replaced = o.Record, o.drops, r.runsAgain(&o.Record)
 	if o.InTable() {
@@ -151,14 +155,21 @@ func (r *Roster) tryToReturn(g *departed, rec *Record, gossiped bool) {
 }
 
 // MayReturn reports whether the node has to go on trying a member that it has
-// dropped. It stops when gossip does not list the member any more.
+// dropped. It stops when the member is neither awaited nor listed by gossip.
 func (r *Roster) MayReturn(id protocol.Member) bool {
 	g := r.gone[id]
 	if g == nil || g.ended {
 		return false
 	}
-	g.tried = g.gossiped
-	return g.gossiped
+	g.tried = g.gossiped || r.IsAwaited(id)
+	return g.tried
+}
+
+// StillRuns notes that a member that was dropped has sent a ping. So it does not know of that yet.
+func (r *Roster) StillRuns(id protocol.Member) {
+	if g := r.gone[id]; g != nil && !g.ended {
+		r.tryToReturn(g, &g.Record, false)
+	}
 }
 
 // AnswersNoMore reports whether a member that is gone can answer no more reads. The fence accepts only its

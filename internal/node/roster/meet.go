@@ -49,6 +49,7 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 		return mine
 	}
 	o.watched = true
+	o.caughtUp = !theirs.Behind
 	if r.stop.number != 0 && !theirs.Behind {
 		r.stop.witnessed = true
 	}
@@ -59,8 +60,13 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 	apart := servedApart(mine, theirs) && !o.takenAnew
 	// A member that is back and has not dropped this node has served nothing in its place.
 	r.nextTable.replaced = r.nextTable.replaced || byThem || apart && !o.met && !o.returned
+	if byThem && o.met {
+		r.nextTable.resume.Bypassed = true
+	}
 	if !o.met {
-		if theirs.Behind {
+		// If both are catching up and each has dropped the other, neither may go on without the other's writes.
+		mutual := behind && byThem && !r.knowsOlder()
+		if theirs.Behind && !mutual {
 			return mine // its copies may be old: it comes into the table when it knows what it missed
 		}
 		r.seat(o)
@@ -100,11 +106,12 @@ func (r *Roster) Seated(id protocol.Member) (drops uint64, ok bool) {
 	if o == nil || !o.met {
 		return 0, false
 	}
-	return o.byThem, true
+	return o.retaken, true
 }
 
 // seat lets a member into the table.
 func (r *Roster) seat(o *other) {
 	o.met = true
+	o.voter = r.IsAwaited(o.ID)
 	r.out.Joined = append(r.out.Joined, o.Record)
 }

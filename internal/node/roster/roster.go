@@ -6,11 +6,13 @@
 // the node has to do: switch the slots to another table, meet a member, log a loss.
 //
 // record.go says what members tell each other about a member. heard.go takes such
-// records in. silence.go finds silent members. gone.go takes members out, and remembers them.
+// records in. silence.go finds silent members, and quorum.go counts those that are needed to go on without them.
+// gone.go takes members out and remembers them, and absent.go waits for them. older.go has the rules beside older members.
 // meet.go finds out whether
 // two members served the same slots without each other. table.go makes the list of
 // members that the slots work with. stopped.go keeps that list while the node finds out
-// what it missed when its process was stopped. missing.go says whether a lost member may
+// what it missed when its process was stopped, and unmerged.go decides about its copies then.
+// missing.go says whether a lost member may
 // come back with old entries. settings.go says whether members may serve together. list.go
 // answers questions about the members. encode.go and sign.go have the records that members
 // send each other. client.go has the roster of a client, and resume.go what a data folder needs.
@@ -31,9 +33,15 @@ type Roster struct {
 	self   Record
 	others map[protocol.Member]*other
 	gone   map[protocol.Member]*departed
+	absent map[protocol.Member]*Loss
+
+	patience time.Duration // see SetPatience
+	// lateFor is how much longer this node is no witness, because it was paused or starved.
+	lateFor time.Duration
 
 	// table is the last one that Effects returned.
 	table *Table
+	seats seats
 	// lostAt is when a member was last taken out of the table without its goodbye; below
 	// zero: never.
 	lostAt time.Duration
@@ -77,7 +85,18 @@ type other struct {
 	upheldUntil      time.Duration // by then the answers to its pings have stopped counting
 	watched          bool          // it was heard once, see silence.go
 	silent           time.Duration // how long this node has run since it last heard the member
+	waited           time.Duration // how much of that this node has run on time
+	unsteadyFor      time.Duration // how much longer it is no witness, because it was silent itself
+	voter            bool          // it counts towards half of the members, see quorum.go
+	caughtUp         bool          // since this node's last stop, it has said that it knows what it missed
+	answeredAt       time.Duration // when this node sent the last ping that it has answered
+	retaken          uint64        // byThem, as far as the slots have been taken anew for it
 	drops
+
+	// These are from its last ping, see codec.Ping.
+	late            bool
+	patience        time.Duration
+	expectedVersion uint64
 }
 
 const (
@@ -100,6 +119,7 @@ func New(self Record, seeks bool) *Roster {
 		self: self, seeks: seeks, lostAt: -1,
 		others:  make(map[protocol.Member]*other),
 		gone:    make(map[protocol.Member]*departed),
+		absent:  make(map[protocol.Member]*Loss),
 		missing: make(map[protocol.Member]Absence),
 	}
 	r.table = new(Table)
@@ -114,6 +134,12 @@ type Effects struct {
 	// Raise is a version that the clock must pass before the next table. A member that is
 	// not in that table any more may have used it.
 	Raise uint64
+	// Observe is like Raise, but comes from a member without the fence, whose clock need not be followed however far ahead it is.
+	Observe uint64
+	// Quorum is how many members must answer this node's pings, itself included, or 0.
+	Quorum int
+	// Awaits: a member was dropped for its silence, and the patience lasts.
+	Awaits bool
 	// KeepDeletions is for the store, see missing.go. It is set before the next table: from
 	// then on a Clear does not wait for the lost member.
 	KeepDeletions bool
@@ -122,7 +148,7 @@ type Effects struct {
 	// Others are all other members, if links to them have to be opened, closed or
 	// connected; otherwise nil.
 	Others []Contact
-	// Forget: drop all copies of slots. They are taken again with Table, which is not nil then.
+	// Forget: the copies from before a stop are dropped with Table, which is not nil then.
 	Forget bool
 	// Table is the new table for the slots; nil: the last one stays.
 	Table *Table
@@ -153,12 +179,12 @@ func (r *Roster) Effects(overdue bool) Effects {
 		}
 		r.relink = false
 	}
-	if r.stop.over && !overdue {
-		r.goOn()
-	}
-	if r.nextTable.wanted && r.stop.number == 0 && !overdue && !r.awaits() {
+	maySwitch := !overdue && r.goOn()
+	if maySwitch && r.nextTable.wanted && !r.awaits() {
 		r.out.Table = r.switchTable()
 	}
+	r.out.Quorum = r.quorum()
+	r.out.Awaits = r.AwaitsAny()
 	for _, o := range r.others {
 		if r.self.InTable() && o.InTable() && !o.met && !o.meeting {
 			o.meeting = true
@@ -184,6 +210,7 @@ func (r *Roster) Advance(to State) bool {
 		if to == Active && o.InTable() {
 			r.seat(o)
 			o.known = true
+			o.voter = true
 		}
 		if to >= Leaving { // its last grants carry the versions that it has confirmed
 			r.out.Raise = max(r.out.Raise, o.confirmedVersion)

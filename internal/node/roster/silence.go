@@ -13,6 +13,9 @@ import (
 // timing has the times. Only the time in which this node runs counts as silence. Before the drop, the node tries the member in
 // other ways, so that a broken connection or a firewall drops nobody.
 //
+// The fault may be this node's own, as in Lifeguard (Dadgar et al., 2018). So the drop is quick only if a quorum of the members
+// are witnesses: they were heard all the while, and have not just been paused or starved. Otherwise it takes the whole patience.
+//
 // Gossip decides about a member that was never heard, and about all members while one is older than protocol 5.4.
 
 // timesOf returns the times that hold among these members.
@@ -36,47 +39,99 @@ func (r *Roster) times() timing.Cluster {
 	return timesOf(members)
 }
 
-// Beat notes that this node has run for a while. heard says whether a member has given a sign of life since the last call.
-func (r *Roster) Beat(now, ran time.Duration, heard func(protocol.Member) bool) {
+// Beat notes that this node has run for a while, and whether it has run on time. heard says whether a member has given a
+// sign of life since the last call.
+func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.Member) bool) {
 	times := r.times()
 	shortened := times.Silence < r.silence // until now, members were neither asked nor tried as often
 	r.silence = times.Silence
+	ranOnTime := ran
+	r.lateFor = max(r.lateFor-ran, 0)
+	if !onTime {
+		ranOnTime = 0
+		r.lateFor = times.Failover
+	}
 	var overdue []*other
 	for id, o := range r.others {
-		if heard(id) {
-			o.watched, o.silent = true, 0
-			continue
-		}
-		if !o.watched || times.Silence == 0 || shortened {
-			o.silent = 0
+		o.unsteadyFor = max(o.unsteadyFor-ran, 0)
+		isHeard := heard(id)
+		o.watched = o.watched || isHeard
+		if isHeard || !o.watched || times.Silence == 0 || shortened {
+			o.silent, o.waited = 0, 0
 			continue
 		}
 		o.silent += ran
+		o.waited += ranOnTime
 		if o.silent >= times.Overdue {
+			o.unsteadyFor = times.Silence
 			overdue = append(overdue, o)
 		}
 	}
-	limit := times.Silence
-	switch {
-	case r.stoppedLong() && !r.stop.witnessed:
-		limit = times.AfterPause
-	case len(overdue) > 1 || r.stop.number != 0:
-		limit = times.Patience
-	}
+	r.spendPatience(now, ranOnTime)
+	var due []*other
 	for _, o := range overdue {
-		if o.silent < limit {
+		if r.isDue(now, o, &times, len(overdue)) {
+			due = append(due, o)
+		} else {
 			r.out.Probe = append(r.out.Probe, o.Record)
-			continue
 		}
+	}
+	for _, o := range due { // only now, because a drop changes the rules for the others
 		r.dropSilent(now, o)
 	}
+}
+
+// isDue reports whether a silent member is dropped now.
+func (r *Roster) isDue(now time.Duration, o *other, times *timing.Cluster, silentMembers int) bool {
+	if !r.isPatient() {
+		return o.silent >= r.impatientLimit(times, silentMembers)
+	}
+	mayServe := r.self.Fence == 0 && now < o.upheldUntil // with the fence, the takes wait for that
+	if o.silent < times.Silence || mayServe {
+		return false
+	}
+	if r.witnesses() >= r.witnessesNeeded() {
+		return true
+	}
+	belowFence := 1+len(r.others)-silentMembers < r.self.Fence
+	if belowFence && r.isResuming() { // a drop would cost its copies, and it could not serve anyway
+		return false
+	}
+	return o.waited >= r.Patience()
+}
+
+// Late reports whether this node has lately been paused or starved.
+func (r *Roster) Late() bool { return r.lateFor > 0 }
+
+// witnesses counts the healthy members, with this node.
+func (r *Roster) witnesses() (count int) {
+	if !r.Late() {
+		count++
+	}
+	for _, o := range r.others {
+		if r.votes(o) && o.watched && o.unsteadyFor == 0 && !o.late {
+			count++
+		}
+	}
+	return count
+}
+
+func (r *Roster) witnessesNeeded() int {
+	switch {
+	case r.self.Fence > 0:
+		return r.self.Fence
+	case r.isResuming(): // the other half may have gone on during the stop
+		return r.voters()/2 + 1
+	}
+	return halfOf(r.voters())
 }
 
 // dropSilent drops a member. Gossip may never notice that it was silent, and so may never report it back. So the node keeps trying it.
 func (r *Roster) dropSilent(now time.Duration, o *other) {
 	r.drop(now, o, departed{gossiped: o.gossiped})
-	if o.gossiped {
-		r.tryToReturn(r.gone[o.ID], &o.Record, true)
+	r.out.Observe = max(r.out.Observe, o.expectedVersion)
+	if o.gossiped || r.IsAwaited(o.ID) {
+		r.tryToReturn(r.gone[o.ID], &o.Record, o.gossiped)
 	}
 }
 

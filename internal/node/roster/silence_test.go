@@ -34,7 +34,7 @@ func watching(change func(*Record)) *Roster {
 func silentUntilDropped(r *Roster, silent ...string) (tried, dropped time.Duration) {
 	heard := func(id protocol.Member) bool { return !slices.Contains(silent, string(rune(id))) }
 	for now := beat; now < time.Minute; now += beat {
-		r.Beat(now, beat, heard)
+		r.Beat(now, beat, true, heard)
 		if e := r.Effects(false); len(e.Probe) > 0 && tried == 0 {
 			tried = now
 		}
@@ -64,7 +64,7 @@ func TestSilentMemberIsDropped(t *testing.T) {
 		"b was never heard":       {unheard: true},
 	} {
 		r := watching(c.change)
-		r.Beat(0, beat, func(protocol.Member) bool { return !c.unheard })
+		r.Beat(0, beat, true, func(protocol.Member) bool { return !c.unheard })
 		if c.before != nil {
 			c.before(r)
 		}
@@ -77,8 +77,8 @@ func TestSilentMemberIsDropped(t *testing.T) {
 // b was asked seldom until now, so its silence says nothing under the shorter times.
 func TestSilenceBeginsAnewWithShorterTimes(t *testing.T) {
 	r := watching(func(c *Record) { c.Failover = timing.Max })
-	r.Beat(0, beat, func(protocol.Member) bool { return true })
-	r.Beat(0, timing.Max/10, func(id protocol.Member) bool { return id == member("c") })
+	r.Beat(0, beat, true, func(protocol.Member) bool { return true })
+	r.Beat(0, timing.Max/10, true, func(id protocol.Member) bool { return id == member("c") })
 	r.Ended(0, member("c"), "goodbye")
 	if _, dropped := silentUntilDropped(r, "b"); dropped < timing.Of(timing.Default).Silence {
 		t.Errorf("b is dropped after %v", dropped)
@@ -88,7 +88,7 @@ func TestSilenceBeginsAnewWithShorterTimes(t *testing.T) {
 // Gossip reports a member dead after 2 s, whatever Failover is.
 func TestGossipDropsOnlyMembersThatAreNotWatched(t *testing.T) {
 	r := watching(nil)
-	r.Beat(0, beat, func(id protocol.Member) bool { return id == member("b") })
+	r.Beat(0, beat, true, func(id protocol.Member) bool { return id == member("b") })
 	for _, name := range []string{"b", "c"} {
 		r.Suspected(member(name))
 		r.Tried(0, member(name), false)
@@ -120,8 +120,8 @@ func TestBarredUntilTheLastAnswerEnds(t *testing.T) {
 // Gossip may not have noticed the silence. Then it does not report the member back either.
 func TestDroppedMemberIsTriedWhileGossipListsIt(t *testing.T) {
 	r, b := watching(nil), member("b")
-	r.Beat(0, beat, func(protocol.Member) bool { return true })
-	r.Beat(0, time.Minute, func(id protocol.Member) bool { return id != b })
+	r.Beat(0, beat, true, func(protocol.Member) bool { return true })
+	r.Beat(0, time.Minute, true, func(id protocol.Member) bool { return id != b })
 	if e := r.Effects(false); len(e.Return) != 1 || !r.MayReturn(b) {
 		t.Errorf("%d members are awaited, b too: %v", len(e.Return), r.MayReturn(b))
 	}

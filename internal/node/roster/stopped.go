@@ -1,17 +1,15 @@
 package roster
 
 import (
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// While a process was stopped, other members may have served its slots. Then its copies may hold
-// entries that were overwritten or deleted. So a process that goes on keeps its last table until all
-// members have answered or are gone. If one has dropped it or is gone, it drops its copies. The
-// remaining members cannot say what a departed member did, because they may have been stopped too.
+// While a process was stopped, other members may have served its slots. So a process that goes on keeps its last
+// table until all members have answered or are gone. If one has dropped it, the slots are taken again, and its
+// copies are merged as after a partition. unmerged.go says when that is not safe.
 //
 // Meanwhile nobody may get an old copy from it:
 //
@@ -19,23 +17,28 @@ import (
 //   - Members that have dropped their own copies count that in Record.Resets. So their table has a
 //     new digest, and they ignore messages for the old one.
 
-// stop is a stop of the process, while the members are being asked what it missed.
+// stop is a stop of the process, until the copies from before it are current, merged or dropped.
 type stop struct {
-	number        uint64 // 0: there was none
+	number        uint64 // 0: the node knows what it missed
 	over          bool   // every member has answered or is gone
 	witnessed     bool   // a member has answered that is not catching up itself
+	merging       bool   // others have served without this node, and some of its copies are not merged yet
 	since, lasted time.Duration
+	seats         // of the table before the stop
 }
 
 // Stopped notes that the process was stopped. Each stop has another number.
 func (r *Roster) Stopped(number uint64, since, now time.Duration) {
-	if r.stop.number == 0 {
+	if !r.isResuming() {
 		r.stop.since = since
+		r.stop.seats = r.seats
 	}
 	r.stop.number, r.stop.over, r.stop.lasted = number, false, now-r.stop.since
 	r.stop.witnessed = false
+	r.lateFor = r.times().Failover
 	for _, o := range r.others { // what they have sent meanwhile is not read yet
 		o.silent = 0
+		o.caughtUp = false
 	}
 }
 
@@ -58,24 +61,48 @@ func (r *Roster) CaughtUp(number uint64) {
 	}
 }
 
-// goOn ends a stop that is over. The next table has to follow at once.
-func (r *Roster) goOn() {
-	if r.outdated() {
-		r.self.Resets++
-		r.out.Forget, r.out.TellState, r.out.Spread = true, true, true
+// Behind reports whether this node may not serve yet after a stop.
+func (r *Roster) Behind() bool { return r.stop.number != 0 }
+
+func (r *Roster) isResuming() bool { return r.Behind() || r.stop.merging }
+
+// goOn acts on the verdict about the copies from before a stop, and reports whether the slots may get the next table.
+// That table has to follow at once.
+func (r *Roster) goOn() bool {
+	if !r.isResuming() {
+		return true
+	}
+	if r.Behind() && !r.stop.over {
+		return false
+	}
+	verdict := r.judgeCopies()
+	if verdict == holdCopies {
+		return false
+	}
+	outdated := r.nextTable.replaced && r.stoppedLong() || verdict == dropCopies
+	if r.Behind() && outdated {
+		r.stop.merging = true
+		r.nextTable.resume.Unmerged = true
 		r.nextTable.wanted, r.nextTable.anew = true, true
 	}
-	r.stop = stop{}
+	r.stop.number = 0
+	if verdict == dropCopies {
+		r.dropUnmerged()
+	}
+	if !r.stop.merging {
+		r.stop = stop{}
+	}
+	return true
+}
+
+func (r *Roster) dropUnmerged() {
+	r.stop.merging = false
+	r.self.Resets++
+	r.out.Forget, r.out.TellState, r.out.Spread = true, true, true
+	r.nextTable.wanted, r.nextTable.anew = true, true
+	r.nextTable.resume.Drop = true
+	r.nextTable.resume.BesideOlder = r.pausedBesideOlder()
 }
 
 // stoppedLong reports whether the node is catching up after a stop in which others may have dropped it.
 func (r *Roster) stoppedLong() bool { return r.stop.lasted >= timing.OwnOf(r.self.Failover).Dropped }
-
-// outdated reports whether members may have served slots without this node.
-func (r *Roster) outdated() bool {
-	if !r.stoppedLong() {
-		return false
-	}
-	gone := func(m protocol.Member) bool { return m != r.self.ID && r.others[m] == nil }
-	return r.nextTable.replaced || slices.ContainsFunc(r.table.Active, gone)
-}

@@ -35,6 +35,8 @@ type Table struct {
 	// Anew: all slots have to be taken again, since members have served them apart or
 	// have dropped their copies.
 	Anew bool
+	// Resume is for the slots before they get the table.
+	Resume protocol.Resume
 	// Ended are members whose processes are gone. They hold no near copies and answer nothing.
 	Ended []protocol.Member
 
@@ -47,12 +49,36 @@ type nextTable struct {
 	anew     bool // see Table.Anew
 	moved    bool // see Move
 	replaced bool // a member may have served this node's slots, see stopped.go
+	resume   protocol.Resume
+}
+
+// seats are the other members of a table. The pointers stay valid when a member is dropped.
+type seats struct {
+	members []*other
+	resets  map[protocol.Member]uint64 // as the table has counted them
+}
+
+// noteSeats is called when the slots get a table.
+func (r *Roster) noteSeats(t *Table) {
+	r.seats = seats{resets: make(map[protocol.Member]uint64, len(t.Members))}
+	for _, id := range t.Members {
+		o := r.others[id]
+		if o == nil {
+			continue
+		}
+		o.retaken = o.byThem
+		r.seats.members = append(r.seats.members, o)
+		r.seats.resets[id] = o.Resets
+		delete(r.absent, id)
+	}
 }
 
 // switchTable returns the next table; nil if it is the same as the last one.
 func (r *Roster) switchTable() *Table {
 	t := r.newTable()
 	t.Anew, t.Ended = r.nextTable.anew, r.ended
+	t.Resume = r.nextTable.resume
+	r.noteSeats(t)
 	moved := r.nextTable.moved
 	r.nextTable, r.ended = nextTable{}, nil
 	if !moved && !t.Anew && t.Ended == nil && t.Digest == r.table.Digest && slices.Equal(t.Reach, r.table.Reach) {

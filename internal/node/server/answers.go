@@ -53,12 +53,20 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 	if !codec.HasCertainty.In(c.PeerVersion()) {
 		a.DeletionKnown, a.Exists = false, false
 	}
+	fitToOlderCaller(c, a)
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
 	if full := s.replyWith(c, id, *buf); full && a.Status == protocol.Found && !a.Loaded {
 		s.replyWith(c, id, s.appendAnswer((*buf)[:0], &protocol.Answer{Status: protocol.NotExecuted}))
 	}
 	s.buffers.Give(buf)
+}
+
+// fitToOlderCaller replaces a status that an older node cannot read by one that is no miss either.
+func fitToOlderCaller(c *wire.Conn, a *protocol.Answer) {
+	if a.Status == protocol.Unknown && !codec.HasPatience.In(c.PeerVersion()) {
+		a.Status = protocol.NotExecuted
+	}
 }
 
 // replyWith sends an answer. If that fails, the connection has ended or its queue is full.

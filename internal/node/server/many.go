@@ -62,6 +62,7 @@ func (m *manyCall) answer(s *Server, key uint32, a *protocol.Answer) {
 	buf := s.buffers.Take()
 	defer s.buffers.Give(buf)
 	for i := range m.answers { // nobody changes them any longer
+		fitToOlderCaller(m.conn, &m.answers[i])
 		from := len(*buf)
 		*buf = codec.InsertLength(s.appendAnswer(*buf, &m.answers[i]), from)
 	}

@@ -28,6 +28,11 @@ func (s *Slots) Lost() int {
 	return s.count(func(p *part) *atomic.Uint64 { return &p.lost })
 }
 
+// Unmerged returns how many copies from before a pause wait for their merge.
+func (s *Slots) Unmerged() int {
+	return s.count(func(p *part) *atomic.Uint64 { return &p.old })
+}
+
 func (s *Slots) count(mask func(*part) *atomic.Uint64) (count int) {
 	for i := range s.parts {
 		count += bits.OnesCount64(mask(&s.parts[i]).Load())

@@ -24,6 +24,7 @@ type part struct {
 	due   [partSlots]time.Duration // when the next timer of each slot is due, or never
 	holds atomic.Uint64            // slots of which there is a copy here
 	lost  atomic.Uint64            // slots that are being handed over
+	old   atomic.Uint64            // slots whose copy is unmerged
 	safe  atomic.Uint64            // slots that are served here, and complete at all backups
 	slots [partSlots]protocol.Slot // last, because every event reads the fields above
 }
@@ -85,6 +86,7 @@ func (s *Slots) update(p *part, num int) {
 	}
 	set(&p.holds, bit, slot.Holds())
 	set(&p.lost, bit, slot.Lost())
+	set(&p.old, bit, slot.Unmerged())
 	switch changed := set(&p.safe, bit, slot.Safe()); {
 	case changed && slot.Safe():
 		s.safe.Add(1)

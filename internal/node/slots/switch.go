@@ -5,13 +5,13 @@ import (
 )
 
 // Switch gives all slots a new table. With stranger, all slots are taken again: a member in
-// the table has served without this node. With forget, their copies are dropped before that. gone
+// the table has served without this node. They get resume before that. gone
 // are members whose processes are gone. They are not in the table.
 //
 // The roster's lock is held. Messages to other members are queued before Switch returns, so
 // that they come before those of the next table. The rest is done by finish, which the
 // caller runs after it has released the lock.
-func (s *Slots) Switch(t *protocol.Table, stranger, forget bool, gone []protocol.Member) (finish func()) {
+func (s *Slots) Switch(t *protocol.Table, stranger bool, resume protocol.Resume, gone []protocol.Member) (finish func()) {
 	now := s.cfg.Now()
 	// Clears come first: they have to ask every member that a slot is granted to by this
 	// table.
@@ -31,9 +31,7 @@ func (s *Slots) Switch(t *protocol.Table, stranger, forget bool, gone []protocol
 			for _, m := range gone {
 				slot.Gone(m, now, &o.Out)
 			}
-			if forget {
-				slot.Forget(&o.Out)
-			}
+			slot.Resume(resume, &o.Out)
 			mine := slot.Owner() == self
 			slot.Switch(t, stranger, now, &o.Out)
 			if mine && slot.Owner() != self && slot.Owner() != 0 {

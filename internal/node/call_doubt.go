@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// This file has what a call returns while members are silent and the patience lasts.
+
+var (
+	errMinority       = fmt.Errorf("%w: less than half of the members answer this node", ErrUnavailable)
+	errSilentHolders  = fmt.Errorf("%w: the members that may have the key are silent", ErrUnavailable)
+	errHoldersTimeout = fmt.Errorf("%w: %w", errSilentHolders, errTimeout)
+	// errUnknownMiss is the result of a read that finds nothing in a slot whose holders are awaited.
+	errUnknownMiss = fmt.Errorf("%w, but other nodes may have it: %w", ErrNotFound, errSilentHolders)
+
+	// ErrRemovedUnknown is the result of a Remove that has deleted a key in such a slot.
+	ErrRemovedUnknown = fmt.Errorf("%w: the members that may have had one are silent", errUncounted)
+)
+
+type newKeyMark struct{}
+
+// ForNewKey returns a context for calls on a key that was just made up. No silent member can have that key, so a miss is certain.
+func ForNewKey(ctx context.Context) context.Context {
+	return context.WithValue(ctx, newKeyMark{}, true)
+}
+
+// acceptMissOfNewKey turns the answer to a read into a miss if the caller knows better than the owner.
+func acceptMissOfNewKey(ctx context.Context, a *protocol.Answer) {
+	if a.Status == protocol.Unknown && ctx.Value(newKeyMark{}) != nil {
+		a.Status = protocol.Missing
+	}
+}
+
+// quorumError says why this node lacks its quorum.
+func (n *Node) quorumError() error {
+	if n.cfg.Fence > 0 {
+		return errFenced
+	}
+	return errMinority
+}
+
+// awaitsHolders reports whether a read has failed because the key's holders are silent.
+func awaitsHolders(err error) bool { return errors.Is(err, errSilentHolders) }
+
+// awaitHolders pauses an Update or an Edit whose key is unknown. The error makes it read again while it has time.
+func (u *update[V]) awaitHolders(ctx context.Context) error {
+	n := u.c.n
+	if u.until == 0 {
+		u.until = n.clock.Uptime() + n.cfg.RequestTimeout - lastRetry
+	}
+	n.await(ctx, n.members.View(), lastRetry)
+	return errHoldersTimeout
+}

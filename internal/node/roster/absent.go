@@ -1,0 +1,145 @@
+package roster
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// A member that was dropped for its silence is awaited until the patience is over or its process is gone. Meanwhile it
+// counts as a member (quorum.go), and a slot that has lost all its holders answers no misses. Members tell each other whom
+// they have lost, because a node that joins or resumes has not seen that.
+
+// maxLosses bounds the losses that a node remembers.
+const maxLosses = 256
+
+// Loss is a member that was taken out of the table without its goodbye, and is not in it again.
+type Loss struct {
+	ID       protocol.Member
+	At       time.Duration // on this node's clock
+	Patience time.Duration // what is left of it
+}
+
+// noteLoss remembers a loss. If there are too many, it forgets the oldest.
+func (r *Roster) noteLoss(loss Loss) {
+	r.absent[loss.ID] = &loss
+	if len(r.absent) <= maxLosses {
+		return
+	}
+	oldest := &loss
+	for _, x := range r.absent {
+		if x.At < oldest.At {
+			oldest = x
+		}
+	}
+	delete(r.absent, oldest.ID)
+}
+
+// IsAwaited reports whether a member that was lost may still come back in time.
+func (r *Roster) IsAwaited(id protocol.Member) bool {
+	loss := r.absent[id]
+	if loss == nil || loss.Patience <= 0 {
+		return false
+	}
+	g := r.gone[id]
+	return g == nil || !g.ended && !g.refused && !g.replaced
+}
+
+// AwaitsAny reports whether any lost member is awaited.
+func (r *Roster) AwaitsAny() bool {
+	for id := range r.absent {
+		if r.IsAwaited(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// spendPatience notes that this node has run on time for a while. The patience with a member that is back begins again.
+func (r *Roster) spendPatience(now, ran time.Duration) {
+	for id, loss := range r.absent {
+		o := r.others[id]
+		switch {
+		case now >= loss.At+MissingFor:
+			delete(r.absent, id)
+		case o != nil && o.watched && loss.Patience > 0:
+			loss.Patience = r.Patience() - o.waited
+		default:
+			loss.Patience = max(loss.Patience-ran, 0)
+		}
+	}
+}
+
+// StopAwaiting notes that nothing listens at the address of a lost member.
+func (r *Roster) StopAwaiting(id protocol.Member) {
+	if loss := r.absent[id]; loss != nil && r.others[id] == nil {
+		loss.Patience = 0
+	}
+}
+
+// Losses lists the members that this node knows to be lost.
+func (r *Roster) Losses() []Loss {
+	list := make([]Loss, 0, len(r.absent))
+	for id, loss := range r.absent {
+		told := *loss
+		if !r.IsAwaited(id) {
+			told.Patience = 0
+		}
+		list = append(list, told)
+	}
+	return list
+}
+
+// OthersLost takes in the losses of another member, except for members that this node knows more about.
+func (r *Roster) OthersLost(list []Loss) {
+	for _, loss := range list {
+		g := r.gone[loss.ID]
+		hasLeft := g != nil && g.goodbye
+		if hasLeft || loss.ID == r.self.ID || r.others[loss.ID] != nil || r.absent[loss.ID] != nil {
+			continue
+		}
+		loss.Patience = min(loss.Patience, r.Patience())
+		r.noteLoss(loss)
+	}
+}
+
+// Silent returns the members that this node waits for: those that seem to hang, and those that it has dropped and awaits.
+func (r *Roster) Silent() (list []protocol.Member) {
+	for id, o := range r.others {
+		if o.InTable() && o.silent >= r.table.Times.Overdue {
+			list = append(list, id)
+		}
+	}
+	for id := range r.absent {
+		if r.IsAwaited(id) && !slices.Contains(list, id) {
+			list = append(list, id)
+		}
+	}
+	return list
+}
+
+// AppendLosses encodes losses.
+func AppendLosses(b []byte, list []Loss, now time.Duration) []byte {
+	b = binary.AppendUvarint(b, uint64(len(list)))
+	for _, loss := range list {
+		b = codec.AppendMember(b, loss.ID)
+		b = codec.AppendDuration(b, now-loss.At)
+		b = codec.AppendDuration(b, loss.Patience)
+	}
+	return b
+}
+
+// DecodeLosses reads what AppendLosses has written.
+func DecodeLosses(d *codec.Decoder, now time.Duration) (list []Loss) {
+	for range d.UpTo(maxLosses) {
+		id := d.Member()
+		ago := d.Duration()
+		patience := min(d.Duration(), timing.MaxPatience)
+		list = append(list, Loss{ID: id, At: now - ago, Patience: patience})
+	}
+	return list
+}

@@ -1,0 +1,114 @@
+package roster
+
+import (
+	"slices"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// After a pause, the copies of this node may hold values that others have overwritten or deleted. A merge removes those
+// values if all that the others have written takes part in it. So the copies are a danger only if a member is out of reach
+// that may have served without this node, and whose writes no remaining member has. The node then waits for that member
+// while the patience lasts, and drops the copies that are not merged if it does not come.
+
+// verdict says what becomes of the copies from before a pause.
+type verdict uint8
+
+const (
+	keepCopies verdict = iota
+	holdCopies         // the slots get no new table, so no take gets the copies
+	dropCopies
+)
+
+// judgeCopies decides about the copies that are not merged yet. Every member has answered since the pause, or is gone.
+func (r *Roster) judgeCopies() verdict {
+	if !r.stoppedLong() {
+		return keepCopies
+	}
+	if r.pausedBesideOlder() && r.outdatedBesideOlder() {
+		return dropCopies
+	}
+	if r.stop.lasted >= MissingFor && r.nextTable.replaced { // the others have stopped keeping their deletions for it
+		return dropCopies
+	}
+	away := r.outOfReach()
+	switch {
+	case len(away) == 0, r.cannotHaveServed(away), r.haveHeirs(away):
+		return keepCopies
+	case slices.ContainsFunc(away, r.IsAwaited):
+		return holdCopies
+	}
+	return dropCopies
+}
+
+// outOfReach lists those that were members at some time since the pause began, and are not in the next table.
+func (r *Roster) outOfReach() (away []protocol.Member) {
+	for _, o := range r.stop.members {
+		away = append(away, o.ID)
+	}
+	for id, loss := range r.absent {
+		if loss.At >= r.stop.since && !slices.Contains(away, id) {
+			away = append(away, id)
+		}
+	}
+	return slices.DeleteFunc(away, r.hasMet)
+}
+
+func (r *Roster) hasMet(id protocol.Member) bool { return r.others[id] != nil && r.others[id].met }
+
+// cannotHaveServed reports whether these members are sure to have confirmed no write without this node. No other member may
+// have dropped this node. Then each has either answered a ping since the pause, or was in a minority that had to be patient.
+func (r *Roster) cannotHaveServed(away []protocol.Member) bool {
+	if r.nextTable.replaced || r.stop.merging {
+		return false
+	}
+	if len(away) < r.self.Fence {
+		return true
+	}
+	minority := r.self.Fence == 0 && len(away) < halfOf(len(r.stop.members)+1)
+	resumed := r.stop.since + r.stop.lasted
+	for _, id := range away {
+		at := slices.IndexFunc(r.stop.members, func(o *other) bool { return o.ID == id })
+		if at < 0 {
+			return false
+		}
+		o := r.stop.members[at]
+		until := resumed
+		if loss := r.absent[id]; loss != nil && r.AnswersNoMore(id) {
+			until = min(until, loss.At)
+		}
+		unheardFor := until - o.answeredAt
+		wasPatient := minority && unheardFor < o.patience
+		if unheardFor > 0 && !wasPatient {
+			return false
+		}
+	}
+	return true
+}
+
+// haveHeirs reports whether the remaining members have all that these members have written. Each write was on the
+// backups too, and a member that leaves hands its entries over. One of the old members must have kept up all the while,
+// or the lost ones may have served alone.
+func (r *Roster) haveHeirs(away []protocol.Member) bool {
+	lost := 0
+	for _, id := range away {
+		if g := r.gone[id]; g == nil || !g.goodbye {
+			lost++
+		}
+	}
+	keptUp := func(was *other) bool {
+		o := r.others[was.ID]
+		return o != nil && o.met && o.caughtUp && o.Resets == r.stop.resets[o.ID]
+	}
+	return lost <= r.table.Backups && slices.ContainsFunc(r.stop.members, keptUp)
+}
+
+// Merging reports whether this node may have copies from before a pause that wait for their merge.
+func (r *Roster) Merging() bool { return r.stop.merging && r.stop.number == 0 }
+
+// Merged notes that no such copy is left.
+func (r *Roster) Merged() {
+	if r.Merging() {
+		r.stop = stop{}
+	}
+}

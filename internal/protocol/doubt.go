@@ -1,0 +1,50 @@
+package protocol
+
+import "github.com/peercache/peercache/cache"
+
+// If all holders of a slot fall silent, the next owner begins with an empty copy. The holders may only be slow, and come
+// back with their entries. So while they are awaited, the new copy says nothing about a key that was not written since.
+
+// awaitsHolders reports whether this copy has begun empty for the silence of members that are still awaited.
+func (s *Slot) awaitsHolders() bool {
+	if !s.origin.Lost || s.shared.AwaitsSince == nil {
+		return false
+	}
+	since := s.shared.AwaitsSince()
+	return since != 0 && s.origin.Since >= since
+}
+
+// isUnknown reports whether a silent member may have a value of the key whose entry here is e.
+func (s *Slot) isUnknown(e *cache.Entry) bool { return e.Version == 0 && s.awaitsHolders() }
+
+// actsOnMiss reports whether the outcome of a write depends on the key having no value here. A write that depends on
+// the read of a miss does not count, because its caller has accepted the doubt of that read.
+func (c *WriteCall) actsOnMiss() bool {
+	switch c.If.Kind {
+	case Always:
+		return c.Op > OpDelete
+	case IfUnchanged:
+		return c.If.Read.Entry != 0
+	}
+	return true
+}
+
+// awaitsValue reports whether a write has to wait for silent members. A new value that Keep refuses anyway does not.
+func (s *Slot) awaitsValue(c *WriteCall, e *cache.Entry) bool {
+	if !s.isUnknown(e) || !c.actsOnMiss() {
+		return false
+	}
+	if c.If.Kind != IfAbsent || c.Op != OpSet || c.Keep == 0 {
+		return true
+	}
+	refused, _ := s.deleted(c)
+	return !refused
+}
+
+// unknownReport is the report of a Delete whose key is unknown. An older caller reads it as "no value".
+const unknownReport = 2
+
+// RemovedUnknown reports whether a Delete has taken effect, and only silent members know whether there was a value.
+func (a *Answer) RemovedUnknown() bool {
+	return a.Status == Written && len(a.Value) > 0 && a.Value[0] == unknownReport
+}

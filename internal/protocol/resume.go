@@ -1,0 +1,103 @@
+package protocol
+
+import (
+	"math"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// A pause is a partition in which one side wrote nothing. So a node that resumes keeps its copy, and the next take merges
+// it. If the other side's writes are lost before that, the node drops the copy. Package roster decides that.
+
+// Resume says what a node has found out after others may have served without it. A table with a stranger must follow.
+type Resume struct {
+	Bypassed    bool // a member had dropped this node, while this node still had it in its table
+	Unmerged    bool // this node was paused, so its copy may be out of date until a take has merged or replaced it
+	Drop        bool // such a copy cannot be brought up to date any more
+	BesideOlder bool // a member knows no remnant
+}
+
+// Resume is called before Switch.
+func (s *Slot) Resume(r Resume, out *Out) {
+	if r.Bypassed || r.Unmerged {
+		s.abandonWrites(out)
+	}
+	if r.Unmerged {
+		s.unmerged = s.term.held()
+	}
+	if !r.Drop || !s.unmerged {
+		return
+	}
+	s.Forget(out)
+	if !r.BesideOlder {
+		s.leaveRemnant()
+	}
+}
+
+// Unmerged reports whether this node has a copy from before a pause that no take has merged or replaced yet.
+func (s *Slot) Unmerged() bool { return s.unmerged }
+
+// mayWrite reports whether a write may use the version that it has just got. Otherwise a write that has waited here
+// during a pause or a partition would be newer than all that others have written meanwhile.
+func (sh *Shared) mayWrite() bool { return sh.MayServe == nil || sh.MayServe() }
+
+// Forget drops this node's copy because it may be out of date: others may have served the slot
+// while the process was stopped. The slot's owner must take it again, so that it has its backups.
+// The floor rises, so that other members cannot bring back older entries.
+func (s *Slot) Forget(out *Out) {
+	mem := s.shared.Memory
+	if s.term.held() {
+		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
+			mem.RaiseFloor(s.num, it.Entry.Version)
+		}
+	}
+	if s.sync != nil && s.sync.nonce == 0 { // writes of this term may have been confirmed without a backup
+		s.drop()
+	} else {
+		s.dropApart(Ancestor{s.term, s.shared.Self})
+	}
+	mem.DropSlot(s.num, cache.NearOnly)
+	s.abandonWrites(out)
+}
+
+// abandonWrites sees to it that no write in flight is confirmed any more. A backup may have granted its copy before it
+// got the write, and the next owner may have confirmed a write that excludes this one.
+func (s *Slot) abandonWrites(out *Out) {
+	for k := range s.keys.all {
+		if k.write != nil && k.write.versioned() {
+			k.write.answer(Answer{Status: Unavailable}, out)
+		}
+	}
+	for i := range s.deferredWrites {
+		s.deferredWrites[i].answer(Answer{Status: Unavailable}, out)
+	}
+	s.deferredWrites = nil
+}
+
+// remnantWrites is the count of writes that marks a remnant. A copy of the member's own term has no other count than 0.
+const remnantWrites = math.MaxUint32
+
+// leaveRemnant puts an empty copy in the place of one that was dropped. Only copies take part in a merge, and the floor
+// of the dropped one must keep out what it had overwritten or deleted.
+func (s *Slot) leaveRemnant() {
+	if len(s.freed) == 0 && s.shared.Memory.Floor(s.num) == 0 {
+		return
+	}
+	for k := range s.keys.all {
+		if k.write != nil && k.write.versioned() { // it is as old as the dropped entries
+			s.setWrite(k, nil)
+			s.keys.tidy(k)
+		}
+	}
+	s.take, s.sync = nil, nil
+	s.raiseTerm()
+	s.writes = remnantWrites
+}
+
+func (s *Slot) hasRemnant() bool { return s.writes == remnantWrites && s.term.Raiser == s.shared.Self }
+
+// hasHistory reports whether a member has granted a copy that is no remnant.
+func (g grant) hasHistory() bool {
+	remnant := g.Writes == remnantWrites && g.Term.Raiser == g.from
+	return g.Term.held() && !remnant
+}

@@ -1,0 +1,10 @@
+// Package patience tests clusters under crashes, pauses and network partitions.
+package patience
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+func TestMain(m *testing.M) { harness.Main(m) }

@@ -1,0 +1,94 @@
+package patience
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+// In these stories no process dies. So no entry may be lost, no read may be stale, and no miss may be wrong.
+
+var three = shape{nodes: 3, backups: 1}
+
+func eachSeed(t *testing.T, sh shape, story func(*trial)) {
+	harness.EachSeed(t, 1, func(t *testing.T, seed uint64) { simulate(t, seed, sh, story) })
+}
+
+func TestSimTwoPauseTogether(t *testing.T) { eachSeed(t, three, twoPauseTogether) }
+
+func twoPauseTogether(tr *trial) {
+	tr.endure(tr.pausing(0, 0, 3*time.Second), tr.pausing(1, 0, 3*time.Second))
+}
+
+func TestSimAllStarve(t *testing.T) { eachSeed(t, three, allStarve) }
+
+func allStarve(tr *trial) {
+	starving := func(node int) func() { return tr.starving(node, 500*ms, 2500*ms, 30*time.Second) }
+	tr.endure(starving(0), starving(1), starving(2))
+}
+
+// One replica has requests, and the platform freezes the idle ones.
+func TestSimIdleReplicasAreFrozen(t *testing.T) {
+	eachSeed(t, three, func(tr *trial) {
+		idle := func(node int) func() { return tr.starving(node, 5900*ms, 6100*ms, 40*time.Second) }
+		tr.endure(idle(1), idle(2))
+	})
+}
+
+func TestSimOneWakesEarlyBelowTheFence(t *testing.T) {
+	eachSeed(t, shape{nodes: 3, backups: 1, fence: 2}, oneWakesEarly)
+}
+
+func oneWakesEarly(tr *trial) {
+	for _, later := range []time.Duration{10 * time.Second, 30 * time.Second} {
+		tr.endure(tr.pausing(0, 0, 3*time.Second), tr.pausing(1, 0, later), tr.pausing(2, 0, later))
+	}
+}
+
+func TestSimTwoPauseInTurns(t *testing.T) { eachSeed(t, shape{nodes: 2, backups: 1}, twoPauseInTurns) }
+
+func twoPauseInTurns(tr *trial) {
+	tr.endure(tr.pausing(1, 0, 3500*ms), tr.pausing(0, 3000*ms, 13000*ms), tr.pausing(1, 11500*ms, 21000*ms))
+}
+
+func TestSimOneHasNoNetwork(t *testing.T) { eachSeed(t, three, oneHasNoNetwork) }
+
+func oneHasNoNetwork(tr *trial) {
+	r := rand.New(rand.NewPCG(tr.Seed, 0))
+	tr.endure(tr.isolating(0, harness.Between(r, 2*time.Second, 5*time.Second)))
+	tr.endure(tr.isolating(1, harness.Between(r, 5*time.Second, 12*time.Second)))
+}
+
+// Any set of nodes is paused or starved, for less than the patience.
+func TestSimAnyNodesAreSlow(t *testing.T) {
+	harness.EachSeed(t, 8, func(t *testing.T, seed uint64) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		sh := shape{nodes: 2 + r.IntN(5), backups: r.IntN(3)}
+		if harness.OneIn(r, 4) {
+			sh.fence = sh.nodes/2 + 1
+		}
+		t.Log(sh)
+		simulate(t, seed, sh, func(tr *trial) {
+			for range 2 {
+				tr.endure(randomSlowness(tr, r)...)
+			}
+		})
+	})
+}
+
+func randomSlowness(tr *trial, r *rand.Rand) (faults []func()) {
+	for _, node := range r.Perm(len(tr.nodes))[:1+r.IntN(len(tr.nodes))] {
+		from := time.Duration(r.IntN(5000)) * ms
+		length := harness.Between(r, 800*ms, 8*time.Second)
+		if harness.OneIn(r, 4) {
+			tr.T.Logf("after %v node %d starves for %v", time.Since(tr.Start), node, length)
+			faults = append(faults, tr.starving(node, 300*ms, 2500*ms, length))
+			continue
+		}
+		tr.T.Logf("after %v node %d pauses for %v", time.Since(tr.Start)+from, node, length)
+		faults = append(faults, tr.pausing(node, from, from+length))
+	}
+	return faults
+}
