@@ -16,8 +16,9 @@ import (
 // The errors of this package. Test for them with errors.Is, because a call adds details to them.
 var (
 	// ErrNotFound says that the cache has no such entry. It may have forgotten it. A node below
-	// Config.Fence cannot know, so there the error of a read is an ErrUnavailable too. If a miss
-	// means "nothing to do", as in a logout, test for ErrUnavailable first.
+	// Config.Fence cannot know, and neither can one that waits for all holders of the key (Config.Patience).
+	// The error of a read is an ErrUnavailable too then. If a miss means "nothing to do", as in a logout,
+	// test for ErrUnavailable first.
 	ErrNotFound = miss.ErrNotFound
 	// ErrClosed says that the node has left or was closed.
 	ErrClosed = node.ErrClosed

@@ -79,7 +79,7 @@ func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error
 // With an error, found is false and means nothing: this call may be the one that removed the value.
 // The errors are those of Delete. There is one more ErrUnavailable, if the key is deleted but the
 // owner's answer was lost, as when it crashed. Like a Delete, the call is sent again then, and may
-// remove a value that was stored in between.
+// remove a value that was stored in between. The same error comes if only silent members know whether there was a value.
 func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
 	return c.cache.Remove(ctx, key)
 }

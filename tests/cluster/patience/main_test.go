@@ -1,4 +1,4 @@
-// Package patience tests clusters under crashes, pauses and network partitions.
+// Package patience tests clusters whose nodes are paused, starved or cut off, and may come back.
 package patience
 
 import (

@@ -1,0 +1,35 @@
+//go:build mistakes
+
+package patience
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/mistakes"
+)
+
+func TestSimNeedsRulesOfPatience(t *testing.T) {
+	defer mistakes.Make("")
+	for mistake, c := range map[string]struct {
+		shape shape
+		story func(*trial)
+	}{
+		"serves-without-half":  {three, oneHasNoNetwork},
+		"has-no-patience":      {three, twoPauseTogether},
+		"slots-await-nobody":   {five, doubtIsNoMiss},
+		"joiner-awaits-nobody": {five, doubtPassesToAJoiner},
+		"login-waits":          {five, sessionsWait},
+		"merged-at-once":       {two, writerDiesInMerge},
+		"serves-while-holding": {five, oldCopiesWait},
+		"ignores-silent-clock": {five, pausedHaveFastClocks},
+	} {
+		mistakes.Make("patience/" + mistake)
+		s := simulate(t, 1, c.shape, func(tr *trial) {
+			tr.ExpectsErrors = true
+			c.story(tr)
+		})
+		if s.ErrorCount.Load() == 0 {
+			t.Errorf("found nothing wrong with the mistake %s", mistake)
+		}
+	}
+}
