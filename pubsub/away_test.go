@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/pubsub"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -86,7 +87,7 @@ func TestEndOfAMemberIsALossOnlyForANodeThatWasAway(t *testing.T) {
 					healthy, away := subscribe(t, nodes[1], "news"), subscribe(t, nodes[2], "news")
 					publish(t, nodes[0], "news", "1", 2)
 					comeBack := goAway(s, nodes[2])
-					time.Sleep(8 * time.Second)
+					time.Sleep(cluster.DefaultPatience + time.Second) // before that, the healthy node alone would be a minority
 					publish(t, nodes[0], "news", "2", 1)
 					run(s, nodes[0])
 					comeBack()

@@ -19,7 +19,8 @@ func takeForDead(n *cluster.Node, id protocol.Member) {
 	node.Of(n).Inside().Members.Update(func(r *roster.Roster, now time.Duration) {
 		r.Suspected(id)
 		r.Tried(now, id, false)
-		r.Beat(now, time.Hour, true, func(m protocol.Member) bool { return m != id })
+		leaseEnd := now + cluster.DefaultFailover
+		r.Beat(leaseEnd, time.Hour, true, func(m protocol.Member) bool { return m != id })
 	})
 }
 

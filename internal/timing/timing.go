@@ -115,6 +115,9 @@ func (c *Cluster) WriteTimeout() time.Duration {
 	return max(LeastWriteTimeout, c.Failover+2*time.Second)
 }
 
+// Calm returns how long a node must run on time before it is a witness again.
+func (c *Cluster) Calm() time.Duration { return c.Silence + c.Overdue }
+
 // PingEvery returns the time between two pings of the fence.
 func (c *Cluster) PingEvery() time.Duration { return c.Quorum / 4 }
 

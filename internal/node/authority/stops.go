@@ -28,12 +28,15 @@ func (a *Authority) Behind() bool {
 	return a.stopped || a.clock.Uptime() > a.awakeUntil
 }
 
-// waking reports whether the node is behind, or has caught up less than timing.FenceFor ago.
+// wakingFor is how long a node may catch up before the lack of its quorum is no longer put down to the pause.
+const wakingFor = 2*timing.Default + timing.FenceFor
+
+// waking reports whether the node has just begun to catch up, or has caught up less than timing.FenceFor ago.
 func (a *Authority) waking() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.clock.Uptime()
-	return a.stopped || now > a.awakeUntil || now < a.wakingUntil
+	return now > a.awakeUntil || now < a.wakingUntil
 }
 
 // Suspend ends the node's authority until CaughtUp, and returns the number of the stop.
@@ -42,6 +45,7 @@ func (a *Authority) Suspend() uint64 {
 	defer a.mu.Unlock()
 	a.stopped = true
 	a.stops++
+	a.wakingUntil = a.clock.Uptime() + wakingFor
 	a.publish()
 	return a.stops
 }

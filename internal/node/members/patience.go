@@ -87,7 +87,7 @@ const loggedAfter = 3
 func (l *minorityLog) beat(m *Members) {
 	if !m.InMinority() {
 		if l.beats >= loggedAfter {
-			m.Log.Info("cluster: serving again: enough members answer")
+			m.Log.Info("cluster: serving again: the silent members answer, or were dropped")
 		}
 		l.beats = 0
 		return

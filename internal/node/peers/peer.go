@@ -20,7 +20,7 @@ const (
 	firstRedial = 10 * time.Millisecond
 	lastRedial  = time.Second
 	// unreachableAfter is when a log line says that a peer cannot be reached. One that no
-	// other member can reach either is out of the table by then.
+	// other member can reach either is out of the table by then, unless this node is patient.
 	unreachableAfter = 10 * time.Second
 )
 
@@ -115,7 +115,7 @@ func (p *Peer) run(ctx context.Context) {
 			}
 		} else {
 			if cfg.Now() >= lost+unreachableAfter {
-				p.warn("cluster: no connection to a member that others hear: calls that need it fail", err)
+				p.warn("cluster: no connection to a member: calls that need it fail", err)
 			}
 			p.failed.Store(&err)
 			timeout = min(2*timeout, DialFor)

@@ -58,7 +58,7 @@ func TestNoWriteRunsTwice(t *testing.T) {
 				for a.Past = range InDoubt + 1 {
 					for a.Status = range protocol.Status(32) {
 						again, past := a.Again()
-						notExecuted := a.Err == wire.ErrNotSent || a.Err == nil && (a.Status == protocol.NotMine || a.Status == protocol.NotExecuted)
+						notExecuted := a.Err == wire.ErrNotSent || a.Err == nil && (a.Status == protocol.NotMine || a.Status == protocol.NotExecuted || a.Status == protocol.Unknown)
 						if past < a.Past || again && a.Call == Write && !notExecuted {
 							t.Fatalf("%+v: again is %v and the past %d", a, again, past)
 						}

@@ -49,7 +49,7 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 	r.lateFor = max(r.lateFor-ran, 0)
 	if !onTime {
 		ranOnTime = 0
-		r.lateFor = times.Failover
+		r.lateFor = times.Calm()
 	}
 	var overdue []*other
 	for id, o := range r.others {

@@ -35,7 +35,7 @@ func (r *Roster) Stopped(number uint64, since, now time.Duration) {
 	}
 	r.stop.number, r.stop.over, r.stop.lasted = number, false, now-r.stop.since
 	r.stop.witnessed = false
-	r.lateFor = r.times().Failover
+	r.lateFor = r.table.Times.Calm()
 	for _, o := range r.others { // what they have sent meanwhile is not read yet
 		o.silent = 0
 		o.caughtUp = false

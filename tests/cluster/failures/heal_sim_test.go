@@ -75,7 +75,7 @@ func (c healCase) run(s *harness.Simulation) {
 	s.NoneLost(untouched)
 }
 
-// A node that wakes up in a partition drops its copies. That must not cost the other side any entry either.
+// A node that wakes up in a partition drops its copies after its patience. That must not cost the other side any entry either.
 func TestSimHealAfterPauseKeepsEntries(t *testing.T) {
 	slow.Test(t)
 	for _, fence := range []int{0, 2} {
@@ -89,7 +89,11 @@ func TestSimHealAfterPauseKeepsEntries(t *testing.T) {
 			s.Net.Split(harness.HostsOf(nodes[:1]), harness.HostsOf(nodes[1:]), sim.BlackHole)
 			s.Apart(nodes[1:])
 			nodes[0].Thaw()
-			s.Apart(nodes[:1])
+			if fence == 0 {
+				s.Apart(nodes[:1])
+			} else { // below the fence it waits for ever
+				time.Sleep(2 * cluster.DefaultPatience)
+			}
 			s.Net.Heal()
 			s.Settled()
 			s.NoneLost(untouched)

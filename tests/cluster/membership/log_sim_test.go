@@ -63,13 +63,17 @@ level=INFO msg="cluster: member joined" member=n2 members=3
 		for _, line := range []string{
 			`level=INFO msg="cluster: member lost" member=n2 why="it does not answer" members=`,
 			`level=INFO msg="cluster: member lost" member=n3 why="it does not answer" members=`,
+			`level=WARN msg="cluster: less than half of the members answer`,
+			`level=WARN msg="cluster: no connection to a member: calls that need it fail" member=n2`,
+			`level=WARN msg="cluster: no connection to a member: calls that need it fail" member=n3`,
+			`level=INFO msg="cluster: serving again`,
 			`level=WARN msg="cluster: alone: lost n2 and n3 of 3 members"` + "\n",
 		} {
 			if n := bytes.Count([]byte(got), []byte(line)); n != 1 {
 				t.Errorf("cut off, it says %d times %s:\n%s", n, line, got)
 			}
 		}
-		if n := bytes.Count([]byte(got), []byte("\n")); n != 3 {
+		if n := bytes.Count([]byte(got), []byte("\n")); n != 7 {
 			t.Errorf("cut off, it logs %d lines:\n%s", n, got)
 		}
 		s.Net.Heal()
