@@ -113,9 +113,10 @@ func (s *Situation) withLateFile() Decision {
 func (s *Situation) judge(othersServe bool) Decision {
 	file, others := s.Me.Note, s.notes()
 	majority, complete := s.majority()
-	if majority { // no other member can have had a quorum since
-		file.Needs = slices.Clone(file.Needs)
-		for i := range file.Needs {
+	file.Needs = slices.Clone(file.Needs)
+	for i, x := range file.Needs {
+		// Beside a majority, no other member can have had a quorum since. A skipped run has never had an entry of this file.
+		if majority || file.Skipped(x) {
 			file.Needs[i].Fate = Stopped
 		}
 	}

@@ -78,6 +78,18 @@ func (n *Note) MayHaveFile(need Need) bool {
 	return n.Table.ID == 0 || slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == need.Folder && x.Era == 0 })
 }
 
+// Skipped reports whether the note's memory has begun empty without a needed run, and still waits for its file.
+func (n *Note) Skipped(need Need) bool {
+	return slices.ContainsFunc(n.Expected, func(x Absentee) bool {
+		return x.Absence == Skipped && x.Folder == need.Folder && x.Run == need.Run
+	})
+}
+
+// Lacks reports whether the note's memory has begun to serve without the file of a needed node.
+func (n *Note) Lacks(need Need) bool {
+	return slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Absence.lacksFile() && x.Folder == need.Folder })
+}
+
 // Missed returns the listings that another memory has answered without the entries of this note's file.
 func (n *Note) Missed(by *History) *Missed {
 	missed := &Missed{Listings: by.Listed, Era: n.Era, Version: math.MaxUint64}

@@ -71,7 +71,8 @@ func (r *restart) resume(d datadir.Decision, others []datadir.Status, now time.D
 		rs.status.LoseMemory()
 		return
 	}
-	if len(d.Trusted) > 0 { // the missing nodes may go on with the old one
+	hasLineage := func(x datadir.Need) bool { return !rs.status.Lacks(x) }
+	if slices.ContainsFunc(d.Trusted, hasLineage) { // the missing nodes may go on with the old one
 		rs.status.Lineage = 0
 	}
 	rs.status.NameLineage()
@@ -99,7 +100,7 @@ func (r *restart) useFile(d datadir.Decision, others []datadir.Status, now time.
 	rs.restoredAt = min(max(rs.status.Clock, hlc.At(rs.status.At)), r.m.Clock.Present())
 	rs.ledger.Learn(&rs.status.History, now-r.m.Folder.Age())
 	found, _ := r.m.Folder.Found()
-	withFiles := slices.DeleteFunc(slices.Clone(d.Missing), func(x datadir.Need) bool { return !found.MayHaveFile(x) })
+	withFiles := slices.DeleteFunc(slices.Clone(d.Missing), func(x datadir.Need) bool { return !found.MayHaveFile(x) || found.Skipped(x) })
 	rs.ledger.Expect(withFiles, datadir.Late, now)
 	rs.ledger.Trust(d.Trusted, rs.restoredAt, found.Era, now)
 	for i := range others {
