@@ -7,6 +7,15 @@ import "time"
 // last for as long as there is room, because the floor that replaces them would drop all of that member's entries.
 func (s *Store) KeepExpired(on bool) { s.keepExpired.Store(on) }
 
+// putExpired leaves the tombstone of an owned record that has expired on its way here.
+func (s *shard) putExpired(r *record) error {
+	sl := s.slot(r.hash)
+	sl.expired = max(sl.expired, r.expires)
+	sl.forget(Owned, r.version, false)
+	_, err := s.delete(r.hash, r.cache(), &Entry{Tombstone: true, Version: r.version, Expires: s.now() + clearedFor})
+	return err
+}
+
 // renew gives the tombstones that have ended some more time.
 func (l tombstones) renew(now time.Duration) {
 	for i, d := range l {

@@ -19,6 +19,24 @@ func TestKeepExpired(t *testing.T) {
 	}
 }
 
+func TestKeepExpiredSparesTheFloor(t *testing.T) {
+	s, clock := open(t, Config{})
+	s.KeepExpired(true)
+	inTime, tooLate := inSlot(77, 0), inSlot(77, 1)
+	e := Entry{Version: 10, Expires: 1500, RaisesFloor: true, Value: []byte("new")}
+	put(t, s, inTime, e)
+	clock.at = 2000
+	if result, err := s.Put(tooLate, e); result != Older || err != nil {
+		t.Errorf("an expired value is put with %v, %v", result, err)
+	}
+	for _, ref := range []Ref{inTime, tooLate} {
+		if e, _ := s.Peek(ref, Owned); !e.Tombstone || e.Version != 10 || s.Floor(77) != 0 {
+			t.Errorf("the key has %+v, and the floor is %d", e, s.Floor(77))
+		}
+	}
+	check(t, s)
+}
+
 func TestDropUpTo(t *testing.T) {
 	s, _ := open(t, Config{})
 	for i, kind := range []Kind{Owned, Near, Staged} {

@@ -30,7 +30,7 @@ func (s *shard) ended(r *record) end {
 
 // removeEnded removes a record that has ended. If another member may still have an older
 // entry, it leaves its version behind: in a tombstone if it was cleared, or in the slot's
-// floor if it expired and RaisesFloor.
+// floor if it expired and RaisesFloor. With KeepExpired, each expiry leaves a tombstone instead.
 func (s *shard) removeEnded(r *record, why end) {
 	k, sl := &s.kinds[r.kind()], s.slot(r.hash)
 	s.remove(r)
@@ -41,9 +41,10 @@ func (s *shard) removeEnded(r *record, why end) {
 			c.expired.Add(1)
 			sl.expired = max(sl.expired, r.expires)
 		}
-		sl.forget(r.kind(), r.version, r.raisesFloor())
-		if r.kind() == Owned && !r.raisesFloor() && s.store.keepExpired.Load() {
+		if r.kind() == Owned && s.store.keepExpired.Load() {
 			s.leaveTombstone(sl, r)
+		} else {
+			sl.forget(r.kind(), r.version, r.raisesFloor())
 		}
 		return
 	}

@@ -38,7 +38,8 @@ func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys
 //
 // A loop that deletes the listed keys leaves no copy behind. Unlike InvalidateTags, the loop can spare
 // a key, and Options.KeepDeleted refuses no new key afterwards. For that, a node that is late with its
-// data folder leaves out the entries with this tag that the listing has not found.
+// data folder leaves out the entries with this tag that the listing has not found. The loop misses a key that only
+// a paused member has, or one behind a partition. InvalidateTags and the session stores reach those too.
 //
 // For values that were stored without tags, see Options.BackfillTags.
 func (c *Cache[V]) KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error] {

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -63,4 +64,12 @@ func (p Probe) Connected() (count int) {
 		}
 	}
 	return count
+}
+
+// NoteEnds fills the node's records as if it had ended the sessions of so many users. Their listings would take long.
+func (p Probe) NoteEnds(count int) {
+	for tag := range uint64(count) {
+		version, _ := p.n.clock.Next(0)
+		p.n.ends.Note(ends.Record{Scope: ends.Scope{Tag: tag}, Version: version})
+	}
 }

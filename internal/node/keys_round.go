@@ -28,6 +28,9 @@ type listing struct {
 	count     int
 	page      codec.KeyPage
 	full      bool
+	// version is that of the round's start, up to which it ends sessions. A member must not pick it, because a request that
+	// arrives late would end later logins.
+	version uint64
 }
 
 // kind returns the kind of the listing's requests.
@@ -128,6 +131,7 @@ func (l *listing) guessSlots() int {
 // round extends the page by at most so many slots. It returns the share that has held the page up, if any.
 func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout time.Duration) (stalled *share) {
 	end := min(l.page.Next.Slot()+slots, cache.Slots)
+	l.version = max(l.n.clock.Present(), 1)
 	shares := l.divide(v, end)
 	if len(shares) == 1 {
 		l.ask(ctx, v, shares[0], timeout)

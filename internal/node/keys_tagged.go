@@ -7,20 +7,40 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/members"
 )
 
 // KeysWithTag is documented at cluster.Cache.KeysWithTag.
 func (c *Cache[V]) KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error] {
-	return c.keysWithTag(ctx, tag, false)
+	return c.keysWithTag(ctx, tag, codec.TagFilter{})
 }
 
 // KeysToShow is KeysWithTag for a caller that deletes none of the keys.
 func (c *Cache[V]) KeysToShow(ctx context.Context, tag string) iter.Seq2[string, error] {
-	return c.keysWithTag(ctx, tag, true)
+	return c.keysWithTag(ctx, tag, codec.TagFilter{OnlyShown: true})
 }
 
-func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, onlyShown bool) iter.Seq2[string, error] {
+// KeysToEnd is KeysWithTag for a caller that deletes all keys but the spared ones, of which there are ends.MaxSpared at
+// most. The keys that only a missing member has are deleted when it is back.
+func (c *Cache[V]) KeysToEnd(ctx context.Context, tag string, spared []string) iter.Seq2[string, error] {
+	var end ends.Record
+	for _, key := range spared {
+		end.Spared = append(end.Spared, ends.Spared{Hash: c.known().Hasher.Hash(key)})
+	}
+	return c.keysWithTag(ctx, tag, codec.TagFilter{End: &end})
+}
+
+// KeysToEndOne is KeysToEnd for a caller that deletes only the key with this ends.ID.
+func (c *Cache[V]) KeysToEndOne(ctx context.Context, tag, id string) iter.Seq2[string, error] {
+	only := ends.ShortID(id)
+	if only == 0 {
+		return c.KeysToShow(ctx, tag)
+	}
+	return c.keysWithTag(ctx, tag, codec.TagFilter{End: &ends.Record{Scope: ends.Scope{Only: only}}})
+}
+
+func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, purpose codec.TagFilter) iter.Seq2[string, error] {
 	tag = strings.Clone(tag)
 	return func(yield func(string, error) bool) {
 		ns := c.known()
@@ -29,7 +49,7 @@ func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, onlyShown bool) 
 			yield("", failedListing(ns, errors.New("cluster: a tag is empty")))
 			return
 		}
-		filter := &codec.TagFilter{Tag: ns.Tag(tag), OrNone: c.o.BackfillTags, OnlyShown: onlyShown}
+		filter := &codec.TagFilter{Tag: ns.Tag(tag), OrNone: c.o.BackfillTags, OnlyShown: purpose.OnlyShown, End: purpose.End}
 		eachKey(yield, func(cursor uint64) (keys []string, next uint64, err error) {
 			keys, next, err = c.page(ctx, cursor, defaultPageKeys, filter)
 			if err == nil && filter.OrNone && len(keys) > 0 {
@@ -42,5 +62,12 @@ func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, onlyShown bool) 
 
 // tagged returns the request for a share.
 func (l *listing) tagged(v *members.View, s *share) codec.ListTagged {
-	return codec.ListTagged{ListKeys: s.ask, TagFilter: *l.filter, Digest: v.Table.Digest}
+	x := codec.ListTagged{ListKeys: s.ask, TagFilter: *l.filter, Digest: v.Table.Digest}
+	x.End = nil
+	if l.filter.End != nil && codec.HasEnds.In(v.Oldest.Speaks) {
+		end := *l.filter.End
+		end.Tag, end.Version = x.Tag, l.version
+		x.End = &end
+	}
+	return x
 }

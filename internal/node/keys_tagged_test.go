@@ -179,7 +179,7 @@ func TestSimKeysWithTagFindsEvictedValues(t *testing.T) {
 		wantTagged(t, plain[1], "ada", atBackup, onlyNear)
 
 		c := harness.OpenEach(t, harness.OnlyNodes(nodes), "users", backfilling)[1]
-		if err := usersessions.End(ctx, c, "ada", 0, func(string) bool { return true }); err != nil {
+		if err := usersessions.End(ctx, c, c.KeysWithTag, "ada", 0, func(string) bool { return true }); err != nil {
 			t.Fatal(err)
 		}
 		wantGone := func(when string) {

@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/members"
@@ -46,6 +47,7 @@ type Node struct {
 	authority *authority.Authority
 	leases    authority.Leases
 	store     *cache.Store
+	ends      *ends.Table
 	caches    *registry.Registry
 	shared    *protocol.Shared
 	slots     *slots.Slots
@@ -136,12 +138,13 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)
 	}
 	n.caches = registry.New(n.id, n.clock, n.store)
+	n.ends = ends.NewTable(n.clock, n.store, n.caches.Name)
 	n.shared = &protocol.Shared{
 		Self: n.id, Memory: n.store, Generations: n.caches, Clock: n.clock, Readers: &n.leases,
 		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases,
 		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / writeShare),
 		SyncBytes: syncBytes, Tombstone: tombstone, Resend: resend, Fenced: cfg.Fence > 0, Revoked: n.revoked.Add,
-		Admits: n.store.Admits, MarksLoads: true,
+		Admits: n.store.Admits, MarksLoads: true, Ends: n.ends,
 	}
 	if cfg.Client {
 		n.shared.Generations = ownersDecide{n.caches}
@@ -173,7 +176,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	})
 	n.peers = peers.New(peers.Config{
 		ID: n.id, Name: cfg.Name, Client: cfg.Client, Label: peers.Label(cfg.Cluster), Credentials: credentials, Speaks: cfg.Env.Speaks,
-		Tasks: n.tasks, Caches: n.caches, Store: n.store, Now: n.clock.Uptime, Log: n.log, Dial: cfg.Env.Dial, Observe: observeRequest,
+		Tasks: n.tasks, Caches: n.caches, Store: n.store, Ends: n.ends, Now: n.clock.Uptime, Log: n.log, Dial: cfg.Env.Dial, Observe: observeRequest,
 		Serve:     func(c *wire.Conn, r wire.Request) { n.server.Serve(c, r) },
 		Connected: func(p *peers.Peer) { n.members.OnConnected(p); n.services.changed() },
 		Failed:    func(p *peers.Peer, err error) { n.members.OnDialFailed(p, err) },
@@ -185,7 +188,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
 		NearTTL: cfg.NearTTL, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Seeks: len(cfg.Join) > 0, Client: cfg.Client,
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Contents: n.contents,
+		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Contents: n.contents, Ends: n.ends,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, Folder: n.folder, DataWait: cfg.DataWait,
 		DataTrust: cfg.DataTrust, Waits: n.reportWait, Patience: max(cfg.Patience, 0),
 	})

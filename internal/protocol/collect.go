@@ -43,6 +43,7 @@ func (s *Slot) collect(out *Out) {
 // collected continues a take when this node has all entries that count.
 func (s *Slot) collected(now time.Duration, out *Out) {
 	if len(s.take.fetching) == 0 {
+		s.deleteEnded(now)
 		s.dropDoubted(now)
 		s.merged, s.origin = s.take.granted, s.take.origin
 		s.coverGivers()

@@ -92,6 +92,8 @@ type Shared struct {
 	Clock       Clock
 	// Readers is safe for concurrent use too. Without it no backup answers reads.
 	Readers Readers
+	// Ends is safe for concurrent use too. Optional.
+	Ends Ends
 	// Serving is called when this node starts or stops serving a slot, before anything else
 	// happens.
 	Serving func(slot int, active bool)

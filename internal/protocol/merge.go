@@ -86,6 +86,9 @@ func (s *Slot) admits(it *Item) bool {
 	if own == nil {
 		return true // an interruption drops the whole copy
 	}
+	if s.mayHaveEnded(it) {
+		return false
+	}
 	return it.Version == x.version && it.Tombstone == x.tombstone &&
 		!slices.ContainsFunc(t.grants, func(g grant) bool { return g.Term == own.Term && t.doubts(&g, &x) })
 }

@@ -2,8 +2,6 @@ package usersessions
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"iter"
 	"slices"
@@ -13,11 +11,12 @@ import (
 
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/ends"
 )
 
 // Each session has a tag that names its user. To end them, a store lists the keys with that tag and
-// deletes each one. So nothing records the end but the usual tombstones, a session can be spared, and
-// a new login is a new key like any other.
+// deletes each one. So a session can be spared, and a new login is a new key like any other. The listing
+// says which sessions it ends, and the members remember that for those that are missing (package ends).
 
 // ErrNoUser is the error of a call for the sessions of the user "".
 var ErrNoUser = errors.New("the user is empty")
@@ -44,12 +43,8 @@ func (s *Store[V]) isOf(v V, user string) bool {
 	return ok && of == user
 }
 
-// ID returns a name for the session with this key that is safe to show. It differs from the plain
-// SHA-256 of the key, which some applications use as a key too.
-func ID(key string) string {
-	sum := sha256.Sum256([]byte("peercache session ID\x00" + key))
-	return hex.EncodeToString(sum[:16])
-}
+// ID returns a name for the session with this key that is safe to show.
+func ID(key string) string { return ends.ID(key) }
 
 // Listed is a session with a user's tag. Another user may have logged in since the tag was found.
 type Listed[V any] struct {
@@ -92,13 +87,19 @@ func (s *Store[V]) List(ctx context.Context, user string) ([]Listed[V], error) {
 
 // EndOne ends the session with this ID, if it is the user's.
 func (s *Store[V]) EndOne(ctx context.Context, user, id string) error {
-	return s.end(ctx, user, func(token string) bool { return ID(token) == id })
+	list := func(ctx context.Context, tag string) iter.Seq2[string, error] {
+		return s.byUser.KeysToEndOne(ctx, tag, id)
+	}
+	return s.end(ctx, user, list, func(token string) bool { return ID(token) == id })
 }
 
 // EndOthers ends all sessions of a user, except those with the spared tokens.
 func (s *Store[V]) EndOthers(ctx context.Context, user string, spared ...string) error {
+	list := func(ctx context.Context, tag string) iter.Seq2[string, error] {
+		return s.byUser.KeysToEnd(ctx, tag, spared)
+	}
 	others := func(token string) bool { return !slices.Contains(spared, token) }
-	if err := s.end(ctx, user, others); err != nil || !s.cfg.Database || s.tokens == nil {
+	if err := s.end(ctx, user, list, others); err != nil || !s.cfg.Database || s.tokens == nil {
 		return err
 	}
 	// The invalidation leaves no tombstones, so the sessions are deleted before it. They are listed again
@@ -106,17 +107,17 @@ func (s *Store[V]) EndOthers(ctx context.Context, user string, spared ...string)
 	if err := s.refuseFills(ctx, user, spared); err != nil {
 		return err
 	}
-	return s.end(ctx, user, others)
+	return s.end(ctx, user, list, others)
 }
 
 // end deletes sessions of a user. It goes on if the client does not wait, until the deadline of ctx.
-func (s *Store[V]) end(ctx context.Context, user string, ends func(token string) bool) error {
+func (s *Store[V]) end(ctx context.Context, user string, list Lister, isEnded func(token string) bool) error {
 	if user == "" {
 		return ErrNoUser
 	}
 	ctx, cancel := Detach(ctx)
 	defer cancel()
-	return End(ctx, s.byUser, s.tag(user), s.Cache.WriteWait(), ends)
+	return End(ctx, s.byUser, list, s.tag(user), s.Cache.WriteWait(), isEnded)
 }
 
 // refuseFills invalidates the tag of a user's fills. It first takes that tag from the sessions that stay.
@@ -148,6 +149,9 @@ type Cache interface {
 	Delete(ctx context.Context, keys ...string) error
 }
 
+// A Lister lists the keys with a tag.
+type Lister func(ctx context.Context, tag string) iter.Seq2[string, error]
+
 // Keys returns the keys with a tag. With an error they are incomplete.
 func Keys(ctx context.Context, c Cache, tag string) ([]string, error) {
 	return collect(c.KeysWithTag(ctx, tag))
@@ -166,13 +170,13 @@ func collect(listing iter.Seq2[string, error]) (keys []string, err error) {
 // deletesAtATime is how many deletions share one timeout.
 const deletesAtATime = 256
 
-// End deletes the keys with a tag for which ends returns true. If a member hangs, End repeats the listing
+// End deletes the keys with a tag for which isEnded returns true. If a member hangs, End repeats the listing
 // for the time of patience, so that the others can take over. If the listing fails, End still deletes what
 // it has found.
-func End(ctx context.Context, c Cache, tag string, patience time.Duration, ends func(key string) bool) error {
+func End(ctx context.Context, c Cache, list Lister, tag string, patience time.Duration, isEnded func(key string) bool) error {
 	for begin := time.Now(); ; {
-		keys, failure := Keys(ctx, c, tag)
-		keys = slices.DeleteFunc(keys, func(key string) bool { return !ends(key) })
+		keys, failure := collect(list(ctx, tag))
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !isEnded(key) })
 		for part := range slices.Chunk(keys, deletesAtATime) {
 			if err := c.Delete(ctx, part...); err != nil {
 				return errors.Join(failure, err)

@@ -1,21 +1,32 @@
 package codec
 
-import "github.com/peercache/peercache/cache"
+import (
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/ends"
+)
 
-// Tags brings invalidated tags to a member. With Compare, the answer has the digests of that member's
+// Tags brings invalidated tags and ended sessions to a member. With Compare, the answer has the digests of that member's
 // tags afterwards. Otherwise it is empty.
 type Tags struct {
 	Compare bool
 	List    []cache.CacheTag
+	Ends    []ends.Record
 }
 
 func (t *Tags) fields(c *coder) {
-	c.flags(&t.Compare)
+	hasEnds := len(t.Ends) > 0
+	c.flags(&t.Compare, &hasEnds)
 	all := list(c, &t.List, 10, unlimited)
 	for i := range all {
 		c.cache(&all[i].Cache)
 		fixed(c, &all[i].Hash)
 		c.version(&all[i].Version)
+	}
+	if hasEnds {
+		records := list(c, &t.Ends, minEnd, unlimited)
+		for i := range records {
+			c.end(&records[i])
+		}
 	}
 }
 

@@ -52,6 +52,7 @@ const (
 	HasPatience = minor5 // members ping without the fence too, and a paused member keeps its copies
 
 	HasLanes = minor5 // members open further connections to each other
+	HasEnds  = minor5 // TagFilter.End and Tags.Ends, and a take deletes ended sessions
 )
 
 // In reports whether a member of that version knows the feature.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -35,7 +36,7 @@ func newMemory(t testing.TB, budget int64) *Memory {
 	must(t, err)
 	t.Cleanup(store.Close)
 	caches := registry.New(1, clock, store)
-	return &Memory{Store: store, Caches: caches, Clock: clock, Slots: slots.New(slots.Config{
+	return &Memory{Store: store, Caches: caches, Clock: clock, Ends: ends.NewTable(clock, store, caches.Name), Slots: slots.New(slots.Config{
 		Protocol: &protocol.Shared{Self: 1, Memory: store, Generations: caches, Clock: clock},
 		Now:      clock.Uptime, Act: func(*slots.Outcome) {}, WakeBy: func(time.Duration) {},
 	})}
@@ -167,6 +168,9 @@ func (m *Memory) describe() (list []string) {
 			list = append(list, fmt.Sprint(num, name(w.Cache), w.Version))
 		}
 	}
+	for _, r := range m.Ends.Since(0) {
+		list = append(list, fmt.Sprint(r))
+	}
 	slices.Sort(list)
 	return list
 }
@@ -190,15 +194,21 @@ func restores(t *testing.T, f *Folder, want *Memory) {
 	}
 }
 
-// Every later version reads what the earlier ones have written. Format 2 has changed only the note.
+// Every later version reads what the earlier ones have written. Format 2 has changed only the note, and
+// entries2 only the file of entries.
 func TestSamplesOfAllFormats(t *testing.T) {
 	lost := []Absentee{{Name: "c", Folder: 'c', Run: 1, For: NeededFor - time.Minute}, {Name: "d", Folder: 'd', Run: 1, For: NeededFor}}
 	for path, history := range map[string]History{
-		"testdata/format1": {From: 1, Expected: lost},
-		"testdata/format2": sampleHistory(),
+		"testdata/format1":  {From: 1, Expected: lost},
+		"testdata/format2":  sampleHistory(),
+		"testdata/entries2": sampleHistory(),
 	} {
+		m := sample(t)
+		if path == "testdata/entries2" {
+			m.Ends.Merge([]ends.Record{{Scope: ends.Scope{Tag: 17, Only: 18}, Version: 20, Spared: []ends.Spared{{Hash: 21, EndedAt: 19}}}})
+		}
 		if _, err := os.Stat(path); *writeSample && err != nil {
-			must(t, run(config(path), sample(t)))
+			must(t, run(config(path), m))
 			must(t, os.Remove(filepath.Join(path, lockFile)))
 		}
 		dir := t.TempDir()
@@ -211,7 +221,7 @@ func TestSamplesOfAllFormats(t *testing.T) {
 		if !reflect.DeepEqual(n.History, history) {
 			t.Errorf("%s: the history is %+v, want %+v", path, n.History, history)
 		}
-		restores(t, f, sample(t))
+		restores(t, f, m)
 	}
 }
 

@@ -27,8 +27,9 @@ import (
 
 const (
 	magic = "peercache\n"
-	// The formats that this version writes. It reads all earlier ones. Format 2 of the note has added the History.
-	entriesFormat = 1
+	// The formats that this version writes. It reads all earlier ones. Format 2 of the note has added the History,
+	// and format 2 of the entries recordEnd.
+	entriesFormat = 2
 	noteFormat    = 2
 
 	saltBytes   = 32

@@ -4,14 +4,13 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ends"
 )
 
-// An application ends a user's sessions by listing the keys with a tag, and deleting them. That listing cannot find what
-// is only in the file of a missing node. So the members remember the listing, and the late node leaves those entries out.
+// Package ends covers the session stores. Listings are for callers that do not say which keys they delete: an application's
+// own loop over KeysWithTag, and nodes before protocol 5.5. A late node leaves out what those listings have not found.
 
 // The limits of Listings.
 const (
@@ -44,9 +43,6 @@ func (e *eras) put(x, era uint64, limit int) bool {
 	return true
 }
 
-// untagged returns what stands for the values of a cache that have no tag.
-func untagged(cacheName string) uint64 { return xxhash.Sum64String("untagged " + cacheName) }
-
 // Listing is one answer of a member.
 type Listing struct {
 	Cache  string
@@ -57,7 +53,7 @@ type Listing struct {
 
 func (l *Listings) add(x Listing, era uint64) {
 	if x.OrNone {
-		l.addTag(untagged(x.Cache), era)
+		l.addTag(ends.Untagged(x.Cache), era)
 	}
 	l.addTag(x.Tag, era)
 	for _, hash := range x.Found {
@@ -82,13 +78,22 @@ func (l *Listings) Merge(other *Listings) {
 	}
 }
 
+// WithEnds returns a copy that also has the listings behind some ended sessions.
+func (l *Listings) WithEnds(records []ends.Record, era uint64) (all Listings) {
+	all.Merge(l)
+	for _, r := range records {
+		all.addTag(r.Tag, era)
+	}
+	return all
+}
+
 // missed reports whether a listing after an era should have found a value, and has not.
 func (l *Listings) missed(cacheName string, it *cache.Item, era uint64) bool {
 	switch {
 	case l.keys[it.Ref.Hash] > era:
 		return false
 	case len(it.Entry.Tags) == 0:
-		return l.tags[untagged(cacheName)] > era
+		return l.tags[ends.Untagged(cacheName)] > era
 	}
 	return l.overflown > era || slices.ContainsFunc(it.Entry.Tags, func(tag uint64) bool { return l.tags[tag] > era })
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -61,6 +62,8 @@ func (im *Image) record(d *codec.Decoder) {
 		im.entry(d)
 	case recordSlot:
 		im.slot(d)
+	case recordEnd:
+		im.end(d)
 	default:
 		d.Fail()
 	}
@@ -146,5 +149,15 @@ func (im *Image) slot(d *codec.Decoder) {
 	im.slots[num].Known = known
 	for range d.UpTo(cache.MaxWatermarks + 1) {
 		im.memory.Store.RaiseWatermarks(num, []cache.Watermark{{Cache: im.cache(d), Version: d.Uvarint()}})
+	}
+}
+
+func (im *Image) end(d *codec.Decoder) {
+	r := ends.Record{Scope: ends.Scope{Tag: d.Uvarint(), Only: d.Uvarint()}, Version: d.Uvarint()}
+	for range d.UpTo(ends.MaxSpared) {
+		r.Spared = append(r.Spared, ends.Spared{Hash: d.Uvarint(), EndedAt: d.Uvarint()})
+	}
+	if !d.Failed() {
+		im.memory.Ends.Merge([]ends.Record{r})
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -18,16 +19,18 @@ type Memory struct {
 	Caches *registry.Registry
 	Slots  *slots.Slots
 	Clock  *hlc.Clock
+	Ends   *ends.Table
 }
 
 // The frames of the file of entries hold records, in this order. Each begins with one of these numbers, and none
-// spans two frames. Format 1 never changes.
+// spans two frames. A released format never changes.
 const (
 	recordFile  = iota + 1 // the file's name and the clock
 	recordCache            // a cache's name and generation; caches are numbered from 1, and 0 is cache.AnyCache
 	recordTag              // an invalidated tag
 	recordEntry            // a value or a tombstone
 	recordSlot             // the state of a slot, after its entries
+	recordEnd              // ended sessions
 )
 
 // frameBytes is how full a frame gets before it is written.
@@ -88,6 +91,9 @@ func (m *Memory) save(w *frameWriter, file uint64, now time.Duration) (values in
 		}
 		s.slot(num, state, m.Store.Floor(num), m.Store.ForgottenDeletions(num))
 	}
+	for _, r := range m.Ends.Since(0) {
+		s.end(r)
+	}
 	s.flush()
 	return values, s.err
 }
@@ -116,5 +122,12 @@ func (s *saver) slot(num int, x protocol.Saved, floor uint64, deletions []cache.
 	s.begin(recordSlot, uint64(num), x.Term.Count, uint64(x.Term.Raiser), x.Known, x.Origin.Since, bits(x.Origin.Lost), floor, uint64(len(deletions)))
 	for _, w := range deletions {
 		s.b = appendNumbers(s.b, cacheInFile(w.Cache), w.Version)
+	}
+}
+
+func (s *saver) end(r ends.Record) {
+	s.begin(recordEnd, r.Tag, r.Only, r.Version, uint64(len(r.Spared)))
+	for _, x := range r.Spared {
+		s.b = appendNumbers(s.b, x.Hash, x.EndedAt)
 	}
 }

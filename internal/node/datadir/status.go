@@ -38,6 +38,8 @@ type Status struct {
 	Renamed  bool   // the node has another name than the last run of its folder
 	Leaves   bool   // it was told to leave, and waits to see whether all others were
 	DropUpTo uint64 // see Ledger
+
+	KnowsEnds bool // the node has codec.HasEnds
 }
 
 func (s *Status) hasFile() bool { return s.Stage == Saved }
@@ -56,7 +58,7 @@ func (s *Status) MustRenumber(other *Status) bool {
 
 // Append encodes a status.
 func (s *Status) Append(b []byte) []byte {
-	b = appendNumbers(b, s.Sequence, uint64(s.Phase), bits(s.Late, s.Overridden, s.Renamed, s.Leaves), uint64(len(s.With)))
+	b = appendNumbers(b, s.Sequence, uint64(s.Phase), bits(s.Late, s.Overridden, s.Renamed, s.Leaves, s.KnowsEnds), uint64(len(s.With)))
 	for _, id := range s.With {
 		b = codec.AppendMember(b, id)
 	}
@@ -73,7 +75,7 @@ func DecodeStatus(from protocol.Member, b []byte) (Status, error) {
 		s.With = append(s.With, d.Member())
 	}
 	s.Note, s.Age = decodeNote(&d), d.Duration()
-	unpack(flags, &s.Late, &s.Overridden, &s.Renamed, &s.Leaves)
+	unpack(flags, &s.Late, &s.Overridden, &s.Renamed, &s.Leaves, &s.KnowsEnds)
 	if d.More() {
 		s.History = decodeHistory(&d)
 		s.DropUpTo = d.Uvarint()

@@ -32,8 +32,6 @@ type Restarts struct {
 	// See folder_late.go.
 	ledger     datadir.Ledger
 	keepUntil  time.Duration // until then the store keeps deletions for a file
-	lacksUntil time.Duration // and the versions of expired entries
-	lookedAt   time.Duration // see hasEmptiedSlot
 	skipped    bool          // the outcome only says that this node has begun without the files of others
 	late       lateFiles
 	restoredAt uint64            // the version of the stop whose file this node has restored, or 0
@@ -91,7 +89,7 @@ func (rs *Restarts) open(cfg *Config, self *roster.Record) {
 	note.Name = cfg.Name
 	cfg.Clock.Observe(note.Clock) // so its deletions are newer than the entries of a late file
 	self.Folder, self.Run = note.Folder, note.Run+1
-	rs.status = datadir.Status{ID: cfg.ID, Note: note, Renamed: renamed}
+	rs.status = datadir.Status{ID: cfg.ID, Note: note, Renamed: renamed, KnowsEnds: codec.HasEnds.In(self.Speaks)}
 	rs.outcome = Restart{Fault: fault}
 	rs.heard = make(map[protocol.Member]heard)
 	rs.needs = make(datadir.Needs)
@@ -101,7 +99,7 @@ func (rs *Restarts) open(cfg *Config, self *roster.Record) {
 
 // memory returns the parts of the node that a folder saves.
 func (rs *Restarts) memory() datadir.Memory {
-	return datadir.Memory{Store: rs.m.Store, Caches: rs.m.Caches, Slots: rs.m.Slots, Clock: rs.m.Clock}
+	return datadir.Memory{Store: rs.m.Store, Caches: rs.m.Caches, Slots: rs.m.Slots, Clock: rs.m.Clock, Ends: rs.m.Ends}
 }
 
 // OnFolder takes the status of another node, and answers with this node's.
@@ -118,13 +116,25 @@ func (rs *Restarts) OnFolder(from protocol.Member, body []byte) ([]byte, error) 
 	rs.hearStatus(theirs, mine.Phase == datadir.Serving)
 	rs.m.mu.Unlock()
 	rs.dropDoubted()
-	return mine.Append(nil), nil
+	return rs.encodeStatus(mine, theirs.KnowsEnds), nil
+}
+
+// encodeStatus encodes this node's status. A node before protocol 5.5 gets the ended sessions as listings.
+func (rs *Restarts) encodeStatus(s datadir.Status, knowsEnds bool) []byte {
+	if !knowsEnds {
+		s.Listed = s.Listed.WithEnds(rs.m.Ends.Since(0), s.Era)
+	}
+	return s.Append(nil)
 }
 
 // swapStatus tells a node this one's status, and reports whether it has answered with its own.
 func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
 	mine := Query(rs.m, func(*roster.Roster) datadir.Status { return rs.folderStatus() })
-	b, err := p.Call(ctx, codec.KindFolder, mine.Append(nil), tellFor)
+	speaks, err := p.Speaks()
+	if err != nil {
+		return false
+	}
+	b, err := p.Call(ctx, codec.KindFolder, rs.encodeStatus(mine, codec.HasEnds.In(speaks)), tellFor)
 	if err != nil {
 		return false
 	}
@@ -219,7 +229,6 @@ func (rs *Restarts) applyToFolder(e *roster.Effects) {
 		switch {
 		case !d.Left:
 			rs.ledger.Lost(run, rs.status.Era, now)
-			rs.lacksUntil = now + roster.RememberAfter // some slots may begin empty now
 			rs.status.Era++
 		case d.Folder != 0 && rs.m.roster.Self().State >= roster.Leaving: // it has stopped together with this node
 			rs.ledger.Expect([]datadir.Need{run}, datadir.CutOff, now)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -20,21 +19,7 @@ func (rs *Restarts) trackLedger(now time.Duration) {
 	if rs.ledger.Expects() {
 		rs.keepUntil = now + roster.RememberAfter
 	}
-	endsSoon := rs.lacksUntil < now+roster.RememberAfter/2 && now >= rs.lookedAt+roster.RememberAfter/8
-	if rs.ledger.LacksFiles() || rs.ledger.Expects() && endsSoon && rs.hasEmptiedSlot(now) {
-		rs.lacksUntil = now + roster.RememberAfter
-	}
-	rs.m.Store.KeepExpired(now < rs.lacksUntil)
 	rs.late.lostSlots(len(rs.ledger.Lacking()), rs.m.Slots.LostAllCopies())
-}
-
-// hasEmptiedSlot reports whether a copy of this node has begun empty, so that only an absent node has its older entries.
-func (rs *Restarts) hasEmptiedSlot(now time.Duration) (found bool) {
-	rs.lookedAt = now
-	for num := 0; num < cache.Slots && !found; num++ {
-		rs.m.Slots.Look(num, func(s *protocol.Slot) { found = s.BeganEmpty() })
-	}
-	return found
 }
 
 // lateFiles tells slots that are only late from those that are lost.
@@ -72,7 +57,9 @@ func (rs *Restarts) NoteListing(x *codec.ListTagged, found []uint64) bool {
 			return false
 		}
 	}
-	rs.ledger.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, rs.status.Era)
+	if x.End == nil { // see Members.NoteEnd
+		rs.ledger.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, rs.status.Era)
+	}
 	return v.Table.Digest == x.Digest // that node may have come during the listing
 }
 

@@ -22,6 +22,7 @@
 //   - gossip.go takes the events of gossip, and identity.go checks who wrote a record.
 //   - exchange.go swaps lists of members with a node whose table differs.
 //   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
+//   - missing.go keeps what the merge with a missing member needs.
 //   - confirm.go dials a member that seems dead, before the roster drops it. heartbeat.go does that for a silent one.
 //   - Reach (reach.go) finds out whether the others reach this node at the addresses that it advertises.
 //   - settings.go and opened.go log the settings that differ between members.
@@ -52,6 +53,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -87,6 +89,7 @@ type Config struct {
 	Leases    *authority.Leases
 	Store     *cache.Store
 	Caches    *registry.Registry
+	Ends      *ends.Table
 	Rings     *ring.Recent
 	Slots     *slots.Slots
 	Peers     *peers.Peers

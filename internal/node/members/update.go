@@ -38,7 +38,7 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 		m.beginAwaiting()
 	}
 	m.Restarts.applyToFolder(e)
-	m.Store.KeepDeletions(e.KeepDeletions || m.Clock.Uptime() < m.Restarts.keepUntil)
+	m.keepForMissing(e.KeepDeletions || m.Clock.Uptime() < m.Restarts.keepUntil)
 	if e.TellState {
 		m.tellState()
 	}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -43,6 +44,7 @@ type Config struct {
 	Tasks       *tasks.Group
 	Caches      Caches
 	Store       *cache.Store // has the invalidated tags
+	Ends        *ends.Table
 	Now         func() time.Duration
 	Log         *slog.Logger
 	// Dial replaces the network, for simulations. Optional.

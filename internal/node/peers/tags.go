@@ -3,6 +3,7 @@ package peers
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,8 @@ import (
 //
 // All members do this at once for a node that joins. Each begins at another shard, and compares the
 // digests again after each piece. So the node gets most tags only once.
+//
+// The records of ended sessions travel with the tags. They are fewer, so they need no digests.
 
 const (
 	fewTags   = 256  // so many changes are sent without a comparison
@@ -35,6 +38,8 @@ type tagSender struct {
 	// sent says that the peer has all tags that the store had after so many changes. Only the
 	// sender's goroutine writes it.
 	sent atomic.Uint64
+	// sentEnds is the same for the records of ended sessions.
+	sentEnds atomic.Uint64
 }
 
 // startTags starts a sender. stop ends it, and waits for that.
@@ -55,7 +60,7 @@ func (t *tagSender) run(ctx context.Context) {
 	tick := time.NewTicker(tagsEvery)
 	defer tick.Stop()
 	for result := make(chan bool, 1); ; {
-		ok := t.send(ctx)
+		ok := t.sendEnds(ctx) && t.send(ctx)
 		if result <- ok; ok {
 			t.peer.hadTags.Store(true)
 		}
@@ -71,7 +76,8 @@ func (t *tagSender) run(ctx context.Context) {
 
 // await reports whether the peer has got all tags that this node knew at the call.
 func (t *tagSender) await() bool {
-	if t.sent.Load() == t.peer.peers.cfg.Store.TagChanges() {
+	hasEnds := t.sentEnds.Load() == t.peer.peers.cfg.Ends.Changes()
+	if hasEnds && t.sent.Load() == t.peer.peers.cfg.Store.TagChanges() {
 		return true
 	}
 	result := make(chan bool, 1)
@@ -105,6 +111,21 @@ func (t *tagSender) send(ctx context.Context) bool {
 		return false
 	}
 	t.sent.Store(changes)
+	return true
+}
+
+// sendEnds is send for the records of ended sessions.
+func (t *tagSender) sendEnds(ctx context.Context) bool {
+	table := t.peer.peers.cfg.Ends
+	changes, sent := table.Changes(), t.sentEnds.Load()
+	if changes != sent && codec.HasEnds.In(t.conn.PeerVersion()) {
+		for piece := range slices.Chunk(table.Since(sent), tagsPiece) {
+			if _, err := t.call(ctx, codec.Tags{Ends: piece}); err != nil {
+				return false
+			}
+		}
+	}
+	t.sentEnds.Store(changes)
 	return true
 }
 

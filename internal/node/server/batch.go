@@ -163,6 +163,7 @@ func (s *Server) onTags(_ protocol.Member, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.Members.Ends.Merge(tags.Ends)
 	if s.Caches.MergeTags(tags.List); !tags.Compare {
 		return nil, nil
 	}

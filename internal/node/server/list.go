@@ -70,6 +70,9 @@ func appendRefs(refs []cache.Ref, items []cache.Item, cacheNumber uint32) []cach
 
 // ListTagged is like ListKeys for the keys with a tag, in this node's copies of any role.
 func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
+	if x.End != nil && !s.Members.NoteEnd(&x) {
+		return s.stall(x.ListKeys)
+	}
 	var found []uint64
 	p := s.list(x.ListKeys, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		before := s.Slots.Serving(slot)
@@ -81,10 +84,15 @@ func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
 		}
 		return refs, examined, s.copiesCount(slot, before, x.Digest)
 	})
-	if len(x.Slots) > 0 && !s.Members.Restarts.NoteListing(&x, found) { // stall at the first slot
-		return s.list(x.ListKeys, func([]cache.Ref, int) ([]cache.Ref, int, bool) { return nil, 0, false })
+	if len(x.Slots) > 0 && !s.Members.Restarts.NoteListing(&x, found) {
+		return s.stall(x.ListKeys)
 	}
 	return p
+}
+
+// stall returns a piece that is stalled at its first slot.
+func (s *Server) stall(x codec.ListKeys) codec.KeysPiece {
+	return s.list(x, func([]cache.Ref, int) ([]cache.Ref, int, bool) { return nil, 0, false })
 }
 
 // copiesCount reports whether this node may answer for its copies of a slot, which it has just listed. The caller asks

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/usersessions"
+	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -166,6 +167,25 @@ var lateStories = map[string]story{
 		s.start(m[1])
 		s.hasAllBut(20, m...)
 	}},
+	"a store's end outlasts a restart": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
+		s.endWithout(m[0], m[1])
+		s.stop(m[0])
+		s.start(m[0])
+		s.start(m[1])
+		s.hasAllBut(20, m...)
+	}},
+	"a store's end holds for a late node of protocol 5.4": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
+		m[1].change = protocol54
+		s.endWithout(m[0], m[1])
+		s.start(m[1])
+		s.hasAllBut(20, m...)
+	}},
+	"a store's end holds if a node of protocol 5.4 has answered it": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
+		m[0].change = protocol54
+		s.endWithout(m[0], m[1])
+		s.start(m[1])
+		s.hasAllBut(20, m...)
+	}},
 	"a user's sessions are ended just as the late node comes": {2, both(trusting, noBackups), func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.tagFirst(m[0], 20, "ada")
@@ -249,11 +269,14 @@ var lateStories = map[string]story{
 		s.lacks(20, m[0])
 	}},
 	"a member without a folder comes and goes": {3, both(trusting, noBackups), func(s *site, m ...*machine) {
-		m[2].change = noFolder
+		// No Join names the late node, so only the folders know that it is missing.
+		m[0].change = func(c *cluster.Config) { c.Join = nil }
+		m[2].change = both(noFolder, func(c *cluster.Config) { c.Join = c.Join[:1] })
 		s.filled(m[:2]...)
 		s.stop(m[:2]...)
 		s.start(m[0])
 		s.start(m[2])
+		time.Sleep(2 * time.Minute)
 		s.replaceBriefly(m[0], 50)
 		s.stop(m[2])
 		s.start(m[1])
@@ -332,7 +355,20 @@ var lateStories = map[string]story{
 	}},
 }
 
-// endSessions is what the session stores do.
+func protocol54(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 4} }
+
+// endWithout fills two nodes and stops them. One starts again, and its store ends the first 20 keys.
+func (s *site) endWithout(early, late *machine) {
+	s.filled(early, late)
+	s.tagFirst(early, 20, "ada")
+	s.stop(early, late)
+	s.start(early)
+	store, err := usersessions.New(early.cache(), usersessions.Config[string]{Database: true})
+	s.must(err)
+	s.must(store.EndOthers(ctx, "ada"))
+}
+
+// endSessions is what an application does without a session store.
 func endSessions(m *machine, user string) error {
 	var found []string
 	for k, err := range m.cache().KeysWithTag(ctx, user) {
