@@ -22,6 +22,7 @@ func (l tombstones) renew(now time.Duration) {
 		if d.until(now) <= now {
 			e := Entry{Version: d.version, Expires: now + clearedFor, RaisesFloor: d.raisesFloor(), AfterDelete: d.inherited}
 			l[i] = newTombstone(d.hash, d.cache, &e, now)
+			l[i].renewed = true
 		}
 	}
 }

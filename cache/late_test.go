@@ -37,6 +37,19 @@ func TestKeepExpiredSparesTheFloor(t *testing.T) {
 	check(t, s)
 }
 
+func TestExpiryDoesNotRepeatAnOldDeletion(t *testing.T) {
+	s, clock := open(t, Config{})
+	s.KeepExpired(true)
+	ref := inSlot(77, 0)
+	put(t, s, ref, Entry{Version: 9, Expires: clearedFor, Tombstone: true, RaisesFloor: true})
+	clock.at = 2 * clearedFor
+	put(t, s, ref, Entry{Version: 10, Expires: clock.at + 1, Value: []byte("brief")})
+	clock.at += 2
+	if got := s.Deleted(ref, nil); got > 9 {
+		t.Errorf("the key counts as deleted at version %d", got)
+	}
+}
+
 func TestDropUpTo(t *testing.T) {
 	s, _ := open(t, Config{})
 	for i, kind := range []Kind{Owned, Near, Staged} {

@@ -20,6 +20,8 @@ type tombstone struct {
 	// inherited: it marks a Delete, but has the version of a later value that was cleared. So the time
 	// of the Delete is not known.
 	inherited bool
+	// renewed: it has ended, and stays only because of KeepExpired. Its Delete is too old to pass on.
+	renewed bool
 }
 
 const (
@@ -60,7 +62,7 @@ func (d tombstone) raisesFloor() bool { return d.hash&tombstoneRaisesFloor != 0 
 
 // inherit makes d count as a Delete if it replaces one.
 func (d *tombstone) inherit(older tombstone) {
-	if older.raisesFloor() && !d.raisesFloor() {
+	if older.raisesFloor() && !d.raisesFloor() && !older.renewed {
 		d.hash |= tombstoneRaisesFloor
 		d.inherited = true
 	}
