@@ -225,6 +225,18 @@ var cacheStories = map[string]mergeStory{
 		p.has(c, "ada", 0)
 		p.NoneLost(50)
 	}},
+	"a replica is paused": {nodes: 3, play: func(p *partition) {
+		c, store := p.lasting(p.nodes[0])
+		p.fill(c, "ada", tagOf("ada"))
+		p.fill(c, "bob", tagOf("bob"))
+		p.nodes[2].Freeze()
+		time.Sleep(20 * time.Second)
+		p.must(store.EndOthers(p.ctx, "ada"))
+		p.nodes[2].Thaw()
+		p.Settled()
+		p.has(c, "ada", 0)
+		p.has(c, "bob", perUser)
+	}},
 	"a listing ends nothing": {nodes: 2, play: func(p *partition) {
 		c, _ := p.lasting(p.nodes[0])
 		p.fill(c, "ada", tagOf("ada"))
