@@ -1,0 +1,80 @@
+//go:build mistakes
+
+package roster
+
+import (
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/mistakes"
+)
+
+// shows names a cluster and a schedule for each mistake, in which it breaks an invariant. Some are longer than those of TestSearch.
+var shows = []struct{ mistake, cluster, schedule string }{
+	{"absent-member-is-heir", "three", "pp.32 ..p32"},
+	{"awaited-member-does-not-count", "three", "p..10 .s.10"},
+	{"awaiting-ends-while-late", "three", "p..10 .s.32"},
+	{"awaiting-never-restarts", "four", ".pp.18 p...5"},
+	{"awaits-ended-process", "two", ".p10 .x3"},
+	{"bypassed-node-never-holds", "five", "s....9 .ss..14"},
+	{"dropped-node-trusts-minority", "five", "p....9 .xx..9"},
+	{"drops-instead-of-holding", "five", "p....9 .pp..12"},
+	{"drops-without-witnesses", "three", "pp.10"},
+	{"earlier-loss-counts", "three", "x..1 xpp10"},
+	{"gives-up-below-fence", "three fenced", "ppp10 pp.32"},
+	{"half-cannot-have-served", "three", "p..10 .pp32"},
+	{"heirs-beyond-backups", "five", "p....9 .xx..9"},
+	{"ignores-heirs", "three", "xp.10"},
+	{"ignores-returned-member", "five", "....p10 ...p.24 p...p18"},
+	{"ignores-unheard-member", "three and a joiner", "c...10 .p.p10"},
+	{"late-member-is-witness", "three", "p..3 ps.1 p..4"},
+	{"late-node-is-witness", "two", "p.1 sp7"},
+	{"later-answer-counts", "three", "pp.32 ...1 ..p32"},
+	{"minority-has-no-heirs", "five", "p....7 pppp.5 ....x3"},
+	{"minority-is-heir", "three", "pc.32 ..p32"},
+	{"minority-may-have-served", "five", "xxppp9"},
+	{"minority-waits-for-ever", "three", "pp.32 ..p32"},
+	{"never-drops", "three", "p..10 .pp32"},
+	{"never-drops-quickly", "two", "p.18"},
+	{"never-holds", "three", "pp.32 ..p32"},
+	{"newcomer-votes-at-once", "three and a joiner", "p.p.7 .p.p19"},
+	{"only-droppers-take-again", "three", "pp.10 p..10"},
+	{"patience-counts-from-own-pause", "three", "pp.1 p..10 pp.10 ..x1"},
+	{"patience-never-ends", "three", "pp.32"},
+	{"patience-never-restarts", "three", "pp.1 ...1 pp.32"},
+	{"patience-runs-while-late", "three", "spp32"},
+	{"paused-member-is-heir", "three", "p..10 pp.10 p.x1"},
+	{"resumed-nodes-wait-for-each-other", "three", ".p.18 p.p14 ..p13 p..14"},
+	{"returned-member-is-witness", "three", "c..10 .c.4 ..c4"},
+	{"serves-in-minority", "three", "s..10"},
+	{"unsteady-member-is-witness", "three", "pc.4 p..4"},
+}
+
+func TestRulesNeededForRosters(t *testing.T) {
+	files, err := os.ReadDir("../../../testdata/mistakes/roster")
+	if err != nil || len(files) != len(shows) {
+		t.Errorf("%d mistakes in testdata/mistakes/roster, and schedules for %d (%v)", len(files), len(shows), err)
+	}
+	for _, s := range shows {
+		t.Run(s.mistake, func(t *testing.T) {
+			b := &searches[slices.IndexFunc(searches, func(b bounds) bool { return b.name == s.cluster })]
+			if wrong := b.replay(s.schedule); wrong != "" {
+				t.Fatalf("without the mistake, in %q: %s", s.schedule, wrong)
+			}
+			mistakes.Make("roster/" + s.mistake)
+			defer mistakes.Make("")
+			if wrong := b.replay(s.schedule); wrong != "" {
+				t.Log(wrong)
+				return
+			}
+			for schedule, wrong := range b.search {
+				if wrong != "" {
+					t.Logf("%q no longer shows it, but %q does: %s", s.schedule, schedule, wrong)
+					return
+				}
+			}
+			t.Error("the search finds nothing wrong")
+		})
+	}
+}

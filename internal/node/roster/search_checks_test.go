@@ -1,0 +1,200 @@
+package roster
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// The invariants of the search. What excuses a loss follows from the faults alone, and never from what a roster believes.
+
+const (
+	oldValue     = "a value from before a pause is served, and was overwritten during the pause"
+	staleRead    = "a node serves a value that others have overwritten without it"
+	falseMiss    = "a node answers with a miss for a confirmed write"
+	needlessDrop = "a node drops its copies without a cause"
+	lostWrite    = "a confirmed write is lost"
+	slowFailover = "a healthy half does not go on within Failover"
+	endlessWait  = "the survivors do not go on after the patience"
+	needlessWait = "a node awaits a member after the faults"
+	hastyDrop    = "a living member is dropped within the patience, and less than half of the nodes are healthy"
+	noAgreement  = "the nodes do not agree and serve after the faults"
+
+	failoverBeats = int(timing.Default / beat)
+	recoveryBeats = 12
+)
+
+// history is what the faults have been so far.
+type history struct {
+	unheard   [mostNodes][mostNodes]int           // beats that one node has run on time since it last reached another
+	fencedOff [mostNodes]int                      // beats that a node has run since it last reached a quorum of the fence
+	unwellAt  [mostNodes]time.Duration            // when a node was last paused or starved
+	silentAt  [mostNodes][mostNodes]time.Duration // when one had last not reached the other for two such beats
+	reachedAt [mostNodes][mostNodes]time.Duration
+	outwaits  bool    // a silence has lasted for the patience
+	halves    bool    // half of the nodes have run apart from the others
+	troubled  nodeSet // those that were not always healthy
+	slowed    nodeSet // those that had another fault than a crash, or reached less than half
+	beats     int     // since the first fault
+	apart     bool    // some node has run while another was silent
+}
+
+func (w *world) noteHistory() {
+	living := w.living()
+	w.troubled |= w.those(paused, starved, cutOff, crashed)
+	w.slowed |= w.those(paused, starved, cutOff)
+	for i := range w.those(paused, starved).all() {
+		w.unwellAt[i] = w.now
+	}
+	if w.troubled != 0 {
+		w.beats++
+	}
+	for i := range w.running().all() {
+		reached := w.linked(i)
+		reached.add(i)
+		w.apart = w.apart || reached != living
+		if 2*reached.size() < living.size() {
+			w.slowed.add(i)
+		}
+		w.fencedOff[i]++
+		if reached.size() >= w.fence {
+			w.fencedOff[i] = 0
+		}
+		isHalf := 2*reached.size() == living.size()
+		w.halves = w.halves || w.fence == 0 && isHalf && reached != w.running()
+		if w.nodes[i].condition == healthy {
+			reached |= w.those(crashed)
+		}
+		for j := range (living | w.troubled).all() {
+			if reached.has(j) {
+				w.unheard[i][j] = 0
+				w.reachedAt[i][j] = w.now
+			} else if w.nodes[i].condition != starved {
+				w.unheard[i][j]++
+			}
+			if w.unheard[i][j] > 1 {
+				w.silentAt[i][j] = w.now
+			}
+			w.outwaits = w.outwaits || w.unheard[i][j] >= patienceBeats
+		}
+	}
+}
+
+func (w *world) fail(why string) {
+	if w.wrong == "" {
+		w.wrong = why
+	}
+}
+
+func (w *world) mayLose() bool { return w.outwaits || w.those(crashed) != 0 }
+
+// checkRead checks a copy that is served. One that lacks the first write has begun empty, and gives no misses while its node awaits members.
+func (w *world) checkRead(c contents, confirmed writeSet, awaiting bool) {
+	if c.missed&^c.known != 0 {
+		w.fail(oldValue)
+	}
+	if c.values == confirmed || w.mayLose() || w.halves {
+		return
+	}
+	oldest := c.values & -c.values
+	if oldest != 0 && confirmed&^c.known > oldest {
+		w.fail(staleRead)
+	}
+	if !awaiting {
+		w.fail(falseMiss)
+	}
+}
+
+// checkDrop is called when a node drops its copies. Even a crash is no cause if the backups have all that the node had, or if it was in a minority.
+func (w *world) checkDrop(i int) {
+	dead := w.those(crashed).size()
+	hasHeirs := dead <= w.backups && 2*w.slowed.size() < w.founders && w.living()&^w.slowed != 0 && !w.halves
+	servedNothing := 2*dead < w.founders && !w.apart && w.beats < patienceBeats
+	neverAlone := dead <= w.backups && 4*dead < w.founders && w.beats < patienceBeats // a minority even among a half
+	if dead == 0 && w.fencedOff[i] >= patienceBeats {
+		w.fail(needlessDrop)
+	}
+	if !w.outwaits && (dead == 0 || hasHeirs || servedNothing || neverAlone) {
+		w.fail(needlessDrop)
+	}
+}
+
+// checkWitnesses is called when node i drops a member for its silence. It cannot know of a fault that has just begun.
+func (w *world) checkWitnesses(i int) {
+	witnesses := 0
+	for j := range w.living().all() {
+		justBegun := w.now-w.reachedAt[i][j] == beat
+		wasUnwell := w.unwellAt[j] > 0 && w.now-w.unwellAt[j] < timing.Default/2
+		wasSilent := w.silentAt[i][j] > 0 && w.now-w.silentAt[i][j] < timing.Default/2
+		if justBegun || !wasUnwell && !wasSilent {
+			witnesses++
+		}
+	}
+	if 2*witnesses < w.founders && !w.mayLose() {
+		w.fail(hastyDrop)
+	}
+}
+
+// serveTogether reports whether these nodes have one table of just themselves, and have written all slots under it.
+func (w *world) serveTogether(nodes nodeSet) bool {
+	for i := range nodes.all() {
+		n := &w.nodes[i]
+		if n.members != nodes || !w.mayServe(i) || n.isResuming() {
+			return false
+		}
+		for k := range w.slots {
+			s := &w.slots[k]
+			r := &s.at[i]
+			if r.owner == i && !(r.synced && r.wrote && s.backupsAccept(i, nodes)) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// checkProgress is called at the end of a phase that has lasted so many beats.
+func (w *world) checkProgress(beats int) {
+	well := w.those(healthy)
+	if well.size() < w.fence || w.joiners > 0 || w.serveTogether(well) {
+		return
+	}
+	isFirstFault := w.beats == beats
+	if isFirstFault && beats >= failoverBeats && 2*well.size() >= w.living().size() {
+		w.fail(slowFailover)
+	}
+	if beats >= patienceBeats+recoveryBeats {
+		w.fail(endlessWait)
+	}
+}
+
+// checkRecovery ends all faults.
+func (w *world) checkRecovery() {
+	living := w.living()
+	if living.size() < w.fence {
+		return
+	}
+	for i := range living.all() {
+		w.nodes[i].condition = healthy
+	}
+	w.step()
+	for beats := 1; !w.serveTogether(living); beats++ {
+		if beats == recoveryBeats {
+			w.fail(noAgreement)
+			return
+		}
+		w.step()
+	}
+	for i := range living.all() {
+		if w.nodes[i].awaiting {
+			w.fail(needlessWait)
+		}
+	}
+	for k := range w.slots {
+		s := &w.slots[k]
+		owner, _ := s.place(living, 0)
+		if s.at[owner].values != s.confirmed && !w.mayLose() {
+			w.fail(lostWrite)
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package roster
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+// The search runs the real rosters of a small cluster through every schedule of faults within some bounds. A schedule is a few
+// phases. In each phase every node has one condition, so "pp.7 ..c3" says: a and b are paused for 7 beats, and then c is cut
+// off for 3. After each schedule the faults end.
+//
+// Messages arrive within their beat or never, and the nodes act in a fixed order. The simulations cover other orders.
+//
+//	search_world_test.go   the nodes around the rosters: pings, meetings, the quorum lease
+//	search_slots_test.go   the data
+//	search_checks_test.go  the invariants
+//	mistakes_test.go       the search finds every deliberate mistake
+var searchFull = flag.Bool("search.full", false, "search one phase further")
+
+type condition byte
+
+const (
+	healthy condition = '.'
+	paused  condition = 'p'
+	starved condition = 's' // its timers fire late, and it neither reads nor sends
+	cutOff  condition = 'c' // it reaches only the others that are cut off
+	crashed condition = 'x'
+	unborn  condition = '-'
+)
+
+// bounds describe a cluster and its schedules.
+type bounds struct {
+	name              string
+	founders, joiners int
+	backups, fence    int
+	conditions        string
+	crashes           int
+	phases            int
+	lengths           []int // of a phase, in beats and ascending
+}
+
+var searches = []bounds{
+	{name: "two", founders: 2, backups: 1, conditions: ".pscx", crashes: 1, phases: 2, lengths: []int{1, 7, 18, 32}},
+	{name: "two pause", founders: 2, backups: 1, conditions: ".p", phases: 4, lengths: []int{1, 7, 18, 32}},
+	{name: "three", founders: 3, backups: 1, conditions: ".pscx", crashes: 2, phases: 2, lengths: []int{4, 10, 32}},
+	{name: "three pause", founders: 3, backups: 1, conditions: ".px", crashes: 1, phases: 3, lengths: []int{1, 10, 32}},
+	{name: "three cut", founders: 3, backups: 1, conditions: ".c", phases: 3, lengths: []int{1, 4, 10, 18}},
+	{name: "three fenced", founders: 3, backups: 1, fence: 2, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10, 32}},
+	{name: "three and a joiner", founders: 3, joiners: 1, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
+	{name: "four", founders: 4, backups: 1, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10}},
+	{name: "five", founders: 5, backups: 1, conditions: ".pcx", crashes: 2, phases: 2, lengths: []int{9}},
+}
+
+// nextPhases lists the conditions that the nodes may have after these phases. Of nodes with the same past, it tries only one order.
+func (b *bounds) nextPhases(past []string) []string {
+	last := past[len(past)-1]
+	list := []string{""}
+	for i := range b.founders + b.joiners {
+		choices := b.conditions
+		switch condition(last[i]) {
+		case crashed:
+			choices = "x"
+		case unborn:
+			choices = "-.c"
+		}
+		isTwin := i > 0 && !slices.ContainsFunc(past, func(p string) bool { return p[i] != p[i-1] })
+		var longer []string
+		for _, begun := range list {
+			for _, c := range []byte(choices) {
+				outOfOrder := isTwin && c > begun[i-1]
+				startsAlone := condition(last[i]) == unborn && condition(c) != unborn && strings.IndexByte(begun, c) < 0
+				if !outOfOrder && !startsAlone {
+					longer = append(longer, begun+string(c))
+				}
+			}
+		}
+		list = longer
+	}
+	return slices.DeleteFunc(list, func(p string) bool { return strings.HasPrefix(last, p) || strings.Count(p, "x") > b.crashes })
+}
+
+func (w *world) enter(conditions string) {
+	for i, c := range []condition(conditions) {
+		starts := w.nodes[i].condition == unborn && c != unborn
+		w.nodes[i].condition = c
+		if starts {
+			w.start(i)
+		}
+	}
+}
+
+// search yields each schedule with the invariant that it breaks, or with "".
+func (b *bounds) search(yield func(schedule, wrong string) bool) {
+	first := strings.Repeat(".", b.founders) + strings.Repeat("-", b.joiners)
+	newWorld(b).explore([]string{first}, yield)
+}
+
+func (w *world) explore(past []string, yield func(schedule, wrong string) bool) bool {
+	if len(past) > w.phases || w.wrong != "" {
+		return true
+	}
+	for _, conditions := range w.nextPhases(past) {
+		next := w.clone()
+		next.enter(conditions)
+		for beats := 1; beats <= slices.Max(w.lengths); beats++ {
+			next.step()
+			if !slices.Contains(w.lengths, beats) {
+				continue
+			}
+			next.checkProgress(beats)
+			end := next.clone()
+			end.checkRecovery()
+			schedule := append(slices.Clip(past), fmt.Sprint(conditions, beats))
+			if !yield(strings.Join(schedule[1:], " "), end.wrong) || !next.explore(schedule, yield) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// replay returns the invariant that one schedule breaks, or "".
+func (b *bounds) replay(schedule string) string {
+	w := newWorld(b)
+	nodes := b.founders + b.joiners
+	for phase := range strings.FieldsSeq(schedule) {
+		beats, err := strconv.Atoi(phase[nodes:])
+		if err != nil {
+			return err.Error()
+		}
+		w.enter(phase[:nodes])
+		for range beats {
+			w.step()
+		}
+		w.checkProgress(beats)
+	}
+	w.checkRecovery()
+	return w.wrong
+}
+
+// The short test leaves out the last phase.
+func TestSearch(t *testing.T) {
+	for _, b := range searches {
+		t.Run(b.name, func(t *testing.T) {
+			if *searchFull {
+				b.phases++
+			} else if !slow.IsLong() {
+				b.phases--
+			}
+			count := 0
+			failures := make(map[string][]string)
+			for schedule, wrong := range b.search {
+				count++
+				if wrong != "" {
+					failures[wrong] = append(failures[wrong], schedule)
+				}
+			}
+			t.Logf("%d schedules", count)
+			for wrong, list := range failures {
+				slices.SortStableFunc(list, func(a, b string) int { return len(a) - len(b) })
+				t.Errorf("%s, in %d schedules such as %q", wrong, len(list), list[:min(len(list), 8)])
+			}
+		})
+	}
+}

@@ -1,0 +1,373 @@
+package roster
+
+import (
+	"iter"
+	"maps"
+	"math/bits"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// This file does for the rosters of the search what packages members and authority do in a real node.
+
+const (
+	mostNodes     = 5
+	patienceBeats = 20 // less than the default, to keep the runs short
+)
+
+// nodeSet has a bit for each node.
+type nodeSet uint8
+
+func (s nodeSet) has(i int) bool { return s>>i&1 == 1 }
+func (s nodeSet) size() int      { return bits.OnesCount8(uint8(s)) }
+func (s *nodeSet) add(i int)     { *s |= 1 << i }
+func (s *nodeSet) remove(i int)  { *s &^= 1 << i }
+
+func (s nodeSet) all() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for rest := uint8(s); rest != 0; rest &= rest - 1 {
+			if !yield(bits.TrailingZeros8(rest)) {
+				return
+			}
+		}
+	}
+}
+
+func idOf(i int) protocol.Member     { return protocol.Member('a' + i) }
+func indexOf(id protocol.Member) int { return int(id - 'a') }
+
+func setOf(members []protocol.Member) (s nodeSet) {
+	for _, id := range members {
+		s.add(indexOf(id))
+	}
+	return s
+}
+
+// process is a node around its roster.
+type process struct {
+	*Roster
+	condition condition
+	ranAt     time.Duration
+	served    bool
+	members   nodeSet // of its table
+	anewAt    time.Duration
+
+	needs     int  // Effects.Quorum
+	awaiting  bool // Effects.Awaits
+	pongUntil [mostNodes]time.Duration
+	heardFrom nodeSet // since the last Beat
+	toMeet    nodeSet
+	toTell    nodeSet
+
+	stops     uint64
+	resumedAt time.Duration
+	suspended bool    // it does not know yet what it missed
+	asked     nodeSet // those that have told their terms since it resumed
+}
+
+// world is a state of the search.
+type world struct {
+	*bounds
+	now   time.Duration
+	nodes [mostNodes]process
+	slots []slot
+	history
+	wrong string // the first invariant that was broken
+}
+
+// newWorld returns a cluster that has settled.
+func newWorld(b *bounds) *world {
+	w := &world{bounds: b, slots: newSlots(b.founders + b.joiners)}
+	for i := range w.nodes {
+		w.nodes[i].condition = unborn
+	}
+	for i := range b.founders {
+		w.nodes[i].condition = healthy
+		w.start(i)
+		for range 4 {
+			w.step()
+		}
+	}
+	return w
+}
+
+func (w *world) clone() *world {
+	c := *w
+	c.slots = slices.Clone(w.slots)
+	for i := range w.living().all() {
+		c.nodes[i].Roster = cloneRoster(w.nodes[i].Roster)
+	}
+	return &c
+}
+
+// cloneRoster shares only what never changes: tables, and members that were dropped.
+func cloneRoster(r *Roster) *Roster {
+	c := *r
+	c.others = clonePointers(r.others)
+	c.gone = clonePointers(r.gone)
+	c.absent = clonePointers(r.absent)
+	c.missing = maps.Clone(r.missing)
+	c.ended = slices.Clone(r.ended)
+	for _, s := range []*seats{&c.seats, &c.stop.seats} {
+		s.members = slices.Clone(s.members)
+		for i, o := range s.members {
+			if r.others[o.ID] == o {
+				s.members[i] = c.others[o.ID]
+			}
+		}
+	}
+	return &c
+}
+
+func clonePointers[T any](m map[protocol.Member]*T) map[protocol.Member]*T {
+	c := make(map[protocol.Member]*T, len(m))
+	for id, p := range m {
+		value := *p
+		c[id] = &value
+	}
+	return c
+}
+
+func (w *world) those(conditions ...condition) (s nodeSet) {
+	for i := range w.nodes {
+		if slices.Contains(conditions, w.nodes[i].condition) {
+			s.add(i)
+		}
+	}
+	return s
+}
+
+func (w *world) running() nodeSet { return w.those(healthy, cutOff, starved) }
+func (w *world) living() nodeSet  { return w.running() | w.those(paused) }
+
+// linked returns the others with which a node can exchange messages.
+func (w *world) linked(i int) (s nodeSet) {
+	if c := w.nodes[i].condition; c == healthy || c == cutOff {
+		s = w.those(c)
+		s.remove(i)
+	}
+	return s
+}
+
+// start lets a new node join those that it reaches.
+func (w *world) start(i int) {
+	self := record(string(rune(idOf(i))), Joining)
+	self.Speaks = codec.Protocol
+	self.Fence = w.fence
+	self.Backups = w.backups
+	n := &w.nodes[i]
+	n.Roster = New(self, false)
+	n.SetPatience(patienceBeats * beat)
+	n.ranAt = w.now
+	for j := range w.linked(i).all() {
+		w.tellMembers(i, j)
+		w.tellMembers(j, i)
+	}
+	n.Advance(Active)
+	w.apply(i)
+}
+
+// apply carries out the effects of a node's last events.
+func (w *world) apply(i int) {
+	n := &w.nodes[i]
+	e := n.Effects(false)
+	n.needs = e.Quorum
+	n.awaiting = e.Awaits
+	if e.TellState {
+		n.toTell = w.living()
+	}
+	for k := range e.Meet {
+		n.toMeet.add(indexOf(e.Meet[k].ID))
+	}
+	if e.Forget {
+		w.checkDrop(i)
+	}
+	if e.Table != nil {
+		n.members = setOf(e.Table.Members)
+		for j := range (w.living() &^ n.members).all() {
+			n.pongUntil[j] = 0
+		}
+		w.switchSlots(i, e.Table)
+	}
+	if n.suspended && !n.Behind() {
+		n.suspended = false
+		n.toMeet = w.living()
+	}
+}
+
+// step lets one beat pass. Pings come just before the rosters count the silence, which makes a drop as early as it can be.
+func (w *world) step() {
+	w.now += beat
+	w.noteHistory()
+	running := w.running()
+	for _, stage := range []func(int){w.wake, w.dial, w.talk, w.ping, w.countSilence, w.writeSlots, w.readSlots} {
+		for i := range running.all() {
+			stage(i)
+		}
+	}
+}
+
+func (w *world) wake(i int) {
+	n := &w.nodes[i]
+	if n.Merging() && !w.hasUnmerged(i) {
+		n.Merged()
+	}
+	if w.now-n.ranAt <= timing.OwnOf(0).Awake {
+		return
+	}
+	n.stops++
+	n.suspended = true
+	n.resumedAt = w.now
+	n.asked = 0
+	n.Stopped(n.stops, n.ranAt, w.now)
+	w.apply(i)
+}
+
+// dial finds members that are back, and those whose process is gone. A node that is cut off gets no refusal.
+func (w *world) dial(i int) {
+	n := &w.nodes[i]
+	for j := range w.linked(i).all() {
+		if o := n.others[idOf(j)]; o == nil || !o.firsthand {
+			n.Heard(w.now, FromDial, w.nodes[j].Self())
+			w.apply(i)
+		}
+	}
+	if n.condition != healthy {
+		return
+	}
+	for j := range w.those(crashed).all() {
+		if n.others[idOf(j)] != nil {
+			n.Refused(w.now, idOf(j))
+			w.apply(i)
+		} else if n.MayReturn(idOf(j)) {
+			n.StopAwaiting(idOf(j))
+			w.apply(i)
+		}
+	}
+}
+
+func (w *world) talk(i int) {
+	n := &w.nodes[i]
+	for j := range w.linked(i).all() {
+		if n.toTell.has(j) {
+			n.toTell.remove(j)
+			w.tellState(i, j)
+		}
+		if n.toMeet.has(j) || w.unasked(i).has(j) {
+			n.toMeet.remove(j)
+			n.asked.add(j)
+			if n.suspended { // as gossip does after a pause
+				n.Heard(w.now, FromOthers, w.nodes[j].Others()...)
+			}
+			w.meet(i, j)
+		}
+		if n.members.has(j) && n.table.Digest != w.nodes[j].table.Digest && w.isTaking(i) {
+			w.tellMembers(j, i)
+			w.tellMembers(i, j)
+		}
+	}
+	if n.suspended && w.unasked(i) == 0 {
+		n.CaughtUp(n.stops)
+		w.apply(i)
+	}
+}
+
+// unasked returns the members whose terms a resumed node still waits for.
+func (w *world) unasked(i int) nodeSet {
+	n := &w.nodes[i]
+	if !n.suspended {
+		return 0
+	}
+	left := n.members
+	if w.now < n.resumedAt+timing.OldLease {
+		left |= setOf(n.Unmet())
+	}
+	for j := range left.all() {
+		if n.others[idOf(j)] == nil {
+			left.remove(j)
+		}
+	}
+	return left &^ n.asked
+}
+
+func (w *world) tellState(i, j int) {
+	from, to := &w.nodes[i], &w.nodes[j]
+	if terms := from.Terms(idOf(j), from.served, from.suspended); terms.Known {
+		to.Met(w.now, from.Self(), terms, to.served, to.suspended)
+	} else {
+		to.Heard(w.now, FromItself, from.Self())
+	}
+	w.apply(j)
+}
+
+func (w *world) meet(i, j int) {
+	from, to := &w.nodes[i], &w.nodes[j]
+	question := from.Terms(idOf(j), from.served, from.suspended)
+	answer := to.Met(w.now, from.Self(), question, to.served, to.suspended)
+	self := to.Self()
+	w.apply(j)
+	from.OthersLost(to.Losses())
+	w.apply(i)
+	from.Met(w.now, self, answer, from.served, from.suspended)
+	w.apply(i)
+}
+
+func (w *world) tellMembers(i, j int) {
+	from, to := &w.nodes[i], &w.nodes[j]
+	records, missing := from.Told(), from.Missing(w.now)
+	to.Heard(w.now, FromItself, records[0])
+	to.Heard(w.now, FromOthers, records[1:]...)
+	to.Disowned(w.now, missing, records)
+	to.OthersMiss(w.now, missing)
+	to.OthersLost(from.Losses())
+	w.apply(j)
+}
+
+func (w *world) ping(i int) {
+	n := &w.nodes[i]
+	ping := codec.Ping{Late: n.Late(), Patience: n.Patience(), For: n.table.Times.Unfenced}
+	if w.fence > 0 {
+		ping.For = n.table.Times.Quorum
+	}
+	for j := range w.linked(i).all() {
+		w.nodes[j].heardFrom.add(i)
+		drops, seated := n.Seated(idOf(j))
+		if !seated {
+			continue
+		}
+		ping.Drops = drops
+		_, answers := w.nodes[j].Pinged(w.now, idOf(i), ping)
+		if answers && n.Answered(idOf(j), w.now) && n.members.has(j) {
+			n.pongUntil[j] = w.now + ping.For
+		}
+	}
+}
+
+func (w *world) countSilence(i int) {
+	n := &w.nodes[i]
+	onTime := w.now-n.ranAt == beat && n.condition != starved
+	members := len(n.others)
+	n.Beat(w.now, beat, onTime, func(id protocol.Member) bool { return n.heardFrom.has(indexOf(id)) })
+	if len(n.others) < members {
+		w.checkWitnesses(i)
+	}
+	n.ranAt = w.now
+	n.heardFrom = 0
+	w.apply(i)
+}
+
+// mayServe reports whether a node may answer from its memory and confirm writes.
+func (w *world) mayServe(i int) bool {
+	n := &w.nodes[i]
+	answers := 1
+	for j := range n.members.all() {
+		if w.now < n.pongUntil[j] {
+			answers++
+		}
+	}
+	return !n.suspended && answers >= n.needs
+}
