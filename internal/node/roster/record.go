@@ -24,7 +24,7 @@ type Record struct {
 	Speaks wire.Version
 	ID     protocol.Member
 	State  State
-	// Resets is how often the member has dropped all its copies, see stopped.go.
+	// Resets is how often the member has found its copies outdated, see stopped.go.
 	Resets uint64
 	Name   string
 	Gossip string // host:port

@@ -14,7 +14,7 @@ import (
 // Meanwhile nobody may get an old copy from it:
 //
 //   - Members that have dropped it do not let it into their tables before it knows what it missed.
-//   - Members that have dropped their own copies count that in Record.Resets. So their table has a
+//   - Members that have found their own copies outdated count that in Record.Resets. So their table has a
 //     new digest, and they ignore messages for the old one.
 
 // stop is a stop of the process, until the copies from before it are current, merged or dropped.
@@ -83,7 +83,9 @@ func (r *Roster) goOn() bool {
 	if r.Behind() && outdated {
 		r.stop.merging = true
 		r.nextTable.resume.Unmerged = true
-		r.nextTable.wanted, r.nextTable.anew = true, true
+	}
+	if r.Behind() && outdated || verdict == dropCopies {
+		r.askForTakes()
 	}
 	r.stop.number = 0
 	if verdict == dropCopies {
@@ -95,11 +97,16 @@ func (r *Roster) goOn() bool {
 	return true
 }
 
+// askForTakes makes all members take their slots again. One that has never dropped this node has no other reason to.
+func (r *Roster) askForTakes() {
+	r.self.Resets++
+	r.out.TellState, r.out.Spread = true, true
+	r.nextTable.wanted, r.nextTable.anew = true, true
+}
+
 func (r *Roster) dropUnmerged() {
 	r.stop.merging = false
-	r.self.Resets++
-	r.out.Forget, r.out.TellState, r.out.Spread = true, true, true
-	r.nextTable.wanted, r.nextTable.anew = true, true
+	r.out.Forget = true
 	r.nextTable.resume.Drop = true
 	r.nextTable.resume.BesideOlder = r.pausedBesideOlder()
 }
