@@ -22,6 +22,8 @@ type Loss struct {
 	ID       protocol.Member
 	At       time.Duration // on this node's clock
 	Patience time.Duration // what is left of it
+
+	settled bool // this node has gone on without the member, so it was none in a later pause
 }
 
 // noteLoss remembers a loss. If there are too many, it forgets the oldest.
@@ -85,9 +87,9 @@ func (r *Roster) StopAwaiting(id protocol.Member) {
 func (r *Roster) Losses() []Loss {
 	list := make([]Loss, 0, len(r.absent))
 	for id, loss := range r.absent {
-		told := *loss
-		if !r.IsAwaited(id) {
-			told.Patience = 0
+		told := Loss{ID: id, At: loss.At}
+		if r.IsAwaited(id) {
+			told.Patience = loss.Patience
 		}
 		list = append(list, told)
 	}

@@ -71,6 +71,9 @@ func (r *Roster) noteSeats(t *Table) {
 		r.seats.resets[id] = o.Resets
 		delete(r.absent, id)
 	}
+	for _, loss := range r.absent {
+		loss.settled = loss.settled || !r.isResuming()
+	}
 }
 
 // switchTable returns the next table; nil if it is the same as the last one.

@@ -47,7 +47,7 @@ func (r *Roster) outOfReach() (away []protocol.Member) {
 		away = append(away, o.ID)
 	}
 	for id, loss := range r.absent {
-		if loss.At >= r.stop.since && !slices.Contains(away, id) {
+		if loss.At >= r.stop.since && !loss.settled && !slices.Contains(away, id) {
 			away = append(away, id)
 		}
 	}
