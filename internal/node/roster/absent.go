@@ -29,7 +29,7 @@ type Loss struct {
 // noteLoss remembers a loss. If there are too many, it forgets the oldest.
 func (r *Roster) noteLoss(loss Loss) {
 	r.absent[loss.ID] = &loss
-	if len(r.absent) <= maxLosses {
+	if len(r.absent) < maxLosses { // Losses adds one
 		return
 	}
 	oldest := &loss
@@ -83,7 +83,7 @@ func (r *Roster) StopAwaiting(id protocol.Member) {
 	}
 }
 
-// Losses lists the members that this node knows to be lost.
+// Losses lists the members that this node knows to be lost. It also lists this node, if others may once have lost it.
 func (r *Roster) Losses() []Loss {
 	list := make([]Loss, 0, len(r.absent))
 	for id, loss := range r.absent {
@@ -93,15 +93,22 @@ func (r *Roster) Losses() []Loss {
 		}
 		list = append(list, told)
 	}
+	if r.absentAt > 0 {
+		list = append(list, Loss{ID: r.self.ID, At: r.absentAt})
+	}
 	return list
 }
 
 // OthersLost takes in the losses of another member, except for members that this node knows more about.
 func (r *Roster) OthersLost(list []Loss) {
 	for _, loss := range list {
+		if o := r.others[loss.ID]; o != nil {
+			o.absentAt = max(o.absentAt, loss.At)
+			continue
+		}
 		g := r.gone[loss.ID]
 		hasLeft := g != nil && g.goodbye
-		if hasLeft || loss.ID == r.self.ID || r.others[loss.ID] != nil || r.absent[loss.ID] != nil {
+		if hasLeft || loss.ID == r.self.ID || r.absent[loss.ID] != nil {
 			continue
 		}
 		loss.Patience = min(loss.Patience, r.Patience())

@@ -49,7 +49,9 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 		return mine
 	}
 	o.watched = true
-	o.caughtUp = !theirs.Behind
+	if theirs.Behind {
+		o.absentAt = now
+	}
 	if r.stop.number != 0 && !theirs.Behind {
 		r.stop.witnessed = true
 	}

@@ -52,6 +52,17 @@ func (r *Roster) quorum() int {
 	return halfOf(r.voters())
 }
 
+// hearsQuorum reports whether this node has heard a quorum within that time.
+func (r *Roster) hearsQuorum(within time.Duration) bool {
+	count := 1
+	for _, o := range r.others {
+		if r.votes(o) && o.silent < within {
+			count++
+		}
+	}
+	return count >= r.witnessesNeeded()
+}
+
 // isPatient reports whether Config.Patience applies. Otherwise the rules of older.go do.
 func (r *Roster) isPatient() bool { return r.patience > 0 && !r.knowsOlder() }
 

@@ -38,6 +38,8 @@ type Roster struct {
 	patience time.Duration // see SetPatience
 	// lateFor is how much longer this node is no witness, because it was paused or starved.
 	lateFor time.Duration
+	// absentAt is when others could last have served without this node, because it was paused or heard no quorum; 0: never.
+	absentAt time.Duration
 
 	// table is the last one that Effects returned.
 	table *Table
@@ -88,7 +90,7 @@ type other struct {
 	waited           time.Duration // how much of that this node has run on time
 	unsteadyFor      time.Duration // how much longer it is no witness, because it was silent itself
 	voter            bool          // it counts towards half of the members, see quorum.go
-	caughtUp         bool          // since this node's last stop, it has said that it knows what it missed
+	absentAt         time.Duration // see Roster.absentAt; as far as this node has heard
 	answeredAt       time.Duration // when this node sent the last ping that it has answered
 	retaken          uint64        // byThem, as far as the slots have been taken anew for it
 	drops

@@ -68,6 +68,9 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 		}
 	}
 	r.spendPatience(now, ranOnTime)
+	if len(overdue) > 0 && !r.hearsQuorum(times.Silence-times.Renew) {
+		r.absentAt = now
+	}
 	var due []*other
 	for _, o := range overdue {
 		if r.isDue(now, o, &times, len(overdue)) {

@@ -24,21 +24,30 @@ type stop struct {
 	witnessed     bool   // a member has answered that is not catching up itself
 	merging       bool   // others have served without this node, and some of its copies are not merged yet
 	since, lasted time.Duration
-	seats         // of the table before the stop
+	seats                         // of the table before the stop
+	answeredAt    []time.Duration // of these members, at that time
 }
 
 // Stopped notes that the process was stopped. Each stop has another number.
 func (r *Roster) Stopped(number uint64, since, now time.Duration) {
 	if !r.isResuming() {
-		r.stop.since = since
-		r.stop.seats = r.seats
+		r.beginStop(since)
 	}
 	r.stop.number, r.stop.over, r.stop.lasted = number, false, now-r.stop.since
 	r.stop.witnessed = false
 	r.lateFor = r.table.Times.Calm()
 	for _, o := range r.others { // what they have sent meanwhile is not read yet
 		o.silent = 0
-		o.caughtUp = false
+	}
+	if r.stoppedLong() {
+		r.absentAt = now
+	}
+}
+
+func (r *Roster) beginStop(since time.Duration) {
+	r.stop = stop{since: since, seats: r.seats}
+	for _, o := range r.seats.members {
+		r.stop.answeredAt = append(r.stop.answeredAt, o.answeredAt)
 	}
 }
 

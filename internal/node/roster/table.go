@@ -53,14 +53,11 @@ type nextTable struct {
 }
 
 // seats are the other members of a table. The pointers stay valid when a member is dropped.
-type seats struct {
-	members []*other
-	resets  map[protocol.Member]uint64 // as the table has counted them
-}
+type seats struct{ members []*other }
 
 // noteSeats is called when the slots get a table.
 func (r *Roster) noteSeats(t *Table) {
-	r.seats = seats{resets: make(map[protocol.Member]uint64, len(t.Members))}
+	r.seats = seats{}
 	for _, id := range t.Members {
 		o := r.others[id]
 		if o == nil {
@@ -68,7 +65,6 @@ func (r *Roster) noteSeats(t *Table) {
 		}
 		o.retaken = o.byThem
 		r.seats.members = append(r.seats.members, o)
-		r.seats.resets[id] = o.Resets
 		delete(r.absent, id)
 	}
 	for _, loss := range r.absent {

@@ -57,11 +57,14 @@ func (r *Roster) outOfReach() (away []protocol.Member) {
 func (r *Roster) hasMet(id protocol.Member) bool { return r.others[id] != nil && r.others[id].met }
 
 // cannotHaveServed reports whether these members are sure to have confirmed no write without this node. No other member may
-// have dropped this node. Then each has either answered a ping since the pause, or was in a minority that had to be patient.
+// have dropped this node.
 func (r *Roster) cannotHaveServed(away []protocol.Member) bool {
-	if r.nextTable.replaced || r.stop.merging {
-		return false
-	}
+	return !r.nextTable.replaced && !r.stop.merging && r.cannotHaveServedAlone(away)
+}
+
+// cannotHaveServedAlone reports whether these members are sure to have confirmed no write in a table of only themselves. Each was
+// in a minority that had to be patient, or has answered a ping since the pause while nobody had dropped this node.
+func (r *Roster) cannotHaveServedAlone(away []protocol.Member) bool {
 	if len(away) < r.self.Fence {
 		return true
 	}
@@ -78,6 +81,9 @@ func (r *Roster) cannotHaveServed(away []protocol.Member) bool {
 			until = min(until, loss.At)
 		}
 		unheardFor := until - o.answeredAt
+		if r.stop.merging { // a member that had dropped this node answers again
+			unheardFor = until - r.stop.answeredAt[at]
+		}
 		wasPatient := minority && unheardFor < o.patience
 		if unheardFor > 0 && !wasPatient {
 			return false
@@ -87,8 +93,8 @@ func (r *Roster) cannotHaveServed(away []protocol.Member) bool {
 }
 
 // haveHeirs reports whether the remaining members have all that these members have written. Each write was on the
-// backups too, and a member that leaves hands its entries over. One of the old members must have kept up all the while,
-// or the lost ones may have served alone.
+// backups too, and a member that leaves hands its entries over. That does not help if they have served alone. They
+// have not if one of the old members has kept up all the while.
 func (r *Roster) haveHeirs(away []protocol.Member) bool {
 	lost := 0
 	for _, id := range away {
@@ -96,11 +102,11 @@ func (r *Roster) haveHeirs(away []protocol.Member) bool {
 			lost++
 		}
 	}
-	keptUp := func(was *other) bool {
-		o := r.others[was.ID]
-		return o != nil && o.met && o.caughtUp && o.Resets == r.stop.resets[o.ID]
+	if lost > r.table.Backups {
+		return false
 	}
-	return lost <= r.table.Backups && slices.ContainsFunc(r.stop.members, keptUp)
+	keptUp := func(o *other) bool { return r.others[o.ID] == o && o.absentAt <= r.stop.since }
+	return slices.ContainsFunc(r.stop.members, keptUp) || r.cannotHaveServedAlone(away)
 }
 
 // Merging reports whether this node may have copies from before a pause that wait for their merge.
