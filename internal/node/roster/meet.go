@@ -63,7 +63,7 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 	// A member that is back and has not dropped this node has served nothing in its place.
 	r.nextTable.replaced = r.nextTable.replaced || byThem || apart && !o.met && !o.returned
 	if byThem && o.met {
-		r.nextTable.resume.Bypassed = true
+		r.bypassed(now)
 	}
 	if !o.met {
 		// If both are catching up and each has dropped the other, neither may go on without the other's writes.

@@ -22,6 +22,7 @@ type stop struct {
 	number        uint64 // 0: the node knows what it missed
 	over          bool   // every member has answered or is gone
 	witnessed     bool   // a member has answered that is not catching up itself
+	bypassed      bool   // the merge has yet to begin, see Roster.bypassed
 	merging       bool   // others have served without this node, and some of its copies are not merged yet
 	since, lasted time.Duration
 	seats                         // of the table before the stop
@@ -33,6 +34,7 @@ func (r *Roster) Stopped(number uint64, since, now time.Duration) {
 	if !r.isResuming() {
 		r.beginStop(since)
 	}
+	r.stop.since = min(r.stop.since, since) // a meeting may come before the watchdog runs
 	r.stop.number, r.stop.over, r.stop.lasted = number, false, now-r.stop.since
 	r.stop.witnessed = false
 	r.lateFor = r.table.Times.Calm()
@@ -41,6 +43,16 @@ func (r *Roster) Stopped(number uint64, since, now time.Duration) {
 	}
 	if r.stoppedLong() {
 		r.absentAt = now
+	}
+}
+
+// bypassed notes that a member has gone on without this node, which had kept it in its table. So this node was paused,
+// starved or in a minority. Its copies wait for their merge in each case, but only a pause can make it drop them.
+func (r *Roster) bypassed(now time.Duration) {
+	r.nextTable.resume.Bypassed = true
+	if r.isPatient() && !r.isResuming() {
+		r.beginStop(now)
+		r.stop.bypassed = true
 	}
 }
 
@@ -73,7 +85,7 @@ func (r *Roster) CaughtUp(number uint64) {
 // Behind reports whether this node may not serve yet after a stop.
 func (r *Roster) Behind() bool { return r.stop.number != 0 }
 
-func (r *Roster) isResuming() bool { return r.Behind() || r.stop.merging }
+func (r *Roster) isResuming() bool { return r.Behind() || r.stop.bypassed || r.stop.merging }
 
 // goOn acts on the verdict about the copies from before a stop, and reports whether the slots may get the next table.
 // That table has to follow at once.
@@ -88,15 +100,17 @@ func (r *Roster) goOn() bool {
 	if verdict == holdCopies {
 		return false
 	}
-	outdated := r.nextTable.replaced && r.stoppedLong() || verdict == dropCopies
-	if r.Behind() && outdated {
+	replaced := r.nextTable.replaced && (r.stoppedLong() || r.isPatient())
+	outdated := r.stop.bypassed || r.Behind() && (replaced || verdict == dropCopies)
+	if outdated {
 		r.stop.merging = true
 		r.nextTable.resume.Unmerged = true
 	}
-	if r.Behind() && outdated || verdict == dropCopies {
+	if outdated || verdict == dropCopies {
 		r.askForTakes()
 	}
 	r.stop.number = 0
+	r.stop.bypassed = false
 	if verdict == dropCopies {
 		r.dropUnmerged()
 	}

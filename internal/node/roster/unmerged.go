@@ -23,7 +23,7 @@ const (
 // judgeCopies decides about the copies that are not merged yet. Every member has answered since the pause, or is gone.
 func (r *Roster) judgeCopies() verdict {
 	if !r.stoppedLong() {
-		return keepCopies
+		return r.judgeWithoutPause()
 	}
 	if r.pausedBesideOlder() && r.outdatedBesideOlder() {
 		return dropCopies
@@ -39,6 +39,16 @@ func (r *Roster) judgeCopies() verdict {
 		return holdCopies
 	}
 	return dropCopies
+}
+
+// judgeWithoutPause decides for a node that has run all the while. It waits if all holders of a newer write may be silent.
+func (r *Roster) judgeWithoutPause() verdict {
+	away := r.outOfReach()
+	outdated := r.nextTable.replaced || r.stop.merging
+	if outdated && len(away) > r.table.Backups && slices.ContainsFunc(away, r.IsAwaited) {
+		return holdCopies
+	}
+	return keepCopies
 }
 
 // outOfReach lists those that were members at some time since the pause began, and are not in the next table.
