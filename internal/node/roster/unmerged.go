@@ -35,7 +35,7 @@ func (r *Roster) judgeCopies() verdict {
 	switch {
 	case len(away) == 0, r.cannotHaveServed(away), r.haveHeirs(away):
 		return keepCopies
-	case slices.ContainsFunc(away, r.IsAwaited):
+	case slices.ContainsFunc(away, r.mayCome):
 		return holdCopies
 	}
 	return dropCopies
@@ -45,7 +45,7 @@ func (r *Roster) judgeCopies() verdict {
 func (r *Roster) judgeWithoutPause() verdict {
 	away := r.outOfReach()
 	outdated := r.nextTable.replaced || r.stop.merging
-	if outdated && len(away) > r.table.Backups && slices.ContainsFunc(away, r.IsAwaited) {
+	if outdated && len(away) > r.table.Backups && slices.ContainsFunc(away, r.mayCome) {
 		return holdCopies
 	}
 	return keepCopies
@@ -57,12 +57,30 @@ func (r *Roster) outOfReach() (away []protocol.Member) {
 		away = append(away, o.ID)
 	}
 	for id, loss := range r.absent {
-		if loss.At >= r.stop.since && !loss.settled && !slices.Contains(away, id) {
+		recent := loss.At >= r.stop.since || r.IsAwaited(id)
+		if recent && !loss.settled && !slices.Contains(away, id) {
 			away = append(away, id)
 		}
 	}
-	return slices.DeleteFunc(away, r.hasMet)
+	away = slices.DeleteFunc(away, r.hasMet)
+	if len(away) == 0 { // a take waits for all that the others have in their tables
+		return nil
+	}
+	for id := range r.others {
+		if r.isUnheard(id) && !slices.Contains(away, id) { // it may have joined meanwhile
+			away = append(away, id)
+		}
+	}
+	return away
 }
+
+// isUnheard reports whether a member is active, and this node has never heard it. It is met soon, or gossip gives it up.
+func (r *Roster) isUnheard(id protocol.Member) bool {
+	o := r.others[id]
+	return o != nil && o.InTable() && !o.met && !o.watched
+}
+
+func (r *Roster) mayCome(id protocol.Member) bool { return r.IsAwaited(id) || r.isUnheard(id) }
 
 func (r *Roster) hasMet(id protocol.Member) bool { return r.others[id] != nil && r.others[id].met }
 
