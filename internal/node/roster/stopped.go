@@ -25,8 +25,8 @@ type stop struct {
 	bypassed      bool   // the merge has yet to begin, see Roster.bypassed
 	merging       bool   // others have served without this node, and some of its copies are not merged yet
 	since, lasted time.Duration
-	seats                         // of the table before the stop
-	answeredAt    []time.Duration // of these members, at that time
+	seats                       // of the table before the stop
+	completeAt    time.Duration // when all these members had last answered
 }
 
 // Stopped notes that the process was stopped. Each stop has another number.
@@ -57,9 +57,9 @@ func (r *Roster) bypassed(now time.Duration) {
 }
 
 func (r *Roster) beginStop(since time.Duration) {
-	r.stop = stop{since: since, seats: r.seats}
+	r.stop = stop{since: since, seats: r.seats, completeAt: since}
 	for _, o := range r.seats.members {
-		r.stop.answeredAt = append(r.stop.answeredAt, o.answeredAt)
+		r.stop.completeAt = min(r.stop.completeAt, o.answeredAt)
 	}
 }
 

@@ -108,12 +108,10 @@ func (r *Roster) cannotHaveServedAlone(away []protocol.Member) bool {
 		if loss := r.absent[id]; loss != nil && r.AnswersNoMore(id) {
 			until = min(until, loss.At)
 		}
-		unheardFor := until - o.answeredAt
-		if r.stop.merging { // a member that had dropped this node answers again
-			unheardFor = until - r.stop.answeredAt[at]
-		}
+		hasAnswered := o.answeredAt >= until && !r.stop.merging // in a merge, a member that had dropped this node answers again
+		unheardFor := until - r.stop.completeAt                 // when its patience with any member ends, a minority may be a half
 		wasPatient := minority && unheardFor < o.patience
-		if unheardFor > 0 && !wasPatient {
+		if !hasAnswered && !wasPatient {
 			return false
 		}
 	}
