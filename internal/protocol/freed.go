@@ -157,7 +157,7 @@ func (t *take) floorAgainst(g *grant, x *newestEntry) uint64 {
 	for _, f := range g.Freed {
 		spared := slices.ContainsFunc(t.grants, func(h grant) bool {
 			sameTerm := f.Except.Holder != 0 && h.Term == f.Except.Term // so it has the same confirmed writes
-			return x.copies&h.bit != 0 && (slices.Contains(h.Ancestors, f.Except) || sameTerm)
+			return x.copies&h.bit != 0 && (slices.Contains(h.Ancestors, f.Except) || sameTerm || supersedesDropped(&h, g, f.Except))
 		})
 		if !spared {
 			floor = max(floor, f.Floor)

@@ -28,9 +28,10 @@ func (s *Slot) Resume(r Resume, out *Out) {
 	if !r.Drop || !s.unmerged {
 		return
 	}
+	dropped := Copy{s.shared.Self, s.term, s.writes}
 	s.Forget(out)
 	if !r.BesideOlder {
-		s.leaveRemnant()
+		s.leaveRemnant(dropped)
 	}
 }
 
@@ -79,7 +80,7 @@ const remnantWrites = math.MaxUint32
 
 // leaveRemnant puts an empty copy in the place of one that was dropped. Only copies take part in a merge, and the floor
 // of the dropped one must keep out what it had overwritten or deleted.
-func (s *Slot) leaveRemnant() {
+func (s *Slot) leaveRemnant(dropped Copy) {
 	if len(s.freed) == 0 && s.shared.Memory.Floor(s.num) == 0 {
 		return
 	}
@@ -92,6 +93,17 @@ func (s *Slot) leaveRemnant() {
 	s.take, s.sync = nil, nil
 	s.raiseTerm()
 	s.writes = remnantWrites
+	s.merged = []Copy{dropped}
+}
+
+// supersedesDropped reports whether g is the remnant of that copy, and h's copy was made from it before it was dropped.
+func supersedesDropped(h, g *grant, dropped Ancestor) bool {
+	if g.hasHistory() || len(g.Merged) != 1 || dropped != (Ancestor{g.Merged[0].Term, g.from}) {
+		return false
+	}
+	before := *g
+	before.Term, before.Writes = g.Merged[0].Term, g.Merged[0].Writes
+	return superseded(&before, []grant{*h})
 }
 
 func (s *Slot) hasRemnant() bool { return s.writes == remnantWrites && s.term.Raiser == s.shared.Self }
