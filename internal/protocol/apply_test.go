@@ -178,12 +178,10 @@ func (r *runner) switchTable(w *world, x uint8) {
 		if strange && sc.split != 0 {
 			n.mem.Drop(ref, cache.NearOnly)
 		}
-		if sc.wakes != 0 && sc.stopped>>x&1 == 1 {
-			strange = strange || n.at == sc.wakes
-		}
-		if strange && sc.stopped>>x&1 == 1 && (sc.wakes == 0 || n.at == sc.wakes) {
-			n.slot.Forget(&r.out)
-		}
+		sc.noteSilence(n, x)
+		resume := sc.resumeOf(n, x)
+		strange = strange || resume != Resume{} || sc.silent != 0 && n.at == resumesAt
+		n.slot.Resume(resume, &r.out)
 		n.slot.Switch(t, strange, now, &r.out)
 		n.clears.Switch(t, now, &r.out)
 	})

@@ -170,6 +170,7 @@ func (r *runner) serveGet(w *world, y uint8, g Get) {
 
 // answered sends an answer of y to its caller.
 func (r *runner) answered(w *world, y uint8, a *answering) {
+	r.checkDoubt(w, y, &a.Answer)
 	client := y
 	switch a.Call &^ 0xff {
 	case callWrite:

@@ -95,7 +95,7 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained readable validates take sync term writes origin merged ancestors freed covered known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo endedOffers keys parked",
+	"Slot":          "table owner backups num epoch backup active drained readable validates unmerged take sync term writes origin merged ancestors freed covered known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo endedOffers keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result repairs value joined buried offeredBy answered entry replicateNonce wait revoking resend cost",
@@ -122,7 +122,7 @@ var known = map[string]string{
 	"Answer":        "Call Status Lease Loaded DeletionKnown DeletionPossible Exists HeldBack AtBackup Value Tags Version Newest Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
-	"Shared":        "Self Memory Generations Clock Readers Serving Withholding Revoked Emptied Lacks Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend",
+	"Shared":        "Self Memory Generations Clock Readers Serving Withholding Revoked Emptied Lacks MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend",
 	"Out":           "Messages Answers Fetches Again Differ ended",
 }
 

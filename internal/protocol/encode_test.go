@@ -21,6 +21,7 @@ type encoder struct {
 	tags    bool  // the scenario has a tag
 	adds    bool  // the scenario has Adds
 	offers  bool  // the scenario has offers
+	pauses  bool  // the scenario has silent members
 }
 
 func (e *encoder) sum() uint64 { return xxhash.Sum64(e.b) }
@@ -90,9 +91,9 @@ func (e *encoder) generation(g Generation) {
 	e.num(uint64(g.Raiser))
 }
 
-// origin writes what only matters to a cache that keeps deletions.
+// origin writes what only matters to a cache that keeps deletions, to stamps and after a pause.
 func (e *encoder) origin(o Origin) {
-	if e.keeps || e.stamps {
+	if e.keeps || e.stamps || e.pauses {
 		e.num(o.Since)
 		e.bit(o.Lost)
 	}
@@ -128,6 +129,7 @@ func (e *encoder) items(list []Item) {
 
 func (e *encoder) slot(s *Slot) {
 	e.bit(s.active)
+	e.bit(s.unmerged)
 	e.term(s.term)
 	e.num(s.writes)
 	e.origin(s.origin)

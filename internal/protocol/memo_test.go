@@ -92,7 +92,7 @@ type runner struct {
 func newRunner(sc *scenario) *runner { return newRunnerIn(sc, newStore()) }
 
 func newRunnerIn(sc *scenario, st *store) *runner {
-	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds(), offers: sc.offers}, memo: make(map[uint64]*effect)}
+	return &runner{sc: sc, store: st, enc: encoder{keeps: sc.keeps, stamps: sc.stamps(), tags: sc.tagged(), adds: sc.adds(), offers: sc.offers, pauses: sc.silent != 0}, memo: make(map[uint64]*effect)}
 }
 
 // effect is the result of a step at a node.

@@ -32,6 +32,10 @@ type node struct {
 	lent   Term  // the owner's term in the near copy's lease
 	lentBy uint8 // the sides that knew of the value (split_test.go)
 
+	// These follow from at (resume_search_test.go).
+	lapsed      bool
+	awaitsSince uint64
+
 	// For a node in a store:
 	id           uint32
 	hash         uint64
@@ -59,6 +63,10 @@ func newNode(id Member, limits Shared, sweeps bool) *node {
 func (n *node) wire() {
 	if n.shared.Readers != nil {
 		n.shared.Readers = &n.leases
+	}
+	if n.shared.MayServe != nil {
+		n.shared.MayServe = func() bool { return !n.lapsed }
+		n.shared.AwaitsSince = func() uint64 { return n.awaitsSince }
 	}
 	n.shared.Memory, n.shared.Generations, n.shared.Clock = &n.mem, &n.gen, &n.clock
 	n.mem.gens, n.gen.mem, n.gen.clock = &n.gen, &n.mem, &n.clock

@@ -31,6 +31,9 @@ func (r *runner) checkMiss(w *world, x uint8) {
 	if !n.misses || !r.mayAnswer(w, x) || w.expire < r.sc.expire {
 		return
 	}
+	if r.alwaysPresent(w) {
+		w.why = missInDoubt
+	}
 	for i, o := range w.nodes {
 		y := uint8(i)
 		served, _ := r.reads(w, y)

@@ -10,7 +10,7 @@ import (
 // hearReport checks the answer to a Delete that reports. The scenarios have one value, and never lose
 // it. So one Delete at most reports it, and one does if all are confirmed.
 func (r *runner) hearReport(w *world, id uint8, a *Answer) {
-	if r.sc.kinds[id-1] != 'r' || a.Status != Written {
+	if r.sc.kinds[id-1] != 'r' || a.Status != Written || a.RemovedUnknown() {
 		return
 	}
 	w.ops[id].removed, _ = a.Removed()

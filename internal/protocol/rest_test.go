@@ -54,6 +54,9 @@ func (r *runner) rest(w *world) string {
 		if n != owner && n.slot.backup && n.slot.term != owner.slot.term {
 			return unbacked
 		}
+		if n.slot.Unmerged() {
+			return neverMerged
+		}
 		s := &w.sides[x]
 		if s.get.open && s.load.turn == 0 {
 			busy = true

@@ -82,6 +82,11 @@ type scenario struct {
 	offers  bool  // backups keep the values of their own writes
 	buries  bool  // a confirmed Delete must have left a tombstone
 
+	// See resume_search_test.go.
+	silent    uint8 // members that stop serving, and resume with their copies
+	bypassed  bool  // they learn only that others have gone on without them
+	noRemnant bool  // see Resume.BesideOlder
+
 	tables []*Table
 }
 
@@ -111,6 +116,7 @@ const (
 	wasBack      // all others have their last table
 	isSettled    // the owner of its table serves the slot, or has gone on to a later table
 	hasForgotten // A has deleted the key, and evicted the tombstone
+	fellSilent   // the silent members have stopped serving
 )
 
 const (
@@ -169,6 +175,9 @@ func (sc *scenario) limits() Shared {
 	sh.Fenced = sc.fence > 0
 	if sc.backupReads {
 		sh.Readers = new(backupLeases) // each node puts its own here
+	}
+	if sc.silent != 0 {
+		sh.MayServe = func() bool { return true } // each node puts its own here
 	}
 	if sc.large {
 		sh.SyncBytes = 0

@@ -22,6 +22,7 @@ import (
 //	apply_test.go      what an event does
 //	client_test.go     the callers, and how the node serves them
 //	split_test.go      splits and the fence
+//	resume_search_test.go  silent members, and their copies
 //	tags_test.go       the tag, and its invalidation
 //	adds_test.go       Adds, and what a sum must have
 //	reader_test.go     reads at backups, and their leases

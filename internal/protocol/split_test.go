@@ -27,7 +27,7 @@ type oracles [2]oracle
 // sides returns the set of oracles that know what x tells.
 func (sc *scenario) sides(n *node, x uint8) uint8 {
 	switch {
-	case sc.split == 0 || sc.fence > 0:
+	case sc.split == 0 || sc.fence > 0 || sc.silent != 0:
 		return 1
 	case n.slot.active && sc.healed(n, x):
 		return 3
@@ -37,7 +37,7 @@ func (sc *scenario) sides(n *node, x uint8) uint8 {
 
 // sideOf returns the oracle of x's own side.
 func (sc *scenario) sideOf(x uint8) uint8 {
-	if sc.fence > 0 {
+	if sc.fence > 0 || sc.silent != 0 {
 		return 1
 	}
 	return 1 << (sc.split >> x & 1)
@@ -114,7 +114,7 @@ func (r *runner) announce(w *world, x uint8, version uint64) {
 func (r *runner) mayAnswer(w *world, x uint8) bool {
 	sc := r.sc
 	if sc.fence == 0 || sc.unfenced {
-		return true
+		return !w.nodes[x].lapsed
 	}
 	count := 0
 	for y := range uint8(4) {

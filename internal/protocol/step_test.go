@@ -382,6 +382,8 @@ func (w *world) maySwitch(sc *scenario, x uint8) bool {
 		return w.cut
 	case hasHealed:
 		return w.healed
+	case fellSilent:
+		return w.haveFallenSilent(sc)
 	case isSettled:
 		return w.settled(sc, x)
 	case hasForgotten:
