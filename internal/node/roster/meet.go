@@ -71,6 +71,7 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 		if theirs.Behind && !mutual {
 			return mine // its copies may be old: it comes into the table when it knows what it missed
 		}
+		o.seatedAt = now
 		r.seat(o)
 		r.changed()
 	}

@@ -13,7 +13,7 @@ import (
 // before the others go on without it.
 //
 // A minority must not become a half step by step. So a member that was dropped for its silence still counts while it is
-// awaited (absent.go), and a new member begins to count only at a time when no other one is silent.
+// awaited (absent.go), and a new member begins to count only when all others have answered since it came.
 
 // halfOf returns the least number that is half of so many members.
 func halfOf(members int) int { return (members + 1) / 2 }
@@ -109,17 +109,19 @@ func (r *Roster) Answered(id protocol.Member, sent time.Duration) bool {
 		return false
 	}
 	o.answeredAt = max(o.answeredAt, sent)
-	if !o.voter && !r.hasSilentVoter() {
-		o.voter = true
+	for _, newcomer := range r.others {
+		if newcomer.met && !newcomer.voter && newcomer.answeredAt > 0 {
+			newcomer.voter = r.votersAnsweredSince(newcomer.seatedAt)
+		}
 	}
 	return r.votes(o)
 }
 
-func (r *Roster) hasSilentVoter() bool {
+func (r *Roster) votersAnsweredSince(at time.Duration) bool {
 	for _, o := range r.others {
-		if r.votes(o) && o.silent >= r.table.Times.Overdue {
-			return true
+		if r.votes(o) && o.answeredAt < at {
+			return false
 		}
 	}
-	return false
+	return true
 }

@@ -91,6 +91,7 @@ type other struct {
 	unsteadyFor      time.Duration // how much longer it is no witness, because it was silent itself
 	voter            bool          // it counts towards half of the members, see quorum.go
 	absentAt         time.Duration // see Roster.absentAt; as far as this node has heard
+	seatedAt         time.Duration // when it was met
 	answeredAt       time.Duration // when this node sent the last ping that it has answered
 	retaken          uint64        // byThem, as far as the slots have been taken anew for it
 	drops
