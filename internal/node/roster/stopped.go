@@ -25,8 +25,9 @@ type stop struct {
 	bypassed      bool   // the merge has yet to begin, see Roster.bypassed
 	merging       bool   // others have served without this node, and some of its copies are not merged yet
 	since, lasted time.Duration
-	seats                       // of the table before the stop
-	completeAt    time.Duration // when all these members had last answered
+	seats                           // of the table before the stop
+	completeAt    time.Duration     // when all these members had last answered
+	awaited       []protocol.Member // when the stop began
 }
 
 // Stopped notes that the process was stopped. Each stop has another number.
@@ -60,6 +61,11 @@ func (r *Roster) beginStop(since time.Duration) {
 	r.stop = stop{since: since, seats: r.seats, completeAt: since}
 	for _, o := range r.seats.members {
 		r.stop.completeAt = min(r.stop.completeAt, o.answeredAt)
+	}
+	for id := range r.absent {
+		if r.IsAwaited(id) {
+			r.stop.awaited = append(r.stop.awaited, id)
+		}
 	}
 }
 

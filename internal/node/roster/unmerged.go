@@ -44,12 +44,14 @@ func (r *Roster) judgeCopies() verdict {
 // judgeWithoutPause decides for a node that has run all the while. It waits if all holders of a newer write may be silent.
 func (r *Roster) judgeWithoutPause() verdict {
 	away := r.outOfReach()
-	outdated := r.nextTable.replaced || r.stop.merging
-	if outdated && len(away) > r.table.Backups && slices.ContainsFunc(away, r.mayCome) {
+	if r.wasDropped() && len(away) > r.table.Backups && slices.ContainsFunc(away, r.mayCome) {
 		return holdCopies
 	}
 	return keepCopies
 }
+
+// wasDropped reports whether a member has said that it has gone on without this node.
+func (r *Roster) wasDropped() bool { return r.nextTable.replaced || r.stop.merging }
 
 // outOfReach lists those that were members at some time since the pause began, and are not in the next table.
 func (r *Roster) outOfReach() (away []protocol.Member) {
@@ -71,6 +73,11 @@ func (r *Roster) outOfReach() (away []protocol.Member) {
 			away = append(away, id)
 		}
 	}
+	for _, id := range r.stop.awaited {
+		if r.wasDropped() && !r.hasMet(id) && !slices.Contains(away, id) { // it may have been back meanwhile
+			away = append(away, id)
+		}
+	}
 	return away
 }
 
@@ -87,7 +94,7 @@ func (r *Roster) hasMet(id protocol.Member) bool { return r.others[id] != nil &&
 // cannotHaveServed reports whether these members are sure to have confirmed no write without this node. No other member may
 // have dropped this node.
 func (r *Roster) cannotHaveServed(away []protocol.Member) bool {
-	return !r.nextTable.replaced && !r.stop.merging && r.cannotHaveServedAlone(away)
+	return !r.wasDropped() && r.cannotHaveServedAlone(away)
 }
 
 // cannotHaveServedAlone reports whether these members are sure to have confirmed no write in a table of only themselves. Each was
