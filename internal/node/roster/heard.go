@@ -86,6 +86,7 @@ func (r *Roster) add(now time.Duration, from Source, rec *Record, g *departed) *
 	o := &other{Record: *rec, until: now + hearsayFor}
 	if g != nil {
 		o.returned, o.drops = g.State >= Active, g.drops
+		o.unsteadyFor = r.silence
 		delete(r.gone, rec.ID)
 	}
 	r.others[rec.ID] = o
