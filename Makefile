@@ -133,6 +133,7 @@ SEARCH_TIMEOUT ?= 12h
 search: ## the model checker, to the end or for SEARCH_MAX states of each case (0: no limit)
 	$(GO) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestSearch ./internal/protocol -search.full -search.max $(SEARCH_MAX)
 	$(MISTAKES) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestRulesNeeded ./internal/protocol -search.full
+	PEERCACHE_TESTS=long $(GO) test -count=1 -v -run TestSearch ./internal/node/roster
 
 COHERENCE_FOR ?= 60s
 coherence: ## checked random calls on nodes that come and go, for COHERENCE_FOR

@@ -21,7 +21,7 @@ import (
 //	search_slots_test.go   the data
 //	search_checks_test.go  the invariants
 //	mistakes_test.go       the search finds every deliberate mistake
-var searchFull = flag.Bool("search.full", false, "search one phase further")
+var searchFull = flag.Bool("search.full", false, "search one phase further, which also finds the stale reads that docs/internals/protocol.md lists")
 
 type condition byte
 
