@@ -48,6 +48,7 @@ func TestSimReady(t *testing.T) {
 	})
 	t.Run("stopped", func(t *testing.T) {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.Change = func(c *cluster.Config) { c.Patience = -1 } // a patient node stays ready
 			n := s.Cluster(2)[0]
 			n.Freeze()
 			says(t, n, "the process was stopped, and is asking the members what it missed")

@@ -43,6 +43,8 @@ func TestParseConfig(t *testing.T) {
 	}
 	withSecret := defaults
 	withSecret.secret = "from the environment"
+	patient, impatient := defaults, defaults
+	patient.Patience, impatient.Patience = time.Minute, -1
 	withFile := defaults
 	withFile.secretFile = "f"
 	for name, c := range map[string]struct {
@@ -64,6 +66,8 @@ func TestParseConfig(t *testing.T) {
 			[]string{"-bind", "127.0.0.1:7946", "-join", "", "-near-ttl", "5s"},
 			variables("PEERCACHE_BIND", "nonsense", "PEERCACHE_JOIN", "x", "PEERCACHE_NEAR_TTL", "1s"), defaults,
 		},
+		"patience":                  {[]string{"-patience", "1min"}, variables(), patient},
+		"no patience":               {nil, variables("PEERCACHE_PATIENCE", "off"), impatient},
 		"no trust":                  {[]string{"-data-trust", "off"}, variables("PEERCACHE_DATA_TRUST", "15m"), defaults},
 		"secret":                    {nil, variables("PEERCACHE_SECRET", "from the environment"), withSecret},
 		"a file wins over a secret": {[]string{"-secret-file", "f"}, variables("PEERCACHE_SECRET", "x", "PEERCACHE_SECRET_FILE", "y"), withFile},

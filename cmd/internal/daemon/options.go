@@ -43,7 +43,7 @@ func (c *config) options() []option {
 		{"max-value", "", "the longest value, up to 16MiB; the lowest of all nodes counts, and a node with a lower one than all others cannot join (default: 1MiB, and for a client that of the members)", valueSize(&c.MaxValue)},
 		{"near-ttl", cluster.DefaultNearTTL.String(), "how long the node keeps copies of other nodes' entries; 0 for none", duration(&c.NearTTL, 0, cluster.MaxNearTTL)},
 		{"failover", "", "how long writes wait while a member hangs, from 1s to 15s; the largest of all nodes counts (default: 2.5s, and 5s with over 16 members)", unlessEmpty(duration(&c.Failover, cluster.MinFailover, cluster.MaxFailover))},
-		{"patience", cluster.DefaultPatience.String(), "how long a node that hears less than half of the members waits before it goes on alone; 0 for about 2s", duration(&c.Patience, 0, cluster.MaxPatience)},
+		{"patience", "", "how long a node that hears less than half of the members waits before it goes on alone; off for no wait (default: 15s)", unlessEmpty(patience(&c.Patience))},
 		{"fence", "0", "quorum: how many members, with this one, a node must reach to serve; more than half of all; 0 for no quorum", number(&c.Fence, 0, cluster.MaxFence)},
 		{"min-members", "1", "how many members, with this one, /readyz needs to answer 200", number(&c.MinMembers, 1, cluster.MaxFence)},
 		{"request-timeout", cluster.DefaultRequestTimeout.String(), "how long a call may take; the same on all nodes", duration(&c.RequestTimeout, time.Millisecond, time.Hour)},

@@ -183,6 +183,17 @@ func duration(to *time.Duration, least, most time.Duration) func(string) error {
 	}
 }
 
+// patience reads a duration, and makes "off" or 0 the negative one that stands for none.
+func patience(to *time.Duration) func(string) error {
+	return func(v string) error {
+		err := duration(to, 0, cluster.MaxPatience)(v)
+		if *to == 0 {
+			*to = -1
+		}
+		return err
+	}
+}
+
 // unlessEmpty leaves a setting at its zero value if nothing is given.
 func unlessEmpty(set func(string) error) func(string) error {
 	return func(v string) error {

@@ -93,6 +93,7 @@ func TestSimOneOfTwoHangs(t *testing.T) {
 		if took := time.Since(begin); took > cluster.DefaultFailover {
 			tr.Errorf("the writes take %v", took)
 		}
+		tr.must(tr.nodes[1].Ready()) // a starved replica is in this state most of the time
 	})
 }
 
