@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/typed"
 )
 
