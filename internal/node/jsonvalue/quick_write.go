@@ -59,7 +59,7 @@ func (w *writer) encode(v reflect.Value, s *shape, depth int) bool {
 	case s.t == reflect.TypeFor[time.Time]():
 		return w.time(v)
 	case !s.isWrittenQuickly():
-		return w.byStandard(v)
+		return keepsInstants(v, s) && w.byStandard(v)
 	}
 	switch kind := v.Kind(); {
 	case kind == reflect.String:
@@ -84,6 +84,12 @@ func (w *writer) encode(v reflect.Value, s *shape, depth int) bool {
 		return w.slice(v, s, depth+1)
 	}
 	return true
+}
+
+// keepsInstants reports whether encoding/json writes all times in v correctly. The shape has no doubts.
+func keepsInstants(v reflect.Value, s *shape) bool {
+	standIn, r := walker{}.visit(v, s, place{declared: s.t})
+	return standIn == nil && r == nil
 }
 
 func (w *writer) byStandard(v reflect.Value) bool {
@@ -188,6 +194,9 @@ func (w *writer) float(v reflect.Value) bool {
 
 func (w *writer) time(v reflect.Value) bool {
 	t, _ := reflect.TypeAssert[time.Time](v)
+	if _, moved := inWholeZone(t); moved {
+		return false
+	}
 	text, err := t.AppendText(append(w.text, '"'))
 	if err != nil {
 		return false

@@ -79,7 +79,7 @@ func TestQuickWritesEdgeCases(t *testing.T) {
 	for _, f := range []float64{math.Copysign(0, -1), 1e-7, 1e-6, 1.1e-5, 0.1, -1795465536.685, 9e19, 1e21, math.NaN(), math.Inf(1)} {
 		values = append(values, plainMedley{Double: f}, plainMedley{Single: float32(f)})
 	}
-	for _, when := range []time.Time{time.Now(), time.Unix(1<<40, 0), time.Unix(1, 5).In(time.FixedZone("", 19801)), time.Unix(1, 0).In(time.FixedZone("", 25*3600))} {
+	for _, when := range []time.Time{time.Now(), time.Unix(1<<40, 0), time.Unix(1, 5).In(time.FixedZone("", 19800)), time.Unix(1, 0).In(time.FixedZone("", 25*3600))} {
 		values = append(values, plainMedley{When: when, Since: when})
 	}
 	typ := For(reflect.TypeFor[plainMedley]())

@@ -5,6 +5,7 @@
 //   - type.go and fields.go learn once how encoding/json treats a type. versions.go has what differs in Go 1.27.
 //   - write.go visits the parts of a value that need a look, and replaces what would be written wrongly
 //     with a stand-in (standin.go). methods.go does that for types with marshalers and unmarshalers.
+//   - zones.go keeps the instant of a time, and protobuf.go finds messages that would come back empty.
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
 //   - quick.go decodes the usual values in one pass, with the results of encoding/json. quick_write.go encodes them.
 //   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
@@ -41,6 +42,7 @@ type shape struct {
 	fields  []field
 	byName  map[string]int      // indexes of fields
 	standIn func() reflect.Type // see standInFor
+	opaque  [][]int             // see opaqueFields
 
 	marshals        bool // the value has a marshaler
 	pointerMarshals bool // the pointer has another one, which encoding/json calls only if the value is addressable
@@ -52,6 +54,7 @@ type shape struct {
 	keyMethods      bool // a map whose keys have a marshaler or an unmarshaler, or are no strings or integers
 	bigFloat        bool // see keepBigFloat
 	lostNumber      bool // defined as a number of math/big, which leaves its methods behind
+	writesTimes     bool // a time, a struct whose marshaler may write one, or a map with such keys
 	raw             bool // json.RawMessage
 	flat            bool // its values point to nothing
 
@@ -75,6 +78,8 @@ const (
 	oddities
 	// streams: some part has the unmarshaler of encoding/json/v2, which inherits the decoder's options.
 	streams
+	// times: some part is a time.Time.
+	times
 )
 
 // shapeOf returns the shape of a type, which may be recursive.
@@ -107,6 +112,8 @@ func (all shapes) add(t reflect.Type) *shape {
 	all[t] = s
 	defer s.chooseDecoding()
 	if t == reflect.TypeFor[time.Time]() { // common, and reads all that it writes
+		s.has = times
+		s.writesTimes = true
 		return s
 	}
 	if t == reflect.TypeFor[json.Number]() { // encoding/json's own, whichever methods it has
@@ -124,13 +131,16 @@ func (all shapes) add(t reflect.Type) *shape {
 		s.has |= doubts | interfaces
 	case reflect.Map:
 		s.keyMethods = !isPlainKey(t.Key())
+		s.writesTimes = wrapsTime(t.Key()) && !s.marshalsAt(true)
 		fallthrough
 	case reflect.Pointer, reflect.Slice, reflect.Array:
 		s.elem = all.add(t.Elem())
 	case reflect.Struct:
 		all.addFields(s)
+		s.opaque = opaqueFields(t)
+		s.writesTimes = s.marshals && wrapsTime(t)
 	}
-	if s.hasMethods() || s.keyMethods || s.lostNumber {
+	if s.hasMethods() || s.keyMethods || s.lostNumber || s.opaque != nil {
 		s.has |= doubts
 	}
 	return s

@@ -14,8 +14,11 @@ const maxNesting = 10000
 // Marshal returns the JSON of v, which has the Type's type. It returns an error if Unmarshal could
 // not read that, or would return another number.
 func (t *Type) Marshal(v any) ([]byte, error) {
+	if b := t.encodeQuickly(v); b != nil {
+		return checkNesting(b)
+	}
 	out := v
-	if t.root.has&doubts != 0 {
+	if t.root.has&(doubts|times) != 0 {
 		standIn, r := t.walk(v, false)
 		if r != nil {
 			return nil, r
@@ -24,7 +27,7 @@ func (t *Type) Marshal(v any) ([]byte, error) {
 			out = standIn
 		}
 	}
-	b, err := t.encode(out)
+	b, err := json.Marshal(out)
 	if err != nil {
 		if _, r := t.walk(v, true); r != nil {
 			return nil, r
@@ -34,18 +37,15 @@ func (t *Type) Marshal(v any) ([]byte, error) {
 		}
 		return nil, refuse("makes encoding/json fail with a %T", err)
 	}
+	return checkNesting(b)
+}
+
+// checkNesting returns b, unless it is nested too deeply to be read.
+func checkNesting(b []byte) ([]byte, error) {
 	if len(b) > 2*maxNesting && bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) > maxNesting && !json.Valid(b) {
 		return nil, tooDeep()
 	}
 	return b, nil
-}
-
-// encode is json.Marshal for a value of the Type's type, or for its stand-in.
-func (t *Type) encode(v any) ([]byte, error) {
-	if b := t.encodeQuickly(v); b != nil {
-		return b, nil
-	}
-	return json.Marshal(v)
 }
 
 // reader is what will decode a part of a value.
@@ -90,7 +90,7 @@ func (t *Type) walk(v any, everything bool) (any, *refusal) {
 
 // skips reports whether values of a type need no look.
 func (w walker) skips(s *shape, at place) bool {
-	return !w.everything && s.has&doubts == 0 && (s.has&longNumbers == 0 || at.reader != byInterface)
+	return !w.everything && s.has&(doubts|times) == 0 && (s.has&longNumbers == 0 || at.reader != byInterface)
 }
 
 func (w walker) visit(v reflect.Value, s *shape, at place) (any, *refusal) {
@@ -99,7 +99,28 @@ func (w walker) visit(v reflect.Value, s *shape, at place) (any, *refusal) {
 		return nil, nil
 	case at.depth > 3*maxNesting: // a level may also have a pointer and an interface
 		return nil, tooDeep()
-	case s.hasMethods() && v.CanInterface():
+	case s.writesTimes && v.CanInterface():
+		return w.withTimes(v, s, at)
+	}
+	return w.asWritten(v, s, at)
+}
+
+// withTimes visits a value whose times may need another zone.
+func (w walker) withTimes(v reflect.Value, s *shape, at place) (any, *refusal) {
+	exact, moved := withWholeZones(v)
+	if !moved {
+		return w.asWritten(v, s, at)
+	}
+	standIn, r := w.asWritten(exact, s, at)
+	if standIn == nil && r == nil {
+		standIn = same(exact)
+	}
+	return standIn, r
+}
+
+// asWritten visits a value in the way in which encoding/json writes it.
+func (w walker) asWritten(v reflect.Value, s *shape, at place) (any, *refusal) {
+	if s.hasMethods() && v.CanInterface() {
 		return w.withMethods(v, s, at)
 	}
 	return w.byKind(v, s, at)
@@ -122,6 +143,9 @@ func (w walker) byKind(v reflect.Value, s *shape, at place) (any, *refusal) {
 	case reflect.Struct:
 		if s.lostNumber && !v.IsZero() {
 			return nil, refuse("is a %v, which lacks the methods of math/big and would come back as 0", s.t)
+		}
+		if s.hidesMessage(v) {
+			return nil, refuse("is a %v, whose protobuf fields are not exported and would come back empty: give the cache a Codec", s.t)
 		}
 		if !s.blank() {
 			return w.object(v, s, at)
