@@ -69,6 +69,7 @@ type Store struct {
 	c      *cluster.Cache[[]byte] // that of kept
 	codecs []securecookie.Codec   // of the cookies
 	unread *unread
+	bases  *bases
 }
 
 var _ sessions.Store = (*Store)(nil)
@@ -90,7 +91,7 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 		return nil, fmt.Errorf("gorillastore: the keys cannot protect a cookie: %w", err)
 	}
 	o := &sessions.Options{Path: "/", MaxAge: 30 * 24 * 60 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
-	s := &Store{Options: o, codecs: codecs, unread: new(unread)}
+	s := &Store{Options: o, codecs: codecs, unread: new(unread), bases: new(bases)}
 	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: writeTimeout})
 	if err != nil {
 		return nil, err
@@ -100,6 +101,7 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 		return nil, err
 	}
 	s.kept, s.c = usersessions.NewSliding(kept, equal, &s.AlwaysWait), c
+	s.kept.CookieKey = browserKey
 	return s, nil
 }
 
@@ -118,7 +120,7 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 	if id == "" {
 		return session, nil
 	}
-	item, found, err := s.kept.Find(r.Context(), id)
+	item, found, err := s.kept.Store.Find(r.Context(), id, nil)
 	if err != nil {
 		s.unread.add(session, err)
 	}
@@ -130,6 +132,7 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 		return session, nil
 	}
 	session.ID, session.IsNew, session.Values = id, false, values
+	s.bases.set(session, usersessions.Base{Token: id, Item: item})
 	s.restoreLifetime(session, item.Expires)
 	return session, nil
 }

@@ -19,6 +19,10 @@ var ErrGone = errors.New("gorillastore: the session is gone, and was not stored 
 // Save stores a session and sets its cookie. If its MaxAge is below 0, or was changed to 0, Save
 // deletes both. A Save after that makes a new session with a new ID.
 //
+// If another request has changed the session since this one read it, Save stores only the values that this
+// request has set to something new or removed. So it undoes no logout that has cleared the values. If this request has
+// cleared them, Save also removes those that others have added.
+//
 // If another request has deleted the session for certain, Save does nothing and returns nil. If the
 // session is gone without that proof, Save returns ErrGone. If Get could not read the session, Save
 // returns that error, except for a logout or after Renew.
@@ -46,7 +50,8 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	if err != nil {
 		return err
 	}
-	save := usersessions.Save[[]byte]{Token: id, Value: b, TTL: ttl, Found: session.ID != ""}
+	base := s.bases.of(session)
+	save := usersessions.Save[[]byte]{Token: id, Value: b, TTL: ttl, Found: session.ID != "", Base: &base}
 	if s.User != nil {
 		save.User, save.Tagged = s.User(session.Values), true
 	}
@@ -59,6 +64,7 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 		return err
 	}
 	session.ID = id
+	s.bases.set(session, base)
 	http.SetCookie(w, sessions.NewCookie(session.Name(), cookie, &options))
 	return nil
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/registry"
@@ -46,6 +47,9 @@ func (c *Cache[V]) Staying() bool { return c.n.errands.Open() && !c.n.shut.Load(
 // Go runs f in a goroutine that Leave waits for, or returns false if the node is not staying. The
 // context of f ends with the node.
 func (c *Cache[V]) Go(f func(context.Context)) bool { return c.n.errands.Go(c.n.tasks, f) }
+
+// IsUnproved reports whether a write was refused after a failover, although its first attempt may have taken effect.
+func IsUnproved(err error) bool { return errors.Is(err, errUnproved) }
 
 // CountPostponed adds to CacheStats.Postponed.
 func (c *Cache[V]) CountPostponed() { c.known().Counts.Postponed.Add(1) }

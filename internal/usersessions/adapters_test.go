@@ -50,7 +50,7 @@ type request struct {
 // kind opens a store.
 type kind func(*cluster.Node) (store, error)
 
-var kinds = map[string]kind{"scs": openSCS(false), "gorilla": openGorilla(false), "session": openSession}
+var kinds = map[string]kind{"scs": openSCS(false), "gorilla": openGorilla(false), "session": openSession, "fiber2": openFiber2, "fiber3": openFiber3}
 
 func text(v any) string {
 	s, _ := v.(string)

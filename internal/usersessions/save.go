@@ -21,6 +21,8 @@ type Save[V any] struct {
 	Tagged bool
 	// Found says that the request has found the session. A caller that cannot know leaves it to the store.
 	Found bool
+	// Base lets a Sliding store only the changes of the request, and is then updated. It may be nil, or of another token.
+	Base *Base
 }
 
 // Ended is the TTL of a session whose end has passed.

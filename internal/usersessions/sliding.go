@@ -19,6 +19,8 @@ const (
 // Sliding is a Store whose saves do not wait if they only postpone the end of a session.
 type Sliding struct {
 	*Store[[]byte]
+	// CookieKey is the key of a value that describes the cookie. A merge takes it from the request, which sets that cookie.
+	CookieKey any
 
 	equal      func(a, b []byte) bool
 	alwaysWait *bool
@@ -50,12 +52,26 @@ func (s *Sliding) Hold(ctx context.Context, token string) {
 func (s *Sliding) Save(ctx context.Context, w Save[[]byte]) error {
 	if !*s.alwaysWait && (w.Found || s.tokens.of(w.Token).held) && s.postpone(ctx, &w) {
 		s.Cache.CountPostponed()
+		if w.Base != nil && !w.Base.hasVersion() {
+			w.Base.Value = w.Value
+		}
 		return nil
+	}
+	if w.Base != nil {
+		return s.saveFromBase(ctx, w)
 	}
 	if !s.reads.forget(ctx, w.Token) { // any request may have derived this context, and may undo the change later
 		s.reads.forgetAll(w.Token)
 	}
 	return s.Store.Save(ctx, w)
+}
+
+// readBefore returns what the request of a save has found, unless it has stored a change since.
+func (s *Sliding) readBefore(ctx context.Context, w *Save[[]byte]) (before read, known bool) {
+	if w.Base == nil {
+		return s.reads.of(ctx, w.Token)
+	}
+	return read{value: w.Base.Value, expires: w.Base.Expires}, w.Base.Token == w.Token && w.Base.hasVersion()
 }
 
 // postpone reports whether a save only postpones the end of a session, and is taken care of.
@@ -64,7 +80,7 @@ func (s *Sliding) postpone(ctx context.Context, w *Save[[]byte]) bool {
 	only := func(r read) bool {
 		return time.Until(r.expires) > minLeft && r.expires.Sub(end) < sameEnd && (bytes.Equal(r.value, w.Value) || s.equal(r.value, w.Value))
 	}
-	before, known := s.reads.of(ctx, w.Token)
+	before, known := s.readBefore(ctx, w)
 	if ctx.Err() != nil || known && !only(before) || s.queue.hasOtherLife(w.Token, w.TTL, end) {
 		return false
 	}

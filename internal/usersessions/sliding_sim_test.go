@@ -195,7 +195,7 @@ func (s *site) holdSets() (release func()) {
 }
 
 func TestSimSlidingExpiry(t *testing.T) {
-	for _, name := range []string{"scs", "gorilla"} {
+	for _, name := range []string{"scs", "gorilla", "fiber3"} {
 		t.Run(name, func(t *testing.T) { play(t, kinds[name], slidingRules, slidingFaults) })
 	}
 }

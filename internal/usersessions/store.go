@@ -1,10 +1,11 @@
-// Package usersessions has the rules for sessions. The packages scsstore, gorillastore and session
+// Package usersessions has the rules for sessions. The packages scsstore, gorillastore, fiberstore and session
 // only translate between their callers and a [Store].
 //
 //   - store.go finds, deletes and watches one session.
 //   - save.go decides which write a save is, so that a slow request brings no session back.
 //   - tokens.go remembers the tokens that requests of this process may hold.
 //   - sliding.go finds the saves that only postpone an end, with what reads.go remembers. queue.go sends them.
+//   - merge.go stores only the changes of a request, so that a slow one brings no removed value back.
 //   - users.go lists and ends the sessions of one user.
 package usersessions
 
@@ -17,7 +18,7 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Config is what the three stores differ in.
+// Config is what the stores differ in.
 type Config[V any] struct {
 	// Database says that the sessions are a cache of a database. A request may then store a session that
 	// it has missed, and a refusal does no harm.

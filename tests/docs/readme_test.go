@@ -94,6 +94,9 @@ func TestDocumentCode(t *testing.T) {
 		t.Fatalf("%d documents, %v", len(documents), err)
 	}
 	for _, document := range append(documents, "../../README.md") {
+		if filepath.ToSlash(document) == frameworksPage {
+			continue
+		}
 		text, err := os.ReadFile(document)
 		if err != nil {
 			t.Fatal(err)
@@ -135,7 +138,7 @@ func withImports(source string) string {
 		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
 		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront", "github.com/peercache/peercache/lock",
 		"github.com/peercache/peercache/scsstore", "github.com/peercache/peercache/gorillastore", "github.com/alexedwards/scs/v2",
-		"github.com/peercache/peercache/pubsub",
+		"github.com/peercache/peercache/pubsub", "google.golang.org/protobuf/proto",
 	} {
 		if regexp.MustCompile(`\b` + filepath.Base(strings.TrimSuffix(path, "/v2")) + `\.`).MatchString(source) {
 			imports += fmt.Sprintf("import %q\n", path)

@@ -1,4 +1,4 @@
-package frameworks
+package manual
 
 import (
 	"testing"
@@ -10,10 +10,6 @@ import (
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/gorillastore"
 )
-
-type ginStore struct{ *gorillastore.Store }
-
-func (s ginStore) Options(o sessions.Options) { s.Store.Options = o.ToGorillaOptions() }
 
 // These are the tests that gin-contrib runs on each of its own stores.
 func TestGinContribAcceptsTheStore(t *testing.T) {

@@ -1,0 +1,32 @@
+package fiberstore_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/fiberstore"
+)
+
+func Example() {
+	node, err := cluster.Start(context.Background(), cluster.Config{}) // alone; Join names the other replicas
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Leave(context.Background())
+	storage, err := fiberstore.New(node, fiberstore.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	// With session.Config{Storage: storage}, Fiber makes these calls.
+	login := storage.Set("id", []byte("Ada"), time.Hour)
+	logout := storage.Delete("id")
+	slowRequest := storage.Set("id", []byte("Ada"), time.Hour)
+	data, err := storage.Get("id")
+	fmt.Println("logged in:", data != nil, errors.Join(login, logout, slowRequest, err))
+	// Output: logged in: false <nil>
+}

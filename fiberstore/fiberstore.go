@@ -1,0 +1,170 @@
+// Package fiberstore keeps the sessions of Fiber v2 and v3 in the memory of the application's own replicas.
+// There is no database and no server to run. The package does not import Fiber.
+//
+//	storage, err := fiberstore.New(node, fiberstore.Options{}) // node is from cluster.Start
+//	if err != nil {
+//		return err
+//	}
+//	app.Use(session.New(session.Config{Storage: storage}))
+//
+// A user who logs in on one replica is logged in on all of them. Once the session's Destroy or Reset has
+// returned nil, no replica knows the session, and a slow request that saves it within Options.KeepDeleted does not
+// bring it back. After an error the user may still be logged in.
+//
+// Use a Storage only for sessions. It does not store a deleted key again, as Fiber's other middleware expects.
+//
+// With Options.User, a Storage lists and ends the sessions of one user: see [Storage.Sessions] and
+// [Storage.EndSessions]. [Storage.WaitEnd] tells a websocket of a logout.
+//
+// docs/frameworks.md has a complete service, and docs/sessions.md explains errors and when sessions are lost.
+package fiberstore
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/usersessions"
+)
+
+// Options configure a Storage. They must be the same on every replica.
+type Options struct {
+	// Name is the name of the cache on the node. Each session store needs its own. The default is "fiber".
+	Name string
+	// KeepDeleted is how long a deleted session is not stored again. It must be longer than any
+	// request. The default is a minute, and the maximum 10 minutes.
+	KeepDeleted time.Duration
+	// Reserve is the part of each node's memory that other caches cannot take from the sessions: see
+	// cluster.Options.Reserve. The default is 0.5. A negative value turns it off.
+	Reserve float64
+	// WriteTimeout is how long a call may take while a replica hangs: see cluster.Options.WriteTimeout.
+	// The default is 8 s, and grows with a long Config.Failover. A negative value turns it off.
+	WriteTimeout time.Duration
+	// User returns the user to whom a session's values belong, or "" for nobody. Use an ID that never
+	// changes. Sessions, EndSessions and their like need it.
+	User func(values map[any]any) string
+	// AlwaysWait makes a Set wait for the other replicas also if it only postpones the session's end.
+	AlwaysWait bool
+}
+
+// Storage is a fiber.Storage for sessions. Its methods may be called from any goroutine.
+type Storage struct {
+	sessions *usersessions.Sliding
+	o        Options
+}
+
+// New returns a storage on a node. The caller still has to call the node's Leave.
+func New(node *cluster.Node, o Options) (*Storage, error) {
+	c, err := cluster.NewCache(node, cmp.Or(o.Name, "fiber"), cluster.Options[[]byte]{
+		KeepDeleted:  cmp.Or(o.KeepDeleted, time.Minute),
+		Reserve:      max(cmp.Or(o.Reserve, 0.5), 0),
+		WriteTimeout: max(cmp.Or(o.WriteTimeout, 8*time.Second), 0),
+	})
+	if err != nil {
+		return nil, err
+	}
+	s := &Storage{o: o}
+	cfg := usersessions.Config[[]byte]{OwnTimeout: o.WriteTimeout != 0}
+	if o.User != nil {
+		cfg.UserOf = s.userOf
+	}
+	sessions, err := usersessions.New(c, cfg)
+	if err != nil {
+		return nil, err
+	}
+	s.sessions = usersessions.NewSliding(sessions, equal, &s.o.AlwaysWait)
+	return s, nil
+}
+
+// GetWithContext returns the data of a session, or nil if there is none. An error means that the storage cannot tell.
+func (s *Storage) GetWithContext(ctx context.Context, key string) ([]byte, error) {
+	if !usersessions.Possible(key) {
+		return nil, nil
+	}
+	key = strings.Clone(key) // Fiber's strings point into a buffer that it uses again
+	item, found, err := s.sessions.Store.Find(ctx, key, nil)
+	if !found {
+		return nil, err
+	}
+	if base := s.baseIn(ctx, key); base != nil {
+		base.ReadAgain(item)
+	} else if request, ok := ctx.(fiberContext); ok {
+		request.Locals(baseKey{s, key}, &usersessions.Base{Token: key, Item: item})
+	}
+	return bytes.Clone(item.Value), nil
+}
+
+// fiberContext is the context that Fiber v3 passes. Its locals end with the request, and are also its values.
+type fiberContext interface {
+	Locals(key any, value ...any) any
+}
+
+type baseKey struct {
+	storage *Storage
+	key     string
+}
+
+// baseIn returns a session as the request has found it, or nil. Like all locals, it belongs to the request's goroutine.
+func (s *Storage) baseIn(ctx context.Context, key string) *usersessions.Base {
+	base, _ := ctx.Value(baseKey{s, key}).(*usersessions.Base)
+	return base
+}
+
+// SetWithContext stores a session for the time exp, or without an end if that is 0. It ignores an empty key or
+// value, as Fiber asks. If the session was deleted for certain, it stores nothing and returns nil. If the
+// session is gone and may have been deleted, it returns cluster.ErrMaybeDeleted.
+//
+// With the context of a request of Fiber v3, it brings back no value that another request has removed since this
+// one read the session, unless this one has changed that value.
+func (s *Storage) SetWithContext(ctx context.Context, key string, value []byte, exp time.Duration) error {
+	if key == "" || len(value) == 0 {
+		return nil
+	}
+	save := usersessions.Save[[]byte]{Token: strings.Clone(key), Value: bytes.Clone(value), TTL: exp, Base: s.baseIn(ctx, key)}
+	save.Found = save.Base != nil
+	if exp < 0 {
+		save.TTL = usersessions.Ended
+	}
+	if s.o.User != nil {
+		save.User, save.Tagged = s.userOf(value)
+		if !save.Tagged {
+			return errUndecodable
+		}
+	}
+	if err := s.sessions.Save(ctx, save); !errors.Is(err, usersessions.ErrLoggedOut) {
+		return err
+	}
+	return nil
+}
+
+// DeleteWithContext removes a session from all replicas, also if the client does not wait for it.
+func (s *Storage) DeleteWithContext(ctx context.Context, key string) error {
+	if !usersessions.Possible(key) {
+		return nil
+	}
+	return s.sessions.Delete(context.WithoutCancel(ctx), strings.Clone(key))
+}
+
+// ResetWithContext removes the sessions of all users from all replicas.
+func (s *Storage) ResetWithContext(ctx context.Context) error { return s.sessions.Cache.Clear(ctx) }
+
+// Get is GetWithContext without a context.
+func (s *Storage) Get(key string) ([]byte, error) { return s.GetWithContext(context.Background(), key) }
+
+// Set is SetWithContext without a context.
+func (s *Storage) Set(key string, value []byte, exp time.Duration) error {
+	return s.SetWithContext(context.Background(), key, value, exp)
+}
+
+// Delete is DeleteWithContext without a context.
+func (s *Storage) Delete(key string) error { return s.DeleteWithContext(context.Background(), key) }
+
+// Reset is ResetWithContext without a context.
+func (s *Storage) Reset() error { return s.ResetWithContext(context.Background()) }
+
+// Close does nothing, because the node belongs to the application.
+func (s *Storage) Close() error { return nil }

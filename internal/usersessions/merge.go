@@ -1,0 +1,175 @@
+package usersessions
+
+import (
+	"bytes"
+	"context"
+	"encoding/gob"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"time"
+
+	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/tasks"
+)
+
+// Many applications log out by removing values from a session, which leaves no tombstone. So a save depends on
+// the version that its request has read. If the session has changed since, a three-way merge applies the
+// request's own changes to what is stored now. The session must be the gob encoding of a map[any]any.
+
+// Base is a session as one request has last read or saved it.
+type Base struct {
+	Token string
+	// Item has a version only if its value is known to have been stored under that version.
+	node.Item[[]byte]
+}
+
+func (b *Base) hasVersion() bool { return b.Version != node.Version{} }
+
+// ReadAgain notes another read, for a caller that cannot tell which of the two the request will save. Values that
+// were removed in between stay in the base, so that saving the first read does not bring them back.
+func (b *Base) ReadAgain(item node.Item[[]byte]) {
+	if bytes.Equal(b.Value, item.Value) {
+		b.Item = item
+		return
+	}
+	values, ok := DecodeValues(b.Value)
+	later, laterOK := DecodeValues(item.Value)
+	if !ok || !laterOK {
+		return
+	}
+	maps.Copy(values, later)
+	if both, ok := encodeValues(values); ok {
+		b.Item = node.Item[[]byte]{Value: both}
+	}
+}
+
+var errNoMerge = errors.New("the session was not stored: another request has changed it, and gob cannot decode it on this replica")
+
+// saveFromBase stores a session, which then is the base of the request's next save.
+func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) {
+	if w.Base.Token == w.Token {
+		err = s.replaceChanges(ctx, w)
+	} else {
+		err = s.Store.Save(ctx, w)
+	}
+	if err == nil {
+		*w.Base = Base{Token: w.Token, Item: node.Item[[]byte]{Value: w.Value}}
+	}
+	return err
+}
+
+// replaceChanges stores the changes of a request, if its session still exists.
+func (s *Sliding) replaceChanges(ctx context.Context, w Save[[]byte]) error {
+	if s.Cache.WriteWait() > 0 { // all attempts share it
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.Cache.WriteTimeout())
+		defer cancel()
+	}
+	if w.Base.hasVersion() {
+		if err := s.setIf(ctx, &w, w.Base.Version); !mergesAgain(err) {
+			return err
+		}
+	}
+	deadline := time.Now().Add(s.Cache.WriteTimeout())
+	for pause := time.Millisecond; ; pause = min(2*pause, retryAfter) {
+		err := s.mergeOnce(ctx, w)
+		if !mergesAgain(err) || time.Until(deadline) < pause {
+			return err
+		}
+		tasks.Sleep(ctx, rand.N(pause))
+	}
+}
+
+// mergesAgain reports whether another write may have come first. It does no harm to merge the same changes twice.
+func mergesAgain(err error) bool {
+	return errors.Is(err, node.ErrChanged) || node.IsUnproved(err)
+}
+
+func (s *Sliding) setIf(ctx context.Context, w *Save[[]byte], read node.Version) error {
+	return s.Cache.SetIf(ctx, w.Token, w.Value, read, s.options(w)...)
+}
+
+// mergeOnce reads the session, and stores it with the changes of a request.
+func (s *Sliding) mergeOnce(ctx context.Context, w Save[[]byte]) error {
+	stored, err := s.Cache.Read(ctx, w.Token)
+	switch {
+	case miss.Is(err) && stored.Deleted:
+		s.Cache.CountRefused(node.ErrDeleted)
+		return ErrLoggedOut
+	case miss.Is(err):
+		s.Cache.CountRefused(node.ErrMaybeDeleted)
+		return ErrGone
+	case err != nil:
+		return err
+	case bytes.Equal(stored.Value, w.Base.Value):
+		return s.setIf(ctx, &w, stored.Version)
+	}
+	merged, ok := s.merge(w.Base.Value, w.Value, stored.Value)
+	if !ok {
+		s.Cache.CountUndecodable(errNoMerge)
+		return errNoMerge
+	}
+	w.Value = merged
+	if w.Tagged {
+		w.User, w.Tagged = s.cfg.UserOf(merged)
+	}
+	return s.setIf(ctx, &w, stored.Version)
+}
+
+// merge returns the stored session with the changes from base to own. A request that has cleared its session
+// also removes what others have added, because that may be part of the login.
+func (s *Sliding) merge(encodedBase, encodedOwn, encodedStored []byte) ([]byte, bool) {
+	base, baseOK := DecodeValues(encodedBase)
+	own, ownOK := DecodeValues(encodedOwn)
+	if !baseOK || !ownOK {
+		return nil, false
+	}
+	delete(base, s.CookieKey)
+	changed := maps.Clone(own)
+	var removed []any
+	for key, before := range base {
+		if value, ok := own[key]; !ok {
+			removed = append(removed, key)
+		} else if sameValue(before, value) {
+			delete(changed, key)
+		}
+	}
+	if cleared := len(removed) > 0 && len(changed) == len(own); cleared {
+		return encodedOwn, true
+	}
+	stored, ok := DecodeValues(encodedStored)
+	if !ok {
+		return nil, false
+	}
+	for _, key := range append(removed, s.CookieKey) {
+		delete(stored, key)
+	}
+	maps.Copy(stored, changed)
+	return encodeValues(stored)
+}
+
+// sameValue compares decoded values. Only the encodings show that a NaN is unchanged.
+func sameValue(a, b any) bool {
+	if reflect.DeepEqual(a, b) {
+		return true
+	}
+	encodedA, ok := encodeValues(map[any]any{0: a})
+	encodedB, _ := encodeValues(map[any]any{0: b})
+	return ok && bytes.Equal(encodedA, encodedB)
+}
+
+// DecodeValues decodes a session. It drops the error of gob, which may have a part of a value.
+func DecodeValues(b []byte) (values map[any]any, ok bool) {
+	values = make(map[any]any)
+	err := gob.NewDecoder(bytes.NewReader(b)).Decode(&values)
+	return values, err == nil
+}
+
+func encodeValues(values map[any]any) ([]byte, bool) {
+	var b bytes.Buffer
+	err := gob.NewEncoder(&b).Encode(values)
+	return b.Bytes(), err == nil
+}

@@ -1,0 +1,44 @@
+package manual
+
+import (
+	"net/http"
+
+	"github.com/labstack/echo-contrib/session"
+	"github.com/labstack/echo/v4"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/gorillastore"
+)
+
+func echoRoutes(store *gorillastore.Store, profiles *cluster.Cache[string]) *echo.Echo {
+	e := echo.New()
+	e.Use(session.Middleware(store))
+	e.POST("/login", func(c echo.Context) error { // check the password first
+		s, _ := session.Get("login", c) // a login and a logout work even if the read has failed
+		if err := store.Renew(c.Request(), s); err != nil {
+			return err
+		}
+		s.Values["user"] = c.FormValue("user")
+		return s.Save(c.Request(), c.Response())
+	})
+	e.POST("/logout", func(c echo.Context) error {
+		s, _ := session.Get("login", c)
+		s.Options.MaxAge = -1
+		return s.Save(c.Request(), c.Response())
+	})
+	e.GET("/profiles/:id", func(c echo.Context) error {
+		s, err := session.Get("login", c)
+		if err != nil {
+			return err
+		}
+		if s.Values["user"] != c.Param("id") {
+			return echo.ErrUnauthorized
+		}
+		profile, err := profiles.Get(c.Request().Context(), c.Param("id"))
+		if err != nil {
+			return err
+		}
+		return c.String(http.StatusOK, profile)
+	})
+	return e
+}

@@ -1,0 +1,36 @@
+package manual
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/go-co-op/gocron/v2"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+func newScheduler(node *cluster.Node) (gocron.Scheduler, error) {
+	runs, err := cluster.NewCache(node, "runs", cluster.Options[string]{TTL: time.Hour, NeverEvict: true, WriteTimeout: 10 * time.Second})
+	if err != nil {
+		return nil, err
+	}
+	return gocron.NewScheduler(gocron.WithDistributedLocker(claims{runs}))
+}
+
+type claims struct{ runs *cluster.Cache[string] }
+
+func (c claims) Lock(ctx context.Context, job string) (gocron.Lock, error) {
+	run, mine := fmt.Sprint(job, " ", time.Now().Round(time.Minute).Unix()), rand.Text()
+	err := c.runs.Set(ctx, run, mine, cluster.IfAbsent())
+	if errors.Is(err, cluster.ErrUnavailable) { // the claim may have been stored
+		if winner, _ := c.runs.Get(ctx, run); winner == mine {
+			return c, nil
+		}
+	}
+	return c, err
+}
+
+func (claims) Unlock(context.Context) error { return nil } // the claim stays

@@ -1,0 +1,51 @@
+package manual
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	opaque "google.golang.org/protobuf/cmd/protoc-gen-go/testdata/nameclash/test_name_clash_opaque"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/clustertest"
+)
+
+func TestProtobuf(t *testing.T) {
+	node, message := clustertest.Start(t, 1)[0], new(opaque.M1)
+	message.SetFoo(7)
+	dynamic := dynamicpb.NewMessage(message.ProtoReflect().Descriptor())
+	proto.Merge(dynamic, message)
+	type page struct {
+		Items   []*opaque.M1
+		Dynamic *dynamicpb.Message
+	}
+	pages, err := cluster.NewCache(node, "pages", cluster.Options[page]{})
+	must(t, err)
+	for field, p := range map[string]page{"Items[]": {Items: []*opaque.M1{message}}, "Dynamic": {Dynamic: dynamic}} {
+		if err := pages.Set(t.Context(), "k", p); err == nil || !strings.Contains(err.Error(), "field "+field) {
+			t.Errorf("error %v, want one that names %s", err, field)
+		}
+	}
+
+	messages, err := cluster.NewCache(node, "messages", cluster.Options[*opaque.M1]{Codec: protoCodec[*opaque.M1]{}})
+	must(t, err)
+	for _, want := range []*opaque.M1{message, {}} {
+		must(t, messages.Set(t.Context(), "k", want))
+		if got, err := messages.Get(t.Context(), "k"); err != nil || !proto.Equal(got, want) {
+			t.Errorf("got %v, %v, want %v", got, err, want)
+		}
+	}
+}
+
+func TestGuideHasTheCodec(t *testing.T) {
+	guide, err := os.ReadFile("../../../docs/guide.md")
+	must(t, err)
+	source, err := os.ReadFile("protobuf.go")
+	must(t, err)
+	if _, codec, found := strings.Cut(string(source), "\ntype "); !found || !strings.Contains(string(guide), codec) {
+		t.Errorf("docs/guide.md lacks\ntype %s", codec)
+	}
+}
