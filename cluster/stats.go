@@ -47,6 +47,8 @@ type CacheStats struct {
 	RefusedInDoubt uint64 `json:"refused_in_doubt"`
 	// Mismatched counts reads of JSON that was written for another version of the type.
 	Mismatched uint64 `json:"mismatched"`
+	// Incomplete counts other reads of JSON that lacks a field, as after a deploy that adds one.
+	Incomplete uint64 `json:"incomplete"`
 	// NotStored counts values that the cache could not take: they cannot be encoded, are too large,
 	// or have too many tags. The value of a Set is in FailedWrites too.
 	NotStored uint64 `json:"not_stored"`
@@ -99,6 +101,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		Postponed: c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
 		RefreshFailures: c.RefreshFailures.Load(), RemovalsPending: int(c.RemovalsPending.Load()), RemovalsDropped: c.RemovalsDropped.Load(),
 		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
+		Incomplete: c.Incomplete.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
 		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),
 	}

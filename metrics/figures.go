@@ -49,6 +49,8 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.Undecodable) }),
 	ofCache(counter, "mismatched_total", "Reads of JSON that was written for another version of the type.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Mismatched) }),
+	ofCache(counter, "incomplete_total", "Reads of JSON that lacks a field which was added to the type.",
+		func(s *cluster.CacheStats) float64 { return float64(s.Incomplete) }),
 	ofCache(counter, "writes_total", "Sets, Deletes and other calls that write a key.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Writes) }),
 	ofCache(counter, "writes_refused_total", "Writes that returned ErrChanged or ErrDeleted.",

@@ -34,6 +34,8 @@ type Cache[V any] struct {
 	refreshes *refreshes  // nil without Options.Fresh
 	loads     atomic.Bool // it has a loader, or was used with GetOrLoad
 
+	completions completions
+
 	readsWait       bool // see LetReadsWait
 	followsFailover bool // see FollowFailover
 }

@@ -45,12 +45,12 @@ func (c jsonCodec[V]) Decode(b []byte) (V, error) {
 	return v, err
 }
 
-// read is Decode. If b was written for another version of V, it also names a field that b lacks.
-func (c jsonCodec[V]) read(b []byte) (v V, lacks string, err error) {
-	if lacks, err = c.typ().Read(b, &v); err != nil {
+// read is Decode, and says how b fits V.
+func (c jsonCodec[V]) read(b []byte) (v V, fit jsonvalue.Fit, err error) {
+	if fit, err = c.typ().Read(b, &v); err != nil {
 		err = fmt.Errorf("cluster: what is in the cache is no JSON of a %v (%T)", reflect.TypeFor[V](), err)
 	}
-	return v, lacks, err
+	return v, fit, err
 }
 
 // rawCodec is for values that are bytes already.

@@ -73,6 +73,13 @@ func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *found) (Item[V
 	if counted(ns, f, err) == nil {
 		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
 			err = ErrNotFound
+		} else if c.loader != nil && f.needsCompletion() {
+			stored := f.Version
+			v = c.completeOne(ctx, r.hash, u.key, c.loader, f, v)
+			if f.Version != stored { // the new value has its own end and tags
+				*f = found{}
+				return u.readAtOwner(ctx, r, f)
+			}
 		} else {
 			c.refreshWithoutWait(ctx, r.hash, u.key, f)
 		}

@@ -93,6 +93,9 @@ func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint6
 // finish returns the value that was found. If the caller cannot use that, it counts as a miss.
 func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
 	v, err := c.value(hash, key, l, f)
+	if l != nil && f.needsCompletion() {
+		v = c.completeOne(ctx, hash, key, l, f, v)
+	}
 	switch {
 	case err == nil && l != nil && c.isStale(f):
 		return c.refreshOne(ctx, hash, key, l, f, v)
@@ -135,6 +138,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 		c.reloadMany(ctx, r, unusable, values)
 	}
 	if c.loader != nil {
+		c.completeMany(ctx, r, values)
 		c.refreshMany(ctx, r, values)
 	}
 	return values, c.n.cfg.Errors.keysError(keys, r.errs)

@@ -133,6 +133,7 @@ func (c *Cache[V]) encodeLoaded(t *turn, v V, r *loaded) (err error) {
 		return err
 	}
 	r.Decoded = decoded
+	r.Value = c.markLoaded(t, r.Value)
 	if c.o.Tags != nil {
 		if r.tags, err = appendTags(t.namespace, nil, c.o.Tags(t.key, v)); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -76,6 +77,8 @@ type found struct {
 	turn    *turn          // this node loads the value
 	loading bool           // another reader does
 	awaited *turnID        // the turn of that reader
+
+	incompleteFrom jsonvalue.Origin // of a decoded value that is incomplete
 }
 
 // read asks a key's owner for its value. *f is zero before.

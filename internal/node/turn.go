@@ -54,6 +54,8 @@ type turn struct {
 	err    error
 	waited atomic.Bool // a read waits for it, or did
 	ending atomic.Bool // it has its result, or was abandoned
+
+	completes bool // it is to replace an incomplete value
 }
 
 // wait returns the result, if it comes before ctx ends.

@@ -127,6 +127,8 @@ func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 	ns := t.namespace
 	result := protocol.Loaded{TTL: l.lifetime()}
 	switch {
+	case isMiss(r.err) && t.completes:
+		result.Err = errUnfit // the stored value stays
 	case isMiss(r.err):
 		result.Missing, result.Recall = true, l.recall
 	case errors.Is(r.err, errCallerLeft):

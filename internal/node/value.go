@@ -37,12 +37,14 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 	if f.Decoded == nil {
 		f.Decoded = c.decodedByOthers(hash, ns.Number, key, f.Value)
 	}
-	if v, ok := f.Decoded.(V); ok {
+	form := f.Decoded
+	if v, ok := form.(V); ok {
 		return v, nil
 	}
-	m, ok := f.Decoded.(mismatched[V])
-	if !ok {
-		v, mismatch, err := c.decode(f.Value)
+	_, isMismatched := form.(mismatched[V])
+	_, isIncomplete := form.(incomplete[V])
+	if !isMismatched && !isIncomplete {
+		v, misfit, err := c.decode(f.Value)
 		if err != nil {
 			ns.Counts.Undecodable.Add(1)
 			c.told.Do(func() {
@@ -50,16 +52,22 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 			})
 			return none, err
 		}
-		if c.keep(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}, f, v, mismatch); !mismatch {
+		c.keep(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}, f, v, misfit)
+		if misfit == nil {
 			return v, nil
 		}
-		m.value = v
+		form = misfit
+	}
+	if lacks, ok := form.(incomplete[V]); ok {
+		ns.Counts.Incomplete.Add(1)
+		f.incompleteFrom = lacks.origin
+		return lacks.value, nil
 	}
 	ns.Counts.Mismatched.Add(1)
 	if l != nil || c.o.MissOnMismatch {
 		return none, errMismatch
 	}
-	return m.value, nil
+	return form.(mismatched[V]).value, nil
 }
 
 // decodedByOthers returns the decoded form that this node has of these bytes, or nil. So readers
@@ -73,7 +81,7 @@ func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, value
 
 // keep puts the decoded form of the value v beside its bytes, and charges the memory that it takes.
 // Free memory is only for values whose size is measured, because estimates could overfill the heap.
-func (c *Cache[V]) keep(ref cache.Ref, f *found, v V, mismatch bool) {
+func (c *Cache[V]) keep(ref cache.Ref, f *found, v V, misfit any) {
 	store := c.n.store
 	hasRoom := store.HasRoomForDecoded(ref, f.Version)
 	if !hasRoom && !store.WantsDecoded(ref, f.Version) {
@@ -83,9 +91,9 @@ func (c *Cache[V]) keep(ref cache.Ref, f *found, v V, mismatch bool) {
 	if size < 0 || hasRoom && !measured && !store.WantsDecoded(ref, f.Version) {
 		return
 	}
-	var form any = v
-	if mismatch {
-		form = mismatched[V]{v}
+	form := misfit
+	if form == nil {
+		form = v
 	}
 	if measured {
 		store.KeepMeasured(ref, f.Version, form, size)
@@ -106,22 +114,26 @@ func (c *Cache[V]) weigh(v V, encoded int) (size int64, measured bool) {
 	return jsonvalue.Estimate(reflect.TypeFor[V](), encoded), false
 }
 
-// decode also reports whether b was written for another version of V, and logs the first such value.
-func (c *Cache[V]) decode(b []byte) (v V, mismatch bool, err error) {
+// decode also returns v as a mismatched or an incomplete value, if it is one. It logs the first mismatch.
+func (c *Cache[V]) decode(b []byte) (v V, misfit any, err error) {
 	j, ok := c.codec.(jsonCodec[V])
 	if !ok || j.known == nil {
 		v, err = c.codec.Decode(b)
-		return v, false, err
+		return v, nil, err
 	}
-	v, lacks, err := j.read(b)
-	if lacks != "" {
+	v, fit, err := j.read(b)
+	switch {
+	case fit.Renamed != "":
+		misfit = mismatched[V]{v}
 		j.told.Do(func() {
 			c.n.log.Warn("cluster: a value was written for another version of its type: it lacks a field and has an unknown one. "+
 				"With a loader or Options.MissOnMismatch it is a miss, and otherwise the field reads as zero; further ones are only counted",
-				"cache", c.Name(), "type", reflect.TypeFor[V]().String(), "field", lacks)
+				"cache", c.Name(), "type", reflect.TypeFor[V]().String(), "field", fit.Renamed)
 		})
+	case fit.Incomplete:
+		misfit = incomplete[V]{v, jsonvalue.OriginOf(b)}
 	}
-	return v, lacks != "", err
+	return v, misfit, err
 }
 
 // reloaded returns the result of a load that replaces an unusable value. A replica of another

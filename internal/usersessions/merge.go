@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // Many applications log out by removing values from a session, which leaves no tombstone. So a save depends on
@@ -65,7 +66,7 @@ func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) 
 func (s *Sliding) replaceChanges(ctx context.Context, w Save[[]byte]) error {
 	if s.Cache.WriteWait() > 0 { // all attempts share it
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.Cache.WriteTimeout())
+		ctx, cancel = requestctx.WithTimeout(ctx, s.Cache.WriteTimeout())
 		defer cancel()
 	}
 	if w.Base.hasVersion() {

@@ -7,24 +7,35 @@ import (
 	"strings"
 )
 
-// Mismatch looks for an object in b that was written for another version of its struct: it has a
-// field that the struct lacks, and lacks one that the struct always writes. It returns the path of
-// that last field, or "" if there is no such object. Unmarshal must have accepted b.
-//
-// It does not look into types that write or read themselves.
-func (t *Type) Mismatch(b []byte) string {
-	if t.root.has&structs == 0 {
-		return ""
-	}
-	s := scanner{text: b}
-	if r := s.match(t.root, false); r != nil {
-		return strings.TrimPrefix(r.path, ".")
-	}
-	return ""
+// Fit says how JSON that was written for another version of a type differs from it.
+type Fit struct {
+	// Incomplete says that an object lacks a field that its struct always writes.
+	Incomplete bool
+	// Renamed is the path of such a field, if its object also has one that the struct lacks.
+	Renamed string
 }
 
-// match moves past a value, unless it finds a mismatch. addressable is as when the value is written.
-func (s *scanner) match(of *shape, addressable bool) *refusal {
+// fit compares the objects in b with their structs. Unmarshal must have accepted b.
+//
+// It does not look into types that write or read themselves.
+func (t *Type) fit(b []byte) Fit {
+	if t.root.has&structs == 0 {
+		return Fit{}
+	}
+	s := matcher{scanner: scanner{text: b}}
+	if r := s.match(t.root, false); r != nil {
+		return Fit{Incomplete: true, Renamed: strings.TrimPrefix(r.path, ".")}
+	}
+	return Fit{Incomplete: s.incomplete}
+}
+
+type matcher struct {
+	scanner
+	incomplete bool
+}
+
+// match moves past a value, unless it finds a renamed field. addressable is as when the value is written.
+func (s *matcher) match(of *shape, addressable bool) *refusal {
 	switch c, kind := s.peek(), of.t.Kind(); {
 	case of.has&structs == 0 || of.reshaped || of.unmarshals || of.marshalsAt(addressable):
 	case kind == reflect.Pointer:
@@ -46,7 +57,7 @@ func (s *scanner) match(of *shape, addressable bool) *refusal {
 	return nil
 }
 
-func (s *scanner) matchObject(of *shape, addressable bool) *refusal {
+func (s *matcher) matchObject(of *shape, addressable bool) *refusal {
 	var few [64]bool
 	seen := few[:]
 	if len(of.fields) > len(few) {
@@ -66,9 +77,12 @@ func (s *scanner) matchObject(of *shape, addressable bool) *refusal {
 			return r.in("." + f.declared.Name)
 		}
 	}
-	for i := 0; unknown && i < len(of.fields); i++ {
+	for i := range of.fields {
 		if f := &of.fields[i]; !seen[i] && f.always() {
-			return &refusal{path: "." + f.declared.Name}
+			s.incomplete = true
+			if unknown {
+				return &refusal{path: "." + f.declared.Name}
+			}
 		}
 	}
 	return nil

@@ -48,8 +48,49 @@ func TestMismatch(t *testing.T) {
 		if err := For(typ).Unmarshal([]byte(c.text), reflect.New(typ).Interface()); err != nil {
 			t.Fatal(err)
 		}
-		if got := For(typ).Mismatch([]byte(c.text)); got != c.want {
+		if got := For(typ).fit([]byte(c.text)).Renamed; got != c.want {
 			t.Errorf("%s as %v: %q, want %q", c.text, typ, got, c.want)
+		}
+	}
+}
+
+func TestIncomplete(t *testing.T) {
+	type line struct {
+		N    int
+		Note string `json:",omitempty"`
+	}
+	type order struct {
+		Quick    []*line
+		Standard map[int]line
+	}
+	for text, want := range map[string]bool{
+		`{"Quick":[null,{"n":0,"Old":1}],"Standard":null}`: false,
+		`{"Quick":null}`:                               true,
+		`{"Quick":[{"N":1},{}],"Standard":null}`:       true,
+		`{"Quick":null,"Standard":{"1":{"Note":"a"}}}`: true,
+	} {
+		if fit, err := For(reflect.TypeFor[order]()).Read([]byte(text), new(order)); err != nil || fit != (Fit{Incomplete: want}) {
+			t.Errorf("%s: %+v, %v", text, fit, err)
+		}
+	}
+}
+
+// Releases without marks read with encoding/json, or with the quick decoder.
+func TestMarkedValueStaysReadable(t *testing.T) {
+	type row struct{ N int }
+	typ := For(reflect.TypeFor[row]())
+	for _, origin := range []Origin{Loaded, Reloaded} {
+		text := typ.Mark([]byte(`{"N":1}`), origin)
+		var standard, quick row
+		err := json.Unmarshal(text, &standard)
+		typ.decodeQuickly(text, reflect.ValueOf(&quick).Elem())
+		if OriginOf(text) != origin || err != nil || standard.N != 1 || quick.N != 1 {
+			t.Errorf("%q has the origin %d, and reads as %v and %v, error %v", text, OriginOf(text), standard, quick, err)
+		}
+	}
+	for _, text := range []string{"", "{}", `{"N":1}        `} {
+		if OriginOf([]byte(text)) != Unknown {
+			t.Errorf("%q has an origin", text)
 		}
 	}
 }
@@ -65,7 +106,7 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		err := typ.Unmarshal(b, new(tree))
 		if err == nil {
-			typ.Mismatch(b)
+			typ.fit(b)
 		}
 		if err == nil && !json.Valid(b) || err != nil && json.Unmarshal(b, new(tree)) == nil {
 			t.Errorf("%q: error %v", b, err)

@@ -49,7 +49,7 @@ func checkTrip(v reflect.Value, risky bool) (outcome string, _ error) {
 	}
 	oldText, _ := json.Marshal(v.Interface())
 	old, oldErr := read(json.Unmarshal, oldText)
-	if _, err := read(typ.Unmarshal, oldText); oldErr == nil && (err != nil || typ.Mismatch(oldText) != "") {
+	if _, err := read(typ.Unmarshal, oldText); oldErr == nil && (err != nil || typ.fit(oldText).Incomplete) {
 		return "", fmt.Errorf("%s of encoding/json is a miss: %v", oldText, err)
 	}
 	worked := oldErr == nil && sameNumbers(old, v)
@@ -62,7 +62,7 @@ func checkTrip(v reflect.Value, risky bool) (outcome string, _ error) {
 		return "refused", nil
 	}
 	got, err := read(typ.Unmarshal, text)
-	if err != nil || typ.Mismatch(text) != "" {
+	if err != nil || typ.fit(text).Incomplete {
 		return "", fmt.Errorf("%s is a miss: %v", text, err)
 	}
 	if _, err := read(json.Unmarshal, text); err != nil {

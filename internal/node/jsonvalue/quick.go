@@ -72,7 +72,7 @@ func (s *shape) foldsAcrossLevels(f *field) bool {
 // settable. They return false to give up.
 type quick struct {
 	jsonscan.Scanner
-	// unchecked says that an object may have a field that its struct lacks.
+	// unchecked says that an object may lack a field that its struct always writes.
 	unchecked bool
 }
 
@@ -161,14 +161,13 @@ func (q *quick) unquoted() (string, bool) {
 func (q *quick) object(v reflect.Value, s *shape) bool {
 	var seen uint64
 	next := 0
-	return q.List('{', '}', func() bool {
+	ok := q.List('{', '}', func() bool {
 		name, _ := q.Str()
 		if name == nil || !q.Take(':') {
 			return false
 		}
 		i := s.fieldNamed(name, next)
 		if i < 0 {
-			q.unchecked = true
 			return q.Value() != nil
 		}
 		if seen&(1<<i) != 0 { // encoding/json merges the two values
@@ -178,6 +177,10 @@ func (q *quick) object(v reflect.Value, s *shape) bool {
 		f := &s.fields[i]
 		return q.decode(v.FieldByIndex(f.declared.Index), f.shape)
 	})
+	if seen&s.required != s.required {
+		q.unchecked = true
+	}
+	return ok
 }
 
 func (q *quick) slice(v reflect.Value, s *shape) bool {

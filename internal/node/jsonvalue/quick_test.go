@@ -84,8 +84,8 @@ func (t *Type) agrees(b []byte) (done bool, _ error) {
 		if err := json.Unmarshal(b, want.Interface()); err != nil {
 			return done, fmt.Errorf("%q is accepted as a %v, but encoding/json says: %w", b, t.root.t, err)
 		}
-		if lacks := t.Mismatch(b); lacks != "" && !unchecked {
-			return done, fmt.Errorf("%q lacks %s of a %v, and that is not noticed", b, lacks, t.root.t)
+		if fit := t.fit(b); fit.Incomplete && !unchecked {
+			return done, fmt.Errorf("%q lacks a field of a %v, and that is not noticed", b, t.root.t)
 		}
 	}
 	if !reflect.DeepEqual(got.Interface(), want.Interface()) {

@@ -13,16 +13,16 @@ func (t *Type) Unmarshal(b []byte, p any) error {
 	return err
 }
 
-// Read is Unmarshal, followed by Mismatch. Most values need no second pass for that.
-func (t *Type) Read(b []byte, p any) (lacks string, err error) {
+// Read is Unmarshal, and says how b fits the type. Most values need no second pass for that.
+func (t *Type) Read(b []byte, p any) (Fit, error) {
 	unchecked, err := t.decode(b, p)
 	if err != nil || !unchecked {
-		return "", err
+		return Fit{}, err
 	}
-	return t.Mismatch(b), nil
+	return t.fit(b), nil
 }
 
-// decode is Unmarshal. If unchecked is false, no object has a field that its struct lacks.
+// decode is Unmarshal. If unchecked is false, no object lacks a field that its struct always writes.
 func (t *Type) decode(b []byte, p any) (unchecked bool, err error) {
 	v := reflect.ValueOf(p).Elem()
 	exactly := t.root.has&interfaces != 0 && hasExactNumber(b)

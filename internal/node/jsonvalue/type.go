@@ -9,6 +9,7 @@
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
 //   - quick.go decodes the usual values in one pass, with the results of encoding/json. quick_write.go encodes them.
 //   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
+//   - origin.go marks the JSON that a loader has made.
 //   - size.go says how much memory a decoded value takes.
 //
 // Errors name types and fields. They have no value and no key of a map.
@@ -59,6 +60,7 @@ type shape struct {
 	flat            bool // its values point to nothing
 
 	decoding decoding
+	required uint64 // a bit for each of the first maxFields fields that is always written
 
 	has traits // of the type, and of all types in it
 }
@@ -172,6 +174,9 @@ func (all shapes) addFields(s *shape) {
 		label, _ := json.Marshal(f.name) // a string cannot fail
 		f.label = string(label) + ":"
 		s.has |= structs
+		if f.always() {
+			s.required |= 1 << i
+		}
 		if f.sealed {
 			s.has |= doubts
 		}

@@ -83,8 +83,8 @@ func TestMethodsAndTagsOfV2(t *testing.T) {
 			t.Errorf("%T: %v", v, err)
 			continue
 		}
-		if lacks, err := typ.Read(text, got.Interface()); lacks != "" || err != nil || !reflect.DeepEqual(got.Elem().Interface(), v) {
-			t.Errorf("%s gives %+v, lacks %q, %v, want %+v", text, got.Elem(), lacks, err, v)
+		if fit, err := typ.Read(text, got.Interface()); fit.Incomplete || err != nil || !reflect.DeepEqual(got.Elem().Interface(), v) {
+			t.Errorf("%s gives %+v, fit.Renamed %q, %v, want %+v", text, got.Elem(), fit.Renamed, err, v)
 		}
 	}
 }

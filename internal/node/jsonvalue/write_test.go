@@ -25,7 +25,7 @@ func (p trip) back() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := typ.Unmarshal(b, into.Interface()); err != nil || typ.Mismatch(b) != "" {
+	if err := typ.Unmarshal(b, into.Interface()); err != nil || typ.fit(b).Incomplete {
 		return fmt.Sprintf("%s is accepted, and unreadable or a mismatch (%v)", b, err), nil
 	}
 	return into.Elem().Interface(), nil
@@ -200,7 +200,7 @@ func BenchmarkAgainstJSON(b *testing.B) {
 			"write/json": func() { _, _ = json.Marshal(p.value) },
 			"write/here": func() { _, _ = typ.Marshal(p.value) },
 			"read/json":  func() { _ = json.Unmarshal(text, reflect.New(p.t).Interface()) },
-			"read/here":  func() { _, _ = typ.Unmarshal(text, reflect.New(p.t).Interface()), typ.Mismatch(text) },
+			"read/here":  func() { _, _ = typ.Unmarshal(text, reflect.New(p.t).Interface()), typ.fit(text) },
 		} {
 			b.Run(name+"/"+way, func(b *testing.B) {
 				for b.Loop() {

@@ -23,7 +23,7 @@ type counters struct {
 	TagListings, TagsBackfilled                        atomic.Uint64
 	Postponed, PostponesFailed                         atomic.Uint64
 	Hedged, HedgesWon                                  atomic.Uint64
-	Mismatched, NotStored, TagsForgotten               atomic.Uint64
+	Mismatched, Incomplete, NotStored, TagsForgotten   atomic.Uint64
 	WaitsWoken, WaitsInDoubt, WaitsPolled              atomic.Uint64
 	RemovalsDropped                                    atomic.Uint64
 	Waiters, RemovalsPending                           atomic.Int64
