@@ -16,7 +16,11 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(context.Background())
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	storage, err := fiberstore.New(node, fiberstore.Options{})
 	if err != nil {
 		log.Fatal(err)

@@ -231,6 +231,7 @@ func TestServicesThroughDeployAndHang(t *testing.T) {
 	}
 	goOn(replicas...)
 
+	t.Log("a deploy begins")
 	for i, old := range replicas {
 		replicas[i] = s.start(old.addresses["node"])
 		s.drain(old)
@@ -239,6 +240,7 @@ func TestServicesThroughDeployAndHang(t *testing.T) {
 	}
 	goOn(replicas...)
 
+	t.Log("a replica hangs")
 	s.drain(replicas[2])
 	must(t, replicas[2].cmd.Process.Signal(syscall.SIGSTOP))
 	goOn(replicas[:2]...)
