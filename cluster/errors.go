@@ -24,7 +24,8 @@ var (
 	ErrClosed = node.ErrClosed
 	// ErrTooLarge says that a key, a value or a name is over its limit.
 	ErrTooLarge = node.ErrTooLarge
-	// ErrOverloaded says that too many calls wait already. Nothing was done.
+	// ErrOverloaded says that too many calls wait already, or more data than the network carries
+	// in time. Nothing was done.
 	ErrOverloaded = node.ErrOverloaded
 	// ErrFull says that a cache with Options.NeverEvict has used up its Reserve on the key's owner.
 	// Nothing was stored.

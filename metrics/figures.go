@@ -61,6 +61,8 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.RefusedInDoubt) }),
 	ofCache(counter, "writes_failed_total", "Writes and Clears that returned another error.",
 		func(s *cluster.CacheStats) float64 { return float64(s.FailedWrites) }),
+	ofCache(counter, "writes_overloaded_total", "Failed writes that returned ErrOverloaded, and have changed nothing.",
+		func(s *cluster.CacheStats) float64 { return float64(s.OverloadedWrites) }),
 	ofCache(counter, "writes_full_total", "Failed writes that returned ErrFull: a cache with NeverEvict has used up its reserve.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Full) }),
 	ofCache(counter, "not_stored_total", "Values that the cache could not take: they cannot be encoded, are too large, or have too many tags.",

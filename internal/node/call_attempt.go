@@ -95,6 +95,9 @@ func (n *Node) barred(w *protocol.WriteCall, v *members.View) error {
 
 // begin hands a call to its owner, and does not wait. t.request.Flush must follow before any wait.
 func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) {
+	if o.kind == codec.KindSet && !t.admit(o, len(w.Value), when) {
+		return
+	}
 	switch {
 	case !t.isRemote():
 		n.beginHere(o, w, a, t, when)
@@ -132,7 +135,7 @@ func (n *Node) beginRemoteWrite(ctx context.Context, o *op, w *protocol.WriteCal
 	w.Offer = t.offer
 	*buf = codec.AppendWrite((*buf)[:0], o.namespace.Name, o.key, w)
 	w.Offer = protocol.Offer{} // it holds for this attempt alone
-	t.request, err = t.owner.Peer.Start(ctx, o.kind, *buf, nil, when.left())
+	t.request, err = t.owner.Peer.StartWrite(ctx, o.kind, ring.SlotOf(o.hash), len(w.Value), *buf, when.left())
 	return err
 }
 

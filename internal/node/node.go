@@ -181,6 +181,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Connected: func(p *peers.Peer) { n.members.OnConnected(p); n.services.changed() },
 		Failed:    func(p *peers.Peer, err error) { n.members.OnDialFailed(p, err) },
 	})
+	n.shared.OnItsWay = n.peers.OnItsWay
 	n.contents = contents.New(contents.Config{
 		Peers: n.peers, Slots: n.slots, Store: n.store, Caches: n.caches, Now: n.clock.Uptime, Log: n.log, Go: n.tasks.Go,
 	})

@@ -85,6 +85,9 @@ func (n *Node) wrote(ns *registry.Namespace, err error) error {
 	default:
 		ns.Counts.FailedWrites.Add(1)
 	}
+	if errors.Is(err, ErrOverloaded) {
+		ns.Counts.OverloadedWrites.Add(1)
+	}
 	return err
 }
 

@@ -239,3 +239,28 @@ func TestWindow(t *testing.T) {
 		t.Errorf("the window has %v, want the last write", w.seen)
 	}
 }
+
+func TestValueIsNotRepeatedWhileItIsOnItsWay(t *testing.T) {
+	readUpTo := time.Duration(now)
+	n := withBackup(t, inB, func(sh *Shared) {
+		sh.Resend = 10
+		sh.OnItsWay = func(_ Member, sent time.Duration) bool { return sent >= readUpTo }
+	})
+	var out Out
+	wantCopies := func(want int, when string) {
+		t.Helper()
+		if got := len(sent(&out, Replicate)); got != want {
+			t.Fatalf("%s, the value was sent %d times, want %d", when, got, want)
+		}
+	}
+	n.slot.Write(set(1, 1, never), now, &out)
+	n.slot.forgetBackups(now+1, &out)
+	wantCopies(1, "after a new table")
+	n.slot.Tick(now+100, &out)
+	wantCopies(1, "after a long wait")
+	readUpTo = now + 100
+	n.slot.Tick(now+101, &out)
+	wantCopies(2, "when the backup has read past it")
+	n.slot.Tick(now+1000, &out)
+	wantCopies(2, "while the second copy is on its way")
+}

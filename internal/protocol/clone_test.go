@@ -122,7 +122,7 @@ var known = map[string]string{
 	"Answer":        "Call Status Lease Loaded DeletionKnown DeletionPossible Exists HeldBack AtBackup Value Tags Version Newest Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
-	"Shared":        "Self Memory Generations Clock Readers Ends Serving Withholding Revoked Emptied Lacks MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend",
+	"Shared":        "Self Memory Generations Clock Readers Ends Serving Withholding Revoked Emptied Lacks MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend OnItsWay",
 	"Out":           "Messages Answers Fetches Again Differ ended",
 }
 

@@ -132,4 +132,7 @@ type Shared struct {
 	MarksLoads bool
 	// Resend is the first wait before a message without an answer is sent again.
 	Resend time.Duration
+	// OnItsWay reports whether a value that was sent to a member by that time may still arrive. It must not
+	// wait. Optional: without it, a value is sent again like any message.
+	OnItsWay func(to Member, sentBy time.Duration) bool
 }

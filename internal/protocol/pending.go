@@ -149,6 +149,9 @@ func (s *Slot) tickPending(now time.Duration, out *Out) {
 	if now < s.unsureAt() {
 		return
 	}
+	if len(s.pending.offers) > 0 && s.shared.onItsWay(s.owner, s.unsureAt()) {
+		return // an Unsure would make the owner send the value back
+	}
 	for _, m := range s.pending.marks {
 		if m.nonce != 0 {
 			out.send(s.owner, Message{Kind: Unsure, Slot: s.num, Term: s.term, Nonce: m.nonce})

@@ -24,3 +24,30 @@ func (r *repeat) due(now, first time.Duration) bool {
 	r.at = now + r.wait
 	return true
 }
+
+// A living connection loses nothing. A second copy of a value would wait behind the first, and lengthen the queue
+// that has made it late. So the end of a wait is not enough to send a value again: the first copy must be gone too.
+// The question names the end of the wait, because a message is queued some time after the event that has made it.
+
+func (sh *Shared) onItsWay(to Member, sentBy time.Duration) bool {
+	return sh.OnItsWay != nil && sh.OnItsWay(to, sentBy)
+}
+
+// replicaOnItsWay reports whether a write may still reach a backup that it waits for.
+func (s *Slot) replicaOnItsWay(w *write, sentBy time.Duration) (onItsWay bool) {
+	for _, x := range w.wait { // all are asked, so that they find out at the same time
+		if s.shared.onItsWay(x.member, sentBy) {
+			onItsWay = true
+		}
+	}
+	return onItsWay
+}
+
+// repeatReplicas sends a write to its backups again without the usual wait: now, or at the first tick that may.
+func (s *Slot) repeatReplicas(w *write, now time.Duration, out *Out) {
+	if s.replicaOnItsWay(w, now) {
+		w.resend.at = min(w.resend.at, now)
+		return
+	}
+	s.sendReplicas(w, now, out)
+}

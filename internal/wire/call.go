@@ -123,7 +123,8 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller
 	c.expect(min(k.over, k.slowAt), k.began)
 	c.used = true
 	c.out = appendRequest(c.out, k.id, kind, timeout, body)
-	return k, c.appended(ownFrames, size), nil
+	write = c.appended(ownFrames, size)
+	return k, c.askIfDue(ownFrames) || write, nil
 }
 
 func notAnswered(why error) error { return fmt.Errorf("wire: call not answered: %w", why) }

@@ -67,6 +67,8 @@ type Config struct {
 	Credentials *Credentials
 	// Flusher writes the frames. All connections of a node should share one. Default: a new one.
 	Flusher *Flusher
+	// Receipts lets a connection measure its Backlog.
+	Receipts bool
 	// Logger gets the log lines. Default: no logging.
 	Logger *slog.Logger
 	// Dial makes connections. Default: a net.Dialer.

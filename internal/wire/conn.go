@@ -44,10 +44,11 @@ type Conn struct {
 	calls calls
 	due   due
 	outbox
-	certs   []*x509.Certificate // the peer's last certificates that this side accepted
-	err     error               // why it has ended; nil before
-	closing bool                // Close was called
-	used    bool                // see AwaitUnused
+	receipts receipts
+	certs    []*x509.Certificate // the peer's last certificates that this side accepted
+	err      error               // why it has ended; nil before
+	closing  bool                // Close was called
+	used     bool                // see AwaitUnused
 
 	done    chan struct{} // closed when ended
 	running sync.WaitGroup

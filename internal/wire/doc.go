@@ -21,6 +21,7 @@
 //   - write.go collects the frames of all callers, flusher.go sends those of all connections in
 //     rounds, and sink.go encrypts and writes them.
 //   - read.go reads frames and passes them on, silence.go notices a peer that is gone.
+//   - receipts.go finds out how far the peer has read, and how fast.
 //
 // # Limits
 //
@@ -60,7 +61,8 @@
 //	kind     1  of a request or one-way message: its kind; of a failure: its code;
 //	            otherwise 0
 //	timeout  4  of a request only: how long the caller waits, in microseconds
-//	body     .. of a failure: a text in UTF-8; of type 7: certificates in DER
+//	body     .. of a failure: a text in UTF-8; of type 7: certificates in DER;
+//	            of type 5: nothing, or 8 bytes that the answer repeats
 //
 // Each direction has its own numbers. Codes from 240 on belong to this package:
 // [CodeUnknownKind] and [CodeTooLong]. A frame that breaks these rules ends the connection.

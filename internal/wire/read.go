@@ -94,8 +94,10 @@ func (c *Conn) handle(f *frame) {
 			c.deliver(k, copyInto(k.body, f.body), nil)
 		}
 	case typeKeepAlive:
-		_ = c.put(0, typeAlive, 0, nil) // if the queue is full, the peer gets other frames, which also show that this side lives
+		position := f.body[:min(len(f.body), positionSize)]
+		_ = c.put(0, typeAlive, 0, position) // if the queue is full, the peer gets other frames, which also show that this side lives
 	case typeAlive:
+		c.onReceipt(f.body)
 	case typeRenewal:
 		c.renewed(f.body)
 	case typeFailure:

@@ -29,7 +29,7 @@ func (c *Contents) Copy(ctx context.Context, from *peers.Peer, slots []int) erro
 func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int) error {
 	for hash, count := uint64(0), slotsAtATime; len(slots) > 0; {
 		ask := codec.Copy{From: hash, Slots: slots[:min(len(slots), count)]}
-		b, err := from.Call(ctx, codec.KindCopy, codec.AppendCopy(nil, ask), pieceFor)
+		b, err := from.CallForPiece(ctx, codec.KindCopy, codec.AppendCopy(nil, ask), pieceFor)
 		if err != nil {
 			return err
 		}

@@ -94,7 +94,7 @@ func (c *Contents) staged(slot int, refs map[codec.EntryID]cache.Ref, coming arr
 
 func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.Fetch, staged map[codec.EntryID]cache.Ref) (piece protocol.Piece, next uint64, err error) {
 	ask.Clears = c.Caches.Digest()
-	b, err := from.Call(ctx, codec.KindFetch, codec.AppendFetch(nil, *ask), pieceFor)
+	b, err := from.CallForPiece(ctx, codec.KindFetch, codec.AppendFetch(nil, *ask), pieceFor)
 	if err != nil {
 		return piece, 0, err
 	}

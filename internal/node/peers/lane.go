@@ -27,6 +27,7 @@ type lane struct {
 	failed  bool          // the last dial has failed, so nothing waits for the next
 	dialed  chan struct{} // closed at the end of the dial that is worth waiting for; otherwise nil
 	waiting []byte        // entries that wait for that dial
+	left    time.Duration // when the last of them were sent
 }
 
 // hasLanes reports whether this node may open lanes beside c. A client does not, because a member
@@ -50,6 +51,24 @@ func (l *lane) open(p *Peer) {
 	}
 }
 
+// get opens the lane, and returns its connection or the end of its dial. Both are nil if the lane is out of order.
+func (l *lane) get(p *Peer) (c *wire.Conn, dialed <-chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.open(p)
+	return l.conn, l.dialed
+}
+
+// state returns the connection or nil, and when the last entry left that had to wait for a dial, or notYet.
+func (l *lane) state() (c *wire.Conn, left time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.waiting) > 0 {
+		return nil, notYet
+	}
+	return l.conn, l.left
+}
+
 // send sends an entry, or keeps it until the lane is dialed. It returns false if the lane is out of order.
 func (l *lane) send(p *Peer, entry []byte) bool {
 	l.mu.Lock()
@@ -58,10 +77,12 @@ func (l *lane) send(p *Peer, entry []byte) bool {
 	switch {
 	case l.conn != nil:
 		p.send(l.conn, entry)
-	case l.dialed != nil && len(l.waiting) < maxQueued:
+	case l.dialed == nil:
+		return false
+	case len(l.waiting) < 2*maxQueued: // as much as a connection takes
 		l.waiting = append(l.waiting, entry...)
 	default:
-		return false
+		p.peers.Dropped.Add(1)
 	}
 	return true
 }
@@ -70,8 +91,9 @@ func (l *lane) send(p *Peer, entry []byte) bool {
 func (l *lane) run(p *Peer, timeout time.Duration) {
 	c := p.dialLane(timeout)
 	l.mu.Lock()
-	if c != nil {
+	if c != nil && len(l.waiting) > 0 {
 		p.sendFrames(c, l.waiting)
+		l.left = p.peers.cfg.Now()
 	}
 	if l.dialed != nil {
 		close(l.dialed)

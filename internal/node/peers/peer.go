@@ -37,6 +37,7 @@ type Peer struct {
 	offered  chan struct{}             // has room for one; filled when the peer offers a connection
 	queue    queue
 	pings    pings
+	bulk     bulk
 	hadTags  atomic.Bool // see AwaitTags
 
 	Reads    latency.Histogram // how long requests for keys took, the failed ones included

@@ -5,6 +5,7 @@
 //   - peer.go keeps one peer's connection, and makes it again whenever it ends.
 //   - share.go lets two members use the same connection.
 //   - lane.go opens further connections, and pings.go uses one so that pings do not wait behind data.
+//   - bulk.go uses another for copies and large values, and knows what is still on its way.
 //   - call.go sends requests.
 //   - queue.go has the messages that wait for the connection and go together in frames.
 //   - dial.go makes a connection, and hello.go refuses nodes of other clusters.
@@ -73,6 +74,7 @@ type Peers struct {
 	reaching singleflight.Group                        // attempts to reach members for others
 	all      atomic.Pointer[map[protocol.Member]*Peer] // replaced by Set, never changed
 	offers   offers
+	buffers  codec.Buffers
 
 	Messages  [protocol.Kinds]atomic.Uint64  // protocol messages sent, by kind
 	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind
@@ -91,7 +93,7 @@ func New(cfg Config) *Peers {
 	s.wire = wire.Config{
 		Protocol: cmp.Or(cfg.Speaks, codec.Protocol), Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
-		Flusher: wire.NewFlusher(),
+		Flusher: wire.NewFlusher(), Receipts: true,
 	}
 	if cfg.Client {
 		s.wire.Hello = append(s.wire.Hello, helloClient)
@@ -137,6 +139,7 @@ func (s *Peers) Set(members []roster.Contact) {
 		p := old[m.ID]
 		if p == nil || p.Addr != m.Addr {
 			p = &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, offered: make(chan struct{}, 1), queue: queue{wake: make(chan struct{}, 1)}}
+			p.bulk.onMain = make(chan struct{}, piecesOnMain)
 		}
 		all[m.ID] = p
 	}

@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
+	"math"
 	"runtime"
 	"sync"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
@@ -30,16 +32,35 @@ type queue struct {
 	clears bool // a message in out needs the generations before it
 	// open is the connection while the pump has sent all that it took. Otherwise it is nil.
 	open *wire.Conn
+
+	values bool          // a Replicate may be in out, or with the pump
+	left   time.Duration // when the pump last sent one
+}
+
+// notYet is when something has left that still waits.
+const notYet = time.Duration(math.MaxInt64)
+
+// valuesLeft returns when the last Replicate left that had to wait for the pump, or notYet.
+func (q *queue) valuesLeft() time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.values {
+		return notYet
+	}
+	return q.left
 }
 
 // forward gives the messages to the connection if they need not wait, and otherwise wakes the pump.
 // The caller holds mu.
 func (q *queue) forward() {
+	if len(q.out) == 0 {
+		return
+	}
 	if q.open != nil && !q.clears && len(q.out) <= maxFrame && q.open.Append(codec.KindBatch, q.out) == nil {
 		if cap(q.out) > maxIdle && len(q.out) < cap(q.out)/64 {
 			q.out = nil // a handoff has left it so large
 		}
-		q.out = q.out[:0]
+		q.out, q.values = q.out[:0], false
 		return
 	}
 	signal(q.wake)
@@ -53,11 +74,21 @@ func signal(wake chan struct{}) {
 	}
 }
 
-// setOpen lets senders use a connection themselves, or with nil forbids it.
-func (q *queue) setOpen(c *wire.Conn) {
+// shut makes all messages wait for the pump.
+func (q *queue) shut() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.open = nil
+}
+
+// reopen lets senders use a connection themselves, when the pump has sent what it took.
+func (q *queue) reopen(c *wire.Conn, now time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.open = c
+	if q.values {
+		q.values, q.left = len(q.out) > 0, now
+	}
 }
 
 // Queue queues an entry that is no protocol message. There are few of them. A ping may arrive twice, see pings.go.
@@ -90,17 +121,29 @@ func (p *Peer) Queued() int {
 // later. The queue's lock is held.
 func (p *Peer) put(m *protocol.Message) {
 	q, caches := &p.queue, p.peers.cfg.Caches
+	if p.sendLarge(m) {
+		return
+	}
 	if len(q.out) >= maxQueued {
 		p.peers.Dropped.Add(1)
 		return
 	}
-	if len(q.out) > maxFrame && len(m.Content) > 0 && m.Kind == protocol.Sync {
+	if m.Kind == protocol.Sync && len(m.Content) > 0 && p.muchWaits() {
 		bare := *m
 		bare.Content = nil
 		m = &bare
 	}
 	q.out = codec.AppendMessage(q.out, m, caches)
 	q.clears = q.clears || m.NeedsClears()
+	q.values = q.values || m.Kind == protocol.Replicate
+}
+
+// muchWaits reports whether more entries of slots would hold up small calls. The queue's lock is held.
+func (p *Peer) muchWaits() bool {
+	const long = 25 * time.Millisecond
+	c := p.Conn()
+	waiting := len(p.queue.out) + c.Backlog().Bytes
+	return waiting > maxFrame || p.hasBulkLane(c) && c.TimeFor(waiting) > long
 }
 
 // Take empties the queue. clears says that the messages need the generations before them.
@@ -128,7 +171,7 @@ func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 	sent := uint64(0) // the digest of the generations that c has brought
 	tags, stop := p.startTags(ctx, c)
 	defer stop()
-	defer p.queue.setOpen(nil)
+	defer p.queue.shut()
 	for {
 		runtime.Gosched() // other goroutines may have more for the same frame
 		out, clears := p.Take(spare)
@@ -142,7 +185,7 @@ func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 		if spare = out; cap(spare) > maxIdle {
 			spare = nil
 		}
-		p.queue.setOpen(c)
+		p.queue.reopen(c, p.peers.cfg.Now())
 		select {
 		case <-ctx.Done():
 			return

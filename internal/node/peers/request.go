@@ -12,20 +12,26 @@ import (
 type Request struct {
 	wire.Pending
 	peer *Peer
+	conn *wire.Conn
 	kind wire.Kind
+	slot int // of a write
 	ctx  context.Context
 	end  func(error) // of the Observer's step; may be nil
 }
 
 // Start queues a request, see wire.Conn.Begin. Unless it fails, Flush and Finish must follow.
 func (p *Peer) Start(ctx context.Context, kind wire.Kind, body, room []byte, timeout time.Duration) (Request, error) {
-	c := p.conn.Load()
+	return p.startOn(ctx, p.Conn(), kind, body, room, timeout)
+}
+
+// startOn is Start on one of the peer's connections, or on nil if there is none.
+func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, room []byte, timeout time.Duration) (Request, error) {
 	if c == nil {
 		p.Failures.Add(1)
 		return Request{}, ErrNoConnection
 	}
 	p.peers.Requests[kind].Add(1)
-	r := Request{peer: p, kind: kind, ctx: ctx}
+	r := Request{peer: p, conn: c, kind: kind, ctx: ctx}
 	observe := p.peers.cfg.Observe
 	if observe != nil {
 		var trace string
@@ -50,6 +56,9 @@ func (p *Peer) Start(ctx context.Context, kind wire.Kind, body, room []byte, tim
 // Finish waits for the answer.
 func (r *Request) Finish() ([]byte, error) {
 	b, took, err := r.Wait(r.ctx)
+	if err != nil && codec.Writes(r.kind) {
+		r.peer.noteAbandoned(r.slot, r.conn)
+	}
 	r.ended(took, err)
 	return b, err
 }

@@ -160,7 +160,8 @@ func (t *tagSender) call(ctx context.Context, tags codec.Tags) ([]uint64, error)
 		t.peer.peers.Requests[codec.KindTags].Add(1)
 		b, _, err := t.conn.Call(ctx, codec.KindTags, body, DialFor)
 		switch {
-		case errors.Is(err, wire.ErrTimeout): // a connection that stays silent ends
+		case errors.Is(err, wire.ErrTimeout):
+			t.conn.AwaitReceipt(ctx) // a connection that stays silent ends
 		case err != nil || !tags.Compare:
 			return nil, err
 		default:

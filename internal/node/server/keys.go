@@ -117,8 +117,32 @@ func (s *Server) onWrite(from protocol.Member, c *wire.Conn, r wire.Request) err
 		w.Offer.From = from
 	}
 	w.Op, w.Deadline = codec.OpOf(r.Kind), now+s.timeForWrite(r)
+	if w.Op == protocol.OpSet && s.tooLateForBackups(w, w.Deadline-now) {
+		s.reply(c, r.ID, &protocol.Answer{Status: protocol.Overloaded})
+		return nil
+	}
 	s.Slots.Write(slots.Caller{Waiter: c, Number: r.ID}, *w, now)
 	return nil
+}
+
+// tooLateForBackups reports whether a value would spend most of its time behind the backlog for a backup, which its
+// caller cannot see. The refusal is final, so an estimate is not enough: earlier bytes must really have waited.
+func (s *Server) tooLateForBackups(w *protocol.WriteCall, left time.Duration) bool {
+	v := s.Members.View()
+	holders := v.Ring.Holders(ring.SlotOf(w.Ref.Hash))
+	if len(holders) == 0 || v.Holders[holders[0]].ID != s.ID {
+		return false
+	}
+	for _, at := range holders[1:] {
+		backup := &v.Holders[at]
+		if backup.Peer == nil || backup.ID == w.Offer.From {
+			continue
+		}
+		if backlog := backup.Peer.Backlog(len(w.Value)); backlog.Wait > left/2 && backlog.Age > left/4 {
+			return true
+		}
+	}
+	return false
 }
 
 // onLoaded takes the result of a loader as the key's owner.

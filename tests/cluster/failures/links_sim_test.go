@@ -1,7 +1,6 @@
 package failures
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -109,16 +108,39 @@ func TestSimLargeValuesCostNoQuorum(t *testing.T) {
 		for i := range 20 {
 			writes.Go(func() { _ = nodes[0].C.Set(s.T.Context(), fmt.Sprint(i), make([]byte, 1e6)) }) // most cannot be in time
 		}
-		reads := offerCalls(50, 0, 5*time.Second, func(i int) error {
-			if err := read(i); !errors.Is(err, context.DeadlineExceeded) {
-				return err
-			}
-			return nil // it has waited behind the values
-		})
+		reads := offerCalls(50, 0, 8*time.Second, read)
 		writes.Wait()
 		t.Log(reads)
-		if !reads.allDoneWithin(9 * time.Second) {
+		if !reads.allDoneWithin(2 * time.Second) {
 			s.Errorf("reads of sessions: %v", reads)
 		}
+	})
+}
+
+// The members that are left send each other a third of all entries. Calls for other slots go on meanwhile.
+func TestSimSmallCallsPassCopiesOfSlots(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := onSlowLinks(s, 25, 0)
+		write := writingValues(s, nodes, 20_000)
+		for i := range 1500 {
+			if err := write(i); err != nil {
+				s.T.Fatal(err)
+			}
+		}
+		key := s.OwnedBy(nodes[1], "c", 1)[0]
+		s.Kill(nodes[2])
+		reads := offerCalls(20, time.Second, 2*time.Second, func(int) error {
+			_, err := nodes[0].C.Read(s.T.Context(), key) // only the owner knows the version of a miss
+			if errors.Is(err, cluster.ErrNotFound) {
+				return nil
+			}
+			return err
+		})
+		t.Log(reads)
+		if !reads.allDoneWithin(200 * time.Millisecond) {
+			s.Errorf("reads during the copying: %v", reads)
+		}
+		s.BackedUp(1)
 	})
 }
