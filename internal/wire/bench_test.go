@@ -70,3 +70,35 @@ func benchmarkCall(b *testing.B, cfg Config, callers int) {
 	wg.Wait()
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "ops/s")
 }
+
+// BenchmarkCallBesideBusyGoroutines measures lone calls while four goroutines compute. Run it with -cpu 1.
+// They get the processor at each yield and each wait for the socket, so turns/op counts those even on a busy machine.
+func BenchmarkCallBesideBusyGoroutines(b *testing.B) {
+	for _, size := range []int{400, 1e6} {
+		b.Run(fmt.Sprint("bytes=", size), func(b *testing.B) {
+			s := serve(b, nil, Config{}, func(c *Conn, r Request) { _ = c.Reply(r.ID, nil) })
+			c := dial(b, s, Config{}, nil)
+			var running, turns atomic.Int64
+			var stop atomic.Bool
+			var busy sync.WaitGroup
+			defer busy.Wait()
+			defer stop.Store(true)
+			for id := range int64(4) {
+				busy.Go(func() {
+					for !stop.Load() {
+						if running.Swap(id) != id {
+							turns.Add(1)
+						}
+					}
+				})
+			}
+			body := make([]byte, size)
+			for b.Loop() {
+				if _, _, err := c.Call(b.Context(), 1, body, time.Minute); err != nil {
+					b.Fatal(err)
+				}
+			}
+			b.ReportMetric(float64(turns.Load())/float64(b.N), "turns/op")
+		})
+	}
+}

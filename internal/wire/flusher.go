@@ -3,6 +3,15 @@ package wire
 import (
 	"runtime"
 	"sync"
+	"time"
+)
+
+// A yield goes to the back of the application's run queue, where each goroutine that computes keeps
+// the processor for a time slice. So after a slow yield, some rounds do without one. They are counted and not
+// timed, because a node with much traffic needs its yields back soon.
+const (
+	slowYield          = 10 * time.Millisecond // Go's time slice
+	roundsWithoutYield = 32
 )
 
 // Flusher writes the frames of all connections of a node, in rounds. Before each round it lets
@@ -11,7 +20,10 @@ import (
 // It never waits for a socket: what a socket does not take at once is left to the writer of that
 // connection. So a peer that does not read delays no other.
 type Flusher struct {
-	run func() // rounds; made once, so that starting it allocates nothing
+	run   func() // rounds; made once, so that starting it allocates nothing
+	yield func() // runtime.Gosched, except in a test
+
+	skipYields int // only the goroutine of the rounds uses it
 
 	mu      sync.Mutex // guards what follows; no other lock is taken with it
 	listed  []*Conn    // for the next round; each at most once, because it has given its right to write
@@ -21,7 +33,7 @@ type Flusher struct {
 
 // NewFlusher returns a Flusher for Config. It has a goroutine only while frames wait.
 func NewFlusher() *Flusher {
-	f := new(Flusher)
+	f := &Flusher{yield: runtime.Gosched}
 	f.run = f.rounds
 	return f
 }
@@ -46,12 +58,24 @@ func (f *Flusher) idle() bool {
 
 func (f *Flusher) rounds() {
 	for more := true; more; {
-		runtime.Gosched()
+		f.letOthersRun()
 		round := f.take()
 		for _, c := range round {
 			c.flush()
 		}
 		more = f.finish(round)
+	}
+}
+
+func (f *Flusher) letOthersRun() {
+	if f.skipYields > 0 {
+		f.skipYields--
+		return
+	}
+	begin := time.Now()
+	f.yield()
+	if time.Since(begin) >= slowYield {
+		f.skipYields = roundsWithoutYield
 	}
 }
 

@@ -95,3 +95,26 @@ func repeatFor(d time.Duration, f func()) {
 		f()
 	}
 }
+
+func TestFlusherSeldomYieldsToABusyApplication(t *testing.T) {
+	const calls = 2 * (roundsWithoutYield + 1)
+	for takes, want := range map[time.Duration]int{0: calls, slowYield: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			f, yields := NewFlusher(), 0
+			f.yield = func() {
+				yields++
+				time.Sleep(takes)
+			}
+			c := dial(t, serve(t, newPipes(), Config{}, echo), Config{Flusher: f}, nil)
+			for range calls {
+				if _, _, err := c.Call(t.Context(), 1, nil, time.Second); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+			}
+			if yields != want {
+				t.Errorf("%d calls have made %d yields of %v, want %d", calls, yields, takes, want)
+			}
+		})
+	}
+}

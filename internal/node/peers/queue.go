@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"math"
-	"runtime"
 	"sync"
 	"time"
 
@@ -173,7 +172,6 @@ func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 	defer stop()
 	defer p.queue.shut()
 	for {
-		runtime.Gosched() // other goroutines may have more for the same frame
 		out, clears := p.Take(spare)
 		switch {
 		case clears && !tags.await():
