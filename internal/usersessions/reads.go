@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,6 +14,8 @@ const (
 	maxBytes = 8 << 20
 	// overhead is about what either needs for a session beside its token and its value.
 	overhead = 256
+	// spareRoom is what a shard of reads takes ahead, so that most reads write no memory of the whole store.
+	spareRoom = 8 << 10
 )
 
 // read is a session as a request has found it. The zero read is none.
@@ -40,9 +43,23 @@ func (q request) ended() bool {
 // reads remembers what the running requests have found. So a save can tell a change that its own request
 // has made from a change that another one has stored meanwhile. The zero value is ready for use.
 type reads struct {
-	mu    sync.Mutex           // guards the fields below
-	all   map[string][]request // by token
-	bytes int                  // added since the last sweep, or kept by it
+	bytes    atomic.Int64 // that the shards have taken since the last sweep, or kept in it
+	sweeping sync.Mutex   // held during a sweep, and taken before a shard's lock
+	shards   [shards]readShard
+}
+
+type readShard struct {
+	mu   paddedMutex          // guards the fields below
+	all  map[string][]request // by token
+	room int                  // taken from reads.bytes
+	used int                  // of room
+}
+
+// lock locks the shard of a token.
+func (r *reads) lock(token string) *readShard {
+	s := &r.shards[hashOf(token)%shards]
+	s.mu.Lock()
+	return s
 }
 
 func (r *reads) note(ctx context.Context, token string, found read) {
@@ -50,35 +67,67 @@ func (r *reads) note(ctx context.Context, token string, found read) {
 	if done == nil {
 		return
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.all == nil || r.bytes+found.size(token) > maxBytes {
-		r.sweep()
+	size := found.size(token)
+	if !r.hasRoomFor(size) {
+		r.sweep(size)
 	}
-	others := slices.DeleteFunc(r.all[token], func(q request) bool { return q.done == done || q.ended() })
-	r.all[strings.Clone(token)] = append(others, request{done, found})
-	r.bytes += found.size(token)
+	s := r.lock(token)
+	defer s.mu.Unlock()
+	if s.all == nil {
+		s.all = make(map[string][]request)
+	}
+	others := slices.DeleteFunc(s.all[token], func(q request) bool { return q.done == done || q.ended() })
+	s.all[strings.Clone(token)] = append(others, request{done, found})
+	s.used += size
+	if s.used > s.room {
+		r.resize(s, s.used+spareRoom)
+	}
 }
 
 func (r read) size(token string) int { return overhead + len(token) + len(r.value) }
 
-// sweep keeps the reads of requests that still run, as far as they fit into half of the room.
-func (r *reads) sweep() {
-	old := r.all
-	r.all, r.bytes = make(map[string][]request), 0
+func (r *reads) hasRoomFor(size int) bool { return r.bytes.Load()+int64(size) <= maxBytes }
+
+// resize sets the room of a shard. The caller holds its lock.
+func (r *reads) resize(s *readShard, room int) {
+	r.bytes.Add(int64(room - s.room))
+	s.room = room
+}
+
+// sweep makes room for a read. It keeps the reads of requests that still run, as far as they fit into half of the room.
+func (r *reads) sweep(size int) {
+	r.sweeping.Lock()
+	defer r.sweeping.Unlock()
+	if r.hasRoomFor(size) {
+		return // another read has swept
+	}
+	left := maxBytes / 2
+	for i := range r.shards {
+		s := &r.shards[i]
+		s.mu.Lock()
+		s.keepRunning(left)
+		left -= s.used
+		r.resize(s, s.used)
+		s.mu.Unlock()
+	}
+}
+
+func (s *readShard) keepRunning(limit int) {
+	old := s.all
+	s.all, s.used = make(map[string][]request), 0
 	for token, requests := range old {
 		for _, q := range requests {
-			if size := q.found.size(token); !q.ended() && r.bytes+size <= maxBytes/2 {
-				r.all[token] = append(r.all[token], q)
-				r.bytes += size
+			if size := q.found.size(token); !q.ended() && s.used+size <= limit {
+				s.all[token] = append(s.all[token], q)
+				s.used += size
 			}
 		}
 	}
 }
 
 // lookUp returns the request of a context, or nil. The caller holds mu.
-func (r *reads) lookUp(ctx context.Context, token string) *request {
-	requests, done := r.all[token], ctx.Done()
+func (s *readShard) lookUp(ctx context.Context, token string) *request {
+	requests, done := s.all[token], ctx.Done()
 	if i := slices.IndexFunc(requests, func(q request) bool { return q.done == done }); i >= 0 {
 		return &requests[i]
 	}
@@ -86,9 +135,9 @@ func (r *reads) lookUp(ctx context.Context, token string) *request {
 }
 
 func (r *reads) of(ctx context.Context, token string) (found read, known bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if q := r.lookUp(ctx, token); q != nil {
+	s := r.lock(token)
+	defer s.mu.Unlock()
+	if q := s.lookUp(ctx, token); q != nil {
 		found = q.found
 	}
 	return found, found.value != nil
@@ -96,9 +145,9 @@ func (r *reads) of(ctx context.Context, token string) (found read, known bool) {
 
 // forget forgets what a request has found, and reports whether it knows the request.
 func (r *reads) forget(ctx context.Context, token string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	q := r.lookUp(ctx, token)
+	s := r.lock(token)
+	defer s.mu.Unlock()
+	q := s.lookUp(ctx, token)
 	if q != nil {
 		q.found = read{}
 	}
@@ -107,7 +156,7 @@ func (r *reads) forget(ctx context.Context, token string) bool {
 
 // forgetAll forgets what all requests have found of a session.
 func (r *reads) forgetAll(token string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.all, token)
+	s := r.lock(token)
+	defer s.mu.Unlock()
+	delete(s.all, token)
 }

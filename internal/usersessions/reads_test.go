@@ -3,7 +3,9 @@ package usersessions
 import (
 	"context"
 	"strconv"
+	"sync"
 	"testing"
+	"time"
 )
 
 func TestReadsKeepOnlyRunningRequests(t *testing.T) {
@@ -15,7 +17,35 @@ func TestReadsKeepOnlyRunningRequests(t *testing.T) {
 		r.note(ctx, strconv.Itoa(i), found)
 		end()
 	}
-	if _, known := r.of(t.Context(), "slow"); !known || len(r.all)*len(found.value) > maxBytes {
-		t.Errorf("%d reads are kept; that of the slow request: %v", len(r.all), known)
+	kept := 0
+	for i := range r.shards {
+		kept += len(r.shards[i].all)
 	}
+	if _, known := r.of(t.Context(), "slow"); !known || kept*len(found.value) > maxBytes {
+		t.Errorf("%d reads are kept; that of the slow request: %v", kept, known)
+	}
+}
+
+// The locks of one session are held all the time. With a lock of the whole store, this test would hang.
+func TestReadsOfOtherSessionsShareNoLock(t *testing.T) {
+	var r reads
+	m := newTokens(time.Minute)
+	held, mu := m.lock("held")
+	defer mu.Unlock()
+	defer r.lock("held").mu.Unlock()
+	var readers sync.WaitGroup
+	for i := range 1000 {
+		token := strconv.Itoa(i)
+		if hashOf(token)%shards == held%shards {
+			continue
+		}
+		readers.Go(func() {
+			r.note(t.Context(), token, read{value: []byte(token)})
+			m.note(token, time.Now(), seen{held: true})
+			if found, _ := r.of(t.Context(), token); string(found.value) != token || !m.of(token).held {
+				t.Errorf("the read of session %d is forgotten", i)
+			}
+		})
+	}
+	readers.Wait()
 }

@@ -1,8 +1,7 @@
 package usersessions
 
 import (
-	"hash/maphash"
-	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -19,16 +18,34 @@ type seen struct {
 // its time, or after maxTokens others. It keeps 64 bits of each, so it takes no new token for a known one.
 // A nil *tokens remembers nothing.
 type tokens struct {
-	keep time.Duration
-	seed maphash.Seed
+	keep  time.Duration
+	live  atomic.Pointer[generations]
+	locks [shards]paddedMutex // each guards its shard of all generations
+}
 
-	mu                sync.Mutex // guards the fields below
-	current, previous map[uint64]seen
+// generations is replaced, and never changed.
+type generations struct {
+	current, previous *generation
 	since             time.Time // when current was empty
 }
 
+type generation struct {
+	shards [shards]map[uint64]seen // nil while empty
+	count  atomic.Int64            // of its tokens
+}
+
 func newTokens(keep time.Duration) *tokens {
-	return &tokens{keep: keep, seed: maphash.MakeSeed(), current: make(map[uint64]seen)}
+	t := &tokens{keep: keep}
+	t.live.Store(&generations{current: new(generation), previous: new(generation)})
+	return t
+}
+
+// lock locks the shard of a token.
+func (t *tokens) lock(token string) (hash uint64, mu *paddedMutex) {
+	hash = hashOf(token)
+	mu = &t.locks[hash%shards]
+	mu.Lock()
+	return hash, mu
 }
 
 // note adds to what is known of a token, and returns what was known before.
@@ -36,30 +53,43 @@ func (t *tokens) note(token string, now time.Time, more seen) (before seen, know
 	if t == nil {
 		return before, false
 	}
-	hash := maphash.String(t.seed, token)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	before, known = t.lookUp(hash)
-	if now.Sub(t.since) >= t.keep || len(t.current) >= maxTokens {
-		t.current, t.previous, t.since = make(map[uint64]seen), t.current, now
+	hash, mu := t.lock(token)
+	defer mu.Unlock()
+	live := t.live.Load()
+	before, known = live.lookUp(hash)
+	if now.Sub(live.since) >= t.keep || live.current.count.Load() >= maxTokens {
+		t.live.CompareAndSwap(live, &generations{new(generation), live.current, now}) // another shard may be first
 	}
-	t.current[hash] = t.current[hash].with(more)
+	t.live.Load().current.add(hash, more)
 	return before, known
+}
+
+func (g *generation) add(hash uint64, more seen) {
+	shard := g.shards[hash%shards]
+	if shard == nil {
+		shard = make(map[uint64]seen)
+		g.shards[hash%shards] = shard
+	}
+	before, known := shard[hash]
+	if !known {
+		g.count.Add(1)
+	}
+	shard[hash] = before.with(more)
 }
 
 // of returns what is known of a token.
 func (t *tokens) of(token string) (s seen) {
 	if t != nil {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		s, _ = t.lookUp(maphash.String(t.seed, token))
+		hash, mu := t.lock(token)
+		defer mu.Unlock()
+		s, _ = t.live.Load().lookUp(hash)
 	}
 	return s
 }
 
-func (t *tokens) lookUp(hash uint64) (s seen, known bool) {
-	current, inCurrent := t.current[hash]
-	previous, inPrevious := t.previous[hash]
+func (g *generations) lookUp(hash uint64) (s seen, known bool) {
+	current, inCurrent := g.current.shards[hash%shards][hash]
+	previous, inPrevious := g.previous.shards[hash%shards][hash]
 	return current.with(previous), inCurrent || inPrevious
 }
 
@@ -69,12 +99,13 @@ func (s seen) with(more seen) seen {
 
 // filled takes back the oldest miss of a token.
 func (t *tokens) filled(token string) {
-	hash := maphash.String(t.seed, token)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, generation := range []map[uint64]seen{t.previous, t.current} {
-		if s := generation[hash]; s.misses > 0 {
-			generation[hash] = seen{s.misses - 1, s.held}
+	hash, mu := t.lock(token)
+	defer mu.Unlock()
+	live := t.live.Load()
+	for _, g := range []*generation{live.previous, live.current} {
+		shard := g.shards[hash%shards]
+		if s := shard[hash]; s.misses > 0 {
+			shard[hash] = seen{s.misses - 1, s.held}
 			return
 		}
 	}

@@ -24,7 +24,11 @@ func TestTokensAreBounded(t *testing.T) {
 	for i := range 2*maxTokens + 1 {
 		m.note(strconv.Itoa(i), now, seen{held: true})
 	}
-	if size := len(m.current) + len(m.previous); size > 2*maxTokens || !m.of(strconv.Itoa(maxTokens)).held {
+	size, live := 0, m.live.Load()
+	for i := range shards {
+		size += len(live.current.shards[i]) + len(live.previous.shards[i])
+	}
+	if size > 2*maxTokens || !m.of(strconv.Itoa(maxTokens)).held {
 		t.Errorf("%d tokens are kept, or a recent one is not", size)
 	}
 }
