@@ -46,25 +46,24 @@ type abandonedWrite struct {
 func (p *Peer) hasBulkLane(main *wire.Conn) bool { return p.hasLanes(main) && !p.Relayed.Load() }
 
 // connForValue returns the connection for a value of that size, or nil if it must wait for the lane.
-// On the main connection, it would also wait behind so many queued bytes.
-func (p *Peer) connForValue(main *wire.Conn, size, queued int) *wire.Conn {
+func (p *Peer) connForValue(main *wire.Conn, size int) *wire.Conn {
 	if size < largeValue || !p.hasBulkLane(main) {
 		return main
 	}
 	c, dialed := p.bulk.lane.get(p)
-	if c == nil && (dialed == nil || main.Backlog().Bytes+queued < largeValue) {
+	if c == nil && (dialed == nil || p.bulk.lane.mayGoAhead(size)) {
 		return main
 	}
 	return c
 }
 
-// sendLarge sends a message on the lane if it belongs there, and reports whether it has. The queue's lock is held.
+// sendLarge sends a message on the lane if it belongs there, and reports whether it has.
 func (p *Peer) sendLarge(m *protocol.Message) bool {
 	if len(m.Content) == 0 || m.NeedsClears() {
 		return false
 	}
 	main, value := p.Conn(), m.Content[len(m.Content)-1].Value
-	if p.connForValue(main, len(value), len(p.queue.out)) == main {
+	if p.connForValue(main, len(value)) == main {
 		return false
 	}
 	buf := p.peers.buffers.Take()
@@ -79,7 +78,7 @@ func (p *Peer) StartWrite(ctx context.Context, kind wire.Kind, slot, size int, b
 	if earlier := p.abandonedOn(slot); earlier != nil {
 		c = earlier
 	} else if c != nil {
-		c = p.connForValue(c, size, 0)
+		c = p.connForValue(c, size)
 		if c == nil {
 			return Request{}, errDialingLane
 		}

@@ -28,6 +28,7 @@ type lane struct {
 	dialed  chan struct{} // closed at the end of the dial that is worth waiting for; otherwise nil
 	waiting []byte        // entries that wait for that dial
 	left    time.Duration // when the last of them were sent
+	ahead   int           // bytes that have not waited for that dial
 }
 
 // hasLanes reports whether this node may open lanes beside c. A client does not, because a member
@@ -47,7 +48,7 @@ func (l *lane) open(p *Peer) {
 	}
 	l.running = p.peers.cfg.Tasks.Go(func(context.Context) { l.run(p, timeout) }) // ends with the peer at the latest
 	if l.running && !l.failed {
-		l.dialed = make(chan struct{})
+		l.dialed, l.ahead = make(chan struct{}), 0
 	}
 }
 
@@ -57,6 +58,18 @@ func (l *lane) get(p *Peer) (c *wire.Conn, dialed <-chan struct{}) {
 	defer l.mu.Unlock()
 	l.open(p)
 	return l.conn, l.dialed
+}
+
+// mayGoAhead reports whether a value may take the main connection during the dial, and counts it if so.
+func (l *lane) mayGoAhead(size int) bool {
+	const maxAhead = 128 << 10
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ahead >= maxAhead {
+		return false
+	}
+	l.ahead += size
+	return true
 }
 
 // state returns the connection or nil, and when the last entry left that had to wait for a dial, or notYet.
