@@ -30,7 +30,7 @@ func (l *Locker) newClaim(ctx context.Context, name string) *claim {
 	kept, ok := requestctx.Keep(ctx)
 	c.background, c.values = kept, kept
 	if !ok {
-		c.values = context.WithoutCancel(ctx)
+		c.values, _ = requestctx.Lend(ctx) // so a cache still recognizes it as recycled
 	}
 	return c
 }

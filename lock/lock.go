@@ -54,7 +54,7 @@ func (k *Lock) Token() int64 { return k.token }
 
 // Context returns a context that ends before anybody else can get the lock: at Unlock, or when the lock could
 // not be renewed in time. Then context.Cause returns an ErrLost. The package's documentation has the exceptions.
-// The context has the values of the one that Lock was given.
+// The context has the values of the one that Lock was given. Those of Fiber or fasthttp are valid only during their request.
 func (k *Lock) Context() context.Context { return holding{k.ctx, k} }
 
 // holding is the context of a lock. It reads the clock itself, because after a pause the holder may run

@@ -18,6 +18,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -127,6 +128,39 @@ func TestLoadersSeeTheirOwnRequest(t *testing.T) {
 				if len(seen) != 6 {
 					t.Errorf("%s: want a new value for each tenant in each round, got %v", name, seen)
 				}
+			}
+		}
+	})
+}
+
+// The context of a lock has the request's values, so a loader must not keep it either.
+func TestLoadersUnderALockSeeTheirOwnRequest(t *testing.T) {
+	var handle tenantHandler
+	servers := recyclers(func(ctx context.Context, tenant string) { handle(ctx, tenant) })
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes := harness.StartNodes(t, 1, nil)
+		locker, err := lock.New(nodes[0], lock.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for framework, serve := range servers {
+			c := harness.OpenEach(t, nodes, framework, cluster.Options[string]{Fresh: time.Second, Load: loadOwnTenant})[0]
+			handle = func(ctx context.Context, tenant string) {
+				held, err := locker.Lock(ctx, tenant)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if v, err := c.Get(held.Context(), tenant); !strings.HasPrefix(v, tenant+" of "+tenant) {
+					t.Errorf("%s: %s gets %q, %v", framework, tenant, v, err)
+				}
+				if err := held.Unlock(ctx); err != nil {
+					t.Error(err)
+				}
+			}
+			for range 3 { // a load, a refresh, and a read of its result
+				serve("ann")
+				serve("bob")
+				time.Sleep(2 * time.Second)
 			}
 		}
 	})
