@@ -138,12 +138,15 @@ func (c *Cache[V]) refreshInBackground(ctx context.Context, l *loader, list []*r
 }
 
 // refreshInCall carries out refreshes. It skips those that would have to wait for the refreshes of other calls.
+// It starts none after LoadTimeout, because ctx may have no deadline.
 func (c *Cache[V]) refreshInCall(ctx context.Context, l *loader, list []*refresh) {
+	begun := c.n.clock.Uptime()
 	var g errgroup.Group // its goroutines end with ctx, or with their loaders
 	g.SetLimit(cap(c.refreshes.running))
 	for batch := range slices.Chunk(list, l.batchSize) {
 		g.Go(func() error {
-			if ctx.Err() != nil || !c.refreshes.tryRun() {
+			late := c.n.clock.Uptime()-begun >= l.timeout
+			if late || ctx.Err() != nil || !c.refreshes.tryRun() {
 				c.refreshes.release(batch)
 				return nil
 			}

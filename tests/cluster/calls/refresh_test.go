@@ -106,6 +106,31 @@ func TestRefreshesAreBounded(t *testing.T) {
 	})
 }
 
+// While the database hangs, a call that refreshes many values does not wait for one timeout after the other.
+func TestRefreshesWithinACallEnd(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		keys, g := numberedKeys(50), newGate()
+		c := harness.OpenLoading(t, harness.StartNodes(t, 1, nil), cluster.Options[string]{
+			Fresh: 5 * time.Second, MaxRefreshes: 5, LoadTimeout: time.Second,
+			Load: func(ctx context.Context, _ string) (string, error) { return "new", g.pass(ctx) },
+		})[0]
+		for _, key := range keys {
+			if err := c.Set(t.Context(), key, "old"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(6 * time.Second)
+		begun := time.Now()
+		expectAll(t, requestOf("a"), c, keys, "old")
+		if took := time.Since(begun); took > 2*time.Second {
+			t.Errorf("the call took %v with a LoadTimeout of 1s", took)
+		}
+		close(g.open)
+		time.Sleep(2 * time.Second)
+		expectAll(t, requestOf("a"), c, keys, "new")
+	})
+}
+
 func TestFailingRefresh(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		var log harness.NodeLog
