@@ -17,6 +17,7 @@ import (
 	"weak"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/fiberstore"
 	"github.com/peercache/peercache/gorillastore"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/pubsub"
@@ -98,6 +99,8 @@ func publicCalls(ctx context.Context, n *cluster.Node) map[string]reflect.Value 
 		"Bus":            pubsub.Open(n),
 		"Subscription":   must(pubsub.Open(n).Subscribe(ctx)),
 		"scsstore":       scs,
+		"fiberstore":     must(fiberstore.New(n, fiberstore.Options{})),
+		"Fiber's users":  must(fiberstore.New(n, fiberstore.Options{Name: "users", User: func(map[any]any) string { return "ann" }})),
 		"gorillastore":   must(gorillastore.New(n, "gorilla", make([]byte, 32))),
 		"session":        must(session.New(n, session.Options{Logger: quiet})),
 		"InMemory":       must(session.NewInMemory(1000)),
