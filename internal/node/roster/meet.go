@@ -61,13 +61,15 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 	byThem := theirs.Drops != o.byThem
 	apart := servedApart(mine, theirs) && !o.takenAnew
 	// A member that is back and has not dropped this node has served nothing in its place.
-	r.nextTable.replaced = r.nextTable.replaced || byThem || apart && !o.met && !o.returned
+	stranger := apart && !o.met && !o.returned
+	r.nextTable.replaced = r.nextTable.replaced || byThem || stranger
 	if byThem && o.met {
 		r.bypassed(now)
 	}
 	if !o.met {
 		// If both are catching up and each has dropped the other, neither may go on without the other's writes.
-		mutual := behind && byThem && !r.knowsOlder()
+		// The same goes for strangers that have heard of each other's loss.
+		mutual := behind && (byThem || stranger && r.IsAwaited(o.ID)) && !r.knowsOlder()
 		if theirs.Behind && !mutual {
 			return mine // its copies may be old: it comes into the table when it knows what it missed
 		}
