@@ -25,25 +25,24 @@ type Base struct {
 	Token string
 	// Item has a version only if its value is known to have been stored under that version.
 	node.Item[[]byte]
+	later [][]byte // the other values that the request has read since
 }
 
 func (b *Base) hasVersion() bool { return b.Version != node.Version{} }
 
-// ReadAgain notes another read, for a caller that cannot tell which of the two the request will save. Values that
-// were removed in between stay in the base, so that saving the first read does not bring them back.
+// isOnly reports whether all reads of the request have found this value.
+func (b *Base) isOnly(value []byte) bool { return len(b.later) == 0 && bytes.Equal(b.Value, value) }
+
+// ReadAgain notes another read, for a caller that cannot tell which read the request will save. A value
+// then counts as the request's change only if no read has had it.
 func (b *Base) ReadAgain(item node.Item[[]byte]) {
-	if bytes.Equal(b.Value, item.Value) {
+	if b.isOnly(item.Value) {
 		b.Item = item
 		return
 	}
-	values, ok := DecodeValues(b.Value)
-	later, laterOK := DecodeValues(item.Value)
-	if !ok || !laterOK {
-		return
-	}
-	maps.Copy(values, later)
-	if both, ok := encodeValues(values); ok {
-		b.Item = node.Item[[]byte]{Value: both}
+	b.Version = node.Version{}
+	if len(b.later) == 0 || !bytes.Equal(b.later[len(b.later)-1], item.Value) {
+		b.later = append(b.later, item.Value)
 	}
 }
 
@@ -105,10 +104,10 @@ func (s *Sliding) mergeOnce(ctx context.Context, w Save[[]byte]) error {
 		return ErrGone
 	case err != nil:
 		return err
-	case bytes.Equal(stored.Value, w.Base.Value):
+	case w.Base.isOnly(stored.Value):
 		return s.setIf(ctx, &w, stored.Version)
 	}
-	merged, ok := s.merge(w.Base.Value, w.Value, stored.Value)
+	merged, ok := s.merge(w.Base, w.Value, stored.Value)
 	if !ok {
 		s.Cache.CountUndecodable(errNoMerge)
 		return errNoMerge
@@ -122,20 +121,25 @@ func (s *Sliding) mergeOnce(ctx context.Context, w Save[[]byte]) error {
 
 // merge returns the stored session with the changes from base to own. A request that has cleared its session
 // also removes what others have added, because that may be part of the login.
-func (s *Sliding) merge(encodedBase, encodedOwn, encodedStored []byte) ([]byte, bool) {
-	base, baseOK := DecodeValues(encodedBase)
-	own, ownOK := DecodeValues(encodedOwn)
-	if !baseOK || !ownOK {
+func (s *Sliding) merge(base *Base, encodedOwn, encodedStored []byte) ([]byte, bool) {
+	own, ok := DecodeValues(encodedOwn)
+	if !ok {
 		return nil, false
 	}
-	delete(base, s.CookieKey)
 	changed := maps.Clone(own)
 	var removed []any
-	for key, before := range base {
-		if value, ok := own[key]; !ok {
-			removed = append(removed, key)
-		} else if sameValue(before, value) {
-			delete(changed, key)
+	for _, encoded := range append([][]byte{base.Value}, base.later...) {
+		values, ok := DecodeValues(encoded)
+		if !ok {
+			return nil, false
+		}
+		delete(values, s.CookieKey)
+		for key, before := range values {
+			if value, ok := own[key]; !ok {
+				removed = append(removed, key)
+			} else if sameValue(before, value) {
+				delete(changed, key)
+			}
 		}
 	}
 	if cleared := len(removed) > 0 && len(changed) == len(own); cleared {

@@ -53,7 +53,7 @@ func (s *Sliding) Save(ctx context.Context, w Save[[]byte]) error {
 	if !*s.alwaysWait && (w.Found || s.tokens.of(w.Token).held) && s.postpone(ctx, &w) {
 		s.Cache.CountPostponed()
 		if w.Base != nil && !w.Base.hasVersion() {
-			w.Base.Value = w.Value
+			w.Base.Value, w.Base.later = w.Value, nil
 		}
 		return nil
 	}
