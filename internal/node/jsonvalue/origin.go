@@ -10,6 +10,9 @@ import (
 // which every release keeps when it copies or saves an entry. A writer that encodes the value again drops the
 // mark. The mark is a checksum, so it also lapses if somebody edits the bytes.
 //
+// protocol.ByLoader cannot replace it: that is true by chance for values that an application has set in v0.3.0
+// or older, and does not tell Loaded from Reloaded.
+//
 // These numbers and the form of the mark are stored, and must not change.
 type Origin uint8
 
