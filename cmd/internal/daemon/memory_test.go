@@ -9,14 +9,14 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// An idle node takes at most 15 MB of a process with two processors. The test compares processes with a node to one
+// An idle node takes at most 14 MB beside its code, with two processors. The test compares processes with a node to one
 // that only asks for the status of another.
 func TestProcessMemory(t *testing.T) {
 	slow.Programs(t)
 	t.Setenv("GOGC", "100") // the limit is for the default, and make test sets another
 	// The runtime takes memory for each processor that a process has used, which is not the node's.
 	t.Setenv("GOMAXPROCS", "2")
-	const limit = 15_000_000
+	const limit = 14_000_000
 	var nodes []*program
 	for range 3 {
 		args := slices.Clone(freePorts)
@@ -38,16 +38,17 @@ func TestProcessMemory(t *testing.T) {
 	}
 }
 
-// resident returns how many bytes of memory a process has.
+// resident returns how many bytes of memory a process has, without the pages of its program file. Processes
+// share those, and the kernel decides how many it maps.
 func resident(t *testing.T, p *program) int {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
 	if err != nil {
 		t.Skip("only Linux tells this:", err)
 	}
-	var size, pages int
-	if _, err := fmt.Sscan(string(b), &size, &pages); err != nil {
+	var size, pages, shared int
+	if _, err := fmt.Sscan(string(b), &size, &pages, &shared); err != nil {
 		t.Fatal(err)
 	}
-	return pages * os.Getpagesize()
+	return (pages - shared) * os.Getpagesize()
 }

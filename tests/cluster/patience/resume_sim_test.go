@@ -39,7 +39,7 @@ func writerDiesInMerge(tr *trial) {
 	tr.readAll(0)
 }
 
-// The writer comes back after the resumed node has given up on it. What that one has dropped costs the writer nothing.
+// The writer comes back after the resumed node has given up on it. The writer keeps all its entries.
 func TestSimWriterIsSilentBeyondThePatience(t *testing.T) {
 	eachSeed(t, two, func(tr *trial) {
 		tr.pause(0)
