@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -146,9 +147,16 @@ var rules = map[string]func(*site){
 		s.want("ada", "milk", token)
 	},
 	"a change is one request": func(s *site) {
-		r := s.begin(s.a, s.loginAt("ada"))
+		token := s.loginAt("ada")
+		for slices.Contains(s.nodes[0].Holders(s.nodes[0].Where(cacheName, token).Slot), "n1") { // a backup would hide a read
+			token = s.loginAt("ada")
+		}
+		r := s.begin(s.a, token)
 		time.Sleep(10 * time.Second) // its near copy ends
 		before := s.nodes[0].Stats().Requests
+		if path.Base(s.t.Name()) == "fiber2" { // it passes no context, so only a read tells a change from an extension
+			before["get"]++
+		}
 		s.save(r, "ada", "tea")
 		if after := s.nodes[0].Stats().Requests; after["set"] != before["set"]+1 || after["get"] != before["get"] {
 			s.t.Errorf("requests before %v, after %v", before, after)
