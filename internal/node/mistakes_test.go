@@ -86,6 +86,7 @@ func TestSimFindsFaults(t *testing.T) {
 						if m.mistake == "drops-failures" || m.mistake == "late-events" { // gossip drops members only beside an older one
 							s.plan.old, s.plan.oldMinor, s.plan.secret = true, 3, false
 						}
+						s.plan.patience = -1 // its quorum of half hides the same mistakes as the fence
 						s.plan.zones = 0
 						s.plan.faults = slices.DeleteFunc(s.plan.faults, func(k fault) bool { return k.kind == faultLink }) // the seeds are older
 					})

@@ -27,6 +27,7 @@ type extras struct {
 	old      bool // the replica n1 speaks an older protocol
 	oldMinor byte
 	failover time.Duration // 0: the default
+	patience time.Duration // 0: the default
 }
 
 // fullMemory has room for the reserves of locks and sessions, and for some hundred entries.

@@ -118,6 +118,7 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 	a.SimNode = s.StartOn(p.host, p.name, join, func(c *cluster.Config) {
 		c.NearTTL, c.Memory, c.Backups, c.Fence = s.plan.near, s.plan.memory, s.plan.backups, s.plan.fence
 		c.Failover = s.plan.failover
+		c.Patience = s.plan.patience
 		if s.plan.zones > 0 {
 			c.Zone = fmt.Sprint(int(p.name[len(p.name)-1]) % s.plan.zones)
 		}
