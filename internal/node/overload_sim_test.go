@@ -198,7 +198,10 @@ func TestSimUnresponsiveMember(t *testing.T) {
 func TestSimDeletesOnIsolatedNode(t *testing.T) {
 	slow.Long(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		s.Change = func(c *cluster.Config) { c.Backups, c.Memory = 1, floodMemory }
+		s.Change = func(c *cluster.Config) {
+			c.Backups, c.Memory = 1, floodMemory
+			c.Patience = -1 // a patient node would not begin these Deletes
+		}
 		nodes := s.Cluster(3)
 		s.Fill(1000)
 		for _, n := range nodes[1:] {

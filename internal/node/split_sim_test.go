@@ -193,7 +193,11 @@ func TestSimSplit(t *testing.T) {
 									}
 								}
 							}
-							if err := d.nodes[d.r.IntN(2)][0].C.Clear(context.Background()); err != nil && lasts > 5*time.Second {
+							side := d.r.IntN(2)
+							if one > 3 && lasts < cluster.DefaultPatience { // the minority begins no clear yet
+								side = 0
+							}
+							if err := d.nodes[side][0].C.Clear(context.Background()); err != nil && lasts > 5*time.Second {
 								t.Errorf("a clear failed: %v", err)
 							}
 							time.Sleep(max(0, lasts-time.Since(begin)))
@@ -243,7 +247,7 @@ func TestSimFlappingCut(t *testing.T) {
 				s.Net.Heal()
 				d.live(time.Duration(200+d.r.IntN(4000)) * time.Millisecond)
 			}
-			_ = d.All()[0].C.Clear(context.Background())
+			harness.Eventually(s.T, "a clear succeeds", func() bool { return d.All()[0].C.Clear(context.Background()) == nil })
 			d.healed("a link that came and went 12 times")
 		})
 	})
