@@ -5,6 +5,8 @@ package roster
 import (
 	"os"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/peercache/peercache/tests/tools/mistakes"
@@ -77,4 +79,23 @@ func TestRulesNeededForRosters(t *testing.T) {
 			t.Error("the search finds nothing wrong")
 		})
 	}
+}
+
+// replay returns the invariant that one schedule breaks, or "".
+func (b *bounds) replay(schedule string) string {
+	w := newWorld(b)
+	nodes := b.founders + b.joiners
+	for phase := range strings.FieldsSeq(schedule) {
+		beats, err := strconv.Atoi(phase[nodes:])
+		if err != nil {
+			return err.Error()
+		}
+		w.enter(phase[:nodes])
+		for range beats {
+			w.step()
+		}
+		w.checkProgress(beats)
+	}
+	w.checkRecovery()
+	return w.wrong
 }

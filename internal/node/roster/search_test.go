@@ -4,7 +4,6 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -123,25 +122,6 @@ func (w *world) explore(past []string, yield func(schedule, wrong string) bool) 
 		}
 	}
 	return true
-}
-
-// replay returns the invariant that one schedule breaks, or "".
-func (b *bounds) replay(schedule string) string {
-	w := newWorld(b)
-	nodes := b.founders + b.joiners
-	for phase := range strings.FieldsSeq(schedule) {
-		beats, err := strconv.Atoi(phase[nodes:])
-		if err != nil {
-			return err.Error()
-		}
-		w.enter(phase[:nodes])
-		for range beats {
-			w.step()
-		}
-		w.checkProgress(beats)
-	}
-	w.checkRecovery()
-	return w.wrong
 }
 
 // The short test leaves out the last phase.
