@@ -96,7 +96,8 @@ func (p *Peer) Heard() bool {
 	before := p.heard
 	p.heard = heard{c, c.Turns()}
 	busy := p.heard.turns%2 == 0
-	return alive || busy || p.heard != before
+	hasRead := c == before.conn && p.heard.turns != before.turns // going back to an older connection proves nothing
+	return alive || busy || hasRead
 }
 
 // NoteAlive notes a sign of life that has not come over the peer's connection.
@@ -135,6 +136,7 @@ func (p *Peer) use(ctx context.Context, c *wire.Conn, relayed bool) (began time.
 		p.warned = ""
 		cfg.Log.Info("cluster: connected again", "member", p.Name)
 	}
+	p.NoteAlive()
 	p.failed.Store(nil)
 	p.Relayed.Store(relayed)
 	began = cfg.Now()

@@ -63,6 +63,9 @@ func crashes(s *harness.Simulation) (story []string) {
 		say("crash of %s and so on, %d, silent: %v", nodes[0].Name(), b, silent)
 		s.Crash(silent, nodes[:b]...)
 		s.Agreed()
+		for _, n := range s.All() { // hosts that have fallen silent before still count as members
+			harness.Eventually(s.T, "the patience is over", func() bool { return !n.Stats().InMinority })
+		}
 		say("%d are left and agree", len(s.All()))
 		s.NoneLost(entries)
 		if s.T.Failed() {
