@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/tests/chaos/call"
 )
 
@@ -175,6 +176,9 @@ func (l *ledger) judge(c call.Call, r call.Result) error {
 		}
 		if !e.loaded && r.Expires.Sub(e.expires).Abs() > expirySlack {
 			return fmt.Errorf("%w: it expires at %v, want %v", errWrong, r.Expires, e.expires)
+		}
+		if e.loaded && jsonvalue.OriginOf(r.Stored) == jsonvalue.Loaded { // every release must read and keep that mark
+			return e.holds(r.Stored[:len(r.Stored)-jsonvalue.MarkSize])
 		}
 		return e.holds(r.Stored)
 	}
