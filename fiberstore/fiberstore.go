@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/requestctx"
 	"github.com/peercache/peercache/internal/usersessions"
 )
 
@@ -92,15 +93,10 @@ func (s *Storage) GetWithContext(ctx context.Context, key string) ([]byte, error
 	}
 	if base := s.baseIn(ctx, key); base != nil {
 		base.ReadAgain(item)
-	} else if request, ok := ctx.(fiberContext); ok {
+	} else if request, ok := ctx.(requestctx.WithLocals); ok {
 		request.Locals(baseKey{s, key}, &usersessions.Base{Token: key, Item: item})
 	}
 	return bytes.Clone(item.Value), nil
-}
-
-// fiberContext is the context that Fiber v3 passes. Its locals end with the request, and are also its values.
-type fiberContext interface {
-	Locals(key any, value ...any) any
 }
 
 type baseKey struct {

@@ -1,7 +1,7 @@
 // Package requestctx keeps background work away from the contexts that web frameworks recycle.
 //
 // Gin, Fiber and fasthttp use one context for many requests in turn. So after a call has returned, its
-// context may have the values of another user. The package knows these types by name, and imports none of them.
+// context may have the values of another user. The package knows these types by their names or methods, and imports none of them.
 package requestctx
 
 import (
@@ -72,7 +72,15 @@ func isNamed(v reflect.Value, module, name string) bool {
 
 func isGin(v reflect.Value) bool { return isNamed(v, "github.com/gin-gonic/gin", "Context") }
 
+// WithLocals is the context of Fiber v3, or an application's own type for it. Its locals end with the request, and are also its values.
+type WithLocals interface {
+	Locals(key any, value ...any) any
+}
+
 func isRecycled(v reflect.Value) bool {
+	if v.Kind() != reflect.Struct || isStandard(v) {
+		return false
+	}
 	return isGin(v) || isNamed(v, "github.com/valyala/fasthttp", "RequestCtx") ||
-		isNamed(v, "github.com/gofiber/fiber", "DefaultCtx") || isNamed(v, "github.com/gofiber/fiber", "Ctx")
+		reflect.PointerTo(v.Type()).Implements(reflect.TypeFor[WithLocals]())
 }
