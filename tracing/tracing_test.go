@@ -15,18 +15,18 @@ import (
 	api "go.opentelemetry.io/otel/trace"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/tests/tools/harness"
 )
 
 const secret = "pass-word"
 
 // traced starts two nodes with spans in memory. It returns a cache on the first one, and a key
 // that the second one owns.
-func traced(t *testing.T, sampler trace.Sampler) (*tracetest.InMemoryExporter, *trace.TracerProvider, *cluster.Cache[string], string) {
+func traced(t testing.TB, sampler trace.Sampler) (*tracetest.InMemoryExporter, *trace.TracerProvider, *cluster.Cache[string], string) {
 	t.Helper()
 	spans := tracetest.NewInMemoryExporter()
 	provider := trace.NewTracerProvider(trace.WithSyncer(spans), trace.WithSampler(sampler))
-	nodes := clustertest.Start(t, 2, func(c *cluster.Config) { c.Observer = New(provider) })
+	nodes := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Observer = New(provider) })
 	c, err := cluster.NewCache(nodes[0], "users", cluster.Options[string]{})
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +42,7 @@ func traced(t *testing.T, sampler trace.Sampler) (*tracetest.InMemoryExporter, *
 }
 
 // after returns the spans when there are as many. The last ones may end after the call.
-func after(t *testing.T, spans *tracetest.InMemoryExporter, count int) tracetest.SpanStubs {
+func after(t testing.TB, spans *tracetest.InMemoryExporter, count int) tracetest.SpanStubs {
 	t.Helper()
 	for range 1000 {
 		if len(spans.GetSpans()) >= count {
@@ -53,8 +53,10 @@ func after(t *testing.T, spans *tracetest.InMemoryExporter, count int) tracetest
 	return spans.GetSpans()
 }
 
-// One trace has what a call does on both nodes.
-func TestOneTraceOverNodes(t *testing.T) {
+// One trace has what a call does on both nodes. Time is virtual, because a reader loads without an owner that is slow.
+func TestOneTraceOverNodes(t *testing.T) { harness.Virtual(t, testOneTraceOverNodes) }
+
+func testOneTraceOverNodes(t *harness.Bubble) {
 	spans, provider, c, key := traced(t, trace.AlwaysSample())
 	ctx, root := provider.Tracer("application").Start(context.Background(), "request")
 	if _, err := c.GetOrLoad(ctx, key, func(ctx context.Context) (string, error) {
@@ -110,7 +112,9 @@ func TestOneTraceOverNodes(t *testing.T) {
 }
 
 // An error of a loader may name the key. Spans do not have its text.
-func TestErrorsTellNoKey(t *testing.T) {
+func TestErrorsTellNoKey(t *testing.T) { harness.Virtual(t, testErrorsTellNoKey) }
+
+func testErrorsTellNoKey(t *harness.Bubble) {
 	spans, _, c, key := traced(t, trace.AlwaysSample())
 	_, err := c.GetOrLoad(context.Background(), key, func(context.Context) (string, error) {
 		return "", errors.New("no row for " + key)
