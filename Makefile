@@ -30,13 +30,19 @@ up: ## the same three nodes, kept running, with a web page that shows them
 quick: vet ## all code builds and passes vet, and the documents' examples and links are right
 	PEERCACHE_TESTS=long $(GO) test -vet=off -count=1 -skip '^TestDocumentCommands$$' ./tests/docs
 
+# The slow tests of whole clusters are left to test-long, which runs them at their full size.
 test: ## every layer in a short form
-	$(GO) test -vet=off -count=1 ./...
+	$(GO) test -vet=off -count=1 $$($(GO) list ./... | grep -vE '/(internal/node|tests/cluster/.*)$$')
+	PEERCACHE_TESTS= $(GO) test -vet=off -count=1 $(CLUSTERS)
 	$(MISTAKES) test -vet=off -run TestRulesNeeded ./internal/protocol
 
 test-long: test ## make test, and the long tests below
-	$(MAKE) -j2 alone
-	$(MAKE) long
+	$(MAKE) -j2 virtual-time vet
+	$(MAKE) real-time
+
+test-nightly: ## what takes too long for each change: more seeds, and the slow tests of whole clusters with all slots
+	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
+	$(MAKE) -j2 sim-seeds sim-race FIXED_SEEDS=100 RACE_SEEDS=4
 
 test-vendure: test-vendure-package ## the plugin's lint and tests, and a real shop; needs Node and PostgreSQL
 	$(MAKE) test-vendure-shop
@@ -66,44 +72,54 @@ upgrade: ## processes of each of RELEASED change to this version: one by one and
 
 # PEERCACHE_TESTS is the switch, see tests/tools/slow. With fewer collections, compiling and simulating
 # take a sixth less time. With "-cpu 1" a simulation takes a fifth less, so two parts run at a time.
-test race sim-seeds sim-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
-sim-long sim-race long sim: export PEERCACHE_TESTS = long
-test test-long test-next-go: export GOGC = 400
-TEST = $(GO) test -vet=off -timeout 20m
+test race sim-seeds sim-mistakes real-mistakes search-short coherence search: export PEERCACHE_TESTS = slow
+sim-long clusters-long sim-race long sim: export PEERCACHE_TESTS = long
+test test-long test-nightly test-next-go: export GOGC = 400
+TEST = $(GO) test -vet=off -timeout 1h
 
 # The parts find their tests by what the files contain, so a new test needs no line here.
 files = $(shell grep -rlE '$(1)' --include='*_test.go' --exclude-dir=bench --exclude-dir=clients --exclude-dir=examples --exclude-dir=frameworks .)
-LONG = $(filter-out ./internal/node/ ./tests/cluster/%,$(sort $(dir $(call files,slow\.(Is)?Long))))
+LONG = $(filter-out $(wildcard ./internal/node/*.go) ./tests/cluster/%,$(call files,slow\.(Is)?Long)) $(wildcard ./tests/namespaces/*_test.go)
 MUTATING = $(filter-out ./internal/protocol/%,$(call files,^//go:build mistakes))
 tests = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9]*\).*/\1/p' $(1) | paste -sd'|' -))$$'
 
-alone: race sim-long sim-seeds sim-mistakes sim-race search-short vet ## the parts that can run two at a time
+virtual-time: sim-long sim-mistakes sim-seeds search-short sim-race ## the parts that a busy machine only slows down
+real-time: long race clusters-long real-mistakes ## the parts with real timeouts, which need the processors
+alone: virtual-time race clusters-long real-mistakes vet
 
-sim-long: ## the long tests of whole clusters
-	$(TEST) $(FEWSLOTS) -cpu 1 -skip '^TestSim(Stops)?$$' $(CLUSTERS)
+sim-long: ## the long simulations of whole clusters
+	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim(Stops)?$$' $(CLUSTERS)
 
-sim-seeds: ## 45 seeds of the simulations that make up their own faults
-	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim(Stops)?$$' ./internal/node ./tests/cluster/failures -seeds 45
+clusters-long: ## the other long tests of whole clusters
+	$(TEST) $(FEWSLOTS) -cpu 1 -skip '^TestSim' $(CLUSTERS)
+
+FIXED_SEEDS ?= 20
+sim-seeds: ## the first FIXED_SEEDS (20) seeds of the simulations that make up their own faults
+	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim(Stops)?$$' ./internal/node ./tests/cluster/failures -seeds $(FIXED_SEEDS)
 
 sim-mistakes: ## simulations and the dashboard find their deliberate mistakes
-	$(MISTAKES) test -timeout 20m -cpu 1 -run $(call tests,$(MUTATING)) $(sort $(dir $(MUTATING)))
+	$(MISTAKES) test -vet=off -timeout 1h -cpu 1 -run $(call tests,$(MUTATING)) -skip '^TestCoherence' $(sort $(dir $(MUTATING)))
+
+real-mistakes: ## random calls over real sockets find theirs
+	$(MISTAKES) test -vet=off -cpu 1 -run '^TestCoherenceNeedsRules$$' ./tests/cluster/coherence
 
 # Go's race detector crashes if two threads fire timers of one synctest bubble at once (golang/go#78156).
 # It finds races on one thread too. The store's hits take no lock, so its tests get all threads.
 RACE = $(TEST) -race -cpu 1
 
-# The model checker, TestModel and TestHitRatio use one goroutine, and so does the ring.
-race: ## the race detector, on all but the simulations
+# The model checker, TestModel and TestHitRatio use one goroutine, and so do the ring and the tests of documents and mutations.
+race: ## the race detector, on all but the simulations of whole clusters
 	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' ./cache
-	$(RACE) $$($(GO) list ./... | grep -vE '/(cache|internal/node|tests/cluster/.*|protocol|ring|pubsub)$$')
+	$(RACE) $(FEWSLOTS) $$($(GO) list ./... | grep -vE '/(cache|internal/node|tests/cluster/.*|protocol|ring|pubsub|docs|mistakes/go)$$')
 	$(RACE) $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
+RACE_SEEDS ?= 1
 sim-race: ## the race detector, on the simulations with the most calls
-	$(RACE) $(FEWSLOTS) -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' $(CLUSTERS) -seeds 2
+	$(RACE) $(FEWSLOTS) -run '^TestSim(|Orderly|Churn|SplitClears|CrashesAndRestarts)$$' ./internal/node ./tests/cluster/coherence ./tests/cluster/failures -seeds $(RACE_SEEDS)
 
 search-short: ## the model checker, for 30,000 states of each case
 	$(TEST) -run 'TestSearch$$|TestReductionsChangeNothing|TestFenceIsNeeded' ./internal/protocol -search.max 30000
-	$(MISTAKES) test -timeout 20m -run $(call tests,internal/protocol/*mistakes_test.go) ./internal/protocol
+	$(MISTAKES) test -vet=off -timeout 1h -run $(call tests,internal/protocol/*mistakes_test.go) ./internal/protocol
 
 vet: ## go vet, also on the example shop
 	$(GO) vet ./...
@@ -113,7 +129,7 @@ shop: vet
 
 # -v: these tests say what they skip, and why.
 long: ## the other long tests, a package at a time: real processes, browsers, network namespaces
-	GOGC=100 $(TEST) -count=1 -v -p 1 $(LONG)
+	GOGC=100 $(TEST) -count=1 -v -p 1 -run $(call tests,$(LONG)) $(sort $(dir $(LONG)))
 	cd examples/shop && $(TEST) -count=1 -v
 
 ## Run as long as you like

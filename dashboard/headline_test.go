@@ -86,7 +86,7 @@ func testDoubleCrash(t *harness.Bubble) {
 	go nodes[1].Close()
 	_ = nodes[2].Close()
 	s := await(t, all[0], "the survivor", func(s *state) bool {
-		return s.says("bad", "4,096 slots without a second copy") && s.Nodes[0].Slots.Served == s.Slots
+		return s.says("bad", fmt.Sprintf("%d,%03d slots without a second copy", s.Slots/1000, s.Slots%1000)) && s.Nodes[0].Slots.Served == s.Slots
 	})
 	if s.Headline.Title != "Entries were lost" {
 		t.Errorf("the headline is %+v", s.Headline)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -55,12 +56,12 @@ func TestLastNode(t *testing.T) {
 	scrape := scraper(t, nodes[0])
 	go nodes[1].Close()
 	_ = nodes[2].Close()
-	for end := time.Now().Add(30 * time.Second); nodes[0].Stats().SlotsBackedUp < 4096; time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(30 * time.Second); nodes[0].Stats().SlotsBackedUp < cache.Slots; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatal("the survivor does not serve all slots")
 		}
 	}
-	if v := scrape(); v["slots_owned"] != 4096 || v["slots_backed_up"] != 0 || v["slots_without_backup"] != 4096 {
+	if v := scrape(); v["slots_owned"] != cache.Slots || v["slots_backed_up"] != 0 || v["slots_without_backup"] != cache.Slots {
 		t.Errorf("%v slots: %v backed up, %v without a backup", v["slots_owned"], v["slots_backed_up"], v["slots_without_backup"])
 	}
 	if scrape()["slots_lost_total"] == 0 {
@@ -98,7 +99,7 @@ func TestMissingFile(t *testing.T) {
 // A node that is meant to have no backups sets off no alert.
 func TestNoBackupsWanted(t *testing.T) {
 	v := scraper(t, clustertest.Start(t, 1, func(c *cluster.Config) { c.Backups = -1 })[0])()
-	if v["slots_backed_up"] != v["slots_owned"] || v["slots_without_backup"] != 4096 {
+	if v["slots_backed_up"] != v["slots_owned"] || v["slots_without_backup"] != cache.Slots {
 		t.Errorf("%v slots: %v backed up, %v without a backup", v["slots_owned"], v["slots_backed_up"], v["slots_without_backup"])
 	}
 }

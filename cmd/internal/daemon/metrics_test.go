@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"fmt"
 	"io"
 	"strings"
 	"testing"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -19,7 +21,7 @@ func TestMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range []string{"\npeercache_ready 1\n", "\npeercache_slots_owned 4096\n", "\ngo_goroutines "} {
+	for _, line := range []string{"\npeercache_ready 1\n", fmt.Sprintf("\npeercache_slots_owned %d\n", cache.Slots), "\ngo_goroutines "} {
 		if !strings.Contains(string(b), line) {
 			t.Errorf("%q is missing in %d bytes", line, len(b))
 		}
