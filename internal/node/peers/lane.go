@@ -118,13 +118,21 @@ func (l *lane) run(p *Peer, timeout time.Duration) {
 
 	if c != nil {
 		defer c.Close()
-		c.AwaitUnused(p.life, finishFor)
+		c.AwaitUnused(p.life, l.keptFor(p))
 	} else if !retryAtOnce {
 		tasks.Sleep(p.life, lastRedial)
 	}
 	l.mu.Lock()
 	l.conn, l.running = nil, false
 	l.mu.Unlock()
+}
+
+// keptFor returns how long the lane stays open without use. Large values may be on their way for long, and pings are not.
+func (l *lane) keptFor(p *Peer) time.Duration {
+	if l == &p.pings.lane {
+		return wire.MaxSilence
+	}
+	return finishFor
 }
 
 // dialLane connects the way that the main connection goes, or returns nil.

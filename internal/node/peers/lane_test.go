@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -43,7 +42,7 @@ func TestPingsAndTheirAnswersDoNotWaitBehindData(t *testing.T) {
 			meet(low, high)
 			network.SetUplink(sender, slowUplink)
 			map[string]*side{"n1": low, "n2": high}[sender].flood()
-			for sent := 1; sent <= 5; sent++ {
+			for sent := 1; sent <= 12; sent++ {
 				time.Sleep(100 * time.Millisecond)
 				low.ping()
 				time.Sleep(150 * time.Millisecond)
@@ -51,13 +50,12 @@ func TestPingsAndTheirAnswersDoNotWaitBehindData(t *testing.T) {
 					t.Fatalf("while %s sends data, %d of %d pings are answered", sender, got, sent)
 				}
 			}
-			for range 2 * finishFor / time.Second {
+			for range 8 {
 				time.Sleep(time.Second)
 				low.ping()
 			}
-			time.Sleep(finishFor + wire.MaxSilence)
 			if open := low.open.Load(); open != 1 {
-				t.Errorf("%d connections are open long after the data", open)
+				t.Errorf("%d connections are open some seconds after the data", open)
 			}
 		})
 	}

@@ -15,6 +15,9 @@ import (
 // busyBytes is how much the main connection must carry between two pings to get a lane for them.
 const busyBytes = 16 << 10
 
+// pingLaneFor is how long the lane is used after that. It is short, because the lane doubles the packets of an idle node.
+const pingLaneFor = time.Second
+
 // pings is the lane for pings. The queue's lock guards the other fields.
 type pings struct {
 	lane      lane
@@ -42,8 +45,8 @@ func (p *Peer) needsPingLane() bool {
 		return false
 	}
 	now, carried := p.peers.cfg.Now(), c.Carried()
-	if carried+uint64(len(p.queue.out)) > p.pings.carried+busyBytes {
-		p.pings.busyUntil = now + finishFor
+	if carried+uint64(len(p.queue.out)) > p.pings.carried+busyBytes || c.Backlog().Bytes > 0 {
+		p.pings.busyUntil = now + pingLaneFor
 	}
 	p.pings.carried = carried
 	return now < p.pings.busyUntil
