@@ -61,13 +61,20 @@ type place struct {
 // find returns all places that have the lines. White space and comments between words do not count.
 func find(files map[string]string, lines []oldLine) (found []place) {
 	var words []string
+	longest := ""
 	for _, line := range lines {
 		for _, word := range strings.Fields(line.text) {
 			words = append(words, regexp.QuoteMeta(word))
+			if len(word) > len(longest) {
+				longest = word
+			}
 		}
 	}
 	old := regexp.MustCompile(strings.Join(words, `\s(?:\s|//.*\n)*`))
 	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if !strings.Contains(files[name], longest) { // much faster than the expression
+			continue
+		}
 		for _, at := range old.FindAllStringIndex(files[name], -1) {
 			found = append(found, place{name, at[0], at[1]})
 		}
