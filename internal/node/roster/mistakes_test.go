@@ -47,7 +47,9 @@ var shows = []struct{ mistake, cluster, schedule string }{
 	{"patience-never-restarts", "three", "pp.1 ...1 pp.32"},
 	{"patience-runs-while-late", "three", "spp32"},
 	{"paused-member-is-heir", "three", "p..10 pp.10 p.x1"},
+	{"resumed-half-is-enough", "three and a joiner", "c..c7 .p.c10 p...2"},
 	{"resumed-nodes-wait-for-each-other", "three", ".p.18 p.p14 ..p13 p..14"},
+	{"returned-member-has-no-vote", "four", "pp..9 ..c.4 ...p14 ..xc7"},
 	{"returned-member-is-witness", "three", "c..10 .c.4 ..c4"},
 	{"serves-in-minority", "three", "s..10"},
 	{"unsteady-member-is-witness", "three", "pc.4 p..4"},
@@ -55,9 +57,16 @@ var shows = []struct{ mistake, cluster, schedule string }{
 
 func TestRulesNeededForRosters(t *testing.T) {
 	files, err := os.ReadDir("../../../testdata/mistakes/roster")
-	if err != nil || len(files) != len(shows) {
-		t.Errorf("%d mistakes in testdata/mistakes/roster, and schedules for %d (%v)", len(files), len(shows), err)
+	if err != nil || len(files) != len(shows)+len(corners) {
+		t.Errorf("%d mistakes in testdata/mistakes/roster, and tests for %d (%v)", len(files), len(shows)+len(corners), err)
 	}
+	for name := range corners {
+		mistakes.Make("roster/" + name)
+		if passesCorner(name) {
+			t.Errorf("found nothing wrong with the mistake %s", name)
+		}
+	}
+	mistakes.Make("")
 	for _, s := range shows {
 		t.Run(s.mistake, func(t *testing.T) {
 			b := &searches[slices.IndexFunc(searches, func(b bounds) bool { return b.name == s.cluster })]
