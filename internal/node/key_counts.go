@@ -186,6 +186,9 @@ func (n *Node) tally(ask codec.Tally) codec.Tallied {
 		if access&slots.Writing != 0 && len(n.slots.Offered(slot)) > 0 {
 			continue
 		}
+		if n.server.AwaitsHolders(slot) {
+			continue
+		}
 		if counted[owner]++; sums[owner] == nil {
 			sums[owner] = make([]cache.Tally, len(numbers))
 		}

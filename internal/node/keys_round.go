@@ -100,6 +100,8 @@ func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) erro
 		return callError(s.err, s.member.Name)
 	case s.member == nil:
 		return fmt.Errorf("%w: no member owns the keys: %w", ErrUnavailable, why)
+	case l.n.members.AwaitsSince() != 0:
+		return fmt.Errorf("%w: %s has not listed its keys, while members are silent: %w", ErrUnavailable, s.member.Name, why)
 	}
 	return fmt.Errorf("%w: %s has not listed its keys: %w", ErrUnavailable, s.member.Name, why)
 }

@@ -88,7 +88,7 @@ func (r *runner) checkSumsAt(w *world, x uint8) {
 	o, n := &w.know[0], w.nodes[x]
 	served, near := r.reads(w, x)
 	answers := n.alive && n.slot.active && !n.slot.HoldsBack(ref) && r.mayAnswer(w, x)
-	if served != 0 || answers && !n.slot.awaitsHolders() {
+	if served != 0 || answers && !n.slot.AwaitsHolders() {
 		r.checkSum(w, served, o.stale, o.seen)
 	}
 	if near != 0 {

@@ -5,8 +5,8 @@ import "github.com/peercache/peercache/cache"
 // If all holders of a slot fall silent, the next owner begins with an empty copy. The holders may only be slow, and come
 // back with their entries. So while they are awaited, the new copy says nothing about a key that was not written since.
 
-// awaitsHolders reports whether this copy has begun empty for the silence of members that are still awaited.
-func (s *Slot) awaitsHolders() bool {
+// AwaitsHolders reports whether this copy has begun empty for the silence of members that are still awaited.
+func (s *Slot) AwaitsHolders() bool {
 	if !s.origin.Lost || s.shared.AwaitsSince == nil {
 		return false
 	}
@@ -15,7 +15,7 @@ func (s *Slot) awaitsHolders() bool {
 }
 
 // isUnknown reports whether a silent member may have a value of the key whose entry here is e.
-func (s *Slot) isUnknown(e *cache.Entry) bool { return e.Version == 0 && s.awaitsHolders() }
+func (s *Slot) isUnknown(e *cache.Entry) bool { return e.Version == 0 && s.AwaitsHolders() }
 
 // actsOnMiss reports whether the outcome of a write depends on the key having no value here. A write that depends on
 // the read of a miss does not count, because its caller has accepted the doubt of that read.

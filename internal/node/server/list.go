@@ -44,6 +44,9 @@ func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 		// As in ReadMemory, the keys count only if this node has served the slot all the while, and
 		// still has its authority afterwards. The cache's name may have come with the slot.
 		before := s.Slots.Serving(slot)
+		if s.AwaitsHolders(slot) {
+			return refs, 0, false
+		}
 		if ns := s.Caches.Get(x.Cache); ns != nil {
 			refs, examined = s.Store.AppendKeys(refs, slot, ns.Number)
 			if x.Table != 0 {
@@ -56,6 +59,15 @@ func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 		}
 		return refs, examined, s.servedSince(slot, before)
 	})
+}
+
+// AwaitsHolders reports whether silent members may have keys of a slot that this node's copy lacks.
+func (s *Server) AwaitsHolders(slot int) (awaits bool) {
+	if s.Members.AwaitsSince() == 0 {
+		return false
+	}
+	s.Slots.Look(slot, func(x *protocol.Slot) { awaits = x.AwaitsHolders() })
+	return awaits
 }
 
 // appendRefs appends the names of a cache's items.
@@ -76,6 +88,9 @@ func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
 	var found []uint64
 	p := s.list(x.ListKeys, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		before := s.Slots.Serving(slot)
+		if x.End == nil && s.AwaitsHolders(slot) { // an end also reaches the sessions that come back
+			return refs, 0, false
+		}
 		if ns := s.Caches.Get(x.Cache); ns != nil {
 			refs, examined = s.Store.AppendTagged(refs, slot, ns.Number, x.Tag, x.OrNone)
 		}

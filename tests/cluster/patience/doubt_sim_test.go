@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
@@ -148,5 +149,25 @@ func doubtPassesToAJoiner(tr *trial) {
 		if _, err := joiner.Keep.Get(context.Background(), key); !miss.Is(err) {
 			tr.Errorf("after the patience: %v", err)
 		}
+	}
+}
+
+func TestSimListingsAreCompleteOrFail(t *testing.T) { eachSeed(t, five, listingsWait) }
+
+func listingsWait(tr *trial) {
+	ctx, n := context.Background(), tr.nodes[2]
+	tr.must(n.Keep.Set(ctx, tr.keysOfFirstTwo("keep", 1)[0], []byte("old"), cluster.Tags("tag")))
+	tr.loseFirstTwo()
+	_, _, err := n.Keep.KeysPage(ctx, 0, 10)
+	tr.wantUnavailable("KeysPage", err, "silent")
+	_, err = usersessions.Keys(ctx, n.Keep, "tag")
+	tr.wantUnavailable("KeysWithTag", err, "silent")
+	_, err = n.CountKeys(ctx, "keep")
+	tr.wantUnavailable("CountKeys", err, "cannot be counted")
+
+	tr.resumeAll()
+	time.Sleep(recovery)
+	if keys, err := usersessions.Keys(ctx, n.Keep, "tag"); len(keys) != 1 || err != nil {
+		tr.Errorf("afterwards the keys are %q, %v", keys, err)
 	}
 }

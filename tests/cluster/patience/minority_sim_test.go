@@ -107,3 +107,19 @@ func noHalfStepByStep(tr *trial) {
 	}
 	tr.endure(tr.pausing(0, 0, 4*time.Second), isolateLater)
 }
+
+func TestSimCutOffNodeServesNoOldValue(t *testing.T) { eachSeed(t, three, overwrittenWhileCutOff) }
+
+func overwrittenWhileCutOff(tr *trial) {
+	tr.Isolate(tr.nodes[0])
+	defer tr.Net.Heal()
+	tr.Apart(tr.nodes[1:])
+	tr.writeAll(1, "second")
+	tr.eachAccount(func(a *account) {
+		ctx, cancel := context.WithTimeout(context.Background(), 100*ms)
+		defer cancel()
+		if value, err := tr.caches[0].Get(ctx, a.key); !errors.Is(err, cluster.ErrUnavailable) {
+			tr.Errorf("the node that is cut off has %q, %v", value, err)
+		}
+	})
+}

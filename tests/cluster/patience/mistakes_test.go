@@ -14,14 +14,16 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		shape shape
 		story func(*trial)
 	}{
-		"serves-without-half":  {three, oneHasNoNetwork},
-		"has-no-patience":      {three, twoPauseTogether},
-		"slots-await-nobody":   {five, doubtIsNoMiss},
-		"joiner-awaits-nobody": {five, doubtPassesToAJoiner},
-		"login-waits":          {five, sessionsWait},
-		"merged-at-once":       {two, writerDiesInMerge},
-		"serves-while-holding": {five, oldCopiesWait},
-		"ignores-silent-clock": {five, pausedHaveFastClocks},
+		"serves-without-half":           {three, overwrittenWhileCutOff},
+		"has-no-patience":               {three, twoPauseTogether},
+		"slots-await-nobody":            {five, doubtIsNoMiss},
+		"joiner-awaits-nobody":          {five, doubtPassesToAJoiner},
+		"lists-in-doubt":                {five, listingsWait},
+		"strangers-wait-for-each-other": {fivePatient, strangersResume},
+		"login-waits":                   {five, sessionsWait},
+		"merged-at-once":                {two, writerDiesInMerge},
+		"serves-while-holding":          {five, oldCopiesWait},
+		"ignores-silent-clock":          {five, pausedHaveFastClocks},
 	} {
 		mistakes.Make("patience/" + mistake)
 		s := simulate(t, 1, c.shape, func(tr *trial) {
