@@ -14,6 +14,8 @@ import (
 type Ends interface {
 	// Empty reports whether no end is known.
 	Empty() bool
+	// MayLack reports whether members may end sessions without this node, because they are silent or missing.
+	MayLack() bool
 	// EndedAt returns the version up to which the values of a key have ended if they have these tags, or 0.
 	EndedAt(ref cache.Ref, tags []uint64) uint64
 	// Forgotten returns the version up to which ends were forgotten for lack of room, and the version of that moment.
@@ -34,7 +36,7 @@ func (s *Slot) deleteEnded(now time.Duration) {
 			continue
 		}
 		end := s.shared.Ends.EndedAt(it.Ref, e.Tags)
-		covered := len(e.Tags) > 0 && e.Version <= end
+		covered := len(e.Tags) > 0 && loggedInBy(e) <= end
 		if covered || s.escapedEnd(it.Ref, e.Tags, e.Version, end) {
 			s.shared.Memory.Drop(it.Ref, cache.OwnedOnly)
 			s.put(it.Ref, s.entryOf(&WriteCall{Op: OpDelete}, e, max(end, e.Version), e.Generation, now))

@@ -22,6 +22,7 @@ const beforeEnd, endVersion, afterEnd = 3, 4, 5
 type oneEnd struct{ forgotten uint64 }
 
 func (oneEnd) Empty() bool                        { return false }
+func (oneEnd) MayLack() bool                      { return true }
 func (oneEnd) EndedAt(cache.Ref, []uint64) uint64 { return endVersion }
 func (e oneEnd) Forgotten() (upTo, at uint64)     { return e.forgotten, e.forgotten }
 

@@ -59,7 +59,7 @@ func (s *Slot) stored(c *WriteCall, now time.Duration) uint64 {
 	}
 	e, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)
 	shorter := c.TTL - left(e.Expires, now)
-	if !ok || e.Tombstone || e.Version <= c.Stamp.Version || !bytes.Equal(e.Value, c.Value) || !slices.Equal(e.Tags, c.Tags) ||
+	if !ok || e.Tombstone || e.Version <= c.Stamp.Version || !bytes.Equal(e.Value, c.Value) || !hasTags(&e, c.Tags) ||
 		(e.Expires == 0) != (c.TTL == 0) || shorter < 0 || shorter > c.Stamp.Within {
 		return 0
 	}

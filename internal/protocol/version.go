@@ -69,7 +69,7 @@ func (s *Slot) entryOf(c *WriteCall, old *cache.Entry, version, generation uint6
 		Version:    version,
 		Generation: generation,
 		Value:      c.Value,
-		Tags:       c.Tags,
+		Tags:       s.withLoginMark(c, old),
 		Expires:    until(c.TTL, now),
 	}
 	switch has := hasValue(old); {

@@ -146,6 +146,7 @@ var storeStories = map[string]mergeStory{
 		p.must(p.a.EndSession(p.ctx, "eve", usersessions.ID(p.outOfReach(eve))))
 		p.must(p.a.EndSessions(p.ctx, "joe"))
 		p.must(p.a.EndOtherSessions(p.ctx, "joe", joe[slices.IndexFunc(joe, func(token string) bool { return p.begin(p.b, token).user != "" })]))
+		time.Sleep(cluster.DefaultPatience)
 		_, err := p.a.list(p.ctx, "kim", "")
 		p.must(err)
 		p.heal()
@@ -165,6 +166,21 @@ var storeStories = map[string]mergeStory{
 		p.heal()
 		p.finds("spared", "ada", ada[:1])
 		p.finds("ended", "", ada[1:])
+	}},
+	"only the other side has the ended sessions": {nodes: 2, backups: 1, play: func(p *partition) {
+		p.cut()
+		before := p.logins(p.b, "ada")
+		p.must(p.a.EndSessions(p.ctx, "ada"))
+		after := p.logins(p.b, "ada")
+		for _, cart := range []string{"book", "tea"} {
+			time.Sleep(time.Second)
+			for _, token := range slices.Concat(before, after) {
+				p.save(p.begin(p.b, token), "ada", cart)
+			}
+		}
+		p.heal()
+		p.finds("before", "", before)
+		p.finds("after", "ada", after)
 	}},
 	"logins before and after the end": {nodes: 2, backups: 1, play: func(p *partition) {
 		p.cut()
@@ -195,6 +211,29 @@ var cacheStories = map[string]mergeStory{
 		p.heal()
 		p.has(c, "ada", 0)
 		p.has(c, "bob", perUser)
+	}},
+	"the other side is too busy to drop this one": {nodes: 2, play: func(p *partition) {
+		busy := p.nodes[1]
+		c, err := cluster.NewCache(busy.Node, "lasting", cluster.Options[string]{KeepDeleted: time.Minute})
+		p.must(err)
+		_, store := p.lasting(p.nodes[0])
+		key := p.OwnedBy(busy, "lasting", 1)[0]
+		p.must(c.Set(p.ctx, key, "ada", tagOf("ada")))
+		time.Sleep(2 * time.Minute) // until nobody is sought
+		p.Isolate(busy)
+		for range 6 {
+			busy.Freeze()
+			time.Sleep(600 * time.Millisecond)
+			busy.Thaw()
+			time.Sleep(300 * time.Millisecond)
+		}
+		p.must(store.EndOthers(p.ctx, "ada"))
+		time.Sleep(10 * time.Millisecond)
+		p.must(c.Set(p.ctx, key, "ada", tagOf("ada")))
+		p.heal()
+		if _, err := c.Get(p.ctx, key); err == nil {
+			p.Errorf("the ended session is back")
+		}
 	}},
 	"a client whose clock is ahead ends them": {nodes: 2, play: func(p *partition) {
 		c, _ := p.lasting(p.nodes[0])
@@ -241,6 +280,7 @@ var cacheStories = map[string]mergeStory{
 		c, _ := p.lasting(p.nodes[0])
 		p.fill(c, "ada", tagOf("ada"))
 		p.cut()
+		time.Sleep(cluster.DefaultPatience)
 		_, err := usersessions.Keys(p.ctx, c, "user:ada")
 		p.must(err)
 		p.heal()

@@ -11,15 +11,16 @@ import (
 func TestSimNeedsRulesOfTheMerge(t *testing.T) {
 	defer mistakes.Make("")
 	for mistake, x := range map[string]mergeStory{
-		"keeps-ended":          storeStories["the majority ends sessions"],
-		"spares-ended":         storeStories["both halves end sessions"],
-		"ends-later-logins":    storeStories["logins before and after the end"],
-		"takes-save-for-login": storeStories["the other side goes on saving an ended session"],
-		"tells-no-ends":        cacheStories["the side that has ended them is replaced"],
-		"forgets-ends-soon":    cacheStories["the side that has ended them is replaced"],
-		"ignores-untagged":     cacheStories["the sessions have no tags yet"],
-		"overflows-silently":   cacheStories["the records overflow"],
-		"expiry-raises-floor":  cacheStories["overwrites expire"],
+		"keeps-ended":           storeStories["the majority ends sessions"],
+		"spares-ended":          storeStories["both halves end sessions"],
+		"ends-later-logins":     storeStories["logins before and after the end"],
+		"forgets-login":         storeStories["only the other side has the ended sessions"],
+		"marks-only-after-drop": cacheStories["the other side is too busy to drop this one"],
+		"tells-no-ends":         cacheStories["the side that has ended them is replaced"],
+		"forgets-ends-soon":     cacheStories["the side that has ended them is replaced"],
+		"ignores-untagged":      cacheStories["the sessions have no tags yet"],
+		"overflows-silently":    cacheStories["the records overflow"],
+		"expiry-raises-floor":   cacheStories["overwrites expire"],
 	} {
 		mistakes.Make("merge/" + mistake)
 		if x.tell(t, kinds["scs"], true) == 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -25,11 +26,13 @@ type Table struct {
 	store     *cache.Store
 	cacheName func(number uint32) string
 
+	silent  atomic.Bool // see NoteSilence
+	missing atomic.Bool // see Keep; it is written under mu
+
 	mu        sync.RWMutex // guards what follows; taken after the locks of the roster and the slots
 	records   map[Scope]kept
 	singles   map[uint64]int // counts the records with a Scope.Only by their tag, because an ID is slow to compute
 	changes   uint64         // only rises
-	missing   bool           // see Keep
 	keepUntil time.Duration
 	forgotten uint64 // see Forgotten
 	forgotAt  uint64
@@ -51,22 +54,28 @@ func (t *Table) Keep(missing bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := t.clock.Uptime()
-	if missing || t.missing {
+	if missing || t.missing.Load() {
 		t.keepUntil = now + mergeFor
 	}
-	t.missing = missing
+	t.missing.Store(missing)
 	if now >= t.keepUntil {
 		t.records, t.singles = nil, nil
 		t.forgotten, t.forgotAt = 0, 0
 	}
 }
 
+// NoteSilence tells the table whether a member is silent. That member may drop this node long before it is dropped itself.
+func (t *Table) NoteSilence(silent bool) { t.silent.Store(silent) }
+
+// MayLack implements protocol.Ends.
+func (t *Table) MayLack() bool { return t.silent.Load() || t.missing.Load() }
+
 // Note takes in an end whose listing this node answers. All later writes here get higher versions.
 func (t *Table) Note(r Record) {
 	t.clock.Observe(r.Version) // also if only other members keep the record
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.missing {
+	if t.missing.Load() {
 		t.add(r, true)
 	}
 }

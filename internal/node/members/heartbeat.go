@@ -28,6 +28,7 @@ func (m *Members) heartbeat(ctx context.Context) {
 				onTime := now-last < 2*beat && queued < beat
 				r.Beat(now, ranFor(now-last, beat), onTime, m.heardOf)
 			}
+			m.Ends.NoteSilence(len(r.Silent()) > 0)
 			last = now
 		})
 		if last+beat/2 >= asked+m.View().Times.Renew {

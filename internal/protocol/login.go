@@ -1,0 +1,44 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/peercache/peercache/cache"
+)
+
+// The other side of a partition may end a user's sessions while this side goes on saving one of them. That session then
+// has a later version than the end, just like a new login. To tell the two apart, such a save keeps the time of the session's
+// first version, as a second tag. A tag passes through backups, older members and data folders, and nobody invalidates this one.
+//
+// The mark is the user's tag, XOR the time. So another second tag passes for a mark once in ten million times.
+
+// markShift leaves out the counter of a version, so a mark counts milliseconds.
+const markShift = 20
+
+// withLoginMark returns the tags of a value that replaces old.
+func (s *Slot) withLoginMark(c *WriteCall, old *cache.Entry) []uint64 {
+	mayBeSession := c.Keep > 0 || c.If.Kind != Always // no store saves in a way that could undo a logout
+	savesAgain := mayBeSession && len(c.Tags) == 1 && slices.Contains(old.Tags, c.Tags[0])
+	if !savesAgain || s.shared.Ends == nil || !s.shared.Ends.MayLack() {
+		return c.Tags
+	}
+	return []uint64{c.Tags[0], c.Tags[0] ^ loggedInBy(old)>>markShift}
+}
+
+// loggedInBy returns a version by which a session has belonged to its user.
+func loggedInBy(e *cache.Entry) uint64 {
+	if !hasLoginMark(e) {
+		return e.Version
+	}
+	millis := e.Tags[0] ^ e.Tags[1]
+	return min(e.Version, (millis+1)<<markShift-1)
+}
+
+func hasLoginMark(e *cache.Entry) bool {
+	return len(e.Tags) == 2 && e.Tags[0]^e.Tags[1] <= e.Version>>markShift
+}
+
+// hasTags reports whether a write with these tags may have stored e.
+func hasTags(e *cache.Entry, tags []uint64) bool {
+	return slices.Equal(e.Tags, tags) || hasLoginMark(e) && slices.Equal(e.Tags[:1], tags)
+}
