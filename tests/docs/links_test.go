@@ -85,6 +85,14 @@ func TestReleasedLinks(t *testing.T) {
 		"docs/operations.md#peercache-a-node-for-redis-clients",
 		"docs/redis.md",
 		"docs/vendure.md",
+		// v0.3.0 and v0.4.0
+		"docs/guarantees.md",
+		"docs/install.md",
+		"docs/moving.md",
+		"docs/operations.md#sizing",
+		"docs/reference.md",
+		"docs/restart.md",
+		"docs/sessions.md",
 	} {
 		links.check(t, "../../a release", link)
 	}

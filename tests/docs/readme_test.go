@@ -132,7 +132,7 @@ func TestContributingCode(t *testing.T) {
 func withImports(source string) string {
 	imports := ""
 	for _, path := range []string{
-		"context", "database/sql", "errors", "expvar", "fmt", "log/slog", "net/http", "slices", "testing", "strings", "time",
+		"context", "database/sql", "errors", "expvar", "fmt", "log/slog", "net/http", "os", "slices", "testing", "strings", "time",
 		"github.com/peercache/peercache/cluster", "github.com/peercache/peercache/clustertest",
 		"github.com/peercache/peercache/metrics", "github.com/peercache/peercache/tracing", "go.opentelemetry.io/otel",
 		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
@@ -189,14 +189,14 @@ func buildProgram(t *testing.T, document string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, opened := strings.Cut(string(text), "```go\n")
+	_, rest, opened := strings.Cut(string(text), "```go\npackage main\n")
 	source, _, closed := strings.Cut(rest, "```")
 	if !opened || !closed || !strings.Contains(source, "func main()") {
 		t.Fatalf("%s has no program", document)
 	}
 	dir := t.TempDir()
 	file, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "program")
-	if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte("package main\n"+source), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command("go", "build", "-o", binary, file).CombinedOutput(); err != nil {
