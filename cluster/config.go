@@ -128,7 +128,7 @@ type Config struct {
 	// 5 s, at most 30 s; negative: it keeps none. If a node that has a copy does not answer, a Set waits
 	// for Failover at most. For a node of v0.3.0 or older it waits until the copy ends.
 	NearTTL time.Duration
-	// RequestTimeout limits every call, in addition to its context. Only Update and callers with
+	// RequestTimeout limits every call, in addition to its context. Only Update, Edit, Wait, Watch and callers with
 	// a loader wait as long as their contexts allow. A cache can give its writes more time: see
 	// Options.WriteTimeout. Default 1 s.
 	RequestTimeout time.Duration
@@ -140,7 +140,7 @@ type Config struct {
 	// often pause for over a second. From 1 s to 15 s. Default 2.5 s, and 5 s with over 16 members.
 	//
 	// The largest value of all nodes counts, so a lower one takes effect when all have it. Beside a member
-	// of v0.3.0 or older it has no effect, and writes wait for up to 6 s.
+	// of v0.3.0 or older it has no effect, and writes wait for about 5 s.
 	Failover time.Duration
 	// Patience is how long a node waits for silent members if the fault may be its own, because less than half of the
 	// members are healthy. While it hears less than half, its calls wait and end with ErrUnavailable, and it keeps its

@@ -26,8 +26,9 @@ func (c *Cache[V]) Keys(ctx context.Context) iter.Seq2[string, error] {
 // A page has at most count keys: 1,000 if count is 0, and never over 10,000 or 1 MiB. Only keys whose
 // hashes agree in 48 bits can exceed that, because they stay together.
 //
-// If a member does not answer in time, or this node is below Config.Fence, the error is an
-// ErrUnavailable. If a member is too old to list keys, it is an errors.ErrUnsupported. After an error,
+// If a member does not answer in time, if only silent members have some keys (see Config.Patience), or if
+// this node is below Config.Fence, the error is an ErrUnavailable.
+// If a member is too old to list keys, it is an errors.ErrUnsupported. After an error,
 // next is the cursor that was given, so the call can be repeated.
 func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {
 	return c.cache.KeysPage(ctx, cursor, count)
@@ -38,7 +39,7 @@ func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys
 //
 // A loop that deletes the listed keys leaves no copy behind. Unlike InvalidateTags, the loop can spare
 // a key, and Options.KeepDeleted refuses no new key afterwards. For that, a node that is late with its
-// data folder leaves out the entries with this tag that the listing has not found. The loop misses a key that only
+// data folder leaves out the entries with this tag that the listing has not found. After Config.Patience, the loop misses a key that only
 // a paused member has, or one behind a partition. InvalidateTags and the session stores reach those too.
 //
 // For values that were stored without tags, see Options.BackfillTags.

@@ -9,7 +9,7 @@
 //
 // A subscriber gets each message at most once, and those of successive calls in order. It gets all that is published
 // after Subscribe has returned, or else an [ErrGap]. A pause or a partition of up to about 30 s only delays
-// messages. They then keep each publisher's order, and the gap is an [ErrDoubt]. docs/guarantees.md lists the exceptions.
+// messages. They then keep each publisher's order, and the gap is an [ErrDoubt]. docs/messages.md lists the exceptions.
 //
 // # The way of a message
 //
