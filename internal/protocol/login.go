@@ -18,7 +18,8 @@ const markShift = 20
 // withLoginMark returns the tags of a value that replaces old.
 func (s *Slot) withLoginMark(c *WriteCall, old *cache.Entry) []uint64 {
 	mayBeSession := c.Keep > 0 || c.If.Kind != Always // no store saves in a way that could undo a logout
-	savesAgain := mayBeSession && len(c.Tags) == 1 && slices.Contains(old.Tags, c.Tags[0])
+	getsFirstTag := hasValue(old) && len(old.Tags) == 0
+	savesAgain := mayBeSession && len(c.Tags) == 1 && (getsFirstTag || slices.Contains(old.Tags, c.Tags[0]))
 	if !savesAgain || s.shared.Ends == nil || !s.shared.Ends.MayLack() {
 		return c.Tags
 	}

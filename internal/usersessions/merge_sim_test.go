@@ -132,6 +132,9 @@ func tagOf(user string) cluster.SetOption { return cluster.Tags("user:" + user) 
 var storeStories = map[string]mergeStory{
 	"the majority ends sessions": {nodes: 5, fence: 3, backups: 1, play: func(p *partition) {
 		ada, bob := p.logins(p.a, "ada"), p.logins(p.a, "bob")
+		for range 3 { // the minority alone has only a tenth of them
+			ada = append(ada, p.logins(p.a, "ada")...)
+		}
 		p.cut()
 		p.must(p.a.EndSessions(p.ctx, "ada"))
 		p.heal()
@@ -230,7 +233,12 @@ var cacheStories = map[string]mergeStory{
 		p.must(store.EndOthers(p.ctx, "ada"))
 		time.Sleep(10 * time.Millisecond)
 		p.must(c.Set(p.ctx, key, "ada", tagOf("ada")))
-		p.heal()
+		p.Net.Heal()
+		for range 300 { // until the merge has deleted it
+			_ = c.Set(p.ctx, key, "ada", tagOf("ada"), cluster.IfPresent())
+			time.Sleep(10 * time.Millisecond)
+		}
+		p.Settled()
 		if _, err := c.Get(p.ctx, key); err == nil {
 			p.Errorf("the ended session is back")
 		}
@@ -263,6 +271,17 @@ var cacheStories = map[string]mergeStory{
 		p.heal()
 		p.has(c, "ada", 0)
 		p.NoneLost(50)
+	}},
+	"the other side adds the tags": {nodes: 2, play: func(p *partition) {
+		c, here := p.lasting(p.nodes[0])
+		_, there := p.lasting(p.nodes[1])
+		p.fill(c, "ada")
+		p.cut()
+		p.must(here.EndOthers(p.ctx, "ada"))
+		time.Sleep(time.Second)
+		p.must(there.EndOthers(p.ctx, "bob"))
+		p.heal()
+		p.has(c, "ada", 0)
 	}},
 	"a replica is paused": {nodes: 3, play: func(p *partition) {
 		c, store := p.lasting(p.nodes[0])

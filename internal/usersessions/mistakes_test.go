@@ -16,6 +16,7 @@ func TestSimNeedsRulesOfTheMerge(t *testing.T) {
 		"ends-later-logins":     storeStories["logins before and after the end"],
 		"forgets-login":         storeStories["only the other side has the ended sessions"],
 		"marks-only-after-drop": cacheStories["the other side is too busy to drop this one"],
+		"tagging-is-login":      cacheStories["the other side adds the tags"],
 		"tells-no-ends":         cacheStories["the side that has ended them is replaced"],
 		"forgets-ends-soon":     cacheStories["the side that has ended them is replaced"],
 		"ignores-untagged":      cacheStories["the sessions have no tags yet"],

@@ -26,8 +26,8 @@ type Table struct {
 	store     *cache.Store
 	cacheName func(number uint32) string
 
-	silent  atomic.Bool // see NoteSilence
-	missing atomic.Bool // see Keep; it is written under mu
+	silentUntil atomic.Int64 // see NoteSilence
+	missing     atomic.Bool  // see Keep; it is written under mu
 
 	mu        sync.RWMutex // guards what follows; taken after the locks of the roster and the slots
 	records   map[Scope]kept
@@ -64,11 +64,19 @@ func (t *Table) Keep(missing bool) {
 	}
 }
 
-// NoteSilence tells the table whether a member is silent. That member may drop this node long before it is dropped itself.
-func (t *Table) NoteSilence(silent bool) { t.silent.Store(silent) }
+// NoteSilence tells the table whether a member is silent. That member may drop this node long before it is dropped itself,
+// and it is heard again some time before the two have merged.
+func (t *Table) NoteSilence(silent bool) {
+	now := t.clock.Uptime()
+	if silent {
+		t.silentUntil.Store(int64(now + mergeFor))
+	} else if int64(now) >= t.silentUntil.Load() {
+		t.silentUntil.Store(0)
+	}
+}
 
 // MayLack implements protocol.Ends.
-func (t *Table) MayLack() bool { return t.silent.Load() || t.missing.Load() }
+func (t *Table) MayLack() bool { return t.silentUntil.Load() != 0 || t.missing.Load() }
 
 // Note takes in an end whose listing this node answers. All later writes here get higher versions.
 func (t *Table) Note(r Record) {

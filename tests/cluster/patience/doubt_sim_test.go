@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/usersessions"
+	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
@@ -170,4 +171,26 @@ func listingsWait(tr *trial) {
 	if keys, err := usersessions.Keys(ctx, n.Keep, "tag"); len(keys) != 1 || err != nil {
 		tr.Errorf("afterwards the keys are %q, %v", keys, err)
 	}
+}
+
+func TestSimLockGetsNoSecondHolder(t *testing.T) {
+	eachSeed(t, five, func(tr *trial) {
+		ctx, name := context.Background(), tr.keysOfFirstTwo("jobs", 1)[0]
+		options := lock.Options{Name: "jobs", TTL: time.Minute}
+		first, err := lock.New(tr.nodes[2].Node, options)
+		tr.must(err)
+		second, err := lock.New(tr.nodes[3].Node, options)
+		tr.must(err)
+		held, err := first.Lock(ctx, name)
+		tr.must(err)
+		tr.loseFirstTwo()
+		withinPatience, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		_, err = second.TryLock(withinPatience, name)
+		tr.wantUnavailable("TryLock", err, "silent")
+		tr.resumeAll()
+		time.Sleep(recovery)
+		tr.must(context.Cause(held.Context()))
+		tr.must(held.Unlock(ctx))
+	})
 }

@@ -26,11 +26,14 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		"ignores-silent-clock":          {five, pausedHaveFastClocks},
 	} {
 		mistakes.Make("patience/" + mistake)
-		s := simulate(t, 1, c.shape, func(tr *trial) {
-			tr.ExpectsErrors = true
-			c.story(tr)
-		})
-		if s.ErrorCount.Load() == 0 {
+		shows := func(seed uint64) bool { // a seed does not fix the order of goroutines
+			s := simulate(t, seed, c.shape, func(tr *trial) {
+				tr.ExpectsErrors = true
+				c.story(tr)
+			})
+			return s.ErrorCount.Load() > 0
+		}
+		if !shows(1) && !shows(2) && !shows(3) {
 			t.Errorf("found nothing wrong with the mistake %s", mistake)
 		}
 	}

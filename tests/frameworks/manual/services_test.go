@@ -184,6 +184,7 @@ func (v *visitors) visit(ctx context.Context, s *site, group int) {
 		b.logOut(v.logout)
 		gone = append(gone, b)
 		v.rounds.Add(1)
+		time.Sleep(20 * time.Millisecond) // replicas that are starved would rightly return errors
 	}
 	for _, b := range gone {
 		b.wantLoggedOut()
