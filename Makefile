@@ -107,10 +107,12 @@ real-mistakes: ## random calls over real sockets find theirs
 # It finds races on one thread too. The store's hits take no lock, so its tests get all threads.
 RACE = $(TEST) -race -cpu 1
 
-# The model checker, TestModel and TestHitRatio use one goroutine, and so do the ring and the tests of documents and mutations.
+# The tests of SEQUENTIAL use one goroutine, and so do TestModel and TestHitRatio. The samples of data folders have all slots.
+SEQUENTIAL = protocol|roster|rules|ring|codec|layout|glob|docs|mistakes/go
 race: ## the race detector, on all but the simulations of whole clusters
 	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' ./cache
-	$(RACE) $(FEWSLOTS) $$($(GO) list ./... | grep -vE '/(cache|internal/node|tests/cluster/.*|protocol|ring|pubsub|docs|mistakes/go)$$')
+	$(RACE) ./internal/node/datadir
+	$(RACE) $(FEWSLOTS) $$($(GO) list ./... | grep -vE '/(cache|datadir|internal/node|tests/cluster/.*|pubsub|$(SEQUENTIAL))$$')
 	$(RACE) $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
 RACE_SEEDS ?= 1
