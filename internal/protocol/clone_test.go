@@ -113,9 +113,9 @@ var known = map[string]string{
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open former",
 	"clearing":      "call number scope gen prior asked gone first wait begun deadline resend after gaveUp tag",
-	"Message":       "Kind Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Freed Ancestors Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait Left",
+	"Message":       "Kind Urgent Slot Nonce Digest Term Merged Known Writes Prior Clears Have Floor Freed Ancestors Unseen Deletions Origin Limit Version Ref Scope Generation Generations Members Content Wait Left",
 	"repeat":        "at wait",
-	"syncing":       "nonce waiting freeing resend",
+	"syncing":       "nonce waiting freeing urgent resend",
 	"deferredWrite": "write given",
 	"window":        "low seen",
 	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Pinned Tags",
@@ -123,7 +123,7 @@ var known = map[string]string{
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Load Wait Over Deadline late",
 	"Shared":        "Self Memory Generations Clock Readers Ends Serving Withholding Revoked Emptied Lacks MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend OnItsWay",
-	"Out":           "Messages Answers Fetches Again Differ ended",
+	"Out":           "Messages Answers Fetches Urgent Again Differ ended",
 }
 
 func TestCloneKnowsAllFields(t *testing.T) {

@@ -13,7 +13,7 @@ func (s *Slot) collect(out *Out) {
 	own := t.giver(s.shared.Self)
 	if len(t.grants) == 1 {
 		if own == nil && !s.has(t.grants[0].Have) {
-			s.fetch(&t.grants[0], false, out)
+			s.fetch(&t.grants[0], out)
 		}
 		return
 	}
@@ -23,7 +23,7 @@ func (s *Slot) collect(out *Out) {
 		if own != nil && own.Have == g.Have {
 			own.bit |= g.bit // the two copies have the same entries
 		} else if g.Have.Count > 0 {
-			s.fetch(g, true, out)
+			s.fetch(g, out)
 		}
 	}
 	t.newestEntries = make(map[uint64]newestEntry)
@@ -49,7 +49,12 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 		s.coverGivers()
 		s.inherit(s.take.grants)
 		s.unmerged = false
+		early := s.servesDuringSync()
 		s.beginSync(now, out)
+		if early {
+			s.activate(now)
+			s.replayParked(now, out)
+		}
 	}
 }
 
@@ -81,9 +86,13 @@ func (s *Slot) promote(want cache.Digest) {
 	}
 }
 
-func (s *Slot) fetch(g *grant, all bool, out *Out) {
+func (s *Slot) fetch(g *grant, out *Out) {
 	s.take.fetching = append(s.take.fetching, g.from)
-	out.Fetches = append(out.Fetches, Fetch{Slot: s.num, From: g.from, Nonce: s.take.nonce, Term: g.Term, All: all})
+	out.Fetches = append(out.Fetches, s.fetchOf(g))
+}
+
+func (s *Slot) fetchOf(g *grant) Fetch {
+	return Fetch{Slot: s.num, From: g.from, Nonce: s.take.nonce, Term: g.Term, All: len(s.take.grants) > 1}
 }
 
 // partlyCollected reports whether an unfinished merge has replaced the entries of this node's copy.

@@ -17,7 +17,9 @@
 //   - count.go, collect.go, merge.go: The new owner finds out which of the granted copies
 //     count, fetches them and merges them.
 //   - sync.go: It brings its backups up to date, and makes all other members drop their copies.
-//     Only then does it serve the slot.
+//     Only then does it write.
+//   - copying.go: It answers reads meanwhile if the surviving copies are equal. A slot for which a call
+//     waits is copied first.
 //   - freed.go: A member that has dropped its copy keeps the floor apart, for later merges.
 //   - resume.go: A member that was paused keeps its copy for the next take.
 //   - doubt.go: A copy that has begun empty answers no misses while the last holders are awaited.

@@ -148,6 +148,7 @@ func (e *encoder) slot(s *Slot) {
 		e.num(y.nonce)
 		e.set(y.waiting)
 		e.bit(y.freeing)
+		e.bit(y.urgent)
 	}
 	e.bit(s.incoming != nil)
 	if s.incoming != nil {
@@ -334,6 +335,7 @@ func (e *encoder) get(g *Get) {
 
 func (e *encoder) message(m *Message) {
 	e.u8(uint8(m.Kind))
+	e.bit(m.Urgent)
 	e.num(m.Nonce)
 	e.num(m.Digest)
 	e.term(m.Term)

@@ -194,6 +194,10 @@ var shows = []struct{ mistake, scenario string }{
 	{"doubts-deleted-key", "the holder silent, del, read"},
 	{"doubts-whole-copy", "the owner silent, no value, read"},
 	{"sets-wait-in-doubt", "the holder silent, sets"},
+	{"serves-merged-copies", "failover, two backups, crash of the new owner"},
+	{"serves-unequal-copies", "failover, two backups, a new table, crash of the new owner"},
+	{"serves-unfinished-write", "failover, an offer, crash of the new owner, A is back, backups read"},
+	{"writes-during-take", "failover, two backups, crash of the new owner"},
 }
 
 // recording is such a trace.

@@ -98,6 +98,8 @@ type Out struct {
 	Answers  []Answer
 	// Fetches are contents to fetch. Each ends in Slot.Fetched.
 	Fetches []Fetch
+	// Urgent are fetches of this event or an earlier one for which a call waits. They may be over.
+	Urgent []Fetch
 	// Again are deletes whose callers got Partial and whose slot was lost before the end.
 	// The node sends them to the new owner.
 	Again []cache.Ref
@@ -114,11 +116,12 @@ func (o *Out) Reset() {
 	clear(o.Answers)
 	o.Messages, o.Answers = o.Messages[:0], o.Answers[:0]
 	o.Fetches, o.Again, o.Differ = o.Fetches[:0], o.Again[:0], o.Differ[:0]
+	o.Urgent = o.Urgent[:0]
 }
 
 // Empty reports whether there is nothing to do.
 func (o *Out) Empty() bool {
-	return len(o.Messages)+len(o.Answers)+len(o.Fetches)+len(o.Again)+len(o.Differ) == 0
+	return len(o.Messages)+len(o.Answers)+len(o.Fetches)+len(o.Urgent)+len(o.Again)+len(o.Differ) == 0
 }
 
 func (o *Out) send(to Member, m Message) {

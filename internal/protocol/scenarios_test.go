@@ -33,6 +33,7 @@ var groups = []struct {
 	{"lapses", lapseCases},
 	{"reads at several backups", pendingCases},
 	{"backups that write", offerCases},
+	{"reads before the new backup has its copy", failoverCases},
 }
 
 // scenarios lists the small cases that the search visits.

@@ -7,16 +7,17 @@ import (
 	"github.com/peercache/peercache/cache"
 )
 
-// syncing brings the backups up to date, before the owner serves the slot and when the table
+// syncing brings the backups up to date, at the end of a take and when the table
 // gives it other backups. The owner raises the term and sends a Sync to each backup, which
 // replaces its copy. Then a Sync goes to every other member that has a copy, and frees it.
 //
 // Until all have answered, no write gets a version. So no member of the table has a copy that
-// misses a later write. If the owner served the slot before, reads go on.
+// misses a later write. If the owner serves the slot already, reads go on.
 type syncing struct {
 	nonce   uint64 // 0: it starts when no write waits for backups
 	waiting []Member
 	freeing bool // the backups are up to date, and the other members drop their copies
+	urgent  bool // a call waits for it
 	resend  repeat
 }
 
@@ -58,6 +59,7 @@ func (s *Slot) sendSync(now time.Duration, out *Out) {
 	m := s.copy()
 	m.Kind, m.Nonce, m.Digest = Sync, s.sync.nonce, s.table.Digest
 	m.Version, m.Generations = s.shared.Clock.Now(), s.shared.Generations.List()
+	m.Urgent = s.sync.urgent
 	whole := m
 	for _, to := range s.sync.waiting {
 		if s.sync.freeing || slices.Contains(s.holders, to) || slices.Contains(s.stagers, to) {
@@ -91,6 +93,10 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 		return
 	}
 	a := Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term}
+	fetch := Fetch{Slot: s.num, From: from, Nonce: m.Nonce, Term: m.Term}
+	if m.Urgent {
+		out.Urgent = append(out.Urgent, fetch)
+	}
 	switch {
 	case m.Term == s.term:
 	case m.Term.Count <= s.known:
@@ -114,7 +120,7 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 		if len(m.Content) > 0 || s.has(m.Have) {
 			s.adopt(out)
 		} else {
-			out.Fetches = append(out.Fetches, Fetch{Slot: s.num, From: from, Nonce: m.Nonce, Term: m.Term})
+			out.Fetches = append(out.Fetches, fetch)
 		}
 		return
 	}
@@ -177,8 +183,7 @@ func (s *Slot) continueSync(now time.Duration, out *Out) {
 	s.coverBackups()
 	s.stagers = slices.DeleteFunc(s.stagers, func(m Member) bool { return slices.Contains(s.backups, m) })
 	if s.take != nil {
-		s.activate(now, out)
-		return
+		s.finishTake(now, out)
 	}
 	for k := range s.keys.all {
 		s.step(k, now, out)

@@ -138,18 +138,25 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 
 // activate starts to serve the slot. Until the last owner's leases have ended, every write
 // revokes the key at all members.
-func (s *Slot) activate(now time.Duration, out *Out) {
+func (s *Slot) activate(now time.Duration) {
 	s.shared.Memory.DropSlot(s.num, cache.NearOnly|cache.StagedOnly)
-	s.noteLostOwners(s.take.grants)
 	s.taken = s.take.nonce
 	s.repeatedUpTo = s.shared.Clock.Now()
-	s.take, s.merged = nil, nil
 	s.oldLeasesEnd = now + s.table.MaxNear
 	s.active = true
 	s.readable = false
 	s.endPending()
 	s.activated = now
 	s.shared.Serving(s.num, true)
+}
+
+// finishTake is called when the backups have the slot, and all other copies are freed.
+func (s *Slot) finishTake(now time.Duration, out *Out) {
+	if !s.active {
+		s.activate(now)
+	}
+	s.noteLostOwners(s.take.grants)
+	s.take, s.merged = nil, nil
 	s.sendDone(s.table.Members, out)
 	s.answerDeferred(out)
 	s.replayParked(now, out)

@@ -48,6 +48,9 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.items(&m.Content)
 		c.history(m)
 		c.freed(m)
+		if m.Urgent || !c.writes && c.More() { // HasUrgentSyncs
+			c.flags(&m.Urgent)
+		}
 	case protocol.Synced:
 		c.term(&m.Term)
 		c.counter(&m.Known)

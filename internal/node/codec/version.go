@@ -53,6 +53,8 @@ const (
 
 	HasLanes = minor5 // members open further connections to each other
 	HasEnds  = minor5 // TagFilter.End and Tags.Ends, and a take deletes ended sessions
+
+	HasUrgentSyncs = minor5 // protocol.Message.Urgent, which older members skip
 )
 
 // In reports whether a member of that version knows the feature.

@@ -2,6 +2,7 @@
 //
 //	ahead.go  before a table changes, its next holders copy slots from the owners
 //	fetch.go  after that, they fetch what they lack
+//	pace.go   which fetches run now, and which wait
 //	piece.go  what goes into one piece, and where the next one begins
 //
 // Copying is much work, and calls should not wait for it. So at most half of the processors
@@ -12,6 +13,7 @@ import (
 	"context"
 	"log/slog"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -39,6 +41,9 @@ type Contents struct {
 	Ahead   atomic.Uint64 // entries copied before a table changed, to this node and from it
 	workers chan *worker
 	fetches chan struct{} // has room for each slot that is being fetched
+
+	mu     sync.Mutex                 // guards givers
+	givers map[protocol.Member]*giver // those with a running fetch
 }
 
 // worker is the right to use a processor, and the memory that is needed for that. A worker
@@ -52,6 +57,7 @@ type worker struct {
 // New returns a node's contents.
 func New(cfg Config) *Contents {
 	c := &Contents{Config: cfg, workers: make(chan *worker, max(1, runtime.GOMAXPROCS(0)/2)), fetches: make(chan struct{}, fetchesAtATime)}
+	c.givers = make(map[protocol.Member]*giver)
 	for range cap(c.workers) {
 		c.workers <- new(worker)
 	}

@@ -21,25 +21,22 @@ const (
 	lastRetry  = 100 * time.Millisecond
 )
 
-// Fetch gets the entries of a slot that this node lacks. It works in a
-// goroutine, which ends when all are there or the protocol does not want them any more.
-func (c *Contents) Fetch(f protocol.Fetch) {
-	c.Go(func(ctx context.Context) {
-		for pause := firstRetry; ctx.Err() == nil; pause = min(2*pause, lastRetry) {
-			select {
-			case c.fetches <- struct{}{}:
-			case <-ctx.Done():
-				return
-			}
-			err := c.tryFetch(ctx, f)
-			<-c.fetches // while this slot waits, others may be fetched
-			if err == nil {
-				return
-			}
-			c.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
-			tasks.Sleep(ctx, pause)
+// fetch returns when all entries of a slot are here, or the protocol does not want them any more.
+func (c *Contents) fetch(ctx context.Context, f protocol.Fetch) {
+	for pause := firstRetry; ctx.Err() == nil; pause = min(2*pause, lastRetry) {
+		select {
+		case c.fetches <- struct{}{}:
+		case <-ctx.Done():
+			return
 		}
-	})
+		err := c.tryFetch(ctx, f)
+		<-c.fetches // while this slot waits, others may be fetched
+		if err == nil {
+			return
+		}
+		c.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
+		tasks.Sleep(ctx, pause)
+	}
 }
 
 func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
@@ -55,10 +52,12 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 		ask.Have = c.staged(f.Slot, staged, coming)
 	}
 	for {
+		asked := c.Now()
 		piece, next, err := c.fetchPiece(ctx, from, &ask, staged)
 		if err != nil {
 			return err
 		}
+		c.adjustWindow(f.From, c.Now()-asked)
 		if takesOver {
 			c.addPiece(coming, &piece)
 		}

@@ -21,6 +21,9 @@ func (s *Server) act(o *slots.Outcome, c *wire.Conn, x *batch) {
 	for _, f := range o.Fetches {
 		s.Contents.Fetch(f)
 	}
+	for _, f := range o.Urgent {
+		s.Contents.Hurry(f)
+	}
 	for _, ref := range o.Again {
 		s.DeleteAgain(ref)
 	}

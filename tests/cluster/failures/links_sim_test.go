@@ -74,8 +74,7 @@ func offerCalls(perSecond int, warmUp, counted time.Duration, call func(i int) e
 }
 
 // readingSessions stores sessions, and returns a call that reads one of them on one of the nodes.
-func readingSessions(s *harness.Simulation, nodes []*harness.SimNode) func(i int) error {
-	const sessions = 100
+func readingSessions(s *harness.Simulation, nodes []*harness.SimNode, sessions int) func(i int) error {
 	var stores []*scsstore.Store
 	for _, n := range nodes {
 		store, err := scsstore.New(n.Node, scsstore.Options{})
@@ -103,7 +102,7 @@ func TestSimLargeValuesCostNoQuorum(t *testing.T) {
 	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 25, 2)
-		read := readingSessions(s, nodes)
+		read := readingSessions(s, nodes, 100)
 		var writes sync.WaitGroup
 		for i := range 20 {
 			writes.Go(func() { _ = nodes[0].C.Set(s.T.Context(), fmt.Sprint(i), make([]byte, 1e6)) }) // most cannot be in time

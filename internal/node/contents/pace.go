@@ -1,0 +1,97 @@
+package contents
+
+import (
+	"context"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// A piece that was asked for cannot be overtaken on its connection. So a node runs only as many fetches as keep the link
+// busy, and the others wait here, where an urgent one can pass them. The number follows the delay of the pieces.
+
+const (
+	leastWindow = 4
+	// queueDelay is how much longer than one and a half times the fastest piece another may take, before the window shrinks.
+	queueDelay = 10 * time.Millisecond
+)
+
+// giver has the fetches from one member, so a member that hangs holds up only its own. Contents.mu guards it.
+type giver struct {
+	waiting map[protocol.Fetch]bool
+	running int
+	window  int           // with so many running, only an urgent fetch starts
+	fastest time.Duration // of its pieces
+}
+
+// Fetch gets the entries of a slot that this node lacks, when it is that slot's turn. It does not wait.
+func (c *Contents) Fetch(f protocol.Fetch) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	g := c.givers[f.From]
+	if g == nil {
+		g = &giver{waiting: make(map[protocol.Fetch]bool), window: leastWindow, fastest: pieceFor}
+		c.givers[f.From] = g
+	}
+	g.waiting[f] = true
+	c.fillWindow(g)
+}
+
+// Hurry starts a fetch now, if it still waits for its turn.
+func (c *Contents) Hurry(f protocol.Fetch) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if g := c.givers[f.From]; g != nil && g.waiting[f] {
+		c.startFetch(g, f)
+	}
+}
+
+// fillWindow starts as many fetches as there is room for. The caller holds mu.
+func (c *Contents) fillWindow(g *giver) {
+	for f := range g.waiting {
+		if g.running >= g.window {
+			return
+		}
+		c.startFetch(g, f)
+	}
+}
+
+// startFetch starts a fetch that waits. The caller holds mu.
+func (c *Contents) startFetch(g *giver, f protocol.Fetch) {
+	delete(g.waiting, f)
+	started := c.Go(func(ctx context.Context) { // ends with the fetch
+		c.fetch(ctx, f)
+		c.endFetch(f.From)
+	})
+	if started {
+		g.running++
+	}
+}
+
+func (c *Contents) endFetch(from protocol.Member) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	g := c.givers[from]
+	g.running--
+	c.fillWindow(g)
+	if g.running == 0 {
+		delete(c.givers, from)
+	}
+}
+
+// adjustWindow is told how long a piece of a running fetch has taken.
+func (c *Contents) adjustWindow(from protocol.Member, took time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	g := c.givers[from]
+	g.fastest = min(g.fastest, took)
+	if g.running <= leastWindow {
+		g.fastest = took // so few fetches are not the cause of a delay
+	}
+	if took > g.fastest*3/2+queueDelay {
+		g.window = max(g.window-1, leastWindow)
+	} else if len(g.waiting) > 0 {
+		g.window = min(g.window+1, fetchesAtATime)
+	}
+	c.fillWindow(g)
+}

@@ -1,0 +1,13 @@
+//go:build mistakes
+
+package protocol
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
+)
+
+func TestRulesNeededForCopying(t *testing.T) {
+	found.By(t, "overload/served-take-never-ends", TestNewTableRestartsATakeThatServes)
+}

@@ -1,0 +1,117 @@
+package protocol
+
+import (
+	"slices"
+	"testing"
+)
+
+// failoverCases have a new owner whose new backup lacks the slot.
+func failoverCases() []scenario {
+	const inBCD, everybody = inBC | inD, inABC | inD
+	twoBackups := tab{members: everybody, owner: 0, backups: inBC}
+	withoutA := tab{members: inBCD, owner: 1, backups: inC | inD}
+	withoutAB := tab{members: inC | inD, owner: 2, backups: inD}
+	afterCrashes := []need{hasCrashed, bothCrashed}
+	return []scenario{
+		withBackupReads(scenario{
+			name: "failover, a deadline", tabs: []tab{ownAB, bcBC}, seq: [4][]int{{0}, {0, 1}, {0, 1}},
+			need:  [4][]need{nil, {hasCrashed}, {hasCrashed}},
+			kinds: "ss", pre: true, nearPre: inC, who: inB, gets: 1, crash: 1, large: true, deadlines: 1,
+		}),
+		withBackupReads(scenario{
+			name: "failover, an offer, crash of the new owner, A is back", tabs: []tab{ownAB, bcBC, acAC},
+			seq:   [4][]int{{0, 2}, {0, 1}, {0, 1, 2}},
+			need:  [4][]need{{hasCrashed}, nil, {nothing, hasCrashed}},
+			kinds: "ss", pre: true, who: inB, none: true, crash: 2, offers: true, strange: inAC, split: inBC, fence: 2,
+		}),
+		{
+			name: "failover, two backups, crash of the new owner", tabs: []tab{twoBackups, withoutA, withoutAB},
+			seq:   [4][]int{{0}, {0, 1}, {0, 1, 2}, {0, 1, 2}},
+			need:  [4][]need{nil, {hasCrashed}, afterCrashes, afterCrashes},
+			kinds: "ss", pre: true, who: inAB, none: true, crash: 1, crash2: 2, p2: true,
+		},
+		{
+			name: "failover, two backups, a new table, crash of the new owner", tabs: []tab{twoBackups, withoutA, withoutA, withoutAB},
+			seq:   [4][]int{{0}, {0, 1, 2}, {0, 1, 2, 3}, {0, 1, 2, 3}},
+			need:  [4][]need{nil, {hasCrashed}, {hasCrashed, nothing, bothCrashed}, {hasCrashed, nothing, bothCrashed}},
+			kinds: "ss", pre: true, who: inA, none: true, crash: 1, crash2: 2, p2: true,
+		},
+	}
+}
+
+// takingOver returns B with the grant of C, which is its new backup. With unfinished, A has crashed in the middle of a write.
+func takingOver(t *testing.T, unfinished bool) (b, c *node, out *Out) {
+	sc := scenarioNamed(t, "failover, a deadline, backups read")
+	w := newRunner(sc).begin()
+	b, c, out = w.nodes[1].clone(), w.nodes[2].clone(), new(Out)
+	if unfinished {
+		write := set(1, 2, never)
+		b.slot.Offer(&write, now)
+	}
+	b.slot.Switch(sc.tables[1], false, now, out)
+	c.slot.Switch(sc.tables[1], false, now, out)
+	forward(Take, b, c, out)
+	forward(Grant, c, b, out)
+	return b, c, out
+}
+
+// forward delivers the messages of one kind, and leaves in out what follows from them.
+func forward(kind Kind, from, to *node, out *Out) {
+	list := sent(out, kind)
+	out.Reset()
+	for i := range list {
+		to.slot.Handle(from.shared.Self, &list[i].Message, now, out)
+	}
+}
+
+func TestOnlyWritesWaitForTheNewBackup(t *testing.T) {
+	b, c, out := takingOver(t, false)
+	forward(Sync, b, c, out)
+	fetches := slices.Clone(out.Fetches)
+	b.slot.Get(read(1, 1, 0), now, out)
+	b.slot.Tick(now, out)
+	if len(fetches) != 1 || len(out.Urgent)+len(out.Messages) > 0 {
+		t.Fatalf("no call waits, so the backup should fetch in its own time: %+v", out)
+	}
+	b.slot.Write(set(2, 2, never), now, out)
+	revoke := sent(out, Revoke)[0]
+	b.slot.Handle(revoke.To, &Message{Kind: Revoked, Ref: ref, Nonce: revoke.Message.Nonce}, now, out)
+	wantStatus(t, out, map[Call]Status{1: Found})
+
+	b.slot.Tick(now, out)
+	b.slot.Tick(now, out)
+	forward(Sync, b, c, out)
+	if !slices.Equal(out.Urgent, fetches) {
+		t.Errorf("the urgent fetches are %v, want %v", out.Urgent, fetches)
+	}
+	c.slot.Fetched(fetches[0], &Piece{Items: b.slot.Content(now), Last: true}, now, out)
+	forward(Synced, c, b, out)
+	forward(Replicate, b, c, out)
+	forward(Replicated, c, b, out)
+	wantStatus(t, out, map[Call]Status{2: Written})
+}
+
+func TestUnfinishedWriteIsCopiedFirstAndShownThen(t *testing.T) {
+	b, c, out := takingOver(t, true)
+	b.slot.Tick(now, out)
+	forward(Sync, b, c, out)
+	if b.slot.Active() || len(out.Urgent) != 1 {
+		t.Errorf("the slot is served: %v, and the urgent fetches are %v", b.slot.Active(), out.Urgent)
+	}
+}
+
+func TestNewTableRestartsATakeThatServes(t *testing.T) {
+	b, c, out := takingOver(t, false)
+	next := *b.slot.table
+	next.Digest++
+	b.slot.Switch(&next, false, now, out)
+	c.slot.Switch(&next, false, now, out)
+	if len(sent(out, Take)) != 1 {
+		t.Fatal("the take is given up, so no member will hear that it is done")
+	}
+	forward(Take, b, c, out)
+	forward(Grant, c, b, out)
+	if !b.slot.Active() {
+		t.Error("reads wait for the copy in the second take")
+	}
+}

@@ -1,0 +1,17 @@
+//go:build mistakes
+
+package failures
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
+)
+
+func TestSimNeedsRulesOfSlowLinks(t *testing.T) {
+	found.By(t, "overload/repeats-by-time", TestSimLateValueIsSentOnce)
+	found.By(t, "overload/reads-wait-for-copy", hangOfOneInThree.test)
+	found.By(t, "overload/sync-never-urgent", hangOfOneInThree.test)
+	found.By(t, "overload/copies-all-at-once", hangOfOneInThree.test)
+	found.By(t, "overload/take-never-urgent", hangBesideSameZone.test)
+}
