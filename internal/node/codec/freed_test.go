@@ -11,6 +11,9 @@ func TestOlderMembersGetTheHighestFloor(t *testing.T) {
 	for _, kind := range []protocol.Kind{protocol.Grant, protocol.Sync} {
 		sent := protocol.Message{Kind: kind, Floor: 3, Freed: []protocol.FreedFloor{{Floor: 9}, {Floor: 5}}}
 		b := AppendMessage(nil, &sent, testCaches())[lengthBytes:]
+		if kind == protocol.Sync {
+			b = b[:len(b)-1] // as protocol 5.4 has it
+		}
 		read := 0
 		for end := 1; end < len(b); end++ {
 			got, _, err := DecodeMessage(b[:end], testCaches())

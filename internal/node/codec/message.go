@@ -48,7 +48,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.items(&m.Content)
 		c.history(m)
 		c.freed(m)
-		if m.Urgent || !c.writes && c.More() { // HasUrgentSyncs
+		if c.extended() { // HasUrgentSyncs
 			c.flags(&m.Urgent)
 		}
 	case protocol.Synced:

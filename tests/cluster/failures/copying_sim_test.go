@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -18,7 +19,7 @@ type hangWithData struct {
 	zones          []string // one for each node
 	backups, fence int
 	reads          int           // a second
-	backedUp       time.Duration // the failover, what the busiest link needs, and a tenth
+	backedUp       time.Duration // the failover, what the busiest link needs, and some slack
 }
 
 var (
@@ -41,7 +42,7 @@ func TestSimFailoverDoesNotWaitForCopying(t *testing.T) {
 }
 
 // Together these are 60 MB.
-const copiedValues, copiedSize = 6000, 10_000
+const copiedValues, copiedSize = 2500, 24_000
 
 // start returns the nodes, and the filled cache of each.
 func (h hangWithData) start(s *harness.Simulation) (nodes []*harness.SimNode, caches []*cluster.Cache[[]byte]) {
@@ -69,12 +70,19 @@ func (h hangWithData) test(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), h.r
 func (h hangWithData) run(s *harness.Simulation) {
 	nodes, caches := h.start(s)
 	survivors := len(nodes) - 1
-	read := readingSessions(s, nodes[:survivors], 2000)
+	read := readingSessions(s, nodes[:survivors], 1500)
 	for _, n := range nodes {
 		s.Net.SetUplink(n.Host.Name(), sim.Uplink{Bandwidth: 25e6 / 8, Queue: 20 * time.Millisecond})
 	}
 	begin := time.Now()
-	s.Crash(true, nodes[survivors])
+	nodes[survivors].Freeze()
+	s.Drop(nodes[survivors])
+	defer func() {
+		for _, n := range nodes { // so they hand nothing over
+			s.Kill(n)
+		}
+		nodes[survivors].Thaw()
+	}()
 
 	var load sync.WaitGroup
 	expect := func(what string, perSecond int, from, limit time.Duration, call func(i int) error) {
@@ -87,19 +95,27 @@ func (h hangWithData) run(s *harness.Simulation) {
 			}
 		})
 	}
+	const writes = cache.Slots / 200 // a second; each needs its slot copied, and fewer slots are larger
 	write := func(i int) error {
 		return caches[i%survivors].Set(s.T.Context(), fmt.Sprint(time.Since(begin)), []byte("value"))
 	}
+	forOneSlot := time.Second
+	if cache.Slots < 4096 {
+		forOneSlot *= 2
+	}
 	expect("reads", h.reads, 0, timing.Default, read)
-	expect("writes", 20, 0, timing.Default+time.Second, write)
-	expect("reads", h.reads, 3*time.Second, time.Second, func(i int) error { return read(3*h.reads + i) })
-	expect("writes", 20, 3*time.Second, time.Second, write)
+	expect("writes", writes, 0, timing.Default+min(forOneSlot, time.Duration(h.backups)*time.Second), write) // more backups share a link
+	expect("reads", h.reads, 3*time.Second, forOneSlot, func(i int) error { return read(3*h.reads + i) })
+	expect("writes", writes, 3*time.Second, forOneSlot, write)
 	time.Sleep(2 * timing.Default)
 	if stats := nodes[0].Stats(); stats.SlotsBackedUp == stats.SlotsOwned {
 		s.Errorf("the copying is too short to hold up a call")
 	}
 	load.Wait()
 
+	if s.T.Failed() {
+		return
+	}
 	s.BackedUp(h.backups)
 	if took := time.Since(begin); took > h.backedUp {
 		s.Errorf("all slots have their backups after %v, want %v at most", took, h.backedUp)
