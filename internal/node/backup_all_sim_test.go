@@ -94,6 +94,7 @@ func TestSimNobodyShowsAWriteEarly(t *testing.T) {
 		time.Sleep(10 * time.Millisecond)
 		h.expectSoon(h.caches[:2], key, "old")
 		h.calls.Wait()
+		h.expect(h.caches, key, "new") // until the validate arrives, the late backup asks the owner
 		h.expectSoon(h.caches, key, "new")
 	})
 }

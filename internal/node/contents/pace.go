@@ -12,13 +12,15 @@ import (
 
 const (
 	leastWindow = 4
+	mostWindow  = fetchesAtATime * 3 / 4 // so a member that hangs leaves room for the others
 	// queueDelay is how much longer than one and a half times the fastest piece another may take, before the window shrinks.
 	queueDelay = 10 * time.Millisecond
 )
 
-// giver has the fetches from one member, so a member that hangs holds up only its own. Contents.mu guards it.
+// giver has the fetches from one member. Contents.mu guards it.
 type giver struct {
 	waiting map[protocol.Fetch]bool
+	order   []protocol.Fetch // of their arrival; it also has some that were urgent and have begun
 	running int
 	window  int           // with so many running, only an urgent fetch starts
 	fastest time.Duration // of its pieces
@@ -34,6 +36,7 @@ func (c *Contents) Fetch(f protocol.Fetch) {
 		c.givers[f.From] = g
 	}
 	g.waiting[f] = true
+	g.order = append(g.order, f)
 	c.fillWindow(g)
 }
 
@@ -48,11 +51,15 @@ func (c *Contents) Hurry(f protocol.Fetch) {
 
 // fillWindow starts as many fetches as there is room for. The caller holds mu.
 func (c *Contents) fillWindow(g *giver) {
-	for f := range g.waiting {
+	for len(g.order) > 0 {
 		if g.running >= g.window {
 			return
 		}
-		c.startFetch(g, f)
+		f := g.order[0]
+		g.order = g.order[1:]
+		if g.waiting[f] {
+			c.startFetch(g, f)
+		}
 	}
 }
 
@@ -91,7 +98,7 @@ func (c *Contents) adjustWindow(from protocol.Member, took time.Duration) {
 	if took > g.fastest*3/2+queueDelay {
 		g.window = max(g.window-1, leastWindow)
 	} else if len(g.waiting) > 0 {
-		g.window = min(g.window+1, fetchesAtATime)
+		g.window = min(g.window+1, mostWindow)
 	}
 	c.fillWindow(g)
 }

@@ -111,7 +111,7 @@ func (s *Server) stall(x codec.ListKeys) codec.KeysPiece {
 }
 
 // copiesCount reports whether this node may answer for its copies of a slot, which it has just listed. The caller asks
-// all members of its table. If they have that table and the owner serves, no copy is on its way between them.
+// all members of its table. If they have that table and the owner serves, no key is only on its way between them.
 func (s *Server) copiesCount(slot int, before uint32, table uint64) bool {
 	v := s.Members.View()
 	switch owner := v.Owner(slot); {

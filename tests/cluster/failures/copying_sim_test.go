@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/timing"
+	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -107,6 +108,12 @@ func (h hangWithData) run(s *harness.Simulation) {
 	expect("writes", writes, 0, timing.Default+min(forOneSlot, time.Duration(h.backups)*time.Second), write) // more backups share a link
 	expect("reads", h.reads, 3*time.Second, forOneSlot, func(i int) error { return read(3*h.reads + i) })
 	expect("writes", writes, 3*time.Second, forOneSlot, write)
+	if h.zones[0] == "" { // every new owner has a copy
+		expect("listings", 1, 4*time.Second, time.Second, func(int) error {
+			_, err := usersessions.Keys(s.T.Context(), caches[0], "a user")
+			return err
+		})
+	}
 	time.Sleep(2 * timing.Default)
 	if stats := nodes[0].Stats(); stats.SlotsBackedUp == stats.SlotsOwned {
 		s.Errorf("the copying is too short to hold up a call")

@@ -2,6 +2,7 @@
 package found
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"strings"
@@ -21,7 +22,7 @@ func By(t *testing.T, mistake string, test func(*testing.T)) {
 			return
 		}
 		only := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
-		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run", only, "-test.cpu", "1", "-test.timeout", "5m")
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run", only, "-test.cpu", "1", "-test.timeout", flag.Lookup("test.timeout").Value.String())
 		child.Env = append(os.Environ(), inChild+"=1", "PEERCACHE_TESTS=slow")
 		output, err := child.CombinedOutput()
 		_, finding, failed := strings.Cut(string(output), "--- FAIL: "+t.Name())
