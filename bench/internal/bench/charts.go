@@ -34,6 +34,8 @@ func Charts(dir string, rows []report.Row) error {
 		{"sessions", "sessions", "Three processes of a shop", "operations a second", nowhere, ops},
 		{"sessions", "sessions-cpu", "Three processes of a shop", "CPU seconds per million operations", nowhere, figure("cpu_s_per_million")},
 		{"memory", "memory", "Memory beyond key and value", "bytes per entry", kase, figure("beyond_key_and_value_bytes")},
+		{"overload", "overload-links", "Writes by offered load, on links of 20 Mbit/s", "done in time, a second", caseWith("links"), ops},
+		{"overload", "overload-processors", "Writes by offered load, on one processor", "done in time, a second", caseWith("processors"), ops},
 		{"copy", "copy", "Copying between two processes", "MB a second", kase, figure("mb_per_second")},
 	} {
 		places, list := group(rows, c.bench, c.place, c.value)
@@ -55,6 +57,16 @@ func onlyOne(r report.Row) string {
 		return skip
 	}
 	return r.Case
+}
+
+// caseWith is the case, for rows whose case begins like that.
+func caseWith(prefix string) func(report.Row) string {
+	return func(r report.Row) string {
+		if !strings.HasPrefix(r.Case, prefix) {
+			return skip
+		}
+		return r.Case
+	}
 }
 
 // skip is the place of a row that is not drawn.

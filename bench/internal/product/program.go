@@ -110,6 +110,9 @@ func peakRSS(dir string) (int64, error) {
 	return kib << 10, nil
 }
 
+// OwnPeakRSS returns the most bytes that this process has had resident.
+func OwnPeakRSS() (int64, error) { return peakRSS("/proc/self") }
+
 // RSS returns the resident memory of a process in bytes.
 func RSS(pid int) (int64, error) {
 	b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "statm"))

@@ -1,0 +1,98 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/bench/internal/links"
+	"github.com/peercache/peercache/bench/internal/report"
+	"github.com/peercache/peercache/cluster"
+)
+
+// bottleneck is what limits the writes of a curve.
+type bottleneck struct {
+	name            string
+	setup           links.Setup
+	size            int           // of a value
+	inFlight        int           // so many calls of each replica reach the peak
+	warmUp, counted time.Duration // of each point
+}
+
+var bottlenecks = []bottleneck{
+	{"links", links.Setup{Megabits: 20}, 50_000, 8, 3 * time.Second, 3 * time.Second},
+	{"processors", links.Setup{OneProcessor: true}, 400, 256, time.Second, 2 * time.Second},
+}
+
+// overload finds each product's peak with callers that wait, and then offers multiples of it without waiting.
+func overload(ctx context.Context, r *Run) error {
+	for _, b := range bottlenecks {
+		for _, redis := range []bool{false, true} {
+			b.setup.Redis = redis
+			if err := b.measureCurve(ctx, r); err != nil {
+				r.Fail(productIn(b.setup)+", "+b.name, err)
+			}
+			r.Group.Stop()
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// measureCurve raises the load step by step, so the peak memory of a step is that of its own load.
+func (b bottleneck) measureCurve(ctx context.Context, r *Run) error {
+	atOnce := r.Rounds
+	if b.setup.OneProcessor {
+		atOnce = 1
+	}
+	rounds := r.openLabs(ctx, b.name, b.setup, atOnce)
+	if rounds == nil {
+		return nil
+	}
+	multiples := []float64{0.5, 1, 2, 3}
+	if r.Quick {
+		multiples = []float64{2}
+	}
+	peak, err := b.measurePoint(ctx, r, rounds, "the peak", links.Schedule{InFlight: b.inFlight})
+	if err != nil {
+		return err
+	}
+	r.Add(peak)
+	for _, multiple := range multiples {
+		each := peak.Ops / links.Replicas
+		row, err := b.measurePoint(ctx, r, rounds, fmt.Sprint(multiple, " × the peak"), links.Schedule{Rate: multiple * each, RateAfter: each / 4})
+		if err != nil {
+			return err
+		}
+		row.Ratio = row.Ops / max(peak.Ops, 1)
+		r.Add(row)
+	}
+	return nil
+}
+
+// measurePoint returns the mean rate of the rounds, and their worst memory and recovery.
+func (b bottleneck) measurePoint(ctx context.Context, r *Run, rounds labs, name string, s links.Schedule) (report.Row, error) {
+	s.For, s.CountFrom, s.Deadline = b.warmUp+b.counted, b.warmUp, cluster.DefaultRequestTimeout
+	var sum links.Outcome
+	for range r.Rounds / len(rounds) {
+		o, err := rounds.call(ctx, links.Load{Schedule: s, Writers: links.Replicas, Size: b.size})
+		if err != nil {
+			return report.Row{}, err
+		}
+		sum.Add(o)
+	}
+	done := float64(sum.Writes.Done)
+	row := report.Row{
+		Product: productIn(b.setup), Case: b.name + ", " + name, Rounds: r.Rounds,
+		Ops:     done / float64(r.Rounds) / b.counted.Seconds(),
+		Figures: map[string]float64{"peak_rss_mb": float64(sum.PeakRSS) / 1e6},
+	}
+	if done > 0 {
+		row.CPU = micros(sum.CPU) / done
+	}
+	if s.Rate > 0 {
+		row.Figures["offered_per_second"] = s.Rate * links.Replicas
+		row.Figures["recovery_ms"] = millis(max(sum.Writes.TroubleUntil-s.For, 0))
+	}
+	r.describeCalls(row.Figures, row.Case, "writes", sum.Writes)
+	return row, nil
+}
