@@ -105,7 +105,8 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller
 	k.began = c.now()
 	k.over = k.began + timeout
 	if k.slowAt = never; caller != nil {
-		k.slowAt = k.began + caller.Patience()
+		k.patience = caller.Patience()
+		k.slowAt = k.began + k.patience
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -117,13 +118,14 @@ func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller
 		c.records.Put(k)
 		return nil, false, err
 	}
+	write = c.askBefore(ownFrames, size)
 	c.calls.add(k)
 	k.body = room[:0]
 	k.pos = c.added
 	c.expect(min(k.over, k.slowAt), k.began)
 	c.used = true
 	c.out = appendRequest(c.out, k.id, kind, timeout, body)
-	write = c.appended(ownFrames, size)
+	write = c.appended(ownFrames, size) || write
 	return k, c.askIfDue(ownFrames) || write, nil
 }
 

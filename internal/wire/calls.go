@@ -11,8 +11,9 @@ type call struct {
 	began time.Duration // on the connection's clock, like the other times
 	over  time.Duration // its deadline
 
-	slow   chan struct{} // gets one notice at slowAt, under Conn.mu, if the call is still in flight
-	slowAt time.Duration // never, unless the caller is Impatient
+	slow     chan struct{} // gets one notice at slowAt, under Conn.mu, if the call is still in flight
+	slowAt   time.Duration // never, unless the caller is Impatient
+	patience time.Duration // of that caller
 
 	body []byte // at first the caller's room; written before the send on done, like the next two
 	err  error

@@ -43,6 +43,15 @@ func (c *Conn) await(ctx context.Context, k *call, caller Impatient) error {
 	}
 }
 
+// renewPatience notes that a part of a long reply has arrived. A call is not slow while that goes on.
+func (c *Conn) renewPatience(id uint32) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if k := *c.calls.at(id); c.calls.has(id) && k.slowAt != never {
+		k.slowAt = c.now() + k.patience
+	}
+}
+
 // recycle keeps the record of a call that has ended for a later one.
 func (c *Conn) recycle(k *call) {
 	if len(k.slow) > 0 {

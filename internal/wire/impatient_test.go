@@ -2,6 +2,8 @@ package wire
 
 import (
 	"context"
+	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +39,34 @@ func TestImpatientCallerIsTold(t *testing.T) {
 			if (err != nil) != (kind == 3) {
 				t.Errorf("kind %d: got %v", kind, err)
 			}
+		}
+	})
+}
+
+func TestCallIsNotSlowWhileItsReplyArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const parts, apart = 5, 700 * time.Millisecond
+		p := newPipes()
+		accepted := rawAccept(t, p, opening{maxFrame: DefaultMaxFrame})
+		c, err := Dial(t.Context(), "", Config{Dial: p.dial}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		peer := <-accepted
+		defer peer.Close()
+		go func() { _, _ = io.Copy(io.Discard, peer) }() // ends with the connection
+		go func() {                                      // stops in the middle of the reply
+			reply := appendFrame(nil, 1, typeReply, 0, make([]byte, 1e6))
+			for part := range slices.Chunk(reply[:parts*1000], 1000) {
+				time.Sleep(apart)
+				_, _ = peer.Write(part)
+			}
+		}()
+		caller, begun := &impatient{t: t}, time.Now()
+		_, _, _ = c.Call(context.WithValue(t.Context(), ImpatientKey{}, caller), 1, nil, time.Minute)
+		if len(caller.told) != 1 || caller.told[0].Sub(begun) != parts*apart+time.Second {
+			t.Errorf("the call began at %v, and the caller was told at %v", begun, caller.told)
 		}
 	})
 }

@@ -77,8 +77,13 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 	}
 	_, _ = in.Discard(headSize)
 	body := make([]byte, f.size-headSize)
-	if _, err := io.ReadFull(in, body); err != nil {
-		return err
+	for rest := body; len(rest) > 0; {
+		n, err := io.ReadAtLeast(in, rest, 1)
+		if err != nil {
+			return err
+		}
+		rest = rest[n:]
+		c.renewPatience(f.id)
 	}
 	if k := c.answered(f.id); k != nil {
 		c.deliver(k, body, nil)

@@ -53,6 +53,11 @@ func (c *Conn) askIfDue(sort frameSort) (write bool) {
 	return c.set.Receipts && c.added-c.receipts.asked.position >= receiptEvery && c.askForReceipt(sort)
 }
 
+// askBefore asks for a receipt before a long frame on an idle connection, so that the one after it shows the rate.
+func (c *Conn) askBefore(sort frameSort, size int) (write bool) {
+	return size >= receiptEvery && c.set.Receipts && len(c.receipts.open) == 0 && c.askForReceipt(sort)
+}
+
 // askForReceipt queues a keep-alive. The caller holds mu. The result is as for appended.
 func (c *Conn) askForReceipt(sort frameSort) (write bool) {
 	r := &c.receipts
@@ -87,9 +92,12 @@ func (r *receipts) confirmOldest(now time.Duration) {
 	m := r.open[0]
 	r.open = r.open[1:]
 	size := m.position - r.confirmed.position
-	if size >= receiptEvery || m.at < r.arrived { // a few bytes on an idle connection show only its latency
+	took := now - max(m.at, r.arrived)
+	// Only the time between two receipts shows the rate. A lone one may be late because a process had to wait
+	// for its turn, so it can only show that the rate is higher.
+	if m.at < r.arrived || size >= receiptEvery && took < r.timeFor(size) {
 		r.bytes += float64(size)
-		r.busy += now - max(m.at, r.arrived)
+		r.busy += took
 	}
 	if r.busy > rateWindow {
 		r.bytes *= float64(rateWindow) / float64(r.busy)
@@ -104,6 +112,13 @@ func (r *receipts) timeFor(bytes uint64) time.Duration {
 		return time.Duration(float64(bytes) / firstRate * float64(time.Second))
 	}
 	return time.Duration(float64(bytes) / r.bytes * float64(r.busy))
+}
+
+// Arrived returns how many bytes have a receipt.
+func (c *Conn) Arrived() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.receipts.confirmed.position
 }
 
 // TimeFor estimates how long the peer takes to read so many bytes.
@@ -148,6 +163,11 @@ type Backlog struct {
 	Bytes int
 	Age   time.Duration // of the oldest of them
 	Wait  time.Duration // an estimate of how long a new frame would wait behind them
+}
+
+// TimeFor estimates how long so many more bytes would take.
+func (b Backlog) TimeFor(bytes int) time.Duration {
+	return time.Duration(float64(b.Wait) * float64(bytes) / float64(max(b.Bytes, 1)))
 }
 
 // Backlog returns the backlog, or zero if it is short. Then it takes no lock. It needs Config.Receipts, and c may be nil.

@@ -62,7 +62,7 @@ func TestBacklogEndsWithoutProperReceipts(t *testing.T) {
 		"an older peer": func([]byte) []byte { return appendFrame(nil, 0, typeAlive, 0, nil) },
 		"the last receipt is lost": func(body []byte) []byte {
 			answers++
-			if answers == 2 {
+			if answers == 3 {
 				return nil
 			}
 			return appendFrame(nil, 0, typeAlive, 0, body)
