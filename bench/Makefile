@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-reads bench-redis bench-hang bench-quick one build micro scale scale-together scale-restart scale-gib vet
+.PHONY: bench bench-reads bench-redis bench-hang bench-overload bench-quick one build micro scale scale-together scale-restart scale-gib vet
 
 bench: build ## everything, 5 rounds; writes results/
 	$(BIN)/bench $(ARGS)
@@ -14,6 +14,9 @@ bench-redis: build ## the comparisons with Redis, 5 rounds; replaces their table
 
 bench-hang: build ## what a paused replica costs the others, 5 rounds; replaces the table of hang in results/
 	$(BIN)/bench -bench hang -only 'for good' -update $(ARGS)
+
+bench-overload: build ## full links and processors, 5 rounds; replaces their tables in results/
+	$(BIN)/bench -bench links,busy,overload -update $(ARGS)
 
 bench-quick: build ## one short round of everything (5 minutes); writes results/quick/
 	$(BIN)/bench -quick -out results/quick $(ARGS)

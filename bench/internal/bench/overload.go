@@ -38,6 +38,26 @@ func overload(ctx context.Context, r *Run) error {
 	return context.Cause(ctx)
 }
 
+type loadStep struct {
+	name string
+	links.Schedule
+}
+
+func (b bottleneck) steps(peak float64, quick bool) []loadStep {
+	times := func(multiple float64) loadStep {
+		each := peak / links.Replicas
+		return loadStep{fmt.Sprint(multiple, " × the peak"), links.Schedule{Rate: multiple * each, RateAfter: each / 4}}
+	}
+	if quick {
+		return []loadStep{times(2)}
+	}
+	steps := []loadStep{times(0.5), times(1), times(2), times(3)}
+	if b.setup.OneProcessor && !b.setup.Redis { // go-redis refuses nothing
+		steps = append(steps, loadStep{"retries at once", links.Schedule{InFlight: 2048, Retry: true}})
+	}
+	return steps
+}
+
 // measureCurve raises the load step by step, so the peak memory of a step is that of its own load.
 func (b bottleneck) measureCurve(ctx context.Context, r *Run) error {
 	atOnce := r.Rounds
@@ -48,18 +68,16 @@ func (b bottleneck) measureCurve(ctx context.Context, r *Run) error {
 	if rounds == nil {
 		return nil
 	}
-	multiples := []float64{0.5, 1, 2, 3}
-	if r.Quick {
-		multiples = []float64{2}
-	}
 	peak, err := b.measurePoint(ctx, r, rounds, "the peak", links.Schedule{InFlight: b.inFlight})
 	if err != nil {
 		return err
 	}
 	r.Add(peak)
-	for _, multiple := range multiples {
-		each := peak.Ops / links.Replicas
-		row, err := b.measurePoint(ctx, r, rounds, fmt.Sprint(multiple, " × the peak"), links.Schedule{Rate: multiple * each, RateAfter: each / 4})
+	for _, s := range b.steps(peak.Ops, r.Quick) {
+		if !r.wantedCase(s.name) {
+			continue
+		}
+		row, err := b.measurePoint(ctx, r, rounds, s.name, s.Schedule)
 		if err != nil {
 			return err
 		}

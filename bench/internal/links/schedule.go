@@ -23,6 +23,8 @@ type Schedule struct {
 	InFlight int     // a call begins whenever fewer are in flight
 	Burst    int     // so many begin at the start
 
+	Retry bool // a refused call is made again at once, until For is over
+
 	For       time.Duration // how long calls begin
 	CountFrom time.Duration // earlier calls are not counted
 	Deadline  time.Duration // a call has failed if it ends later than that after it was due; 0: none
@@ -106,7 +108,12 @@ func (c *caller) begin(due time.Duration, ended func()) {
 	c.begun++
 	c.running.Go(func() {
 		defer ended()
-		c.count(due, c.call(i))
+		err := c.call(i)
+		for c.Retry && errors.Is(err, cluster.ErrOverloaded) && c.now() < c.For {
+			due = c.now()
+			err = c.call(i)
+		}
+		c.count(due, err)
 	})
 }
 
