@@ -25,7 +25,7 @@ var (
 	// ErrTooLarge says that a key, a value or a name is over its limit.
 	ErrTooLarge = node.ErrTooLarge
 	// ErrOverloaded says that too many calls wait already, or more data than the network carries
-	// in time. Nothing was done.
+	// in time. Nothing was done. If the value of a read found no room, the error is an ErrUnavailable too.
 	ErrOverloaded = node.ErrOverloaded
 	// ErrFull says that a cache with Options.NeverEvict has used up its Reserve on the key's owner.
 	// Nothing was stored.

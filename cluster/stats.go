@@ -57,6 +57,8 @@ type CacheStats struct {
 	TagsForgotten uint64 `json:"tags_forgotten"`
 	// OverloadedWrites counts the writes that returned ErrOverloaded. They are in FailedWrites too.
 	OverloadedWrites uint64 `json:"overloaded_writes"`
+	// OverloadedReads counts the reads that returned ErrOverloaded. They are in FailedReads too.
+	OverloadedReads uint64 `json:"overloaded_reads"`
 	// Full counts the writes that returned ErrFull. They are in FailedWrites too.
 	Full uint64 `json:"full"`
 	// Waiters are the calls of Wait and Watch that run now. WaitsWoken counts the changes that such calls
@@ -100,7 +102,8 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		Loads: c.Loads.Load(), LoadFailures: c.LoadFailures.Load(), Clears: c.Clears.Load(), Undecodable: c.Undecodable.Load(),
 		FailedReads: c.FailedReads.Load(), FailedWrites: c.FailedWrites.Load(), Unconfirmed: c.Unconfirmed.Load(), LoadsShared: c.LoadsShared.Load(),
 		RefusedDeleted: c.RefusedDeleted.Load(), RefusedInDoubt: c.RefusedInDoubt.Load(), OverloadedWrites: c.OverloadedWrites.Load(),
-		Postponed: c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
+		OverloadedReads: c.OverloadedReads.Load(),
+		Postponed:       c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
 		RefreshFailures: c.RefreshFailures.Load(), RemovalsPending: int(c.RemovalsPending.Load()), RemovalsDropped: c.RemovalsDropped.Load(),
 		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
 		Incomplete: c.Incomplete.Load(),

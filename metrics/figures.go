@@ -41,6 +41,8 @@ var ofCaches = []figure[cluster.CacheStats]{
 		func(s *cluster.CacheStats) float64 { return float64(s.Misses) }),
 	ofCache(counter, "reads_failed_total", "Reads that returned an error. A missing value is none.",
 		func(s *cluster.CacheStats) float64 { return float64(s.FailedReads) }),
+	ofCache(counter, "reads_overloaded_total", "Failed reads that returned ErrOverloaded.",
+		func(s *cluster.CacheStats) float64 { return float64(s.OverloadedReads) }),
 	ofCache(counter, "reads_hedged_total", "Reads that also went to the key's backup, because its owner was slow.",
 		func(s *cluster.CacheStats) float64 { return float64(s.Hedged) }),
 	ofCache(counter, "reads_hedged_won_total", "Hedged reads that the backup has answered.",

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -12,15 +13,17 @@ import (
 // A value that is sent cannot be taken back. If it comes too late, it has used the link in vain, and its caller
 // does not know what became of it. So a Set waits at its caller while the connection that it needs has a
 // long backlog, and is refused when too little of its time is left. Other writes are small, and are always sent.
+//
+// Only the owner knows the size of a read's value. It puts the read off, which then waits and ends in the same way.
 
 const (
 	// backlogShare is the part of its time that a Set may spend behind one backlog. It and its answers may meet four.
 	backlogShare = 5
 	// maxBacklog bounds that for a Set with much time, because reads and leases wait behind the same backlog.
 	maxBacklog = 200 * time.Millisecond
-	// leastTimeLeft is how much time a Set must have left to go on waiting.
-	leastTimeLeft = 3 * lastRetry
 )
+
+var errPutOff = fmt.Errorf("cluster: the value has no room yet: %w", wire.ErrNotSent)
 
 // admit reports whether a Set may be sent now. If not, the attempt has ended.
 func (t *attempt) admit(o *op, size int, when timing) bool {
@@ -29,11 +32,31 @@ func (t *attempt) admit(o *op, size int, when timing) bool {
 		return true
 	}
 	t.err = wire.ErrOverloaded
-	if when.left() < leastTimeLeft {
+	ownTime := 2 * busy.Peer.Backlog(size).TimeFor(size) // to the owner, and on to a backup
+	if !o.hasTimeForAnother(when, ownTime) {
 		t.barred = true
 		t.err = fmt.Errorf("%w: more data waits for %s than can arrive in time", ErrOverloaded, busy.Name)
 	}
 	return false
+}
+
+// notePutOff ends the attempt of a read whose value had no room. The last one's error is also that of a read without
+// an answer, so a loader stands in, and a read with more time goes on.
+func (t *attempt) notePutOff(o *op, when timing) {
+	t.err = errPutOff
+	if !o.hasTimeForAnother(when, when.now-t.askedAt) {
+		t.barred = true
+		t.err = fmt.Errorf("%w: %w: more data waits at %s than can arrive: %w", ErrUnavailable, ErrOverloaded, t.owner.Name, errTimeout)
+	}
+}
+
+// wasPutOff reports whether notePutOff has ended an attempt that was sent.
+func (t *attempt) wasPutOff() bool { return t.barred || errors.Is(t.err, errPutOff) }
+
+// hasTimeForAnother reports whether a call has time for the next pause, and for an attempt that takes about so long.
+func (o *op) hasTimeForAnother(when timing, takes time.Duration) bool {
+	pause := min(when.now-o.begun+firstRetry, lastRetry) // at most, because the pauses double
+	return when.left() >= 2*pause+max(pause, takes)
 }
 
 // busyReceiver returns a member to which this node would send the value, and whose backlog is over the limit.

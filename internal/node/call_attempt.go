@@ -30,6 +30,7 @@ type attempt struct {
 	// In flight at another member:
 	sent    bool
 	request peers.Request
+	askedAt time.Duration  // of a read
 	fill    protocol.Fill  // of a read
 	offer   protocol.Offer // of a write
 }
@@ -116,6 +117,7 @@ func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *proto
 // beginRemoteRead queues the request of a read. The slot notes it, so that the answer may become a near copy.
 func (n *Node) beginRemoteRead(ctx context.Context, o *op, t *attempt, when timing) (err error) {
 	t.fill = n.slots.Begin(o.ref(), t.owner.ID, o.want.Near, when.now)
+	t.askedAt = when.now
 	var room [96]byte // on the stack, and enough for most keys
 	body := codec.AppendGet(room[:0], o.namespace.Name, o.key, &o.want)
 	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.left())
@@ -175,6 +177,9 @@ func (n *Node) finish(ctx context.Context, o *op, a *protocol.Answer, t *attempt
 		err = n.takeReply(reply, o, a, t)
 	}
 	t.err = err
+	if err != nil && o.kind == codec.KindGet && server.IsPutOff(err) {
+		t.notePutOff(o, timing{now: n.clock.Uptime(), deadline: deadline})
+	}
 	if t.offer.Version != 0 && !mayBeExecuted(a, err) {
 		n.withdrawOffer(o, a, t)
 	}

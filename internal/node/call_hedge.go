@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -103,16 +104,23 @@ func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *att
 		n.begin(ctx, o, nil, a, t, when)
 		t.request.Flush()
 		n.finish(ctx, o, a, t, when.deadline)
-		return t.err == nil && decides(a)
+		return t.err == nil && decides(a) || t.wasPutOff()
 	}
 	atBackup := func(ctx context.Context) bool {
 		ns.Counts.Hedged.Add(1)
 		spare = new(protocol.Answer)
 		read := reading(ns, hash, key, codec.Want{Bare: bare})
 		second := &attempt{owner: backup}
-		n.begin(ctx, read, nil, spare, second, timing{now: n.clock.Uptime(), deadline: when.deadline})
-		second.request.Flush()
-		n.finish(ctx, read, spare, second, when.deadline)
+		read.begun = when.now
+		for {
+			n.begin(ctx, read, nil, spare, second, timing{now: n.clock.Uptime(), deadline: when.deadline})
+			second.request.Flush()
+			n.finish(ctx, read, spare, second, when.deadline)
+			if !errors.Is(second.err, errPutOff) {
+				break
+			}
+			tasks.Sleep(ctx, hedgeAfter) // the backup has no room yet, and the owner may never answer
+		}
 		return second.err == nil && (spare.Status == protocol.Found || bare && spare.Status == protocol.Missing)
 	}
 	if !hedge(ctx, t.owner.Peer, atOwner, atBackup) {

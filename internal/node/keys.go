@@ -74,7 +74,7 @@ func (c *Cache[V]) page(ctx context.Context, cursor uint64, count int, filter *c
 // failedListing counts the error of a listing, if there is one, and returns it.
 func failedListing(ns *registry.Namespace, err error) error {
 	if err != nil && !errors.Is(err, context.Canceled) {
-		ns.Counts.FailedReads.Add(1)
+		countFailedRead(ns, err)
 	}
 	return err
 }

@@ -62,9 +62,16 @@ func counted(ns *registry.Namespace, f *found, err error) error {
 	case err == nil:
 		ns.Counts.FromPeers.Add(1)
 	case !errors.Is(err, context.Canceled):
-		ns.Counts.FailedReads.Add(1)
+		countFailedRead(ns, err)
 	}
 	return err
+}
+
+func countFailedRead(ns *registry.Namespace, err error) {
+	ns.Counts.FailedReads.Add(1)
+	if errors.Is(err, ErrOverloaded) {
+		ns.Counts.OverloadedReads.Add(1)
+	}
 }
 
 // found is the result of a read.

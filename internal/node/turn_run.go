@@ -185,7 +185,11 @@ func (n *Node) endTurn(ctx context.Context, t *turn, r protocol.Loaded) {
 		start := func(c slots.Caller) protocol.Call { return n.slots.Loaded(c, r, now) }
 		err = n.callHere(ctx, &a, patience, start, func(c protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(t.hash), c) })
 	} else {
-		err = n.ask(ctx, t.owner.Peer, codec.KindLoaded, codec.AppendLoaded(nil, t.namespace.Name, t.key, &r), &a, patience)
+		var reply []byte
+		reply, err = t.owner.Peer.CallWithValue(ctx, codec.KindLoaded, codec.AppendLoaded(nil, t.namespace.Name, t.key, &r), patience)
+		if err == nil {
+			err = n.decodeAnswer(reply, &a, t.owner.ID)
+		}
 	}
 	if err == nil && a.Status == protocol.Written {
 		t.found.Version = a.Version

@@ -51,6 +51,8 @@ const (
 	HasRemovals = minor5 // protocol.ByLoader and WriteCall.Expires, and the service of KindAsk that ends loads
 	HasPatience = minor5 // members ping without the fence too, and a paused member keeps its copies
 
+	HasPutOff = minor5 // a read whose value has no room on the connection is refused with a code of its own
+
 	HasLanes = minor5 // members open further connections to each other
 	HasEnds  = minor5 // TagFilter.End and Tags.Ends, and a take deletes ended sessions
 

@@ -51,7 +51,7 @@ func (p *Peer) connForValue(main *wire.Conn, size int) *wire.Conn {
 		return main
 	}
 	c, dialed := p.bulk.lane.get(p)
-	if c == nil && (dialed == nil || p.bulk.lane.mayGoAhead(size)) {
+	if c == nil && (dialed == nil || p.bulk.lane.mayGoAhead(main, size)) {
 		return main
 	}
 	return c

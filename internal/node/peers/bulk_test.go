@@ -58,16 +58,18 @@ func TestValuesThatWaitedForAConnectionAreOnTheirWay(t *testing.T) {
 	})
 }
 
-func TestMainConnectionStandsInForALane(t *testing.T) {
-	oneConnection := func(low, _ *side) {
-		low.wire.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
-			if low.open.Load() > 0 {
-				<-ctx.Done()
-				return nil, ctx.Err()
-			}
-			return low.dial(ctx, network, addr)
+// oneConnection lets each dial of a lane hang.
+func oneConnection(low, _ *side) {
+	low.wire.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if low.open.Load() > 0 {
+			<-ctx.Done()
+			return nil, ctx.Err()
 		}
+		return low.dial(ctx, network, addr)
 	}
+}
+
+func TestMainConnectionStandsInForALane(t *testing.T) {
 	withPair(t, oneConnection, func(t *testing.T, _ *sim.Network, low, high *side) {
 		meet(low, high)
 		for _, want := range []int{1, 4} { // those that have waited for the first dial are lost, and may be repeated

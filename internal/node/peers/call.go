@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,6 +31,20 @@ func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 // CallInto is Call with room for the answer, see wire.Conn.CallInto.
 func (p *Peer) CallInto(ctx context.Context, kind wire.Kind, body, room []byte, timeout time.Duration) ([]byte, error) {
 	r, err := p.Start(ctx, kind, body, room, timeout)
+	if err != nil {
+		return nil, err
+	}
+	r.Flush()
+	return r.Finish()
+}
+
+// CallWithValue is Call for a request that may be large, and that keeps no order with other frames.
+func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
+	c := p.connForValue(p.Conn(), len(body))
+	if c == nil {
+		c = cmp.Or(p.bulk.lane.awaitDial(ctx), p.Conn())
+	}
+	r, err := p.startOn(ctx, c, kind, body, nil, timeout)
 	if err != nil {
 		return nil, err
 	}

@@ -28,7 +28,8 @@ type lane struct {
 	dialed  chan struct{} // closed at the end of the dial that is worth waiting for; otherwise nil
 	waiting []byte        // entries that wait for that dial
 	left    time.Duration // when the last of them were sent
-	ahead   int           // bytes that have not waited for that dial
+	ahead   int           // bytes that have not waited for that dial, and may not have arrived
+	aheadOf uint64        // what had arrived on the main connection before them
 }
 
 // hasLanes reports whether this node may open lanes beside c. A client does not, because a member
@@ -60,11 +61,29 @@ func (l *lane) get(p *Peer) (c *wire.Conn, dialed <-chan struct{}) {
 	return l.conn, l.dialed
 }
 
+// awaitDial returns the connection or nil, after a dial that is worth waiting for.
+func (l *lane) awaitDial(ctx context.Context) *wire.Conn {
+	l.mu.Lock()
+	dialed := l.dialed
+	l.mu.Unlock()
+	if dialed != nil {
+		select {
+		case <-dialed:
+		case <-ctx.Done():
+		}
+	}
+	c, _ := l.state()
+	return c
+}
+
 // mayGoAhead reports whether a value may take the main connection during the dial, and counts it if so.
-func (l *lane) mayGoAhead(size int) bool {
+func (l *lane) mayGoAhead(main *wire.Conn, size int) bool {
 	const maxAhead = 128 << 10
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if arrived := main.Arrived(); l.ahead == 0 || arrived >= l.aheadOf+uint64(l.ahead) {
+		l.ahead, l.aheadOf = 0, arrived
+	}
 	if l.ahead >= maxAhead {
 		return false
 	}
@@ -107,6 +126,8 @@ func (l *lane) run(p *Peer, timeout time.Duration) {
 	if c != nil && len(l.waiting) > 0 {
 		p.sendFrames(c, l.waiting)
 		l.left = p.peers.cfg.Now()
+	} else if len(l.waiting) > 0 {
+		p.peers.Dropped.Add(1)
 	}
 	if l.dialed != nil {
 		close(l.dialed)

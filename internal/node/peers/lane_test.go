@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -68,5 +69,19 @@ func TestOlderMemberGetsNoLane(t *testing.T) {
 		low.flood()
 		low.ping()
 		low.wantEntries(t, codec.EntryPong)
+	})
+}
+
+// A dial takes several round trips, and each is long in a busy application.
+func TestSingleValuesDoNotWaitForTheDial(t *testing.T) {
+	withPair(t, oneConnection, func(t *testing.T, _ *sim.Network, low, high *side) {
+		meet(low, high)
+		for sent := 1; sent <= 3; sent++ {
+			low.replicate(200_000)
+			time.Sleep(firstLaneDial / 5)
+			if arrived := high.arrived(byte(protocol.Replicate)); arrived != sent {
+				t.Fatalf("%d of %d values have arrived", arrived, sent)
+			}
+		}
 	})
 }

@@ -19,7 +19,7 @@ type counters struct {
 	Writes, Clears, Refused, FailedWrites, Unconfirmed atomic.Uint64
 	Loads, LoadFailures, LoadsShared, RefreshFailures  atomic.Uint64
 	RefusedDeleted, RefusedInDoubt                     atomic.Uint64
-	Full, OverloadedWrites                             atomic.Uint64
+	Full, OverloadedWrites, OverloadedReads            atomic.Uint64
 	TagListings, TagsBackfilled                        atomic.Uint64
 	Postponed, PostponesFailed                         atomic.Uint64
 	Hedged, HedgesWon                                  atomic.Uint64

@@ -50,6 +50,10 @@ func (s *Server) Guard(a *protocol.Answer) {
 // reply answers a request of another member. If a value does not fit into the connection's queue, the
 // reader is told to ask again, as by Guard. Otherwise it would wait until its deadline.
 func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
+	if hasNoRoom(c, a, ownersBacklog) {
+		s.putOff(c, id)
+		return
+	}
 	if !codec.HasCertainty.In(c.PeerVersion()) {
 		a.DeletionKnown, a.Exists = false, false
 	}
@@ -57,7 +61,7 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
 	if full := s.replyWith(c, id, *buf); full && a.Status == protocol.Found && !a.Loaded {
-		s.replyWith(c, id, s.appendAnswer((*buf)[:0], &protocol.Answer{Status: protocol.NotExecuted}))
+		s.putOff(c, id)
 	}
 	s.buffers.Give(buf)
 }

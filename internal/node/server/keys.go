@@ -55,7 +55,9 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 	case ns == nil:
 		a = s.UnheardOf(codec.Text(g.Cache), codec.Text(key))
 	case s.lendsNot(ns, g, key) && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
-		s.deliver(c, &a, nil) // ReadMemory has checked the authority
+		if !s.putOffAsBackup(c, ns, key, &a) {
+			s.deliver(c, &a, nil) // ReadMemory has checked the authority
+		}
 		return
 	case g.Bare && s.missesAsBackup(ns, codec.Text(key)):
 		a.Status = protocol.Missing
@@ -74,7 +76,11 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 // lendsNot reports whether a read needs neither a lease nor tags: it wants none, or this node is not yet
 // the owner or only the backup.
 func (s *Server) lendsNot(ns *registry.Namespace, g *codec.Get, key []byte) bool {
-	return g.Near <= 0 || g.Near != protocol.NoLease && s.Slots.Access(ring.SlotOf(ns.Hasher.Hash(codec.Text(key))))&slots.Backing != 0
+	return g.Near <= 0 || g.Near != protocol.NoLease && s.backsUp(ns, key)
+}
+
+func (s *Server) backsUp(ns *registry.Namespace, key []byte) bool {
+	return s.Slots.Access(ring.SlotOf(ns.Hasher.Hash(codec.Text(key))))&slots.Backing != 0
 }
 
 // UnheardOf answers a read of a cache that has no number here: this node has no entries of

@@ -47,8 +47,9 @@ func (s *Server) onGetMany(from protocol.Member, c *wire.Conn, r wire.Request) e
 
 // answer notes the answer for one key, and sends all after the last.
 func (m *manyCall) answer(s *Server, key uint32, a *protocol.Answer) {
+	noRoom := hasNoRoom(m.conn, a, ownersBacklog)
 	m.mu.Lock()
-	if size := len(a.Value); size > 0 && m.bytes > 0 && m.bytes+size > manyBytes {
+	if size := len(a.Value); noRoom || size > 0 && m.bytes > 0 && m.bytes+size > manyBytes {
 		m.answers[key].Status = protocol.NotExecuted
 	} else {
 		m.answers[key], m.bytes = *a, m.bytes+size

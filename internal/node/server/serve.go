@@ -17,6 +17,7 @@ import (
 const (
 	codeMalformed byte = iota + 1
 	codeRefused
+	codePutOff
 )
 
 // Serve takes a frame of another member. It runs on the connection's reader and blocks only if

@@ -11,6 +11,7 @@
 //   - batch.go hands one-way messages, such as revokes, to the slots.
 //   - act.go does what the slots ask for.
 //   - answers.go answers the callers, if this node has the authority.
+//   - backlog.go puts off long answers while their connection is full.
 package server
 
 import (

@@ -15,8 +15,13 @@ import (
 )
 
 // onSlowLinks starts three nodes, each of which sends so many megabits a second.
-func onSlowLinks(s *harness.Simulation, megabits, fence int) []*harness.SimNode {
-	s.Change = func(c *cluster.Config) { c.Backups, c.Fence, c.Memory = 1, fence, 256<<20 }
+func onSlowLinks(s *harness.Simulation, megabits, fence int, changes ...func(*cluster.Config)) []*harness.SimNode {
+	s.Change = func(c *cluster.Config) {
+		c.Backups, c.Fence, c.Memory = 1, fence, 256<<20
+		for _, change := range changes {
+			change(c)
+		}
+	}
 	nodes := s.Cluster(3)
 	s.BackedUp(1)
 	harness.BackupsRead(s.T, harness.OnlyNodes(nodes)...)

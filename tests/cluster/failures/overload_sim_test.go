@@ -1,9 +1,12 @@
 package failures
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -104,4 +107,66 @@ func checkRefusals(s *harness.Simulation, refused *sync.Map) {
 	if counted != want {
 		s.Errorf("%d writes were refused, and %d counted", want, counted)
 	}
+}
+
+// lateConn belongs to a busy application: a reader that had to wait for the network then waits for its turn.
+type lateConn struct {
+	net.Conn
+	turn *atomic.Int64
+}
+
+func (c lateConn) Read(b []byte) (int, error) {
+	begin := time.Now()
+	n, err := c.Conn.Read(b)
+	if time.Since(begin) > 0 {
+		time.Sleep(time.Duration(c.turn.Load()))
+	}
+	return n, err
+}
+
+// Receipts come late here, but the links have room for everything.
+func TestSimSlowNodesRefuseNothing(t *testing.T) {
+	slow.Test(t)
+	for _, size := range []int{10_000, 100_000} {
+		harness.Simulate(t, 1, sim.Link{}, func(s *harness.Simulation) {
+			var turn atomic.Int64
+			s.Change = func(c *cluster.Config) {
+				c.Backups, c.Memory = 1, 256<<20
+				harness.WrapConns(c, func(nc net.Conn) net.Conn { return lateConn{nc, &turn} })
+			}
+			nodes := s.Cluster(3)
+			s.BackedUp(1)
+			time.Sleep(cluster.DefaultNearTTL)
+			write := writingValues(s, nodes, size)
+			offerCalls(20, 0, time.Second, write) // dials the lanes
+			turn.Store(int64(100 * time.Millisecond))
+			defer turn.Store(0)
+			single := offerCalls(5, 0, 20*time.Second, write)
+			burst := offerCalls(100e6/size, 0, 100*time.Millisecond, write)
+			t.Log(burst)
+			if !single.allDoneWithin(time.Second) || !burst.allDoneWithin(time.Second) {
+				s.Errorf("values of %d bytes, one by one: %v; 10 MB at once: %v", size, single, burst)
+			}
+		})
+	}
+}
+
+// The burst takes a third of the time that its writes have.
+func TestSimSetWithLittleTimeWaitsForRoom(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		const timeout = 250 * time.Millisecond
+		nodes := onSlowLinks(s, 100, 0)
+		keys := remoteKeys(s, nodes[1], nodes[0], "c", 50)
+		write := func(i int) error {
+			ctx, cancel := context.WithTimeout(s.T.Context(), timeout)
+			defer cancel()
+			return nodes[0].C.Set(ctx, keys[i], make([]byte, 20_000))
+		}
+		for range 2 { // the first burst shows the node how fast its link is
+			if writes := offerCalls(5000, 0, 10*time.Millisecond, write); !writes.allDoneWithin(timeout) {
+				s.Errorf("%v", writes)
+			}
+		}
+	})
 }

@@ -1,0 +1,59 @@
+package server
+
+import (
+	"errors"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
+)
+
+// A request for a value is small, so readers can ask for far more than the link brings back. All answers would
+// then be late, and all small calls behind them. So a long value is not queued behind a long backlog. Its reader asks again.
+
+const (
+	// longAnswer is the size from which a value may be put off.
+	longAnswer = 4 << 10
+	// ownersBacklog is below the limit for a Set, so that reads leave room for writes.
+	ownersBacklog = 150 * time.Millisecond
+	// backupsBacklog is the limit for a hedged read, whose value the owner may be sending too.
+	backupsBacklog = 20 * time.Millisecond
+)
+
+var errPutOff = errors.New("cluster: too much data waits for the reader")
+
+// IsPutOff reports whether the error of a request says that its value had no room.
+func IsPutOff(err error) bool {
+	var refused *wire.RemoteError
+	return errors.As(err, &refused) && refused.Code == codePutOff
+}
+
+// hasNoRoom reports whether an answer should be put off. A loader's result is not, because it may be stored nowhere.
+func hasNoRoom(c *wire.Conn, a *protocol.Answer, limit time.Duration) bool {
+	return len(a.Value) >= longAnswer && a.Status == protocol.Found && !a.Loaded && c.Backlog().Wait > limit
+}
+
+// putOff tells a reader to ask again.
+func (s *Server) putOff(c *wire.Conn, id uint32) {
+	if !codec.HasPutOff.In(c.PeerVersion()) {
+		s.reply(c, id, &protocol.Answer{Status: protocol.NotExecuted})
+		return
+	}
+	s.answered(c, id, errPutOff)
+	if c.Fail(id, codePutOff, "") != nil {
+		s.Peers.Dropped.Add(1)
+	}
+}
+
+// putOffAsBackup puts off a single read if this node only backs its key up, and has other data to send. It reports whether it has.
+func (s *Server) putOffAsBackup(caller slots.Caller, ns *registry.Namespace, key []byte, a *protocol.Answer) bool {
+	c, single := caller.Waiter.(*wire.Conn)
+	if !single || !hasNoRoom(c, a, backupsBacklog) || !codec.HasPutOff.In(c.PeerVersion()) || !s.backsUp(ns, key) {
+		return false
+	}
+	s.putOff(c, caller.Number)
+	return true
+}
