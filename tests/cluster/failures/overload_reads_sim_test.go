@@ -25,14 +25,14 @@ func remoteKeys(s *harness.Simulation, owner, reader *harness.SimNode, cache str
 }
 
 // readingValues stores values of that size, and returns a call that reads one over the network. The links take turns.
-func readingValues(s *harness.Simulation, owners, readers []*harness.SimNode, size int) func(i int) error {
+func readingValues(s *harness.Simulation, owners, readers []*harness.SimNode, size, whichKey int) func(i int) error {
 	var reads []func() error
 	for _, reader := range readers {
 		for _, owner := range owners {
 			if owner == reader {
 				continue
 			}
-			key := remoteKeys(s, owner, reader, "c", 2)[0]
+			key := remoteKeys(s, owner, reader, "c", 2)[whichKey]
 			if err := reader.C.Set(s.T.Context(), key, make([]byte, size)); err != nil {
 				s.T.Fatal(err)
 			}
@@ -53,16 +53,16 @@ func TestSimReadsThatFillTheLinks(t *testing.T) {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			const seconds = 3
 			nodes := onSlowLinks(s, 20, 0, noNearCopies)
-			read, peak := readingValues(s, nodes, nodes, size), 7_500_000/size
+			read, peak := readingValues(s, nodes, nodes, size, 0), 7_500_000/size
 			var small callResults
 			var beside sync.WaitGroup
-			readSmall := readingSessions(s, nodes, 100)
+			readSmall := readingValues(s, nodes, nodes, 400, 1)
 			beside.Go(func() { small = offerCalls(20, 2*time.Second, seconds*time.Second, readSmall) })
 			during := offerCalls(2*peak, 2*time.Second, seconds*time.Second, read)
 			beside.Wait()
-			t.Logf("%d bytes, %d %% of the peak: %v; sessions: %v", size, 100*during.done/seconds/peak, during, small)
+			t.Logf("%d bytes, %d %% of the peak: %v; small reads: %v", size, 100*during.done/seconds/peak, during, small)
 			if during.done < seconds*peak*7/10 || during.failed > during.refused/4 || !small.allDoneWithin(600*time.Millisecond) {
-				s.Errorf("values of %d bytes, of which the links carry %d: %v; sessions: %v", size, seconds*peak, during, small)
+				s.Errorf("values of %d bytes, of which the links carry %d: %v; small reads: %v", size, seconds*peak, during, small)
 			}
 			after := offerCalls(peak*percentAfter/100, 2*time.Second, 2*time.Second, read)
 			t.Log(after)
@@ -85,7 +85,7 @@ func TestSimBusyBackupAnswersForAPausedOwner(t *testing.T) {
 	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		nodes := onSlowLinks(s, 20, 0, noNearCopies)
-		read := readingValues(s, nodes[:1], nodes[1:2], 100_000)
+		read := readingValues(s, nodes[:1], nodes[1:2], 100_000, 0)
 		nodes[0].Freeze()
 		defer nodes[0].Thaw()
 		if reads := offerCalls(100, 0, 100*time.Millisecond, read); !reads.allDoneWithin(time.Second) {
