@@ -84,7 +84,12 @@ func (h *host) fill(struct{}) (any, error) {
 		return nil, err
 	}
 	err := load.Each(h.Stored/Replicas/storedValue, func(i int) error {
-		return h.set(fmt.Sprint("stored", h.Index, "-", i), make([]byte, storedValue))
+		key, value := fmt.Sprint("stored", h.Index, "-", i), make([]byte, storedValue)
+		err := h.set(key, value)
+		for tries := 0; err != nil && tries < 5; tries++ { // all rounds fill at once, which overloads a small machine
+			err = h.set(key, value)
+		}
+		return err
 	})
 	if err != nil || !h.Sessions || h.Index > 0 {
 		return nil, err
