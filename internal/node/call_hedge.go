@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -32,29 +33,34 @@ func (o *op) hedgesAt(v *members.View) *members.Holder {
 	return v.OtherBackup(ring.SlotOf(o.hash))
 }
 
-// hedge calls first, which asks an owner. If that takes long or returns false, it calls second in another
-// goroutine. When one of them returns true, the other's context ends. Both have returned when hedge does.
+// hedge calls first, which asks an owner. If that takes long or gets no answer, it calls second in another
+// goroutine. When one of them has an answer, the other's context ends. Both have returned when hedge does.
 // The result says whether second has made up for first.
-func hedge(ctx context.Context, owner *peers.Peer, first, second func(context.Context) bool) (won bool) {
+//
+// An owner that puts a read off has answered, but a second request that has begun gets the time grace to bring the value.
+func hedge(ctx context.Context, owner *peers.Peer, first func(context.Context) (answered bool, grace time.Duration), second func(context.Context) bool) (won bool) {
 	h := &hedging{Context: ctx, second: second}
 	ctx = h
 	if owner.Slow.Load() {
 		ctx = h.Slow()
 	}
-	answered := first(ctx)
+	answered, grace := first(ctx)
 	if answered && h.racing == nil {
 		return false
 	}
 	h.Slow()
 	defer h.cancel()
-	if answered {
+	if !answered {
+		grace = lastRetry // the backup may hang, and there may be a new owner to ask
+	}
+	if grace > 0 {
+		defer time.AfterFunc(grace, h.cancel).Stop()
+	} else {
 		h.cancel()
 	}
-	limit := time.AfterFunc(lastRetry, h.cancel) // the backup may hang, and there may be a new owner to ask
-	defer limit.Stop()
-	won = <-h.result && !answered
+	won = <-h.result && grace > 0
 	if won || answered {
-		owner.Slow.Store(won)
+		owner.Slow.Store(!answered)
 	}
 	return won
 }
@@ -86,10 +92,10 @@ func (h *hedging) Slow() context.Context {
 		h.result = make(chan bool, 1)
 		go func() { // ends with its request
 			won := h.second(h.racing)
-			h.result <- won
 			if won {
-				h.cancel()
+				h.cancel() // it reads the caller's context, so it comes first
 			}
+			h.result <- won
 		}()
 	}
 	return h.racing
@@ -98,17 +104,25 @@ func (h *hedging) Slow() context.Context {
 // readHedged begins and finishes an attempt of a read at its owner, and a second one at the backup if the
 // owner is slow. If the backup wins, it becomes t.owner.
 func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, backup *members.Holder, when timing) {
-	var spare *protocol.Answer
+	var race struct { // one allocation
+		spare       *protocol.Answer
+		ownerPutOff atomic.Bool
+	}
 	ns, key, hash, bare := o.namespace, o.key, o.hash, o.want.Bare // the first request may change o
-	atOwner := func(ctx context.Context) bool {
+	atOwner := func(ctx context.Context) (bool, time.Duration) {
 		n.begin(ctx, o, nil, a, t, when)
 		t.request.Flush()
 		n.finish(ctx, o, a, t, when.deadline)
-		return t.err == nil && decides(a) || t.wasPutOff()
+		if t.wasPutOff() {
+			race.ownerPutOff.Store(true)
+			return true, (when.deadline - n.clock.Uptime()) / 2
+		}
+		return t.err == nil && decides(a), 0
 	}
 	atBackup := func(ctx context.Context) bool {
 		ns.Counts.Hedged.Add(1)
-		spare = new(protocol.Answer)
+		spare := new(protocol.Answer)
+		race.spare = spare
 		read := reading(ns, hash, key, codec.Want{Bare: bare})
 		second := &attempt{owner: backup}
 		read.begun = when.now
@@ -120,6 +134,9 @@ func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *att
 				break
 			}
 			tasks.Sleep(ctx, hedgeAfter) // the backup has no room yet, and the owner may never answer
+			if race.ownerPutOff.Load() {
+				break
+			}
 		}
 		return second.err == nil && (spare.Status == protocol.Found || bare && spare.Status == protocol.Missing)
 	}
@@ -127,9 +144,10 @@ func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *att
 		return
 	}
 	ns.Counts.HedgesWon.Add(1)
-	*a = *spare
+	*a = *race.spare
 	t.owner = backup
 	t.err = nil
+	t.barred = false
 }
 
 // decides reports whether an owner's answer to a read says what became of the key.
@@ -149,9 +167,9 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) {
 		return
 	}
 	var spare []spareRead
-	atOwner := func(ctx context.Context) bool {
+	atOwner := func(ctx context.Context) (bool, time.Duration) {
 		b.askTogether(ctx, g)
-		return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done })
+		return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done }), 0
 	}
 	atBackups := func(ctx context.Context) bool {
 		spare = b.askBackups(ctx, v, g.calls)

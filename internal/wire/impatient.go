@@ -43,12 +43,13 @@ func (c *Conn) await(ctx context.Context, k *call, caller Impatient) error {
 	}
 }
 
-// renewPatience notes that a part of a long reply has arrived. A call is not slow while that goes on.
+// renewPatience notes that a part of a long reply has arrived. A call is not slow while that goes on, for half of its time.
 func (c *Conn) renewPatience(id uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if k := *c.calls.at(id); c.calls.has(id) && k.slowAt != never {
-		k.slowAt = c.now() + k.patience
+		halfTime := k.began + (k.over-k.began)/2
+		k.slowAt = max(k.slowAt, min(c.now()+k.patience, halfTime))
 	}
 }
 

@@ -51,7 +51,7 @@ func TestSimReadsThatFillTheLinks(t *testing.T) {
 	slow.Test(t)
 	for size, percentAfter := range map[int]int{20_000: 80, 250_000: 33} {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-			const seconds = 3
+			const seconds = 8
 			nodes := onSlowLinks(s, 20, 0, noNearCopies)
 			read, peak := readingValues(s, nodes, nodes, size, 0), 7_500_000/size
 			var small callResults
@@ -121,6 +121,21 @@ func TestSimSmallCallsPassLoadedValues(t *testing.T) {
 		})
 		if !reads.allDoneWithin(200 * time.Millisecond) {
 			s.Errorf("small reads: %v", reads)
+		}
+	})
+}
+
+// Only the owner's link is slow. A single value trickles, and several are put off.
+func TestSimBackupAnswersForASlowOwner(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		nodes := onSlowLinks(s, 30, 0, noNearCopies)
+		read := readingValues(s, nodes[:1], nodes[1:2], 1_000_000, 0)
+		s.Net.SetUplink(nodes[0].Host.Name(), sim.Uplink{Bandwidth: 7e6 / 8, Queue: 20 * time.Millisecond})
+		for i := range 8 {
+			if err := read(i); err != nil {
+				s.Errorf("read %d: %v", i, err)
+			}
 		}
 	})
 }
