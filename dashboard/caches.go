@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/peercache/peercache/internal/words"
 )
 
 // cacheState is a row of the table of caches. It has the sums of all nodes.
@@ -52,9 +54,9 @@ func (r *recent) table() (list []cacheState) {
 func cacheRows(list []cacheState) [][]string {
 	all := [][]string{{"cache", "entries", "memory", "hits", "misses", "evictions", "failed", "refused", "in doubt", "not decoded", "mismatched", "not stored", "tags forgotten"}}
 	for _, c := range list {
-		cells := []string{cmp.Or(c.Name, otherCaches), number(c.Entries), size(c.Bytes)}
+		cells := []string{cmp.Or(c.Name, otherCaches), words.Number(c.Entries), size(c.Bytes)}
 		for _, n := range []uint64{c.Hits, c.Misses, c.Evictions, c.Failed, c.Refused, c.InDoubt, c.NotDecoded, c.Mismatched, c.NotStored, c.TagsForgotten} {
-			cells = append(cells, number(int(n)))
+			cells = append(cells, words.Number(int(n)))
 		}
 		all = append(all, cells)
 	}

@@ -36,8 +36,8 @@ type member struct {
 	points   series  // by this node's clock
 	newest   float64 // the time of the last point, by the member's clock
 	answered time.Time
-	err      error     // why there is no newer report
-	earlier  []*health // of the processes that had its name before
+	err      error      // why there is no newer report
+	earlier  []*history // of the processes that had its name before
 }
 
 // collect asks all members, unless that has just happened.

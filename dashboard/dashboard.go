@@ -10,7 +10,7 @@
 // the first characters of hot keys. It never shows a value. It changes nothing, unless
 // [Options].AllowDelete is set.
 //
-// The same as plain text is at the path status below the page, for a terminal.
+// The same as plain text is at the path status below the page, for a terminal. The path verdict has the [health.Verdict] as JSON.
 package dashboard
 
 // The way of a request:
@@ -18,8 +18,8 @@ package dashboard
 //   - http.go finds what was asked for, and has the security headers. page.go has the page.
 //   - collect.go asks all members for their reports (ask.go), and report.go is their answer.
 //   - state.go turns the reports into what the page shows, and table.go that into plain text.
-//   - health.go adds up the trouble of all members, headline.go ranks it, and caches.go lists it by cache.
-//   - failures.go, memory.go and restart.go judge dropped members, full nodes and unused files.
+//   - headline.go shows the verdict of package health. verdict.go, memory.go and zones.go say what may fail now.
+//   - history.go adds up the counts of all members, and caches.go lists them by cache.
 //   - starting.go is the page of a node that waits for the others.
 //   - find.go looks for a key, and deletes one.
 //
@@ -34,8 +34,11 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/health"
+	"github.com/peercache/peercache/internal/symptoms"
 )
 
 // Options say what a dashboard does. With the zero value it only shows the cluster.
@@ -64,6 +67,8 @@ func New(n *cluster.Node, o Options) http.Handler {
 		panic(err)
 	}
 	d := &dashboard{node: n, o: o, probes: probes, own: make(map[string]answerer), collector: collector{members: make(map[string]*member)}}
+	d.monitor = health.Watch(n)
+	symptoms.Of(n).Add(func(r *symptoms.Report) { r.StaleReads += d.stale.Load() })
 	_, _ = d.observe() // the 15 minutes begin now
 	handle(d, "report", d.report)
 	handle(d, "where", d.where)
@@ -85,6 +90,8 @@ type dashboard struct {
 	node      *cluster.Node
 	o         Options
 	own       map[string]answerer // by the kind of question
+	monitor   *health.Monitor
+	stale     atomic.Uint64 // reads, since the start
 	recorder  recorder
 	collector collector
 	probes    *cluster.Cache[int] // of the sampler: the numbers of writes

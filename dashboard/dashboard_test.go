@@ -116,7 +116,10 @@ func TestUnopenedPage(t *testing.T) {
 
 func testUnopenedPage(t *harness.Bubble) {
 	nodes, all := start(t, 2, Options{})
+	time.Sleep(3 * step) // their monitors greet each other
 	for i, n := range nodes {
+		before := n.Stats().Requests["ask"]
+		time.Sleep(time.Minute)
 		end := time.Now().Add(20 * time.Second)
 		for points := 0; points < 2; time.Sleep(step / 20) { // it has asked at the second, if at all
 			r, err := all[i].report(context.Background(), 0)
@@ -124,7 +127,7 @@ func testUnopenedPage(t *harness.Bubble) {
 				t.Fatalf("%s has %d points (%v)", n.Name(), points, err)
 			}
 		}
-		if asked := n.Stats().Requests["ask"]; asked > 0 {
+		if asked := n.Stats().Requests["ask"] - before; asked > 0 {
 			t.Errorf("%s has asked %d times", n.Name(), asked)
 		}
 		all[i].collector.mu.Lock()

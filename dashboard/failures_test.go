@@ -9,7 +9,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-// When a node that hung is back, every node says first that all serve, and blames no other node.
+// When a node that hung is back, every node says first that the trouble is over, and blames no other node.
 func TestNodeThatHungIsBack(t *testing.T) {
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		nodes := s.Cluster(3)
@@ -24,11 +24,11 @@ func TestNodeThatHungIsBack(t *testing.T) {
 		_ = c.Set(s.T.Context(), key, "v") // fails
 		time.Sleep(20 * time.Second)
 		hung.Thaw()
-		time.Sleep(8 * time.Second)
+		time.Sleep(14 * time.Second)
 		for _, d := range all {
 			got := d.state(0)
 			text := got.String()
-			if got.Headline.Level != "good" || got.Headline.Title != "3 nodes serve now" || len(got.Troubles) != 2 ||
+			if got.Headline.Level != "good" || got.Headline.Title != "No trouble now" || len(got.Troubles) != 3 || !strings.Contains(text, "Earlier: n2 had been dropped") || !strings.Contains(text, "n2 was paused") ||
 				!strings.Contains(text, "Earlier: "+hung.Name()+" hung and came back") || !strings.Contains(text, "Earlier: 1 call failed") {
 				s.T.Errorf("it says:\n%s", text)
 			}
@@ -57,64 +57,8 @@ func TestNodeThatFailedHasLeft(t *testing.T) {
 		s.BackedUp(1)
 		time.Sleep(step) // virtual time stands still otherwise, and the events would have no order
 		s.Leave(restarted)
-		expect("warn", "Earlier: n2 was dropped, came back and left", 1) // one node has no backups
+		expect("busy", "Earlier: n2 had been dropped", 1) // it may be a rolling restart
 		s.Crash(false, s.JoinOn(host, name))
-		expect("bad", "n2 failed. Not back yet", 2)
+		expect("warn", "n2 failed [node_missing]", 2)
 	})
-}
-
-func TestWhatBecameOfADroppedMember(t *testing.T) {
-	now := time.Now()
-	ago := func(d time.Duration) int64 { return now.Add(-d).UnixMilli() }
-	dropped := func(name string, members int) []event {
-		return []event{{At: ago(time.Minute), Name: name, Members: members}}
-	}
-	for want, h := range map[string]*health{
-		" !   n3 failed. Not back yet":                {Failures: dropped("n3", 3)},
-		" !   Earlier: n3 failed. That was":           {Failures: dropped("n3", 2)},
-		" !   Earlier: n2 failed and came back":       {Failures: dropped("n2", 2), Started: ago(time.Second)},
-		" !   Earlier: n2 lost contact and came back": {Failures: dropped("n2", 2), Started: ago(time.Hour)},
-	} {
-		s := headlineOf(now, h)
-		if got := s.String(); !strings.Contains(got, want) || (s.Headline.Level == "good") != strings.Contains(want, "Earlier") {
-			t.Errorf("want %q in:\n%s", want, got)
-		}
-	}
-}
-
-// The node that tells of a failure may have missed the goodbye, and a leaving node has not said it yet.
-func TestFailedNodeThatLeavesIsNotMissing(t *testing.T) {
-	now := time.Now()
-	failure := &health{Run: 1, Failures: []event{{At: now.Add(-time.Minute).UnixMilli(), Name: "n3", Members: 3}}}
-	goodbye := &health{Run: 2, Goodbyes: []event{{At: now.UnixMilli(), Name: "n3"}}}
-	if got := headlineOf(now, failure, goodbye).String(); !strings.Contains(got, "Earlier: n3 was dropped, came back and left") {
-		t.Errorf("it says:\n%s", got)
-	}
-	leaving := state{Nodes: []nodeState{{Name: "n3", State: "leaving"}}}
-	if leaving.outcomeOf(failure.Failures[0], &recent{}, nil) == away {
-		t.Error("a node that is leaving is not back yet")
-	}
-}
-
-// A warning of the present comes before a loss of the past, and a loss keeps the headline from being green.
-func TestPresentComesFirst(t *testing.T) {
-	now := time.Now()
-	h := &health{SlotsLost: 7, LostAt: now.Add(-5 * time.Minute).UnixMilli()}
-	if s := headlineOf(now, h); s.Headline.Level != "warn" || s.Headline.Past || !strings.Contains(s.String(), "!!!  Earlier: Entries were lost") {
-		t.Errorf("it says:\n%s", s)
-	}
-	h.Exposed = 3
-	if s := headlineOf(now, h); s.Headline.Title != "3 slots without a second copy" {
-		t.Errorf("it says:\n%s", s)
-	}
-}
-
-// A node that wakes up drops the others. If they do not say when they started, nobody knows that they have failed.
-func TestNoFailureIsClaimedOfAMemberWithoutAReport(t *testing.T) {
-	now := time.Now()
-	woke := now.Add(-time.Minute).UnixMilli()
-	s := headlineOf(now, &health{PausedAt: woke, Failures: []event{{At: woke, Name: "n1", Members: 2}}})
-	if got := s.String(); strings.Contains(got, "n1 failed") || !strings.Contains(got, "Earlier: n1 was dropped and came back") {
-		t.Errorf("it says:\n%s", got)
-	}
 }

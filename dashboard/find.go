@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"unicode"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/words"
 )
 
 // target is a key that the page asks for. It travels in the body of a request, because paths are
@@ -77,7 +77,7 @@ func (d *dashboard) shown(cache, key string) string {
 	if !inFull {
 		n = min(len(key)/4, 4)
 	}
-	clean := []rune(printable(key))
+	clean := []rune(words.Printable(key))
 	if inFull && len(clean) <= most {
 		return string(clean)
 	}
@@ -92,14 +92,4 @@ func (d *dashboard) showsKeysOf(cache string) bool {
 		}
 	}
 	return d.o.ShowKeys
-}
-
-// printable replaces what a terminal or a browser would act on, such as an escape or a change of direction.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return '·'
-	}, strings.ToValidUTF8(text, "·"))
 }

@@ -23,11 +23,12 @@ type endpoint struct {
 // endpoints are by the last part of the path. So the page works under any prefix, whether that was
 // stripped or not.
 var endpoints = map[string]endpoint{
-	"":       {http.MethodGet, func(_ *dashboard, w http.ResponseWriter, r *http.Request) (any, error) { return servePage(w, r) }},
-	"state":  {http.MethodGet, (*dashboard).serveState},
-	"status": {http.MethodGet, (*dashboard).serveStatus},
-	"find":   {http.MethodPost, (*dashboard).serveFind},
-	"delete": {http.MethodPost, (*dashboard).serveDelete},
+	"":        {http.MethodGet, func(_ *dashboard, w http.ResponseWriter, r *http.Request) (any, error) { return servePage(w, r) }},
+	"state":   {http.MethodGet, (*dashboard).serveState},
+	"status":  {http.MethodGet, (*dashboard).serveStatus},
+	"verdict": {http.MethodGet, (*dashboard).serveVerdict},
+	"find":    {http.MethodPost, (*dashboard).serveFind},
+	"delete":  {http.MethodPost, (*dashboard).serveDelete},
 }
 
 // problem is an error that is the client's.
@@ -98,6 +99,10 @@ func (d *dashboard) serveStatus(w http.ResponseWriter, r *http.Request) (any, er
 		}
 	}
 	return serveText(w, s)
+}
+
+func (d *dashboard) serveVerdict(_ http.ResponseWriter, r *http.Request) (any, error) {
+	return d.monitor.Verdict(r.Context()), nil
 }
 
 func serveText(w http.ResponseWriter, s *state) (any, error) {

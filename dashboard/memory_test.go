@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -52,9 +53,9 @@ func testFullNodeWithSessions(t *harness.Bubble) {
 
 	harness.Eventually(t, "an audit", func() bool { return log.Count("level=WARN", "a crash of another node", "cache=sessions") == 1 })
 	s = d.state(0)
-	if !s.says("bad", "A crash could lose entries of sessions") || s.Safety.Level != "bad" ||
+	if !s.says("warn", "A crash could lose entries of sessions") || s.Safety.Level != "warn" ||
 		strings.Count(s.String(), "had no room") != 1 ||
-		!strings.Contains(s.String(), fmt.Sprintf("n3 had no room for a copy of about %d entries of sessions", evictions)) {
+		!strings.Contains(s.String(), fmt.Sprintf("n3 had no room for about %d entries of sessions", evictions)) {
 		t.Errorf("after %d evictions it says:\n%s", evictions, s)
 	}
 
@@ -97,15 +98,15 @@ func testSmallNodeJoins(t *harness.Bubble) {
 // An older member reports neither protected caches nor missing copies.
 func TestEvictionsOfAnOlderMember(t *testing.T) {
 	now := time.Now()
-	old := &health{Caches: rows{"sessions": {Counts: counts{evicted: 7}}}}
+	old := &history{Caches: rows{"sessions": {Counts: counts{evicted: 7}}}}
 	old.Last[evicted] = now.UnixMilli()
 	members := map[string]*member{
-		"n1": {report: report{Health: &health{CountsCopies: true, Caches: rows{"sessions": {Entries: 1, Protected: true}}}}},
+		"n1": {report: report{Health: &history{CountsCopies: true, Caches: rows{"sessions": {Entries: 1, Protected: true}}}}},
 		"n2": {report: report{Health: old, Backups: 1, figures: figures{Slots: slots{Served: 4096, BackedUp: 4096}}}},
 	}
 	s := &state{Now: now.UnixMilli(), Slots: 4096, Nodes: []nodeState{{Name: "n1", State: "alive"}, {Name: "n2", State: "alive"}}}
-	s.judge(now, members, []*member{members["n1"], members["n2"]})
-	if s.Headline.Title != "7 evictions from sessions" || s.Safety.Title != "n2 may lack copies" {
+	s.judge(health.Verdict{}, now, members, []*member{members["n1"], members["n2"]})
+	if s.row("sessions").Evictions != 7 || s.Safety.Title != "n2 may lack copies" {
 		t.Errorf("it says:\n%s", s)
 	}
 }
@@ -116,11 +117,11 @@ func TestFullNodeBesideAnOlderMember(t *testing.T) {
 	for countsCopies, want := range map[bool]string{false: "n1 may lack copies", true: "Every entry has a backup"} {
 		backedUp := figures{Slots: slots{Served: 4096, BackedUp: 4096}}
 		members := map[string]*member{
-			"n1": {report: report{Health: &health{CountsCopies: true}, figures: figures{Bytes: 99 << 20, Budget: 100 << 20}}},
-			"n2": {report: report{Health: &health{CountsCopies: countsCopies}, Backups: 1, figures: backedUp}},
+			"n1": {report: report{Health: &history{CountsCopies: true}, figures: figures{Bytes: 99 << 20, Budget: 100 << 20}}},
+			"n2": {report: report{Health: &history{CountsCopies: countsCopies}, Backups: 1, figures: backedUp}},
 		}
 		s := &state{Now: now.UnixMilli(), Slots: 4096, Nodes: []nodeState{{Name: "n1", State: "alive"}, {Name: "n2", State: "alive"}}}
-		s.judge(now, members, []*member{members["n1"], members["n2"]})
+		s.judge(health.Verdict{}, now, members, []*member{members["n1"], members["n2"]})
 		if s.Safety.Title != want {
 			t.Errorf("want %q in:\n%s", want, s)
 		}
@@ -150,13 +151,4 @@ func testHandoverToAFullNode(t *harness.Bubble) {
 	}
 	await(t, d, "the loss", func(s *state) bool { return s.Headline.Title == fmt.Sprintf("%d evictions from sessions", lost) })
 	harness.Eventually(t, "a log line", func() bool { return log.Count("level=WARN", "loses entries", "cache=sessions") == 1 })
-}
-
-func TestMissingCopiesAreToldApartFromEvictions(t *testing.T) {
-	var sessions cluster.CacheStats
-	sessions.Protected, sessions.Evictions, sessions.CopiesMissing = true, 30, 70
-	got := statusOf(cluster.Stats{Caches: map[string]cluster.CacheStats{"sessions": sessions}})
-	if !strings.Contains(got, "about 70 entries of sessions. That is what is missing now") {
-		t.Errorf("it says:\n%s", got)
-	}
 }

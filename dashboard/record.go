@@ -77,8 +77,6 @@ type event struct {
 	Members int `json:"members,omitempty"`
 	// Lacked names protected caches of which this node lacked copies when it dropped the member.
 	Lacked []string `json:"lacked,omitempty"`
-
-	onWaking bool // the node that tells of it had just been paused
 }
 
 // record notes points and events until the node is closed.

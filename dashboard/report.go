@@ -12,9 +12,10 @@ import (
 
 // These limits keep a report shorter than cluster.Config.MaxValue.
 const (
-	maxHot    = 20
-	maxCaches = 100
-	maxSent   = 200 // points; the next report has newer ones
+	maxHot     = 20
+	maxCaches  = 100
+	maxGrowing = 3
+	maxSent    = 200 // points; the next report has newer ones
 )
 
 // report is what a node says about itself.
@@ -28,11 +29,11 @@ type report struct {
 	Hot      []hotRead   `json:"hot"`
 	Caches   []string    `json:"caches"`
 	Points   series      `json:"points"`
-	Health   *health     `json:"health"` // nil from an older version
-	Patterns *verdict    `json:"patterns,omitempty"`
+	Health   *history    `json:"health"` // nil from an older version
 
 	LimitedBy string `json:"limited_by,omitempty"` // cluster.Stats.BackupsLimitedBy
 
+	// Only dashboards up to v0.4.0 read these.
 	Growing  []growth.Collection `json:"growing,omitempty"`
 	Symptoms symptoms.Report     `json:"symptoms,omitzero"`
 }
@@ -62,12 +63,13 @@ type slots struct {
 }
 
 // report returns this node's report, with the points since a time.
-func (d *dashboard) report(ctx context.Context, since float64) (report, error) {
+func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 	s, notReady := d.observe()
+	growing := growth.Of(d.node).Recent(time.Now())
 	r := report{
 		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups, LimitedBy: s.BackupsLimitedBy, Fence: s.Fence,
-		Sampling: d.o.Sampler, Patterns: d.patternTrouble(ctx, &s), Growing: d.growing(),
+		Sampling: d.o.Sampler, Growing: growing[:min(len(growing), maxGrowing)],
 		Symptoms: symptoms.Of(d.node).Report(),
 	}
 	for _, k := range d.node.HotKeys() {
@@ -80,7 +82,7 @@ func (d *dashboard) report(ctx context.Context, since float64) (report, error) {
 	r.Caches = names[:min(len(names), maxCaches)]
 	d.recorder.mu.Lock()
 	defer d.recorder.mu.Unlock()
-	r.Health = d.recorder.health(&s, notReady)
+	r.Health = d.recorder.history(&s, notReady)
 	r.Wrong = slices.Clone(d.recorder.wrong)
 	points := d.recorder.points.after(at, since)
 	r.Points = slices.Clone(points[:min(len(points), maxSent)])

@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/symptoms"
 )
 
 const (
-	probeCache = "peercache-dashboard"
+	probeCache = symptoms.ProbeCache
 
 	// Each node has probeKeys keys. Every probeEvery it writes each of them, and reads it through
 	// probeReaders nodes.
@@ -99,6 +100,7 @@ func (d *dashboard) probe(ctx context.Context, key string) (int, error) {
 // found notes a stale read.
 func (d *dashboard) found(w staleRead) {
 	d.recorder.count(stale)
+	d.stale.Add(1)
 	d.o.Logger.Error("dashboard: a stale read: the answer was older than a write that had returned before", "through", w.Through, "found", w.Found, "newest", w.Newest)
 	r := &d.recorder
 	r.mu.Lock()

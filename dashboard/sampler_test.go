@@ -60,6 +60,9 @@ func testStaleRead(t *harness.Bubble) {
 	if st.Freshness.Title != "40 stale reads" || len(st.Wrong) != maxStale || st.Wrong[0].At != 2*maxStale-1 {
 		t.Errorf("%+v with %d described, the first is %+v", st.Freshness, len(st.Wrong), st.Wrong[0])
 	}
+	if st.Headline.Condition != "stale_reads" {
+		t.Errorf("the headline is %+v", st.Headline)
+	}
 	if !strings.Contains(log.String(), "through=n1 found=39 newest=40") {
 		t.Errorf("the log is %s", log.String())
 	}

@@ -2,12 +2,14 @@ package dashboard
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/health"
 )
 
 // state is what the page shows.
@@ -50,6 +52,7 @@ type nodeState struct {
 // state asks all members and puts together what the page shows. The points are those since a mark.
 func (d *dashboard) state(since float64) *state {
 	d.collect()
+	v := d.monitor.Verdict(context.Background())
 	s := &state{Self: d.node.Name(), Slots: d.node.Stats().Slots, Delete: d.o.AllowDelete, Series: make(map[string][][]float64)}
 	d.recorder.mu.Lock()
 	s.Events = slices.Clone(d.recorder.events)
@@ -82,24 +85,25 @@ func (d *dashboard) state(since float64) *state {
 	}
 	s.Hot = d.hot(here)
 	s.Caches = caches(here)
-	s.judge(now, c.members, here)
+	s.judge(v, now, c.members, here)
 	return s
 }
 
 // judge fills in the table of caches and all verdicts.
-func (s *state) judge(now time.Time, members map[string]*member, here []*member) {
+func (s *state) judge(v health.Verdict, now time.Time, members map[string]*member, here []*member) {
 	r := gather(now, members, here)
 	s.Table = r.table()
 	s.Safety = s.safety(here)
 	if s.Safety.Level == "good" {
 		s.Safety = s.safetyOfCopies(r, members)
 	}
-	if s.Safety.Level == "good" && r.slotsLost > 0 {
-		s.Safety.Text = "That holds for those that are left: others were lost " + s.ago(r.lostAt) + "."
+	isLoss := func(c health.Condition) bool { return c.Name == "entries_lost" }
+	if s.Safety.Level == "good" && slices.ContainsFunc(slices.Concat(v.Conditions, v.Earlier), isLoss) {
+		s.Safety.Text = "That holds for those that are left: others were lost."
 	}
 	s.Zones = s.zones(here)
 	s.Freshness, s.Wrong = freshness(members)
-	s.Headline, s.Troubles = s.headline(r, here, s.troubles(r, members))
+	s.Headline, s.Troubles = s.headline(v, r, here)
 }
 
 // backing counts the slots that each member backs up, by their owner.

@@ -74,9 +74,9 @@ func TestSymptomsAreTroubleAndThenPast(t *testing.T) {
 			}
 		}
 		endFirst := symptoms.Of(nodes[0]).Add(stall("a:1", 7*time.Second))
-		expectTrouble(t, all[1], "A subscriber does not read", "a:1 on "+nodes[0].Name(), "7 s")
+		expectTrouble(t, all[1], "A Redis client does not read", "n1 has 1 subscriber", "a:1", "7 s")
 		endSecond := symptoms.Of(nodes[1]).Add(stall("b:1", 9*time.Second))
-		expectTrouble(t, all[1], "2 subscribers do not read", "b:1 on "+nodes[1].Name())
+		expectTrouble(t, all[1], "A Redis client does not read", "a:1", "b:1")
 		endFirst()
 		endSecond()
 
@@ -87,16 +87,17 @@ func TestSymptomsAreTroubleAndThenPast(t *testing.T) {
 				r.Rewritten = append(r.Rewritten, symptoms.Rewritten{Cache: "logins", Age: age})
 			})
 		}
-		s := expectTrouble(t, all[1], "It was closed", "That was a:1 on "+nodes[0].Name(), " s ago", "4 times")
+		time.Sleep(2 * step)
+		s := expectTrouble(t, all[1], "A Redis client was disconnected", "It was closed (2 times)", "a:1 on n1", " s ago")
 		if s.Headline.Title != "A deleted key of logins is written again and again" || len(s.Troubles) != 1 {
 			t.Errorf("what lasts does not come first, or something is there twice:\n%s", s)
 		}
-		time.Sleep(rewritesLast)
-		s = expectTrouble(t, all[1], "A deleted key of logins was written again and again", "session.use_strict_mode")
+		time.Sleep(5 * time.Minute)
+		s = expectTrouble(t, all[1], "A deleted key of logins is written again and again", "session.use_strict_mode")
 		if len(s.Troubles) != 2 || !s.Troubles[0].Past || !s.Troubles[1].Past {
 			t.Errorf("what is over is not marked as past:\n%s", s)
 		}
-		time.Sleep(kept - rewritesLast)
+		time.Sleep(kept)
 		await(t, all[1], "no trouble", func(s *state) bool { return s.Headline.Level == "good" && len(s.Troubles) == 0 })
 	})
 }

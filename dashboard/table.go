@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/peercache/peercache/internal/words"
 )
 
 const (
@@ -18,7 +20,7 @@ var levelMarks = map[string]string{"good": "ok ", "busy": "...", "warn": " ! ", 
 // String returns the page as text for a terminal.
 func (s *state) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "peercache, as %s sees it at %s\n\n", printable(s.Self), clock(s.Now))
+	fmt.Fprintf(&b, "peercache, as %s sees it at %s\n\n", words.Printable(s.Self), clock(s.Now))
 	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Zones, s.Freshness}) {
 		v.print(&b)
 	}
@@ -28,9 +30,9 @@ func (s *state) String() string {
 	b.WriteString("\n")
 	rows := [][]string{{"node", "state", "slots", "backed up", "entries", "hits", "latency", "calls/s", "memory"}}
 	for _, n := range s.Nodes {
-		row := []string{printable(n.Name), printable(n.State), "-", "-", "-", "-", "-", "-", "-"}
+		row := []string{words.Printable(n.Name), words.Printable(n.State), "-", "-", "-", "-", "-", "-", "-"}
 		if n.Budget > 0 {
-			row = append(row[:2], number(n.Slots.Served), number(n.Slots.BackedUp), number(n.Entries), "-", "-", number(int(n.Calls+0.5)), size(n.Bytes)+" of "+size(n.Budget))
+			row = append(row[:2], words.Number(n.Slots.Served), words.Number(n.Slots.BackedUp), words.Number(n.Entries), "-", "-", words.Number(int(n.Calls+0.5)), size(n.Bytes)+" of "+size(n.Budget))
 		}
 		if n.Hits != nil {
 			row[5] = fmt.Sprintf("%.1f%%", *n.Hits*100)
@@ -53,7 +55,7 @@ func (s *state) String() string {
 		b.WriteString("\n")
 	}
 	for _, e := range s.Events[max(0, len(s.Events)-eventsInTable):] {
-		fmt.Fprintf(&b, "%s  %s\n", clock(e.At), printable(e.String()))
+		fmt.Fprintf(&b, "%s  %s\n", clock(e.At), words.Printable(e.String()))
 	}
 	return b.String()
 }
@@ -64,12 +66,15 @@ func (v *verdict) print(b *strings.Builder) {
 		return
 	}
 	title := v.Title
+	if v.Condition != "" {
+		title += " [" + v.Condition + "]"
+	}
 	if v.Past {
 		title = "Earlier: " + title
 	}
-	fmt.Fprintf(b, "%s  %s. %s\n", levelMarks[v.Level], printable(title), printable(v.Text))
+	fmt.Fprintf(b, "%s  %s. %s\n", levelMarks[v.Level], words.Printable(title), words.Printable(v.Text))
 	if v.Advice != "" {
-		fmt.Fprintf(b, "     What to do: %s\n", printable(v.Advice))
+		fmt.Fprintf(b, "     What to do: %s\n", words.Printable(v.Advice))
 	}
 }
 
@@ -80,7 +85,7 @@ func (s *state) printHotKeys(b *strings.Builder) {
 	rows := [][]string{{"hot key", "cache", "owner", "reads/s"}}
 	masked := false
 	for _, k := range s.Hot[:min(len(s.Hot), hotKeysInTable)] {
-		rows = append(rows, []string{k.Key, printable(k.Cache), printable(k.Owner), number(int(k.Reads + 0.5))})
+		rows = append(rows, []string{k.Key, words.Printable(k.Cache), words.Printable(k.Owner), words.Number(int(k.Reads + 0.5))})
 		masked = masked || strings.HasSuffix(k.Key, "…")
 	}
 	b.WriteString("\n")

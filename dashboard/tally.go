@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/layout"
 )
 
 // counts are the counters of a cache. Nodes know them by number, so new ones go to the end.
@@ -57,14 +58,6 @@ type row struct {
 	// Members of v0.3.0 and earlier send neither of these. See cluster.CacheStats.
 	Protected     bool `json:"protected,omitempty"`
 	CopiesMissing int  `json:"copies_missing,omitempty"`
-}
-
-// lostByEviction returns the evictions from a protected cache, also those on members that do not know that it is one.
-func (r *row) lostByEviction() uint64 {
-	if r.Protected {
-		return max(r.Counts[evicted], r.Counts[evictedProtected])
-	}
-	return r.Counts[evictedProtected]
 }
 
 // rows are caches by name. The empty name stands for those that did not fit.
@@ -131,6 +124,9 @@ type period struct {
 	caches rows // only their Counts
 	lost   uint64
 }
+
+// isOwnCache reports whether a cache has no values of the application.
+func isOwnCache(name string) bool { return name == probeCache || name == layout.Cache }
 
 // applicationCaches returns all caches of a node but those of peercache itself.
 func applicationCaches(s *cluster.Stats) map[string]cluster.CacheStats {

@@ -3,7 +3,8 @@ package dashboard
 import (
 	"fmt"
 	"slices"
-	"strconv"
+
+	"github.com/peercache/peercache/internal/words"
 )
 
 // verdict answers one of the questions at the top of the page. What went wrong? May a node crash now?
@@ -13,6 +14,8 @@ type verdict struct {
 	Title string  `json:"title"`
 	Text  string  `json:"text"`
 	Part  float64 `json:"part"` // how much is done, if it is busy
+	// Condition is the name of a trouble in package health.
+	Condition string `json:"condition,omitempty"`
 	// Advice says what to do. It may be empty.
 	Advice string `json:"advice,omitempty"`
 	// Past marks a trouble that is over. It is listed after the present ones, and is never the headline.
@@ -33,7 +36,7 @@ func (s *state) safety(here []*member) verdict {
 	serving, unknown := 0, ""
 	for _, n := range s.Nodes {
 		if n.State == "silent" {
-			return verdict{Level: "bad", Title: n.Name + " gives no figures", Text: unknownBackups}
+			return verdict{Level: "off", Title: n.Name + " gives no figures", Text: unknownBackups}
 		}
 		if n.State == "alive" {
 			serving++
@@ -47,13 +50,13 @@ func (s *state) safety(here []*member) verdict {
 	case unknown != "":
 		return verdict{Level: "off", Title: unknown + " gives no figures", Text: unknownBackups}
 	case serving < 2:
-		return verdict{Level: "off", Title: "One node, no backups", Text: "If it crashes, its entries are gone. Start another node."}
+		return verdict{Level: "off", Title: "One node, no backups", Text: "If it crashes, its entries are gone."}
 	case copies == 0:
 		return verdict{Level: "off", Title: "No backups", Text: "If a node crashes, its entries are gone. See Config.Backups."}
 	case served < s.Slots:
-		return verdict{Level: "busy", Title: "Slots are moving", Text: fmt.Sprintf("%s of %s are served.", number(served), number(s.Slots)), Part: part}
+		return verdict{Level: "busy", Title: "Keys are changing owners", Text: fmt.Sprintf("%d %% of them are served.", 100*served/s.Slots), Part: part}
 	case backedUp < s.Slots:
-		return verdict{Level: "busy", Title: "Backups are being made", Text: fmt.Sprintf("%s of %s slots have theirs.", number(backedUp), number(s.Slots)), Part: part}
+		return verdict{Level: "busy", Title: "Backups are being made", Text: fmt.Sprintf("%d %% of the entries have theirs.", 100*backedUp/s.Slots), Part: part}
 	case copies == 1:
 		return verdict{Level: "good", Title: "Every entry has a backup", Text: "Any one node may crash now."}
 	}
@@ -78,9 +81,9 @@ func freshness(members map[string]*member) (verdict, []staleRead) {
 	}
 	slices.SortFunc(list, func(a, b staleRead) int { return int(b.At - a.At) })
 	list = list[:min(len(list), maxStale)]
-	v := verdict{Level: "good", Title: plural(wrong, "stale read"), Text: plural(right, "answer") + " checked in the last 15 minutes."}
+	v := verdict{Level: "good", Title: words.Plural(wrong, "stale read"), Text: words.Plural(right, "answer") + " checked in the last 15 minutes."}
 	if lost > 0 {
-		v.Text += " " + plural(lost, "read") + " had no answer."
+		v.Text += " " + words.Plural(lost, "read") + " had no answer."
 	}
 	switch {
 	case wrong > 0:
@@ -91,20 +94,4 @@ func freshness(members map[string]*member) (verdict, []staleRead) {
 		return verdict{Level: "busy", Title: "Looking for stale reads", Text: "There are no answers yet."}, list
 	}
 	return v, list
-}
-
-func plural(n float64, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return number(int(n)) + " " + what
-}
-
-// number writes an integer with commas between thousands.
-func number(n int) string {
-	s := strconv.Itoa(n)
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
 }

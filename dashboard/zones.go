@@ -1,6 +1,10 @@
 package dashboard
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/peercache/peercache/internal/words"
+)
 
 // zones says whether a whole zone may fail without a loss. The verdict is empty if no node has a zone.
 // s.Safety must be filled in.
@@ -39,7 +43,7 @@ func (s *state) zones(here []*member) verdict {
 	case s.Safety.Level != "good":
 		return verdict{Level: s.Safety.Level, Title: no, Text: "First every entry needs a backup."}
 	case exposed > 0:
-		return verdict{Level: "busy", Title: no, Text: fmt.Sprintf("%s of %s slots have no backup in another zone.", number(exposed), number(s.Slots))}
+		return verdict{Level: "busy", Title: no, Text: words.Share(float64(exposed)/float64(s.Slots)) + " of the entries have no backup in another zone."}
 	}
 	return verdict{Level: "good", Title: fmt.Sprintf("Any one of the %d zones may fail now", len(sizes)), Text: "No entry would be lost."}
 }

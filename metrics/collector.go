@@ -14,18 +14,22 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/health"
 )
 
 // Collector collects the metrics of one node. They have no keys and no values.
 type Collector struct {
 	node    *cluster.Node
+	monitor *health.Monitor
 	caches  labels
 	started time.Time
 }
 
 // NewCollector returns a collector for a node. If several nodes share a registry, give each a
-// label of its own with prometheus.WrapRegistererWith.
-func NewCollector(node *cluster.Node) *Collector { return &Collector{node: node, started: time.Now()} }
+// label of its own with prometheus.WrapRegistererWith. It calls [health.Watch].
+func NewCollector(node *cluster.Node) *Collector {
+	return &Collector{node: node, monitor: health.Watch(node), started: time.Now()}
+}
 
 // Describe implements prometheus.Collector.
 func (c *Collector) Describe(descs chan<- *prometheus.Desc) {
@@ -53,6 +57,7 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	}
 	c.collectNode(&s, out)
 	collectPeers(s.Peers, out)
+	collectVerdict(c.monitor.Local(), out)
 }
 
 func (c *Collector) collectNode(s *cluster.Stats, out chan<- prometheus.Metric) {

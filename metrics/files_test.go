@@ -148,7 +148,7 @@ func TestPromtool(t *testing.T) {
 	}
 }
 
-// Each alert says what to do, and has a test for promtool.
+// Each alert says what to do. One that is not made from a condition has a test for promtool.
 func TestAlertsSayWhatToDo(t *testing.T) {
 	b, err := os.ReadFile("alerts.yaml")
 	if err != nil {
@@ -166,11 +166,29 @@ func TestAlertsSayWhatToDo(t *testing.T) {
 				t.Errorf("%s has no %s", name, strings.TrimSuffix(part, ":"))
 			}
 		}
-		if !strings.Contains(string(tests), fmt.Sprintf("{alertname=%q", name)) {
+		if !strings.Contains(rest, "peercache_condition") && !strings.Contains(string(tests), fmt.Sprintf("{alertname=%q", name)) {
 			t.Errorf("%s has no test in alerts_test.yaml", name)
 		}
 	}
 	if len(alerts) == 0 {
 		t.Error("there are no alerts")
+	}
+}
+
+// Users route and silence alerts by name.
+func TestReleasedAlertsRemain(t *testing.T) {
+	b, err := os.ReadFile("alerts.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const released = `NotReady MembersDisagree EntriesWithoutBackup NodesDown EntriesLost ProtectedCacheEvicts CopiesMissing
+		RestoreFailed FilesMissing WaitsAtStart ManyRefusalsInDoubt DeletesUnconfirmed CallsFail PeerUnreachable
+		PeerSlow LoadsFail RefusalsInDoubt ValuesNotStored ValuesNotDecoded ValuesMismatched TagsForgotten
+		CollectionGrows ClientDoesNotRead PatternUnmatched DeletedKeyRewritten WritesWait TooManyCaches
+		MalformedMessages`
+	for name := range strings.FieldsSeq(released) {
+		if !strings.Contains(string(b), "- alert: Peercache"+name+"\n") {
+			t.Errorf("Peercache%s is gone", name)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/health"
 )
 
 var (
@@ -23,6 +24,8 @@ type waitingCollector struct{ wait cluster.DataWaiting }
 // Describe implements prometheus.Collector.
 func (c *waitingCollector) Describe(descs chan<- *prometheus.Desc) {
 	descs <- ready
+	descs <- verdict
+	descs <- condition
 	descs <- waitingFor
 	descs <- waitLeft
 }
@@ -31,6 +34,7 @@ func (c *waitingCollector) Describe(descs chan<- *prometheus.Desc) {
 func (c *waitingCollector) Collect(out chan<- prometheus.Metric) {
 	w := &c.wait
 	out <- prometheus.MustNewConstMetric(ready, gauge, 0)
+	collectVerdict(health.Waiting("", *w), out)
 	labels := make(map[string]bool) // two names may have one label
 	for _, name := range w.Nodes {
 		labels[valid(name)] = true

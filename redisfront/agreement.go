@@ -47,6 +47,9 @@ type reading struct {
 	disputes layout.Disputes
 	waits    bool  // the disputes will end, because no other listener opposes this one
 	err      error // no round has succeeded yet
+
+	difference string // see layout.Record.Difference
+	conflict   bool
 }
 
 // agree returns when the server's patterns are in force or opposed, or after a write's timeout.
@@ -212,8 +215,8 @@ func (a *agreement) publish(r *layout.Record, at time.Time) {
 	}
 	a.record = r
 	d := r.Disputes(a.party.Layout)
-	a.reading.Store(&reading{at: at, disputes: d, waits: len(d) > 0 && !a.party.Opposed(r)})
 	text, conflict := r.Difference()
+	a.reading.Store(&reading{at: at, disputes: d, waits: len(d) > 0 && !a.party.Opposed(r), difference: text, conflict: conflict})
 	switch {
 	case text == a.told:
 	case conflict:

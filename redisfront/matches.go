@@ -47,10 +47,13 @@ type patternUse struct {
 	matched atomic.Bool  // on some node
 	otherDB atomic.Int32 // 1 more than another database in which a key with the prefix was written; 0: none
 	warned  atomic.Bool
+
+	protected bool // it has a reserve or KeepDeleted
 }
 
 func (m *matches) add(p *Pattern) *patternUse {
 	use := &patternUse{place: layout.Place{DB: p.DB, Prefix: layout.Text(p.prefix()), Cache: layout.Text(p.Cache)}}
+	use.protected = p.KeepDeleted > 0 || p.reserve() > 0
 	m.patterns = append(m.patterns, use)
 	return use
 }
@@ -204,7 +207,7 @@ func (use *patternUse) remedy() string {
 func (m *matches) unmatched() (list []symptoms.Unmatched) {
 	for _, use := range m.patterns {
 		if use.isUnmatched() {
-			list = append(list, symptoms.Unmatched{Pattern: use.place.String(), Remedy: use.remedy(), OtherDB: use.otherDB.Load() != 0})
+			list = append(list, symptoms.Unmatched{Pattern: use.place.String(), Remedy: use.remedy(), OtherDB: use.otherDB.Load() != 0, Protected: use.protected})
 		}
 	}
 	return list

@@ -65,6 +65,8 @@ func (s *Server) report(r *symptoms.Report) {
 	r.Closed = append(r.Closed, s.closings.recent(now)...)
 	r.Unmatched = append(r.Unmatched, s.matches.unmatched()...)
 	r.Rewritten = append(r.Rewritten, s.rewrites.recent(now)...)
+	agreed := s.agreement.reading.Load()
+	r.PatternsDiffer, r.PatternsConflict = agreed.difference, agreed.conflict
 }
 
 func (s *Server) allConns() []*conn {

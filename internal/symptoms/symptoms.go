@@ -1,7 +1,7 @@
-// Package symptoms carries what a node's Redis listeners notice about their clients to the node's dashboard.
-// So the dashboard does not depend on the listener. A Report has no key, value or channel.
+// Package symptoms carries what a node's Redis listeners and its sampler notice to package health, which judges it.
+// So that package depends on neither. A Report has no key, value or channel.
 //
-// Nodes send each other reports as JSON, which may only gain fields. A report has ages and no times,
+// Dashboards of v0.4.0 get reports as JSON, so its fields stay. A report has ages and no times,
 // because the clocks of the nodes may differ.
 package symptoms
 
@@ -15,12 +15,19 @@ import (
 // Kept is how long a report has an event.
 const Kept = 15 * time.Minute
 
+// ProbeCache has the keys of the sampler. Its calls are not the application's.
+const ProbeCache = "peercache-dashboard"
+
 // Report is what the listeners of one node have noticed.
 type Report struct {
 	Stalled   []Stall     `json:"stalled,omitempty"`
 	Closed    []Closing   `json:"closed,omitempty"`
 	Unmatched []Unmatched `json:"unmatched,omitempty"`
 	Rewritten []Rewritten `json:"rewritten,omitempty"`
+
+	PatternsDiffer   string `json:"-"` // how the patterns of the cluster's listeners differ
+	PatternsConflict bool   `json:"-"` // commands fail because of that
+	StaleReads       uint64 `json:"-"` // that the sampler has found since its start
 }
 
 // Stall describes the subscribers, or the other clients, that do not read now.
@@ -51,6 +58,8 @@ type Unmatched struct {
 	Remedy  string `json:"remedy"`
 	// OtherDB says that keys with its prefix are written to another database, which Remedy names.
 	OtherDB bool `json:"other_db,omitempty"`
+	// Protected says that the pattern has a reserve or keep-deleted, so it is probably meant for sessions.
+	Protected bool `json:"-"`
 }
 
 // Rewritten is a cache in which a client has written a deleted key again and again.

@@ -42,6 +42,7 @@ var routes = map[string]map[string]handler{
 	"":                       {http.MethodGet: showPage},
 	"state":                  {http.MethodGet: showPage},
 	"status":                 {http.MethodGet: showPage},
+	"verdict":                {http.MethodGet: showPage},
 	"find":                   {http.MethodPost: showPage},
 	"delete":                 {http.MethodPost: showPage},
 	"healthz":                {http.MethodGet: show(func(*api) any { return map[string]string{"status": "ok"} })},

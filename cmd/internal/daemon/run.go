@@ -15,6 +15,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/dashboard"
+	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/memlimit"
 	"github.com/peercache/peercache/pubsub"
 )
@@ -173,7 +174,8 @@ func (p *process) serveHTTP(ctx context.Context, addr, token string, limits http
 
 // serve lets the clients use the node, which has joined.
 func (p *process) serve(cfg config, token string, h *startingHandler) error {
-	pubsub.Open(p.node) // also without a Redis listener: clients of the cluster publish through a member
+	health.Watch(p.node) // before the first write, so that it sees whether the node has started empty
+	pubsub.Open(p.node)  // also without a Redis listener: clients of the cluster publish through a member
 	collectors, err := p.redis.serve(p.node)
 	if err != nil {
 		return err

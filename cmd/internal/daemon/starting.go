@@ -48,7 +48,7 @@ func (h *startingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer(w, http.StatusOK, map[string]string{"status": "ok"})
 	case path == "/": // the page has no data, and goes on asking until the node serves
 		dashboard.Waiting(h.name, cluster.DataWaiting{}).ServeHTTP(w, r)
-	case wait != nil && (path == "/state" || path == "/status" || path == "/metrics"):
+	case wait != nil && (path == "/state" || path == "/status" || path == "/verdict" || path == "/metrics"):
 		h.serveWait(w, r, wait)
 	default:
 		answer(w, http.StatusServiceUnavailable, &problem{Code: "not_ready", Message: startingMessage(wait)})

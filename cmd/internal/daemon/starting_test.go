@@ -31,6 +31,7 @@ func TestWaitingNodeAnswers(t *testing.T) {
 	}
 	h.onDataWait(cluster.DataWaiting{Nodes: []string{"c"}, Until: time.Now().Add(time.Minute), File: file})
 	want("/status", token, http.StatusOK, "a waits for c")
+	want("/verdict", token, http.StatusOK, "waits_at_start")
 	want("/state", token, http.StatusOK, `"starting":true`)
 	want("/metrics", token, http.StatusOK, "\npeercache_ready 0\n")
 	want("/metrics", token, http.StatusOK, `peercache_start_waiting_for{node="c"} 1`)
@@ -38,7 +39,7 @@ func TestWaitingNodeAnswers(t *testing.T) {
 	want("/v1/stats", token, http.StatusServiceUnavailable, "waits for c")
 	want("/", "", http.StatusOK, "<html")
 	want("/readyz", "", http.StatusServiceUnavailable, "waits for c")
-	for _, path := range []string{"/status", "/state", "/metrics"} {
+	for _, path := range []string{"/status", "/state", "/verdict", "/metrics"} {
 		want(path, "", http.StatusUnauthorized, "token")
 	}
 	h.onDataWait(cluster.DataWaiting{})

@@ -7,30 +7,44 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/peercache/peercache/health"
 )
 
 const watchEvery = time.Second
 
-// runStatus is "peercache status". It prints what the web page of a node shows, as text.
+// runStatus is "peercache status". It prints what the web page of a node shows, as text, or only the verdict.
 func (prog Program) runStatus(ctx context.Context, args []string, env func(string) string, stdout, stderr io.Writer) int {
-	fs := prog.nodeFlags("status", "Prints the dashboard of a node or an application as text. It succeeds whatever that says: for a health check, use \""+prog.String()+" health\".", stdout)
+	fs := prog.nodeFlags("status", "Prints the dashboard of a node or an application as text. Without -check it succeeds whatever that says. For the health check of one node, use \""+prog.String()+" health\".", stdout)
 	watch := fs.Bool("watch", false, "print it again every second")
+	asJSON := fs.Bool("json", false, "print the cluster's verdict as one line of JSON")
+	check := fs.Bool("check", false, "print the verdict, and exit as a monitoring plugin: 0 for green or busy, 1 for amber, 2 for red, 3 for unknown")
 	tokenFile := fs.String(tokenFlag, "", "file with the node's token; also "+tokenVariable+"_FILE (or set "+tokenVariable+" to the token)")
 	if status, ok := fs.parse(args, env, stderr); !ok {
+		if status != exitOK && (*check || slices.Contains(args, "-check") || slices.Contains(args, "--check")) {
+			return pluginUnknown
+		}
 		return status
 	}
-	cfg := config{token: env(tokenVariable)}
-	if err := fileName(&cfg.tokenFile)(*tokenFile); err != nil {
-		return fs.fail(stderr, fmt.Errorf("-%s: %w", tokenFlag, err))
+	token, err := statusToken(env, *tokenFile)
+	if *check && *watch {
+		err = errors.New("-check ends after one answer, so it cannot be used with -watch")
 	}
-	token, err := cfg.readToken()
+	if *check {
+		var v health.Verdict
+		if err == nil {
+			v, err = readVerdict(ctx, fs.at, token)
+		}
+		return printCheck(stdout, v, err, *asJSON)
+	}
 	if err != nil {
 		return fs.fail(stderr, err)
 	}
 	for {
-		text, err := readStatus(ctx, fs.at, token)
+		text, err := statusText(ctx, fs.at, token, *asJSON)
 		switch {
 		case !*watch && err != nil:
 			return fs.fail(stderr, err)
@@ -39,11 +53,14 @@ func (prog Program) runStatus(ctx context.Context, args []string, env func(strin
 			return exitOK
 		case ctx.Err() != nil:
 			return exitOK
-		case err != nil:
+		case err != nil && !*asJSON:
 			text = err.Error() + "\n"
 		}
-		// From the top of the screen, each line over the old one, and nothing below.
-		fmt.Fprint(stdout, "\x1b[H"+strings.ReplaceAll(tame(text), "\n", "\x1b[K\n")+"\x1b[J")
+		if *asJSON {
+			fmt.Fprint(stdout, tame(text))
+		} else { // from the top of the screen, each line over the old one, and nothing below
+			fmt.Fprint(stdout, "\x1b[H"+strings.ReplaceAll(tame(text), "\n", "\x1b[K\n")+"\x1b[J")
+		}
 		select {
 		case <-time.After(watchEvery):
 		case <-ctx.Done():
@@ -52,11 +69,31 @@ func (prog Program) runStatus(ctx context.Context, args []string, env func(strin
 	}
 }
 
-// readStatus gets the text from a node.
-func readStatus(ctx context.Context, at, token string) (string, error) {
-	code, body, err := fetch(ctx, http.DefaultClient, at, "/status", token)
+func statusToken(env func(string) string, file string) (string, error) {
+	cfg := config{token: env(tokenVariable)}
+	if err := fileName(&cfg.tokenFile)(file); err != nil {
+		return "", fmt.Errorf("-%s: %w", tokenFlag, err)
+	}
+	return cfg.readToken()
+}
+
+// statusText returns what the command prints. As JSON, that tells of an error too.
+func statusText(ctx context.Context, at, token string, asJSON bool) (string, error) {
+	if !asJSON {
+		return readStatus(ctx, at, "/status", token)
+	}
+	v, err := readVerdict(ctx, at, token)
+	return verdictJSON(v, err), err
+}
+
+// readStatus gets a path of the dashboard from a node.
+func readStatus(ctx context.Context, at, path, token string) (string, error) {
+	code, body, err := fetch(ctx, http.DefaultClient, at, path, token)
 	if err != nil || code == http.StatusOK {
 		return string(body), err
+	}
+	if code == http.StatusNotFound && path == "/verdict" {
+		return "", fmt.Errorf("%s has no verdict: want a dashboard of a version after v0.4.0", at)
 	}
 	var said problem
 	_ = json.Unmarshal(body, &said) // what is no JSON leaves it empty

@@ -15,7 +15,7 @@ import (
 func TestPageNeedsNoToken(t *testing.T) {
 	s := startTestNode(t, "n1")
 	s.srv.Config.Handler.(*api).token = wire.NewSecret()
-	for path, want := range map[string]int{"/": 200, "/state": 401, "/status": 401, "/find": 401, "/delete": 401} {
+	for path, want := range map[string]int{"/": 200, "/state": 401, "/status": 401, "/verdict": 401, "/find": 401, "/delete": 401} {
 		if got := ask(t, s, path, "node.example", ""); got != want {
 			t.Errorf("%s: %d, want %d", path, got, want)
 		}

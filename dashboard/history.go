@@ -6,11 +6,14 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/words"
 )
 
-// health is the part of a report about the last 15 minutes. Nodes of older versions send none. Times
+// history is the part of a report about the last 15 minutes. Nodes of older versions send none. Times
 // are Unix times in milliseconds, and 0 for never.
-type health struct {
+//
+// This version needs it for the table of caches. The rest is for dashboards up to v0.4.0, which judge all members from it.
+type history struct {
 	Run     int64        `json:"run"`     // tells the processes of one name apart
 	Started int64        `json:"started"` // when the node began to count
 	Caches  rows         `json:"caches"`
@@ -34,6 +37,13 @@ type health struct {
 	Restored     bool        `json:"restored,omitempty"`      // the node has got entries from its file
 	FilesMissing []string    `json:"files_missing,omitempty"` // see cluster.Stats
 	Goodbyes     []event     `json:"goodbyes,omitempty"`      // the members that have left in order
+}
+
+// unusedFile says why a node serves without the entries of its data folder.
+type unusedFile struct {
+	Cause string `json:"cause"`
+	Why   string `json:"why"`
+	Aside string `json:"aside,omitempty"` // the name of the file, if the folder still has it
 }
 
 const maxFailures = 10
@@ -66,10 +76,10 @@ func (d *dashboard) observe() (s cluster.Stats, notReady error) {
 	return s, notReady
 }
 
-// health puts together what observe has noted. The caller holds mu.
-func (r *recorder) health(s *cluster.Stats, notReady error) *health {
+// history puts together what observe has noted. The caller holds mu.
+func (r *recorder) history(s *cluster.Stats, notReady error) *history {
 	t := &r.tally
-	h := &health{
+	h := &history{
 		Run: t.started.UnixMicro(), Started: millis(t.started), LostAt: millis(t.lostAt),
 		WasUnready: r.readiness.why, UnreadyAt: millis(r.readiness.at),
 		CountsCopies: true, PausedAt: millis(t.pausedAt),
@@ -106,15 +116,9 @@ func millis(t time.Time) int64 {
 	return t.UnixMilli()
 }
 
-// shift moves all times to a clock that is ahead by some milliseconds.
-func (h *health) shift(by int64) {
-	times := []*int64{&h.Started, &h.LostAt, &h.UnreadyAt, &h.PausedAt}
-	for i := range h.Failures {
-		times = append(times, &h.Failures[i].At)
-	}
-	for i := range h.Goodbyes {
-		times = append(times, &h.Goodbyes[i].At)
-	}
+// shift moves the times that this version reads to a clock that is ahead by some milliseconds.
+func (h *history) shift(by int64) {
+	times := []*int64{&h.Started}
 	for kind := range h.Last {
 		times = append(times, &h.Last[kind])
 	}
@@ -129,7 +133,7 @@ func (h *health) shift(by int64) {
 const maxEarlier = 8
 
 // keepEarlier keeps what a member has said before it was restarted, when its new report comes.
-func (m *member) keepEarlier(next *health) {
+func (m *member) keepEarlier(next *history) {
 	if m.Health != nil && (next == nil || next.Run != m.Health.Run) {
 		m.earlier = append(m.earlier, m.Health)
 		m.earlier = m.earlier[max(0, len(m.earlier)-maxEarlier):]
@@ -138,18 +142,13 @@ func (m *member) keepEarlier(next *health) {
 
 // recent is what all nodes have counted in the last 15 minutes, also those that are gone.
 type recent struct {
-	since     int64 // the start of these minutes
-	caches    rows
-	last      [kinds]int64
-	slotsLost uint64
-	lostAt    int64
-	failures  []event          // one for each node that has noticed it
-	leftAt    map[string]int64 // when a member of each name last left in order
+	since  int64 // the start of these minutes
+	caches rows
 }
 
 // gather adds up the reports. Only the members that are here still hold entries.
 func gather(now time.Time, members map[string]*member, here []*member) *recent {
-	r := &recent{since: now.Add(-kept).UnixMilli(), caches: make(rows), leftAt: make(map[string]int64)}
+	r := &recent{since: now.Add(-kept).UnixMilli(), caches: make(rows)}
 	for _, m := range members {
 		for _, h := range m.earlier {
 			r.add(h, false)
@@ -163,37 +162,21 @@ func gather(now time.Time, members map[string]*member, here []*member) *recent {
 }
 
 // add leaves out every count that last rose more than 15 minutes ago: the report may be an old one.
-func (r *recent) add(h *health, here bool) {
+func (r *recent) add(h *history, here bool) {
 	for name, c := range h.Caches {
 		for kind, at := range h.Last {
 			if at < r.since {
 				c.Counts[kind] = 0
 			}
-			r.last[kind] = max(r.last[kind], at)
 		}
 		if !here {
 			c.Entries, c.Bytes, c.CopiesMissing = 0, 0, 0
 		}
 		if c != (row{Protected: c.Protected}) { // a program may open caches that nobody uses
-			r.caches.add(printable(name), c)
+			r.caches.add(words.Printable(name), c)
 		}
-	}
-	if h.LostAt >= r.since {
-		r.slotsLost, r.lostAt = r.slotsLost+h.SlotsLost, max(r.lostAt, h.LostAt)
-	}
-	for _, e := range h.Failures {
-		if e.At >= r.since {
-			e.onWaking = near(e.At, h.PausedAt)
-			r.failures = append(r.failures, e)
-		}
-	}
-	for _, e := range h.Goodbyes {
-		r.leftAt[e.Name] = max(r.leftAt[e.Name], e.At)
 	}
 }
-
-// hasLeftSince reports whether a member that was dropped has come back, and has then left in order.
-func (r *recent) hasLeftSince(failure event) bool { return r.leftAt[failure.Name] > failure.At }
 
 // total returns a count of all caches.
 func (r *recent) total(kind int) (sum uint64) {

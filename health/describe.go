@@ -1,0 +1,115 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/words"
+)
+
+// describeCause names the members that failed at about the same time, or that are silent now.
+func describeCause(x *facts, g group, c *Condition) {
+	age := g.age()
+	dropped := x.findings[nodeMissing].where(func(s sighting) bool { return !s.OnWaking && (s.age-age).Abs() < time.Minute })
+	if len(dropped) > 0 {
+		c.Title += " when " + words.Few(dropped.subjects()) + " failed"
+	} else if silent := x.findings[memberSilent]; len(silent) > 0 && age < time.Minute {
+		c.Title += " while " + words.Few(silent.subjects()) + " did not answer"
+	}
+}
+
+func describeEvictions(_ *facts, g group, c *Condition) {
+	c.Next = strings.TrimSpace("Raise -memory (Config.Memory) on " + words.Few(c.Nodes) + ". " + g.quote(func(s sighting) string { return s.Next }))
+}
+
+// describeLoneNode asks for another node only if none is known that should be there.
+func describeLoneNode(x *facts, _ group, c *Condition) {
+	if len(x.states) == 1 && len(x.missing()) == 0 && len(x.findings[nodeAlone]) == 0 {
+		c.Next = "Start another node. One that is meant to run alone needs -backups 0 (Config.Backups -1)."
+	}
+}
+
+// describeReturn says why members were dropped. That shows only when they are back.
+func describeReturn(x *facts, _ group, c *Condition) {
+	const slack = 2 * time.Second // a failure may be noticed only when the next process runs
+	for _, member := range c.Nodes[:min(len(c.Nodes), maxDetails)] {
+		run, dropAge := x.running[member], x.dropsOf(member).age()
+		if run == nil {
+			continue
+		}
+		wasPaused := func(s sighting) bool { return s.node == member && s.age < dropAge+wakingFor }
+		switch {
+		case x.now.Sub(run.started) < dropAge+slack:
+			c.Evidence += " " + member + " was restarted."
+		case slices.ContainsFunc(x.findings[nodePaused], wasPaused):
+			c.Evidence += " " + member + " was paused."
+		default:
+			c.Evidence += " " + member + " ran all the time, and lost contact."
+		}
+	}
+}
+
+// unreadable has the step for the causes with which -data-override cannot read the file either.
+var unreadable = map[string]string{
+	"damaged": "Check the disk of %s, because a damaged file cannot be brought back.",
+	"newer":   "Upgrade %s again, because only the later version can read the file.",
+	"unsaved": "Give %s enough disk space, and time to save at a stop.",
+}
+
+// describeFiles says what helps with each cause, and how to bring back the files that are kept now.
+func describeFiles(x *facts, g group, c *Condition) {
+	var steps []string
+	for _, cause := range g.distinct(func(s sighting) string { return s.Cause }) {
+		nodes := words.Few(g.where(func(s sighting) bool { return s.Cause == cause }).nodes())
+		if step := unreadable[cause]; step != "" {
+			steps = append(steps, fmt.Sprintf(step, nodes))
+		} else if cause == "foreign" {
+			steps = append(steps, "Give "+nodes+" the secret and the cluster's name with which the file was written, unless it is from before the first secret.")
+		}
+	}
+	starts := x.findings[fileKept].distinct(func(s sighting) string {
+		if s.File == "" {
+			return s.node + " with the same flags"
+		}
+		return s.node + " with -data-override " + s.File
+	})
+	if len(starts) > 0 {
+		steps = append(steps, "If entries are missing, stop all nodes and start them again, "+strings.Join(starts, ", and ")+
+			". Newer entries stay. Deletions since the stop, such as logouts, may be undone.")
+	}
+	c.Next = cmp.Or(strings.Join(steps, " "), "No file is kept. Remove the cause before the next stop.")
+}
+
+// Waiting returns the verdict of a node that does not serve yet, because cluster.Start waits as Config.OnDataWait has said.
+// The node's name may be empty.
+func Waiting(node string, w cluster.DataWaiting) Verdict {
+	c := Condition{Name: string(waitsAtStart), Level: waitsAtStart.rule().level, Nodes: slices.Clone(w.Nodes)}
+	node = words.Printable(cmp.Or(node, "this node"))
+	if w.Clock {
+		c.Title = node + " waits for its clock"
+		c.Evidence = "It serves nothing yet, because its saved file is from the future."
+		c.Next = "Set the clock of this machine, or check its time service."
+	} else {
+		awaited := words.Printable(words.Few(w.Nodes))
+		c.Title = node + " waits for " + awaited
+		c.Evidence = "It serves nothing until the nodes that stopped with it are back."
+		c.Next = "Start " + awaited + " now, or check the addresses to join and the network."
+	}
+	c.Evidence += fmt.Sprintf(" It waits %v more. ", max(time.Until(w.Until), 0).Round(time.Second))
+	switch {
+	case w.File == "":
+		c.Evidence += "Then it serves without saved entries, because it has no file."
+	case w.Trusted && w.Clock:
+		c.Evidence += "Then it serves with its saved entries."
+	case w.Trusted:
+		c.Evidence += "Then it serves with its saved entries, and a node that comes late merges its own."
+	default:
+		c.Evidence += "Then it sets its file aside, and serves without its saved entries."
+		c.Next += " To use the file anyway, restart this node with -data-override " + w.File + ". That may undo deletions since the stop."
+	}
+	return Verdict{Level: c.Level, Conditions: []Condition{c}, Earlier: []Condition{}}
+}

@@ -1,0 +1,97 @@
+package health
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+)
+
+var update = flag.Bool("update", false, "write the alert rules and the manual's table from the table of conditions")
+
+var severities = map[Level]string{Red: "critical", Amber: "warning", Unknown: "warning"}
+
+func alertRules() string {
+	var b strings.Builder
+	for _, r := range table {
+		if r.pastOnly || r.level == Busy {
+			continue
+		}
+		alert := "Peercache"
+		for word := range strings.SplitSeq(string(r.name), "_") {
+			alert += strings.ToUpper(word[:1]) + word[1:]
+		}
+		expr := fmt.Sprintf("max by (job, cache, member) (peercache_condition{condition=%q})", r.name)
+		wait := "1m"
+		switch r.name {
+		case waitsAtStart: // by default the whole wait is a minute
+			wait = "30s"
+		case memberUnseen: // if all nodes are older, none can say so
+			expr += " or max by (job) (peercache_ready unless on (job) peercache_verdict)"
+			wait = "15m"
+		}
+		next := r.next
+		if r.needsNodes {
+			next = "Start the nodes that are missing, if any. " + next
+		}
+		fmt.Fprintf(&b, `
+      - alert: %s
+        expr: %s
+        for: %s
+        labels: { severity: %s }
+        annotations:
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: %s"
+          description: %q
+`, alert, expr, wait, severities[r.level], r.means, next+" The status and the log have the details.")
+	}
+	return b.String()
+}
+
+func manualTable() string {
+	text := "| --- | --- | --- | --- |\n"
+	for _, r := range table {
+		level, next := string(r.level), r.next
+		if r.pastOnly {
+			level = "earlier"
+		} else if r.lasts > time.Minute && r.lasts < remembered {
+			level += fmt.Sprintf(", %d min", r.lasts/time.Minute)
+		}
+		if next == goneForGood {
+			next = "Start or [replace](#a-node-was-dropped) the node."
+		}
+		text += fmt.Sprintf("| `%s` | %s | %s | %s |\n", r.name, level, r.means, next)
+	}
+	return text
+}
+
+func TestFilesFollowTheTable(t *testing.T) {
+	for _, file := range []struct{ path, from, to, want string }{
+		{"../metrics/alerts.yaml", "made from health/table.go.\n", "\n      # No node can see", alertRules()},
+		{"../docs/troubleshooting.md", "| condition | level | evidence | next step |\n", "\n## ", manualTable()},
+	} {
+		content, err := os.ReadFile(file.path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		before, rest, _ := strings.Cut(string(content), file.from)
+		got, after, found := strings.Cut(rest, file.to)
+		if *update && found {
+			if err := os.WriteFile(file.path, []byte(before+file.from+file.want+file.to+after), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		} else if got != file.want {
+			t.Errorf("%s differs from the table: run this test with -update", file.path)
+		}
+	}
+}
+
+// The verdict has the level of its first condition, and a condition can only be hidden by one that was judged before.
+func TestTableIsInOrder(t *testing.T) {
+	for i, r := range table[1:] {
+		if r.level.rank() < table[i].level.rank() || r.hiddenBy.rank() > i || r.name.rank() != i+1 {
+			t.Errorf("%s is out of order", r.name)
+		}
+	}
+}

@@ -1,0 +1,191 @@
+package health
+
+import (
+	"cmp"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/words"
+)
+
+const (
+	// earlierFor is how long an incident is listed after its end.
+	earlierFor = 15 * time.Minute
+	// remembered is how long the cluster remembers a dropped member, and why a file was not used.
+	remembered = 24 * time.Hour
+
+	// A node keeps so many findings for one condition.
+	maxSubjects = 16
+	maxMembers  = 256
+	maxText     = 600 // bytes
+)
+
+// finding is one node's evidence for a condition. Nodes send it as JSON, which may only gain fields.
+type finding struct {
+	Name    name          `json:"name"`
+	Subject string        `json:"subject,omitempty"`
+	Holds   bool          `json:"holds,omitempty"` // it is a state that has not ended
+	At      time.Duration `json:"at,omitempty"`    // otherwise when it was last seen, counted from the start of its run
+	Count   uint64        `json:"count,omitempty"`
+	Detail  string        `json:"detail,omitempty"` // whole sentences
+	Next    string        `json:"next,omitempty"`
+
+	Members   int    `json:"members,omitempty"`   // nodeMissing: the size of the cluster with that node
+	OnWaking  bool   `json:"on_waking,omitempty"` // nodeMissing: the node that tells of it had just been paused
+	Protected bool   `json:"protected,omitempty"` // patternUnmatched: the pattern has a reserve or keep-deleted
+	Cause     string `json:"cause,omitempty"`     // why a file was not used
+	File      string `json:"file,omitempty"`      // its name for -data-override
+}
+
+type findingKey struct {
+	name    name
+	subject string
+}
+
+func (f *finding) key() findingKey { return findingKey{f.Name, f.Subject} }
+
+// clean bounds the texts, and makes them safe for a terminal.
+func (f *finding) clean() {
+	for _, text := range []*string{&f.Subject, &f.Detail, &f.Next, &f.Cause, &f.File} {
+		*text = words.Printable((*text)[:min(len(*text), maxText)])
+	}
+}
+
+// isHistory reports whether a finding is an event that is still of use, at that age of its run.
+func (f *finding) isHistory(uptime time.Duration) bool {
+	if f.Holds {
+		return false
+	}
+	age := uptime - f.At
+	if f.Name == nodeMissing || f.Name == nodeReturned || f.Name == fileNotRestored {
+		return age < remembered
+	}
+	return f.Name.rank() >= 0 && age < f.Name.rule().lasts+earlierFor
+}
+
+// report has the findings of one run of a node. Only that run changes it, so the higher version is the newer one.
+type report struct {
+	Node     string    `json:"node"`
+	Run      uint64    `json:"run"`
+	Version  uint64    `json:"version"`
+	Restored bool      `json:"restored,omitempty"` // the run has got entries from its file
+	Findings []finding `json:"findings,omitempty"` // replaced, never changed
+	// Age is how long ago the run started when the report was sent. So the nodes' clocks need not agree.
+	Age time.Duration `json:"age"`
+
+	started time.Time // by this node's clock
+}
+
+func (r *report) hasHistory(now time.Time) bool {
+	return slices.ContainsFunc(r.Findings, func(f finding) bool { return f.isHistory(now.Sub(r.started)) })
+}
+
+// journal makes this node's report. Each reading calls begin, then note and hold, and then commit.
+type journal struct {
+	report
+	uptime time.Duration // of the reading
+	events map[findingKey]finding
+	states map[findingKey]state
+}
+
+type state struct {
+	finding
+	since time.Duration
+	seen  bool // in this reading
+}
+
+func newJournal(node string, now time.Time) journal {
+	return journal{
+		report: report{Node: words.Printable(node), Run: rand.Uint64() | 1, started: now},
+		events: make(map[findingKey]finding), states: make(map[findingKey]state),
+	}
+}
+
+func (j *journal) begin(now time.Time) { j.uptime = now.Sub(j.started) }
+
+// note records an event of this moment, and adds to its count.
+func (j *journal) note(f finding) { j.noteAged(f, 0) }
+
+// noteAged is note for an event that was some time ago. Its source may tell of it in each reading.
+func (j *journal) noteAged(f finding, age time.Duration) {
+	f.clean()
+	f.Holds, f.At = false, j.uptime-age
+	before, known := j.events[f.key()]
+	if known && age > 0 && f.At < before.At+time.Second {
+		return
+	}
+	f.Count += before.Count
+	j.events[f.key()] = f
+}
+
+// hold records that a state holds in this reading.
+func (j *journal) hold(f finding) {
+	f.clean()
+	f.Holds = true
+	s, known := j.states[f.key()]
+	if !known {
+		s.since = j.uptime
+	}
+	s.finding, s.seen = f, true
+	j.states[f.key()] = s
+}
+
+// commit ends the states that the reading has not seen, and makes a new version of the report if anything has changed.
+func (j *journal) commit() {
+	var all []finding
+	for key, s := range j.states {
+		if !s.seen {
+			j.end(&s)
+			continue
+		}
+		s.seen = false
+		j.states[key] = s
+		if j.uptime-s.since >= s.Name.rule().after {
+			all = append(all, s.finding)
+		}
+	}
+	maps.DeleteFunc(j.events, func(_ findingKey, f finding) bool { return !f.isHistory(j.uptime) })
+	all = j.trim(slices.AppendSeq(all, maps.Values(j.events)))
+	if !slices.Equal(all, j.Findings) {
+		j.Findings = all
+		j.Version++
+	}
+}
+
+// end keeps a state as history if it has hurt users. To wait for the others at the start is no incident.
+func (j *journal) end(s *state) {
+	delete(j.states, s.key())
+	if s.Name.rule().level == Red && s.since > 0 && slices.Contains(j.Findings, s.finding) {
+		j.note(s.finding)
+	}
+}
+
+// trim sorts findings by urgency, and keeps the latest of each condition.
+func (j *journal) trim(all []finding) []finding {
+	age := func(f finding) time.Duration {
+		if f.Holds {
+			return -1
+		}
+		return j.uptime - f.At
+	}
+	slices.SortFunc(all, func(a, b finding) int {
+		return cmp.Or(a.Name.rank()-b.Name.rank(), cmp.Compare(age(a), age(b)), cmp.Compare(a.Subject, b.Subject))
+	})
+	var kept []finding
+	counts := make(map[name]int)
+	for _, f := range all {
+		limit := maxSubjects
+		if f.Name.rule().about == aMember {
+			limit = maxMembers
+		}
+		counts[f.Name]++
+		if counts[f.Name] > limit {
+			delete(j.events, f.key())
+			continue
+		}
+		kept = append(kept, f)
+	}
+	return kept
+}

@@ -1,0 +1,201 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/words"
+)
+
+// facts are what a node knows of the cluster at one moment. The verdict depends on nothing else.
+type facts struct {
+	now      time.Time
+	states   map[string]string // of the members that are not dead, by name
+	alive    int
+	running  map[string]*report // of the members' present runs, by name
+	findings map[name]group
+}
+
+// sighting is a finding with the node that has made it.
+type sighting struct {
+	finding
+	node string
+	age  time.Duration
+}
+
+// group has sightings of one condition.
+type group []sighting
+
+func newFacts(now time.Time, states map[string]string) *facts {
+	return &facts{now: now, states: states, alive: countAlive(states), running: make(map[string]*report), findings: make(map[name]group)}
+}
+
+func countAlive(states map[string]string) (count int) {
+	for _, state := range states {
+		if state == "alive" {
+			count++
+		}
+	}
+	return count
+}
+
+// add takes in a report. The states of a run end with that run.
+func (x *facts) add(r *report, isRunning bool) {
+	if isRunning {
+		x.running[r.Node] = r
+	}
+	uptime := x.now.Sub(r.started)
+	for _, f := range r.Findings {
+		if f.isHistory(uptime) {
+			x.findings[f.Name] = append(x.findings[f.Name], sighting{f, r.Node, max(uptime-f.At, 0)})
+		} else if f.Holds && isRunning {
+			x.findings[f.Name] = append(x.findings[f.Name], sighting{f, r.Node, 0})
+		}
+	}
+}
+
+func (g group) where(keep func(sighting) bool) group {
+	return slices.DeleteFunc(slices.Clone(g), func(s sighting) bool { return !keep(s) })
+}
+
+// distinct returns the sorted texts of a field, without the empty one.
+func (g group) distinct(field func(sighting) string) (list []string) {
+	for _, s := range g {
+		if text := field(s); text != "" {
+			list = append(list, text)
+		}
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+func (g group) nodes() []string    { return g.distinct(func(s sighting) string { return s.node }) }
+func (g group) subjects() []string { return g.distinct(func(s sighting) string { return s.Subject }) }
+
+// age returns the age of the latest sighting.
+func (g group) age() time.Duration {
+	return slices.MinFunc(g, func(a, b sighting) int { return cmp.Compare(a.age, b.age) }).age
+}
+
+// openDrops returns the drops of members whose return no node has noted yet.
+func (x *facts) openDrops() group {
+	returned := make(map[string]time.Duration)
+	for _, s := range x.findings[nodeReturned] {
+		if age, known := returned[s.Subject]; !known || s.age < age {
+			returned[s.Subject] = s.age
+		}
+	}
+	return x.findings[nodeMissing].where(func(drop sighting) bool {
+		age, known := returned[drop.Subject]
+		return !known || age >= drop.age
+	})
+}
+
+// isAway reports whether a dropped member is neither back nor replaced.
+func (x *facts) isAway(drop sighting) bool {
+	return x.states[drop.Subject] == "" && x.alive < drop.Members
+}
+
+// dropsOf leaves out what a paused node has concluded on waking, since the others have usually run all the time.
+func (x *facts) dropsOf(member string) group {
+	return x.findings[nodeMissing].where(func(s sighting) bool { return s.Subject == member && !s.OnWaking })
+}
+
+// missing names the nodes that should run, and do not.
+func (x *facts) missing() []string {
+	late := x.findings[filesMissing].where(func(s sighting) bool { return x.states[s.Subject] == "" })
+	return append(late, x.openDrops().where(x.isAway)...).subjects()
+}
+
+// evidenceFor returns the sightings by which a condition holds, or else those by which it held a short time ago.
+func (x *facts) evidenceFor(r *rule) (g group, holds bool) {
+	if r.name == nodeMissing {
+		return x.openDrops().where(x.isAway), true
+	}
+	g = x.findings[r.name].where(func(s sighting) bool { return s.age < r.lasts+earlierFor })
+	if r.name == nodeReturned {
+		g = g.where(func(s sighting) bool { return len(x.dropsOf(s.Subject)) > 0 })
+	}
+	present := g.where(func(s sighting) bool { return s.Holds || s.age < r.lasts })
+	if len(present) > 0 && !r.pastOnly {
+		return present, true
+	}
+	return g, false
+}
+
+func (x *facts) judge() Verdict {
+	v := Verdict{Level: Green, Conditions: []Condition{}, Earlier: []Condition{}}
+	if len(x.findings) == 0 {
+		return v
+	}
+	missing := x.missing()
+	for i := range table {
+		r := &table[i]
+		g, holds := x.evidenceFor(r)
+		if len(g) == 0 {
+			continue
+		}
+		c := x.condition(r, g)
+		saysTheSame := func(worse Condition) bool {
+			return worse.Name == string(r.hiddenBy) && slices.Equal(worse.Caches, c.Caches)
+		}
+		if slices.ContainsFunc(v.Conditions, saysTheSame) {
+			continue
+		}
+		if !holds {
+			if !slices.ContainsFunc(v.Earlier, saysTheSame) {
+				v.Earlier = append(v.Earlier, c)
+			}
+			continue
+		}
+		if len(missing) > 0 && (r.needsNodes || len(v.Conditions) == 0) {
+			c.Next = "Start " + words.Few(missing) + ". " + c.Next
+		}
+		v.Conditions = append(v.Conditions, c)
+		v.Level = v.Conditions[0].Level
+	}
+	return v
+}
+
+// maxDetails is how many different details a condition quotes, and how many steps.
+const maxDetails = 3
+
+func (g group) quote(field func(sighting) string) string {
+	list := g.distinct(field)
+	return strings.Join(list[:min(len(list), maxDetails)], " ")
+}
+
+// condition puts the sightings of a condition into words.
+func (x *facts) condition(r *rule, g group) Condition {
+	c := Condition{Name: string(r.name), Level: r.level, Nodes: g.nodes(), Evidence: r.means}
+	var count uint64
+	for _, s := range g {
+		count += s.Count
+	}
+	nodes, subjects := words.Few(g.nodes()), words.Few(g.subjects())
+	c.Title = strings.NewReplacer("{nodes}", nodes, "{subjects}", subjects,
+		"{count}", words.Plural(count, r.noun), "{share}", words.Share(float64(count)/cache.Slots)).Replace(r.title)
+	c.Next = cmp.Or(g.quote(func(s sighting) string { return s.Next }), r.next)
+	if details := g.quote(func(s sighting) string { return s.Detail }); details != "" {
+		c.Evidence += " " + details
+	}
+	where := "on " + nodes
+	switch r.about {
+	case aCache:
+		c.Caches = g.subjects()
+		where = "in " + subjects + " " + where
+	case aMember:
+		c.Nodes = g.subjects()
+	}
+	if !slices.ContainsFunc(g, func(s sighting) bool { return s.Holds }) {
+		c.Evidence += fmt.Sprintf(" Noticed %s, last %s.", where, words.Ago(g.age()))
+	}
+	if r.describe != nil {
+		r.describe(x, g, &c)
+	}
+	return c
+}

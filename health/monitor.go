@@ -1,0 +1,193 @@
+package health
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/disk"
+	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/symptoms"
+	"github.com/peercache/peercache/internal/words"
+)
+
+const (
+	readEvery   = 2 * time.Second
+	folderEvery = 30 * time.Second
+	// quietFor is how long a new node logs no condition, because the nodes of a cluster never start at the same moment.
+	quietFor = 10 * time.Second
+)
+
+// Monitor watches a cluster from one of its nodes. Any goroutine may call its methods.
+type Monitor struct {
+	starting sync.Once
+	node     *cluster.Node
+	parts    *node.Parts
+	informed chan struct{} // closed when the members have been asked what happened before
+
+	mu        sync.Mutex // guards what follows
+	own       observer
+	reports   map[uint64]*report  // of other runs, by run
+	contacts  map[string]*contact // by the member's name
+	folderErr error
+}
+
+// Watch returns the monitor of a node. The first call starts it, and it ends with the node.
+//
+// It logs to Config.Logger when a condition begins or ends. While nothing changes, it sends nothing to other nodes.
+func Watch(n *cluster.Node) *Monitor {
+	m := node.Attached[Monitor](node.Of(n))
+	m.starting.Do(func() { m.start(n) })
+	return m
+}
+
+func (m *Monitor) start(n *cluster.Node) {
+	m.node, m.parts = n, node.Of(n).Parts()
+	m.informed = make(chan struct{})
+	m.reports = make(map[uint64]*report)
+	m.contacts = make(map[string]*contact)
+	events, _ := n.Events() // the node closes it
+	m.read(cluster.Event{})
+	n.Handle(shareService, m.onShare)
+	n.Handle(verdictService, m.onVerdict)
+	n.OnLeave(func(ctx context.Context) {
+		m.read(cluster.Event{})
+		m.share(ctx)
+	})
+	group := m.parts.Members.Tasks // its goroutines end with the node
+	if !group.Go(func(ctx context.Context) { m.run(ctx, events) }) {
+		close(m.informed)
+	}
+	if m.parts.Config.DataDir != "" {
+		group.Go(m.watchFolder)
+	}
+}
+
+// Verdict returns the verdict on the whole cluster. A member knows it, except in the first moment after [Watch].
+// A client asks a member. If none answers in time, its verdict is Unknown at best.
+func (m *Monitor) Verdict(ctx context.Context) Verdict {
+	select {
+	case <-m.informed:
+	case <-ctx.Done():
+	}
+	if m.parts.Config.Client {
+		return m.addMembersVerdict(ctx, m.Local())
+	}
+	return m.Local()
+}
+
+// Local is like [Monitor.Verdict], but never waits for the network. So a client tells only of its own trouble.
+func (m *Monitor) Local() Verdict { return m.read(cluster.Event{}).judge() }
+
+func (m *Monitor) run(ctx context.Context, events <-chan cluster.Event) {
+	m.share(ctx)
+	close(m.informed)
+	ticker := time.NewTicker(readEvery)
+	defer ticker.Stop()
+	logFrom := time.Now().Add(quietFor)
+	var logged []Condition
+	for {
+		var event cluster.Event
+		select {
+		case <-ctx.Done():
+			return
+		case event = <-events:
+		case <-ticker.C:
+		}
+		if stall := m.parts.Config.Env.Stall; stall != nil {
+			stall()
+		}
+		x := m.read(event)
+		if len(events) > 0 { // members that have failed together are one incident
+			continue
+		}
+		if x.now.After(logFrom) {
+			logged = m.logChanges(ctx, logged, x.judge().Conditions)
+		}
+		m.share(ctx)
+	}
+}
+
+// read notes the node's figures, and returns all that is known then.
+func (m *Monitor) read(event cluster.Event) *facts {
+	m.mu.Lock() // first, or an older reading could follow a newer one
+	defer m.mu.Unlock()
+	now := time.Now()
+	if m.own.Run == 0 {
+		m.own.journal = newJournal(m.node.Name(), now)
+	}
+	r := reading{
+		Stats: m.node.Stats(), event: event, folderErr: m.folderErr, override: m.parts.Config.DataOverride,
+		symptoms: symptoms.Of(m.node).Report(), growing: growth.Of(m.node).Recent(now),
+	}
+	r.joined = r.RestoreFailed && m.parts.Members.Restarts.Outcome().Joined
+	members := slices.DeleteFunc(m.node.Members(), func(member cluster.Member) bool { return member.State == "dead" })
+	r.notReady = m.node.Ready() // last, so that it tells if the figures are those of a node that stops
+	states := make(map[string]string, len(members))
+	for _, member := range members {
+		states[words.Printable(member.Name)] = member.State
+	}
+	if len(members) == 1 && !r.Client {
+		for _, seed := range m.parts.Members.Gossip.Seeds() {
+			if seed.Err != nil && !seed.Self {
+				r.failedSeeds = append(r.failedSeeds, seed.String())
+			}
+		}
+	}
+	m.updateContacts(members, event)
+	maps.DeleteFunc(m.reports, func(_ uint64, r *report) bool { return !m.isRunning(r) && !r.hasHistory(now) })
+	m.own.observe(&r, m.facts(now, states))
+	return m.facts(now, states)
+}
+
+// facts is called with mu held. The result may be used without it.
+func (m *Monitor) facts(now time.Time, states map[string]string) *facts {
+	x := newFacts(now, states)
+	own := m.own.report
+	x.add(&own, true)
+	for _, r := range m.reports {
+		x.add(r, m.isRunning(r))
+	}
+	return x
+}
+
+// watchFolder has a goroutine of its own, because a disk may hang.
+func (m *Monitor) watchFolder(ctx context.Context) {
+	for ctx.Err() == nil {
+		if !m.parts.Members.Restarts.Saving() { // otherwise the file itself takes the room
+			err := disk.Check(m.parts.Config.DataDir, m.parts.Store.Stats().Owned.Bytes)
+			m.mu.Lock()
+			m.folderErr = err
+			m.mu.Unlock()
+		}
+		tasks.Sleep(ctx, folderEvery)
+	}
+}
+
+var logLevels = map[Level]slog.Level{Red: slog.LevelError, Amber: slog.LevelWarn, Unknown: slog.LevelInfo, Busy: slog.LevelDebug}
+
+// logChanges logs the conditions that have begun or ended, and returns the present ones.
+func (m *Monitor) logChanges(ctx context.Context, before, now []Condition) []Condition {
+	log := m.parts.Config.Logger
+	for _, c := range now {
+		if !hasCondition(before, c.Name) {
+			log.Log(ctx, logLevels[c.Level], "health: "+c.Title, "condition", c.Name, "urgency", string(c.Level), "evidence", c.Evidence, "next", c.Next)
+		}
+	}
+	for _, c := range before {
+		if !hasCondition(now, c.Name) {
+			log.Log(ctx, min(logLevels[c.Level], slog.LevelInfo), "health: a condition has ended", "condition", c.Name)
+		}
+	}
+	return now
+}
+
+func hasCondition(list []Condition, name string) bool {
+	return slices.ContainsFunc(list, func(c Condition) bool { return c.Name == name })
+}

@@ -1,0 +1,67 @@
+package health
+
+import "slices"
+
+// name is the name of a condition. Nodes send it to each other, and users alert on it, so it never changes.
+type name string
+
+const (
+	waitsAtStart           name = "waits_at_start"
+	staleReads             name = "stale_reads"
+	noQuorum               name = "no_quorum"
+	entriesLost            name = "entries_lost"
+	restoreFailed          name = "restore_failed"
+	entriesUnavailable     name = "entries_unavailable"
+	notReady               name = "not_ready"
+	protectedCacheEvicts   name = "protected_cache_evicts"
+	unprotectedKeysEvicted name = "unprotected_keys_evicted"
+	copiesLost             name = "copies_lost"
+	patternsDiffer         name = "patterns_differ"
+	collectionFull         name = "collection_full"
+	peerUnreachable        name = "peer_unreachable"
+	overloaded             name = "overloaded"
+	deletesUnconfirmed     name = "deletes_unconfirmed"
+	manyRefusalsInDoubt    name = "many_refusals_in_doubt"
+	callsFail              name = "calls_fail"
+	nodeMissing            name = "node_missing"
+	filesMissing           name = "files_missing"
+	nodeAlone              name = "node_alone"
+	pausesRecur            name = "pauses_recur"
+	memberSilent           name = "member_silent"
+	folderUnwritable       name = "folder_unwritable"
+	fileNotRestored        name = "file_not_restored"
+	fileKept               name = "file_kept"
+	entriesWithoutBackup   name = "entries_without_backup"
+	copiesMissing          name = "copies_missing"
+	patternUnmatched       name = "pattern_unmatched"
+	patternOptionsDiffer   name = "pattern_options_differ"
+	collectionGrows        name = "collection_grows"
+	writesWait             name = "writes_wait"
+	peerSlow               name = "peer_slow"
+	someCallsFail          name = "some_calls_fail"
+	loadsFail              name = "loads_fail"
+	refusalsInDoubt        name = "refusals_in_doubt"
+	valuesNotStored        name = "values_not_stored"
+	valuesNotDecoded       name = "values_not_decoded"
+	valuesMismatched       name = "values_mismatched"
+	tagsForgotten          name = "tags_forgotten"
+	removalsDropped        name = "removals_dropped"
+	sessionsNotExtended    name = "sessions_not_extended"
+	deletedKeyRewritten    name = "deleted_key_rewritten"
+	clientDoesNotRead      name = "client_does_not_read"
+	clientDisconnected     name = "client_disconnected"
+	tooManyCaches          name = "too_many_caches"
+	malformedMessages      name = "malformed_messages"
+	nodeReturned           name = "node_returned"
+	nodePaused             name = "node_paused"
+	memberUnseen           name = "member_unseen"
+	rebalancing            name = "rebalancing"
+)
+
+// rank returns the place of a condition in the table, or -1 for one that only a later version knows.
+func (n name) rank() int {
+	return slices.IndexFunc(table, func(r rule) bool { return r.name == n })
+}
+
+// rule returns the row of a condition that this version knows.
+func (n name) rule() *rule { return &table[n.rank()] }

@@ -1,0 +1,176 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/symptoms"
+	"github.com/peercache/peercache/internal/words"
+)
+
+const (
+	// settleFor is how long a change of members may take before it is trouble.
+	settleFor = time.Minute
+	// wakingFor is how long after a pause a node may be wrong about the others.
+	wakingFor  = 10 * time.Second
+	manyCaches = 3000
+)
+
+// reading is what a node knows of itself at one moment.
+type reading struct {
+	cluster.Stats
+	event       cluster.Event // that has caused the reading, if any
+	notReady    error
+	failedSeeds []string
+	folderErr   error
+	override    string // Config.DataOverride
+	joined      bool   // a cluster served already when this node opened its folder
+	symptoms    symptoms.Report
+	growing     []growth.Collection
+}
+
+// isInTransit reports whether the node is not ready only because it starts or stops.
+func (r *reading) isInTransit() bool {
+	if r.notReady == nil {
+		return false
+	}
+	why := r.notReady.Error()
+	return why == "cluster: joining" || why == "cluster: leaving" || errors.Is(r.notReady, cluster.ErrClosed)
+}
+
+// observer turns readings into findings. It reads no clock, and starts nothing.
+type observer struct {
+	journal
+	counters
+
+	members       map[string]string // the states at the last reading
+	leftAt        time.Time         // when a member last left gracefully
+	pausedAt      time.Time
+	readyAt       time.Duration // the last reading at which the node was not in transit
+	backedUpAt    time.Duration // the last reading at which no backup was missing
+	judgedRestore bool
+	staleReads    uint64 // at the last reading
+}
+
+// observe notes a reading. The facts are those from before it.
+func (o *observer) observe(r *reading, x *facts) {
+	o.begin(x.now)
+	o.observeCounters(r, x)
+	o.observeFolder(r, x)
+	o.observeSymptoms(r)
+	if !r.isInTransit() {
+		o.readyAt = o.uptime
+		o.observeDrops(r, x)
+		o.observeMembers(r, x)
+		o.observeBackups(r, x)
+	}
+	if r.isInTransit() && o.uptime-o.readyAt < settleFor {
+		o.hold(finding{Name: rebalancing})
+	} else if r.notReady != nil {
+		o.hold(finding{Name: notReady, Detail: o.says(r.notReady)})
+	}
+	if r.WritingBytes > r.Store.Budget/10 {
+		o.hold(finding{Name: writesWait})
+	}
+	if len(r.Caches) > manyCaches {
+		o.hold(finding{Name: tooManyCaches})
+	}
+	o.members = x.states
+	o.commit()
+}
+
+func (o *observer) says(err error) string {
+	return fmt.Sprintf("%s says: %s.", o.Node, strings.TrimPrefix(err.Error(), "cluster: "))
+}
+
+// observeDrops notes a member that has failed, and those that are back. A client leaves that to the members.
+func (o *observer) observeDrops(r *reading, x *facts) {
+	if r.Client {
+		return
+	}
+	size := max(countAlive(o.members), x.alive+1)
+	open := x.openDrops()
+	for _, drop := range open {
+		if x.isAway(drop) {
+			size = max(size, drop.Members)
+		}
+	}
+	for _, member := range open.subjects() {
+		if len(open.where(func(drop sighting) bool { return drop.Subject == member && x.isAway(drop) })) == 0 {
+			o.note(finding{Name: nodeReturned, Subject: member})
+		}
+	}
+	if r.event.Kind == cluster.MemberLeft {
+		o.leftAt = x.now
+	}
+	if r.event.Kind != cluster.MemberFailed {
+		return
+	}
+	member := words.Printable(r.event.Name)
+	if o.members[member] == "leaving" { // nobody expects it back
+		size = 0
+	}
+	o.note(finding{
+		Name: nodeMissing, Subject: member, Members: size, OnWaking: x.now.Sub(o.pausedAt) < wakingFor,
+		Detail: member + ": " + r.event.Why + ".",
+	})
+	for key := range o.states {
+		if key.name == copiesMissing {
+			o.note(finding{Name: copiesLost, Subject: key.subject})
+		}
+	}
+}
+
+func (o *observer) observeMembers(r *reading, x *facts) {
+	if r.InMinority {
+		o.hold(finding{Name: noQuorum, Detail: fmt.Sprintf("%s waits for %s, with a patience of %v.", o.Node, words.Few(r.Silent), r.Patience)})
+	}
+	for _, member := range r.Silent {
+		if x.states[words.Printable(member)] == "alive" {
+			o.hold(finding{Name: memberSilent, Subject: member})
+		}
+	}
+	for member, peer := range r.Peers {
+		if !peer.Connected && x.states[words.Printable(member)] == "alive" {
+			o.hold(finding{Name: peerUnreachable, Subject: member, Detail: o.Node + " cannot connect."})
+		}
+	}
+	for member, state := range x.states {
+		if state == "alive" && x.running[member] == nil && !r.Client {
+			o.hold(finding{Name: memberUnseen, Subject: member})
+		}
+	}
+}
+
+func (o *observer) observeBackups(r *reading, x *facts) {
+	if r.Client {
+		return
+	}
+	for member, state := range o.members { // the event of a goodbye may come after this reading
+		if state == "leaving" && x.states[member] == "" {
+			o.leftAt = x.now
+		}
+	}
+	isAlone := len(x.states) == 1 && x.now.Sub(o.leftAt) >= settleFor
+	if isAlone && len(r.failedSeeds) > 0 {
+		o.hold(finding{Name: nodeAlone, Detail: strings.Join(r.failedSeeds, "; ") + "."})
+	}
+	lacking := max(r.SlotsOwned-r.SlotsBackedUp, r.SlotsWithoutBackup)
+	if r.BackupsWanted == 0 {
+		lacking = 0
+	}
+	if lacking == 0 {
+		o.backedUpAt = o.uptime
+	}
+	isMoving := lacking > 0 || r.SlotsActive < r.SlotsOwned || x.alive < len(x.states)
+	switch {
+	case lacking > 0 && (isAlone || o.uptime-o.backedUpAt >= settleFor):
+		o.hold(finding{Name: entriesWithoutBackup, Count: uint64(lacking)})
+	case isMoving && !r.InMinority:
+		o.hold(finding{Name: rebalancing})
+	}
+}

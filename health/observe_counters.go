@@ -1,0 +1,166 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/symptoms"
+	"github.com/peercache/peercache/internal/words"
+)
+
+// A share of calls is that of one cache on one node, in the last one to two windows.
+const window = 30 * time.Second
+
+type cacheStats = cluster.CacheStats
+
+func calls(c *cacheStats) uint64 {
+	return c.HitsOwned + c.HitsNear + c.HitsPeer + c.Misses + c.FailedReads + c.Writes + c.Clears
+}
+
+func writes(c *cacheStats) uint64  { return c.Writes }
+func loads(c *cacheStats) uint64   { return c.Loads }
+func inDoubt(c *cacheStats) uint64 { return c.RefusedInDoubt }
+
+// rise returns by how much a count has risen between two readings.
+type rise func(from, to *cacheStats) uint64
+
+func riseOf(count func(*cacheStats) uint64) rise {
+	return func(from, to *cacheStats) uint64 { return excess(count(to), count(from)) }
+}
+
+func excess(a, b uint64) uint64 { return a - min(a, b) }
+
+// failures leaves out the writes of values that no cache could take, which have a condition of their own.
+func failures(from, to *cacheStats) uint64 {
+	failedWrites := excess(to.FailedWrites, from.FailedWrites)
+	return excess(to.FailedReads, from.FailedReads) + excess(failedWrites, excess(to.NotStored, from.NotStored))
+}
+
+// cacheCounters say which counter is the evidence for a condition. With a whole, it counts only from a share of that on.
+var cacheCounters = []struct {
+	name  name
+	rise  rise
+	share float64
+	whole rise
+}{
+	{name: callsFail, rise: failures, share: 0.01, whole: riseOf(calls)},
+	{name: someCallsFail, rise: failures},
+	{name: manyRefusalsInDoubt, rise: riseOf(inDoubt), share: 0.05, whole: riseOf(writes)},
+	{name: refusalsInDoubt, rise: riseOf(inDoubt)},
+	{name: overloaded, rise: riseOf(func(c *cacheStats) uint64 { return c.OverloadedWrites }), share: 0.01, whole: riseOf(writes)},
+	{name: loadsFail, rise: riseOf(func(c *cacheStats) uint64 { return c.LoadFailures }), share: 0.1, whole: riseOf(loads)},
+	{name: deletesUnconfirmed, rise: riseOf(func(c *cacheStats) uint64 { return c.Unconfirmed })},
+	{name: valuesNotStored, rise: riseOf(func(c *cacheStats) uint64 { return c.NotStored })},
+	{name: valuesNotDecoded, rise: riseOf(func(c *cacheStats) uint64 { return c.Undecodable })},
+	{name: valuesMismatched, rise: riseOf(func(c *cacheStats) uint64 { return c.Mismatched })},
+	{name: tagsForgotten, rise: riseOf(func(c *cacheStats) uint64 { return c.TagsForgotten })},
+	{name: removalsDropped, rise: riseOf(func(c *cacheStats) uint64 { return c.RemovalsDropped })},
+	{name: sessionsNotExtended, rise: riseOf(func(c *cacheStats) uint64 { return c.PostponesFailed })},
+}
+
+// counters are the earlier readings that a new one is compared with.
+type counters struct {
+	last, thisWindow, lastWindow cluster.Stats
+	windowBegan                  time.Duration
+}
+
+// applicationCaches yields all caches but those of peercache itself.
+func (r *reading) applicationCaches(yield func(string, cacheStats) bool) {
+	for _, caches := range []map[string]cacheStats{r.Caches, r.Unwritten} {
+		for cache, c := range caches {
+			if cache != layout.Cache && cache != symptoms.ProbeCache && !yield(cache, c) {
+				return
+			}
+		}
+	}
+}
+
+func cacheIn(s *cluster.Stats, cache string) cacheStats {
+	if c, ok := s.Caches[cache]; ok {
+		return c
+	}
+	return s.Unwritten[cache]
+}
+
+func (o *observer) observeCounters(r *reading, x *facts) {
+	for cache, c := range r.applicationCaches {
+		if c.Protected && c.CopiesMissing > 0 {
+			o.hold(finding{Name: copiesMissing, Subject: cache, Detail: fmt.Sprintf("%s had no room for about %s entries of %s.", o.Node, words.Number(c.CopiesMissing), cache)})
+		}
+		if c != cacheIn(&o.last, cache) {
+			o.observeCache(cache, c)
+			o.observeEvictions(cache, r, x)
+		}
+	}
+	if lost := excess(r.SlotsLost, o.last.SlotsLost); lost > 0 {
+		o.note(finding{Name: entriesLost, Count: lost})
+	}
+	if count := excess(r.Malformed, o.last.Malformed); count > 0 {
+		o.note(finding{Name: malformedMessages, Count: count})
+	}
+	if count := excess(r.Pauses, o.last.Pauses); count > 0 {
+		o.note(finding{Name: nodePaused})
+		if x.now.Sub(o.pausedAt) < pausesRecur.rule().lasts {
+			o.note(finding{Name: pausesRecur, Detail: fmt.Sprintf("%s has paused %d times since its start.", o.Node, r.Pauses)})
+		}
+		o.pausedAt = x.now
+	}
+	for member, peer := range r.Peers {
+		before := o.lastWindow.Peers[member].Reads
+		if 100*excess(slowReads(&peer.Reads), slowReads(&before)) > excess(peer.Reads.Count, before.Count) {
+			o.hold(finding{Name: peerSlow, Subject: member})
+		}
+	}
+	o.last = r.Stats
+	if o.uptime-o.windowBegan >= window {
+		o.lastWindow, o.thisWindow, o.windowBegan = o.thisWindow, r.Stats, o.uptime
+	}
+}
+
+// slowReads counts the reads that are known to have taken over 250 ms.
+func slowReads(l *cluster.Latency) uint64 {
+	i := slices.IndexFunc(l.Buckets, func(b cluster.Bucket) bool { return b.Seconds >= 0.25 })
+	if i < 0 {
+		return 0
+	}
+	return excess(l.Count, l.Buckets[i].Count)
+}
+
+func (o *observer) observeCache(cache string, now cacheStats) {
+	last, base := cacheIn(&o.last, cache), cacheIn(&o.lastWindow, cache)
+	if cache == "" {
+		cache = "(others)"
+	}
+	for _, counter := range cacheCounters {
+		count := counter.rise(&last, &now)
+		if count == 0 {
+			continue
+		}
+		if counter.whole == nil || float64(counter.rise(&base, &now)) >= counter.share*float64(counter.whole(&base, &now)) {
+			o.note(finding{Name: counter.name, Subject: cache, Count: count})
+		}
+	}
+}
+
+// observeEvictions notes the evictions that may have taken sessions. A full cache of pages is no trouble.
+func (o *observer) observeEvictions(cache string, r *reading, x *facts) {
+	c := cacheIn(&r.Stats, cache)
+	f := finding{Name: protectedCacheEvicts, Subject: cache, Count: excess(c.Evictions, cacheIn(&o.last, cache).Evictions)}
+	if f.Count == 0 {
+		return
+	}
+	if c.Protected {
+		if r.Store.Bytes-c.Bytes > c.Bytes/4 {
+			f.Next = "Or raise the cache's reserve (reserve= in -redis-cache, Options.Reserve), because other caches use the memory too."
+		}
+		o.note(f)
+		return
+	}
+	if unmatched := x.findings[patternUnmatched].where(func(s sighting) bool { return s.Protected }); len(unmatched) > 0 {
+		f.Name, f.Detail = unprotectedKeysEvicted, "That is "+words.Few(unmatched.subjects())+"."
+		o.note(f)
+	}
+}

@@ -1,0 +1,96 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/peercache/peercache/internal/words"
+)
+
+func (o *observer) observeFolder(r *reading, x *facts) {
+	if r.Restored > 0 && !o.Restored {
+		o.Restored = true
+		o.Version++
+	}
+	if r.folderErr != nil {
+		o.hold(finding{Name: folderUnwritable, Detail: o.says(r.folderErr)})
+	}
+	for _, member := range r.FilesMissing {
+		o.hold(finding{Name: filesMissing, Subject: member})
+		if len(r.FilesMissing) > r.BackupsWanted {
+			o.hold(finding{Name: entriesUnavailable, Subject: member})
+		}
+	}
+	o.observeRestore(r, x)
+	o.observeKeptFile(r, x)
+}
+
+// observeRestore notes once that the node serves without its file, and whether that has cost the cluster its entries.
+// If other nodes have restored theirs, entriesLost tells of what the backups did not have.
+func (o *observer) observeRestore(r *reading, x *facts) {
+	if !r.RestoreFailed { // a late node may have brought the entries after all
+		delete(o.events, findingKey{name: restoreFailed})
+		delete(o.events, findingKey{name: fileNotRestored})
+		o.judgedRestore = false
+		return
+	}
+	if o.judgedRestore {
+		return
+	}
+	why := r.NotRestoredWhy
+	if _, list, found := strings.Cut(why, "have not come: "); found {
+		late := strings.Split(list, ", ")
+		why = words.Few(late) + " had not come when the wait ended"
+		o.noteLateNodes(late, x)
+	}
+	f := finding{Name: fileNotRestored, Cause: r.NotRestored, File: r.FileAside, Detail: fmt.Sprintf("%s (%s): %s.", o.Node, r.NotRestored, why)}
+	o.note(f)
+
+	isEmpty := true
+	for _, c := range r.applicationCaches {
+		isEmpty = isEmpty && c.Entries == 0
+	}
+	othersHadEntries := r.joined && !isEmpty
+	for _, run := range x.running {
+		othersHadEntries = othersHadEntries || run.Restored
+	}
+	if !othersHadEntries && len(x.running) < len(x.states) && o.uptime < 2*readEvery {
+		return // the others' reports are on their way
+	}
+	o.judgedRestore = true
+	if !othersHadEntries || r.Restored > 0 { // in the second case the restored entries were dropped again
+		f.Name = restoreFailed
+		o.note(f)
+	}
+}
+
+func (o *observer) noteLateNodes(late []string, x *facts) {
+	for _, member := range late {
+		if x.states[words.Printable(member)] == "" {
+			o.note(finding{Name: nodeMissing, Subject: member, Members: len(x.states) + len(late), Detail: member + " has not come back after the stop."})
+		}
+	}
+}
+
+// observeKeptFile tells of a file that could be brought back. After a restart only the cluster knows why it was not used.
+func (o *observer) observeKeptFile(r *reading, x *facts) {
+	if r.FileAside == "" {
+		return
+	}
+	f := finding{Name: fileKept, File: r.FileAside, Cause: r.NotRestored}
+	first := sighting{age: -1}
+	for _, s := range x.findings[fileNotRestored] {
+		if s.File == r.FileAside && s.age > first.age {
+			first, f.Cause = s, s.Cause
+		}
+	}
+	if f.Cause == "unsaved" { // such a file is removed, so the one that is kept is older
+		f.Cause = ""
+	}
+	if strings.EqualFold(r.override, r.FileAside) {
+		f.File = ""
+	}
+	if unreadable[f.Cause] == "" {
+		o.hold(f)
+	}
+}

@@ -1,0 +1,343 @@
+package health
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/symptoms"
+)
+
+// rule is a row of the table of conditions. The alert rules and the manual's table are made from these rows, by
+//
+//	go test ./health -run TestFilesFollowTheTable -update
+//
+// A state holds while a member reports it. An event holds for some time, even if the node that saw it is gone.
+type rule struct {
+	name  name
+	level Level
+	title string // may have {nodes}, {subjects}, {count} and {share}
+	means string
+	next  string // a finding or describe may know a more exact step
+	noun  string // of {count}
+	about subjectKind
+
+	after    time.Duration // how long a state must last before it counts
+	lasts    time.Duration // how long an event holds
+	pastOnly bool          // it is over when it is noticed
+
+	hiddenBy   name // a worse condition that says the same
+	needsNodes bool // missing nodes may be the cause, so the step begins with starting them
+	describe   func(*facts, group, *Condition)
+}
+
+// subjectKind says what the subject of a finding is, if that is a cache or a member.
+type subjectKind int
+
+const (
+	aCache subjectKind = iota + 1
+	aMember
+)
+
+const goneForGood = "If a node is gone for good, start an empty one with its name, which may then leave. Otherwise this ends after a day."
+
+// table has the most urgent level first, and within a level a cause before its effects.
+var table = []rule{
+	{
+		name: waitsAtStart, level: Red,
+		means: "A node serves nothing until those that stopped with it are back, or its clock is right.",
+		next:  "Start those nodes, or set the clock.",
+	},
+	{
+		name: staleReads, level: Red, noun: "stale read", lasts: 15 * time.Minute,
+		title: "{count}",
+		means: "The sampler has read an outdated value.",
+		next:  "Report a bug, unless the network was partitioned.",
+	},
+	{
+		name: noQuorum, level: Red, after: 3 * time.Second, needsNodes: true,
+		title: "Nothing is served on {nodes}",
+		means: "Less than half of the members answer, so calls wait or fail.",
+		next:  "Check the CPU and the network of the silent members.",
+	},
+	{
+		name: entriesLost, level: Red, lasts: 5 * time.Minute, needsNodes: true, describe: describeCause,
+		title: "{share} of the entries were lost",
+		means: "More nodes failed than there are backups, or the network was partitioned.",
+		next:  "Run the nodes on different machines, or with more backups.",
+	},
+	{
+		name: restoreFailed, level: Red, lasts: 5 * time.Minute, needsNodes: true, describe: describeFiles,
+		title: "Saved entries were not restored on {nodes}",
+		means: "The cluster has started without its saved entries.",
+		next:  "Bring the files back, as the status says.",
+	},
+	{
+		name: entriesUnavailable, level: Red, about: aMember, needsNodes: true,
+		title: "Entries are missing until the return of {subjects}",
+		means: "More saved files are missing than there are backups.",
+		next:  goneForGood,
+	},
+	{
+		name: notReady, level: Red, after: 3 * time.Second, needsNodes: true,
+		title: "Not ready: {nodes}",
+		means: "A readiness probe fails.",
+		next:  "Correct the cause that the probe names.",
+	},
+	{
+		name: protectedCacheEvicts, level: Red, noun: "eviction", about: aCache, lasts: 5 * time.Minute, describe: describeEvictions,
+		title: "{count} from {subjects}",
+		means: "A protected cache loses entries, which logs users out.",
+		next:  "Raise -memory (Config.Memory).",
+	},
+	{
+		name: unprotectedKeysEvicted, level: Red, noun: "eviction", about: aCache, lasts: 5 * time.Minute,
+		title: "Sessions may be among {count} from {subjects}",
+		means: "Keys are evicted while a protected Redis pattern has matched none.",
+		next:  "Correct the prefix or db= of the pattern on all nodes.",
+	},
+	{
+		name: copiesLost, level: Red, about: aCache, lasts: 5 * time.Minute, needsNodes: true,
+		title: "Entries of {subjects} may be lost",
+		means: "A node failed while a full one lacked copies.",
+		next:  "Raise -memory (Config.Memory).",
+	},
+	{
+		name: patternsDiffer, level: Red,
+		title: "The Redis patterns differ",
+		means: "Commands fail on keys whose Redis patterns differ.",
+		next:  "Give all nodes the same patterns.",
+	},
+	{
+		name: collectionFull, level: Red, about: aCache,
+		title: "A collection in {subjects} is full",
+		means: "Writes that add to a Redis collection fail.",
+		next:  "Keep it smaller, or raise -max-value on all nodes.",
+	},
+	{
+		name: peerUnreachable, level: Red, about: aMember, after: 30 * time.Second,
+		title: "No connection to {subjects}",
+		means: "A member gossips, but takes no connection.",
+		next:  "Open its peer port, and check the address that it advertises.",
+	},
+	{
+		name: overloaded, level: Red, noun: "write", about: aCache, lasts: 30 * time.Second,
+		title: "{count} refused for overload",
+		means: "Overload refuses at least 1 % of the writes.",
+		next:  "Write less, or give the nodes more CPU and bandwidth.",
+	},
+	{
+		name: deletesUnconfirmed, level: Red, noun: "delete", about: aCache, lasts: 2 * time.Minute, describe: describeCause,
+		title: "{count} not confirmed",
+		means: "A node may still serve what was deleted.",
+		next:  "Repeat the deletes, and end a node that hangs.",
+	},
+	{
+		name: manyRefusalsInDoubt, level: Red, noun: "write", about: aCache, lasts: 30 * time.Second, needsNodes: true,
+		title: "{count} refused in doubt",
+		means: "At least 5 % of the writes are refused in doubt, so logins may fail.",
+		next:  "Wait for KeepDeleted to pass. If it stays, look for frequent Clears or full nodes.",
+	},
+	{
+		name: callsFail, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second, needsNodes: true, describe: describeCause,
+		title: "{count} failed",
+		means: "At least 1 % of the calls fail.",
+		next:  "Read the errors in the application's log.",
+	},
+	{
+		name: nodeMissing, level: Amber, about: aMember, lasts: remembered, needsNodes: true,
+		title: "{subjects} failed",
+		means: "A member was dropped, and is neither back nor replaced.",
+		next:  goneForGood,
+	},
+	{
+		name: filesMissing, level: Amber, about: aMember, needsNodes: true, hiddenBy: entriesUnavailable,
+		title: "The saved entries of {subjects} are still missing",
+		means: "A node has not come back after a stop of all. Backups stand in for it.",
+		next:  goneForGood,
+	},
+	{
+		name: nodeAlone, level: Amber, needsNodes: true,
+		title: "{nodes} finds no other node",
+		means: "The addresses to join fail, or refuse this node.",
+		next:  "Check the address, port and secret, and that a node runs there.",
+	},
+	{
+		name: pausesRecur, level: Amber, lasts: 5 * time.Minute,
+		title: "Repeated pauses on {nodes}",
+		means: "A process paused again within 5 minutes. Each pause stalls writes.",
+		next:  "Raise its CPU limit, and do not let it swap.",
+	},
+	{
+		name: memberSilent, level: Amber, about: aMember,
+		title: "No answer from {subjects}",
+		means: "Calls wait for a member until it answers or is dropped.",
+		next:  "Check its CPU and its network.",
+	},
+	{
+		name: folderUnwritable, level: Amber,
+		title: "Entries cannot be saved on {nodes}",
+		means: "The data folder is full or read-only, so a stop of all would lose entries.",
+		next:  "Make room or allow writes before the next stop.",
+	},
+	{
+		name: fileNotRestored, level: Amber, lasts: 5 * time.Minute, hiddenBy: restoreFailed, needsNodes: true, describe: describeFiles,
+		title: "Saved entries were not restored on {nodes}",
+		means: "A node has started without its file. Backups may have had every entry.",
+		next:  "Remove the cause before the next stop.",
+	},
+	{
+		name: fileKept, level: Amber, hiddenBy: restoreFailed, needsNodes: true, describe: describeFiles,
+		title: "An unused file is kept on {nodes}",
+		means: "An unused file can be brought back until it expires.",
+		next:  "If entries are missing, bring it back as the status says.",
+	},
+	{
+		name: entriesWithoutBackup, level: Amber, needsNodes: true, describe: describeLoneNode,
+		title: "{share} of the entries lack a backup",
+		means: "A node is alone, or its backups are a minute late.",
+		next:  "Stop no node until another one has the backups.",
+	},
+	{
+		name: copiesMissing, level: Amber, about: aCache,
+		title: "A crash could lose entries of {subjects}",
+		means: "A full node lacks copies of a protected cache.",
+		next:  "Raise its -memory (Config.Memory), and stop no other node until then.",
+	},
+	{
+		name: patternUnmatched, level: Amber,
+		title: "The Redis pattern {subjects} has matched no key",
+		means: "Clients write only keys that a pattern does not protect.",
+		next:  "Log in once. If it stays, correct the prefix or db=.",
+	},
+	{
+		name: patternOptionsDiffer, level: Amber,
+		title: "The options of a Redis pattern differ",
+		means: "Nodes treat the same Redis keys differently.",
+		next:  "Give all nodes the same options.",
+	},
+	{
+		name: collectionGrows, level: Amber, about: aCache, hiddenBy: collectionFull,
+		title: "A collection in {subjects} keeps growing",
+		means: "A Redis collection is over a quarter of the limit.",
+		next:  "Find it with redis-cli --bigkeys, and keep it smaller.",
+	},
+	{
+		name: writesWait, level: Amber, after: 3 * time.Second,
+		title: "Many writes wait on {nodes}",
+		means: "Waiting writes take a tenth of the memory.",
+		next:  "Look for a slow member.",
+	},
+	{
+		name: peerSlow, level: Amber, about: aMember, after: 5 * time.Minute,
+		title: "Slow answers from {subjects}",
+		means: "Over 1 % of the reads from a member take over 250 ms.",
+		next:  "Check its CPU and its network.",
+	},
+	{
+		name: someCallsFail, level: Amber, noun: "call", about: aCache, lasts: 30 * time.Second, hiddenBy: callsFail, describe: describeCause,
+		title: "{count} failed",
+		means: "Calls fail, even if a retry succeeds.",
+		next:  "Read the errors in the application's log.",
+	},
+	{
+		name: loadsFail, level: Amber, noun: "load", about: aCache, lasts: 30 * time.Second,
+		title: "{count} failed",
+		means: "At least 10 % of the loads fail.",
+		next:  "Check the loader's database.",
+	},
+	{
+		name: refusalsInDoubt, level: Amber, noun: "write", about: aCache, lasts: 15 * time.Minute, hiddenBy: manyRefusalsInDoubt,
+		title: "{count} refused in doubt",
+		means: "A recent deletion could not be ruled out.",
+		next:  "Store new keys with Update.",
+	},
+	{
+		name: valuesNotStored, level: Amber, noun: "value", about: aCache, lasts: 15 * time.Minute,
+		title: "{count} not stored",
+		means: "Values are too large, have too many tags, or cannot be encoded.",
+		next:  "Compare them with the limits.",
+	},
+	{
+		name: valuesNotDecoded, level: Amber, noun: "value", about: aCache, lasts: 15 * time.Minute,
+		title: "{count} not decoded",
+		means: "Values cannot be decoded, and count as misses.",
+		next:  "Give a changed type its own cache.",
+	},
+	{
+		name: valuesMismatched, level: Amber, noun: "read", about: aCache, lasts: 15 * time.Minute,
+		title: "{count} of a mismatched value",
+		means: "Values were written for another version of their type.",
+		next:  "Give a changed type its own cache.",
+	},
+	{
+		name: tagsForgotten, level: Amber, noun: "invalidated tag", about: aCache, lasts: 15 * time.Minute,
+		title: "{count} forgotten",
+		means: "Invalidated tags did not fit, so older tagged entries were removed.",
+		next:  "Invalidate fewer tags, or raise -memory (Config.Memory).",
+	},
+	{
+		name: removalsDropped, level: Amber, noun: "removal", about: aCache, lasts: 15 * time.Minute,
+		title: "{count} given up",
+		means: "Failed removals were given up, so old values may stay.",
+		next:  "Clear the cache.",
+	},
+	{
+		name: sessionsNotExtended, level: Amber, noun: "session", about: aCache, lasts: 15 * time.Minute,
+		title: "{count} not extended",
+		means: "Background saves failed, so sessions end earlier.",
+		next:  "Look for a slow member.",
+	},
+	{
+		name: deletedKeyRewritten, level: Amber, about: aCache, lasts: 5 * time.Minute,
+		title: "A deleted key of {subjects} is written again and again",
+		means: "keep-deleted drops repeated writes, so a login after a logout is lost.",
+		next:  "Give each login a new session id.",
+	},
+	{
+		name: clientDoesNotRead, level: Amber, lasts: 5 * time.Minute,
+		title: "A Redis client does not read",
+		means: "A Redis client leaves its replies or messages unread.",
+		next:  symptoms.StalledRemedy,
+	},
+	{
+		name: clientDisconnected, level: Amber, lasts: 30 * time.Second,
+		title: "A Redis client was disconnected",
+		means: "A node has closed or refused a Redis connection.",
+		next:  "Read the reason in the status.",
+	},
+	{
+		name: tooManyCaches, level: Amber,
+		title: "The cluster has too many caches",
+		means: "There are over 3,000 caches, of 4,096 at most.",
+		next:  "Use fewer names, then restart the nodes in turn.",
+	},
+	{
+		name: malformedMessages, level: Amber, noun: "message", lasts: 15 * time.Minute,
+		title: "{count} not understood",
+		means: "A node gets messages that no node should send.",
+		next:  "If the log names an unknown sender, change the secret.",
+	},
+	{
+		name: nodeReturned, level: Amber, about: aMember, pastOnly: true, describe: describeReturn,
+		title: "{subjects} had been dropped",
+		means: "A dropped member is back or replaced.",
+		next:  "If it recurs, check its log and its network.",
+	},
+	{
+		name: nodePaused, level: Amber, pastOnly: true, hiddenBy: pausesRecur,
+		title: "{nodes} hung and came back",
+		means: "A process was paused for over a second.",
+		next:  "If it recurs, raise its CPU limit.",
+	},
+	{
+		name: memberUnseen, level: Unknown, about: aMember, after: 5 * time.Second,
+		title: "Trouble on {subjects} cannot be seen",
+		means: "A member does not report its trouble.",
+		next:  "Upgrade it, or call health.Watch there.",
+	},
+	{
+		name: rebalancing, level: Busy,
+		title: "Entries are moving",
+		means: "Nodes join or leave, or backups are being made.",
+		next:  "Wait before you stop another node.",
+	},
+}

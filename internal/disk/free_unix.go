@@ -1,0 +1,13 @@
+//go:build linux || darwin || freebsd
+
+package disk
+
+import "syscall"
+
+func freeBytes(folder string) (free uint64, known bool) {
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(folder, &fs); err != nil {
+		return 0, false
+	}
+	return uint64(max(fs.Bavail, 0)) * uint64(fs.Bsize), fs.Blocks > 0 // some file systems report no size
+}

@@ -1,0 +1,75 @@
+// Package words writes numbers, times and names for an operator.
+package words
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// Number writes an integer with commas between thousands.
+func Number(n int) string {
+	s := strconv.Itoa(n)
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// Plural writes a number with its noun.
+func Plural[N int | uint64 | float64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return Number(int(n)) + " " + noun
+}
+
+// Few names the first three of a list.
+func Few(names []string) string {
+	const most = 3
+	last := len(names) - 1
+	switch {
+	case last <= 0:
+		return strings.Join(names, "")
+	case last < most:
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// Ago says how long ago something was. A time of day would be in the server's zone, not in the reader's.
+func Ago(d time.Duration) string {
+	switch {
+	case d < 2*time.Minute:
+		return fmt.Sprintf("%d s ago", max(d, 0)/time.Second)
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%d min ago", d/time.Minute)
+	}
+	return fmt.Sprintf("%d h ago", d/time.Hour)
+}
+
+// Share writes a part of a whole for the start of a sentence, such as "About a third".
+func Share(part float64) string {
+	if part >= 1 {
+		return "All"
+	}
+	for name, value := range map[string]float64{"a quarter": 0.25, "a third": 1.0 / 3, "half": 0.5, "two thirds": 2.0 / 3} {
+		if math.Abs(part-value) < 0.04 {
+			return "About " + name
+		}
+	}
+	return fmt.Sprintf("About %.0f %%", max(100*part, 1))
+}
+
+// Printable replaces what a terminal or a browser would act on, such as an escape or a change of direction.
+func Printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return '·'
+	}, strings.ToValidUTF8(text, "·"))
+}
