@@ -50,18 +50,15 @@ func alertRules() string {
 }
 
 func manualTable() string {
-	text := "| --- | --- | --- | --- |\n"
+	text := "| --- | --- | --- |\n"
 	for _, r := range table {
-		level, next := string(r.level), r.next
+		level := string(r.level)
 		if r.pastOnly {
 			level = "earlier"
 		} else if r.lasts > time.Minute && r.lasts < remembered {
 			level += fmt.Sprintf(", %d min", r.lasts/time.Minute)
 		}
-		if next == goneForGood {
-			next = "Start or [replace](#a-node-was-dropped) the node."
-		}
-		text += fmt.Sprintf("| `%s` | %s | %s | %s |\n", r.name, level, r.means, next)
+		text += fmt.Sprintf("| `%s` | %s | %s |\n", r.name, level, r.means)
 	}
 	return text
 }
@@ -69,7 +66,7 @@ func manualTable() string {
 func TestFilesFollowTheTable(t *testing.T) {
 	for _, file := range []struct{ path, from, to, want string }{
 		{"../metrics/alerts.yaml", "made from health/table.go.\n", "\n      # No node can see", alertRules()},
-		{"../docs/troubleshooting.md", "| condition | level | evidence | next step |\n", "\n## ", manualTable()},
+		{"../docs/troubleshooting.md", "| condition | level | evidence |\n", "\n## ", manualTable()},
 	} {
 		content, err := os.ReadFile(file.path)
 		if err != nil {

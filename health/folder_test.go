@@ -13,10 +13,12 @@ import (
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // The folder is taken away, because permissions would not stop a test that runs as root. Package disk tests a full one.
 func TestFolderThatTakesNoFile(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = s.withFolder
 		s.startFilled()
@@ -46,11 +48,12 @@ func (s *site) followOverrides(step string) {
 		}
 	}
 	s.start("a", "b", "c")
-	s.expect(health.Green)
+	s.BackedUp(1)
 	s.NoneLost(entries)
 }
 
 func TestKeptFilesOutlastARollingRestart(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = s.withFolder
 		s.startFilled()
@@ -64,10 +67,12 @@ func TestKeptFilesOutlastARollingRestart(t *testing.T) {
 		c := s.expect(health.Amber, "file_kept")
 		s.alerts("critical RestoreFailed", "warning FileKept")
 		s.followOverrides(c.Next)
+		s.expect(health.Green)
 	})
 }
 
 func TestAdviceForAWrongSecretBringsTheEntriesBack(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		right, wrong := wire.NewSecret(), wire.NewSecret()
 		s.Change, s.Secret = s.withFolder, right
@@ -79,10 +84,12 @@ func TestAdviceForAWrongSecretBringsTheEntriesBack(t *testing.T) {
 		s.matches(c.Next, "^Give a, b and c the secret")
 		s.Secret = right
 		s.followOverrides(c.Next)
+		s.expect(health.Amber, "file_not_restored", "file_kept") // the files of the run with the wrong secret
 	})
 }
 
 func TestAdviceOfAWaitingNodeBringsTheEntriesBack(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = s.withFolder
 		s.startFilled()
@@ -118,6 +125,7 @@ func (s *site) withTrustedFolder(c *cluster.Config) {
 }
 
 func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = s.withTrustedFolder
 		s.startFilled()
@@ -137,6 +145,7 @@ func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
 }
 
 func TestLateNodesBringTheirEntries(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = s.withTrustedFolder
 		s.startFilled()

@@ -15,9 +15,11 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 func TestLossOutlastsEveryProcess(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		s.kill("b", "c")
@@ -46,6 +48,7 @@ func TestLossOutlastsEveryProcess(t *testing.T) {
 }
 
 func TestKilledNodeStaysAway(t *testing.T) {
+	slow.Test(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		s.kill("c")
@@ -61,6 +64,7 @@ func TestKilledNodeStaysAway(t *testing.T) {
 }
 
 func TestRollingRestartIsBusy(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = s.withFolder
 		s.startFilled()
@@ -95,6 +99,7 @@ func TestRollingRestartIsBusy(t *testing.T) {
 }
 
 func TestRecurringPauses(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		b := s.nodes["b"]
@@ -115,6 +120,7 @@ func TestRecurringPauses(t *testing.T) {
 }
 
 func TestMostMembersAreSilent(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) { c.Patience = 30 * time.Second }
 		s.startFilled()
@@ -128,6 +134,7 @@ func TestMostMembersAreSilent(t *testing.T) {
 }
 
 func TestLargePageIsAmber(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		if s.nodes["a"].C.Set(s.T.Context(), "page", make([]byte, 1_100_000)) == nil {
@@ -165,6 +172,7 @@ func (s *site) redisSetter(n *harness.SimNode, p redisfront.Pattern) func(key st
 }
 
 func TestLargePageOfARedisClientIsAmber(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		set := s.redisSetter(s.nodes["a"], redisfront.Pattern{Match: "page:*", Cache: "pages"})
@@ -174,6 +182,7 @@ func TestLargePageOfARedisClientIsAmber(t *testing.T) {
 }
 
 func TestPagesEvictSessionsWithAWrongPrefix(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) { c.Memory = 5 << 20 }
 		s.startFilled()
@@ -190,6 +199,7 @@ func TestPagesEvictSessionsWithAWrongPrefix(t *testing.T) {
 }
 
 func TestAloneWithAWrongAddress(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		wrong := s.hosts["b"].Addr() + ":7999"
 		s.Change = func(c *cluster.Config) { c.Join = []string{wrong} }
@@ -203,6 +213,7 @@ func TestAloneWithAWrongAddress(t *testing.T) {
 }
 
 func TestAloneWithAWrongSecret(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		s.Change = func(c *cluster.Config) {
 			c.Secret = wire.NewSecret()
@@ -221,6 +232,7 @@ func TestAloneWithAWrongSecret(t *testing.T) {
 
 // A member without a monitor refuses the reports, as one of an older version does. Nobody keeps asking it.
 func TestMemberWithoutAMonitor(t *testing.T) {
+	slow.Long(t)
 	incident(t, func(s *site) {
 		isQuiet := func() {
 			s.T.Helper()
@@ -242,6 +254,7 @@ func TestMemberWithoutAMonitor(t *testing.T) {
 }
 
 func TestClientHasTheVerdict(t *testing.T) {
+	slow.Test(t)
 	incident(t, func(s *site) {
 		s.startFilled()
 		client := s.StartOn(s.Host(), "client", s.Addrs(), func(c *cluster.Config) { c.Client, c.Bind = true, "" })

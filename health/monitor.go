@@ -127,7 +127,9 @@ func (m *Monitor) read(event cluster.Event) *facts {
 		symptoms: symptoms.Of(m.node).Report(), growing: growth.Of(m.node).Recent(now),
 	}
 	r.joined = r.RestoreFailed && m.parts.Members.Restarts.Outcome().Joined
-	members := slices.DeleteFunc(m.node.Members(), func(member cluster.Member) bool { return member.State == "dead" })
+	listed := m.node.Members()
+	members := slices.DeleteFunc(listed, func(member cluster.Member) bool { return member.State == "dead" })
+	r.hasDead = len(members) < len(listed)
 	r.notReady = m.node.Ready() // last, so that it tells if the figures are those of a node that stops
 	states := make(map[string]string, len(members))
 	for _, member := range members {

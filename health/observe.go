@@ -26,6 +26,7 @@ type reading struct {
 	event       cluster.Event // that has caused the reading, if any
 	notReady    error
 	failedSeeds []string
+	hasDead     bool // a member was dropped a moment ago
 	folderErr   error
 	override    string // Config.DataOverride
 	joined      bool   // a cluster served already when this node opened its folder

@@ -58,7 +58,8 @@ func (o *observer) observeRestore(r *reading, x *facts) {
 		return // the others' reports are on their way
 	}
 	o.judgedRestore = true
-	if !othersHadEntries || r.Restored > 0 { // in the second case the restored entries were dropped again
+	wereDropped := r.Restored > 0 && r.override == "" // with an override, the unused file is that of the run in between
+	if !othersHadEntries || wereDropped {
 		f.Name = restoreFailed
 		o.note(f)
 	}

@@ -23,7 +23,6 @@ import (
 	"github.com/peercache/peercache/metrics"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const (
@@ -48,7 +47,6 @@ type site struct {
 
 // incident runs a story, and then lets Prometheus evaluate the shipped rules on its metrics.
 func incident(t *testing.T, story func(s *site)) {
-	slow.Test(t)
 	s := &site{
 		folders: t.TempDir(), hosts: make(map[string]*sim.Host),
 		nodes: make(map[string]*harness.SimNode), targets: make(map[string]*prometheus.Registry),

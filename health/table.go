@@ -109,7 +109,7 @@ var table = []rule{
 	{
 		name: collectionFull, level: Red, about: aCache,
 		title: "A collection in {subjects} is full",
-		means: "Writes that add to a Redis collection fail.",
+		means: "A full Redis collection has refused a write in the last 15 minutes.",
 		next:  "Keep it smaller, or raise -max-value on all nodes.",
 	},
 	{
@@ -217,7 +217,7 @@ var table = []rule{
 	{
 		name: collectionGrows, level: Amber, about: aCache, hiddenBy: collectionFull,
 		title: "A collection in {subjects} keeps growing",
-		means: "A Redis collection is over a quarter of the limit.",
+		means: "A Redis collection has grown beyond a quarter of the limit in the last 15 minutes.",
 		next:  "Find it with redis-cli --bigkeys, and keep it smaller.",
 	},
 	{

@@ -98,7 +98,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Writes that add to a Redis collection fail."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A full Redis collection has refused a write in the last 15 minutes."
           description: "Keep it smaller, or raise -max-value on all nodes. The status and the log have the details."
 
       - alert: PeercachePeerUnreachable
@@ -242,7 +242,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A Redis collection is over a quarter of the limit."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A Redis collection has grown beyond a quarter of the limit in the last 15 minutes."
           description: "Find it with redis-cli --bigkeys, and keep it smaller. The status and the log have the details."
 
       - alert: PeercacheWritesWait

@@ -25,10 +25,16 @@ const faults = {
     apart: { why: 'the node has left, to join the instances that it did not find at its start', level: 'warn' },
 } satisfies Record<string, Fault>;
 
-/** Returns the level for a line of the node's log. Two of its warnings are ordinary in a shop. */
+/** Returns the level for a line of the node's log. Some of its warnings are ordinary in a shop. */
 export function levelOf(level: Level, message: string, join = ''): Level {
     if (message.startsWith('cluster: a write was refused, because a recent deletion')) {
         return 'debug'; // it follows every change of a role, and counts in refusedSets
+    }
+    if (/^health: .* condition="(many_)?refusals_in_doubt"/.test(message)) {
+        return 'debug'; // for the same reason
+    }
+    if (/^health: .* condition="(node_alone|entries_without_backup)"/.test(message)) {
+        return 'info'; // many shops have one instance, and the plugin itself warns if that is not meant
     }
     // An address from the database leads nowhere once its instance has ended.
     const namesJoin = join.split(/[\s,]+/).some(entry => entry !== '' && message.includes(entry));

@@ -44,3 +44,8 @@ test('an address that leads nowhere is a warning only if the operator gave it', 
     const line = 'cluster: entries of Join lead to no member: 10.0.0.7:7946: connection refused';
     assert.deepEqual([undefined, 'peers', 'peers,10.0.0.7'].map(join => levelOf('warn', line, join)), ['info', 'info', 'warn']);
 });
+
+test('conditions that are ordinary in a shop are no warnings', () => {
+    const names = ['many_refusals_in_doubt', 'entries_without_backup', 'node_missing'];
+    assert.deepEqual(names.map(name => levelOf('warn', `health: a title condition="${name}"`)), ['debug', 'info', 'warn']);
+});
