@@ -133,6 +133,22 @@ func TestMostMembersAreSilent(t *testing.T) {
 	})
 }
 
+// Each side of a partition learns afterwards what the other has seen.
+func TestNodesAgreeAfterAPartition(t *testing.T) {
+	slow.Long(t)
+	incident(t, func(s *site) {
+		s.startFilled()
+		s.Isolate(s.nodes["c"])
+		_ = s.nodes["c"].C.Set(s.T.Context(), "page", make([]byte, 1_100_000))
+		time.Sleep(10 * time.Second)
+		s.Net.Heal()
+		s.Agreed()
+		s.BackedUp(1)
+		s.expect(health.Amber, "values_not_stored")
+		s.matches(fmt.Sprint(health.Watch(s.nodes["a"].Node).Local().Earlier), "Nothing is served on c.*c ran all the time, and lost contact")
+	})
+}
+
 func TestLargePageIsAmber(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {

@@ -25,6 +25,7 @@ tests:
       - { series: 'peercache_members{job="shop", instance="a", state="alive"}', values: "2x9 1x9 2x9" }
       - { series: 'peercache_members{job="shop", instance="b", state="alive"}', values: "2x9 1x9 2x9" }
       - { series: 'peercache_members{job="shop", instance="a", state="dead"}', values: "0x29" }
+      - { series: 'peercache_verdict{job="small", instance="a", level="green"}', values: "1x29" }
       - { series: 'peercache_ready{job="small", instance="c"}', values: "1x29" }
       - { series: 'peercache_members{job="small", instance="c", state="alive"}', values: "1x29" }
       - { series: 'peercache_ready{job="small", instance="worker"}', values: "1x29" }
