@@ -24,6 +24,10 @@ func writes(c *cacheStats) uint64  { return c.Writes }
 func loads(c *cacheStats) uint64   { return c.Loads }
 func inDoubt(c *cacheStats) uint64 { return c.RefusedInDoubt }
 
+func overloads(c *cacheStats) uint64 { return c.OverloadedWrites + c.OverloadedReads }
+
+func writesAndRemoteReads(c *cacheStats) uint64 { return c.Writes + c.HitsPeer + c.FailedReads }
+
 // rise returns by how much a count has risen between two readings.
 type rise func(from, to *cacheStats) uint64
 
@@ -50,7 +54,7 @@ var cacheCounters = []struct {
 	{name: someCallsFail, rise: failures},
 	{name: manyRefusalsInDoubt, rise: riseOf(inDoubt), share: 0.05, whole: riseOf(writes)},
 	{name: refusalsInDoubt, rise: riseOf(inDoubt)},
-	{name: overloaded, rise: riseOf(func(c *cacheStats) uint64 { return c.OverloadedWrites }), share: 0.01, whole: riseOf(writes)},
+	{name: overloaded, rise: riseOf(overloads), share: 0.01, whole: riseOf(writesAndRemoteReads)},
 	{name: loadsFail, rise: riseOf(func(c *cacheStats) uint64 { return c.LoadFailures }), share: 0.1, whole: riseOf(loads)},
 	{name: deletesUnconfirmed, rise: riseOf(func(c *cacheStats) uint64 { return c.Unconfirmed })},
 	{name: valuesNotStored, rise: riseOf(func(c *cacheStats) uint64 { return c.NotStored })},

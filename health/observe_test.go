@@ -82,7 +82,7 @@ func TestEveryCounterIsTold(t *testing.T) {
 		"amber 2 removals given up":               ofCache(cacheStats{RemovalsDropped: 2}),
 		"red 2 evictions from c":                  ofCache(cacheStats{Protected: true, Usage: cache.Usage{Evictions: 2}}),
 
-		"red 10 writes refused for overload; red 10 calls failed": ofCache(cacheStats{FailedWrites: 10, OverloadedWrites: 10}),
+		"red 10 calls refused for overload; red 10 calls failed": ofCache(cacheStats{FailedWrites: 5, OverloadedWrites: 5, FailedReads: 5, OverloadedReads: 5}),
 
 		"": ofCache(cacheStats{Refused: 9, RefusedDeleted: 5, Usage: cache.Usage{Evictions: 2}}),
 	} {

@@ -119,10 +119,10 @@ var table = []rule{
 		next:  "Open its peer port, and check the address that it advertises.",
 	},
 	{
-		name: overloaded, level: Red, noun: "write", about: aCache, lasts: 30 * time.Second,
+		name: overloaded, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second,
 		title: "{count} refused for overload",
-		means: "Overload refuses at least 1 % of the writes.",
-		next:  "Write less, or give the nodes more CPU and bandwidth.",
+		means: "Overload refuses at least 1 % of the writes and remote reads.",
+		next:  "Lower the load, or give the nodes more CPU and bandwidth.",
 	},
 	{
 		name: deletesUnconfirmed, level: Red, noun: "delete", about: aCache, lasts: 2 * time.Minute, describe: describeCause,

@@ -114,8 +114,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Overload refuses at least 1 % of the writes."
-          description: "Write less, or give the nodes more CPU and bandwidth. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Overload refuses at least 1 % of the writes and remote reads."
+          description: "Lower the load, or give the nodes more CPU and bandwidth. The status and the log have the details."
 
       - alert: PeercacheDeletesUnconfirmed
         expr: max by (job, cache, member) (peercache_condition{condition="deletes_unconfirmed"})
