@@ -25,6 +25,10 @@ func alertRules() string {
 		}
 		expr := fmt.Sprintf("max by (job, cache, member) (peercache_condition{condition=%q})", r.name)
 		wait := "1m"
+		if r.lasts > 0 && r.lasts < time.Minute { // trouble that recurs must alert too, and a single burst must not
+			expr = fmt.Sprintf("max by (job, cache, member) (max_over_time(peercache_condition{condition=%q}[1m]))", r.name)
+			wait = "2m"
+		}
 		switch r.name {
 		case waitsAtStart: // by default the whole wait is a minute
 			wait = "30s"

@@ -116,7 +116,10 @@ func (j *journal) noteAged(f finding, age time.Duration) {
 	if known && age > 0 && f.At < before.At+time.Second {
 		return
 	}
-	f.Count += before.Count
+	lasts := f.Name.rule().lasts
+	if lasts == 0 || f.At-before.At < lasts { // otherwise that incident has ended
+		f.Count += before.Count
+	}
 	j.events[f.key()] = f
 }
 

@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"maps"
 	"slices"
@@ -18,8 +19,9 @@ import (
 )
 
 const (
-	readEvery   = 2 * time.Second
-	folderEvery = 30 * time.Second
+	readEvery      = 2 * time.Second
+	folderEvery    = 30 * time.Second
+	folderCheckFor = 5 * time.Second
 	// quietFor is how long a new node logs no condition, because the nodes of a cluster never start at the same moment.
 	quietFor = 10 * time.Second
 )
@@ -70,16 +72,20 @@ func (m *Monitor) start(n *cluster.Node) {
 }
 
 // Verdict returns the verdict on the whole cluster. A member knows it, except in the first moment after [Watch].
-// A client asks a member. If none answers in time, its verdict is Unknown at best.
+// A client asks a member. If no other member answers in time, the verdict is Unknown at best.
 func (m *Monitor) Verdict(ctx context.Context) Verdict {
 	select {
 	case <-m.informed:
 	case <-ctx.Done():
 	}
 	if m.parts.Config.Client {
-		return m.addMembersVerdict(ctx, m.Local())
+		return m.askForVerdict(ctx).with(m.Local())
 	}
-	return m.Local()
+	x := m.read(cluster.Event{})
+	if x.alive > 1 && len(x.running) == 1 { // no other member has reported yet
+		return x.judge().with(unseenVerdict())
+	}
+	return x.judge()
 }
 
 // Local is like [Monitor.Verdict], but never waits for the network. So a client tells only of its own trouble.
@@ -163,13 +169,38 @@ func (m *Monitor) facts(now time.Time, states map[string]string) *facts {
 func (m *Monitor) watchFolder(ctx context.Context) {
 	for ctx.Err() == nil {
 		if !m.parts.Members.Restarts.Saving() { // otherwise the file itself takes the room
-			err := disk.Check(m.parts.Config.DataDir, m.parts.Store.Stats().Owned.Bytes)
-			m.mu.Lock()
-			m.folderErr = err
-			m.mu.Unlock()
+			m.checkFolder(ctx)
 		}
 		tasks.Sleep(ctx, folderEvery)
 	}
+}
+
+var errFolderHangs = errors.New("the disk of the data folder does not answer")
+
+// checkFolder returns with the check. When the node ends, it does not wait for a check that hangs.
+func (m *Monitor) checkFolder(ctx context.Context) {
+	result := make(chan error, 1)
+	go func() { // ends when the disk answers
+		result <- disk.Check(m.parts.Config.DataDir, m.parts.Store.Stats().Owned.Bytes)
+	}()
+	select {
+	case err := <-result:
+		m.noteFolder(err)
+		return
+	case <-time.After(folderCheckFor):
+		m.noteFolder(errFolderHangs)
+	}
+	select {
+	case err := <-result:
+		m.noteFolder(err)
+	case <-ctx.Done():
+	}
+}
+
+func (m *Monitor) noteFolder(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.folderErr = err
 }
 
 var logLevels = map[Level]slog.Level{Red: slog.LevelError, Amber: slog.LevelWarn, Unknown: slog.LevelInfo, Busy: slog.LevelDebug}

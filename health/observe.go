@@ -53,6 +53,7 @@ type observer struct {
 	pausedAt      time.Time
 	readyAt       time.Duration // the last reading at which the node was not in transit
 	backedUpAt    time.Duration // the last reading at which no backup was missing
+	resizedAt     time.Duration // the last reading with another number of members
 	judgedRestore bool
 	staleReads    uint64 // at the last reading
 }
@@ -100,7 +101,13 @@ func (o *observer) observeDrops(r *reading, x *facts) {
 			size = max(size, drop.Members)
 		}
 	}
+	if x.alive != countAlive(o.members) {
+		o.resizedAt = o.uptime
+	}
 	for _, member := range open.subjects() {
+		if x.states[member] == "" && o.uptime-o.resizedAt < settleFor { // a deploy may have one more node for a moment
+			continue
+		}
 		if len(open.where(func(drop sighting) bool { return drop.Subject == member && x.isAway(drop) })) == 0 {
 			o.note(finding{Name: nodeReturned, Subject: member})
 		}

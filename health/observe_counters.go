@@ -96,8 +96,8 @@ func (o *observer) observeCounters(r *reading, x *facts) {
 		}
 		if c != cacheIn(&o.last, cache) {
 			o.observeCache(cache, c)
-			o.observeEvictions(cache, r, x)
 		}
+		o.observeEvictions(cache, r, x)
 	}
 	// The first node that brings a file back counts the slots as lost that the others are about to bring.
 	bringsFileBack := r.override != "" && r.Restored > 0 && o.uptime < settleFor && !r.hasDead
@@ -155,6 +155,9 @@ func (o *observer) observeCache(cache string, now cacheStats) {
 func (o *observer) observeEvictions(cache string, r *reading, x *facts) {
 	c := cacheIn(&r.Stats, cache)
 	f := finding{Name: protectedCacheEvicts, Subject: cache, Count: excess(c.Evictions, cacheIn(&o.last, cache).Evictions)}
+	if _, noted := o.events[findingKey{unprotectedKeysEvicted, cache}]; !noted && !c.Protected {
+		f.Count = excess(c.Evictions, cacheIn(&o.lastWindow, cache).Evictions) // a pattern counts as unmatched only after some seconds
+	}
 	if f.Count == 0 {
 		return
 	}

@@ -82,7 +82,7 @@ func TestEveryCounterIsTold(t *testing.T) {
 		"amber 2 removals given up":               ofCache(cacheStats{RemovalsDropped: 2}),
 		"red 2 evictions from c":                  ofCache(cacheStats{Protected: true, Usage: cache.Usage{Evictions: 2}}),
 
-		"red 10 calls refused for overload; red 10 calls failed": ofCache(cacheStats{FailedWrites: 5, OverloadedWrites: 5, FailedReads: 5, OverloadedReads: 5}),
+		"red 12 calls refused for overload; red 12 calls failed": ofCache(cacheStats{FailedWrites: 6, OverloadedWrites: 6, FailedReads: 6, OverloadedReads: 6}),
 
 		"": ofCache(cacheStats{Refused: 9, RefusedDeleted: 5, Usage: cache.Usage{Evictions: 2}}),
 	} {
@@ -146,7 +146,8 @@ func TestWhatBecomesOfDroppedMembers(t *testing.T) {
 		{"", "c", "amber b and c failed"},
 		{"b", "", "amber c failed"}, // b does not replace c
 		{"b d", "", ""},
-		{"b", "", ""}, // the replacement has left gracefully
+		{"b d", "", ""}, // d has stayed
+		{"b", "", ""},   // the replacement has left gracefully
 		{"", "b", "amber b failed"},
 	} {
 		d.setMembers(strings.Fields(step.members)...)

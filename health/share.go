@@ -199,10 +199,9 @@ func (m *Monitor) onVerdict(ctx context.Context, _ string) ([]byte, error) {
 	return json.Marshal(m.Verdict(ctx))
 }
 
-// addMembersVerdict returns the verdict of a member, with the conditions that only this client knows.
-func (m *Monitor) addMembersVerdict(ctx context.Context, own Verdict) Verdict {
-	v := m.askForVerdict(ctx)
-	for _, c := range own.Conditions {
+// with adds the conditions that only the other verdict has.
+func (v Verdict) with(other Verdict) Verdict {
+	for _, c := range other.Conditions {
 		if !hasCondition(v.Conditions, c.Name) {
 			v.Conditions = append(v.Conditions, c)
 		}
@@ -227,6 +226,10 @@ func (m *Monitor) askForVerdict(ctx context.Context) Verdict {
 			return v
 		}
 	}
+	return unseenVerdict()
+}
+
+func unseenVerdict() Verdict {
 	r := memberUnseen.rule()
 	unseen := Condition{Name: string(r.name), Level: r.level, Title: "Trouble on the members cannot be seen", Evidence: r.means, Next: r.next}
 	return Verdict{Level: r.level, Conditions: []Condition{unseen}, Earlier: []Condition{}}

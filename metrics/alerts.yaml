@@ -110,8 +110,8 @@ groups:
           description: "Open its peer port, and check the address that it advertises. The status and the log have the details."
 
       - alert: PeercacheOverloaded
-        expr: max by (job, cache, member) (peercache_condition{condition="overloaded"})
-        for: 1m
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="overloaded"}[1m]))
+        for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Overload refuses at least 1 % of the writes and remote reads."
@@ -126,16 +126,16 @@ groups:
           description: "Repeat the deletes, and end a node that hangs. The status and the log have the details."
 
       - alert: PeercacheManyRefusalsInDoubt
-        expr: max by (job, cache, member) (peercache_condition{condition="many_refusals_in_doubt"})
-        for: 1m
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="many_refusals_in_doubt"}[1m]))
+        for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least 5 % of the writes are refused in doubt, so logins may fail."
           description: "Start the nodes that are missing, if any. Wait for KeepDeleted to pass. If it stays, look for frequent Clears or full nodes. The status and the log have the details."
 
       - alert: PeercacheCallsFail
-        expr: max by (job, cache, member) (peercache_condition{condition="calls_fail"})
-        for: 1m
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="calls_fail"}[1m]))
+        for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least 1 % of the calls fail."
@@ -262,16 +262,16 @@ groups:
           description: "Check its CPU and its network. The status and the log have the details."
 
       - alert: PeercacheSomeCallsFail
-        expr: max by (job, cache, member) (peercache_condition{condition="some_calls_fail"})
-        for: 1m
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="some_calls_fail"}[1m]))
+        for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Calls fail, even if a retry succeeds."
           description: "Read the errors in the application's log. The status and the log have the details."
 
       - alert: PeercacheLoadsFail
-        expr: max by (job, cache, member) (peercache_condition{condition="loads_fail"})
-        for: 1m
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="loads_fail"}[1m]))
+        for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least 10 % of the loads fail."
@@ -350,8 +350,8 @@ groups:
           description: "Check whether that process is blocked, paused or overloaded. The status and the log have the details."
 
       - alert: PeercacheClientDisconnected
-        expr: max by (job, cache, member) (peercache_condition{condition="client_disconnected"})
-        for: 1m
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="client_disconnected"}[1m]))
+        for: 2m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has closed or refused a Redis connection."
