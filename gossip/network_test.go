@@ -24,6 +24,7 @@ type network struct {
 	cut    func(from, to string) bool // nil means that nothing is cut
 	dialed func(to string)            // called for each dial, if not nil
 	sent   int
+	closed bool
 
 	underWay sync.WaitGroup // packets; added to with mu held
 }
@@ -33,6 +34,9 @@ func newNetwork(t testing.TB) *network {
 	n := &network{latency: time.Millisecond, hosts: make(map[string]*host)}
 	t.Cleanup(func() { // runs after the nodes are closed
 		n.setCut(func(string, string) bool { return true })
+		n.mu.Lock()
+		n.closed = true
+		n.mu.Unlock()
 		n.underWay.Wait()
 	})
 	return n
@@ -119,6 +123,9 @@ func (h *host) WriteTo(b []byte, addr string) (time.Time, error) {
 	// once in many thousand packets.
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
+	if h.net.closed { // since way has returned
+		return now, nil
+	}
 	h.net.underWay.Go(func() { // ends when the packet arrives
 		time.Sleep(delay)
 		p.Timestamp = time.Now()

@@ -208,8 +208,13 @@ func TestRunSignalWhileStarting(t *testing.T) {
 
 func TestRunSecondInterrupt(t *testing.T) {
 	p := startRun(t, "-leave-timeout", "1h")
+	p.log.mu.Lock() // a lone node could leave between the two signals, but it logs first
 	p.signals <- os.Interrupt
 	p.signals <- os.Interrupt
+	for len(p.signals) > 0 {
+		time.Sleep(time.Millisecond)
+	}
+	p.log.mu.Unlock()
 	p.ends(exitFailed)
 	if !strings.Contains(p.log.String(), "ending at once") {
 		t.Errorf("log: %s", p.log.String())
