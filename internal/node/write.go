@@ -144,14 +144,17 @@ func (t *ErrorTypes) joinPartial(keys []string, errs []error) error {
 }
 
 // deleteAgain carries on a deletion whose caller has got a PartialError, after this node
-// lost the slot. It ends when the new owner has the deletion.
-func (n *Node) deleteAgain(ref cache.Ref) {
+// lost the slot. It ends when the new owner has the deletion, or has refused it for its condition.
+func (n *Node) deleteAgain(ref cache.Ref, only protocol.Condition) {
 	n.tasks.Go(func(ctx context.Context) {
 		o := deleting(n.caches.Numbered(ref.Cache), ref.Hash, ref.Key, 0)
 		forever := timing{deadline: math.MaxInt64}
 		_ = n.repeat(ctx, forever, new(retry.Past), func(timing) outcome { // gives up only when the node ends
 			var a protocol.Answer
-			_, err := n.sendToOwner(ctx, &o, &protocol.WriteCall{}, &a)
+			_, err := n.sendToOwner(ctx, &o, &protocol.WriteCall{If: only}, &a)
+			if errors.Is(err, ErrChanged) {
+				return outcome{}
+			}
 			return outcome{retry.Attempt{Call: retry.Background, Err: err, Status: a.Status}, n.members.View()}
 		})
 	})

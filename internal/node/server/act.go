@@ -24,8 +24,12 @@ func (s *Server) act(o *slots.Outcome, c *wire.Conn, x *batch) {
 	for _, f := range o.Urgent {
 		s.Contents.Hurry(f)
 	}
-	for _, ref := range o.Again {
-		s.DeleteAgain(ref)
+	for i, ref := range o.Again {
+		if o.OnlyVersions == nil {
+			s.DeleteAgain(ref, protocol.Condition{})
+		} else if version := o.OnlyVersions[i]; version != 0 {
+			s.DeleteAgain(ref, protocol.UnchangedSince(protocol.Basis{Entry: version}))
+		}
 	}
 	for _, m := range o.Differ {
 		s.Members.ExchangeSoon(m)

@@ -59,7 +59,7 @@ type Config struct {
 	// CheckValue refuses a value that is too long.
 	CheckValue func(size int) error
 	// DeleteAgain brings an unconfirmed deletion to the new owner of its key. It does not wait.
-	DeleteAgain func(cache.Ref)
+	DeleteAgain func(cache.Ref, protocol.Condition)
 	// Ask hands a request to the application. It does not wait. If it returns nil, it calls done once.
 	Ask func(ctx context.Context, body []byte, done func([]byte, error)) error
 	// Service takes a message for a package above cluster. It must not wait.

@@ -69,6 +69,7 @@ func (s *Slots) finish(o *Outcome, act func(*Outcome)) {
 	o.Reset()
 	clear(o.Callers)
 	o.Callers = o.Callers[:0]
+	o.OnlyVersions = nil
 	s.outcomes.Put(o)
 }
 

@@ -58,6 +58,8 @@ type Config struct {
 type Outcome struct {
 	protocol.Out
 	Callers []Caller // Callers[i] waits for Answers[i]
+	// OnlyVersions is nil, or has the version that each deletion of Again may remove. With 0, it may remove none.
+	OnlyVersions []uint64
 }
 
 // Slots are a node's state machines. All methods may be called from any goroutine.

@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -39,6 +40,9 @@ func (s *Slots) Switch(t *protocol.Table, stranger bool, resume protocol.Resume,
 			}
 			s.update(p, i+j*partCount)
 		}
+		if resume.Bypassed || resume.Unmerged {
+			s.spareLaterWrites(o)
+		}
 		o.findCallers(&p.calls)
 		p.mu.Unlock()
 		s.cfg.Queue(o.Messages)
@@ -54,5 +58,14 @@ func (s *Slots) Switch(t *protocol.Table, stranger bool, resume protocol.Resume,
 		for _, o := range append(outcomes, o) {
 			s.finish(o, s.cfg.Act)
 		}
+	}
+}
+
+// spareLaterWrites limits unfinished deletions to the values that this node has. Others have gone on without
+// it, so a caller may long since have repeated its deletion there, and then stored a new value.
+func (s *Slots) spareLaterWrites(o *Outcome) {
+	for _, ref := range o.Again {
+		e, _ := s.cfg.Protocol.Memory.Peek(ref, cache.Owned)
+		o.OnlyVersions = append(o.OnlyVersions, e.Version)
 	}
 }

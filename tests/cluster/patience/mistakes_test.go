@@ -20,6 +20,7 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		"joiner-awaits-nobody":          {five, doubtPassesToAJoiner},
 		"lists-in-doubt":                {five, listingsWait},
 		"strangers-wait-for-each-other": {fivePatient, strangersResume},
+		"deletes-later-write":           {five, ownerPausesInDeletes},
 		"login-waits":                   {five, sessionsWait},
 		"merged-at-once":                {two, writerDiesInMerge},
 		"serves-while-holding":          {five, oldCopiesWait},

@@ -1,0 +1,46 @@
+package patience
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/internal/miss"
+)
+
+func TestSimUnfinishedDeleteSparesLaterWrite(t *testing.T) { eachSeed(t, five, ownerPausesInDeletes) }
+
+// Two deletions wait for a paused reader when their owner pauses too. One caller gives up. The other
+// gets through to the next owner, and stores a new value.
+func ownerPausesInDeletes(tr *trial) {
+	ctx, c := context.Background(), tr.caches[2]
+	keys := slices.DeleteFunc(tr.OwnedBy(tr.nodes[0], "ledger", 60), func(key string) bool {
+		return tr.nodes[0].Where("ledger", key).Backups[0] != "n5"
+	})
+	abandoned, rewritten := keys[0], keys[1]
+	for _, key := range keys[:2] {
+		tr.must(c.Set(ctx, key, "old"))
+		_, err := tr.caches[1].Get(ctx, key)
+		tr.must(err)
+	}
+	tr.pause(1)
+	time.AfterFunc(500*ms, func() { tr.pause(0) })
+	short, cancel := context.WithTimeout(ctx, 300*ms)
+	defer cancel()
+	if c.Delete(short, abandoned) == nil {
+		tr.Errorf("a deletion has not waited for the reader")
+	}
+	tr.must(c.Delete(ctx, rewritten))
+	tr.must(c.Set(ctx, rewritten, "new"))
+	tr.resume(1)
+	time.Sleep(7 * time.Second) // until the deadline of the second deletion is over too
+	tr.resume(0)
+	time.Sleep(recovery)
+	if value, err := c.Get(ctx, rewritten); value != "new" {
+		tr.Errorf("the later write is %q, %v", value, err)
+	}
+	if value, err := c.Get(ctx, abandoned); !miss.Is(err) {
+		tr.Errorf("the deletion has not gone on: %q, %v", value, err)
+	}
+}
