@@ -58,6 +58,16 @@ func (x *facts) add(r *report, isRunning bool) {
 	}
 }
 
+// addUnseen names the members without a report at once, which a finding does only after some seconds.
+func (x *facts) addUnseen() {
+	for member, state := range x.states {
+		if state == "alive" && x.running[member] == nil {
+			unseen := finding{Name: memberUnseen, Subject: member, Holds: true}
+			x.findings[memberUnseen] = append(x.findings[memberUnseen], sighting{finding: unseen})
+		}
+	}
+}
+
 func (g group) where(keep func(sighting) bool) group {
 	return slices.DeleteFunc(slices.Clone(g), func(s sighting) bool { return !keep(s) })
 }

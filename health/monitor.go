@@ -83,7 +83,7 @@ func (m *Monitor) Verdict(ctx context.Context) Verdict {
 	}
 	x := m.read(cluster.Event{})
 	if x.alive > 1 && len(x.running) == 1 { // no other member has reported yet
-		return x.judge().with(unseenVerdict())
+		x.addUnseen()
 	}
 	return x.judge()
 }
@@ -177,7 +177,7 @@ func (m *Monitor) watchFolder(ctx context.Context) {
 
 var errFolderHangs = errors.New("the disk of the data folder does not answer")
 
-// checkFolder returns with the check. When the node ends, it does not wait for a check that hangs.
+// checkFolder returns with the check. When the node ends, it waits for folderCheckFor at most.
 func (m *Monitor) checkFolder(ctx context.Context) {
 	result := make(chan error, 1)
 	go func() { // ends when the disk answers
