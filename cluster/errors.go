@@ -57,7 +57,7 @@ var (
 // yet. Until they have, the old value may still be served, by the key's owner too. So no caller
 // sees it gone and then back.
 //
-// After a Delete the key's owner goes on trying, as long as it lives. After a Clear or an
+// After a Delete the key's owner goes on trying, as long as it has its copy. After a Clear or an
 // InvalidateTags this node does, or for a client the member that it has asked. To be sure,
 // repeat the call until it returns nil.
 type PartialError struct {

@@ -40,7 +40,7 @@ func (s *Slots) Switch(t *protocol.Table, stranger bool, resume protocol.Resume,
 			}
 			s.update(p, i+j*partCount)
 		}
-		if resume.Bypassed || resume.Unmerged {
+		if stranger {
 			s.spareLaterWrites(o)
 		}
 		o.findCallers(&p.calls)

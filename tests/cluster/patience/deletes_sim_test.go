@@ -11,9 +11,19 @@ import (
 
 func TestSimUnfinishedDeleteSparesLaterWrite(t *testing.T) { eachSeed(t, five, ownerPausesInDeletes) }
 
-// Two deletions wait for a paused reader when their owner pauses too. One caller gives up. The other
-// gets through to the next owner, and stores a new value.
 func ownerPausesInDeletes(tr *trial) {
+	ownerFailsInDeletes(tr, func() { tr.pause(0) }, 7*time.Second)
+}
+
+func TestSimUnfinishedDeleteBelowTheFence(t *testing.T) {
+	eachSeed(t, shape{nodes: 5, backups: 1, fence: 3}, func(tr *trial) {
+		ownerFailsInDeletes(tr, func() { tr.Isolate(tr.nodes[0]) }, 25*time.Second)
+	})
+}
+
+// Two deletions wait for a paused reader when their owner falls silent too. One caller gives up. The other
+// gets through to the next owner, and stores a new value.
+func ownerFailsInDeletes(tr *trial, fail func(), lasts time.Duration) {
 	ctx, c := context.Background(), tr.caches[2]
 	keys := slices.DeleteFunc(tr.OwnedBy(tr.nodes[0], "ledger", 60), func(key string) bool {
 		return tr.nodes[0].Where("ledger", key).Backups[0] != "n5"
@@ -25,7 +35,7 @@ func ownerPausesInDeletes(tr *trial) {
 		tr.must(err)
 	}
 	tr.pause(1)
-	time.AfterFunc(500*ms, func() { tr.pause(0) })
+	time.AfterFunc(500*ms, fail)
 	short, cancel := context.WithTimeout(ctx, 300*ms)
 	defer cancel()
 	if c.Delete(short, abandoned) == nil {
@@ -34,8 +44,10 @@ func ownerPausesInDeletes(tr *trial) {
 	tr.must(c.Delete(ctx, rewritten))
 	tr.must(c.Set(ctx, rewritten, "new"))
 	tr.resume(1)
-	time.Sleep(7 * time.Second) // until the deadline of the second deletion is over too
+	time.Sleep(lasts) // until the deadline of the second deletion is over too
 	tr.resume(0)
+	tr.Net.Heal()
+	tr.Settled()
 	time.Sleep(recovery)
 	if value, err := c.Get(ctx, rewritten); value != "new" {
 		tr.Errorf("the later write is %q, %v", value, err)
