@@ -25,7 +25,7 @@ demo: ## three processes play a story and check it; in a terminal, make up follo
 up: ## the same three nodes, kept running, with a web page that shows them
 	$(GO) run ./tests/demo -go "$(GO)" -up
 
-## Test (CI runs all of these)
+## Test (CI or its scheduled job runs all of these)
 
 quick: vet ## all code builds and passes vet, and the documents' examples and links are right
 	PEERCACHE_TESTS=long $(GO) test -vet=off -count=1 -skip '^TestDocumentCommands$$' ./tests/docs
@@ -40,9 +40,10 @@ test-long: test ## make test, and the long tests below
 	$(MAKE) -j2 virtual-time vet
 	$(MAKE) real-time
 
-test-nightly: ## what takes too long for each change: more seeds, and the slow tests of whole clusters with all slots
+test-nightly: test-next-go ## what takes too long for each change; docs/internals/evidence.md lists it
 	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
-	$(MAKE) -j2 sim-seeds sim-race FIXED_SEEDS=100 RACE_SEEDS=4
+	$(MAKE) -j2 sim-seeds sim-mistakes sim-race FIXED_SEEDS=100 RACE_SEEDS=4
+	$(MAKE) real-mistakes race RACE_SKIP=
 
 test-vendure: test-vendure-package ## the plugin's lint and tests, and a real shop; needs Node and PostgreSQL
 	$(MAKE) test-vendure-shop
@@ -68,7 +69,7 @@ test-dist: ## make dist for this machine's platform, and its packages in use; ne
 upgrade: ## processes of each of RELEASED change to this version: one by one and back, and over a stop of all
 	$(GO) run ./tests/chaos -go "$(GO)" -from "$(RELEASED)" -parallel 3 $(ARGS)
 
-## The parts of test-long
+## The parts of test-long and test-nightly
 
 # PEERCACHE_TESTS is the switch, see tests/tools/slow. With fewer collections, compiling and simulating
 # take a sixth less time. With "-cpu 1" a simulation takes a fifth less, so two parts run at a time.
@@ -83,9 +84,9 @@ LONG = $(filter-out $(wildcard ./internal/node/*.go) ./tests/cluster/%,$(call fi
 MUTATING = $(filter-out ./internal/protocol/%,$(call files,^//go:build mistakes))
 tests = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9]*\).*/\1/p' $(1) | paste -sd'|' -))$$'
 
-virtual-time: sim-long sim-mistakes sim-seeds search-short sim-race ## the parts that a busy machine only slows down
-real-time: long race clusters-long real-mistakes ## the parts with real timeouts, which need the processors
-alone: virtual-time race clusters-long real-mistakes vet
+virtual-time: sim-long sim-seeds search-short ## the parts that a busy machine only slows down
+real-time: long race clusters-long ## the parts with real timeouts, which need the processors
+alone: virtual-time race clusters-long sim-mistakes real-mistakes sim-race vet
 
 sim-long: ## the long simulations of whole clusters
 	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim(Stops)?$$' $(CLUSTERS)
@@ -109,10 +110,11 @@ RACE = $(TEST) -race -cpu 1
 
 # The tests of SEQUENTIAL use one goroutine, and so do TestModel and TestHitRatio. The samples of data folders have all slots.
 SEQUENTIAL = protocol|roster|rules|ring|codec|layout|glob|docs|mistakes/go
-race: ## the race detector, on all but the simulations of whole clusters
+RACE_SKIP ?= ^TestSim
+race: ## the race detector, on all but the simulations
 	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' ./cache
 	$(RACE) ./internal/node/datadir
-	$(RACE) $(FEWSLOTS) $$($(GO) list ./... | grep -vE '/(cache|datadir|internal/node|tests/cluster/.*|pubsub|$(SEQUENTIAL))$$')
+	$(RACE) $(FEWSLOTS) -skip '$(RACE_SKIP)' $$($(GO) list ./... | grep -vE '/(cache|datadir|internal/node|tests/cluster/.*|pubsub|$(SEQUENTIAL))$$')
 	$(RACE) $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
 RACE_SEEDS ?= 1
