@@ -84,7 +84,7 @@ func (m *Monitor) updateContacts(members []cluster.Member, event cluster.Event) 
 	m.contacts = present
 }
 
-// share sends this node's report to the members that lack it. What fails is repeated after the next reading.
+// share sends this node's report to the members that lack it. If a member does not answer, the next call tries it again.
 func (m *Monitor) share(ctx context.Context) {
 	due := make(map[*contact]contact)
 	m.mu.Lock()

@@ -22,6 +22,8 @@
 //     waits is copied first.
 //   - freed.go: A member that has dropped its copy keeps the floor apart, for later merges.
 //   - resume.go: A member that was paused keeps its copy for the next take.
+//   - ended.go, login.go: A take deletes the sessions that were ended while their holder was missing,
+//     also if that holder has saved them since.
 //   - doubt.go: A copy that has begun empty answers no misses while the last holders are awaited.
 //   - keys.go: The owner keeps a record of each key with leases, writes or loads.
 //   - get.go, lease.go, fill.go: A read may get a lease. Then the reader keeps a near copy,
