@@ -36,6 +36,18 @@ type report struct {
 	// Only dashboards up to v0.4.0 read these.
 	Growing  []growth.Collection `json:"growing,omitempty"`
 	Symptoms symptoms.Report     `json:"symptoms,omitzero"`
+	Patterns *verdict            `json:"patterns,omitempty"`
+}
+
+// patternTrouble says how the patterns of the cluster's Redis listeners differ, or returns nil.
+func patternTrouble(s *symptoms.Report) *verdict {
+	switch {
+	case s.PatternsConflict:
+		return &verdict{Level: "bad", Title: "The Redis patterns differ", Text: s.PatternsDiffer + ". Commands on these keys fail until all nodes have the same patterns."}
+	case s.PatternsDiffer != "":
+		return &verdict{Level: "warn", Title: "The options of a Redis pattern differ", Text: s.PatternsDiffer + "."}
+	}
+	return nil
 }
 
 // figures are the figures of a report that the page shows as they are.
@@ -72,6 +84,7 @@ func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 		Sampling: d.o.Sampler, Growing: growing[:min(len(growing), maxGrowing)],
 		Symptoms: symptoms.Of(d.node).Report(),
 	}
+	r.Patterns = patternTrouble(&r.Symptoms)
 	for _, k := range d.node.HotKeys() {
 		if !isOwnCache(k.Cache) && len(r.Hot) < maxHot {
 			r.Hot = append(r.Hot, hotRead{k.Cache, []byte(k.Key), k.Reads})
