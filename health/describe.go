@@ -109,7 +109,9 @@ func Waiting(node string, w cluster.DataWaiting) Verdict {
 		c.Evidence += "Then it serves with its saved entries, and a node that comes late merges its own."
 	default:
 		c.Evidence += "Then it sets its file aside, and serves without its saved entries."
-		c.Next += " To use the file anyway, restart this node with -data-override " + w.File + ". That may undo deletions since the stop."
+		if !w.Clock { // an override does not excuse a file's age
+			c.Next += " To use the file anyway, restart this node with -data-override " + w.File + ". That may undo deletions since the stop."
+		}
 	}
 	return Verdict{Level: c.Level, Conditions: []Condition{c}, Earlier: []Condition{}}
 }

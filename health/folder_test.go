@@ -16,7 +16,6 @@ import (
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
-// The folder is taken away, because permissions would not stop a test that runs as root. Package disk tests a full one.
 func TestFolderThatTakesNoFile(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
@@ -48,16 +47,25 @@ func (s *site) followOverrides(step string) {
 		}
 	}
 	s.start("a", "b", "c")
+	s.allAreBack()
+}
+
+// allAreBack counts the entries, and checks that no node reports a loss.
+func (s *site) allAreBack() {
+	s.T.Helper()
 	s.BackedUp(1)
 	s.NoneLost(entries)
+	for name, n := range s.nodes {
+		if lost := n.Stats().SlotsLost; lost > 0 {
+			s.T.Errorf("%s counts %d lost slots", name, lost)
+		}
+	}
 }
 
 func TestKeptFilesOutlastARollingRestart(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
-		s.Change = s.withFolder
-		s.startFilled()
-		s.stop("a", "b", "c")
+		s.saveAll()
 		s.start("a")
 		s.matches(s.expect(health.Red, "restore_failed", "node_missing", "node_alone", "entries_without_backup").Next, `^Start b and c\. `)
 		s.start("b", "c")
@@ -85,28 +93,118 @@ func TestAdviceForAWrongSecretBringsTheEntriesBack(t *testing.T) {
 		s.Secret = right
 		s.followOverrides(c.Next)
 		s.expect(health.Amber, "file_not_restored", "file_kept") // the files of the run with the wrong secret
+		s.kill("b", "c")
+		s.pass(scrapeEvery)
+		if s.nodes["a"].Stats().SlotsLost == 0 {
+			s.T.Error("a later loss is not counted")
+		}
+	})
+}
+
+func (s *site) saveAll() {
+	s.Change = s.withFolder
+	s.startFilled()
+	s.stop("a", "b", "c")
+}
+
+// beginWaiting starts nodes, and returns the step that the node a advises while it waits.
+func (s *site) beginWaiting(names ...string) string {
+	var step atomic.Value
+	s.Change = func(c *cluster.Config) {
+		s.withFolder(c)
+		if c.Name == "a" {
+			c.OnDataWait = func(w cluster.DataWaiting) { step.Store(health.Waiting("a", w).Conditions[0].Next) }
+		}
+	}
+	for _, name := range names {
+		s.begin(name)
+	}
+	time.Sleep(spread)
+	return fmt.Sprint(step.Load())
+}
+
+func TestAdviceToStartTheAwaitedNodes(t *testing.T) {
+	slow.Long(t)
+	incident(t, func(s *site) {
+		s.saveAll()
+		s.matches(s.beginWaiting("a"), "^Start b and c now")
+		s.start("b", "c")
+		s.allAreBack()
+	})
+}
+
+// An override does not end the wait for the clock, so the step must not name it.
+func TestAdviceToSetTheClock(t *testing.T) {
+	slow.Long(t)
+	incident(t, func(s *site) {
+		s.saveAll()
+		for _, host := range s.hosts {
+			host.JumpClock(-time.Hour)
+		}
+		s.matches(s.beginWaiting("a", "b", "c"), `^Set the clock[^.]*\.$`)
+		for _, host := range s.hosts {
+			host.JumpClock(time.Hour)
+		}
+		for _, n := range s.nodes {
+			harness.WaitActive(s.T, n.Node)
+		}
+		s.allAreBack()
+	})
+}
+
+// The operator has followed only half of the advice: the overrides are set, but the cluster's name is still wrong.
+func TestAdviceToKeepTheFlags(t *testing.T) {
+	slow.Long(t)
+	incident(t, func(s *site) {
+		s.saveAll()
+		name, overrides := "wrong", make(map[string]string)
+		s.Change = func(c *cluster.Config) {
+			s.withFolder(c)
+			c.Cluster, c.DataOverride = name, overrides[c.Name]
+		}
+		s.start("a", "b", "c")
+		for name, n := range s.nodes {
+			overrides[name] = n.Stats().FileAside
+		}
+		s.stop("a", "b", "c")
+		s.start("a", "b", "c")
+		time.Sleep(spread)
+		v := health.Watch(s.nodes["a"].Node).Verdict(s.T.Context())
+		s.matches(fmt.Sprint(v), "the cluster's name .* a with the same flags, and b with the same flags, and c with the same flags")
+		s.stop("a", "b", "c")
+		name = ""
+		s.start("a", "b", "c")
+		s.allAreBack()
+	})
+}
+
+// With the override, the operator gives up the entries that only b and c have.
+func TestOverrideHidesNoLoss(t *testing.T) {
+	slow.Long(t)
+	incident(t, func(s *site) {
+		s.saveAll()
+		file := regexp.MustCompile(`-data-override (\w+)`).FindStringSubmatch(s.beginWaiting("a"))[1]
+		s.stop("a")
+		s.Change = func(c *cluster.Config) {
+			s.withFolder(c)
+			c.DataOverride = file
+		}
+		s.start("a")
+		if lost := s.Lost(s.nodes["a"], entries); lost == 0 || lost > entries/2 {
+			s.T.Errorf("%d of %d entries are lost", lost, entries)
+		}
+		s.matches(s.expect(health.Red, "entries_lost", "node_alone", "entries_without_backup").Title, "^About a third")
 	})
 }
 
 func TestAdviceOfAWaitingNodeBringsTheEntriesBack(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
-		s.Change = s.withFolder
-		s.startFilled()
-		s.stop("a", "b", "c")
-		var step atomic.Value
-		s.Change = func(c *cluster.Config) {
-			s.withFolder(c)
-			if c.Name == "a" {
-				c.OnDataWait = func(w cluster.DataWaiting) { step.Store(health.Waiting("a", w).Conditions[0].Next) }
-			}
-		}
-		s.begin("a")
-		s.begin("b")
-		time.Sleep(spread)
-		m := regexp.MustCompile(`^Start c .*restart this node with -data-override (\w+)`).FindStringSubmatch(fmt.Sprint(step.Load()))
+		s.saveAll()
+		step := s.beginWaiting("a", "b")
+		m := regexp.MustCompile(`^Start c .*restart this node with -data-override (\w+)`).FindStringSubmatch(step)
 		if m == nil {
-			s.T.Fatalf("the step is %q", step.Load())
+			s.T.Fatalf("the step is %q", step)
 		}
 		s.stop("a")
 		s.Change = func(c *cluster.Config) {
@@ -115,7 +213,7 @@ func TestAdviceOfAWaitingNodeBringsTheEntriesBack(t *testing.T) {
 		}
 		s.start("a")
 		harness.WaitActive(s.T, s.nodes["b"].Node)
-		s.NoneLost(entries)
+		s.allAreBack()
 	})
 }
 

@@ -2,11 +2,13 @@ package health_test
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/redisfront"
 	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -53,7 +56,13 @@ func TestKilledNodeStaysAway(t *testing.T) {
 		s.startFilled()
 		s.kill("c")
 		s.BackedUp(1)
-		s.restartInTurn("a", "b") // and nobody has looked
+		s.restartInTurn("a") // and nobody has looked
+		s.stop("b")
+		s.start("b")
+		if level := s.exportedLevel("b"); level != health.Amber {
+			s.T.Errorf("the first scrape of a new node says %s", level)
+		}
+		s.BackedUp(1)
 		s.matches(s.expect(health.Amber, "node_missing").Next, `^Start c\. .*gone for good`)
 		s.alerts("warning NodeMissing")
 		s.start("c")
@@ -61,6 +70,31 @@ func TestKilledNodeStaysAway(t *testing.T) {
 		s.expect(health.Green)
 		s.matches(s.log.String(), `has ended" condition=node_missing`)
 	})
+}
+
+// callOnAllBut writes and reads through the other nodes until stop is called. No call may fail.
+func (s *site) callOnAllBut(except string) (stop func()) {
+	var stopped atomic.Bool
+	var callers sync.WaitGroup
+	for name, n := range s.nodes {
+		if name == except {
+			continue
+		}
+		callers.Go(func() {
+			for i := 0; !stopped.Load() && !s.T.Failed(); i++ {
+				key := harness.Kept(i % entries)
+				_, err := n.Keep.Get(s.T.Context(), key)
+				if err := errors.Join(err, n.Keep.Set(s.T.Context(), key, []byte(key))); err != nil {
+					s.Errorf("a call on %s: %v", name, err)
+				}
+				time.Sleep(20 * time.Millisecond)
+			}
+		})
+	}
+	return func() {
+		stopped.Store(true)
+		callers.Wait()
+	}
 }
 
 func TestRollingRestartIsBusy(t *testing.T) {
@@ -72,13 +106,14 @@ func TestRollingRestartIsBusy(t *testing.T) {
 		look := func(nodes map[string]*harness.SimNode) {
 			for range 40 {
 				for _, n := range nodes {
-					v := health.Watch(n.Node).Local()
+					v := health.Watch(n.Node).Verdict(s.T.Context())
 					seen[v.Level] = v
 				}
 				time.Sleep(100 * time.Millisecond)
 			}
 		}
 		for _, name := range []string{"a", "b", "c"} {
+			stopCalls := s.callOnAllBut(name)
 			var looking sync.WaitGroup
 			withLeaver := maps.Clone(s.nodes)
 			looking.Go(func() { look(withLeaver) })
@@ -88,12 +123,14 @@ func TestRollingRestartIsBusy(t *testing.T) {
 			s.start(name)
 			s.scrape()
 			look(s.nodes)
+			stopCalls()
 		}
 		delete(seen, health.Green)
 		if _, busy := seen[health.Busy]; !busy || len(seen) > 1 {
 			s.T.Errorf("the verdicts were %+v", seen)
 		}
 		s.expect(health.Green)
+		s.NoneLost(entries)
 		s.alerts()
 	})
 }
@@ -122,14 +159,16 @@ func TestRecurringPauses(t *testing.T) {
 func TestMostMembersAreSilent(t *testing.T) {
 	slow.Long(t)
 	incident(t, func(s *site) {
-		s.Change = func(c *cluster.Config) { c.Patience = 30 * time.Second }
+		s.Change = func(c *cluster.Config) { c.Patience = 2 * time.Minute }
 		s.startFilled()
-		for _, n := range s.take([]string{"b", "c"}) {
-			n.Freeze()
-			defer n.Thaw()
-		}
+		resume := s.pause("b", "c")
+		defer resume()
 		time.Sleep(10 * time.Second)
-		s.matches(s.expect(health.Red, "no_quorum", "member_silent").Evidence, "a waits for b and c, with a patience of 30s")
+		s.matches(s.expect(health.Red, "no_quorum", "member_silent").Evidence, "a waits for b and c, with a patience of 2m0s")
+		s.alerts("critical NoQuorum", "warning MemberSilent")
+		resume()
+		s.expect(health.Green)
+		s.NoneLost(entries)
 	})
 }
 
@@ -145,7 +184,7 @@ func TestNodesAgreeAfterAPartition(t *testing.T) {
 		s.Agreed()
 		s.BackedUp(1)
 		s.expect(health.Amber, "values_not_stored")
-		s.matches(fmt.Sprint(health.Watch(s.nodes["a"].Node).Local().Earlier), "Nothing is served on c.*c ran all the time, and lost contact")
+		s.matches(fmt.Sprint(health.Watch(s.nodes["a"].Node).Verdict(s.T.Context()).Earlier), "Nothing is served on c.*c ran all the time, and lost contact")
 	})
 }
 
@@ -221,7 +260,7 @@ func TestAloneWithAWrongAddress(t *testing.T) {
 		s.Change = func(c *cluster.Config) { c.Join = []string{wrong} }
 		s.start("a")
 		s.matches(s.expect(health.Amber, "node_alone", "entries_without_backup").Evidence, wrong+": .*refused")
-		if v := fmt.Sprint(health.Watch(s.nodes["a"].Node).Local()); strings.Contains(v, "Start another") {
+		if v := fmt.Sprint(health.Watch(s.nodes["a"].Node).Verdict(s.T.Context())); strings.Contains(v, "Start another") {
 			s.T.Errorf("it says %s", v)
 		}
 		s.alerts("warning NodeAlone", "warning EntriesWithoutBackup")
@@ -273,14 +312,90 @@ func TestClientHasTheVerdict(t *testing.T) {
 	slow.Test(t)
 	incident(t, func(s *site) {
 		s.startFilled()
-		client := s.StartOn(s.Host(), "client", s.Addrs(), func(c *cluster.Config) { c.Client, c.Bind = true, "" })
+		client := s.startClient()
 		defer client.Close()
-		<-harness.Joined(client.Node)
-		health.Watch(client.Node)
-		s.nodes["client"] = client
 		s.expect(health.Green)
-		_ = client.C.Set(s.T.Context(), "page", make([]byte, 1_100_000))
 		s.kill("c")
+		s.expect(health.Amber, "node_missing")
+		_ = client.C.Set(s.T.Context(), "page", make([]byte, 1_100_000))
 		s.expect(health.Amber, "node_missing", "values_not_stored")
 	})
+}
+
+func TestMembersSeeAStateOfAClientWhileItRuns(t *testing.T) {
+	slow.Long(t)
+	incident(t, func(s *site) {
+		s.startFilled()
+		client := s.startClient()
+		defer client.Close()
+		set := s.redisSetter(client, redisfront.Pattern{Match: "session:*", Cache: "logins", KeepDeleted: time.Minute})
+		set("sess:1", 100)
+		s.pass(scrapeEvery)
+		s.expect(health.Amber, "pattern_unmatched")
+		s.alerts("warning PatternUnmatched") // only the members are scraped
+		s.restartInTurn("a")
+		s.expect(health.Amber, "pattern_unmatched")
+		s.kill("client")
+		s.pass(2 * scrapeEvery)
+		s.expect(health.Green)
+	})
+}
+
+func TestOverloadAlerts(t *testing.T) {
+	slow.Long(t)
+	incident(t, func(s *site) {
+		s.startFilled()
+		a, page := s.nodes["a"], make([]byte, 50_000)
+		s.Net.SetUplink(a.Host.Name(), sim.Uplink{Bandwidth: 1e6, Queue: 20 * time.Millisecond})
+		for range 3 {
+			var rush sync.WaitGroup
+			for i := range 200 {
+				rush.Go(func() { _ = a.C.Set(s.T.Context(), fmt.Sprint(i), page) }) // most are refused
+				time.Sleep(20 * time.Millisecond)
+			}
+			rush.Wait()
+			s.expect(health.Red, "overloaded", "calls_fail")
+			s.pass(time.Minute)
+		}
+		s.alerts("critical Overloaded", "critical CallsFail")
+		s.expect(health.Green)
+	})
+}
+
+// The nodes b and c are paused for longer than the patience. The verdict must agree with what the users find afterwards.
+func TestLossEndsOnlyIfTheEntriesAreBack(t *testing.T) {
+	slow.Long(t)
+	for name, pages := range map[string]int{"all are back": 0, "a full node drops them in the merge": 8000} {
+		t.Run(name, func(t *testing.T) {
+			incident(t, func(s *site) {
+				s.Change = func(c *cluster.Config) { c.Patience, c.Memory = 10*time.Second, 5<<20 }
+				s.startFilled()
+				resume := s.pause("b", "c")
+				defer resume()
+				s.pass(2 * scrapeEvery)
+				a := s.nodes["a"]
+				s.must(a.C.Set(s.T.Context(), "session", nil))
+				s.must(a.C.Delete(s.T.Context(), "session"))
+				for i := range pages {
+					s.must(a.C.Set(s.T.Context(), fmt.Sprint(i), make([]byte, 2000)))
+				}
+				time.Sleep(spread)
+				if s.Lost(a, entries) == 0 || !strings.Contains(s.log.String(), "condition=entries_lost") {
+					s.T.Fatal("nothing was lost during the pause")
+				}
+				resume()
+				s.pass(scrapeEvery)
+				if pages == 0 {
+					s.NoneLost(entries)
+					s.expect(health.Green)
+					s.matches(fmt.Sprint(health.Watch(a.Node).Verdict(s.T.Context()).Earlier), "About a third of the entries were missing")
+					return
+				}
+				if s.Lost(a, entries) == 0 {
+					s.T.Error("the merge has dropped nothing")
+				}
+				s.expect(health.Red, "entries_lost")
+			})
+		})
+	}
 }

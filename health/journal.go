@@ -16,6 +16,10 @@ const (
 	// remembered is how long the cluster remembers a dropped member, and why a file was not used.
 	remembered = 24 * time.Hour
 
+	// Members do not learn when a client ends. So a client renews a report that has states, or else they expire.
+	renewEvery = 8 * time.Second
+	renewedFor = 3 * renewEvery
+
 	// A node keeps so many findings for one condition.
 	maxSubjects = 16
 	maxMembers  = 256
@@ -67,19 +71,27 @@ func (f *finding) isHistory(uptime time.Duration) bool {
 
 // report has the findings of one run of a node. Only that run changes it, so the higher version is the newer one.
 type report struct {
-	Node     string    `json:"node"`
-	Run      uint64    `json:"run"`
-	Version  uint64    `json:"version"`
-	Restored bool      `json:"restored,omitempty"` // the run has got entries from its file
-	Findings []finding `json:"findings,omitempty"` // replaced, never changed
+	Node     string        `json:"node"`
+	Run      uint64        `json:"run"`
+	Version  uint64        `json:"version"`
+	Restored bool          `json:"restored,omitempty"`  // the run has got entries from its file
+	Findings []finding     `json:"findings,omitempty"`  // replaced, never changed
+	IntactIn uint64        `json:"intact_in,omitempty"` // see slotScan
+	Client   bool          `json:"client,omitempty"`
+	Renewed  time.Duration `json:"renewed,omitempty"` // when Findings was made, counted from the start of the run
 	// Age is how long ago the run started when the report was sent. So the nodes' clocks need not agree.
 	Age time.Duration `json:"age"`
 
 	started time.Time // by this node's clock
 }
 
-func (r *report) hasHistory(now time.Time) bool {
-	return slices.ContainsFunc(r.Findings, func(f finding) bool { return f.isHistory(now.Sub(r.started)) })
+func (r *report) isOfRunningClient(now time.Time) bool {
+	return r.Client && now.Sub(r.started) < r.Renewed+renewedFor
+}
+
+// isOfUse reports whether a report counts even if it is not from a present member.
+func (r *report) isOfUse(now time.Time) bool {
+	return r.isOfRunningClient(now) || slices.ContainsFunc(r.Findings, func(f finding) bool { return f.isHistory(now.Sub(r.started)) })
 }
 
 // journal makes this node's report. Each reading calls begin, then note and hold, and then commit.
@@ -151,8 +163,9 @@ func (j *journal) commit() {
 	}
 	maps.DeleteFunc(j.events, func(_ findingKey, f finding) bool { return !f.isHistory(j.uptime) })
 	all = j.trim(slices.AppendSeq(all, maps.Values(j.events)))
-	if !slices.Equal(all, j.Findings) {
-		j.Findings = all
+	mustRenew := j.Client && len(j.states) > 0 && j.uptime-j.Renewed >= renewEvery
+	if mustRenew || !slices.Equal(all, j.Findings) {
+		j.Findings, j.Renewed = all, j.uptime
 		j.Version++
 	}
 }

@@ -50,9 +50,10 @@ func (x *facts) add(r *report, isRunning bool) {
 	}
 	uptime := x.now.Sub(r.started)
 	for _, f := range r.Findings {
+		holdsOnClient := r.isOfRunningClient(x.now) && f.Name != rebalancing // a client's start or stop moves no entries
 		if f.isHistory(uptime) {
 			x.findings[f.Name] = append(x.findings[f.Name], sighting{f, r.Node, max(uptime-f.At, 0)})
-		} else if f.Holds && isRunning {
+		} else if f.Holds && (isRunning || holdsOnClient) {
 			x.findings[f.Name] = append(x.findings[f.Name], sighting{f, r.Node, 0})
 		}
 	}

@@ -42,7 +42,7 @@ type Monitor struct {
 
 // Watch returns the monitor of a node. The first call starts it, and it ends with the node.
 //
-// It logs to Config.Logger when a condition begins or ends. While nothing changes, it sends nothing to other nodes.
+// It logs to Config.Logger when a condition begins or ends. While all is well, it sends nothing to other nodes.
 func Watch(n *cluster.Node) *Monitor {
 	m := node.Attached[Monitor](node.Of(n))
 	m.starting.Do(func() { m.start(n) })
@@ -79,7 +79,7 @@ func (m *Monitor) Verdict(ctx context.Context) Verdict {
 	case <-ctx.Done():
 	}
 	if m.parts.Config.Client {
-		return m.askForVerdict(ctx).with(m.Local())
+		return m.askForVerdict(ctx).with(m.read(cluster.Event{}).judge())
 	}
 	x := m.read(cluster.Event{})
 	if x.alive > 1 && len(x.running) == 1 { // no other member has reported yet
@@ -87,9 +87,6 @@ func (m *Monitor) Verdict(ctx context.Context) Verdict {
 	}
 	return x.judge()
 }
-
-// Local is like [Monitor.Verdict], but never waits for the network. So a client tells only of its own trouble.
-func (m *Monitor) Local() Verdict { return m.read(cluster.Event{}).judge() }
 
 func (m *Monitor) run(ctx context.Context, events <-chan cluster.Event) {
 	m.share(ctx)
@@ -127,15 +124,14 @@ func (m *Monitor) read(event cluster.Event) *facts {
 	now := time.Now()
 	if m.own.Run == 0 {
 		m.own.journal = newJournal(m.node.Name(), now)
+		m.own.Client = m.parts.Config.Client
 	}
 	r := reading{
 		Stats: m.node.Stats(), event: event, folderErr: m.folderErr, override: m.parts.Config.DataOverride,
 		symptoms: symptoms.Of(m.node).Report(), growing: growth.Of(m.node).Recent(now),
 	}
 	r.joined = r.RestoreFailed && m.parts.Members.Restarts.Outcome().Joined
-	listed := m.node.Members()
-	members := slices.DeleteFunc(listed, func(member cluster.Member) bool { return member.State == "dead" })
-	r.hasDead = len(members) < len(listed)
+	members := slices.DeleteFunc(m.node.Members(), func(member cluster.Member) bool { return member.State == "dead" })
 	r.notReady = m.node.Ready() // last, so that it tells if the figures are those of a node that stops
 	states := make(map[string]string, len(members))
 	for _, member := range members {
@@ -149,8 +145,12 @@ func (m *Monitor) read(event cluster.Event) *facts {
 		}
 	}
 	m.updateContacts(members, event)
-	maps.DeleteFunc(m.reports, func(_ uint64, r *report) bool { return !m.isRunning(r) && !r.hasHistory(now) })
-	m.own.observe(&r, m.facts(now, states))
+	maps.DeleteFunc(m.reports, func(_ uint64, r *report) bool { return !m.isRunning(r) && !r.isOfUse(now) })
+	before := m.facts(now, states)
+	if before.hasLoss() {
+		r.slots = scanSlots(m.parts)
+	}
+	m.own.observe(&r, before)
 	return m.facts(now, states)
 }
 

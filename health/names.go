@@ -52,6 +52,7 @@ const (
 	clientDisconnected     name = "client_disconnected"
 	tooManyCaches          name = "too_many_caches"
 	malformedMessages      name = "malformed_messages"
+	entriesReturned        name = "entries_returned"
 	nodeReturned           name = "node_returned"
 	nodePaused             name = "node_paused"
 	memberUnseen           name = "member_unseen"

@@ -26,7 +26,7 @@ type reading struct {
 	event       cluster.Event // that has caused the reading, if any
 	notReady    error
 	failedSeeds []string
-	hasDead     bool // a member was dropped a moment ago
+	slots       slotScan // empty unless entries were lost
 	folderErr   error
 	override    string // Config.DataOverride
 	joined      bool   // a cluster served already when this node opened its folder
@@ -47,6 +47,7 @@ func (r *reading) isInTransit() bool {
 type observer struct {
 	journal
 	counters
+	recovery
 
 	members       map[string]string // the states at the last reading
 	leftAt        time.Time         // when a member last left gracefully
@@ -62,6 +63,7 @@ type observer struct {
 func (o *observer) observe(r *reading, x *facts) {
 	o.begin(x.now)
 	o.observeCounters(r, x)
+	o.observeReturn(r.slots, x)
 	o.observeFolder(r, x)
 	o.observeSymptoms(r)
 	if !r.isInTransit() {

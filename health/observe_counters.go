@@ -99,9 +99,7 @@ func (o *observer) observeCounters(r *reading, x *facts) {
 		}
 		o.observeEvictions(cache, r, x)
 	}
-	// The first node that brings a file back counts the slots as lost that the others are about to bring.
-	bringsFileBack := r.override != "" && r.Restored > 0 && o.uptime < settleFor && !r.hasDead
-	if lost := excess(r.SlotsLost, o.last.SlotsLost); lost > 0 && !bringsFileBack {
+	if lost := excess(r.SlotsLost, o.last.SlotsLost); lost > 0 {
 		o.note(finding{Name: entriesLost, Count: lost})
 	}
 	if count := excess(r.Malformed, o.last.Malformed); count > 0 {

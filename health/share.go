@@ -142,7 +142,7 @@ func (m *Monitor) encode(greeting bool) (encoded []byte, version uint64) {
 	}
 	out := message{Own: aged(m.own.report), Greeting: greeting}
 	for _, r := range m.reports {
-		if greeting && r.hasHistory(now) {
+		if greeting && r.isOfUse(now) {
 			out.Others = append(out.Others, aged(*r))
 		}
 	}
@@ -169,7 +169,9 @@ func (m *Monitor) receive(encoded []byte) (greeting bool, err error) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.contactOf(words.Printable(in.Own.Node)).run = in.Own.Run
+	if !in.Own.Client {
+		m.contactOf(words.Printable(in.Own.Node)).run = in.Own.Run
+	}
 	for _, r := range append(in.Others, in.Own) {
 		m.keep(&r)
 	}

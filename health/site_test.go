@@ -83,9 +83,49 @@ func (s *site) start(names ...string) {
 	}
 	for _, name := range names {
 		harness.WaitActive(s.T, s.nodes[name].Node)
-		s.targets[name] = prometheus.NewPedanticRegistry()
-		s.targets[name].MustRegister(metrics.NewCollector(s.nodes[name].Node))
+		s.export(name)
 	}
+}
+
+func (s *site) export(name string) {
+	s.targets[name] = prometheus.NewPedanticRegistry()
+	s.targets[name].MustRegister(metrics.NewCollector(s.nodes[name].Node))
+}
+
+func (s *site) exportedLevel(name string) health.Level {
+	families, err := s.targets[name].Gather()
+	s.must(err)
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			if family.GetName() == "peercache_verdict" && m.GetGauge().GetValue() == 1 {
+				return health.Level(m.GetLabel()[0].GetValue())
+			}
+		}
+	}
+	return ""
+}
+
+func (s *site) startClient() *harness.SimNode {
+	client := s.StartOn(s.Host(), "client", s.Addrs(), func(c *cluster.Config) { c.Client, c.Bind = true, "" })
+	<-harness.Joined(client.Node)
+	s.nodes["client"] = client
+	s.export("client")
+	return client
+}
+
+// pause freezes nodes until resume is called.
+func (s *site) pause(names ...string) (resume func()) {
+	nodes := s.take(names)
+	for _, n := range nodes {
+		n.Freeze()
+	}
+	return sync.OnceFunc(func() {
+		for _, n := range nodes {
+			n.Thaw()
+			s.nodes[n.Name()] = n
+			s.export(n.Name())
+		}
+	})
 }
 
 func (s *site) startFilled() {
@@ -141,6 +181,9 @@ func (s *site) expect(level health.Level, conditions ...string) (first health.Co
 		v := health.Watch(n.Node).Verdict(s.T.Context())
 		if v.Level != level || !slices.Equal(namesOf(v.Conditions), conditions) {
 			s.T.Fatalf("want %s with %q, and %s says %+v", level, conditions, name, v)
+		}
+		if s.targets[name] != nil && s.exportedLevel(name) != level {
+			s.T.Errorf("want %s, and the metric of %s says %s", level, name, s.exportedLevel(name))
 		}
 		if level == health.Green {
 			continue

@@ -145,7 +145,7 @@ var table = []rule{
 	{
 		name: nodeMissing, level: Amber, about: aMember, lasts: remembered, needsNodes: true,
 		title: "{subjects} failed",
-		means: "A member was dropped, and is neither back nor replaced.",
+		means: "A member was dropped, and is neither back nor replaced by a node of any name.",
 		next:  goneForGood,
 	},
 	{
@@ -315,6 +315,12 @@ var table = []rule{
 		title: "{count} not understood",
 		means: "A node gets messages that no node should send.",
 		next:  "If the log names an unknown sender, change the secret.",
+	},
+	{
+		name: entriesReturned, level: Amber, pastOnly: true,
+		title: "{share} of the entries were missing for a while",
+		means: "Members that were paused or cut off have brought them back.",
+		next:  "If it recurs, check their CPU and their network.",
 	},
 	{
 		name: nodeReturned, level: Amber, about: aMember, pastOnly: true, describe: describeReturn,

@@ -146,7 +146,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member was dropped, and is neither back nor replaced."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member was dropped, and is neither back nor replaced by a node of any name."
           description: "Start the nodes that are missing, if any. If a node is gone for good, start an empty one with its name, which may then leave. Otherwise this ends after a day. The status and the log have the details."
 
       - alert: PeercacheFilesMissing

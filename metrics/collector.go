@@ -7,6 +7,7 @@
 package metrics
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"time"
@@ -44,7 +45,10 @@ func (c *Collector) Describe(descs chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector.
+const verdictWait = 2 * time.Second
+
+// Collect implements prometheus.Collector. A client, or a node that has just started, asks the members for the verdict,
+// and waits for 2 s at most.
 func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	s, sums := c.caches.read(c.node)
 	for label, values := range sums {
@@ -57,7 +61,9 @@ func (c *Collector) Collect(out chan<- prometheus.Metric) {
 	}
 	c.collectNode(&s, out)
 	collectPeers(s.Peers, out)
-	collectVerdict(c.monitor.Local(), out)
+	ctx, cancel := context.WithTimeout(context.Background(), verdictWait)
+	defer cancel()
+	collectVerdict(c.monitor.Verdict(ctx), out)
 }
 
 func (c *Collector) collectNode(s *cluster.Stats, out chan<- prometheus.Metric) {

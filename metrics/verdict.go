@@ -9,7 +9,7 @@ import (
 )
 
 var (
-	verdict   = desc("verdict", "1 for the level of the cluster's verdict, and 0 for the other levels. A client judges only itself.", "level")
+	verdict   = desc("verdict", "1 for the level of the cluster's verdict, and 0 for the other levels.", "level")
 	condition = desc("condition", "1 while a condition holds in the cluster, for each cache or else each member that it is about.", "condition", "level", "cache", "member")
 )
 

@@ -224,6 +224,9 @@ func (rs *Restarts) applyToFolder(e *roster.Effects) {
 		return
 	}
 	now := rs.m.Clock.Uptime()
+	if rs.late.onlyAside && (len(e.Departed) > 0 || e.Forget) {
+		rs.late.onlyAside, rs.late.notAside = false, rs.m.Slots.LostAllCopies()
+	}
 	for _, d := range e.Departed {
 		run := datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}
 		switch {

@@ -28,10 +28,19 @@ type lateFiles struct {
 	came  map[uint64]bool // by folder
 	slots uint64          // that had no copy while files were missing
 	lost  uint64          // the last result of lostSlots
+
+	// A file that was set aside may be all that a node has. The slots that the file lacks would have begun empty anyway, and
+	// other nodes may bring them. So they are no loss.
+	onlyAside bool   // and no copy has gone since the start
+	notAside  uint64 // those slots
 }
 
 // lostSlots returns how many of the slots that this node has found without a copy are lost. The result never falls.
 func (l *lateFiles) lostSlots(missing int, withoutCopy uint64) uint64 {
+	if l.onlyAside {
+		l.notAside = withoutCopy
+	}
+	withoutCopy -= l.notAside
 	l.most = max(l.most, missing)
 	if missing > 0 {
 		l.slots = withoutCopy - l.lost

@@ -175,6 +175,7 @@ func (r *restart) noteDecision(d datadir.Decision, usesAside bool, unreadable *d
 	if usesAside && (fault == nil || fault.Cause == datadir.Crashed || rs.skipped) { // no later file is lost
 		rs.outcome.Fault = nil
 	}
+	rs.late.onlyAside = usesAside && rs.status.Stage != datadir.Saved
 	rs.compareHistories()
 	r.m.mu.Unlock()
 	if fault != nil && usesAside {
