@@ -30,10 +30,16 @@ up: ## the same three nodes, kept running, with a web page that shows them
 quick: vet ## all code builds and passes vet, and the documents' examples and links are right
 	PEERCACHE_TESTS=long $(GO) test -vet=off -count=1 -skip '^TestDocumentCommands$$' ./tests/docs
 
-# The slow tests of whole clusters are left to test-long, which runs them at their full size.
+# Many tests only wait. So more packages run at a time than there are processors, and the longest begin first.
+PACKAGES_AT_ONCE ?= $(shell expr $$(nproc 2>/dev/null || getconf _NPROCESSORS_ONLN) + 2)
+SHORT = $(GO) test -vet=off -count=1 -p $(PACKAGES_AT_ONCE)
+LONGEST = ./redisfront ./cmd/internal/daemon ./pubsub ./tests/demo
+
+# What this leaves out, test-long runs: two dear tests, the slow tests of whole clusters, and their simulations after the first of each file.
+test: export LATER_SIMS = $(shell awk -F '[ ()]' '/^func TestSim/ && seen[FILENAME]++ { print $$2 }' internal/node/*_test.go tests/cluster/*/*_test.go | paste -sd'|' -)
 test: ## every layer in a short form
-	$(GO) test -vet=off -count=1 $$($(GO) list ./... | grep -vE '/(internal/node|tests/cluster/.*)$$')
-	PEERCACHE_TESTS= $(GO) test -vet=off -count=1 $(CLUSTERS)
+	$(SHORT) -skip '^(TestSimMerge|TestReductionsChangeNothing)$$' $(LONGEST) $$($(GO) list ./... | grep -vE '/(internal/node|tests/cluster/.*)$$')
+	PEERCACHE_TESTS= $(SHORT) -skip "^($$LATER_SIMS)$$" $(CLUSTERS)
 	$(MISTAKES) test -vet=off -run TestRulesNeeded ./internal/protocol
 
 test-long: test ## make test, and the long tests below
@@ -90,6 +96,7 @@ alone: virtual-time race clusters-long sim-mistakes real-mistakes sim-race vet
 
 sim-long: ## the long simulations of whole clusters
 	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim(Stops)?$$' $(CLUSTERS)
+	$(TEST) -cpu 1 -run '^TestSimMerge$$' ./internal/usersessions
 
 clusters-long: ## the other long tests of whole clusters
 	$(TEST) $(FEWSLOTS) -cpu 1 -skip '^TestSim' $(CLUSTERS)
