@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -84,7 +83,6 @@ type Bus struct {
 	stats         Stats
 	scratch       []byte       // for encoding
 	held          []*wire.Conn // have frames that unlock must write
-	shared        bool         // other calls are in flight on one of held
 }
 
 // Open returns the bus of a node. Each call returns the same one. It ends with the node: after Leave the other
@@ -194,13 +192,10 @@ func (b *Bus) now() time.Duration { return time.Since(b.born) }
 // unlock ends mu, and then writes what was sent under it.
 func (b *Bus) unlock() {
 	var room [8]*wire.Conn
-	held, shared := append(room[:0], b.held...), b.shared
+	held := append(room[:0], b.held...)
 	clear(b.held)
-	b.held, b.shared = b.held[:0], false
+	b.held = b.held[:0]
 	b.mu.Unlock()
-	if shared {
-		runtime.Gosched() // the other callers may have frames for the same system call
-	}
 	for _, c := range held {
 		c.Release()
 	}

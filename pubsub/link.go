@@ -73,7 +73,6 @@ func (b *Bus) enqueue(l *link, f frame, t tag) {
 		t.call.left++
 	}
 	f.Clock = b.now()
-	b.shared = b.shared || !l.peer.rules.Idle()
 	l.peer.rules.Queue(f, t)
 	b.pump(l, f.Clock)
 }

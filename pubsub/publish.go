@@ -169,7 +169,6 @@ func (b *Bus) route(c *call, i int, m Message, now time.Duration) {
 			b.cut(route, "is too old for a long message") // it is a client, or has joined since checkPayload
 		}
 		b.stats.Sent++
-		b.shared = b.shared || !p.rules.Idle()
 		if p.rules.Send(published, tag{call: c, index: i, guess: n}) {
 			c.left++
 		}

@@ -72,7 +72,6 @@ func (c *Contents) work(f func(*worker)) {
 		clear(w.items)
 		clear(w.piece)
 		c.workers <- w
-		runtime.Gosched() // calls first
 	}()
 	f(w)
 }

@@ -1,0 +1,20 @@
+package members
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/tests/tools/busy"
+)
+
+// BenchmarkYieldOfTheHeartbeat shows how well that yield tells a busy application from an idle one.
+func BenchmarkYieldOfTheHeartbeat(b *testing.B) {
+	var m Members
+	m.Clock = hlc.New(1)
+	busy.Each(b, func(b *testing.B, goroutines int) {
+		busy.Measure(b, goroutines, func() error {
+			m.timeInRunQueue()
+			return nil
+		})
+	})
+}
