@@ -8,6 +8,8 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/retry"
+	"github.com/peercache/peercache/internal/node/server"
 )
 
 // readGroup is the reads of a batch whose first attempts share one request to another member.
@@ -35,7 +37,7 @@ func (b *batch) addToGroup(groups []readGroup, c *batchCall) []readGroup {
 // readGroup sends the request of a group. The reads that this does not answer go on alone.
 func (b *batch) readGroup(ctx context.Context, g readGroup, when timing) {
 	if g.calls[0].namespace.Number != registry.Unlisted { // only a single read gives the cache its number
-		b.askHedged(ctx, g)
+		b.askUntilThereIsRoom(ctx, g, when)
 	}
 	for _, c := range g.calls {
 		if !c.done {
@@ -44,8 +46,30 @@ func (b *batch) readGroup(ctx context.Context, g readGroup, when timing) {
 	}
 }
 
+// askUntilThereIsRoom repeats the request of a group while its owner puts it off. The reads stay
+// together, because an owner would send small values at once.
+func (b *batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when timing) {
+	var past retry.Past
+	_ = b.n.repeat(ctx, when, &past, func(when timing) outcome { // the reads that go on alone meet the same error
+		t := attempt{view: b.n.members.View(), owner: g.owner, askedAt: when.now}
+		if putOff := b.askHedged(ctx, g); !putOff {
+			return outcome{}
+		}
+		when.now = b.n.clock.Uptime()
+		t.notePutOff(&g.calls[0].op, when)
+		g.calls = slices.DeleteFunc(slices.Clone(g.calls), func(c *batchCall) bool { return c.done }) // backups have answered these
+		if !t.barred && len(g.calls) > 0 {
+			return outcome{retry.Attempt{Call: retry.Read, Err: t.err}, t.view}
+		}
+		for _, c := range g.calls {
+			b.deliver(c, g.owner, t.err)
+		}
+		return outcome{}
+	})
+}
+
 // askTogether makes one attempt for all reads of a group, and delivers the answers that are final.
-func (b *batch) askTogether(ctx context.Context, g readGroup) {
+func (b *batch) askTogether(ctx context.Context, g readGroup) (putOff bool) {
 	n, first := b.n, g.calls[0]
 	buf := n.buffers.Take()
 	defer n.buffers.Give(buf)
@@ -57,7 +81,7 @@ func (b *batch) askTogether(ctx context.Context, g readGroup) {
 	}
 	reply, err := g.owner.Peer.CallInto(ctx, codec.KindGetMany, *buf, *buf, n.timeout(ctx))
 	if err != nil {
-		return
+		return server.IsPutOff(err)
 	}
 	*buf = reply // the next reply of this size has room
 	answers := codec.NewDecoder(reply)
@@ -72,4 +96,5 @@ func (b *batch) askTogether(ctx context.Context, g readGroup) {
 			b.deliver(c, g.owner, n.answerError(a))
 		}
 	}
+	return false
 }

@@ -160,15 +160,17 @@ func decides(a *protocol.Answer) bool {
 }
 
 // askHedged is askTogether, with the help of the backups if the owner is slow.
-func (b *batch) askHedged(ctx context.Context, g readGroup) {
+func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 	v := b.n.members.View()
 	if !v.BackupsRead() {
-		b.askTogether(ctx, g)
-		return
+		return b.askTogether(ctx, g)
 	}
 	var spare []spareRead
 	atOwner := func(ctx context.Context) (bool, time.Duration) {
-		b.askTogether(ctx, g)
+		putOff = b.askTogether(ctx, g)
+		if putOff {
+			return true, b.n.timeout(ctx) / 2
+		}
 		return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done }), 0
 	}
 	atBackups := func(ctx context.Context) bool {
@@ -184,6 +186,7 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) {
 			c.namespace.Counts.HedgesWon.Add(1)
 		}
 	}
+	return putOff
 }
 
 // spareRead is a backup's answer to a read of a batch.

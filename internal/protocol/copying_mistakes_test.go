@@ -10,4 +10,5 @@ import (
 
 func TestRulesNeededForCopying(t *testing.T) {
 	found.By(t, "overload/served-take-never-ends", TestNewTableRestartsATakeThatServes)
+	found.By(t, "overload/questions-late-offer", TestOfferIsNotQuestionedWhileItIsOnItsWay)
 }

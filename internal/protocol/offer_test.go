@@ -3,6 +3,7 @@ package protocol
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/cache"
 )
@@ -188,5 +189,19 @@ func TestCombinedWriteOwnsItsValue(t *testing.T) {
 	buffer[0] = 7
 	if got := owner.slot.keys.get(ref).write.entry.Value; got[0] != 3 {
 		t.Errorf("the write stores %v, want 3", got)
+	}
+}
+
+func TestOfferIsNotQuestionedWhileItIsOnItsWay(t *testing.T) {
+	onItsWay := true
+	n := newNode(member(1), Shared{Resend: 10, OnItsWay: func(Member, time.Duration) bool { return onItsWay }}, false)
+	n.slot.pending.offers = []offer{{ref: ref, since: now}}
+	for _, want := range []int{0, 1} {
+		var out Out
+		n.slot.tickPending(now+1000, &out)
+		if got := len(sent(&out, Unsure)); got != want {
+			t.Errorf("onItsWay is %t, and the backup asks %d times, want %d", onItsWay, got, want)
+		}
+		onItsWay = false
 	}
 }

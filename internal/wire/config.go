@@ -27,9 +27,9 @@ const (
 	// maxCalls limits the calls in flight on one connection.
 	maxCalls = 16 << 10
 	// maxConns limits the connections of a server.
-	maxConns = 1024
+	maxConns = 4096
 	// maxRelayed is how many of them may be relayed.
-	maxRelayed = maxConns / 2
+	maxRelayed = 512
 	// maxHandshakes limits the connections of a server that are in their handshake. If there
 	// is one more, the address with the most loses its oldest one.
 	maxHandshakes = 64

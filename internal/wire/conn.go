@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/internal/socket"
@@ -40,6 +41,8 @@ type Conn struct {
 	trust *trust // the secrets that the handshake used; nil without TLS
 	born  time.Time
 
+	repliesFor atomic.Pointer[Conn] // whose calls the replies end: this connection, except after TakeRepliesFor
+
 	mu    sync.Mutex // guards what follows
 	calls calls
 	due   due
@@ -68,6 +71,7 @@ func newConn(set *Config, handler Handler, e established) *Conn {
 	c.wake, c.drained = make(chan struct{}, 1), make(chan struct{})
 	c.due = due{timer: time.AfterFunc(never, c.overdue), at: never}
 	c.records.New = func() any { return newCall() }
+	c.repliesFor.Store(c)
 	c.running.Add(1) // run
 	return c
 }

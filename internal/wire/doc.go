@@ -22,6 +22,7 @@
 //     rounds, and sink.go encrypts and writes them.
 //   - read.go reads frames and passes them on, silence.go notices a peer that is gone.
 //   - receipts.go finds out how far the peer has read, and how fast.
+//   - detour.go lets replies take another connection than their requests.
 //
 // # Limits
 //
@@ -65,7 +66,7 @@
 //	            of type 5: nothing, or 8 bytes that the answer repeats
 //
 // Each direction has its own numbers. Codes from 240 on belong to this package:
-// [CodeUnknownKind] and [CodeTooLong]. A frame that breaks these rules ends the connection.
+// [CodeUnknownKind], [CodeTooLong] and that of [Conn.ReplyLost]. A frame that breaks these rules ends the connection.
 //
 // If the dialing side asks for a relay, all bytes after the opening frames are those of another connection.
 //

@@ -40,6 +40,7 @@ var (
 const (
 	CodeUnknownKind byte = 240 // Config.Known refuses the request's kind
 	CodeTooLong     byte = 241 // the reply is longer than the caller accepts
+	codeReplyLost   byte = 242 // see Conn.ReplyLost
 )
 
 // RemoteError is a failure that the other side sent instead of a reply.

@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/peercache/peercache/internal/crowd"
+
 	"go.uber.org/goleak"
 )
 
@@ -185,11 +187,14 @@ func TestMaxConns(t *testing.T) {
 	p := newPipes()
 	s := serve(t, p, Config{Logger: logs.logger()}, echo)
 	one := dial(t, s, Config{}, nil)
-	for range maxConns - 1 {
-		if _, _, err := dial(t, s, Config{}, nil).Call(context.Background(), 1, nil, patience); err != nil {
-			t.Fatal(err) // the answer shows that the handshake is over there too
-		}
+	if _, _, err := one.Call(context.Background(), 1, nil, patience); err != nil {
+		t.Fatal(err) // the answer shows that the handshake is over there too
 	}
+	s.mu.Lock()
+	for range maxConns - 1 { // real ones would take six goroutines each
+		s.conns[new(crowd.Place)] = func() {}
+	}
+	s.mu.Unlock()
 	_, err := Dial(context.Background(), "", Config{Dial: p.dial}, nil)
 	wantErr(t, err, ErrOverloaded)
 	logs.wait(t, "too many")

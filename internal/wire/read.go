@@ -59,9 +59,10 @@ func (c *Conn) read() error {
 // readLong handles a frame that does not fit into the reader's buffer. f has its head. It allocates
 // the full size in advance only for a reply that a caller waits for.
 func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
-	c.mu.Lock()
-	wanted := f.typ == typeReply && c.calls.has(f.id)
-	c.mu.Unlock()
+	requests := c.repliesFor.Load()
+	requests.mu.Lock()
+	wanted := f.typ == typeReply && requests.calls.has(f.id)
+	requests.mu.Unlock()
 	if f.typ == typeReply && !wanted {
 		_, err := io.CopyN(io.Discard, in, int64(f.size))
 		return err
@@ -83,7 +84,7 @@ func (c *Conn) readLong(in *bufio.Reader, long *bytes.Buffer, f *frame) error {
 			return err
 		}
 		rest = rest[n:]
-		c.renewPatience(f.id)
+		requests.renewPatience(f.id)
 	}
 	if k := c.answered(f.id); k != nil {
 		c.deliver(k, body, nil)
@@ -107,7 +108,7 @@ func (c *Conn) handle(f *frame) {
 		c.renewed(f.body)
 	case typeFailure:
 		if k := c.answered(f.id); k != nil {
-			c.deliver(k, nil, &RemoteError{Code: f.kind, Message: string(f.body)})
+			c.deliver(k, nil, failureOf(f))
 		}
 	default:
 		if c.handler == nil || c.set.Known != nil && !c.set.Known(Kind(f.kind)) {
@@ -141,15 +142,16 @@ func copyInto(room, reply []byte) []byte {
 
 // answered takes the call with that number, if its caller still waits. deliver must follow.
 func (c *Conn) answered(id uint32) *call {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.calls.take(id)
+	requests := c.repliesFor.Load()
+	requests.mu.Lock()
+	defer requests.mu.Unlock()
+	return requests.calls.take(id)
 }
 
 // deliver passes a reply to its caller.
 func (c *Conn) deliver(k *call, body []byte, err error) {
 	if c.ear.heard == 0 {
-		c.ear.heard = c.now()
+		c.ear.heard = c.repliesFor.Load().now()
 	}
 	k.body, k.err, k.at = body, err, c.ear.heard
 	k.done <- struct{}{}

@@ -33,6 +33,7 @@ const (
 	KindFolder
 	KindService
 	KindShare
+	KindLane
 
 	KindCount = iota + 1
 )
@@ -79,6 +80,7 @@ var kinds = [KindCount]kind{
 	KindFolder:     {name: "folder", always: true},      // what a starting node has found in its data folder
 	KindService:    {name: "service", always: true},     // one-way, between packages above cluster
 	KindShare:      {name: "share", always: true},       // offers a connection; as a request, leaves one for the offered one
+	KindLane:       {name: "lane", always: true},        // one-way, opens a connection for large answers
 }
 
 // Known reports whether a node handles a kind.

@@ -53,7 +53,7 @@ const (
 
 	HasPutOff = minor5 // a read whose value has no room on the connection is refused with a code of its own
 
-	HasLanes = minor5 // members open further connections to each other
+	HasLanes = minor5 // nodes open further connections to members, and KindLane
 	HasEnds  = minor5 // TagFilter.End and Tags.Ends, and a take deletes ended sessions
 
 	HasUrgentSyncs = minor5 // protocol.Message.Urgent, which older members skip

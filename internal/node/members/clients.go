@@ -24,7 +24,7 @@ import (
 
 const (
 	holdFor = 500 * time.Millisecond
-	// maxClients leaves half of a node's connections to the members.
+	// maxClients leaves half of a node's connections to the members, even if each client has all its lanes.
 	maxClients = 512
 )
 

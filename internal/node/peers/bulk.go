@@ -43,7 +43,9 @@ type abandonedWrite struct {
 }
 
 // hasBulkLane is hasLanes for the lane of this file. A relayed one would stay in use when the direct way is open again.
-func (p *Peer) hasBulkLane(main *wire.Conn) bool { return p.hasLanes(main) && !p.Relayed.Load() }
+func (p *Peer) hasBulkLane(main *wire.Conn) bool {
+	return p.peers.hasLanes(main) && !p.Relayed.Load()
+}
 
 // connForValue returns the connection for a value of that size, or nil if it must wait for the lane.
 func (p *Peer) connForValue(main *wire.Conn, size int) *wire.Conn {

@@ -39,7 +39,7 @@ func (s *Peers) dialMember(ctx context.Context, id protocol.Member, addr string,
 func (s *Peers) dialWith(ctx context.Context, set wire.Config, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	c, err := wire.Dial(ctx, addr, set, s.cfg.Serve)
+	c, err := wire.Dial(ctx, addr, set, s.serve)
 	if errors.Is(err, wire.ErrForeign) {
 		return nil, fmt.Errorf("%w: %w", ErrReplaced, err)
 	}

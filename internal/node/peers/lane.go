@@ -32,10 +32,9 @@ type lane struct {
 	aheadOf uint64        // what had arrived on the main connection before them
 }
 
-// hasLanes reports whether this node may open lanes beside c. A client does not, because a member
-// has many clients and a limit on its connections.
-func (p *Peer) hasLanes(c *wire.Conn) bool {
-	return c != nil && !p.peers.cfg.Client && codec.HasLanes.In(c.PeerVersion()) && codec.HasLanes.In(p.peers.wire.Protocol)
+// hasLanes reports whether both ends of c know lanes.
+func (s *Peers) hasLanes(c *wire.Conn) bool {
+	return c != nil && codec.HasLanes.In(c.PeerVersion()) && codec.HasLanes.In(s.wire.Protocol)
 }
 
 // open dials the lane unless that is done. The caller holds l.mu, and has seen a connection of p.

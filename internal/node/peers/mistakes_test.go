@@ -17,4 +17,8 @@ func TestRulesNeededForConnections(t *testing.T) {
 	found.By(t, "overload/large-values-without-lane", TestSmallMessagePassesLargeValues)
 	found.By(t, "overload/repeats-late-piece", TestLatePieceLeavesTheNetworkBeforeItIsAskedForAgain)
 	found.By(t, "overload/forgets-queued-values", TestValuesThatWaitedForAConnectionAreOnTheirWay)
+	found.By(t, "overload/ping-before-record", TestOneCopyOfAPingFollowsTheRecord)
+	found.By(t, "overload/large-answers-without-lane", TestBurstOfLargeAnswersWaitsForItsLane)
+	found.By(t, "overload/lane-of-another-connection", TestEachConnectionGetsItsOwnAnswers)
+	found.By(t, "overload/lost-answer-untold", TestCallEndsWithTheLaneOfItsAnswer)
 }

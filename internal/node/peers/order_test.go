@@ -44,3 +44,16 @@ func TestLeasesFollowTheClears(t *testing.T) {
 		s.peer().Queue(lease)
 	}, codec.EntryClears, codec.EntryLease, codec.EntryLease)
 }
+
+// The copy on the lane overtakes the records.
+func TestOneCopyOfAPingFollowsTheRecord(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, network *sim.Network, low, high *side) {
+		meet(low, high)
+		network.SetUplink("n1", slowUplink)
+		low.flood()
+		low.ping()
+		time.Sleep(4 * time.Second)
+		const ping, record = codec.EntryPing, codec.EntryState
+		high.wantEntries(t, ping, record, record, record, record, ping)
+	})
+}

@@ -6,6 +6,7 @@
 //   - share.go lets two members use the same connection.
 //   - lane.go opens further connections, and pings.go uses one so that pings do not wait behind data.
 //   - bulk.go uses another for copies and large values, and knows what is still on its way.
+//   - answers.go uses a third for large answers.
 //   - call.go sends requests.
 //   - queue.go has the messages that wait for the connection and go together in frames.
 //   - dial.go makes a connection, and hello.go refuses nodes of other clusters.
@@ -18,6 +19,7 @@ import (
 	"crypto/ed25519"
 	"log/slog"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -75,6 +77,9 @@ type Peers struct {
 	all      atomic.Pointer[map[protocol.Member]*Peer] // replaced by Set, never changed
 	offers   offers
 	buffers  codec.Buffers
+
+	answerLanes sync.Map      // by the *wire.Conn of the requests: its *answerLane
+	laneTokens  atomic.Uint64 // the last one
 
 	Messages  [protocol.Kinds]atomic.Uint64  // protocol messages sent, by kind
 	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind

@@ -41,7 +41,7 @@ func (p *Peer) hurryPings(entries []byte) {
 
 func (p *Peer) needsPingLane() bool {
 	c := p.Conn()
-	if !p.hasLanes(c) {
+	if !p.peers.hasLanes(c) {
 		return false
 	}
 	now, carried := p.peers.cfg.Now(), c.Carried()

@@ -18,6 +18,8 @@ const (
 	maxQueued = 8 << 20  // bytes of messages that wait for one peer
 	maxFrame  = 1 << 20  // bytes of messages in a frame
 	maxIdle   = 32 << 10 // bytes of a buffer that are kept when a burst is over
+
+	longWait = 25 * time.Millisecond // for a small call behind other data
 )
 
 // queue has the messages that wait for a peer. Usually none does: its sender puts a message straight
@@ -28,6 +30,7 @@ type queue struct {
 
 	mu     sync.Mutex // guards what follows
 	out    []byte
+	taken  int  // bytes that the pump has taken, and that may wait for the tags
 	clears bool // a message in out needs the generations before it
 	// open is the connection while the pump has sent all that it took. Otherwise it is nil.
 	open *wire.Conn
@@ -84,7 +87,7 @@ func (q *queue) shut() {
 func (q *queue) reopen(c *wire.Conn, now time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.open = c
+	q.open, q.taken = c, 0
 	if q.values {
 		q.values, q.left = len(q.out) > 0, now
 	}
@@ -112,7 +115,7 @@ func (p *Peer) QueueAfterClears(entry func([]byte) []byte) {
 func (p *Peer) Queued() int {
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()
-	return len(p.queue.out)
+	return len(p.queue.out) + p.queue.taken
 }
 
 // put queues a message. If the queue is full the message is dropped: the protocol asks
@@ -139,10 +142,9 @@ func (p *Peer) put(m *protocol.Message) {
 
 // muchWaits reports whether more entries of slots would hold up small calls. The queue's lock is held.
 func (p *Peer) muchWaits() bool {
-	const long = 25 * time.Millisecond
 	c := p.Conn()
 	waiting := len(p.queue.out) + c.Backlog().Bytes
-	return waiting > maxFrame || p.hasBulkLane(c) && c.TimeFor(waiting) > long
+	return waiting > maxFrame || p.hasBulkLane(c) && c.TimeFor(waiting) > longWait
 }
 
 // Take empties the queue. clears says that the messages need the generations before them.
@@ -153,6 +155,7 @@ func (p *Peer) Take(spare []byte) (out []byte, clears bool) {
 	defer q.mu.Unlock()
 	out, clears = q.out, q.clears
 	q.out, q.clears, q.open = spare[:0], false, nil
+	q.taken = len(out)
 	return out, clears
 }
 

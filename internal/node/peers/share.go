@@ -58,7 +58,7 @@ func (o *offers) latest(p *Peer) *wire.Conn {
 func (s *Peers) serveAccepted(c *wire.Conn, r wire.Request) {
 	switch {
 	case r.Kind != codec.KindShare:
-		s.cfg.Serve(c, r)
+		s.serve(c, r)
 	case r.ID != 0:
 		_ = c.Reply(r.ID, nil) // see useShared; if this fails, the sender moves a little later
 	default:

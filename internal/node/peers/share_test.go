@@ -30,6 +30,8 @@ type side struct {
 	refusals atomic.Int64
 	before   func(wire.Request) // is told of each frame first; may be nil
 
+	lastDialed atomic.Pointer[countedConn]
+
 	mu      sync.Mutex
 	entries []byte // the kinds of those that have arrived
 }
@@ -96,7 +98,9 @@ func (s *side) dial(ctx context.Context, network, addr string) (net.Conn, error)
 		return nil, err
 	}
 	s.open.Add(1)
-	return countedConn{c, sync.OnceFunc(func() { s.open.Add(-1) })}, nil
+	counted := &countedConn{c, sync.OnceFunc(func() { s.open.Add(-1) })}
+	s.lastDialed.Store(counted)
+	return counted, nil
 }
 
 // serve notes messages, and answers a request after as many seconds as it has bytes.

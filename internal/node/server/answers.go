@@ -50,7 +50,7 @@ func (s *Server) Guard(a *protocol.Answer) {
 // reply answers a request of another member. If a value does not fit into the connection's queue, the
 // reader is told to ask again, as by Guard. Otherwise it would wait until its deadline.
 func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
-	if hasNoRoom(c, a, ownersBacklog) {
+	if mayPutOff(a) && s.hasNoRoom(c, len(a.Value), ownersBacklog) {
 		s.putOff(c, id)
 		return
 	}
@@ -60,7 +60,7 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 	fitToOlderCaller(c, a)
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
-	if full := s.replyWith(c, id, *buf); full && a.Status == protocol.Found && !a.Loaded {
+	if full := s.replyWith(s.Peers.Reply, c, id, *buf); full && mayPutOff(a) {
 		s.putOff(c, id)
 	}
 	s.buffers.Give(buf)
@@ -73,11 +73,24 @@ func fitToOlderCaller(c *wire.Conn, a *protocol.Answer) {
 	}
 }
 
+// replier sends an answer: Peers.Reply, which gives a large one a lane, or wire.Conn.Reply.
+type replier func(c *wire.Conn, id uint32, body []byte) error
+
+// replierFor lets only answers to the application take the lane. Those about members must not wait behind
+// large values, and pieces of slots are asked for on a lane.
+func (s *Server) replierFor(kind wire.Kind) replier {
+	switch kind {
+	case codec.KindKeys, codec.KindTaggedKeys, codec.KindAsk:
+		return s.Peers.Reply
+	}
+	return (*wire.Conn).Reply
+}
+
 // replyWith sends an answer. If that fails, the connection has ended or its queue is full.
 // The caller notices by its deadline.
-func (s *Server) replyWith(c *wire.Conn, id uint32, body []byte) (full bool) {
+func (s *Server) replyWith(send replier, c *wire.Conn, id uint32, body []byte) (full bool) {
 	s.answered(c, id, nil)
-	err := c.Reply(id, body)
+	err := send(c, id, body)
 	if err != nil {
 		s.Peers.Dropped.Add(1)
 		s.Log.Debug("cluster: answer dropped", "err", err)

@@ -12,7 +12,7 @@ import (
 )
 
 // A request for a value is small, so readers can ask for far more than the link brings back. All answers would
-// then be late, and all small calls behind them. So a long value is not queued behind a long backlog. Its reader asks again.
+// then be late. So a long value is not queued behind a long backlog. Its reader asks again.
 
 const (
 	// longAnswer is the size from which a value may be put off.
@@ -31,9 +31,12 @@ func IsPutOff(err error) bool {
 	return errors.As(err, &refused) && refused.Code == codePutOff
 }
 
-// hasNoRoom reports whether an answer should be put off. A loader's result is not, because it may be stored nowhere.
-func hasNoRoom(c *wire.Conn, a *protocol.Answer, limit time.Duration) bool {
-	return len(a.Value) >= longAnswer && a.Status == protocol.Found && !a.Loaded && c.Backlog().Wait > limit
+// mayPutOff reports whether an answer has a value that can be read again. A loader's result may be stored nowhere.
+func mayPutOff(a *protocol.Answer) bool { return a.Status == protocol.Found && !a.Loaded }
+
+// hasNoRoom reports whether an answer of that size would wait for too long.
+func (s *Server) hasNoRoom(c *wire.Conn, size int, limit time.Duration) bool {
+	return size >= longAnswer && s.Peers.ReplyBacklog(c, size).Wait > limit
 }
 
 // putOff tells a reader to ask again.
@@ -51,7 +54,7 @@ func (s *Server) putOff(c *wire.Conn, id uint32) {
 // putOffAsBackup puts off a single read if this node only backs its key up, and has other data to send. It reports whether it has.
 func (s *Server) putOffAsBackup(caller slots.Caller, ns *registry.Namespace, key []byte, a *protocol.Answer) bool {
 	c, single := caller.Waiter.(*wire.Conn)
-	if !single || !hasNoRoom(c, a, backupsBacklog) || !codec.HasPutOff.In(c.PeerVersion()) || !s.backsUp(ns, key) {
+	if !single || !s.hasNoRoom(c, len(a.Value), backupsBacklog) || !codec.HasPutOff.In(c.PeerVersion()) || !s.backsUp(ns, key) {
 		return false
 	}
 	s.putOff(c, caller.Number)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -47,9 +48,8 @@ func (s *Server) onGetMany(from protocol.Member, c *wire.Conn, r wire.Request) e
 
 // answer notes the answer for one key, and sends all after the last.
 func (m *manyCall) answer(s *Server, key uint32, a *protocol.Answer) {
-	noRoom := hasNoRoom(m.conn, a, ownersBacklog)
 	m.mu.Lock()
-	if size := len(a.Value); noRoom || size > 0 && m.bytes > 0 && m.bytes+size > manyBytes {
+	if size := len(a.Value); size > 0 && m.bytes > 0 && m.bytes+size > manyBytes {
 		m.answers[key].Status = protocol.NotExecuted
 	} else {
 		m.answers[key], m.bytes = *a, m.bytes+size
@@ -60,15 +60,33 @@ func (m *manyCall) answer(s *Server, key uint32, a *protocol.Answer) {
 	if !last {
 		return
 	}
-	buf := s.buffers.Take()
-	defer s.buffers.Give(buf)
-	for i := range m.answers { // nobody changes them any longer
-		fitToOlderCaller(m.conn, &m.answers[i])
-		from := len(*buf)
-		*buf = codec.InsertLength(s.appendAnswer(*buf, &m.answers[i]), from)
-	}
-	s.replyWith(m.conn, m.id, *buf)
+	m.reply(s)
 	clear(m.answers)
 	m.conn, m.answers = nil, m.answers[:0]
 	s.manyCalls.Put(m)
+}
+
+// reply sends the answers. If they have no room, it puts off the whole request, or else its long values.
+func (m *manyCall) reply(s *Server) {
+	noRoom := s.hasNoRoom(m.conn, m.bytes, ownersBacklog)
+	if noRoom && codec.HasPutOff.In(m.conn.PeerVersion()) && !slices.ContainsFunc(m.answers, beginsOrEndsLoad) {
+		s.putOff(m.conn, m.id)
+		return
+	}
+	buf := s.buffers.Take()
+	defer s.buffers.Give(buf)
+	for i := range m.answers { // nobody changes them any longer
+		a := &m.answers[i]
+		if noRoom && mayPutOff(a) && len(a.Value) >= longAnswer {
+			*a = protocol.Answer{Status: protocol.NotExecuted}
+		}
+		fitToOlderCaller(m.conn, a)
+		from := len(*buf)
+		*buf = codec.InsertLength(s.appendAnswer(*buf, a), from)
+	}
+	s.replyWith(s.Peers.Reply, m.conn, m.id, *buf)
+}
+
+func beginsOrEndsLoad(a protocol.Answer) bool {
+	return a.Status == protocol.YourTurn || a.Status == protocol.Failed || a.Loaded
 }

@@ -62,7 +62,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.serveSlow(from, c, r, s.onTags)
 	case codec.KindPrepare:
 		id := r.ID
-		s.Members.OnPrepare(from, r.Timeout, func() { s.replyWith(c, id, nil) })
+		s.Members.OnPrepare(from, r.Timeout, func() { s.finish(from, c, codec.KindPrepare, id, nil, nil) })
 	case codec.KindMeet:
 		s.serveSlow(from, c, r, s.Members.OnMeet)
 	case codec.KindFolder:
@@ -73,7 +73,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.serveSlow(from, c, r, s.Peers.OnRelay)
 	case codec.KindTable:
 		id := r.ID
-		s.Members.Clients.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })
+		s.Members.Clients.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindTable, id, reply, err) })
 	case codec.KindClear:
 		err = s.onClientsClear(c, r)
 	case codec.KindService:
@@ -84,7 +84,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		}
 	case codec.KindAsk:
 		id := r.ID
-		err = s.Ask(s.contextOf(c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, id, reply, err) })
+		err = s.Ask(s.contextOf(c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindAsk, id, reply, err) })
 	default:
 		err = s.onWrite(from, c, r)
 	}
@@ -92,9 +92,9 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 }
 
 // finish answers a request with a reply, or refuses it.
-func (s *Server) finish(from protocol.Member, c *wire.Conn, id uint32, reply []byte, err error) {
+func (s *Server) finish(from protocol.Member, c *wire.Conn, kind wire.Kind, id uint32, reply []byte, err error) {
 	if err == nil {
-		s.replyWith(c, id, reply)
+		s.replyWith(s.replierFor(kind), c, id, reply)
 	}
 	s.refuse(from, c, id, err)
 }
@@ -127,7 +127,7 @@ const (
 func (s *Server) serveSlow(from protocol.Member, c *wire.Conn, r wire.Request, f func(protocol.Member, []byte) ([]byte, error)) {
 	s.inBackground(r.Body, func(body []byte, _ bool) {
 		reply, err := f(from, body)
-		s.finish(from, c, r.ID, reply, err)
+		s.finish(from, c, r.Kind, r.ID, reply, err)
 	})
 }
 
@@ -146,7 +146,7 @@ func (s *Server) onCopy(from protocol.Member, c *wire.Conn, r wire.Request) {
 		defer s.pieces.Give(buf)
 		var err error
 		*buf, err = s.Contents.OnCopy(*buf, from, body)
-		s.finish(from, c, r.ID, *buf, err)
+		s.finish(from, c, r.Kind, r.ID, *buf, err)
 	})
 }
 

@@ -18,3 +18,8 @@ func TestSimNeedsRulesOfSlowLinks(t *testing.T) {
 	found.By(t, "overload/copies-all-at-once", hangOfOneInThree.test)
 	found.By(t, "overload/take-never-urgent", hangBesideSameZone.test)
 }
+
+func TestSimNeedsRulesOfBoundedMemory(t *testing.T) {
+	found.By(t, "overload/puts-no-read-off", TestSimOverloadTakesBoundedMemory)
+	found.By(t, "overload/admits-every-write", TestSimOverloadTakesBoundedMemory)
+}

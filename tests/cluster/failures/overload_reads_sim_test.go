@@ -61,7 +61,7 @@ func TestSimReadsThatFillTheLinks(t *testing.T) {
 			during := offerCalls(2*peak, 2*time.Second, seconds*time.Second, read)
 			beside.Wait()
 			t.Logf("%d bytes, %d %% of the peak: %v; small reads: %v", size, 100*during.done/seconds/peak, during, small)
-			if during.done < seconds*peak*7/10 || during.failed > during.refused/4 || !small.allDoneWithin(600*time.Millisecond) {
+			if during.done < seconds*peak*7/10 || during.failed > during.refused/4 || !small.allDoneWithin(100*time.Millisecond) {
 				s.Errorf("values of %d bytes, of which the links carry %d: %v; small reads: %v", size, seconds*peak, during, small)
 			}
 			after := offerCalls(peak*percentAfter/100, 2*time.Second, 2*time.Second, read)
