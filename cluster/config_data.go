@@ -46,7 +46,7 @@ func (c Config) withDataDefaults() (Config, error) {
 	return c, nil
 }
 
-// startTime is how long Start may take.
+// startTime is how long Start may take without progress.
 func (c *Config) startTime() time.Duration {
 	if c.DataDir == "" || c.Client {
 		return node.StartFor

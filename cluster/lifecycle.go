@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/peercache/peercache/internal/node"
 )
@@ -27,20 +28,22 @@ type nodeRef = node.Ref[node.Node]
 // connections but does not answer, or if the DNS server fails. The error has the result for each
 // entry of Join. A client returns when it has the members' table, and never starts alone.
 //
-// ctx bounds only the start, which takes 30 s at most, and with a DataDir as much longer as DataWait.
+// ctx bounds only the start. Start gives up after 30 s without progress, and its error says what was slow. While
+// entries keep arriving, it may take 10 minutes more. A DataDir adds DataWait to both times.
 // After an error nothing is left running.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
-	ctx, cancel := context.WithTimeout(ctx, cfg.startTime())
+	stuckAt := time.Now().Add(cfg.startTime())
+	ctx, cancel := context.WithDeadline(ctx, stuckAt.Add(node.ProgressFor))
 	defer cancel()
-	n, err := start(ctx, cfg)
+	n, err := start(ctx, cfg, stuckAt)
 	if errors.Is(err, ErrName) && cfg.Name == "" && cfg.DataDir != "" { // the name is from a copy of another node's folder
 		cfg.Name = defaultName()
-		return start(ctx, cfg)
+		return start(ctx, cfg, stuckAt)
 	}
 	return n, err
 }
 
-func start(ctx context.Context, cfg Config) (*Node, error) {
+func start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
@@ -50,7 +53,7 @@ func start(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	settings := complete.forNode()
 	settings.Named = cfg.Name != ""
-	n, err := node.Start(ctx, settings)
+	n, err := node.Start(ctx, settings, stuckAt)
 	if err != nil {
 		return nil, err
 	}

@@ -73,3 +73,6 @@ func (p Probe) NoteEnds(count int) {
 		p.n.ends.Note(ends.Record{Scope: ends.Scope{Tag: tag}, Version: version})
 	}
 }
+
+// Replaced is closed when the node gets its next table.
+func (p Probe) Replaced() <-chan struct{} { return p.n.members.View().Replaced }

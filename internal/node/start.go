@@ -13,12 +13,12 @@ import (
 	"github.com/peercache/peercache/internal/node/slots"
 )
 
-// StartFor bounds Start where its context does not.
-const StartFor = 30 * time.Second
-
-// Start starts a node and returns when it serves. ctx must have a deadline. See cluster.Start.
-func Start(ctx context.Context, cfg Config) (*Node, error) {
-	n, err := listen(ctx, cfg)
+// Start starts a node and returns when it serves. ctx must have a deadline. Without progress it gives up at stuckAt. See
+// cluster.Start.
+func Start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
+	opening, cancel := context.WithDeadline(ctx, stuckAt)
+	defer cancel()
+	n, err := listen(opening, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -28,11 +28,15 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 	}
 	joining, cancel := handoverTime(ctx)
 	defer cancel()
+	joining, cancel = n.whileJoinProgresses(joining, stuckAt)
+	defer cancel()
 	if err := n.join(joining); err != nil {
 		if n.folder != nil {
 			n.leaveAfterStart(ctx)
 		} else {
-			_ = n.Leave(ctx) // the others may know it already
+			leaving, cancel := context.WithTimeout(ctx, closeFor)
+			defer cancel()
+			_ = n.Leave(leaving) // the others may know it already
 		}
 		_ = n.Close()
 		return nil, err

@@ -26,11 +26,12 @@ func (s *Slot) AddStager(m Member) bool {
 
 // keepStagers forgets the members that copied this slot for the table that has now arrived.
 // Joining members stay, because their table is still to come. Backups stay until they are
-// up to date.
-func (s *Slot) keepStagers() {
+// up to date. A goodbye moves no slot, so nobody has copied for its table.
+func (s *Slot) keepStagers(old *Table) {
 	s.stagers = slices.DeleteFunc(s.stagers, func(m Member) bool {
 		joins := slices.Contains(s.table.Reach, m) && !slices.Contains(s.table.Members, m)
-		return !s.active || !joins && !slices.Contains(s.backups, m)
+		stillWaits := slices.Equal(old.Active, s.table.Active) && slices.Contains(s.table.Active, m)
+		return !s.active || !joins && !stillWaits && !slices.Contains(s.backups, m)
 	})
 }
 
@@ -67,6 +68,13 @@ func (s *Slot) copied() bool {
 func (s *Slot) Staged(items []Item, now time.Duration) {
 	if !s.copied() {
 		s.putStaged(items, now)
+	}
+}
+
+// DropStaged frees what was copied ahead, unless the table has given the slot to this node.
+func (s *Slot) DropStaged() {
+	if !s.backup && s.owner != s.shared.Self {
+		s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
 	}
 }
 

@@ -46,6 +46,17 @@ func (t *take) giver(m Member) *grant {
 	return nil
 }
 
+// TakeWaitsFor lists the members that hold up this node's take.
+func (s *Slot) TakeWaitsFor() []Member {
+	switch {
+	case s.take == nil:
+		return nil
+	case s.sync != nil:
+		return slices.Clone(s.sync.waiting)
+	}
+	return slices.Concat(s.take.waiting, s.take.fetching)
+}
+
 // startTake asks every member of the table for the slot.
 func (s *Slot) startTake(now time.Duration, out *Out) {
 	s.nonces++

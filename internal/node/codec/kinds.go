@@ -34,6 +34,7 @@ const (
 	KindService
 	KindShare
 	KindLane
+	KindWave
 
 	KindCount = iota + 1
 )
@@ -81,6 +82,7 @@ var kinds = [KindCount]kind{
 	KindService:    {name: "service", always: true},     // one-way, between packages above cluster
 	KindShare:      {name: "share", always: true},       // offers a connection; as a request, leaves one for the offered one
 	KindLane:       {name: "lane", always: true},        // one-way, opens a connection for large answers
+	KindWave:       {name: "wave", always: true},        // between the nodes that join or leave together, and their leader
 }
 
 // Known reports whether a node handles a kind.

@@ -51,6 +51,8 @@ const (
 	HasRemovals = minor5 // protocol.ByLoader and WriteCall.Expires, and the service of KindAsk that ends loads
 	HasPatience = minor5 // members ping without the fence too, and a paused member keeps its copies
 
+	HasWaves = minor5 // KindWave
+
 	HasPutOff = minor5 // a read whose value has no room on the connection is refused with a code of its own
 
 	HasLanes = minor5 // nodes open further connections to members, and KindLane

@@ -15,18 +15,18 @@ import (
 const slotsAtATime = 1024
 
 // Copy copies slots from their owner, which goes on serving them. From then on the owner
-// sends this node each change.
-func (c *Contents) Copy(ctx context.Context, from *peers.Peer, slots []int) error {
+// sends this node each change. After each piece, goOn gets the slots that are complete, and may end the copying.
+func (c *Contents) Copy(ctx context.Context, from *peers.Peer, slots []int, goOn func(arrived []int) bool) error {
 	// Two rows, so that one piece travels while another is worked on.
 	half, first := len(slots)/2, make(chan error, 1)
-	if !c.Go(func(context.Context) { first <- c.copyRow(ctx, from, slots[:half]) }) { // waited for
+	if !c.Go(func(context.Context) { first <- c.copyRow(ctx, from, slots[:half], goOn) }) { // waited for
 		return context.Canceled
 	}
-	err := c.copyRow(ctx, from, slots[half:])
+	err := c.copyRow(ctx, from, slots[half:], goOn)
 	return errors.Join(<-first, err)
 }
 
-func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int) error {
+func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int, goOn func(arrived []int) bool) error {
 	for hash, count := uint64(0), slotsAtATime; len(slots) > 0; {
 		ask := codec.Copy{From: hash, Slots: slots[:min(len(slots), count)]}
 		b, err := from.CallForPiece(ctx, codec.KindCopy, codec.AppendCopy(nil, ask), pieceFor)
@@ -43,6 +43,9 @@ func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int) e
 			return fmt.Errorf("cluster: a copy from %s: %w", from.Name, err)
 		}
 		c.Ahead.Add(uint64(len(piece.Items)))
+		if !goOn(slots[:piece.Done]) {
+			return nil
+		}
 		slots, hash = slots[piece.Done:], piece.Next
 		count = min(2*piece.Done+1, slotsAtATime) // more would hardly fit into the next piece
 	}

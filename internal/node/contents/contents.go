@@ -39,6 +39,7 @@ type Config struct {
 type Contents struct {
 	Config
 	Ahead   atomic.Uint64 // entries copied before a table changed, to this node and from it
+	Fetched atomic.Uint64 // pieces that this node has fetched afterwards
 	workers chan *worker
 	fetches chan struct{} // has room for each slot that is being fetched
 

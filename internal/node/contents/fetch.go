@@ -57,6 +57,7 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 		if err != nil {
 			return err
 		}
+		c.Fetched.Add(1)
 		c.adjustWindow(f.From, c.Now()-asked)
 		if takesOver {
 			c.addPiece(coming, &piece)

@@ -3,77 +3,168 @@ package members
 import (
 	"context"
 	"maps"
-	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Before a member joins or leaves, the next holders copy entries from the owners, which go on
+// Before members join or leave, the next holders copy entries from the owners, which go on
 // serving. Then the switch to the new table is short.
 
-// copyForJoin copies what this node will hold when it has joined. It returns false if the
-// members have changed meanwhile: then it has to be done again.
-func (j *Joiner) copyForJoin(ctx context.Context) bool {
-	v, self := j.m.View(), j.m.Self()
-	j.m.copyAhead(ctx, v, j.m.ringWith(v, &self))
-	return j.m.View().Ring == v.Ring
+// stagedFor is how long a node keeps what it has copied for a table that does not come.
+const stagedFor = time.Minute
+
+// copier copies ahead. It remembers the slots that it has, so a change of the next ring only costs the difference.
+type copier struct {
+	m      *Members
+	latest atomic.Pointer[ring.Ring] // for which it has copied last
+
+	mu      sync.Mutex              // guards what follows; taken before a slot's lock, and never held across the network
+	copied  map[int]protocol.Member // by slot: the owner that has sent it; nil if nothing is staged
+	running int                     // calls of copyFor
+	usedAt  time.Duration
+	job     *copyJob // the last one that a leader has ordered
 }
 
-// prepareOthers lets the other members copy what they will hold when this node has left. It
-// takes at most half of the time that there is.
-func (m *Members) prepareOthers(ctx context.Context) {
-	end, _ := ctx.Deadline()
-	ctx, cancel := context.WithTimeout(ctx, time.Until(end)/2)
-	defer cancel()
-	tasks.Each(slices.Values(m.View().Holders), func(h Holder) {
-		p := h.Peer
-		if p == nil {
-			return
-		}
-		m.awaitPeer(ctx, p)
-		if _, err := p.Call(ctx, codec.KindPrepare, nil, LeaveFor); err != nil && ctx.Err() == nil {
-			m.Log.Debug("cluster: a member has not prepared for this one to leave: the rest goes with the switch", "member", p.Name, "err", err)
-		}
-	})
+type copyJob struct {
+	present, next *ring.Ring
+	stopped       atomic.Bool
+	done          atomic.Bool
 }
 
-// OnPrepare copies what this node will hold when the sender has left, and then calls done.
-// Its goroutine ends then.
-func (m *Members) OnPrepare(from protocol.Member, timeout time.Duration, done func()) {
-	m.Restarts.noteLeaving(from)
-	started := m.Tasks.Single(task{"prepare", from}, func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, min(timeout, LeaveFor))
-		defer cancel()
-		v := m.View()
-		if p := m.Peers.Get(from); p != nil {
-			m.copyAhead(ctx, v, m.ringWithout(v, p.Name))
+// follow copies for the ring next in the background, and reports whether that is done. It stops the copying for another
+// ring first, so the caller has to ask again.
+func (c *copier) follow(v *View, next *ring.Ring) (done bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.usedAt = c.m.Clock.Uptime()
+	if last := c.job; last != nil {
+		if last.present == v.Ring && last.next == next && !last.stopped.Load() {
+			return last.done.Load()
 		}
-		done()
+		last.stopped.Store(true)
+		if !last.done.Load() {
+			return false
+		}
+	}
+	c.dropExcept(next)
+	job := &copyJob{present: v.Ring, next: next}
+	c.job = job
+	c.m.Tasks.Go(func(ctx context.Context) { // ends with the copying
+		c.copyFor(ctx, v, next, &job.stopped)
+		job.done.Store(true)
 	})
-	if !started {
-		done()
+	return false
+}
+
+// stop ends the copying of follow after the pieces that are on their way.
+func (c *copier) stop() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.job != nil {
+		c.job.stopped.Store(true)
 	}
 }
 
-// copyAhead copies the slots that this node will hold by the ring next, and does not hold
-// yet, from all their owners at the same time.
-func (m *Members) copyAhead(ctx context.Context, v *View, next *ring.Ring) {
+// copyFor copies the slots that this node will hold by the ring next, from all their owners at the same time. After
+// a failure it goes on only if the attempt has brought something. stopped may be nil.
+func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped *atomic.Bool) {
+	c.latest.Store(next)
+	c.count(1)
+	defer c.count(-1)
+	wanted := func() bool { return ctx.Err() == nil && (stopped == nil || !stopped.Load()) }
+	from := c.lacking(v, next)
+	tasks.Each(maps.Keys(from), func(p *peers.Peer) {
+		for slots := from[p]; wanted(); {
+			c.m.awaitPeer(ctx, p)
+			err := c.m.Contents.Copy(ctx, p, slots, func(arrived []int) bool {
+				c.note(p.ID, arrived)
+				return wanted()
+			})
+			if err == nil || !wanted() {
+				return
+			}
+			rest := c.lacking(v, next)[p]
+			if len(rest) >= len(slots) {
+				c.m.Log.Debug("cluster: copying ahead failed: the rest comes with the slots", "member", p.Name, "err", err)
+				return
+			}
+			slots = rest
+		}
+	})
+}
+
+func (c *copier) count(calls int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.running += calls
+	c.usedAt = c.m.Clock.Uptime()
+	if c.copied == nil {
+		c.copied = make(map[int]protocol.Member)
+	}
+}
+
+func (c *copier) note(owner protocol.Member, slots []int) {
+	c.m.Joiner.progress.Add(1)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, slot := range slots {
+		c.copied[slot] = owner
+	}
+}
+
+// lacking lists, by their owners, the slots that are still to be copied.
+func (c *copier) lacking(v *View, next *ring.Ring) map[*peers.Peer][]int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	from := make(map[*peers.Peer][]int)
 	for slot := range cache.Slots {
-		if h := v.Owner(slot); h != nil && next.Holds(m.Name, slot) && !v.holds(slot) {
-			from[h.Peer] = append(from[h.Peer], slot)
+		owner := v.Owner(slot)
+		switch {
+		case owner == nil || v.holds(slot):
+			delete(c.copied, slot)
+		case next.Holds(c.m.Name, slot) && c.copied[slot] != owner.ID:
+			from[owner.Peer] = append(from[owner.Peer], slot)
 		}
 	}
-	tasks.Each(maps.Keys(from), func(p *peers.Peer) {
-		m.awaitPeer(ctx, p)
-		if err := m.Contents.Copy(ctx, p, from[p]); err != nil && ctx.Err() == nil {
-			m.Log.Debug("cluster: copying ahead failed: the rest comes with the slots", "member", p.Name, "err", err)
+	return from
+}
+
+// dropExcept frees the memory of the slots that were copied for another ring than next. The caller holds mu.
+func (c *copier) dropExcept(next *ring.Ring) {
+	for slot := range c.copied {
+		if !next.Holds(c.m.Name, slot) {
+			delete(c.copied, slot)
+			c.m.Slots.Look(slot, (*protocol.Slot).DropStaged)
 		}
-	})
+	}
+}
+
+// tick frees all that is left of the last copying, once that is long ago.
+func (c *copier) tick(now time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.copied == nil || c.running > 0 || now < c.usedAt+stagedFor {
+		return
+	}
+	c.copied = nil
+	c.job = nil
+	for slot := range cache.Slots {
+		c.m.Slots.Look(slot, (*protocol.Slot).DropStaged)
+	}
+}
+
+// awaited lists what the last copying still lacks.
+func (c *copier) awaited(v *View) map[*peers.Peer][]int {
+	next := c.latest.Load()
+	if next == nil {
+		return nil
+	}
+	return c.lacking(v, next)
 }

@@ -38,19 +38,29 @@ import (
 // fencedOffPoll is the time between two looks of AwaitFencedOff.
 const fencedOffPoll = 50 * time.Millisecond
 
-// Pinger sends and answers the pings. It needs no lock of its own: its state is atomic.
+// Pinger sends and answers the pings. It has no lock of its own.
 type Pinger struct {
 	m *Members
 
 	wantsVersion atomic.Bool // see WantVersion
+	// uncounted has the last answers of new members that have no vote yet. Members.mu guards it. Many get their votes at once
+	// after a wave, and the quorum would be lost until their next answers.
+	uncounted map[protocol.Member]codec.Pong
 }
 
 // outliveAnswers waits until the answers of an earlier run of this node do not count any
 // more.
 func (pg *Pinger) outliveAnswers(ctx context.Context) {
-	if left := timing.Outwaited(timing.FenceFor) - pg.m.Clock.Uptime(); pg.m.Fence > 0 && left > 0 {
+	if left := pg.earlierAnswersLeft(); left > 0 {
 		tasks.Sleep(ctx, left)
 	}
+}
+
+func (pg *Pinger) earlierAnswersLeft() time.Duration {
+	if pg.m.Fence == 0 {
+		return 0
+	}
+	return timing.Outwaited(timing.FenceFor) - pg.m.Clock.Uptime()
 }
 
 // AwaitFencedOff returns when this node lacks its quorum, or ctx has ended.
@@ -123,6 +133,9 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	if err := c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{Sent: p.Sent, UpTo: confirmed, For: p.For})); err != nil {
 		pg.m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
 	}
+	if Query(pg.m, func(r *roster.Roster) bool { return r.NeverAnswered(from) }) { // it may just have got this node's table
+		pg.pings(peer)
+	}
 }
 
 // ConfirmVersion asks the roster for the answer to a ping.
@@ -141,7 +154,15 @@ func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
 	}
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
-	if pg.m.roster.Answered(from, time.Duration(p.Sent)) {
-		pg.m.Authority.Answered(from, time.Duration(p.Sent)+p.For, p.UpTo)
+	pg.m.roster.Answered(from, time.Duration(p.Sent))
+	pg.uncounted[from] = p
+	for id, pong := range pg.uncounted {
+		votes := pg.m.roster.Votes(id)
+		if votes {
+			pg.m.Authority.Answered(id, time.Duration(pong.Sent)+pong.For, pong.UpTo)
+		}
+		if _, seated := pg.m.roster.Seated(id); votes || !seated {
+			delete(pg.uncounted, id)
+		}
 	}
 }

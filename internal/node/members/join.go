@@ -18,8 +18,10 @@ import (
 type Joiner struct {
 	m *Members
 
-	knowsClears atomic.Bool           // see AwaitClears
-	nameTaken   atomic.Pointer[error] // see NameError
+	knowsClears  atomic.Bool // see AwaitClears
+	foundMembers atomic.Bool
+	progress     atomic.Uint64         // see Progress
+	nameTaken    atomic.Pointer[error] // see NameError
 }
 
 // Join brings the node from its start to being active. First it looks for an active member.
@@ -30,13 +32,9 @@ func (j *Joiner) Join(ctx context.Context) error {
 		return j.notJoined(ctx)
 	}
 	j.warnOfHangUps()
-	for ctx.Err() == nil {
-		if err := Query(j.m, (*roster.Roster).Disagreement); err != nil {
-			return err
-		}
-		if j.m.Restarts.hasFile() || j.copyForJoin(ctx) { // the entries of a file need that room
-			break
-		}
+	j.foundMembers.Store(true)
+	if err := j.prepare(ctx); err != nil {
+		return err
 	}
 	if !j.nameIsFree(ctx) {
 		return j.notJoined(ctx)
@@ -58,6 +56,31 @@ func (j *Joiner) Join(ctx context.Context) error {
 		return j.notJoined(ctx)
 	}
 	return nil
+}
+
+// prepare copies what this node will hold, if possible in a wave.
+func (j *Joiner) prepare(ctx context.Context) error {
+	if !j.m.Restarts.hasFile() && j.mayTurnActive() && j.m.Waves.await(ctx, roster.Active, leaderFor, j.mayTurnActive) {
+		return Query(j.m, (*roster.Roster).Disagreement)
+	}
+	j.m.ahead.stop()
+	for ctx.Err() == nil && j.m.Self().State == roster.Joining {
+		if err := Query(j.m, (*roster.Roster).Disagreement); err != nil {
+			return err
+		}
+		if j.m.Restarts.hasFile() || j.copyForJoin(ctx) { // the entries of a file need that room
+			break
+		}
+	}
+	return nil
+}
+
+// mayTurnActive reports whether only the copying keeps this node from that. Otherwise it would hold up its wave.
+func (j *Joiner) mayTurnActive() bool {
+	isNamesake := func(o roster.Record) bool { return o.Name == j.m.Name && o.InTable() }
+	return Query(j.m, func(r *roster.Roster) bool {
+		return r.Self().State == roster.Joining && r.Disagreement() == nil && !slices.ContainsFunc(r.Others(), isNamesake)
+	})
 }
 
 // AwaitClears waits until this node knows the earlier clears of the cluster. It returns false if ctx

@@ -28,17 +28,47 @@ func (m *Members) HandOver(ctx context.Context) error {
 	return m.turnLeaving(ctx)
 }
 
+// halfOf returns a context with half of the time that ctx has left.
+func halfOf(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, timeLeft(ctx)/2)
+}
+
+func timeLeft(ctx context.Context) time.Duration {
+	end, _ := ctx.Deadline()
+	return time.Until(end)
+}
+
+// prepareOthers lets the other members copy what they will hold when this node has left. It
+// takes at most half of the time that there is.
+func (m *Members) prepareOthers(ctx context.Context) {
+	ctx, cancel := halfOf(ctx)
+	defer cancel()
+	hasOthers := func() bool { return len(m.View().Table.Reach) > 1 }
+	if !m.Waves.await(ctx, roster.Leaving, timeLeft(ctx)/2, hasOthers) && ctx.Err() == nil {
+		m.prepareAlone(ctx)
+	}
+}
+
 // turnLeaving takes this node's slots from it, and waits until the new owners have freed its copies.
 func (m *Members) turnLeaving(ctx context.Context) error {
+	inWave := Query(m, (*roster.Roster).AwaitsWave)
 	m.Advance(roster.Leaving)
+	waiting, cancel := halfOf(ctx)
+	m.Waves.awaitTable(waiting)
+	cancel()
 	done := func() bool {
 		return m.nobodyActive() || m.Slots.Held() == 0 && m.Slots.Lost() == 0
 	}
 	m.until(ctx, done)
-	if ctx.Err() == nil || m.nobodyActive() {
-		return nil
+	if ctx.Err() != nil && !m.nobodyActive() {
+		return fmt.Errorf("cluster: left while others were still taking over slots, %d of them from this node: %w", max(m.Slots.Held(), m.Slots.Lost()), context.Cause(ctx))
 	}
-	return fmt.Errorf("cluster: left while others were still taking over slots, %d of them from this node: %w", max(m.Slots.Held(), m.Slots.Lost()), context.Cause(ctx))
+	if inWave { // the goodbye makes a new table, which would void the other takes of the wave
+		waiting, cancel := halfOf(ctx)
+		defer cancel()
+		m.Waves.awaitSettled(waiting)
+	}
+	return nil
 }
 
 // joinerFor is how long the last active node waits, before it leaves, until a joining node

@@ -13,6 +13,9 @@
 // A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
 // waits until the new owners have freed all its copies, and says goodbye.
 //
+// Nodes that do either at about the same time form a wave (wave.go), which one member leads (wave_lead.go). Beside an
+// older member, each prepares by itself (alone.go).
+//
 // Restarts does all that a data folder adds. A node first waits for those that stopped with it (folder_start.go), and
 // restores its entries (folder_open.go). While it serves, it keeps track of the nodes that it would need after the next
 // stop (folder.go), and of the files that may still come (folder_late.go). folder_leave.go has the whole stop.
@@ -117,6 +120,8 @@ type Members struct {
 	BackupLeases BackupLeases
 	Pinger       Pinger
 	Reach        Reach
+	Waves        Waves
+	ahead        copier
 
 	// mu guards roster, lost, writes to view, and the state of Restarts and BackupLeases. It is held while the slots switch
 	// tables, and taken before any lock of the slots. It is never held across the network.
@@ -141,7 +146,9 @@ func New(cfg Config) *Members {
 	m.Restarts = Restarts{m: m}
 	m.Clients = Clients{m: m, conns: make(map[*wire.Conn]bool)}
 	m.BackupLeases = BackupLeases{m: m, connected: make(chan struct{}, 1)}
-	m.Pinger = Pinger{m: m}
+	m.Pinger = Pinger{m: m, uncounted: make(map[protocol.Member]codec.Pong)}
+	m.Waves = Waves{m: m, leader: leader{m: m}, released: make(chan struct{}, 1)}
+	m.ahead = copier{m: m}
 	m.Reach = Reach{m: m, witnesses: make(map[string]*witness)}
 	if cfg.Client {
 		m.Follower = &Follower{m: m, lost: make(chan struct{}, 1)}

@@ -114,7 +114,11 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 	if err := j.NameError(); err != nil {
 		return err
 	}
-	why := append(j.seedResults(true), j.unreachable()...)
+	why := j.seedResults(true)
+	if slow := j.slowPart(); slow != "" {
+		why = append([]string{slow}, j.seedResults(false)...)
+	}
+	why = append(why, j.unreachable()...)
 	for _, p := range j.m.Peers.All() {
 		if err := p.Err(); err != nil {
 			why = append(why, fmt.Sprintf("%s (%s): %v", p.Name, p.Addr, err))

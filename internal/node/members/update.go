@@ -69,8 +69,9 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 func (m *Members) follow(e *roster.Effects, finish func()) {
 	for i := range e.Found {
 		m.compareSettings(&e.Found[i])
-		if e.Found[i].State == roster.Joining {
-			v := m.View()
+		v := m.View()
+		joinsAlone := len(v.Table.Reach) <= len(v.Table.Members)+1 || v.waveLeader() == 0
+		if e.Found[i].State == roster.Joining && joinsAlone {
 			m.Tasks.Go(func(context.Context) { m.ringWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
 		}
 	}
@@ -183,6 +184,7 @@ func (m *Members) Tick() {
 			m.Restarts.trackFolders(now)
 			r.Tick(now, seeks)
 		})
+		m.ahead.tick(now)
 	}
 	m.Alarm.By(m.nextTick)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/waves"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
@@ -99,6 +100,26 @@ func (m *Members) ringWith(v *View, joiner *roster.Record) *ring.Ring {
 	}
 	backups := min(max(joiner.Backups, v.Backups), joiner.BackupLimit(), roster.BackupLimit(v.Records()))
 	return m.Rings.InZones(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups)
+}
+
+// ringAfter returns the ring that follows v after a wave.
+func (m *Members) ringAfter(v *View, steps []waves.Step) *ring.Ring {
+	zones := make(map[string]string)
+	backups := 0
+	for _, rec := range v.Records() {
+		leaves := func(s waves.Step) bool { return s.ID == rec.ID }
+		if rec.State == roster.Active && !slices.ContainsFunc(steps, leaves) {
+			zones[rec.Name] = rec.Zone
+			backups = max(backups, rec.Backups)
+		}
+	}
+	for _, s := range steps {
+		if s.Joins() {
+			zones[s.Name] = s.Zone
+			backups = max(backups, s.Backups)
+		}
+	}
+	return m.Rings.InZones(slices.Collect(maps.Keys(zones)), zones, backups)
 }
 
 // ringWithout returns the ring that follows v when a member leaves or is gone. After the last older member, the

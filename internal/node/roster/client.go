@@ -23,6 +23,7 @@ func (r *Roster) Outline(now time.Duration) (o Outline) {
 		if id != r.self.ID {
 			rec = r.others[id].Record
 		}
+		rec = *r.beforeWave(&rec)
 		if i >= len(r.table.Members) {
 			rec.State = Joining
 		}

@@ -27,6 +27,37 @@ var corners = map[string]func(w *world, a *process) bool{
 		a.Met(resumed, w.nodes[2].Self(), Terms{Known: true, Served: true, Behind: true}, true, true)
 		return hadHeir && a.judgeCopies() == dropCopies
 	},
+	"table-for-each-joiner": func(w *world, a *process) bool {
+		w.beginWave()
+		waited := a.members.size() == 3
+		w.enter(".....")
+		w.step()
+		return waited && a.members.size() == 5
+	},
+	"failover-waits-for-wave": func(w *world, a *process) bool {
+		w.beginWave()
+		w.enter(".x..")
+		w.step()
+		return !a.members.has(1) && !a.AwaitsWave()
+	},
+	"wave-never-ends": func(w *world, a *process) bool {
+		w.beginWave()
+		for range WaveWait / beat {
+			w.step()
+		}
+		return a.members.has(3)
+	},
+	"wave-outlasts-pause": func(w *world, a *process) bool {
+		w.beginWave()
+		a.Stopped(1, w.now, w.now+time.Minute)
+		return len(a.Effects(false).Meet) == 1
+	},
+	"serving-member-waits-for-wave": func(w *world, a *process) bool {
+		w.beginWave()
+		a.Met(w.now, w.nodes[3].Self(), Terms{Served: true}, true, false)
+		table := a.Effects(false).Table
+		return table != nil && table.Anew
+	},
 	"ignores-earlier-awaited": func(w *world, a *process) bool {
 		a.Stopped(1, w.now, w.now+time.Minute)
 		for _, i := range []int{3, 4} { // they were lost before the pause, and may have been back since
@@ -34,6 +65,14 @@ var corners = map[string]func(w *world, a *process) bool{
 		}
 		return a.judgeCopies() == holdCopies
 	},
+}
+
+// beginWave lets the first of two joiners turn active.
+func (w *world) beginWave() {
+	w.wave = true
+	w.joiners = 2
+	w.enter("....")
+	w.step()
 }
 
 func passesCorner(name string) bool {

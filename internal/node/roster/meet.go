@@ -74,6 +74,11 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 			return mine // its copies may be old: it comes into the table when it knows what it missed
 		}
 		o.seatedAt = now
+		if r.seatsWithWave(o, mine, theirs) {
+			o.waitsForWave = true
+			return mine
+		}
+		r.GiveUpWave()
 		r.seat(o)
 		r.changed()
 	}
@@ -117,6 +122,7 @@ func (r *Roster) Seated(id protocol.Member) (drops uint64, ok bool) {
 // seat lets a member into the table.
 func (r *Roster) seat(o *other) {
 	o.met = true
+	o.waitsForWave = false
 	o.voter = r.IsAwaited(o.ID)
 	r.out.Joined = append(r.out.Joined, o.Record)
 }

@@ -117,6 +117,14 @@ func (r *Roster) Answered(id protocol.Member, sent time.Duration) bool {
 	return r.votes(o)
 }
 
+// Votes reports whether a member's answers count towards a quorum.
+func (r *Roster) Votes(id protocol.Member) bool { return r.others[id] != nil && r.votes(r.others[id]) }
+
+// NeverAnswered reports whether a member has answered no ping yet.
+func (r *Roster) NeverAnswered(id protocol.Member) bool {
+	return r.others[id] != nil && r.others[id].answeredAt == 0
+}
+
 func (r *Roster) votersAnsweredSince(at time.Duration) bool {
 	for _, o := range r.others {
 		if r.votes(o) && o.answeredAt < at {

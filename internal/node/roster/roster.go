@@ -15,7 +15,8 @@
 // missing.go says whether a lost member may
 // come back with old entries. settings.go says whether members may serve together. list.go
 // answers questions about the members. encode.go and sign.go have the records that members
-// send each other. client.go has the roster of a client, and resume.go what a data folder needs.
+// send each other. client.go has the roster of a client, and resume.go what a data folder needs. wave.go makes one
+// table for nodes that join or leave together.
 package roster
 
 import (
@@ -57,6 +58,7 @@ type Roster struct {
 	awaited []protocol.Member
 	// willLeave: this node has told the others that it is about to leave, see resume.go.
 	willLeave bool
+	wave      wave
 
 	// seeks: this node's Join names a member that was never found.
 	seeks     bool
@@ -82,6 +84,8 @@ type other struct {
 	// known: it was in this node's table when this one became active. Of such a pair, neither
 	// serves a slot without the other's grant.
 	known bool
+	// waitsForWave: it has told its terms, and comes into the table with the rest of its wave.
+	waitsForWave bool
 	// confirmedVersion is the highest one that this node has let it use, see ConfirmVersion.
 	confirmedVersion uint64
 	upheldUntil      time.Duration // by then the answers to its pings have stopped counting
@@ -183,13 +187,16 @@ func (r *Roster) Effects(overdue bool) Effects {
 		r.relink = false
 	}
 	maySwitch := !overdue && r.goOn()
+	if maySwitch {
+		r.finishWave()
+	}
 	if maySwitch && r.nextTable.wanted && !r.awaits() {
 		r.out.Table = r.switchTable()
 	}
 	r.out.Quorum = r.quorum()
 	r.out.Awaits = r.AwaitsAny()
 	for _, o := range r.others {
-		if r.self.InTable() && o.InTable() && !o.met && !o.meeting {
+		if r.self.InTable() && o.InTable() && !o.met && !o.meeting && !o.waitsForWave {
 			o.meeting = true
 			r.out.Meet = append(r.out.Meet, o.Record)
 		}
@@ -242,6 +249,7 @@ func (r *Roster) Tick(now time.Duration, seeks bool) {
 			delete(r.gone, id)
 		}
 	}
+	r.tickWave(now)
 	r.seekOn(now, seeks)
 	r.setKeepDeletions(now)
 	r.checkFence(now)

@@ -38,6 +38,7 @@ type bounds struct {
 	name              string
 	founders, joiners int
 	backups, fence    int
+	wave              bool // the joiners form one, also if some never come
 	conditions        string
 	crashes           int
 	phases            int
@@ -52,6 +53,7 @@ var searches = []bounds{
 	{name: "three cut", founders: 3, backups: 1, conditions: ".c", phases: 3, lengths: []int{1, 4, 10, 18}},
 	{name: "three fenced", founders: 3, backups: 1, fence: 2, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10, 32}},
 	{name: "three and a joiner", founders: 3, joiners: 1, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
+	{name: "three and a wave", founders: 3, joiners: 2, wave: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
 	{name: "four", founders: 4, backups: 1, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10}},
 	{name: "five", founders: 5, backups: 1, conditions: ".pcx", crashes: 2, phases: 2, lengths: []int{9}},
 }

@@ -167,8 +167,24 @@ func (w *world) start(i int) {
 		w.tellMembers(i, j)
 		w.tellMembers(j, i)
 	}
+	if w.wave && i >= w.founders {
+		w.announceWave(i)
+	}
 	n.Advance(Active)
 	w.apply(i)
+}
+
+// announceWave tells a joiner, and the nodes that it reaches, to expect all joiners.
+func (w *world) announceWave(i int) {
+	steps := make(map[protocol.Member]State)
+	for j := range w.joiners {
+		steps[idOf(w.founders+j)] = Active
+	}
+	told := w.linked(i)
+	told.add(i)
+	for j := range told.all() {
+		w.nodes[j].ExpectWave(w.now, steps)
+	}
 }
 
 // apply carries out the effects of a node's last events.
@@ -357,6 +373,7 @@ func (w *world) countSilence(i int) {
 	}
 	n.ranAt = w.now
 	n.heardFrom = 0
+	n.tickWave(w.now)
 	w.apply(i)
 }
 

@@ -38,6 +38,7 @@ func (r *Roster) Stopped(number uint64, since, now time.Duration) {
 	r.stop.since = min(r.stop.since, since) // a meeting may come before the watchdog runs
 	r.stop.number, r.stop.over, r.stop.lasted = number, false, now-r.stop.since
 	r.stop.witnessed = false
+	r.meetWaveAgain()
 	r.lateFor = r.table.Times.Calm()
 	for _, o := range r.others { // what they have sent meanwhile is not read yet
 		o.silent = 0

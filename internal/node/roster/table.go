@@ -91,15 +91,15 @@ func (r *Roster) switchTable() *Table {
 // are joining.
 func (r *Roster) newTable() *Table {
 	var members, joiners []*Record
-	if r.self.InTable() {
-		members = append(members, &r.self)
+	if self := r.beforeWave(&r.self); self.InTable() {
+		members = append(members, self)
 	}
 	for _, o := range r.others {
-		switch {
-		case !o.InTable():
-			joiners = append(joiners, &o.Record)
+		switch rec := r.beforeWave(&o.Record); {
+		case !rec.InTable():
+			joiners = append(joiners, rec)
 		case o.met || !r.self.InTable():
-			members = append(members, &o.Record)
+			members = append(members, rec)
 		}
 	}
 	slices.SortFunc(members, func(a, b *Record) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
@@ -146,7 +146,7 @@ func (r *Roster) newTable() *Table {
 
 // selfIfAbsent lists this node if it is not in its own table.
 func (r *Roster) selfIfAbsent() []*Record {
-	if r.self.InTable() {
+	if r.beforeWave(&r.self).InTable() {
 		return nil
 	}
 	return []*Record{&r.self}

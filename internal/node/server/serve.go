@@ -63,6 +63,8 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 	case codec.KindPrepare:
 		id := r.ID
 		s.Members.OnPrepare(from, r.Timeout, func() { s.finish(from, c, codec.KindPrepare, id, nil, nil) })
+	case codec.KindWave:
+		s.serveSlow(from, c, r, s.Members.Waves.OnOrder)
 	case codec.KindMeet:
 		s.serveSlow(from, c, r, s.Members.OnMeet)
 	case codec.KindFolder:

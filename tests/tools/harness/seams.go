@@ -19,4 +19,7 @@ func Begin(ctx context.Context, cfg cluster.Config) (*cluster.Node, error) {
 // Joined is closed when a node first serves.
 func Joined(n *cluster.Node) <-chan struct{} { return node.Of(n).Joined() }
 
+// TableReplaced is closed when a node gets its next table.
+func TableReplaced(n *cluster.Node) <-chan struct{} { return probe(n).Replaced() }
+
 func probe(n *cluster.Node) node.Probe { return node.Of(n).Probe() }

@@ -1,0 +1,72 @@
+package members
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Progress returns a number that reaches a new height whenever the join gets on. A piece of a copy counts, a slot that is
+// served, and an order of the leader, whose waves all end.
+func (j *Joiner) Progress() uint64 {
+	return j.progress.Load() + j.m.Contents.Fetched.Load() + uint64(j.m.Slots.Served())
+}
+
+// slowPart says what a node that has found the members is waiting for. It is empty if the node knows none.
+func (j *Joiner) slowPart() string {
+	v := j.m.View()
+	switch state := j.m.Self().State; {
+	case state == roster.Active && v.has(j.m.ID):
+		text := fmt.Sprintf("it has taken over %d of its %d slots", j.m.Slots.Served(), v.Owned)
+		if givers := j.lateGivers(); len(givers) > 0 {
+			text += ", and waits for " + j.m.namesOf(givers)
+		}
+		return text
+	case len(v.Table.Active) == 0 || state > roster.Active:
+		return ""
+	case !j.foundMembers.Load():
+		return "it waits for the list of members from " + j.m.namesOf(v.Table.Active)
+	}
+	var owners []protocol.Member
+	count := 0
+	for p, slots := range j.m.ahead.awaited(v) {
+		owners = append(owners, p.ID)
+		count += len(slots)
+	}
+	if count > 0 {
+		return fmt.Sprintf("it has yet to copy the entries of %d slots from %s", count, j.m.namesOf(owners))
+	}
+	return "it waits for the members and for other nodes that join or leave now"
+}
+
+// lateGivers lists the members that this node's takes wait for.
+func (j *Joiner) lateGivers() []protocol.Member {
+	late := make(map[protocol.Member]bool)
+	for slot := range cache.Slots {
+		j.m.Slots.Look(slot, func(s *protocol.Slot) {
+			for _, id := range s.TakeWaitsFor() {
+				late[id] = true
+			}
+		})
+	}
+	return slices.Collect(maps.Keys(late))
+}
+
+// namesOf names the first few of these members.
+func (m *Members) namesOf(ids []protocol.Member) string {
+	const most = 5
+	var names []string
+	for _, id := range ids {
+		names = append(names, m.NameOf(id))
+	}
+	slices.Sort(names)
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,193 @@
+package members
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/node/waves"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Waves is this node's part in the joins and leaves that happen together, see package waves. Its own state is atomic.
+type Waves struct {
+	m      *Members
+	leader leader
+
+	orderedAt atomic.Int64  // when the leader last showed that this node's step will come
+	released  chan struct{} // has room for one; filled by the order to go
+}
+
+// leaderFor is how long a node waits for a leader that gives no orders. Then it makes its step alone.
+const leaderFor = 10 * time.Second
+
+// waveLeader returns the member that leads the waves, or 0. Beside an older node there are none, because it would make a
+// table for each step.
+func (v *View) waveLeader() protocol.Member {
+	if len(v.Table.Active) == 0 || !codec.HasWaves.In(v.Oldest.Speaks) {
+		return 0
+	}
+	return slices.Min(v.Table.Active)
+}
+
+// await returns true when this node's wave has copied ahead, and the node is to make its step. It returns false if the node
+// has to prepare alone, and as soon as mayStep does.
+func (w *Waves) await(ctx context.Context, to roster.State, patience time.Duration, mayStep func() bool) bool {
+	self := w.m.Self()
+	if !codec.HasWaves.In(self.Speaks) {
+		return false
+	}
+	select {
+	case <-w.released: // from an earlier wave
+	default:
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	w.noteOrder()
+	step := waves.Step{ID: self.ID, To: to, Name: self.Name, Zone: self.Zone, Backups: self.Backups}
+	w.m.Tasks.Go(func(context.Context) { w.stayEnlisted(ctx, step) }) // ends with this call
+
+	timer := time.NewTimer(patience)
+	defer timer.Stop()
+	for {
+		v := w.m.View()
+		left := time.Duration(w.orderedAt.Load()) + patience - w.m.Clock.Uptime()
+		if left <= 0 || v.waveLeader() == 0 || ctx.Err() != nil || !mayStep() {
+			return false
+		}
+		timer.Reset(min(left, waves.RenewEvery))
+		select {
+		case <-w.released:
+			return true
+		case <-v.Replaced:
+		case <-timer.C:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (w *Waves) noteOrder() { w.orderedAt.Store(int64(w.m.Clock.Uptime())) }
+
+// stayEnlisted tells the leader of this node's step, again and again, and each new leader at once.
+func (w *Waves) stayEnlisted(ctx context.Context, step waves.Step) {
+	began := w.m.Clock.Uptime()
+	var knows protocol.Member
+	var renewAt time.Duration
+	for ctx.Err() == nil {
+		leader := w.m.View().waveLeader()
+		now := w.m.Clock.Uptime()
+		isDue := leader != knows || now >= renewAt
+		if isDue && w.ask(ctx, leader, waves.Order{Op: waves.Enlist, Steps: []waves.Step{step}}) {
+			knows = leader
+			renewAt = now + waves.RenewEvery
+		} else if isDue && w.m.Peers.Get(leader) != nil {
+			w.m.ExchangeSoon(leader) // faster than gossip
+		}
+		tasks.Sleep(ctx, pollPause(now-began))
+	}
+}
+
+// awaitTable returns when the table no longer waits for the rest of a wave. It ends that wait with ctx.
+func (w *Waves) awaitTable(ctx context.Context) {
+	w.m.until(ctx, func() bool { return !Query(w.m, (*roster.Roster).AwaitsWave) })
+	if ctx.Err() != nil {
+		w.m.Update(func(r *roster.Roster, _ time.Duration) { r.GiveUpWave() })
+	}
+}
+
+// awaitSettled waits until the active members have finished their takes, or the table has changed anyway.
+func (w *Waves) awaitSettled(ctx context.Context) {
+	v := w.m.View()
+	busy := slices.Clone(v.Table.Active)
+	for v.waveLeader() != 0 && ctx.Err() == nil && w.m.View().Table.Digest == v.Table.Digest {
+		yes := w.askAll(ctx, busy, waves.Order{Op: waves.Settled, Table: v.Table.Digest})
+		busy = slices.DeleteFunc(busy, func(id protocol.Member) bool { return yes[id] })
+		if len(busy) == 0 {
+			return
+		}
+		tasks.Sleep(ctx, longestPollPause)
+	}
+}
+
+// askAll returns the nodes that answer with yes.
+func (w *Waves) askAll(ctx context.Context, nodes []protocol.Member, order waves.Order) map[protocol.Member]bool {
+	var mu sync.Mutex // guards yes
+	yes := make(map[protocol.Member]bool, len(nodes))
+	tasks.Each(slices.Values(nodes), func(id protocol.Member) {
+		answer := w.ask(ctx, id, order)
+		mu.Lock()
+		defer mu.Unlock()
+		yes[id] = answer
+	})
+	return yes
+}
+
+func (w *Waves) ask(ctx context.Context, id protocol.Member, order waves.Order) (yes bool) {
+	if id == w.m.ID {
+		return w.obey(id, order)
+	}
+	p := w.m.Peers.Get(id)
+	if p == nil || !p.Connected() {
+		return false
+	}
+	answer, err := p.Call(ctx, codec.KindWave, order.Append(nil), tellFor)
+	return err == nil && len(answer) > 0 && answer[0] == 1
+}
+
+// OnOrder answers a request of codec.KindWave.
+func (w *Waves) OnOrder(from protocol.Member, body []byte) ([]byte, error) {
+	order, err := waves.DecodeOrder(body)
+	if err != nil {
+		return nil, err
+	}
+	yes := !w.m.Client && w.m.Peers.Get(from) != nil && w.obey(from, order)
+	return []byte{byte(one(yes))}, nil
+}
+
+func (w *Waves) obey(from protocol.Member, order waves.Order) (yes bool) {
+	v := w.m.View()
+	switch order.Op {
+	case waves.Enlist:
+		return len(order.Steps) == 1 && order.Has(from) && w.leader.enlist(order.Steps[0])
+	case waves.Expect:
+		w.m.Update(func(r *roster.Roster, now time.Duration) { r.ExpectWave(now, order.States()) })
+	case waves.Go:
+		signal(w.released)
+	case waves.Settled:
+		return order.Table == v.Table.Digest && w.m.Slots.SafeCount() == v.Owned
+	default:
+		return w.prepare(v, from, order)
+	}
+	return true
+}
+
+// prepare carries out an order to gather or to copy.
+func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (ready bool) {
+	if order.Table != v.Table.Digest {
+		w.m.ExchangeSoon(leader)
+		return false
+	}
+	joins := !v.has(w.m.ID)
+	if joins || order.Has(w.m.ID) { // a leaver has a deadline, so it waits only for its own wave
+		w.noteOrder()
+	}
+	if joins {
+		w.m.Joiner.progress.Add(1)
+	}
+	if order.Op == waves.Gather || joins && !order.Has(w.m.ID) {
+		w.m.ahead.stop()
+		return w.m.Slots.Served() == v.Owned
+	}
+	for _, s := range order.Steps {
+		if !s.Joins() && s.ID != w.m.ID {
+			w.m.Restarts.noteLeaving(s.ID)
+		}
+	}
+	copied := w.m.ahead.follow(v, w.m.ringAfter(v, order.Steps))
+	return copied && (!joins || w.m.Pinger.earlierAnswersLeft() <= 0)
+}

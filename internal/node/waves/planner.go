@@ -1,0 +1,179 @@
+// Package waves decides which nodes join and leave together. Such a wave copies ahead for the ring that its nodes make
+// together, and changes the table once. So an autoscaler or a deploy moves each entry about once.
+//
+// One member leads. Its Planner is a plain state machine: the leader sends the order of Next to all nodes, and
+// gives their answers to Report. No promise depends on that. A lost leader, or a second one, only costs copying.
+package waves
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Limits of a wave's size. Further nodes wait for the next one. Each joiner connects to all others and takes slots from
+// them, while a leaver adds little work.
+const (
+	MaxJoiners = 24
+	MaxLeavers = 256
+)
+
+const (
+	// quietFor is how long several nodes wait for a further one before they copy. A lone node copies at once.
+	quietFor = 500 * time.Millisecond
+	// gatherFor bounds that wait. Later nodes still get into the wave, but the copying goes on.
+	gatherFor = 3 * time.Second
+	// settleFor is how long a wave waits for the takes of the last table, which a new table would void.
+	settleFor = 10 * time.Second
+	// stragglersFor is how long a ready node waits for the others, or as long as it has copied itself if that is more.
+	stragglersFor = 5 * time.Second
+
+	// RenewEvery is how often a waiting node enlists again.
+	RenewEvery  = time.Second
+	enlistedFor = 10 * RenewEvery
+)
+
+// Planner makes one wave after another. The zero value is ready to use.
+type Planner struct {
+	waiting   []*mover // in the order of their arrival
+	arrivedAt time.Duration
+	wave      *wave // nil between two waves
+}
+
+type mover struct {
+	Step
+	heardAt time.Duration
+}
+
+type wave struct {
+	began     time.Duration
+	settled   bool
+	copiesAt  time.Duration // when the last order to gather was answered
+	wereReady map[protocol.Member]bool
+	// From closesAt on, the wave has only the nodes that were ready. They copy for their smaller ring until goesAt.
+	closesAt, goesAt time.Duration
+}
+
+func (w *wave) closed(now time.Duration) bool { return len(w.wereReady) > 0 && now >= w.closesAt }
+
+// Enlist notes that a node wants to make a step.
+func (p *Planner) Enlist(now time.Duration, step Step) {
+	i := slices.IndexFunc(p.waiting, func(m *mover) bool { return m.ID == step.ID })
+	if i >= 0 {
+		p.waiting[i] = &mover{step, now}
+		return
+	}
+	p.waiting = append(p.waiting, &mover{step, now})
+	p.arrivedAt = now
+}
+
+// Waiting lists the nodes that have enlisted.
+func (p *Planner) Waiting() (ids []protocol.Member) {
+	for _, m := range p.waiting {
+		ids = append(ids, m.ID)
+	}
+	return ids
+}
+
+// Next returns what to ask all nodes now: Gather or Copy. It returns false if no node waits.
+func (p *Planner) Next(now time.Duration, t *protocol.Table) (Order, bool) {
+	p.forget(func(m *mover) bool { return now >= m.heardAt+enlistedFor || !m.isPending(t) })
+	if len(p.waiting) == 0 {
+		p.wave = nil
+		return Order{}, false
+	}
+	if p.wave == nil {
+		p.wave = &wave{began: now, wereReady: make(map[protocol.Member]bool)}
+	}
+	if p.gathers(now, t) {
+		return Order{Op: Gather, Table: t.Digest}, true
+	}
+	return Order{Op: Copy, Table: t.Digest, Steps: p.steps(now)}, true
+}
+
+func (p *Planner) forget(isOver func(*mover) bool) {
+	p.waiting = slices.DeleteFunc(p.waiting, func(m *mover) bool {
+		over := isOver(m)
+		if over && p.wave != nil {
+			delete(p.wave.wereReady, m.ID)
+		}
+		return over
+	})
+}
+
+func (p *Planner) gathers(now time.Duration, t *protocol.Table) bool {
+	w := p.wave
+	if p.allLeave(t) {
+		return false
+	}
+	if !w.settled && now < w.began+settleFor {
+		return true
+	}
+	return len(p.waiting) > 1 && now < min(p.arrivedAt+quietFor, w.began+gatherFor)
+}
+
+// allLeave reports whether no node stays or joins, so that there is nothing to wait for.
+func (p *Planner) allLeave(t *protocol.Table) bool {
+	return len(t.Reach) == len(t.Members) && len(p.waiting) == len(t.Active)
+}
+
+// steps returns those of the present wave.
+func (p *Planner) steps(now time.Duration) (steps []Step) {
+	joiners := make(map[string]bool)
+	leavers := 0
+	for _, m := range p.waiting {
+		switch {
+		case p.wave.closed(now) && !p.wave.wereReady[m.ID]:
+		case m.Joins() && len(joiners) < MaxJoiners && !joiners[m.Name]:
+			joiners[m.Name] = true
+			steps = append(steps, m.Step)
+		case !m.Joins() && leavers < MaxLeavers:
+			leavers++
+			steps = append(steps, m.Step)
+		}
+	}
+	return steps
+}
+
+// Report takes the nodes that have answered an order with yes. It returns true if the order's steps are to be made now.
+// The leader calls Done afterwards.
+func (p *Planner) Report(now time.Duration, t *protocol.Table, o Order, yes map[protocol.Member]bool) (goes bool) {
+	w := p.wave
+	isLate := func(id protocol.Member) bool { return !yes[id] }
+	if o.Op == Gather {
+		w.settled = w.settled || !slices.ContainsFunc(t.Active, isLate)
+		w.copiesAt = now
+		return false
+	}
+	if !slices.Equal(o.Steps, p.steps(now)) {
+		return false
+	}
+	staying := slices.DeleteFunc(slices.Clone(t.Active), o.Has)
+	stayersReady := !slices.ContainsFunc(staying, isLate)
+	allReady := stayersReady
+	for _, s := range o.Steps {
+		switch {
+		case s.Joins() && isLate(s.ID):
+			allReady = false
+		case s.Joins(), stayersReady && len(staying) > 0: // without the joiners, a leaver needs members that stay
+			w.noteReady(now, s.ID)
+		}
+	}
+	return allReady || w.closed(now) && now >= w.goesAt
+}
+
+func (w *wave) noteReady(now time.Duration, id protocol.Member) {
+	if len(w.wereReady) == 0 {
+		wait := max(stragglersFor, now-max(w.copiesAt, w.began))
+		w.closesAt = now + wait
+		w.goesAt = now + 2*wait
+	}
+	w.wereReady[id] = true
+}
+
+// Done ends the wave whose steps were made.
+func (p *Planner) Done(o Order) {
+	p.wave = nil
+	p.forget(func(m *mover) bool { return slices.Contains(o.Steps, m.Step) })
+}
