@@ -29,8 +29,9 @@ func Start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 	joining, cancel := handoverTime(ctx)
 	defer cancel()
 	joining, cancel = n.whileJoinProgresses(joining, stuckAt)
-	defer cancel()
-	if err := n.join(joining); err != nil {
+	err = n.join(joining)
+	cancel()
+	if err != nil {
 		if n.folder != nil {
 			n.leaveAfterStart(ctx)
 		} else {

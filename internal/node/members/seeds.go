@@ -115,7 +115,7 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 		return err
 	}
 	why := j.seedResults(true)
-	if slow := j.slowPart(); slow != "" {
+	if slow := j.slowPart(); slow != "" && ctx.Err() != nil {
 		why = append([]string{slow}, j.seedResults(false)...)
 	}
 	why = append(why, j.unreachable()...)
