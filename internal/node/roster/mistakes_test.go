@@ -27,6 +27,8 @@ var shows = []struct{ mistake, cluster, schedule string }{
 	{"gives-up-below-fence", "three fenced", "ppp10 pp.32"},
 	{"half-cannot-have-served", "three", "p..10 .pp32"},
 	{"heirs-beyond-backups", "five", "p....9 .xx..9"},
+	{"ignores-new-holders", "three and a wave", "p....10 ...pp10"},
+	{"keeps-offered-table", "three and a wave", "c....10 ...pp10"},
 	{"ignores-heirs", "three", "xp.10"},
 	{"ignores-returned-member", "five", "....p10 ...p.24 p...p18"},
 	{"ignores-unheard-member", "three and a joiner", "c...10 .p.p10"},

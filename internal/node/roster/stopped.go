@@ -24,6 +24,7 @@ type stop struct {
 	witnessed     bool   // a member has answered that is not catching up itself
 	bypassed      bool   // the merge has yet to begin, see Roster.bypassed
 	merging       bool   // others have served without this node, and some of its copies are not merged yet
+	withdrawn     bool   // see withdrawTable
 	since, lasted time.Duration
 	seats                           // of the table before the stop
 	completeAt    time.Duration     // when all these members had last answered
@@ -105,8 +106,10 @@ func (r *Roster) goOn() bool {
 	}
 	verdict := r.judgeCopies()
 	if verdict == holdCopies {
+		r.withdrawTable()
 		return false
 	}
+	r.stop.withdrawn = false
 	replaced := r.nextTable.replaced && (r.stoppedLong() || r.isPatient())
 	outdated := r.stop.bypassed || r.Behind() && (replaced || verdict == dropCopies)
 	if outdated {
@@ -125,6 +128,15 @@ func (r *Roster) goOn() bool {
 		r.stop = stop{}
 	}
 	return true
+}
+
+// withdrawTable keeps the others from reaching the table in which this node has offered its copies. They would reach it by
+// dropping the new members that this node has only heard of since.
+func (r *Roster) withdrawTable() {
+	if r.stop.merging && !r.stop.withdrawn && r.unheardMayHoldAll() {
+		r.stop.withdrawn = true
+		r.askForTakes()
+	}
 }
 
 // askForTakes makes all members take their slots again. One that has never dropped this node has no other reason to.

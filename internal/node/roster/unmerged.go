@@ -65,7 +65,7 @@ func (r *Roster) outOfReach() (away []protocol.Member) {
 		}
 	}
 	away = slices.DeleteFunc(away, r.hasMet)
-	if len(away) == 0 { // a take waits for all that the others have in their tables
+	if len(away) == 0 && !r.unheardMayHoldAll() { // a member that this node has met has each write
 		return nil
 	}
 	for id := range r.others {
@@ -85,6 +85,17 @@ func (r *Roster) outOfReach() (away []protocol.Member) {
 func (r *Roster) isUnheard(id protocol.Member) bool {
 	o := r.others[id]
 	return o != nil && o.InTable() && !o.met && !o.watched
+}
+
+// unheardMayHoldAll reports whether all holders of a slot may have joined while this node was away.
+func (r *Roster) unheardMayHoldAll() bool {
+	count := 0
+	for id := range r.others {
+		if r.isUnheard(id) {
+			count++
+		}
+	}
+	return count > r.table.Backups
 }
 
 func (r *Roster) mayCome(id protocol.Member) bool { return r.IsAwaited(id) || r.isUnheard(id) }
