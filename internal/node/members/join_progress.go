@@ -11,13 +11,17 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// Progress returns a number that reaches a new height whenever the join gets on. A piece of a copy counts, a slot that is
-// served, and an order of the leader, whose waves all end.
+// Progress returns a number that reaches a new height whenever the join gets on. A new connection counts, a piece of a
+// copy, a slot that is served, and an order of the leader, whose waves all end.
 func (j *Joiner) Progress() uint64 {
-	return j.progress.Load() + j.m.Contents.Fetched.Load() + uint64(j.m.Slots.Served())
+	count := j.m.Slots.Served()
+	for _, p := range j.m.Peers.All() {
+		count += one(p.Connected())
+	}
+	return j.progress.Load() + j.m.Contents.Fetched.Load() + uint64(count)
 }
 
-// slowPart says what a node that has found the members is waiting for. It is empty if the node knows none.
+// slowPart says what this node is waiting for. It is empty if the node knows no other.
 func (j *Joiner) slowPart() string {
 	v := j.m.View()
 	switch state := j.m.Self().State; {
@@ -27,8 +31,10 @@ func (j *Joiner) slowPart() string {
 			text += ", and waits for " + j.m.namesOf(givers)
 		}
 		return text
-	case len(v.Table.Active) == 0 || state > roster.Active:
+	case len(v.Table.Reach) == 0 || state > roster.Active:
 		return ""
+	case len(v.Table.Active) == 0:
+		return "it has found " + j.m.namesOf(v.Table.Reach) + ", and none of them serves yet"
 	case !j.foundMembers.Load():
 		return "it waits for the list of members from " + j.m.namesOf(v.Table.Active)
 	}

@@ -109,6 +109,9 @@ func (j *Joiner) logNotJoined() bool {
 	return true
 }
 
+// mostReasons keeps the error readable among many nodes.
+const mostReasons = 12
+
 // notJoined says why this node does not serve when its time to start is over.
 func (j *Joiner) notJoined(ctx context.Context) error {
 	if err := j.NameError(); err != nil {
@@ -126,6 +129,9 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 	}
 	if err := j.m.Reach.AddressError(); err != nil {
 		why = []string{strings.TrimPrefix(err.Error(), "cluster: ")}
+	}
+	if len(why) > mostReasons {
+		why = append(why[:mostReasons], fmt.Sprintf("and %d more", len(why)-mostReasons))
 	}
 	text := "cluster: the node cannot join: " + strings.Join(why, "; ")
 	if err := context.Cause(ctx); err != nil {

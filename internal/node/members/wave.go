@@ -189,5 +189,11 @@ func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (rea
 		}
 	}
 	copied := w.m.ahead.follow(v, w.m.ringAfter(v, order.Steps))
-	return copied && (!joins || w.m.Pinger.earlierAnswersLeft() <= 0)
+	return copied && (!joins || w.m.Pinger.earlierAnswersLeft() <= 0 && !slices.ContainsFunc(order.Steps, w.isUndialed))
+}
+
+// isUndialed reports whether the first dial to a node has yet to end. The takes will need that connection.
+func (w *Waves) isUndialed(s waves.Step) bool {
+	p := w.m.Peers.Get(s.ID)
+	return p != nil && p.Dials()
 }

@@ -21,11 +21,6 @@ var ErrReplaced = errors.New("cluster: another node answers at the member's addr
 // local ports, a reset and silence are no refusals.
 func Refused(err error) bool { return unconnected(err) && address.IsErrno(err, syscall.ECONNREFUSED) }
 
-// slowHandshake reports whether a dial timed out after TCP had connected.
-func slowHandshake(err error) bool {
-	return !unconnected(err) && errors.Is(err, context.DeadlineExceeded)
-}
-
 func unconnected(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && op.Op == "dial"
@@ -34,6 +29,22 @@ func unconnected(err error) bool {
 // dialMember connects to a member. It fails if another node answers at that address.
 func (s *Peers) dialMember(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error) {
 	return s.dialWith(ctx, s.wire, id, addr, timeout)
+}
+
+// dialPatiently is dialMember, but timeout bounds only the connecting. A slow handshake shows that the way is open and that
+// a node is busy, and beginning it again would add to the load.
+func (s *Peers) dialPatiently(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error) {
+	set := s.wire
+	connect := set.Dial
+	if connect == nil {
+		connect = new(net.Dialer).DialContext
+	}
+	set.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return connect(ctx, network, addr)
+	}
+	return s.dialWith(ctx, set, id, addr, wire.HandshakeTimeout)
 }
 
 func (s *Peers) dialWith(ctx context.Context, set wire.Config, id protocol.Member, addr string, timeout time.Duration) (*wire.Conn, error) {

@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,8 @@ const (
 	// is lost, TCP repeats it only after a second.
 	DialFor      = 2 * time.Second
 	firstDialFor = 250 * time.Millisecond
+	// firstDialsAtATime bounds those to the peers that may wait, see roster.Contact.
+	firstDialsAtATime = 3
 	// The pause before a peer is dialled again. Each one is twice as long as the last.
 	firstRedial = 10 * time.Millisecond
 	lastRedial  = time.Second
@@ -45,6 +48,8 @@ type Peer struct {
 	Slow     atomic.Bool       // a backup has answered a read before this member did, and it has been silent since
 	Relayed  atomic.Bool       // see relayed.go
 
+	firstDial atomic.Bool // see Dials
+
 	alive atomic.Bool // see NoteAlive
 	heard heard       // only Heard uses it
 
@@ -54,15 +59,36 @@ type Peer struct {
 }
 
 // start begins to keep up a connection, in a goroutine that ends with the peer.
-func (p *Peer) start() {
+func (p *Peer) start(mayWait bool) {
 	running := p.peers.cfg.Tasks
 	ctx, end := context.WithCancel(running.Context())
 	p.life, p.end = ctx, end
-	running.Go(func(context.Context) { p.run(ctx) })
+	p.firstDial.Store(true)
+	running.Go(func(context.Context) {
+		dialed := func() {}
+		if mayWait {
+			dialed = p.peers.awaitTurn(ctx)
+		}
+		p.run(ctx, dialed)
+	})
+}
+
+// awaitTurn waits until few other first dials run. The caller calls done after its own. If many nodes start together and
+// begin all their handshakes at once, none of these ends in time.
+func (s *Peers) awaitTurn(ctx context.Context) (done func()) {
+	select {
+	case s.firstDials <- struct{}{}:
+		return sync.OnceFunc(func() { <-s.firstDials })
+	case <-ctx.Done():
+		return func() {}
+	}
 }
 
 // Connected reports whether there is a connection.
 func (p *Peer) Connected() bool { return p.conn.Load() != nil }
+
+// Dials reports whether the first attempt to connect is under way, or waits for its turn.
+func (p *Peer) Dials() bool { return p.firstDial.Load() }
 
 // Conn returns the connection, or nil.
 func (p *Peer) Conn() *wire.Conn { return p.conn.Load() }
@@ -103,13 +129,17 @@ func (p *Peer) Heard() bool {
 // NoteAlive notes a sign of life that has not come over the peer's connection.
 func (p *Peer) NoteAlive() { p.alive.Store(true) }
 
-// run connects, and connects again, until ctx ends.
-func (p *Peer) run(ctx context.Context) {
+// run connects, and connects again, until ctx ends. It calls dialed after each attempt.
+func (p *Peer) run(ctx context.Context, dialed func()) {
+	defer dialed()
 	cfg := &p.peers.cfg
 	pause, timeout := firstRedial, firstDialFor
 	lost := cfg.Now()
 	for ctx.Err() == nil {
-		if c, relayed, err := p.dial(ctx, timeout); err == nil {
+		c, relayed, err := p.dial(ctx, timeout)
+		dialed()
+		p.firstDial.Store(false)
+		if err == nil {
 			timeout = firstDialFor
 			began := p.use(ctx, c, relayed)
 			if lost = cfg.Now(); lost > began+time.Second {

@@ -80,6 +80,7 @@ type Peers struct {
 
 	answerLanes sync.Map      // by the *wire.Conn of the requests: its *answerLane
 	laneTokens  atomic.Uint64 // the last one
+	firstDials  chan struct{} // see awaitTurn
 
 	Messages  [protocol.Kinds]atomic.Uint64  // protocol messages sent, by kind
 	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind
@@ -94,7 +95,7 @@ const MaxFrame = roster.MaxMaxValue + 64<<10
 
 // New returns a set of no peers.
 func New(cfg Config) *Peers {
-	s := &Peers{cfg: cfg}
+	s := &Peers{cfg: cfg, firstDials: make(chan struct{}, firstDialsAtATime)}
 	s.wire = wire.Config{
 		Protocol: cmp.Or(cfg.Speaks, codec.Protocol), Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
@@ -156,7 +157,7 @@ func (s *Peers) Set(members []roster.Contact) {
 	s.all.Store(&all)
 	for _, m := range members { // only now, so that a peer that runs is told of each offer
 		if p := all[m.ID]; m.Connect && p.end == nil {
-			p.start()
+			p.start(m.MayWait)
 		}
 	}
 	s.offers.forgetEnded()

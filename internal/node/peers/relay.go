@@ -20,6 +20,10 @@ import (
 // milliseconds: slower members have no say.
 const pollFor = 500 * time.Millisecond
 
+// relaysAsked is how many members are asked for a relay, at random. Each of them dials. On a busy machine many members seem
+// unreachable, and asking all about each would keep the machine busy.
+const relaysAsked = 4
+
 // direct reports whether there is a direct connection to a member. Only then this node can relay to it.
 func direct(p *Peer) bool { return p != nil && p.Connected() && !p.Relayed.Load() }
 
@@ -46,7 +50,7 @@ func (s *Peers) OthersReach(ctx context.Context, id protocol.Member) bool {
 	return s.askAbout(ctx, codec.KindReach, id, pollFor) != nil
 }
 
-// askAbout asks all others at once whether they can connect to a member (KindReach) or relay to it
+// askAbout asks others at once whether they can connect to a member (KindReach) or relay to it
 // (KindRelay). It returns the first that says yes, or nil. Silence counts as no.
 func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member, timeout time.Duration) *Peer {
 	ctx, cancel := context.WithCancel(ctx)
@@ -63,6 +67,9 @@ func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member
 		}
 		if other != id && (direct(p) || kind == codec.KindReach && p.Connected()) && s.cfg.Tasks.Go(ask) {
 			asked++
+		}
+		if kind == codec.KindRelay && asked == relaysAsked {
+			break
 		}
 	}
 	for range asked {

@@ -22,15 +22,10 @@ const (
 // dial connects to the peer, or has another one relay if the direct way is blocked. The error is
 // that of the direct way.
 func (p *Peer) dial(ctx context.Context, timeout time.Duration) (c *wire.Conn, relayed bool, err error) {
-	if c, err = p.peers.dialMember(ctx, p.ID, p.Addr, timeout); err == nil {
+	if c, err = p.peers.dialPatiently(ctx, p.ID, p.Addr, timeout); err == nil {
 		return c, false, nil
 	}
 	p.peers.cfg.Failed(p, err)
-	if slowHandshake(err) && timeout < DialFor {
-		// The way is open, and one of the nodes is busy. A search for a relay would multiply the load,
-		// because every member that is asked dials too.
-		return nil, false, err
-	}
 	if c = p.peers.dialThrough(ctx, p.ID, p.Addr, relayFor); c != nil {
 		return c, true, nil
 	}

@@ -182,7 +182,8 @@ func (r *Roster) Effects(overdue bool) Effects {
 	if r.relink {
 		r.out.Others = make([]Contact, 0, len(r.others))
 		for _, o := range r.others {
-			r.out.Others = append(r.out.Others, Contact{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand})
+			bothJoin := !o.InTable() && !r.self.InTable()
+			r.out.Others = append(r.out.Others, Contact{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand, MayWait: bothJoin})
 		}
 		r.relink = false
 	}
@@ -260,4 +261,5 @@ type Contact struct {
 	ID         protocol.Member
 	Name, Addr string
 	Connect    bool // false: known from others only, and not to be dialled yet
+	MayWait    bool // no call needs the connection yet
 }

@@ -75,13 +75,21 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 	for _, o := range overdue {
 		if r.isDue(now, o, &times, len(overdue)) {
 			due = append(due, o)
-		} else {
+		} else if len(overdue) <= fewSilent || r.mayDropSoon(o, &times) {
 			r.out.Probe = append(r.out.Probe, o.Record)
 		}
 	}
 	for _, o := range due { // only now, because a drop changes the rules for the others
 		r.dropSilent(now, o)
 	}
+}
+
+// fewSilent is how many silent members are always tried. If more are silent, a lack of processors is the likely cause, and
+// new connections would add to it. Then they are tried only before a drop.
+const fewSilent = 4
+
+func (r *Roster) mayDropSoon(o *other, times *timing.Cluster) bool {
+	return !r.isPatient() || r.witnesses() >= r.witnessesNeeded() || o.waited+times.Silence >= r.Patience()
 }
 
 // isDue reports whether a silent member is dropped now.
@@ -136,6 +144,11 @@ func (r *Roster) dropSilent(now time.Duration, o *other) {
 	if o.gossiped || r.IsAwaited(o.ID) {
 		r.tryToReturn(r.gone[o.ID], &o.Record, o.gossiped)
 	}
+}
+
+// Watches reports whether this node judges a member by its own heartbeats.
+func (r *Roster) Watches(id protocol.Member) bool {
+	return r.others[id] != nil && r.watches(r.others[id])
 }
 
 // watches reports whether Beat decides about a member, and not gossip.
