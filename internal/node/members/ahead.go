@@ -20,6 +20,8 @@ import (
 // stagedFor is how long a node keeps what it has copied for a table that does not come.
 const stagedFor = time.Minute
 
+const mostFruitless = 3 // attempts to copy from one owner
+
 // copier copies ahead. It remembers the slots that it has, so a change of the next ring only costs the difference.
 type copier struct {
 	m      *Members
@@ -72,8 +74,8 @@ func (c *copier) stop() {
 	}
 }
 
-// copyFor copies the slots that this node will hold by the ring next, from all their owners at the same time. After
-// a failure it goes on only if the attempt has brought something. stopped may be nil.
+// copyFor copies the slots that this node will hold by the ring next, from all their owners at the same time. Only
+// a wave gives stopped, and has the time to try again after an attempt that has brought nothing.
 func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped *atomic.Bool) {
 	c.latest.Store(next)
 	c.count(1)
@@ -81,6 +83,7 @@ func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped 
 	wanted := func() bool { return ctx.Err() == nil && (stopped == nil || !stopped.Load()) }
 	from := c.lacking(v, next)
 	tasks.Each(maps.Keys(from), func(p *peers.Peer) {
+		fruitless := 0
 		for slots := from[p]; wanted(); {
 			c.m.awaitPeer(ctx, p)
 			err := c.m.Contents.Copy(ctx, p, slots, func(arrived []int) bool {
@@ -92,6 +95,9 @@ func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped 
 			}
 			rest := c.lacking(v, next)[p]
 			if len(rest) >= len(slots) {
+				fruitless++
+			}
+			if fruitless == mostFruitless || fruitless > 0 && stopped == nil {
 				c.m.Log.Debug("cluster: copying ahead failed: the rest comes with the slots", "member", p.Name, "err", err)
 				return
 			}

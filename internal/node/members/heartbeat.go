@@ -66,7 +66,7 @@ func (m *Members) heardOf(id protocol.Member) bool {
 }
 
 // probe tries a member whose connection is silent, in a goroutine that ends then. A ping of gossip comes first, because it is cheap.
-func (m *Members) probe(rec roster.Record) {
+func (m *Members) probe(rec roster.Record, mayDial bool) {
 	m.Tasks.Single(task{"probe", rec.ID}, func(ctx context.Context) {
 		p := m.Peers.Get(rec.ID)
 		if p == nil {
@@ -75,6 +75,9 @@ func (m *Members) probe(rec roster.Record) {
 		v := m.View()
 		if m.Gossip.Ping(GossipID(&rec), rec.Gossip) == nil {
 			p.NoteAlive()
+			return
+		}
+		if !mayDial {
 			return
 		}
 		m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { m.ringWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it

@@ -56,11 +56,12 @@ func (m *Members) turnLeaving(ctx context.Context) error {
 	waiting, cancel := halfOf(ctx)
 	m.Waves.awaitTable(waiting)
 	cancel()
+	isLast := func() bool { return m.nobodyActive() && !m.Waves.awaitsJoiner() }
 	done := func() bool {
-		return m.nobodyActive() || m.Slots.Held() == 0 && m.Slots.Lost() == 0
+		return isLast() || m.Slots.Held() == 0 && m.Slots.Lost() == 0
 	}
 	m.until(ctx, done)
-	if ctx.Err() != nil && !m.nobodyActive() {
+	if ctx.Err() != nil && !isLast() {
 		return fmt.Errorf("cluster: left while others were still taking over slots, %d of them from this node: %w", max(m.Slots.Held(), m.Slots.Lost()), context.Cause(ctx))
 	}
 	if inWave { // the goodbye makes a new table, which would void the other takes of the wave

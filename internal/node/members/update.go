@@ -6,7 +6,9 @@ import (
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // Update tells the roster an event, and does what it asks for in the order of
@@ -89,7 +91,10 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 		m.confirmDead(id)
 	}
 	for _, rec := range e.Probe {
-		m.probe(rec)
+		m.probe(rec, true)
+	}
+	for _, rec := range e.Ping {
+		m.probe(rec, false)
 	}
 	for _, rec := range e.Return {
 		m.awaitReturn(rec)
@@ -139,10 +144,12 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 }
 
 // tellState tells every member directly how far this node is. It is called with mu held.
-func (m *Members) tellState() {
+func (m *Members) tellState() { m.tellStateTo(m.Peers.All()) }
+
+func (m *Members) tellStateTo(receivers map[protocol.Member]*peers.Peer) {
 	self, served, behind := m.roster.Self(), m.Slots.EverServed(), m.Authority.Behind()
 	state := self.Append(nil, m.Peers.Credentials())
-	for id, p := range m.Peers.All() {
+	for id, p := range receivers {
 		terms := m.roster.Terms(id, served, behind)
 		p.Queue(func(b []byte) []byte {
 			b, start := codec.OpenEntry(b, codec.EntryState)

@@ -43,6 +43,7 @@ func (m *Members) OnConnected(p *peers.Peer) {
 	}
 	m.Reach.witness(p.Name, func(w *witness, _ time.Duration) { w.weReached = true })
 	m.progress()
+	m.Waves.introduce(p)
 	m.Pinger.pings(p)
 	select {
 	case m.BackupLeases.connected <- struct{}{}:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/waves"
@@ -19,8 +20,9 @@ type Waves struct {
 	m      *Members
 	leader leader
 
-	orderedAt atomic.Int64  // when the leader last showed that this node's step will come
-	released  chan struct{} // has room for one; filled by the order to go
+	orderedAt atomic.Int64                // when the leader last showed that this node's step will come
+	lastCopy  atomic.Pointer[waves.Order] // the last order to copy that had this node's step
+	released  chan struct{}               // has room for one; filled by the order to go
 }
 
 // leaderFor is how long a node waits for a leader that gives no orders. Then it makes its step alone.
@@ -50,6 +52,9 @@ func (w *Waves) await(ctx context.Context, to roster.State, patience time.Durati
 	defer cancel()
 	w.noteOrder()
 	step := waves.Step{ID: self.ID, To: to, Name: self.Name, Zone: self.Zone, Backups: self.Backups}
+	if to == roster.Leaving {
+		step.Within = max(patience/2, time.Millisecond)
+	}
 	w.m.Tasks.Go(func(context.Context) { w.stayEnlisted(ctx, step) }) // ends with this call
 
 	timer := time.NewTimer(patience)
@@ -76,6 +81,7 @@ func (w *Waves) noteOrder() { w.orderedAt.Store(int64(w.m.Clock.Uptime())) }
 // stayEnlisted tells the leader of this node's step, again and again, and each new leader at once.
 func (w *Waves) stayEnlisted(ctx context.Context, step waves.Step) {
 	began := w.m.Clock.Uptime()
+	comparedAt := began
 	var knows protocol.Member
 	var renewAt time.Duration
 	for ctx.Err() == nil {
@@ -85,19 +91,37 @@ func (w *Waves) stayEnlisted(ctx context.Context, step waves.Step) {
 		if isDue && w.ask(ctx, leader, waves.Order{Op: waves.Enlist, Steps: []waves.Step{step}}) {
 			knows = leader
 			renewAt = now + waves.RenewEvery
-		} else if isDue && w.m.Peers.Get(leader) != nil {
-			w.m.ExchangeSoon(leader) // faster than gossip
+		} else if isDue && now >= comparedAt+waves.RenewEvery { // the two may know different members
+			comparedAt = now
+			w.m.ExchangeSoon(leader)
 		}
 		tasks.Sleep(ctx, pollPause(now-began))
 	}
 }
 
-// awaitTable returns when the table no longer waits for the rest of a wave. It ends that wait with ctx.
+// awaitTable returns when the table no longer waits for the rest of a wave. When ctx ends, it ends that wait on all nodes.
 func (w *Waves) awaitTable(ctx context.Context) {
-	w.m.until(ctx, func() bool { return !Query(w.m, (*roster.Roster).AwaitsWave) })
-	if ctx.Err() != nil {
-		w.m.Update(func(r *roster.Roster, _ time.Duration) { r.GiveUpWave() })
+	isOver := func() bool { return !Query(w.m, (*roster.Roster).AwaitsWave) }
+	w.m.until(ctx, isOver)
+	if !isOver() {
+		w.obey(w.m.ID, waves.Order{Op: waves.GiveUp})
+		w.m.Tasks.Go(func(ctx context.Context) { // ends with the answers
+			w.askAll(ctx, w.m.View().Table.Reach, waves.Order{Op: waves.GiveUp})
+		})
 	}
+}
+
+// awaitsJoiner reports whether a node of this one's wave has yet to turn active. A node with a data folder can save its
+// entries instead, and has its own rule for joiners.
+func (w *Waves) awaitsJoiner() bool {
+	order := w.lastCopy.Load()
+	if order == nil || w.m.Folder != nil {
+		return false
+	}
+	v := w.m.View()
+	return slices.ContainsFunc(order.Steps, func(s waves.Step) bool {
+		return s.Joins() && w.m.Peers.Get(s.ID) != nil && !v.has(s.ID)
+	})
 }
 
 // awaitSettled waits until the active members have finished their takes, or the table has changed anyway.
@@ -111,6 +135,19 @@ func (w *Waves) awaitSettled(ctx context.Context) {
 			return
 		}
 		tasks.Sleep(ctx, longestPollPause)
+	}
+}
+
+// introduce tells a node of this joiner. Gossip would too, but a wave should not wait for that.
+func (w *Waves) introduce(to *peers.Peer) {
+	speaks, err := to.Speaks()
+	if err != nil || !codec.HasWaves.In(speaks) {
+		return
+	}
+	w.m.mu.Lock()
+	defer w.m.mu.Unlock()
+	if w.m.roster.Self().State == roster.Joining {
+		w.m.tellStateTo(map[protocol.Member]*peers.Peer{to.ID: to})
 	}
 }
 
@@ -156,6 +193,8 @@ func (w *Waves) obey(from protocol.Member, order waves.Order) (yes bool) {
 		return len(order.Steps) == 1 && order.Has(from) && w.leader.enlist(order.Steps[0])
 	case waves.Expect:
 		w.m.Update(func(r *roster.Roster, now time.Duration) { r.ExpectWave(now, order.States()) })
+	case waves.GiveUp:
+		w.m.Update(func(r *roster.Roster, _ time.Duration) { r.GiveUpWave() })
 	case waves.Go:
 		signal(w.released)
 	case waves.Settled:
@@ -175,6 +214,9 @@ func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (rea
 	joins := !v.has(w.m.ID)
 	if joins || order.Has(w.m.ID) { // a leaver has a deadline, so it waits only for its own wave
 		w.noteOrder()
+	}
+	if order.Has(w.m.ID) {
+		w.lastCopy.Store(&order)
 	}
 	if joins {
 		w.m.Joiner.progress.Add(1)

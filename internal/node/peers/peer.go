@@ -48,7 +48,8 @@ type Peer struct {
 	Slow     atomic.Bool       // a backup has answered a read before this member did, and it has been silent since
 	Relayed  atomic.Bool       // see relayed.go
 
-	firstDial atomic.Bool // see Dials
+	firstDial atomic.Bool   // see Dials
+	needed    chan struct{} // has room for one; filled when the first dial may not wait
 
 	alive atomic.Bool // see NoteAlive
 	heard heard       // only Heard uses it
@@ -59,29 +60,25 @@ type Peer struct {
 }
 
 // start begins to keep up a connection, in a goroutine that ends with the peer.
-func (p *Peer) start(mayWait bool) {
+func (p *Peer) start() {
 	running := p.peers.cfg.Tasks
 	ctx, end := context.WithCancel(running.Context())
 	p.life, p.end = ctx, end
 	p.firstDial.Store(true)
-	running.Go(func(context.Context) {
-		dialed := func() {}
-		if mayWait {
-			dialed = p.peers.awaitTurn(ctx)
-		}
-		p.run(ctx, dialed)
-	})
+	running.Go(func(context.Context) { p.run(ctx, p.awaitTurn(ctx)) })
 }
 
-// awaitTurn waits until few other first dials run. The caller calls done after its own. If many nodes start together and
+// awaitTurn waits until few other first dials run, or calls need the peer. The caller calls done after its own. If many nodes start together and
 // begin all their handshakes at once, none of these ends in time.
-func (s *Peers) awaitTurn(ctx context.Context) (done func()) {
+func (p *Peer) awaitTurn(ctx context.Context) (done func()) {
+	s := p.peers
 	select {
 	case s.firstDials <- struct{}{}:
 		return sync.OnceFunc(func() { <-s.firstDials })
+	case <-p.needed:
 	case <-ctx.Done():
-		return func() {}
 	}
+	return func() {}
 }
 
 // Connected reports whether there is a connection.

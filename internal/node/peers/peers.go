@@ -146,6 +146,7 @@ func (s *Peers) Set(members []roster.Contact) {
 		if p == nil || p.Addr != m.Addr {
 			p = &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, offered: make(chan struct{}, 1), queue: queue{wake: make(chan struct{}, 1)}}
 			p.bulk.onMain = make(chan struct{}, piecesOnMain)
+			p.needed = make(chan struct{}, 1)
 		}
 		all[m.ID] = p
 	}
@@ -156,8 +157,12 @@ func (s *Peers) Set(members []roster.Contact) {
 	}
 	s.all.Store(&all)
 	for _, m := range members { // only now, so that a peer that runs is told of each offer
-		if p := all[m.ID]; m.Connect && p.end == nil {
-			p.start(m.MayWait)
+		p := all[m.ID]
+		if !m.MayWait && len(p.needed) == 0 {
+			p.needed <- struct{}{}
+		}
+		if m.Connect && p.end == nil {
+			p.start()
 		}
 	}
 	s.offers.forgetEnded()

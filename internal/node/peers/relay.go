@@ -20,7 +20,7 @@ import (
 // milliseconds: slower members have no say.
 const pollFor = 500 * time.Millisecond
 
-// relaysAsked is how many members are asked for a relay, at random. Each of them dials. On a busy machine many members seem
+// relaysAsked is how many members are asked for a relay at a time. Each of them dials. On a busy machine many members seem
 // unreachable, and asking all about each would keep the machine busy.
 const relaysAsked = 4
 
@@ -50,34 +50,44 @@ func (s *Peers) OthersReach(ctx context.Context, id protocol.Member) bool {
 	return s.askAbout(ctx, codec.KindReach, id, pollFor) != nil
 }
 
-// askAbout asks others at once whether they can connect to a member (KindReach) or relay to it
+// askAbout asks the others whether they can connect to a member (KindReach) or relay to it
 // (KindRelay). It returns the first that says yes, or nil. Silence counts as no.
 func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member, timeout time.Duration) *Peer {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	all, question, asked := s.All(), binary.BigEndian.AppendUint64(nil, uint64(id)), 0
-	said := make(chan *Peer, len(all)) // nil is a no
-	for other, p := range all {
-		ask := func(context.Context) { // ends with the call
-			if b, err := p.Call(ctx, kind, question, timeout); err == nil && bytes.Equal(b, say(true)) {
-				said <- p
-			} else {
-				said <- nil
-			}
-		}
-		if other != id && (direct(p) || kind == codec.KindReach && p.Connected()) && s.cfg.Tasks.Go(ask) {
-			asked++
-		}
-		if kind == codec.KindRelay && asked == relaysAsked {
-			break
+	var candidates []*Peer
+	for other, p := range s.All() {
+		if other != id && (direct(p) || kind == codec.KindReach && p.Connected()) {
+			candidates = append(candidates, p)
 		}
 	}
-	for range asked {
+	atATime := len(candidates)
+	if kind == codec.KindRelay {
+		atATime = relaysAsked
+	}
+	question := binary.BigEndian.AppendUint64(nil, uint64(id))
+	said := make(chan *Peer, len(candidates)) // nil is a no
+	for open := 0; ; open-- {
+		for ; open < atATime && len(candidates) > 0 && ctx.Err() == nil; candidates = candidates[1:] {
+			p := candidates[0]
+			ask := func(context.Context) { // ends with the call
+				if b, err := p.Call(ctx, kind, question, timeout); err == nil && bytes.Equal(b, say(true)) {
+					said <- p
+				} else {
+					said <- nil
+				}
+			}
+			if s.cfg.Tasks.Go(ask) {
+				open++
+			}
+		}
+		if open == 0 {
+			return nil
+		}
 		if p := <-said; p != nil {
 			return p
 		}
 	}
-	return nil
 }
 
 // say returns the answer to a question of askAbout.

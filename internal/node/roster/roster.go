@@ -169,6 +169,7 @@ type Effects struct {
 	Meet        []Record          // compare terms with these members, see Met
 	Try         []protocol.Member // try these members: gossip does not list them
 	Probe       []Record          // try these members: their connections are silent
+	Ping        []Record          // the same, but only by gossip
 	Return      []Record          // try these members until they answer, see Refused
 	Full        bool              // a member was ignored: there are too many
 	FenceTooLow int               // the number of active members, if Fence is too low for it

@@ -77,6 +77,8 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 			due = append(due, o)
 		} else if len(overdue) <= fewSilent || r.mayDropSoon(o, &times) {
 			r.out.Probe = append(r.out.Probe, o.Record)
+		} else {
+			r.out.Ping = append(r.out.Ping, o.Record)
 		}
 	}
 	for _, o := range due { // only now, because a drop changes the rules for the others
@@ -84,8 +86,8 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 	}
 }
 
-// fewSilent is how many silent members are always tried. If more are silent, a lack of processors is the likely cause, and
-// new connections would add to it. Then they are tried only before a drop.
+// fewSilent is how many silent members are always dialed. If more are silent, a lack of processors is the likely cause, and
+// new connections would add to it. Then they are dialed only before a drop.
 const fewSilent = 4
 
 func (r *Roster) mayDropSoon(o *other, times *timing.Cluster) bool {

@@ -3,6 +3,7 @@ package waves
 import (
 	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -16,6 +17,7 @@ type Step struct {
 	Name    string
 	Zone    string
 	Backups int
+	Within  time.Duration // how soon the copying must begin, because the node has a deadline; 0: it has none
 }
 
 // Joins reports whether the node is about to turn active.
@@ -32,13 +34,14 @@ func (s Step) isPending(t *protocol.Table) bool {
 // Op says what a request of codec.KindWave asks for. The answer comes at once, and says yes or no.
 type Op uint8
 
-// The requests. All but the first and the last come from the leader.
+// The requests. Those from Gather to Go come from the leader.
 const (
 	Enlist  Op = iota + 1 // the sender wants to make the one step
 	Gather                // stop copying; do you serve all your slots?
 	Copy                  // copy for the ring after the steps; are you done?
 	Expect                // the steps are about to happen
 	Go                    // make your step
+	GiveUp                // the sender has no time to wait for the other steps
 	Settled               // are all your slots served and backed up?
 )
 
@@ -79,6 +82,7 @@ func (o Order) Append(b []byte) []byte {
 		b = codec.AppendString(b, s.Name)
 		b = codec.AppendString(b, s.Zone)
 		b = binary.AppendUvarint(b, uint64(s.Backups))
+		b = codec.AppendDuration(b, s.Within)
 	}
 	return b
 }
@@ -89,6 +93,7 @@ func DecodeOrder(b []byte) (Order, error) {
 	o := Order{Op: Op(d.Byte()), Table: d.Uint64()}
 	for range d.UpTo(MaxJoiners + MaxLeavers) {
 		s := Step{ID: d.Member(), To: roster.State(d.Byte()), Name: d.String(), Zone: d.String(), Backups: d.UpTo(roster.MaxBackups)}
+		s.Within = d.Duration()
 		if !s.valid() {
 			return Order{}, codec.ErrMalformed
 		}

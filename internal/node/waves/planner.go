@@ -43,7 +43,7 @@ type Planner struct {
 
 type mover struct {
 	Step
-	heardAt time.Duration
+	since, heardAt time.Duration
 }
 
 type wave struct {
@@ -60,11 +60,12 @@ func (w *wave) closed(now time.Duration) bool { return len(w.wereReady) > 0 && n
 // Enlist notes that a node wants to make a step.
 func (p *Planner) Enlist(now time.Duration, step Step) {
 	i := slices.IndexFunc(p.waiting, func(m *mover) bool { return m.ID == step.ID })
-	if i >= 0 {
-		p.waiting[i] = &mover{step, now}
+	if i >= 0 && p.waiting[i].To == step.To {
+		p.waiting[i].heardAt = now
 		return
 	}
-	p.waiting = append(p.waiting, &mover{step, now})
+	p.forget(func(m *mover) bool { return m.ID == step.ID })
+	p.waiting = append(p.waiting, &mover{Step: step, since: now, heardAt: now})
 	p.arrivedAt = now
 }
 
@@ -104,8 +105,12 @@ func (p *Planner) forget(isOver func(*mover) bool) {
 
 func (p *Planner) gathers(now time.Duration, t *protocol.Table) bool {
 	w := p.wave
-	if p.allLeave(t) {
+	isUrgent := func(m *mover) bool { return m.Within > 0 && now >= m.since+m.Within }
+	if p.allLeave(t) || slices.ContainsFunc(p.waiting, isUrgent) {
 		return false
+	}
+	if len(t.Members) > len(t.Active) && now < w.began+quietFor { // each goodbye makes a table
+		return true
 	}
 	if !w.settled && now < w.began+settleFor {
 		return true

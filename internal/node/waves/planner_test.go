@@ -92,6 +92,14 @@ func TestWaveIsLimitedAndHasEachNameOnce(t *testing.T) {
 	}
 }
 
+func TestLeaverWithLittleTimeEndsTheGathering(t *testing.T) {
+	c := newCluster("ax")
+	c.movers[0].Within = time.Second
+	if steps := c.run(Gather, "b"); len(steps) != 2 || c.now != time.Second {
+		t.Errorf("%v go after %v", steps, c.now)
+	}
+}
+
 func TestSilentNodeIsForgotten(t *testing.T) {
 	c := newCluster("x")
 	c.Enlist(0, c.movers[0])

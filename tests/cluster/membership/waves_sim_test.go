@@ -250,6 +250,18 @@ func TestSimBadJoinerHoldsNobodyUp(t *testing.T) {
 	}
 }
 
+// The joiner copies for longer than the last member can wait for its wave.
+func TestSimLastMemberWaitsForItsJoiner(t *testing.T) {
+	slow.Test(t)
+	simulateFleet(t, 7, 1, 1000, func(f fleet) {
+		joiner := f.begin()
+		f.throttle(joiner.Host, 450<<10)
+		harness.Eventually(t, "the joiner is known", func() bool { return len(f.All()[0].Members()) == 2 })
+		f.Leave(f.All()[0])
+		f.await(joiner)
+	})
+}
+
 // One node crashes at any moment of a wave: a joiner, a leaver, or one that stays. Any of the latter may be the leader.
 func TestSimCrashDuringWave(t *testing.T) {
 	slow.Test(t)

@@ -28,7 +28,7 @@ import (
 )
 
 const (
-	startTimeout = 45 * time.Second // a node itself gives up after 30 s
+	startTimeout = 45 * time.Second // a node itself gives up after 30 s without progress
 	leaveTimeout = 30 * time.Second
 )
 
