@@ -43,9 +43,10 @@ func (n *Node) makeAttempt(ctx context.Context, o *op, w *protocol.WriteCall, a 
 	if !n.route(o, w, a, t, when.now) {
 		return
 	}
-	if w == nil && t.isRemote() {
-		if backup := o.hedgesAt(t.view); backup != nil {
-			n.readHedged(ctx, o, a, t, backup, when)
+	if w == nil {
+		givers, backup := n.giversOf(o, t.view, when.now), o.hedgesAt(t)
+		if len(givers) > 0 || backup != nil {
+			n.readHedged(ctx, o, a, t, givers, backup, when)
 			return
 		}
 	}

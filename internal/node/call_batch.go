@@ -183,6 +183,10 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 			later = append(later, c)
 			continue
 		}
+		if w == nil && routed && len(n.giversOf(&c.op, t.view, when.now)) > 0 { // alone it is hedged
+			later = append(later, c)
+			continue
+		}
 		if w == nil {
 			n.noteRead(c.namespace.Name, c.key)
 		}

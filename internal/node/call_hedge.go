@@ -24,24 +24,28 @@ import (
 // hedgeAfter is how long a read waits for an owner that is not known to be slow.
 const hedgeAfter = 20 * time.Millisecond
 
-// hedgesAt returns the other member that may answer a read instead of its owner, or nil. Only the owner
-// knows an entry's tags, and decides about loads.
-func (o *op) hedgesAt(v *members.View) *members.Holder {
-	if o.want.Near == protocol.NoLease || o.want.Over != 0 || o.want.Wait {
+// needsOwner reports whether no other member may answer a read. Only the owner knows an entry's tags, and decides about loads.
+func (o *op) needsOwner() bool {
+	return o.want.Near == protocol.NoLease || o.want.Over != 0 || o.want.Wait
+}
+
+// hedgesAt returns the backup that may answer a read instead of another member that owns its key, or nil.
+func (o *op) hedgesAt(t *attempt) *members.Holder {
+	if !t.isRemote() || o.needsOwner() {
 		return nil
 	}
-	return v.OtherBackup(ring.SlotOf(o.hash))
+	return t.view.OtherBackup(ring.SlotOf(o.hash))
 }
 
 // hedge calls first, which asks an owner. If that takes long or gets no answer, it calls second in another
 // goroutine. When one of them has an answer, the other's context ends. Both have returned when hedge does.
-// The result says whether second has made up for first.
+// The result says whether second has made up for first. A nil owner is this node, which does not serve the slot yet.
 //
 // An owner that puts a read off has answered, but a second request that has begun gets the time grace to bring the value.
 func hedge(ctx context.Context, owner *peers.Peer, first func(context.Context) (answered bool, grace time.Duration), second func(context.Context) bool) (won bool) {
 	h := &hedging{Context: ctx, second: second}
 	ctx = h
-	if owner.Slow.Load() {
+	if owner == nil || owner.Slow.Load() {
 		ctx = h.Slow()
 	}
 	answered, grace := first(ctx)
@@ -59,7 +63,7 @@ func hedge(ctx context.Context, owner *peers.Peer, first func(context.Context) (
 		h.cancel()
 	}
 	won = <-h.result && grace > 0
-	if won || answered {
+	if owner != nil && (won || answered) {
 		owner.Slow.Store(!answered)
 	}
 	return won
@@ -101,11 +105,11 @@ func (h *hedging) Slow() context.Context {
 	return h.racing
 }
 
-// readHedged begins and finishes an attempt of a read at its owner, and a second one at the backup if the
-// owner is slow. If the backup wins, it becomes t.owner.
-func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, backup *members.Holder, when timing) {
+// readHedged begins and finishes an attempt of a read at its owner, and further ones at the givers and the backup if the
+// owner is slow. If one of these wins, it becomes t.owner.
+func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when timing) {
 	var race struct { // one allocation
-		spare       *protocol.Answer
+		spare       *spareAnswer
 		ownerPutOff atomic.Bool
 	}
 	ns, key, hash, bare := o.namespace, o.key, o.hash, o.want.Bare // the first request may change o
@@ -119,33 +123,38 @@ func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *att
 		}
 		return t.err == nil && decides(a), 0
 	}
-	atBackup := func(ctx context.Context) bool {
+	atOthers := func(ctx context.Context) bool {
 		ns.Counts.Hedged.Add(1)
-		spare := new(protocol.Answer)
-		race.spare = spare
-		read := reading(ns, hash, key, codec.Want{Bare: bare})
-		second := &attempt{owner: backup}
-		read.begun = when.now
-		for {
-			n.begin(ctx, read, nil, spare, second, timing{now: n.clock.Uptime(), deadline: when.deadline})
-			second.request.Flush()
-			n.finish(ctx, read, spare, second, when.deadline)
-			if !errors.Is(second.err, errPutOff) {
-				break
+		race.spare = firstAnswer(ctx, givers, backup, func(ctx context.Context, h *members.Holder) *spareAnswer {
+			spare := new(protocol.Answer)
+			read := reading(ns, hash, key, codec.Want{Bare: bare})
+			second := &attempt{owner: h}
+			read.begun = when.now
+			for {
+				n.begin(ctx, read, nil, spare, second, timing{now: n.clock.Uptime(), deadline: when.deadline})
+				second.request.Flush()
+				n.finish(ctx, read, spare, second, when.deadline)
+				if !errors.Is(second.err, errPutOff) {
+					break
+				}
+				tasks.Sleep(ctx, hedgeAfter) // the backup has no room yet, and the owner may never answer
+				if race.ownerPutOff.Load() {
+					break
+				}
 			}
-			tasks.Sleep(ctx, hedgeAfter) // the backup has no room yet, and the owner may never answer
-			if race.ownerPutOff.Load() {
-				break
+			if second.err == nil && (spare.Status == protocol.Found || bare && spare.Status == protocol.Missing) {
+				return &spareAnswer{*spare, h}
 			}
-		}
-		return second.err == nil && (spare.Status == protocol.Found || bare && spare.Status == protocol.Missing)
+			return nil
+		})
+		return race.spare != nil
 	}
-	if !hedge(ctx, t.owner.Peer, atOwner, atBackup) {
+	if !hedge(ctx, t.owner.Peer, atOwner, atOthers) {
 		return
 	}
 	ns.Counts.HedgesWon.Add(1)
-	*a = *race.spare
-	t.owner = backup
+	*a = race.spare.Answer
+	t.owner = race.spare.from
 	t.err = nil
 	t.barred = false
 }
@@ -162,7 +171,8 @@ func decides(a *protocol.Answer) bool {
 // askHedged is askTogether, with the help of the backups if the owner is slow.
 func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 	v := b.n.members.View()
-	if !v.BackupsRead() {
+	moves := b.mayMove(v, g.calls)
+	if !v.BackupsRead() && !moves {
 		return b.askTogether(ctx, g)
 	}
 	var spare []spareRead
@@ -174,7 +184,11 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 		return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done }), 0
 	}
 	atBackups := func(ctx context.Context) bool {
-		spare = b.askBackups(ctx, v, g.calls)
+		if moves {
+			spare = b.askEachAlone(ctx, g.calls)
+		} else {
+			spare = b.askBackups(ctx, v, g.calls)
+		}
 		return !slices.ContainsFunc(spare, func(r spareRead) bool { return !r.counts })
 	}
 	hedge(ctx, g.owner.Peer, atOwner, atBackups)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -69,7 +70,7 @@ func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tall
 		err error
 	}
 	c := census{table: v.Table.Digest, caches: len(ask.Caches)}
-	if c.add(n.id, n.tally(ask)); c.slots() == cache.Slots {
+	if c.add(n.id, n.tally(ctx, ask)); c.slots() == cache.Slots {
 		return c.sums(), nil
 	}
 	answers, asked, request := make(chan answer, len(v.Holders)), 0, string(codec.AppendTally(nil, ask))
@@ -151,25 +152,20 @@ func (c *census) sums() []KeyCount {
 }
 
 // onTally answers tallyService.
-func (n *Node) onTally(_ context.Context, request string) ([]byte, error) {
+func (n *Node) onTally(ctx context.Context, request string) ([]byte, error) {
 	ask, err := codec.DecodeTally([]byte(request))
 	if err != nil {
 		return nil, err
 	}
-	return codec.AppendTallied(nil, n.tally(ask)), nil
+	return codec.AppendTallied(nil, n.tally(ctx, ask)), nil
 }
 
-// tally counts the slots that this node serves, or could answer reads of as their backup. It returns no
+// tally counts the slots that this node serves or takes, or could answer reads of as their backup. It returns no
 // part if one of them has changed hands meanwhile, or if the node may have missed writes.
-func (n *Node) tally(ask codec.Tally) codec.Tallied {
+func (n *Node) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
 	v := n.members.View()
-	numbers := make([]uint32, len(ask.Caches))
-	for i, name := range ask.Caches {
-		numbers[i] = cache.MaxCaches
-		if ns := n.caches.Get(string(name)); ns != nil {
-			numbers[i] = ns.Number
-		}
-	}
+	atKeepers, keepersSums := n.tallyAtKeepers(ctx, v, ask)
+	numbers := n.cacheNumbers(ask)
 	sums, counted, examined := make([][]cache.Tally, len(v.Holders)), make([]int, len(v.Holders)), 0
 	for slot := range cache.Slots {
 		holders, access, role := v.Ring.Holders(slot), n.slots.Access(slot), slots.Backing
@@ -180,7 +176,15 @@ func (n *Node) tally(ask codec.Tally) codec.Tallied {
 		if v.Holders[owner].Peer == nil {
 			role = slots.Served
 		}
-		if access&role == 0 || v.Holders[holders[len(holders)-1]].Peer != nil && role == slots.Backing {
+		if role == slots.Served && sums[owner] == nil {
+			sums[owner] = keepersSums
+		}
+		if role == slots.Served && atKeepers[slot] {
+			counted[owner]++
+			continue
+		}
+		takes := role == slots.Served && access&role == 0 && n.hasKeysOf(slot)
+		if access&role == 0 && !takes || v.Holders[holders[len(holders)-1]].Peer != nil && role == slots.Backing {
 			continue
 		}
 		if access&slots.Writing != 0 && len(n.slots.Offered(slot)) > 0 {
@@ -192,20 +196,38 @@ func (n *Node) tally(ask codec.Tally) codec.Tallied {
 		if counted[owner]++; sums[owner] == nil {
 			sums[owner] = make([]cache.Tally, len(numbers))
 		}
-		if examined += n.store.Tally(sums[owner], slot, numbers, examined < tallySweep); !n.slots.Unchanged(slot, access) {
+		if examined += n.store.Tally(sums[owner], slot, numbers, examined < tallySweep); !takes && !n.slots.Unchanged(slot, access) {
 			return codec.Tallied{}
 		}
+	}
+	if keepersSums != nil && n.members.View() != v || !slices.Equal(numbers, n.cacheNumbers(ask)) { // a cache's name may come with a slot
+		return codec.Tallied{}
 	}
 	t := codec.Tallied{Table: v.Table.Digest}
 	for owner, sum := range sums {
 		if sum == nil || !n.authority.MayAnswer() {
 			continue
 		}
-		p := codec.TalliedPart{Owner: v.Holders[owner].ID, Slots: counted[owner]}
-		for _, s := range sum {
-			p.Caches = append(p.Caches, codec.KeyCount{Keys: s.Keys, Expiring: s.Expiring, MeanMillis: int64(s.Left / float64(max(s.Expiring, 1)))})
-		}
-		t.Parts = append(t.Parts, p)
+		t.Parts = append(t.Parts, codec.TalliedPart{Owner: v.Holders[owner].ID, Slots: counted[owner], Caches: keyCounts(sum)})
 	}
 	return t
+}
+
+// cacheNumbers returns the numbers of the caches to count. An unknown cache gets one that no entry has.
+func (n *Node) cacheNumbers(ask codec.Tally) []uint32 {
+	numbers := make([]uint32, len(ask.Caches))
+	for i, name := range ask.Caches {
+		numbers[i] = cache.MaxCaches
+		if ns := n.caches.Get(string(name)); ns != nil {
+			numbers[i] = ns.Number
+		}
+	}
+	return numbers
+}
+
+func keyCounts(sums []cache.Tally) (counts []codec.KeyCount) {
+	for _, s := range sums {
+		counts = append(counts, codec.KeyCount{Keys: s.Keys, Expiring: s.Expiring, MeanMillis: int64(s.Left / float64(max(s.Expiring, 1)))})
+	}
+	return counts
 }

@@ -13,7 +13,7 @@ import (
 // shareWithAll returns a share for each member of the table, with all slots from the end of the page up to
 // end. Leaving members are asked too, because they keep their copies for some time.
 func (l *listing) shareWithAll(v *members.View, end int) (shares []*share) {
-	ask := codec.ListKeys{Cache: l.namespace.Name, From: l.page.Next, Count: l.count - len(l.page.Keys)}
+	ask := codec.ListKeys{Cache: l.namespace.Name, From: l.page.Next, Count: l.count - len(l.page.Keys), Twice: l.twice}
 	if l.filter == nil {
 		ask.Table = v.Table.Digest
 	}

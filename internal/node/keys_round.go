@@ -28,6 +28,9 @@ type listing struct {
 	count     int
 	page      codec.KeyPage
 	full      bool
+	// twice is set once a round has stalled, and lets owners answer for slots that they still take. A key may then move between
+	// two members just as they list. But a giver drops it only when the owner has it, so a second pass finds it there.
+	twice bool
 	// version is that of the round's start, up to which it ends sessions. A member must not pick it, because a request that
 	// arrives late would end later logins.
 	version uint64
@@ -76,6 +79,7 @@ func (l *listing) fill(ctx context.Context) error {
 			v := n.members.View()
 			stalled = l.round(ctx, v, slots, when.deadline-n.clock.Uptime())
 			if stalled != nil {
+				l.twice = stalled.err == nil
 				return outcome{retry.Attempt{Call: retry.Read, Err: stalled.err, Status: protocol.NotExecuted}, v}
 			}
 			if l.full || l.page.Next == codec.EndPosition || n.clock.Uptime() >= halfTime {
@@ -134,11 +138,11 @@ func (l *listing) guessSlots() int {
 func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout time.Duration) (stalled *share) {
 	end := min(l.page.Next.Slot()+slots, cache.Slots)
 	l.version = max(l.n.clock.Present(), 1)
-	shares := l.divide(v, end)
-	if len(shares) == 1 {
-		l.ask(ctx, v, shares[0], timeout)
-	} else {
-		each(len(shares), func(i int) { l.ask(ctx, v, shares[i], timeout) })
+	l.twice = l.twice && codec.HasEarlyListings.In(v.Oldest.Speaks)
+	deadline := l.n.clock.Uptime() + timeout
+	shares := l.askAll(ctx, v, end, timeout)
+	if l.twice {
+		shares = append(shares, l.askAll(ctx, v, end, max(deadline-l.n.clock.Uptime(), 1))...)
 	}
 	next := codec.SlotStart(end)
 	for _, s := range shares {
@@ -154,6 +158,17 @@ func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout
 		return nil
 	}
 	return stalled
+}
+
+// askAll returns the shares of the slots up to end, with their answers.
+func (l *listing) askAll(ctx context.Context, v *members.View, end int, timeout time.Duration) []*share {
+	shares := l.divide(v, end)
+	if len(shares) == 1 {
+		l.ask(ctx, v, shares[0], timeout)
+	} else {
+		each(len(shares), func(i int) { l.ask(ctx, v, shares[i], timeout) })
+	}
+	return shares
 }
 
 // ask gets the answer to a share from its member, which may be this node.

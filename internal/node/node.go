@@ -153,6 +153,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	n.Handle(namesService, n.onCacheNames)
 	n.Handle(endLoadsService, n.onEndLoads)
 	n.Handle(tallyService, n.onTally)
+	n.Handle(tallyCopiesService, n.onTallyCopies)
 	return n, nil
 }
 

@@ -204,6 +204,7 @@ func (w *world) drop(p *packet) {
 // readHere reads x's own entry, its near copy and its backup copy.
 func (r *runner) readHere(w *world, x uint8) {
 	r.readBackup(w, x)
+	r.readFrozen(w, x)
 	served, near := r.reads(w, x)
 	if r.enc.adds {
 		w.know[0].seen |= served | near

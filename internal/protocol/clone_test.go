@@ -95,7 +95,7 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained readable validates unmerged take sync term writes origin merged ancestors freed covered known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo endedOffers keys parked",
+	"Slot":          "table owner backups num epoch backup active drained readable validates unmerged merging take sync frozen term writes origin merged ancestors freed covered known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers oldLeasesEnd activated leases writing look nonces asking unseenUpTo repeatedUpTo endedOffers keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"write":         "call revokeNonce load result repairs value joined buried offeredBy answered entry replicateNonce wait revoking resend cost",
@@ -107,7 +107,7 @@ var known = map[string]string{
 	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry Reports Expires refreshes Pinned Reserve Stamp Offer Keep Deadline",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
-	"take":          "nonce waiting grants resend after collecting origin granted fetching newestEntries",
+	"take":          "nonce waiting grants resend after collecting oneHistory origin granted fetching newestEntries",
 	"grant":         "Message from bit shrunk fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
@@ -121,7 +121,7 @@ var known = map[string]string{
 	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Pinned Tags",
 	"Answer":        "Call Status Lease Loaded DeletionKnown DeletionPossible Exists HeldBack AtBackup Value Tags Version Newest Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
-	"Get":           "Call From Ref Near Load Wait Over Deadline late",
+	"Get":           "Call From Ref Near Load Wait Bare Over Deadline late",
 	"Shared":        "Self Memory Generations Clock Readers Ends Serving Withholding Revoked Emptied Lacks MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend OnItsWay",
 	"Out":           "Messages Answers Fetches Urgent Again Differ ended",
 }

@@ -50,9 +50,14 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 		s.inherit(s.take.grants)
 		s.unmerged = false
 		early := s.servesDuringSync()
+		if !s.Frozen() && s.copiesAgree() {
+			s.freeze()
+		}
 		s.beginSync(now, out)
 		if early {
 			s.activate(now)
+		}
+		if early || s.Frozen() {
 			s.replayParked(now, out)
 		}
 	}

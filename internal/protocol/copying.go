@@ -6,29 +6,63 @@ import (
 )
 
 // After a failover, thousands of slots need a new backup, and copying them takes as long as the links need.
-// Two rules keep calls from waiting for all of that:
+// Three rules keep calls from waiting for all of that:
 //
 //   - If the surviving copies are equal, the new owner serves the slot during the sync of its take. As in any
 //     sync, reads go on and writes wait. The take ends as usual, and a new table voids it as usual.
 //   - A slot for which a call waits is copied before the others.
+//   - Listings and counts need all slots, so they look at the copies where these are (Keeper).
 
-// servesDuringSync reports whether a take that has collected its copy starts to serve now. If the new owner
-// crashes during the sync, no other copy may undo what a reader has seen.
+// servesDuringSync reports whether a take that has collected its copy starts to serve now.
 func (s *Slot) servesDuringSync() bool {
+	return s.copiesAgree() && s.take.grants[0].Have.Count > 0 && slices.ContainsFunc(s.backups, s.differs) // otherwise the sync has nothing to copy
+}
+
+// differs reports whether another member lacks the entries that a take has collected.
+func (s *Slot) differs(m Member) bool { return m != s.shared.Self && !slices.Contains(s.holders, m) }
+
+// copiesAgree reports whether readers may see what a take has collected. If the new owner crashes during the sync, no
+// other copy may undo what a reader has seen.
+func (s *Slot) copiesAgree() bool {
 	t := s.take
-	if len(t.grants) != 1 || t.grants[0].Have.Count == 0 {
+	if len(t.grants) != 1 {
 		return false
 	}
 	if s.Pending() {
 		return false // the last owner may lack these writes, and may come back
 	}
-	differs := func(m Member) bool { return m != s.shared.Self && !slices.Contains(s.holders, m) }
 	for _, c := range t.granted {
-		if differs(c.Holder) {
+		if s.differs(c.Holder) {
 			return false
 		}
 	}
-	return slices.ContainsFunc(s.backups, differs) // otherwise the sync has nothing to copy
+	return true
+}
+
+// hasOneHistory reports whether all granted copies have all confirmed writes. They may differ in what they have evicted.
+func (s *Slot) hasOneHistory() bool {
+	t := s.take
+	if len(t.grants) == 0 || s.merging { // a member that was away may not know of a clear yet
+		return false
+	}
+	outdated := func(c Copy) bool { return c.Term != t.grants[0].Term && !slices.Contains(s.holders, c.Holder) }
+	return !slices.ContainsFunc(t.granted, outdated)
+}
+
+// Keeper returns a member that has the keys of a slot which this node still takes. That is this node, once it has
+// them. The result is 0 if the copies cannot be listed yet: one may have a deleted key, or a silent member further keys.
+func (s *Slot) Keeper() Member {
+	t := s.take
+	if t == nil || !t.oneHistory || s.awaitsHoldersOf(t.origin) {
+		return 0
+	}
+	if len(s.pending.offers) > 0 {
+		return 0 // listings leave these keys out
+	}
+	if len(t.fetching) == 0 || t.giver(s.shared.Self) != nil {
+		return s.shared.Self
+	}
+	return t.fetching[0]
 }
 
 // hurry asks that the slot be copied first, if a call or an unfinished write waits for that.

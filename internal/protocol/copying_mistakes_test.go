@@ -12,3 +12,9 @@ func TestRulesNeededForCopying(t *testing.T) {
 	found.By(t, "overload/served-take-never-ends", TestNewTableRestartsATakeThatServes)
 	found.By(t, "overload/questions-late-offer", TestOfferIsNotQuestionedWhileItIsOnItsWay)
 }
+
+func TestRulesNeededForHandoffs(t *testing.T) {
+	found.By(t, "handoff/answers-any-read", TestFrozenCopyAnswersOnlyPlainReads)
+	found.By(t, "handoff/misses-in-doubt", TestFrozenCopyMissesNothingWhileHoldersAreAwaited)
+	found.By(t, "handoff/never-freed", TestCopyThatNobodyWillFreeIsNotRead)
+}

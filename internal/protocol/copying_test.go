@@ -13,6 +13,14 @@ func failoverCases() []scenario {
 	withoutAB := tab{members: inC | inD, owner: 2, backups: inD}
 	afterCrashes := []need{hasCrashed, bothCrashed}
 	return []scenario{
+		{
+			name: "a listing after A has missed a clear", tabs: []tab{ownAB, bcCB, ownBC}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}},
+			need: [4][]need{{wasOut}}, kinds: "sc", pre: true, who: inB, none: true, strange: inABC, split: inBC,
+		},
+		{
+			name: "a listing after A has missed a delete", tabs: []tab{abAB, onlyB, ownCB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {2}},
+			need: [4][]need{{wasBack}}, kinds: "sd", pre: true, who: inB, none: true, joiner: inC, strange: inAB, split: inBC,
+		},
 		withBackupReads(scenario{
 			name: "failover, a deadline", tabs: []tab{ownAB, bcBC}, seq: [4][]int{{0}, {0, 1}, {0, 1}},
 			need:  [4][]need{nil, {hasCrashed}, {hasCrashed}},
@@ -36,6 +44,39 @@ func failoverCases() []scenario {
 			need:  [4][]need{nil, {hasCrashed}, {hasCrashed, nothing, bothCrashed}, {hasCrashed, nothing, bothCrashed}},
 			kinds: "ss", pre: true, who: inA, none: true, crash: 1, crash2: 2, p2: true,
 		},
+	}
+}
+
+const listsOutdated = "a listing during a take finds what was overwritten before it began"
+
+// checkListing reports an error if x lets the copies of its take be listed, and one has an outdated value. A listing
+// needs all members to have x's table.
+func (r *runner) checkListing(w *world, x uint8) {
+	s := &w.nodes[x].slot
+	if s.Keeper() == 0 || !r.mayAnswer(w, x) || r.enc.adds {
+		return
+	}
+	listed := uint8(0)
+	for _, m := range s.table.Members {
+		n := w.nodes[index(m)]
+		if !n.alive || n.slot.table.Digest != s.table.Digest {
+			return
+		}
+		if m == member(x) && s.Keeper() != m {
+			continue
+		}
+		missedClear := n.gen.now != w.nodes[x].gen.now || n.mem.tag != w.nodes[x].mem.tag
+		if missedClear && r.sc.split != 0 && r.sc.strange>>x&1 == 0 {
+			continue // unlike this case, the roster tells both sides that they have been apart
+		}
+		if e := &n.mem.entries[0]; n.mem.live(0) && !e.Tombstone && !n.slot.Pending() {
+			listed |= writesIn(e.Value)
+		}
+	}
+	for k := range w.know {
+		if r.sc.sideOf(x)>>k&1 == 1 && listed&w.know[k].stale != 0 {
+			w.why = listsOutdated
+		}
 	}
 }
 

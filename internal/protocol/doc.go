@@ -20,6 +20,7 @@
 //     Only then does it write.
 //   - copying.go: It answers reads meanwhile if the surviving copies are equal. A slot for which a call
 //     waits is copied first.
+//   - frozen.go: In an orderly move, the last owner answers reads until its copy is freed.
 //   - freed.go: A member that has dropped its copy keeps the floor apart, for later merges.
 //   - resume.go: A member that was paused keeps its copy for the next take.
 //   - ended.go, login.go: A take deletes the sessions that were ended while their holder was missing,

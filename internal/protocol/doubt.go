@@ -7,11 +7,15 @@ import "github.com/peercache/peercache/cache"
 
 // AwaitsHolders reports whether this copy has begun empty for the silence of members that are still awaited.
 func (s *Slot) AwaitsHolders() bool {
-	if !s.origin.Lost || s.shared.AwaitsSince == nil {
+	return s.awaitsHoldersOf(s.origin)
+}
+
+func (s *Slot) awaitsHoldersOf(origin Origin) bool {
+	if !origin.Lost || s.shared.AwaitsSince == nil {
 		return false
 	}
 	since := s.shared.AwaitsSince()
-	return since != 0 && s.origin.Since >= since
+	return since != 0 && origin.Since >= since
 }
 
 // isUnknown reports whether a silent member may have a value of the key whose entry here is e.

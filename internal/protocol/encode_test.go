@@ -130,6 +130,8 @@ func (e *encoder) items(list []Item) {
 func (e *encoder) slot(s *Slot) {
 	e.bit(s.active)
 	e.bit(s.unmerged)
+	e.bit(s.merging)
+	e.frozen(s)
 	e.term(s.term)
 	e.num(s.writes)
 	e.origin(s.origin)
@@ -291,6 +293,7 @@ func (e *encoder) take(t *take) {
 	e.num(t.nonce)
 	e.set(t.waiting)
 	e.bit(t.collecting)
+	e.bit(t.oneHistory)
 	e.bit(t.after > now)
 	if x, ok := t.newestEntries[ref.Hash]; ok {
 		e.num(x.version)

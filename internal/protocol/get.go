@@ -14,13 +14,18 @@ type Get struct {
 	Near     time.Duration // how long From wants a lease; 0: it wants none
 	Load     bool          // From has a loader: give it the turn if there is no value
 	Wait     bool          // with Load: wait while another reader loads
+	Bare     bool          // From needs no version of a miss
 	Over     uint64        // with Load: the version of a value that From wants to replace; 0: none
 	Deadline time.Duration
 	late     bool // it joined a load that had begun
 }
 
-// Get reads a key as its owner.
+// Get reads a key as its owner, or in a frozen copy.
 func (s *Slot) Get(g Get, now time.Duration, out *Out) {
+	if a, ok := s.readFrozen(&g, now); ok {
+		out.answer(a)
+		return
+	}
 	if s.owner != s.shared.Self {
 		out.answer(Answer{Call: g.Call, Status: NotMine})
 		return

@@ -190,6 +190,7 @@ func (r *runner) settle(n *node) *node {
 	n.hash, n.values = e.sum(), e.values
 	n.served, n.near, n.wrong = 0, 0, ""
 	n.backed, n.misses = n.asBackup(), n.missesAsBackup()
+	n.frozen, n.frozenMisses = n.asFrozen()
 	if _, ok := n.readable(0); ok {
 		n.served = writesIn(n.mem.entries[0].Value)
 	}

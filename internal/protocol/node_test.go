@@ -42,6 +42,8 @@ type node struct {
 	served, near uint8  // the value that a read finds here, as a set
 	backed       uint8  // the same for its copy as a backup
 	misses       bool   // a read finds a certain miss in that copy
+	frozen       uint8  // like backed, for a frozen copy
+	frozenMisses bool   // like misses
 	differs      bool   // see writeBothWays
 	values       uint8  // the values that it has or must write
 	wrong        string // a wrong count, if there is one

@@ -53,6 +53,7 @@ func (r *runner) readAll(w *world) {
 				r.readHere(w, x)
 			}
 			r.readBackup(w, x)
+			r.readFrozen(w, x)
 		}
 		if w.know == before {
 			return

@@ -63,6 +63,8 @@ type scenario struct {
 	keeps     bool  // sets that do not depend on a read are refused after a delete (WriteCall.Keep)
 	expires   bool  // deletes have WriteCall.Expires
 
+	readsGoOn bool // some member must answer reads at every moment (frozen_test.go)
+
 	untagged uint8 // writes whose values lack the tag (tags_test.go)
 	spares   bool  // a Set that begins after the tag was invalidated must be readable at the end
 	tagsStay bool  // a connection does not bring the tag before a Grant or a Sync

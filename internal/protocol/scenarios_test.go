@@ -34,6 +34,7 @@ var groups = []struct {
 	{"reads at several backups", pendingCases},
 	{"backups that write", offerCases},
 	{"reads before the new backup has its copy", failoverCases},
+	{"reads during a handoff", handoffCases},
 }
 
 // scenarios lists the small cases that the search visits.

@@ -29,7 +29,7 @@ func (sc *scenario) sides(n *node, x uint8) uint8 {
 	switch {
 	case sc.split == 0 || sc.fence > 0 || sc.silent != 0:
 		return 1
-	case n.slot.active && sc.healed(n, x):
+	case (n.slot.active || n.slot.Frozen() && sc.strange>>x&1 == 1) && sc.healed(n, x):
 		return 3
 	}
 	return sc.sideOf(x)

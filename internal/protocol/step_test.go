@@ -175,7 +175,7 @@ func (r *runner) nextCalls(w *world, x uint8) {
 			r.add(sendAhead, x, id, nil)
 		}
 	}
-	if n.backed != 0 && !r.reduces() {
+	if n.backed|n.frozen != 0 && !r.reduces() {
 		r.add(readHere, x, 0, nil)
 	}
 	if sc.getWho>>x&1 == 1 {

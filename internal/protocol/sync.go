@@ -129,6 +129,7 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 
 // adopt gives this backup's copy the owner's term and confirms the Sync.
 func (s *Slot) adopt(out *Out) {
+	s.Thaw()
 	m := s.incoming
 	s.incoming = nil
 	s.shared.Memory.DropSlot(s.num, cache.StagedOnly)

@@ -19,6 +19,7 @@ type take struct {
 	// Once all have granted, grants has only the copies that count. This node's own is the first
 	// of its group.
 	collecting    bool
+	oneHistory    bool                   // see hasOneHistory
 	origin        Origin                 // of the merged copy
 	granted       []Copy                 // all copies, also those that do not count
 	fetching      []Member               // members whose content has not arrived
@@ -75,6 +76,7 @@ func (s *Slot) sendTakes(out *Out) {
 
 // drop drops this node's copy.
 func (s *Slot) drop() {
+	s.Thaw()
 	s.shared.Memory.DropSlot(s.num, cache.OwnedOnly|cache.StagedOnly)
 	if s.term.held() {
 		s.term, s.writes, s.merged = Term{}, 0, nil
@@ -136,6 +138,9 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 		}
 	}
 	s.readable = s.readable && len(t.grants) == 1 && t.grants[0].from == s.shared.Self // a merge passes through old values
+	if len(t.grants) != 1 || t.grants[0].from != s.shared.Self {
+		s.Thaw()
+	}
 	if !s.hasSeenAll(t.grants) {
 		s.unseenUpTo = max(s.unseenUpTo, s.unseenIn(t.grants))
 	}
@@ -143,6 +148,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	if !slices.ContainsFunc(t.grants, grant.hasHistory) && t.origin.Lost && s.shared.Emptied != nil {
 		s.shared.Emptied()
 	}
+	t.oneHistory = s.hasOneHistory()
 	s.collect(out)
 	s.collected(now, out)
 }
@@ -155,6 +161,7 @@ func (s *Slot) activate(now time.Duration) {
 	s.repeatedUpTo = s.shared.Clock.Now()
 	s.oldLeasesEnd = now + s.table.MaxNear
 	s.active = true
+	s.Thaw()
 	s.readable = false
 	s.endPending()
 	s.activated = now
@@ -168,6 +175,7 @@ func (s *Slot) finishTake(now time.Duration, out *Out) {
 	}
 	s.noteLostOwners(s.take.grants)
 	s.take, s.merged = nil, nil
+	s.merging = false
 	s.sendDone(s.table.Members, out)
 	s.answerDeferred(out)
 	s.replayParked(now, out)
@@ -199,6 +207,7 @@ func (s *Slot) retake(now time.Duration, out *Out) {
 	if s.active {
 		s.deactivate(out)
 	}
+	s.Thaw()
 	s.sync = nil
 	s.startTake(now, out)
 }

@@ -291,6 +291,8 @@ func (r *runner) check(w *world) {
 		}
 		r.checkBackup(w, x)
 		r.checkMiss(w, x)
+		r.checkFrozen(w, x)
+		r.checkListing(w, x)
 		served, near := r.reads(w, x)
 		if w.dooms(served | near) {
 			w.why = revived

@@ -74,6 +74,8 @@ type ListKeys struct {
 	// Table, if not 0, asks any member for all its copies of the slots. It is the digest of the caller's table. With
 	// another table the member answers Stalled.
 	Table uint64
+	// Twice says that the caller asks all members, and then all again. So an owner may answer for a slot that it still takes.
+	Twice bool
 }
 
 func (x *ListKeys) fields(c *coder) {
@@ -90,8 +92,11 @@ func (x *ListKeys) fields(c *coder) {
 	}
 	c.check(len(name) > 0 && len(name) <= MaxCacheName && x.Count > 0 && x.Count <= MaxPageKeys)
 	c.check(len(slots) > 0 && x.From.Slot() == slots[0])
-	if x.Table != 0 || !c.writes && c.More() {
+	if x.Table != 0 || x.Twice || !c.writes && c.More() {
 		fixed(c, &x.Table)
+	}
+	if x.Twice || !c.writes && c.More() {
+		c.flags(&x.Twice)
 	}
 }
 

@@ -1,6 +1,9 @@
 package codec
 
-import "github.com/peercache/peercache/internal/protocol"
+import (
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/protocol"
+)
 
 // MaxTallied is the most caches of one Tally.
 const MaxTallied = 1024
@@ -39,13 +42,17 @@ func (x *Tallied) fields(c *coder) {
 		p := &x.Parts[i]
 		fixed(c, &p.Owner)
 		number(c, &p.Slots)
-		for j := range list(c, &p.Caches, 3, MaxTallied) {
-			k := &p.Caches[j]
-			number(c, &k.Keys)
-			number(c, &k.Expiring)
-			number(c, &k.MeanMillis)
-			c.check(k.Expiring >= 0 && k.Keys >= k.Expiring && k.MeanMillis >= 0)
-		}
+		c.keyCounts(&p.Caches)
+	}
+}
+
+func (c *coder) keyCounts(counts *[]KeyCount) {
+	for i := range list(c, counts, 3, MaxTallied) {
+		k := &(*counts)[i]
+		number(c, &k.Keys)
+		number(c, &k.Expiring)
+		number(c, &k.MeanMillis)
+		c.check(k.Expiring >= 0 && k.Keys >= k.Expiring && k.MeanMillis >= 0)
 	}
 }
 
@@ -60,3 +67,27 @@ func AppendTallied(b []byte, x Tallied) []byte { return write(b, &x, nil) }
 
 // DecodeTallied reads a Tallied.
 func DecodeTallied(b []byte) (Tallied, error) { return read[Tallied](b, nil) }
+
+// TallyCopies asks a member to count the keys in its copies of some slots, if it has that Table. The answer has
+// the Slots that it has counted, and the Counts.
+type TallyCopies struct {
+	Tally
+	Table  uint64
+	Slots  []int
+	Counts []KeyCount
+}
+
+func (x *TallyCopies) fields(c *coder) {
+	x.Tally.fields(c)
+	fixed(c, &x.Table)
+	for i := range list(c, &x.Slots, 1, cache.Slots) {
+		c.slot(&x.Slots[i])
+	}
+	c.keyCounts(&x.Counts)
+}
+
+// AppendTallyCopies appends a TallyCopies.
+func AppendTallyCopies(b []byte, x TallyCopies) []byte { return write(b, &x, nil) }
+
+// DecodeTallyCopies reads a TallyCopies.
+func DecodeTallyCopies(b []byte) (TallyCopies, error) { return read[TallyCopies](b, nil) }

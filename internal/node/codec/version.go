@@ -59,6 +59,8 @@ const (
 	HasEnds  = minor5 // TagFilter.End and Tags.Ends, and a take deletes ended sessions
 
 	HasUrgentSyncs = minor5 // protocol.Message.Urgent, which older members skip
+
+	HasEarlyListings = minor5 // ListKeys.Twice, and the service of KindAsk that counts the keys of a giver
 )
 
 // In reports whether a member of that version knows the feature.

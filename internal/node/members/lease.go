@@ -177,6 +177,7 @@ func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
 		bl.m.Slots.Leased(asked)
 	}
 	bl.m.Leases.Hold(until)
+	v.givers.Store(nil)
 }
 
 // switchLeases is called with Members.mu held, before the slots get a new table.

@@ -41,6 +41,9 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	}
 	m.Restarts.applyToFolder(e)
 	m.keepForMissing(e.KeepDeletions || m.Clock.Uptime() < m.Restarts.keepUntil)
+	if e.TellState && m.roster.Self().State == roster.Left {
+		m.Slots.Thaw()
+	}
 	if e.TellState {
 		m.tellState()
 	}
@@ -130,6 +133,9 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 	}
 	v := newView(m.ID, t, m.Rings, m.Peers.Get)
 	v.outline = m.roster.Outline(m.Clock.Uptime())
+	if !t.Anew {
+		m.inheritGivers(v, old)
+	}
 	m.view.Store(v)
 	m.Authority.SetTable(t.Members, m.ID)
 	m.BackupLeases.switchLeases(t, v)

@@ -3,6 +3,7 @@ package members
 import (
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -31,6 +32,8 @@ type View struct {
 	LimitedBy string // see roster.Table
 
 	zones map[string]string // by name; nil: they do not count
+
+	givers atomic.Pointer[givers] // the one field that changes: to nil, when all slots have arrived
 }
 
 // Holder is a member that owns slots or backs them up.

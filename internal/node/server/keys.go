@@ -66,7 +66,7 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 	default:
 		now := s.Clock.Uptime()
 		s.Slots.Get(c, protocol.Get{
-			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Over: g.Over, Deadline: now + atMost,
+			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Bare: g.Bare, Over: g.Over, Deadline: now + atMost,
 		}, now)
 		return
 	}

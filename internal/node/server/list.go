@@ -40,7 +40,7 @@ func (s *Server) onTaggedKeys(from protocol.Member, c *wire.Conn, r wire.Request
 // cannot answer for, or after maxExamined entries. It locks one slot at a time. The keys share
 // the memory of their entries.
 func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
-	return s.list(x, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
+	return s.list(x, x.Table, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		// As in ReadMemory, the keys count only if this node has served the slot all the while, and
 		// still has its authority afterwards. The cache's name may have come with the slot.
 		before := s.Slots.Serving(slot)
@@ -86,7 +86,7 @@ func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
 		return s.stall(x.ListKeys)
 	}
 	var found []uint64
-	p := s.list(x.ListKeys, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
+	p := s.list(x.ListKeys, x.Digest, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
 		before := s.Slots.Serving(slot)
 		if x.End == nil && s.AwaitsHolders(slot) { // an end also reaches the sessions that come back
 			return refs, 0, false
@@ -107,7 +107,7 @@ func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
 
 // stall returns a piece that is stalled at its first slot.
 func (s *Server) stall(x codec.ListKeys) codec.KeysPiece {
-	return s.list(x, func([]cache.Ref, int) ([]cache.Ref, int, bool) { return nil, 0, false })
+	return s.list(x, 0, func([]cache.Ref, int) ([]cache.Ref, int, bool) { return nil, 0, false })
 }
 
 // copiesCount reports whether this node may answer for its copies of a slot, which it has just listed. The caller asks
@@ -129,9 +129,11 @@ func (s *Server) servedSince(slot int, before uint32) bool {
 	return before&1 == 1 && s.Slots.Serving(slot) == before && s.Authority.MayAnswer()
 }
 
-// list makes a piece of the keys that scan appends for each slot. It stalls where they are not valid.
-func (s *Server) list(x codec.ListKeys, scan func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool)) codec.KeysPiece {
-	p := codec.KeysPiece{Digest: s.Members.View().Table.Digest}
+// list makes a piece of the keys that scan appends for each slot. It stalls where they are not valid. If table
+// is this node's, a caller that asks twice also gets the slots that this node still takes.
+func (s *Server) list(x codec.ListKeys, table uint64, scan func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool)) codec.KeysPiece {
+	v := s.Members.View()
+	p := codec.KeysPiece{Digest: v.Table.Digest}
 	p.Next = codec.EndPosition
 	bytes, examined := 0, 0
 	var refs []cache.Ref
@@ -141,7 +143,17 @@ func (s *Server) list(x codec.ListKeys, scan func(refs []cache.Ref, slot int) (_
 			break
 		}
 		offered := s.Slots.Offered(slot) // the owner knows whether these keys have a value
+		var keeper protocol.Member
+		if x.Twice && table == p.Digest && !s.AwaitsHolders(slot) {
+			keeper = s.Slots.Keeper(slot)
+		}
 		found, work, valid := scan(refs[:0], slot)
+		if keeper != 0 && !valid {
+			valid = s.Members.View() == v && s.Authority.MayAnswer()
+			if keeper != s.ID {
+				found = found[:0] // a merge passes through old values
+			}
+		}
 		if refs, examined = found, examined+work; !valid {
 			p.Next, p.Stalled = max(codec.SlotStart(slot), x.From), true
 			break

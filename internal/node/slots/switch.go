@@ -69,3 +69,16 @@ func (s *Slots) spareLaterWrites(o *Outcome) {
 		o.OnlyVersions = append(o.OnlyVersions, e.Version)
 	}
 }
+
+// Thaw ends the reads of all frozen copies: see protocol.Slot.Thaw.
+func (s *Slots) Thaw() {
+	for num := range cache.Slots {
+		s.Look(num, (*protocol.Slot).Thaw)
+	}
+}
+
+// Keeper is protocol.Slot.Keeper.
+func (s *Slots) Keeper(num int) (keeper protocol.Member) {
+	s.Look(num, func(slot *protocol.Slot) { keeper = slot.Keeper() })
+	return keeper
+}

@@ -1,0 +1,89 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"sync"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// A new owner may need long to fetch its slots. Meanwhile it has their keys counted by the members that it fetches from.
+
+// tallyCopiesService is the service of Ask for that. Older members refuse it.
+const tallyCopiesService = "\x00tally-copies"
+
+// tallyAtKeepers returns the slots of this node that others have counted, and the sums of these.
+func (n *Node) tallyAtKeepers(ctx context.Context, v *members.View, ask codec.Tally) (counted map[int]bool, sums []cache.Tally) {
+	if n.slots.Served() == v.Owned {
+		return nil, nil
+	}
+	byKeeper := make(map[protocol.Member][]int)
+	for slot := range cache.Slots {
+		if keeper := n.slots.Keeper(slot); keeper != 0 && keeper != n.id {
+			byKeeper[keeper] = append(byKeeper[keeper], slot)
+		}
+	}
+	var mu sync.Mutex // guards the results
+	counted, sums = make(map[int]bool), make([]cache.Tally, len(ask.Caches))
+	tasks.Each(maps.Keys(byKeeper), func(keeper protocol.Member) {
+		p := n.peers.Get(keeper)
+		if p == nil {
+			return
+		}
+		request := codec.AppendTallyCopies(nil, codec.TallyCopies{Tally: ask, Table: v.Table.Digest, Slots: byKeeper[keeper]})
+		reply, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, tallyCopiesService, string(request)), n.timeout(ctx))
+		if err != nil {
+			return // the caller of the count sees that slots are missing
+		}
+		got, err := codec.DecodeTallyCopies(reply)
+		if err != nil || len(got.Counts) != len(sums) {
+			return
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, slot := range got.Slots {
+			counted[slot] = true
+		}
+		for i, k := range got.Counts {
+			sums[i].Keys += k.Keys
+			sums[i].Expiring += k.Expiring
+			sums[i].Left += float64(k.MeanMillis) * float64(k.Expiring)
+		}
+	})
+	return counted, sums
+}
+
+// onTallyCopies answers tallyCopiesService. It leaves out the copies that are freed by now, for their owner has them.
+func (n *Node) onTallyCopies(_ context.Context, request string) ([]byte, error) {
+	ask, err := codec.DecodeTallyCopies([]byte(request))
+	if err != nil {
+		return nil, err
+	}
+	numbers := n.cacheNumbers(ask.Tally)
+	sums, examined := make([]cache.Tally, len(numbers)), 0
+	var answer codec.TallyCopies
+	for _, slot := range ask.Slots {
+		n.slots.Look(slot, func(s *protocol.Slot) {
+			if s.Holds() && len(s.Offered()) == 0 {
+				examined += n.store.Tally(sums, slot, numbers, examined < tallySweep)
+				answer.Slots = append(answer.Slots, slot)
+			}
+		})
+	}
+	if n.members.View().Table.Digest != ask.Table || !n.authority.MayAnswer() {
+		return nil, errNotServed
+	}
+	answer.Counts = keyCounts(sums)
+	return codec.AppendTallyCopies(nil, answer), nil
+}
+
+// hasKeysOf reports whether this node serves a slot, or still takes it and has its keys.
+func (n *Node) hasKeysOf(slot int) bool {
+	return n.slots.Keeper(slot) == n.id || n.slots.Access(slot)&slots.Served != 0 // in the order of these states
+}

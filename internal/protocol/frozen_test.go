@@ -1,0 +1,188 @@
+package protocol
+
+import (
+	"slices"
+	"testing"
+)
+
+// This file is about reads during a handoff. Every case of the search has them. A read that another node
+// sends to a frozen copy is a read there, at some moment during the call.
+
+const (
+	frozenMiss = "a frozen copy answers with a miss, and the next owner has a value"
+	readsWait  = "no member answers reads while the slot moves"
+)
+
+// asFrozen returns the value that a read finds in the node's frozen copy as a set, or that it finds a miss.
+func (n *node) asFrozen() (value uint8, misses bool) {
+	if !n.alive || !n.slot.Frozen() {
+		return 0, false
+	}
+	a, ok := n.clone().slot.readFrozen(&Get{Ref: ref, Bare: true}, now) // a read buries cleared entries
+	if a.Status == Found {
+		return writesIn(a.Value), false
+	}
+	return 0, ok
+}
+
+func (r *runner) readFrozen(w *world, x uint8) {
+	n := w.nodes[x]
+	if n.frozen == 0 || !r.mayAnswer(w, x) {
+		return
+	}
+	if r.enc.adds {
+		w.know[0].seen |= n.frozen
+		return
+	}
+	for k := range w.know {
+		if o := &w.know[k]; r.sc.sides(n, x)>>k&1 == 1 {
+			o.read(n.mem.entries[0].Value[0], o.stale, o.seen)
+		}
+	}
+}
+
+// checkFrozen reports an error if x's frozen copy gives a wrong answer.
+func (r *runner) checkFrozen(w *world, x uint8) {
+	n := w.nodes[x]
+	if r.sc.readsGoOn && w.ops[1].state == acked && !slices.ContainsFunc(w.nodes[:], func(o *node) bool { return o.slot.active || o.slot.Frozen() }) {
+		w.why = readsWait
+	}
+	if !n.slot.Frozen() || !r.mayAnswer(w, x) {
+		return
+	}
+	if n.frozenMisses {
+		r.checkFrozenMiss(w, x)
+	}
+	if r.enc.adds && n.frozen != 0 {
+		r.checkSum(w, n.frozen, w.know[0].stale, w.know[0].seen)
+	}
+	if w.dooms(n.frozen) {
+		w.why = revived
+	}
+	for k := range w.know {
+		if n.frozen&w.know[k].stale != 0 && r.sc.sides(n, x)>>k&1 == 1 {
+			w.why = staleHit
+		}
+	}
+}
+
+// checkFrozenMiss is like checkMiss. As in a served slot, the next owner may miss what it has evicted itself.
+func (r *runner) checkFrozenMiss(w *world, x uint8) {
+	n := w.nodes[x]
+	if r.alwaysPresent(w) {
+		w.why = missInDoubt
+	}
+	first := r.sc.tabs[r.sc.seq[x][0]]
+	beganAlone := first.members == 1<<x // the roster calls the other a stranger at once, and a case only in its last table
+	if r.sc.split != 0 || beganAlone || w.expire < r.sc.expire {
+		return
+	}
+	for _, o := range w.nodes {
+		sameClears := o.gen.now.Count >= n.gen.now.Count && o.mem.tag >= n.mem.tag
+		if o.served|o.frozen != 0 && sameClears && o.slot.term.Count > n.slot.term.Count {
+			w.why = frozenMiss
+		}
+	}
+}
+
+func (e *encoder) frozen(s *Slot) {
+	e.bit(s.Frozen())
+	if s.Frozen() {
+		e.num(uint64(len(s.frozen.writing)))
+		e.bit(s.frozen.evictions == s.shared.Memory.Evictions(0))
+	}
+}
+
+func handoffCases() (list []scenario) {
+	const everybody = inABC | inD
+	add := func(name, kinds string, sc scenario) {
+		sc.name, sc.kinds, sc.pre, sc.none = "handoff, "+name, kinds, true, true
+		list = append(list, sc)
+	}
+	join := scenario{tabs: []tab{knownAB, ownCA}, seq: [4][]int{{0, 1}, {0, 1}, {1}}, joiner: inC, who: inAC, gets: 1, backupReads: true, renewals: 1}
+	add("join", "ssd", join)
+	add("join, clear", "sc", join)
+	add("join, tag", "st", join)
+	join.older = inB
+	add("join, B is older", "ss", join)
+	add("eviction", "s", scenario{tabs: []tab{ownA, ownC}, seq: all(0, 1), evict: 1, evicts: inA})
+	add("A->B->C", "ss", scenario{tabs: []tab{ownA, ownB, ownC}, seq: all(0, 1, 2), who: inABC, readsGoOn: true})
+	add("A->B->A", "ss", scenario{tabs: []tab{ownA, ownB, ownA}, seq: all(0, 1, 2), who: inAB})
+	add("all holders leave", "s", scenario{
+		tabs: []tab{
+			{members: everybody, owner: 0, backups: inB},
+			{members: everybody, owner: 2, backups: inD, leaving: inAB},
+			{members: inAC | inD, owner: 2, backups: inD, leaving: inA},
+		},
+		seq:    [4][]int{{0, 1, 2}, {0, 1}, {0, 1, 2}, {0, 1, 2}},
+		need:   [4][]need{{nothing, hasLeft}, nil, {nothing, hasLeft}, {nothing, hasLeft}},
+		leaver: 2, readsGoOn: true, p2: true,
+	})
+	add("crash of the old owner", "ss", scenario{
+		tabs: []tab{ownAB, ownCB, bcCB}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}},
+		need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, who: inA, crash: 1, p2: true,
+	})
+	dropped := scenario{
+		tabs: []tab{ownAB, ownCB, bcCB, ownCB}, seq: [4][]int{{0, 1, 3}, {0, 1, 2, 3}, {0, 1, 2, 3}},
+		need: [4][]need{{nothing, wasBack}}, who: inC, strange: inAC, split: inBC,
+	}
+	add("the old owner is dropped", "ss", dropped)
+	dropped.fence = 2
+	add("fence, the old owner is dropped", "ss", dropped)
+	add("fence, the old owner is dropped, clear", "sc", dropped)
+	add("to a member that returns", "sss", scenario{
+		tabs: []tab{abA, onlyB, abA}, seq: [4][]int{{0, 2}, {0, 1, 2}}, need: [4][]need{{wasOut}}, who: inAB, strange: inAB, split: inA,
+	})
+	add("and back, a merge, crash", "ss", scenario{
+		tabs: []tab{ownAB, ownBC, ownAB, onlyB}, seq: [4][]int{{0, 1, 2}, {0, 2, 3}, {0, 2}},
+		need: [4][]need{nil, {nothing, bothCrashed}}, stray: inC, crash: 1, crash2: 3, still: true,
+	})
+	return list
+}
+
+// handingOver returns A, which has the value 1 and has just lost the slot.
+func handingOver(t *testing.T) *node {
+	sc := scenarioNamed(t, "handoff, A->B->C")
+	n := newRunner(sc).begin().nodes[0].clone()
+	n.slot.Switch(sc.tables[1], false, now, new(Out))
+	return n
+}
+
+func TestFrozenCopyAnswersOnlyPlainReads(t *testing.T) {
+	n, out := handingOver(t), new(Out)
+	n.slot.Get(Get{Call: 1, Ref: ref, From: member(2), Near: nearFor, Load: true}, now, out)
+	if out.Answers[0].Lease {
+		t.Error("a frozen copy gives a lease")
+	}
+	n.slot.Get(Get{Call: 2, Ref: ref, Near: NoLease}, now, out)
+	n.slot.Get(Get{Call: 3, Ref: ref, Load: true, Over: out.Answers[0].Version}, now, out)
+	n.gen.Raise(Scope{}, Generation{})
+	n.slot.Get(Get{Call: 4, Ref: ref, Bare: true}, now, out)
+	n.slot.Get(Get{Call: 5, Ref: ref}, now, out)
+	wantStatus(t, out, map[Call]Status{1: Found, 2: NotMine, 3: NotMine, 4: Missing, 5: NotMine})
+}
+
+func TestFrozenCopyMissesNothingWhileHoldersAreAwaited(t *testing.T) {
+	n, out := handingOver(t), new(Out)
+	n.mem.has[0] = false
+	n.slot.origin = Origin{Since: 1, Lost: true}
+	n.shared.AwaitsSince = func() uint64 { return 1 }
+	n.slot.Get(Get{Call: 1, Ref: ref, Bare: true}, now, out)
+	wantStatus(t, out, map[Call]Status{1: NotMine})
+}
+
+func TestCopyThatNobodyWillFreeIsNotRead(t *testing.T) {
+	for name, change := range map[string]func(*Table){
+		"all members leave":  func(t *Table) { t.Place = func(int) []Member { return nil } },
+		"this node has left": func(t *Table) { t.Members = membersOf(inBC) },
+	} {
+		n := handingOver(t)
+		next := *n.slot.table
+		next.Digest++
+		change(&next)
+		n.slot.Switch(&next, false, now, new(Out))
+		if n.slot.Frozen() {
+			t.Errorf("%s, and the copy still answers reads", name)
+		}
+	}
+}
