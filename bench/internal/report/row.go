@@ -32,7 +32,29 @@ type Row struct {
 	Rounds int      `json:"rounds,omitempty"`
 	// Figures are what only this bench has, by name with the unit at its end.
 	Figures map[string]float64 `json:"figures,omitempty"`
+	// Samples has the value of each round, for the figures that Record has made.
+	Samples map[string][]float64 `json:"samples,omitempty"`
 }
+
+// Set sets a figure.
+func (r *Row) Set(name string, value float64) {
+	if r.Figures == nil {
+		r.Figures = make(map[string]float64)
+	}
+	r.Figures[name] = value
+}
+
+// Record adds the value of a round to a figure, which is the median of its rounds.
+func (r *Row) Record(name string, value float64) {
+	if r.Samples == nil {
+		r.Samples = make(map[string][]float64)
+	}
+	r.Samples[name] = append(r.Samples[name], value)
+	r.Set(name, Median(r.Samples[name]))
+}
+
+// Count adds to a figure that is the total of all rounds. Failures are counted so, because a median would hide them.
+func (r *Row) Count(name string, more int) { r.Set(name, r.Figures[name]+float64(more)) }
 
 // Secure tells whether the row is of a product with TLS.
 func (r *Row) Secure() bool { return r.TLS != nil && *r.TLS }
