@@ -1,12 +1,15 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-reads bench-redis bench-hang bench-overload bench-quick one build micro scale scale-together scale-restart scale-gib vet
+.PHONY: bench bench-all bench-reads bench-redis bench-hang bench-overload bench-quick one build node micro scale scale-together scale-restart scale-gib vet
 
-bench: build ## everything, 5 rounds; writes results/
-	$(BIN)/bench $(ARGS)
+bench: build node ## all published tables and charts, in 26 minutes at most; rewrites results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most 26m -node $(BIN)/peercache $(ARGS)
 
-bench-reads: build ## the figures of the project's README, 5 rounds; replaces their tables in results/ and both READMEs
+bench-all: build ## everything, 5 rounds; writes results/all/
+	$(BIN)/bench -at-most 4h -out results/all $(ARGS)
+
+bench-reads: build ## sessions, delay and redis, 5 rounds; replaces their tables in results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,two,five,tenfold,delay,redis -time 400ms -update $(ARGS)
 
 bench-redis: build ## the comparisons with Redis, 5 rounds; replaces their tables in results/ and both READMEs
@@ -26,6 +29,9 @@ one: build ## one of them: make one BENCH=remote
 
 build:
 	$(GO) build -o $(BIN)/ .
+
+node:
+	$(GO) build -C .. -o $(BIN)/ ./cmd/peercache
 
 micro: build ## the Go benchmarks of the library, 10 times, summed up by benchstat
 	cd .. && $(GO) test -run '^$$' -bench . -count 10 -benchtime 200ms ./cache ./internal/wire > $(BIN)/micro.txt

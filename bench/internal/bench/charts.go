@@ -13,6 +13,7 @@ import (
 
 // Charts draws the rows into a folder.
 func Charts(dir string, rows []report.Row) error {
+	rows = results(rows).measured()
 	ops := func(r report.Row) float64 { return r.Ops }
 	callers := func(r report.Row) string { return fmt.Sprintf("%d callers", r.Callers) }
 	kase := func(r report.Row) string { return r.Case }
@@ -31,11 +32,11 @@ func Charts(dir string, rows []report.Row) error {
 		{"set", "set", "A set on three processes", "sets a second", callers, ops},
 		{"delete", "delete", "A delete that all nodes have confirmed, 1 caller", "times a bare round trip (median)", onlyOne, figure("p50_times_base")},
 		{"many", "many", "A hundred keys at once, 1 caller", "µs (median)", onlyOne, func(r report.Row) float64 { return r.P50 }},
-		{"sessions", "sessions", "Three processes of a shop", "operations a second", nowhere, ops},
-		{"sessions", "sessions-cpu", "Three processes of a shop", "CPU seconds per million operations", nowhere, figure("cpu_s_per_million")},
+		{"sessions", "sessions", "Three processes of a shop", "operations a second", nowhere, figure("per_second")},
+		{"sessions", "sessions-cpu", "Three processes of a shop", "CPU seconds per million operations", nowhere, figure(cpuFigure)},
 		{"memory", "memory", "Memory beyond key and value", "bytes per entry", kase, figure("beyond_key_and_value_bytes")},
-		{"overload", "overload-links", "Writes by offered load, on links of 20 Mbit/s", "done in time, a second", caseWith("links"), ops},
-		{"overload", "overload-processors", "Writes by offered load, on one processor", "done in time, a second", caseWith("processors"), ops},
+		{"overload", "overload-links", "Writes by offered load, on links of 20 Mbit/s", "done in time, a second", caseWith("links"), figure("per_second")},
+		{"overload", "overload-processors", "Writes by offered load, on one processor", "done in time, a second", caseWith("processors"), figure("per_second")},
 		{"copy", "copy", "Copying between two processes", "MB a second", kase, figure("mb_per_second")},
 	} {
 		places, list := group(rows, c.bench, c.place, c.value)

@@ -8,7 +8,6 @@ import (
 	"github.com/peercache/peercache/bench/internal/delay"
 	"github.com/peercache/peercache/bench/internal/latency"
 	"github.com/peercache/peercache/bench/internal/load"
-	"github.com/peercache/peercache/bench/internal/report"
 )
 
 const (
@@ -29,7 +28,8 @@ func delayed(ctx context.Context, r *Run) error {
 	for _, e := range products {
 		// At the fixed rate, a client-side cache would take minutes to fill.
 		if _, err := e.run(ctx, load.Task{Callers: pacedCallers, For: r.Time, Warm: r.Time / 5}); err != nil {
-			return fmt.Errorf("%s: %w", e.label(), err)
+			e.gone = true
+			r.Fail(e.label(), err)
 		}
 		run := e.run
 		e.run = func(ctx context.Context, t load.Task) (measured, error) {
@@ -45,14 +45,10 @@ func delayed(ctx context.Context, r *Run) error {
 	if err := r.contest(ctx, append(products, bare), []int{pacedCallers}); err != nil {
 		return err
 	}
-	for _, e := range products {
+	for _, e := range append(products, bare) {
 		if !e.gone {
-			r.Add(delayedRow(e))
+			r.Add(e.medianRow(pacedCallers))
 		}
-	}
-	if !bare.gone {
-		row := bare.row(pacedCallers, nil)
-		r.Add(report.Row{Product: bareRoundTrip, Rounds: row.Rounds, P50: row.P50, P99: row.P99, P999: row.P999})
 	}
 	return nil
 }
@@ -62,6 +58,7 @@ func bareRoundTrips(ctx context.Context, t load.Task) (measured, error) {
 	if err != nil {
 		return measured{}, err
 	}
+	o.ReadHist = o.Hist
 	return measured{Outcome: o}, checkDelayed(o.Hist)
 }
 
@@ -73,21 +70,4 @@ func checkDelayed(took latency.Sparse) error {
 		return fmt.Errorf("a twentieth of the calls that need another process took at most %v, although the delay is %v each way", fast, oneWay)
 	}
 	return nil
-}
-
-// delayedRow has the median over the rounds of each percentile.
-func delayedRow(e *entrant) report.Row {
-	all := e.total(pacedCallers)
-	figures := map[string]float64{
-		"rss_mb":                  e.residentMB(pacedCallers),
-		"stale_per_million_reads": 1e6 * float64(all.Stale) / float64(all.Reads),
-	}
-	for name, share := range map[string]float64{"p50_us": 0.5, "p99_us": 0.99, "p999_us": 0.999} {
-		figures["read_"+name] = e.median(pacedCallers, func(m *measured) float64 { return micros(m.ReadHist.Histogram().At(share)) })
-		figures["write_"+name] = e.median(pacedCallers, func(m *measured) float64 { return micros(m.WriteHist.Histogram().At(share)) })
-	}
-	return report.Row{
-		Product: e.name, Case: e.kase, Rounds: len(e.got[pacedCallers]),
-		Ops: e.median(pacedCallers, (*measured).PerSecond), Figures: figures,
-	}
 }

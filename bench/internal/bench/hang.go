@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/bench/internal/hang"
@@ -78,7 +77,7 @@ func (r *Run) hangRounds(ctx context.Context, c hangCase) (rounds [][]seen, _ er
 	if err != nil {
 		return nil, err
 	}
-	for round := range r.Rounds {
+	for round := range r.rounds(1) {
 		r.Log("%s, round %d of %d", c.name, round+1, r.Rounds)
 		current := next
 		if round+1 < r.Rounds {
@@ -100,34 +99,26 @@ func (r *Run) hangRounds(ctx context.Context, c hangCase) (rounds [][]seen, _ er
 	return rounds, nil
 }
 
-// hangRow sums up the calls of the healthy replicas. Counts are sums of all rounds, and a longest call is that of
-// all rounds. Only writes_longest_median_ms and reads_p99_ms are medians of the rounds.
+// hangRow describes the calls of the healthy replicas.
 func (r *Run) hangRow(kase string, rounds [][]seen) report.Row {
-	figures := make(map[string]float64)
-	var p99, longestWrites []float64
+	row := report.Row{Product: product.Peercache, Case: kase, Rounds: len(rounds)}
 	for _, round := range rounds {
-		var reads latency.Histogram
-		var longestWrite time.Duration
+		var firstReads, rereads, writes latency.Sparse
 		for _, s := range round[:len(round)-1] {
-			reads.Merge(s.Reads.Took.Histogram())
-			for _, c := range []hang.Calls{s.Logins, s.Logouts, s.Changes} {
-				longestWrite = max(longestWrite, c.Took.Longest)
-				figures["writes"] += float64(c.Took.Total)
-			}
-			figures["member_changes"] += float64(s.MemberChanges)
-			figures["reads"] += float64(s.Reads.Took.Total + s.Rereads.Took.Total)
-			figures["reads_failed"] += r.countFailed(kase, s.Reads, s.Rereads)
-			figures["writes_failed"] += r.countFailed(kase, s.Logins, s.Logouts, s.Changes)
-			figures["reads_longest_ms"] = max(figures["reads_longest_ms"], millis(s.Reads.Took.Longest))
-			figures["rereads_longest_ms"] = max(figures["rereads_longest_ms"], millis(s.Rereads.Took.Longest))
+			firstReads = firstReads.Plus(s.Reads.Took)
+			rereads = rereads.Plus(s.Rereads.Took)
+			writes = writes.Plus(s.Logins.Took).Plus(s.Logouts.Took).Plus(s.Changes.Took)
+			row.Count("member_changes", s.MemberChanges)
+			row.Count("reads_failed", int(r.countFailed(kase, s.Reads, s.Rereads)))
+			row.Count("writes_failed", int(r.countFailed(kase, s.Logins, s.Logouts, s.Changes)))
 		}
-		figures["reads_over_50ms"] += float64(reads.Over(slow))
-		p99 = append(p99, millis(reads.At(0.99)))
-		longestWrites = append(longestWrites, millis(longestWrite))
+		row.Count("reads", int(firstReads.Total+rereads.Total))
+		row.Count("writes", int(writes.Total))
+		row.Count("reads_over_50ms", int(firstReads.Histogram().Over(slow)))
+		row.Record("reads_p99_ms", millis(firstReads.Histogram().At(0.99)))
+		row.Record("reads_longest_ms", millis(max(firstReads.Longest, rereads.Longest)))
+		row.Record("writes_longest_ms", millis(writes.Longest))
 	}
-	figures["reads_p99_ms"] = report.Median(p99)
-	figures["writes_longest_ms"] = slices.Max(longestWrites)
-	figures["writes_longest_median_ms"] = report.Median(longestWrites)
-	r.addChecks(kase, figures, rounds)
-	return report.Row{Product: product.Peercache, Case: kase, Rounds: len(rounds), Figures: figures}
+	r.addChecks(kase, row.Figures, rounds)
+	return row
 }

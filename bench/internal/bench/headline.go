@@ -1,47 +1,58 @@
 package bench
 
 import (
-	"fmt"
-
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
-// headlines are the lines of the table in the project's README. Each has one figure of peercache, with
-// the default and with two backups, and the same figure of the rivals.
-var headlines = []struct {
-	label, bench, figure string
-	show                 func(float64) string
-}{
-	{"Processor time for a call", "sessions", "cpu_s_per_million", inMicros},
-	{"The same with a million sessions", "tenfold", "cpu_s_per_million", inMicros},
-	{"99 % of the reads take less than", "delay", "read_p99_us", inMillis},
-	{"A typical write takes", "delay", "write_p50_us", inMillis},
-	{"Stale reads in a million", "sessions", "stale_per_million_reads", count},
-	{"Memory of all processes", "sessions", "rss_mb", func(v float64) string { return number(v) + " MB" }},
+// workloads are in both READMEs.
+var workloads = []struct{ bench, label string }{
+	{"pages", "A page view through scs, 3 replicas"},
+	{"sessions", "Sessions, 3 replicas"},
+	{"sessions12", "Sessions, 12 replicas"},
+	{"sticky", "Sticky sessions, 3 replicas"},
+	{"sticky12", "Sticky sessions, 12 replicas"},
+	{"catalogue", "A catalogue, 3 replicas"},
+	{"catalogue12", "A catalogue, 12 replicas"},
 }
 
-func inMicros(us float64) string { return fmt.Sprintf("%.1f µs", us) }
-func inMillis(us float64) string { return fmt.Sprintf("%.2f ms", us/1000) }
+func workloadBenches() (names []string) {
+	for _, w := range workloads {
+		names = append(names, w.bench)
+	}
+	return names
+}
 
-// Headline returns the project's README with the table of these rows. If a figure is missing, the
-// table stays as it is.
+// contenders picks from the rows of one benchmark.
+func (all results) contenders() (ours, redis, caching report.Row) {
+	redis = all.row(product.RedisStore, "")
+	if redis.Product == "" {
+		redis = all.row(plainRedis.name, plainRedis.kase)
+	}
+	return all.row(product.Peercache, oneBackup), redis, all.row(cachingRedis.name, cachingRedis.kase)
+}
+
+// Headline returns the project's README with the table of these rows.
 func Headline(readme string, rows []report.Row) (string, error) {
-	return replaceTable(readme, "speed", headlineTable(rows))
+	return summary{"speed", append(workloadBenches(), "delay", "redis"), headlineTable}.rewrite(readme, rows)
 }
 
 func headlineTable(all results) *report.Table {
-	t := &report.Table{Head: []string{"", product.Peercache, "peercache with `Backups: 2`", "Redis", "Redis with client-side caching"}}
-	for _, h := range headlines {
-		cells := []any{h.label}
-		for _, p := range []shopEntry{ourEntry(1), ourEntry(2), plainRedis, cachingRedis} {
-			v, measured := all.of(h.bench).row(p.name, p.kase).Figures[h.figure]
-			if !measured {
-				return &report.Table{}
-			}
-			cells = append(cells, h.show(v))
-		}
-		t.Add(cells...)
+	t := &report.Table{Head: []string{"", "peercache", "Redis", "Redis with client-side caching", "peercache ÷ Redis"}}
+	add := func(label, bench, figure string) {
+		ours, redis, caching := all.of(bench).contenders()
+		t.Add(label, cell(ours, figure), cell(redis, figure), cell(caching, figure), quotient(ours, redis, figure))
 	}
+	t.Add("**CPU time of a call, in µs**", "", "", "", "")
+	for _, w := range workloads {
+		add(w.label, w.bench, cpuFigure)
+	}
+	ours, redis := all.servers("SET", oneBackup)
+	t.Add("A Redis client's `SET`, 3 nodes", cell(ours, cpuFigure), cell(redis, cpuFigure), "", quotient(ours, redis, cpuFigure))
+	t.Add("**Sessions on 3 replicas**", "", "", "", "")
+	add("A typical read, in µs", "delay", "read_p50_us")
+	add("A typical write, in µs", "delay", "write_p50_us")
+	add("Stale reads in a million", "sessions", "stale_per_million_reads")
+	add("Memory of all processes, in MB", "sessions", "rss_mb")
 	return t
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"os/exec"
+	"time"
 
 	"github.com/peercache/peercache/bench/internal/links"
 	"github.com/peercache/peercache/bench/internal/proc"
 	"github.com/peercache/peercache/bench/internal/product"
+	"github.com/peercache/peercache/bench/internal/report"
 )
 
 // labs are equal, and get each load at the same time. So rounds that leave the processors idle need not take turns.
@@ -48,34 +50,43 @@ func (r *Run) openLabs(ctx context.Context, kase string, s links.Setup, count in
 	err := together(all, func(_ int, lab *proc.Child) error { return ask(ctx, lab, links.DoOpen, s, nil, prepareFor) })
 	if err != nil {
 		r.Fail(label, err)
+		for _, lab := range all {
+			lab.Stop()
+		}
 		return nil
 	}
 	return all
 }
 
-// call returns the sum of the outcomes.
-func (all labs) call(ctx context.Context, l links.Load) (sum links.Outcome, _ error) {
+// call returns the outcome of each lab.
+func (all labs) call(ctx context.Context, l links.Load) ([]links.Outcome, error) {
 	outcomes := make([]links.Outcome, len(all))
-	err := together(all, func(i int, lab *proc.Child) error { return ask(ctx, lab, links.DoCall, l, &outcomes[i], prepareFor) })
-	for _, o := range outcomes {
-		sum.Add(o)
-	}
-	return sum, err
+	return outcomes, together(all, func(i int, lab *proc.Child) error {
+		return ask(ctx, lab, links.DoCall, l, &outcomes[i], l.For+time.Minute)
+	})
 }
 
-// describeCalls adds the figures of reads or writes, if there were any.
-func (r *Run) describeCalls(figures map[string]float64, kase, kind string, c links.Calls) {
+// recordRounds adds the reads and the writes of some rounds to a row.
+func (r *Run) recordRounds(row *report.Row, rounds []links.Outcome) {
+	for _, o := range rounds {
+		row.Rounds++
+		r.recordCalls(row, "reads", o.Reads)
+		r.recordCalls(row, "writes", o.Writes)
+	}
+}
+
+func (r *Run) recordCalls(row *report.Row, kind string, c links.Calls) {
 	if c.Done+c.Refused+c.Failed == 0 {
 		return
 	}
-	figures[kind+"_done"] = float64(c.Done)
-	figures[kind+"_refused"] = float64(c.Refused)
-	figures[kind+"_failed"] = float64(c.Failed)
-	figures[kind+"_longest_ms"] = millis(c.Longest)
+	row.Count(kind+"_done", c.Done)
+	row.Count(kind+"_refused", c.Refused)
+	row.Count(kind+"_failed", c.Failed)
+	row.Record(kind+"_longest_ms", millis(c.Longest))
 	if c.Done > 0 {
-		figures[kind+"_mean_ms"] = millis(c.Took) / float64(c.Done)
+		row.Record(kind+"_mean_ms", millis(c.Took)/float64(c.Done))
 	}
 	if c.Failed > 0 {
-		r.Log("%s: %d %s have failed, such as: %s", kase, c.Failed, kind, c.Failure)
+		r.Log("%s: %d %s have failed, such as: %s", productAndCase(*row), c.Failed, kind, c.Failure)
 	}
 }

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/bench/internal/links"
@@ -35,22 +34,22 @@ func linksCases() []linksCase {
 	}
 }
 
-// slowLinks measures faults that loopback hides. Counts are sums of all rounds.
+// slowLinks measures faults that loopback hides.
 func slowLinks(ctx context.Context, r *Run) error {
 	for _, c := range linksCases() {
 		rounds := r.openLabs(ctx, c.name, c.setup, r.Rounds)
 		if rounds == nil {
 			continue
 		}
-		o, err := rounds.call(ctx, c.load)
-		if err != nil {
-			return err
-		}
+		outcomes, err := rounds.call(ctx, c.load)
 		r.Group.Stop()
-		figures := make(map[string]float64)
-		r.describeCalls(figures, c.name, "reads", o.Reads)
-		r.describeCalls(figures, c.name, "writes", o.Writes)
-		r.Add(report.Row{Product: product.Peercache, Case: c.name, Rounds: r.Rounds, Figures: figures})
+		if err != nil {
+			r.Fail(c.name, err)
+			continue
+		}
+		row := report.Row{Product: product.Peercache, Case: c.name}
+		r.recordRounds(&row, outcomes)
+		r.Add(row)
 		if r.Quick {
 			break
 		}
@@ -67,23 +66,22 @@ func busyApplication(ctx context.Context, r *Run) error {
 	}
 	for _, size := range []int{400, 1e6} {
 		load := links.Load{Schedule: links.Schedule{InFlight: 1, For: 3 * r.Time}, Writers: 1, Size: size, Busy: 4}
-		sums := make([]links.Outcome, len(setups))
+		var rows results
+		for _, s := range setups {
+			rows = append(rows, report.Row{Product: productIn(s), Case: count(float64(size)) + " bytes"})
+		}
 		for range r.Rounds {
 			for i, lab := range opened {
-				o, err := lab.call(ctx, load)
+				outcomes, err := lab.call(ctx, load)
 				if err != nil {
-					return err
+					r.Fail(productAndCase(rows[i]), err)
+					opened[i] = nil
+					continue
 				}
-				sums[i].Add(o)
+				r.recordRounds(&rows[i], outcomes)
 			}
 		}
-		for i, s := range setups {
-			row := report.Row{Product: productIn(s), Case: fmt.Sprint(size, " bytes"), Rounds: r.Rounds, Figures: make(map[string]float64)}
-			r.describeCalls(row.Figures, row.Product+", "+row.Case, "writes", sums[i].Writes)
-			if opened[i] != nil {
-				r.Add(row)
-			}
-		}
+		r.Add(rows.where(func(row report.Row) bool { return row.Rounds > 0 })...)
 	}
 	return context.Cause(ctx)
 }

@@ -73,44 +73,46 @@ func (b bottleneck) measureCurve(ctx context.Context, r *Run) error {
 		return err
 	}
 	r.Add(peak)
-	for _, s := range b.steps(peak.Ops, r.Quick) {
-		if !r.wantedCase(s.name) {
+	peakRate := peak.Figures["per_second"]
+	for _, s := range b.steps(peakRate, r.Quick) {
+		if !r.wantedCase(b.name + ", " + s.name) {
 			continue
 		}
 		row, err := b.measurePoint(ctx, r, rounds, s.name, s.Schedule)
 		if err != nil {
 			return err
 		}
-		row.Ratio = row.Ops / max(peak.Ops, 1)
+		row.Ratio = row.Figures["per_second"] / max(peakRate, 1)
 		r.Add(row)
 	}
 	return nil
 }
 
-// measurePoint returns the mean rate of the rounds, and their worst memory and recovery.
+// measurePoint makes all rounds of one load.
 func (b bottleneck) measurePoint(ctx context.Context, r *Run, rounds labs, name string, s links.Schedule) (report.Row, error) {
 	s.For, s.CountFrom, s.Deadline = b.warmUp+b.counted, b.warmUp, cluster.DefaultRequestTimeout
-	var sum links.Outcome
+	row := report.Row{Product: productIn(b.setup), Case: b.name + ", " + name}
+	r.Log("%s", productAndCase(row))
+	var all []links.Outcome
 	for range r.Rounds / len(rounds) {
-		o, err := rounds.call(ctx, links.Load{Schedule: s, Writers: links.Replicas, Size: b.size})
+		outcomes, err := rounds.call(ctx, links.Load{Schedule: s, Writers: links.Replicas, Size: b.size})
 		if err != nil {
-			return report.Row{}, err
+			return row, err
 		}
-		sum.Add(o)
+		all = append(all, outcomes...)
 	}
-	done := float64(sum.Writes.Done)
-	row := report.Row{
-		Product: productIn(b.setup), Case: b.name + ", " + name, Rounds: r.Rounds,
-		Ops:     done / float64(r.Rounds) / b.counted.Seconds(),
-		Figures: map[string]float64{"peak_rss_mb": float64(sum.PeakRSS) / 1e6},
+	r.recordRounds(&row, all)
+	for _, o := range all {
+		done := float64(o.Writes.Done)
+		row.Record("per_second", done/b.counted.Seconds())
+		row.Record("peak_rss_mb", float64(o.PeakRSS)/1e6)
+		if done > 0 {
+			row.Record(cpuFigure, micros(o.CPU)/done)
+		}
+		if s.Rate > 0 {
+			row.Set("offered_per_second", s.Rate*links.Replicas)
+			row.Record("recovery_ms", millis(max(o.Writes.TroubleUntil-s.For, 0)))
+		}
 	}
-	if done > 0 {
-		row.CPU = micros(sum.CPU) / done
-	}
-	if s.Rate > 0 {
-		row.Figures["offered_per_second"] = s.Rate * links.Replicas
-		row.Figures["recovery_ms"] = millis(max(sum.Writes.TroubleUntil-s.For, 0))
-	}
-	r.describeCalls(row.Figures, row.Case, "writes", sum.Writes)
 	return row, nil
 }

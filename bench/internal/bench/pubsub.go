@@ -21,8 +21,7 @@ var publishCases = []struct {
 	{"64 publishers", member.MaxPublishers, 0},
 }
 
-// messages measures one process that publishes and another that subscribes. Each ratio is to the
-// client of Redis that is best at it. No process is pinned.
+// messages measures one process that publishes and another that subscribes. No process is pinned.
 func messages(ctx context.Context, r *Run) error {
 	fields := make([][]*entrant, len(publishCases))
 	for _, p := range []struct {
@@ -57,26 +56,13 @@ func messages(ctx context.Context, r *Run) error {
 	}
 	for i, field := range fields {
 		field = slices.DeleteFunc(field, func(e *entrant) bool { return e.gone })
-		fastest := strongest(field, func(e *entrant) float64 { return e.median(1, (*measured).PerSecond) })
-		cheapest := strongest(field, func(e *entrant) float64 { return e.opsPerCPU(1) })
 		for _, e := range field {
-			row := e.totalRow(1, fastest)
-			row.Callers, row.Figures = publishCases[i].publishers, map[string]float64{"ops_per_cpu_s": e.opsPerCPU(1)}
-			e.compareCPU(row.Figures, "ops_per_cpu_s_ratio", cheapest, 1)
+			row := e.medianRow(1)
+			row.Callers = publishCases[i].publishers
 			r.Add(row)
 		}
 	}
 	return nil
-}
-
-// strongest returns the rival with the highest figure, or nil.
-func strongest(field []*entrant, figure func(*entrant) float64) (best *entrant) {
-	for _, e := range field {
-		if e.name != product.Peercache && (best == nil || figure(e) > figure(best)) {
-			best = e
-		}
-	}
-	return best
 }
 
 // subscribe makes the first client the publisher, and the second the subscriber.

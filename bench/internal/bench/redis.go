@@ -16,7 +16,6 @@ import (
 	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
-	"github.com/peercache/peercache/cluster"
 )
 
 const (
@@ -42,12 +41,7 @@ type redisRate struct{ perSecond, p50, p99 float64 }
 // redisEntrant is a server under one load.
 type redisEntrant struct {
 	entrant
-	rates []redisRate // one for each round
-	// commands and cpu are sums over the rounds. A median could leave out the rounds with a garbage collection.
-	commands int
-	cpu      time.Duration
-	perCPUs  []float64 // the commands per processor second of each round
-	rss      []float64 // the resident MB after each round
+	result report.Row
 }
 
 // redisProtocol runs redis-benchmark against redis-server and cmd/peercache. No process is pinned.
@@ -60,7 +54,7 @@ func redisProtocol(ctx context.Context, r *Run) error {
 		return !slices.ContainsFunc(redisLoads, func(l redisLoad) bool { return r.wantedCase(l.kase(size.kase)) })
 	})
 	return r.withPairs(ctx, sizes, nil, func(pairs []pair) error {
-		var all []*redisEntrant // each base, followed by the entrant that is compared with it
+		var all []*redisEntrant
 		var field []*entrant
 		for _, p := range pairs {
 			for _, s := range p.servers {
@@ -76,7 +70,7 @@ func redisProtocol(ctx context.Context, r *Run) error {
 			}
 		}
 		if slices.ContainsFunc(pairs, func(p pair) bool { return p.kase != noBackup }) {
-			if err := sleepUntil(ctx, leasesEnd(cluster.DefaultNearTTL)); err != nil {
+			if err := sleepUntil(ctx, leasesEnd(0)); err != nil {
 				return err
 			}
 		}
@@ -84,9 +78,9 @@ func redisProtocol(ctx context.Context, r *Run) error {
 		if err := r.contest(ctx, field, []int{redisClients}); err != nil {
 			return err
 		}
-		for two := range slices.Chunk(all, 2) {
-			if !two[0].gone && !two[1].gone {
-				r.Add(two[0].rowBeside(two[0]), two[1].rowBeside(two[0]))
+		for _, e := range all {
+			if !e.gone {
+				r.Add(e.result)
 			}
 		}
 		return nil
@@ -105,7 +99,7 @@ func fillForBenchmark(ctx context.Context, s *product.Server, keys int) error {
 
 // entrant turns a time into the number of requests that redis-benchmark takes, by the rate of the run before.
 func (l redisLoad) entrant(s *product.Server, kase string, keys int) *redisEntrant {
-	e := &redisEntrant{entrant: entrant{name: s.Name, kase: kase}}
+	e := &redisEntrant{entrant: entrant{name: s.Name, kase: kase}, result: report.Row{Product: s.Name, Case: kase, Callers: redisClients}}
 	last := redisRate{perSecond: 100_000}
 	run := func(ctx context.Context, about time.Duration) (requests int, err error) {
 		batch := redisClients * l.pipeline
@@ -128,9 +122,12 @@ func (l redisLoad) entrant(s *product.Server, kase string, keys int) *redisEntra
 			return measured{}, err
 		}
 		after, err := s.Usage()
-		e.rates, e.commands, e.cpu = append(e.rates, last), e.commands+requests, e.cpu+after.CPU-before.CPU
-		e.perCPUs = append(e.perCPUs, float64(requests)/(after.CPU-before.CPU).Seconds())
-		e.rss = append(e.rss, float64(after.RSS)/1e6)
+		e.result.Rounds++
+		e.result.Record(cpuFigure, micros(after.CPU-before.CPU)/float64(requests))
+		e.result.Record("per_second", last.perSecond)
+		e.result.Record("p50_us", last.p50)
+		e.result.Record("p99_us", last.p99)
+		e.result.Record("rss_mb", float64(after.RSS)/1e6)
 		if err == nil && l.command == "GET" {
 			err = allHits(ctx, s)
 		}
@@ -185,26 +182,4 @@ func allHits(ctx context.Context, s *product.Server) error {
 		return fmt.Errorf("INFO counts %q hits and %q misses", hits, misses)
 	}
 	return nil
-}
-
-func (e *redisEntrant) perCPU() float64 { return float64(e.commands) / e.cpu.Seconds() }
-
-func (e *redisEntrant) rowBeside(base *redisEntrant) report.Row {
-	var ops, ratio, p50, p99 []float64
-	for round, x := range e.rates {
-		ops, p50, p99 = append(ops, x.perSecond), append(p50, x.p50), append(p99, x.p99)
-		ratio = append(ratio, x.perSecond/base.rates[round].perSecond)
-	}
-	var cpuRatios []float64
-	for round, perCPU := range e.perCPUs {
-		cpuRatios = append(cpuRatios, perCPU/base.perCPUs[round])
-	}
-	return report.Row{
-		Product: e.name, Case: e.kase, Callers: redisClients, Rounds: len(ops),
-		Ops: report.Median(ops), Ratio: report.Median(ratio), P50: report.Median(p50), P99: report.Median(p99),
-		Figures: map[string]float64{
-			"ops_per_cpu_s": e.perCPU(), "ops_per_cpu_s_ratio": e.perCPU() / base.perCPU(),
-			"ops_per_cpu_s_ratio_median": report.Median(cpuRatios), "rss_mb": report.Median(e.rss),
-		},
-	}
 }

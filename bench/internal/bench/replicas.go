@@ -10,7 +10,6 @@ import (
 
 	"github.com/peercache/peercache/bench/internal/hang"
 	"github.com/peercache/peercache/bench/internal/proc"
-	"github.com/peercache/peercache/cluster"
 )
 
 const hangRole = "hang"
@@ -46,7 +45,7 @@ func startReplicas(ctx context.Context, g *proc.Group, o hang.Open) (*replicas, 
 	if err := rs.askAll(ctx, hang.DoFill); err != nil {
 		return nil, err
 	}
-	rs.usual = leasesEnd(cluster.DefaultNearTTL)
+	rs.usual = leasesEnd(0)
 	return rs, nil
 }
 

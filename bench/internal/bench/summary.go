@@ -10,44 +10,104 @@ import (
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
-// summaries make the tables of the README. Each stands between two comments with its name.
-var summaries = map[string]func(results) *report.Table{
-	"sessions": sessionsSummary, "rivals": rivalsSummary, "delay": delaySummary, "rates": ratesSummary,
-	"redis": redisSummary, "full": fullSummary, "hash": hashSummary, "pubsub": pubsubSummary,
+// cpuFigure is the processor time of all processes for one call.
+const cpuFigure = "cpu_us"
+
+// summary is a table of a README, and the benchmarks that it shows. It stands between two comments with its name.
+type summary struct {
+	name    string
+	benches []string
+	table   func(results) *report.Table
 }
 
-// Summarize returns the README with the tables of these rows. A table without rows stays as it is.
-func Summarize(readme string, rows []report.Row) (string, error) {
-	for name, summary := range summaries {
-		var err error
-		if readme, err = replaceTable(readme, name, summary(rows)); err != nil {
+// shown is a column of a summary.
+type shown struct{ head, figure string }
+
+var summaries = []summary{
+	{"workloads", workloadBenches(), workloadsSummary},
+	listing("sessions", label, []shown{
+		{"CPU µs a call", cpuFigure}, {"stale reads in a million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
+	}),
+	listing("delay", label, []shown{
+		{"read, p50 µs", "read_p50_us"}, {"p99", "read_p99_us"}, {"write, p50 µs", "write_p50_us"}, {"p99", "write_p99_us"},
+	}),
+	listing("waves", caseOf, []shown{
+		{"MB needed", "needed_mb"},
+		{"MB sent", "sent_mb"},
+		{"seconds", "took_s"},
+		{"% of reads over 1 s", "reads_over_1s_percent"},
+		{"longest call, ms", "longest_call_ms"},
+		{"failed calls", "calls_failed"},
+		{"failed starts", "starts_failed"},
+		{"failed leaves", "leaves_failed"},
+		{"lost or stale", "lost_or_stale"},
+	}),
+	listing("hang", caseOf, slices.Concat(troubles, []shown{{"stale reads", "reads_stale"}, {"lost", "entries_lost"}})),
+	listing("links", caseOf, slices.Concat(troubles, []shown{{"refused writes", "writes_refused"}})),
+	listing("busy", productAndCase, []shown{{"ms a write", "writes_mean_ms"}, {"failed", "writes_failed"}}),
+	{"overload", []string{"overload"}, overloadSummary},
+	{"redis", []string{"redis"}, redisSummary},
+	{"pubsub", []string{"pubsub"}, pubsubSummary},
+}
+
+var troubles = []shown{
+	{"longest read, ms", "reads_longest_ms"}, {"longest write, ms", "writes_longest_ms"}, {"failed reads", "reads_failed"}, {"failed writes", "writes_failed"},
+}
+
+// Summarize returns the README with the tables of these rows, and with the description of their run.
+// A table without rows stays as it is.
+func Summarize(readme, run string, rows []report.Row) (_ string, err error) {
+	for _, s := range summaries {
+		if readme, err = s.rewrite(readme, rows); err != nil {
 			return "", err
 		}
 	}
-	return readme, nil
+	return replaceBlock(readme, "run", run+"\n")
 }
 
-func replaceTable(page, name string, t *report.Table) (string, error) {
+// rewrite replaces the table in a page. Each failure gets a line of it.
+func (s summary) rewrite(page string, all results) (string, error) {
+	all = all.where(func(r report.Row) bool { return slices.Contains(s.benches, r.Bench) })
+	if len(all) == 0 {
+		return page, nil
+	}
+	t := s.table(all.measured())
+	for _, r := range all {
+		if r.Failed {
+			line := make([]string, len(t.Head))
+			line[0], line[1] = fmt.Sprintf("`%s`: %s", r.Bench, r.Case), "**failed**"
+			t.Rows = append(t.Rows, line)
+		}
+	}
+	var text strings.Builder
+	if err := t.Write(&text); err != nil {
+		return "", err
+	}
+	return replaceBlock(page, s.name, text.String())
+}
+
+func replaceBlock(page, name, text string) (string, error) {
 	begin, end := fmt.Sprintf("<!-- %s -->\n", name), fmt.Sprintf("<!-- /%s -->\n", name)
 	before, rest, _ := strings.Cut(page, begin)
 	_, after, found := strings.Cut(rest, end)
 	if !found {
 		return "", fmt.Errorf("the README lacks %q or %q", begin, end)
 	}
-	if len(t.Rows) == 0 {
-		return page, nil
-	}
-	var table strings.Builder
-	if err := t.Write(&table); err != nil {
-		return "", err
-	}
-	return before + begin + "\n" + table.String() + "\n" + end + after, nil
+	return before + begin + "\n" + text + "\n" + end + after, nil
 }
 
 type results []report.Row
 
+func (all results) where(keep func(report.Row) bool) results {
+	return slices.DeleteFunc(slices.Clone(all), func(r report.Row) bool { return !keep(r) })
+}
+
+func (all results) measured() results {
+	return all.where(func(r report.Row) bool { return !r.Failed })
+}
+
 func (all results) of(bench string) results {
-	return slices.DeleteFunc(slices.Clone(all), func(r report.Row) bool { return r.Bench != bench })
+	return all.where(func(r report.Row) bool { return r.Bench == bench })
 }
 
 // row returns an empty row if there is none, so that its cells stay empty.
@@ -58,133 +118,137 @@ func (all results) row(name, kase string) report.Row {
 	return report.Row{}
 }
 
-func count(v float64) string { return cmp.Or(number(v), "0") }
-
-// setting names a number of backups as a user writes it.
-func setting(backups int) string {
-	if backups == 1 {
-		return "default"
+// count prints a whole number without decimals, and zero too.
+func count(v float64) string {
+	if v < 1000 && v == float64(int(v)) {
+		return fmt.Sprint(int(v))
 	}
-	return fmt.Sprintf("`Backups: %d`", backups)
+	return number(v)
 }
 
-// label names a row's product, with its case where the product has several.
+// cell prints a figure. A median is followed by its lowest and its highest round.
+func cell(r report.Row, figure string) string {
+	v, measured := r.Figures[figure]
+	if !measured {
+		return ""
+	}
+	text, rounds := count(v), r.Samples[figure]
+	if len(rounds) == 0 {
+		return text
+	}
+	if lowest, highest := count(slices.Min(rounds)), count(slices.Max(rounds)); lowest != highest {
+		text += fmt.Sprintf(" (%s–%s)", lowest, highest)
+	}
+	if len(rounds) != PublishedRounds {
+		text += fmt.Sprint(", n=", len(rounds))
+	}
+	return text
+}
+
+// quotient divides two medians, so it agrees with the cells that show them.
+func quotient(ours, theirs report.Row, figure string) string {
+	if ours.Figures[figure] == 0 || theirs.Figures[figure] == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.2f", ours.Figures[figure]/theirs.Figures[figure])
+}
+
+// label names a row's product, with its setting unless that is the default.
 func label(r report.Row) string {
-	if backups := slices.Index(backupCases, r.Case); backups > 0 {
-		return r.Product + ", " + setting(backups)
+	if backups := slices.Index(backupCases, r.Case); backups > 1 {
+		return fmt.Sprintf("%s, `Backups: %d`", r.Product, backups)
 	}
 	if r.Case == withReplica {
-		return r.Product + ", " + r.Case
+		return productAndCase(r)
 	}
 	return r.Product
 }
 
-func sessionsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{
-		"", "setting", "over Redis", "over Redis with client-side caching", "resident MB", "MB with Redis", "MB with client-side caching",
-	}}
-	for _, size := range []struct{ bench, label string }{
-		{"two", "2 replicas"}, {"sessions", "3 replicas"}, {"tenfold", "3 replicas, a million sessions"}, {"five", "5 replicas"},
-	} {
-		rows := all.of(size.bench)
-		plain := rows.row(plainRedis.name, plainRedis.kase)
-		caching := rows.row(cachingRedis.name, cachingRedis.kase)
-		for backups, kase := range backupCases {
-			if f := rows.row(product.Peercache, kase).Figures; f != nil {
-				t.Add(size.label, setting(backups), number(f["ops_per_cpu_s_ratio"]), number(f["ops_per_cpu_s_ratio_to_caching"]),
-					number(f["rss_mb"]), number(plain.Figures["rss_mb"]), number(caching.Figures["rss_mb"]))
-			}
-		}
-	}
-	return t
+func caseOf(r report.Row) string         { return r.Case }
+func productAndCase(r report.Row) string { return r.Product + ", " + r.Case }
+
+// listing is a summary with a line for each row of a benchmark.
+func listing(bench string, name func(report.Row) string, columns []shown) summary {
+	return summary{bench, []string{bench}, func(all results) *report.Table { return listRows(all, name, columns) }}
 }
 
-func rivalsSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "calls per processor second", "over Redis", "stale reads in a million", "resident MB"}}
-	for _, r := range all.of("sessions") {
-		f := r.Figures
-		t.Add(label(r), number(1e6/f["cpu_s_per_million"]), number(f["ops_per_cpu_s_ratio"]), count(f["stale_per_million_reads"]), number(f["rss_mb"]))
+func listRows(all results, name func(report.Row) string, columns []shown) *report.Table {
+	t := &report.Table{Head: []string{""}}
+	for _, c := range columns {
+		t.Head = append(t.Head, c.head)
 	}
-	return t
-}
-
-func delaySummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"µs", "read, p50", "p99", "p99.9", "write, p50", "p99", "resident MB"}}
-	for _, r := range all.of("delay") {
-		if r.Product == bareRoundTrip {
-			t.Add(r.Product, number(r.P50), number(r.P99), number(r.P999), "", "", "")
-			continue
-		}
-		cells := []any{label(r)}
-		for _, name := range []string{"read_p50_us", "read_p99_us", "read_p999_us", "write_p50_us", "write_p99_us", "rss_mb"} {
-			cells = append(cells, number(r.Figures[name]))
+	for _, r := range all {
+		cells := []any{name(r)}
+		for _, c := range columns {
+			cells = append(cells, cell(r, c.figure))
 		}
 		t.Add(cells...)
 	}
 	return t
 }
 
-func ratesSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "rate", "calls a second", "p50 µs", "p99 µs", "p99.9 µs", "processor µs a call"}}
-	for _, r := range all.of("rates") {
-		t.Add(r.Product, r.Case, number(r.Ops), number(r.P50), number(r.P99), number(r.P999), number(r.CPU))
+func workloadsSummary(all results) *report.Table {
+	t := &report.Table{Head: []string{
+		"CPU µs a call", "peercache", "Redis", "with client-side caching", "groupcache-go", "peercache ÷ Redis", "÷ client-side caching",
+	}}
+	for _, w := range workloads {
+		ours, redis, caching := all.of(w.bench).contenders()
+		groupcache := all.of(w.bench).row(product.GroupcacheGo, "")
+		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), cell(caching, cpuFigure), cell(groupcache, cpuFigure),
+			quotient(ours, redis, cpuFigure), quotient(ours, caching, cpuFigure))
 	}
 	return t
 }
 
+// overloadSummary shows twice the peak. The charts have the other steps.
+func overloadSummary(all results) *report.Table {
+	twice := all.where(func(r report.Row) bool { return strings.HasSuffix(r.Case, ", 2 × the peak") })
+	name := func(r report.Row) string { return strings.TrimSuffix(productAndCase(r), ", 2 × the peak") }
+	return listRows(twice, name, []shown{
+		{"offered a second", "offered_per_second"},
+		{"done in time", "per_second"},
+		{"recovery, ms", "recovery_ms"},
+		{"refused", "writes_refused"},
+		{"failed", "writes_failed"},
+	})
+}
+
 func redisSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "per processor second, `-P 1`", "`-P 16`", "per second, `-P 1`", "`-P 16`", "resident MB", "Redis's"}}
-	for _, size := range []struct{ kase, label string }{
-		{noBackup, "one node"}, {oneBackup, "three nodes"}, {backupCases[2], "three nodes, `-backups 2`"},
-	} {
+	t := &report.Table{Head: []string{"CPU µs a command", "peercache", "Redis", "peercache ÷ Redis"}}
+	for _, size := range []struct{ kase, label string }{{noBackup, "one node"}, {oneBackup, "three nodes"}} {
 		for _, command := range []string{"GET", "SET"} {
-			one := all.of("redis").row(product.Peercache, redisLoad{command, 1}.kase(size.kase))
-			many := all.of("redis").row(product.Peercache, redisLoad{command, 16}.kase(size.kase))
-			theirs := all.of("redis").row(product.Redis, many.Case)
-			if one.Rounds+many.Rounds > 0 {
-				t.Add(fmt.Sprintf("`%s`, %s", command, size.label),
-					number(one.Figures["ops_per_cpu_s_ratio"]), number(many.Figures["ops_per_cpu_s_ratio"]), number(one.Ratio), number(many.Ratio),
-					number(many.Figures["rss_mb"]), number(theirs.Figures["rss_mb"]))
-			}
+			ours, theirs := all.servers(command, size.kase)
+			t.Add(fmt.Sprintf("`%s`, %s", command, size.label), cell(ours, cpuFigure), cell(theirs, cpuFigure), quotient(ours, theirs, cpuFigure))
 		}
 	}
 	return t
 }
 
-func fullSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "keys", "most resident MiB", "processor µs a `SET`"}}
-	for _, r := range all.of("full") {
-		t.Add(r.Product, number(r.Figures["keys"]), number(r.Figures["peak_rss_mib"]), number(r.CPU))
-	}
-	return t
-}
-
-func hashSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "µs an `HSET`, first thousand", "last thousand", "ratio"}}
-	for _, r := range all.of("hash") {
-		t.Add(r.Product+", "+r.Case, number(r.Figures["first_tenth_us"]), number(r.Figures["last_tenth_us"]), number(r.Figures["last_over_first"]))
-	}
-	return t
+// servers returns the rows of a command that is not pipelined.
+func (all results) servers(command, size string) (ours, theirs report.Row) {
+	kase := redisLoad{command, 1}.kase(size)
+	return all.row(product.Peercache, kase), all.row(product.Redis, kase)
 }
 
 // pubsubSummary puts the rival that is best at each figure beside peercache.
 func pubsubSummary(all results) *report.Table {
-	t := &report.Table{Head: []string{"", "peercache", "the strongest rival", "its name"}}
-	add := func(label, kase string, best func(results, func(a, b report.Row) int) report.Row, figure func(report.Row) float64) {
-		rivals := slices.DeleteFunc(all.of("pubsub"), func(r report.Row) bool { return r.Case != kase || r.Product == product.Peercache })
-		if len(rivals) > 0 {
-			rival := best(rivals, func(a, b report.Row) int { return cmp.Compare(figure(a), figure(b)) })
-			t.Add(label, number(figure(all.of("pubsub").row(product.Peercache, kase))), number(figure(rival)), rival.Product)
+	t := &report.Table{Head: []string{"", "peercache", "the strongest rival", "its name", "peercache ÷ rival"}}
+	add := func(kase, what, figure string) {
+		rivals := all.where(func(r report.Row) bool { return r.Case == kase && r.Product != product.Peercache })
+		if len(rivals) == 0 {
+			return
 		}
+		ours := all.row(product.Peercache, kase)
+		rival := slices.MinFunc(rivals, func(a, b report.Row) int { return cmp.Compare(a.Figures[figure], b.Figures[figure]) })
+		t.Add(kase+", "+what, cell(ours, figure), cell(rival, figure), rival.Product, quotient(ours, rival, figure))
 	}
 	for _, c := range publishCases {
 		if c.rate > 0 {
-			add(c.kase+", p50 µs", c.kase, slices.MinFunc, func(r report.Row) float64 { return r.P50 })
-			add(c.kase+", p99 µs", c.kase, slices.MinFunc, func(r report.Row) float64 { return r.P99 })
+			add(c.kase, "p50 µs", "p50_us")
+			add(c.kase, "p99 µs", "p99_us")
 			continue
 		}
-		add(c.kase+", messages per processor second", c.kase, slices.MaxFunc, func(r report.Row) float64 { return r.Figures["ops_per_cpu_s"] })
-		add(c.kase+", messages per second", c.kase, slices.MaxFunc, func(r report.Row) float64 { return r.Ops })
+		add(c.kase, "CPU µs a message", cpuFigure)
 	}
 	return t
 }

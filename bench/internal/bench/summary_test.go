@@ -3,64 +3,93 @@ package bench
 import (
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
-func TestSummarizeNamesTheStrongestRival(t *testing.T) {
-	readme, err := os.ReadFile("../../README.md")
-	if err != nil {
-		t.Fatal(err)
+func recorded(bench, name, kase, figure string, rounds ...float64) report.Row {
+	row := report.Row{Bench: bench, Product: name, Case: kase}
+	for _, v := range rounds {
+		row.Record(figure, v)
 	}
-	if same, err := Summarize(string(readme), nil); err != nil || same != string(readme) {
-		t.Errorf("without rows the README has changed: %v", err)
-	}
-	if _, err := Summarize("# Benchmarks\n", nil); err == nil {
-		t.Error("a README without the comments passes")
-	}
+	return row
+}
 
-	kase := publishCases[0].kase
-	rows := []report.Row{
-		{Bench: "pubsub", Case: kase, Product: product.Peercache, P50: 100, P99: 400},
-		{Bench: "pubsub", Case: kase, Product: "quick", P50: 200, P99: 600},
-		{Bench: "pubsub", Case: kase, Product: "steady", P50: 300, P99: 500},
-	}
-	once, err := Summarize(string(readme), rows)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{`p50 µs \| +100 \| +200 \| +quick`, `p99 µs \| +400 \| +500 \| +steady`} {
-		if !regexp.MustCompile(want).MatchString(once) {
-			t.Errorf("there is no %s in\n%s", want, once)
+// pagesWith returns both READMEs with these rows, and without the padding of their tables.
+func pagesWith(t *testing.T, rows ...report.Row) (benchmarks, project string) {
+	t.Helper()
+	must := func(page string, err error) string {
+		if err != nil {
+			t.Fatal(err)
 		}
+		return regexp.MustCompile(" +").ReplaceAllString(page, " ")
 	}
-	if twice, err := Summarize(once, rows); err != nil || twice != once {
-		t.Errorf("a second run changes the README: %v", err)
+	read := func(path string) string {
+		page, err := os.ReadFile(path)
+		return must(string(page), err)
+	}
+	return must(Summarize(read("../../README.md"), "a run", rows)), must(Headline(read("../../../README.md"), rows))
+}
+
+func wantIn(t *testing.T, page, text string) {
+	t.Helper()
+	if !strings.Contains(page, text) {
+		t.Errorf("there is no %q in\n%s", text, page)
 	}
 }
 
-func TestHeadlineNeedsEveryFigure(t *testing.T) {
-	readme, err := os.ReadFile("../../../README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var rows []report.Row
-	for _, bench := range []string{"sessions", "tenfold", "delay"} {
-		for i, p := range []shopEntry{ourEntry(1), ourEntry(2), plainRedis, cachingRedis} {
-			figures := make(map[string]float64)
-			for _, h := range headlines {
-				figures[h.figure] = float64(i + 1)
-			}
-			rows = append(rows, report.Row{Bench: bench, Product: p.name, Case: p.kase, Figures: figures})
+func TestBothPagesDivideTheMediansThatTheyShow(t *testing.T) {
+	benchmarks, project := pagesWith(t,
+		recorded("sticky", product.Peercache, oneBackup, cpuFigure, 1, 2, 3, 4, 50),
+		recorded("sticky", plainRedis.name, "", cpuFigure, 20, 12, 4))
+	const times = "Sticky sessions, 3 replicas | 3 (1–50) | 12 (4–20), n=3 |"
+	wantIn(t, benchmarks, times+" | | 0.25 |")
+	wantIn(t, project, times+" | 0.25 |")
+}
+
+func TestEachPublishedFailureIsInATable(t *testing.T) {
+	for _, step := range Published() {
+		if !slices.ContainsFunc(All(), func(b Bench) bool { return b.Name == step.Name }) {
+			t.Errorf("there is no benchmark %s", step.Name)
 		}
+		r := Run{Name: step.Name}
+		r.Fail("a case", os.ErrClosed)
+		benchmarks, _ := pagesWith(t, r.Rows...)
+		wantIn(t, benchmarks, "`"+step.Name+"`: a case | **failed** |")
 	}
-	page, err := Headline(string(readme), rows)
-	if want := `for a call +\| +1.0 µs \| +2.0 µs \| +3.0 µs \| +4.0 µs`; err != nil || !regexp.MustCompile(want).MatchString(page) {
-		t.Errorf("there is no %s: %v", want, err)
+}
+
+func TestSummarizeNamesTheStrongestRival(t *testing.T) {
+	kase := publishCases[0].kase
+	benchmarks, _ := pagesWith(t,
+		recorded("pubsub", product.Peercache, kase, "p50_us", 100),
+		recorded("pubsub", "slow", kase, "p50_us", 300),
+		recorded("pubsub", "quick", kase, "p50_us", 200))
+	wantIn(t, benchmarks, "p50 µs | 100, n=1 | 200, n=1 | quick | 0.50 |")
+	if same, err := Summarize(benchmarks, "a run", nil); err != nil || same != benchmarks {
+		t.Errorf("without rows the README has changed: %v", err)
 	}
-	if same, err := Headline(string(readme), rows[1:]); err != nil || same != string(readme) {
-		t.Errorf("the README has changed although a row is missing: %v", err)
+	if _, err := Summarize("# Benchmarks\n", "a run", nil); err == nil {
+		t.Error("a README without the comments passes")
 	}
+}
+
+func TestRoundsKeepToTheirShareOfTheTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := Run{Options: Options{Rounds: 5}, Until: time.Now().Add(70 * time.Second)}
+		made := 0
+		for range r.rounds(2) {
+			time.Sleep(10 * time.Second)
+			made++
+		}
+		if made != 3 || len(r.Notes) != 1 {
+			t.Errorf("%d rounds of 10 s in half of 70 s, with the notes %q", made, r.Notes)
+		}
+	})
 }

@@ -43,7 +43,12 @@ type column struct {
 
 func table(rows []report.Row) *report.Table {
 	columns := []column{
-		{"product", func(r *report.Row) string { return r.Product }},
+		{"product", func(r *report.Row) string {
+			if r.Failed {
+				return "FAILED"
+			}
+			return r.Product
+		}},
 		{"case", func(r *report.Row) string { return r.Case }},
 		{"TLS", func(r *report.Row) string {
 			if r.Secure() {
@@ -77,16 +82,7 @@ func table(rows []report.Row) *report.Table {
 		}
 	}
 	for _, n := range slices.Sorted(maps.Keys(names)) {
-		columns = append(columns, column{n, func(r *report.Row) string {
-			v, ok := r.Figures[n]
-			if !ok {
-				return ""
-			}
-			if v == 0 {
-				return "0"
-			}
-			return number(v)
-		}})
+		columns = append(columns, column{n, func(r *report.Row) string { return cell(*r, n) }})
 	}
 	columns = slices.DeleteFunc(columns, func(c column) bool {
 		return !slices.ContainsFunc(rows, func(r report.Row) bool { return c.cell(&r) != "" })

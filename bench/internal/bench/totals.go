@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"github.com/peercache/peercache/bench/internal/latency"
 	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/report"
 )
@@ -40,25 +41,33 @@ func (e *entrant) compareCPU(to map[string]float64, name string, base *entrant, 
 // cpuPerCall returns the microseconds of all processes.
 func (m *measured) cpuPerCall() float64 { return micros(m.CPU+m.ServerCPU) / float64(m.Ops) }
 
-// cpuRatios returns, for each round, the calls per processor second over those of base.
-func (e *entrant) cpuRatios(base *entrant, callers int) []float64 {
-	var ratios []float64
-	for round, m := range e.got[callers] {
-		ratios = append(ratios, base.got[callers][round].cpuPerCall()/m.cpuPerCall())
-	}
-	return ratios
-}
-
-// median returns the median of a figure over the rounds.
-func (e *entrant) median(callers int, figure func(*measured) float64) float64 {
-	var all []float64
+// medianRow has the medians of the rounds, and the totals of what went wrong.
+func (e *entrant) medianRow(callers int) report.Row {
+	row := report.Row{Product: e.name, Case: e.kase, TLS: &e.tls, Rounds: len(e.got[callers])}
 	for _, m := range e.got[callers] {
-		all = append(all, figure(&m))
+		row.Record(cpuFigure, m.cpuPerCall())
+		row.Record("per_second", m.PerSecond())
+		row.Record("allocs_per_op", float64(m.Allocs)/float64(m.Ops))
+		row.Count("calls_failed", int(m.Failed))
+		recordLatency(&row, "", m.Hist)
+		recordLatency(&row, "read_", m.ReadHist)
+		recordLatency(&row, "write_", m.WriteHist)
+		if m.RSS > 0 {
+			row.Record("rss_mb", float64(m.RSS)/1e6)
+		}
 	}
-	return report.Median(all)
+	if all := e.total(callers); all.Reads > 0 {
+		row.Set("stale_per_million_reads", 1e6*float64(all.Stale)/float64(all.Reads))
+		row.Set("misses_percent", 100*float64(all.Missed)/float64(all.Reads))
+	}
+	return row
 }
 
-// residentMB returns the memory of all processes.
-func (e *entrant) residentMB(callers int) float64 {
-	return e.median(callers, func(m *measured) float64 { return float64(m.RSS) / 1e6 })
+func recordLatency(row *report.Row, prefix string, took latency.Sparse) {
+	if took.Total == 0 {
+		return
+	}
+	for name, share := range map[string]float64{"p50_us": 0.5, "p99_us": 0.99, "p999_us": 0.999} {
+		row.Record(prefix+name, micros(took.Histogram().At(share)))
+	}
 }

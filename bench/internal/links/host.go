@@ -120,7 +120,7 @@ func (h *host) startNode() error {
 		return err
 	}
 	err = product.BackedUp(h.ctx, node, Replicas)
-	time.Sleep(cluster.DefaultNearTTL) // until then each write revokes at all members
+	time.Sleep(product.SettleFor)
 	return err
 }
 

@@ -15,13 +15,15 @@ import (
 
 // Kinds of work.
 const (
-	Get      = "get"      // one of Keys that another process has
-	Set      = "set"      // one of Keys, wherever it belongs
-	Delete   = "delete"   // the next of Keys, each once
-	Update   = "update"   // one key, the same for all
-	Many     = "many"     // Batch of Keys at once
-	Publish  = "publish"  // a message to the one subscriber
-	Sessions = "sessions" // 95 of 100 get, 4 set, 1 delete
+	Get       = "get"       // one of Keys that another process has
+	Set       = "set"       // one of Keys, wherever it belongs
+	Delete    = "delete"    // the next of Keys, each once
+	Update    = "update"    // one key, the same for all
+	Many      = "many"      // Batch of Keys at once
+	Publish   = "publish"   // a message to the one subscriber
+	Sessions  = "sessions"  // 95 of 100 get, 4 set, 1 delete
+	Catalogue = "catalogue" // 999 of 1,000 get
+	Pages     = "pages"     // a request through scs
 )
 
 // Work says which calls to make.
@@ -38,13 +40,39 @@ type Work struct {
 	Ledger string `json:"ledger,omitempty"`
 	// Apart times reads and writes apart, with Sessions. That takes a lock for each call.
 	Apart bool `json:"apart,omitempty"`
+	// Sticky lets each process use only its share of the keys.
+	Sticky bool `json:"sticky,omitempty"`
+	// NewTokens gives a user a new token after a logout, because a session store refuses the old one.
+	NewTokens bool `json:"new_tokens,omitempty"`
+	// IdleTimeout is that of scs, with Pages.
+	IdleTimeout time.Duration `json:"idle_timeout,omitempty"`
+}
+
+func (w Work) shareSize() int { return (w.Keys - w.Share + w.Of - 1) / w.Of }
+
+func (w Work) eachOfShare(f func(key int) error) error {
+	return load.Each(w.shareSize(), func(i int) error { return f(w.Share + i*w.Of) })
+}
+
+// draws returns the keys of this process's calls, by Zipf's law.
+func (w Work) draws() []uint32 {
+	count := max(1<<20, 10*w.Keys)
+	if !w.Sticky {
+		return load.ZipfDraws(w.Keys, count, 1)
+	}
+	keys := load.ZipfDraws(w.shareSize(), count, 1)
+	for i, drawn := range keys {
+		keys[i] = uint32(w.Share + int(drawn)*w.Of)
+	}
+	return keys
 }
 
 // work is calls that are ready to be made.
 type work struct {
-	before func() error // not measured
-	call   load.Call
-	after  func(*load.Outcome)
+	before  func() error // not measured
+	readAll func() error // fills the process's copies
+	call    load.Call
+	after   func(*load.Outcome)
 }
 
 func newWork(ctx context.Context, p *product.Part, w Work) (*work, error) {
@@ -61,7 +89,9 @@ func newWork(ctx context.Context, p *product.Part, w Work) (*work, error) {
 		return newMany(ctx, p, w)
 	case Publish:
 		return newPublish(p)
-	case Sessions:
+	case Pages:
+		return newPages(p, w)
+	case Sessions, Catalogue:
 		return newSessions(ctx, p, w)
 	}
 	return nil, fmt.Errorf("there is no work %q", w.Kind)

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"os/exec"
 	"time"
+
+	"github.com/alexedwards/scs/v2"
 )
 
 // Product is one way to keep values outside of the process that asks for them.
@@ -61,6 +63,7 @@ type Place struct {
 	NearTTL time.Duration `json:"near_ttl"`
 	// Delay is added to each direction between two processes. Only peercache and rueidis support it.
 	Delay time.Duration `json:"delay"`
+	Use   Use           `json:"use"`
 }
 
 // memory is the budget of each process that keeps entries. It is large enough that nothing is evicted.
@@ -84,6 +87,8 @@ type Part struct {
 	// Sessions, where not nil, are the same with decoded values, where that is
 	// not a Get that is then decoded.
 	Sessions *Sessions
+	// Store is the product as a store of scs.
+	Store scs.Store
 	// Bus opens publish and subscribe.
 	Bus func() *Bus
 
@@ -122,6 +127,7 @@ const (
 	RedisRueidis    = "Redis + rueidis"
 	RedisCaching    = "Redis + rueidis, client-side caching"
 	RedisGoRedis    = "Redis + go-redis"
+	RedisStore      = "Redis + scs/redisstore"
 	MemcachedGo     = "memcached + gomemcache"
 	redisProgram    = "redis-server"
 	memcachedProg   = "memcached"
@@ -146,6 +152,7 @@ func All() []*Product {
 		{Name: RedisRueidis, Program: redisProgram, Package: "redis-server", Open: openRueidis},
 		{Name: RedisCaching, Program: redisProgram, Package: "redis-server", Open: openCachingRueidis},
 		{Name: RedisGoRedis, Program: redisProgram, Package: "redis-server", Open: openGoRedis},
+		{Name: RedisStore, Program: redisProgram, Package: "redis-server", Open: openRedisStore},
 		{Name: MemcachedGo, Program: memcachedProg, Package: "memcached", Open: openMemcached},
 	}
 }

@@ -3,6 +3,7 @@ package report
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"runtime"
 	"strings"
 )
@@ -22,6 +23,20 @@ func Machine() string {
 		}
 	}
 	return s
+}
+
+// Commit names the commit of the working tree, and says if the tree differs from it.
+func Commit() string {
+	hash, errHash := exec.Command("git", "rev-parse", "--short=8", "HEAD").Output()
+	changes, errChanges := exec.Command("git", "status", "--porcelain").Output()
+	if errHash != nil || errChanges != nil {
+		return "An unknown commit"
+	}
+	name := "Commit " + strings.TrimSpace(string(hash))
+	if len(changes) > 0 {
+		name += " with uncommitted changes"
+	}
+	return name
 }
 
 // Load returns the machine's load averages, or "unknown".

@@ -34,6 +34,8 @@ type Row struct {
 	Figures map[string]float64 `json:"figures,omitempty"`
 	// Samples has the value of each round, for the figures that Record has made.
 	Samples map[string][]float64 `json:"samples,omitempty"`
+	// Failed marks a row without figures, whose Case says what has failed.
+	Failed bool `json:"failed,omitempty"`
 }
 
 // Set sets a figure.
