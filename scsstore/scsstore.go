@@ -99,8 +99,8 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if o.KeepDeleted == 0 {
 		o.KeepDeleted = time.Minute
 	}
-	if o.Codec == nil {
-		o.Codec = scs.GobCodec{}
+	if o.Codec == nil || o.Codec == (scs.GobCodec{}) {
+		o.Codec = new(gobCodec)
 	}
 	cfg := usersessions.Config[[]byte]{OwnTimeout: o.WriteTimeout != 0}
 	o.WriteTimeout = max(cmp.Or(o.WriteTimeout, 8*time.Second), 0)
