@@ -44,7 +44,8 @@ func (s *site) logIn(i int) error {
 		return err
 	}
 	if s.manager.IdleTimeout > 0 {
-		end = time.Now().Add(s.manager.IdleTimeout)
+		// The last view was a minute ago, so the next one has to extend the session.
+		end = time.Now().Add(s.manager.IdleTimeout - time.Minute)
 	}
 	return s.manager.Store.Commit(token, data, end)
 }
