@@ -144,8 +144,12 @@ func (r *Run) start(ctx context.Context, p *product.Product, l layout) *deployme
 		return nil
 	}
 	d, err := deploy(ctx, r.Group, p, l)
+	if err != nil && ctx.Err() == nil { // another process may have taken a port that was free
+		r.Note("%s is started a second time, after: %v", p.Name, err)
+		d, err = deploy(ctx, r.Group, p, l)
+	}
 	if err != nil {
-		r.Fail(p.ID(), fmt.Errorf("starting it: %w", err))
+		r.Fail(p.Name, fmt.Errorf("starting it: %w", err))
 		return nil
 	}
 	return d

@@ -22,12 +22,12 @@ type Step struct {
 // comes last, and gets all that is left.
 func Published() []Step {
 	return []Step{
-		{Name: "sessions", Takes: 110 * time.Second},
-		{Name: "sessions12", Takes: 65 * time.Second},
-		{Name: "sticky", Takes: 50 * time.Second},
-		{Name: "sticky12", Takes: 70 * time.Second},
-		{Name: "catalogue", Takes: 55 * time.Second},
-		{Name: "catalogue12", Takes: 100 * time.Second},
+		{Name: "sessions", Takes: 125 * time.Second},
+		{Name: "sessions12", Takes: 75 * time.Second},
+		{Name: "sticky", Takes: 55 * time.Second},
+		{Name: "sticky12", Takes: 85 * time.Second},
+		{Name: "catalogue", Takes: 60 * time.Second},
+		{Name: "catalogue12", Takes: 115 * time.Second},
 		{Name: "pages", Takes: 35 * time.Second},
 		{Name: "delay", Takes: 80 * time.Second},
 		{Name: "redis", Takes: 45 * time.Second, kase: "-P 1, " + noBackup + "|-P 1, " + oneBackup},
