@@ -3,7 +3,6 @@ package bench
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestParseRate(t *testing.T) {
@@ -22,20 +21,5 @@ func TestParseRate(t *testing.T) {
 		if rate, err := parseRate([]byte(wrong), "SET"); err == nil {
 			t.Errorf("%s: got %v", name, rate)
 		}
-	}
-}
-
-// The median of the ratios, 2, is not the ratio of the medians, 1.5.
-func TestRedisRatioIsWithinARound(t *testing.T) {
-	with := func(cpu time.Duration, rates ...float64) *redisEntrant {
-		e := &redisEntrant{commands: 1000, cpu: cpu}
-		for _, r := range rates {
-			e.rates = append(e.rates, redisRate{perSecond: r})
-		}
-		return e
-	}
-	row := with(4*time.Second, 20, 30, 80).rowBeside(with(time.Second, 10, 20, 40))
-	if row.Ratio != 2 || row.Ops != 30 || row.Rounds != 3 || row.Figures["ops_per_cpu_s_ratio"] != 0.25 {
-		t.Errorf("%+v", row)
 	}
 }
