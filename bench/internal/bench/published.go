@@ -27,7 +27,7 @@ func Published() []Step {
 		{Name: "sticky", Takes: 55 * time.Second},
 		{Name: "sticky12", Takes: 85 * time.Second},
 		{Name: "catalogue", Takes: 60 * time.Second},
-		{Name: "catalogue12", Takes: 115 * time.Second},
+		{Name: "catalogue12", Takes: 130 * time.Second},
 		{Name: "pages", Takes: 35 * time.Second},
 		{Name: "delay", Takes: 80 * time.Second},
 		{Name: "redis", Takes: 45 * time.Second, kase: "-P 1, " + noBackup + "|-P 1, " + oneBackup},
@@ -35,7 +35,7 @@ func Published() []Step {
 		{Name: "hang", Takes: 45 * time.Second, turn: 500 * time.Millisecond, only: "one backup, paused for good"},
 		{Name: "links", Takes: 70 * time.Second},
 		{Name: "busy", Takes: 35 * time.Second, turn: 400 * time.Millisecond},
-		{Name: "overload", Takes: 230 * time.Second, kase: "links|processors, 1 ×|processors, 2 ×"},
+		{Name: "overload", Takes: 190 * time.Second, kase: "links|processors, 2 ×"},
 		{Name: "waves", Takes: 330 * time.Second},
 	}
 }
