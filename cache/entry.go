@@ -86,6 +86,8 @@ type Entry struct {
 	// Pinned marks a value that is never evicted. Put takes it even beyond the budget, so ask
 	// [Store.Admits] first. Near copies and tombstones ignore it.
 	Pinned bool
+	// Extended marks a near copy that may outlive its LeaseEnd: see [Store.ExtendLeases].
+	Extended bool
 }
 
 // deletion reports whether the entry is what a Delete leaves. Those are in tombstones.go.

@@ -1,7 +1,5 @@
 package cache
 
-import "time"
-
 // Get finds a live value that is owned or near, and counts as its use. On a hit it fills in
 // the caller's hit, which must be zero; on a miss the hit stays zero. It does not allocate.
 // Tombstones and staged entries are misses.
@@ -29,7 +27,7 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	}
 	if live && (r.expires != 0 || kind == Near) {
 		hit.At = s.clock()
-		live = hit.At < r.until()
+		live = hit.At < r.until() || s.extends(r, hit.At)
 	}
 	if !live {
 		hit.At = 0
@@ -48,7 +46,7 @@ func (s *Store) Get(kind Kind, hash uint64, cacheNumber uint32, key string, hit 
 	hit.Kind = kind
 	hit.Expires = r.expires
 	if kind == Near {
-		hit.LeaseEnd = time.Duration(r.lease().Load())
+		hit.LeaseEnd, _ = r.leaseEnd()
 	}
 	if f != nil {
 		if hit.Decoded = f.decoded; !f.used.Load() {

@@ -13,7 +13,7 @@ func (s *shard) renewLease(ref *Ref, e *Entry) bool {
 	if r == nil || r.version != e.Version || r.generation != e.Generation || r.negative() || e.Tombstone || !bytes.Equal(r.bytes(), e.Value) {
 		return false
 	}
-	r.lease().Store(max(r.lease().Load(), int64(e.LeaseEnd)))
+	r.lease().Store(max(r.lease().Load(), packLease(e)))
 	if s.ended(r) != live {
 		return false
 	}

@@ -22,7 +22,7 @@ func (s *shard) ended(r *record) end {
 	switch until := r.until(); {
 	case r.generation < s.store.caches.of(r.cache()).generation.Load(), s.store.InvalidatedIn(r.cache(), r.tags(), r.version):
 		return cleared
-	case until != never && s.now() >= until:
+	case until != never && s.now() >= until && !s.store.extends(r, s.now()):
 		return expired
 	}
 	return live

@@ -74,6 +74,7 @@ type Store struct {
 	caches        caches
 	tags          tags
 	clears        atomic.Uint64 // raised after a cache was cleared or a tag invalidated
+	extension     extension
 	keepDeletions atomic.Bool
 	keepExpired   atomic.Bool                      // see KeepExpired
 	droppedUpTo   atomic.Uint64                    // see DropUpTo

@@ -124,8 +124,9 @@ type Config struct {
 	// lower it, stop all nodes first: a node with a lower value than all others does not
 	// start.
 	MaxValue int
-	// NearTTL is how long this node may keep copies of entries that other nodes own. Default
-	// 5 s, at most 30 s; negative: it keeps none. If a node that has a copy does not answer, a Set waits
+	// NearTTL is how long this node may keep copies of entries that other nodes own: at most 30 s; negative:
+	// it keeps none. By default a copy stays until its entry changes, for an hour at most. It stays for DefaultNearTTL if
+	// its cache is often written, or beside a node of v0.4.0 or older. If a node that has a copy does not answer, a Set waits
 	// for Failover at most. For a node of v0.3.0 or older it waits until the copy ends.
 	NearTTL time.Duration
 	// RequestTimeout limits every call, in addition to its context. Only Update, Edit, Wait, Watch and callers with

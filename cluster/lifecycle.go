@@ -52,6 +52,7 @@ func start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 		return nil, err
 	}
 	settings := complete.forNode()
+	settings.ExtendsNear = cfg.NearTTL == 0
 	settings.Named = cfg.Name != ""
 	n, err := node.Start(ctx, settings, stuckAt)
 	if err != nil {

@@ -120,7 +120,9 @@ func (n *Node) beginRemoteRead(ctx context.Context, o *op, t *attempt, when timi
 	t.fill = n.slots.Begin(o.ref(), t.owner.ID, o.want.Near, when.now)
 	t.askedAt = when.now
 	var room [96]byte // on the stack, and enough for most keys
-	body := codec.AppendGet(room[:0], o.namespace.Name, o.key, &o.want)
+	want := o.want
+	want.Extend = n.wantsExtension(o, when.now)
+	body := codec.AppendGet(room[:0], o.namespace.Name, o.key, &want)
 	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.left())
 	return err
 }

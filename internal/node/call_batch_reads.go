@@ -74,7 +74,9 @@ func (b *batch) askTogether(ctx context.Context, g readGroup) (putOff bool) {
 	buf := n.buffers.Take()
 	defer n.buffers.Give(buf)
 	now := n.clock.Uptime()
-	*buf = codec.AppendGetMany(*buf, first.namespace.Name, first.want, len(g.calls))
+	want := first.want
+	want.Extend = n.wantsExtension(&first.op, now)
+	*buf = codec.AppendGetMany(*buf, first.namespace.Name, want, len(g.calls))
 	for _, c := range g.calls {
 		c.attempt.fill = n.slots.Begin(c.ref(), g.owner.ID, c.want.Near, now)
 		*buf = codec.AppendString(*buf, c.key)

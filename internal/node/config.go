@@ -21,6 +21,7 @@ type Config struct {
 	Memory         int64
 	MaxValue       int
 	NearTTL        time.Duration
+	ExtendsNear    bool // near copies may outlive NearTTL, which is the default then
 	RequestTimeout time.Duration
 	JoinWait       time.Duration
 	Failover       time.Duration

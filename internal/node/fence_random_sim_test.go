@@ -27,7 +27,7 @@ type fenced struct {
 func newFenced(s *harness.Simulation, fence int) *fenced {
 	f := &fenced{Simulation: s, r: rand.New(rand.NewPCG(s.Seed, 7))}
 	if s.Near == 0 {
-		s.Near = []time.Duration{-1, 300 * time.Millisecond, cluster.DefaultNearTTL}[f.r.IntN(3)]
+		s.Near = []time.Duration{-1, 300 * time.Millisecond, 0}[f.r.IntN(3)]
 	}
 	for i := range 5 {
 		s.JoinWith(s.Host(), fmt.Sprint("n", i+1), func(c *cluster.Config) { c.Fence = fence })

@@ -67,7 +67,7 @@ func TestSimFenceSides(t *testing.T) {
 		if gone > 6*time.Second+cluster.FenceFor {
 			t.Errorf("the larger side served all after %v", gone)
 		}
-		time.Sleep(max(s.Near, 0))
+		time.Sleep(harness.PlainLease(s.Near))
 		for i := range 50 {
 			if err := three[i%3].Keep.Set(ctx, harness.Kept(i), []byte("new")); err != nil {
 				t.Errorf("on the larger side: %v", err)
@@ -102,7 +102,7 @@ func TestSimFenceCrash(t *testing.T) {
 		if took < cluster.FenceFor || took > cluster.FenceFor+500*time.Millisecond {
 			t.Errorf("all was served after %v", took)
 		}
-		time.Sleep(max(s.Near, 0))
+		time.Sleep(harness.PlainLease(s.Near))
 		for i, key := range theirs {
 			if err := s.All()[i%4].C.Set(context.Background(), key, []byte("v")); err != nil {
 				t.Error(err)

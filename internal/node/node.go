@@ -141,7 +141,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	n.ends = ends.NewTable(n.clock, n.store, n.caches.Name)
 	n.shared = &protocol.Shared{
 		Self: n.id, Memory: n.store, Generations: n.caches, Clock: n.clock, Readers: &n.leases,
-		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases,
+		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases, Extensions: &n.leases.Extensions,
 		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / writeShare),
 		SyncBytes: syncBytes, Tombstone: tombstone, Resend: resend, Fenced: cfg.Fence > 0, Revoked: n.revoked.Add,
 		Admits: n.store.Admits, MarksLoads: true, Ends: n.ends,

@@ -146,7 +146,7 @@ func newPlan(seed uint64) *plan {
 	p := &plan{
 		nodes:    []int{1, 2, 2, 3, 3, 3, 4, 4, 5, 5, 6, 7, 9}[r.IntN(13)],
 		backups:  r.IntN(3), // drawBackups may give it more
-		near:     []time.Duration{-1, 100 * time.Millisecond, time.Second, cluster.DefaultNearTTL}[r.IntN(4)],
+		near:     []time.Duration{-1, 100 * time.Millisecond, time.Second, 0}[r.IntN(4)],
 		memory:   64 << 20,
 		secret:   harness.OneIn(r, 8),
 		uneven:   harness.OneIn(r, 3),

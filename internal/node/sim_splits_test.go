@@ -187,9 +187,9 @@ func (s *faultSim) watchTables(over <-chan struct{}) {
 			}
 		}
 		if s.splits.open() && allAgree(living) {
-			s.staleAllowed.end(now + max(s.plan.near, 0))
+			s.staleAllowed.end(now + harness.PlainLease(s.plan.near))
 			s.kept.split(now)
-			s.splits.end(now + max(s.plan.near, 0)) // last, because checkCluster waits for it
+			s.splits.end(now + harness.PlainLease(s.plan.near)) // last, because checkCluster waits for it
 			s.say("all %d nodes agree again", len(living))
 		}
 		frozen := slices.ContainsFunc(living, func(a *nodeRun) bool { return s.wasFrozen(a, now) })

@@ -38,7 +38,7 @@ type splitCluster struct {
 func newSplitCluster(s *harness.Simulation, one int, change func(*cluster.Config)) *splitCluster {
 	d := &splitCluster{Simulation: s, r: rand.New(rand.NewPCG(s.Seed, 6)), want: make(map[string]string), unsure: make(map[string]bool)}
 	s.Change = change
-	s.Near = []time.Duration{-1, time.Second, cluster.DefaultNearTTL}[d.r.IntN(3)]
+	s.Near = []time.Duration{-1, time.Second, 0}[d.r.IntN(3)]
 	all := s.Cluster(6)
 	d.nodes = [2][]*harness.SimNode{all[:one], all[one:]}
 	s.Settled()
@@ -176,7 +176,7 @@ func TestSimSplit(t *testing.T) {
 								// Once each side is a cluster of its own, nothing fails.
 								for _, nodes := range d.nodes {
 									harness.WaitAgreed(t, harness.OnlyNodes(nodes)...)
-									time.Sleep(max(s.Near, 0)) // leases of the other side end
+									time.Sleep(harness.PlainLease(s.Near)) // leases of the other side end
 									t.Logf("%d nodes went on by themselves after %v", len(nodes), time.Since(begin))
 									for i := range 100 {
 										n, k := nodes[i%len(nodes)], d.r.IntN(d.keys)

@@ -76,6 +76,9 @@ func (n *Node) Where(cacheName, key string) Where {
 			w.Held.Expires = (e.Expires - n.clock.Uptime()).Seconds()
 		}
 		if kind == cache.Near {
+			if e.Extended {
+				e.LeaseEnd += cache.MaxExtension
+			}
 			w.Held.Lease = (e.LeaseEnd - n.clock.Uptime()).Seconds()
 		}
 		break

@@ -272,7 +272,7 @@ func (r *runner) due1(n *node, st step) {
 	case lentEnds:
 		for i := range k.leases {
 			if k.leases[i].holder == member(st.y) {
-				k.leases[i].until, s.look = now, now
+				k.leases[i], s.look = nearLease{lease: lease{member(st.y), now}}, now
 			}
 		}
 		if k.write != nil && !k.write.versioned() {
@@ -282,6 +282,8 @@ func (r *runner) due1(n *node, st step) {
 				}
 			}
 		}
+	case plainLeaseEnds, needsRoom, cancelsExtension:
+		r.extensionDue(s, st)
 	case oldLeasesEnd:
 		s.oldLeasesEnd = now
 		if k == nil || k.write == nil || !k.write.waits(0) {

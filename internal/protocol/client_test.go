@@ -158,7 +158,7 @@ func (r *runner) startRead(w *world, x uint8, once bool) {
 func (r *runner) get(w *world, x, y uint8) Get {
 	g := Get{Call: w.getCall(x), From: member(x), Ref: ref, Load: r.sc.load, Wait: true, Deadline: never}
 	if x != y {
-		g.Near = r.sc.near()
+		g.Near, g.Extend = r.sc.near(), r.sc.extends
 	}
 	return g
 }

@@ -202,10 +202,14 @@ func (e *encoder) slot(s *Slot) {
 }
 
 func (e *encoder) key(k *key) {
-	slices.SortFunc(k.leases, func(a, b lease) int { return int(a.holder) - int(b.holder) })
+	slices.SortFunc(k.leases, func(a, b nearLease) int { return int(a.holder) - int(b.holder) })
 	e.num(uint64(len(k.leases)))
 	for _, l := range k.leases {
 		e.num(uint64(l.holder))
+		e.num(l.revokeNonce)
+		e.bit(l.until > now)
+		e.bit(l.extendedUntil > now)
+		e.bit(l.cancelAt != 0)
 	}
 	e.bit(k.write != nil)
 	if k.write != nil {

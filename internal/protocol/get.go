@@ -12,6 +12,7 @@ type Get struct {
 	From     Member
 	Ref      cache.Ref
 	Near     time.Duration // how long From wants a lease; 0: it wants none
+	Extend   bool          // From wants that lease extended (extension.go)
 	Load     bool          // From has a loader: give it the turn if there is no value
 	Wait     bool          // with Load: wait while another reader loads
 	Bare     bool          // From needs no version of a miss
@@ -41,7 +42,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 			return
 		}
 		a := s.found(g.Call, g.Ref, e, now)
-		a.Lease = s.lend(g, now)
+		s.lendFound(g, &a, now, out)
 		out.answer(a)
 		return
 	}
@@ -53,6 +54,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 		s.load(g, now, out)
 		return
 	}
+	s.revokeIfLost(g.Ref, now, out)
 	a := s.missing(&g, &e)
 	a.Loaded = ok && e.Negative
 	a.AtBackup = g.Near == NoLease && s.mayBeAtBackup(g.Ref)

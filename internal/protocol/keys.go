@@ -5,7 +5,7 @@ import "github.com/peercache/peercache/cache"
 // key is what an owner knows of a key besides its entry.
 type key struct {
 	ref    cache.Ref
-	leases []lease
+	leases []nearLease
 	write  *write   // in flight
 	queue  []*write // the next ones, in order of arrival
 	loads  []*load  // in flight; the last one takes further readers

@@ -27,8 +27,8 @@ func (s *Slot) lend(g Get, now time.Duration) bool {
 	if k.write != nil {
 		return false
 	}
-	if i := slices.IndexFunc(k.leases, func(l lease) bool { return l.holder == g.From }); i >= 0 {
-		k.leases[i].until = max(k.leases[i].until, now+g.Near)
+	if l := k.leaseOf(g.From); l != nil {
+		l.until = max(l.until, now+g.Near)
 		return true
 	}
 	if s.shared.Leases.full() {
@@ -37,12 +37,12 @@ func (s *Slot) lend(g Get, now time.Duration) bool {
 	}
 	s.shared.Leases.charge(1)
 	s.lookAt(now + max(g.Near, pruneEvery))
-	k.leases = append(k.leases, lease{g.From, now + g.Near})
+	k.leases = append(k.leases, nearLease{lease: lease{g.From, now + g.Near}})
 	s.leases++
 	return true
 }
 
-func (s *Slot) dropLeases(k *key, which func(lease) bool) {
+func (s *Slot) dropLeases(k *key, which func(nearLease) bool) {
 	before := len(k.leases)
 	k.leases = slices.DeleteFunc(k.leases, which)
 	s.leases -= before - len(k.leases)
@@ -56,10 +56,11 @@ const pruneEvery = 4 * time.Second
 
 // pruneLeases drops a key's ended leases.
 func (s *Slot) pruneLeases(k *key, now time.Duration) {
-	s.dropLeases(k, func(l lease) bool {
-		if l.until > now {
-			s.lookAt(max(l.until, now+pruneEvery))
+	s.cancelUnconfirmed(k, now)
+	s.dropLeases(k, func(l nearLease) bool {
+		if l.end() > now {
+			s.lookAt(max(l.end(), now+pruneEvery))
 		}
-		return l.until <= now
+		return l.end() <= now
 	})
 }

@@ -115,6 +115,8 @@ type Shared struct {
 	MaxParked int // calls that wait until the slot is active
 	MaxQueued int // writes that wait for one key
 	MaxLeases int // leases at a time
+	// Extensions is safe for concurrent use. Without it no lease is extended.
+	Extensions Extensions
 	// Leases bounds the leases of all slots. Optional.
 	Leases *Allowance
 	// Writes bounds the bytes of all writes and loads in flight, also of those whose

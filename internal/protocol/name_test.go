@@ -34,6 +34,12 @@ func (r *runner) name(w *world, st step) string {
 		return x + ": its near copy ends"
 	case lentEnds:
 		return x + ": what it lent to " + y + " ends"
+	case plainLeaseEnds:
+		return x + ": only the extension is left of what it lent to " + y
+	case needsRoom:
+		return x + ": needs the room of what it lent to " + y
+	case cancelsExtension:
+		return x + ": cancels the extension of " + y
 	case nearLapses:
 		if st.y == removed {
 			y = "those that it has removed"

@@ -70,6 +70,8 @@ type Answer struct {
 	Status Status
 	Lease  bool // the caller's node may keep a near copy as long as it asked for
 	Loaded bool // the value, or that there is none, comes from a loader
+	// Extended says that the lease is extended (extension.go).
+	Extended bool
 	// DeletionKnown says that the owner knows of a Delete of the key, or of an invalidation of a tag.
 	DeletionKnown bool
 	// DeletionPossible says that the key has no value to replace, and that the owner cannot rule out a deletion within WriteCall.Keep.

@@ -28,9 +28,11 @@ func (s *Slot) begin(k *key, w *write, now time.Duration, out *Out) {
 			l.dirty = l.dirty || l.version != 0
 		}
 	}
-	for _, l := range k.leases {
-		if l.until > now {
-			w.wait = append(w.wait, waitFor{member: l.holder, until: l.until})
+	for i := range k.leases {
+		l := &k.leases[i]
+		s.noteRevoke(l, w.revokeNonce, now)
+		if l.end() > now {
+			w.wait = append(w.wait, waitFor{member: l.holder, until: l.end()})
 		}
 	}
 	if s.oldLeasesEnd > now {
@@ -87,9 +89,10 @@ func (s *Slot) revoke(w *write, out *Out) {
 func (s *Slot) onRevoked(from Member, m *Message, now time.Duration, out *Out) {
 	k := s.keys.get(m.Ref)
 	if k == nil || k.write == nil || k.write.revokeNonce != m.Nonce || k.write.versioned() {
+		s.dropConfirmed(from, m)
 		return
 	}
-	s.dropLeases(k, func(l lease) bool { return l.holder == from })
+	s.dropLeases(k, func(l nearLease) bool { return l.holder == from })
 	k.write.confirm(from)
 	s.step(k, now, out)
 }

@@ -22,6 +22,7 @@ type scenario struct {
 	gets    uint8  // how many reads may ask the owner
 	load    bool   // a miss runs a loader
 	none    bool   // there are no near copies
+	extends bool   // their leases are extended (extension_test.go)
 
 	joiner    uint8 // members that join
 	leaver    uint8 // the member that leaves, + 1
@@ -173,6 +174,9 @@ func (sc *scenario) limits() Shared {
 	}
 	if sc.max > 0 {
 		sh.MaxParked, sh.MaxQueued, sh.MaxLeases = sc.max, sc.max, sc.max
+	}
+	if sc.extends {
+		sh.Extensions = extensionsUntil(now + later)
 	}
 	sh.Fenced = sc.fence > 0
 	if sc.backupReads {

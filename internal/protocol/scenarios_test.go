@@ -31,6 +31,7 @@ var groups = []struct {
 	{"the fence", fenceCases},
 	{"reads at backups", readerCases},
 	{"lapses", lapseCases},
+	{"extended leases", extensionCases},
 	{"reads at several backups", pendingCases},
 	{"backups that write", offerCases},
 	{"reads before the new backup has its copy", failoverCases},

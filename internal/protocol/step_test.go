@@ -55,6 +55,9 @@ const (
 	turnsUnsure  // x has waited long for a Validate or an Accept
 	nearLapses   // the lease for near copies that x has given y is over
 	told         // a version is announced: part of other steps
+	plainLeaseEnds
+	needsRoom
+	cancelsExtension
 )
 
 // next lists the steps that are possible in a world. The list is valid until the next call.
@@ -243,6 +246,7 @@ func (r *runner) due(w *world, x uint8) {
 			r.add(lentEnds, x, h, nil)
 		}
 	}
+	r.nextExtensions(x, k)
 	if s.active && s.oldLeasesEnd > now && (r.reduces() || w.noneLent(s.term)) {
 		r.add(oldLeasesEnd, x, 0, nil)
 	}

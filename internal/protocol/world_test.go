@@ -226,6 +226,9 @@ func (r *runner) moot(w *world, p *packet) bool {
 			return t == nil || t.nonce != m.Nonce || !slices.Contains(t.waiting, member(p.from))
 		case Revoked:
 			k := n.slot.keys.get(ref)
+			if k != nil && slices.ContainsFunc(k.leases, func(l nearLease) bool { return l.revokeNonce == m.Nonce }) {
+				return false
+			}
 			return k == nil || k.write == nil || k.write.revokeNonce != m.Nonce || k.write.versioned()
 		case Replicated:
 			k := n.slot.keys.get(ref)

@@ -58,6 +58,14 @@ const (
 	LeastDial = 300 * time.Millisecond
 )
 
+// The times of extended near copies. Together they stay below the default NearTTL, so nothing waits longer for such a copy than for a plain one.
+const (
+	// Extension is how long one answer to a heartbeat extends the copies. It outlasts two Renew of the longest Failover.
+	Extension = 4 * time.Second
+	// ConfirmWithin is how soon a holder must confirm a revoke, or its extension is canceled.
+	ConfirmWithin = 900 * time.Millisecond
+)
+
 // Cluster has the times that follow from the largest Failover of all members.
 type Cluster struct {
 	Failover time.Duration

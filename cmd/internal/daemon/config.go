@@ -14,7 +14,7 @@ import (
 
 // config has the values of the flags and environment variables.
 type config struct {
-	cluster.Config            // 0 Backups or NearTTL mean none
+	cluster.Config            // 0 Backups means none
 	http               string // host:port; empty for none
 	tokenFile, token   string // the file wins
 	secretFile, secret string // at most one is set; old secrets follow the new one

@@ -28,7 +28,7 @@ func variables(pairs ...string) func(string) string {
 func TestParseConfig(t *testing.T) {
 	defaults := config{
 		Config: cluster.Config{
-			Backups: cluster.DefaultBackups, Bind: "127.0.0.1:7946", Join: []string{}, Memory: 256 << 20, NearTTL: 5 * time.Second,
+			Backups: cluster.DefaultBackups, Bind: "127.0.0.1:7946", Join: []string{}, Memory: 256 << 20,
 			MinMembers: 1, RequestTimeout: time.Second, DataWait: time.Minute, DataMaxAge: 24 * time.Hour,
 		},
 		http: "127.0.0.1:8080", leaveTimeout: 10 * time.Second, logLevel: slog.LevelInfo,
@@ -36,7 +36,7 @@ func TestParseConfig(t *testing.T) {
 	all := config{
 		Config: cluster.Config{
 			Name: "n1", Cluster: "shop", Bind: "10.0.0.1:1", Peer: "[::1]:2", Join: []string{"a", "b:4", "[::1]:5", "::1"},
-			Memory: 1 << 30, MinMembers: 2, RequestTimeout: 5 * time.Second, DataDir: "d", DataWait: time.Second, DataMaxAge: time.Hour, DataOverride: "1f",
+			Memory: 1 << 30, NearTTL: -1, MinMembers: 2, RequestTimeout: 5 * time.Second, DataDir: "d", DataWait: time.Second, DataMaxAge: time.Hour, DataOverride: "1f",
 			DataTrust: 15 * time.Minute,
 		},
 		http: ":3", secretFile: "s", leaveTimeout: time.Minute, logLevel: slog.LevelDebug, logJSON: true,
@@ -63,7 +63,7 @@ func TestParseConfig(t *testing.T) {
 			"PEERCACHE_DATA_DIR", "d", "PEERCACHE_DATA_WAIT", "1s", "PEERCACHE_DATA_MAX_AGE", "1h", "PEERCACHE_DATA_OVERRIDE", "1f", "PEERCACHE_DATA_TRUST", "15min",
 			"PEERCACHE_NEAR_TTL", "0s", "PEERCACHE_MIN_MEMBERS", "2", "PEERCACHE_REQUEST_TIMEOUT", "5000ms", "PEERCACHE_LEAVE_TIMEOUT", "60s", "PEERCACHE_LOG_LEVEL", "debug", "PEERCACHE_LOG_FORMAT", "json"), all},
 		"a flag wins": {
-			[]string{"-bind", "127.0.0.1:7946", "-join", "", "-near-ttl", "5s"},
+			[]string{"-bind", "127.0.0.1:7946", "-join", "", "-near-ttl", ""},
 			variables("PEERCACHE_BIND", "nonsense", "PEERCACHE_JOIN", "x", "PEERCACHE_NEAR_TTL", "1s"), defaults,
 		},
 		"patience":                  {[]string{"-patience", "1min"}, variables(), patient},

@@ -18,7 +18,7 @@ const peerTries = 100
 
 func startNode(ctx context.Context, cfg config, secrets []string, log *slog.Logger) (*cluster.Node, error) {
 	c := cfg.Config
-	c.Logger, c.Backups, c.NearTTL = log, cmp.Or(c.Backups, -1), cmp.Or(c.NearTTL, -1)
+	c.Logger, c.Backups = log, cmp.Or(c.Backups, -1)
 	if len(secrets) > 0 {
 		c.Secret, c.OldSecrets = secrets[0], secrets[1:]
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -184,10 +183,10 @@ func duration(to *time.Duration, least, most time.Duration) func(string) error {
 	}
 }
 
-// patience reads a duration, and makes "off" or 0 the negative one that stands for none.
-func patience(to *time.Duration) func(string) error {
+// durationOrNone reads a duration, and makes "off" or 0 the negative one that stands for none.
+func durationOrNone(to *time.Duration, most time.Duration) func(string) error {
 	return func(v string) error {
-		err := duration(to, 0, cluster.MaxPatience)(v)
+		err := duration(to, 0, most)(v)
 		if *to == 0 {
 			*to = -1
 		}

@@ -15,7 +15,8 @@ import (
 //
 // All methods may be called from any goroutine, also under a slot's lock. The zero value has no leases.
 type Leases struct {
-	Near NearLeases
+	Near       NearLeases
+	Extensions Extensions
 
 	_       [64]byte     // every hit at a backup reads until
 	until   atomic.Int64 // of the lease that this node holds

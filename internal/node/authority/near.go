@@ -30,6 +30,7 @@ type NearLeases struct {
 
 	mu     sync.Mutex                        // guards what follows, and the writing of until and since
 	givers map[protocol.Member]time.Duration // until when each one's last answer counts
+	asked  map[protocol.Member]time.Duration // when each node was last known as a giver
 	given  map[protocol.Member]time.Duration
 	reach  []protocol.Member                 // of the table
 	former map[protocol.Member]time.Duration // until then a node that was removed from them may use the copies that it had
@@ -43,7 +44,33 @@ func (l *NearLeases) Covers(asked, at time.Duration) bool {
 // Held returns the end of this node's lease.
 func (l *NearLeases) Held() time.Duration { return time.Duration(l.until.Load()) }
 
-// SetTable takes a new table. A new member has given no lease yet, so this node's lease lapses.
+// askedFor is how long a former giver is remembered. One that returns later comes with a table that is taken anew.
+const askedFor = time.Hour
+
+// Welcome is called before SetTable, so that a join voids no copies. A member that this node has never asked counts as having
+// given the shortest lease now: it relies on no lapse before it is asked, and its first lease ends later. anew says that
+// members have served apart.
+func (l *NearLeases) Welcome(members []protocol.Member, anew bool, shortest, now time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.asked == nil {
+		l.asked = make(map[protocol.Member]time.Duration)
+	}
+	for m := range l.givers {
+		l.asked[m] = now
+	}
+	maps.DeleteFunc(l.asked, func(_ protocol.Member, at time.Duration) bool { return at+askedFor < now })
+	if anew || l.givers == nil {
+		return
+	}
+	for _, m := range members {
+		if _, wasAsked := l.asked[m]; !wasAsked {
+			l.givers[m] = now + timing.Held(shortest)
+		}
+	}
+}
+
+// SetTable takes a new table. If a new member has given no lease and was not welcomed, this node's lease lapses.
 func (l *NearLeases) SetTable(t *protocol.Table, self protocol.Member, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -107,7 +134,7 @@ func (l *NearLeases) renew(now time.Duration) {
 		return
 	}
 	if now >= l.Held() {
-		l.since.Store(int64(now)) // first, so that a reader that sees the new lease sees this too
+		l.since.Store(max(l.since.Load(), int64(now))) // first, so that a reader that sees the new lease sees this too
 	}
 	l.until.Store(int64(until))
 }

@@ -38,7 +38,7 @@ func tableOf(members ...protocol.Member) *protocol.Table {
 }
 
 func cloneLeases(l *NearLeases) *NearLeases {
-	c := &NearLeases{givers: maps.Clone(l.givers), given: maps.Clone(l.given), reach: l.reach, former: maps.Clone(l.former)}
+	c := &NearLeases{givers: maps.Clone(l.givers), asked: maps.Clone(l.asked), given: maps.Clone(l.given), reach: l.reach, former: maps.Clone(l.former)}
 	c.until.Store(l.until.Load())
 	c.since.Store(l.since.Load())
 	return c
@@ -110,6 +110,7 @@ func (w *nearWorld) switchHolder() {
 	if w.apart {
 		table = tableOf(holderID)
 	}
+	w.holder.Welcome(table.Members, false, leaseLengths[0], w.holderTime())
 	w.holder.SetTable(table, holderID, w.holderTime())
 	w.holder.Renew(w.holderTime())
 }
@@ -117,6 +118,7 @@ func (w *nearWorld) switchHolder() {
 // searchNear returns the way to a stale hit, if there is one, and how many worlds had a hit and a stale copy.
 func searchNear(lengths []time.Duration, depth int) (way string, hits, stales int) {
 	first := &nearWorld{holder: new(NearLeases), owner: new(NearLeases), now: time.Second, apart: true}
+	first.holder.SetTable(tableOf(holderID), holderID, first.holderTime())
 	first.holder.Renew(first.holderTime()) // it is alone
 	first.switchHolder()
 	first.owner.SetTable(tableOf(holderID, ownerID), ownerID, first.now)

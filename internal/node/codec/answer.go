@@ -11,7 +11,7 @@ import (
 // answering node's table.
 func AppendAnswer(b []byte, a *protocol.Answer, digest uint64) []byte {
 	certain := a.DeletionKnown || a.Exists // they share a flag, and the status tells them apart
-	b = append(b, byte(a.Status), flags(a.Lease, a.Loaded, len(a.Tags) > 0, certain, a.HeldBack, a.AtBackup, a.DeletionPossible))
+	b = append(b, byte(a.Status), flags(a.Lease, a.Loaded, len(a.Tags) > 0, certain, a.HeldBack, a.AtBackup, a.DeletionPossible, a.Extended))
 	if a.Status == protocol.Found {
 		return appendFound(b, a)
 	}
@@ -33,6 +33,7 @@ func DecodeAnswer(b []byte, a *protocol.Answer) (digest uint64, err error) {
 	}
 	a.HeldBack, a.AtBackup = flags&16 != 0, flags&32 != 0
 	a.DeletionPossible = flags&64 != 0
+	a.Extended = flags&128 != 0
 	if a.Status == protocol.Found {
 		c.found(a, flags&4 != 0)
 	} else {

@@ -13,12 +13,16 @@ const MaxRead = 1 << 13
 type Lease struct {
 	Sent   uint64   // the time at the node that asks
 	Digest uint64   // of its table
-	Read   []uint64 // hashes of the receiver's keys that the node has read as their backup
+	Read   []uint64 // hashes of the receiver's keys that the node has read in its own copies
 
 	// Protocol 5.4:
 	For      time.Duration // of an answer: how long the lease lasts
 	Near     bool          // the near copies of the node that asks end with this lease
 	NearOnly bool          // of an answer: it is no backup lease
+
+	// Protocol 5.5, of an answer:
+	Extends bool   // it is also an extension of near copies
+	Epoch   uint64 // of that extension
 }
 
 func (l *Lease) fields(c *coder) {
@@ -33,7 +37,10 @@ func (l *Lease) fields(c *coder) {
 		return
 	}
 	c.duration(&l.For)
-	c.flags(&l.Near, &l.NearOnly)
+	c.flags(&l.Near, &l.NearOnly, &l.Extends)
+	if l.Extends {
+		number(c, &l.Epoch)
+	}
 	c.check(l.For <= timing.MaxLease)
 }
 

@@ -15,6 +15,8 @@ type Want struct {
 	Wait bool
 	Over uint64
 	Bare bool // a miss needs no protocol.Basis, so a backup may answer with one; older members ignore this
+
+	Extend bool // older members ignore this too
 }
 
 // Get asks a key's owner for its value. The bytes are those of the frame.
@@ -31,7 +33,7 @@ func AppendGet(b []byte, cache, key string, w *Want) []byte {
 
 // appendGetHead uses no coder, because that would move b from its caller's stack to the heap.
 func appendGetHead(b []byte, cache string, w *Want) []byte {
-	b = AppendDuration(append(b, flags(w.Load, w.Wait, w.Bare)), w.Near)
+	b = AppendDuration(append(b, flags(w.Load, w.Wait, w.Bare, w.Extend)), w.Near)
 	if w.Load {
 		b = binary.AppendUvarint(b, w.Over)
 	}
@@ -41,6 +43,7 @@ func appendGetHead(b []byte, cache string, w *Want) []byte {
 func (g *Get) decodeHead(c *coder) {
 	flags := c.Byte()
 	g.Load, g.Wait, g.Bare = flags&1 != 0, flags&2 != 0, flags&4 != 0
+	g.Extend = flags&8 != 0
 	g.Near = c.Duration()
 	if g.Load {
 		c.version(&g.Over)

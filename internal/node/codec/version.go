@@ -51,7 +51,8 @@ const (
 	HasRemovals = minor5 // protocol.ByLoader and WriteCall.Expires, and the service of KindAsk that ends loads
 	HasPatience = minor5 // members ping without the fence too, and a paused member keeps its copies
 
-	HasWaves = minor5 // KindWave
+	HasWaves      = minor5 // KindWave
+	HasExtensions = minor5 // Lease.Extends, Want.Extend and protocol.Answer.Extended
 
 	HasPutOff = minor5 // a read whose value has no room on the connection is refused with a code of its own
 

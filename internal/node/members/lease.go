@@ -25,7 +25,7 @@ const firstAskAgain = 5 * time.Millisecond
 // BackupLeases asks for this node's backup lease, and gives the other members theirs.
 type BackupLeases struct {
 	m         *Members
-	read      backupReads   // needs no lock
+	read      copyReads     // needs no lock
 	connected chan struct{} // has room for one; filled when a member has a new connection
 }
 
@@ -131,6 +131,9 @@ func (bl *BackupLeases) giveLease(to protocol.Member, ask codec.Lease) (lease co
 	v, now := bl.m.View(), bl.m.Clock.Uptime()
 	lease = codec.Lease{Sent: ask.Sent, Digest: ask.Digest, For: v.Times.Lease, NearOnly: true}
 	lease.Near = ask.Near && bl.m.Leases.Near.Give(to, now+lease.For)
+	if lease.Near && bl.mayExtend(v, to, ask.Digest) {
+		lease.Extends, lease.Epoch = true, bl.m.Leases.Extensions.Give(to, now)
+	}
 	if ask.Digest != v.Table.Digest || !v.BackupsRead() || !slices.Contains(v.Table.Members, to) {
 		return lease, false
 	}
@@ -162,6 +165,10 @@ func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
 	if l.Near {
 		bl.m.Leases.Near.Answered(from, time.Duration(l.Sent), l.For, bl.m.Clock.Uptime())
 	}
+	if l.Extends {
+		bl.m.Leases.Extensions.Answered(from, time.Duration(l.Sent), l.Epoch, bl.m.Clock.Uptime())
+	}
+	bl.extendCopies()
 	v := bl.m.View()
 	if l.NearOnly || l.Digest != v.Table.Digest || !v.BackupsRead() {
 		return
@@ -188,23 +195,26 @@ func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
 	if !codec.HasFailover.In(bl.m.roster.Self().Speaks) { // it poses as an older node, whose near copies need no lease
 		near.Older = near.Members
 	}
+	bl.m.Leases.Near.Welcome(others, t.Anew, timing.Of(timing.Min).Lease, bl.m.Clock.Uptime())
 	bl.m.Leases.Near.SetTable(&near, bl.m.ID, bl.m.Clock.Uptime())
+	bl.m.Leases.Extensions.SetTable(others, bl.m.ID, t.Anew, bl.m.Clock.Uptime())
+	bl.extendCopies()
 	bl.m.Leases.Shorten(0, bl.m.roster.AnswersNoMore)
 	if t.Anew || !codec.HasBackupReads.In(v.Oldest.Speaks) {
 		bl.m.Leases.End()
 	}
 }
 
-// backupReads has some of the keys that were read here as their backup since the last request for a lease. That
+// copyReads has some of the keys that were read in backup copies or near copies since the last request for a lease. That
 // tells their owners, so that they do not evict these entries as idle. Keys compete for the places. The more
 // often a key is read, the more likely it is reported.
-type backupReads struct {
+type copyReads struct {
 	hashes atomic.Pointer[[codec.MaxRead]atomic.Uint64] // nil before the first read
 	any    atomic.Bool
 }
 
-// NoteBackupRead notes a hit in a backup copy. It takes no lock.
-func (bl *BackupLeases) NoteBackupRead(hash uint64) {
+// NoteCopyRead notes a hit in a backup copy or a near copy. It takes no lock.
+func (bl *BackupLeases) NoteCopyRead(hash uint64) {
 	r := &bl.read
 	list := r.hashes.Load()
 	if list == nil {
@@ -220,8 +230,8 @@ func (bl *BackupLeases) NoteBackupRead(hash uint64) {
 }
 
 // byOwner returns the hashes, and forgets them.
-func (r *backupReads) byOwner(v *View) map[protocol.Member][]uint64 {
-	if !r.any.Swap(false) || !v.BackupsRead() { // then the slots may have no owners
+func (r *copyReads) byOwner(v *View) map[protocol.Member][]uint64 {
+	if !r.any.Swap(false) || v.Owner(0) == nil {
 		return nil
 	}
 	lists, hashes := make(map[protocol.Member][]uint64), r.hashes.Load()

@@ -25,7 +25,7 @@ func TestRoutingAllocatesNothing(t *testing.T) {
 // When all nodes leave together, the last table has no owners.
 func TestReadsAreReportedToNobodyWithoutOwners(t *testing.T) {
 	var bl BackupLeases
-	bl.NoteBackupRead(1)
+	bl.NoteCopyRead(1)
 	if lists := bl.read.byOwner(newView(1, new(roster.Table), &ring.Recent{}, nil)); len(lists) > 0 {
 		t.Errorf("the reads go to %d members", len(lists))
 	}

@@ -29,7 +29,7 @@ func (r *Reader) backupHas(ns *registry.Namespace, hash uint64, key string, acce
 	slot := ring.SlotOf(hash)
 	lasts := hit.Expires == 0 || hit.At+r.lastStretch() < hit.Expires
 	if lasts && hit.At < leaseEnd && !r.withholds(hash, r.Slots.Access(slot)) && r.Slots.Unchanged(slot, access) {
-		r.Members.BackupLeases.NoteBackupRead(hash)
+		r.Members.BackupLeases.NoteCopyRead(hash)
 		return true
 	}
 	*hit = cache.Hit{}

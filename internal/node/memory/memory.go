@@ -60,6 +60,7 @@ func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 		if !r.Leases.Near.Covers(asked, hit.At) {
 			return 0
 		}
+		r.Members.BackupLeases.NoteCopyRead(hash)
 		place = AsNearCopy
 	default:
 		return 0

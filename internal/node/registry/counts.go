@@ -28,6 +28,8 @@ type counters struct {
 	RemovalsDropped                                    atomic.Uint64
 	Waiters, RemovalsPending                           atomic.Int64
 
+	WritesServed atomic.Uint64 // for other nodes, as the owner
+	mix          callMix
 	keepsDeleted atomic.Bool // see Namespace.NoteKeepDeleted
 }
 

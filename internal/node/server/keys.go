@@ -66,7 +66,8 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 	default:
 		now := s.Clock.Uptime()
 		s.Slots.Get(c, protocol.Get{
-			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Bare: g.Bare, Over: g.Over, Deadline: now + atMost,
+			From: from, Ref: ns.Ref(string(key)), Near: min(g.Near, roster.MaxNearTTL), Load: g.Load, Wait: g.Wait, Over: g.Over, Deadline: now + atMost,
+			Bare: g.Bare, Extend: g.Extend,
 		}, now)
 		return
 	}
@@ -113,6 +114,7 @@ func (s *Server) onWrite(from protocol.Member, c *wire.Conn, r wire.Request) err
 	if w.Ref, w.Value, err = s.received(req.Cache, req.Key, w.Value); err != nil {
 		return err
 	}
+	s.Caches.Numbered(w.Ref.Cache).Counts.WritesServed.Add(1)
 	if w.Keep > 0 {
 		s.Caches.Numbered(w.Ref.Cache).NoteKeepDeleted()
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/mistakes"
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -65,4 +66,14 @@ func TestCoherenceNeedsRules(t *testing.T) {
 			t.Errorf("found nothing wrong in %d rounds", most)
 		})
 	}
+}
+
+func TestSimNeedsRulesOfNearCopies(t *testing.T) {
+	found.By(t, "near/extends-beside-older", TestSimNearBesideAnOlderMember)
+	found.By(t, "near/extends-without-serving", TestSimNearCopiesEndWhenTheOwnerCannotServe)
+	found.By(t, "near/never-cancels", TestSimNearCopiesDelayNoWriteLonger)
+	found.By(t, "near/join-voids-copies", TestSimNearCopiesSurviveJoins)
+	found.By(t, "near/keeps-old-leases", TestSimNearRecordsMakeRoom)
+	found.By(t, "near/reads-untold", TestSimNearReadsKeepAnEntryAtItsOwner)
+	found.By(t, "near/extends-sessions", TestSimNearSessionsCostNoMore)
 }

@@ -39,7 +39,7 @@ const maxChanges = 8
 // newScenario draws what stays the same all the time.
 func newOrderly(s *harness.Simulation) *orderly {
 	sc := &orderly{Simulation: s, r: rand.New(rand.NewPCG(s.Seed, 1))}
-	s.Near = []time.Duration{-1, 100 * time.Millisecond, time.Second, cluster.DefaultNearTTL}[sc.r.IntN(4)]
+	s.Near = []time.Duration{-1, 100 * time.Millisecond, time.Second, 0}[sc.r.IntN(4)]
 	sc.most = 1 + sc.r.IntN(7)
 	sc.entries = 100 + sc.r.IntN(400)
 	sc.backups = int(s.Seed % 3)

@@ -34,7 +34,7 @@ func crashes(s *harness.Simulation) (story []string) {
 	b := 1 + int(s.Seed%2)
 	count := max(3, b+1) + r.IntN(5)
 	entries := 100 + r.IntN(400)
-	s.Near = []time.Duration{-1, 100 * time.Millisecond, cluster.DefaultNearTTL}[r.IntN(3)]
+	s.Near = []time.Duration{-1, 100 * time.Millisecond, 0}[r.IntN(3)]
 	s.Change = harness.Backups(b)
 	s.MayFail = true
 	say := func(format string, args ...any) {

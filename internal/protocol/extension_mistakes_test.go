@@ -1,0 +1,14 @@
+//go:build mistakes
+
+package protocol
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
+)
+
+func TestRulesNeededForExtendedLeases(t *testing.T) {
+	found.By(t, "near/each-write-restarts-the-wait", TestWritesThatGiveUpStillCancelTheExtension)
+	found.By(t, "near/lost-value-stays-near", TestReportedLossRevokesExtendedLeases)
+}

@@ -1,0 +1,120 @@
+package protocol
+
+import (
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// With scenario.extends, every copy outlives its plain lease. Package authority has a search of its own for the times
+// of the extension. Here a canceled extension ends like any lease: first at its holder, and then at the owner.
+
+// extensionsUntil are extensions that all end at that time.
+type extensionsUntil time.Duration
+
+func (e extensionsUntil) Until(Member) time.Duration  { return time.Duration(e) }
+func (e extensionsUntil) Cancel(Member) time.Duration { return time.Duration(e) }
+
+// nextExtensions adds what may happen to the extended leases that x has given.
+func (r *runner) nextExtensions(x uint8, k *key) {
+	if k == nil {
+		return
+	}
+	for _, l := range k.leases {
+		if l.extendedUntil > now && l.until > now {
+			r.add(plainLeaseEnds, x, index(l.holder), nil)
+		}
+		if l.isRevocable(now) && l.until <= now {
+			r.add(needsRoom, x, index(l.holder), nil)
+		}
+		if l.cancelAt > now {
+			r.add(cancelsExtension, x, index(l.holder), nil)
+		}
+	}
+}
+
+// extensionDue makes such a step, up to its Tick.
+func (r *runner) extensionDue(s *Slot, st step) {
+	l := s.keys.get(ref).leaseOf(member(st.y))
+	s.look = now
+	switch st.kind {
+	case plainLeaseEnds:
+		l.until = now
+	case needsRoom:
+		s.revokeOldest(now, now, &r.out)
+	case cancelsExtension:
+		l.cancelAt = now
+	}
+}
+
+func extensionCases() (list []scenario) {
+	two := [4][]int{{0}, {0}}
+	for _, sc := range []scenario{
+		{name: "extended", tabs: []tab{abA}, seq: two, gets: 2, dup: 1},
+		{name: "extended, deadline, a message lost", tabs: []tab{abA}, seq: two, kinds: "ssd", gets: 1, deadlines: 1, lose: 1},
+		{name: "extended, eviction and load", tabs: []tab{abA}, seq: two, kinds: "sl", getWho: inA, gets: 2, load: true, evict: 1},
+		{name: "extended, eviction and miss", tabs: []tab{abA}, seq: two, getWho: inA, gets: 2, evict: 1},
+		{name: "extended, A->C", tabs: []tab{ownA, ownC}, seq: all(0, 1), gets: 1},
+	} {
+		if sc.kinds == "" {
+			sc.kinds = "ss"
+		}
+		sc.extends, sc.slow = true, true
+		sc.pre, sc.nearPre, sc.who = true, inB, inA
+		sc.getWho |= inB
+		list = append(list, sc)
+	}
+	return list
+}
+
+// lendingToB returns an owner that has given B an extended lease, and an extension until a time.
+func lendingToB(t *testing.T, until time.Duration) *node {
+	t.Helper()
+	n := serving(t, func(sh *Shared) { sh.Extensions = extensionsUntil(until) })
+	var out Out
+	n.slot.Write(set(1, 1, never), now, &out)
+	g := read(2, 1, nearFor)
+	g.Extend = true
+	n.slot.Get(g, now, &out)
+	if !out.Answers[1].Extended {
+		t.Fatal("the lease is not extended")
+	}
+	return n
+}
+
+func TestWritesThatGiveUpStillCancelTheExtension(t *testing.T) {
+	const begin, end = time.Minute, time.Minute + timing.Extension
+	n := lendingToB(t, end)
+	var out Out
+	for at := begin; at < end; at += 200 * time.Millisecond {
+		n.slot.Write(set(3, 2, at+1), at, &out)
+		n.slot.Tick(at+1, &out)
+		wantStatus(t, &out, map[Call]Status{3: NotExecuted})
+	}
+	n.shared.Extensions = extensionsUntil(never) // for B's later copies
+	n.slot.Write(set(4, 2, never), end, &out)
+	wantStatus(t, &out, map[Call]Status{4: Written})
+}
+
+func TestNoWaitAfterTheExtension(t *testing.T) {
+	n := lendingToB(t, time.Minute)
+	var out Out
+	n.slot.Write(set(3, 2, never), time.Minute, &out)
+	wantStatus(t, &out, map[Call]Status{3: Written})
+}
+
+func TestReportedLossRevokesExtendedLeases(t *testing.T) {
+	for name, call := range map[string]func(*Slot, *Out){
+		"get":   func(s *Slot, out *Out) { s.Get(read(3, 2, NoLease), now, out) },
+		"touch": func(s *Slot, out *Out) { s.Write(WriteCall{Call: 3, Ref: ref, Op: OpTouch, Deadline: never}, now, out) },
+	} {
+		n := lendingToB(t, never)
+		n.mem.evict()
+		var out Out
+		call(&n.slot, &out)
+		if got := sent(&out, Revoke); len(got) != 1 {
+			t.Errorf("%s: %d revokes, want 1", name, len(got))
+		}
+	}
+}
