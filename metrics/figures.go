@@ -140,6 +140,8 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.Store.Bytes) }),
 	node(gauge, "memory_decoded_bytes", "Memory that decoded values take. They give it back to entries, and count in peercache_memory_bytes only on a full node.",
 		func(s *cluster.Stats) float64 { return float64(s.Store.DecodedBytes) }),
+	node(gauge, "memory_near_bytes", "The part of peercache_memory_bytes that near copies take. They give it back to other entries.",
+		func(s *cluster.Stats) float64 { return float64(s.Store.Near.Bytes) }),
 	node(gauge, "memory_limit_bytes", "Config.Memory.",
 		func(s *cluster.Stats) float64 { return float64(s.Store.Budget) }),
 	node(gauge, "slots_owned", "Slots that this node owns. A cluster has 4,096.",

@@ -30,6 +30,7 @@
 //   - get.go, lease.go, fill.go: A read may get a lease. Then the reader keeps a near copy,
 //     unless the key was revoked before the answer arrived. A write stops waiting for a silent
 //     holder when that member's lease for all its copies has lapsed (revoke.go).
+//   - extension.go: An extended lease lasts until it is revoked, while the owner keeps serving.
 //   - write.go, revoke.go, version.go, backup.go: A write revokes all leases, takes its version and
 //     goes to every backup. Then it becomes visible. So all readers see the old value, or
 //     all see the new one, and a confirmed write survives its owner.

@@ -41,9 +41,11 @@ func (c Counts) measureMix(members uint64, now time.Duration) {
 	allWrites, allServed := c.Writes.Load(), c.WritesServed.Load()
 	reads := allReads - m.reads
 	writes := allWrites - m.writes + (allServed-m.served)*members // each member serves about as many
-	if reads+writes < periodCalls && now < m.began+longestPeriod {
+
+	isFirst := m.began == 0 // the writes before the first read have only filled the cache
+	if !isFirst && reads+writes < periodCalls && now < m.began+longestPeriod {
 		return
 	}
-	m.writtenOften.Store(writes >= periodCalls/4 && reads < 2*writes)
+	m.writtenOften.Store(!isFirst && writes >= periodCalls/4 && reads < 2*writes)
 	m.began, m.reads, m.writes, m.served = now, allReads, allWrites, allServed
 }
