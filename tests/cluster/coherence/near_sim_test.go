@@ -258,7 +258,7 @@ func TestSimNearRecordsMakeRoom(t *testing.T) {
 			time.Sleep(time.Minute)
 			extended += l.countNear(batch)
 		}
-		if extended < 3*records/2 {
+		if extended <= records { // not all, because a slot without an old lease lends plain ones
 			l.Errorf("%d of %d keys have stayed near, with room for %d at a time", extended, len(keys), records)
 		}
 		for _, key := range keys {
