@@ -42,7 +42,7 @@ func (g *Gossip) search() {
 			}
 		}
 		slices.Sort(addrs)
-		inParallel(slices.Compact(addrs), g.try)
+		g.tryAll(slices.Compact(addrs))
 		g.judge()
 		select {
 		case <-g.ctx.Done():
@@ -52,6 +52,26 @@ func (g *Gossip) search() {
 			pause = firstPause / 2
 		}
 	}
+}
+
+// tryAll tries addresses. Among many, the first few get a head start, because their answers name most of the others.
+func (g *Gossip) tryAll(addrs []string) {
+	const many, headStart = 8, time.Second
+	if len(addrs) <= many {
+		inParallel(addrs, g.try)
+		return
+	}
+	answered := make(chan struct{})
+	go func() { // waited for
+		defer close(answered)
+		inParallel(addrs[:askAtOnce], g.try)
+	}()
+	select {
+	case <-answered:
+	case <-time.After(headStart):
+	}
+	inParallel(addrs[askAtOnce:], g.try)
+	<-answered
 }
 
 // inParallel calls f for each element of a list, and returns when all calls have.

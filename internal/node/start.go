@@ -35,9 +35,7 @@ func Start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 		if n.folder != nil {
 			n.leaveAfterStart(ctx)
 		} else {
-			leaving, cancel := context.WithTimeout(ctx, closeFor)
-			defer cancel()
-			_ = n.Leave(leaving) // the others may know it already
+			n.undoJoin(ctx)
 		}
 		_ = n.Close()
 		return nil, err

@@ -25,6 +25,13 @@ func (r *repeat) due(now, first time.Duration) bool {
 	return true
 }
 
+// takeResend is the first wait of a take, and of the members that wait for its end. Thousands of takes may ask all members
+// at once, so their answers need longer among many.
+func (s *Slot) takeResend() time.Duration {
+	members := len(s.table.Members)
+	return s.shared.Resend * time.Duration(min(max(members*members/64, 1), 1<<maxDoublings))
+}
+
 // A living connection loses nothing. A second copy of a value would wait behind the first, and lengthen the queue
 // that has made it late. So the end of a wait is not enough to send a value again: the first copy must be gone too.
 // The question names the end of the wait, because a message is queued some time after the event that has made it.

@@ -62,7 +62,7 @@ func (s *Slot) TakeWaitsFor() []Member {
 func (s *Slot) startTake(now time.Duration, out *Out) {
 	s.nonces++
 	s.take = &take{nonce: s.nonces, after: s.barred(), waiting: without(slices.Clone(s.table.Members), s.shared.Self)}
-	s.take.resend.start(now, s.shared.Resend)
+	s.take.resend.start(now, s.takeResend())
 	s.sendTakes(out)
 	s.tryActivate(now, out)
 }

@@ -94,7 +94,7 @@ func (m *Members) confirmDead(id protocol.Member) {
 		return // it is gone
 	}
 	m.Tasks.Go(func(ctx context.Context) {
-		watched := Query(m, func(r *roster.Roster) bool { return r.Watches(id) })
+		watched := Query(m, func(r *roster.Roster) bool { return r.IgnoresGossipOf(id) })
 		alive := watched || m.Peers.Reach(ctx, id, p.Addr, m.View().Times.Dial) == nil
 		if alive {
 			m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)

@@ -107,9 +107,15 @@ func (m *Members) ExchangeSoon(id protocol.Member) {
 		if p == nil {
 			return
 		}
+		if v := m.View(); len(v.Table.Reach) > fewMembers { // the news is most likely on its way
+			tasks.Sleep(ctx, v.scaled(exchangePause))
+			if m.View().Table.Digest != v.Table.Digest || Query(m, (*roster.Roster).AwaitsWave) {
+				return
+			}
+		}
 		if err := m.exchange(ctx, p); err != nil {
 			m.Log.Debug("cluster: exchange of members failed", "member", p.Name, "err", err)
 		}
-		tasks.Sleep(ctx, exchangePause)
+		tasks.Sleep(ctx, m.View().scaled(exchangePause))
 	})
 }

@@ -107,7 +107,9 @@ func (m *Members) OnGossipState(b []byte) {
 	}
 	m.Caches.MergeAll(gens)
 	member := d.String()
-	m.Reach.noteExchange(member)
+	if !Query(m, func(r *roster.Roster) bool { return r.DialsLater(member) }) {
+		m.Reach.noteExchange(member)
+	}
 	m.compareOpened(member, &d)
 }
 

@@ -63,6 +63,7 @@ func (j *Joiner) prepare(ctx context.Context) error {
 	if !j.m.Restarts.hasFile() && j.mayTurnActive() && j.m.Waves.await(ctx, roster.Active, leaderFor, j.mayTurnActive) {
 		return Query(j.m, (*roster.Roster).Disagreement)
 	}
+	j.m.Log.Debug("cluster: joining without a wave")
 	j.m.ahead.stop()
 	for ctx.Err() == nil && j.m.Self().State == roster.Joining {
 		if err := Query(j.m, (*roster.Roster).Disagreement); err != nil {

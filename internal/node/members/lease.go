@@ -65,7 +65,12 @@ func (bl *BackupLeases) renewLease(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-v.Replaced:
-			wait = firstAskAgain
+			last := v
+			v = bl.m.View()
+			if v.Table.Digest == last.Table.Digest && len(v.Table.Members) > fewMembers { // the heartbeat is soon enough
+				continue
+			}
+			wait = v.scaled(firstAskAgain)
 		case <-bl.connected: // writes wait for a backup that has not asked for long
 		case <-t.C:
 		}

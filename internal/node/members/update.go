@@ -82,6 +82,8 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	}
 	if finish != nil {
 		finish()
+	}
+	if finish != nil && (e.Table.HasNewcomers || len(e.Table.Members) <= fewMembers) {
 		m.Pinger.pings(nil)
 	}
 	for i := range e.Joined {
@@ -137,6 +139,9 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 		m.inheritGivers(v, old)
 	}
 	m.view.Store(v)
+	if t.Digest != old.Table.Digest {
+		m.Log.Debug("cluster: new table", "members", len(t.Members), "active", len(t.Active), "joining", len(t.Reach)-len(t.Members))
+	}
 	m.Authority.SetTable(t.Members, m.ID)
 	m.BackupLeases.switchLeases(t, v)
 	finish = m.Slots.Switch(v.Table, t.Anew, t.Resume, t.Ended)

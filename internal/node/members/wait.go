@@ -70,3 +70,15 @@ type task struct {
 	name   string
 	member protocol.Member
 }
+
+// fewMembers is up to how many nodes all may ask all others every few milliseconds.
+const fewMembers = 8
+
+// scaled returns the pause between such questions. It grows with the number of pairs.
+func (v *View) scaled(pause time.Duration) time.Duration {
+	nodes := len(v.Table.Reach)
+	if nodes <= fewMembers {
+		return pause
+	}
+	return min(pause*time.Duration(nodes*nodes/fewMembers), time.Second)
+}

@@ -230,6 +230,13 @@ func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (rea
 			w.m.Restarts.noteLeaving(s.ID)
 		}
 	}
+	if joins {
+		w.m.Update(func(r *roster.Roster, _ time.Duration) {
+			for _, s := range order.Steps {
+				r.JoinsWith(s.ID)
+			}
+		})
+	}
 	copied := w.m.ahead.follow(v, w.m.ringAfter(v, order.Steps))
 	return copied && (!joins || w.m.Pinger.earlierAnswersLeft() <= 0 && !slices.ContainsFunc(order.Steps, w.isUndialed))
 }

@@ -98,15 +98,16 @@ func (l *leader) launch(ctx context.Context, order waves.Order) {
 	for _, s := range order.Steps {
 		movers = append(movers, s.ID)
 	}
+	l.m.Log.Debug("cluster: a wave has copied ahead", "nodes", len(movers))
 	if len(movers) > 1 {
 		order.Op = waves.Expect
-		telling, cancel := context.WithTimeout(ctx, roster.WaveWait/3)
+		telling, cancel := context.WithTimeout(ctx, roster.WaveWait(len(movers))/3)
 		l.m.Waves.askAll(telling, l.m.View().Table.Reach, order)
 		cancel()
 	}
 	l.m.Waves.askAll(ctx, movers, waves.Order{Op: waves.Go})
 
-	ctx, cancel := context.WithTimeout(ctx, roster.WaveWait)
+	ctx, cancel := context.WithTimeout(ctx, roster.WaveWait(len(movers)))
 	defer cancel()
 	for v := l.m.View(); ctx.Err() == nil && order.IsPending(v.Table); v = l.m.View() {
 		select {

@@ -15,6 +15,14 @@ import (
 // busyBytes is how much the main connection must carry between two pings to get a lane for them.
 const busyBytes = 16 << 10
 
+// Among many members, the takes of one table would make each pair dial a lane, and these handshakes would delay the pings
+// far more than the takes do. So it takes more there.
+const (
+	fewPeers           = 8
+	busyBytesAmongMany = 256 << 10
+	longBacklog        = 100 * time.Millisecond
+)
+
 // pingLaneFor is how long the lane is used after that. It is short, because the lane doubles the packets of an idle node.
 const pingLaneFor = time.Second
 
@@ -45,7 +53,11 @@ func (p *Peer) needsPingLane() bool {
 		return false
 	}
 	now, carried := p.peers.cfg.Now(), c.Carried()
-	if carried+uint64(len(p.queue.out)) > p.pings.carried+busyBytes || c.Backlog().Bytes > 0 {
+	limit, hasBacklog := uint64(busyBytes), c.Backlog().Bytes > 0
+	if len(p.peers.All()) > fewPeers {
+		limit, hasBacklog = busyBytesAmongMany, c.Backlog().Wait > longBacklog
+	}
+	if carried+uint64(len(p.queue.out)) > p.pings.carried+limit || hasBacklog {
 		p.pings.busyUntil = now + pingLaneFor
 	}
 	p.pings.carried = carried

@@ -110,10 +110,14 @@ func (p *Peer) useShared(ctx context.Context, shared, own *wire.Conn) {
 		// Closing own would not prevent it, because the peer still handles what it has received.
 		_, _, _ = own.Call(ctx, codec.KindShare, nil, wire.MaxSilence)
 	}
+	keptFor := finishFor
+	if len(p.peers.All()) > fewPeers { // the keep-alives of so many spare connections cost more than a new dial
+		keptFor = wire.MaxSilence
+	}
 	using, stop := context.WithCancel(ctx)
 	var retiring sync.WaitGroup
 	retiring.Go(func() { // ends with using
-		if own.AwaitUnused(using, finishFor) || ctx.Err() != nil {
+		if own.AwaitUnused(using, keptFor) || ctx.Err() != nil {
 			own.Close()
 		}
 	})

@@ -42,7 +42,7 @@ var corners = map[string]func(w *world, a *process) bool{
 	},
 	"wave-never-ends": func(w *world, a *process) bool {
 		w.beginWave()
-		for range WaveWait / beat {
+		for range WaveWait(2) / beat {
 			w.step()
 		}
 		return a.members.has(3)

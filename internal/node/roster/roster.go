@@ -86,6 +86,7 @@ type other struct {
 	known bool
 	// waitsForWave: it has told its terms, and comes into the table with the rest of its wave.
 	waitsForWave bool
+	inSameWave   bool // see crowd.go
 	// confirmedVersion is the highest one that this node has let it use, see ConfirmVersion.
 	confirmedVersion uint64
 	upheldUntil      time.Duration // by then the answers to its pings have stopped counting
@@ -183,8 +184,7 @@ func (r *Roster) Effects(overdue bool) Effects {
 	if r.relink {
 		r.out.Others = make([]Contact, 0, len(r.others))
 		for _, o := range r.others {
-			bothJoin := !o.InTable() && !r.self.InTable()
-			r.out.Others = append(r.out.Others, Contact{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand, MayWait: bothJoin})
+			r.out.Others = append(r.out.Others, r.contactOf(o))
 		}
 		r.relink = false
 	}

@@ -56,6 +56,7 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 		o.unsteadyFor = max(o.unsteadyFor-ran, 0)
 		isHeard := heard(id)
 		o.watched = o.watched || isHeard
+		isHeard = isHeard || r.leavesToMembers(o)
 		if isHeard || !o.watched || times.Silence == 0 || shortened {
 			o.silent, o.waited = 0, 0
 			continue
@@ -75,7 +76,7 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 	for _, o := range overdue {
 		if r.isDue(now, o, &times, len(overdue)) {
 			due = append(due, o)
-		} else if len(overdue) <= fewSilent || r.mayDropSoon(o, &times) {
+		} else if len(r.others) <= crowdSize || r.mayDropSoon(o, &times) {
 			r.out.Probe = append(r.out.Probe, o.Record)
 		} else {
 			r.out.Ping = append(r.out.Ping, o.Record)
@@ -86,12 +87,14 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 	}
 }
 
-// fewSilent is how many silent members are always dialed. If more are silent, a lack of processors is the likely cause, and
-// new connections would add to it. Then they are dialed only before a drop.
-const fewSilent = 4
-
+// mayDropSoon reports whether a silent member of a crowd is worth a dial. Otherwise a lack of processors is the likely
+// cause, and new connections would add to it.
 func (r *Roster) mayDropSoon(o *other, times *timing.Cluster) bool {
-	return !r.isPatient() || r.witnesses() >= r.witnessesNeeded() || o.waited+times.Silence >= r.Patience()
+	lacksWitnesses := r.isPatient() && r.witnesses() < r.witnessesNeeded()
+	if lacksWitnesses {
+		return o.waited+times.Silence >= r.Patience()
+	}
+	return o.silent >= times.Silence/2
 }
 
 // isDue reports whether a silent member is dropped now.
@@ -146,11 +149,6 @@ func (r *Roster) dropSilent(now time.Duration, o *other) {
 	if o.gossiped || r.IsAwaited(o.ID) {
 		r.tryToReturn(r.gone[o.ID], &o.Record, o.gossiped)
 	}
-}
-
-// Watches reports whether this node judges a member by its own heartbeats.
-func (r *Roster) Watches(id protocol.Member) bool {
-	return r.others[id] != nil && r.watches(r.others[id])
 }
 
 // watches reports whether Beat decides about a member, and not gossip.

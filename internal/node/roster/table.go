@@ -35,6 +35,8 @@ type Table struct {
 	// Anew: all slots have to be taken again, since members have served them apart or
 	// have dropped their copies.
 	Anew bool
+	// HasNewcomers: a member has come or come back, so it has yet to answer a ping.
+	HasNewcomers bool
 	// Resume is for the slots before they get the table.
 	Resume protocol.Resume
 	// Ended are members whose processes are gone. They hold no near copies and answer nothing.
@@ -77,6 +79,7 @@ func (r *Roster) switchTable() *Table {
 	t := r.newTable()
 	t.Anew, t.Ended = r.nextTable.anew, r.ended
 	t.Resume = r.nextTable.resume
+	t.HasNewcomers = t.Anew || slices.ContainsFunc(t.Members, func(id protocol.Member) bool { return !slices.Contains(r.table.Members, id) })
 	r.noteSeats(t)
 	moved := r.nextTable.moved
 	r.nextTable, r.ended = nextTable{}, nil

@@ -11,8 +11,10 @@ import (
 // table, and each table would move slots. So the table keeps these nodes in their old states until all have changed, as if
 // their messages were late. Any other change of the table's members ends that wait, so a failover never waits for a wave.
 
-// WaveWait is how long the table waits for the last node of a wave.
-const WaveWait = 3 * time.Second
+// WaveWait returns how long the table waits for the last of so many nodes. Many have much to tell each other.
+func WaveWait(nodes int) time.Duration {
+	return min(2*time.Second+time.Duration(nodes)*time.Second/2, 10*time.Second)
+}
 
 // wave is the change that the table waits for. The zero value waits for none.
 type wave struct {
@@ -26,7 +28,7 @@ func (r *Roster) ExpectWave(now time.Duration, steps map[protocol.Member]State) 
 	if r.AwaitsWave() || r.nextTable.wanted || r.isResuming() {
 		return
 	}
-	r.wave = wave{steps: make(map[protocol.Member]State), until: now + WaveWait}
+	r.wave = wave{steps: make(map[protocol.Member]State), until: now + WaveWait(len(steps))}
 	for id, to := range steps {
 		joins := to == Active && !slices.Contains(r.table.Members, id)
 		leaves := to == Leaving && slices.Contains(r.table.Active, id)
@@ -86,6 +88,7 @@ func (r *Roster) finishWave() {
 	if !r.AwaitsWave() || !r.wave.over && !r.waveIsComplete() && !r.changesWithoutWave() {
 		return
 	}
+	isFirstTable := r.wave.steps[r.self.ID] == Active
 	r.wave = wave{}
 	var answeredAt time.Duration
 	for _, o := range r.others {
@@ -94,6 +97,7 @@ func (r *Roster) finishWave() {
 	for _, o := range r.others {
 		if o.waitsForWave {
 			o.seatedAt = max(o.seatedAt, answeredAt+1) // only later answers give it a vote, see quorum.go
+			o.known = isFirstTable
 			r.seat(o)
 		}
 	}
