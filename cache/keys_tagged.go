@@ -31,8 +31,12 @@ func (s *Store) AppendTagged(dst []Ref, slot int, cacheNumber uint32, tag uint64
 		x.build(slot, records)
 	}
 	for _, r := range records {
-		if tags := r.tags(); (orNone && len(tags) == 0 || slices.Contains(tags, tag)) && !r.negative() && sh.ended(r) == live {
-			dst = append(dst, r.ref())
+		if tags := r.tags(); (orNone && len(tags) == 0 || slices.Contains(tags, tag)) && !r.negative() {
+			if why := sh.ended(r); why == live {
+				dst = append(dst, r.ref())
+			} else if r.kind() == Near {
+				sh.removeEnded(r, why) // or a late ExtendLeases could revive a copy that was not listed
+			}
 		}
 	}
 	return dst, examined

@@ -9,8 +9,11 @@ import (
 	"github.com/peercache/peercache/internal/words"
 )
 
+// ownBytes returns the memory in use without near copies, which give way to other entries.
+func (f *figures) ownBytes() int64 { return f.Bytes - f.NearBytes }
+
 // isFull reports whether a node is so full that new entries are likely to evict others.
-func (f *figures) isFull() bool { return f.Budget > 0 && f.Bytes >= f.Budget/10*9 }
+func (f *figures) isFull() bool { return f.Budget > 0 && f.ownBytes() >= f.Budget/10*9 }
 
 // largestFirst returns the names of caches by their counts, and the sum of these.
 func largestFirst(counts map[string]int) (names []string, sum int) {

@@ -152,3 +152,9 @@ func testHandoverToAFullNode(t *harness.Bubble) {
 	await(t, d, "the loss", func(s *state) bool { return s.Headline.Title == fmt.Sprintf("%d evictions from sessions", lost) })
 	harness.Eventually(t, "a log line", func() bool { return log.Count("level=WARN", "loses entries", "cache=sessions") == 1 })
 }
+
+func TestNearCopiesMakeNoNodeFull(t *testing.T) {
+	if f := (figures{Bytes: 99, NearBytes: 50, Budget: 100}); f.isFull() {
+		t.Errorf("%+v counts as full", f)
+	}
+}

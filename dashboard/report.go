@@ -56,6 +56,8 @@ type figures struct {
 	Entries int   `json:"entries"`
 	Bytes   int64 `json:"bytes"`
 	Budget  int64 `json:"budget"` // never 0
+	// NearBytes is the part of Bytes that near copies take. An older node does not say.
+	NearBytes int64 `json:"near_bytes"`
 }
 
 // hotRead is a hot key as the nodes tell each other. It is not masked, and may have any byte.
@@ -79,7 +81,7 @@ func (d *dashboard) report(_ context.Context, since float64) (report, error) {
 	s, notReady := d.observe()
 	growing := growth.Of(d.node).Recent(time.Now())
 	r := report{
-		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget},
+		figures: figures{slots{s.SlotsOwned, s.SlotsActive, s.SlotsBackedUp, s.SlotsInOneZone}, s.Store.Owned.Entries, s.Store.Bytes, s.Store.Budget, s.Store.Near.Bytes},
 		Now:     time.Now().UnixMilli(), Backups: s.Backups, LimitedBy: s.BackupsLimitedBy, Fence: s.Fence,
 		Sampling: d.o.Sampler, Growing: growing[:min(len(growing), maxGrowing)],
 		Symptoms: symptoms.Of(d.node).Report(),

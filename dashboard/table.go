@@ -32,7 +32,7 @@ func (s *state) String() string {
 	for _, n := range s.Nodes {
 		row := []string{words.Printable(n.Name), words.Printable(n.State), "-", "-", "-", "-", "-", "-", "-"}
 		if n.Budget > 0 {
-			row = append(row[:2], words.Number(n.Slots.Served), words.Number(n.Slots.BackedUp), words.Number(n.Entries), "-", "-", words.Number(int(n.Calls+0.5)), size(n.Bytes)+" of "+size(n.Budget))
+			row = append(row[:2], words.Number(n.Slots.Served), words.Number(n.Slots.BackedUp), words.Number(n.Entries), "-", "-", words.Number(int(n.Calls+0.5)), size(n.ownBytes())+" of "+size(n.Budget))
 		}
 		if n.Hits != nil {
 			row[5] = fmt.Sprintf("%.1f%%", *n.Hits*100)

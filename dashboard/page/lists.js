@@ -19,18 +19,19 @@ function showNodes(s) {
     const row = make('tr', {}, who, slots, entries, hits, latency, calls, memory)
     return [row, n => {
       const known = n.budget > 0
+      const own = n.bytes - (n.near_bytes ?? 0)
       const done = n.slots.owned ? n.slots.backed_up / n.slots.owned : 1
       row.className = known && n.state !== 'silent' ? '' : 'gone'
       text(state, n.state === 'alive' && !n.why ? n.peer + (n.zone ? ', zone ' + n.zone : '') + (n.self ? ', this page' : '') : n.why || n.state)
       state.classList.toggle('trouble', n.state === 'failed' || n.state === 'silent')
       const values = known
-        ? [number(n.slots.served), number(n.entries), n.hits === null ? '–' : percent(n.hits), n.latency === null ? '–' : milliseconds(n.latency), number(n.calls), `${size(n.bytes)} of ${size(n.budget)}`]
+        ? [number(n.slots.served), number(n.entries), n.hits === null ? '–' : percent(n.hits), n.latency === null ? '–' : milliseconds(n.latency), number(n.calls), `${size(own)} of ${size(n.budget)}`]
         : Array(6).fill('–')
       values.forEach((v, i) => text(texts[i], v))
       moving.parentElement.hidden = !known || done === 1 || !Object.keys(n.backing ?? {}).length
       moving.style.width = done * 100 + '%'
       full.parentElement.hidden = !known
-      full.style.width = n.bytes / n.budget * 100 + '%'
+      full.style.width = own / n.budget * 100 + '%'
     }]
   })
 }

@@ -13,7 +13,7 @@ import (
 // owner has stopped serving, and a new owner needs no further rule. The owner that has lent the copy needs these:
 //
 //   - It keeps its record for as long as the copy can live, so that a write revokes the copy.
-//   - If a holder does not confirm a revoke, the owner cancels that holder's extension. So the write waits no longer than for a plain lease.
+//   - If a holder does not confirm a write's revoke, the owner cancels that holder's extension. So the write waits no longer than for a plain lease.
 //   - It revokes old leases when its records fill up, and those of a value that it has reported as missing.
 
 // Extensions knows the extensions that this node has given.
@@ -30,8 +30,6 @@ const (
 	oldLease = time.Minute
 	// leaseSample is among how many keys the oldest lease is chosen.
 	leaseSample = 16
-	// keyBytesPerLease is how long a key may be before its lease counts as several.
-	keyBytesPerLease = 128
 )
 
 // nearLease is the owner's record of a near copy.
@@ -47,7 +45,7 @@ func (l *nearLease) end() time.Duration { return max(l.until, l.extendedUntil) }
 // lendFound lends the value of an answer, with an extended lease if possible.
 func (s *Slot) lendFound(g Get, a *Answer, now time.Duration, out *Out) {
 	a.Lease = s.lend(g, now)
-	if s.shared.Extensions == nil {
+	if s.shared.Extensions == nil || s.takesNoLease(g) {
 		return
 	}
 	if !a.Lease {
@@ -62,7 +60,7 @@ func (s *Slot) lendFound(g Get, a *Answer, now time.Duration, out *Out) {
 	if !g.Extend || expiresSoon || s.shared.Extensions.Until(g.From) <= now {
 		return
 	}
-	if l.extendedUntil == 0 && !s.makeRoomToExtend(g.Ref, now, out) {
+	if l.extendedUntil == 0 && !s.makeRoomToExtend(now, out) {
 		return
 	}
 	life := g.Near + cache.MaxExtension
@@ -85,10 +83,9 @@ func (k *key) leaseOf(m Member) *nearLease {
 
 // makeRoomToExtend reports whether one more lease may be extended. The last quarter of the records is left to plain
 // leases, so that lending goes on while old leases come back.
-func (s *Slot) makeRoomToExtend(ref cache.Ref, now time.Duration, out *Out) bool {
+func (s *Slot) makeRoomToExtend(now time.Duration, out *Out) bool {
 	all := s.shared.Leases
-	weight := int64(1 + len(ref.Key)/keyBytesPerLease)
-	nodeHasRoom := all == nil || all.Used()*weight <= all.most-all.most/4
+	nodeHasRoom := all == nil || all.load() <= all.most-all.most/4
 	if nodeHasRoom && s.leases <= s.shared.MaxLeases-s.shared.MaxLeases/4 {
 		return true
 	}
@@ -137,8 +134,9 @@ func (s *Slot) revokeIfLost(ref cache.Ref, now time.Duration, out *Out) {
 		return
 	}
 	for i := range k.leases {
-		if k.leases[i].isRevocable(now) {
-			s.revokeExtended(k, &k.leases[i], now, out)
+		if l := &k.leases[i]; l.extendedUntil > now && l.cancelAt == 0 { // a revoke that only made room may be lost
+			s.revokeExtended(k, l, now, out)
+			s.demandConfirmation(l, now)
 		}
 	}
 }
@@ -150,7 +148,7 @@ func (s *Slot) revokeExtended(k *key, l *nearLease, now time.Duration, out *Out)
 	out.send(l.holder, Message{Kind: Revoke, Slot: s.num, Ref: k.ref, Nonce: s.nonces})
 }
 
-// noteRevoke starts the time in which the holder of an extended lease must confirm. It runs on if the write gives up.
+// noteRevoke notes which confirmation ends an extended lease.
 func (s *Slot) noteRevoke(l *nearLease, nonce uint64, now time.Duration) {
 	if l.extendedUntil <= now {
 		return
@@ -159,6 +157,13 @@ func (s *Slot) noteRevoke(l *nearLease, nonce uint64, now time.Duration) {
 	if s.shared.Extensions.Until(l.holder) <= now {
 		l.extendedUntil = 0
 		s.lookAt(now)
+	}
+}
+
+// demandConfirmation starts the time in which the holder of an extended lease must confirm. It runs on if the write gives up.
+// A revoke that only makes room demands none, because the copy is still current.
+func (s *Slot) demandConfirmation(l *nearLease, now time.Duration) {
+	if l.extendedUntil <= now {
 		return
 	}
 	if l.cancelAt == 0 {

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -116,5 +117,57 @@ func TestReportedLossRevokesExtendedLeases(t *testing.T) {
 		if got := sent(&out, Revoke); len(got) != 1 {
 			t.Errorf("%s: %d revokes, want 1", name, len(got))
 		}
+	}
+}
+
+func TestLostRevokeForRoomCancelsNoExtension(t *testing.T) {
+	const at = time.Minute
+	for name, call := range map[string]func(*node, *Out){
+		"write": func(n *node, out *Out) { n.slot.Write(set(3, 2, never), 2*at, out) },
+		"miss": func(n *node, out *Out) {
+			n.mem.evict()
+			n.slot.Get(read(3, 2, NoLease), 2*at, out)
+		},
+	} {
+		n := lendingToB(t, never)
+		if !n.slot.revokeOldest(at, at, new(Out)) {
+			t.Fatal("no lease makes room")
+		}
+		var out Out
+		n.slot.Tick(2*at, &out)
+		l := n.slot.keys.get(ref).leaseOf(member(1))
+		if l.extendedUntil == 0 {
+			t.Fatal("the extension is canceled")
+		}
+		call(n, &out)
+		if got := len(sent(&out, Revoke)); got != 1 || l.cancelAt == 0 {
+			t.Errorf("%s: %d revokes, to be confirmed by %v", name, got, l.cancelAt)
+		}
+	}
+}
+
+func TestOnlyReadsForALeaseRevokeExtendedOnes(t *testing.T) {
+	for near, want := range map[time.Duration]int{0: 0, NoLease: 0, nearFor: 1} {
+		n := lendingToB(t, never)
+		n.shared.MaxLeases = 1
+		var out Out
+		n.slot.Get(read(3, 2, near), time.Minute, &out)
+		if got := len(sent(&out, Revoke)); got != want {
+			t.Errorf("a read for %v: %d revokes, want %d", near, got, want)
+		}
+	}
+}
+
+func TestLongKeyTakesTheRoomOfSeveralLeases(t *testing.T) {
+	all := NewAllowance(4)
+	n := serving(t, func(sh *Shared) { sh.Leases = all })
+	g := read(1, 1, nearFor)
+	g.Ref.Key = strings.Repeat("k", 3*keyBytesPerLease)
+	if !n.slot.lend(g, now) || !all.full() || all.Used() != 1 {
+		t.Errorf("%d leases weigh %d, want 1 and 4", all.Used(), all.load())
+	}
+	n.slot.Tick(time.Minute, new(Out))
+	if all.load() != 0 {
+		t.Errorf("an ended lease weighs %d", all.load())
 	}
 }

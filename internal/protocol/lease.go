@@ -20,7 +20,7 @@ const NoLease = time.Microsecond
 // lend gives the reader a lease and reports whether it did. There is none while the key is
 // being written, for a member that is not active, or when too many leases are out.
 func (s *Slot) lend(g Get, now time.Duration) bool {
-	if g.Near <= 0 || g.Near == NoLease || g.From == s.shared.Self || !slices.Contains(s.table.Active, g.From) || s.leases >= s.shared.MaxLeases {
+	if s.takesNoLease(g) || s.leases >= s.shared.MaxLeases {
 		return false
 	}
 	k := s.keys.add(g.Ref)
@@ -35,18 +35,31 @@ func (s *Slot) lend(g Get, now time.Duration) bool {
 		s.keys.tidy(k)
 		return false
 	}
-	s.shared.Leases.charge(1)
 	s.lookAt(now + max(g.Near, pruneEvery))
 	k.leases = append(k.leases, nearLease{lease: lease{g.From, now + g.Near}})
-	s.leases++
+	s.countLeases(k, 1)
 	return true
+}
+
+// takesNoLease reports whether a reader wants no lease, or may have none.
+func (s *Slot) takesNoLease(g Get) bool {
+	return g.Near <= 0 || g.Near == NoLease || g.From == s.shared.Self || !slices.Contains(s.table.Active, g.From)
+}
+
+// keyBytesPerLease is how many bytes of a key take the room of one more lease.
+const keyBytesPerLease = 128
+
+// countLeases notes a change in the number of a key's leases.
+func (s *Slot) countLeases(k *key, change int) {
+	s.leases += change
+	s.shared.Leases.charge(change)
+	s.shared.Leases.chargeExtra(change * (len(k.ref.Key) / keyBytesPerLease))
 }
 
 func (s *Slot) dropLeases(k *key, which func(nearLease) bool) {
 	before := len(k.leases)
 	k.leases = slices.DeleteFunc(k.leases, which)
-	s.leases -= before - len(k.leases)
-	s.shared.Leases.release(before - len(k.leases))
+	s.countLeases(k, len(k.leases)-before)
 }
 
 // pruneEvery is the shortest time between two searches for ended leases. Such leases have

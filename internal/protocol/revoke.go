@@ -31,6 +31,7 @@ func (s *Slot) begin(k *key, w *write, now time.Duration, out *Out) {
 	for i := range k.leases {
 		l := &k.leases[i]
 		s.noteRevoke(l, w.revokeNonce, now)
+		s.demandConfirmation(l, now)
 		if l.end() > now {
 			w.wait = append(w.wait, waitFor{member: l.holder, until: l.end()})
 		}

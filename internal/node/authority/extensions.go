@@ -89,6 +89,16 @@ func (e *Extensions) Cancel(m protocol.Member) time.Duration {
 	return e.cancel(m)
 }
 
+// CancelAll cancels the extension of every member. Call it after entries were dropped without revokes, even
+// if none was found: a near copy outlives an eviction.
+func (e *Extensions) CancelAll() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for m := range e.given {
+		e.cancel(m)
+	}
+}
+
 func (e *Extensions) cancel(m protocol.Member) (until time.Duration) {
 	x, known := e.given[m]
 	if known {

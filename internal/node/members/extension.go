@@ -3,7 +3,6 @@ package members
 import (
 	"slices"
 
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -12,7 +11,7 @@ import (
 
 // mayExtend reports whether this node could now lend a member each of its near copies anew.
 func (bl *BackupLeases) mayExtend(v *View, to protocol.Member, digest uint64) bool {
-	if !codec.HasExtensions.In(v.Oldest.Speaks) {
+	if v.plainLeases {
 		return false
 	}
 	sameTable := digest == v.Table.Digest && slices.Contains(v.Table.Members, to)

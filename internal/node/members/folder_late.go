@@ -122,7 +122,9 @@ func (rs *Restarts) dropDoubted() {
 
 func (rs *Restarts) dropMissed(x *datadir.Missed) {
 	memory := rs.memory()
-	if count := memory.DropMissed(x); count > 0 {
+	count := memory.DropMissed(x)
+	rs.m.Leases.Extensions.CancelAll()
+	if count > 0 {
 		rs.m.Log.Info("cluster: restored entries are dropped: other nodes have listed their tags meanwhile, as to end a user's sessions", "entries", count)
 	}
 }
@@ -138,6 +140,7 @@ func (rs *Restarts) dropBeforeStop() {
 		return
 	}
 	count := rs.m.Store.DropUpTo(upTo)
+	rs.m.Leases.Extensions.CancelAll()
 	for i := range others {
 		rs.swapStatusSoon(&others[i])
 	}

@@ -216,6 +216,7 @@ func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
 type copyReads struct {
 	hashes atomic.Pointer[[codec.MaxRead]atomic.Uint64] // nil before the first read
 	any    atomic.Bool
+	salt   atomic.Uint64 // changes with each report, so that no key always loses its place to the same hotter one
 }
 
 // NoteCopyRead notes a hit in a backup copy or a near copy. It takes no lock.
@@ -226,7 +227,7 @@ func (bl *BackupLeases) NoteCopyRead(hash uint64) {
 		r.hashes.CompareAndSwap(nil, new([codec.MaxRead]atomic.Uint64))
 		list = r.hashes.Load()
 	}
-	if place := &list[ring.Mix(hash)%codec.MaxRead]; place.Load() == 0 { // others read this memory, so write it seldom
+	if place := &list[ring.Mix(hash+r.salt.Load())%codec.MaxRead]; place.Load() == 0 { // others read this memory, so write it seldom
 		place.Store(hash)
 		if !r.any.Load() {
 			r.any.Store(true)
@@ -239,6 +240,7 @@ func (r *copyReads) byOwner(v *View) map[protocol.Member][]uint64 {
 	if !r.any.Swap(false) || v.Owner(0) == nil {
 		return nil
 	}
+	r.salt.Add(1)
 	lists, hashes := make(map[protocol.Member][]uint64), r.hashes.Load()
 	for i := range hashes {
 		if hash := hashes[i].Load(); hash != 0 {

@@ -29,7 +29,8 @@ type View struct {
 	Replaced chan struct{}  // closed when there is a newer view
 	outline  roster.Outline // for clients
 
-	LimitedBy string // see roster.Table
+	LimitedBy   string // see roster.Table
+	plainLeases bool   // see roster.Table
 
 	zones map[string]string // by name; nil: they do not count
 
@@ -68,7 +69,7 @@ func (v *View) holds(slot int) bool {
 func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
 	v := &View{
 		Table: &t.Table, Backups: t.Backups, Oldest: t.Oldest, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
-		LimitedBy: t.LimitedBy, Times: t.Times,
+		LimitedBy: t.LimitedBy, Times: t.Times, plainLeases: t.PlainLeases,
 	}
 	if t.ZonesCount {
 		v.zones = t.Zones

@@ -3,6 +3,7 @@ package members
 import (
 	"testing"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -29,6 +30,23 @@ func TestReadsAreReportedToNobodyWithoutOwners(t *testing.T) {
 	if lists := bl.read.byOwner(newView(1, new(roster.Table), &ring.Recent{}, nil)); len(lists) > 0 {
 		t.Errorf("the reads go to %d members", len(lists))
 	}
+}
+
+func TestReadsAreReportedBesideAHotterKey(t *testing.T) {
+	v := newView(1, &roster.Table{Names: map[string]protocol.Member{"a": 1}}, &ring.Recent{}, nil)
+	hot, cold := uint64(1), uint64(2)
+	for ring.Mix(cold)%codec.MaxRead != ring.Mix(hot)%codec.MaxRead {
+		cold++
+	}
+	var bl BackupLeases
+	for range 3 {
+		bl.NoteCopyRead(hot)
+		bl.NoteCopyRead(cold)
+		if len(bl.read.byOwner(v)[1]) == 2 {
+			return
+		}
+	}
+	t.Error("the colder key is never reported")
 }
 
 func BenchmarkRouteKey(b *testing.B) {

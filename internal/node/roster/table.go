@@ -31,6 +31,8 @@ type Table struct {
 	// it places backups without them.
 	Zones      map[string]string
 	ZonesCount bool
+	// PlainLeases: a member is too old for extended near copies. Joining nodes own nothing, so they do not count.
+	PlainLeases bool
 
 	// Anew: all slots have to be taken again, since members have served them apart or
 	// have dropped their copies.
@@ -114,6 +116,7 @@ func (r *Roster) newTable() *Table {
 		if !codec.HasValidates.In(m.Speaks) {
 			t.Older = append(t.Older, m.ID)
 		}
+		t.PlainLeases = t.PlainLeases || !codec.HasExtensions.In(m.Speaks)
 		t.ZonesCount = t.ZonesCount && m.KnowsZones()
 		if m.State == Active {
 			t.Active = append(t.Active, m.ID)

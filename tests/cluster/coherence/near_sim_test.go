@@ -143,6 +143,22 @@ func TestSimNearBesideAnOlderMember(t *testing.T) {
 	})
 }
 
+func TestSimNearBesideAnOlderJoiner(t *testing.T) {
+	slow.Test(t)
+	simulateLending(t, 2, rareHeartbeats, func(l *lending) {
+		host := l.Host()
+		for _, n := range l.All() { // so that a join takes a while
+			l.Net.SetLink(host.Name(), n.Host.Name(), sim.Link{Latency: 20 * time.Millisecond})
+		}
+		older := l.StartOn(host, "older", l.Addrs(), func(c *cluster.Config) { harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 4} })
+		harness.Eventually(l.T, "the owner knows the joiner", func() bool { return l.owner.Stats().Peers["older"].Connected })
+		l.Isolate(older)
+		time.Sleep(pastPlain)
+		l.wantNear("beside an older joiner", true)
+		l.Kill(older)
+	})
+}
+
 func TestSimNearCopiesSurviveJoins(t *testing.T) {
 	slow.Test(t)
 	simulateLending(t, 3, nil, func(l *lending) {
