@@ -38,6 +38,7 @@ type Authority struct {
 	stopped     bool          // it was, and does not know yet what it missed
 	wakingUntil time.Duration // see waking
 	stops       uint64        // how often
+	ended       bool          // see End
 	quorum      int           // members that have to answer, this node included
 	inTable     bool          // this node is in its own table
 	others      map[protocol.Member]pong
@@ -65,9 +66,17 @@ func (a *Authority) MayAnswerAt(at time.Duration) bool {
 	return int64(at) < a.until.Load()
 }
 
+// End ends the authority for good.
+func (a *Authority) End() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.ended = true
+	a.publish()
+}
+
 func (a *Authority) publish() {
 	until := time.Duration(a.quorumUntil.Load())
-	if a.stopped {
+	if a.stopped || a.ended {
 		until = 0
 	}
 	a.until.Store(int64(min(until, a.awakeUntil)))

@@ -18,11 +18,30 @@ func (m *Members) Update(event func(r *roster.Roster, now time.Duration)) {
 	if m.roster.Merging() && m.Slots.Unmerged() == 0 {
 		m.roster.Merged()
 	}
+	wasInTable := m.isInTable()
 	event(m.roster, m.Clock.Uptime())
 	e := m.roster.Effects(m.Authority.Overdue())
+	if wasInTable && !m.isInTable() {
+		m.stopAnswering(&e)
+	}
 	finish := m.apply(&e)
 	m.mu.Unlock()
 	m.follow(&e, finish)
+}
+
+// isInTable reports whether this node is active or leaving. It is called with mu held.
+func (m *Members) isInTable() bool {
+	self := m.roster.Self()
+	return self.InTable()
+}
+
+// stopAnswering is called when this node has left, before apply. From then on it needs no quorum, which must not give
+// it its authority back. And if the roster withholds the last table, the slots stay active.
+func (m *Members) stopAnswering(e *roster.Effects) {
+	m.Slots.Thaw()
+	if e.Table == nil || !m.Authority.MayAnswer() {
+		m.Authority.End()
+	}
 }
 
 // Heard tells the roster what somebody said about members.
@@ -41,9 +60,6 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	}
 	m.Restarts.applyToFolder(e)
 	m.keepForMissing(e.KeepDeletions || m.Clock.Uptime() < m.Restarts.keepUntil)
-	if e.TellState && m.roster.Self().State == roster.Left {
-		m.Slots.Thaw()
-	}
 	if e.TellState {
 		m.tellState()
 	}

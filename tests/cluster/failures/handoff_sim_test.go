@@ -232,3 +232,31 @@ func TestSimListingFindsKeysThatMove(t *testing.T) {
 		})
 	})
 }
+
+// A node without a quorum leaves while its roster withholds the table, so its slots stay as they are.
+func TestSimNodeThatHasLeftAnswersNothing(t *testing.T) {
+	for slots, state := range map[string]roster.State{"active": roster.Active, "frozen": roster.Leaving} {
+		t.Run(slots, func(t *testing.T) {
+			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+				ctx, nodes := s.T.Context(), s.Cluster(3)
+				s.BackedUp(1)
+				key := s.OwnedBy(nodes[0], "c", 1)[0]
+				err := nodes[0].C.Set(ctx, key, []byte("old"))
+				time.Sleep(2 * time.Second) // all members count towards the quorum by then
+				s.Isolate(nodes[0])
+				defer s.Kill(nodes[0])
+				members := node.Of(nodes[0].Node).Parts().Members
+				members.Advance(state)
+				time.Sleep(3 * timing.Default)
+				if err = errors.Join(err, nodes[1].C.Set(ctx, key, []byte("new"))); err != nil {
+					s.T.Fatal(err)
+				}
+				members.Update(func(r *roster.Roster, now time.Duration) { r.Stopped(1, now, now) })
+				members.Advance(roster.Left)
+				if value, err := nodes[0].C.Get(ctx, key); !errors.Is(err, cluster.ErrUnavailable) {
+					s.Errorf("Get returns %q, %v", value, err)
+				}
+			})
+		})
+	}
+}
