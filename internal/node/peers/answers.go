@@ -45,6 +45,7 @@ type answerLane struct {
 	mu           sync.Mutex // guards what follows
 	conn         *wire.Conn // nil before the dial, and after the end
 	mayWait      bool       // the dial is worth waiting for
+	ended        bool       // nobody reads dialed any more
 	waiting      []waitingAnswer
 	waitingBytes int
 	unconfirmed  []sentAnswer // oldest first
@@ -89,6 +90,10 @@ func (s *Peers) ReplyBacklog(c *wire.Conn, size int) wire.Backlog {
 		if l.conn != nil {
 			return l.conn.Backlog()
 		}
+		backlog := c.Backlog()
+		backlog.Bytes += l.waitingBytes
+		backlog.Wait += c.TimeFor(l.waitingBytes)
+		return backlog
 	}
 	return c.Backlog()
 }
@@ -140,6 +145,7 @@ func (l *answerLane) use(c *wire.Conn) (unconfirmed []sentAnswer) {
 	for _, a := range l.waiting {
 		if l.send(a.id, a.body) != nil {
 			l.peers.Dropped.Add(1)
+			_ = l.requests.ReplyLost(a.id) // it is small, so it may still fit
 		}
 	}
 	l.mayWait, l.waiting, l.waitingBytes = false, nil, 0
@@ -148,7 +154,7 @@ func (l *answerLane) use(c *wire.Conn) (unconfirmed []sentAnswer) {
 
 // run waits for the dial, and keeps the lane until it ends or is unused.
 func (l *answerLane) run(ctx context.Context) {
-	defer l.peers.answerLanes.Delete(l.requests)
+	defer l.end()
 	c := l.awaitDial(ctx, answersWaitFor)
 	if c == nil {
 		l.use(nil)
@@ -164,6 +170,30 @@ func (l *answerLane) run(ctx context.Context) {
 	for _, a := range unconfirmed {
 		_ = l.requests.ReplyLost(a.id) // if this fails too, the call ends with its connection or its deadline
 	}
+}
+
+// end forgets the lane, and closes a connection that was dialed too late.
+func (l *answerLane) end() {
+	l.peers.answerLanes.Delete(l.requests)
+	l.mu.Lock()
+	l.ended = true
+	l.mu.Unlock()
+	select {
+	case c := <-l.dialed:
+		c.Close()
+	default:
+	}
+}
+
+// accept reports whether the lane takes a dialed connection. Then the lane closes it.
+func (l *answerLane) accept(c *wire.Conn) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ended || len(l.dialed) > 0 {
+		return false
+	}
+	l.dialed <- c
+	return true
 }
 
 func (l *answerLane) awaitDial(ctx context.Context, atMost time.Duration) *wire.Conn {
@@ -228,10 +258,8 @@ func (s *Peers) onLaneDialed(c *wire.Conn, token uint64) {
 		if l.token != token || SenderOf(l.requests.Peer()) != SenderOf(c.Peer()) {
 			continue
 		}
-		select {
-		case l.dialed <- c:
+		if l.accept(c) {
 			return
-		default:
 		}
 	}
 	s.cfg.Tasks.Single(c, func(context.Context) { c.Close() }) // ends within 2 s

@@ -132,3 +132,31 @@ func TestLaneWithoutAnInvitationIsClosed(t *testing.T) {
 		}
 	})
 }
+
+// The first lane of a node has the token 1.
+func TestUnusedDialIsClosedWithItsLane(t *testing.T) {
+	withAnswers(t, nil, func(t *testing.T, low, _ *side) {
+		wantLarge(t, low.peer().Conn(), 0)
+		c := low.peer().dialLane(time.Second)
+		defer c.Close()
+		err := sendLaneStep(c, laneDialed, 1)
+		time.Sleep(2*finishFor + time.Second)
+		if err != nil || !hasEnded(c) {
+			t.Errorf("ended is %t, error %v", hasEnded(c), err)
+		}
+	})
+}
+
+func TestAnswersThatWaitForTheDialAreABacklog(t *testing.T) {
+	withAnswers(t, oneConnection, func(t *testing.T, low, high *side) {
+		wantLarge(t, low.peer().Conn(), 0) // now the speed of the link is known
+		time.Sleep(invitationFor + time.Second)
+		var large sync.WaitGroup
+		defer large.Wait()
+		large.Go(func() { wantLarge(t, low.peer().Conn(), 1) })
+		time.Sleep(answersWaitFor / 2)
+		if backlog := high.ReplyBacklog(high.peer().Conn(), answerSize); backlog.Wait < time.Second/2 {
+			t.Errorf("answers for a second wait, and the backlog is %+v", backlog)
+		}
+	})
+}
