@@ -50,7 +50,7 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 		s.inherit(s.take.grants)
 		s.unmerged = false
 		early := s.servesDuringSync()
-		if !s.Frozen() && s.copiesAgree() {
+		if !s.Frozen() && s.copiesAgree() && s.hasWholeCopy() {
 			s.freeze()
 		}
 		s.beginSync(now, out)
@@ -61,6 +61,11 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 			s.replayParked(now, out)
 		}
 	}
+}
+
+// hasWholeCopy reports whether a take of one copy has kept all its entries. If not, the giver may still answer with the others.
+func (s *Slot) hasWholeCopy() bool {
+	return s.shared.Memory.Digest(s.num, cache.OwnedOnly) == s.take.grants[0].Have
 }
 
 // has reports whether this node has all entries of another copy, either owned or staged. It

@@ -186,3 +186,19 @@ func TestCopyThatNobodyWillFreeIsNotRead(t *testing.T) {
 		}
 	}
 }
+
+func TestTakerThatLacksEntriesAnswersNoMiss(t *testing.T) {
+	sc := scenarioNamed(t, "handoff, A->B->C")
+	nodes := newRunner(sc).begin().nodes
+	taker, out := nodes[1].clone(), new(Out)
+	taker.slot.Switch(sc.tables[1], false, now, out)
+	for _, take := range sent(out, Take) {
+		giver, granted := nodes[index(take.To)].clone(), new(Out)
+		giver.slot.Switch(sc.tables[1], false, now, granted)
+		giver.slot.Handle(member(1), &take.Message, now, granted)
+		taker.slot.Handle(take.To, &sent(granted, Grant)[0].Message, now, out)
+	}
+	taker.slot.Fetched(out.Fetches[0], &Piece{Last: true}, now, out)
+	taker.slot.Get(Get{Call: 1, Ref: ref, Bare: true, Deadline: never}, now, out)
+	wantStatus(t, out, nil)
+}
