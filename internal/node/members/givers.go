@@ -35,6 +35,10 @@ func (v *View) Givers(slot int, now time.Duration) []*Holder {
 
 // inheritGivers is called before v replaces old.
 func (m *Members) inheritGivers(v, old *View) {
+	if v.Ring == old.Ring && v.Table.Digest == old.Table.Digest {
+		v.givers.Store(old.givers.Load())
+		return
+	}
 	now := m.Clock.Uptime()
 	next := new(givers)
 	if last := old.givers.Load(); last != nil {
