@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -54,24 +55,21 @@ func (g *Gossip) search() {
 	}
 }
 
-// tryAll tries addresses. Among many, the first few get a head start, because their answers name most of the others.
+// tryAll tries addresses. Among many, each gets a head start, because one answer may name all the others.
 func (g *Gossip) tryAll(addrs []string) {
-	const many, headStart = 8, time.Second
+	const many, headStart = 8, 250 * time.Millisecond
 	if len(addrs) <= many {
 		inParallel(addrs, g.try)
 		return
 	}
-	answered := make(chan struct{})
-	go func() { // waited for
-		defer close(answered)
-		inParallel(addrs[:askAtOnce], g.try)
-	}()
-	select {
-	case <-answered:
-	case <-time.After(headStart):
-	}
-	inParallel(addrs[askAtOnce:], g.try)
-	<-answered
+	turn := make(chan struct{}, 1)
+	inParallel(addrs, func(addr string) {
+		turn <- struct{}{}
+		passOn := sync.OnceFunc(func() { <-turn })
+		defer passOn()
+		defer time.AfterFunc(headStart, passOn).Stop()
+		g.try(addr)
+	})
 }
 
 // inParallel calls f for each element of a list, and returns when all calls have.

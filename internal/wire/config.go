@@ -71,6 +71,8 @@ type Config struct {
 	Receipts bool
 	// Logger gets the log lines. Default: no logging.
 	Logger *slog.Logger
+	// Strained reports whether peers may be silent for a lack of processors. They then get as long as if this side were late. Optional.
+	Strained func() bool
 	// Dial makes connections. Default: a net.Dialer.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 

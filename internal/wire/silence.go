@@ -22,7 +22,7 @@ import (
 //   - The keep-alive still waits behind other frames, and these are leaving slowly.
 //   - The quarter took longer than it should. Either this process was stopped, and the peer's
 //     bytes are waiting to be read. Or there is too little processor time, and the peer may have
-//     the same problem. busyFor limits this exception.
+//     the same problem. Config.Strained counts like that. busyFor limits this exception.
 
 const (
 	// quarters is the number of silent quarters that end a connection. The first one passes
@@ -82,6 +82,7 @@ func (c *Conn) listen() {
 		case <-time.After(wait):
 		}
 		late := time.Since(begin) > wait+quarter/lateBy
+		late = late || c.set.Strained != nil && c.set.Strained()
 		if turns := c.ear.turns.Load(); turns != s.turns || turns%2 == 0 {
 			s = silence{turns: turns}
 		} else if c.deepens(&s, late); s.quarters >= quarters {

@@ -29,6 +29,7 @@ func (m *Members) heartbeat(ctx context.Context) {
 				r.Beat(now, ranFor(now-last, beat), onTime, m.heardOf)
 			}
 			m.Ends.NoteSilence(len(r.Silent()) > 0)
+			m.Peers.Strained.Store(r.Strained())
 			last = now
 		})
 		if last+beat/2 >= asked+m.View().Times.Renew {
@@ -80,7 +81,9 @@ func (m *Members) probe(rec roster.Record, mayDial bool) {
 		if !mayDial {
 			return
 		}
-		m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { m.ringWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
+		if !m.Peers.Strained.Load() {
+			m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { m.ringWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
+		}
 		if m.Peers.Reach(ctx, rec.ID, rec.Peer, v.Times.Dial) == nil {
 			p.NoteAlive()
 		}

@@ -220,6 +220,7 @@ func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (rea
 	}
 	if joins {
 		w.m.Joiner.progress.Add(1)
+		w.m.Update(func(r *roster.Roster, _ time.Duration) { r.PrepareWave(order.States()) })
 	}
 	if order.Op == waves.Gather || joins && !order.Has(w.m.ID) {
 		w.m.ahead.stop()
@@ -230,19 +231,16 @@ func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (rea
 			w.m.Restarts.noteLeaving(s.ID)
 		}
 	}
-	if joins {
-		w.m.Update(func(r *roster.Roster, _ time.Duration) {
-			for _, s := range order.Steps {
-				r.JoinsWith(s.ID)
-			}
-		})
-	}
 	copied := w.m.ahead.follow(v, w.m.ringAfter(v, order.Steps))
-	return copied && (!joins || w.m.Pinger.earlierAnswersLeft() <= 0 && !slices.ContainsFunc(order.Steps, w.isUndialed))
+	return copied && (!joins || w.m.Pinger.earlierAnswersLeft() <= 0 && w.hasDialedAll())
 }
 
-// isUndialed reports whether the first dial to a node has yet to end. The takes will need that connection.
-func (w *Waves) isUndialed(s waves.Step) bool {
-	p := w.m.Peers.Get(s.ID)
-	return p != nil && p.Dials()
+// hasDialedAll reports whether the first dial to each node has ended. Otherwise these would all run during the takes.
+func (w *Waves) hasDialedAll() bool {
+	for _, p := range w.m.Peers.All() {
+		if p.Dials() {
+			return false
+		}
+	}
+	return true
 }

@@ -49,7 +49,7 @@ func (l *leader) run(ctx context.Context) {
 			l.launch(ctx, order)
 			began = l.m.Clock.Uptime()
 		}
-		tasks.Sleep(ctx, pollPause(l.m.Clock.Uptime()-began))
+		tasks.Sleep(ctx, pollPause(l.m.Clock.Uptime()-began)*time.Duration(1+len(nodes)/16))
 	}
 }
 

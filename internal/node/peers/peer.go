@@ -17,8 +17,8 @@ const (
 	// is lost, TCP repeats it only after a second.
 	DialFor      = 2 * time.Second
 	firstDialFor = 250 * time.Millisecond
-	// firstDialsAtATime bounds those to the peers that may wait, see roster.Contact.
-	firstDialsAtATime = 3
+	// turnFor is how long a first dial holds up those that may wait, see roster.Contact.
+	turnFor = time.Second
 	// The pause before a peer is dialled again. Each one is twice as long as the last.
 	firstRedial = 10 * time.Millisecond
 	lastRedial  = time.Second
@@ -68,13 +68,15 @@ func (p *Peer) start() {
 	running.Go(func(context.Context) { p.run(ctx, p.awaitTurn(ctx)) })
 }
 
-// awaitTurn waits until few other first dials run, or calls need the peer. The caller calls done after its own. If many nodes start together and
+// awaitTurn waits until no other first dial runs, or calls need the peer. The caller calls done after its own. If many nodes start together and
 // begin all their handshakes at once, none of these ends in time.
 func (p *Peer) awaitTurn(ctx context.Context) (done func()) {
 	s := p.peers
 	select {
 	case s.firstDials <- struct{}{}:
-		return sync.OnceFunc(func() { <-s.firstDials })
+		done = sync.OnceFunc(func() { <-s.firstDials })
+		time.AfterFunc(turnFor, done)
+		return done
 	case <-p.needed:
 	case <-ctx.Done():
 	}

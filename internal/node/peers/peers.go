@@ -82,6 +82,9 @@ type Peers struct {
 	laneTokens  atomic.Uint64 // the last one
 	firstDials  chan struct{} // see awaitTurn
 
+	// Strained says that many nodes seem to lack processors. Then silent connections are kept for longer, and a relay is offered without a dial.
+	Strained atomic.Bool
+
 	Messages  [protocol.Kinds]atomic.Uint64  // protocol messages sent, by kind
 	Requests  [codec.KindCount]atomic.Uint64 // requests sent, by kind
 	Took      [codec.KindCount]latency.Histogram
@@ -95,11 +98,11 @@ const MaxFrame = roster.MaxMaxValue + 64<<10
 
 // New returns a set of no peers.
 func New(cfg Config) *Peers {
-	s := &Peers{cfg: cfg, firstDials: make(chan struct{}, firstDialsAtATime)}
+	s := &Peers{cfg: cfg, firstDials: make(chan struct{}, 1)}
 	s.wire = wire.Config{
 		Protocol: cmp.Or(cfg.Speaks, codec.Protocol), Known: codec.Known, MaxFrame: MaxFrame, Credentials: cfg.Credentials,
 		Hello: Hello(cfg.ID, cfg.Label, cfg.Name), Accept: s.Accept, Relay: s.relay, Logger: cfg.Log, Dial: cfg.Dial,
-		Flusher: wire.NewFlusher(), Receipts: true,
+		Flusher: wire.NewFlusher(), Receipts: true, Strained: s.Strained.Load,
 	}
 	if cfg.Client {
 		s.wire.Hello = append(s.wire.Hello, helloClient)

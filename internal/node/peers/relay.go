@@ -107,7 +107,7 @@ func (s *Peers) OnReach(_ protocol.Member, id []byte) ([]byte, error) {
 
 // OnRelay answers another member's question whether this node can relay to a third one.
 func (s *Peers) OnRelay(_ protocol.Member, id []byte) ([]byte, error) {
-	return say(s.relay(id) != "" && s.reachAgain(id) == nil), nil
+	return say(s.relay(id) != "" && (s.Strained.Load() || s.reachAgain(id) == nil)), nil
 }
 
 // reachAgain makes a new connection to a member, as a relay does. The one that there is may be older than a

@@ -2,8 +2,8 @@ package roster
 
 import "github.com/peercache/peercache/internal/protocol"
 
-// If many nodes start at once, connecting each to all others takes more processor time than they have. So in a crowd, a
-// joiner dials only the joiners of its wave, and leaves it to the members to watch them. Nodes with data folders need each other.
+// If many nodes start at once, connecting each to all others takes more processor time than they have. So in a crowd,
+// two joiners connect only when one of them is in a wave, and only the members watch them. Nodes with data folders need each other earlier.
 
 // crowdSize is how many other nodes are no crowd yet.
 const crowdSize = 8
@@ -14,17 +14,19 @@ func (r *Roster) leavesToMembers(o *other) bool {
 	return bothJoin && len(r.others) > crowdSize && r.self.Folder == 0
 }
 
-// JoinsWith notes that a node is in this node's wave.
-func (r *Roster) JoinsWith(id protocol.Member) {
-	if o := r.others[id]; o != nil && !o.inSameWave {
-		o.inSameWave = true
-		r.relink = true
+// PrepareWave notes which nodes are about to turn active. They need connections with all others by then.
+func (r *Roster) PrepareWave(steps map[protocol.Member]State) {
+	for id, o := range r.others {
+		if !o.neededSoon && (steps[id] == Active || steps[r.self.ID] == Active) {
+			o.neededSoon = true
+			r.relink = true
+		}
 	}
 }
 
 func (r *Roster) contactOf(o *other) Contact {
 	mayWait := r.leavesToMembers(o)
-	return Contact{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand && (!mayWait || o.inSameWave), MayWait: mayWait}
+	return Contact{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand && (!mayWait || o.neededSoon), MayWait: mayWait}
 }
 
 // IgnoresGossipOf reports whether a report of a node's death needs no dial, because its silence decides.
@@ -41,4 +43,18 @@ func (r *Roster) DialsLater(name string) bool {
 		}
 	}
 	return false
+}
+
+// Strained reports whether a crowd seems to lack processors: this node has been late, or several others have been silent.
+func (r *Roster) Strained() bool {
+	if len(r.others) <= crowdSize {
+		return false
+	}
+	unsteady := 0
+	for _, o := range r.others {
+		if o.unsteadyFor > 0 {
+			unsteady++
+		}
+	}
+	return r.Late() || unsteady > crowdSize/2
 }

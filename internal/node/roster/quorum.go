@@ -46,7 +46,7 @@ func (r *Roster) voters() int {
 
 // quorum returns how many members must answer this node's pings, itself included. It is 0 if none must.
 func (r *Roster) quorum() int {
-	if r.self.Fence > 0 || !r.self.InTable() || !r.isPatient() {
+	if r.self.Fence > 0 || !r.beforeWave(&r.self).InTable() || !r.isPatient() {
 		return r.self.Fence
 	}
 	return halfOf(r.voters())

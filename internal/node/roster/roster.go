@@ -86,7 +86,7 @@ type other struct {
 	known bool
 	// waitsForWave: it has told its terms, and comes into the table with the rest of its wave.
 	waitsForWave bool
-	inSameWave   bool // see crowd.go
+	neededSoon   bool // see crowd.go
 	// confirmedVersion is the highest one that this node has let it use, see ConfirmVersion.
 	confirmedVersion uint64
 	upheldUntil      time.Duration // by then the answers to its pings have stopped counting

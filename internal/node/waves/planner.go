@@ -17,6 +17,9 @@ import (
 const (
 	MaxJoiners = 24
 	MaxLeavers = 256
+	// Among more than manyNodes, the takes of a full wave would delay the heartbeats.
+	manyNodes        = 32
+	joinersAmongMany = 8
 )
 
 const (
@@ -90,7 +93,7 @@ func (p *Planner) Next(now time.Duration, t *protocol.Table) (Order, bool) {
 	if p.gathers(now, t) {
 		return Order{Op: Gather, Table: t.Digest}, true
 	}
-	return Order{Op: Copy, Table: t.Digest, Steps: p.steps(now)}, true
+	return Order{Op: Copy, Table: t.Digest, Steps: p.steps(now, t)}, true
 }
 
 func (p *Planner) forget(isOver func(*mover) bool) {
@@ -124,13 +127,17 @@ func (p *Planner) allLeave(t *protocol.Table) bool {
 }
 
 // steps returns those of the present wave.
-func (p *Planner) steps(now time.Duration) (steps []Step) {
+func (p *Planner) steps(now time.Duration, t *protocol.Table) (steps []Step) {
+	mostJoiners := MaxJoiners
+	if len(t.Reach) > manyNodes {
+		mostJoiners = joinersAmongMany
+	}
 	joiners := make(map[string]bool)
 	leavers := 0
 	for _, m := range p.waiting {
 		switch {
 		case p.wave.closed(now) && !p.wave.wereReady[m.ID]:
-		case m.Joins() && len(joiners) < MaxJoiners && !joiners[m.Name]:
+		case m.Joins() && len(joiners) < mostJoiners && !joiners[m.Name]:
 			joiners[m.Name] = true
 			steps = append(steps, m.Step)
 		case !m.Joins() && leavers < MaxLeavers:
@@ -151,7 +158,7 @@ func (p *Planner) Report(now time.Duration, t *protocol.Table, o Order, yes map[
 		w.copiesAt = now
 		return false
 	}
-	if !slices.Equal(o.Steps, p.steps(now)) {
+	if !slices.Equal(o.Steps, p.steps(now, t)) {
 		return false
 	}
 	staying := slices.DeleteFunc(slices.Clone(t.Active), o.Has)

@@ -87,7 +87,7 @@ func TestWaveIsLimitedAndHasEachNameOnce(t *testing.T) {
 		c.add(protocol.Member(1000+i), fmt.Sprint(i/2))
 	}
 	steps := c.run(Copy, "")
-	if len(steps) != MaxJoiners || steps[0].Name == steps[1].Name {
+	if len(steps) != joinersAmongMany || steps[0].Name == steps[1].Name {
 		t.Errorf("the wave is %v", steps)
 	}
 }
