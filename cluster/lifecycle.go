@@ -30,7 +30,8 @@ type nodeRef = node.Ref[node.Node]
 //
 // ctx bounds only the start. Start gives up after 30 s without progress, and its error says what was slow. While
 // entries keep arriving, it may take 10 minutes more. A DataDir adds DataWait to both times.
-// A node that gives up first hands back the entries that it has taken over. After an error nothing is left running.
+// A node that gives up hands back what it has taken over, as Leave does, but only for as long as ctx allows.
+// After an error nothing is left running.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	stuckAt := time.Now().Add(cfg.startTime())
 	ctx, cancel := context.WithDeadline(ctx, stuckAt.Add(node.ProgressFor))

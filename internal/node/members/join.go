@@ -119,7 +119,7 @@ func (j *Joiner) findMembers(ctx context.Context) bool {
 				wait = hangUpsUntil
 			}
 			if lowest != j.m.ID && !j.m.Restarts.expectsOthers() { // that node starts first
-				wait += j.m.JoinWait * time.Duration(1+len(j.m.Peers.All())/3) // which takes longer among many
+				wait += j.m.JoinWait * time.Duration(min(1+len(j.m.Peers.All())/3, 8)) // which takes longer among many
 			}
 			if absent && waited >= wait {
 				if j.namesPeerPort(ctx) {

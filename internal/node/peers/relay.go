@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
@@ -107,7 +108,11 @@ func (s *Peers) OnReach(_ protocol.Member, id []byte) ([]byte, error) {
 
 // OnRelay answers another member's question whether this node can relay to a third one.
 func (s *Peers) OnRelay(_ protocol.Member, id []byte) ([]byte, error) {
-	return say(s.relay(id) != "" && (s.Strained.Load() || s.reachAgain(id) == nil)), nil
+	if s.relay(id) != "" && s.Strained.Load() {
+		tasks.Sleep(s.cfg.Tasks.Context(), timing.LeastDial/2) // so that a member wins that has dialed
+		return say(true), nil
+	}
+	return say(s.relay(id) != "" && s.reachAgain(id) == nil), nil
 }
 
 // reachAgain makes a new connection to a member, as a relay does. The one that there is may be older than a

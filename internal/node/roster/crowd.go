@@ -26,7 +26,18 @@ func (r *Roster) PrepareWave(steps map[protocol.Member]State) {
 
 func (r *Roster) contactOf(o *other) Contact {
 	mayWait := r.leavesToMembers(o)
-	return Contact{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand && (!mayWait || o.neededSoon), MayWait: mayWait}
+	needed := !mayWait || o.neededSoon || r.startsFirst(o)
+	return Contact{ID: o.ID, Name: o.Name, Addr: o.Peer, Connect: o.firsthand && needed, MayWait: mayWait}
+}
+
+// startsFirst reports whether the others wait for this joiner to begin the cluster. They must notice if its process ends.
+func (r *Roster) startsFirst(o *other) bool {
+	for id, x := range r.others {
+		if id < o.ID || x.InTable() {
+			return false
+		}
+	}
+	return true
 }
 
 // IgnoresGossipOf reports whether a report of a node's death needs no dial, because its silence decides.

@@ -128,10 +128,7 @@ func (p *Planner) allLeave(t *protocol.Table) bool {
 
 // steps returns those of the present wave.
 func (p *Planner) steps(now time.Duration, t *protocol.Table) (steps []Step) {
-	mostJoiners := MaxJoiners
-	if len(t.Reach) > manyNodes {
-		mostJoiners = joinersAmongMany
-	}
+	mostJoiners := p.mostJoiners(t)
 	joiners := make(map[string]bool)
 	leavers := 0
 	for _, m := range p.waiting {
@@ -146,6 +143,20 @@ func (p *Planner) steps(now time.Duration, t *protocol.Table) (steps []Step) {
 		}
 	}
 	return steps
+}
+
+// mostJoiners lets as many nodes join as leave, if possible, so that the next ring has room for the entries.
+func (p *Planner) mostJoiners(t *protocol.Table) int {
+	if len(t.Reach) <= manyNodes {
+		return MaxJoiners
+	}
+	leavers := 0
+	for _, m := range p.waiting {
+		if !m.Joins() {
+			leavers++
+		}
+	}
+	return min(max(joinersAmongMany, leavers), MaxJoiners)
 }
 
 // Report takes the nodes that have answered an order with yes. It returns true if the order's steps are to be made now.
