@@ -55,7 +55,8 @@ func BenchmarkCopyBesideCalls(b *testing.B) {
 		busy.Measure(b, goroutines, func() error {
 			var copies errgroup.Group
 			for part := range slices.Chunk(slots, len(slots)/4) {
-				copies.Go(func() error { return inside.Server.Contents.Copy(b.Context(), giver, part) })
+				goOn := func([]int) bool { return true }
+				copies.Go(func() error { return inside.Server.Contents.Copy(b.Context(), giver, part, goOn) })
 			}
 			return copies.Wait()
 		})

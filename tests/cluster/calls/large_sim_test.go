@@ -10,7 +10,7 @@ import (
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
-// The answers do not fit into the queue of one connection, as with a pipeline of a Redis client or an export.
+// The answers do not fit into the queues of a connection and its lane, as with a pipeline of a Redis client or an export.
 func TestSimManyLargeReadsAtOnce(t *testing.T) {
 	harness.Simulate(t, 1, harness.Gigabit(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) {
@@ -18,7 +18,7 @@ func TestSimManyLargeReadsAtOnce(t *testing.T) {
 		}
 		nodes, ctx := s.Cluster(2), s.T.Context()
 		caches := harness.OpenAll(s.T, harness.OnlyNodes(nodes), "large")
-		keys, value := s.OwnedBy(nodes[0], "large", 40), bytes.Repeat([]byte("x"), 1_000_000)
+		keys, value := s.OwnedBy(nodes[0], "large", 60), bytes.Repeat([]byte("x"), 1_000_000)
 		for _, key := range keys {
 			if err := caches[0].Set(ctx, key, value); err != nil {
 				s.T.Fatal(err)
@@ -33,7 +33,7 @@ func TestSimManyLargeReadsAtOnce(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if nodes[0].Stats().Dropped == 0 {
+		if nodes[1].Stats().Requests["get"] <= uint64(len(keys)) {
 			s.T.Error("all answers have fitted, so the test shows nothing")
 		}
 	})
