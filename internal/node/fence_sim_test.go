@@ -88,7 +88,7 @@ func TestSimFenceSides(t *testing.T) {
 	})
 }
 
-// A crash with the fence: the dead node's keys are served again after FenceFor.
+// A crash with the fence: the dead node's keys are served again FenceFor after its last ping.
 func TestSimFenceCrash(t *testing.T) {
 	slow.Long(t)
 	harness.Simulate(t, 22, sim.LAN(), func(s *harness.Simulation) {
@@ -99,7 +99,8 @@ func TestSimFenceCrash(t *testing.T) {
 		s.Kill(victim)
 		harness.WaitAgreed(t, harness.OnlyNodes(s.All())...)
 		took := time.Since(begin)
-		if took < cluster.FenceFor || took > cluster.FenceFor+500*time.Millisecond {
+		const pingEvery = cluster.FenceFor / 4
+		if took < cluster.FenceFor-pingEvery || took > cluster.FenceFor+500*time.Millisecond {
 			t.Errorf("all was served after %v", took)
 		}
 		time.Sleep(harness.PlainLease(s.Near))
