@@ -29,3 +29,14 @@ func TestJoinerInACrowdDialsOnlyWhomItNeeds(t *testing.T) {
 	r.PrepareWave(map[protocol.Member]State{'z': Active})
 	expectDials("for its own wave", 10)
 }
+
+// Two joiners send each other no heartbeats, so either may seem overdue when their wave goes.
+func TestJoinerThatTurnsActiveIsNotSilent(t *testing.T) {
+	r := New(record("a", Joining), false)
+	r.Heard(0, FromGossip, record("b", Joining))
+	r.others['b'].silent = r.table.Times.Overdue
+	r.Heard(0, FromItself, record("b", Active))
+	if silent := r.Silent(); len(silent) > 0 {
+		t.Errorf("%v is silent", silent)
+	}
+}

@@ -64,6 +64,9 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	if rec.Resets > o.Resets && o.met { // the slots that it backed up need new copies, and a take makes them
 		r.nextTable.anew = true
 	}
+	if o.State == Joining && rec.State == Active { // two joiners send each other no heartbeats
+		o.silent = 0
+	}
 	o.State, o.Resets = max(o.State, rec.State), max(o.Resets, rec.Resets)
 	if from != FromOthers {
 		o.Gossip, o.Peer, o.Near, o.Seeks, o.Settings = rec.Gossip, rec.Peer, rec.Near, rec.Seeks, rec.Settings
