@@ -146,22 +146,6 @@ var rules = map[string]func(*site){
 		s.save(second, "ada", "milk")
 		s.want("ada", "milk", token)
 	},
-	"a change is one request": func(s *site) {
-		token := s.loginAt("ada")
-		for slices.Contains(s.nodes[0].Holders(s.nodes[0].Where(cacheName, token).Slot), "n1") { // a backup would hide a read
-			token = s.loginAt("ada")
-		}
-		r := s.begin(s.a, token)
-		time.Sleep(10 * time.Second) // its near copy ends
-		before := s.nodes[0].Stats().Requests
-		if path.Base(s.t.Name()) == "fiber2" { // it passes no context, so only a read tells a change from an extension
-			before["get"]++
-		}
-		s.save(r, "ada", "tea")
-		if after := s.nodes[0].Stats().Requests; after["set"] != before["set"]+1 || after["get"] != before["get"] {
-			s.t.Errorf("requests before %v, after %v", before, after)
-		}
-	},
 	"a slow request after a logout": func(s *site) {
 		token := s.login(s.a, "ada")
 		slow := s.begin(s.b, token)
@@ -294,6 +278,25 @@ var faults = map[string]func(*site){
 	},
 }
 
+func shortNearCopies(c *cluster.Config) { c.NearTTL = cluster.DefaultNearTTL }
+
+func changeIsOneRequest(s *site) {
+	token := s.loginAt("ada")
+	for slices.Contains(s.nodes[0].Holders(s.nodes[0].Where(cacheName, token).Slot), "n1") { // a backup would hide a read
+		token = s.loginAt("ada")
+	}
+	r := s.begin(s.a, token)
+	time.Sleep(10 * time.Second) // its near copy ends
+	before := s.nodes[0].Stats().Requests
+	if path.Base(s.t.Name()) == "fiber2" { // it passes no context, so only a read tells a change from an extension
+		before["get"]++
+	}
+	s.save(r, "ada", "tea")
+	if after := s.nodes[0].Stats().Requests; after["set"] != before["set"]+1 || after["get"] != before["get"] {
+		s.t.Errorf("requests before %v, after %v", before, after)
+	}
+}
+
 func play(t *testing.T, open kind, rules, faults map[string]func(*site)) {
 	simulate(t, open, nil, func(s *site) {
 		for _, name := range slices.Sorted(maps.Keys(rules)) {
@@ -311,6 +314,9 @@ func play(t *testing.T, open kind, rules, faults map[string]func(*site)) {
 
 func TestSimAllStores(t *testing.T) {
 	for name, open := range kinds {
-		t.Run(name, func(t *testing.T) { play(t, open, rules, faults) })
+		t.Run(name, func(t *testing.T) {
+			play(t, open, rules, faults)
+			simulate(t, open, shortNearCopies, changeIsOneRequest)
+		})
 	}
 }
