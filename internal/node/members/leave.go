@@ -99,12 +99,13 @@ func (m *Members) SayGoodbye(ctx context.Context) {
 	if m.Client {
 		return
 	}
-	m.Advance(roster.Left)
 	end, _ := ctx.Deadline()
 	telling, cancel := context.WithTimeout(m.Tasks.Context(), max(leastGoodbye, min(goodbyeFor, time.Until(end)))) // also if ctx was canceled
 	defer cancel()
+	m.awaitQueues(telling) // gossip spreads the new state, and would overtake them
+	m.Advance(roster.Left)
 	tasks.Each(maps.Values(m.Peers.All()), func(p *peers.Peer) {
-		m.until(telling, func() bool { return p.Queued() == 0 || !p.Connected() }) // the last grants go first
+		m.until(telling, func() bool { return hasSentAll(p) }) // the last grants go first
 		m.meetOnce(telling, p, goodbyeFor)
 	})
 	ctx, cancel = context.WithTimeout(ctx, goodbyeFor)
@@ -113,3 +114,14 @@ func (m *Members) SayGoodbye(ctx context.Context) {
 		m.Log.Debug("cluster: the goodbye may not have reached everybody", "err", err)
 	}
 }
+
+// awaitQueues waits until the queued messages have left, for half of the time at most.
+func (m *Members) awaitQueues(ctx context.Context) {
+	ctx, cancel := halfOf(ctx)
+	defer cancel()
+	for _, p := range m.Peers.All() {
+		m.until(ctx, func() bool { return hasSentAll(p) })
+	}
+}
+
+func hasSentAll(p *peers.Peer) bool { return p.Queued() == 0 || !p.Connected() }
