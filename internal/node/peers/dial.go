@@ -68,10 +68,14 @@ func (s *Peers) dialWith(ctx context.Context, set wire.Config, id protocol.Membe
 func (s *Peers) Reach(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	atATime := askAll // a drop may follow, and only one member may reach it
+	if s.Strained.Load() {
+		atATime = askFew
+	}
 	var through *wire.Conn
 	var trying sync.WaitGroup
 	trying.Go(func() { // ends with ctx
-		through = s.dialThrough(ctx, id, addr, timeout)
+		through = s.dialThrough(ctx, id, addr, timeout, atATime)
 		if through != nil {
 			cancel()
 		}

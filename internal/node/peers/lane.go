@@ -158,7 +158,7 @@ func (l *lane) keptFor(p *Peer) time.Duration {
 // dialLane connects the way that the main connection goes, or returns nil.
 func (p *Peer) dialLane(timeout time.Duration) *wire.Conn {
 	if p.Relayed.Load() {
-		return p.peers.dialThrough(p.life, p.ID, p.Addr, timeout)
+		return p.peers.dialThrough(p.life, p.ID, p.Addr, timeout, askFew)
 	}
 	c, err := p.peers.dialMember(p.life, p.ID, p.Addr, timeout)
 	if err != nil {

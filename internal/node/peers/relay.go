@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -21,18 +22,21 @@ import (
 // milliseconds: slower members have no say.
 const pollFor = 500 * time.Millisecond
 
-// relaysAsked is how many members are asked for a relay at a time. Each of them dials. On a busy machine many members seem
-// unreachable, and asking all about each would keep the machine busy.
-const relaysAsked = 4
+// How many members are asked at a time. Each of them dials. On a busy machine many members of a crowd seem unreachable, and
+// asking all about each would keep the machine busy.
+const (
+	askFew = 4
+	askAll = math.MaxInt
+)
 
 // direct reports whether there is a direct connection to a member. Only then this node can relay to it.
 func direct(p *Peer) bool { return p != nil && p.Connected() && !p.Relayed.Load() }
 
 // dialThrough connects to a member through another one, or returns nil.
-func (s *Peers) dialThrough(ctx context.Context, id protocol.Member, addr string, timeout time.Duration) *wire.Conn {
+func (s *Peers) dialThrough(ctx context.Context, id protocol.Member, addr string, timeout time.Duration, atATime int) *wire.Conn {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	relay := s.askAbout(ctx, codec.KindRelay, id, min(timeout, pollFor))
+	relay := s.askAbout(ctx, codec.KindRelay, id, min(timeout, pollFor), atATime)
 	if relay == nil {
 		return nil
 	}
@@ -48,12 +52,12 @@ func (s *Peers) dialThrough(ctx context.Context, id protocol.Member, addr string
 
 // OthersReach reports whether any other member can connect to the member id.
 func (s *Peers) OthersReach(ctx context.Context, id protocol.Member) bool {
-	return s.askAbout(ctx, codec.KindReach, id, pollFor) != nil
+	return s.askAbout(ctx, codec.KindReach, id, pollFor, askAll) != nil
 }
 
 // askAbout asks the others whether they can connect to a member (KindReach) or relay to it
 // (KindRelay). It returns the first that says yes, or nil. Silence counts as no.
-func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member, timeout time.Duration) *Peer {
+func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member, timeout time.Duration, atATime int) *Peer {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var candidates []*Peer
@@ -62,9 +66,8 @@ func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member
 			candidates = append(candidates, p)
 		}
 	}
-	atATime := len(candidates)
-	if kind == codec.KindRelay {
-		atATime = relaysAsked
+	if len(s.All()) <= fewPeers {
+		atATime = askAll
 	}
 	question := binary.BigEndian.AppendUint64(nil, uint64(id))
 	said := make(chan *Peer, len(candidates)) // nil is a no
