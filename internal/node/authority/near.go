@@ -47,9 +47,9 @@ func (l *NearLeases) Held() time.Duration { return time.Duration(l.until.Load())
 // askedFor is how long a former giver is remembered. One that returns later comes with a table that is taken anew.
 const askedFor = time.Hour
 
-// Welcome is called before SetTable, so that a join voids no copies. A member that this node has never asked counts as having
-// given the shortest lease now: it relies on no lapse before it is asked, and its first lease ends later. anew says that
-// members have served apart.
+// Welcome is called before SetTable, so that a join voids no copies. It treats each new member as if that had just given the
+// shortest lease. That is safe, because a member relies on a lapse only after its first real lease, which ends later.
+// If anew is set, members have served apart, and none is welcomed.
 func (l *NearLeases) Welcome(members []protocol.Member, anew bool, shortest, now time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

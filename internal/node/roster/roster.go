@@ -5,18 +5,19 @@
 // member has refused a connection, this node turns active. Then Effects returns what
 // the node has to do: switch the slots to another table, meet a member, log a loss.
 //
-// record.go says what members tell each other about a member. heard.go takes such
-// records in. silence.go finds silent members, and quorum.go counts those that are needed to go on without them.
-// gone.go takes members out and remembers them, and absent.go waits for them. older.go has the rules beside older members.
-// meet.go finds out whether
-// two members served the same slots without each other. table.go makes the list of
-// members that the slots work with. stopped.go keeps that list while the node finds out
-// what it missed when its process was stopped, and unmerged.go decides about its copies then.
-// missing.go says whether a lost member may
-// come back with old entries. settings.go says whether members may serve together. list.go
-// answers questions about the members. encode.go and sign.go have the records that members
-// send each other. client.go has the roster of a client, and resume.go what a data folder needs. wave.go makes one
-// table for nodes that join or leave together.
+//   - record.go says what members tell each other about a member. encode.go and sign.go have its bytes.
+//   - heard.go takes such records in.
+//   - silence.go finds silent members, and quorum.go counts those that are needed to go on without them.
+//   - gone.go takes members out and remembers them, and absent.go waits for them.
+//   - missing.go says whether a lost member may come back with old entries.
+//   - meet.go finds out whether two members served the same slots without each other.
+//   - table.go makes the list of members that the slots work with.
+//   - wave.go makes one table for nodes that join or leave together.
+//   - crowd.go spares many nodes the dials that they do not need yet.
+//   - stopped.go keeps the table after a pause of the process, and unmerged.go decides about its copies then.
+//   - settings.go says whether members may serve together, and older.go has the rules beside older members.
+//   - list.go answers questions about the members.
+//   - client.go has the roster of a client, and resume.go what a data folder needs.
 package roster
 
 import (
