@@ -71,6 +71,9 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 	answered, err := c.n.readCopy(ctx, o, f)
 	switch {
 	case answered:
+	case c.n.readWithOthers(ctx, o, f):
+		end.with(nil)
+		return nil
 	case l == nil:
 		err = c.n.readWithin(ctx, o, f, c.readTimeout())
 	default:

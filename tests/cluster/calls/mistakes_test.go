@@ -23,3 +23,15 @@ func TestSimNeedsRulesOfRemovals(t *testing.T) {
 		}
 	}
 }
+
+func TestSimNeedsALaterRequest(t *testing.T) {
+	defer mistakes.Make("")
+	mistakes.Make("near/shares-earlier-answer")
+	s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		s.ExpectsErrors = true
+		readersAfterAWriteSeeIt(s)
+	})
+	if s.ErrorCount.Load() == 0 {
+		t.Error("found nothing wrong with the mistake")
+	}
+}

@@ -1,0 +1,120 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/registry"
+)
+
+// A write of a hot key removes its near copies, and all its readers would then ask the owner at once. So a reader
+// waits for the request that its node has in flight, which usually brings a new near copy.
+//
+// It never takes the answer to that request, which may be older than a write that ended before the reader came.
+// While the key is being written there is no near copy, and the readers share the next request.
+
+// followFor is how long after the start of a request other readers wait for it, and for the next one.
+const followFor = 100 * time.Millisecond
+
+// flights has the reads that are on their way to an owner. If two keys need the same place, the later one is not shared.
+type flights [256]flight
+
+type flight struct {
+	mu      sync.Mutex // guards what follows; no other lock is taken under it
+	busy    bool
+	ref     cache.Ref // its key is the memory of the caller, which waits
+	began   time.Duration
+	landing *landing // nil while nobody follows
+}
+
+// landing is the end of a read that others wait for.
+type landing struct {
+	done  chan struct{}
+	found found // zero unless another member has sent a value; set before done is closed
+}
+
+func (all *flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
+
+// lead lets other readers follow a read that has not been sent yet. If it returns true, land must follow.
+func (fl *flight) lead(ref cache.Ref, now time.Duration) bool {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	if fl.busy {
+		return false
+	}
+	fl.busy = true
+	fl.ref = ref
+	fl.began = now
+	return true
+}
+
+func (fl *flight) land(f *found) {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	if l := fl.landing; l != nil {
+		if f.source.peer != "" {
+			l.found = *f
+		}
+		close(l.done)
+	}
+	fl.busy = false
+	fl.ref = cache.Ref{}
+	fl.landing = nil
+}
+
+// follow returns nil unless the key is being read.
+func (fl *flight) follow(ref cache.Ref) (_ *landing, began time.Duration) {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	if !fl.busy || fl.ref != ref {
+		return nil, 0
+	}
+	if fl.landing == nil {
+		fl.landing = &landing{done: make(chan struct{})}
+	}
+	return fl.landing, fl.began
+}
+
+// bringsValue waits for the read. It returns false if the timer fires or ctx ends before.
+func (l *landing) bringsValue(ctx context.Context, timer *time.Timer) bool {
+	select {
+	case <-l.done:
+		return l.found.source.peer != ""
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// mayLead reports whether a read asks for a near copy.
+func (o *op) mayLead() bool {
+	return o.want.Near > 0 && !o.needsOwner() && o.namespace.Number != registry.Unlisted
+}
+
+// readWithOthers tries to get a value through the requests of other readers, and counts it. If it fails, *f is zero.
+func (n *Node) readWithOthers(ctx context.Context, o *op, f *found) bool {
+	place := n.flights.placeOf(o.hash)
+	earlier, began := place.follow(o.ref())
+	if earlier == nil {
+		return false
+	}
+	timer := n.timer(min(began+followFor-n.clock.Uptime(), n.timeout(ctx)/partOfTime))
+	defer n.stopTimer(timer)
+	if !earlier.bringsValue(ctx, timer) {
+		return false
+	}
+	if n.hit(o.namespace, o.hash, o.key, f) {
+		return true
+	}
+	*f = found{}
+	later, _ := place.follow(o.ref())
+	if later == nil || !later.bringsValue(ctx, timer) {
+		return false
+	}
+	*f = later.found
+	n.noteRead(o.namespace.Name, o.key)
+	o.namespace.Counts.FromPeers.Add(1)
+	return true
+}
