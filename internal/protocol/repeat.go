@@ -54,6 +54,7 @@ func (s *Slot) replicaOnItsWay(w *write, sentBy time.Duration) (onItsWay bool) {
 func (s *Slot) repeatReplicas(w *write, now time.Duration, out *Out) {
 	if s.replicaOnItsWay(w, now) {
 		w.resend.at = min(w.resend.at, now)
+		s.replicasDue = 0
 		return
 	}
 	s.sendReplicas(w, now, out)
