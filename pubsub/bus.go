@@ -61,6 +61,7 @@ type Bus struct {
 	started chan struct{} // closed when no peer is awaited any more
 	crowded atomic.Int32  // brakes that publishers wait for
 	failed  atomic.Uint64
+	waiting atomic.Int32   // publishes that have queued their frames
 	active  sync.WaitGroup // publishes that have begun; added to under mu, unless leaving
 
 	backlogs backlogs
@@ -190,14 +191,16 @@ func (b *Bus) end() {
 func (b *Bus) now() time.Duration { return time.Since(b.born) }
 
 // unlock ends mu, and then writes what was sent under it.
-func (b *Bus) unlock() {
+func (b *Bus) unlock() { b.unlockWith((*wire.Conn).Release) }
+
+func (b *Bus) unlockWith(release func(*wire.Conn)) {
 	var room [8]*wire.Conn
 	held := append(room[:0], b.held...)
 	clear(b.held)
 	b.held = b.held[:0]
 	b.mu.Unlock()
 	for _, c := range held {
-		c.Release()
+		release(c)
 	}
 }
 

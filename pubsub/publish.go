@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
@@ -100,7 +101,13 @@ func (b *Bus) publish(ctx context.Context, messages []Message) ([]int, error) {
 		b.route(c, i, m, now)
 	}
 	c.finish()
-	b.unlock()
+	alone := b.waiting.Add(1) == 1
+	defer b.waiting.Add(-1)
+	if alone { // a handover to the flusher pays only if frames of other publishers may join
+		b.unlockWith((*wire.Conn).ReleaseAlone)
+	} else {
+		b.unlock()
+	}
 	err := await(ctx, c.done, patience)
 	receivers := b.settle(c)
 	if err != nil {

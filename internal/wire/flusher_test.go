@@ -37,6 +37,24 @@ func TestPeerThatDoesNotReadDelaysNoOther(t *testing.T) {
 	}
 }
 
+func TestLoneSenderNeedsNoFlusher(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		arrived := make(chan struct{})
+		flusher, rounds := NewFlusher(), 0
+		flusher.yield = func() { rounds++ }
+		c := dial(t, serve(t, newPipes(), Config{}, func(*Conn, Request) { close(arrived) }), Config{Flusher: flusher}, nil)
+		c.Hold()
+		if err := c.Send(1, nil); err != nil {
+			t.Fatal(err)
+		}
+		c.ReleaseAlone()
+		<-arrived
+		if rounds > 0 {
+			t.Errorf("the flusher has made %d rounds", rounds)
+		}
+	})
+}
+
 func TestAppendJoinsOnlyItsOwnFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var got []string
