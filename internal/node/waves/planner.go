@@ -118,7 +118,22 @@ func (p *Planner) gathers(now time.Duration, t *protocol.Table) bool {
 	if !w.settled && now < w.began+settleFor {
 		return true
 	}
-	return len(p.waiting) > 1 && now < min(p.arrivedAt+quietFor, w.began+gatherFor)
+	expectsMore := now < p.arrivedAt+quietFor || p.lacksJoiner(t)
+	return len(p.waiting) > 1 && expectsMore && now < w.began+gatherFor
+}
+
+// lacksJoiner reports whether a node has started, and has not enlisted yet.
+func (p *Planner) lacksJoiner(t *protocol.Table) bool {
+	return len(p.waiting)-p.leavers() < len(t.Reach)-len(t.Members)
+}
+
+func (p *Planner) leavers() (count int) {
+	for _, m := range p.waiting {
+		if !m.Joins() {
+			count++
+		}
+	}
+	return count
 }
 
 // allLeave reports whether no node stays or joins, so that there is nothing to wait for.
@@ -150,13 +165,7 @@ func (p *Planner) mostJoiners(t *protocol.Table) int {
 	if len(t.Reach) <= manyNodes {
 		return MaxJoiners
 	}
-	leavers := 0
-	for _, m := range p.waiting {
-		if !m.Joins() {
-			leavers++
-		}
-	}
-	return min(max(joinersAmongMany, leavers), MaxJoiners)
+	return min(max(joinersAmongMany, p.leavers()), MaxJoiners)
 }
 
 // Report takes the nodes that have answered an order with yes. It returns true if the order's steps are to be made now.

@@ -100,6 +100,16 @@ func TestLeaverWithLittleTimeEndsTheGathering(t *testing.T) {
 	}
 }
 
+func TestOnlySeveralNodesWaitForAJoinerToEnlist(t *testing.T) {
+	for movers, want := range map[string]time.Duration{"a": 100 * time.Millisecond, "ax": gatherFor} {
+		c := newCluster(movers)
+		c.table.Reach = append(c.table.Reach, 'z')
+		if steps := c.run(Copy, ""); len(steps) != len(movers) || c.now != want {
+			t.Errorf("%s: %v go after %v, want %v", movers, steps, c.now, want)
+		}
+	}
+}
+
 func TestSilentNodeIsForgotten(t *testing.T) {
 	c := newCluster("x")
 	c.Enlist(0, c.movers[0])
