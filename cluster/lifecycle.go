@@ -30,7 +30,7 @@ type nodeRef = node.Ref[node.Node]
 //
 // ctx bounds only the start. Start gives up after 30 s without progress, and its error says what was slow. While
 // entries keep arriving, it may take 10 minutes more. A DataDir adds DataWait to both times.
-// A node that gives up hands back what it has taken over, as Leave does, but only for as long as ctx allows.
+// A node that gives up hands back what it has taken over, as Leave does. It does so even after ctx has ended, because it may have the only copies.
 // After an error nothing is left running.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	stuckAt := time.Now().Add(cfg.startTime())

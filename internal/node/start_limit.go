@@ -37,13 +37,13 @@ func (n *Node) whileJoinProgresses(ctx context.Context, stuckAt time.Time) (cont
 	return ctx, func() { cancel(nil) }
 }
 
-// undoJoin leaves after a join that has failed. A node that has copies by now takes all the time of a Leave, because
-// the other holders may be in its wave, and give up too.
+// undoJoin leaves after a join that has failed. A node that has copies by now takes all the time of a Leave, even if
+// ctx has ended. The other holders may be in its wave, and give up too.
 func (n *Node) undoJoin(ctx context.Context) {
-	if n.slots.Held() == 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, closeFor)
-		defer cancel()
+	ctx, cancel := context.WithTimeout(ctx, closeFor)
+	defer cancel()
+	if n.slots.Held() > 0 {
+		ctx = context.WithoutCancel(ctx)
 	}
 	_ = n.Leave(ctx) // Start has an error already
 }

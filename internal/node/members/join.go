@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
@@ -91,7 +92,7 @@ func (j *Joiner) AwaitClears(ctx context.Context) bool {
 	return j.knowsClears.Load()
 }
 
-// findMembers waits until an active member is known and has told all that it knows, or until
+// findMembers waits until a member is known and has told all that it knows, or until
 // this node may start alone. It returns false if a seed refuses this node, and at the end of
 // ctx.
 func (j *Joiner) findMembers(ctx context.Context) bool {
@@ -104,8 +105,8 @@ func (j *Joiner) findMembers(ctx context.Context) bool {
 		case j.needsBind():
 			return false
 		case !alone:
-			tells := func(h Holder) bool { return h.Peer != nil && j.m.exchange(ctx, h.Peer) == nil }
-			if slices.ContainsFunc(j.m.View().Holders, tells) {
+			tells := func(p *peers.Peer) bool { return p != nil && j.m.exchange(ctx, p) == nil }
+			if slices.ContainsFunc(j.sponsors(), tells) {
 				return true
 			}
 		case waited < j.m.JoinWait || len(j.unreachable()) > 0:
@@ -137,6 +138,20 @@ func (j *Joiner) findMembers(ctx context.Context) bool {
 		j.m.pause(ctx, 20*time.Millisecond)
 	}
 	return false
+}
+
+// sponsors lists the members that let this node join: the active ones, and then the leavers that wait for a successor.
+func (j *Joiner) sponsors() (list []*peers.Peer) {
+	v := j.m.View()
+	for _, h := range v.Holders {
+		list = append(list, h.Peer)
+	}
+	for _, rec := range v.Records() {
+		if rec.State == roster.Leaving && rec.Folder == 0 && codec.HasWaves.In(rec.Speaks) {
+			list = append(list, j.m.Peers.Get(rec.ID))
+		}
+	}
+	return list
 }
 
 // alone reports whether no other member is active or leaving, and returns the lowest

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -56,7 +57,7 @@ func (m *Members) turnLeaving(ctx context.Context) error {
 	waiting, cancel := halfOf(ctx)
 	m.Waves.awaitTable(waiting)
 	cancel()
-	isLast := func() bool { return m.nobodyActive() && !m.Waves.awaitsJoiner() }
+	isLast := func() bool { return m.nobodyActive() && !m.hasSuccessor() }
 	done := func() bool {
 		return isLast() || m.Slots.Held() == 0 && m.Slots.Lost() == 0
 	}
@@ -80,6 +81,21 @@ func (m *Members) awaitJoiner(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, joinerFor)
 	defer cancel()
 	m.until(ctx, func() bool { return !m.nobodyActive() || len(m.Peers.All()) == 0 })
+}
+
+// hasSuccessor reports whether a joining node can take this one's slots, even if no member is active any more. A node
+// with a data folder can save its entries instead, and has its own rule for joiners.
+func (m *Members) hasSuccessor() bool {
+	if m.Folder != nil || m.Slots.Held() == 0 {
+		return false
+	}
+	v := m.View()
+	others := Query(m, (*roster.Roster).Others)
+	return slices.ContainsFunc(others, func(joiner roster.Record) bool {
+		hasItsName := func(o roster.Record) bool { return o.Name == joiner.Name && v.has(o.ID) }
+		waitsForName := joiner.Name == m.Name || slices.ContainsFunc(others, hasItsName)
+		return !v.has(joiner.ID) && codec.HasWaves.In(joiner.Speaks) && !waitsForName
+	})
 }
 
 // nobodyActive reports whether no other member can take this node's slots.

@@ -20,9 +20,8 @@ type Waves struct {
 	m      *Members
 	leader leader
 
-	orderedAt atomic.Int64                // when the leader last showed that this node's step will come
-	lastCopy  atomic.Pointer[waves.Order] // the last order to copy that had this node's step
-	released  chan struct{}               // has room for one; filled by the order to go
+	orderedAt atomic.Int64  // when the leader last showed that this node's step will come
+	released  chan struct{} // has room for one; filled by the order to go
 }
 
 // leaderFor is how long a node waits for a leader that gives no orders. Then it makes its step alone.
@@ -109,19 +108,6 @@ func (w *Waves) awaitTable(ctx context.Context) {
 			w.askAll(ctx, w.m.View().Table.Reach, waves.Order{Op: waves.GiveUp})
 		})
 	}
-}
-
-// awaitsJoiner reports whether a node of this one's wave has yet to turn active. A node with a data folder can save its
-// entries instead, and has its own rule for joiners.
-func (w *Waves) awaitsJoiner() bool {
-	order := w.lastCopy.Load()
-	if order == nil || w.m.Folder != nil {
-		return false
-	}
-	v := w.m.View()
-	return slices.ContainsFunc(order.Steps, func(s waves.Step) bool {
-		return s.Joins() && w.m.Peers.Get(s.ID) != nil && !v.has(s.ID)
-	})
 }
 
 // awaitSettled waits until the active members have finished their takes, or the table has changed anyway.
@@ -214,9 +200,6 @@ func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (rea
 	joins := !v.has(w.m.ID)
 	if joins || order.Has(w.m.ID) { // a leaver has a deadline, so it waits only for its own wave
 		w.noteOrder()
-	}
-	if order.Has(w.m.ID) {
-		w.lastCopy.Store(&order)
 	}
 	if joins {
 		w.m.Joiner.progress.Add(1)

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -39,5 +42,42 @@ func TestSimStartSaysWhatWasSlow(t *testing.T) {
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "slots from host1") || strings.Contains(err.Error(), "let this node in") {
 			t.Errorf("Start: %v", err)
 		}
+	})
+}
+
+// Some slots have moved to the wave alone when all its Starts are canceled.
+func TestSimCanceledStartsHandBack(t *testing.T) {
+	slow.Test(t)
+	simulateFleet(t, 1, 2, 0, func(f fleet) {
+		const entries = 200
+		f.Fill(entries)
+		ctx, cancel := context.WithCancel(context.Background())
+		defer cancel()
+		var starting sync.WaitGroup
+		var failed atomic.Int32
+		for i := range 3 {
+			h := f.Host()
+			if i == 0 {
+				f.throttle(h, 100<<10)
+			}
+			cfg := f.Config(h.Name(), h, h.Process(), f.Addrs())
+			starting.Go(func() {
+				n, err := cluster.Start(ctx, cfg)
+				if err != nil {
+					failed.Add(1)
+					return
+				}
+				f.Use(f.SimNode(n, h))
+			})
+		}
+		old := f.All()
+		harness.Eventually(t, "old copies are freed", func() bool { return old[0].Stats().Store.Owned.Entries < entries*9/10 })
+		cancel()
+		starting.Wait()
+		if failed.Load() < 2 {
+			t.Errorf("the test came too late: %d Starts have failed", failed.Load())
+		}
+		f.Agreed()
+		f.NoneLost(entries)
 	})
 }

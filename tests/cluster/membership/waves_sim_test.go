@@ -262,6 +262,25 @@ func TestSimLastMemberWaitsForItsJoiner(t *testing.T) {
 	})
 }
 
+// The joiner stalls before it gets into a wave, and all members are stopped meanwhile.
+func TestSimLastMembersWaitForALateJoiner(t *testing.T) {
+	slow.Test(t)
+	for _, count := range []int{1, 3} {
+		simulateFleet(t, 7, count, 200, func(f fleet) {
+			old := f.All()
+			f.Change = func(c *cluster.Config) { c.JoinWait = time.Minute }
+			joiner := f.begin()
+			joiner.Stall.Stop()
+			time.AfterFunc(6*time.Second, joiner.Stall.Resume)
+			for _, n := range old {
+				harness.Eventually(t, "the joiner is known", func() bool { return len(n.Members()) == count+1 })
+			}
+			f.change(0, old)
+			f.await(joiner)
+		})
+	}
+}
+
 // One node crashes at any moment of a wave: a joiner, a leaver, or one that stays. Any of the latter may be the leader.
 func TestSimCrashDuringWave(t *testing.T) {
 	slow.Test(t)
