@@ -136,6 +136,18 @@ func (ms *members) hadAny() bool {
 	return ms.any
 }
 
+// hasAt reports whether a present member has an address.
+func (ms *members) hasAt(addr string) bool {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	for _, m := range ms.now {
+		if m.Addr == addr {
+			return true
+		}
+	}
+	return false
+}
+
 // at returns the IDs of the present and the lost members with an address.
 func (ms *members) at(addr string) (ids []string) {
 	ms.mu.Lock()

@@ -126,7 +126,7 @@ func (g *Gossip) try(addr string) {
 	switch {
 	case addr == g.Addr():
 		err = g.tryOwn()
-	case slices.ContainsFunc(g.Members(), func(m Member) bool { return m.Addr == addr }):
+	case g.members.hasAt(addr):
 	case onLoopback(g.Addr()) && !onLoopback(addr):
 		err = ErrLoopback
 	default:

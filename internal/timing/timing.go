@@ -37,6 +37,8 @@ const (
 
 	// In a cluster of over ManyMembers the default is twice as long, because each member watches all others.
 	ManyMembers = 16
+	// Up to FewNodes, all nodes may dial and ask all others at once. More are a crowd, which saves its processors.
+	FewNodes = 8
 )
 
 // The default and the limit of cluster.Config.Patience.

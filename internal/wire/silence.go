@@ -82,10 +82,12 @@ func (c *Conn) listen() {
 		case <-time.After(wait):
 		}
 		late := time.Since(begin) > wait+quarter/lateBy
-		late = late || c.set.Strained != nil && c.set.Strained()
+		strained := c.set.Strained != nil && c.set.Strained()
 		if turns := c.ear.turns.Load(); turns != s.turns || turns%2 == 0 {
 			s = silence{turns: turns}
-		} else if c.deepens(&s, late); s.quarters >= quarters {
+		} else if strained && s.all < quarters { // keep-alives on all connections would add to the strain
+			s.all++
+		} else if c.deepens(&s, late || strained); s.quarters >= quarters {
 			c.end(ErrSilent)
 			return
 		}

@@ -54,7 +54,18 @@ func TestSilentPeer(t *testing.T) {
 	}
 }
 
-// The same is true if the peer does not read either.
+func TestStrainedNodeKeepsASilentConnectionLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := silentPeer(t, Config{Strained: func() bool { return true }}, swallow)
+		begin := time.Now()
+		<-c.Done()
+		if took := time.Since(begin); took < 10*time.Second || took > 10*time.Second+2*MaxSilence {
+			t.Errorf("ended after %v", took)
+		}
+	})
+}
+
+// A connection also ends if the peer does not read either.
 func TestStalledPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := silentPeer(t, Config{}, func(net.Conn) {})

@@ -88,7 +88,8 @@ func (m *Members) refusesAgain(ctx context.Context, p *peers.Peer) bool {
 // confirmDead tries a member that gossip reports dead, in a goroutine that ends then. The
 // member is dropped if it does not answer.
 func (m *Members) confirmDead(id protocol.Member) {
-	m.Update(func(r *roster.Roster, _ time.Duration) { r.Suspected(id) })
+	m.news.add(func(r *roster.Roster, _ time.Duration) { r.Suspected(id) }) // after the news of its arrival
+	m.Update(m.news.tell)
 	p := m.Peers.Get(id)
 	if p == nil {
 		return // it is gone
@@ -133,5 +134,6 @@ func (m *Members) awaitReturn(rec roster.Record) {
 // ProcessEnded drops a member whose process has ended for good. If the member has said so itself,
 // goodbye is its last record.
 func (m *Members) ProcessEnded(id protocol.Member, goodbye string) {
-	m.Update(func(r *roster.Roster, now time.Duration) { r.Ended(now, id, goodbye) })
+	m.news.add(func(r *roster.Roster, now time.Duration) { r.Ended(now, id, goodbye) })
+	m.Update(m.news.tell)
 }

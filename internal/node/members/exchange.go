@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Two nodes whose tables differ tell each other all they know about the members, the
@@ -107,7 +108,7 @@ func (m *Members) ExchangeSoon(id protocol.Member) {
 		if p == nil {
 			return
 		}
-		if v := m.View(); len(v.Table.Reach) > fewMembers { // the news is most likely on its way
+		if v := m.View(); len(v.Table.Reach) > timing.FewNodes { // the news is most likely on its way
 			tasks.Sleep(ctx, v.scaled(exchangePause))
 			if m.View().Table.Digest != v.Table.Digest || Query(m, (*roster.Roster).AwaitsWave) {
 				return

@@ -76,6 +76,11 @@ func (pg *Pinger) AwaitFencedOff(ctx context.Context) {
 func (pg *Pinger) pings(only *peers.Peer) {
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
+	pg.sendPings(only)
+}
+
+// sendPings is pings with Members.mu held.
+func (pg *Pinger) sendPings(only *peers.Peer) {
 	ping := pg.newPing()
 	for id, p := range pg.m.Peers.All() {
 		if only != nil && p != only || !pg.m.roster.Pings(id) {

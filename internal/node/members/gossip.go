@@ -1,6 +1,7 @@
 package members
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
@@ -93,7 +94,12 @@ func (m *Members) hear(e gossip.Event) {
 		m.confirmDead(rec.ID)
 		return
 	}
-	m.Heard(roster.FromGossip, rec)
+	m.news.add(func(r *roster.Roster, now time.Duration) { r.Heard(now, roster.FromGossip, rec) })
+	if e.Kind == gossip.Joined { // one exchange may have named many, and gossip reports them one by one
+		m.Tasks.Go(func(context.Context) { m.Update(m.news.tell) })
+		return
+	}
+	m.Update(m.news.tell)
 }
 
 // OnGossipState takes in what a neighbour tells by gossip: how often caches were cleared, and

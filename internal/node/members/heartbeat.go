@@ -34,13 +34,27 @@ func (m *Members) heartbeat(ctx context.Context) {
 		})
 		if last+beat/2 >= asked+m.View().Times.Renew {
 			asked = last
-			m.BackupLeases.askForLease(true)
-			if m.Fence == 0 { // here, so that both travel in one packet
-				m.Pinger.pings(nil)
-			}
+			m.sendHeartbeats()
 		}
 		minority.beat(m)
 		queued = m.timeInRunQueue()
+	}
+}
+
+// sendHeartbeats asks each member for a lease. Without the fence, a ping travels in the same packet.
+func (m *Members) sendHeartbeats() {
+	read := m.BackupLeases.read.byOwner(m.View())
+	m.mu.Lock() // first, so that no connection is held during a wait for it
+	defer m.mu.Unlock()
+	for _, p := range m.Peers.All() {
+		if c := p.Conn(); c != nil {
+			c.Hold()
+			defer c.Release()
+		}
+	}
+	m.BackupLeases.ask(0, read)
+	if m.Fence == 0 {
+		m.Pinger.sendPings(nil)
 	}
 }
 

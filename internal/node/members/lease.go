@@ -67,7 +67,7 @@ func (bl *BackupLeases) renewLease(ctx context.Context) {
 		case <-v.Replaced:
 			last := v
 			v = bl.m.View()
-			if v.Table.Digest == last.Table.Digest && len(v.Table.Members) > fewMembers { // the heartbeat is soon enough
+			if v.Table.Digest == last.Table.Digest && len(v.Table.Members) > timing.FewNodes { // the heartbeat is soon enough
 				continue
 			}
 			wait = v.scaled(firstAskAgain)
@@ -75,30 +75,32 @@ func (bl *BackupLeases) renewLease(ctx context.Context) {
 		case <-t.C:
 		}
 		bl.m.Stall()
-		v = bl.askForLease(false)
+		v = bl.askMissing()
 		if wait < v.Times.Renew {
 			t.Reset(wait)
 		}
 	}
 }
 
-// askForLease asks all members, or only those that have not just given a backup lease. It returns the present table.
-func (bl *BackupLeases) askForLease(all bool) *View {
-	bl.m.mu.Lock() // the time of the request must be one at which this node has the table
+// askMissing asks the members that have not just given a backup lease. It returns the present table.
+func (bl *BackupLeases) askMissing() *View {
+	bl.m.mu.Lock()
+	defer bl.m.mu.Unlock()
+	v := bl.m.View()
+	bl.ask(v.Times.Renew/2, nil)
+	return v
+}
+
+// ask asks the members whose last backup lease has at least that age, and tells them which keys were read. Members.mu is
+// held, because the time of the request must be one at which this node has the table.
+func (bl *BackupLeases) ask(age time.Duration, read map[protocol.Member][]uint64) {
 	v, now := bl.m.View(), bl.m.Clock.Uptime()
-	bl.m.mu.Unlock()
-	since := now - v.Times.Renew/2
-	if all {
-		since = now
-	}
-	read := bl.read.byOwner(v)
-	for _, id := range bl.m.Leases.Lacking(since) {
+	for _, id := range bl.m.Leases.Lacking(now - age) {
 		ask := codec.Lease{Sent: uint64(now), Digest: v.Table.Digest, Read: read[id], Near: bl.m.Leases.Near.Needs(id)}
 		if p := bl.m.Peers.Get(id); p != nil && p.Connected() && (ask.Near || v.BackupsRead()) {
 			p.Queue(func(b []byte) []byte { return codec.AppendLease(b, codec.EntryAskLease, ask) })
 		}
 	}
-	return v
 }
 
 // OnAskLease gives a member a lease for its near copies. That is also a backup lease if the member has this node's table, and if all

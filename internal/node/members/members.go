@@ -122,6 +122,7 @@ type Members struct {
 	Reach        Reach
 	Waves        Waves
 	ahead        copier
+	news         news
 
 	// mu guards roster, lost, writes to view, and the state of Restarts and BackupLeases. It is held while the slots switch
 	// tables, and taken before any lock of the slots. It is never held across the network.

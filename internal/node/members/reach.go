@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // A node finds out whether the others reach it at the addresses that it advertises.
@@ -201,7 +202,7 @@ func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 			w.logged, unreached[name] = true, w.peer
 		}
 	}
-	if wasReached && len(r.m.Peers.All()) > fewMembers { // the others are most likely busy, and further exchanges would add to that
+	if wasReached && len(r.m.Peers.All()) > timing.FewNodes { // the others are most likely busy, and further exchanges would add to that
 		doubt = false
 	}
 	return doubt, unreached

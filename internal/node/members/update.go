@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // Update tells the roster an event, and does what it asks for in the order of
@@ -46,7 +47,8 @@ func (m *Members) stopAnswering(e *roster.Effects) {
 
 // Heard tells the roster what somebody said about members.
 func (m *Members) Heard(from roster.Source, records ...roster.Record) {
-	m.Update(func(r *roster.Roster, now time.Duration) { r.Heard(now, from, records...) })
+	m.news.add(func(r *roster.Roster, now time.Duration) { r.Heard(now, from, records...) })
+	m.Update(m.news.tell)
 }
 
 // apply does what must happen under the lock. The caller runs finish without it; nil if
@@ -99,7 +101,7 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	if finish != nil {
 		finish()
 	}
-	if finish != nil && (e.Table.HasNewcomers || len(e.Table.Members) <= fewMembers) {
+	if finish != nil && (e.Table.HasNewcomers || len(e.Table.Members) <= timing.FewNodes) {
 		m.Pinger.pings(nil)
 	}
 	for i := range e.Joined {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // until waits for a condition. It looks whenever something has changed that may matter, and
@@ -16,9 +17,9 @@ func (m *Members) until(ctx context.Context, f func() bool) {
 	}
 }
 
-// pause waits until something about the members or the slots has changed, for d at most.
+// pause waits until something about the members or the slots has changed, for d at most. Among many nodes it may wait longer.
 func (m *Members) pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
+	t := time.NewTimer(max(d, min(m.View().scaled(d), longestPollPause)))
 	defer t.Stop()
 	select {
 	case <-m.changed:
@@ -71,14 +72,11 @@ type task struct {
 	member protocol.Member
 }
 
-// fewMembers is up to how many nodes all may ask all others every few milliseconds.
-const fewMembers = 8
-
-// scaled returns the pause between such questions. It grows with the number of pairs.
+// scaled returns the pause between questions that all nodes ask. In a crowd it grows with the number of pairs.
 func (v *View) scaled(pause time.Duration) time.Duration {
 	nodes := len(v.Table.Reach)
-	if nodes <= fewMembers {
+	if nodes <= timing.FewNodes {
 		return pause
 	}
-	return min(pause*time.Duration(nodes*nodes/fewMembers), time.Second)
+	return min(pause*time.Duration(nodes*nodes/timing.FewNodes), time.Second)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // A node whose pings are late loses its quorum. So while the main connection carries data in either
@@ -18,7 +19,6 @@ const busyBytes = 16 << 10
 // Among many members, the takes of one table would make each pair dial a lane, and these handshakes would delay the pings
 // far more than the takes do. So it takes more there.
 const (
-	fewPeers           = 8
 	busyBytesAmongMany = 256 << 10
 	longBacklog        = 100 * time.Millisecond
 )
@@ -54,7 +54,7 @@ func (p *Peer) needsPingLane() bool {
 	}
 	now, carried := p.peers.cfg.Now(), c.Carried()
 	limit, hasBacklog := uint64(busyBytes), c.Backlog().Bytes > 0
-	if len(p.peers.All()) > fewPeers {
+	if len(p.peers.All()) > timing.FewNodes {
 		limit, hasBacklog = busyBytesAmongMany, c.Backlog().Wait > longBacklog
 	}
 	if carried+uint64(len(p.queue.out)) > p.pings.carried+limit || hasBacklog {

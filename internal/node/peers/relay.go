@@ -66,7 +66,7 @@ func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member
 			candidates = append(candidates, p)
 		}
 	}
-	if len(s.All()) <= fewPeers {
+	if len(s.All()) <= timing.FewNodes {
 		atATime = askAll
 	}
 	question := binary.BigEndian.AppendUint64(nil, uint64(id))

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -111,7 +112,7 @@ func (p *Peer) useShared(ctx context.Context, shared, own *wire.Conn) {
 		_, _, _ = own.Call(ctx, codec.KindShare, nil, wire.MaxSilence)
 	}
 	keptFor := finishFor
-	if len(p.peers.All()) > fewPeers { // the keep-alives of so many spare connections cost more than a new dial
+	if len(p.peers.All()) > timing.FewNodes { // the keep-alives of so many spare connections cost more than a new dial
 		keptFor = wire.MaxSilence
 	}
 	using, stop := context.WithCancel(ctx)

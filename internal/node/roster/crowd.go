@@ -1,17 +1,17 @@
 package roster
 
-import "github.com/peercache/peercache/internal/protocol"
+import (
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
 
 // If many nodes start at once, connecting each to all others takes more processor time than they have. So in a crowd,
 // two joiners connect only when one of them is in a wave, and only the members watch them. Nodes with data folders need each other earlier.
 
-// crowdSize is how many other nodes are no crowd yet.
-const crowdSize = 8
-
 // leavesToMembers reports whether another node is such a joiner.
 func (r *Roster) leavesToMembers(o *other) bool {
 	bothJoin := r.self.State == Joining && o.State == Joining
-	return bothJoin && len(r.others) > crowdSize && r.self.Folder == 0
+	return bothJoin && len(r.others) > timing.FewNodes && r.self.Folder == 0
 }
 
 // PrepareWave notes which nodes are about to turn active. They need connections with all others by then.
@@ -58,7 +58,7 @@ func (r *Roster) DialsLater(name string) bool {
 
 // Strained reports whether a crowd seems to lack processors: this node has been late, or several others have been silent.
 func (r *Roster) Strained() bool {
-	if len(r.others) <= crowdSize {
+	if len(r.others) <= timing.FewNodes {
 		return false
 	}
 	unsteady := 0
@@ -67,5 +67,5 @@ func (r *Roster) Strained() bool {
 			unsteady++
 		}
 	}
-	return r.Late() || unsteady > crowdSize/2
+	return r.Late() || unsteady > timing.FewNodes/2
 }

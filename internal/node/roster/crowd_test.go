@@ -1,9 +1,13 @@
 package roster
 
 import (
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 func TestJoinerInACrowdDialsOnlyWhomItNeeds(t *testing.T) {
@@ -38,5 +42,80 @@ func TestJoinerThatTurnsActiveIsNotSilent(t *testing.T) {
 	r.Heard(0, FromItself, record("b", Active))
 	if silent := r.Silent(); len(silent) > 0 {
 		t.Errorf("%v is silent", silent)
+	}
+}
+
+// among returns the roster of z, which has heard all these nodes once.
+func among(names string, state State) *Roster {
+	rec := func(name string, state State) Record {
+		r := record(name, state)
+		r.Speaks = codec.Protocol
+		return r
+	}
+	r := New(rec("z", Joining), false)
+	r.SetPatience(timing.DefaultPatience)
+	for _, name := range names {
+		r.Heard(0, FromGossip, rec(string(name), state))
+	}
+	r.Advance(state)
+	r.Effects(false)
+	r.Beat(0, beat, true, func(protocol.Member) bool { return true })
+	return r
+}
+
+func TestCrowdDialsASilentMemberOnlyBeforeItsDrop(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		members, silent string
+		dialed, dropped time.Duration
+	}{
+		{"abcd", "b", 500 * ms, 1500 * ms},
+		{"abcdefghij", "b", 750 * ms, 1500 * ms},
+		{"abcdefghij", "bcdefgh", 13_500 * ms, timing.DefaultPatience},
+	} {
+		dialed, dropped := silentUntilDropped(among(c.members, Active), strings.Split(c.silent, "")...)
+		if dialed != c.dialed || dropped != c.dropped {
+			t.Errorf("%+v: dialed after %v, and dropped after %v", c, dialed, dropped)
+		}
+	}
+}
+
+func TestJoinerInACrowdLeavesOtherJoinersToTheMembers(t *testing.T) {
+	r := among("abcdefghij", Joining)
+	if dialed, dropped := silentUntilDropped(r, "b"); dialed != 0 || dropped != 0 || !r.DialsLater("b") {
+		t.Errorf("dialed after %v, and dropped after %v", dialed, dropped)
+	}
+}
+
+func TestWhenACrowdIsStrained(t *testing.T) {
+	for _, c := range []struct {
+		members, silent string
+		onTime, want    bool
+	}{
+		{"abcdefghij", "a", true, false},
+		{"abcdefghij", "abcde", true, true},
+		{"abcdefghij", "", false, true},
+		{"abcdef", "abcde", false, false},
+	} {
+		r := among(c.members, Active)
+		r.Beat(0, 2*beat, c.onTime, func(id protocol.Member) bool { return !strings.ContainsRune(c.silent, rune(id)) })
+		if r.Strained() != c.want {
+			t.Errorf("%+v is wrong", c)
+		}
+	}
+}
+
+// The member's own goodbye may never come then, because its connection is closed.
+func TestGoodbyeByGossipEndsLeases(t *testing.T) {
+	r := among("ab", Active)
+	goodbye := r.others['b'].Record
+	goodbye.State, goodbye.Raw = Left, "signed"
+	r.Heard(0, FromGossip, goodbye)
+	if ended := r.Effects(false).Table.Ended; len(ended) != 1 {
+		t.Errorf("the leases of %v have ended", ended)
+	}
+	r.Ended(0, 'b', goodbye.Raw)
+	if r.Effects(false).Table != nil {
+		t.Error("the second goodbye has made a table")
 	}
 }

@@ -107,7 +107,7 @@ func (r *Roster) Ended(now time.Duration, id protocol.Member, goodbye string) {
 }
 
 // end drops a member as Ended does, but lets its leases expire. Other members may report many
-// goodbyes, and canceling leases costs a new table each time.
+// old goodbyes, and canceling leases costs a new table each time.
 func (r *Roster) end(now time.Duration, id protocol.Member, goodbye string) {
 	how := departed{ended: true, goodbye: goodbye != ""}
 	o, g := r.others[id], r.gone[id]

@@ -29,6 +29,10 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	if rec.ID == r.self.ID || rec.Speaks.Major != r.self.Speaks.Major {
 		return
 	}
+	if rec.State == Left && r.others[rec.ID] != nil {
+		r.Ended(now, rec.ID, rec.Raw)
+		return
+	}
 	if rec.State == Left {
 		r.end(now, rec.ID, rec.Raw)
 		return

@@ -76,7 +76,7 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 	for _, o := range overdue {
 		if r.isDue(now, o, &times, len(overdue)) {
 			due = append(due, o)
-		} else if len(r.others) <= crowdSize || r.mayDropSoon(o, &times) {
+		} else if len(r.others) <= timing.FewNodes || r.mayDropSoon(o, &times) {
 			r.out.Probe = append(r.out.Probe, o.Record)
 		} else {
 			r.out.Ping = append(r.out.Ping, o.Record)
