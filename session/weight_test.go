@@ -12,8 +12,20 @@ func TestWeightIsCloseToTheHeap(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	weight, measured, drift := weighCopies(t, samples)
+	for tries := 0; max(drift, -drift) > weight/50 && tries < 20; tries++ { // timers keep the nodes of earlier tests for a while
+		weight, measured, drift = weighCopies(t, samples)
+	}
+	t.Logf("the sessions weigh %d bytes, and the heap has %d", weight, measured)
+	if weight < measured*9/10 || weight > measured*5/4 {
+		t.Error("the weight is too far from the heap")
+	}
+}
+
+// weighCopies decodes 8 MiB of sessions. drift is how much the rest of the heap has changed meanwhile.
+func weighCopies(t *testing.T, samples []byte) (weight, measured, drift int64) {
+	defer runtime.KeepAlive(samples)
 	var kept []*CachedSession
-	var weight int64
 	before := liveHeap()
 	for weight < 8<<20 {
 		for line := range bytes.Lines(samples) {
@@ -25,10 +37,7 @@ func TestWeightIsCloseToTheHeap(t *testing.T) {
 			weight += s.weight()
 		}
 	}
-	measured := liveHeap() - before
+	measured = liveHeap() - before
 	runtime.KeepAlive(kept)
-	t.Logf("the sessions weigh %d bytes, and the heap has %d", weight, measured)
-	if weight < measured*9/10 || weight > measured*5/4 {
-		t.Error("the weight is too far from the heap")
-	}
+	return weight, measured, liveHeap() - before
 }
