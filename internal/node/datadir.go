@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -74,16 +73,4 @@ func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
 		c.Logger.Warn("cluster: DataOverride has no effect: the folder has no such file that could be used", "file", c.DataOverride)
 	}
 	return folder, nil
-}
-
-// undoFor bounds the handover of a node whose start has failed.
-const undoFor = 4 * time.Second
-
-// leaveAfterStart is Leave after a start that has failed or was canceled. It returns when the folder is in order: the
-// node may have begun to read its file, or have the only copy of those entries by now.
-func (n *Node) leaveAfterStart(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoFor)
-	defer cancel()
-	_ = n.Leave(ctx) // Start has an error already
-	<-n.hasLeft
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// This file has the seams for the test harness.
+// This file has the seams for the test harness and the programs.
 
 // Env is what a node takes from its host. A simulation replaces it. Where a field is nil, the
 // node uses the real thing.
@@ -34,6 +34,8 @@ type Env struct {
 	Speaks wire.Version
 	// JoinsLater makes Start return while the node is joining.
 	JoinsLater bool
+	// LeaveContext bounds the handover after a Start that has failed. The programs set it.
+	LeaveContext func() (context.Context, context.CancelFunc)
 }
 
 // Seams makes a struct that embeds it a Facade of an Env. A copy of that struct has its own Env.

@@ -32,11 +32,7 @@ func Start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 	err = n.join(joining)
 	cancel()
 	if err != nil {
-		if n.folder != nil {
-			n.leaveAfterStart(ctx)
-		} else {
-			n.undoJoin(ctx)
-		}
+		n.undoJoin(ctx)
 		_ = n.Close()
 		return nil, err
 	}

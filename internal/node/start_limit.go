@@ -37,13 +37,31 @@ func (n *Node) whileJoinProgresses(ctx context.Context, stuckAt time.Time) (cont
 	return ctx, func() { cancel(nil) }
 }
 
-// undoJoin leaves after a join that has failed. A node that has copies by now takes all the time of a Leave, even if
-// ctx has ended. The other holders may be in its wave, and give up too.
+// undoFor bounds the handover of a node with a data folder whose start has failed before it had any copy.
+const undoFor = 4 * time.Second
+
+// undoJoin leaves after a join that has failed or was canceled. It returns when a data folder is in order, because the
+// node may have begun to read its file.
 func (n *Node) undoJoin(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, closeFor)
+	ctx, cancel := n.undoContext(ctx)
 	defer cancel()
-	if n.slots.Held() > 0 {
-		ctx = context.WithoutCancel(ctx)
-	}
 	_ = n.Leave(ctx) // Start has an error already
+	if n.folder != nil {
+		<-n.hasLeft
+	}
+}
+
+// undoContext gives a node with copies all the time of a Leave, even if ctx has ended. The other holders may be in
+// its wave, and give up too.
+func (n *Node) undoContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	hasCopies := n.slots.Held() > 0
+	switch {
+	case hasCopies && n.cfg.Env.LeaveContext != nil:
+		return n.cfg.Env.LeaveContext()
+	case hasCopies:
+		return context.WithCancel(context.WithoutCancel(ctx))
+	case n.folder != nil:
+		return context.WithTimeout(context.WithoutCancel(ctx), undoFor)
+	}
+	return context.WithTimeout(ctx, closeFor)
 }

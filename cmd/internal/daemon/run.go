@@ -17,6 +17,7 @@ import (
 	"github.com/peercache/peercache/dashboard"
 	"github.com/peercache/peercache/health"
 	"github.com/peercache/peercache/internal/memlimit"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/pubsub"
 )
 
@@ -75,6 +76,9 @@ func (prog Program) runNode(stop, halt context.Context, cfg config, env func(str
 	systemd := newNotifier(cfg, env, log)
 	if cfg.hasFolder() {
 		systemd.extendTimeout(cfg.DataWait + cfg.diskTime())
+	}
+	node.Of(&cfg.Config).LeaveContext = func() (context.Context, context.CancelFunc) {
+		return context.WithTimeout(halt, cfg.leaveTimeout)
 	}
 	p, err := start(starting, cfg, log)
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"time"
 
@@ -100,6 +101,16 @@ func (m *Members) hear(e gossip.Event) {
 		return
 	}
 	m.Update(m.news.tell)
+}
+
+// gossipListsMember reports whether gossip knows an active or leaving node that is not gone. The roster hears of it a little later.
+func (m *Members) gossipListsMember() bool {
+	return slices.ContainsFunc(m.Gossip.Members(), func(g gossip.Member) bool {
+		d := codec.NewDecoder(g.Meta)
+		rec := roster.DecodeRecord(&d)
+		usable := d.Err() == nil && rec.Speaks.Major == codec.Protocol.Major && GossipID(&rec) == g.ID
+		return usable && rec.InTable() && !m.Gone(rec.ID) && m.believes(&rec)
+	})
 }
 
 // OnGossipState takes in what a neighbour tells by gossip: how often caches were cleared, and

@@ -122,7 +122,7 @@ func (j *Joiner) findMembers(ctx context.Context) bool {
 			if lowest != j.m.ID && !j.m.Restarts.expectsOthers() { // that node starts first
 				wait += j.m.JoinWait * time.Duration(min(1+len(j.m.Peers.All())/3, 8)) // which takes longer among many
 			}
-			if absent && waited >= wait {
+			if absent && waited >= wait && !j.m.gossipListsMember() {
 				if j.namesPeerPort(ctx) {
 					hangUpsUntil = waited + hangUpWait
 					told = told || j.logNotJoined()
@@ -140,11 +140,14 @@ func (j *Joiner) findMembers(ctx context.Context) bool {
 	return false
 }
 
-// sponsors lists the members that let this node join: the active ones, and then the leavers that wait for a successor.
+// sponsors lists the members that let this node join: the active ones, or else the leavers that wait for a successor.
 func (j *Joiner) sponsors() (list []*peers.Peer) {
 	v := j.m.View()
 	for _, h := range v.Holders {
 		list = append(list, h.Peer)
+	}
+	if len(list) > 0 {
+		return list
 	}
 	for _, rec := range v.Records() {
 		if rec.State == roster.Leaving && rec.Folder == 0 && codec.HasWaves.In(rec.Speaks) {

@@ -86,15 +86,16 @@ func (m *Members) awaitJoiner(ctx context.Context) {
 // hasSuccessor reports whether a joining node can take this one's slots, even if no member is active any more. A node
 // with a data folder can save its entries instead, and has its own rule for joiners.
 func (m *Members) hasSuccessor() bool {
-	if m.Folder != nil || m.Slots.Held() == 0 {
-		return false
-	}
 	v := m.View()
 	others := Query(m, (*roster.Roster).Others)
+	if m.Folder != nil || m.Slots.Held() == 0 || 1+len(others) < m.Fence {
+		return false
+	}
 	return slices.ContainsFunc(others, func(joiner roster.Record) bool {
 		hasItsName := func(o roster.Record) bool { return o.Name == joiner.Name && v.has(o.ID) }
 		waitsForName := joiner.Name == m.Name || slices.ContainsFunc(others, hasItsName)
-		return !v.has(joiner.ID) && codec.HasWaves.In(joiner.Speaks) && !waitsForName
+		joins := joiner.State < roster.Leaving && !v.has(joiner.ID)
+		return joins && codec.HasWaves.In(joiner.Speaks) && !waitsForName
 	})
 }
 

@@ -48,6 +48,11 @@ func TestSimStartSaysWhatWasSlow(t *testing.T) {
 // Some slots have moved to the wave alone when all its Starts are canceled.
 func TestSimCanceledStartsHandBack(t *testing.T) {
 	slow.Test(t)
+	t.Run("in memory", func(t *testing.T) { cancelStartsOfAWave(t, func() string { return "" }) })
+	t.Run("with data folders", func(t *testing.T) { cancelStartsOfAWave(t, t.TempDir) })
+}
+
+func cancelStartsOfAWave(t *testing.T, dataDir func() string) {
 	simulateFleet(t, 1, 2, 0, func(f fleet) {
 		const entries = 200
 		f.Fill(entries)
@@ -61,10 +66,14 @@ func TestSimCanceledStartsHandBack(t *testing.T) {
 				f.throttle(h, 100<<10)
 			}
 			cfg := f.Config(h.Name(), h, h.Process(), f.Addrs())
+			cfg.DataDir = dataDir()
 			starting.Go(func() {
 				n, err := cluster.Start(ctx, cfg)
 				if err != nil {
 					failed.Add(1)
+					if !strings.Contains(err.Error(), "it has taken over") {
+						t.Errorf("Start does not say how far it came: %v", err)
+					}
 					return
 				}
 				f.Use(f.SimNode(n, h))

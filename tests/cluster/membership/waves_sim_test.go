@@ -207,6 +207,11 @@ func TestSimWaveChangesTheRingOnce(t *testing.T) {
 	})
 }
 
+func TestSimFortyEightStartAtOnce(t *testing.T) {
+	slow.Long(t)
+	simulateFleet(t, 1, 1, 200, func(f fleet) { f.change(48, nil) })
+}
+
 func TestSimWaveReplacesAllNodes(t *testing.T) {
 	slow.Test(t)
 	for _, count := range []int{1, 3} {
@@ -262,13 +267,12 @@ func TestSimLastMemberWaitsForItsJoiner(t *testing.T) {
 	})
 }
 
-// The joiner stalls before it gets into a wave, and all members are stopped meanwhile.
+// The joiner gets the news of gossip only after its JoinWait, and all members are stopped meanwhile.
 func TestSimLastMembersWaitForALateJoiner(t *testing.T) {
 	slow.Test(t)
 	for _, count := range []int{1, 3} {
 		simulateFleet(t, 7, count, 200, func(f fleet) {
 			old := f.All()
-			f.Change = func(c *cluster.Config) { c.JoinWait = time.Minute }
 			joiner := f.begin()
 			joiner.Stall.Stop()
 			time.AfterFunc(6*time.Second, joiner.Stall.Resume)
