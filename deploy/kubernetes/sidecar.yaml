@@ -83,7 +83,7 @@ spec:
           startupProbe: # the application starts when the node has joined
             httpGet: { path: /readyz, port: peercache }
             periodSeconds: 1
-            failureThreshold: 60
+            failureThreshold: 660 # a start that makes no progress ends by itself after 30 s
           readinessProbe: # may the pod get requests?
             httpGet: { path: /readyz, port: peercache }
             periodSeconds: 2
