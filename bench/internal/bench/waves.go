@@ -103,7 +103,7 @@ func (r *Run) waveRow(c *waveCase) report.Row {
 			row.Count("lost_or_stale", o.Lost+o.Stale)
 		}
 		if o.Failure != "" {
-			r.Note("%s: one of the errors: %s", c.name, o.Failure)
+			r.Fail(c.name, fmt.Errorf("a call, a start or a leave has failed: %s", o.Failure))
 		}
 		if o.Lost+o.Stale > 0 {
 			r.Fail(c.name, fmt.Errorf("%d reads missed their session, and %d were stale", o.Lost, o.Stale))
