@@ -50,6 +50,8 @@ test-nightly: test-next-go ## what takes too long for each change; docs/internal
 	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
 	$(MAKE) -j2 sim-seeds sim-mistakes sim-race FIXED_SEEDS=100 RACE_SEEDS=4
 	$(MAKE) real-mistakes race RACE_SKIP=
+	PEERCACHE_TESTS=slow $(TEST) -run TestSimReadsGoOnDuringAHandoff/24 ./tests/cluster/failures -handoff.large
+	$(MAKE) -C bench vet
 
 test-vendure: test-vendure-package ## the plugin's lint and tests, and a real shop; needs Node and PostgreSQL
 	$(MAKE) test-vendure-shop

@@ -141,7 +141,7 @@ type Config struct {
 	// often pause for over a second. From 1 s to 15 s. Default 2.5 s, and 5 s with over 16 members.
 	//
 	// The largest value of all nodes counts, so a lower one takes effect when all have it. Beside a member
-	// of v0.3.0 or older it has no effect, and writes wait for about 5 s.
+	// of v0.3.0 or older it has no effect, and writes wait for 5.25 s.
 	Failover time.Duration
 	// Patience is how long a node waits for silent members if the fault may be its own, because less than half of the
 	// members are healthy. While it hears less than half, its calls wait and end with ErrUnavailable, and it keeps its

@@ -133,5 +133,5 @@ func (v *Version) UnmarshalText(text []byte) error {
 }
 
 // Number returns a positive number for the version of a value, and 0 for that of a miss. A later value of
-// the key has a higher number, so package lock uses it as a token. docs/guarantees.md has the exceptions.
+// the key has a higher number, so package lock uses it as a token. docs/guide.md has the exceptions.
 func (v Version) Number() int64 { return int64(v.on.Entry) }

@@ -10,8 +10,10 @@ import (
 )
 
 // Raw system calls delay the preemption of goroutines. The library must not do that to its host.
-func TestOnlyTheProgramsUseRawCalls(t *testing.T) {
+// A yield waits behind all busy goroutines of the host, so scaling.md has a measurement for each.
+func TestRawCallsAndYieldsStayInTheirFiles(t *testing.T) {
 	allowed := map[string][]string{
+		"runtime.Gosched":     {"internal/node/members/heartbeat.go", "internal/node/registry/waiting.go", "internal/wire/flusher.go"},
 		"RawSyscall":          {"internal/socket/raw_linux.go"},
 		"socket.UseRawCalls(": {"cmd/internal/daemon/program.go"},
 	}
