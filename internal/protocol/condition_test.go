@@ -179,6 +179,7 @@ func conditionCases() []scenario {
 		{name: "kept delete, eviction, load that does not end, backup, crash of the owner", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "ds", who: inC, getWho: inC, gets: 1, load: true, none: true, keeps: true, crash: 1, evict: 1, evicts: inA},
 		{name: "kept delete, set-if over it, backup, expiry, crash of the owner", tabs: []tab{{members: inABC, owner: 0, backups: inB}, {members: inBC, owner: 1, backups: inC}}, seq: seq, need: crashed, kinds: "dis", who: inC, gets: 1, none: true, keeps: true, crash: 1, expire: 1},
 		{name: "kept delete, crash of the owner, the next one joins", tabs: []tab{{members: inA, owner: 0}, abA, {members: inBC, owner: 2}}, seq: [4][]int{{0, 1}, {1, 2}, {2}}, need: [4][]need{nil, {hasCrashed}}, kinds: "ds", who: inB, gets: 1, none: true, keeps: true, joiner: inBC, crash: 1},
+		{name: "kept delete, crash of the owner during the handoff", tabs: []tab{abA, abB, onlyB}, seq: [4][]int{{0, 1}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}}, kinds: "ds", who: inB, gets: 1, none: true, keeps: true, joiner: inB, crash: 1},
 		{name: "kept delete, crash of the owner without a backup", tabs: []tab{ownA, bcB}, seq: seq, need: crashed, kinds: "ds", who: inC, gets: 1, none: true, keeps: true, crash: 1},
 	}...)
 }

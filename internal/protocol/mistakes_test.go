@@ -100,6 +100,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"delete-like-clear", "kept delete, join"},
 	{"forgets-kept-deletions", "kept delete, join"},
 	{"forgets-with-lost-copy", "kept delete, crash of the owner without a backup"},
+	{"misses-only-the-owner", "kept delete, crash of the owner during the handoff"},
 	{"doubt-outlasts-merge", "no delete, C cut off without a copy, C owns"},
 	{"pause-leaves-doubt", "no delete, the owner was paused"},
 	{"confirms-without-copy", "the owner was stopped during a set, C takes"},

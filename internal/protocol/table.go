@@ -36,3 +36,14 @@ func (t *Table) holders(slot int) (owner Member, backups []Member) {
 	}
 	return 0, nil
 }
+
+// lacksMemberOf reports whether a member of an earlier table is gone. All tables list their members in the same order.
+func (t *Table) lacksMemberOf(old *Table) bool {
+	rest := old.Members
+	for _, m := range t.Members {
+		if len(rest) > 0 && rest[0] == m {
+			rest = rest[1:]
+		}
+	}
+	return len(rest) > 0
+}
