@@ -97,3 +97,19 @@ func TestRunSavesDespiteTimeoutAndSecondSIGTERM(t *testing.T) {
 	p.signals <- syscall.SIGTERM
 	p.ends(exitOK)
 }
+
+// The other node goes on without the file, so the save does not make up for the handover.
+func TestSaveAfterAFailedHandoverIsExplained(t *testing.T) {
+	n1 := startRun(t, "-name", "n1", "-data-dir", t.TempDir())
+	n2 := startRun(t, "-name", "n2", "-data-dir", t.TempDir(), "-join", n1.gossip, "-leave-timeout", "1ms")
+	n2.put("/v1/caches/c/k", "v")
+	n2.signals <- syscall.SIGTERM
+	n2.ends(exitFailed)
+	before, failure, _ := strings.Cut(n2.log.String(), "the leave failed")
+	saved := strings.Contains(before, "entries are saved") // unless n1 has taken them all during the goodbye
+	if !strings.Contains(failure, "raise -leave-timeout") || strings.Contains(failure, "the file is saved, but") != saved {
+		t.Errorf("the log is:\n%s", n2.log.String())
+	}
+	n1.signals <- syscall.SIGTERM
+	n1.ends(exitOK)
+}

@@ -100,6 +100,9 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 
 	if saved.File != "" {
 		rs.logSaved(saved, farewell.Needs)
+		if handover != nil {
+			handover = fmt.Errorf("%w; the file is saved, but members that go on serving will not use it", handover)
+		}
 	}
 	if !farewell.Last || err != nil {
 		node.LogGivenUp()
