@@ -43,12 +43,14 @@ func (s *state) String() string {
 		rows = append(rows, row)
 	}
 	align(&b, rows, 2)
+	b.WriteString("A node's entries include its backups, but not its near copies.\n")
 	if s.hasUnlistedEntries() {
 		b.WriteString("The entries include peercache's own, such as the record of the Redis patterns.\n")
 	}
 	if len(s.Table) > 0 {
 		b.WriteString("\n")
 		align(&b, cacheRows(s.Table), 1)
+		b.WriteString("A cache's entries count every copy of a key: the owner's, the backups and the near copies.\n")
 	}
 	s.printHotKeys(&b)
 	if len(s.Events) > 0 {
@@ -85,13 +87,17 @@ func (s *state) printHotKeys(b *strings.Builder) {
 	rows := [][]string{{"hot key", "cache", "owner", "reads/s"}}
 	masked := false
 	for _, k := range s.Hot[:min(len(s.Hot), hotKeysInTable)] {
-		rows = append(rows, []string{k.Key, words.Printable(k.Cache), words.Printable(k.Owner), words.Number(int(k.Reads + 0.5))})
+		key := k.Key
+		if key == "…" { // too short to show a part
+			key = "(masked)"
+		}
+		rows = append(rows, []string{key, words.Printable(k.Cache), words.Printable(k.Owner), words.Number(int(k.Reads + 0.5))})
 		masked = masked || strings.HasSuffix(k.Key, "…")
 	}
 	b.WriteString("\n")
 	align(b, rows, 3)
 	if masked {
-		b.WriteString("To see the keys of a cache in full, name it in -show-keys (Options.ShowKeysOf). Keys of sessions are passwords.\n")
+		b.WriteString("Keys are masked, because those of sessions are passwords. To see the keys of a cache in full, name it in -show-keys (Options.ShowKeysOf).\n")
 	}
 }
 

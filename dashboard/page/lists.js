@@ -41,7 +41,7 @@ function showHot(s) {
   const most = hot[0]?.reads
   list($('#hot tbody'), hot, k => [k.cache, k.slot, k.key], k => {
     const reads = make('span'), fill = make('i'), owner = make('td')
-    const row = make('tr', {}, make('td', { className: 'key', textContent: k.key }), make('td', { textContent: k.cache }), owner,
+    const row = make('tr', {}, make('td', { className: 'key', textContent: k.key === '…' ? '(masked)' : k.key }), make('td', { textContent: k.cache }), owner,
       make('td', {}, make('span', { className: 'reads' }, make('span', { className: 'bar' }, fill), reads)))
     return [row, k => {
       text(reads, number(k.reads))
@@ -50,7 +50,7 @@ function showHot(s) {
     }]
   })
   $('#hot table').hidden = !hot.length
-  const hint = hot.some(k => k.key.endsWith('…')) ? 'To see the keys of a cache in full, name it in -show-keys (Options.ShowKeysOf).' : ''
+  const hint = hot.some(k => k.key.endsWith('…')) ? 'Keys are masked. To see the keys of a cache in full, name it in -show-keys (Options.ShowKeysOf).' : ''
   prose($('#hot .note'), hot.length ? hint : 'No key is read often. Keys are counted while this page is open.')
 }
 
