@@ -56,8 +56,13 @@ func describeReturn(x *facts, _ group, c *Condition) {
 // unreadable has the step for the causes with which -data-override cannot read the file either.
 var unreadable = map[string]string{
 	"damaged": "Check the disk of %s, because a damaged file cannot be brought back.",
-	"newer":   "Upgrade %s again, because only the later version can read the file.",
 	"unsaved": "Give %s enough disk space, and time to save at a stop.",
+}
+
+// beforeOverride has the step for the causes that must be removed before -data-override can read the file.
+var beforeOverride = map[string]string{
+	"foreign": "Give %s the secret and the cluster's name with which the file was written, unless it is from before the first secret.",
+	"newer":   "Upgrade %s again if you have not yet, because only the later version can read the file.",
 }
 
 // describeFiles says what helps with each cause, and how to bring back the files that are kept now.
@@ -65,10 +70,8 @@ func describeFiles(x *facts, g group, c *Condition) {
 	var steps []string
 	for _, cause := range g.distinct(func(s sighting) string { return s.Cause }) {
 		nodes := words.Few(g.where(func(s sighting) bool { return s.Cause == cause }).nodes())
-		if step := unreadable[cause]; step != "" {
+		if step := cmp.Or(unreadable[cause], beforeOverride[cause]); step != "" {
 			steps = append(steps, fmt.Sprintf(step, nodes))
-		} else if cause == "foreign" {
-			steps = append(steps, "Give "+nodes+" the secret and the cluster's name with which the file was written, unless it is from before the first secret.")
 		}
 	}
 	starts := x.findings[fileKept].distinct(func(s sighting) string {

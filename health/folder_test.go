@@ -2,9 +2,11 @@ package health_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -39,14 +41,15 @@ func (s *site) followOverrides(step string) {
 		s.T.Error("no entry is missing before the step")
 	}
 	s.matches(step, "stop all nodes and start them again")
-	s.stop("a", "b", "c")
+	all := slices.Sorted(maps.Keys(s.nodes))
+	s.stop(all...)
 	s.Change = func(c *cluster.Config) {
 		s.withFolder(c)
 		if m := regexp.MustCompile(c.Name + ` with -data-override (\w+)`).FindStringSubmatch(step); m != nil {
 			c.DataOverride = m[1]
 		}
 	}
-	s.start("a", "b", "c")
+	s.start(all...)
 	s.allAreBack()
 }
 
@@ -99,6 +102,56 @@ func TestAdviceForAWrongSecretBringsTheEntriesBack(t *testing.T) {
 			s.T.Error("a later loss is not counted")
 		}
 	})
+}
+
+// shiftFormat changes the format's number in one file of each folder. To a node, that is like a change of its own version.
+func (s *site) shiftFormat(pattern string, by int) {
+	files, err := filepath.Glob(filepath.Join(s.folders, "*", pattern))
+	if err != nil || len(files) != len(s.hosts) {
+		s.T.Fatalf("the files are %q: %v", files, err)
+	}
+	for _, file := range files {
+		content, err := os.ReadFile(file)
+		s.must(err)
+		content[len("peercache\n")+1] += byte(by)
+		s.must(os.WriteFile(file, content, 0o600))
+	}
+}
+
+func TestAdviceToUpgradeAgain(t *testing.T) {
+	slow.Long(t)
+	incident(t, func(s *site) {
+		s.saveAll()
+		s.shiftFormat("entries", 1)
+		s.start("a", "b", "c")
+		step := s.expect(health.Red, "restore_failed").Next
+		s.matches(step, "^Upgrade a, b and c again")
+		s.shiftFormat("unused-*", -1)
+		s.restartInTurn("a", "b", "c")
+		if later := s.expect(health.Red, "restore_failed").Next; later != step {
+			s.T.Errorf("after the upgrade the step is %q", later)
+		}
+		s.followOverrides(step)
+		s.expect(health.Green)
+	})
+}
+
+func TestAdviceThatNeedsOnlyTheOverride(t *testing.T) {
+	slow.Long(t)
+	for name, cause := range map[string]func(*site){
+		"the first secret": func(s *site) { s.Secret = wire.NewSecret() },
+		"expired files":    func(*site) { time.Sleep(30 * 24 * time.Hour) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			incident(t, func(s *site) {
+				s.Secret = ""
+				s.saveAll()
+				cause(s)
+				s.start("a", "b", "c")
+				s.followOverrides(s.expect(health.Red, "restore_failed").Next)
+			})
+		})
+	}
 }
 
 func (s *site) saveAll() {

@@ -233,6 +233,7 @@ func TestLargePageOfARedisClientIsAmber(t *testing.T) {
 		set := s.redisSetter(s.nodes["a"], redisfront.Pattern{Match: "page:*", Cache: "pages"})
 		s.matches(set("page:1", 1_100_000), "^-")
 		s.expect(health.Amber, "values_not_stored")
+		s.alerts("warning ValuesNotStored")
 	})
 }
 

@@ -128,7 +128,8 @@ func (x *facts) evidenceFor(r *rule) (g group, holds bool) {
 		return x.openDrops().where(x.isAway), true
 	}
 	g = x.findings[r.name].where(func(s sighting) bool { return s.age < r.lasts+earlierFor })
-	if r.name == nodeReturned {
+	if r.name == nodeReturned { // also before a node has noted that, which takes a minute for a replacement
+		g = append(g, x.openDrops().where(func(drop sighting) bool { return !x.isAway(drop) && drop.age < earlierFor })...)
 		g = g.where(func(s sighting) bool { return len(x.dropsOf(s.Subject)) > 0 })
 	}
 	present := g.where(func(s sighting) bool { return s.Holds || s.age < r.lasts })

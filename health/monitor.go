@@ -130,8 +130,16 @@ func (m *Monitor) read(event cluster.Event) *facts {
 		Stats: m.node.Stats(), event: event, folderErr: m.folderErr, override: m.parts.Config.DataOverride,
 		symptoms: symptoms.Of(m.node).Report(), growing: growth.Of(m.node).Recent(now),
 	}
-	r.joined = r.RestoreFailed && m.parts.Members.Restarts.Outcome().Joined
-	members := slices.DeleteFunc(m.node.Members(), func(member cluster.Member) bool { return member.State == "dead" })
+	restart := m.parts.Members.Restarts.Outcome()
+	r.joined, r.stopped = restart.Joined, restart.Stopped
+	var members []cluster.Member
+	for _, member := range m.node.Members() {
+		if member.State == "dead" {
+			r.dead = append(r.dead, words.Printable(member.Name))
+		} else {
+			members = append(members, member)
+		}
+	}
 	r.notReady = m.node.Ready() // last, so that it tells if the figures are those of a node that stops
 	states := make(map[string]string, len(members))
 	for _, member := range members {

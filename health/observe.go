@@ -3,6 +3,7 @@ package health
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,8 +29,10 @@ type reading struct {
 	failedSeeds []string
 	slots       slotScan // empty unless entries were lost
 	folderErr   error
-	override    string // Config.DataOverride
-	joined      bool   // a cluster served already when this node opened its folder
+	override    string   // Config.DataOverride
+	joined      bool     // a cluster served already when this node opened its folder
+	stopped     []string // see members.Restart
+	dead        []string // the members that the status lists as failed
 	symptoms    symptoms.Report
 	growing     []growth.Collection
 }
@@ -56,6 +59,7 @@ type observer struct {
 	backedUpAt    time.Duration // the last reading at which no backup was missing
 	resizedAt     time.Duration // the last reading with another number of members
 	judgedRestore bool
+	notedStopped  bool
 	staleReads    uint64 // at the last reading
 }
 
@@ -114,6 +118,14 @@ func (o *observer) observeDrops(r *reading, x *facts) {
 			o.note(finding{Name: nodeReturned, Subject: member})
 		}
 	}
+	onWaking := x.now.Sub(o.pausedAt) < wakingFor
+	for _, member := range r.dead {
+		isNoted := func(drop sighting) bool { return drop.Subject == member && drop.age < earlierFor }
+		_, notedHere := o.events[findingKey{nodeMissing, member}]
+		if !notedHere && !slices.ContainsFunc(x.findings[nodeMissing], isNoted) { // it has failed while the others joined or left
+			o.note(finding{Name: nodeMissing, Subject: member, OnWaking: onWaking})
+		}
+	}
 	if r.event.Kind == cluster.MemberLeft {
 		o.leftAt = x.now
 	}
@@ -125,7 +137,7 @@ func (o *observer) observeDrops(r *reading, x *facts) {
 		size = 0
 	}
 	o.note(finding{
-		Name: nodeMissing, Subject: member, Members: size, OnWaking: x.now.Sub(o.pausedAt) < wakingFor,
+		Name: nodeMissing, Subject: member, Members: size, OnWaking: onWaking,
 		Detail: member + ": " + r.event.Why + ".",
 	})
 	for key := range o.states {

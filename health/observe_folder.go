@@ -21,6 +21,10 @@ func (o *observer) observeFolder(r *reading, x *facts) {
 			o.hold(finding{Name: entriesUnavailable, Subject: member})
 		}
 	}
+	if len(r.stopped) > 0 && !o.notedStopped {
+		o.notedStopped = true
+		o.noteLateNodes(r.stopped, "stopped before a new node had taken over, so its data folder may have entries.", x)
+	}
 	o.observeRestore(r, x)
 	o.observeKeptFile(r, x)
 }
@@ -41,7 +45,7 @@ func (o *observer) observeRestore(r *reading, x *facts) {
 	if _, list, found := strings.Cut(why, "have not come: "); found {
 		late := strings.Split(list, ", ")
 		why = words.Few(late) + " had not come when the wait ended"
-		o.noteLateNodes(late, x)
+		o.noteLateNodes(late, "has not come back after the stop.", x)
 	}
 	f := finding{Name: fileNotRestored, Cause: r.NotRestored, File: r.FileAside, Detail: fmt.Sprintf("%s (%s): %s.", o.Node, r.NotRestored, why)}
 	o.note(f)
@@ -65,10 +69,10 @@ func (o *observer) observeRestore(r *reading, x *facts) {
 	}
 }
 
-func (o *observer) noteLateNodes(late []string, x *facts) {
+func (o *observer) noteLateNodes(late []string, why string, x *facts) {
 	for _, member := range late {
 		if x.states[words.Printable(member)] == "" {
-			o.note(finding{Name: nodeMissing, Subject: member, Members: len(x.states) + len(late), Detail: member + " has not come back after the stop."})
+			o.note(finding{Name: nodeMissing, Subject: member, Members: len(x.states) + len(late), Detail: member + " " + why})
 		}
 	}
 }

@@ -178,7 +178,7 @@ func TestAdviceFitsTheCause(t *testing.T) {
 	}{
 		{cause: "damaged", aside: file, level: Red, want: "Check the disk of a"},
 		{cause: "damaged", aside: file, otherRestored: true, level: Amber, want: "Check the disk of a"},
-		{cause: "newer", aside: file, level: Red, want: "only the later version"},
+		{cause: "newer", aside: file, level: Red, want: "can read the file. If entries are missing, stop all nodes and start them again, a with -data-override " + file},
 		{cause: "unsaved", level: Red, want: "Give a enough disk space"},
 		{cause: "crashed", level: Red, want: "No file is kept"},
 		{cause: "interrupted", aside: file, otherRestored: true, level: Amber, want: "a with -data-override " + file},

@@ -61,8 +61,8 @@ var table = []rule{
 	{
 		name: entriesLost, level: Red, lasts: 5 * time.Minute, needsNodes: true, describe: describeCause,
 		title: "{share} of the entries were lost",
-		means: "More nodes failed than there are backups, or the network was partitioned.",
-		next:  "Run the nodes on different machines, or with more backups.",
+		means: "More nodes ended without a handover than there are backups, or the network was partitioned.",
+		next:  "Run the nodes on different machines, or with more backups. Stop old nodes only when the new ones are ready.",
 	},
 	{
 		name: restoreFailed, level: Red, lasts: 5 * time.Minute, needsNodes: true, describe: describeFiles,
@@ -325,8 +325,8 @@ var table = []rule{
 	{
 		name: nodeReturned, level: Amber, about: aMember, pastOnly: true, describe: describeReturn,
 		title: "{subjects} had been dropped",
-		means: "A dropped member is back or replaced.",
-		next:  "If it recurs, check its log and its network.",
+		means: "A dropped member is back or replaced, or it was leaving anyway.",
+		next:  "If it recurs, check its log and its network, and give it enough time to leave.",
 	},
 	{
 		name: nodePaused, level: Amber, pastOnly: true, hiddenBy: pausesRecur,

@@ -47,6 +47,7 @@ func TestSurgeReplacesNoMissingNode(t *testing.T) {
 		s.hosts["d"] = s.Host()
 		s.start("d")
 		time.Sleep(spread)
+		s.matches(fmt.Sprint(health.Watch(s.nodes["d"].Node).Verdict(s.T.Context()).Earlier), "c had been dropped")
 		s.stop("a")
 		s.BackedUp(1)
 		s.expect(health.Amber, "node_missing")

@@ -34,8 +34,8 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: More nodes failed than there are backups, or the network was partitioned."
-          description: "Start the nodes that are missing, if any. Run the nodes on different machines, or with more backups. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: More nodes ended without a handover than there are backups, or the network was partitioned."
+          description: "Start the nodes that are missing, if any. Run the nodes on different machines, or with more backups. Stop old nodes only when the new ones are ready. The status and the log have the details."
 
       - alert: PeercacheRestoreFailed
         expr: max by (job, cache, member) (peercache_condition{condition="restore_failed"})

@@ -69,6 +69,8 @@ func printCheck(stdout io.Writer, v health.Verdict, err error, asJSON bool) int 
 		summary = err.Error()
 	} else if len(v.Conditions) > 0 {
 		summary = v.Conditions[0].Title
+	} else if len(v.Earlier) > 0 {
+		summary = "No trouble now. Earlier: " + v.Earlier[0].Title
 	}
 	text := fmt.Sprintf("PEERCACHE %s - %s\n", pluginWords[status], summary)
 	for _, c := range v.Conditions {

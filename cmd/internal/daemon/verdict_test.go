@@ -35,3 +35,11 @@ func TestStatusHasTheVerdictOfANode(t *testing.T) {
 	s := startTestNode(t, "n1")
 	runs(t, 1, `"name":"entries_without_backup"`, variables(), "status", "-check", "-json", "-http", s.srv.URL)
 }
+
+func TestCheckNamesEarlierTrouble(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		answer(w, http.StatusOK, health.Verdict{Level: health.Green, Earlier: []health.Condition{{Title: "c had been dropped"}}})
+	}))
+	defer node.Close()
+	runs(t, 0, "PEERCACHE OK - No trouble now. Earlier: c had been dropped\n", variables(), "status", "-check", "-http", node.URL)
+}

@@ -63,6 +63,8 @@ type Restart struct {
 	Fault    *datadir.Fault // why the node serves without its file, or nil
 	Aside    string         // the name of the file that is set aside, if there is one
 	Joined   bool           // a cluster served already
+	// Stopped are the last members, if they stopped while this node was joining, so that it has begun without their entries.
+	Stopped []string
 	// FilesMissing are the nodes whose files the cluster serves without, and will merge.
 	FilesMissing []string
 	// SlotsLost is slots.LostAllCopies without the slots that are in those files, or have come with them.

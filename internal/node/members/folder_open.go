@@ -50,6 +50,11 @@ func (r *restart) begin(d datadir.Decision, others []datadir.Status, now time.Du
 	rs.status.NameLineage()
 	r.beginEra(others)
 	rs.ledger = datadir.NewLedger(rs.status.Folder)
+	for _, former := range r.m.roster.Formers() {
+		if former.Stopped {
+			rs.outcome.Stopped = append(rs.outcome.Stopped, former.Name)
+		}
+	}
 	if r.m.DataTrust > 0 || r.m.Fence > 1 { // the missing nodes may be a quorum
 		rs.ledger.Expect(d.Missing, datadir.Skipped, now)
 	}
