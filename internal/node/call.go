@@ -32,7 +32,8 @@ type op struct {
 	want         codec.Want    // of a read
 	past         retry.Past    // of its attempts
 	writeTimeout time.Duration // of a write: Options.WriteTimeout; of a read: see readWithin
-	begun        time.Duration // when its first attempt has begun
+	begun        time.Duration // when its time has begun
+	followed     time.Duration // how long a read has waited for others, see readWithOthers
 }
 
 // reading returns the read of a key.
@@ -76,7 +77,11 @@ func (n *Node) sendCounted(ctx context.Context, o *op, w *protocol.WriteCall, a 
 		n.noteRead(o.namespace.Name, o.key)
 	}
 	when := n.timingFromNow(ctx, o.writeTimeout)
-	o.begun = when.now
+	o.begun = when.now - o.followed
+	if o.followed > 0 {
+		when.deadline = min(when.deadline, o.begun+n.cfg.RequestTimeout)
+		o.followed = 0
+	}
 	var t attempt
 	err := n.attemptUntilAnswered(ctx, o, w, a, &t, when)
 	return t.owner, err

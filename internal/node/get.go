@@ -77,7 +77,7 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 	case l == nil:
 		err = c.n.readWithin(ctx, o, f, c.readTimeout())
 	default:
-		err = c.load(ctx, hash, key, 0, l, f)
+		err = c.loadAfter(ctx, o, l, f)
 		ns = c.namespace()
 	}
 	end.with(err)
@@ -86,10 +86,18 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 
 // load loads a key that has no value, or only the one of the version over.
 func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loader, f *found) error {
+	return c.loadAfter(ctx, reading(nil, hash, key, codec.Want{Over: over}), l, f)
+}
+
+// loadAfter turns a read that was not sent into a load.
+func (c *Cache[V]) loadAfter(ctx context.Context, read *op, l *loader, f *found) error {
 	ns, err := c.register()
-	if err == nil {
-		*f, err = c.n.load(ctx, reading(ns, hash, strings.Clone(key), codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: over}), l)
+	if err != nil {
+		return err
 	}
+	o := reading(ns, read.hash, strings.Clone(read.key), codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: read.want.Over})
+	o.followed = read.followed
+	*f, err = c.n.load(ctx, o, l)
 	return err
 }
 

@@ -91,7 +91,7 @@ type found struct {
 // read asks a key's owner for its value. *f is zero before.
 func (n *Node) read(ctx context.Context, o *op, f *found) error {
 	if place := n.flights.placeOf(o.hash); o.mayLead() && place.lead(o.ref(), n.clock.Uptime()) {
-		defer place.land(f)
+		defer func() { place.land(f, n.clock.Uptime()) }()
 	}
 	var a protocol.Answer
 	h, err := n.sendToOwner(ctx, o, nil, &a)

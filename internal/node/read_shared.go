@@ -15,8 +15,12 @@ import (
 // It never takes the answer to that request, which may be older than a write that ended before the reader came.
 // While the key is being written there is no near copy, and the readers share the next request.
 
-// followFor is how long after the start of a request other readers wait for it, and for the next one.
-const followFor = 100 * time.Millisecond
+const (
+	// followFor is how long after the start of a request other readers wait for it, and for the next one.
+	followFor = 100 * time.Millisecond
+	// followShare is the part of its time that a reader may spend on that.
+	followShare = 10
+)
 
 // flights has the reads that are on their way to an owner. If two keys need the same place, the later one is not shared.
 type flights [256]flight
@@ -26,6 +30,7 @@ type flight struct {
 	busy    bool
 	ref     cache.Ref // its key is the memory of the caller, which waits
 	began   time.Duration
+	futile  bool     // the last read here was slow or brought no value, so nobody follows this one
 	landing *landing // nil while nobody follows
 }
 
@@ -50,7 +55,7 @@ func (fl *flight) lead(ref cache.Ref, now time.Duration) bool {
 	return true
 }
 
-func (fl *flight) land(f *found) {
+func (fl *flight) land(f *found, now time.Duration) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	if l := fl.landing; l != nil {
@@ -59,6 +64,7 @@ func (fl *flight) land(f *found) {
 		}
 		close(l.done)
 	}
+	fl.futile = f.source.peer == "" || now > fl.began+followFor
 	fl.busy = false
 	fl.ref = cache.Ref{}
 	fl.landing = nil
@@ -68,7 +74,7 @@ func (fl *flight) land(f *found) {
 func (fl *flight) follow(ref cache.Ref) (_ *landing, began time.Duration) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
-	if !fl.busy || fl.ref != ref {
+	if !fl.busy || fl.futile || fl.ref != ref {
 		return nil, 0
 	}
 	if fl.landing == nil {
@@ -93,14 +99,21 @@ func (o *op) mayLead() bool {
 	return o.want.Near > 0 && !o.needsOwner() && o.namespace.Number != registry.Unlisted
 }
 
-// readWithOthers tries to get a value through the requests of other readers, and counts it. If it fails, *f is zero.
+// readWithOthers tries to get a value through the requests of other readers, and counts it. If it fails, *f is zero,
+// and o.followed counts against the time of the read.
 func (n *Node) readWithOthers(ctx context.Context, o *op, f *found) bool {
 	place := n.flights.placeOf(o.hash)
 	earlier, began := place.follow(o.ref())
 	if earlier == nil {
 		return false
 	}
-	timer := n.timer(min(began+followFor-n.clock.Uptime(), n.timeout(ctx)/partOfTime))
+	now := n.clock.Uptime()
+	limit := min(began+followFor-now, n.timeout(ctx)/followShare)
+	if limit <= 0 {
+		return false
+	}
+	defer func() { o.followed = min(n.clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
+	timer := n.timer(limit)
 	defer n.stopTimer(timer)
 	if !earlier.bringsValue(ctx, timer) {
 		return false

@@ -130,9 +130,10 @@ func (n *Node) loadOnce(ctx context.Context, o *op, by *caller, givesUp func() b
 		case o.want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, wait)
 		}
-		awaited := f.awaited
+		awaited, waiting := f.awaited, *o
+		o.followed = 0 // it shortens only the first wait
 		by.detach(ctx)
-		f, err = tasks.Share(ctx, &o.namespace.Turns, o.key, func() (found, error) { return n.awaitTurn(*o, by, awaited) })
+		f, err = tasks.Share(ctx, &o.namespace.Turns, o.key, func() (found, error) { return n.awaitTurn(waiting, by, awaited) })
 		if err == nil && !f.loading {
 			continue
 		}
@@ -199,7 +200,8 @@ func (n *Node) askTurn(ctx context.Context, o op, by *caller) (found, error) {
 
 // askOwner asks the owner, and starts the loader if this node has the turn.
 func (n *Node) askOwner(ctx context.Context, o *op, by *caller) (f found, err error) {
-	asking, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
+	limit := patienceOf(ctx)
+	asking, cancel := requestctx.WithTimeout(ctx, max(limit-o.followed, limit/2))
 	defer cancel()
 	if err = n.read(asking, o, &f); f.turn != nil {
 		by.detach(ctx)
