@@ -34,6 +34,7 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 	if rs.m.QuitJoining() {
 		return nil
 	}
+	rs.awaitNewNodes(ctx)
 	end, _ := ctx.Deadline()
 	lingerEnds := time.Now().Add(time.Until(end) / 4)
 	rs.admitNoMore(ctx)
@@ -112,6 +113,15 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 
 // Saving reports whether the node is among the last, and has begun to write its file.
 func (rs *Restarts) Saving() bool { return rs.saving.Load() }
+
+// awaitNewNodes lets the joiners turn active whose folders are new, for a third of the time at most. All members may be
+// about to stop, and these would then begin empty.
+func (rs *Restarts) awaitNewNodes(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, timeLeft(ctx)/3)
+	defer cancel()
+	isNew := func(joiner roster.Record) bool { return joiner.Run == 1 }
+	rs.m.until(ctx, func() bool { return !slices.ContainsFunc(rs.m.successors(), isNew) })
+}
 
 // admitNoMore lets those turn active that this node has told to join. Otherwise they would find nobody, and serve
 // without entries.

@@ -85,18 +85,24 @@ func (m *Members) awaitJoiner(ctx context.Context) {
 
 // hasSuccessor reports whether a joining node can take this one's slots, even if no member is active any more. A node
 // with a data folder can save its entries instead, and has its own rule for joiners.
-func (m *Members) hasSuccessor() bool {
+func (m *Members) hasSuccessor() bool { return m.Folder == nil && len(m.successors()) > 0 }
+
+// successors lists the joiners that could take over from this node.
+func (m *Members) successors() (list []roster.Record) {
 	v := m.View()
 	others := Query(m, (*roster.Roster).Others)
-	if m.Folder != nil || m.Slots.Held() == 0 || 1+len(others) < m.Fence {
-		return false
+	if m.Slots.Held() == 0 || 1+len(others) < m.Fence {
+		return nil
 	}
-	return slices.ContainsFunc(others, func(joiner roster.Record) bool {
+	for _, joiner := range others {
 		hasItsName := func(o roster.Record) bool { return o.Name == joiner.Name && v.has(o.ID) }
 		waitsForName := joiner.Name == m.Name || slices.ContainsFunc(others, hasItsName)
 		joins := joiner.State < roster.Leaving && !v.has(joiner.ID)
-		return joins && codec.HasWaves.In(joiner.Speaks) && !waitsForName
-	})
+		if joins && codec.HasWaves.In(joiner.Speaks) && !waitsForName {
+			list = append(list, joiner)
+		}
+	}
+	return list
 }
 
 // nobodyActive reports whether no other member can take this node's slots.

@@ -331,3 +331,22 @@ func TestSimCopiesForNoTableAreFreed(t *testing.T) {
 		}
 	})
 }
+
+// The files of the old nodes would be of no use to the new ones.
+func TestSimNodesWithFoldersWaitForNewOnes(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		f := fleet{Simulation: s}
+		s.Change = func(c *cluster.Config) { c.DataDir = t.TempDir() }
+		old := s.Cluster(3)
+		s.Fill(200)
+		joiners := []*harness.SimNode{f.begin(), f.begin()}
+		for _, n := range old {
+			harness.Eventually(t, "the joiners are known", func() bool { return len(n.Members()) == 5 })
+		}
+		f.change(0, old)
+		f.await(joiners...)
+		s.Agreed()
+		s.NoneLost(200)
+	})
+}
