@@ -14,11 +14,24 @@ import (
 // describeCause names the members that failed at about the same time, or that are silent now.
 func describeCause(x *facts, g group, c *Condition) {
 	age := g.age()
-	dropped := x.findings[nodeMissing].where(func(s sighting) bool { return !s.OnWaking && (s.age-age).Abs() < time.Minute })
+	dropped := x.findings[nodeMissing].where(func(s sighting) bool {
+		return !s.OnWaking && s.Cause != stoppedInOrder && (s.age-age).Abs() < time.Minute
+	})
 	if len(dropped) > 0 {
 		c.Title += " when " + words.Few(dropped.subjects()) + " failed"
 	} else if silent := x.findings[memberSilent]; len(silent) > 0 && age < time.Minute {
 		c.Title += " while " + words.Few(silent.subjects()) + " did not answer"
+	}
+}
+
+// stoppedInOrder is the cause of a nodeMissing for a member that is only needed for its data folder.
+const stoppedInOrder = "stopped"
+
+// describeMissing does not speak of a failure if nobody has seen one.
+func describeMissing(_ *facts, g group, c *Condition) {
+	if !slices.ContainsFunc(g, func(s sighting) bool { return s.Cause != stoppedInOrder }) {
+		c.Title = "The cluster has started without " + words.Few(c.Nodes)
+		c.Evidence = g.quote(func(s sighting) string { return s.Detail })
 	}
 }
 

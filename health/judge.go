@@ -129,7 +129,9 @@ func (x *facts) evidenceFor(r *rule) (g group, holds bool) {
 	}
 	g = x.findings[r.name].where(func(s sighting) bool { return s.age < r.lasts+earlierFor })
 	if r.name == nodeReturned { // also before a node has noted that, which takes a minute for a replacement
-		g = append(g, x.openDrops().where(func(drop sighting) bool { return !x.isAway(drop) && drop.age < earlierFor })...)
+		missing := x.missing()
+		isOver := func(drop sighting) bool { return !slices.Contains(missing, drop.Subject) && drop.age < earlierFor }
+		g = append(g, x.openDrops().where(isOver)...)
 		g = g.where(func(s sighting) bool { return len(x.dropsOf(s.Subject)) > 0 })
 	}
 	present := g.where(func(s sighting) bool { return s.Holds || s.age < r.lasts })

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -149,7 +150,8 @@ func (o *observer) observeDrops(r *reading, x *facts) {
 
 func (o *observer) observeMembers(r *reading, x *facts) {
 	if r.InMinority {
-		o.hold(finding{Name: noQuorum, Detail: fmt.Sprintf("%s waits for %s, with a patience of %v.", o.Node, words.Few(r.Silent), r.Patience)})
+		awaited := cmp.Or(words.Few(r.Silent), "the other members") // after its own pause, none counts as silent yet
+		o.hold(finding{Name: noQuorum, Detail: fmt.Sprintf("%s waits for %s, with a patience of %v.", o.Node, awaited, r.Patience)})
 	}
 	for _, member := range r.Silent {
 		if x.states[words.Printable(member)] == "alive" {

@@ -72,7 +72,7 @@ func (o *observer) observeRestore(r *reading, x *facts) {
 func (o *observer) noteLateNodes(late []string, why string, x *facts) {
 	for _, member := range late {
 		if x.states[words.Printable(member)] == "" {
-			o.note(finding{Name: nodeMissing, Subject: member, Members: len(x.states) + len(late), Detail: member + " " + why})
+			o.note(finding{Name: nodeMissing, Subject: member, Cause: stoppedInOrder, Members: len(x.states) + len(late), Detail: member + " " + why})
 		}
 	}
 }

@@ -143,7 +143,7 @@ var table = []rule{
 		next:  "Read the errors in the application's log.",
 	},
 	{
-		name: nodeMissing, level: Amber, about: aMember, lasts: remembered, needsNodes: true,
+		name: nodeMissing, level: Amber, about: aMember, lasts: remembered, needsNodes: true, describe: describeMissing,
 		title: "{subjects} failed",
 		means: "A member was dropped, and is neither back nor replaced by a node of any name.",
 		next:  goneForGood,
@@ -325,7 +325,7 @@ var table = []rule{
 	{
 		name: nodeReturned, level: Amber, about: aMember, pastOnly: true, describe: describeReturn,
 		title: "{subjects} had been dropped",
-		means: "A dropped member is back or replaced, or it was leaving anyway.",
+		means: "A dropped member is back or replaced, or it failed while nodes joined or left.",
 		next:  "If it recurs, check its log and its network, and give it enough time to leave.",
 	},
 	{
