@@ -36,7 +36,7 @@ func (p *process) leave(halt context.Context, cfg config) bool {
 	if halt.Err() != nil {
 		p.log.Warn(p.program.says("ending at once"), "signal", context.Cause(halt))
 	} else if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) { // only the timeout can have canceled it
-		p.log.Error(p.program.says("the leave failed"), "err", err, "next", "raise -leave-timeout, or stop fewer nodes at a time")
+		p.log.Error(p.program.says("the leave failed"), "err", err, "next", "raise -leave-timeout up to 30s, or stop fewer nodes at a time")
 	} else if err != nil {
 		p.log.Error(p.program.says("the leave failed"), "err", err)
 	}
