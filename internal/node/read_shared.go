@@ -30,8 +30,11 @@ type flight struct {
 	busy    bool
 	ref     cache.Ref // its key is the memory of the caller, which waits
 	began   time.Duration
-	futile  bool     // the last read here was slow or brought no value, so nobody follows this one
 	landing *landing // nil while nobody follows
+
+	// Following is unlikely to pay after these.
+	wasSlow bool   // the last read here
+	missed  uint64 // the hash of its key, if it brought no value
 }
 
 // landing is the end of a read that others wait for.
@@ -64,7 +67,11 @@ func (fl *flight) land(f *found, now time.Duration) {
 		}
 		close(l.done)
 	}
-	fl.futile = f.source.peer == "" || now > fl.began+followFor
+	fl.wasSlow = now > fl.began+followFor
+	fl.missed = 0
+	if f.source.peer == "" {
+		fl.missed = fl.ref.Hash
+	}
 	fl.busy = false
 	fl.ref = cache.Ref{}
 	fl.landing = nil
@@ -74,7 +81,7 @@ func (fl *flight) land(f *found, now time.Duration) {
 func (fl *flight) follow(ref cache.Ref) (_ *landing, began time.Duration) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
-	if !fl.busy || fl.futile || fl.ref != ref {
+	if !fl.busy || fl.ref != ref || fl.wasSlow || fl.missed == ref.Hash {
 		return nil, 0
 	}
 	if fl.landing == nil {
