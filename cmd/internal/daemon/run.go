@@ -147,7 +147,7 @@ func start(ctx context.Context, cfg config, log *slog.Logger) (*process, error) 
 		if err = p.serve(cfg, token, h); err == nil {
 			return p, nil
 		}
-		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), cfg.leaveTimeout)
+		leaving, cancel := node.Of(&cfg.Config).LeaveContext()
 		defer cancel()
 		err = errors.Join(err, p.node.Leave(leaving), p.node.Close()) // it has taken entries over
 	}

@@ -34,9 +34,9 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 	if rs.m.QuitJoining() {
 		return nil
 	}
+	lingerTime := timeLeft(ctx) / 4
 	rs.awaitNewNodes(ctx)
-	end, _ := ctx.Deadline()
-	lingerEnds := time.Now().Add(time.Until(end) / 4)
+	lingerEnds := time.Now().Add(lingerTime)
 	rs.admitNoMore(ctx)
 	rs.announceLeaving()
 	lingering, cancel := context.WithDeadline(ctx, lingerEnds)
@@ -115,12 +115,12 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 func (rs *Restarts) Saving() bool { return rs.saving.Load() }
 
 // awaitNewNodes lets the joiners turn active whose folders are new, for a third of the time at most. All members may be
-// about to stop, and these would then begin empty.
+// about to stop, and these would then begin empty. The wait ends when another member lingers, which must not take this one for staying.
 func (rs *Restarts) awaitNewNodes(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timeLeft(ctx)/3)
 	defer cancel()
 	isNew := func(joiner roster.Record) bool { return joiner.Run == 1 }
-	rs.m.until(ctx, func() bool { return !slices.ContainsFunc(rs.m.successors(), isNew) })
+	rs.m.until(ctx, func() bool { return rs.toldToLeave() > 0 || !slices.ContainsFunc(rs.m.successors(), isNew) })
 }
 
 // admitNoMore lets those turn active that this node has told to join. Otherwise they would find nobody, and serve
