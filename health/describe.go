@@ -29,10 +29,13 @@ const stoppedInOrder = "stopped"
 
 // describeMissing does not speak of a failure if nobody has seen one.
 func describeMissing(_ *facts, g group, c *Condition) {
-	if !slices.ContainsFunc(g, func(s sighting) bool { return s.Cause != stoppedInOrder }) {
-		c.Title = "The cluster has started without " + words.Few(c.Nodes)
-		c.Evidence = g.quote(func(s sighting) string { return s.Detail })
+	failed := g.where(func(s sighting) bool { return s.Cause != stoppedInOrder })
+	if len(failed) > 0 {
+		c.Title = words.Few(failed.subjects()) + " failed"
+		return
 	}
+	c.Title = "The cluster has started without " + words.Few(c.Nodes)
+	c.Evidence = g.quote(func(s sighting) string { return s.Detail })
 }
 
 func describeEvictions(_ *facts, g group, c *Condition) {

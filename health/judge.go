@@ -113,7 +113,7 @@ func (x *facts) isAway(drop sighting) bool {
 
 // dropsOf leaves out what a paused node has concluded on waking, since the others have usually run all the time.
 func (x *facts) dropsOf(member string) group {
-	return x.findings[nodeMissing].where(func(s sighting) bool { return s.Subject == member && !s.OnWaking })
+	return x.findings[nodeMissing].where(func(s sighting) bool { return s.Subject == member && !s.OnWaking && s.Cause != stoppedInOrder })
 }
 
 // missing names the nodes that should run, and do not.
