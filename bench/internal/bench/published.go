@@ -35,7 +35,7 @@ func Published() []Step {
 		{Name: "hang", Takes: 45 * time.Second, turn: 500 * time.Millisecond, only: "one backup, paused for good"},
 		{Name: "links", Takes: 70 * time.Second},
 		{Name: "busy", Takes: 35 * time.Second, turn: 400 * time.Millisecond},
-		{Name: "overload", Takes: 270 * time.Second, kase: "links|processors, (0.5|2|3) ×"},
+		{Name: "overload", Takes: 270 * time.Second, kase: "links|processors, 0.5 ×|processors, 2 ×|processors, 3 ×"},
 		{Name: "waves", Takes: 330 * time.Second},
 	}
 }
