@@ -27,7 +27,9 @@ type Client struct {
 
 // NewClient returns a client. The caller has to close it.
 func NewClient() *Client {
-	return &Client{http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	// The transport keeps spare connections that it has never used. A node closes those after 5 s, maybe just as a request begins.
+	transport := &http.Transport{MaxIdleConnsPerHost: 64, IdleConnTimeout: 2 * time.Second}
+	return &Client{http: &http.Client{Timeout: requestTimeout, Transport: transport}}
 }
 
 // Late returns how many answers took longer than LateAfter.
