@@ -69,7 +69,8 @@ func (t *turn) wait(ctx context.Context, n *Node) (found, error) {
 	case <-ctx.Done():
 	case <-n.tasks.Context().Done():
 	}
-	if !t.over() {
+	closed := n.tasks.Context().Err() != nil
+	if !t.over() || closed && errors.Is(t.err, context.Canceled) { // Close cancels the loader
 		return found{}, n.ended(ctx)
 	}
 	if shared && errors.Is(t.err, errHung) || errors.Is(t.err, errCallerLeft) {
