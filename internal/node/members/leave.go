@@ -57,7 +57,7 @@ func (m *Members) turnLeaving(ctx context.Context) error {
 	waiting, cancel := halfOf(ctx)
 	m.Waves.awaitTable(waiting)
 	cancel()
-	isLast := func() bool { return m.nobodyActive() && !m.hasSuccessor() }
+	isLast := func() bool { return !m.hasSuccessor() && m.nobodyActive() } // in this order, because a joiner may turn active in between
 	done := func() bool {
 		return isLast() || m.Slots.Held() == 0 && m.Slots.Lost() == 0
 	}
