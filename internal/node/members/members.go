@@ -23,6 +23,7 @@
 // # Learning about members
 //
 //   - gossip.go takes the events of gossip, and identity.go checks who wrote a record.
+//   - news.go lets records and goodbyes that arrive together make one table.
 //   - exchange.go swaps lists of members with a node whose table differs.
 //   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
 //   - missing.go keeps what the merge with a missing member needs.
