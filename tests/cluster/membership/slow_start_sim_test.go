@@ -90,3 +90,19 @@ func cancelStartsOfAWave(t *testing.T, dataDir func() string) {
 		f.NoneLost(entries)
 	})
 }
+
+// The seed has answered, but the starved node handles that news only after its JoinWait.
+func TestSimStarvedNodeDoesNotStartAlone(t *testing.T) {
+	slow.Test(t)
+	simulateFleet(t, 1, 1, 20, func(f fleet) {
+		f.Change = func(c *cluster.Config) { c.JoinWait = 200 * time.Millisecond }
+		joiner := f.begin()
+		joiner.Stall.Stop()
+		time.Sleep(time.Second)
+		if joiner.Ring()[joiner.Name()] > 0 {
+			t.Error("it has begun to serve without that news")
+		}
+		joiner.Stall.Resume()
+		f.await(joiner)
+	})
+}
