@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -139,8 +140,9 @@ func TestAdviceToUpgradeAgain(t *testing.T) {
 func TestAdviceThatNeedsOnlyTheOverride(t *testing.T) {
 	slow.Long(t)
 	for name, cause := range map[string]func(*site){
-		"the first secret": func(s *site) { s.Secret = wire.NewSecret() },
-		"expired files":    func(*site) { time.Sleep(30 * 24 * time.Hour) },
+		"foreign":     func(s *site) { s.Secret = wire.NewSecret() },
+		"expired":     func(*site) { time.Sleep(30 * 24 * time.Hour) },
+		"interrupted": (*site).killWhileReading,
 	} {
 		t.Run(name, func(t *testing.T) {
 			incident(t, func(s *site) {
@@ -148,10 +150,29 @@ func TestAdviceThatNeedsOnlyTheOverride(t *testing.T) {
 				s.saveAll()
 				cause(s)
 				s.start("a", "b", "c")
+				s.matches(s.nodes["a"].Stats().NotRestored, name)
 				s.followOverrides(s.expect(health.Red, "restore_failed").Next)
 			})
 		})
 	}
+}
+
+// killWhileReading starts and kills all nodes. It leaves each folder as it was when the node began to read its file.
+func (s *site) killWhileReading() {
+	snapshots := s.T.TempDir()
+	s.Change = func(c *cluster.Config) {
+		s.withFolder(c)
+		snapshot := sync.OnceValue(func() error { return os.CopyFS(filepath.Join(snapshots, c.Name), os.DirFS(c.DataDir)) })
+		harness.Env(c).Disk = func(step string) error {
+			if step == "read entries" {
+				return snapshot()
+			}
+			return nil
+		}
+	}
+	s.start("a", "b", "c")
+	s.kill("a", "b", "c")
+	s.Change, s.folders = s.withFolder, snapshots
 }
 
 func (s *site) saveAll() {
