@@ -50,6 +50,7 @@ type host struct {
 	streams chan net.Conn
 	gone    bool
 	stalled time.Time // it receives nothing until then
+	muted   time.Time // its packets are lost until then
 }
 
 func (n *network) host(i int) *host {
@@ -105,6 +106,12 @@ func (h *host) stall(d time.Duration) {
 	h.stalled = time.Now().Add(d)
 }
 
+func (h *host) mute(d time.Duration) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	h.muted = time.Now().Add(d)
+}
+
 func (h *host) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return net.IP(h.addr.Addr().AsSlice()), int(h.addr.Port()), nil
 }
@@ -113,9 +120,10 @@ func (h *host) WriteTo(b []byte, addr string) (time.Time, error) {
 	now := time.Now()
 	h.net.mu.Lock()
 	h.net.sent++
+	lost := now.Before(h.muted)
 	h.net.mu.Unlock()
 	to, delay, _ := h.net.way(h.addr.String(), addr)
-	if to == nil {
+	if to == nil || lost {
 		return now, nil
 	}
 	p := &memberlist.Packet{Buf: append([]byte(nil), b...), From: net.UDPAddrFromAddrPort(h.addr)}

@@ -39,7 +39,8 @@ func TestKeys(t *testing.T) {
 	if got := a.ids() + b.ids(); strings.Contains(got, "another") || strings.Contains(got, "no") {
 		t.Errorf("a stranger is a member: %q", got)
 	}
-	if n := strings.Count(a.logs.String(), "it has another secret"); n == 0 || n > 3 {
+	until(t, "the seed's log says why", func() bool { return strings.Contains(a.logs.String(), "it has another secret") })
+	if n := strings.Count(a.logs.String(), "it has another secret"); n > 3 {
 		t.Errorf("the log says it %d times:\n%s", n, a.logs)
 	}
 }

@@ -77,6 +77,7 @@ func TestIdleStrangersKeepNobodyOut(t *testing.T) {
 			opened.Wait()
 			b := start(t, Config{ID: "b", Keys: [][]byte{key(1)}, Join: []string{a.Addr()}})
 			meet(t, a, b)
+			until(t, "the seed's answer is noted", func() bool { return b.Seeds()[0].Tried && b.Seeds()[0].Err == nil })
 			close(stop)
 			idle.Wait()
 			if s := b.Seeds()[0]; s.Err != nil {

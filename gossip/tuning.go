@@ -39,7 +39,7 @@ func tune() *memberlist.Config {
 	c.GossipInterval = 100 * time.Millisecond
 	// With 4, some members missed an objection: of 2000 members that stalled for 0.2 to 1.2
 	// s, one was declared dead. And of 30 starts of 30 nodes at once, two took over 10 s to
-	// agree. With 6 there was no such case in 15,000 and in 150.
+	// agree. With 6 none of 150 did, and objection.go covers the objections that are still missed.
 	c.RetransmitMult = 6
 
 	// A state exchange repairs what gossip has missed. From 33 members on, memberlist makes
