@@ -5,7 +5,6 @@ package wire
 import (
 	"context"
 	"testing"
-	"time"
 )
 
 // A call allocates only its reply, on both sides together. (With the race detector, sync.Pool
@@ -18,7 +17,7 @@ func TestCallAllocations(t *testing.T) {
 	defer cancel()
 	body := make([]byte, 80)
 	got := testing.AllocsPerRun(2000, func() {
-		if _, _, err := c.Call(ctx, 1, body, time.Second); err != nil {
+		if _, _, err := c.Call(ctx, 1, body, patience); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -126,7 +126,7 @@ func (c *Conn) Close() {
 	}
 	c.mu.Unlock()
 	if first {
-		c.linger()
+		c.linger(time.After)
 		c.end(ErrClosed)
 	}
 	c.running.Wait()
@@ -134,9 +134,10 @@ func (c *Conn) Close() {
 
 // linger lets the peer read everything. If this side closed the socket with bytes left to read,
 // the peer could lose the last bytes sent.
-func (c *Conn) linger() {
+func (c *Conn) linger(after func(time.Duration) <-chan time.Time) {
 	drained, before := c.drained, uint64(math.MaxUint64)
 	for range lingerMost / lingerFor {
+		begin := time.Now()
 		left, _ := c.progress()
 		if left == before {
 			return
@@ -145,7 +146,10 @@ func (c *Conn) linger() {
 		select {
 		case <-c.done:
 			return
-		case <-time.After(lingerFor):
+		case <-after(lingerFor):
+			if time.Since(begin) > lingerFor+lingerFor/lateBy { // this process was paused, and its writer too
+				before = math.MaxUint64
+			}
 		case <-drained:
 			if !closeHalf(c.sink.nc) {
 				return

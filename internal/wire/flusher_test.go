@@ -10,6 +10,21 @@ import (
 	"time"
 )
 
+// notReadingUntil returns a handler that blocks. It sends signs of life, or its silence would end the connection in a slow run.
+func notReadingUntil(reading <-chan struct{}) Handler {
+	return func(c *Conn, _ Request) {
+		for {
+			select {
+			case <-reading:
+				return
+			case <-time.After(MaxSilence / quarters):
+				_ = c.put(0, typeAlive, 0, nil) // the test checks the connection
+				c.uncork()
+			}
+		}
+	}
+}
+
 func TestPeerThatDoesNotReadDelaysNoOther(t *testing.T) {
 	for name, network := range map[string]func() *pipes{"tcp": func() *pipes { return nil }, "pipes": newPipes} {
 		for secrecy, credentials := range map[string]*Credentials{"plain": nil, "tls": secured(t, secretA)} {
@@ -17,7 +32,7 @@ func TestPeerThatDoesNotReadDelaysNoOther(t *testing.T) {
 				far, near := Config{Credentials: credentials}, Config{Credentials: credentials, Flusher: NewFlusher()}
 				reading := make(chan struct{})
 				defer close(reading)
-				stuck := dial(t, serve(t, network(), far, func(*Conn, Request) { <-reading }), near, nil)
+				stuck := dial(t, serve(t, network(), far, notReadingUntil(reading)), near, nil)
 				healthy := dial(t, serve(t, network(), far, echo), near, nil)
 				for full := false; !full; { // small steps, so that the flusher is the one that finds the socket full
 					err := stuck.Send(1, make([]byte, chunkSize/2))

@@ -182,6 +182,21 @@ func TestCloseLingersShortly(t *testing.T) {
 	})
 }
 
+func TestCloseDoesNotBlameThePeerForItsOwnPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := silentPeer(t, Config{}, func(net.Conn) {})
+		if err := c.Send(1, nil); err != nil {
+			t.Fatal(err)
+		}
+		const pause = time.Second
+		start := time.Now()
+		c.linger(func(d time.Duration) <-chan time.Time { return time.After(max(d, pause-time.Since(start))) })
+		if took := time.Since(start); took != pause+lingerFor {
+			t.Errorf("it gave up after %v, not %v", took, pause+lingerFor)
+		}
+	})
+}
+
 // acceptMute accepts a connection and reads until it ends. It signals on accepted, if that is
 // not nil.
 func acceptMute(t *testing.T, p *pipes, accepted chan<- struct{}) {
