@@ -39,6 +39,7 @@ func TestDocumentCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	seen := map[string]bool{}
+	var failures []string
 	for _, document := range allDocuments(t) {
 		dir := "../.."
 		if filepath.Base(filepath.Dir(document)) == "bench" { // a module of its own
@@ -64,10 +65,14 @@ func TestDocumentCommands(t *testing.T) {
 				case cmd.ProcessState.ExitCode() == 77:
 					t.Skipf("%s", out)
 				case err != nil:
-					t.Errorf("%s\n%v", out, err)
+					t.Error(err)
+					failures = append(failures, command+":\n"+string(out))
 				}
 			})
 		}
+	}
+	for _, output := range failures { // next to the test's result, and not among a hundred other commands
+		t.Error(output)
 	}
 	if len(seen) < 40 {
 		t.Errorf("only %d commands were found", len(seen))
