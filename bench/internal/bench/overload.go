@@ -58,61 +58,95 @@ func (b bottleneck) steps(peak float64, quick bool) []loadStep {
 	return steps
 }
 
-// measureCurve raises the load step by step, so the peak memory of a step is that of its own load.
+// curve has a row for each load, the peak first.
+type curve struct {
+	bottleneck
+	rows []*report.Row
+}
+
+// measureCurve gives each round its own processes and its own peak, because a machine's speed drifts.
 func (b bottleneck) measureCurve(ctx context.Context, r *Run) error {
 	atOnce := r.Rounds
 	if b.setup.OneProcessor {
 		atOnce = 1
 	}
-	rounds := r.openLabs(ctx, b.name, b.setup, atOnce)
-	if rounds == nil {
-		return nil
+	c := &curve{bottleneck: b}
+	var err error
+	for done := 0; done < r.Rounds && err == nil; done += atOnce {
+		rounds := r.openLabs(ctx, b.name, b.setup, atOnce)
+		if rounds == nil {
+			break
+		}
+		err = c.climb(ctx, r, rounds)
+		r.Group.Stop()
 	}
-	peak, err := b.measurePoint(ctx, r, rounds, "the peak", links.Schedule{InFlight: b.inFlight})
+	for _, row := range c.rows {
+		row.Ratio = row.Figures[shareOfPeak]
+		r.Add(*row)
+	}
+	return err
+}
+
+const shareOfPeak = "share_of_peak"
+
+// climb raises the load step by step, so the peak memory of a step is that of its own load.
+func (c *curve) climb(ctx context.Context, r *Run, rounds labs) error {
+	peaks, err := c.measurePoint(ctx, r, rounds, loadStep{"the peak", links.Schedule{InFlight: c.inFlight}})
 	if err != nil {
 		return err
 	}
-	r.Add(peak)
-	peakRate := peak.Figures["per_second"]
-	for _, s := range b.steps(peakRate, r.Quick) {
-		if !r.wantedCase(b.name + ", " + s.name) {
+	for _, s := range c.steps(report.Median(peaks), r.Quick) {
+		if !r.wantedCase(c.caseOf(s)) {
 			continue
 		}
-		row, err := b.measurePoint(ctx, r, rounds, s.name, s.Schedule)
+		rates, err := c.measurePoint(ctx, r, rounds, s)
 		if err != nil {
 			return err
 		}
-		row.Ratio = row.Figures["per_second"] / max(peakRate, 1)
-		r.Add(row)
+		for i, rate := range rates {
+			c.rowOf(s).Record(shareOfPeak, rate/max(peaks[i], 1))
+		}
 	}
 	return nil
 }
 
-// measurePoint makes all rounds of one load.
-func (b bottleneck) measurePoint(ctx context.Context, r *Run, rounds labs, name string, s links.Schedule) (report.Row, error) {
-	s.For, s.CountFrom, s.Deadline = b.warmUp+b.counted, b.warmUp, cluster.DefaultRequestTimeout
-	row := report.Row{Product: productIn(b.setup), Case: b.name + ", " + name}
-	r.Log("%s", productAndCase(row))
-	var all []links.Outcome
-	for range r.Rounds / len(rounds) {
-		outcomes, err := rounds.call(ctx, links.Load{Schedule: s, Writers: links.Replicas, Size: b.size})
-		if err != nil {
-			return row, err
+func (b bottleneck) caseOf(s loadStep) string { return b.name + ", " + s.name }
+
+// rowOf returns the row of a load, and adds it at its first use.
+func (c *curve) rowOf(s loadStep) *report.Row {
+	for _, row := range c.rows {
+		if row.Case == c.caseOf(s) {
+			return row
 		}
-		all = append(all, outcomes...)
 	}
-	r.recordRounds(&row, all)
-	for _, o := range all {
+	row := &report.Row{Product: productIn(c.setup), Case: c.caseOf(s)}
+	c.rows = append(c.rows, row)
+	return row
+}
+
+// measurePoint records one load, and returns the completed writes a second of each lab.
+func (c *curve) measurePoint(ctx context.Context, r *Run, rounds labs, s loadStep) (rates []float64, err error) {
+	s.For, s.CountFrom, s.Deadline = c.warmUp+c.counted, c.warmUp, cluster.DefaultRequestTimeout
+	r.Log("%s, %s", productIn(c.setup), c.caseOf(s))
+	outcomes, err := rounds.call(ctx, links.Load{Schedule: s.Schedule, Writers: links.Replicas, Size: c.size})
+	if err != nil {
+		return nil, err
+	}
+	row := c.rowOf(s)
+	r.recordRounds(row, outcomes)
+	for _, o := range outcomes {
 		done := float64(o.Writes.Done)
-		row.Record("per_second", done/b.counted.Seconds())
+		rate := done / c.counted.Seconds()
+		rates = append(rates, rate)
+		row.Record("per_second", rate)
 		row.Record("peak_rss_mb", float64(o.PeakRSS)/1e6)
 		if done > 0 {
 			row.Record(cpuFigure, micros(o.CPU)/done)
 		}
 		if s.Rate > 0 {
-			row.Set("offered_per_second", s.Rate*links.Replicas)
+			row.Record("offered_per_second", s.Rate*links.Replicas)
 			row.Record("recovery_ms", millis(max(o.Writes.TroubleUntil-s.For, 0)))
 		}
 	}
-	return row, nil
+	return rates, nil
 }

@@ -207,6 +207,7 @@ func overloadSummary(all results) *report.Table {
 	return listRows(twice, name, []shown{
 		{"offered a second", "offered_per_second"},
 		{"done in time", "per_second"},
+		{"÷ the round's peak", shareOfPeak},
 		{"recovery, ms", "recovery_ms"},
 		{"refused", "writes_refused"},
 		{"failed", "writes_failed"},
