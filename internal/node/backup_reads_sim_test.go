@@ -298,7 +298,7 @@ func TestSimOlderMemberEndsBackupReads(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		for _, n := range h.nodes {
-			node.Of(n).Inside().Members.ProcessEnded(old.ID, "")
+			node.Of(n).Inside().Members.ProcessEnded(old.ID)
 		}
 		harness.BackupsRead(t, h.nodes[0].Node, h.nodes[1].Node, h.nodes[2].Node)
 	})

@@ -26,6 +26,8 @@ type Env struct {
 	Wall func() time.Time
 	// Stall is called by the goroutines that act on a timer. While it blocks, the process seems paused.
 	Stall func()
+	// SwitchTakes is added to the measured time of a switch of tables, which is none in virtual time.
+	SwitchTakes time.Duration
 	// Disk is called before each step in the data folder. An error makes that step fail.
 	Disk func(step string) error
 	// Rings lets nodes share the rings that they compute, to save time.

@@ -193,7 +193,8 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Contents: n.contents, Ends: n.ends,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, Folder: n.folder, DataWait: cfg.DataWait,
-		DataTrust: cfg.DataTrust, Waits: n.reportWait, Patience: max(cfg.Patience, 0),
+		SwitchTakes: cfg.Env.SwitchTakes,
+		DataTrust:   cfg.DataTrust, Waits: n.reportWait, Patience: max(cfg.Patience, 0),
 	})
 	n.memory = memory.Reader{
 		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots, Members: n.members,

@@ -99,6 +99,7 @@ func runWithFaults(t *testing.T, seed uint64, change func(*faultSim)) *faultSim 
 			Simulation: s, plan: newPlan(seed), log: harness.NewCallLog(), over: make(chan struct{}), failures: make(map[string]int),
 		}
 		s.Quiet = true
+		s.SwitchTakes = time.Duration(seed%3) * 50 * time.Millisecond
 		if change != nil {
 			change(f)
 		}

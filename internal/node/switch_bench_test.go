@@ -217,7 +217,7 @@ func (d *desk) leave() {
 	d.order = d.order[:len(d.order)-1]
 	delete(d.nodes, n.id)
 	for _, o := range d.order {
-		o.members.ProcessEnded(n.id, "goodbye")
+		o.members.Update(func(r *roster.Roster, now time.Duration) { r.Ended(now, n.id, "goodbye") })
 	}
 	d.carry()
 	d.close(n)

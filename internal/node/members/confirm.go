@@ -53,7 +53,7 @@ func (m *Members) OnDialFailed(p *peers.Peer, err error) {
 	switch {
 	case m.Client: // the members decide who is gone
 	case errors.Is(err, peers.ErrReplaced):
-		m.Tasks.Go(func(context.Context) { m.ProcessEnded(p.ID, "") }) // ends at once
+		m.Tasks.Go(func(context.Context) { m.ProcessEnded(p.ID) }) // ends at once
 	case peers.Refused(err):
 		m.suspect(p)
 	}
@@ -70,6 +70,7 @@ func (m *Members) suspect(p *peers.Peer) {
 			return
 		}
 		if ctx.Err() == nil && m.Peers.Get(p.ID) == p {
+			m.hearGoodbyes()
 			m.Update(func(r *roster.Roster, now time.Duration) { r.Refused(now, p.ID) })
 		}
 	})
@@ -101,6 +102,7 @@ func (m *Members) confirmDead(id protocol.Member) {
 			m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
 		}
 		if m.Stall(); ctx.Err() == nil {
+			m.hearGoodbyes()
 			m.Update(func(r *roster.Roster, now time.Duration) { r.Tried(now, id, alive) })
 		}
 	})
@@ -120,7 +122,7 @@ func (m *Members) awaitReturn(rec roster.Record) {
 			case err == nil:
 				m.Heard(roster.FromDial, rec)
 			case errors.Is(err, peers.ErrReplaced):
-				m.ProcessEnded(rec.ID, "")
+				m.ProcessEnded(rec.ID)
 			case peers.Refused(err):
 				m.Update(func(r *roster.Roster, _ time.Duration) { r.StopAwaiting(rec.ID) })
 			}
@@ -131,9 +133,8 @@ func (m *Members) awaitReturn(rec roster.Record) {
 	})
 }
 
-// ProcessEnded drops a member whose process has ended for good. If the member has said so itself,
-// goodbye is its last record.
-func (m *Members) ProcessEnded(id protocol.Member, goodbye string) {
-	m.news.add(func(r *roster.Roster, now time.Duration) { r.Ended(now, id, goodbye) })
+// ProcessEnded drops a member whose process has ended for good.
+func (m *Members) ProcessEnded(id protocol.Member) {
+	m.news.add(func(r *roster.Roster, now time.Duration) { r.Ended(now, id, "") })
 	m.Update(m.news.tell)
 }

@@ -203,6 +203,7 @@ type farewell struct {
 // member may confirm writes without this node after that.
 func (rs *Restarts) farewell(ctx context.Context) farewell {
 	rs.m.until(ctx, func() bool { return !rs.m.Authority.Behind() })
+	rs.m.hearGoodbyes()
 	rs.m.mu.Lock()
 	defer rs.m.mu.Unlock()
 	now := rs.m.Clock.Uptime()

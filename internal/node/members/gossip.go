@@ -95,7 +95,13 @@ func (m *Members) hear(e gossip.Event) {
 		m.confirmDead(rec.ID)
 		return
 	}
-	m.news.add(func(r *roster.Roster, now time.Duration) { r.Heard(now, roster.FromGossip, rec) })
+	heard := func(r *roster.Roster, now time.Duration) { r.Heard(now, roster.FromGossip, rec) }
+	if rec.State == roster.Left { // gossip's next event may be a failure, which must not wait
+		tell := m.addGoodbye(heard)
+		m.Tasks.Go(func(context.Context) { tell() })
+		return
+	}
+	m.news.add(heard)
 	if e.Kind == gossip.Joined { // one exchange may have named many, and gossip reports them one by one
 		m.Tasks.Go(func(context.Context) { m.Update(m.news.tell) })
 		return

@@ -17,18 +17,23 @@ func (m *Members) heartbeat(ctx context.Context) {
 	last, asked := m.Clock.Uptime(), -timing.Max
 	var queued time.Duration
 	var minority minorityLog
+	someSilent := false
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-m.beats:
 		}
+		if someSilent {
+			m.hearGoodbyes()
+		}
 		m.Update(func(r *roster.Roster, now time.Duration) {
 			if !m.Authority.Overdue() { // otherwise the process was just stopped, and has read nothing yet
 				onTime := now-last < 2*beat && queued < beat
 				r.Beat(now, ranFor(now-last, beat), onTime, m.heardOf)
 			}
-			m.Ends.NoteSilence(len(r.Silent()) > 0)
+			someSilent = len(r.Silent()) > 0
+			m.Ends.NoteSilence(someSilent)
 			m.Peers.Strained.Store(r.Strained())
 			last = now
 		})

@@ -80,7 +80,8 @@ func (m *Members) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	if rec.State == roster.Left {
-		m.ProcessEnded(from, rec.Raw)
+		tell := m.addGoodbye(func(r *roster.Roster, now time.Duration) { r.Ended(now, from, rec.Raw) })
+		tell()
 		return nil, nil
 	}
 	if p := m.Peers.Get(from); p != nil {

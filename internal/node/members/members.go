@@ -23,7 +23,7 @@
 // # Learning about members
 //
 //   - gossip.go takes the events of gossip, and identity.go checks who wrote a record.
-//   - news.go lets records and goodbyes that arrive together make one table.
+//   - news.go lets records and goodbyes that arrive together make one table, and goodbyes.go collects more of them.
 //   - exchange.go swaps lists of members with a node whose table differs.
 //   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
 //   - missing.go keeps what the merge with a missing member needs.
@@ -105,6 +105,8 @@ type Config struct {
 	Departed func(d roster.Departure, tooMany []string)
 	// Stall lets a test hold up a goroutine, as if the process were stopped.
 	Stall func()
+	// SwitchTakes lets a test make each switch of tables seem that much slower.
+	SwitchTakes time.Duration
 }
 
 // Members is one node's membership. Any goroutine may call its methods and those of its parts, except Tick and StartGossip.
@@ -125,11 +127,13 @@ type Members struct {
 	ahead        copier
 	news         news
 
-	// mu guards roster, lost, writes to view, and the state of Restarts and BackupLeases. It is held while the slots switch
+	// mu guards roster, lost, restUntil, writes to view, and the state of Restarts and BackupLeases. It is held while the slots switch
 	// tables, and taken before any lock of the slots. It is never held across the network.
 	mu     sync.Mutex
 	roster *roster.Roster
 	lost   losses // the members lost since this node was complete
+
+	restUntil time.Duration // goodbyes wait until then
 
 	awaitsSince atomic.Uint64 // see AwaitsSince; it is written under mu
 

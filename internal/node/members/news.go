@@ -10,7 +10,7 @@ import (
 // A new table visits all slots under the roster's lock, and the connections' readers wait for that lock with each
 // heartbeat. So the records and goodbyes that arrive during one switch make one further table together.
 
-// news are the events that wait for the roster. Each has a goroutine that is about to call Update, which bounds their number.
+// news are the events that wait for the roster. Each has a goroutine that will call Update, which bounds their number.
 type news struct {
 	mu     sync.Mutex // guards events; no other lock is taken under it
 	events []func(r *roster.Roster, now time.Duration)

@@ -70,7 +70,9 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	}
 	old := m.View()
 	if e.Table != nil {
+		began := m.Clock.Uptime()
 		finish = m.switchTable(e.Table)
+		m.beginRest(m.Clock.Uptime() - began + m.SwitchTakes)
 	}
 	if !e.Awaits { // only now, because a member that is back has its entries merged under this table
 		m.awaitsSince.Store(0)
@@ -200,6 +202,7 @@ func (m *Members) QuitJoining() bool {
 }
 
 func (m *Members) move(event func(*roster.Roster) bool) (moved bool) {
+	m.hearGoodbyes()
 	m.Update(func(r *roster.Roster, _ time.Duration) { moved = event(r) })
 	if moved {
 		m.spreadState()

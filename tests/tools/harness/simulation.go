@@ -33,6 +33,8 @@ type Simulation struct {
 	Change  func(*cluster.Config) // of every node, if not nil
 	Links   func() sim.Link       // what every way to and from a new host is like, if not nil
 
+	SwitchTakes time.Duration // see node.Env
+
 	MayFail       bool // a random call may end in ErrUnavailable
 	ExpectsErrors bool // errors are counted, not reported
 	Quiet         bool // says nothing where nothing is wrong
@@ -169,7 +171,7 @@ func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []str
 	cfg := cluster.Config{
 		Name: name, Bind: h.Addr() + SimPort, Join: join, NearTTL: s.Near, Secret: s.Secret, Memory: 64 << 20, Logger: testLogger(name),
 	}
-	*Env(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: transport(p), Wall: h.Now, Rings: simRings}
+	*Env(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: transport(p), Wall: h.Now, Rings: simRings, SwitchTakes: s.SwitchTakes}
 	return cfg
 }
 

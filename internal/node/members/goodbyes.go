@@ -1,0 +1,49 @@
+package members
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+)
+
+// The goodbyes of a wave can arrive as fast as a starved node switches tables. The roster's lock would then never be
+// free, and all calls would wait behind heartbeats (see news.go). So a rest follows each switch, in which goodbyes
+// are only collected. Any other news takes them along at once, so a failover does not wait.
+const (
+	restPerSwitch = 3 // times as long as the switch took
+	maxRest       = goodbyeFor / 4
+)
+
+// beginRest is called with mu held. A member that has left answers no pings, so the rest is at most one heartbeat.
+func (m *Members) beginRest(switchTook time.Duration) {
+	m.restUntil = m.Clock.Uptime() + min(restPerSwitch*switchTook, maxRest, m.View().Times.Renew)
+}
+
+// addGoodbye adds a goodbye to the news. The caller must run tell, which returns when the roster has heard it.
+func (m *Members) addGoodbye(event func(r *roster.Roster, now time.Duration)) (tell func()) {
+	told := false // guarded by mu
+	m.news.add(func(r *roster.Roster, now time.Duration) {
+		event(r, now)
+		told = true
+	})
+	restLeft := func(*roster.Roster) time.Duration {
+		if told {
+			return 0
+		}
+		return m.restUntil - m.Clock.Uptime()
+	}
+	return func() {
+		if rest := Query(m, restLeft); rest > 0 {
+			tasks.Sleep(m.Tasks.Context(), rest)
+		}
+		m.Update(func(r *roster.Roster, now time.Duration) {
+			if !told {
+				m.news.tell(r, now)
+			}
+		})
+	}
+}
+
+// hearGoodbyes comes before a step that must not take a member that has left for failed, or for present.
+func (m *Members) hearGoodbyes() { m.Update(m.news.tell) }
