@@ -72,7 +72,10 @@ type faultSim struct {
 // same messages. If a failure is rare, -count repeats the seed.
 func TestSim(t *testing.T) {
 	harness.EachSeed(t, faultSeeds, func(t *testing.T, seed uint64) {
-		runWithFaults(t, seed, (*faultSim).drawExtras)
+		runWithFaults(t, seed, func(s *faultSim) {
+			s.drawExtras()
+			s.SwitchTakes = time.Duration(seed%3) * 50 * time.Millisecond
+		})
 	})
 }
 
@@ -99,7 +102,6 @@ func runWithFaults(t *testing.T, seed uint64, change func(*faultSim)) *faultSim 
 			Simulation: s, plan: newPlan(seed), log: harness.NewCallLog(), over: make(chan struct{}), failures: make(map[string]int),
 		}
 		s.Quiet = true
-		s.SwitchTakes = time.Duration(seed%3) * 50 * time.Millisecond
 		if change != nil {
 			change(f)
 		}
