@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"sync"
 	"testing"
 	"time"
 
@@ -9,26 +8,6 @@ import (
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
-
-// tablesDuring counts the tables that a node gets.
-func tablesDuring(n *harness.SimNode, run func()) (count int) {
-	done := make(chan struct{})
-	var watcher sync.WaitGroup
-	watcher.Go(func() {
-		for {
-			select {
-			case <-harness.TableReplaced(n.Node):
-				count++
-			case <-done:
-				return
-			}
-		}
-	})
-	run()
-	close(done)
-	watcher.Wait()
-	return count
-}
 
 func TestSimStarvedNodesCollectGoodbyes(t *testing.T) {
 	slow.Test(t)
@@ -47,7 +26,7 @@ func TestSimStarvedNodesCollectGoodbyes(t *testing.T) {
 		f := fleet{Simulation: s}
 		f.callDuring(func() {
 			// Usually there are two, but each exchange of members may add one. The first table is the wave's.
-			if tables := tablesDuring(stayer, func() { f.change(0, leavers) }); tables >= 1+len(leavers) {
+			if tables, _ := changesDuring(stayer, func() { f.change(0, leavers) }); tables >= 1+len(leavers) {
 				t.Errorf("%d leavers have made %d tables", len(leavers), tables)
 			}
 		})

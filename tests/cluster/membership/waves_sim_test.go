@@ -130,7 +130,13 @@ func (f fleet) callDuring(run func()) {
 }
 
 // ringsDuring counts the rings that a node gets.
-func ringsDuring(n *harness.SimNode, run func()) (count int) {
+func ringsDuring(n *harness.SimNode, run func()) int {
+	_, rings := changesDuring(n, run)
+	return rings
+}
+
+// changesDuring counts the tables that a node gets, and those that have another ring.
+func changesDuring(n *harness.SimNode, run func()) (tables, rings int) {
 	done := make(chan struct{})
 	var watcher sync.WaitGroup
 	last, replaced := n.Ring(), harness.TableReplaced(n.Node)
@@ -138,20 +144,21 @@ func ringsDuring(n *harness.SimNode, run func()) (count int) {
 		for {
 			select {
 			case <-replaced:
+				tables++
 			case <-done:
 				return
 			}
 			replaced = harness.TableReplaced(n.Node)
 			if ring := n.Ring(); !maps.Equal(ring, last) {
 				last = ring
-				count++
+				rings++
 			}
 		}
 	})
 	run()
 	close(done)
 	watcher.Wait()
-	return count
+	return tables, rings
 }
 
 func TestSimWavesMoveDataOnce(t *testing.T) {
