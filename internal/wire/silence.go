@@ -65,7 +65,7 @@ func (c *Conn) Carried() uint64 {
 	return added + c.ear.bytes.Load()
 }
 
-// listen ends the connection when the peer is silent. It ends with the connection.
+// listen ends the connection when the peer is silent, and shrinks a quiet one. It ends with the connection.
 //
 // All connections of a node end their quarters at the same moments, since each moment wakes the
 // process. Another Hello gives other moments, so that the two sides take turns to ask.
@@ -82,6 +82,7 @@ func (c *Conn) listen() {
 		case <-time.After(wait):
 		}
 		late := time.Since(begin) > wait+quarter/lateBy
+		c.shrink()
 		strained := c.set.Strained != nil && c.set.Strained()
 		if turns := c.ear.turns.Load(); turns != s.turns || turns%2 == 0 {
 			s = silence{turns: turns}

@@ -20,7 +20,8 @@ const (
 
 // givers are the earlier owners that have stayed in the table. It never changes.
 type givers struct {
-	bySlot [cache.Slots][]*Holder // the oldest first
+	all    []*Holder               // slot after slot, the oldest first
+	starts [cache.Slots + 1]uint32 // where each slot begins in all
 	until  time.Duration
 }
 
@@ -30,7 +31,7 @@ func (v *View) Givers(slot int, now time.Duration) []*Holder {
 	if g == nil || now >= g.until {
 		return nil
 	}
-	return g.bySlot[slot]
+	return slices.Clip(g.all[g.starts[slot]:g.starts[slot+1]])
 }
 
 // inheritGivers is called before v replaces old.
@@ -60,12 +61,13 @@ func (m *Members) inheritGivers(v, old *View) {
 	}
 	for slot := range cache.Slots {
 		var list []*Holder
-		for _, h := range append(slices.Clip(old.Givers(slot, now)), old.Owner(slot)) {
+		for _, h := range append(old.Givers(slot, now), old.Owner(slot)) {
 			if h != nil && h.ID != v.Owner(slot).ID && present[h.ID] != nil {
 				list = append(list, present[h.ID])
 			}
 		}
-		next.bySlot[slot] = list[max(len(list)-maxGivers, 0):]
+		next.all = append(next.all, list[max(len(list)-maxGivers, 0):]...)
+		next.starts[slot+1] = uint32(len(next.all))
 	}
 	v.givers.Store(next)
 }

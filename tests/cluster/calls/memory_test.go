@@ -82,10 +82,13 @@ func testIdleNodeIsSmall(t *harness.Bubble) {
 	caches := harness.OpenAll(t, nodes, "c")
 	idle := func(when string) {
 		t.Helper()
-		if each := (harness.Heap() - before) / int64(len(nodes)); each > limit {
+		each := (harness.Heap() - before) / int64(len(nodes))
+		t.Logf("%s: %d bytes", when, each)
+		if each > limit {
 			t.Errorf("%s, an idle node has %d bytes of live heap, want at most %d", when, each, limit)
 		}
 	}
+	time.Sleep(2 * time.Second) // virtual: the last messages of the join arrive, and the connections fall quiet
 	idle("after the start")
 	for i := range 10_000 {
 		key := fmt.Sprint("k", i)
