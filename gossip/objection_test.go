@@ -16,6 +16,7 @@ func TestLostObjectionIsRepeated(t *testing.T) {
 			time.Sleep(time.Second)
 			hosts[0].mute(250 * time.Millisecond)
 		}
+		time.Sleep(5 * time.Second) // the last suspicion runs out
 		for _, p := range all[1:] {
 			if got := p.of("n0"); got != "joined" {
 				t.Errorf("%s was told %q", p.cfg.ID, got)
