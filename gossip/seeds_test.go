@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -39,11 +40,6 @@ func listen(t *testing.T, f func(net.Conn)) string {
 func TestSeeds(t *testing.T) {
 	slow.Test(t)
 	t.Parallel()
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = gone.Close()
 	member := start(t, Config{ID: "member", Keys: [][]byte{key(1)}})
 	stranger := start(t, Config{ID: "stranger", Keys: [][]byte{key(2)}})
 	dns := &names{known: map[string][]netip.Addr{"cache.local": {netip.MustParseAddr("127.0.0.1")}}}
@@ -51,7 +47,7 @@ func TestSeeds(t *testing.T) {
 		entry, says string
 		mayRun      bool
 	}{
-		{gone.Addr().String(), ": connection refused", false},
+		{ports.Addr(ports.Free(t)), ": connection refused", false},
 		{listen(t, func(net.Conn) {}), ": it accepted the connection but did not answer in time (is this the gossip port, Bind?)", true},
 		{listen(t, func(c net.Conn) { _ = c.Close() }), ": it accepted the connection and closed it without an answer (is this the gossip port, Bind?)", true},
 		{listen(t, func(c net.Conn) { _, _ = c.Write([]byte("HTTP/1.1 400 Bad Request")) }), ": it does not speak this protocol (is this the gossip port, Bind?)", true},

@@ -11,11 +11,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/peercache/peercache/tests/tools/ports"
 )
 
 // runTool runs a command of the program, checks its exit status, and that its output has some texts and no password.
@@ -209,14 +212,7 @@ func TestImportMakesRedisEvictNothing(t *testing.T) {
 	}
 }
 
-func freePort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	defer l.Close()
-	_, port, err := net.SplitHostPort(l.Addr().String())
-	check(t, err)
-	return port
-}
+func freePort(t *testing.T) string { return strconv.Itoa(ports.Free(t)) }
 
 func TestImportOverTLSAsAUserWhoOnlyReads(t *testing.T) {
 	t.Parallel()

@@ -2,13 +2,13 @@ package docs
 
 import (
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -16,13 +16,9 @@ import (
 func TestSessionsProgram(t *testing.T) {
 	slow.Long(t)
 	slow.Programs(t)
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	site := "http://" + ln.Addr().String()
-	_ = ln.Close()
-	t.Setenv("HTTP_ADDR", ln.Addr().String())
+	addr := ports.Addr(ports.Free(t))
+	site := "http://" + addr
+	t.Setenv("HTTP_ADDR", addr)
 	p := startProgram(t, buildProgram(t, "../../docs/sessions.md"))
 	p.expect(t, "cluster: serving")
 	if problem := httpCall(t, http.MethodGet, site+"/readyz"); problem != "" {

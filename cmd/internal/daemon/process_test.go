@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -188,13 +189,8 @@ func TestProcessPeerPort(t *testing.T) {
 func portsInARow(t *testing.T) (bind string, next int) {
 	t.Helper()
 	for range 100 {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		port := ln.Addr().(*net.TCPAddr).Port
+		port := ports.Free(t)
 		after, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+1))
-		_ = ln.Close()
 		if err != nil {
 			continue
 		}

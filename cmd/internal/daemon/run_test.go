@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/ports"
 )
 
 // inProcess is the program, running in the process of the test.
@@ -177,22 +179,18 @@ func TestRunSignalWhileStarting(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = free.Close()
+	free := ports.Addr(ports.Free(t))
 	var log lockedBuffer
 	signals, status := make(chan os.Signal, 2), make(chan int, 1)
 	go func() { // ends with the signal
-		status <- DemoNode.run(append(freePorts, "-http", free.Addr().String(), "-join", silent.Addr().String()), variables(), io.Discard, &log, signals)
+		status <- DemoNode.run(append(freePorts, "-http", free, "-join", silent.Addr().String()), variables(), io.Discard, &log, signals)
 	}()
 	c, err := silent.Accept() // the node is waiting now
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	p := &inProcess{t: t, http: "http://" + free.Addr().String(), client: &http.Client{Timeout: time.Minute}}
+	p := &inProcess{t: t, http: "http://" + free, client: &http.Client{Timeout: time.Minute}}
 	defer p.client.CloseIdleConnections()
 	if status, body := p.get("/healthz"); status != http.StatusOK {
 		t.Errorf("/healthz: %d %s", status, body)

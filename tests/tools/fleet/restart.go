@@ -3,11 +3,10 @@ package fleet
 import (
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
-	"net"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/ports"
 )
 
 // UseFolders says whether the nodes that start from now on have a data folder. Those of one name have the same one.
@@ -29,11 +28,11 @@ func (f *Fleet) StopAll(ctx context.Context, nodes []*Node, apart time.Duration)
 
 // StartAll starts a new process for each of the nodes, all at once, and returns when they serve.
 func (f *Fleet) StartAll(ctx context.Context, ended []*Node) ([]*Node, error) {
-	port, err := seedPort()
+	port, err := ports.Find()
 	if err != nil {
 		return nil, err
 	}
-	seed := []*Node{{Gossip: fmt.Sprint("127.0.0.1:", port)}}
+	seed := []*Node{{Gossip: ports.Addr(port)}}
 	nodes, errs := make([]*Node, len(ended)), make([]error, len(ended))
 	var starting sync.WaitGroup
 	for i, n := range ended {
@@ -48,16 +47,4 @@ func (f *Fleet) StartAll(ctx context.Context, ended []*Node) ([]*Node, error) {
 		}
 	}
 	return nodes, errors.Join(errs...)
-}
-
-// seedPort returns a free port. It is below those that the system hands out, so it stays free.
-func seedPort() (port int, err error) {
-	for range 20 {
-		port = 20_000 + rand.N(10_000)
-		var ln net.Listener
-		if ln, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", port)); err == nil {
-			return port, ln.Close()
-		}
-	}
-	return 0, err
 }
