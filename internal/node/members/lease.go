@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -21,6 +22,9 @@ import (
 
 // firstAskAgain is how soon a member is asked again under a new table. It gives no lease while it takes or syncs slots.
 const firstAskAgain = 5 * time.Millisecond
+
+// touchedAtOnce is how many reported entries are prefetched together.
+const touchedAtOnce = 32
 
 // BackupLeases asks for this node's backup lease, and gives the other members theirs.
 type BackupLeases struct {
@@ -111,9 +115,7 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 		bl.m.Peers.NoteMalformed(from, err)
 		return
 	}
-	for _, hash := range ask.Read {
-		bl.m.Store.Touch(hash)
-	}
+	bl.touch(ask.Read)
 	p := bl.m.Peers.Get(from)
 	if p == nil {
 		return
@@ -128,6 +130,16 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 		p.QueueAfterClears(answer)
 	} else {
 		p.Queue(answer) // so it does not overtake those that still wait for the clears
+	}
+}
+
+// touch counts the reads that a member reports. Nothing here has used those entries, so each look-up would wait for memory.
+func (bl *BackupLeases) touch(read []uint64) {
+	for hashes := range slices.Chunk(read, touchedAtOnce) {
+		bl.m.Store.Prefetch(cache.Owned, hashes, false)
+		for _, hash := range hashes {
+			bl.m.Store.Touch(hash)
+		}
 	}
 }
 
