@@ -84,6 +84,7 @@ type found struct {
 	turn    *turn          // this node loads the value
 	loading bool           // another reader does
 	awaited *turnID        // the turn of that reader
+	landing *landing       // if other readers may have the same answer
 
 	incompleteFrom jsonvalue.Origin // of a decoded value that is incomplete
 }

@@ -1,8 +1,10 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -41,7 +43,12 @@ type flight struct {
 type landing struct {
 	done  chan struct{}
 	found found // zero unless another member has sent a value; set before done is closed
+
+	decoded atomic.Pointer[any] // the form of found.Value, once a reader has decoded it
 }
+
+// brought reports whether these are the bytes of the answer. l may be nil.
+func (l *landing) brought(value []byte) bool { return l != nil && bytes.Equal(l.found.Value, value) }
 
 func (all *flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
 
@@ -63,6 +70,7 @@ func (fl *flight) land(f *found, now time.Duration) {
 	defer fl.mu.Unlock()
 	if l := fl.landing; l != nil {
 		if f.source.peer != "" {
+			f.landing = l
 			l.found = *f
 		}
 		close(l.done)

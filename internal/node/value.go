@@ -35,7 +35,7 @@ func (c *Cache[V]) value(hash uint64, key string, l *loader, f *found) (v V, err
 func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V, err error) {
 	ns := c.known() // the read may have brought this node's first entry of the cache
 	if f.Decoded == nil {
-		f.Decoded = c.decodedByOthers(hash, ns.Number, key, f.Value)
+		f.Decoded = c.decodedByOthers(hash, ns.Number, key, f)
 	}
 	form := f.Decoded
 	if v, ok := form.(V); ok {
@@ -54,6 +54,7 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 		}
 		c.keep(cache.Ref{Hash: hash, Cache: ns.Number, Key: key}, f, v, misfit)
 		if misfit == nil {
+			c.share(f, v)
 			return v, nil
 		}
 		form = misfit
@@ -72,11 +73,26 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 
 // decodedByOthers returns the decoded form that this node has of these bytes, or nil. So readers
 // that have waited for the same value share the decoding of the first.
-func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, value []byte) any {
+func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, f *found) any {
+	value := f.Value
+	if f.landing.brought(value) {
+		if decoded := f.landing.decoded.Load(); decoded != nil {
+			return *decoded
+		}
+	}
 	if decoded := c.n.store.Decoded(cache.Owned, hash, number, key, value); decoded != nil {
 		return decoded
 	}
 	return c.n.store.Decoded(cache.Near, hash, number, key, value)
+}
+
+// share leaves v to the other readers of the same answer, which may have brought no near copy.
+func (c *Cache[V]) share(f *found, v V) {
+	if !f.landing.brought(f.Value) || c.o.Weigher != nil && c.o.Weigher(v) < 0 {
+		return
+	}
+	var form any = v
+	f.landing.decoded.Store(&form)
 }
 
 // keep puts the decoded form of the value v beside its bytes, and charges the memory that it takes.
