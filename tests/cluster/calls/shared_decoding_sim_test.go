@@ -25,7 +25,7 @@ func (o *stagger) Begin(ctx context.Context, step *cluster.Step) (context.Contex
 
 // decodingsFor lets readers come while an older value is on its way, and counts the distinct values that they get.
 // Each lease is over before its answer arrives, so there is no near copy.
-func decodingsFor(s *harness.Simulation, readers int, o cluster.Options[*string]) (count int, requests uint64) {
+func decodingsFor(s *harness.Simulation, readers int, o cluster.Options[*string]) (count, requests int) {
 	s.Change = func(c *cluster.Config) {
 		c.Backups = -1
 		c.NearTTL = time.Millisecond
@@ -65,16 +65,26 @@ func decodingsFor(s *harness.Simulation, readers int, o cluster.Options[*string]
 	for _, v := range values {
 		distinct[v] = true
 	}
-	return len(distinct), traffic(harness.OnlyNodes(nodes))["get"] - before
+	return len(distinct), int(traffic(harness.OnlyNodes(nodes))["get"] - before)
 }
 
-// Readers that wake at the same time may send more than one request.
-func TestSimAnswerIsDecodedOnce(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		if values, requests := decodingsFor(s, 20, cluster.Options[*string]{}); uint64(values) > requests {
-			t.Errorf("%d answers were decoded %d times", requests, values)
+// decodingsOfSharedAnswers is decodingsFor in a run in which readers have shared an answer. Those that wake
+// at the same time may each send a request.
+func decodingsOfSharedAnswers(t *testing.T, readers int, o cluster.Options[*string]) (count, requests int) {
+	for range 5 {
+		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) { count, requests = decodingsFor(s, readers, o) })
+		if requests < readers {
+			return count, requests
 		}
-	})
+	}
+	t.Fatal("no reader has shared an answer")
+	return 0, 0
+}
+
+func TestSimLaterReadersOfAnAnswerDoNotDecode(t *testing.T) {
+	if values, requests := decodingsOfSharedAnswers(t, 20, cluster.Options[*string]{}); values > requests {
+		t.Errorf("%d answers were decoded %d times", requests, values)
+	}
 }
 
 func TestSimSharedAnswerGivesPrivateValues(t *testing.T) {
@@ -87,11 +97,9 @@ func TestSimSharedAnswerGivesPrivateValues(t *testing.T) {
 		"with a negative weight": {Weigher: func(*string) int64 { return -1 }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-				if values, _ := decodingsFor(s, 20, o); values != 20 {
-					t.Errorf("20 readers have %d values", values)
-				}
-			})
+			if values, _ := decodingsOfSharedAnswers(t, 20, o); values != 20 {
+				t.Errorf("20 readers have %d values", values)
+			}
 		})
 	}
 }
