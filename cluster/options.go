@@ -21,7 +21,8 @@ type Options[V any] struct {
 	// TTL is how long an entry lives. By default it lives until it is evicted.
 	TTL time.Duration
 	// Codec encodes values. The default is encoding/json, and no encoding for []byte
-	// and string.
+	// and string. Give all handles of a cache the same Codec, because those of one node share
+	// their decoded values.
 	//
 	// With the default, every reader gets what a round trip through JSON gives. Unexported fields
 	// are lost, and invalid UTF-8 becomes U+FFFD. An interface comes back with maps, slices, strings
