@@ -50,7 +50,6 @@ test-nightly: test-next-go ## what takes too long for each change; docs/internal
 	PEERCACHE_TESTS=slow $(TEST) $(CLUSTERS)
 	$(MAKE) -j2 sim-seeds sim-mistakes sim-race FIXED_SEEDS=100 RACE_SEEDS=4
 	$(MAKE) real-mistakes race RACE_SKIP=
-	PEERCACHE_TESTS=slow $(TEST) -run TestSimReadsGoOnDuringAHandoff/24 ./tests/cluster/failures -handoff.large
 	$(MAKE) -C bench vet
 
 test-vendure: test-vendure-package ## the plugin's lint and tests, and a real shop; needs Node and PostgreSQL
@@ -99,6 +98,7 @@ alone: virtual-time race clusters-long sim-mistakes real-mistakes sim-race vet
 sim-long: ## the long simulations of whole clusters
 	$(TEST) $(FEWSLOTS) -cpu 1 -run '^TestSim' -skip '^TestSim(Stops)?$$' $(CLUSTERS)
 	$(TEST) -cpu 1 -run '^TestSimMerge$$' ./internal/usersessions
+	$(TEST) -cpu 1 -run '^TestSimReadsGoOnDuringAHandoff$$' ./tests/cluster/failures -handoff.large
 
 clusters-long: ## the other long tests of whole clusters
 	$(TEST) $(FEWSLOTS) -cpu 1 -skip '^TestSim' $(CLUSTERS)

@@ -171,18 +171,28 @@ func (l *liar) change(frame []byte, to protocol.Member) []byte {
 	out := append([]byte(nil), frame[:head]...)
 	for b := frame[head:]; len(b) > 0; {
 		size := 4 + binary.BigEndian.Uint32(b)
-		m, known, err := codec.DecodeMessage(b[4:size], node.Of(l.node).Inside().Caches)
-		if err == nil && known && l.rng.IntN(4) == 0 {
-			l.lie(&m, l.number())
-			l.told[to]++
-			out = codec.AppendMessage(out, &m, node.Of(l.node).Inside().Caches)
-		} else {
-			out = append(out, b[:size]...)
-		}
+		out = l.appendEntry(out, b[4:size], to)
 		b = b[size:]
 	}
 	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
 	return out
+}
+
+// appendEntry appends an entry or a lie in its place. It takes a pack apart. The caller holds mu.
+func (l *liar) appendEntry(out, entry []byte, to protocol.Member) []byte {
+	if entry[0] == codec.EntryPack {
+		_ = codec.Unpack(entry[1:], func(m []byte) { out = l.appendEntry(out, m, to) }) // the liar's own node has made it
+		return out
+	}
+	caches := node.Of(l.node).Inside().Caches
+	m, known, err := codec.DecodeMessage(entry, caches)
+	if err == nil && known && l.rng.IntN(4) == 0 {
+		l.lie(&m, l.number())
+		l.told[to]++
+		return codec.AppendMessage(out, &m, caches)
+	}
+	out = binary.BigEndian.AppendUint32(out, uint32(len(entry)))
+	return append(out, entry...)
 }
 
 func (l *liar) number() uint64 {

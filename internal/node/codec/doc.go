@@ -8,6 +8,7 @@
 //	traced.go   a request that belongs to a trace
 //	entry.go    the entries of a Batch frame
 //	message.go  the protocol's messages, which are entries too
+//	pack.go     the messages of a handoff, many in one entry
 //	item.go     cache entries on their way to another node
 //	copy.go     copies of whole slots, piece by piece
 //	keys.go     listings of keys, and the positions that order them

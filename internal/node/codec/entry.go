@@ -18,6 +18,8 @@ const (
 
 	EntryAskLease = 0xfb // see Lease
 	EntryLease    = 0xfa
+
+	EntryPack = 0xf9 // several messages, see Packer
 )
 
 const lengthBytes = 4

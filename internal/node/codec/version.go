@@ -62,6 +62,8 @@ const (
 	HasUrgentSyncs = minor5 // protocol.Message.Urgent, which older members skip
 
 	HasEarlyListings = minor5 // ListKeys.Twice, and the service of KindAsk that counts the keys of a giver
+
+	HasPacks = minor5 // EntryPack
 )
 
 // In reports whether a member of that version knows the feature.

@@ -21,4 +21,6 @@ func TestRulesNeededForConnections(t *testing.T) {
 	found.By(t, "overload/large-answers-without-lane", TestBurstOfLargeAnswersWaitsForItsLane)
 	found.By(t, "overload/lane-of-another-connection", TestEachConnectionGetsItsOwnAnswers)
 	found.By(t, "overload/lost-answer-untold", TestCallEndsWithTheLaneOfItsAnswer)
+	found.By(t, "overload/pack-for-older-member", TestOlderMemberGetsNoPacks)
+	found.By(t, "overload/goodbye-before-pack", TestPackCountsAsQueued)
 }

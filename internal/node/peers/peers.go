@@ -9,6 +9,7 @@
 //   - answers.go uses a third for large answers.
 //   - call.go sends requests.
 //   - queue.go has the messages that wait for the connection and go together in frames.
+//   - pack.go collects the messages of a handoff, so that they take few bytes.
 //   - dial.go makes a connection, and hello.go refuses nodes of other clusters.
 //   - relay.go finds a third member if the direct way is blocked, and relayed.go uses it.
 package peers
@@ -147,7 +148,7 @@ func (s *Peers) Set(members []roster.Contact) {
 	for _, m := range members {
 		p := old[m.ID]
 		if p == nil || p.Addr != m.Addr {
-			p = &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, offered: make(chan struct{}, 1), queue: queue{wake: make(chan struct{}, 1)}}
+			p = &Peer{ID: m.ID, Name: m.Name, Addr: m.Addr, peers: s, offered: make(chan struct{}, 1), queue: newQueue()}
 			p.bulk.onMain = make(chan struct{}, piecesOnMain)
 			p.needed = make(chan struct{}, 1)
 		}

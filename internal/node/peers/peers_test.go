@@ -38,7 +38,9 @@ func TestGenerationsComeFirst(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			arrived <- entry[0]
+			for _, kind := range kindsIn(entry) {
+				arrived <- kind
+			}
 		}
 	})
 	if err != nil {

@@ -26,17 +26,25 @@ const (
 // into the connection's buffer. Messages wait for the pump if there is no connection, or if one of them
 // needs the clears and tags before it. All later messages then wait too, so they keep their order.
 type queue struct {
-	wake chan struct{} // has room for one; filled when there are new messages
+	wake    chan struct{} // has room for one; filled when there are new messages
+	packDue *time.Timer   // wakes the pump when the pack has waited long enough
 
 	mu     sync.Mutex // guards what follows
 	out    []byte
-	taken  int  // bytes that the pump has taken, and that may wait for the tags
-	clears bool // a message in out needs the generations before it
+	pack   codec.Packer // its messages come after those in out
+	taken  int          // bytes that the pump has taken, and that may wait for the tags
+	clears bool         // a message in out or pack needs the generations before it
 	// open is the connection while the pump has sent all that it took. Otherwise it is nil.
 	open *wire.Conn
 
 	values bool          // a Replicate may be in out, or with the pump
 	left   time.Duration // when the pump last sent one
+}
+
+func newQueue() queue {
+	packDue := time.NewTimer(packFor)
+	packDue.Stop()
+	return queue{wake: make(chan struct{}, 1), packDue: packDue}
 }
 
 // notYet is when something has left that still waits.
@@ -97,6 +105,7 @@ func (q *queue) reopen(c *wire.Conn, now time.Duration) {
 func (p *Peer) Queue(entry func([]byte) []byte) {
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()
+	p.queue.endPack()
 	start := len(p.queue.out)
 	p.queue.out = entry(p.queue.out)
 	p.hurryPings(p.queue.out[start:])
@@ -115,7 +124,7 @@ func (p *Peer) QueueAfterClears(entry func([]byte) []byte) {
 func (p *Peer) Queued() int {
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()
-	return len(p.queue.out) + p.queue.taken
+	return len(p.queue.out) + p.queue.pack.Len() + p.queue.taken
 }
 
 // put queues a message. If the queue is full the message is dropped: the protocol asks
@@ -135,7 +144,12 @@ func (p *Peer) put(m *protocol.Message) {
 		bare.Content = nil
 		m = &bare
 	}
-	q.out = codec.AppendMessage(q.out, m, caches)
+	if p.packs(m) {
+		q.addToPack(m, caches)
+	} else {
+		q.endPack()
+		q.out = codec.AppendMessage(q.out, m, caches)
+	}
 	q.clears = q.clears || m.NeedsClears()
 	q.values = q.values || m.Kind == protocol.Replicate
 }
@@ -153,6 +167,7 @@ func (p *Peer) Take(spare []byte) (out []byte, clears bool) {
 	q := &p.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.endPack()
 	out, clears = q.out, q.clears
 	q.out, q.clears, q.open = spare[:0], false, nil
 	q.taken = len(out)
@@ -197,6 +212,7 @@ func (p *Peer) pump(ctx context.Context, c *wire.Conn) {
 				return
 			}
 		case <-p.queue.wake:
+		case <-p.queue.packDue.C:
 		}
 	}
 }

@@ -117,7 +117,7 @@ func (s *side) serve(c *wire.Conn, r wire.Request) {
 	for frame := r.Body; len(frame) > 0; {
 		var entry []byte
 		entry, frame, _ = codec.NextEntry(frame)
-		s.entries = append(s.entries, entry[0])
+		s.entries = append(s.entries, kindsIn(entry)...)
 		if entry[0] == codec.EntryPing {
 			_ = c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{}))
 		}

@@ -70,8 +70,19 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 	case codec.EntryLease:
 		x.handle(s)
 		s.Members.BackupLeases.OnLease(x.from, entry[1:])
+	case codec.EntryPack:
+		s.onPack(x, entry[1:])
 	default:
 		s.onMessage(x, entry)
+	}
+}
+
+// onPack takes the messages of a pack.
+func (s *Server) onPack(x *batch, pack []byte) {
+	x.lone = false
+	err := codec.Unpack(pack, func(entry []byte) { s.onMessage(x, entry) })
+	if err != nil {
+		s.Peers.NoteMalformed(x.from, err)
 	}
 }
 

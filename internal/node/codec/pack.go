@@ -1,0 +1,131 @@
+package codec
+
+import "github.com/peercache/peercache/internal/protocol"
+
+// A new table makes thousands of messages for each member, and calls wait behind them. They differ in little but
+// their slot. So a pack, which is an entry, has only the bytes by which each message differs from the last one of its kind.
+// A pack refers to nothing outside itself, so the loss of one frame cannot garble another.
+//
+// A message in a pack is its kind, any number of steps, and endOfMessage. A step begins with a byte that has two counts:
+// the upper five bits say how many bytes are as in the last message at the same position, and the lower three how many new bytes follow.
+//
+// compress/flate would take about a megabyte of the application's memory for each writer.
+
+const (
+	newBits      = 3
+	maxNew       = 1<<newBits - 1
+	maxSame      = 0xff >> newBits
+	endOfMessage = 0
+
+	// fullPack is the size at which a pack ends, so that it fits into the reader's buffer.
+	fullPack = 16 << 10
+)
+
+// Packable reports whether a message may be part of a pack. One with keys or values may not, because
+// the size of a pack would show how alike they are.
+func Packable(m *protocol.Message) bool { return movesSlot(m.Kind) && len(m.Content) == 0 }
+
+func movesSlot(k protocol.Kind) bool {
+	switch k {
+	case protocol.Take, protocol.Grant, protocol.Sync, protocol.Synced, protocol.Done, protocol.Held:
+		return true
+	}
+	return false
+}
+
+// lastMessages has the fields of a pack's last message of each kind.
+type lastMessages [protocol.Kinds][]byte
+
+func (l *lastMessages) forget() {
+	for kind := range l {
+		l[kind] = l[kind][:0]
+	}
+}
+
+// Packer collects messages in a pack. Its zero value is empty.
+type Packer struct {
+	packed []byte
+	last   lastMessages
+	fields []byte // of the message that is being added
+}
+
+// Len returns the size of the packed messages.
+func (p *Packer) Len() int { return len(p.packed) }
+
+// Full reports whether the pack should take no more messages.
+func (p *Packer) Full() bool { return len(p.packed) >= fullPack }
+
+// Add adds a message that is Packable.
+func (p *Packer) Add(m *protocol.Message, caches Caches) {
+	c := writer(p.fields[:0], caches)
+	c.message(m)
+	p.packed = append(p.packed, byte(m.Kind))
+	p.packed = appendSteps(p.packed, p.last[m.Kind], c.b)
+	p.fields, p.last[m.Kind] = p.last[m.Kind], c.b
+}
+
+// Finish appends the pack to the entries in b, unless it is empty, and begins a new one.
+func (p *Packer) Finish(b []byte) []byte {
+	if len(p.packed) == 0 {
+		return b
+	}
+	b, start := OpenEntry(b, EntryPack)
+	b = append(b, p.packed...)
+	p.packed = nil // the next handoff may be days away
+	p.last.forget()
+	return CloseEntry(b, start)
+}
+
+// appendSteps appends the steps that turn last into next.
+func appendSteps(b, last, next []byte) []byte {
+	isSame := func(i int) bool { return i < len(last) && last[i] == next[i] }
+	for i := 0; i < len(next); {
+		sameFrom := i
+		for i < min(len(next), sameFrom+maxSame) && isSame(i) {
+			i++
+		}
+		newFrom := i
+		for i < min(len(next), newFrom+maxNew) && !isSame(i) {
+			i++
+		}
+		b = append(b, byte((newFrom-sameFrom)<<newBits|(i-newFrom)))
+		b = append(b, next[newFrom:i]...)
+	}
+	return append(b, endOfMessage)
+}
+
+// Unpack reads what follows EntryPack, and passes each message to visit, as an entry for DecodeMessage. The entry is valid until
+// visit returns, and is never longer than the pack. Unpack stops at the first error.
+func Unpack(b []byte, visit func(entry []byte)) error {
+	var last lastMessages
+	var entry []byte
+	for d := NewDecoder(b); d.More(); {
+		kind := d.Byte()
+		if !movesSlot(protocol.Kind(kind)) {
+			return ErrMalformed
+		}
+		entry = append(entry[:0], kind)
+		entry = followSteps(&d, entry, last[kind])
+		if d.Failed() {
+			return ErrMalformed
+		}
+		last[kind] = append(last[kind][:0], entry[1:]...)
+		visit(entry)
+	}
+	return nil
+}
+
+// followSteps reads the steps of a message, and appends what they make of last.
+func followSteps(d *Decoder, b, last []byte) []byte {
+	for step := d.Byte(); step != endOfMessage; step = d.Byte() {
+		same, added := int(step>>newBits), int(step&maxNew)
+		if same > len(last) {
+			d.Fail()
+			break
+		}
+		b = append(b, last[:same]...)
+		b = append(b, d.Next(added)...)
+		last = last[min(same+added, len(last)):]
+	}
+	return b
+}
