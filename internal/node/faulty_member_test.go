@@ -180,11 +180,14 @@ func (l *liar) change(frame []byte, to protocol.Member) []byte {
 
 // appendEntry appends an entry or a lie in its place. It takes a pack apart. The caller holds mu.
 func (l *liar) appendEntry(out, entry []byte, to protocol.Member) []byte {
+	caches := node.Of(l.node).Inside().Caches
 	if entry[0] == codec.EntryPack {
-		_ = codec.Unpack(entry[1:], func(m []byte) { out = l.appendEntry(out, m, to) }) // the liar's own node has made it
+		_ = codec.Unpack(entry[1:], caches, func(m protocol.Message) { // the liar's own node has made it
+			plain := codec.AppendMessage(nil, &m, caches)
+			out = l.appendEntry(out, plain[4:], to)
+		})
 		return out
 	}
-	caches := node.Of(l.node).Inside().Caches
 	m, known, err := codec.DecodeMessage(entry, caches)
 	if err == nil && known && l.rng.IntN(4) == 0 {
 		l.lie(&m, l.number())

@@ -61,7 +61,7 @@ func TestSimLateTagsWaitForAReceipt(t *testing.T) {
 			}
 		}
 		grantBehindTags(nodes[0], nodes[1], 1)
-		time.Sleep(time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // the pump has taken the pack by then
 		if sender.Peers.Get(receiver.ID).Queued() == 0 {
 			s.Errorf("the grant that waits for the tags does not count as queued")
 		}

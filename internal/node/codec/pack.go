@@ -22,9 +22,10 @@ const (
 )
 
 // Packable reports whether a message may be part of a pack. One with keys or values may not, because
-// the size of a pack would show how alike they are.
+// sizes show through TLS, and would tell an eavesdropper how alike two values are (as in CRIME).
 func Packable(m *protocol.Message) bool { return movesSlot(m.Kind) && len(m.Content) == 0 }
 
+// movesSlot must name no kind that is protocol.Kind.Fleeting, because Unpack reuses its buffer.
 func movesSlot(k protocol.Kind) bool {
 	switch k {
 	case protocol.Take, protocol.Grant, protocol.Sync, protocol.Synced, protocol.Done, protocol.Held:
@@ -94,9 +95,8 @@ func appendSteps(b, last, next []byte) []byte {
 	return append(b, endOfMessage)
 }
 
-// Unpack reads what follows EntryPack, and passes each message to visit, as an entry for DecodeMessage. The entry is valid until
-// visit returns, and is never longer than the pack. Unpack stops at the first error.
-func Unpack(b []byte, visit func(entry []byte)) error {
+// Unpack reads what follows EntryPack, and passes each message to visit. It stops at the first error.
+func Unpack(b []byte, caches Caches, visit func(protocol.Message)) error {
 	var last lastMessages
 	var entry []byte
 	for d := NewDecoder(b); d.More(); {
@@ -106,11 +106,12 @@ func Unpack(b []byte, visit func(entry []byte)) error {
 		}
 		entry = append(entry[:0], kind)
 		entry = followSteps(&d, entry, last[kind])
-		if d.Failed() {
+		m, _, err := DecodeMessage(entry, caches)
+		if err != nil || d.Failed() || !Packable(&m) {
 			return ErrMalformed
 		}
 		last[kind] = append(last[kind][:0], entry[1:]...)
-		visit(entry)
+		visit(m)
 	}
 	return nil
 }

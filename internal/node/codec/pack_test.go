@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -40,10 +41,7 @@ func TestEachPackHasItsMessagesWhole(t *testing.T) {
 	for seed := range uint64(20) {
 		sent := handoffMessages(seed, 200)
 		var got []protocol.Message
-		err := Unpack(pack(&packer, sent), func(entry []byte) {
-			m, _, _ := DecodeMessage(entry, testCaches())
-			got = append(got, m)
-		})
+		err := Unpack(pack(&packer, sent), testCaches(), func(m protocol.Message) { got = append(got, m) })
 		if err != nil || len(got) != len(sent) {
 			t.Fatalf("seed %d: %d of %d messages come back, and %v", seed, len(got), len(sent), err)
 		}
@@ -81,17 +79,20 @@ func TestKeysAndValuesAreNotPacked(t *testing.T) {
 
 func TestMalformedPacks(t *testing.T) {
 	const take, done = byte(protocol.Take), byte(protocol.Done)
-	whole := []byte{take, 2, 'a', 'b', endOfMessage}
+	whole := pack(new(Packer), []protocol.Message{{Kind: protocol.Take}})
+	withValue := protocol.Message{Kind: protocol.Sync, Content: []protocol.Item{{Ref: cache.Ref{Key: "key"}, Version: 1}}}
 	for name, rest := range map[string][]byte{
-		"no end":                    {take, 1, 'a'},
+		"no end":                    whole[:len(whole)-1],
+		"no fields":                 {take, endOfMessage},
+		"a value":                   pack(new(Packer), []protocol.Message{withValue}),
 		"new bytes are missing":     {take, 3, 'a', endOfMessage},
-		"the last message is short": {take, 3 << newBits, endOfMessage},
+		"the last message is short": {take, maxSame << newBits, endOfMessage},
 		"no last message":           {done, 1 << newBits, endOfMessage},
 		"a kind that shares bytes":  {byte(protocol.Replicate), endOfMessage},
 		"a pack in a pack":          {EntryPack, endOfMessage},
 	} {
 		visited := 0
-		err := Unpack(slices.Concat(whole, rest), func([]byte) { visited++ })
+		err := Unpack(slices.Concat(whole, rest), testCaches(), func(protocol.Message) { visited++ })
 		if !errors.Is(err, ErrMalformed) || visited != 1 {
 			t.Errorf("%s: %d messages and %v, want the first one and ErrMalformed", name, visited, err)
 		}
@@ -112,9 +113,9 @@ func FuzzSteps(f *testing.F) {
 func FuzzUnpack(f *testing.F) {
 	f.Add(pack(new(Packer), handoffMessages(1, 12)))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		_ = Unpack(b, func(entry []byte) {
-			if len(entry) == 0 || len(entry) > len(b) {
-				t.Errorf("a pack of %d bytes has an entry of %d", len(b), len(entry))
+		_ = Unpack(b, testCaches(), func(m protocol.Message) {
+			if !Packable(&m) {
+				t.Errorf("a pack yields %+v", m)
 			}
 		})
 	})

@@ -33,9 +33,7 @@ type lane struct {
 }
 
 // hasLanes reports whether both ends of c know lanes.
-func (s *Peers) hasLanes(c *wire.Conn) bool {
-	return c != nil && codec.HasLanes.In(c.PeerVersion()) && codec.HasLanes.In(s.wire.Protocol)
-}
+func (s *Peers) hasLanes(c *wire.Conn) bool { return s.bothKnow(c, codec.HasLanes) }
 
 // open dials the lane unless that is done. The caller holds l.mu, and has seen a connection of p.
 func (l *lane) open(p *Peer) {

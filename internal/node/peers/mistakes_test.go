@@ -23,4 +23,5 @@ func TestRulesNeededForConnections(t *testing.T) {
 	found.By(t, "overload/lost-answer-untold", TestCallEndsWithTheLaneOfItsAnswer)
 	found.By(t, "overload/pack-for-older-member", TestOlderMemberGetsNoPacks)
 	found.By(t, "overload/goodbye-before-pack", TestPackCountsAsQueued)
+	found.By(t, "overload/overtakes-pump", TestMessageWaitsOnlyBehindOneThatNeedsTheClears)
 }

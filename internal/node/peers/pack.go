@@ -13,11 +13,7 @@ const packFor = time.Millisecond
 
 // packs reports whether a message goes into a pack.
 func (p *Peer) packs(m *protocol.Message) bool {
-	if !codec.Packable(m) {
-		return false
-	}
-	c := p.Conn()
-	return c != nil && codec.HasPacks.In(c.PeerVersion()) && codec.HasPacks.In(p.peers.wire.Protocol)
+	return codec.Packable(m) && p.peers.bothKnow(p.Conn(), codec.HasPacks)
 }
 
 // addToPack queues a message in the pack. The caller holds mu.

@@ -15,7 +15,8 @@ import (
 
 // kindsIn returns the kind of an entry, or those of a pack's messages. A malformed pack shows as EntryPack.
 func kindsIn(entry []byte) (kinds []byte) {
-	if entry[0] == codec.EntryPack && codec.Unpack(entry[1:], func(m []byte) { kinds = append(kinds, m[0]) }) == nil {
+	note := func(m protocol.Message) { kinds = append(kinds, byte(m.Kind)) }
+	if entry[0] == codec.EntryPack && codec.Unpack(entry[1:], nil, note) == nil {
 		return kinds
 	}
 	return entry[:1]
@@ -53,7 +54,7 @@ func TestTakesArePacked(t *testing.T) {
 	}
 }
 
-// It would skip them without a word.
+// An older member would silently skip packs.
 func TestOlderMemberGetsNoPacks(t *testing.T) {
 	for _, minors := range [][2]uint8{{5, 4}, {4, 5}} {
 		if arrived, plain := bytesOfTakes(t, minors[0], minors[1]); arrived != plain {
@@ -87,6 +88,19 @@ func TestPackCountsAsQueued(t *testing.T) {
 		low.send(protocol.Grant)
 		if low.peer().Queued() == 0 {
 			t.Error("nothing is queued, although the grant has not left")
+		}
+	})
+}
+
+// No time passes here, so only its size ends a pack.
+func TestFullPackLeaves(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, _ *sim.Network, low, high *side) {
+		meet(low, high)
+		for range maxIdle {
+			low.send(protocol.Take)
+		}
+		if queued := low.peer().Queued(); queued > maxIdle {
+			t.Errorf("%d bytes wait, want at most %d", queued, maxIdle)
 		}
 	})
 }

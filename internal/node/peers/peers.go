@@ -129,6 +129,11 @@ func (s *Peers) Listen(ln net.Listener, accepted func(name string)) (*wire.Serve
 // Credentials returns this node's keys, or nil without a secret.
 func (s *Peers) Credentials() *wire.Credentials { return s.cfg.Credentials }
 
+// bothKnow reports whether both ends of a connection know a feature. c may be nil.
+func (s *Peers) bothKnow(c *wire.Conn, f codec.Feature) bool {
+	return c != nil && f.In(c.PeerVersion()) && f.In(s.wire.Protocol)
+}
+
 // NoteMalformed counts and logs a malformed message.
 func (s *Peers) NoteMalformed(from protocol.Member, err error) {
 	s.Malformed.Add(1)

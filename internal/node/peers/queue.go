@@ -25,6 +25,7 @@ const (
 // queue has the messages that wait for a peer. Usually none does: its sender puts a message straight
 // into the connection's buffer. Messages wait for the pump if there is no connection, or if one of them
 // needs the clears and tags before it. All later messages then wait too, so they keep their order.
+// The messages of a handoff also wait a moment for each other, see pack.go.
 type queue struct {
 	wake    chan struct{} // has room for one; filled when there are new messages
 	packDue *time.Timer   // wakes the pump when the pack has waited long enough

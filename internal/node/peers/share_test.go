@@ -255,8 +255,8 @@ func TestMessagesKeepTheirOrderInTheMove(t *testing.T) {
 		meet(high)
 		high.send(protocol.Revoke)
 		meet(low)
-		high.send(protocol.Done)
-		low.wantEntries(t, byte(protocol.Revoke), byte(protocol.Done))
+		high.send(protocol.Validate)
+		low.wantEntries(t, byte(protocol.Revoke), byte(protocol.Validate))
 	})
 }
 
@@ -279,7 +279,7 @@ func TestMessageWaitsOnlyBehindOneThatNeedsTheClears(t *testing.T) {
 		low.send(protocol.Sync)
 		low.send(protocol.Revoked) // while the Sync is in the queue
 		time.Sleep(time.Second / 2)
-		low.send(protocol.Done) // while the pump has it
-		high.wantEntries(t, byte(protocol.Revoke), codec.EntryClears, byte(protocol.Sync), byte(protocol.Revoked), byte(protocol.Done))
+		low.send(protocol.Validate) // while the pump has it
+		high.wantEntries(t, byte(protocol.Revoke), codec.EntryClears, byte(protocol.Sync), byte(protocol.Revoked), byte(protocol.Validate))
 	})
 }

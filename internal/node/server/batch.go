@@ -79,8 +79,8 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 
 // onPack takes the messages of a pack.
 func (s *Server) onPack(x *batch, pack []byte) {
-	x.lone = false
-	err := codec.Unpack(pack, func(entry []byte) { s.onMessage(x, entry) })
+	x.lone = false // so the answers are packed too
+	err := codec.Unpack(pack, s.Caches, func(m protocol.Message) { s.collect(x, &m) })
 	if err != nil {
 		s.Peers.NoteMalformed(x.from, err)
 	}
@@ -95,16 +95,21 @@ func (s *Server) onMessage(x *batch, entry []byte) {
 	if err != nil || !known {
 		return
 	}
+	s.collect(x, &m)
+}
+
+// collect keeps a message for the slots. One about a clear is handled at once.
+func (s *Server) collect(x *batch, m *protocol.Message) {
 	m.Wait = min(m.Wait, maxWait)
 	if len(x.list) == maxTogether {
 		x.handle(s)
 	}
-	if slots.Part(&m) < 0 { // it is about a clear
+	if slots.Part(m) < 0 { // it is about a clear
 		x.flush(s)
-		s.onClear(x.from, x.conn, &m)
+		s.onClear(x.from, x.conn, m)
 		return
 	}
-	x.list = append(x.list, m)
+	x.list = append(x.list, *m)
 }
 
 // handle lets the slots handle the messages that were collected, in their order. Neighbours of one part share a lock.
