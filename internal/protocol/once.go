@@ -79,3 +79,11 @@ func (s *Slot) unseenIn(count []grant) uint64 {
 	}
 	return s.shared.Clock.Now()
 }
+
+// leastUnseen returns the Unseen of two equal copies. Either could stand for both, so the one that knows more does.
+func leastUnseen(a, b uint64) uint64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}

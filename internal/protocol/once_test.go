@@ -94,3 +94,31 @@ func TestRepeatedSetFindsItsValue(t *testing.T) {
 		}
 	}
 }
+
+// A new backup knows less of the past than its owner, and a member before protocol 5.2 tells nothing.
+func TestRepeatedSetDoesNotDependOnTheOrderOfGrants(t *testing.T) {
+	const stamp, before, after, untold = 50, 10, 90, 0
+	for unseen, want := range map[[2]uint64]Status{
+		{before, after}: Written, {after, before}: Written,
+		{before, untold}: Written, {untold, before}: Written,
+		{after, untold}: Changed, {untold, after}: Changed,
+	} {
+		sc := scenario{tabs: []tab{ownA}}
+		sc.prepare()
+		n := newNode(member(0), sc.limits(), false)
+		var out Out
+		n.slot.Switch(sc.tables[0], false, now, &out)
+		for i, e := range sent(&out, Take) {
+			g := Message{Kind: Grant, Nonce: e.Message.Nonce, Term: Term{1, member(1)}, Version: after, Unseen: unseen[i]}
+			n.slot.Handle(e.To, &g, now, &out)
+		}
+		confirmSyncs(n, &out)
+		n.slot.oldLeasesEnd = 0
+		again := set(1, 1, never)
+		again.Stamp = Stamp{Version: stamp, Within: time.Second}
+		n.slot.Write(again, now, &out)
+		if got := statuses(&out)[1]; got != want {
+			t.Errorf("the givers have seen all writes after %v: the Set ends with %v, want %v", unseen, got, want)
+		}
+	}
+}
