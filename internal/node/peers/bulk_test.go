@@ -3,7 +3,9 @@ package peers
 import (
 	"context"
 	"net"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -125,6 +127,20 @@ func TestLatePieceLeavesTheNetworkBeforeItIsAskedForAgain(t *testing.T) {
 		_, err := low.peer().CallForPiece(t.Context(), codec.KindFetch, nil, time.Second)
 		if arrived := low.arrived(codec.EntryState); err == nil || arrived != 4 {
 			t.Errorf("the call returns %v after %d of the 4 frames before its answer", err, arrived)
+		}
+	})
+}
+
+// No receipt has shown yet that the link is slow.
+func TestBurstOfSyncsLeavesMostEntriesToBeFetched(t *testing.T) {
+	withPair(t, nil, func(t *testing.T, network *sim.Network, low, high *side) {
+		meet(low, high)
+		network.SetUplink("n1", sim.Uplink{Bandwidth: 1 << 20, Queue: 20 * time.Millisecond})
+		m := protocol.Message{Kind: protocol.Sync, Content: []protocol.Item{{Value: make([]byte, 20_000)}}}
+		low.Send(slices.Repeat([]protocol.Envelope{{To: high.cfg.ID, Message: m}}, 100))
+		synctest.Wait()
+		if _, err := low.peer().Call(t.Context(), codec.KindGet, nil, time.Second/2); err != nil {
+			t.Errorf("a read behind the syncs: %v", err)
 		}
 	})
 }

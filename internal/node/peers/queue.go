@@ -20,6 +20,8 @@ const (
 	maxIdle   = 32 << 10 // bytes of a buffer that are kept when a burst is over
 
 	longWait = 25 * time.Millisecond // for a small call behind other data
+	// manyBytes count as a long wait at any rate, because the rate may be from before the link was full.
+	manyBytes = 256 << 10
 )
 
 // queue has the messages that wait for a peer. Usually none does: its sender puts a message straight
@@ -159,7 +161,10 @@ func (p *Peer) put(m *protocol.Message) {
 func (p *Peer) muchWaits() bool {
 	c := p.Conn()
 	waiting := len(p.queue.out) + c.Backlog().Bytes
-	return waiting > maxFrame || p.hasBulkLane(c) && c.TimeFor(waiting) > longWait
+	if !p.hasBulkLane(c) {
+		return waiting > maxFrame
+	}
+	return waiting > manyBytes || c.TimeFor(waiting) > longWait
 }
 
 // Take empties the queue. clears says that the messages need the generations before them.
