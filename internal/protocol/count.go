@@ -18,7 +18,6 @@ func copiesThatCount(granted []grant) []grant {
 			list[same].Floor = max(list[same].Floor, g.Floor)
 			list[same].Freed = slices.Concat(list[same].Freed, g.Freed)
 			list[same].Ancestors = slices.Concat(list[same].Ancestors, g.Ancestors)
-			list[same].Unseen = leastUnseen(list[same].Unseen, g.Unseen)
 		}
 	}
 	return list

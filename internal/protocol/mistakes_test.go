@@ -131,6 +131,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"repeats-on-fetched-copy", "repeated set, set, expiry, A->B"},
 	{"grant-hides-forgotten", "repeated set, set, expiry, crash of the owner, the backup is not the next"},
 	{"grant-hides-unseen", "repeated set, set, expiry, a new backup, crash of the owner, the backup is not the next"},
+	{"owner-forgets-nothing", "repeated set, set, expiry, a new backup, A->C"},
 	{"repeats-on-synced-copy", "repeated set, set, expiry, the backup moves, crash of the owner"},
 	{"reads-former-slot", "a second backup comes, backups read, C is older"},
 	{"reads-as-one-of-two", "a second backup comes, backups read, C is older"},

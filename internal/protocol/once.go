@@ -2,7 +2,6 @@ package protocol
 
 import (
 	"bytes"
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -64,26 +63,4 @@ func (s *Slot) stored(c *WriteCall, now time.Duration) uint64 {
 		return 0
 	}
 	return e.Version
-}
-
-// hasSeenAll reports whether this node's own copy has had every write that the copies of a take have had.
-func (s *Slot) hasSeenAll(count []grant) bool {
-	return len(count) > 0 && !slices.ContainsFunc(count, func(g grant) bool { return g.Term != s.term })
-}
-
-// unseenIn returns the version up to which the copy that a take fetches may lack writes. If an entry is
-// lost between the grant and the fetch, promote raises the floor. A giver before protocol 5.2 does not tell.
-func (s *Slot) unseenIn(count []grant) uint64 {
-	if len(count) == 1 && count[0].Unseen != 0 {
-		return count[0].Unseen
-	}
-	return s.shared.Clock.Now()
-}
-
-// leastUnseen returns the Unseen of two equal copies. Either could stand for both, so the one that knows more does.
-func leastUnseen(a, b uint64) uint64 {
-	if a == 0 || b == 0 {
-		return max(a, b)
-	}
-	return min(a, b)
 }

@@ -55,6 +55,8 @@ func onceCases() []scenario {
 		{name: "repeated set, set, expiry, the backup moves, crash of the owner", tabs: []tab{ownAB, ownAC, {members: inBC, owner: 2}}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, kinds: "os", who: inB, crash: 1, expire: 1},
 		{name: "repeated set, set, expiry, crash of the owner, the backup is not the next", tabs: []tab{ownAB, {members: inBC, owner: 2, backups: inB}}, seq: seq, need: crashed, kinds: "os", who: inC, crash: 1, expire: 1, ahead: inC},
 		{name: "repeated set, set, expiry, a new backup, crash of the owner, the backup is not the next", tabs: []tab{ownA, ownAC, bcB}, seq: [4][]int{{0, 1}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{nil, {nothing, hasCrashed}, {nothing, hasCrashed}}, kinds: "os", who: inB, crash: 1, expire: 1, ahead: inB},
+		{name: "repeated set, set, expiry, a new backup, A->C", tabs: []tab{ownA, ownAB, {members: inABC, owner: 2}}, seq: [4][]int{{0, 1, 2}, {0, 1, 2}, {0, 2}}, need: [4][]need{{nothing, isSettled}, {nothing, isSettled}}, kinds: "os", who: inC, expire: 1, ahead: inC},
+		{name: "repeated set, expiry, A drops one of two backups and crashes", tabs: []tab{{members: inABC, backups: inBC}, abAB, {members: inBC, owner: 2}}, seq: [4][]int{{0, 1}, {0, 2}, {0, 2}}, need: crashed, kinds: "o", who: inB, crash: 1, expire: 1, ahead: inB},
 		{name: "repeated set, delete, the owner was paused", tabs: []tab{ownAB, bcBC, ownAB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{{wasOut}}, kinds: "od", who: inC, strange: inABC, stopped: inA, split: inBC},
 	}
 	for i := range cases {
@@ -91,34 +93,6 @@ func TestRepeatedSetFindsItsValue(t *testing.T) {
 		n.slot.Write(again, now+time.Second, &out)
 		if a := out.Answers; len(a) != 2 || a[1].Status != tt.want || tt.want == Written && a[1].Version != a[0].Version {
 			t.Errorf("%s: the answers are %+v, want %v", tt.name, a, tt.want)
-		}
-	}
-}
-
-// A new backup knows less of the past than its owner, and a member before protocol 5.2 tells nothing.
-func TestRepeatedSetDoesNotDependOnTheOrderOfGrants(t *testing.T) {
-	const stamp, before, after, untold = 50, 10, 90, 0
-	for unseen, want := range map[[2]uint64]Status{
-		{before, after}: Written, {after, before}: Written,
-		{before, untold}: Written, {untold, before}: Written,
-		{after, untold}: Changed, {untold, after}: Changed,
-	} {
-		sc := scenario{tabs: []tab{ownA}}
-		sc.prepare()
-		n := newNode(member(0), sc.limits(), false)
-		var out Out
-		n.slot.Switch(sc.tables[0], false, now, &out)
-		for i, e := range sent(&out, Take) {
-			g := Message{Kind: Grant, Nonce: e.Message.Nonce, Term: Term{1, member(1)}, Version: after, Unseen: unseen[i]}
-			n.slot.Handle(e.To, &g, now, &out)
-		}
-		confirmSyncs(n, &out)
-		n.slot.oldLeasesEnd = 0
-		again := set(1, 1, never)
-		again.Stamp = Stamp{Version: stamp, Within: time.Second}
-		n.slot.Write(again, now, &out)
-		if got := statuses(&out)[1]; got != want {
-			t.Errorf("the givers have seen all writes after %v: the Set ends with %v, want %v", unseen, got, want)
 		}
 	}
 }

@@ -141,9 +141,7 @@ func (s *Slot) tryActivate(now time.Duration, out *Out) {
 	if len(t.grants) != 1 || t.grants[0].from != s.shared.Self {
 		s.Thaw()
 	}
-	if !s.hasSeenAll(t.grants) {
-		s.unseenUpTo = max(s.unseenUpTo, s.unseenIn(t.grants))
-	}
+	s.unseenUpTo = max(s.unseenUpTo, s.unseenIn(t.grants, all))
 	t.origin = s.originOf(all)
 	if !slices.ContainsFunc(t.grants, grant.hasHistory) && t.origin.Lost && s.shared.Emptied != nil {
 		s.shared.Emptied()

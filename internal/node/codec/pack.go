@@ -25,7 +25,7 @@ const (
 // sizes show through TLS, and would tell an eavesdropper how alike two values are (as in CRIME).
 func Packable(m *protocol.Message) bool { return movesSlot(m.Kind) && len(m.Content) == 0 }
 
-// movesSlot must name no kind that is protocol.Kind.Fleeting, because Unpack reuses its buffer.
+// movesSlot reports whether a kind is part of a handoff. None of these may be protocol.Kind.Fleeting, because Unpack reuses its buffer.
 func movesSlot(k protocol.Kind) bool {
 	switch k {
 	case protocol.Take, protocol.Grant, protocol.Sync, protocol.Synced, protocol.Done, protocol.Held:

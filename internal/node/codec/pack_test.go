@@ -74,6 +74,9 @@ func TestKeysAndValuesAreNotPacked(t *testing.T) {
 		if (m.Ref.Key != "" || len(m.Content) > 0) && Packable(&m) {
 			t.Errorf("a %v with a key is packed", m.Kind)
 		}
+		if m.Kind.Fleeting() && movesSlot(m.Kind) {
+			t.Errorf("a %v would share the buffer of Unpack", m.Kind)
+		}
 	}
 }
 
@@ -113,9 +116,10 @@ func FuzzSteps(f *testing.F) {
 func FuzzUnpack(f *testing.F) {
 	f.Add(pack(new(Packer), handoffMessages(1, 12)))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		_ = Unpack(b, testCaches(), func(m protocol.Message) {
-			if !Packable(&m) {
-				t.Errorf("a pack yields %+v", m)
+		caches := testCaches()
+		_ = Unpack(b, caches, func(m protocol.Message) {
+			if _, _, err := DecodeMessage(AppendMessage(nil, &m, caches)[lengthBytes:], caches); err != nil {
+				t.Errorf("%+v is not understood when it is written again: %v", m, err)
 			}
 		})
 	})

@@ -132,7 +132,7 @@ func TestLatePieceLeavesTheNetworkBeforeItIsAskedForAgain(t *testing.T) {
 }
 
 // No receipt has shown yet that the link is slow.
-func TestBurstOfSyncsLeavesMostEntriesToBeFetched(t *testing.T) {
+func TestBurstOfSyncsHoldsUpNoRead(t *testing.T) {
 	withPair(t, nil, func(t *testing.T, network *sim.Network, low, high *side) {
 		meet(low, high)
 		network.SetUplink("n1", sim.Uplink{Bandwidth: 1 << 20, Queue: 20 * time.Millisecond})

@@ -24,5 +24,5 @@ func TestRulesNeededForConnections(t *testing.T) {
 	found.By(t, "overload/pack-for-older-member", TestOlderMemberGetsNoPacks)
 	found.By(t, "overload/goodbye-before-pack", TestPackCountsAsQueued)
 	found.By(t, "overload/overtakes-pump", TestMessageWaitsOnlyBehindOneThatNeedsTheClears)
-	found.By(t, "overload/syncs-trust-the-rate", TestBurstOfSyncsLeavesMostEntriesToBeFetched)
+	found.By(t, "overload/syncs-trust-the-rate", TestBurstOfSyncsHoldsUpNoRead)
 }

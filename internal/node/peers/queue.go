@@ -20,7 +20,7 @@ const (
 	maxIdle   = 32 << 10 // bytes of a buffer that are kept when a burst is over
 
 	longWait = 25 * time.Millisecond // for a small call behind other data
-	// manyBytes count as a long wait at any rate, because the rate may be from before the link was full.
+	// manyBytes is a backlog that counts as long whatever the measured rate, which may date from before the link filled.
 	manyBytes = 256 << 10
 )
 

@@ -1,0 +1,66 @@
+package protocol
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// Versions around the stamp of a repeated Set.
+const beforeStamp, theStamp, afterStamp = 10, 50, 90
+
+// equalCopies are empty copies of one term on B and C, from which A takes the slot.
+type equalCopies struct {
+	raiser uint8
+	onA    bool      // A has one too
+	unseen [2]uint64 // in the grants of B and C
+}
+
+// repeatSet returns how a repeated Set ends after the take.
+func (c equalCopies) repeatSet(reversed bool) Status {
+	sc := scenario{tabs: []tab{ownA}}
+	sc.prepare()
+	n, term := newNode(member(0), sc.limits(), false), Term{1, member(c.raiser)}
+	if c.onA {
+		n.slot.term = term
+	}
+	var out Out
+	n.slot.Switch(sc.tables[0], false, now, &out)
+	takes := sent(&out, Take)
+	if reversed {
+		slices.Reverse(takes)
+	}
+	for _, e := range takes {
+		g := Message{Kind: Grant, Nonce: e.Message.Nonce, Term: term, Version: afterStamp, Unseen: c.unseen[index(e.To)-1]}
+		n.slot.Handle(e.To, &g, now, &out)
+	}
+	confirmSyncs(n, &out)
+	n.slot.oldLeasesEnd = 0
+	again := set(1, 1, never)
+	again.Stamp = Stamp{Version: theStamp, Within: time.Second}
+	n.slot.Write(again, now, &out)
+	return statuses(&out)[1]
+}
+
+func TestRepeatedSetAfterATakeOfEqualCopies(t *testing.T) {
+	const b, crashed = 1, 3
+	for _, tt := range []struct {
+		name   string
+		copies equalCopies
+		want   Status
+	}{
+		{"the owner has a new backup", equalCopies{b, false, [2]uint64{beforeStamp, afterStamp}}, Written},
+		{"the value has expired at the owner", equalCopies{b, false, [2]uint64{afterStamp, beforeStamp}}, Changed},
+		{"the owner does not tell", equalCopies{b, false, [2]uint64{0, beforeStamp}}, Written},
+		{"nobody tells", equalCopies{b, false, [2]uint64{}}, Changed},
+		{"no backup has had the value", equalCopies{crashed, true, [2]uint64{beforeStamp, beforeStamp}}, Written},
+		{"one backup has missed the value", equalCopies{crashed, false, [2]uint64{beforeStamp, afterStamp}}, Changed},
+		{"the taker has missed the value", equalCopies{crashed, true, [2]uint64{afterStamp, afterStamp}}, Changed},
+	} {
+		for _, reversed := range []bool{false, true} {
+			if got := tt.copies.repeatSet(reversed); got != tt.want {
+				t.Errorf("%s, reversed grants %t: the Set ends with %v, want %v", tt.name, reversed, got, tt.want)
+			}
+		}
+	}
+}
