@@ -164,6 +164,9 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 	if f.All {
 		g := t.giver(f.From)
 		g.shrunk = g.tally(p) || risen || g.shrunk
+		if g.shrunk { // the lost entry may be a write that only this giver had
+			s.unseenUpTo = max(s.unseenUpTo, s.shared.Clock.Now())
+		}
 		s.merge(g, p.Items, now)
 	} else {
 		// Old versions of changed entries go first, because the new ones may not fit.

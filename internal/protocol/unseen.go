@@ -10,7 +10,7 @@ import (
 // once that entry has expired. So without the owner, the doubts of all backups count.
 
 // unseenIn returns the version up to which the copy that a take makes may lack writes. count are those of the granted
-// copies that count. If an entry is lost between the grant and the fetch, promote raises the floor.
+// copies that count. Fetched deals with an entry that is lost between the grant and the fetch.
 func (s *Slot) unseenIn(count, granted []grant) uint64 {
 	keepsOwn := len(count) > 0 && !slices.ContainsFunc(count, func(g grant) bool { return g.Term != s.term })
 	if !keepsOwn && len(count) != 1 {

@@ -11,9 +11,10 @@ const beforeStamp, theStamp, afterStamp = 10, 50, 90
 
 // equalCopies are empty copies of one term on B and C, from which A takes the slot.
 type equalCopies struct {
-	raiser uint8
-	onA    bool      // A has one too
-	unseen [2]uint64 // in the grants of B and C
+	raiser  uint8
+	onA     bool      // A has one too
+	unseen  [2]uint64 // in the grants of B and C
+	expires bool      // their grants still count an entry, which the fetch does not find
 }
 
 // repeatSet returns how a repeated Set ends after the take.
@@ -32,7 +33,13 @@ func (c equalCopies) repeatSet(reversed bool) Status {
 	}
 	for _, e := range takes {
 		g := Message{Kind: Grant, Nonce: e.Message.Nonce, Term: term, Version: afterStamp, Unseen: c.unseen[index(e.To)-1]}
+		if c.expires {
+			g.Have.Count = 1
+		}
 		n.slot.Handle(e.To, &g, now, &out)
+	}
+	for _, f := range out.Fetches {
+		n.slot.Fetched(f, &Piece{Last: true}, now, &out)
 	}
 	confirmSyncs(n, &out)
 	n.slot.oldLeasesEnd = 0
@@ -49,13 +56,14 @@ func TestRepeatedSetAfterATakeOfEqualCopies(t *testing.T) {
 		copies equalCopies
 		want   Status
 	}{
-		{"the owner has a new backup", equalCopies{b, false, [2]uint64{beforeStamp, afterStamp}}, Written},
-		{"the value has expired at the owner", equalCopies{b, false, [2]uint64{afterStamp, beforeStamp}}, Changed},
-		{"the owner does not tell", equalCopies{b, false, [2]uint64{0, beforeStamp}}, Written},
-		{"nobody tells", equalCopies{b, false, [2]uint64{}}, Changed},
-		{"no backup has had the value", equalCopies{crashed, true, [2]uint64{beforeStamp, beforeStamp}}, Written},
-		{"one backup has missed the value", equalCopies{crashed, false, [2]uint64{beforeStamp, afterStamp}}, Changed},
-		{"the taker has missed the value", equalCopies{crashed, true, [2]uint64{afterStamp, afterStamp}}, Changed},
+		{"the owner has a new backup", equalCopies{raiser: b, unseen: [2]uint64{beforeStamp, afterStamp}}, Written},
+		{"the value has expired at the owner", equalCopies{raiser: b, unseen: [2]uint64{afterStamp, beforeStamp}}, Changed},
+		{"the owner does not tell", equalCopies{raiser: b, unseen: [2]uint64{0, beforeStamp}}, Written},
+		{"nobody tells", equalCopies{raiser: b, unseen: [2]uint64{}}, Changed},
+		{"no backup has had the value", equalCopies{raiser: crashed, onA: true, unseen: [2]uint64{beforeStamp, beforeStamp}}, Written},
+		{"one backup has missed the value", equalCopies{raiser: crashed, unseen: [2]uint64{beforeStamp, afterStamp}}, Changed},
+		{"the taker has missed the value", equalCopies{raiser: crashed, onA: true, unseen: [2]uint64{afterStamp, afterStamp}}, Changed},
+		{"the value expires during the merge", equalCopies{raiser: crashed, onA: true, unseen: [2]uint64{beforeStamp, beforeStamp}, expires: true}, Changed},
 	} {
 		for _, reversed := range []bool{false, true} {
 			if got := tt.copies.repeatSet(reversed); got != tt.want {
