@@ -6,8 +6,8 @@ import "github.com/peercache/peercache/internal/protocol"
 // their slot. So a pack, which is an entry, has only the bytes by which each message differs from the last one of its kind.
 // A pack refers to nothing outside itself, so the loss of one frame cannot garble another.
 //
-// A message in a pack is its kind, any number of steps, and endOfMessage. A step begins with a byte that has two counts:
-// the upper five bits say how many bytes are as in the last message at the same position, and the lower three how many new bytes follow.
+// A message in a pack is its kind, any number of steps, and endOfMessage. A step begins with a byte that has two counts.
+// Its upper five bits count the bytes that stay as in the last message. Its lower three count the new bytes that follow.
 //
 // compress/flate would take about a megabyte of the application's memory for each writer.
 
