@@ -93,6 +93,10 @@ func TestReleasedLinks(t *testing.T) {
 		"docs/reference.md",
 		"docs/restart.md",
 		"docs/sessions.md",
+		// v0.5.0
+		"docs/operations.md#quorum",
+		"docs/troubleshooting.md#a-node-is-full",
+		"docs/troubleshooting.md#conditions",
 	} {
 		links.check(t, "../../a release", link)
 	}

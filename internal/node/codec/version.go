@@ -4,7 +4,7 @@ import "github.com/peercache/peercache/internal/wire"
 
 // Protocol is the version of the messages between nodes. Nodes of different major versions
 // never become members of one cluster.
-var Protocol = wire.Version{Major: 5, Minor: uint8(minor5)}
+var Protocol = wire.Version{Major: 5, Minor: uint8(minor6)}
 
 // A Feature is something that a node uses only with members that know it. Its value is the first minor version that does.
 type Feature uint8
@@ -14,7 +14,8 @@ const (
 	minor2 Feature = 2 // v0.2.0
 	minor3 Feature = 3 // v0.3.0
 	minor4 Feature = 4 // v0.4.0
-	minor5 Feature = 5
+	minor5 Feature = 5 // v0.5.0
+	minor6 Feature = 6
 )
 
 // What each version allows, in order. A released row never changes. docs/internals/protocol.md says what a node does beside an older one.
