@@ -42,11 +42,15 @@ type Options[V any] struct {
 	// After a Clear, Sets of keys that were never deleted get ErrMaybeDeleted for 5 s at most. Default 0:
 	// off. At most 10 minutes.
 	KeepDeleted time.Duration
-	// WriteTimeout gives this cache's writes more time than Config.RequestTimeout, so that they outlast
-	// a member that hangs. 8 s is enough with the default settings. The caller's context still ends a
-	// call, and reads get no more time. Default 0: off. At most a minute.
+	// WaitForFailover lets this cache's reads and writes outlast a member that hangs, whatever Config.Failover
+	// is. Set it if a failed call hurts more than a slow one, as with sessions. Calls then have 8 s, or 2 s more
+	// than Failover if that is longer. A WriteTimeout replaces that limit, for reads too. The caller's context
+	// still ends a call, and a read with a loader runs the loader instead of waiting.
+	WaitForFailover bool
+	// WriteTimeout gives this cache's writes more time than Config.RequestTimeout. Reads get that time only
+	// with WaitForFailover. The caller's context still ends a call. Default 0: off. At most a minute.
 	//
-	// If the owner's answer is lost, a Delete is sent again as it is. So is a Set, and a write that
+	// With either option, a Delete is sent again if the owner's answer is lost. So is a Set, and a write that
 	// depends on a value, but these never take effect twice. If the next owner cannot rule that out,
 	// as after another write of the key, the call returns ErrUnavailable. Add and Touch always do.
 	WriteTimeout time.Duration
@@ -167,6 +171,7 @@ func (o *Options[V]) forNode() node.Options[V] {
 		MissOnMismatch:  o.MissOnMismatch,
 		KeepDeleted:     o.KeepDeleted,
 		WriteTimeout:    o.WriteTimeout,
+		WaitForFailover: o.WaitForFailover,
 		Reserve:         o.Reserve,
 		NeverEvict:      o.NeverEvict,
 		Load:            o.Load,

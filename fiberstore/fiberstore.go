@@ -61,15 +61,16 @@ type Storage struct {
 // New returns a storage on a node. The caller still has to call the node's Leave.
 func New(node *cluster.Node, o Options) (*Storage, error) {
 	c, err := cluster.NewCache(node, cmp.Or(o.Name, "fiber"), cluster.Options[[]byte]{
-		KeepDeleted:  cmp.Or(o.KeepDeleted, time.Minute),
-		Reserve:      max(cmp.Or(o.Reserve, 0.5), 0),
-		WriteTimeout: max(cmp.Or(o.WriteTimeout, 8*time.Second), 0),
+		KeepDeleted:     cmp.Or(o.KeepDeleted, time.Minute),
+		Reserve:         max(cmp.Or(o.Reserve, 0.5), 0),
+		WaitForFailover: o.WriteTimeout >= 0,
+		WriteTimeout:    max(o.WriteTimeout, 0),
 	})
 	if err != nil {
 		return nil, err
 	}
 	s := &Storage{o: o}
-	cfg := usersessions.Config[[]byte]{OwnTimeout: o.WriteTimeout != 0}
+	var cfg usersessions.Config[[]byte]
 	if o.User != nil {
 		cfg.UserOf = s.userOf
 	}

@@ -74,9 +74,6 @@ type Store struct {
 
 var _ sessions.Store = (*Store)(nil)
 
-// writeTimeout outlasts a replica that hangs.
-const writeTimeout = 8 * time.Second
-
 // New returns a store on a node. The caller still has to call the node's Leave.
 //
 // Each store needs its own name for the cache. The key pairs protect the cookies, and must be the
@@ -92,7 +89,7 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 	}
 	o := &sessions.Options{Path: "/", MaxAge: 30 * 24 * 60 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
 	s := &Store{Options: o, codecs: codecs, unread: new(unread), bases: new(bases)}
-	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5, WriteTimeout: writeTimeout})
+	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5, WaitForFailover: true})
 	if err != nil {
 		return nil, err
 	}

@@ -23,14 +23,13 @@ func databaseCache(db int) string { return "redis-" + strconv.Itoa(db) }
 func (s *Server) openDatabases() error {
 	var all [databases]keyspace.Database
 	for _, p := range s.patterns {
-		cache, err := s.openCache(p.Cache, cluster.Options[[]byte]{
-			TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags, WriteTimeout: timing.LeastWriteTimeout,
-		})
+		o := cluster.Options[[]byte]{TTL: p.TTL, KeepDeleted: p.KeepDeleted, Reserve: p.reserve(), Tags: p.Tags}
+		if p.isVendures() {
+			o.WriteTimeout = timing.LeastWriteTimeout
+		}
+		cache, err := s.openCache(p.Cache, o)
 		if err != nil {
 			return fmt.Errorf("redisfront: the pattern %q: %w", p.Match, err)
-		}
-		if !p.isVendures() {
-			node.Of(cache).FollowFailover()
 		}
 		all[p.DB] = append(all[p.DB], keyspace.NewSpace(keyspace.Space{
 			DB: p.DB, Prefix: p.prefix(), Cache: cache, KeepDeleted: p.KeepDeleted > 0,
@@ -46,21 +45,20 @@ func (s *Server) openDatabases() error {
 			if len(d) > 0 && d[len(d)-1].Prefix == "" { // the pattern "*"
 				return d
 			}
-			cache, _ := s.openCache(databaseCache(db), cluster.Options[[]byte]{WriteTimeout: timing.LeastWriteTimeout}) // the name and the options are valid
-			node.Of(cache).FollowFailover()
+			cache, _ := s.openCache(databaseCache(db), cluster.Options[[]byte]{}) // the name and the options are valid
 			return append(d, keyspace.NewSpace(keyspace.Space{DB: db, Cache: cache, OnKey: s.matches.onKey(db, nil)}))
 		})
 	}
 	return nil
 }
 
-// openCache returns a handle that does not copy a collection again after a command has built it. Its reads
-// outlast a node that hangs, as its writes do.
+// openCache returns a handle that does not copy a collection again after a command has built it. Its calls
+// outlast a node that hangs.
 func (s *Server) openCache(name string, o cluster.Options[[]byte]) (*cluster.Cache[[]byte], error) {
+	o.WaitForFailover = true
 	cache, err := cluster.NewCache(s.node, name, o)
 	if err == nil {
 		node.Of(cache).AdoptEdits()
-		node.Of(cache).LetReadsWait()
 	}
 	return cache, err
 }

@@ -102,15 +102,15 @@ func New(node *cluster.Node, o Options) (*Store, error) {
 	if o.Codec == nil || o.Codec == (scs.GobCodec{}) {
 		o.Codec = new(gobCodec)
 	}
-	cfg := usersessions.Config[[]byte]{OwnTimeout: o.WriteTimeout != 0}
-	o.WriteTimeout = max(cmp.Or(o.WriteTimeout, 8*time.Second), 0)
 	s := &Store{o: o}
 	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{
-		KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0), WriteTimeout: o.WriteTimeout,
+		KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0),
+		WaitForFailover: o.WriteTimeout >= 0, WriteTimeout: max(o.WriteTimeout, 0),
 	})
 	if err != nil {
 		return nil, err
 	}
+	var cfg usersessions.Config[[]byte]
 	if o.User != nil {
 		cfg.UserOf = s.userOf
 	}

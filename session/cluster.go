@@ -65,17 +65,17 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	ttl, keep, writeTimeout := orDefault(o.TTL, DefaultTTL), orDefault(o.KeepDeleted, DefaultKeepDeleted), orDefault(o.WriteTimeout, DefaultWriteTimeout)
+	ttl, keep := orDefault(o.TTL, DefaultTTL), orDefault(o.KeepDeleted, DefaultKeepDeleted)
 	c, err := cluster.NewCache(node, o.Name, cluster.Options[*CachedSession]{
-		Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve), WriteTimeout: writeTimeout,
+		Codec: codec{}, TTL: ttl, KeepDeleted: keep, Reserve: orDefault(o.Reserve, DefaultReserve),
+		WaitForFailover: o.WriteTimeout >= 0, WriteTimeout: max(o.WriteTimeout, 0),
 		Weigher: (*CachedSession).weight,
 	})
 	if err != nil {
 		return nil, wrap("new", err)
 	}
 	kept, err := usersessions.New(c, usersessions.Config[*CachedSession]{
-		OwnTimeout: o.WriteTimeout != 0,
-		Database:   true, UserOf: func(s *CachedSession) (string, bool) { return s.userID(), true },
+		Database: true, UserOf: func(s *CachedSession) (string, bool) { return s.userID(), true },
 	})
 	if err != nil {
 		return nil, wrap("new", err)

@@ -35,9 +35,6 @@ type Cache[V any] struct {
 	loads     atomic.Bool // it has a loader, or was used with GetOrLoad
 
 	completions completions
-
-	readsWait       bool // see LetReadsWait
-	followsFailover bool // see FollowFailover
 }
 
 // namespace returns the namespace that found noted last.

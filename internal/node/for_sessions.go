@@ -18,11 +18,7 @@ func (c *Cache[V]) WithBackfill(tags func(key string, v V) []string) (*Cache[V],
 	o := c.o
 	o.Tags = tags
 	o.BackfillTags = true
-	again, err := NewCache(c.n, c.Name(), o)
-	if err == nil {
-		again.followsFailover = c.followsFailover
-	}
-	return again, err
+	return NewCache(c.n, c.Name(), o)
 }
 
 // WriteTimeout returns how long a write may take.

@@ -131,7 +131,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 			return nil, counted(c.namespace(), nil, err)
 		}
 	}
-	r := c.n.readMany(ctx, ns, keys, c.loader)
+	r := c.n.readMany(ctx, ns, keys, c.loader, c.readTimeout())
 	defer r.release()
 	values := make(map[string]V, len(keys))
 	var unusable []int

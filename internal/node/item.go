@@ -74,7 +74,8 @@ func (c *Cache[V]) item(v V, f *found, err error) (Item[V], error) {
 // now, because the caller has not seen that.
 func (c *Cache[V]) miss(ctx context.Context, key string) (f found) {
 	ns := c.known()
-	if err := c.n.read(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL}), &f); !isMiss(err) {
+	o := reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL})
+	if err := c.n.readWithin(ctx, o, &f, c.readTimeout()); !isMiss(err) {
 		return found{}
 	}
 	return f

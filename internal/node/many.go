@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -79,7 +80,7 @@ func (r *manyRead) release() {
 //
 // With a loader, the owners say at once which keys this node is to load. It loads them before
 // it waits for others, so two calls never wait for each other.
-func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader) *manyRead {
+func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader, timeout time.Duration) *manyRead {
 	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: l != nil, Bare: l == nil})
 	missing := make([]int, 0, len(keys)) // in this node's memory
 	for i, key := range keys {
@@ -98,7 +99,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 		return r
 	}
 	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindGetMany), ns.Name)
-	r.ask(ctx, missing)
+	r.askWithin(ctx, missing, timeout)
 	var turns []*turn
 	var wait []int // keys that others load
 	for _, i := range missing {

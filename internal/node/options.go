@@ -20,6 +20,7 @@ type Options[V any] struct {
 	MissOnMismatch  bool
 	KeepDeleted     time.Duration
 	WriteTimeout    time.Duration
+	WaitForFailover bool
 	Reserve         float64
 	NeverEvict      bool
 	Load            func(ctx context.Context, key string) (V, error)

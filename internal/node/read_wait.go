@@ -2,48 +2,42 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// While a member hangs, no backup may answer some reads: uncertain misses, and keys in the middle of a write. The
-// application's own reads then fail after RequestTimeout. Those of the session stores and of the Redis listener
-// wait for the failover, because their callers have no other source.
+// While a member hangs, no backup may answer some reads: uncertain misses, and keys in the middle of a write.
+// These fail after RequestTimeout, unless the cache has Options.WaitForFailover.
+//
+// A read that may wait begins like any other. Only once that has timed out does it count among the reads that
+// outlast a member that hangs. These have their own limit, and so leave room for other reads and for writes.
 
-// LetReadsWait gives Get and Read of this handle as much time as its writes have. Call it before the handle is used.
-func (c *Cache[V]) LetReadsWait() { c.readsWait = true }
+// WriteWait returns the WriteTimeout that applies now, or 0 for none.
+func (c *Cache[V]) WriteWait() time.Duration {
+	if c.o.WaitForFailover && c.o.WriteTimeout == 0 {
+		return c.n.WriteTimeout()
+	}
+	return c.o.WriteTimeout
+}
 
+// readTimeout is WriteWait for reads.
 func (c *Cache[V]) readTimeout() time.Duration {
-	if !c.readsWait {
+	if !c.o.WaitForFailover {
 		return 0
 	}
 	return c.WriteWait()
 }
 
-// FollowFailover lets the WriteTimeout of this handle grow with the cluster's Failover. Call it before the handle is used.
-func (c *Cache[V]) FollowFailover() { c.followsFailover = true }
-
-// WriteWait returns the WriteTimeout that applies now, or 0 for none.
-func (c *Cache[V]) WriteWait() time.Duration {
-	if !c.followsFailover {
-		return c.o.WriteTimeout
-	}
-	return max(c.o.WriteTimeout, c.n.WriteTimeout())
-}
-
 // readWithin is read for a call that may take that long, if that is more than RequestTimeout.
-//
-// It begins like any read. Only once that has timed out does it count among the reads that outlast a member
-// that hangs. These have their own limit, and so leave room for other reads and for writes.
 func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Duration) error {
 	err := n.read(ctx, o, f)
-	waitsForHolders := timeout > 0 && awaitsHolders(err)
-	if err == nil || timeout <= n.cfg.RequestTimeout && !waitsForHolders {
+	if err == nil || timeout == 0 {
 		return err
 	}
 	left := min(o.begun+timeout-n.clock.Uptime(), n.timeoutWith(ctx, timeout))
-	if !readsAgain(err, left > lastRetry) && !(waitsForHolders && left > 0) {
+	if !waitsOn(err, left) {
 		return err
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, left)
@@ -51,4 +45,37 @@ func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Dur
 	o.writeTimeout = left
 	*f = found{}
 	return n.read(ctx, o, f)
+}
+
+// askWithin is ask for a call that may take that long, if that is more than RequestTimeout.
+func (r *manyRead) askWithin(ctx context.Context, keys []int, timeout time.Duration) {
+	n := r.n
+	begun := n.clock.Uptime()
+	r.ask(ctx, keys)
+	if timeout == 0 || r.want.Load { // the loader stands in for a silent owner
+		return
+	}
+	left := min(begun+timeout-n.clock.Uptime(), n.timeoutWith(ctx, timeout))
+	isLate := func(i int) bool { return waitsOn(r.errs[i], left) }
+	if !slices.ContainsFunc(keys, isLate) {
+		return
+	}
+	ctx, cancel := requestctx.WithTimeout(ctx, left)
+	defer cancel()
+	b := n.newBatch(keysAtATime)
+	for _, i := range keys {
+		if !isLate(i) {
+			continue
+		}
+		o := r.op(i)
+		o.writeTimeout = left
+		r.got[i] = found{}
+		b.addRead(o, &r.got[i], &r.errs[i])
+	}
+	b.Run(ctx)
+}
+
+// waitsOn reports whether a read that has ended like this goes on for the time that is left.
+func waitsOn(err error, left time.Duration) bool {
+	return readsAgain(err, left > lastRetry) || awaitsHolders(err) && left > 0
 }

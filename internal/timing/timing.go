@@ -117,7 +117,7 @@ func Wanted(setting time.Duration, members int) time.Duration {
 	return cmp.Or(setting, Default)
 }
 
-// LeastWriteTimeout is the WriteTimeout of the session stores and the Redis listener, unless Failover is long.
+// LeastWriteTimeout is the time of a call with Options.WaitForFailover, unless Failover is long.
 const LeastWriteTimeout = 8 * time.Second
 
 // WriteTimeout returns a time that outlasts a failover.

@@ -97,7 +97,7 @@ func (p *partition) finds(what, user string, tokens []string) {
 
 // lasting opens a cache whose values do not expire, with a store that takes each value for its user.
 func (p *partition) lasting(n *harness.SimNode) (*cluster.Cache[string], *usersessions.Store[string]) {
-	c, err := cluster.NewCache(n.Node, "lasting", cluster.Options[string]{})
+	c, err := cluster.NewCache(n.Node, "lasting", cluster.Options[string]{WaitForFailover: true})
 	p.must(err)
 	s, err := usersessions.New(c, usersessions.Config[string]{UserOf: func(v string) (string, bool) { return v, true }})
 	p.must(err)

@@ -26,8 +26,6 @@ type Config[V any] struct {
 	// UserOf returns the user of a session, or false if it cannot be decoded. Without a database, a listing
 	// tags the older sessions with it, and it may be nil if the store lists none.
 	UserOf func(V) (user string, ok bool)
-	// OwnTimeout says that the application has chosen the WriteTimeout. Otherwise that grows with the cluster's Failover.
-	OwnTimeout bool
 }
 
 // Store keeps sessions by their token. Its methods may be called from any goroutine.
@@ -39,14 +37,9 @@ type Store[V any] struct {
 	tokens *tokens        // nil without KeepDeleted
 }
 
-// New returns a store that keeps its sessions in a *cluster.Cache, which nobody has used yet. Its reads
-// then outlast a replica that hangs, as its writes do.
+// New returns a store that keeps its sessions in a *cluster.Cache.
 func New[V any](cache node.Facade[node.Cache[V]], cfg Config[V]) (*Store[V], error) {
 	c := node.Of(cache)
-	c.LetReadsWait()
-	if !cfg.OwnTimeout {
-		c.FollowFailover()
-	}
 	s := &Store[V]{Cache: c, cfg: cfg, byUser: c}
 	if keep := c.Options().KeepDeleted; keep > 0 && cfg.Database {
 		s.tokens = newTokens(keep)

@@ -13,7 +13,7 @@ import (
 )
 
 func newScheduler(node *cluster.Node) (gocron.Scheduler, error) {
-	runs, err := cluster.NewCache(node, "runs", cluster.Options[string]{TTL: time.Hour, NeverEvict: true, WriteTimeout: 10 * time.Second})
+	runs, err := cluster.NewCache(node, "runs", cluster.Options[string]{TTL: time.Hour, NeverEvict: true, WaitForFailover: true})
 	if err != nil {
 		return nil, err
 	}
