@@ -5,26 +5,31 @@ import (
 	"reflect"
 )
 
-// Keep returns a context that has the values of ctx, never ends, and may outlive the request. If there is
-// none, it returns context.Background and false. Call it before the request has ended.
+// Keep returns a context that has the values of ctx, never ends, and may outlive the request. If it has to
+// leave values out, whole is false. Call it before the request has ended.
 //
 // Of the recycled contexts it copies only Gin's. With fasthttp the values themselves may point into the request's buffer.
-func Keep(ctx context.Context) (kept context.Context, ok bool) {
-	kept = copyOf(ctx)
+// chi's has no lock, and the router writes to it while a goroutine of an earlier request may still call us.
+func Keep(ctx context.Context) (kept context.Context, whole bool) {
+	kept, whole = copyOf(ctx)
 	if kept == nil {
 		return context.Background(), false
 	}
-	return context.WithoutCancel(kept), true
+	return context.WithoutCancel(kept), whole
 }
 
-// copyOf returns a context with the values of ctx and without its recycled parts, or nil.
-func copyOf(ctx context.Context) context.Context {
+// copyOf returns a context with the values of ctx and without its recycled parts. It is nil if no value can be trusted.
+func copyOf(ctx context.Context) (copied context.Context, whole bool) {
 	if !Recycled(ctx) {
-		return ctx
+		return ctx, true
 	}
 	v := concrete(reflect.ValueOf(ctx))
 	if !isStandard(v) {
-		return copyOfGin(ctx)
+		copied = copyOfGin(ctx)
+		if copied == nil || hasRecycledRequest(copied) {
+			return nil, false
+		}
+		return copied, true
 	}
 	if !v.CanAddr() {
 		addressable := reflect.New(v.Type()).Elem()
@@ -37,23 +42,21 @@ func copyOf(ctx context.Context) context.Context {
 	}
 	parent, ok := readField(field).(context.Context)
 	if !ok {
-		return nil
+		return nil, false
 	}
-	parent = copyOf(parent)
+	parent, whole = copyOf(parent)
 	if parent == nil || !isValueContext(v) {
-		return parent
+		return parent, whole
 	}
 	key, value := readField(v.FieldByName("key")), readField(v.FieldByName("val"))
 	if key == nil { // a later Go may name the field differently
-		return nil
+		return nil, false
 	}
 	if isRecycled(concrete(reflect.ValueOf(value))) {
 		value = copyOfGin(value)
-		if value == nil {
-			return nil
-		}
+		whole = whole && value != nil
 	}
-	return context.WithValue(parent, key, value)
+	return context.WithValue(parent, key, value), whole
 }
 
 // readField returns the value of a field that may be unexported, or nil if there is no such field.
@@ -64,10 +67,13 @@ func readField(field reflect.Value) any {
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Interface()
 }
 
-// copyOfGin calls Copy of a *gin.Context. For anything else it returns nil.
+// sinceGin110 has a method that came with Gin 1.10. Before that version, Copy read the context's keys without their lock.
+type sinceGin110 interface{ ShouldBindBodyWithJSON(any) error }
+
+// copyOfGin calls Copy of a *gin.Context, if that is safe. Otherwise it returns nil.
 func copyOfGin(c any) context.Context {
 	v := reflect.ValueOf(c)
-	if !isGin(concrete(v)) {
+	if _, safe := c.(sinceGin110); !safe || v.Kind() != reflect.Pointer || v.IsNil() || !ginContext.is(v.Type().Elem()) {
 		return nil
 	}
 	method := v.MethodByName("Copy") // with a constant name, the linker still drops other unused methods
@@ -76,4 +82,11 @@ func copyOfGin(c any) context.Context {
 	}
 	copied, _ := method.Call(nil)[0].Interface().(context.Context)
 	return copied
+}
+
+// hasRecycledRequest reports whether the context of a *gin.Context's request is recycled. Gin may look for values there.
+func hasRecycledRequest(gin context.Context) bool {
+	field := concrete(reflect.ValueOf(gin)).FieldByName("Request")
+	request, ok := readField(field).(interface{ Context() context.Context })
+	return ok && !field.IsZero() && Recycled(request.Context())
 }

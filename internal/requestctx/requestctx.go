@@ -1,13 +1,12 @@
 // Package requestctx keeps background work away from the contexts that web frameworks recycle.
 //
-// Gin, Fiber and fasthttp use one context for many requests in turn. So after a call has returned, its
-// context may have the values of another user. The package knows these types by their names or methods, and imports none of them.
+// Many frameworks use one object for many requests in turn, and that object is a context or a value of one. So after a call has
+// returned, its context may have the values of another user. pooled.go knows such types by their names or methods, and imports none of them.
 package requestctx
 
 import (
 	"context"
 	"reflect"
-	"strings"
 )
 
 const (
@@ -19,7 +18,7 @@ const (
 
 // Recycled reports whether ctx is known to read memory that a later request overwrites.
 func Recycled(ctx context.Context) bool {
-	return ctx.Value(ginKey) != nil || ctx.Value(loanKey{}) != nil || wrapsRecycled(reflect.ValueOf(ctx), maxDepth)
+	return wrapsRecycled(reflect.ValueOf(ctx), maxDepth) || ctx.Value(ginKey) != nil || ctx.Value(loanKey{}) != nil
 }
 
 // wrapsRecycled follows the parents of a context. It reads only embedded contexts, and the fields of
@@ -64,23 +63,3 @@ func parentOf(v reflect.Value) reflect.Value {
 func isStandard(v reflect.Value) bool { return v.IsValid() && v.Type().PkgPath() == "context" }
 
 func isValueContext(v reflect.Value) bool { return isStandard(v) && v.Type().Name() == "valueCtx" }
-
-// isNamed reports whether v has a type of a module, in any major version.
-func isNamed(v reflect.Value, module, name string) bool {
-	return v.IsValid() && v.Type().Name() == name && strings.HasPrefix(v.Type().PkgPath(), module)
-}
-
-func isGin(v reflect.Value) bool { return isNamed(v, "github.com/gin-gonic/gin", "Context") }
-
-// WithLocals is the context of Fiber v3, or an application's own type for it. Its locals end with the request, and are also its values.
-type WithLocals interface {
-	Locals(key any, value ...any) any
-}
-
-func isRecycled(v reflect.Value) bool {
-	if v.Kind() != reflect.Struct || isStandard(v) {
-		return false
-	}
-	return isGin(v) || isNamed(v, "github.com/valyala/fasthttp", "RequestCtx") ||
-		reflect.PointerTo(v.Type()).Implements(reflect.TypeFor[WithLocals]())
-}

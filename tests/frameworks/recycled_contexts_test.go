@@ -4,10 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +11,6 @@ import (
 	"github.com/gin-gonic/gin"
 	fiber2 "github.com/gofiber/fiber/v2"
 	"github.com/gofiber/fiber/v3"
-	"github.com/valyala/fasthttp"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/lock"
@@ -36,9 +31,7 @@ func recyclers(handle tenantHandler) map[string]func(tenant string) {
 			c.Set("tenant", c.Param("tenant"))
 			handle(c, c.Param("tenant"))
 		})
-		servers[name] = func(tenant string) {
-			engine.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/"+tenant, nil))
-		}
+		servers[name] = overHTTP(engine)
 	}
 	v3, v2 := fiber.New(), fiber2.New()
 	v3.Get("/:tenant", func(c fiber.Ctx) error {
@@ -51,17 +44,8 @@ func recyclers(handle tenantHandler) map[string]func(tenant string) {
 		handle(c.Context(), c.Params("tenant"))
 		return nil
 	})
-	for name, handler := range map[string]fasthttp.RequestHandler{"Fiber": v3.Handler(), "fasthttp under Fiber 2": v2.Handler()} {
-		server := &fasthttp.Server{Handler: handler, NoDefaultDate: true}
-		servers[name] = func(tenant string) {
-			browser, conn := net.Pipe()
-			go func() { // ends when the server closes the connection
-				fmt.Fprintf(browser, "GET /%s HTTP/1.0\r\nHost: shop\r\n\r\n", tenant)
-				_, _ = io.Copy(io.Discard, browser)
-			}()
-			_ = server.ServeConn(conn) // the test counts the answers
-		}
-	}
+	servers["Fiber"] = overFastHTTP(v3.Handler())
+	servers["fasthttp under Fiber 2"] = overFastHTTP(v2.Handler())
 	return servers
 }
 

@@ -1,0 +1,86 @@
+package requestctx
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// typeName is a type of a module, in any major version.
+type typeName struct{ module, name string }
+
+func (n typeName) is(t reflect.Type) bool {
+	return t.Name() == n.name && strings.HasPrefix(t.PkgPath(), n.module)
+}
+
+var ginContext = typeName{"github.com/gin-gonic/gin", "Context"}
+
+// pooled are the types that a framework uses again for a later request. For Fiber's, see WithLocals. The routers
+// net/http, gorilla/mux, httprouter, go-zero, Kratos and GoFrame put nothing pooled into a context.
+var pooled = []typeName{
+	ginContext,
+	{"github.com/valyala/fasthttp", "RequestCtx"},
+	{"github.com/go-chi/chi", "Context"},    // a value of every request's context
+	{"github.com/labstack/echo", "Context"}, // an interface up to version 4
+	{"github.com/labstack/echo", "context"},
+	{"github.com/kataras/iris", "Context"},
+	{"github.com/beego/beego", "Context"},
+	{"github.com/astaxie/beego", "Context"},
+	{"github.com/cloudwego/hertz", "RequestContext"},
+}
+
+// WithLocals is the context of Fiber, or an application's own type for it. Its locals end with the request, and in v3 are also its values.
+type WithLocals interface {
+	Locals(key any, value ...any) any
+}
+
+// maxNesting is how deep holdsPooled looks. A type may embed a pointer to itself.
+const maxNesting = 4
+
+// verdicts remembers the result of holdsPooled for each reflect.Type.
+var verdicts sync.Map
+
+// isRecycled reports whether v is a pooled object, or wraps one. It looks only at types, because
+// the application may be writing to v.
+func isRecycled(v reflect.Value) bool {
+	if v.Kind() != reflect.Struct || isStandard(v) {
+		return false
+	}
+	verdict, known := verdicts.Load(v.Type())
+	if !known {
+		verdict = holdsPooled(v.Type(), maxNesting)
+		verdicts.Store(v.Type(), verdict)
+	}
+	return verdict.(bool)
+}
+
+// holdsPooled reports whether t is pooled or has a field that is. Fields of embedded structs count too. The
+// context that Fiber v3.8 gives to a handler of net/http has such a field.
+func holdsPooled(t reflect.Type, depth int) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if isPooled(t) {
+		return true
+	}
+	if t.Kind() != reflect.Struct || depth == 0 {
+		return false
+	}
+	for i := range t.NumField() {
+		field, below := t.Field(i), 0
+		if field.Anonymous {
+			below = depth - 1
+		}
+		if holdsPooled(field.Type, below) {
+			return true
+		}
+	}
+	return false
+}
+
+func isPooled(t reflect.Type) bool {
+	withLocals := reflect.TypeFor[WithLocals]()
+	return slices.ContainsFunc(pooled, func(n typeName) bool { return n.is(t) }) ||
+		t.Implements(withLocals) || reflect.PointerTo(t).Implements(withLocals)
+}
