@@ -51,6 +51,7 @@ test-nightly: test-next-go ## what takes too long for each change; docs/internal
 	$(MAKE) -j2 sim-seeds sim-mistakes sim-race FIXED_SEEDS=100 RACE_SEEDS=4
 	$(MAKE) real-mistakes race RACE_SKIP=
 	$(MAKE) -C bench vet
+	cd tests/frameworks/others && $(TEST) -tags nomsgpack,nightly -count=1 .
 
 test-vendure: test-vendure-package ## the plugin's lint and tests, and a real shop; needs Node and PostgreSQL
 	$(MAKE) test-vendure-shop
@@ -63,6 +64,7 @@ test-clients: ## other people's Redis clients use two nodes, and random commands
 # The tag leaves out a part of Gin that takes long to compile. RACE says why there is one thread.
 test-frameworks: ## services on Gin, Fiber and other frameworks, under the race detector
 	cd tests/frameworks && $(RACE) -tags nomsgpack -count=1 ./... $(ARGS)
+	cd tests/frameworks/others && $(TEST) -tags nomsgpack -count=1 .
 
 # Since 1.27, encoding/json runs on encoding/json/v2. The go command fetches that version from the module proxy.
 NEXT_GO ?= go1.27.3
@@ -187,7 +189,7 @@ lint: ## needs gofumpt, staticcheck and govulncheck
 	$(GO) vet ./...
 	$(MISTAKES) vet ./cluster ./internal/node/... ./tests/cluster/... ./internal/protocol ./internal/wire ./dashboard
 	staticcheck ./...
-	for module in bench examples/shop clients/compat tests/frameworks; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
+	for module in bench examples/shop clients/compat tests/frameworks tests/frameworks/others; do (cd $$module && $(GO) vet ./... && staticcheck ./...) || exit; done
 	govulncheck ./...
 
 ## Release

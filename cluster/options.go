@@ -77,9 +77,10 @@ type Options[V any] struct {
 	// result. Callers wait as long as their contexts allow, whatever Config.RequestTimeout is. A value
 	// that the cache cannot take goes to the callers, and is not stored.
 	//
-	// Gin, Fiber and fasthttp use their contexts again for later requests. Of a *gin.Context, Load gets a
-	// copy. With a context of Fiber or fasthttp it runs within the call, also for a refresh: if the caller
-	// gives up, Load is canceled, and another caller loads. LoadContext changes that.
+	// Many routers, such as chi, Echo, Gin and Fiber, use a part of the context again for later requests, so set
+	// LoadContext. Without it, Load gets a copy of a *gin.Context of Gin 1.10 or later. With another context
+	// that is known to be reused, it runs within the call, also for a refresh: if the caller gives up, Load
+	// is canceled, and another caller loads. The cache cannot know every such context.
 	Load func(ctx context.Context, key string) (V, error)
 	// LoadMany, if not nil, gets several values at once, for GetMany. Keys that are not in the
 	// result have no value. Without Load it is used for single keys too.

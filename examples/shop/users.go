@@ -18,7 +18,8 @@ type user struct{ Name, Town string }
 // newUsers returns the users, which are read from the database only if no replica has them.
 func newUsers(node *cluster.Node, db *sql.DB) (*cluster.Cache[user], error) {
 	return cluster.NewCache(node, "users", cluster.Options[user]{
-		TTL: 24 * time.Hour,
+		TTL:         24 * time.Hour,
+		LoadContext: func(context.Context) context.Context { return context.Background() }, // a load may outlive its request
 		Load: func(ctx context.Context, login string) (u user, err error) {
 			row := db.QueryRowContext(ctx, "SELECT name, town FROM users WHERE login = ?", login)
 			if err = row.Scan(&u.Name, &u.Town); errors.Is(err, sql.ErrNoRows) {
