@@ -216,7 +216,7 @@ func (b *Bubble) settle(cfg *cluster.Config) {
 	if b.Wrap != nil {
 		WrapConns(cfg, b.Wrap)
 	}
-	Env(cfg).Transport = transport(p)
+	Env(cfg).Transport = p.ForMemberlist
 }
 
 // Count returns n in a long run, and else a twentieth of it.

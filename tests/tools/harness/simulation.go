@@ -11,11 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/memberlist"
-
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/simnet"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
 
@@ -171,18 +170,8 @@ func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []str
 	cfg := cluster.Config{
 		Name: name, Bind: h.Addr() + SimPort, Join: join, NearTTL: s.Near, Secret: s.Secret, Memory: 64 << 20, Logger: testLogger(name),
 	}
-	*Env(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: transport(p), Wall: h.Now, Rings: simRings, SwitchTakes: s.SwitchTakes}
+	*Env(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: p.ForMemberlist, Wall: h.Now, Rings: simRings, SwitchTakes: s.SwitchTakes}
 	return cfg
-}
-
-func transport(p *sim.Process) func(bind string) (memberlist.Transport, error) {
-	return func(bind string) (memberlist.Transport, error) {
-		t, err := p.Transport(bind)
-		if err != nil {
-			return nil, err
-		}
-		return t, nil
-	}
 }
 
 // StartOn starts a node on a host and returns before it is active. No calls are
@@ -319,34 +308,8 @@ func (n *SimNode) Thaw() {
 	n.Stall.Resume()
 }
 
-// Stall stops the goroutines with which a node acts by itself. Its other goroutines go on, but a
-// frozen process has no network.
-type Stall struct {
-	mu   sync.Mutex    // guards open
-	open chan struct{} // closed by resume; nil: not stopped
-}
-
-func (x *Stall) Wait() {
-	x.mu.Lock()
-	open := x.open
-	x.mu.Unlock()
-	if open != nil {
-		<-open
-	}
-}
-
-func (x *Stall) Stop() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	x.open = make(chan struct{})
-}
-
-func (x *Stall) Resume() {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	close(x.open)
-	x.open = nil
-}
+// Stall stops the goroutines with which a node acts by itself.
+type Stall = simnet.Stall
 
 // Backups lets a node have so many; 0 is none here.
 func Backups(b int) func(*cluster.Config) {

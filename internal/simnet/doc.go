@@ -1,4 +1,4 @@
-// Package sim is a network in memory. Tests run whole nodes on it in virtual time.
+// Package simnet is a network in memory. Tests run whole nodes on it in virtual time.
 //
 // A [Network] has hosts, each with a name and an IP address. A [Process] on a host listens,
 // dials and sends packets as on a real network. Process.Listen and Process.Dial return a
@@ -51,4 +51,5 @@
 //   - listen.go makes connections.
 //   - stream.go is one side of a connection, and pipe.go carries its bytes to the other side.
 //   - packet.go is the transport for memberlist.
-package sim
+//   - stall.go holds up the timers of a node whose process is frozen.
+package simnet

@@ -1,4 +1,4 @@
-package sim
+package simnet
 
 import (
 	"context"
@@ -33,6 +33,15 @@ func (p *Process) Transport(addr string) (*Transport, error) {
 	}
 	l.packets, l.streams = make(chan *memberlist.Packet, maxPackets), make(chan net.Conn, maxBacklogged)
 	return &Transport{l}, nil
+}
+
+// ForMemberlist is Transport with the result type that a node's settings want.
+func (p *Process) ForMemberlist(addr string) (memberlist.Transport, error) {
+	t, err := p.Transport(addr)
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
 }
 
 // FinalAdvertiseAddr implements memberlist.Transport.
