@@ -48,6 +48,9 @@ type Options struct {
 	// User returns the user to whom a session's values belong, or "" for nobody. Use an ID that never
 	// changes. Sessions, EndSessions and their like need it.
 	User func(values map[any]any) string
+	// Codec is the Codec of Fiber's sessions, if they have one other than JSON. It decodes the values for User
+	// and Sessions, each into an any.
+	Codec Codec
 	// AlwaysWait makes a Set wait for the other replicas also if it only postpones the session's end.
 	AlwaysWait bool
 }
@@ -56,6 +59,7 @@ type Options struct {
 type Storage struct {
 	sessions *usersessions.Sliding
 	o        Options
+	prefixes prefixes
 }
 
 // New returns a storage on a node. The caller still has to call the node's Leave.
@@ -79,6 +83,7 @@ func New(node *cluster.Node, o Options) (*Storage, error) {
 		return nil, err
 	}
 	s.sessions = usersessions.NewSliding(sessions, equal, &s.o.AlwaysWait)
+	s.sessions.Format = recordsOrGob{}
 	return s, nil
 }
 
@@ -92,6 +97,7 @@ func (s *Storage) GetWithContext(ctx context.Context, key string) ([]byte, error
 	if !found {
 		return nil, err
 	}
+	s.prefixes.note(key)
 	if base := s.baseIn(ctx, key); base != nil {
 		base.ReadAgain(item)
 	} else if request, ok := ctx.(requestctx.WithLocals); ok {
@@ -127,11 +133,13 @@ func (s *Storage) SetWithContext(ctx context.Context, key string, value []byte, 
 		save.TTL = usersessions.Ended
 	}
 	if s.o.User != nil {
-		save.User, save.Tagged = s.userOf(value)
-		if !save.Tagged {
-			return errUndecodable
+		values, err := s.values(value)
+		if err != nil {
+			return err
 		}
+		save.User, save.Tagged = s.o.User(values), true
 	}
+	s.prefixes.note(key)
 	if err := s.sessions.Save(ctx, save); !errors.Is(err, usersessions.ErrLoggedOut) {
 		return err
 	}

@@ -1,7 +1,6 @@
 package fiberstore
 
 import (
-	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -12,14 +11,8 @@ import (
 // The rules for sessions are tested in internal/usersessions, and Fiber itself in tests/frameworks.
 func TestContractOfFiber(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
-		must := func(errs ...error) {
-			t.Helper()
-			if err := errors.Join(errs...); err != nil {
-				t.Fatal(err)
-			}
-		}
 		s, err := New(harness.StartNodes(t, 1, nil)[0], Options{})
-		must(err)
+		must(t, err)
 		want := func(key, value string) {
 			t.Helper()
 			got, err := s.Get(key)
@@ -29,8 +22,8 @@ func TestContractOfFiber(t *testing.T) {
 			clear(got) // it is the caller's
 		}
 		value, long := []byte("v"), strings.Repeat("k", 1<<20)
-		must(s.Set("", value, 0), s.Set("empty", nil, 0), s.Set("past", value, -1), s.Delete(""), s.Delete(long))
-		must(s.Set("short", value, time.Second), s.Set("endless", value, time.Minute), s.Set("endless", value, 0))
+		must(t, s.Set("", value, 0), s.Set("empty", nil, 0), s.Set("past", value, -1), s.Delete(""), s.Delete(long))
+		must(t, s.Set("short", value, time.Second), s.Set("endless", value, time.Minute), s.Set("endless", value, 0))
 		want("short", "v")
 		want("short", "v")
 		time.Sleep(2 * time.Minute)
@@ -38,7 +31,7 @@ func TestContractOfFiber(t *testing.T) {
 			want(key, "")
 		}
 		want("endless", "v")
-		must(s.Reset(), s.Set("login", value, 0), s.Close())
+		must(t, s.Reset(), s.Set("login", value, 0), s.Close())
 		want("endless", "")
 		want("login", "v")
 		if err := s.EndSessions(t.Context(), "ada"); err == nil {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/usersessions"
@@ -23,20 +22,24 @@ type Session struct {
 	Values  map[any]any // nil if this replica cannot decode them
 }
 
-// keysOf returns the keys under which the versions of Fiber store the session with this ID.
-func keysOf(id string) []string { return []string{strings.Clone(id), "session:" + id} }
-
 // Sessions lists the sessions of a user on all replicas, the one that expires last first. current is Fiber's
 // ID of the caller's session, or "". After an error there is no list.
 func (s *Storage) Sessions(ctx context.Context, user, current string) (list []Session, err error) {
 	err = s.forUser("listing", func() error {
 		found, err := s.sessions.List(ctx, user)
+		if err != nil {
+			return err
+		}
+		keys, err := s.keysOf(ctx, current)
+		if err != nil {
+			return err
+		}
 		for _, l := range found {
-			if values, ok := s.values(l.Value); !ok || s.o.User(values) == user {
-				list = append(list, Session{usersessions.ID(l.Token), slices.Contains(keysOf(current), l.Token), l.Expires, values})
+			if values, err := s.values(l.Value); err != nil || s.o.User(values) == user {
+				list = append(list, Session{usersessions.ID(l.Token), slices.Contains(keys, l.Token), l.Expires, values})
 			}
 		}
-		return err
+		return nil
 	})
 	return list, err
 }
@@ -50,7 +53,15 @@ func (s *Storage) EndSessions(ctx context.Context, user string) error {
 
 // EndOtherSessions is EndSessions, but it spares one. current is Fiber's ID of the caller's session.
 func (s *Storage) EndOtherSessions(ctx context.Context, user, current string) error {
-	return s.forUser("ending", func() error { return s.sessions.EndOthers(ctx, user, keysOf(current)...) })
+	return s.forUser("ending", func() error {
+		ctx, cancel := usersessions.Detach(ctx)
+		defer cancel()
+		keys, err := s.keysOf(ctx, current)
+		if err != nil {
+			return err
+		}
+		return s.sessions.EndOthers(ctx, user, keys...)
+	})
 }
 
 // EndSession is EndSessions for the session with this Session.ID. It does nothing if the user has no
@@ -74,10 +85,11 @@ func (s *Storage) forUser(doing string, call func() error) error {
 // Regenerate, or when it has expired or was evicted. Use it to close a websocket. A request that only changes the
 // session does not end the call, and nor does a replica that fails. The errors are those of cluster.Cache.Wait.
 func (s *Storage) WaitEnd(ctx context.Context, id string) error {
-	for _, key := range keysOf(id) {
-		if !usersessions.Possible(key) {
-			return nil
-		}
+	keys, err := s.keysOf(ctx, id)
+	if err != nil {
+		return fmt.Errorf("fiberstore: finding the session to wait for: %w", err)
+	}
+	for _, key := range keys {
 		if err := s.sessions.WaitEnd(ctx, key); err != nil {
 			return err
 		}
@@ -87,9 +99,9 @@ func (s *Storage) WaitEnd(ctx context.Context, id string) error {
 
 var errUndecodable = errors.New("fiberstore: gob cannot decode a session: was a type in it renamed, changed or not registered?")
 
-// decode returns the values of a session. Those of Fiber v2 have strings as keys.
+// decode returns the values of a session without a Codec. Those of Fiber v2 have strings as keys.
 func decode(b []byte) (map[any]any, bool) {
-	if values, ok := usersessions.DecodeValues(b); ok {
+	if values, ok := (usersessions.Gob{}).Split(b); ok {
 		return values, true
 	}
 	var named map[string]any
@@ -103,7 +115,7 @@ func decode(b []byte) (map[any]any, bool) {
 	return values, true
 }
 
-// equal reports whether two sessions have the same values.
+// equal reports whether two sessions have the same values. Records with the same values have the same bytes.
 func equal(a, b []byte) bool {
 	valuesA, okA := decode(a)
 	valuesB, okB := decode(b)
@@ -111,16 +123,22 @@ func equal(a, b []byte) bool {
 }
 
 // values decodes a session, or counts that it cannot.
-func (s *Storage) values(b []byte) (map[any]any, bool) {
-	values, ok := decode(b)
-	if !ok {
-		s.sessions.Cache.CountUndecodable(errUndecodable)
+func (s *Storage) values(b []byte) (values map[any]any, err error) {
+	if bytes.HasPrefix(b, []byte(recordTag)) {
+		values, err = decodeRecord(b, s.o.Codec)
+	} else if decoded, ok := decode(b); ok {
+		values = decoded
+	} else {
+		err = errUndecodable
 	}
-	return values, ok
+	if err != nil {
+		s.sessions.Cache.CountUndecodable(err)
+	}
+	return values, err
 }
 
 func (s *Storage) userOf(b []byte) (user string, ok bool) {
-	if values, ok := s.values(b); ok {
+	if values, err := s.values(b); err == nil {
 		return s.o.User(values), true
 	}
 	return "", false

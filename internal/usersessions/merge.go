@@ -18,7 +18,14 @@ import (
 
 // Many applications log out by removing values from a session, which leaves no tombstone. So a save depends on
 // the version that its request has read. If the session has changed since, a three-way merge applies the
-// request's own changes to what is stored now. The session must be the gob encoding of a map[any]any.
+// request's own changes to what is stored now.
+
+// A Format splits a session into its values for a merge, and joins them again.
+type Format interface {
+	Split(session []byte) (values map[any]any, ok bool)
+	// Join encodes values in the same way as the session like is encoded.
+	Join(values map[any]any, like []byte) (session []byte, ok bool)
+}
 
 // Base is a session as one request has last read or saved it.
 type Base struct {
@@ -46,7 +53,7 @@ func (b *Base) ReadAgain(item node.Item[[]byte]) {
 	}
 }
 
-var errNoMerge = errors.New("the session was not stored: another request has changed it, and gob cannot decode it on this replica")
+var errNoMerge = errors.New("the session was not stored: another request has changed it, and this replica cannot decode it")
 
 // saveFromBase stores a session, which then is the base of the request's next save.
 func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) {
@@ -122,14 +129,14 @@ func (s *Sliding) mergeOnce(ctx context.Context, w Save[[]byte]) error {
 // merge returns the stored session with the changes from base to own. A request that has cleared its session
 // also removes what others have added, because that may be part of the login.
 func (s *Sliding) merge(base *Base, encodedOwn, encodedStored []byte) ([]byte, bool) {
-	own, ok := DecodeValues(encodedOwn)
+	own, ok := s.Format.Split(encodedOwn)
 	if !ok {
 		return nil, false
 	}
 	changed := maps.Clone(own)
 	var removed []any
 	for _, encoded := range append([][]byte{base.Value}, base.later...) {
-		values, ok := DecodeValues(encoded)
+		values, ok := s.Format.Split(encoded)
 		if !ok {
 			return nil, false
 		}
@@ -145,7 +152,7 @@ func (s *Sliding) merge(base *Base, encodedOwn, encodedStored []byte) ([]byte, b
 	if cleared := len(removed) > 0 && len(changed) == len(own); cleared {
 		return encodedOwn, true
 	}
-	stored, ok := DecodeValues(encodedStored)
+	stored, ok := s.Format.Split(encodedStored)
 	if !ok {
 		return nil, false
 	}
@@ -153,7 +160,7 @@ func (s *Sliding) merge(base *Base, encodedOwn, encodedStored []byte) ([]byte, b
 		delete(stored, key)
 	}
 	maps.Copy(stored, changed)
-	return encodeValues(stored)
+	return s.Format.Join(stored, encodedOwn)
 }
 
 // sameValue compares decoded values. Only the encodings show that a NaN is unchanged.
@@ -161,19 +168,23 @@ func sameValue(a, b any) bool {
 	if reflect.DeepEqual(a, b) {
 		return true
 	}
-	encodedA, ok := encodeValues(map[any]any{0: a})
-	encodedB, _ := encodeValues(map[any]any{0: b})
+	encodedA, ok := Gob{}.Join(map[any]any{0: a}, nil)
+	encodedB, _ := Gob{}.Join(map[any]any{0: b}, nil)
 	return ok && bytes.Equal(encodedA, encodedB)
 }
 
-// DecodeValues decodes a session. It drops the error of gob, which may have a part of a value.
-func DecodeValues(b []byte) (values map[any]any, ok bool) {
+// Gob is the Format of a session that is the gob encoding of a map[any]any.
+type Gob struct{}
+
+// Split drops the error of gob, which may have a part of a value.
+func (Gob) Split(b []byte) (values map[any]any, ok bool) {
 	values = make(map[any]any)
 	err := gob.NewDecoder(bytes.NewReader(b)).Decode(&values)
 	return values, err == nil
 }
 
-func encodeValues(values map[any]any) ([]byte, bool) {
+// Join encodes the values with gob.
+func (Gob) Join(values map[any]any, _ []byte) ([]byte, bool) {
 	var b bytes.Buffer
 	err := gob.NewEncoder(&b).Encode(values)
 	return b.Bytes(), err == nil

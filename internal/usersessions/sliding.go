@@ -21,6 +21,8 @@ type Sliding struct {
 	*Store[[]byte]
 	// CookieKey is the key of a value that describes the cookie. A merge takes it from the request, which sets that cookie.
 	CookieKey any
+	// Format is that of the sessions. The default is Gob.
+	Format Format
 
 	equal      func(a, b []byte) bool
 	alwaysWait *bool
@@ -31,7 +33,7 @@ type Sliding struct {
 // NewSliding returns a Sliding. equal reports whether two different encodings have the same session, since
 // gob writes a map in any order. While *alwaysWait is true, it is a plain Store.
 func NewSliding(s *Store[[]byte], equal func(a, b []byte) bool, alwaysWait *bool) *Sliding {
-	return &Sliding{Store: s, equal: equal, alwaysWait: alwaysWait, queue: queue{cache: s.Cache}}
+	return &Sliding{Store: s, Format: Gob{}, equal: equal, alwaysWait: alwaysWait, queue: queue{cache: s.Cache}}
 }
 
 // Find is Store.Find. It remembers what the request has found.

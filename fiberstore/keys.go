@@ -1,0 +1,109 @@
+package fiberstore
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node/ends"
+	"github.com/peercache/peercache/internal/usersessions"
+)
+
+// An application names a session by its ID, but Fiber gives a storage only keys. Fiber v2 takes the ID as the key.
+// A key of v3 is StorageKeyPrefix, "session:", and the ID or its hash. A storage learns the prefixes from the keys
+// of its sessions, so that no call depends on a setting that may be forgotten.
+
+const (
+	namespace = "session:"
+	// maxPrefixes lets EndOtherSessions spare all keys that one ID may have.
+	maxPrefixes = (ends.MaxSpared - 1) / 2
+)
+
+var errPrefixes = fmt.Errorf("the sessions have over %d values of StorageKeyPrefix: give each a Storage with its own Options.Name", maxPrefixes)
+
+// prefixes has those of stored sessions, and one too many at most. The zero value has none.
+type prefixes struct {
+	known atomic.Pointer[[]string] // the slice is replaced, and never changed
+}
+
+// note notes the prefix of a key that has a session. Other keys may come from any cookie.
+func (p *prefixes) note(key string) {
+	prefix := key[:max(strings.LastIndex(key, namespace), 0)]
+	for {
+		old := p.known.Load()
+		var list []string
+		if old != nil {
+			list = *old
+		}
+		if len(list) > maxPrefixes || slices.Contains(list, prefix) {
+			return
+		}
+		longer := append(slices.Clip(list), strings.Clone(prefix))
+		if p.known.CompareAndSwap(old, &longer) {
+			return
+		}
+	}
+}
+
+func hashed(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// keysWith returns the keys that the session with this ID may have.
+func keysWith(id string, prefixes ...string) []string {
+	keys := []string{strings.Clone(id)}
+	for _, prefix := range prefixes {
+		keys = append(keys, prefix+namespace+id, prefix+namespace+hashed(id))
+	}
+	return slices.DeleteFunc(keys, func(key string) bool { return !usersessions.Possible(key) })
+}
+
+// keysOf is keysWith for the prefixes of this storage. The ID "" has no keys.
+func (s *Storage) keysOf(ctx context.Context, id string) ([]string, error) {
+	if id == "" {
+		return nil, nil
+	}
+	if s.prefixes.known.Load() == nil {
+		if err := s.learnPrefixes(ctx, id); err != nil {
+			return nil, err
+		}
+	}
+	known := s.prefixes.known.Load()
+	if known == nil { // there are no sessions
+		return keysWith(id, ""), nil
+	}
+	if len(*known) > maxPrefixes {
+		return nil, errPrefixes
+	}
+	return keysWith(id, *known...), nil
+}
+
+// learnPrefixes is for a storage that has served no session yet. It first looks for the session without a prefix,
+// because a listing fails while a replica hangs. Then it takes a page of keys as a sample.
+func (s *Storage) learnPrefixes(ctx context.Context, id string) error {
+	for _, key := range keysWith(id, "") {
+		_, err := s.sessions.Cache.Find(ctx, key)
+		if err == nil {
+			s.prefixes.note(key)
+		}
+		if !miss.Is(err) {
+			return err
+		}
+	}
+	for cursor := uint64(0); ; {
+		keys, next, err := s.sessions.Cache.KeysPage(ctx, cursor, 0)
+		for _, key := range keys {
+			s.prefixes.note(key)
+		}
+		if err != nil || len(keys) > 0 || next == 0 {
+			return err
+		}
+		cursor = next
+	}
+}

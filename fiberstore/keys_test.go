@@ -1,0 +1,109 @@
+package fiberstore
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+func digest(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// keyFormats are those of Fiber v2, of v3, and of v3.8 with StorageKeyPrefix and HashStorageKeys.
+var keyFormats = map[string]func(id string) string{
+	"v2":              func(id string) string { return id },
+	"v3":              func(id string) string { return "session:" + id },
+	"hashed":          func(id string) string { return "session:" + digest(id) },
+	"prefix":          func(id string) string { return "shop:session:" + id },
+	"prefix and hash": func(id string) string { return "my-session:session:" + digest(id) },
+}
+
+func userOption() Options {
+	return Options{User: func(v values) string { user, _ := v["user"].(string); return user }}
+}
+
+func must(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func open(t testing.TB, node *cluster.Node, o Options) *Storage {
+	t.Helper()
+	s, err := New(node, o)
+	must(t, err)
+	return s
+}
+
+func TestCallsFindTheKeyOfAnID(t *testing.T) {
+	for name, keyOf := range keyFormats {
+		for _, caller := range []string{"has served the login", "has served nothing"} {
+			t.Run(name+"/"+caller, func(t *testing.T) {
+				harness.Virtual(t, func(t *harness.Bubble) {
+					ctx, nodes := t.Context(), harness.StartNodes(t, 2, nil)
+					web := open(t, nodes[0], userOption())
+					at := func() *Storage {
+						if caller == "has served nothing" {
+							return open(t, nodes[1], userOption())
+						}
+						return web
+					}
+					current, other, ada := rand.Text(), rand.Text(), gobOf(t, values{"user": "ada"})
+					must(t, web.Set(keyOf(current), ada, time.Hour), web.Set(keyOf(other), ada, time.Minute))
+
+					list, err := at().Sessions(ctx, "ada", current)
+					if err != nil || len(list) != 2 || !list[0].Current || list[1].Current {
+						t.Errorf("the list is %v, error %v", list, err)
+					}
+					short, cancel := context.WithTimeout(ctx, time.Second)
+					defer cancel()
+					if err := at().WaitEnd(short, current); !errors.Is(err, context.DeadlineExceeded) {
+						t.Errorf("WaitEnd of a living session returns %v", err)
+					}
+					must(t, at().EndOtherSessions(ctx, "ada", current), at().WaitEnd(ctx, other))
+					for id, stays := range map[string]bool{current: true, other: false} {
+						if got, err := web.Get(keyOf(id)); err != nil || (got != nil) != stays {
+							t.Errorf("a session should stay: %v, but has %d bytes, error %v", stays, len(got), err)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestTooManyPrefixesAreAnError(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		ctx, s := t.Context(), open(t, harness.StartNodes(t, 1, nil)[0], userOption())
+		for i := range 10 { // cookies that name no session count for nothing
+			_, err := s.Get(fmt.Sprint(i, "session:id"))
+			must(t, err)
+		}
+		ada := gobOf(t, values{"user": "ada"})
+		for _, prefix := range []string{"a:", "b:", "c:"} {
+			must(t, s.Set(prefix+"session:"+prefix, ada, 0))
+		}
+		must(t, s.EndOtherSessions(ctx, "ada", "c:"), s.Set("d:session:id", ada, 0))
+		_, listing := s.Sessions(ctx, "ada", "id")
+		for _, err := range []error{listing, s.EndOtherSessions(ctx, "ada", "id"), s.WaitEnd(ctx, "id")} {
+			if err == nil || !strings.Contains(err.Error(), "StorageKeyPrefix") {
+				t.Errorf("the error is %v", err)
+			}
+		}
+		if list, err := s.Sessions(ctx, "ada", ""); len(list) != 2 {
+			t.Errorf("ada has %d sessions, want 2, error %v", len(list), err)
+		}
+	})
+}
