@@ -21,6 +21,14 @@ func (c *Cache[V]) WithBackfill(tags func(key string, v V) []string) (*Cache[V],
 	return NewCache(c.n, c.Name(), o)
 }
 
+// UpdateFrom is Update for a caller that may have read the value before. Unless the key is contended, the first attempt
+// depends on that read, and needs no other. known may be nil. The cache has no Codec, and opts have no condition.
+func UpdateFrom(ctx context.Context, c *Cache[[]byte], key string, known *Item[[]byte], f func([]byte, bool) ([]byte, error), opts ...SetOption) error {
+	u := update[[]byte]{c: c, key: key, f: f, opts: opts, known: known}
+	_, err := u.run(ctx)
+	return err
+}
+
 // WriteTimeout returns how long a write may take.
 func (c *Cache[V]) WriteTimeout() time.Duration {
 	return max(c.n.cfg.RequestTimeout, c.WriteWait())

@@ -40,6 +40,7 @@ type update[V any] struct {
 	f         func(V, bool) (V, error)
 	opts      []SetOption
 	edit      Editor[V]     // instead of f
+	known     *Item[V]      // see UpdateFrom; nil once another write is likely to have come since
 	attempts  int           // that have failed
 	took      time.Duration // the last run of f
 	until     time.Duration // a read that has timed out is repeated until then; see Options.WriteTimeout
@@ -121,6 +122,7 @@ func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) 
 		return nil, false, errQueueFull
 	}
 	if ticket != nil {
+		u.known = nil
 		var handed any
 		select { // after Close every round fails at once, and so the queue ends
 		case handed = <-ticket.Called:
@@ -172,6 +174,10 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	if r.queue != nil {
 		r.permit = r.n.awaitPermit(ctx, r.namespace, r.hash)
 		r.last = r.queue.Last()
+	}
+	if known := u.known; known != nil && u.attempts == 0 && r.permit == (permit{}) {
+		r.value, r.found, r.version, r.until = rawBytes(known.Value), true, known.Version, r.n.clock.Uptime()+roundFor
+		return known.Value, nil
 	}
 	var (
 		f    found

@@ -6,18 +6,14 @@ import (
 	"encoding/gob"
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"reflect"
-	"time"
 
-	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// Many applications log out by removing values from a session, which leaves no tombstone. So a save depends on
-// the version that its request has read. If the session has changed since, a three-way merge applies the
+// Many applications log out by removing values from a session, which leaves no tombstone. So a save
+// replaces only the session that its request has read. If that has changed since, a three-way merge applies the
 // request's own changes to what is stored now.
 
 // A Format splits a session into its values for a merge, and joins them again.
@@ -69,61 +65,54 @@ func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) 
 }
 
 // replaceChanges stores the changes of a request, if its session still exists.
+//
+// Parallel saves take turns in Update, and those of one replica share a write. If each raced with a version
+// of its own, only one would win in each round trip, and a save that had lost would lose to every new request.
 func (s *Sliding) replaceChanges(ctx context.Context, w Save[[]byte]) error {
-	if s.Cache.WriteWait() > 0 { // all attempts share it
-		var cancel context.CancelFunc
-		ctx, cancel = requestctx.WithTimeout(ctx, s.Cache.WriteTimeout())
-		defer cancel()
+	ctx, cancel := requestctx.WithTimeout(ctx, s.Cache.WriteTimeout()) // all attempts share it
+	defer cancel()
+	cache := s.Cache
+	if w.Tagged {
+		cache = s.byUser // it takes the tag from the merged session, which may have another user
+		w.Tagged = false
 	}
+	apply := func(stored []byte, found bool) ([]byte, error) {
+		if !found {
+			return nil, ErrGone
+		}
+		if w.Base.isOnly(stored) {
+			return w.Value, nil
+		}
+		if merged, ok := s.merge(w.Base, w.Value, stored); ok {
+			return merged, nil
+		}
+		return nil, errNoMerge
+	}
+	var known *node.Item[[]byte]
 	if w.Base.hasVersion() {
-		if err := s.setIf(ctx, &w, w.Base.Version); !mergesAgain(err) {
+		known = &w.Base.Item
+	}
+	for ; ; known = nil {
+		switch err := node.UpdateFrom(ctx, cache, w.Token, known, apply, s.options(&w)...); {
+		case errors.Is(err, ErrGone):
+			return s.whyGone(ctx, w.Token)
+		case errors.Is(err, errNoMerge):
+			s.Cache.CountUndecodable(err)
+			return err
+		case !node.IsUnproved(err) || ended(ctx): // it does no harm to merge the same changes twice
 			return err
 		}
 	}
-	deadline := time.Now().Add(s.Cache.WriteTimeout())
-	for pause := time.Millisecond; ; pause = min(2*pause, retryAfter) {
-		err := s.mergeOnce(ctx, w)
-		if !mergesAgain(err) || time.Until(deadline) < pause {
-			return err
-		}
-		tasks.Sleep(ctx, rand.N(pause))
-	}
 }
 
-// mergesAgain reports whether another write may have come first. It does no harm to merge the same changes twice.
-func mergesAgain(err error) bool {
-	return errors.Is(err, node.ErrChanged) || node.IsUnproved(err)
-}
-
-func (s *Sliding) setIf(ctx context.Context, w *Save[[]byte], read node.Version) error {
-	return s.Cache.SetIf(ctx, w.Token, w.Value, read, s.options(w)...)
-}
-
-// mergeOnce reads the session, and stores it with the changes of a request.
-func (s *Sliding) mergeOnce(ctx context.Context, w Save[[]byte]) error {
-	stored, err := s.Cache.Read(ctx, w.Token)
-	switch {
-	case miss.Is(err) && stored.Deleted:
+// whyGone counts a save that has found no session, and tells a logout from other causes.
+func (s *Sliding) whyGone(ctx context.Context, token string) error {
+	if item, _ := s.Cache.Read(ctx, token); item.Deleted {
 		s.Cache.CountRefused(node.ErrDeleted)
 		return ErrLoggedOut
-	case miss.Is(err):
-		s.Cache.CountRefused(node.ErrMaybeDeleted)
-		return ErrGone
-	case err != nil:
-		return err
-	case w.Base.isOnly(stored.Value):
-		return s.setIf(ctx, &w, stored.Version)
 	}
-	merged, ok := s.merge(w.Base, w.Value, stored.Value)
-	if !ok {
-		s.Cache.CountUndecodable(errNoMerge)
-		return errNoMerge
-	}
-	w.Value = merged
-	if w.Tagged {
-		w.User, w.Tagged = s.cfg.UserOf(merged)
-	}
-	return s.setIf(ctx, &w, stored.Version)
+	s.Cache.CountRefused(node.ErrMaybeDeleted)
+	return ErrGone
 }
 
 // merge returns the stored session with the changes from base to own. A request that has cleared its session

@@ -1,0 +1,40 @@
+package usersessions_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+)
+
+// A browser sends many requests at once, and each changes the session. They arrive at two replicas, and go on
+// arriving, so that a save that has lost once meets fresh rivals.
+func TestSimParallelChangesOfOneSession(t *testing.T) {
+	const tabs, each = 100, 5
+	for name, open := range kinds {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, open, nil, func(s *site) {
+				token := s.loginAt("ada")
+				before := s.nodes[0].Stats().Requests["set"]
+				var requests sync.WaitGroup
+				var slowest [tabs]time.Duration
+				for tab := range tabs {
+					requests.Go(func() {
+						for i := range each {
+							begin := time.Now()
+							s.save(s.begin([]store{s.a, s.b}[tab%2], token), "ada", fmt.Sprint(tab, " ", i))
+							slowest[tab] = max(slowest[tab], time.Since(begin))
+						}
+					})
+				}
+				requests.Wait()
+				sent, took := s.nodes[0].Stats().Requests["set"]-before, slices.Max(slowest[:])
+				t.Logf("one replica has sent %d writes for %d saves, and the slowest request took %v", sent, tabs*each/2, took)
+				if sent > tabs*each || took > 250*time.Millisecond {
+					t.Error("the requests hold each other up")
+				}
+			})
+		})
+	}
+}
