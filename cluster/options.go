@@ -88,6 +88,10 @@ type Options[V any] struct {
 	// LoadTimeout is the deadline of the context that a loader gets. A loader that has not returned
 	// soon after that is abandoned: its caller gets a timeout, and the next caller loads. Default 10 s.
 	LoadTimeout time.Duration
+	// ChangeTimeout allows Cache.Change, and is the time within which its commit must take effect. After a crash
+	// or a failed commit, the keys are not cached for twice that time. Each load then costs one more request.
+	// Set it on all replicas that load. Default 0: off. At most 10 minutes.
+	ChangeTimeout time.Duration
 	// NegativeTTL is how long the cache remembers that a loader has returned ErrNotFound. By
 	// default it does not.
 	NegativeTTL time.Duration
@@ -136,6 +140,9 @@ type Options[V any] struct {
 // maxKeepDeleted is how long deletions are remembered at least.
 const maxKeepDeleted = protocol.MaxKeep
 
+// maxChangeTimeout bounds how long a crash keeps a key out of the cache.
+const maxChangeTimeout = 10 * time.Minute
+
 // maxRefreshes is how many loaders of a cache can run at all.
 const maxRefreshes = 1024
 
@@ -144,6 +151,7 @@ func (o *Options[V]) check() error {
 	if err := cmp.Or(
 		notNegative("TTL", o.TTL), notNegative("NegativeTTL", o.NegativeTTL), notNegative("LoadTimeout", o.LoadTimeout),
 		notNegative("Fresh", o.Fresh), notNegative("KeepDeleted", o.KeepDeleted), notNegative("WriteTimeout", o.WriteTimeout),
+		notNegative("ChangeTimeout", o.ChangeTimeout),
 	); err != nil {
 		return err
 	}
@@ -152,6 +160,10 @@ func (o *Options[V]) check() error {
 		return fmt.Errorf("cluster: KeepDeleted is %v: the limit is %v", o.KeepDeleted, maxKeepDeleted)
 	case o.WriteTimeout > server.MaxWriteTimeout:
 		return fmt.Errorf("cluster: WriteTimeout is %v: the limit is %v", o.WriteTimeout, server.MaxWriteTimeout)
+	case o.ChangeTimeout > maxChangeTimeout:
+		return fmt.Errorf("cluster: ChangeTimeout is %v: the limit is %v", o.ChangeTimeout, maxChangeTimeout)
+	case o.NeverEvict && o.ChangeTimeout > 0:
+		return fmt.Errorf("%w, so it cannot have a ChangeTimeout", node.ErrNeverEvictLoads)
 	case !(o.Reserve >= 0 && o.Reserve <= 1):
 		return fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
 	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil || o.Fresh > 0):
@@ -178,6 +190,7 @@ func (o *Options[V]) forNode() node.Options[V] {
 		Load:            o.Load,
 		LoadMany:        o.LoadMany,
 		LoadTimeout:     cmp.Or(o.LoadTimeout, DefaultLoadTimeout),
+		ChangeTimeout:   o.ChangeTimeout,
 		NegativeTTL:     o.NegativeTTL,
 		Fresh:           o.Fresh,
 		MaxRefreshes:    o.MaxRefreshes,

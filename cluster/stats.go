@@ -52,6 +52,9 @@ type CacheStats struct {
 	// NotStored counts values that the cache could not take: they cannot be encoded, are too large,
 	// or have too many tags. The value of a Set is in FailedWrites too.
 	NotStored uint64 `json:"not_stored"`
+	// LoadsMarked are those of Loads whose result was not stored, because a Change of the key was under way, or
+	// because this could not be ruled out.
+	LoadsMarked uint64 `json:"loads_marked"`
 	// TagsForgotten counts invalidated tags that did not fit into this node's memory. The cache's
 	// older tagged entries are removed with them.
 	TagsForgotten uint64 `json:"tags_forgotten"`
@@ -106,7 +109,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		Postponed:       c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
 		RefreshFailures: c.RefreshFailures.Load(), RemovalsPending: int(c.RemovalsPending.Load()), RemovalsDropped: c.RemovalsDropped.Load(),
 		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
-		Incomplete: c.Incomplete.Load(),
+		Incomplete: c.Incomplete.Load(), LoadsMarked: c.LoadsMarked.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),
 		Waiters: int(c.Waiters.Load()), WaitsWoken: c.WaitsWoken.Load(), WaitsInDoubt: c.WaitsInDoubt.Load(), WaitsPolled: c.WaitsPolled.Load(),
 	}

@@ -35,6 +35,7 @@ type Cache[V any] struct {
 	loads     atomic.Bool // it has a loader, or was used with GetOrLoad
 
 	completions completions
+	marks       *marks // nil without Options.ChangeTimeout
 }
 
 // namespace returns the namespace that found noted last.

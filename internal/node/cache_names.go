@@ -35,6 +35,7 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 		names = append(names, more...)
 		failed = append(failed, err)
 	}
+	names = slices.DeleteFunc(names, func(name string) bool { return name == marksCache }) // a tool may clear all that it lists
 	slices.Sort(names)
 	return slices.Compact(names), errors.Join(failed...)
 }

@@ -14,7 +14,7 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Edito
 	switch {
 	case err != nil:
 		return err
-	case r.version.on.Entry != read.on.Entry:
+	case r.version.on.Entry != read.on.Entry, u.marked:
 		return ErrChanged
 	}
 	w := new(result)

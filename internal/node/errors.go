@@ -21,6 +21,7 @@ var (
 	ErrChanged             = errors.New("cluster: the key has changed since it was read")
 	ErrDeleted             = errors.New("cluster: the key or one of its tags was deleted a short time ago")
 	ErrMaybeDeleted  error = maybeDeleted{}
+	ErrCommitNotRun        = errors.New("cluster: Change has not run its commit")
 	ErrName                = members.ErrName
 	ErrTooManyCaches       = registry.ErrTooManyCaches
 )

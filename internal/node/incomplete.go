@@ -183,8 +183,11 @@ func (c *Cache[V]) takeCompletion(ctx context.Context, l *loader, x *completion,
 		return false
 	}
 	if f.Version == 0 { // it was not stored, so a write must depend on the stored value
-		encoded := f.Value
+		encoded, marked := f.Value, f.basis == markedBasis
 		f = v.found
+		if marked {
+			f.basis = markedBasis
+		}
 		f.Value, f.Decoded, f.incompleteFrom = encoded, nil, jsonvalue.Unknown
 	}
 	v.found, v.value = f, value

@@ -34,15 +34,21 @@ func (c *Cache[V]) Find(ctx context.Context, key string) (Item[V], error) {
 // read is Read. *f is zero before, and gets the encoded value.
 func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], error) {
 	v, err := c.get(ctx, key, c.loader, versionedMiss, f)
+	if f.basis == markedBasis { // no write may depend on it
+		return c.item(v, f, err)
+	}
 	switch {
-	case c.loader != nil && isMiss(err):
+	case c.loader != nil && isMiss(err) && c.marks == nil:
 		// The loader has found nothing. Only the key's owner knows what a write can depend on.
 		*f = c.miss(ctx, key)
-	case err == nil && f.basis == unfitBasis:
-		// A write must depend on a miss from before the load, or it could undo a Delete.
+	case c.loader != nil && isMiss(err), err == nil && f.basis == unfitBasis:
+		// A write must depend on a miss from before the load, or it could undo a Delete or a Change.
 		before := c.miss(ctx, key)
 		*f = found{}
-		if v, err = c.get(ctx, key, c.loader, versionedMiss, f); err == nil && f.basis == unfitBasis {
+		v, err = c.get(ctx, key, c.loader, versionedMiss, f)
+		if isMiss(err) && f.basis != markedBasis {
+			*f = before
+		} else if err == nil && f.basis == unfitBasis {
 			f.basis = before.basis
 		}
 	}
@@ -57,7 +63,7 @@ func (c *Cache[V]) item(v V, f *found, err error) (Item[V], error) {
 			item.Source.kind = f.Kind.String()
 		}
 	}
-	if f.Version != 0 {
+	if f.Version != 0 && f.basis != markedBasis {
 		item.Version = Version{protocol.Basis{Entry: f.Version}}
 	}
 	if f.Expires != 0 {

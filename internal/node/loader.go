@@ -18,6 +18,8 @@ type loader struct {
 	timeout time.Duration
 	running chan struct{} // limits how many run at the same time
 
+	marks *marks // nil without Options.ChangeTimeout
+
 	batchSize    int                                   // how many values one run may refresh
 	newContext   func(context.Context) context.Context // Options.LoadContext
 	holdsRequest bool                                  // it is the function of one call, and may use that request's variables
@@ -67,6 +69,7 @@ func (n *Node) call(name string, f func() error) (err error) {
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
 	l := &loader{ttl: min(c.o.TTL, maxTTL), recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
 	l.newContext = c.o.LoadContext
+	l.marks = c.marks
 	l.batchSize = 1
 	if many != nil {
 		l.batchSize = maxClaimed

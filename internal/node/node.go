@@ -76,6 +76,7 @@ type Node struct {
 	setting sync.Mutex // held by SetSecrets
 
 	failedTurns failedTurns
+	private     privateQueries
 	flights     flights
 	removals    removalQueue // of keys, and of clears that the protocol goes on with
 	sweeps      removalQueue // apart, so that a long one holds up no key

@@ -26,6 +26,7 @@ type Options[V any] struct {
 	Load            func(ctx context.Context, key string) (V, error)
 	LoadMany        func(ctx context.Context, keys []string) (map[string]V, error)
 	LoadTimeout     time.Duration
+	ChangeTimeout   time.Duration
 	NegativeTTL     time.Duration
 	Fresh           time.Duration
 	MaxRefreshes    int
@@ -68,6 +69,12 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
 	}
+	if o.ChangeTimeout > 0 {
+		var err error
+		if c.marks, err = openMarks(n); err != nil {
+			return nil, err
+		}
+	}
 	c.opened = openedWith(&o, c.raw)
 	c.found(n.caches.GetOrUnlisted(name))
 	if o.KeepDeleted > 0 {
@@ -80,7 +87,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
 	}
-	c.loads.Store(c.loader != nil || o.Fresh > 0)
+	c.loads.Store(c.loader != nil || o.Fresh > 0 || c.marks != nil)
 	return c, nil
 }
 
@@ -90,6 +97,7 @@ func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
 	warnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
 	warnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
 	warnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
+	warnOfUnit(log, "Options.ChangeTimeout", o.ChangeTimeout, "cache", name)
 	warnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
 	warnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
 }

@@ -56,6 +56,11 @@ type turn struct {
 	ending atomic.Bool // it has its result, or was abandoned
 
 	completes bool // it is to replace an incomplete value
+
+	// See turn_marked.go. The first two are set before done is closed.
+	private *turn   // the query that has its result instead
+	by      *caller // who has started it; only with private
+	begun   bool    // it is a private query that takes no further callers
 }
 
 // wait returns the result, if it comes before ctx ends.
@@ -64,13 +69,29 @@ func (t *turn) wait(ctx context.Context, n *Node) (found, error) {
 	if shared {
 		t.namespace.Counts.LoadsShared.Add(1)
 	}
+	if !t.await(ctx, n) {
+		return found{}, n.ended(ctx)
+	}
+	if t.private != nil {
+		return t.awaitPrivate(ctx, n, shared)
+	}
+	return t.result(ctx, n, shared)
+}
+
+// await reports whether the turn has ended before ctx and the node did.
+func (t *turn) await(ctx context.Context, n *Node) bool {
 	select {
 	case <-t.done:
 	case <-ctx.Done():
 	case <-n.tasks.Context().Done():
 	}
+	return t.over()
+}
+
+// result is what a read gets of a turn that has ended. shared says that the loader has run for another read.
+func (t *turn) result(ctx context.Context, n *Node, shared bool) (found, error) {
 	closed := n.tasks.Context().Err() != nil
-	if !t.over() || closed && errors.Is(t.err, context.Canceled) { // Close cancels the loader
+	if closed && errors.Is(t.err, context.Canceled) { // Close cancels the loader
 		return found{}, n.ended(ctx)
 	}
 	if shared && errors.Is(t.err, errHung) || errors.Is(t.err, errCallerLeft) {
@@ -191,6 +212,11 @@ func (n *Node) askTurn(ctx context.Context, o op, by *caller) (found, error) {
 		return f, err
 	}
 	by.detach(ctx)
+	if by.marks != nil { // it shares a private query
+		t := &turn{op: o, done: make(chan struct{})}
+		n.startTurns(by, t)
+		return found{turn: t}, nil
+	}
 	return tasks.Share(ctx, &o.namespace.Alone, o.key, func() (found, error) {
 		t := &turn{op: o, done: make(chan struct{})}
 		n.startTurns(by, t)

@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 	"errors"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/peercache/peercache/internal/requestctx"
@@ -25,13 +25,19 @@ type caller struct {
 	cancel   func()          // nil unless they are bound
 	takeBack func()          // see requestctx.Lend
 
-	returned atomic.Pointer[chan struct{}] // closed when the latest loader has returned
+	patience time.Duration // how long a turn waits for the marks of its key; 0: the default
+
+	mu   sync.Mutex // guards runs
+	runs []*run     // of the loaders, if they are bound
 }
 
 // detach makes the context for the loaders, unless there is one.
 func (by *caller) detach(ctx context.Context) {
 	if by.values != nil {
 		return
+	}
+	if by.marks != nil {
+		by.patience = patienceOf(ctx)
 	}
 	kept, ok := by.keep(ctx)
 	if ok {
@@ -70,16 +76,29 @@ func (by *caller) bind(ctx context.Context) {
 // hasLeft reports whether the loaders are bound, and their call is over.
 func (by *caller) hasLeft() bool { return by.values.Err() != nil }
 
-// leave ends a bound loader, and waits a moment for its return.
+// noteRun lets leave wait for a loader.
+func (by *caller) noteRun(r *run) {
+	if by.cancel == nil {
+		return
+	}
+	by.mu.Lock()
+	defer by.mu.Unlock()
+	by.runs = append(by.runs, r)
+}
+
+// leave ends the bound loaders, and waits a moment for their return.
 func (by *caller) leave() {
 	if by.cancel == nil {
 		return
 	}
 	defer by.takeBack()
 	by.cancel()
-	if returned := by.returned.Load(); returned != nil {
+	by.mu.Lock()
+	runs := by.runs
+	by.mu.Unlock()
+	for _, r := range runs {
 		select {
-		case <-*returned:
+		case <-r.returned:
 		case <-time.After(returnWithin):
 		}
 	}

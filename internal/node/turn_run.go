@@ -28,18 +28,32 @@ func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) (lea
 
 // startTurns is startLoading for a caller that is detached.
 func (n *Node) startTurns(by *caller, turns ...*turn) {
+	if by.marks != nil {
+		n.startUnlessMarked(by, turns)
+		return
+	}
+	n.runTurns(by, turns)
+}
+
+// runTurns starts the loader.
+func (n *Node) runTurns(by *caller, turns []*turn) {
 	err := n.spawnOneOf(by.running, &turns[0].namespace.Abandoned, func(ending context.Context, r *run) {
-		by.returned.Store(&r.returned)
+		by.noteRun(r)
 		ctx, cancel := context.WithCancel(by.values)
 		defer cancel()
 		defer context.AfterFunc(ending, cancel)()
 		n.loadTurns(ctx, by, turns, r)
 	})
 	if err != nil {
-		for _, t := range turns {
-			t.err = err
-			close(t.done)
-		}
+		failTurns(turns, err)
+	}
+}
+
+// failTurns ends turns whose loader has not begun.
+func failTurns(turns []*turn, err error) {
+	for _, t := range turns {
+		t.err = err
+		close(t.done)
 	}
 }
 

@@ -44,6 +44,7 @@ type update[V any] struct {
 	attempts  int           // that have failed
 	took      time.Duration // the last run of f
 	until     time.Duration // a read that has timed out is repeated until then; see Options.WriteTimeout
+	marked    bool          // the last read was a private query, see turn_marked.go
 }
 
 // run makes attempts until one ends the call.
@@ -171,6 +172,11 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	if u.attempts > 1 { // a permit has not helped, and some other writer must get through
 		tasks.Sleep(ctx, rand.N(time.Millisecond<<min(u.attempts-2, 4)))
 	}
+	if u.marked { // until then each attempt would query the source in vain
+		if err := u.c.marks.awaitNone(ctx, r.hash); err != nil {
+			return *new(V), err
+		}
+	}
 	if r.queue != nil {
 		r.permit = r.n.awaitPermit(ctx, r.namespace, r.hash)
 		r.last = r.queue.Last()
@@ -189,6 +195,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	} else {
 		item, err = u.readWhole(ctx, r, &f)
 	}
+	u.marked = f.basis == markedBasis
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
 	if isMiss(err) {
 		err, r.miss = nil, f.miss

@@ -31,6 +31,13 @@ func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context
 	})
 }
 
+// WithDeadline is the same for a deadline.
+func WithDeadline(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
+	return derive(ctx, func(parent context.Context) (context.Context, context.CancelFunc) {
+		return context.WithDeadline(parent, deadline)
+	})
+}
+
 // WithCancel is the same for a context that another goroutine may cancel.
 func WithCancel(ctx context.Context) (context.Context, context.CancelFunc) {
 	return derive(ctx, context.WithCancel)

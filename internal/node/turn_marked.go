@@ -1,0 +1,174 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"sync"
+
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/requestctx"
+)
+
+// In a cache with ChangeTimeout, a turn reads the marks of its key before it queries. If there is one, or if that
+// is not known, it gives its lease back at once, as after an unfit value. So the lease's waiters get no result,
+// and each node queries for itself.
+//
+// Such a private query is a turn without a lease. A node runs one for a key at a time, and the callers that
+// arrive meanwhile share the next one. So no caller gets the result of a query that began before its call.
+
+// markedBasis is that of the result of a private query. No owner accepts a write that depends on it.
+var markedBasis = protocol.Basis{Taken: math.MaxUint64 - 1}
+
+// startUnlessMarked is startTurns in a cache with ChangeTimeout.
+func (n *Node) startUnlessMarked(by *caller, turns []*turn) {
+	started := n.tasks.Go(func(context.Context) { // ends after two requests, which have a deadline
+		free, marked := n.splitByMarks(by, turns)
+		if len(free) > 0 {
+			n.runTurns(by, free)
+		}
+		for i, query := range n.queryPrivately(by, marked) {
+			marked[i].private, marked[i].by = query, by
+			close(marked[i].done)
+		}
+		each(len(marked), func(i int) {
+			if t := marked[i]; t.number != 0 {
+				n.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
+			}
+		})
+	})
+	if !started {
+		failTurns(turns, ErrClosed)
+	}
+}
+
+// splitByMarks reads the marks of the turns that have a lease. A turn without one counts as marked, because
+// no Delete can void it. A completion is the exception: its result counts only as long as the stored value.
+func (n *Node) splitByMarks(by *caller, turns []*turn) (free, marked []*turn) {
+	var leased []*turn
+	var hashes []uint64
+	for _, t := range turns {
+		switch {
+		case t.number != 0:
+			leased, hashes = append(leased, t), append(hashes, t.hash)
+		case t.completes:
+			free = append(free, t)
+		default:
+			marked = append(marked, t)
+		}
+	}
+	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.patience, patience))
+	defer cancel()
+	for i, err := range by.marks.read(ctx, hashes...) {
+		if err == nil {
+			free = append(free, leased[i])
+		} else {
+			marked = append(marked, leased[i])
+		}
+	}
+	return free, marked
+}
+
+// privateQueries has the latest private query of each key, until that has ended. The zero value is ready for use.
+type privateQueries struct {
+	mu     sync.Mutex // guards latest, and turn.begun
+	latest map[privateKey]*turn
+}
+
+type privateKey struct {
+	namespace *registry.Namespace
+	key       string
+}
+
+// queryPrivately returns for each turn a query of its key that has not begun yet. The new ones share a run of the loader.
+func (n *Node) queryPrivately(by *caller, turns []*turn) []*turn {
+	queries, own, earlier := n.private.join(turns)
+	if len(own) == 0 {
+		return queries
+	}
+	started := n.tasks.Go(func(context.Context) { // ends after two runs of loaders
+		defer n.private.forget(own)
+		awaitTurns(earlier)
+		n.private.begin(own)
+		own[0].namespace.Counts.LoadsMarked.Add(uint64(len(own)))
+		n.runTurns(by, own)
+		awaitTurns(own)
+	})
+	if !started {
+		failTurns(own, ErrClosed)
+	}
+	return queries
+}
+
+func awaitTurns(turns []*turn) {
+	for _, t := range turns {
+		<-t.done
+	}
+}
+
+// join returns the query for each turn. The caller must run those in own, once those in earlier have ended.
+func (p *privateQueries) join(turns []*turn) (queries, own, earlier []*turn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.latest == nil {
+		p.latest = make(map[privateKey]*turn)
+	}
+	for _, t := range turns {
+		key := privateKey{t.namespace, t.key}
+		query := p.latest[key]
+		if query == nil || query.begun {
+			if query != nil {
+				earlier = append(earlier, query)
+			}
+			query = &turn{op: t.op, done: make(chan struct{})}
+			p.latest[key] = query
+			own = append(own, query)
+		}
+		queries = append(queries, query)
+	}
+	return queries, own, earlier
+}
+
+// begin makes later callers wait for the next queries.
+func (p *privateQueries) begin(queries []*turn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, query := range queries {
+		query.begun = true
+	}
+}
+
+func (p *privateQueries) forget(queries []*turn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, query := range queries {
+		key := privateKey{query.namespace, query.key}
+		if p.latest[key] == query {
+			delete(p.latest, key)
+		}
+	}
+}
+
+// awaitPrivate returns the result of the private query that stands in for a turn. If that was bound to another
+// call, which has ended, it takes the next one. shared says that the read is counted as one that shares a load.
+func (t *turn) awaitPrivate(ctx context.Context, n *Node, shared bool) (found, error) {
+	query := t.private
+	for {
+		if query.waited.Swap(true) && !shared {
+			shared = true
+			t.namespace.Counts.LoadsShared.Add(1)
+		}
+		if !query.await(ctx, n) {
+			return found{}, n.ended(ctx)
+		}
+		if !errors.Is(query.err, errCallerLeft) || t.by.hasLeft() {
+			break
+		}
+		query = n.queryPrivately(t.by, []*turn{t})[0]
+	}
+	f, err := query.result(ctx, n, shared)
+	f.basis = markedBasis
+	return f, err
+}
