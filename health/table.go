@@ -139,7 +139,7 @@ var table = []rule{
 	{
 		name: callsFail, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second, needsNodes: true, describe: describeCause,
 		title: "{count} failed",
-		means: "At least 1 % of the calls fail.",
+		means: "At least 1 % of the calls return an error to the application.",
 		next:  "Read the errors in the application's log.",
 	},
 	{
@@ -235,7 +235,7 @@ var table = []rule{
 	{
 		name: someCallsFail, level: Amber, noun: "call", about: aCache, lasts: 30 * time.Second, hiddenBy: callsFail, describe: describeCause,
 		title: "{count} failed",
-		means: "Calls fail, even if a retry succeeds.",
+		means: "Less than 1 % of the calls return an error to the application.",
 		next:  "Read the errors in the application's log.",
 	},
 	{

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -106,6 +107,7 @@ func (l *Locker) counted(k *Lock, err error) (*Lock, error) {
 	case errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, cluster.ErrUnavailable): // it was held all the while
 	default:
 		l.failed.Add(1)
+		_ = node.Of(l.c).CountGivenUp(err)
 	}
 	return nil, fmt.Errorf("lock: %w", err)
 }

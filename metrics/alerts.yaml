@@ -138,7 +138,7 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least 1 % of the calls fail."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least 1 % of the calls return an error to the application."
           description: "Start the nodes that are missing, if any. Read the errors in the application's log. The status and the log have the details."
 
       - alert: PeercacheNodeMissing
@@ -266,7 +266,7 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Calls fail, even if a retry succeeds."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Less than 1 % of the calls return an error to the application."
           description: "Read the errors in the application's log. The status and the log have the details."
 
       - alert: PeercacheLoadsFail

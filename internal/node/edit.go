@@ -46,7 +46,7 @@ func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V],
 	if u.c.loader == nil || !isMiss(err) {
 		return item, err
 	}
-	*f = found{}
+	*f = found{forUpdate: true}
 	if item, err = u.c.read(ctx, u.key, f); err != nil {
 		return item, err
 	}
@@ -70,7 +70,7 @@ func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *found) (Item[V
 	tags, err := c.n.readWhole(ctx, ns, r.hash, u.key, f)
 	r.readTook = r.n.clock.Uptime() - begin
 	var v V
-	if counted(ns, f, err) == nil {
+	if countedUnless(true, ns, f, err) == nil {
 		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
 			err = ErrNotFound
 		} else if c.loader != nil && f.needsCompletion() {

@@ -62,9 +62,10 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loader, miss missKind
 // ask gets a key that is not in this node's memory. *f may have the rest of an attempt to find it
 // there.
 func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, miss missKind, f *found) error {
+	forUpdate := f.forUpdate
 	*f = found{}
 	if err := c.n.check(ctx, key); err != nil {
-		return counted(ns, f, err)
+		return countedUnless(forUpdate, ns, f, err)
 	}
 	ctx, end := c.n.observe(ctx, StepCall, "get", ns.Name)
 	o := reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Bare: l == nil && miss == bareMiss})
@@ -81,7 +82,7 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 		ns = c.namespace()
 	}
 	end.with(err)
-	return counted(ns, f, err)
+	return countedUnless(forUpdate || isRetried(ctx, err), ns, f, err)
 }
 
 // load loads a key that has no value, or only the one of the version over.

@@ -62,7 +62,7 @@ func (c *Cache[V]) page(ctx context.Context, cursor uint64, count int, filter *c
 	}
 	end.with(err)
 	if err != nil {
-		return nil, cursor, failedListing(ns, err)
+		return nil, cursor, failedListing(ctx, ns, err)
 	}
 	keys = make([]string, len(l.page.Keys))
 	for i, k := range l.page.Keys {
@@ -72,8 +72,8 @@ func (c *Cache[V]) page(ctx context.Context, cursor uint64, count int, filter *c
 }
 
 // failedListing counts the error of a listing, if there is one, and returns it.
-func failedListing(ns *registry.Namespace, err error) error {
-	if err != nil && !errors.Is(err, context.Canceled) {
+func failedListing(ctx context.Context, ns *registry.Namespace, err error) error {
+	if err != nil && !errors.Is(err, context.Canceled) && !isRetried(ctx, err) {
 		countFailedRead(ns, err)
 	}
 	return err

@@ -54,7 +54,7 @@ func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error
 		case err == nil && len(tags) == 0:
 			return c.addTags(ctx, key, &f)
 		case !isMiss(err):
-			return tags, failedListing(ns, err)
+			return tags, failedListing(ctx, ns, err)
 		}
 		var none V
 		miss, _ := c.item(none, &f, err)

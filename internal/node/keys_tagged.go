@@ -46,7 +46,7 @@ func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, purpose codec.Ta
 		ns := c.known()
 		ns.Counts.TagListings.Add(1)
 		if tag == "" {
-			yield("", failedListing(ns, errors.New("cluster: a tag is empty")))
+			yield("", failedListing(ctx, ns, errors.New("cluster: a tag is empty")))
 			return
 		}
 		filter := &codec.TagFilter{Tag: ns.Tag(tag), OrNone: c.o.BackfillTags, OnlyShown: purpose.OnlyShown, End: purpose.End}

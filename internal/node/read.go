@@ -67,6 +67,14 @@ func counted(ns *registry.Namespace, f *found, err error) error {
 	return err
 }
 
+// countedUnless is counted, but leaves out the failure of a read that may be retried.
+func countedUnless(retried bool, ns *registry.Namespace, f *found, err error) error {
+	if retried && err != nil && !isMiss(err) {
+		return err
+	}
+	return counted(ns, f, err)
+}
+
 func countFailedRead(ns *registry.Namespace, err error) {
 	ns.Counts.FailedReads.Add(1)
 	if errors.Is(err, ErrOverloaded) {
@@ -87,6 +95,7 @@ type found struct {
 	landing *landing       // if other readers may have the same answer
 
 	incompleteFrom jsonvalue.Origin // of a decoded value that is incomplete
+	forUpdate      bool             // set before the read: an update may repeat it, and counts a failure itself
 }
 
 // read asks a key's owner for its value. *f is zero before.

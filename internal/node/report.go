@@ -1,6 +1,48 @@
 package node
 
-import "errors"
+import (
+	"context"
+	"errors"
+)
+
+type retriesMark struct{}
+
+// WithRetries returns a context for calls whose caller tries again, or in another way, if the cluster is unavailable or
+// overloaded. Such a failure does not reach the application, so it is not counted. A caller that returns it after all
+// calls CountGivenUp. The context must not reach a loader, whose own calls would go uncounted.
+func WithRetries(ctx context.Context) context.Context {
+	return context.WithValue(ctx, retriesMark{}, true)
+}
+
+func isTemporary(err error) bool {
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded)
+}
+
+// isRetried reports whether a failure is left to the caller: see WithRetries.
+func isRetried(ctx context.Context, err error) bool {
+	return err != nil && isTemporary(err) && ctx.Value(retriesMark{}) != nil
+}
+
+// CountGivenUp counts the result of calls with WithRetries, if it is a failure that they have left uncounted. It returns err.
+func (c *Cache[V]) CountGivenUp(err error) error {
+	if isTemporary(err) {
+		c.CountFailed(err)
+	}
+	return err
+}
+
+// CountFailed counts an error that the application gets, although no call of the cache has counted it.
+func (c *Cache[V]) CountFailed(err error) {
+	if errors.Is(err, context.Canceled) {
+		return
+	}
+	counts := c.known().Counts
+	counts.Writes.Add(1)
+	counts.FailedWrites.Add(1)
+	if errors.Is(err, ErrOverloaded) {
+		counts.OverloadedWrites.Add(1)
+	}
+}
 
 // CountUndecodable is documented at cluster.Cache.CountUndecodable.
 func (c *Cache[V]) CountUndecodable(why error) {

@@ -75,7 +75,10 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	}
 	old, err := u.input(ctx, r, begun)
 	if err != nil {
-		return v, begun || u.rereads(ctx, err), err
+		if begun || u.rereads(ctx, err) {
+			return v, true, err
+		}
+		return v, false, countedUnless(isRetried(ctx, err), u.namespace, nil, err)
 	}
 	tentative := r.write != nil // old is not stored yet
 	miss, w := r.miss, new(result)
@@ -186,7 +189,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		return known.Value, nil
 	}
 	var (
-		f    found
+		f    = found{forUpdate: true}
 		item Item[V]
 		err  error
 	)

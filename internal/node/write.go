@@ -58,6 +58,9 @@ func (n *Node) concludeWrite(ctx context.Context, o *writeOp, err error) error {
 	case protocol.Full:
 		o.namespace.Counts.Full.Add(1)
 	}
+	if isRetried(ctx, err) {
+		return err
+	}
 	return n.wrote(o.namespace, err)
 }
 

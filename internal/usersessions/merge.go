@@ -54,7 +54,7 @@ var errNoMerge = errors.New("the session was not stored: another request has cha
 // saveFromBase stores a session, which then is the base of the request's next save.
 func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) {
 	if w.Base.Token == w.Token {
-		err = s.replaceChanges(ctx, w)
+		err = s.Cache.CountGivenUp(s.replaceChanges(node.WithRetries(ctx), w))
 	} else {
 		err = s.Store.Save(ctx, w)
 	}

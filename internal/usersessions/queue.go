@@ -110,7 +110,7 @@ func (q *queue) next(last *postponement, again bool) *postponement {
 // was read, so it may be repeated, and loses against a logout or a newer save.
 func (q *queue) send(ctx context.Context, p *postponement) (again bool) {
 	opts := append([]node.SetOption{node.IfVersion(p.from.Version), node.TTL(max(time.Until(p.to), Ended))}, p.tag...)
-	err := q.cache.Set(ctx, p.token, p.from.Value, opts...)
+	err := q.cache.Set(node.WithRetries(ctx), p.token, p.from.Value, opts...)
 	if err == nil || errors.Is(err, node.ErrChanged) {
 		return false
 	}

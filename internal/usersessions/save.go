@@ -145,19 +145,19 @@ func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (
 	}
 	begin, cached := time.Now(), false
 	if missed {
-		_, err = s.Cache.Update(ctx, w.Token, func(old V, found bool) (V, error) {
+		_, err = s.Cache.Update(node.WithRetries(ctx), w.Token, func(old V, found bool) (V, error) {
 			if cached = found && s.isOf(old, w.User); !cached {
 				return old, node.ErrNotFound
 			}
 			return w.Value, nil
 		}, s.options(w)...)
 	} else {
-		err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...)
+		err = s.Cache.Set(node.WithRetries(ctx), w.Token, w.Value, s.options(w, node.IfPresent())...)
 		cached = !miss.Is(err)
 	}
 	switch {
 	case cached:
-		return err
+		return s.Cache.CountGivenUp(err)
 	case s.Cache.ClearedWithin(time.Since(begin)): // the owner refuses for only 5 s after a clear
 		s.Cache.CountRefused(node.ErrMaybeDeleted)
 		return node.ErrMaybeDeleted

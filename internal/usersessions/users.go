@@ -117,7 +117,8 @@ func (s *Store[V]) end(ctx context.Context, user string, list Lister, isEnded fu
 	}
 	ctx, cancel := Detach(ctx)
 	defer cancel()
-	return End(ctx, s.byUser, list, s.tag(user), s.Cache.WriteWait(), isEnded)
+	err := End(node.WithRetries(ctx), s.byUser, list, s.tag(user), s.Cache.WriteWait(), isEnded)
+	return s.Cache.CountGivenUp(err)
 }
 
 // refuseFills invalidates the tag of a user's fills. It first takes that tag from the sessions that stay.
