@@ -166,8 +166,13 @@ func TestSimLostAnswers(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		c.allGetIt(2)
-		if lost := lockers[0].Stats().Lost + lockers[1].Stats().Lost; lost > 0 || lockers[0].c.Stats().FailedWrites == 0 {
-			s.Errorf("%d locks were lost, and %d writes failed", lost, lockers[0].c.Stats().FailedWrites)
+		var unanswered uint64
+		for _, n := range nodes {
+			unanswered += n.Stats().Peers[owner.Name()].Failures
+		}
+		lost, failed := lockers[0].Stats().Lost+lockers[1].Stats().Lost, lockers[0].c.Stats().FailedWrites
+		if lost > 0 || failed > 0 || unanswered == 0 {
+			s.Errorf("%d locks were lost and %d calls failed, after %d requests without an answer", lost, failed, unanswered)
 		}
 	})
 }

@@ -228,8 +228,8 @@ func TestSimPostponementIsRepeated(t *testing.T) {
 			s.Net.Heal()
 			s.Agreed()
 			time.Sleep(2 * time.Second)
-			if got := s.cache.Stats(); got.PostponesFailed != wantFailed || got.FailedWrites == 0 {
-				t.Errorf("after %v: %d writes have failed, and %d saves were given up", cut, got.FailedWrites, got.PostponesFailed)
+			if got := s.cache.Stats(); got.PostponesFailed != wantFailed || got.Writes < 3 || got.FailedWrites > 0 {
+				t.Errorf("after %v: %d of %d writes count as failed, and %d saves were given up", cut, got.FailedWrites, got.Writes, got.PostponesFailed)
 			}
 			if wantFailed == 0 {
 				s.wantEnd(token, end)
