@@ -46,6 +46,9 @@ type Options[V any] struct {
 	// is. Set it if a failed call hurts more than a slow one, as with sessions. Calls then have 8 s, or 2 s more
 	// than Failover if that is longer. A WriteTimeout replaces that limit, for reads too. The caller's context
 	// still ends a call, and a read with a loader runs the loader instead of waiting.
+	//
+	// A Set with IfAbsent then reads the key first. That costs its winner a round trip, and keeps it from
+	// being sent to an owner that hangs.
 	WaitForFailover bool
 	// WriteTimeout gives this cache's writes more time than Config.RequestTimeout. Reads get that time only
 	// with WaitForFailover. The caller's context still ends a call. Default 0: off. At most a minute.
@@ -53,6 +56,7 @@ type Options[V any] struct {
 	// With either option, a Delete is sent again if the owner's answer is lost. So is a Set, and a write that
 	// depends on a value, but these never take effect twice. If the next owner cannot rule that out,
 	// as after another write of the key, the call returns ErrUnavailable. Add and Touch always do.
+	// To make that rare, no write is sent to an owner whose heartbeats are overdue.
 	WriteTimeout time.Duration
 	// Reserve is a part of each node's Config.Memory, from 0 to 1, that other caches cannot take from
 	// this one. They may use what it leaves free, and it may grow beyond that part. If the reserves of

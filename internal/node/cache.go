@@ -103,7 +103,9 @@ func (c *Cache[V]) prepareSet(ctx context.Context, key string, v V, only protoco
 			o.write.Borrowed = true
 		}
 	}
-	return c.buildSet(ctx, key, v, opts, o)
+	err = c.buildSet(ctx, key, v, opts, o)
+	o.claims = c.o.WaitForFailover && o.write.If.Kind == protocol.IfAbsent
+	return err
 }
 
 // buildSet makes *o a call that stores a value.

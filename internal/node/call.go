@@ -31,6 +31,7 @@ type op struct {
 	hash         uint64
 	want         codec.Want    // of a read
 	past         retry.Past    // of its attempts
+	claims       bool          // it is a Set with IfAbsent that reads first, see call_hang.go
 	writeTimeout time.Duration // of a write: Options.WriteTimeout; of a read: see readWithin
 	begun        time.Duration // when its time has begun
 	followed     time.Duration // how long a read has waited for others, see readWithOthers

@@ -50,6 +50,15 @@ func (n *Node) makeAttempt(ctx context.Context, o *op, w *protocol.WriteCall, a 
 			return
 		}
 	}
+	if t.readsFirst(o) {
+		if !n.readBeforeClaim(ctx, o, a, t, when) {
+			return
+		}
+		when.now = n.clock.Uptime()
+		if !n.route(o, w, a, t, when.now) { // the read may have taken long
+			return
+		}
+	}
 	n.begin(ctx, o, w, a, t, when)
 	t.request.Flush()
 	n.finish(ctx, o, a, t, when.deadline)
@@ -106,6 +115,8 @@ func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *proto
 		return
 	case w == nil:
 		t.err = n.beginRemoteRead(ctx, o, t, when)
+	case t.awaitsOwner(o):
+		t.err = errOwnerSilent
 	default:
 		t.err = n.beginRemoteWrite(ctx, o, w, t, when)
 	}

@@ -187,6 +187,10 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 			later = append(later, c)
 			continue
 		}
+		if routed && t.readsFirst(&c.op) {
+			later = append(later, c)
+			continue
+		}
 		if w == nil {
 			n.noteRead(c.namespace.Name, c.key)
 		}

@@ -89,6 +89,7 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 		}
 		next := writeOp{op: o.op, write: o.write}
 		next.past = retry.StampRefused
+		next.claims = false
 		next.write.Stamp = protocol.Stamp{}
 		next.write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
 		_, err = n.sendToOwner(ctx, &next.op, &next.write, &next.answer)

@@ -37,6 +37,18 @@ func (c *Cache[V]) Prefetch(keys []string, values bool) {
 // change these bytes afterwards. Call it before the handle is used.
 func (c *Cache[V]) AdoptEdits() { c.adopts = c.raw }
 
+// Create is a Set with IfAbsent, for a caller that has just read the key at its owner. So it does not read again.
+// A ttl of 0 means the cache's own.
+func (c *Cache[V]) Create(ctx context.Context, key string, v V, ttl time.Duration) error {
+	var o writeOp
+	opts := []SetOption{{ttl: ttl, hasTTL: ttl != 0}}
+	if err := c.prepareSet(ctx, key, v, IfAbsent().only, opts, &o); err != nil {
+		return err
+	}
+	o.claims = false
+	return c.n.write(ctx, &o)
+}
+
 // Sets is the writes of a SetMany, for a caller that gets them one by one. The zero value has none.
 type Sets struct{ batch *batch }
 

@@ -50,6 +50,7 @@ func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys
 func (c *Cache[V]) page(ctx context.Context, cursor uint64, count int, filter *codec.TagFilter) (keys []string, next uint64, err error) {
 	ns := c.known()
 	l := listing{n: c.n, namespace: ns, filter: filter, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys)}
+	l.timeout = c.readTimeout()
 	ctx, end := c.n.observe(ctx, StepCall, codec.KindName(l.kind()), ns.Name)
 	l.page.Next = codec.Position(cursor)
 	switch {

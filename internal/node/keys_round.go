@@ -26,6 +26,7 @@ type listing struct {
 	namespace *registry.Namespace
 	filter    *codec.TagFilter // nil: all keys
 	count     int
+	timeout   time.Duration // if it is longer than RequestTimeout
 	page      codec.KeyPage
 	full      bool
 	// twice is set once a round has stalled, and lets owners answer for slots that they still take. A key may then move between
@@ -63,8 +64,8 @@ func (l *listing) fill(ctx context.Context) error {
 		return errCrowded
 	}
 	defer l.namespace.Waiting.Leave()
-	when := n.timingFromNow(ctx, 0)
-	halfTime := when.deadline - when.left()/2
+	when := n.timingFromNow(ctx, l.timeout)
+	halfTime := when.now + n.timeout(ctx)/2
 	slots := l.guessSlots()
 	var (
 		impossible error

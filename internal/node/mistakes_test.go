@@ -112,15 +112,18 @@ func TestSimFindsFaults(t *testing.T) {
 func TestSimNeedsRulesOfTheNode(t *testing.T) {
 	defer mistakes.Make("")
 	for mistake, run := range map[string]func(*harness.Simulation){
-		"node/write-sent-twice":       setLosesItsAnswer,
-		"node/counts-twice":           addLosesItsAnswer,
-		"node/lists-only-owners":      deletingListedKeysLeavesNone,
-		"node/lists-no-near-copies":   keysOfEveryCopy,
-		"node/tags-stay":              joinerKnowsTags,
-		"edit/sends-time-left":        editsKeepTheEnd,
-		"edit/value-follows-deletion": deletionEndsTheRound,
-		"edit/trusts-repeated-remove": removeLosesItsAnswer,
-		"edit/miss-stays-at-owner":    missHoldsAtTheBackup,
+		"node/write-sent-twice":        setLosesItsAnswer,
+		"node/counts-twice":            addLosesItsAnswer,
+		"node/lists-only-owners":       deletingListedKeysLeavesNone,
+		"node/lists-no-near-copies":    keysOfEveryCopy,
+		"node/tags-stay":               joinerKnowsTags,
+		"node/claims-unread":           claimsWinOrLose,
+		"node/read-decides-sent-claim": sentClaimStaysInDoubt,
+		"node/writes-to-overdue-owner": writesWaitForAnOverdueOwner,
+		"edit/sends-time-left":         editsKeepTheEnd,
+		"edit/value-follows-deletion":  deletionEndsTheRound,
+		"edit/trusts-repeated-remove":  removeLosesItsAnswer,
+		"edit/miss-stays-at-owner":     missHoldsAtTheBackup,
 	} {
 		mistakes.Make(mistake)
 		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {

@@ -54,6 +54,14 @@ func TestSimWaitForFailoverLogsNobodyOut(t *testing.T) {
 				}
 				h.nodes[0].Freeze()
 				defer h.resume()
+				h.succeeds("Keys", func() error {
+					for _, err := range h.caches[1].Keys(ctx) {
+						if err != nil {
+							return err
+						}
+					}
+					return nil
+				})
 				for user := range 100 {
 					c, key := h.caches[1+user%2], fmt.Sprint("user", user)
 					h.succeeds("Set", func() error { return c.Set(ctx, key, "new") })

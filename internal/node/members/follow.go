@@ -25,6 +25,8 @@ import (
 const (
 	// reportFor is how long a member has to answer. Then its last report does not count any more.
 	reportFor = holdFor + time.Second
+	// overdueAfter is when a member that has not answered seems to hang. Its answers are its heartbeats.
+	overdueAfter = 2 * holdFor
 	// askAgainAfter is the pause after a request has failed. A new connection ends it.
 	askAgainAfter = 250 * time.Millisecond
 )
@@ -94,6 +96,7 @@ func (f *Follower) askOnce(ctx context.Context, p *peers.Peer, last report) (rep
 		request = binary.AppendUvarint(request, hlc.At(f.m.Clock.Wall()))
 	}
 	last.at = f.m.Clock.Uptime()
+	defer time.AfterFunc(overdueAfter, p.NoteOverdue).Stop()
 	b, err := p.Poll(ctx, codec.KindTable, f.m.appendReserves(request), reportFor)
 	if err != nil {
 		return report{}, err

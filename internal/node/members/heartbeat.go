@@ -32,7 +32,9 @@ func (m *Members) heartbeat(ctx context.Context) {
 				onTime := now-last < 2*beat && queued < beat
 				r.Beat(now, ranFor(now-last, beat), onTime, m.heardOf)
 			}
-			someSilent = len(r.Silent()) > 0
+			silent := r.Silent()
+			m.noteOverdue(silent)
+			someSilent = len(silent) > 0
 			m.Ends.NoteSilence(someSilent)
 			m.Peers.Strained.Store(r.Strained())
 			last = now
@@ -83,6 +85,15 @@ func ranFor(gap, beat time.Duration) time.Duration {
 func (m *Members) heardOf(id protocol.Member) bool {
 	p := m.Peers.Get(id)
 	return p != nil && p.Heard()
+}
+
+// noteOverdue holds back the writes to silent members, as far as these may wait.
+func (m *Members) noteOverdue(silent []protocol.Member) {
+	for _, id := range silent {
+		if p := m.Peers.Get(id); p != nil {
+			p.NoteOverdue()
+		}
+	}
 }
 
 // probe tries a member whose connection is silent, in a goroutine that ends then. A ping of gossip comes first, because it is cheap.

@@ -51,8 +51,9 @@ type Peer struct {
 	firstDial atomic.Bool   // see Dials
 	needed    chan struct{} // has room for one; filled when the first dial may not wait
 
-	alive atomic.Bool // see NoteAlive
-	heard heard       // only Heard uses it
+	alive     atomic.Bool           // see NoteAlive
+	heard     heard                 // only Heard uses it
+	overdueAt atomic.Pointer[heard] // see NoteOverdue
 
 	warned string             // the last warning; empty while the direct way is open. Only run and dialDirectly use it, in turn.
 	life   context.Context    // ends with the peer. It is set before the first connection.
@@ -123,6 +124,26 @@ func (p *Peer) Heard() bool {
 	busy := p.heard.turns%2 == 0
 	hasRead := c == before.conn && p.heard.turns != before.turns // going back to an older connection proves nothing
 	return alive || busy || hasRead
+}
+
+// NoteOverdue notes that the member seems to hang. That holds until the next bytes arrive from it.
+func (p *Peer) NoteOverdue() {
+	if c := p.Conn(); c != nil {
+		p.overdueAt.Store(&heard{c, c.Turns()})
+	}
+}
+
+// Overdue reports whether the member has been silent since NoteOverdue.
+func (p *Peer) Overdue() bool {
+	at := p.overdueAt.Load()
+	if at == nil {
+		return false
+	}
+	if at.conn == p.Conn() && at.turns == at.conn.Turns() {
+		return true
+	}
+	p.overdueAt.CompareAndSwap(at, nil) // it would keep an old connection in memory
+	return false
 }
 
 // NoteAlive notes a sign of life that has not come over the peer's connection.

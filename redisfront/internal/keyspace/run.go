@@ -139,7 +139,7 @@ func (u unit) overwriteIf(ctx context.Context) error {
 // edit writes what the steps make of the present value.
 //
 // Edit would bring back a key that KeepDeleted protects. But a slow request may send HSET as well
-// as SET. So there a key is created by SetIf with the zero Version, which KeepDeleted refuses.
+// as SET. So there a key is created by a Set with IfAbsent, which KeepDeleted refuses.
 func (u unit) edit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, u.writeTimeout())
 	defer cancel()
@@ -162,8 +162,11 @@ func (u unit) edit(ctx context.Context) error {
 		if err != nil || !creates {
 			return err
 		}
-		opts := expiry(r, now)
-		if err = space.Cache.SetIf(ctx, key, r.Stored, cluster.Version{}, opts[:]...); !errors.Is(err, cluster.ErrChanged) {
+		var ttl time.Duration
+		if r.Expires != 0 {
+			ttl = timeToLive(r, now)
+		}
+		if err = node.Of(space.Cache).Create(ctx, key, r.Stored, ttl); !errors.Is(err, cluster.ErrChanged) {
 			return err
 		}
 	}
