@@ -6,6 +6,9 @@
 //		first, second := newShop(nodes[0]), newShop(nodes[1])
 //		...
 //	}
+//
+// Inside [testing/synctest.Test] the nodes use a network in memory instead, and run in virtual time. There a test
+// can sleep through a time to live, and [Pause] a node.
 package clustertest
 
 import (
@@ -21,9 +24,16 @@ import (
 // Start starts a cluster of nodes with the names n1, n2 and so on. It returns when every
 // node serves. The nodes are closed when the test ends.
 //
-// Start passes the Config of each node to the change functions before the node starts.
+// Start passes the Config of each node to the change functions before the node starts. To add a node
+// or a client later, call Start again, and set Name and Join there. Inside synctest.Test that is the only way,
+// because cluster.Start opens real sockets, which stop the virtual time.
 func Start(t testing.TB, nodes int, change ...func(*cluster.Config)) []*cluster.Node {
 	t.Helper()
+	start := func(cfg cluster.Config) (*cluster.Node, error) { return cluster.Start(context.Background(), cfg) }
+	if inBubble() {
+		host := hostOf(t)
+		start = func(cfg cluster.Config) (*cluster.Node, error) { return startOn(host, cfg) }
+	}
 	var list []*cluster.Node
 	t.Cleanup(func() { closeAll(t, list) })
 	for i := range nodes {
@@ -34,7 +44,7 @@ func Start(t testing.TB, nodes int, change ...func(*cluster.Config)) []*cluster.
 		if i > 0 {
 			cfg.Join = append(cfg.Join, list[0].GossipAddr())
 		}
-		n, err := cluster.Start(context.Background(), cfg)
+		n, err := start(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}

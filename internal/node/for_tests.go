@@ -78,5 +78,8 @@ func (p Probe) NoteEnds(count int) {
 	}
 }
 
+// Ending ends when the node closes.
+func (p Probe) Ending() context.Context { return p.n.tasks.Context() }
+
 // Replaced is closed when the node gets its next table.
 func (p Probe) Replaced() <-chan struct{} { return p.n.members.View().Replaced }
