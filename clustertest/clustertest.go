@@ -8,7 +8,8 @@
 //	}
 //
 // Inside [testing/synctest.Test] the nodes use a network in memory instead, and run in virtual time. There a test
-// can sleep through a time to live, and [Pause] a node.
+// can sleep through a time to live, and [Pause] a node. With -race, add -cpu 1: Go's race detector can crash
+// when two threads fire timers of one bubble (golang/go#78156).
 package clustertest
 
 import (

@@ -48,8 +48,12 @@ func TestModulesOfApplications(t *testing.T) {
 	}
 	list := exec.Command("go", "list", "-mod=mod", "-deps", ".") // it completes go.mod
 	list.Dir, list.Env = app, append(os.Environ(), "GOWORK=off", "GOOS=linux")
-	if out, err := list.CombinedOutput(); err != nil {
+	out, err := list.CombinedOutput()
+	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, out)
+	}
+	if found := regexp.MustCompile(`(?m)^testing\b.*|.*/simnet$`).FindAll(out, -1); found != nil {
+		t.Errorf("the application gets %q, which only tests need", found)
 	}
 	var got []string
 	for _, found := range regexp.MustCompile(`(?m)^(?:require )?\s*([\w.]+\.\w+/\S+) v`).FindAllStringSubmatch(readText(t, filepath.Join(app, "go.mod")), -1) {
