@@ -18,8 +18,9 @@ type user struct{ Name, Town string }
 // newUsers returns the users, which are read from the database only if no replica has them.
 func newUsers(node *cluster.Node, db *sql.DB) (*cluster.Cache[user], error) {
 	return cluster.NewCache(node, "users", cluster.Options[user]{
-		TTL:         24 * time.Hour,
-		LoadContext: func(context.Context) context.Context { return context.Background() }, // a load may outlive its request
+		TTL:           24 * time.Hour,
+		ChangeTimeout: 5 * time.Second,
+		LoadContext:   func(context.Context) context.Context { return context.Background() }, // a load may outlive its request
 		Load: func(ctx context.Context, login string) (u user, err error) {
 			row := db.QueryRowContext(ctx, "SELECT name, town FROM users WHERE login = ?", login)
 			if err = row.Scan(&u.Name, &u.Town); errors.Is(err, sql.ErrNoRows) {
@@ -30,11 +31,12 @@ func newUsers(node *cluster.Node, db *sql.DB) (*cluster.Cache[user], error) {
 	})
 }
 
-// changeUser changes the database first, and then the cache.
+// changeUser changes the database. From that moment no replica shows the old user, even if this one crashes.
 func (s *shop) changeUser(ctx context.Context, login string, u user) error {
-	_, err := s.db.ExecContext(ctx, "UPDATE users SET name = ?, town = ? WHERE login = ?", u.Name, u.Town, login)
-	// The change may have been made although there is an error, or the browser has gone.
-	return errors.Join(err, s.users.Delete(context.WithoutCancel(ctx), login))
+	return s.users.Change(ctx, func(ctx context.Context) error {
+		_, err := s.db.ExecContext(ctx, "UPDATE users SET name = ?, town = ? WHERE login = ?", u.Name, u.Town, login)
+		return err
+	}, login)
 }
 
 // nobody is the hash of a password that nobody has.

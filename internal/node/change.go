@@ -28,10 +28,10 @@ func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) erro
 		return c.unsent(fmt.Errorf("%w: %w", ErrCommitNotRun, err))
 	}
 	m := c.marks.newMark(c.namespace(), keys)
-	deadline, err := c.prepareChange(ctx, m, keys)
+	deadline, err := c.prepareChange(WithRetries(ctx), m, keys)
 	if err != nil {
 		m.remove(ctx)
-		return fmt.Errorf("%w: %w", ErrCommitNotRun, err)
+		return fmt.Errorf("%w: %w", ErrCommitNotRun, c.CountGivenUp(err))
 	}
 	if err := c.commitAndDelete(ctx, deadline, commit, keys); err != nil {
 		return err // the source may still commit, so the marks stay
@@ -71,18 +71,21 @@ func (c *Cache[V]) prepareChange(ctx context.Context, m *mark, keys []string) (d
 		case took < timeout:
 			return now.Add(timeout), c.n.check(ctx) // tx.Commit and the like do not look at the context
 		case round == maxChangeRounds:
-			return time.Time{}, c.unsent(fmt.Errorf("%w: it took %v to mark and delete the keys, and ChangeTimeout is %v", ErrUnavailable, took, timeout))
+			return time.Time{}, fmt.Errorf("%w: it took %v to mark and delete the keys, and ChangeTimeout is %v", ErrUnavailable, took, timeout)
 		}
 	}
 }
 
-// markAndDelete waits for a failover in both steps. It counts a failure as a write of this cache.
+// markAndDelete waits for a failover in both steps.
 func (c *Cache[V]) markAndDelete(ctx context.Context, m *mark, keys []string) error {
 	if len(keys) == 0 {
 		return nil
 	}
 	if err := m.add(ctx, 2*c.o.ChangeTimeout); err != nil {
-		return c.unsent(err)
+		if !isTemporary(err) { // Change counts the others
+			c.CountFailed(err)
+		}
+		return err
 	}
 	return c.n.deleteAll(ctx, c.namespace(), keys, max(c.WriteWait(), c.n.WriteTimeout()))
 }

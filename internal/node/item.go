@@ -33,6 +33,7 @@ func (c *Cache[V]) Find(ctx context.Context, key string) (Item[V], error) {
 
 // read is Read. *f is zero before, and gets the encoded value.
 func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], error) {
+	forUpdate := f.forUpdate
 	v, err := c.get(ctx, key, c.loader, versionedMiss, f)
 	if f.basis == markedBasis { // no write may depend on it
 		return c.item(v, f, err)
@@ -44,7 +45,7 @@ func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], err
 	case c.loader != nil && isMiss(err), err == nil && f.basis == unfitBasis:
 		// A write must depend on a miss from before the load, or it could undo a Delete or a Change.
 		before := c.miss(ctx, key)
-		*f = found{}
+		*f = found{forUpdate: forUpdate}
 		v, err = c.get(ctx, key, c.loader, versionedMiss, f)
 		if isMiss(err) && f.basis != markedBasis {
 			*f = before

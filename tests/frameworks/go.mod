@@ -14,6 +14,7 @@ require (
 	github.com/gofiber/fiber/v3 v3.7.0
 	github.com/labstack/echo-contrib v0.50.1
 	github.com/labstack/echo/v4 v4.15.0
+	github.com/lib/pq v1.12.3
 	github.com/peercache/peercache v0.0.0
 	github.com/valyala/fasthttp v1.78.0
 	google.golang.org/protobuf v1.36.12

@@ -301,10 +301,12 @@ func (x *story) readAll(c *cluster.Cache[int], keys []string) {
 }
 
 func unreadableMarksCount(x *story) {
-	keys := numberedKeys(60) // of some, the paused node has only the marks
+	keys := numberedKeys(300) // of some, the paused nodes have only the marks and their backup
 	x.during(x.rows[0], func() {
+		x.nodes[2].Freeze()
 		x.nodes[3].Freeze()
 		x.readAll(x.rows[1], keys)
+		x.nodes[2].Thaw()
 		x.nodes[3].Thaw()
 		x.db.change(keys...)
 		x.readAll(x.rows[2], keys)
@@ -314,8 +316,9 @@ func unreadableMarksCount(x *story) {
 // The first marks end while the others wait for a host that has crashed.
 func failoverRenewsTheMarks(x *story) {
 	keys := numberedKeys(30)
+	x.readAll(x.rows[3], keys) // its near copies hold up the Delete
 	x.Crash(true, x.nodes[3])
-	x.during(x.rows[0], func() {
+	x.during(x.open("rows", x.db.options(changeTimeout/5))[0], func() {
 		x.readAll(x.rows[1], keys)
 		x.db.change(keys...)
 		x.readAll(x.rows[2], keys)

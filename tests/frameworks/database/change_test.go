@@ -1,0 +1,150 @@
+//go:build unix
+
+package database
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/postgres"
+)
+
+// site is a database and the replicas in front of it.
+type site struct {
+	t    *testing.T
+	db   *sql.DB
+	live atomic.Pointer[[]*replica]
+
+	reads, changes atomic.Int64 // that have succeeded
+}
+
+// Three processes read and change prices. Twice, one is killed just after its commit. Each read is compared with
+// what the database had when it began.
+func TestNoReadIsBehindTheDatabase(t *testing.T) {
+	const kills, products = 2, 6 // the first products change only with a kill, so that nothing else mends them
+	address := postgres.Start(t)
+	s := &site{t: t, db: createProducts(t, address, products)}
+	var replicas []*replica
+	grow := func() {
+		replicas = append(slices.Clone(replicas), startReplica(t, address, replicas))
+		s.live.Store(new(replicas))
+	}
+	for range 3 {
+		grow()
+	}
+
+	ctx, stop := context.WithCancel(t.Context())
+	var users sync.WaitGroup
+	defer users.Wait()
+	defer stop()
+	repeat := func(pause time.Duration, call func(*replica)) {
+		users.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(pause) {
+				live := *s.live.Load()
+				call(live[rand.N(len(live))])
+			}
+		})
+	}
+	for range 3 {
+		repeat(20*time.Millisecond, func(p *replica) { _ = s.read(p, rand.N(products)) }) // a killed replica does not answer
+	}
+	repeat(50*time.Millisecond, func(p *replica) {
+		if p.call("POST", fmt.Sprint("/raise/", kills+rand.N(products-kills)), new(any)) == nil {
+			s.changes.Add(1)
+		}
+	})
+
+	for id := range kills {
+		s.await("every entry has a backup", s.isBackedUp)
+		s.await("the price is cached", func() bool { return s.isCached(id) })
+		victim := replicas[0]
+		s.await("a replica has committed", func() bool { // on a busy machine, Change may refuse
+			t.Log("the request of the kill:", victim.call("POST", fmt.Sprint("/raise/", id, "?die"), new(any)))
+			price, err := queryPrice(t.Context(), s.db, fmt.Sprint(id))
+			return err == nil && price == 2
+		})
+		if err := victim.Wait(); fmt.Sprint(err) != "signal: killed" {
+			t.Fatalf("the replica has ended with %v", err)
+		}
+		replicas = replicas[1:]
+		s.live.Store(new(replicas))
+		s.await("the mark has ended", func() bool { return s.isCached(id) })
+		if id < kills-1 {
+			grow()
+		}
+	}
+	s.await("there were enough calls", func() bool { return s.reads.Load() >= 500 && s.changes.Load() >= 20 })
+	t.Logf("%d reads, %d changes, %d kills", s.reads.Load(), s.changes.Load(), kills)
+}
+
+func createProducts(t *testing.T, address string, count int) *sql.DB {
+	db, err := sql.Open("postgres", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = db.Close() })
+	_, err = db.Exec(fmt.Sprintf("CREATE TABLE products AS SELECT n::text AS id, 1 AS price FROM generate_series(0, %d) n", count-1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return db
+}
+
+// read reads a price on a replica, and fails the test if that is behind the database.
+func (s *site) read(p *replica, id int) error {
+	before, err := queryPrice(s.t.Context(), s.db, fmt.Sprint(id))
+	if err != nil {
+		return err
+	}
+	var got int
+	if err := p.call("GET", fmt.Sprint("/price/", id), &got); err != nil {
+		return err
+	}
+	s.reads.Add(1)
+	if got < before {
+		s.t.Errorf("the database had the price %d for product %d, and then a read returned %d", before, id, got)
+	}
+	return nil
+}
+
+// isCached reads a price on all replicas, and reports whether the cache has it.
+func (s *site) isCached(id int) bool {
+	live := *s.live.Load()
+	for _, p := range live {
+		if s.read(p, id) != nil {
+			return false
+		}
+	}
+	var cached bool
+	return live[0].call("GET", fmt.Sprint("/cached/", id), &cached) == nil && cached
+}
+
+func (s *site) isBackedUp() bool {
+	live := *s.live.Load()
+	var stats cluster.Stats
+	backedUp := 0
+	for _, p := range live {
+		if p.call("GET", "/stats", &stats) != nil || stats.Members != len(live) {
+			return false
+		}
+		backedUp += stats.SlotsBackedUp
+	}
+	return backedUp == stats.Slots
+}
+
+func (s *site) await(what string, done func() bool) {
+	s.t.Helper()
+	for begun := time.Now(); !done(); time.Sleep(50 * time.Millisecond) {
+		if s.t.Failed() || time.Since(begun) > time.Minute {
+			s.t.Fatalf("gave up waiting until %s", what)
+		}
+	}
+}

@@ -1,0 +1,188 @@
+//go:build unix
+
+// Package database tests real processes in front of a real PostgreSQL.
+package database
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	_ "github.com/lib/pq"
+
+	"github.com/peercache/peercache/cluster"
+)
+
+const changeTimeout = 2 * time.Second
+
+// With REPLICA_DATABASE set, the test program is one replica of a service.
+func TestMain(m *testing.M) {
+	address := os.Getenv("REPLICA_DATABASE")
+	if address == "" {
+		os.Exit(m.Run())
+	}
+	if err := runReplica(address, strings.Fields(os.Getenv("REPLICA_JOIN"))); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// service has the prices of products. A price only rises, so a lower one is an older one.
+type service struct {
+	db     *sql.DB
+	prices *cluster.Cache[int]
+}
+
+func queryPrice(ctx context.Context, db *sql.DB, id string) (price int, err error) {
+	err = db.QueryRowContext(ctx, "SELECT price FROM products WHERE id = $1", id).Scan(&price)
+	return price, err
+}
+
+// runReplica prints the addresses of a replica, and serves until the end of the test.
+func runReplica(address string, join []string) error {
+	db, err := sql.Open("postgres", address)
+	if err != nil {
+		return err
+	}
+	node, err := cluster.Start(context.Background(), cluster.Config{Join: join})
+	if err != nil {
+		return err
+	}
+	defer node.Close()
+	prices, err := cluster.NewCache(node, "prices", cluster.Options[int]{
+		TTL:           24 * time.Hour,
+		ChangeTimeout: changeTimeout,
+		Load:          func(ctx context.Context, id string) (int, error) { return queryPrice(ctx, db, id) },
+	})
+	if err != nil {
+		return err
+	}
+	stored, err := cluster.NewCache(node, "prices", cluster.Options[int]{}) // without a loader
+	if err != nil {
+		return err
+	}
+	s := &service{db, prices}
+	mux := http.NewServeMux()
+	handle := func(pattern string, f func(*http.Request) (any, error)) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			if result, err := f(r); err != nil {
+				http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			} else {
+				_ = json.NewEncoder(w).Encode(result) // the test notices a broken answer
+			}
+		})
+	}
+	handle("GET /stats", func(*http.Request) (any, error) { return node.Stats(), nil })
+	handle("GET /price/{id}", func(r *http.Request) (any, error) { return prices.Get(r.Context(), r.PathValue("id")) })
+	handle("GET /cached/{id}", func(r *http.Request) (any, error) {
+		_, err := stored.Get(r.Context(), r.PathValue("id"))
+		return err == nil, nil
+	})
+	handle("POST /raise/{id}", func(r *http.Request) (any, error) {
+		return nil, s.raise(r.Context(), r.PathValue("id"), r.URL.Query().Has("die"))
+	})
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	go func() { log.Print(http.Serve(listener, mux)) }() // ends with the process
+	fmt.Println(listener.Addr(), node.GossipAddr())
+	_, err = io.Copy(io.Discard, os.Stdin) // the test holds the other end
+	return err
+}
+
+// raise raises a price in a transaction. With die, the process is killed just after its commit.
+func (s *service) raise(ctx context.Context, id string, die bool) error {
+	tx, err := s.db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if _, err := tx.ExecContext(ctx, "UPDATE products SET price = price + 1 WHERE id = $1", id); err != nil {
+		return err
+	}
+	return s.prices.Change(ctx, func(ctx context.Context) error {
+		if _, err := s.prices.Get(ctx, id); err != nil { // a read at the worst moment
+			return err
+		}
+		err := tx.Commit()
+		if err == nil && die {
+			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
+			select {} // the signal is on its way
+		}
+		return err
+	}, id)
+}
+
+// replica is a process of the service.
+type replica struct {
+	*exec.Cmd
+	http, gossip string // addresses
+}
+
+// startReplica returns when the replica serves. It is killed at the end of the test.
+func startReplica(t *testing.T, database string, others []*replica) *replica {
+	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	logFile, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer logFile.Close()
+	var join []string
+	for _, other := range others {
+		join = append(join, other.gossip)
+	}
+	p := &replica{Cmd: exec.Command(self)}
+	p.Env = append(os.Environ(), "REPLICA_DATABASE="+database, "REPLICA_JOIN="+strings.Join(join, " "))
+	p.Stderr = logFile
+	_, inErr := p.StdinPipe()
+	out, outErr := p.StdoutPipe()
+	if err := errors.Join(inErr, outErr, p.Start()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_, _ = p.Process.Kill(), p.Wait() // both fail if it has ended
+		text, err := os.ReadFile(logFile.Name())
+		if t.Failed() || strings.Contains(string(text), "DATA RACE") {
+			t.Errorf("the end of a replica's log (%v):\n%s", err, text[max(0, len(text)-8000):])
+		}
+	})
+	if _, err := fmt.Fscanln(out, &p.http, &p.gossip); err != nil {
+		t.Fatalf("a replica has not started: %v", err)
+	}
+	return p
+}
+
+// call makes a request, and decodes its answer into result.
+func (p *replica) call(method, path string, result any) error {
+	request, err := http.NewRequest(method, "http://"+p.http+path, nil)
+	if err != nil {
+		return err
+	}
+	answer, err := (&http.Client{Timeout: time.Minute}).Do(request)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	if err != nil || answer.StatusCode != http.StatusOK {
+		return errors.Join(err, errors.New(string(body)))
+	}
+	return json.Unmarshal(body, result)
+}
