@@ -61,7 +61,7 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 // In a cache with a loader, the node goes on with a failed Delete in the background, even if ctx has ended. It
 // does the same for Remove, Clear and InvalidateTags. That removes the values from before the call, and what
 // loaders have stored since. It spares later writes, and does not start Options.KeepDeleted anew.
-// A handle has a loader if it has Load, LoadMany or Fresh, or once it was used with GetOrLoad.
+// A handle has a loader if it has Load, LoadMany, Fresh or ChangeTimeout, or once it was used with GetOrLoad.
 func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 	return c.cache.Delete(ctx, keys...)
 }

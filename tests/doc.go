@@ -4,7 +4,7 @@
 //   - cluster has the tests of whole clusters that need only the public API, by subject.
 //   - docs checks the documents: their links, code and commands, and the layers of the packages.
 //   - dist tests the packages that make dist has built.
-//   - frameworks runs services on Gin, Fiber and others. It is a module of its own.
+//   - frameworks runs services on Gin, Fiber, PostgreSQL and others. It is a module of its own.
 //   - namespaces runs nodes in network namespaces.
 //   - chaos kills, pauses and upgrades real processes.
 //   - demo plays the story of make demo, and checks it.
