@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -78,10 +79,19 @@ type Config struct {
 	// Join names members to join: "host", "host:port", or a DNS name with any number of
 	// addresses. The default port is 7946. The node goes on looking for them as long as it
 	// runs. Commas and white space separate entries too, and empty ones are ignored.
+	// "dnssrv+NAME" stands for the hosts and ports in the SRV records of NAME.
 	//
 	// An entry that was never found may be a cluster that has missed a Clear. So for the first
 	// 24 hours, or until it is found, every cleared entry leaves 24 bytes in memory for 10 minutes.
 	Join []string
+	// Discover, if not nil, returns further entries like those of Join, from a database or the API of a cloud, for example. They may
+	// include this node and nodes that are gone. self is where the others reach this node's gossip, so the function
+	// can register it. For a Client it is empty.
+	//
+	// A member calls it at the start, and then with pauses of up to 15 s for as long as it runs. A client calls it
+	// while no member serves it. Calls never overlap, and ctx ends after 5 s. While it fails or
+	// hangs, the node does not start alone. Its errors are logged, so keep secrets out of them.
+	Discover func(ctx context.Context, self string) ([]string, error)
 	// Client makes the node a client of the members in Join, for workers, cron jobs and tools. It can make
 	// every call, but holds no entries and no near copies, so each read asks the key's owner. It opens no port,
 	// is in no table and counts for no quorum. No write waits for it, and it need not say goodbye.
@@ -134,7 +144,7 @@ type Config struct {
 	// Options.WriteTimeout. Default 1 s.
 	RequestTimeout time.Duration
 	// JoinWait is how long a node that finds no active member waits before it starts
-	// alone, or a Client before it gives up. Default 2 s. Without Join it does not wait.
+	// alone, or a Client before it gives up. Default 2 s. Without Join and Discover it does not wait.
 	JoinWait time.Duration
 	// Failover is how long writes wait while one member hangs. A member that is silent for about two thirds of that
 	// time is dropped, and one that pauses for under half of it stays. Raise it on a slow network, or if replicas

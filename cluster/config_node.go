@@ -12,8 +12,8 @@ type seams = node.Seams
 
 // forClient returns c without the settings that only a member has.
 func (c Config) forClient() (Config, error) {
-	if len(c.Join) == 0 {
-		return c, errors.New("cluster: a Client needs Join, because it never starts a cluster of its own")
+	if len(c.Join) == 0 && c.Discover == nil {
+		return c, errors.New("cluster: a Client needs Join or Discover, because it never starts a cluster of its own")
 	}
 	c.Bind, c.Peer, c.Advertise, c.NearTTL, c.Fence = "", "", "", -1, 0
 	c.Failover = 0
@@ -34,6 +34,7 @@ func (c Config) forNode() node.Config {
 		Peer:           c.Peer,
 		Advertise:      c.Advertise,
 		Join:           slices.Clone(c.Join),
+		Discover:       c.Discover,
 		Client:         c.Client,
 		Secret:         c.Secret,
 		OldSecrets:     slices.Clone(c.OldSecrets),

@@ -19,13 +19,13 @@ type Node struct {
 // nodeRef lets node.Of find the node behind a Node. Its name keeps it out of the API.
 type nodeRef = node.Ref[node.Node]
 
-// Start starts a node and returns when it serves. Without Join that is at once.
+// Start starts a node and returns when it serves. Without Join and Discover that is at once.
 // With Join it first finds the others and takes over its share. If none of them runs, or their
 // name does not exist, it starts alone after JoinWait. It waits 5 s for an address that accepts
 // connections and hangs up, as a proxy does for a node that has not started.
 //
 // Start returns an error if a member refuses the node and no other lets it in, if one accepts
-// connections but does not answer, or if the DNS server fails. The error has the result for each
+// connections but does not answer, or if the DNS server or Discover fails. The error has the result for each
 // entry of Join. A client returns when it has the members' table, and never starts alone.
 //
 // ctx bounds only the start. Start gives up after 30 s without progress, and its error says what was slow. While

@@ -55,7 +55,11 @@ type Config struct {
 	// Join names nodes to find: "host", "host:port" or a DNS name with many addresses. The
 	// default port is 7946. The list may contain this node's own address, and names that do
 	// not resolve yet. Commas and white space separate entries too, and empty ones are ignored.
+	// "dnssrv+NAME" stands for the hosts and ports in the SRV records of NAME.
 	Join []string
+	// Discover, if not nil, returns further entries like those of Join. It is called whenever the names in Join are
+	// looked up, and must return when ctx ends, which is after 5 s at most. self is this node's address, and empty in a Survey.
+	Discover func(ctx context.Context, self string) ([]string, error)
 	// Keys encrypt all traffic. Each has 32 bytes. Two nodes can talk if they have a key in
 	// common. See SetKeys. Default: a key that everybody knows.
 	Keys [][]byte
@@ -93,7 +97,8 @@ type Config struct {
 
 	// Transport listens on another network, in simulations. Its Shutdown may be called twice.
 	Transport func(bind string) (memberlist.Transport, error)
-	// Resolver looks up the names in Join and Bind. Default: net.DefaultResolver.
+	// Resolver looks up the names in Join and Bind. For SRV records it also needs the method LookupSRV of
+	// *net.Resolver. Default: net.DefaultResolver.
 	Resolver Resolver
 }
 
@@ -136,7 +141,13 @@ func (c Config) check() (settings, error) {
 		if err != nil {
 			return s, err
 		}
+		if _, ok := s.Resolver.(srvResolver); seed.kind == bySRV && !ok {
+			return s, fmt.Errorf("gossip: Join entry %q: %w", j, errNoSRV)
+		}
 		s.seeds = append(s.seeds, seed)
+	}
+	if s.Discover != nil {
+		s.seeds = append(s.seeds, &seed{text: DiscoverEntry, kind: byDiscover, outcomes: []Seed{{Entry: DiscoverEntry}}})
 	}
 	if s.Advertise != "" {
 		if s.advertise, err = netip.ParseAddrPort(s.Advertise); err != nil {
@@ -180,17 +191,28 @@ func errMeta(n int) error {
 
 func (s *seed) String() string { return net.JoinHostPort(s.host, strconv.Itoa(int(s.port))) }
 
-// parseEntry reads "host", "host:port", "address", "[address]" or "[address]:port".
+// parseEntry reads "host", "host:port", "address", "[address]" or "[address]:port". A host may have
+// one of the prefixes that Loki and Thanos know. As there, a port replaces those of the SRV records.
 func parseEntry(text string) (*seed, error) {
 	bad := func(why string) (*seed, error) {
-		return nil, fmt.Errorf("gossip: Join entry %q: %s: want host or host:port", text, why)
+		return nil, fmt.Errorf("gossip: Join entry %q: %s: want host or host:port, or dnssrv+name", text, why)
 	}
 	if at := strings.LastIndex(text, "@"); at >= 0 && strings.Contains(text[:at], ":") {
 		text = "..." + text[at:] // it may be a URL with a password
 		return bad("not a host name or an address")
 	}
 	s := &seed{text: text, host: text, port: DefaultPort, outcomes: []Seed{{Entry: text}}}
-	if host, service, err := net.SplitHostPort(text); err == nil {
+	if prefix, rest, found := strings.Cut(text, "+"); found {
+		s.host = rest
+		switch strings.ToLower(prefix) {
+		case "dns":
+		case "dnssrv", "dnssrvnoa":
+			s.kind, s.port = bySRV, 0
+		default:
+			s.host = text
+		}
+	}
+	if host, service, err := net.SplitHostPort(s.host); err == nil {
 		port, err := strconv.ParseUint(service, 10, 16)
 		if err != nil || port == 0 {
 			return bad(fmt.Sprintf("%q is not a port from 1 to 65535", service))
@@ -203,7 +225,10 @@ func parseEntry(text string) (*seed, error) {
 		if a.Zone() != "" || a.IsUnspecified() || a.IsMulticast() {
 			return bad("not the address of one host")
 		}
-		s.isAddr, s.host = true, a.Unmap().String()
+		if s.kind == bySRV {
+			return bad("an address has no SRV records")
+		}
+		s.kind, s.host = byAddress, a.Unmap().String()
 		s.outcomes[0].Addr = s.String()
 		return s, nil
 	}

@@ -14,6 +14,7 @@
 //   - gossip.go starts and closes a node, config.go has its options, tuning.go has memberlist's.
 //   - search.go finds other nodes: through the names in Config.Join, and through the members that
 //     failed. It exchanges state with them, which makes both members of one cluster.
+//   - lookup.go turns names, SRV records and the result of Config.Discover into addresses.
 //   - advertise.go corrects a guessed address before the first member hears of it.
 //   - seeds.go keeps the outcome for each name, in plain words.
 //   - history.go and addressee.go keep out another cluster's node that has a lost member's address.

@@ -159,7 +159,7 @@ func (g *Gossip) introduce() introduction {
 // isAddress reports whether a valid entry of Config.Join is no name.
 func isAddress(entry string) bool {
 	s, err := parseEntry(entry)
-	return err == nil && s.isAddr
+	return err == nil && s.kind == byAddress
 }
 
 // accept returns an error unless this node may talk to the one that answers at an address. member is

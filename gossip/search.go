@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -85,13 +84,13 @@ func inParallel[T any](list []T, f func(T)) {
 	_ = calls.Wait()
 }
 
-// resolve looks up an entry of Config.Join, if it is a name. Addresses that it had before keep
+// resolve looks up an entry of Config.Join, unless it is an address. Addresses that it had before keep
 // their outcome.
 func (g *Gossip) resolve(s *seed) {
-	if s.isAddr {
+	if s.kind == byAddress {
 		return
 	}
-	now := s.lookUp(g.ctx, g.cfg.Resolver)
+	now := s.lookUp(g.ctx, &g.cfg, g.Addr())
 	g.seedsMu.Lock()
 	defer g.seedsMu.Unlock()
 	for j, at := range now {
@@ -100,23 +99,6 @@ func (g *Gossip) resolve(s *seed) {
 		}
 	}
 	s.outcomes = now
-}
-
-// lookUp returns the addresses of a name, or one Seed that says why there is none.
-func (s *seed) lookUp(ctx context.Context, r Resolver) (list []Seed) {
-	ctx, cancel := context.WithTimeout(ctx, resolveFor)
-	defer cancel()
-	found, err := r.LookupNetIP(ctx, "ip", s.host)
-	for _, a := range found {
-		list = append(list, Seed{Entry: s.text, Addr: netip.AddrPortFrom(a.Unmap(), s.port).String()})
-	}
-	if len(list) == 0 {
-		var dns *net.DNSError
-		missing := err == nil || errors.As(err, &dns) && dns.IsNotFound
-		err = cmp.Or(err, fmt.Errorf("lookup %s: the name has no address", s.host))
-		list = []Seed{{Entry: s.text, Tried: true, MayRun: !missing, Err: err}}
-	}
-	return list
 }
 
 // try asks the node at addr, unless that is this node or a member by now: joining one member

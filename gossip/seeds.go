@@ -13,7 +13,7 @@ import (
 
 // Seed is the outcome of the last attempt to reach one address of an entry of Config.Join.
 type Seed struct {
-	Entry string // as written in Config.Join
+	Entry string // as written in Config.Join, or DiscoverEntry
 	Addr  string // "ip:port"; empty if the entry is a name without an address
 	// Tried is false until the first attempt has ended.
 	Tried bool
@@ -84,12 +84,22 @@ func (g *Gossip) Sought() bool {
 	return slices.ContainsFunc(g.seeds, func(s *seed) bool { return !s.found })
 }
 
-// seed is an entry of Config.Join, and what is known of it.
+// seedKind says how a seed leads to addresses.
+type seedKind int
+
+const (
+	byName seedKind = iota
+	byAddress
+	bySRV
+	byDiscover
+)
+
+// seed is an entry of Config.Join or the function Config.Discover, and what is known of it.
 type seed struct {
-	text   string // as the user wrote it
-	host   string
-	port   uint16
-	isAddr bool // host is an address and no name
+	text string // as the user wrote it
+	kind seedKind
+	host string
+	port uint16 // 0: that of each SRV record
 
 	// Gossip.seedsMu guards the rest.
 	outcomes []Seed // one for each address, at least one
@@ -124,7 +134,7 @@ func (g *Gossip) judge() {
 	for _, s := range g.seeds {
 		silent := slices.ContainsFunc(s.outcomes, func(o Seed) bool { return !o.Tried || o.Err != nil })
 		others := slices.ContainsFunc(s.outcomes, func(o Seed) bool { return !o.Self })
-		if !silent && (others && len(g.Members()) > 0 || !others && s.isAddr) {
+		if !silent && (others && len(g.Members()) > 0 || !others && s.kind == byAddress) {
 			s.found = true
 		}
 	}

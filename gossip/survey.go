@@ -29,7 +29,7 @@ var emptyState = append([]byte{msgPushPull}, "\x83\xa4Join\xc2\xa5Nodes\x00\xacU
 var errNeedsKeys = &strangerError{why: "it is on another host, and that needs a secret"}
 
 // Survey asks the nodes in cfg.Join for their members, without becoming one. It opens no port, and
-// uses only Join, Former, History, Keys, Label, Foreign and Resolver. The surveys of one cluster
+// uses only Join, Discover, Former, History, Keys, Label, Foreign and Resolver. The surveys of one cluster
 // share one History. Without Keys it asks only loopback addresses.
 // dial makes the connections; nil means a net.Dialer.
 //
@@ -119,10 +119,7 @@ func send[T any](ctx context.Context, to chan<- T, x T) {
 
 // addresses returns those of an entry in random order, or the outcome of a lookup that found none.
 func (s *survey) addresses(ctx context.Context, entry *seed) []Seed {
-	if entry.isAddr {
-		return entry.outcomes
-	}
-	list := entry.lookUp(ctx, s.Resolver)
+	list := entry.lookUp(ctx, &s.settings, "")
 	rand.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	return list
 }

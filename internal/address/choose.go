@@ -157,6 +157,9 @@ func resolve(ctx context.Context, r Resolver, join []string) []netip.Addr {
 	found := make([][]netip.Addr, len(join))
 	var lookups sync.WaitGroup
 	for i, entry := range join {
+		if strings.Contains(entry, "+") { // like "dnssrv+name": gossip looks that up, and then chooses again
+			continue
+		}
 		name, _, err := net.SplitHostPort(entry)
 		if err != nil {
 			name = strings.Trim(entry, "[]")

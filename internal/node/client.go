@@ -28,7 +28,10 @@ func (ownersDecide) Of(uint32) protocol.Generation { return protocol.Generation{
 // follow starts a client. It opens no port.
 func (n *Node) follow() (err error) {
 	n.authority.Awake(math.MaxInt64 / 2) // a pause cannot make it answer with an old value
-	cfg := gossip.Config{Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster), History: n.cfg.history(), Resolver: n.cfg.Env.Resolver}
+	cfg := gossip.Config{
+		Join: n.cfg.Join, Discover: n.discoverer(), Label: peers.Label(n.cfg.Cluster),
+		History: n.cfg.history(), Resolver: n.cfg.Env.Resolver,
+	}
 	if n.cfg.Secret != "" {
 		if cfg.Keys, err = gossipKeys(n.cfg.Secret, n.cfg.OldSecrets); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"time"
 )
@@ -13,6 +14,7 @@ type Config struct {
 	Peer           string
 	Advertise      string
 	Join           []string
+	Discover       func(ctx context.Context, self string) ([]string, error)
 	Client         bool
 	Secret         string
 	OldSecrets     []string

@@ -190,7 +190,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	})
 	n.members = members.New(members.Config{
 		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
-		NearTTL: cfg.NearTTL, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Seeks: len(cfg.Join) > 0, Client: cfg.Client,
+		NearTTL: cfg.NearTTL, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Seeks: len(cfg.Join) > 0 || cfg.Discover != nil, Client: cfg.Client,
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Contents: n.contents, Ends: n.ends,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, Folder: n.folder, DataWait: cfg.DataWait,

@@ -83,7 +83,7 @@ func (n *Node) open(ctx context.Context) error {
 	}
 	cfg := gossip.Config{
 		Bind: n.cfg.Bind, Advertise: at.gossip.String(), Join: n.cfg.Join, Label: peers.Label(n.cfg.Cluster),
-		History: n.cfg.history(), Transport: n.cfg.Env.Transport, Resolver: n.cfg.Env.Resolver,
+		History: n.cfg.history(), Transport: n.cfg.Env.Transport, Resolver: n.cfg.Env.Resolver, Discover: n.discoverer(),
 	}
 	if at.guessed {
 		cfg.Readvertise = address.ChooseFor

@@ -34,7 +34,7 @@ func (c *config) options() []option {
 		{"advertise", "", "ip, ip:gossipPort or ip:gossipPort,peerPort at which other nodes reach this one (default: the host of -bind, or the address that reaches -join)", text(&c.Advertise)},
 		{"http", defaultHTTP, "host:port for HTTP, or a port on loopback; any address but loopback needs a token", httpAddr(&c.http)},
 		{tokenFlag, "", "file with the token that HTTP clients must send, made with: openssl rand -base64 32 (or set " + tokenVariable + " to the token)", fileName(&c.tokenFile)},
-		{"join", "", "members to join: host or host:port, separated by commas; a host may be a DNS name", list(&c.Join)},
+		{"join", "", "members to join: host or host:port, separated by commas; a host may be a DNS name, and dnssrv+NAME looks up SRV records", list(&c.Join)},
 		{clientFlag, "off", "on or off: be a client of the members in -join, which holds no entries and opens no port for the cluster", oneOf(&c.Client, switches, "on or off")},
 		{secretFlag, "", "file with the secret that all nodes share, made with: openssl rand -base64 32; the lines below are old secrets that still work; read again when it changes (or set " + secretVariable + " to the secret)", fileName(&c.secretFile)},
 		{"backups", strconv.Itoa(cluster.DefaultBackups), fmt.Sprintf("copies of each entry on other nodes, which also answer reads; up to %d, the same on all nodes", cluster.MaxBackups), number(&c.Backups, 0, cluster.MaxBackups)},

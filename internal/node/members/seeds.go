@@ -13,7 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/roster"
 )
 
-// A seed is an address that cluster.Config.Join leads to.
+// A seed is an address that cluster.Config.Join or Discover leads to.
 
 // askedSeeds reports whether a seed refuses this node, and whether none of
 // them runs. A member that accepts connections and does not answer may run, in a cluster

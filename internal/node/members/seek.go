@@ -40,6 +40,14 @@ type seeking struct {
 	outcomes []gossip.Seed // of the last survey that asked all of Join; nil before that
 }
 
+// entries returns the Seed.Entry of each seed that the settings name.
+func (k *seeking) entries() []string {
+	if k.seeds.Discover == nil {
+		return k.seeds.Join
+	}
+	return append(slices.Clone(k.seeds.Join), gossip.DiscoverEntry)
+}
+
 // remember notes where members gossip.
 func (k *seeking) remember(records []roster.Record) {
 	for _, rec := range records {
@@ -90,7 +98,7 @@ func (f *Follower) served() bool {
 // survey asks one seed after another, until a member serves.
 func (f *Follower) survey(ctx context.Context) {
 	f.mu.Lock()
-	cfg, join := f.seeds, f.seeds.Join
+	cfg, join := f.seeds, f.entries()
 	cfg.Former = slices.Clone(f.known)
 	f.mu.Unlock()
 	answers, err := gossip.Survey(ctx, cfg, f.dial)
@@ -238,7 +246,7 @@ func (f *Follower) unserved() error {
 		}
 	}
 	if len(why) == 0 {
-		why = []string{"no answer from " + strings.Join(f.seeds.Join, ", ")}
+		why = []string{"no answer from " + strings.Join(f.entries(), ", ")}
 	}
 	return errors.New("cluster: no member serves this client: " + strings.Join(why, "; "))
 }

@@ -1,0 +1,136 @@
+package gossip
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/address"
+)
+
+// A name leads to addresses. SRV records and Config.Discover lead to further entries, which are looked up in turn.
+
+const (
+	// DiscoverEntry is the Seed.Entry of the addresses that Config.Discover returns.
+	DiscoverEntry = "Discover"
+	discoverFor   = 5 * time.Second
+)
+
+// srvResolver is a Resolver that can serve "dnssrv+" entries. *net.Resolver is one.
+type srvResolver interface {
+	LookupSRV(ctx context.Context, service, proto, name string) (string, []*net.SRV, error)
+}
+
+var errNoSRV = errors.New("the Resolver has no method LookupSRV")
+
+// lookUp returns the addresses of an entry, and a Seed for each lookup that has led to none. The list
+// is never empty. self is this node's address, if it has one.
+func (s *seed) lookUp(ctx context.Context, cfg *settings, self string) []Seed {
+	var list []Seed
+	switch s.kind {
+	case byAddress:
+		list = []Seed{{Addr: s.String()}}
+	case byName:
+		list = s.lookUpName(ctx, cfg.Resolver)
+	case bySRV:
+		list = s.lookUpSRV(ctx, cfg)
+	case byDiscover:
+		list = discover(ctx, cfg, self)
+	}
+	for i := range list {
+		list[i].Entry = s.text
+	}
+	return list
+}
+
+func (s *seed) lookUpName(ctx context.Context, r Resolver) (list []Seed) {
+	ctx, cancel := context.WithTimeout(ctx, resolveFor)
+	defer cancel()
+	found, err := r.LookupNetIP(ctx, "ip", s.host)
+	for _, a := range found {
+		list = append(list, Seed{Addr: netip.AddrPortFrom(a.Unmap(), s.port).String()})
+	}
+	if len(list) == 0 {
+		return []Seed{failedLookup(s.host, err)}
+	}
+	return list
+}
+
+// failedLookup is the outcome of a name without an address. err may be nil.
+func failedLookup(name string, err error) Seed {
+	var dns *net.DNSError
+	missing := err == nil || errors.As(err, &dns) && dns.IsNotFound
+	return Seed{Tried: true, MayRun: !missing, Err: cmp.Or(err, fmt.Errorf("lookup %s: the name has no address", name))}
+}
+
+// lookUpSRV ignores the records' priorities and weights, because every member is to be found.
+func (s *seed) lookUpSRV(ctx context.Context, cfg *settings) []Seed {
+	r, ok := cfg.Resolver.(srvResolver)
+	if !ok {
+		return []Seed{failedLookup(s.host, errNoSRV)}
+	}
+	asking, cancel := context.WithTimeout(ctx, resolveFor)
+	defer cancel()
+	_, records, err := r.LookupSRV(asking, "", "", s.host)
+	var targets []string
+	for _, record := range records {
+		if record.Target != "." { // that says that there is no such service
+			targets = append(targets, net.JoinHostPort(record.Target, strconv.Itoa(int(cmp.Or(s.port, record.Port)))))
+		}
+	}
+	list := lookUpEntries(ctx, cfg, s.text, targets)
+	if err != nil || len(list) == 0 {
+		list = append(list, failedLookup(s.host, err))
+	}
+	return list
+}
+
+// discover calls Config.Discover. After any error of it, members may run.
+func discover(ctx context.Context, cfg *settings, self string) []Seed {
+	asking, cancel := context.WithTimeout(ctx, discoverFor)
+	defer cancel()
+	entries, err := cfg.Discover(asking, self)
+	if err != nil && asking.Err() != nil {
+		err = fmt.Errorf("no result within %v: %w", discoverFor, err)
+	}
+	list := lookUpEntries(ctx, cfg, DiscoverEntry, address.Split(entries))
+	if err != nil {
+		return append(list, Seed{Tried: true, MayRun: true, Err: fmt.Errorf("%s: %w", DiscoverEntry, err)})
+	}
+	if len(list) == 0 {
+		return []Seed{{Tried: true, Err: errors.New(DiscoverEntry + ": it returned no address")}}
+	}
+	return list
+}
+
+// lookUpEntries looks up the entries that a source has named, and returns each address once. An entry
+// that cannot be read may stand for a member.
+func lookUpEntries(ctx context.Context, cfg *settings, source string, entries []string) (list []Seed) {
+	ctx, cancel := context.WithTimeout(ctx, 2*resolveFor) // for SRV records and their targets
+	defer cancel()
+	var mu sync.Mutex // guards list
+	inParallel(entries, func(text string) {
+		entry, err := parseEntry(text)
+		found := []Seed{{Tried: true, MayRun: true, Err: err}}
+		if err == nil {
+			found = entry.lookUp(ctx, cfg, "")
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, at := range found {
+			if at.Err != nil {
+				at.Err = fmt.Errorf("%s: %w", source, at.Err)
+			}
+			list = append(list, at)
+		}
+	})
+	slices.SortFunc(list, func(a, b Seed) int { return cmp.Compare(a.Addr, b.Addr) })
+	return slices.CompactFunc(list, func(a, b Seed) bool { return a.Addr != "" && a.Addr == b.Addr })
+}

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+)
+
+var errDiscoverHangs = errors.New("the function has not returned")
+
+// discoverer returns Config.Discover as gossip needs it: it returns when its context ends, and does not
+// panic. Only one call of the application's function runs at a time. Without that function the result is nil.
+func (n *Node) discoverer() func(ctx context.Context, self string) ([]string, error) {
+	if n.cfg.Discover == nil {
+		return nil
+	}
+	type result struct {
+		entries []string
+		err     error
+	}
+	running := make(chan struct{}, 1)
+	return func(ctx context.Context, self string) ([]string, error) {
+		select {
+		case running <- struct{}{}:
+		case <-ctx.Done():
+			return nil, errDiscoverHangs
+		}
+		done := make(chan result, 1)
+		go func() { // ends with the application's function
+			var r result
+			r.err = n.call("Discover", func() error {
+				entries, err := n.cfg.Discover(ctx, self)
+				r.entries = slices.Clone(entries)
+				return err
+			})
+			<-running
+			done <- r
+		}()
+		select {
+		case r := <-done:
+			return r.entries, r.err
+		case <-ctx.Done():
+			return nil, errDiscoverHangs
+		}
+	}
+}
