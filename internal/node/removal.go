@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -19,10 +21,13 @@ import (
 // Sending the call again would remove what was set since, and would start KeepDeleted anew. Instead the node
 // reads the key, and removes what it has read if that is outdated: older than the failed call, or stored
 // by a loader, which may have read the source before that call.
+//
+// Only its version tells when a value was stored, and versions may be ahead of the clock. In doubt the
+// node removes the value, because that is only a miss.
 
 // outdated says which entries a failed call was to remove, and how.
 type outdated struct {
-	upTo         uint64 // the version of a moment within that call
+	upTo         uint64 // no value from before that call has a higher version
 	refreshes    bool   // the cache has Options.Fresh
 	keepsDeleted bool   // it has Options.KeepDeleted
 	keepsMisses  bool   // it has Options.NegativeTTL
@@ -60,9 +65,18 @@ func (c *Cache[V]) outdatedBy(start removalStart) outdated {
 		time.Sleep(time.Millisecond - half)
 	}
 	return outdated{
-		upTo:      max(start.seen, hlc.At(start.wall.Add(half+time.Millisecond))-1),
+		upTo:      max(start.seen, c.n.clock.Latest(start.wall.Add(half), c.n.leadOfDepartures())),
 		refreshes: c.o.Fresh > 0, keepsDeleted: c.o.KeepDeleted > 0, keepsMisses: c.o.NegativeTTL > 0,
 	}
+}
+
+// leadOfDepartures returns how far a departure moves the versions ahead. This node may not have heard of the last one.
+func (n *Node) leadOfDepartures() time.Duration {
+	announces := func(r roster.Record) bool { return r.Fence > 1 }
+	if n.cfg.Fence > 1 || slices.ContainsFunc(n.members.View().Records(), announces) { // a client has no Fence of its own
+		return authority.Headroom
+	}
+	return 0
 }
 
 // goOnDeleting queues the keys of a Delete, if that has failed. An error does not say which keys are
@@ -79,7 +93,7 @@ func (c *Cache[V]) goOnDeleting(start removalStart, err error, keys ...string) {
 	what := c.outdatedBy(start)
 	for _, key := range keys {
 		key := strings.Clone(key)
-		c.n.removals.add(c.n, removalTarget{namespace: ns, key: key}, what.upTo, func(ctx context.Context) error {
+		c.n.removals.add(c.n, removalTarget{namespace: ns, key: key}, start.uptime, func(ctx context.Context) error {
 			return c.n.removeOutdated(ctx, ns, key, what)
 		})
 	}
@@ -101,7 +115,8 @@ func (n *Node) removeOutdated(ctx context.Context, ns *registry.Namespace, key s
 		if what.refreshes && !upgraded { // an older owner's refresh looks like a later Set
 			what.upTo = math.MaxUint64
 		}
-		if f.Version > what.upTo && !protocol.ByLoader(f.Version) {
+		isLater := f.Version > what.upTo && !n.clock.IsAhead(f.Version)
+		if isLater && !protocol.ByLoader(f.Version) {
 			return nil
 		}
 		f.basis.Entry = f.Version

@@ -36,7 +36,7 @@ func (t removalTarget) size() int { return removalOverhead + len(t.key) }
 // removal is a failed call that the node goes on with.
 type removal struct {
 	removalTarget
-	upTo    uint64                      // see outdated
+	begun   time.Duration               // when the call began
 	attempt func(context.Context) error // nil means done
 }
 
@@ -51,8 +51,8 @@ type removalQueue struct {
 }
 
 // add queues a removal. Of two for one target, the later one does the work of both.
-func (q *removalQueue) add(n *Node, target removalTarget, upTo uint64, attempt func(context.Context) error) {
-	if !q.insert(n, removal{target, upTo, attempt}) {
+func (q *removalQueue) add(n *Node, target removalTarget, begun time.Duration, attempt func(context.Context) error) {
+	if !q.insert(n, removal{target, begun, attempt}) {
 		n.dropRemoval(target.namespace, errRemovalsFull)
 	}
 }
@@ -62,7 +62,7 @@ func (q *removalQueue) insert(n *Node, r removal) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if old := q.pending[r.removalTarget]; old != nil {
-		if r.upTo >= old.upTo {
+		if r.begun >= old.begun {
 			q.pending[r.removalTarget] = &r
 		}
 		return true

@@ -39,11 +39,11 @@ func (c *Cache[V]) goOnClearing(start removalStart, tag uint64, failure error) {
 	begunHere := !n.cfg.Client && (partial || errors.Is(failure, errClearing))
 	if !begunHere {
 		s := &sweep{n: n, removalTarget: target, what: what}
-		n.sweeps.add(n, target, what.upTo, s.attempt)
+		n.sweeps.add(n, target, start.uptime, s.attempt)
 		return
 	}
 	failedAt := n.clock.Uptime()
-	n.removals.add(n, target, what.upTo, func(context.Context) error {
+	n.removals.add(n, target, start.uptime, func(context.Context) error {
 		if n.slots.StillClears(protocol.Scope{Cache: ns.Number, Tag: tag}, failedAt) || n.shut.Load() {
 			return errClearing
 		}

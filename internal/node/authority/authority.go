@@ -48,7 +48,7 @@ type Authority struct {
 // write waits for a ping to announce its version.
 func New(quorum int, failover time.Duration, clock *hlc.Clock, wantVersion func()) *Authority {
 	if quorum > 1 {
-		clock.RequireAnnouncements(headroom, wantVersion)
+		clock.RequireAnnouncements(Headroom, wantVersion)
 	}
 	awakeFor := timing.OwnOf(failover).Awake
 	a := &Authority{clock: clock, quorum: quorum, fenced: quorum > 0, awakeFor: awakeFor, awakeUntil: awakeFor}

@@ -10,9 +10,9 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// headroom is how far ahead of the time of day a node announces versions. A departure may make
+// Headroom is how far ahead of the time of day a node announces versions. A departure may make
 // durations that much longer: docs/reference.md states the margin.
-const headroom = 2 * timing.FenceFor
+const Headroom = 2 * timing.FenceFor
 
 // pong is the last answer of another member of the table; zero before there was one.
 type pong struct {

@@ -153,7 +153,9 @@ func (n *Note) expects(file *Note) (why Absence, ok bool) {
 		}
 	}
 	// With a clock that is behind, the versions of its deletions could be below those of the file.
-	return Skipped, slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == anyFolder && x.Version >= hlc.At(file.At) })
+	// These may be ahead of the time of its stop.
+	newest := max(hlc.At(file.At), file.Clock)
+	return Skipped, slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == anyFolder && x.Version >= newest })
 }
 
 func servedSince(o *Note) *Fault {

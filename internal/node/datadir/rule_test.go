@@ -31,6 +31,12 @@ func (n Note) keeps(from uint64, why Absence, files ...Need) Note {
 	return n
 }
 
+// leftAt gives a note the clock of a node whose versions were that far ahead at its stop.
+func (n Note) leftAt(ahead time.Duration) Note {
+	n.Clock = hlc.At(stop.Add(ahead))
+	return n
+}
+
 func (n Note) expectsAnySince(d time.Duration) Note {
 	n.Expected = append(n.Expected, Absentee{Folder: anyFolder, Absence: Skipped, Version: hlc.At(stop.Add(d))})
 	return n
@@ -84,6 +90,7 @@ func TestJudge(t *testing.T) {
 		"it has lost a run in between":               {file(b), []Note{note("b", 3, Saved).keeps(3, Late, a)}, "outdated"},
 		"it has stopped beside another":              {file(b, c), []Note{note("b", 2, Saved).keeps(2, Late, a, need("c", 2, Stopped))}, "c c with b"},
 		"a new node expects any file":                {file(), []Note{note("b", 1, Saved).later(time.Hour).expectsAnySince(time.Minute)}, "with b"},
+		"the file's versions were ahead":             {file().leftAt(4 * time.Second), []Note{note("b", 1, Saved).later(time.Hour).expectsAnySince(3 * time.Second)}, "outdated"},
 		"its clock was behind":                       {file(), []Note{note("b", 1, Saved).later(time.Hour).expectsAnySince(-time.Minute)}, "outdated"},
 		"that run ended too long before":             {file(b.ago(8 * time.Minute)), []Note{note("b", 1, Left, a, c.ago(3*time.Minute))}, ""},
 		"a new node is there":                        {file(), []Note{note("b", 0, Unused).later(time.Hour)}, ""},

@@ -2,7 +2,7 @@
 // every node, so versions rise with every write, whichever node makes it.
 //
 // hlc.go is the clock that makes them. announce.go bounds it when the cluster
-// needs a quorum (cluster.Config.Fence).
+// needs a quorum (cluster.Config.Fence). lead.go relates versions to the time of day.
 package hlc
 
 import (
@@ -29,6 +29,7 @@ type Clock struct {
 	far    atomic.Uint64 // the newest version made above a floor too far ahead to follow
 
 	announcing
+	leads leads
 }
 
 const (

@@ -168,7 +168,7 @@ func (cl *Clients) tableFor(had marks) []byte {
 	if now.clears != had.clears {
 		flags |= flagClears
 	}
-	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), cl.m.Clock.Now())
+	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), cl.m.Clock.Present())
 	if flags&flagOutline != 0 {
 		b = appendOutline(b, v.outline)
 	}

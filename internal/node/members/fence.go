@@ -135,12 +135,22 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 		return
 	}
 	pg.m.Clock.Expect(p.UpTo)
+	pg.noteLead(p)
 	if err := c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{Sent: p.Sent, UpTo: confirmed, For: p.For})); err != nil {
 		pg.m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
 	}
 	if Query(pg.m, func(r *roster.Roster) bool { return r.NeverAnswered(from) }) { // it may just have got this node's table
 		pg.pings(peer)
 	}
+}
+
+// noteLead tells the clock how far the sender's versions may be. With the fence, a departure may move them to what it announces.
+func (pg *Pinger) noteLead(p codec.Ping) {
+	clock, version := pg.m.Clock, p.UpTo
+	if pg.m.Fence == 0 {
+		version -= min(version, clock.Later(0, p.For)) // see newPing
+	}
+	clock.NoteLead(version)
 }
 
 // ConfirmVersion asks the roster for the answer to a ping.

@@ -107,6 +107,7 @@ func (f *Follower) askOnce(ctx context.Context, p *peers.Peer, last report) (rep
 		return report{}, err
 	}
 	f.m.Clock.Observe(clock)
+	f.m.Clock.NoteLead(clock)
 	return next, nil
 }
 

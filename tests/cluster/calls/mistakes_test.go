@@ -12,11 +12,19 @@ import (
 
 func TestSimNeedsRulesOfRemovals(t *testing.T) {
 	defer mistakes.Make("")
-	for _, mistake := range []string{"spares-loaded", "ignores-loads", "leaves-tombstone"} {
+	for mistake, run := range map[string]func(*harness.Simulation){
+		"spares-loaded":       removalSparesLaterWrites,
+		"ignores-loads":       removalSparesLaterWrites,
+		"leaves-tombstone":    removalSparesLaterWrites,
+		"versions-as-times":   removalJustAfterADeparture,
+		"ignores-departures":  removalMissesADeparture,
+		"ignores-fast-clocks": removalBesideAFastClock,
+		"spares-the-future":   removalOfAValueFromTheFuture,
+	} {
 		mistakes.Make("removal/" + mistake)
 		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			s.ExpectsErrors = true
-			removalSparesLaterWrites(s)
+			run(s)
 		})
 		if s.ErrorCount.Load() == 0 {
 			t.Errorf("found nothing wrong with the mistake %s", mistake)

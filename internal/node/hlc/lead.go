@@ -1,0 +1,53 @@
+package hlc
+
+import (
+	"sync"
+	"time"
+)
+
+// A version is not the time of its write. Another node's clock may be fast, and a departure moves all
+// versions ahead. So the clock keeps track of how far the versions of the cluster lead its time of day.
+
+// leadFor is how long a lead is remembered, at least.
+const leadFor = 10 * time.Second
+
+// leads has the largest lead of the present period, and of the one before. Each is a difference of versions.
+type leads struct {
+	mu                sync.Mutex // guards what follows
+	since             time.Duration
+	present, previous uint64
+}
+
+// NoteLead notes a version that another node may make at this moment.
+func (c *Clock) NoteLead(version uint64) {
+	lead, now := c.leadOf(version), c.Uptime()
+	l := &c.leads
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now >= l.since+leadFor {
+		l.since, l.previous, l.present = now, l.present, 0
+	}
+	l.present = max(l.present, lead)
+}
+
+// leadOf returns the whole milliseconds by which a version is ahead of the time of day.
+func (c *Clock) leadOf(version uint64) uint64 {
+	at, now := min(version, maxPhysical)>>counterBits<<counterBits, c.physical()
+	return max(at, now) - now
+}
+
+// IsAhead reports whether a version is ahead of the time of day. It then does not tell when it was made.
+func (c *Clock) IsAhead(version uint64) bool { return c.leadOf(version) > 0 }
+
+// Latest returns the highest version that any node may have made up to a recent time, as far as this one
+// knows. unheard is a lead that the versions may have without its knowledge.
+func (c *Clock) Latest(at time.Time, unheard time.Duration) uint64 {
+	l := &c.leads
+	l.mu.Lock()
+	lead := max(l.present, l.previous, c.Later(0, unheard))
+	l.mu.Unlock()
+	if lead > 0 {
+		lead += countingRoom
+	}
+	return At(at.Add(time.Millisecond)) - 1 + lead
+}
