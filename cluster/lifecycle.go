@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"syscall"
 	"time"
 
+	"github.com/peercache/peercache/internal/address"
 	"github.com/peercache/peercache/internal/node"
 )
 
@@ -56,10 +59,23 @@ func start(ctx context.Context, cfg Config, stuckAt time.Time) (*Node, error) {
 	settings.ExtendsNear = cfg.NearTTL == 0
 	settings.Named = cfg.Name != ""
 	n, err := node.Start(ctx, settings, stuckAt)
+	if !cfg.Client && isPreforkChild() {
+		if address.IsErrno(err, syscall.EADDRINUSE) {
+			return nil, fmt.Errorf("%w; %s", err, preforkAdvice)
+		}
+		complete.Logger.Warn("cluster: " + preforkAdvice)
+	}
 	if err != nil {
 		return nil, err
 	}
 	return &Node{node: n, nodeRef: node.RefTo(n)}, nil
+}
+
+const preforkAdvice = "this process is a child of Fiber's prefork: set Config.Client in the children, and let them join the parent's node (docs/frameworks.md#fiber)"
+
+// isPreforkChild reports whether Fiber or fasthttp has started this process as one of several with the same Config.
+func isPreforkChild() bool {
+	return os.Getenv("FIBER_PREFORK_CHILD") == "1" || os.Getenv("FASTHTTP_PREFORK_CHILD") == "1"
 }
 
 // Name returns the node's name.
