@@ -34,3 +34,24 @@ func Example() {
 	fmt.Println("logged in:", data != nil, errors.Join(login, logout, slowRequest, err))
 	// Output: logged in: false <nil>
 }
+
+func ExampleNewPlain() {
+	node, err := cluster.Start(context.Background(), cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+	storage, err := fiberstore.NewPlain(node, fiberstore.PlainOptions{})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	// With limiter.Config{Storage: storage, LimiterMiddleware: limiter.AtomicFixedWindow{}}, Fiber makes this call.
+	for range 2 {
+		hits, _, err := storage.IncrementWithContext(context.Background(), "192.0.2.1", 1, time.Minute)
+		fmt.Println(hits, err)
+	}
+	// Output:
+	// 1 <nil>
+	// 2 <nil>
+}

@@ -11,7 +11,7 @@
 // returned nil, no replica knows the session, and a slow request that saves it within Options.KeepDeleted does not
 // bring it back. After an error the user may still be logged in.
 //
-// Use a Storage only for sessions. It does not store a deleted key again, as Fiber's other middleware expects.
+// Use a Storage only for sessions, because it does not store a deleted key again. Fiber's other middleware takes a [Plain].
 //
 // With Options.User, a Storage lists and ends the sessions of one user: see [Storage.Sessions] and
 // [Storage.EndSessions]. [Storage.WaitEnd] tells a websocket of a logout.
