@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // A browser sends many requests at once, and each changes the session. They arrive at two replicas, and go on
@@ -34,6 +36,29 @@ func TestSimParallelChangesOfOneSession(t *testing.T) {
 				if sent > tabs*each || took > 250*time.Millisecond {
 					t.Error("the requests hold each other up")
 				}
+			})
+		})
+	}
+}
+
+// The session's owner hangs while the saves are on their way. Its successor cannot tell which have taken effect.
+func TestSimParallelChangesDuringAHang(t *testing.T) {
+	slow.Test(t)
+	for name, open := range kinds {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, open, nil, func(s *site) {
+				token := s.loginAt("ada")
+				time.AfterFunc(3*time.Millisecond, s.nodes[2].Freeze)
+				defer s.nodes[2].Thaw()
+				var requests sync.WaitGroup
+				for tab := range 20 {
+					requests.Go(func() {
+						for i := range 3 {
+							s.save(s.begin([]store{s.a, s.b}[tab%2], token), "ada", fmt.Sprint(tab, " ", i))
+						}
+					})
+				}
+				requests.Wait()
 			})
 		})
 	}

@@ -43,14 +43,37 @@ var (
 // No listing finds a session that has expired, was evicted, or is on its way from the database. So ending a
 // user's sessions leaves no tombstone for it, and a request that holds it must not store it as a new one.
 func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
-	before := s.tokens.of(w.Token)
+	before, begin := s.tokens.of(w.Token), time.Now()
+	var err error
 	switch {
 	case s.cfg.Database:
-		return s.saveCopy(ctx, &w, before)
+		err = s.saveCopy(ctx, &w, before)
 	case w.Found, before.held && w.User != "" && w.TTL != Ended:
-		return s.replace(ctx, &w)
+		err = s.replace(ctx, &w)
+	default:
+		err = s.create(ctx, &w)
 	}
-	return s.create(ctx, &w)
+	if node.IsUnproved(err) {
+		return s.replaceAgain(ctx, &w, s.Cache.WriteTimeout()-time.Since(begin), err)
+	}
+	return err
+}
+
+// replaceAgain repeats a save whose answer was lost in a failover. The cache has not done that, because a parallel
+// request has written the session too. A save that takes effect twice is only a slow one, as long as it creates nothing.
+func (s *Store[V]) replaceAgain(ctx context.Context, w *Save[V], within time.Duration, doubt error) error {
+	ctx, cancel := requestctx.WithTimeout(ctx, within)
+	defer cancel()
+	_, err := s.Cache.Update(ctx, w.Token, func(old V, found bool) (V, error) {
+		if !found || s.cfg.Database && !s.isOf(old, w.User) {
+			return old, node.ErrNotFound
+		}
+		return w.Value, nil
+	}, s.options(w)...)
+	if err != nil { // the first attempt may still have taken effect
+		return doubt
+	}
+	return nil
 }
 
 func (s *Store[V]) options(w *Save[V], more ...node.SetOption) []node.SetOption {
