@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node"
 )
 
 // PlainOptions configure a Plain. They must be the same on every replica.
@@ -81,17 +82,17 @@ func (p *Plain) SetWithContext(ctx context.Context, key string, value []byte, ex
 	if exp > 0 {
 		opts = append(opts, cluster.TTL(exp))
 	}
-	err := p.c.Set(ctx, plainKey(key), value, opts...)
-	if mayRepeat(err) {
-		err = p.c.Set(ctx, plainKey(key), value, opts...)
-	}
-	return err
+	return p.tryTwice(ctx, func(ctx context.Context) error { return p.c.Set(ctx, plainKey(key), value, opts...) })
 }
 
-// mayRepeat reports whether a write has failed before its time was over, as when its answer was lost in a failover.
+// tryTwice repeats a write that has failed before its time was over, as when its answer was lost in a failover.
 // The cache does not repeat a write that may then take effect twice, but Fiber would answer with status 500.
-func mayRepeat(err error) bool {
-	return errors.Is(err, cluster.ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded)
+func (p *Plain) tryTwice(ctx context.Context, write func(context.Context) error) error {
+	err := write(node.WithRetries(ctx))
+	if errors.Is(err, cluster.ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded) {
+		return write(ctx)
+	}
+	return node.Of(p.c).CountGivenUp(err)
 }
 
 // DeleteWithContext removes a value from all replicas.
@@ -118,9 +119,11 @@ func (p *Plain) IncrementWithContext(ctx context.Context, key string, delta int6
 		}
 		return write, err
 	}
-	err = p.c.Edit(ctx, plainKey(key), increment)
-	if delta > 0 && mayRepeat(err) {
-		err = p.c.Edit(ctx, plainKey(key), increment)
+	edit := func(ctx context.Context) error { return p.c.Edit(ctx, plainKey(key), increment) }
+	if delta > 0 {
+		err = p.tryTwice(ctx, edit)
+	} else {
+		err = edit(ctx)
 	}
 	if err != nil {
 		return 0, 0, err

@@ -151,5 +151,10 @@ func TestSimPlainOutlastsAPause(t *testing.T) {
 			})
 		}
 		users.Wait()
+		for _, p := range replicas {
+			if failed := p.c.Stats().FailedWrites; failed > 0 {
+				t.Errorf("%d writes count as failed", failed)
+			}
+		}
 	})
 }

@@ -59,6 +59,9 @@ func TestSimParallelChangesDuringAHang(t *testing.T) {
 					})
 				}
 				requests.Wait()
+				if failed := s.cache.Stats().FailedWrites; failed > 0 {
+					t.Errorf("%d writes count as failed", failed)
+				}
 			})
 		})
 	}

@@ -43,6 +43,7 @@ var (
 // No listing finds a session that has expired, was evicted, or is on its way from the database. So ending a
 // user's sessions leaves no tombstone for it, and a request that holds it must not store it as a new one.
 func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
+	ctx = node.WithRetries(ctx)
 	before, begin := s.tokens.of(w.Token), time.Now()
 	var err error
 	switch {
@@ -54,9 +55,9 @@ func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
 		err = s.create(ctx, &w)
 	}
 	if node.IsUnproved(err) {
-		return s.replaceAgain(ctx, &w, s.Cache.WriteTimeout()-time.Since(begin), err)
+		err = s.replaceAgain(ctx, &w, s.Cache.WriteTimeout()-time.Since(begin), err)
 	}
-	return err
+	return s.Cache.CountGivenUp(err)
 }
 
 // replaceAgain repeats a save whose answer was lost in a failover. The cache has not done that, because a parallel
