@@ -98,7 +98,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 		return v, false, u.c.n.ended(ctx)
 	case holds && err == nil:
 		if r.write != w {
-			r.countShared()
+			r.countShared(ctx)
 		}
 		return v, errors.Is(r.err, ErrChanged), r.err
 	case r.err != nil: // f has seen a value that may never have been stored

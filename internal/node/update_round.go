@@ -70,6 +70,9 @@ func (r *round) add(ctx context.Context, w *result) {
 	if r.n.cfg.Observer != nil {
 		r.traced, _ = requestctx.Keep(ctx)
 	}
+	if ctx.Value(retriesMark{}) != nil {
+		r.traced = WithRetries(r.traced)
+	}
 	r.state = state{value: w.write.Value, found: w.kind == codec.KindSet, expires: w.expires, tags: w.write.Tags}
 }
 
@@ -152,10 +155,12 @@ func (r *round) wait(ctx context.Context) bool {
 }
 
 // countShared counts a call whose result was part of another call's write.
-func (r *round) countShared() {
+func (r *round) countShared(ctx context.Context) {
 	r.namespace.Counts.Writes.Add(1)
 	if errors.Is(r.err, ErrChanged) {
 		r.namespace.Counts.Refused.Add(1)
 	}
-	_ = r.n.wrote(r.namespace, r.err)
+	if !isRetried(ctx, r.err) {
+		_ = r.n.wrote(r.namespace, r.err)
+	}
 }

@@ -44,7 +44,8 @@ var (
 // user's sessions leaves no tombstone for it, and a request that holds it must not store it as a new one.
 func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
 	ctx = node.WithRetries(ctx)
-	before, begin := s.tokens.of(w.Token), time.Now()
+	begin := time.Now()
+	before := s.tokens.of(w.Token)
 	var err error
 	switch {
 	case s.cfg.Database:
@@ -169,19 +170,19 @@ func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (
 	}
 	begin, cached := time.Now(), false
 	if missed {
-		_, err = s.Cache.Update(node.WithRetries(ctx), w.Token, func(old V, found bool) (V, error) {
+		_, err = s.Cache.Update(ctx, w.Token, func(old V, found bool) (V, error) {
 			if cached = found && s.isOf(old, w.User); !cached {
 				return old, node.ErrNotFound
 			}
 			return w.Value, nil
 		}, s.options(w)...)
 	} else {
-		err = s.Cache.Set(node.WithRetries(ctx), w.Token, w.Value, s.options(w, node.IfPresent())...)
+		err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...)
 		cached = !miss.Is(err)
 	}
 	switch {
 	case cached:
-		return s.Cache.CountGivenUp(err)
+		return err
 	case s.Cache.ClearedWithin(time.Since(begin)): // the owner refuses for only 5 s after a clear
 		s.Cache.CountRefused(node.ErrMaybeDeleted)
 		return node.ErrMaybeDeleted
