@@ -49,6 +49,15 @@ func (s *Store) Stats() Stats {
 	return st
 }
 
+// Used returns about the part of the budget that Stats.Bytes is, from 0 to 1. Unlike Stats, it takes no lock.
+func (s *Store) Used() float64 {
+	used := s.budget - s.free.Load()
+	if !s.isFull() {
+		used -= s.allFormBytes()
+	}
+	return max(float64(used)/float64(s.budget), 0)
+}
+
 // statsAtOnce returns the figures of one instant. All writes wait for it.
 func (s *Store) statsAtOnce() Stats {
 	st := Stats{Budget: s.budget, Shards: len(s.shards)}

@@ -61,6 +61,19 @@ func (n *Node) Where(cacheName, key string) Where {
 	return Where{Slot: w.Slot, Owner: w.Owner, Backups: w.Backups, Serving: w.Serving, Held: (*Held)(w.Held)}
 }
 
+// LocalToken returns a token for a new session that this node owns. Behind a sticky load balancer, the session's reads
+// then send no messages, and its writes fewer. That lasts until the key gets another owner, as in a deploy.
+//
+// draw returns a new random token, and the key under which the application would store its session. The key may be the
+// token itself, or its hash. LocalToken calls draw until this node owns the key, about once for each member and at most
+// 1,024 times, and returns the last token. The choice costs a token up to 10 random bits, so give it 138 or more.
+//
+// LocalToken takes the first token on a client, on a node that joins or leaves, and on one whose Config.Memory is over
+// half full. It asks no other member.
+func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
+	return c.cache.LocalToken(draw)
+}
+
 // HotKey is a key that the application reads often.
 type HotKey struct {
 	Cache string

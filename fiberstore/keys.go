@@ -55,6 +55,30 @@ func hashed(id string) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
+// KeyFormat says under which key Fiber stores a session. The zero value is the default of Fiber v3.
+type KeyFormat struct {
+	StorageKeyPrefix string // as in session.Config
+	HashStorageKeys  bool   // as in session.Config
+	V2               bool   // the key is the session's ID, as in Fiber v2
+}
+
+func (f KeyFormat) keyOf(id string) string {
+	if f.V2 {
+		return id
+	}
+	if f.HashStorageKeys {
+		id = hashed(id)
+	}
+	return f.StorageKeyPrefix + namespace + id
+}
+
+// LocalTokens returns a KeyGenerator for Fiber's session.Config. It gives a new session an ID that this replica owns,
+// which saves messages behind a sticky load balancer: see cluster.Cache.LocalToken. With a wrong format the sessions
+// still work, but need as many messages as without it.
+func (s *Storage) LocalTokens(format KeyFormat) func() string {
+	return func() string { return s.sessions.NewLocalToken(format.keyOf) }
+}
+
 // keysWith returns the keys that the session with this ID may have.
 func keysWith(id string, prefixes ...string) []string {
 	keys := []string{strings.Clone(id)}

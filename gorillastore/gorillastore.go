@@ -64,6 +64,9 @@ type Store struct {
 	// AlwaysWait makes a Save wait for the other replicas also if it only postpones the session's end. Set
 	// it before the first request.
 	AlwaysWait bool
+	// LocalTokens gives a new session an ID that this replica owns, which saves messages behind a sticky load
+	// balancer: see cluster.Cache.LocalToken. Set it before the first request.
+	LocalTokens bool
 
 	kept   *usersessions.Sliding
 	c      *cluster.Cache[[]byte] // that of kept

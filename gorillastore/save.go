@@ -39,7 +39,7 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	}
 	id := session.ID
 	if id == "" {
-		id = rand.Text()
+		id = s.newID()
 	}
 	cookie, err := securecookie.EncodeMulti(session.Name(), id, s.codecs...)
 	if err != nil {
@@ -67,6 +67,13 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	s.bases.set(session, base)
 	http.SetCookie(w, sessions.NewCookie(session.Name(), cookie, &options))
 	return nil
+}
+
+func (s *Store) newID() string {
+	if s.LocalTokens {
+		return s.kept.NewLocalToken(func(id string) string { return id })
+	}
+	return rand.Text()
 }
 
 // logout deletes a session, and then its cookie.

@@ -157,7 +157,7 @@ func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry ti
 
 // DeleteCtx removes a session from all replicas, also if the client does not wait for it.
 func (s *Store) DeleteCtx(ctx context.Context, token string) error {
-	if !usersessions.Possible(token) { // a new session has no token yet
+	if !usersessions.Possible(token) || isDrawn(ctx, token) { // a new session has no token yet
 		return nil
 	}
 	return s.sessions.Delete(context.WithoutCancel(ctx), token)

@@ -157,6 +157,15 @@ func (c *Cluster) Lookup(ctx context.Context, token string) (s CachedSession, fr
 	return s, "", ErrNotFound
 }
 
+// LocalToken calls draw until it returns a token that this replica owns, which saves messages behind a sticky load
+// balancer. cluster.Cache.LocalToken says when any token will do, and how many random bits a token needs.
+func (c *Cluster) LocalToken(draw func() string) string {
+	return c.c.LocalToken(func() (token, key string) {
+		token = draw()
+		return token, token
+	})
+}
+
 // WaitEnd returns nil once the cache has no session with this token: after a Delete or a Clear on any replica,
 // or when it has expired or was evicted. The shop's database says whether the user is signed out. A Set does
 // not end the call, and nor does a replica that fails. The errors are ErrNoToken and those of cluster.Cache.Wait.

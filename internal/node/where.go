@@ -32,6 +32,40 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	return n.deleteAll(ctx, ns, []string{key}, 0)
 }
 
+// A node of n members owns about one key in n. So it finds none in drawsPerMember × n draws about once in 10 million times.
+const (
+	drawsPerMember = 16
+	maxDraws       = 1024
+)
+
+// LocalToken is documented at cluster.Cache.LocalToken.
+func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
+	token, key := draw()
+	if !c.n.wantsKeys() {
+		return token
+	}
+	v, hasher := c.n.members.View(), c.known().Hasher
+	for range min(drawsPerMember*len(v.Holders), maxDraws) - 1 {
+		if owner := v.Owner(ring.SlotOf(hasher.Hash(key))); owner == nil || owner.Peer == nil { // nobody, or this node
+			break
+		}
+		token, key = draw()
+	}
+	return token
+}
+
+// wantsKeys reports whether the node should own more than its share of new keys. One that gets most logins would
+// otherwise evict sessions while the others have room.
+func (n *Node) wantsKeys() bool {
+	select {
+	case <-n.joined:
+	default:
+		return false
+	}
+	staying := !n.quit.Load() && !n.shut.Load()
+	return staying && n.members.View().Owned > 0 && n.store.Used() <= 0.5
+}
+
 // Where is documented at cluster.Where.
 type Where struct {
 	Slot    int

@@ -11,6 +11,7 @@ package usersessions
 
 import (
 	"context"
+	"crypto/rand"
 	"time"
 
 	"github.com/peercache/peercache/internal/miss"
@@ -58,6 +59,14 @@ func New[V any](cache node.Facade[node.Cache[V]], cfg Config[V]) (*Store[V], err
 
 // Possible reports whether there can be a session with this token. Clients may send anything.
 func Possible(token string) bool { return token != "" && len(token) <= node.MaxKey }
+
+// NewLocalToken returns a token whose session this node is likely to own. It keeps at least 250 of its 260 random bits.
+func (s *Store[V]) NewLocalToken(keyOf func(token string) string) string {
+	return s.Cache.LocalToken(func() (token, key string) {
+		token = rand.Text() + rand.Text()
+		return token, keyOf(token)
+	})
+}
 
 // Find returns the session of a request. If there is none for certain, it returns no error. If usable
 // is not nil, a session that it rejects counts as none.

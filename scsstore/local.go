@@ -1,0 +1,39 @@
+package scsstore
+
+import (
+	"context"
+
+	"github.com/alexedwards/scs/v2"
+)
+
+// RenewLocalToken is manager.RenewToken, but it gives the session a token that this replica owns. That saves messages
+// behind a sticky load balancer: see cluster.Cache.LocalToken. Call it at the login, while no other goroutine commits the
+// request's session. The token keeps at least 246 of its 256 random bits.
+func (s *Store) RenewLocalToken(ctx context.Context, manager *scs.SessionManager) error {
+	// scs makes a token only in RenewToken, which deletes the one before.
+	var last drawn
+	var err error
+	ctx = context.WithValue(ctx, drawnKey{}, &last)
+	s.c.LocalToken(func() (token, key string) {
+		if err == nil {
+			err = manager.RenewToken(ctx)
+		}
+		token = manager.Token(ctx)
+		last.key = token
+		if manager.HashTokenInStore {
+			last.key = hashed(token)
+		}
+		return token, last.key
+	})
+	return err
+}
+
+// drawn is the last token of a call of RenewLocalToken. It has never been stored, so it needs no deletion.
+type drawn struct{ key string }
+
+type drawnKey struct{}
+
+func isDrawn(ctx context.Context, key string) bool {
+	last, ok := ctx.Value(drawnKey{}).(*drawn)
+	return ok && last.key == key
+}
