@@ -18,8 +18,18 @@ const DefaultLoadTimeout = 10 * time.Second
 // Options say how a Cache treats its values. They should be the same on every node that
 // opens the cache. Each node logs a difference in TTL or Codec.
 type Options[V any] struct {
-	// TTL is how long an entry lives. By default it lives until it is evicted.
+	// TTL is how long an entry lives. By default it lives until it is evicted. A loaded value ends up to a
+	// tenth earlier, so that values which came together do not end together.
 	TTL time.Duration
+	// TTLOf, if not nil, says how long from now a value is good, as for an access token. It is asked for each value
+	// that is loaded, refreshed, or stored without a time of its own, such as the option TTL or a new Entry.Expires.
+	// If Options.TTL is shorter, that counts. With zero or less, the key is left without a value, but a
+	// loader's callers still get it. Add asks it only for the first number.
+	//
+	// No node serves the value after that time, not even while a refresh fails. To allow for the way between
+	// nodes, it ends a hundredth earlier, or a second if that is less. In such a cache, Touch can only bring an end
+	// forward, and returns errors.ErrUnsupported while a member is older than protocol 5.6.
+	TTLOf func(key string, v V) time.Duration
 	// Codec encodes values. The default is encoding/json, and no encoding for []byte
 	// and string. Give all handles of a cache the same Codec, because those of one node share
 	// their decoded values.
@@ -103,6 +113,10 @@ type Options[V any] struct {
 	// done, and if it fails, the old value is served, until its TTL. One node at a time runs the
 	// loader. By default values are loaded only when there is none.
 	//
+	// Each write of a value makes its age zero, but a Touch does not. The new value has the time to live of any loaded
+	// one. It keeps the tags that a call has named, and gets those of Tags anew. If the loader finds nothing, the old
+	// value ends. That counts for NegativeTTL, and not for KeepDeleted.
+	//
 	// The loader is that of the call which finds the old value: see Cache.GetOrLoad. The values of a GetMany
 	// share one run of LoadMany. A failure is logged, and counted in CacheStats.RefreshFailures. The node's
 	// next attempt follows after a second, and that pause doubles up to Fresh.
@@ -184,6 +198,7 @@ func (o *Options[V]) check() error {
 func (o *Options[V]) forNode() node.Options[V] {
 	return node.Options[V]{
 		TTL:             o.TTL,
+		TTLOf:           o.TTLOf,
 		Codec:           o.Codec,
 		MissOnMismatch:  o.MissOnMismatch,
 		KeepDeleted:     o.KeepDeleted,

@@ -24,7 +24,7 @@ func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 //
 // load also refreshes a value that is older than Options.Fresh. It may use the request's variables, so that
 // happens within the call, unless Options.DetachGetOrLoad is set. The call returns the new value, or the
-// old one if load fails or ctx ends. Other callers get the old value meanwhile.
+// old one if load fails or ctx ends, unless that has expired by then. Other callers get the old value meanwhile.
 //
 // After a miss, load goes on if ctx ends. With a context of Gin, Fiber or fasthttp it is canceled instead,
 // and its result is dropped. With any other context it must not use memory that a later request overwrites.
@@ -41,6 +41,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 
 // Read is like Get, and also returns the version of the key, when the value expires, and where
 // it came from. If there is no value, it returns ErrNotFound and an Item with a Version.
+// To get that Version, it may run the loader twice if the first result is not kept. So may Update and Edit.
 func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 	item, err := c.cache.Read(ctx, key)
 	return itemOf(&item), err

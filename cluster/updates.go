@@ -35,6 +35,7 @@ type Entry[V any] struct {
 	//
 	// If the function leaves it as it is, the value keeps exactly the end that it has. Otherwise
 	// zero means Options.TTL from now, or no end. A time that has passed deletes the key.
+	// Options.TTLOf may bring a kept end or a zero one forward.
 	// The function may get a time that has only just passed.
 	Expires time.Time
 }

@@ -50,6 +50,9 @@ func (c *Cache[V]) SetMany(ctx context.Context, writes []Write[V]) error {
 // Touch gives the value of a key a new time to live, from now on. It returns ErrNotFound if
 // there is none. With time.Nanosecond the value ends at once. Unlike Delete, that does not start
 // Options.KeepDeleted.
+//
+// The value keeps its age for Options.Fresh, and a refresh replaces it as before. With Options.TTLOf it
+// never ends later than it would have without the Touch.
 func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) error {
 	return c.cache.Touch(ctx, key, ttl)
 }

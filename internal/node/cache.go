@@ -116,6 +116,12 @@ func (c *Cache[V]) buildSet(ctx context.Context, key string, v V, opts []SetOpti
 		}
 		return err
 	}
+	c.limitLife(key, v, opts, o)
+	return c.fillSet(key, v, o)
+}
+
+// fillSet is encodeValue, and counts a failure.
+func (c *Cache[V]) fillSet(key string, v V, o *writeOp) error {
 	if err := c.encodeValue(key, v, o); err != nil {
 		o.namespace.Counts.NotStored.Add(1)
 		return c.unsent(err)
@@ -127,7 +133,7 @@ func (c *Cache[V]) buildSet(ctx context.Context, key string, v V, opts []SetOpti
 func (c *Cache[V]) encodeValue(key string, v V, o *writeOp) (err error) {
 	w := &o.write
 	if c.o.Tags != nil {
-		w.Tags, err = appendTags(o.namespace, w.Tags, c.o.Tags(key, v))
+		w.Tags, err = c.tagsOf(o.namespace, key, v, w.Tags)
 		if err != nil {
 			return err
 		}
@@ -180,6 +186,13 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 	var o writeOp
 	if err := c.buildWrite(ctx, codec.KindTouch, key, []SetOption{TTL(ttl)}, &o); err != nil {
 		return err
+	}
+	o.write.KeepsAge = c.o.Fresh > 0
+	if c.o.TTLOf != nil {
+		if err := c.n.canBoundTouch(); err != nil {
+			return c.unsent(err)
+		}
+		c.n.bound(&o, o.write.TTL)
 	}
 	return c.n.write(ctx, &o)
 }

@@ -34,6 +34,7 @@ type op struct {
 	claims       bool          // it is a Set with IfAbsent that reads first, see call_hang.go
 	writeTimeout time.Duration // of a write: Options.WriteTimeout; of a read: see readWithin
 	begun        time.Duration // when its time has begun
+	ends         time.Duration // when the value of a bounded write ends (life.go)
 	followed     time.Duration // how long a read has waited for others, see readWithOthers
 }
 

@@ -109,6 +109,9 @@ func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *proto
 	if o.kind == codec.KindSet && !t.admit(o, len(w.Value), when) {
 		return
 	}
+	if o.ends != 0 {
+		w.TTL, w.Bounded = leftUntil(o.ends, when.now), true
+	}
 	switch {
 	case !t.isRemote():
 		n.beginHere(o, w, a, t, when)

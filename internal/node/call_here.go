@@ -30,7 +30,7 @@ func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *at
 	if w == nil {
 		get := protocol.Get{
 			From: n.id, Ref: o.ref(), Near: o.want.Near, Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over,
-			Bare: o.want.Bare, Deadline: deadline,
+			Bare: o.want.Bare, Due: o.want.Due, Deadline: deadline,
 		}
 		t.call = n.slots.Get(caller, get, when.now)
 		return

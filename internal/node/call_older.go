@@ -32,12 +32,15 @@ func fitToOlderOwner(w *protocol.WriteCall, owner *peers.Peer) error {
 	stamped := w.Stamp.Version != 0
 	// An older owner knows IfAbsent, but cannot answer it with a stamp.
 	newCondition := w.If.Kind == protocol.IfPresent || w.If.Kind == protocol.IfAbsent && stamped
-	if !w.Reports && !newCondition && !stamped {
+	if !w.Reports && !newCondition && !stamped && !w.Bounded && !w.KeepsAge {
 		return nil
 	}
 	speaks, err := owner.Speaks()
 	if err != nil {
 		return err
+	}
+	if !codec.HasBounds.In(speaks) { // protocol 5.0 cannot even skip these flags
+		w.Bounded, w.KeepsAge = false, false
 	}
 	if w.Reports && !codec.HasReports.In(speaks) {
 		return errNoReports

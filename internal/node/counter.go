@@ -20,6 +20,10 @@ func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V,
 	if err := c.buildWrite(ctx, codec.KindAdd, key, opts, &o); err != nil {
 		return 0, err
 	}
+	c.limitLife(key, delta, opts, &o)
+	if c.o.Tags != nil { // any of them may be a tag that Options.Tags gives the sum
+		o.write.Tags, _ = joinTags(o.namespace, o.write.Tags, o.write.Tags) // buildWrite has checked their number
+	}
 	o.write.Delta = int64(delta)
 	if err := c.n.write(ctx, &o); err != nil {
 		return 0, err

@@ -3,11 +3,9 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/protocol"
 )
 
 // Entry is documented at cluster.Entry.
@@ -50,8 +48,9 @@ func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V],
 	if item, err = u.c.read(ctx, u.key, f); err != nil {
 		return item, err
 	}
-	if f.Version == 0 { // the value was not stored, so it has no end yet
-		if ttl := u.c.o.TTL; ttl > 0 {
+	if f.Version == 0 { // the value was not stored, so the owner knows nothing of it
+		r.expires = item.Expires
+		if ttl := u.c.o.TTL; ttl > 0 && u.c.o.TTLOf == nil {
 			r.expires = time.Now().Add(ttl)
 		}
 		return item, nil
@@ -110,7 +109,11 @@ func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *resu
 	if c.adopts {
 		w.write.Value = rawBytes(e.Value)
 	}
-	if err := c.buildSet(ctx, u.key, e.Value, nil, &w.writeOp); err != nil {
+	if err := c.buildWrite(ctx, codec.KindSet, u.key, nil, &w.writeOp); err != nil {
+		return err
+	}
+	w.write.Tags = c.namedTags(u.namespace, u.key, before.value, before.tags, e.Value)
+	if err := c.fillSet(u.key, e.Value, &w.writeOp); err != nil {
 		return err
 	}
 	w.expires, w.write.KeepsExpiry = e.Expires, keeps
@@ -119,30 +122,8 @@ func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *resu
 	} else if e.Expires.IsZero() && w.write.TTL > 0 {
 		w.expires = time.Now().Add(w.write.TTL)
 	}
-	if err := u.keepTags(before, &w.write); err != nil {
-		u.namespace.Counts.NotStored.Add(1)
-		return c.unsent(err)
+	if keeps || e.Expires.IsZero() {
+		c.limitEdit(u.key, e.Value, w)
 	}
 	return nil
-}
-
-// keepTags adds the old value's tags to a write, except those that Options.Tags gave that value.
-func (u *update[V]) keepTags(before *state, w *protocol.WriteCall) (err error) {
-	c := u.c
-	kept := slices.DeleteFunc(slices.Clone(before.tags), func(tag uint64) bool { return slices.Contains(w.Tags, tag) })
-	if len(kept) == 0 {
-		return nil
-	}
-	if c.o.Tags != nil {
-		old, err := c.codec.Decode(slices.Clip(before.value)) // the function may have changed its own copy
-		if err != nil {
-			return err
-		}
-		for _, name := range c.o.Tags(u.key, old) {
-			derived := u.namespace.Tag(name)
-			kept = slices.DeleteFunc(kept, func(tag uint64) bool { return tag == derived })
-		}
-	}
-	w.Tags, err = appendTags(u.namespace, append(kept, w.Tags...), nil)
-	return err
 }

@@ -107,6 +107,9 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loade
 	v, err := c.value(hash, key, l, f)
 	if l != nil && f.needsCompletion() {
 		v = c.completeOne(ctx, hash, key, l, f, v)
+		if f.hasEnded(c.n.clock.Uptime()) {
+			err = ErrNotFound
+		}
 	}
 	switch {
 	case err == nil && l != nil && c.isStale(f):
@@ -132,9 +135,18 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 			return nil, counted(c.namespace(), nil, err)
 		}
 	}
-	r := c.n.readMany(ctx, ns, keys, c.loader, c.readTimeout())
-	defer r.release()
 	values := make(map[string]V, len(keys))
+	r := c.readValues(ctx, ns, keys, values)
+	defer r.release()
+	if c.loader != nil && (c.o.TTLOf != nil || c.o.Fresh > 0) {
+		c.replaceEnded(ctx, r, values)
+	}
+	return values, c.n.cfg.Errors.keysError(keys, r.errs)
+}
+
+// readValues adds the values of some keys to a map. The caller must release the result.
+func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys []string, values map[string]V) *manyRead {
+	r := c.n.readMany(ctx, ns, keys, c.loader, c.readTimeout())
 	var unusable []int
 	for i, key := range keys {
 		if r.errs[i] != nil {
@@ -153,5 +165,5 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 		c.completeMany(ctx, r, values)
 		c.refreshMany(ctx, r, values)
 	}
-	return values, c.n.cfg.Errors.keysError(keys, r.errs)
+	return r
 }

@@ -229,6 +229,9 @@ func (c *Cache[V]) runCompletions(ctx context.Context, l *loader, list []*comple
 		case x.private && c.o.Tags == nil: // the result may have a tag whose invalidation spares the stored value
 			keep = maxTTL
 		}
+		if x.found.Expires != 0 {
+			keep = min(keep, x.found.Expires-c.n.clock.Uptime())
+		}
 		c.completions.finish(x, c.n.clock.Uptime(), keep)
 	}
 }

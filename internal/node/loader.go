@@ -13,7 +13,6 @@ import (
 type loader struct {
 	// load calls done once for each of turns, with its index, before it returns.
 	load    func(ctx context.Context, turns []*turn, done func(i int, r loaded))
-	ttl     time.Duration
 	recall  time.Duration // how long to remember that there is no value
 	timeout time.Duration
 	running chan struct{} // limits how many run at the same time
@@ -31,17 +30,20 @@ type loaded struct {
 	tags  []uint64
 	err   error
 	unfit error // why the cache cannot take the value
+
+	lacksTags bool // the owner has not said which tags the value must keep
 }
 
 const maxLoaders = 1024
 
 // lifetime is the time to live of a value that was loaded now. Values that were loaded together
 // should not end together.
-func (l *loader) lifetime() time.Duration {
-	if l.ttl < 10 {
-		return l.ttl
+func (c *Cache[V]) lifetime(key string, v V) time.Duration {
+	ttl := min(c.o.TTL, maxTTL)
+	if ttl >= 10 {
+		ttl -= rand.N(ttl / 10)
 	}
-	return l.ttl - rand.N(l.ttl/10)
+	return c.lifeOf(key, v, ttl)
 }
 
 var errNoReturn = errors.New("cluster: the function ended its goroutine instead of returning")
@@ -67,7 +69,7 @@ func (n *Node) call(name string, f func() error) (err error) {
 
 // newLoader makes a loader from the functions of the application, of which one may be nil.
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
-	l := &loader{ttl: min(c.o.TTL, maxTTL), recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
+	l := &loader{recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
 	l.newContext = c.o.LoadContext
 	l.marks = c.marks
 	l.batchSize = 1
@@ -82,9 +84,9 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 			return one(ctx, key)
 		}
 		if many != nil && (one == nil || len(turns) > 1) {
-			name, get = "a Codec or Tags", c.loadMany(ctx, turns, many)
+			name, get = "a Codec, Tags or TTLOf", c.loadMany(ctx, turns, many)
 		}
-		each(len(turns), func(i int) { done(i, c.fill(turns[i], name, get)) })
+		each(len(turns), func(i int) { done(i, c.fill(ctx, turns[i], name, get)) })
 	}
 	return l
 }
@@ -113,11 +115,11 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(contex
 }
 
 // fill returns the result of a turn. It calls functions of the application, which may panic.
-func (c *Cache[V]) fill(t *turn, name string, get func(key string) (V, error)) (r loaded) {
+func (c *Cache[V]) fill(ctx context.Context, t *turn, name string, get func(key string) (V, error)) (r loaded) {
 	r.err = c.n.call(name, func() error {
 		v, err := get(t.key)
 		if err == nil {
-			r.unfit = c.encodeLoaded(t, v, &r)
+			r.unfit = c.encodeLoaded(ctx, t, v, &r)
 		}
 		return err
 	})
@@ -126,7 +128,11 @@ func (c *Cache[V]) fill(t *turn, name string, get func(key string) (V, error)) (
 
 // encodeLoaded puts a loader's value into r, and returns an error if the cache cannot take it. The
 // callers get the value as later readers decode it. If that is impossible, they get v itself.
-func (c *Cache[V]) encodeLoaded(t *turn, v V, r *loaded) (err error) {
+func (c *Cache[V]) encodeLoaded(ctx context.Context, t *turn, v V, r *loaded) (err error) {
+	now := c.n.clock.Uptime()
+	if ttl := c.lifetime(t.key, v); ttl > 0 {
+		r.Expires = now + ttl
+	}
 	r.Decoded = v
 	if r.Value, err = c.codec.Append([]byte{}, v); err != nil {
 		return err
@@ -137,10 +143,10 @@ func (c *Cache[V]) encodeLoaded(t *turn, v V, r *loaded) (err error) {
 	}
 	r.Decoded = decoded
 	r.Value = c.markLoaded(t, r.Value)
-	if c.o.Tags != nil {
-		if r.tags, err = appendTags(t.namespace, nil, c.o.Tags(t.key, v)); err != nil {
-			return err
-		}
+	named, err := c.tagsToKeep(ctx, t, v)
+	r.lacksTags = err != nil
+	if r.tags, err = c.tagsOf(t.namespace, t.key, v, named); err != nil {
+		return err
 	}
 	return c.n.checkValue(len(r.Value))
 }

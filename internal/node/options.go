@@ -16,6 +16,7 @@ import (
 // Options is documented at cluster.Options.
 type Options[V any] struct {
 	TTL             time.Duration
+	TTLOf           func(key string, v V) time.Duration
 	Codec           Codec[V]
 	MissOnMismatch  bool
 	KeepDeleted     time.Duration

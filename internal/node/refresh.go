@@ -50,11 +50,11 @@ func (c *Cache[V]) claimRefresh(list []*refresh, hash uint64, key string, versio
 	if !c.refreshes.claim(hash) {
 		return list
 	}
-	o := reading(c.known(), hash, strings.Clone(key), codec.Want{Load: true, Over: version})
+	o := reading(c.known(), hash, strings.Clone(key), codec.Want{Load: true, Over: version, Due: true})
 	return append(list, &refresh{op: *o})
 }
 
-// refreshOne returns old, unless a refresh within the call replaces it.
+// refreshOne returns old, unless a refresh within the call replaces it or outlasts it.
 func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *loader, f *found, old V) (none V, _ error) {
 	list := c.claimRefresh(nil, hash, key, f.Version)
 	if c.refreshInBackground(ctx, l, list) {
@@ -62,8 +62,12 @@ func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *l
 	}
 	c.refreshInCall(ctx, l, list)
 	r := list[0]
-	if !r.replaces() {
+	if !r.replaces() && !f.hasEnded(c.n.clock.Uptime()) {
 		return old, nil
+	}
+	if r.turn == nil { // no loader has run
+		err := c.load(ctx, hash, key, 0, l, f)
+		return c.reloaded(ctx, hash, key, l, f, err)
 	}
 	*f = r.found
 	if r.err != nil {
@@ -88,14 +92,21 @@ func (c *Cache[V]) refreshMany(ctx context.Context, read *manyRead, values map[s
 		return
 	}
 	c.refreshInCall(ctx, c.loader, list)
+	replaced := make(map[string]*refresh)
 	for _, r := range list {
 		if !r.replaces() {
 			continue
 		}
+		replaced[r.key] = r
 		if r.err != nil {
 			delete(values, r.key)
 		} else if v, err := c.value(r.hash, r.key, c.loader, &r.found); err == nil {
 			values[r.key] = v
+		}
+	}
+	for i, key := range read.keys {
+		if r := replaced[key]; r != nil {
+			read.got[i] = r.found
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/quietlog"
 )
 
@@ -87,7 +88,7 @@ func (p *refreshes) finish(r *refresh, failed bool) {
 	defer p.mu.Unlock()
 	delete(p.claimed, r.hash)
 	pause := p.pauses.get(r.hash)
-	if pause.version != r.want.Over {
+	if !protocol.SameAge(pause.version, r.want.Over) {
 		pause = refreshPause{version: r.want.Over}
 	}
 	length := patience // another node may be loading

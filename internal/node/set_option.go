@@ -46,6 +46,10 @@ func apply(opts []SetOption, ns *registry.Namespace, ttl time.Duration) (time.Du
 	return min(ttl, maxTTL), tags, nil
 }
 
+func hasTTL(opts []SetOption) bool {
+	return slices.ContainsFunc(opts, func(o SetOption) bool { return o.hasTTL })
+}
+
 // appendTags appends the hashes of tags. The result has each one once.
 func appendTags(ns *registry.Namespace, dst []uint64, tags []string) ([]uint64, error) {
 	for _, t := range tags {

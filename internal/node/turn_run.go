@@ -139,7 +139,8 @@ func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 	t.found, t.err = r.found, r.err
 	t.found.source = sourceLoaded
 	ns := t.namespace
-	result := protocol.Loaded{TTL: l.lifetime()}
+	result := protocol.Loaded{TTL: leftUntil(r.Expires, n.clock.Uptime())}
+	result.Ended = result.TTL == protocol.AtOnce
 	switch {
 	case isMiss(r.err) && t.completes:
 		result.Err = errUnfit // the stored value stays
@@ -155,12 +156,17 @@ func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 		n.log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", ns.Name, "err", r.unfit)
 		t.found.basis, result.Err = unfitBasis, errUnfit
 		n.expireOlder(ctx, t)
+	case r.lacksTags:
+		result.Err = errUnfit // the stored value stays
 	default:
 		result.Value, result.Tags = r.Value, r.tags
 	}
 	if t.number != 0 {
 		n.noteFailure(t)
 		n.endTurn(ctx, t, result)
+	}
+	if result.Ended { // the key has no value
+		t.found.basis, t.found.Version = unfitBasis, 0
 	}
 }
 

@@ -105,7 +105,7 @@ var known = map[string]string{
 	"pending":       "marks offers reads asked",
 	"mark":          "hash nonce since",
 	"offer":         "ref op value tags ttl version generation since",
-	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry Reports Expires refreshes Pinned Reserve Stamp Offer Keep Deadline",
+	"WriteCall":     "Call Op Ref Value Borrowed TTL Tags Delta If KeepsExpiry KeepsAge Bounded Reports Expires refreshes Pinned Reserve Stamp Offer Keep Deadline ends",
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting oneHistory origin granted fetching newestEntries",
@@ -122,7 +122,7 @@ var known = map[string]string{
 	"Item":          "Ref Value Version Count Left Tombstone Negative RaisesFloor AfterDelete Pinned Tags",
 	"Answer":        "Call Status Lease Loaded Extended DeletionKnown DeletionPossible Exists HeldBack AtBackup Value Tags Version Newest Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
-	"Get":           "Call From Ref Near Extend Load Wait Bare Over Deadline late",
+	"Get":           "Call From Ref Near Extend Load Wait Bare Over Due Deadline late",
 	"Shared":        "Self Memory Generations Clock Readers Ends Serving Withholding Revoked Emptied Lacks MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Extensions Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend OnItsWay",
 	"Out":           "Messages Answers Fetches Urgent Again Differ ended",
 }

@@ -17,6 +17,7 @@ type Get struct {
 	Wait     bool          // with Load: wait while another reader loads
 	Bare     bool          // From needs no version of a miss
 	Over     uint64        // with Load: the version of a value that From wants to replace; 0: none
+	Due      bool          // with Over: From refreshes that value, so it also means one of the same age
 	Deadline time.Duration
 	late     bool // it joined a load that had begun
 }
@@ -37,6 +38,9 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 	}
 	e, ok := s.shared.Memory.Peek(g.Ref, cache.Owned)
 	if ok && !e.Tombstone {
+		if g.Due && SameAge(g.Over, e.Version) {
+			g.Over = e.Version
+		}
 		if g.Load && g.Over == e.Version {
 			s.refresh(g, now, out)
 			return

@@ -41,6 +41,7 @@ type Loaded struct {
 	Value    []byte
 	TTL      time.Duration
 	Tags     []uint64
+	Ended    bool          // the value's time is over, so it only goes to the readers that wait
 	Missing  bool          // the loader found no value
 	Recall   time.Duration // how long to remember that; 0: do not
 	Err      error
@@ -135,9 +136,9 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 	}
 	if l.over != 0 {
 		c := WriteCall{Call: r.Call, Ref: r.Ref, Value: r.Value, TTL: r.TTL, Tags: r.Tags, If: UnchangedSince(Basis{Entry: l.over, Newest: l.newest}), Deadline: r.Deadline}
-		c.refreshes = true
+		c.refreshes, c.Bounded = true, !r.Missing
 		if r.Missing {
-			c.Op, c.Value = OpDelete, nil
+			c.Op, c.Value, c.Expires, c.TTL = OpDelete, nil, true, r.Recall
 		}
 		s.Write(c, now, out)
 		return
@@ -171,7 +172,7 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 
 // storeLoaded writes a loader's result, if it may be kept.
 func (s *Slot) storeLoaded(k *key, l *load, r *Loaded, now time.Duration, out *Out) bool {
-	if r.Err != nil || s.sync != nil || l.dirty || k.write != nil || r.Missing && r.Recall <= 0 {
+	if r.Err != nil || s.sync != nil || l.dirty || k.write != nil || r.Missing && r.Recall <= 0 || r.Ended {
 		return false
 	}
 	e := cache.Entry{Kind: cache.Owned, Version: l.version, Generation: l.generation, Value: r.Value, Tags: r.Tags, Expires: until(r.TTL, now)}

@@ -39,6 +39,11 @@ func hasLoginMark(e *cache.Entry) bool {
 	return len(e.Tags) == 2 && e.Tags[0]^e.Tags[1] <= e.Version>>markShift
 }
 
+// MayHaveLoginMark is for a caller that has only the tags of an entry.
+func MayHaveLoginMark(tags []uint64) bool {
+	return hasLoginMark(&cache.Entry{Tags: tags, Version: 1 << 62})
+}
+
 // hasTags reports whether a write with these tags may have stored e.
 func hasTags(e *cache.Entry, tags []uint64) bool {
 	return slices.Equal(e.Tags, tags) || hasLoginMark(e) && slices.Equal(e.Tags[:1], tags)

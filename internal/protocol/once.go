@@ -24,6 +24,9 @@ type Stamp struct {
 	Within time.Duration
 }
 
+// travelsFor is how long a write and its copy are on their way at most, if nothing hangs.
+const travelsFor = 100 * time.Millisecond
+
 // noteStamp is called when a write with a stamp arrives. The first attempt may arrive after a repeated one.
 func (s *Slot) noteStamp(t Stamp) {
 	s.shared.Clock.Observe(t.Version)
@@ -58,6 +61,9 @@ func (s *Slot) stored(c *WriteCall, now time.Duration) uint64 {
 	}
 	e, ok := s.shared.Memory.Peek(c.Ref, cache.Owned)
 	shorter := c.TTL - left(e.Expires, now)
+	if c.Bounded { // each attempt has the time that is left, so they differ only by their travel
+		shorter += travelsFor
+	}
 	if !ok || e.Tombstone || e.Version <= c.Stamp.Version || !bytes.Equal(e.Value, c.Value) || !hasTags(&e, c.Tags) ||
 		(e.Expires == 0) != (c.TTL == 0) || shorter < 0 || shorter > c.Stamp.Within {
 		return 0

@@ -28,6 +28,10 @@ func (s *Slot) version(k *key, w *write, now time.Duration) bool {
 		version += loaderMark
 		sh.Clock.Observe(version)
 	}
+	if c.Op == OpTouch && c.KeepsAge {
+		version = touched(old.Version)
+		sh.Clock.Observe(version)
+	}
 	s.combine(k, count) // from here on c is the last of the combined calls
 	if buries {
 		w.buried = burial{old.Version, old.Expires}
@@ -72,7 +76,13 @@ func (s *Slot) entryOf(c *WriteCall, old *cache.Entry, version, generation uint6
 		Tags:       s.withLoginMark(c, old),
 		Expires:    until(c.TTL, now),
 	}
+	if c.Bounded {
+		e.Expires = c.ends
+	}
 	switch has := hasValue(old); {
+	case c.Op == OpDelete && c.Expires && c.refreshes: // the miss is remembered for TTL
+		e.Tombstone, e.Negative, e.Value, e.Tags = true, true, nil, nil
+		e.Expires = max(now+c.TTL, 1)
 	case c.Op == OpDelete && c.Expires:
 		e.Tombstone, e.Negative, e.Value, e.Tags = true, true, nil, nil
 		e.Expires = max(now, 1)
@@ -81,10 +91,17 @@ func (s *Slot) entryOf(c *WriteCall, old *cache.Entry, version, generation uint6
 		e.Expires = max(now+s.shared.Tombstone, old.Expires)
 	case c.Op == OpTouch:
 		e.Value, e.Tags = old.Value, old.Tags
+		if c.Bounded && old.Expires != 0 {
+			e.Expires = min(e.Expires, old.Expires)
+		}
 	case c.Op == OpAdd && has:
 		e.Expires, e.Tags = old.Expires, old.Tags
 	case c.KeepsExpiry && has:
 		e.Expires = old.Expires
+	}
+	if c.Bounded && e.Expires != 0 && e.Expires <= now+AtOnce { // a backup would serve it for an instant
+		e.Tombstone, e.Negative, e.Value, e.Tags = true, true, nil, nil
+		e.Expires = max(now, 1)
 	}
 	e.Pinned = c.Pinned || c.Op > OpDelete && old.Pinned
 	e.RaisesFloor = c.Op == OpDelete || outlives(old, &e)

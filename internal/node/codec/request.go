@@ -17,6 +17,7 @@ type Want struct {
 	Bare bool // a miss needs no protocol.Basis, so a backup may answer with one; older members ignore this
 
 	Extend bool // older members ignore this too
+	Due    bool // and this
 }
 
 // Get asks a key's owner for its value. The bytes are those of the frame.
@@ -33,7 +34,7 @@ func AppendGet(b []byte, cache, key string, w *Want) []byte {
 
 // appendGetHead uses no coder, because that would move b from its caller's stack to the heap.
 func appendGetHead(b []byte, cache string, w *Want) []byte {
-	b = AppendDuration(append(b, flags(w.Load, w.Wait, w.Bare, w.Extend)), w.Near)
+	b = AppendDuration(append(b, flags(w.Load, w.Wait, w.Bare, w.Extend, w.Due)), w.Near)
 	if w.Load {
 		b = binary.AppendUvarint(b, w.Over)
 	}
@@ -43,7 +44,7 @@ func appendGetHead(b []byte, cache string, w *Want) []byte {
 func (g *Get) decodeHead(c *coder) {
 	flags := c.Byte()
 	g.Load, g.Wait, g.Bare = flags&1 != 0, flags&2 != 0, flags&4 != 0
-	g.Extend = flags&8 != 0
+	g.Extend, g.Due = flags&8 != 0, flags&16 != 0
 	g.Near = c.Duration()
 	if g.Load {
 		c.version(&g.Over)
@@ -132,10 +133,10 @@ func (c *coder) write(w *protocol.WriteCall, cache, key *[]byte) {
 	present := w.If.Kind == protocol.IfPresent
 	depends := w.If.Kind == protocol.IfAbsent || w.If.Kind == protocol.IfUnchanged
 	offered := w.Offer.Version != 0
-	more := w.Pinned || present || offered || w.Expires // a second byte of flags follows
+	more := w.Pinned || present || offered || w.Expires || w.KeepsAge || w.Bounded // a second byte of flags follows
 	c.flags(&tagged, &keeps, &depends, &adds, &w.KeepsExpiry, &w.Reports, &stamped, &more)
 	if more {
-		c.flags(&w.Pinned, &present, &offered, &w.Expires)
+		c.flags(&w.Pinned, &present, &offered, &w.Expires, &w.KeepsAge, &w.Bounded)
 		c.check(!present || !depends)
 	}
 	if present {
@@ -235,7 +236,7 @@ func DecodeLoaded(b []byte) (l Loaded, err error) {
 
 func (c *coder) loaded(r *protocol.Loaded, cache, key *[]byte) {
 	failed := r.Err != nil
-	c.flags(&r.Missing, &failed)
+	c.flags(&r.Missing, &failed, &r.Ended)
 	number(c, &r.Turn)
 	c.duration(&r.TTL)
 	c.duration(&r.Recall)

@@ -65,6 +65,8 @@ const (
 	HasEarlyListings = minor5 // ListKeys.Twice, and the service of KindAsk that counts the keys of a giver
 
 	HasPacks = minor5 // EntryPack
+
+	HasBounds = minor6 // protocol.WriteCall.Bounded and KeepsAge; older members ignore Want.Due and Loaded.Ended
 )
 
 // In reports whether a member of that version knows the feature.

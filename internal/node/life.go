@@ -1,0 +1,101 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// With Options.TTLOf a value has an end that nothing may put off. Nodes share no clock, so they send the time that is left.
+// The caller works that out anew for each attempt, and the owner counts it from the arrival of the write.
+// What remains is the travel of the messages, for which the value ends a little early.
+
+const (
+	travelShare = 100 // of a value's life
+	maxTravel   = time.Second
+)
+
+// lifeOf returns the time to live that Options.TTLOf allows a value. It is at most ttl, unless that is 0.
+func (c *Cache[V]) lifeOf(key string, v V, ttl time.Duration) time.Duration {
+	if c.o.TTLOf == nil {
+		return ttl
+	}
+	life := min(c.o.TTLOf(key, v), maxTTL)
+	life = max(life-min(life/travelShare, maxTravel), protocol.AtOnce)
+	if ttl > 0 {
+		return min(life, ttl)
+	}
+	return life
+}
+
+// limitLife applies Options.TTLOf to a write, unless its call has the option TTL.
+func (c *Cache[V]) limitLife(key string, v V, opts []SetOption, o *writeOp) {
+	if c.o.TTLOf != nil && !hasTTL(opts) {
+		c.n.bound(o, c.lifeOf(key, v, o.write.TTL))
+	}
+}
+
+// limitEdit applies Options.TTLOf to the write of an Edit. An end that was kept stays, if the new value lasts that long.
+func (c *Cache[V]) limitEdit(key string, v V, w *result) {
+	if c.o.TTLOf == nil {
+		return
+	}
+	life := c.lifeOf(key, v, w.write.TTL)
+	end := time.Now().Add(life)
+	if w.expires.IsZero() || end.Before(w.expires) {
+		w.expires, w.write.KeepsExpiry = end, false
+	}
+	c.n.bound(&w.writeOp, max(time.Until(w.expires), protocol.AtOnce))
+}
+
+// bound makes the value of a write end after ttl from now, however long the write takes.
+func (n *Node) bound(o *writeOp, ttl time.Duration) {
+	o.write.TTL, o.write.Bounded = ttl, true
+	o.ends = n.clock.Uptime() + ttl
+}
+
+// leftUntil returns the time to live of a value with that end, or 0 if it has none.
+func leftUntil(end, now time.Duration) time.Duration {
+	if end == 0 {
+		return 0
+	}
+	return max(end-now, protocol.AtOnce)
+}
+
+// hasEnded reports whether a value has expired since the call has got it. One that was never kept does not count.
+func (f *found) hasEnded(now time.Duration) bool {
+	return f.Expires != 0 && now >= f.Expires && f.basis != unfitBasis
+}
+
+// replaceEnded reads those keys of a GetMany once more whose values have expired while it waited for loaders.
+func (c *Cache[V]) replaceEnded(ctx context.Context, r *manyRead, values map[string]V) {
+	var keys []string
+	var indexes []int
+	now := c.n.clock.Uptime()
+	for i, key := range r.keys {
+		if r.errs[i] == nil && r.got[i].hasEnded(now) {
+			keys, indexes = append(keys, key), append(indexes, i)
+			delete(values, key)
+		}
+	}
+	if len(keys) == 0 {
+		return
+	}
+	again := c.readValues(ctx, r.namespace, keys, values)
+	defer again.release()
+	for j, i := range indexes {
+		r.errs[i] = again.errs[j]
+	}
+}
+
+// canBoundTouch returns an error if a member would let a Touch put off the end of a value.
+func (n *Node) canBoundTouch() error {
+	if m := n.members.View().Oldest; m.Name != "" && !codec.HasBounds.In(m.Speaks) {
+		return fmt.Errorf("cluster: all members must be upgraded for Touch with TTLOf, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
+	}
+	return nil
+}

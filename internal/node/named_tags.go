@@ -1,0 +1,84 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// An Edit and a refresh keep the tags that a call has named, and work out those of Options.Tags anew. An entry does not
+// say which is which, so the named ones are those that Options.Tags does not give the old value. A tag that
+// is both has a twin beside it, if there is room. That is a further tag, which nobody invalidates.
+
+func twinOf(tag uint64) uint64 { return ring.Mix(tag) }
+
+// joinTags returns the tags of a value.
+func joinTags(ns *registry.Namespace, named, derived []uint64) ([]uint64, error) {
+	tags, err := appendTags(ns, slices.Concat(named, derived), nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, tag := range named {
+		lacksTwin := slices.Contains(derived, tag) && !slices.Contains(tags, twinOf(tag))
+		if lacksTwin && len(tags) < codec.MaxTags {
+			tags = append(tags, twinOf(tag))
+		}
+	}
+	return tags, nil
+}
+
+// tagsOf returns the tags of a value for which a call has named some.
+func (c *Cache[V]) tagsOf(ns *registry.Namespace, key string, v V, named []uint64) ([]uint64, error) {
+	if c.o.Tags == nil {
+		return named, nil
+	}
+	derived, err := appendTags(ns, nil, c.o.Tags(key, v))
+	if err != nil || len(named) == 0 {
+		return derived, err
+	}
+	return joinTags(ns, named, derived)
+}
+
+// namedTags returns those tags of a stored value that a call has named, for the next value. If it cannot be decoded, all count.
+func (c *Cache[V]) namedTags(ns *registry.Namespace, key string, value []byte, tags []uint64, next V) []uint64 {
+	if c.o.Tags == nil || len(tags) == 0 {
+		return tags
+	}
+	old, err := c.codec.Decode(slices.Clip(value))
+	if err != nil {
+		return tags
+	}
+	named := slices.Clone(tags)
+	for _, name := range c.o.Tags(key, old) {
+		derived := ns.Tag(name)
+		drop := derived
+		if slices.Contains(tags, twinOf(derived)) {
+			drop = twinOf(derived)
+		}
+		named = slices.DeleteFunc(named, func(tag uint64) bool { return tag == drop })
+	}
+	if len(named) == 1 && protocol.MayHaveLoginMark(tags) && len(c.o.Tags(key, next)) == 0 {
+		return nil // from the mark alone, the owner would make the old tag again
+	}
+	return named
+}
+
+// tagsToKeep asks the owner for the named tags of the value that a turn is to replace. If the key has another
+// value by now, the owner refuses the turn's result.
+func (c *Cache[V]) tagsToKeep(ctx context.Context, t *turn, next V) ([]uint64, error) {
+	if t.want.Over == 0 || t.number == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	defer cancel()
+	var old found
+	tags, err := c.n.readWhole(ctx, t.namespace, t.hash, t.key, &old)
+	if err != nil && !isMiss(err) {
+		return nil, err
+	}
+	return c.namedTags(t.namespace, t.key, old.Value, tags, next), nil
+}
