@@ -121,6 +121,7 @@ func (g *Gossip) try(addr string) {
 		g.members.forget(addr) // a node of another cluster has the address now
 	}
 	news := g.tried(addr, err)
+	g.noteRefusal(func(seed string) bool { return seed == addr }, err)
 	switch {
 	case err == nil, errors.Is(err, errSelf):
 	case news && (stranger != nil || errors.Is(err, ErrLoopback)):

@@ -158,7 +158,7 @@ func (t *transport) serve(s *stream) {
 	defer s.Close()
 	if isStranger(err) {
 		host, _, _ := net.SplitHostPort(s.RemoteAddr().String())
-		t.warn(fmt.Errorf("refused a stranger: %w from=%s", err, host))
+		t.warn(&callerError{host, err})
 	} else if errors.Is(err, errMalformed) || errors.Is(err, errDamaged) || errors.Is(err, errStreamBytes) {
 		t.warn(fmt.Errorf("refused a stream: %w from=%v", err, s.RemoteAddr()))
 	}

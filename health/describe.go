@@ -11,27 +11,72 @@ import (
 	"github.com/peercache/peercache/internal/words"
 )
 
-// describeCause names the members that failed at about the same time, or that are silent now.
+// The causes of a nodeMissing. Without one, the member's process is known to have ended.
+const (
+	stoppedInOrder = "stopped" // it is only needed for its data folder
+	wentSilent     = "silent"  // it may be paused or cut off
+)
+
+// describeCause names the members that were dropped at about the same time, or that are silent now.
 func describeCause(x *facts, g group, c *Condition) {
 	age := g.age()
 	dropped := x.findings[nodeMissing].where(func(s sighting) bool {
 		return !s.OnWaking && s.Cause != stoppedInOrder && (s.age-age).Abs() < time.Minute
 	})
+	silent := x.findings[memberSilent].where(func(sighting) bool { return age < time.Minute })
+	away := dropped.where(x.isAway)
+	if c.Name != string(entriesLost) && len(silent)+len(away) > 0 { // a member that is back or replaced makes no call fail
+		dropped = away
+	}
 	if len(dropped) > 0 {
-		c.Title += " when " + words.Few(dropped.subjects()) + " failed"
-	} else if silent := x.findings[memberSilent]; len(silent) > 0 && age < time.Minute {
+		c.Title += " when " + x.fates(dropped.subjects())
+	} else if len(silent) > 0 {
 		c.Title += " while " + words.Few(silent.subjects()) + " did not answer"
 	}
 }
 
-// stoppedInOrder is the cause of a nodeMissing for a member that is only needed for its data folder.
-const stoppedInOrder = "stopped"
+// bySilence separates the dropped members that have only been silent from the others.
+func (x *facts) bySilence(members []string) (silent, ended []string) {
+	for _, member := range members {
+		drops := x.findings[nodeMissing].where(func(s sighting) bool { return s.Subject == member && s.Detail != "" })
+		if len(drops) > 0 && slices.MinFunc(drops, byAge).Cause == wentSilent {
+			silent = append(silent, member)
+		} else {
+			ended = append(ended, member)
+		}
+	}
+	return silent, ended
+}
+
+// fates says what is known of dropped members.
+func (x *facts) fates(members []string) string {
+	switch silent, ended := x.bySilence(members); {
+	case len(silent) == 0:
+		return words.Few(ended) + " failed"
+	case len(ended) == 0:
+		return words.Few(silent) + " went silent"
+	default:
+		return words.Few(ended) + " failed, and " + words.Few(silent) + " went silent"
+	}
+}
+
+// stepFor says how to get missing members back. To start one that is only paused would not help.
+func (x *facts) stepFor(missing []string) (step string) {
+	silent, ended := x.bySilence(missing)
+	if len(ended) > 0 {
+		step = "Start " + words.Few(ended) + ". "
+	}
+	if len(silent) > 0 {
+		step += "Check the machine, the process and the network of " + words.Few(silent) + ". "
+	}
+	return step
+}
 
 // describeMissing does not speak of a failure if nobody has seen one.
-func describeMissing(_ *facts, g group, c *Condition) {
+func describeMissing(x *facts, g group, c *Condition) {
 	failed := g.where(func(s sighting) bool { return s.Cause != stoppedInOrder })
 	if len(failed) > 0 {
-		c.Title = words.Few(failed.subjects()) + " failed"
+		c.Title = x.fates(failed.subjects())
 		return
 	}
 	c.Title = "The cluster has started without " + words.Few(c.Nodes)

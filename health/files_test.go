@@ -26,7 +26,8 @@ func alertRules() string {
 		expr := fmt.Sprintf("max by (job, cache, member) (peercache_condition{condition=%q})", r.name)
 		wait := "1m"
 		if r.lasts > 0 && r.lasts < time.Minute { // trouble that recurs must alert too, and a single burst must not
-			expr = fmt.Sprintf("max by (job, cache, member) (max_over_time(peercache_condition{condition=%q}[1m]))", r.name)
+			series := fmt.Sprintf("peercache_condition{condition=%q}", r.name)
+			expr = fmt.Sprintf("max by (job, cache, member) (max_over_time(%s[1m]) or %[1]s)", series) // a minute may have no scrape
 			wait = "2m"
 		}
 		switch r.name {

@@ -88,9 +88,9 @@ func (g group) nodes() []string    { return g.distinct(func(s sighting) string {
 func (g group) subjects() []string { return g.distinct(func(s sighting) string { return s.Subject }) }
 
 // age returns the age of the latest sighting.
-func (g group) age() time.Duration {
-	return slices.MinFunc(g, func(a, b sighting) int { return cmp.Compare(a.age, b.age) }).age
-}
+func (g group) age() time.Duration { return slices.MinFunc(g, byAge).age }
+
+func byAge(a, b sighting) int { return cmp.Compare(a.age, b.age) }
 
 // openDrops returns the drops of members whose return no node has noted yet.
 func (x *facts) openDrops() group {
@@ -106,9 +106,22 @@ func (x *facts) openDrops() group {
 	})
 }
 
-// isAway reports whether a dropped member is neither back nor replaced.
+// together is how far apart the members may notice failures of the same moment.
+const together = 2 * time.Second
+
+// isAway reports whether a dropped member is neither back nor replaced. New nodes replace the earliest drops first,
+// so a later failure does not bring an earlier one back.
 func (x *facts) isAway(drop sighting) bool {
-	return x.states[drop.Subject] == "" && x.alive < drop.Members
+	if x.states[drop.Subject] != "" || x.alive >= drop.Members {
+		return false
+	}
+	later := make(map[string]bool)
+	for _, s := range x.findings[nodeMissing] {
+		if s.Subject != drop.Subject && s.Members > 0 && s.age+together < drop.age && x.states[s.Subject] == "" {
+			later[s.Subject] = true
+		}
+	}
+	return x.alive+len(later) < drop.Members
 }
 
 // dropsOf leaves out what a paused node has concluded on waking, since the others have usually run all the time.
@@ -167,7 +180,7 @@ func (x *facts) judge() Verdict {
 			continue
 		}
 		if len(missing) > 0 && (r.needsNodes || len(v.Conditions) == 0) {
-			c.Next = "Start " + words.Few(missing) + ". " + c.Next
+			c.Next = x.stepFor(missing) + c.Next
 		}
 		v.Conditions = append(v.Conditions, c)
 		v.Level = v.Conditions[0].Level

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/disk"
 	"github.com/peercache/peercache/internal/growth"
 	"github.com/peercache/peercache/internal/node"
@@ -145,12 +146,8 @@ func (m *Monitor) read(event cluster.Event) *facts {
 	for _, member := range members {
 		states[words.Printable(member.Name)] = member.State
 	}
-	if len(members) == 1 && !r.Client {
-		for _, seed := range m.parts.Members.Gossip.Seeds() {
-			if seed.Err != nil && !seed.Self {
-				r.failedSeeds = append(r.failedSeeds, seed.String())
-			}
-		}
+	if !r.Client {
+		r.readSeeds(m.parts.Members.Gossip, len(members) == 1)
 	}
 	m.updateContacts(members, event)
 	maps.DeleteFunc(m.reports, func(_ uint64, r *report) bool { return !m.isRunning(r) && !r.isOfUse(now) })
@@ -160,6 +157,21 @@ func (m *Monitor) read(event cluster.Event) *facts {
 	}
 	m.own.observe(&r, before)
 	return m.facts(now, states)
+}
+
+func (r *reading) readSeeds(g *gossip.Gossip, isAlone bool) {
+	r.refusals = g.Refusals()
+	if !isAlone {
+		return
+	}
+	for _, seed := range g.Seeds() {
+		if seed.Err != nil && !seed.Self {
+			r.failedSeeds = append(r.failedSeeds, seed.String())
+		}
+		if seed.Refused() { // this node may be the wrong one, and notReady says why
+			r.refusals = nil
+		}
+	}
 }
 
 // facts is called with mu held. The result may be used without it.

@@ -23,6 +23,7 @@ const (
 	deletesUnconfirmed     name = "deletes_unconfirmed"
 	manyRefusalsInDoubt    name = "many_refusals_in_doubt"
 	callsFail              name = "calls_fail"
+	nodeRefused            name = "node_refused"
 	nodeMissing            name = "node_missing"
 	filesMissing           name = "files_missing"
 	nodeAlone              name = "node_alone"

@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/growth"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/symptoms"
 	"github.com/peercache/peercache/internal/words"
 )
@@ -28,6 +31,7 @@ type reading struct {
 	event       cluster.Event // that has caused the reading, if any
 	notReady    error
 	failedSeeds []string
+	refusals    []gossip.Seed
 	slots       slotScan // empty unless entries were lost
 	folderErr   error
 	override    string   // Config.DataOverride
@@ -137,10 +141,11 @@ func (o *observer) observeDrops(r *reading, x *facts) {
 	if o.members[member] == "leaving" { // nobody expects it back
 		size = 0
 	}
-	o.note(finding{
-		Name: nodeMissing, Subject: member, Members: size, OnWaking: onWaking,
-		Detail: member + ": " + r.event.Why + ".",
-	})
+	drop := finding{Name: nodeMissing, Subject: member, Members: size, OnWaking: onWaking, Detail: member + ": " + r.event.Why + "."}
+	if r.event.Why == roster.Silent {
+		drop.Cause = wentSilent
+	}
+	o.note(drop)
 	for key := range o.states {
 		if key.name == copiesMissing {
 			o.note(finding{Name: copiesLost, Subject: key.subject})
@@ -157,6 +162,10 @@ func (o *observer) observeMembers(r *reading, x *facts) {
 		if x.states[words.Printable(member)] == "alive" {
 			o.hold(finding{Name: memberSilent, Subject: member})
 		}
+	}
+	for _, seed := range r.refusals {
+		host, _, _ := net.SplitHostPort(seed.Addr)
+		o.hold(finding{Name: nodeRefused, Subject: host, Detail: seed.String() + "."})
 	}
 	for member, peer := range r.Peers {
 		if !peer.Connected && x.states[words.Printable(member)] == "alive" {

@@ -143,6 +143,12 @@ var table = []rule{
 		next:  "Read the errors in the application's log.",
 	},
 	{
+		name: nodeRefused, level: Amber,
+		title: "A node at {subjects} is refused",
+		means: "A node at an address to join had another secret or cluster name in the last 6 minutes.",
+		next:  "Give that node the secret and the name of this cluster, or take its address out of -join (Config.Join).",
+	},
+	{
 		name: nodeMissing, level: Amber, about: aMember, lasts: remembered, needsNodes: true, describe: describeMissing,
 		title: "{subjects} failed",
 		means: "A member was dropped, and is neither back nor replaced by a node of any name.",

@@ -1,5 +1,6 @@
 # Alerts for Prometheus. Each says what to do. They treat all nodes of a job as one cluster.
 # critical: users are hurt now. warning: look on the next working day.
+# Scrape at least every 4 minutes, because Prometheus forgets a sample after 5. With over 30 s, it may miss short trouble.
 groups:
   - name: peercache
     rules:
@@ -110,7 +111,7 @@ groups:
           description: "Open its peer port, and check the address that it advertises. The status and the log have the details."
 
       - alert: PeercacheOverloaded
-        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="overloaded"}[1m]))
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="overloaded"}[1m]) or peercache_condition{condition="overloaded"})
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -126,7 +127,7 @@ groups:
           description: "Repeat the deletes, and end a node that hangs. The status and the log have the details."
 
       - alert: PeercacheManyRefusalsInDoubt
-        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="many_refusals_in_doubt"}[1m]))
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="many_refusals_in_doubt"}[1m]) or peercache_condition{condition="many_refusals_in_doubt"})
         for: 2m
         labels: { severity: critical }
         annotations:
@@ -134,12 +135,20 @@ groups:
           description: "Start the nodes that are missing, if any. Wait for KeepDeleted to pass. If it stays, look for frequent Clears or full nodes. The status and the log have the details."
 
       - alert: PeercacheCallsFail
-        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="calls_fail"}[1m]))
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="calls_fail"}[1m]) or peercache_condition{condition="calls_fail"})
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least 1 % of the calls return an error to the application."
           description: "Start the nodes that are missing, if any. Read the errors in the application's log. The status and the log have the details."
+
+      - alert: PeercacheNodeRefused
+        expr: max by (job, cache, member) (peercache_condition{condition="node_refused"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node at an address to join had another secret or cluster name in the last 6 minutes."
+          description: "Give that node the secret and the name of this cluster, or take its address out of -join (Config.Join). The status and the log have the details."
 
       - alert: PeercacheNodeMissing
         expr: max by (job, cache, member) (peercache_condition{condition="node_missing"})
@@ -262,7 +271,7 @@ groups:
           description: "Check its CPU and its network. The status and the log have the details."
 
       - alert: PeercacheSomeCallsFail
-        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="some_calls_fail"}[1m]))
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="some_calls_fail"}[1m]) or peercache_condition{condition="some_calls_fail"})
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -270,7 +279,7 @@ groups:
           description: "Read the errors in the application's log. The status and the log have the details."
 
       - alert: PeercacheLoadsFail
-        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="loads_fail"}[1m]))
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="loads_fail"}[1m]) or peercache_condition{condition="loads_fail"})
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -350,7 +359,7 @@ groups:
           description: "Check whether that process is blocked, paused or overloaded. The status and the log have the details."
 
       - alert: PeercacheClientDisconnected
-        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="client_disconnected"}[1m]))
+        expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="client_disconnected"}[1m]) or peercache_condition{condition="client_disconnected"})
         for: 2m
         labels: { severity: warning }
         annotations:

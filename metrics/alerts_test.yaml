@@ -3,7 +3,7 @@
 # These are the rules that only Prometheus can judge. Package health tests the others with the metrics of whole incidents.
 # "1x9 0x9" is ten times 1, then ten times 0.
 rule_files: [alerts.yaml]
-evaluation_interval: 1m
+evaluation_interval: 30s
 tests:
   - name: a restart of node b, which takes a minute, sets off none
     interval: 30s
@@ -15,6 +15,22 @@ tests:
       - { series: 'peercache_members{job="shop", instance="b", state="alive"}', values: "2x9 1x1 2x17" }
     promql_expr_test:
       - { expr: 'count_over_time(ALERTS{alertstate="firing"}[14m])', eval_time: 14m, exp_samples: [] }
+
+  - name: a condition of 30 s that stays, with a scrape every 2 minutes
+    interval: 2m
+    input_series:
+      - { series: 'peercache_condition{job="shop", instance="a", condition="overloaded"}', values: "1x9 stale" }
+      - { series: 'peercache_condition{job="shop", instance="a", condition="many_refusals_in_doubt"}', values: "1x9 stale" }
+      - { series: 'peercache_condition{job="shop", instance="a", condition="calls_fail"}', values: "1x9 stale" }
+      - { series: 'peercache_condition{job="shop", instance="a", condition="some_calls_fail"}', values: "1x9 stale" }
+      - { series: 'peercache_condition{job="shop", instance="a", condition="loads_fail"}', values: "1x9 stale" }
+      - { series: 'peercache_condition{job="shop", instance="a", condition="client_disconnected"}', values: "1x9 stale" }
+      - { series: 'peercache_condition{job="burst", instance="a", condition="calls_fail"}', values: "1 stale" }
+    promql_expr_test:
+      - expr: 'count by (job) (count_over_time(ALERTS{alertstate="firing"}[1h]))'
+        eval_time: 20m
+        exp_samples: [{ labels: '{job="shop"}', value: 6 }]
+      - { expr: ALERTS, eval_time: 21m, exp_samples: [] }
 
   - name: PeercacheMembersDisagree, when two nodes have lost each other
     interval: 1m

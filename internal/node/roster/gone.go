@@ -40,8 +40,11 @@ type Departure struct {
 // Replaced is Departure.Why for a member whose process was started again.
 const Replaced = "another process runs at its address"
 
+// Silent is Departure.Why for a member that may still run.
+const Silent = "it does not answer"
+
 func (g *departed) departure() Departure {
-	d := Departure{Name: g.Name, Peer: g.Peer, Left: g.goodbye, Why: "it does not answer"}
+	d := Departure{Name: g.Name, Peer: g.Peer, Left: g.goodbye, Why: Silent}
 	d.Folder, d.Run = g.Folder, g.Run
 	switch {
 	case g.ended:
