@@ -305,7 +305,7 @@ func TestNodeStaysAwayAfterAStopOfAll(t *testing.T) {
 		s.start("a", "b")
 		s.expect(health.Amber, "files_missing")
 		s.restartInTurn("a", "b")
-		s.matches(s.expect(health.Amber, "files_missing").Next, `^Start c\. .*gone for good, start an empty one with its name`)
+		s.matches(s.expect(health.Amber, "files_missing").Next, `^Start c\. .*gone for good, start a new one under its name`)
 		s.alerts("warning FilesMissing")
 
 		s.must(os.RemoveAll(filepath.Join(s.folders, "c")))

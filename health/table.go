@@ -37,14 +37,14 @@ const (
 	aMember
 )
 
-const goneForGood = "If a node is gone for good, start an empty one with its name, which may then leave. Otherwise this ends after a day."
+const goneForGood = "If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise the cluster waits a day for it."
 
 // table has the most urgent level first, and within a level a cause before its effects.
 var table = []rule{
 	{
 		name: waitsAtStart, level: Red,
-		means: "A node serves nothing until those that stopped with it are back, or its clock is right.",
-		next:  "Start those nodes, or set the clock.",
+		means: "A starting node waits for the nodes that stopped with it, or for its clock.",
+		next:  "Start the nodes that it waits for, or set its clock.",
 	},
 	{
 		name: staleReads, level: Red, noun: "stale read", lasts: 15 * time.Minute,
@@ -68,12 +68,12 @@ var table = []rule{
 		name: restoreFailed, level: Red, lasts: 5 * time.Minute, needsNodes: true, describe: describeFiles,
 		title: "Saved entries were not restored on {nodes}",
 		means: "The cluster has started without its saved entries.",
-		next:  "Bring the files back, as the status says.",
+		next:  "Restart the nodes with -data-override if the status names a kept file.",
 	},
 	{
 		name: entriesUnavailable, level: Red, about: aMember, needsNodes: true,
 		title: "Entries are missing until the return of {subjects}",
-		means: "More saved files are missing than there are backups.",
+		means: "After a stop of all nodes, more are missing than there are backups.",
 		next:  goneForGood,
 	},
 	{
@@ -97,7 +97,7 @@ var table = []rule{
 	{
 		name: copiesLost, level: Red, about: aCache, lasts: 5 * time.Minute, needsNodes: true,
 		title: "Entries of {subjects} may be lost",
-		means: "A node failed while a full one lacked copies.",
+		means: "A node failed while another had no room for backups.",
 		next:  "Raise -memory (Config.Memory).",
 	},
 	{
@@ -110,12 +110,12 @@ var table = []rule{
 		name: collectionFull, level: Red, about: aCache,
 		title: "A collection in {subjects} is full",
 		means: "A full Redis collection has refused a write in the last 15 minutes.",
-		next:  "Keep it smaller, or raise -max-value on all nodes.",
+		next:  "Keep the collection smaller, or raise -max-value on all nodes.",
 	},
 	{
 		name: peerUnreachable, level: Red, about: aMember, after: 30 * time.Second,
 		title: "No connection to {subjects}",
-		means: "A member gossips, but takes no connection.",
+		means: "A member's gossip port answers, but not its peer port.",
 		next:  "Open its peer port, and check the address that it advertises.",
 	},
 	{
@@ -133,8 +133,8 @@ var table = []rule{
 	{
 		name: manyRefusalsInDoubt, level: Red, noun: "write", about: aCache, lasts: 30 * time.Second, needsNodes: true,
 		title: "{count} refused in doubt",
-		means: "At least 5 % of the writes are refused in doubt, so logins may fail.",
-		next:  "Wait for KeepDeleted to pass. If it stays, look for frequent Clears or full nodes.",
+		means: "KeepDeleted refuses at least 5 % of the writes without a known deletion, so logins may fail.",
+		next:  "If this lasts longer than KeepDeleted, look for frequent calls of Clear, or for full nodes.",
 	},
 	{
 		name: callsFail, level: Red, noun: "call", about: aCache, lasts: 30 * time.Second, needsNodes: true, describe: describeCause,
@@ -157,7 +157,7 @@ var table = []rule{
 	{
 		name: filesMissing, level: Amber, about: aMember, needsNodes: true, hiddenBy: entriesUnavailable,
 		title: "The saved entries of {subjects} are still missing",
-		means: "A node has not come back after a stop of all. Backups stand in for it.",
+		means: "A node has not returned after all had stopped. Backups serve its entries.",
 		next:  goneForGood,
 	},
 	{
@@ -181,7 +181,7 @@ var table = []rule{
 	{
 		name: folderUnwritable, level: Amber,
 		title: "Entries cannot be saved on {nodes}",
-		means: "The data folder is full or read-only, so a stop of all would lose entries.",
+		means: "The data folder is full or read-only, so stopping all nodes would lose entries.",
 		next:  "Make room or allow writes before the next stop.",
 	},
 	{
@@ -193,26 +193,26 @@ var table = []rule{
 	{
 		name: fileKept, level: Amber, hiddenBy: restoreFailed, needsNodes: true, describe: describeFiles,
 		title: "An unused file is kept on {nodes}",
-		means: "An unused file can be brought back until it expires.",
-		next:  "If entries are missing, bring it back as the status says.",
+		means: "A saved file was not loaded, and can be restored until it expires.",
+		next:  "If entries are missing, restart the nodes with -data-override as the status says.",
 	},
 	{
 		name: entriesWithoutBackup, level: Amber, needsNodes: true, describe: describeLoneNode,
 		title: "{share} of the entries lack a backup",
-		means: "A node is alone, or its backups are a minute late.",
+		means: "A node is alone, or has lacked backups for a minute.",
 		next:  "Stop no node until another one has the backups.",
 	},
 	{
 		name: copiesMissing, level: Amber, about: aCache,
 		title: "A crash could lose entries of {subjects}",
-		means: "A full node lacks copies of a protected cache.",
+		means: "A node has no room for backups of a protected cache.",
 		next:  "Raise its -memory (Config.Memory), and stop no other node until then.",
 	},
 	{
 		name: patternUnmatched, level: Amber,
 		title: "The Redis pattern {subjects} has matched no key",
-		means: "Clients write only keys that a pattern does not protect.",
-		next:  "Log in once. If it stays, correct the prefix or db=.",
+		means: "Clients write keys, but none matches a Redis pattern.",
+		next:  "Log in once, so that a session is written. If the pattern still matches no key, correct its prefix or db=.",
 	},
 	{
 		name: patternOptionsDiffer, level: Amber,
@@ -253,26 +253,26 @@ var table = []rule{
 	{
 		name: refusalsInDoubt, level: Amber, noun: "write", about: aCache, lasts: 15 * time.Minute, hiddenBy: manyRefusalsInDoubt,
 		title: "{count} refused in doubt",
-		means: "A recent deletion could not be ruled out.",
-		next:  "Store new keys with Update.",
+		means: "KeepDeleted refused writes without a known deletion.",
+		next:  "Store keys that are certainly new with Update, which KeepDeleted does not refuse.",
 	},
 	{
 		name: valuesNotStored, level: Amber, noun: "value", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} not stored",
 		means: "Values are too large, have too many tags, or cannot be encoded.",
-		next:  "Compare them with the limits.",
+		next:  "Compare the values with the limits in docs/reference.md.",
 	},
 	{
 		name: valuesNotDecoded, level: Amber, noun: "value", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} not decoded",
 		means: "Values cannot be decoded, and count as misses.",
-		next:  "Give a changed type its own cache.",
+		next:  "If the type of the values has changed, give the cache a new name.",
 	},
 	{
 		name: valuesMismatched, level: Amber, noun: "read", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} of a mismatched value",
 		means: "Values were written for another version of their type.",
-		next:  "Give a changed type its own cache.",
+		next:  "If the type of the values has changed, give the cache a new name.",
 	},
 	{
 		name: tagsForgotten, level: Amber, noun: "invalidated tag", about: aCache, lasts: 15 * time.Minute,
@@ -283,7 +283,7 @@ var table = []rule{
 	{
 		name: removalsDropped, level: Amber, noun: "removal", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} given up",
-		means: "Failed removals were given up, so old values may stay.",
+		means: "The node stopped retrying failed deletes, so old values may stay.",
 		next:  "Clear the cache.",
 	},
 	{
@@ -314,18 +314,18 @@ var table = []rule{
 		name: tooManyCaches, level: Amber,
 		title: "The cluster has too many caches",
 		means: "There are over 3,000 caches, of 4,096 at most.",
-		next:  "Use fewer names, then restart the nodes in turn.",
+		next:  "Use fewer cache names, and then restart one node at a time.",
 	},
 	{
 		name: malformedMessages, level: Amber, noun: "message", lasts: 15 * time.Minute,
 		title: "{count} not understood",
-		means: "A node gets messages that no node should send.",
+		means: "A node receives malformed messages.",
 		next:  "If the log names an unknown sender, change the secret.",
 	},
 	{
 		name: entriesReturned, level: Amber, pastOnly: true,
 		title: "{share} of the entries were missing for a while",
-		means: "Members that were paused or cut off have brought them back.",
+		means: "Members that were paused or cut off have brought lost entries back.",
 		next:  "If it recurs, check their CPU and their network.",
 	},
 	{
@@ -343,8 +343,8 @@ var table = []rule{
 	{
 		name: memberUnseen, level: Unknown, about: aMember, after: 5 * time.Second,
 		title: "Trouble on {subjects} cannot be seen",
-		means: "A member does not report its trouble.",
-		next:  "Upgrade it, or call health.Watch there.",
+		means: "A member sends no health reports.",
+		next:  "Upgrade that member, or call health.Watch on its node.",
 	},
 	{
 		name: rebalancing, level: Busy,

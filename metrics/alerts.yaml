@@ -11,8 +11,8 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node serves nothing until those that stopped with it are back, or its clock is right."
-          description: "Start those nodes, or set the clock. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A starting node waits for the nodes that stopped with it, or for its clock."
+          description: "Start the nodes that it waits for, or set its clock. The status and the log have the details."
 
       - alert: PeercacheStaleReads
         expr: max by (job, cache, member) (peercache_condition{condition="stale_reads"})
@@ -44,15 +44,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The cluster has started without its saved entries."
-          description: "Start the nodes that are missing, if any. Bring the files back, as the status says. The status and the log have the details."
+          description: "Start the nodes that are missing, if any. Restart the nodes with -data-override if the status names a kept file. The status and the log have the details."
 
       - alert: PeercacheEntriesUnavailable
         expr: max by (job, cache, member) (peercache_condition{condition="entries_unavailable"})
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: More saved files are missing than there are backups."
-          description: "Start the nodes that are missing, if any. If a node is gone for good, start an empty one with its name, which may then leave. Otherwise this ends after a day. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: After a stop of all nodes, more are missing than there are backups."
+          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise the cluster waits a day for it. The status and the log have the details."
 
       - alert: PeercacheNotReady
         expr: max by (job, cache, member) (peercache_condition{condition="not_ready"})
@@ -83,7 +83,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node failed while a full one lacked copies."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node failed while another had no room for backups."
           description: "Start the nodes that are missing, if any. Raise -memory (Config.Memory). The status and the log have the details."
 
       - alert: PeercachePatternsDiffer
@@ -100,14 +100,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A full Redis collection has refused a write in the last 15 minutes."
-          description: "Keep it smaller, or raise -max-value on all nodes. The status and the log have the details."
+          description: "Keep the collection smaller, or raise -max-value on all nodes. The status and the log have the details."
 
       - alert: PeercachePeerUnreachable
         expr: max by (job, cache, member) (peercache_condition{condition="peer_unreachable"})
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member gossips, but takes no connection."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member's gossip port answers, but not its peer port."
           description: "Open its peer port, and check the address that it advertises. The status and the log have the details."
 
       - alert: PeercacheOverloaded
@@ -131,8 +131,8 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: At least 5 % of the writes are refused in doubt, so logins may fail."
-          description: "Start the nodes that are missing, if any. Wait for KeepDeleted to pass. If it stays, look for frequent Clears or full nodes. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: KeepDeleted refuses at least 5 % of the writes without a known deletion, so logins may fail."
+          description: "Start the nodes that are missing, if any. If this lasts longer than KeepDeleted, look for frequent calls of Clear, or for full nodes. The status and the log have the details."
 
       - alert: PeercacheCallsFail
         expr: max by (job, cache, member) (max_over_time(peercache_condition{condition="calls_fail"}[1m]) or peercache_condition{condition="calls_fail"})
@@ -156,15 +156,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member was dropped, and is neither back nor replaced by a node of any name."
-          description: "Start the nodes that are missing, if any. If a node is gone for good, start an empty one with its name, which may then leave. Otherwise this ends after a day. The status and the log have the details."
+          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise the cluster waits a day for it. The status and the log have the details."
 
       - alert: PeercacheFilesMissing
         expr: max by (job, cache, member) (peercache_condition{condition="files_missing"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has not come back after a stop of all. Backups stand in for it."
-          description: "Start the nodes that are missing, if any. If a node is gone for good, start an empty one with its name, which may then leave. Otherwise this ends after a day. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has not returned after all had stopped. Backups serve its entries."
+          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise the cluster waits a day for it. The status and the log have the details."
 
       - alert: PeercacheNodeAlone
         expr: max by (job, cache, member) (peercache_condition{condition="node_alone"})
@@ -195,7 +195,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The data folder is full or read-only, so a stop of all would lose entries."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The data folder is full or read-only, so stopping all nodes would lose entries."
           description: "Make room or allow writes before the next stop. The status and the log have the details."
 
       - alert: PeercacheFileNotRestored
@@ -211,15 +211,15 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: An unused file can be brought back until it expires."
-          description: "Start the nodes that are missing, if any. If entries are missing, bring it back as the status says. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A saved file was not loaded, and can be restored until it expires."
+          description: "Start the nodes that are missing, if any. If entries are missing, restart the nodes with -data-override as the status says. The status and the log have the details."
 
       - alert: PeercacheEntriesWithoutBackup
         expr: max by (job, cache, member) (peercache_condition{condition="entries_without_backup"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node is alone, or its backups are a minute late."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node is alone, or has lacked backups for a minute."
           description: "Start the nodes that are missing, if any. Stop no node until another one has the backups. The status and the log have the details."
 
       - alert: PeercacheCopiesMissing
@@ -227,7 +227,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A full node lacks copies of a protected cache."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has no room for backups of a protected cache."
           description: "Raise its -memory (Config.Memory), and stop no other node until then. The status and the log have the details."
 
       - alert: PeercachePatternUnmatched
@@ -235,8 +235,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Clients write only keys that a pattern does not protect."
-          description: "Log in once. If it stays, correct the prefix or db=. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Clients write keys, but none matches a Redis pattern."
+          description: "Log in once, so that a session is written. If the pattern still matches no key, correct its prefix or db=. The status and the log have the details."
 
       - alert: PeercachePatternOptionsDiffer
         expr: max by (job, cache, member) (peercache_condition{condition="pattern_options_differ"})
@@ -291,8 +291,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A recent deletion could not be ruled out."
-          description: "Store new keys with Update. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: KeepDeleted refused writes without a known deletion."
+          description: "Store keys that are certainly new with Update, which KeepDeleted does not refuse. The status and the log have the details."
 
       - alert: PeercacheValuesNotStored
         expr: max by (job, cache, member) (peercache_condition{condition="values_not_stored"})
@@ -300,7 +300,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Values are too large, have too many tags, or cannot be encoded."
-          description: "Compare them with the limits. The status and the log have the details."
+          description: "Compare the values with the limits in docs/reference.md. The status and the log have the details."
 
       - alert: PeercacheValuesNotDecoded
         expr: max by (job, cache, member) (peercache_condition{condition="values_not_decoded"})
@@ -308,7 +308,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Values cannot be decoded, and count as misses."
-          description: "Give a changed type its own cache. The status and the log have the details."
+          description: "If the type of the values has changed, give the cache a new name. The status and the log have the details."
 
       - alert: PeercacheValuesMismatched
         expr: max by (job, cache, member) (peercache_condition{condition="values_mismatched"})
@@ -316,7 +316,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Values were written for another version of their type."
-          description: "Give a changed type its own cache. The status and the log have the details."
+          description: "If the type of the values has changed, give the cache a new name. The status and the log have the details."
 
       - alert: PeercacheTagsForgotten
         expr: max by (job, cache, member) (peercache_condition{condition="tags_forgotten"})
@@ -331,7 +331,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Failed removals were given up, so old values may stay."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: The node stopped retrying failed deletes, so old values may stay."
           description: "Clear the cache. The status and the log have the details."
 
       - alert: PeercacheSessionsNotExtended
@@ -372,14 +372,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: There are over 3,000 caches, of 4,096 at most."
-          description: "Use fewer names, then restart the nodes in turn. The status and the log have the details."
+          description: "Use fewer cache names, and then restart one node at a time. The status and the log have the details."
 
       - alert: PeercacheMalformedMessages
         expr: max by (job, cache, member) (peercache_condition{condition="malformed_messages"})
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node gets messages that no node should send."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node receives malformed messages."
           description: "If the log names an unknown sender, change the secret. The status and the log have the details."
 
       - alert: PeercacheMemberUnseen
@@ -387,8 +387,8 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member does not report its trouble."
-          description: "Upgrade it, or call health.Watch there. The status and the log have the details."
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member sends no health reports."
+          description: "Upgrade that member, or call health.Watch on its node. The status and the log have the details."
 
       # No node can see these two.
 
