@@ -32,7 +32,7 @@ func TestHeadlineNamesTheNodeThatHangs(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		if last.Headline.Title != "1 call failed when n3 failed" || !last.says("warn", "n3 failed") {
+		if last.Headline.Title != "1 call failed when n3 went silent" || !last.says("warn", "n3 went silent") {
 			s.T.Errorf("at the end it says:\n%s", last)
 		}
 	})
