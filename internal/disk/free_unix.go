@@ -9,5 +9,7 @@ func freeBytes(folder string) (free uint64, known bool) {
 	if err := syscall.Statfs(folder, &fs); err != nil {
 		return 0, false
 	}
-	return uint64(max(fs.Bavail, 0)) * uint64(fs.Bsize), fs.Blocks > 0 // some file systems report no size
+	return freeIn(&fs), fs.Blocks > 0 // some file systems report no size
 }
+
+func freeIn(fs *syscall.Statfs_t) uint64 { return uint64(max(fs.Bavail, 0)) * blockSize(fs) }
