@@ -22,8 +22,8 @@ ENV PATH=/ PEERCACHE_REDIS=127.0.0.1:6379 PEERCACHE_HTTP=127.0.0.1:7948 PEERCACH
 USER 65532:65532
 VOLUME /data
 EXPOSE 6379/tcp 7946/tcp 7946/udp 7947/tcp
-# A start may take 90 s, if the node waits for others that have stopped with it.
-HEALTHCHECK --interval=5s --timeout=5s --start-period=100s CMD ["/peercache", "health"]
+# A start may wait 90 s for the nodes that have stopped with it, and then copy entries for 10 minutes.
+HEALTHCHECK --interval=5s --timeout=5s --start-period=700s CMD ["/peercache", "health"]
 ENTRYPOINT ["/peercache"]
 
 # The default: demo-node, which is its entry point, and peercache.

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/typed"
 )
 
@@ -94,4 +96,26 @@ func checkSidecar(t *testing.T, c config, find func(*regexp.Regexp) string) {
 		t.Errorf("the probes use port %s, and the node has -http %s and the token file %q", port, c.http, c.tokenFile)
 	}
 	find(regexp.MustCompile(`name: (` + c.Join[0] + `)\nspec:\n +clusterIP: None\n +publishNotReadyAddresses: true`))
+}
+
+// A supervisor must not give up on a start that the node itself still allows.
+func TestSupervisorsOutlastTheLongestStart(t *testing.T) {
+	const withoutFolder = node.StartFor + node.ProgressFor
+	for _, c := range []struct {
+		file, seconds string
+		needs         time.Duration
+	}{
+		{"Dockerfile", `--start-period=(\d+)s`, withoutFolder + cluster.DefaultDataWait},
+		{"debian/peercache.service", `TimeoutStartSec=(\d+)`, withoutFolder + cluster.DefaultDataWait},
+		{"kubernetes/sidecar.yaml", `periodSeconds: 1\n +failureThreshold: (\d+)`, withoutFolder},
+	} {
+		b, err := os.ReadFile("../../../deploy/" + c.file)
+		m := regexp.MustCompile(c.seconds).FindSubmatch(b)
+		if m == nil {
+			t.Fatalf("nothing in %s matches %s: error %v", c.file, c.seconds, err)
+		}
+		if has, _ := time.ParseDuration(string(m[1]) + "s"); has < c.needs {
+			t.Errorf("%s allows %v, and a start may take %v", c.file, has, c.needs)
+		}
+	}
 }

@@ -1,11 +1,23 @@
 package daemon
 
-import "log/slog"
+import (
+	"log/slog"
+
+	"github.com/peercache/peercache/gossip"
+)
 
 const (
 	maxRedisClients = 16384 // the default of redisfront
-	// maxClusterFiles are enough for two connections with each member of the largest cluster, and for its clients.
-	maxClusterFiles = 4096
+	// A node dials a member up to five times: the main connection, the lanes for pings and for large values, and a lane
+	// for large answers beside each of the two that carry requests. The member does the same.
+	dialedPerMember = 5
+	filesPerMember  = 2 * dialedPerMember
+	// ownFiles are for the listeners, the log, gossip's streams and the files of settings.
+	ownFiles = 64
+	// maxClusterFiles are enough for the largest cluster, and for the 4,096 connections that a node accepts.
+	maxClusterFiles = ownFiles + dialedPerMember*gossip.MaxMembers + 4096
+	// usualClientFiles let the Redis and HTTP listeners have their usual limits.
+	usualClientFiles = maxRedisClients + 2*maxIdle
 	// plentyOfFiles stands for a higher limit of open files, or none.
 	plentyOfFiles = 1 << 20
 )
@@ -14,13 +26,14 @@ const (
 // their own, clients would take all, and then neither a probe nor another node could connect.
 type fileShares struct {
 	all     int
-	cluster int // also for the listeners, the log and the files of settings
+	cluster int // with ownFiles
 	redis   int
 	http    httpLimits
 }
 
 func shareFiles(all int, redis, http bool) fileShares {
-	s := fileShares{all: all, cluster: min(64+all/16, all/2, maxClusterFiles)}
+	least := min(ownFiles+all/16, all/2)
+	s := fileShares{all: all, cluster: min(max(least, all-usualClientFiles), maxClusterFiles)}
 	forClients, forHTTP := all-s.cluster, 0
 	switch {
 	case http && redis:
@@ -43,6 +56,7 @@ func shareFiles(all int, redis, http bool) fileShares {
 func (s fileShares) warn(prog Program, log *slog.Logger) {
 	if s.redis > 0 && s.redis < maxRedisClients || s.redis == 0 && s.http.idle > 0 && s.http.idle < maxIdle {
 		log.Warn(prog.says("the limit of open files is low, so fewer clients can connect; raise it to 32768 with ulimit -n or LimitNOFILE"),
-			"open_files", s.all, "redis_clients", s.redis, "http_requests", s.http.busy, "kept_for_cluster", s.cluster)
+			"open_files", s.all, "redis_clients", s.redis, "http_requests", s.http.busy, "kept_for_cluster", s.cluster,
+			"enough_for_members", 1+max(s.cluster-ownFiles, 0)/filesPerMember)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"testing"
 
+	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/crowd"
 )
 
@@ -46,5 +47,17 @@ func TestRequestsAreBounded(t *testing.T) {
 		if _, err := request(); (err == nil) != (i < 2) {
 			t.Errorf("request %d after two have ended: error %v", i, err)
 		}
+	}
+}
+
+func TestUsualLimitsOfFilesLeaveRoomForAllLanes(t *testing.T) {
+	const accepted, dialed = 4096, 5 * gossip.MaxMembers
+	for _, all := range []int{32768, 65536, plentyOfFiles} {
+		if s := shareFiles(all, true, true); s.cluster < accepted+dialed {
+			t.Errorf("%+v", s)
+		}
+	}
+	if s := shareFiles(1024, true, true); s.redis != 832 {
+		t.Errorf("a low limit gives %+v", s)
 	}
 }
