@@ -14,6 +14,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/redisfront"
 )
 
@@ -31,13 +32,21 @@ func (t *tool) get(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w: -raw prints its bytes", err)
 	} else if kind == "string" {
-		return t.printValue(items[0])
+		return t.printValue(t.withoutMark(items[0]))
 	}
 	out := bufio.NewWriter(t.out)
 	for _, item := range items {
 		_ = printLine(out, string(item)) // Flush returns the error
 	}
 	return out.Flush()
+}
+
+// withoutMark spares a terminal the white space that marks a loaded struct.
+func (t *tool) withoutMark(value []byte) []byte {
+	if t.outTerminal && jsonvalue.OriginOf(value) != jsonvalue.Unknown {
+		return value[:len(value)-jsonvalue.MarkSize]
+	}
+	return value
 }
 
 func (t *tool) printValue(value []byte) (err error) {

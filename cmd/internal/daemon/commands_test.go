@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
+	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -190,4 +191,24 @@ func TestProcessAsClient(t *testing.T) {
 	dialRedis(t, member.line.Redis).want("DBSIZE", ":0")
 	client.signal(t, syscall.SIGTERM)
 	client.endsWith(t, exitOK)
+}
+
+func TestTerminalGetsALoadedStructAsJSON(t *testing.T) {
+	nodes := clustertest.Start(t, 1)
+	type product struct{ Name string }
+	load := func(_ context.Context, key string) (product, error) { return product{key}, nil }
+	c, err := cluster.NewCache(nodes[0], "c", cluster.Options[product]{Load: load})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &shell{t: t, env: variables("PEERCACHE_JOIN", nodes[0].GossipAddr()), terminal: true}
+	for _, key := range []string{"a", "b", "c"} { // each has other white space
+		if _, err := c.Get(t.Context(), key); err != nil {
+			t.Fatal(err)
+		}
+		s.has(key, `{"Name":"`+key+`"}`+"\n")
+	}
+	if raw := s.run(exitOK, "", "", "get", "-raw", "c", "a"); len(raw) < len(`{"Name":"a"}`)+jsonvalue.MarkSize {
+		t.Errorf("-raw prints %q", raw)
+	}
 }
