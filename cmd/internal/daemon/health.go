@@ -34,5 +34,5 @@ func checkHealth(ctx context.Context, at string) error {
 	case code == http.StatusServiceUnavailable && said.Error != "":
 		return fmt.Errorf("not ready: %s", said.Error)
 	}
-	return fmt.Errorf("no node is at %s: /readyz was answered with the status %d and another text than a node's", at, code)
+	return fmt.Errorf("no node is at %s: /readyz was answered with the status %d and another text than a node's", withoutPassword(at), code)
 }

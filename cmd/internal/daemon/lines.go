@@ -26,6 +26,8 @@ var (
 	otherSetting = regexp.MustCompile(variablePrefix + `\w+[ \t]*=`)
 	// trailingComment matches a comment behind a value. Behind a closing quote, systemd drops the blank before the #.
 	trailingComment = regexp.MustCompile(`[ \t]#|#[ \t]`)
+	urlUser         = regexp.MustCompile(`(://|:).*@`)
+	urlQuery        = regexp.MustCompile(`\?\w+=.*`)
 )
 
 // cutLine returns the first line of a value, and the rest without blanks and quotes around it.
@@ -41,7 +43,12 @@ func cutLine(value string) (first, later string) {
 // firstLine returns all that a message may show of a value.
 func firstLine(value string) string {
 	first, _ := cutLine(value)
-	return first
+	return withoutPassword(first)
+}
+
+// withoutPassword hides the parts of a URL that may have a password, even if the URL is malformed.
+func withoutPassword(text string) string {
+	return urlQuery.ReplaceAllString(urlUser.ReplaceAllString(text, "$1…@"), "?…")
 }
 
 func hasLaterLines(value string) bool {

@@ -91,16 +91,20 @@ func reachable(addr string) string {
 	return addr
 }
 
+// errNoAnswer says that the node is down, hangs or cannot be reached.
+var errNoAnswer = errors.New("does not answer")
+
 // fetch gets a path below an address or a URL.
 func fetch(ctx context.Context, client *http.Client, at, path, token string) (code int, body []byte, err error) {
+	shown := withoutPassword(at)
 	if at = typed.Trim(at); !strings.Contains(at, "://") {
 		at = "http://" + at
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(at, "/")+path, nil)
-	if err != nil {
-		return 0, nil, err
+	if err != nil || req.URL.Host == "" || req.URL.Scheme != "http" && req.URL.Scheme != "https" { // err quotes the URL
+		return 0, nil, fmt.Errorf("-http %q: want host:port, or a URL with http or https whose password is percent-encoded", shown)
 	}
 	req.Close = true
 	if token != "" {
@@ -108,13 +112,15 @@ func fetch(ctx context.Context, client *http.Client, at, path, token string) (co
 	}
 	res, err := client.Do(req)
 	if err != nil {
-		return 0, nil, err
+		return 0, nil, fmt.Errorf("%s %w: %w", shown, errNoAnswer, errors.Unwrap(err)) // the *url.Error quotes the URL
 	}
 	defer res.Body.Close()
 	if body, err = io.ReadAll(io.LimitReader(res.Body, maxStatus+1)); len(body) > maxStatus {
-		return 0, nil, fmt.Errorf("the answer of %s is over the limit of %d bytes", at, maxStatus)
+		return 0, nil, fmt.Errorf("the answer of %s is over the limit of %d bytes", shown, maxStatus)
+	} else if err != nil {
+		return 0, nil, fmt.Errorf("%s %w: %w", shown, errNoAnswer, err)
 	}
-	return res.StatusCode, body, err
+	return res.StatusCode, body, nil
 }
 
 // tame replaces all that a terminal would act on, but for line ends. Other nodes choose their own names,

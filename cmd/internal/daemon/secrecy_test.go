@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -60,5 +61,51 @@ func TestSecrecy(t *testing.T) {
 	all()
 	if found := marked.In(told.String(), mark); found != nil || refused < 20 {
 		t.Errorf("%d requests were refused, and their answers or the log contain %q:\n%s", refused, found, told.String())
+	}
+}
+
+// No command prints the password of a URL, whatever the answer is and wherever the URL is given.
+func TestNoCommandPrintsAPassword(t *testing.T) {
+	const mark = "Mark5wR1dYc"
+	check := func(env func(string) string, args ...string) {
+		t.Helper()
+		for _, prog := range []Program{Peercache, DemoNode} {
+			var out bytes.Buffer
+			if status := prog.run(args, env, &out, &out, nil); status == exitOK || strings.Contains(out.String(), mark) {
+				t.Errorf("%s %q: exit status %d and %q", prog, args, status, out.String())
+			}
+		}
+	}
+	ask := func(url string) {
+		t.Helper()
+		for _, command := range [][]string{{"status"}, {"status", "-json"}, {"status", "-check"}, {"status", "-check", "-json"}, {"health"}} {
+			check(variables(httpVariable, url), command...)
+		}
+	}
+	var at string
+	for code, size := range map[int]int{http.StatusUnauthorized: 0, http.StatusNotFound: 0, http.StatusBadGateway: 0, http.StatusOK: maxStatus + 1} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if _, password, _ := r.BasicAuth(); password != mark {
+				t.Errorf("the server has got the password %q", password)
+			}
+			w.WriteHeader(code)
+			_, _ = w.Write(make([]byte, size))
+		}))
+		at = server.Listener.Addr().String()
+		ask("http://admin:" + mark + "@" + at)
+		ask("admin:" + mark + "@" + at + "/peercache/")
+		server.Close()
+	}
+	for _, password := range []string{mark, mark + "/x", mark + "#x", mark + " x", "%" + mark, "x@" + mark} {
+		ask("http://admin:" + password + "@" + at)
+	}
+	ask("http://" + at + "/?password=" + mark)
+
+	url := "redis://:" + mark + "@" + at
+	for _, args := range [][]string{
+		{url}, {"status", url}, {"health", url}, {"status", "-check=" + url}, {"get", "c", "k", "-join", url},
+		{"-join", url}, {"-bind", url}, {"-peer", url}, {"-advertise", url}, {"-http", url}, {"-redis", url}, {"-memory", url},
+	} {
+		check(variables(), args...)
 	}
 }

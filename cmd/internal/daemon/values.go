@@ -149,6 +149,16 @@ func addr(to *string, host string) func(string) error {
 	}
 }
 
+// noPassword refuses a URL with a password for a setting that the node checks itself, because its error quotes the value.
+func noPassword(set func(string) error) func(string) error {
+	return func(v string) error {
+		if withoutPassword(v) != v {
+			return errors.New("want an address, and no URL")
+		}
+		return set(v)
+	}
+}
+
 // httpAddr takes an address, also as a browser shows it.
 func httpAddr(to *string) func(string) error {
 	return func(v string) error {

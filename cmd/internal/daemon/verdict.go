@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -38,7 +39,7 @@ func readVerdict(ctx context.Context, at, token string) (v health.Verdict, err e
 		return v, err
 	}
 	if json.Unmarshal([]byte(text), &v) != nil || v.Level == "" {
-		return health.Verdict{}, fmt.Errorf("the answer of %s is no verdict", at)
+		return health.Verdict{}, fmt.Errorf("the answer of %s is no verdict", withoutPassword(at))
 	}
 	return v, nil
 }
@@ -60,6 +61,9 @@ func verdictJSON(v health.Verdict, err error) string {
 // printCheck prints a verdict as a monitoring plugin does, with a summary in the first line. It returns the exit status.
 func printCheck(stdout io.Writer, v health.Verdict, err error, asJSON bool) int {
 	status := pluginStatus(v.Level)
+	if errors.Is(err, errNoAnswer) && !errors.Is(err, context.Canceled) {
+		status = pluginCritical
+	}
 	if asJSON {
 		fmt.Fprint(stdout, tame(verdictJSON(v, err)))
 		return status

@@ -1,9 +1,12 @@
 package daemon
 
 import (
+	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/peercache/peercache/health"
 )
@@ -42,4 +45,44 @@ func TestCheckNamesEarlierTrouble(t *testing.T) {
 	}))
 	defer node.Close()
 	runs(t, 0, "PEERCACHE OK - No trouble now. Earlier: c had been dropped\n", variables(), "status", "-check", "-http", node.URL)
+}
+
+// The guidelines for monitoring plugins keep "unknown" for mistakes in the check itself.
+func TestCheckOfANodeThatIsDownIsCritical(t *testing.T) {
+	for name, node := range map[string]http.HandlerFunc{
+		"crashes":        func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"behind a proxy": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) },
+		"ends in the middle of its answer": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "100")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := httptest.NewServer(node)
+			runs(t, 2, "PEERCACHE CRITICAL - ", variables(), "status", "-check", "-http", server.URL)
+			server.Close()
+			runs(t, 2, `"error":"`, variables(), "status", "-check", "-json", "-http", server.URL)
+		})
+	}
+	locked := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
+	defer locked.Close()
+	runs(t, 3, "401", variables(), "status", "-check", "-http", locked.URL)
+	runs(t, 3, "want host:port", variables(), "status", "-check", "-http", "ftp://"+locked.Listener.Addr().String())
+}
+
+func TestCheckOfANodeThatHangs(t *testing.T) {
+	hung := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	defer hung.Close()
+	check := func(ctx context.Context) int {
+		return Peercache.runStatus(ctx, []string{"-check", "-http", hung.URL}, variables(), io.Discard, io.Discard)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	if status := check(ctx); status != pluginCritical {
+		t.Errorf("after a timeout the status is %d", status)
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	if status := check(ctx); status != pluginUnknown {
+		t.Errorf("after a signal the status is %d", status)
+	}
 }

@@ -21,7 +21,7 @@ func (prog Program) runStatus(ctx context.Context, args []string, env func(strin
 	fs := prog.nodeFlags("status", "Prints the dashboard of a node or an application as text. Without -check it succeeds whatever that says. For the health check of one node, use \""+prog.String()+" health\".", stdout)
 	watch := fs.Bool("watch", false, "print it again every second")
 	asJSON := fs.Bool("json", false, "print the cluster's verdict as one line of JSON")
-	check := fs.Bool("check", false, "print the verdict, and exit as a monitoring plugin: 0 for green or busy, 1 for amber, 2 for red, 3 for unknown")
+	check := fs.Bool("check", false, "print the verdict, and exit as a monitoring plugin: 0 for green or busy, 1 for amber, 2 for red or no answer, 3 for unknown")
 	tokenFile := fs.String(tokenFlag, "", "file with the node's token; also "+tokenVariable+"_FILE (or set "+tokenVariable+" to the token)")
 	if status, ok := fs.parse(args, env, stderr); !ok {
 		if status != exitOK && (*check || slices.Contains(args, "-check") || slices.Contains(args, "--check")) {
@@ -92,6 +92,7 @@ func readStatus(ctx context.Context, at, path, token string) (string, error) {
 	if err != nil || code == http.StatusOK {
 		return string(body), err
 	}
+	at = withoutPassword(at)
 	if code == http.StatusNotFound && path == "/verdict" {
 		return "", fmt.Errorf("%s has no verdict: want a dashboard of a version after v0.4.0", at)
 	}
@@ -99,6 +100,9 @@ func readStatus(ctx context.Context, at, path, token string) (string, error) {
 	_ = json.Unmarshal(body, &said) // what is no JSON leaves it empty
 	if code == http.StatusServiceUnavailable && strings.HasPrefix(said.Message, startingMessage(nil)) {
 		return "", errors.New("the node is starting, and has no status yet: ask again in a few seconds")
+	}
+	if code >= http.StatusInternalServerError { // as from a proxy in front of it
+		return "", fmt.Errorf("the node %w: %s answered %d %s: %.200s", errNoAnswer, at, code, http.StatusText(code), body)
 	}
 	return "", fmt.Errorf("%s answered %d %s: %.200s", at, code, http.StatusText(code), body)
 }
