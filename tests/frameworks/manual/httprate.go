@@ -12,8 +12,8 @@ import (
 	"github.com/peercache/peercache/cluster"
 )
 
-func perMinute(node *cluster.Node, limit int, by httprate.KeyFunc) (func(http.Handler) http.Handler, error) {
-	counts, err := cluster.NewCache(node, "rate", cluster.Options[int]{TTL: 2 * time.Minute}) // two windows
+func perMinute(node *cluster.Node, name string, limit int, by httprate.KeyFunc) (func(http.Handler) http.Handler, error) {
+	counts, err := cluster.NewCache(node, "rate-"+name, cluster.Options[int]{TTL: 2 * time.Minute}) // two windows
 	c := &counter{LimitCounter: httprate.NewLocalLimitCounter(time.Minute), counts: counts}
 	return httprate.LimitBy(limit, time.Minute, by, httprate.WithLimitCounter(c)), err
 }

@@ -40,6 +40,21 @@ func TestProtobuf(t *testing.T) {
 	}
 }
 
+func TestDynamicProtobuf(t *testing.T) {
+	node, message := clustertest.Start(t, 1)[0], new(opaque.M1)
+	message.SetFoo(7)
+	descriptor := message.ProtoReflect().Descriptor()
+	want := dynamicpb.NewMessage(descriptor)
+	proto.Merge(want, message)
+	codec := protoCodec[*dynamicpb.Message]{dynamicpb.NewMessage(descriptor)}
+	messages, err := cluster.NewCache(node, "messages", cluster.Options[*dynamicpb.Message]{Codec: codec})
+	must(t, err)
+	must(t, messages.Set(t.Context(), "k", want))
+	if got, err := messages.Get(t.Context(), "k"); err != nil || !proto.Equal(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
+	}
+}
+
 func TestGuideHasTheCodec(t *testing.T) {
 	guide, err := os.ReadFile("../../../docs/guide.md")
 	must(t, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/go-chi/httprate"
 	"github.com/go-co-op/gocron/v2"
 
+	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -20,7 +21,7 @@ func TestRateLimit(t *testing.T) {
 		nodes := s.Cluster(3)
 		var replicas []http.Handler
 		for _, n := range nodes {
-			limit, err := perMinute(n.Node, 5, httprate.KeyByEndpoint)
+			limit, err := perMinute(n.Node, "pages", 5, httprate.KeyByEndpoint)
 			must(s.T, err)
 			replicas = append(replicas, limit(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
 		}
@@ -51,6 +52,23 @@ func TestRateLimit(t *testing.T) {
 		time.Sleep(8 * time.Second)
 		wantPassed("after", replicas[:2], 5)
 	})
+}
+
+func TestRateLimitsCountApart(t *testing.T) {
+	node := clustertest.Start(t, 1)[0]
+	request := func(name string, limit int) int {
+		limited, err := perMinute(node, name, limit, httprate.KeyByEndpoint)
+		must(t, err)
+		w := httptest.NewRecorder()
+		limited(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, httptest.NewRequest("GET", "/", nil))
+		return w.Code
+	}
+	for range 6 {
+		request("pages", 100)
+	}
+	if login, page := request("logins", 3), request("pages", 3); login != http.StatusOK || page != http.StatusTooManyRequests {
+		t.Errorf("after six page views, a login gets %d, and a page with a limit of three %d", login, page)
+	}
 }
 
 // The timers of the three schedulers fire 0, 1 and 2 s after the minute. At the second tick the last replica hangs.
