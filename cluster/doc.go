@@ -60,8 +60,8 @@
 //   - Use the cluster from a worker or a tool that holds no entries: [Config].Client.
 //   - Answer a readiness probe, and monitor the node: [Node.Ready], [Node.Stats] and package metrics.
 //
-// Sessions are in the packages scsstore and gorillastore, and locks in package lock. docs/guide.md has
-// an example for each task, and docs/operations.md says what to know before you go live.
+// Sessions are in the packages scsstore, gorillastore and fiberstore, and locks in package lock. docs/guide.md
+// has an example for each task, and docs/operations.md says what to know before you go live.
 //
 // # Names that an application does not need
 //
