@@ -47,8 +47,8 @@ var (
 	// version. The key may well be new. Nothing was stored. To store a key that is new for certain,
 	// use Update.
 	ErrMaybeDeleted error = node.ErrMaybeDeleted
-	// ErrCommitNotRun says that Change has not called its function, so the source is as it was. The
-	// error also matches its cause, such as ErrUnavailable.
+	// ErrCommitNotRun says that Change has not called its function. The error also matches its cause, such as
+	// ErrUnavailable. Of nested calls, the outer one returns the error of the inner one.
 	ErrCommitNotRun = node.ErrCommitNotRun
 	// ErrName says that another living node has this node's name.
 	ErrName = members.ErrName

@@ -103,7 +103,8 @@ type Options[V any] struct {
 	// soon after that is abandoned: its caller gets a timeout, and the next caller loads. Default 10 s.
 	LoadTimeout time.Duration
 	// ChangeTimeout allows Cache.Change, and is the time within which its commit must take effect. After a crash
-	// or a failed commit, the keys are not cached for twice that time. Each load then costs one more request.
+	// or a failed commit, the keys are not cached for twice that time. Each load costs one more request, and a Read,
+	// Update or Edit of a key that the source lacks runs the loader twice, unless there is a NegativeTTL.
 	// Set it on all replicas that load. Default 0: off. At most 10 minutes.
 	ChangeTimeout time.Duration
 	// NegativeTTL is how long the cache remembers that a loader has returned ErrNotFound. By
