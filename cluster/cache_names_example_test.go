@@ -14,13 +14,17 @@ func ExampleNode_CacheNames() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	pages, err := cluster.NewCache(node, "pages", cluster.Options[string]{})
 	if err == nil {
 		err = pages.Set(ctx, "home", "welcome")
 	}
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(node.CacheNames(ctx))
 	// Output: [pages] <nil>

@@ -23,12 +23,12 @@ func ExampleConfig_client() {
 
 	job, err := cluster.Start(ctx, cluster.Config{Client: true, Join: []string{replica.GossipAddr()}})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	defer job.Close()
 	pages, err := cluster.NewCache(job, "pages", cluster.Options[string]{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(pages.Set(ctx, "/shoes", "half price", cluster.Tags("sale")))
 	fmt.Println(pages.InvalidateTags(ctx, "sale"))

@@ -15,10 +15,14 @@ func ExampleIfPresent() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	carts, err := cluster.NewCache(node, "carts", cluster.Options[string]{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(carts.Set(ctx, "ada", "tea", cluster.IfPresent()))
 	fmt.Println(carts.Set(ctx, "ada", "tea", cluster.IfAbsent()))

@@ -14,7 +14,7 @@ func ExampleConfig_dataDir() {
 	ctx := context.Background()
 	check := func(err error) {
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 	dir, err := os.MkdirTemp("", "peercache")
@@ -23,10 +23,10 @@ func ExampleConfig_dataDir() {
 	run := func(work func(sessions *cluster.Cache[string])) {
 		node, err := cluster.Start(ctx, cluster.Config{DataDir: dir})
 		check(err)
+		defer func() { check(node.Leave(context.Background())) }()
 		sessions, err := cluster.NewCache(node, "sessions", cluster.Options[string]{})
 		check(err)
 		work(sessions)
-		check(node.Leave(context.Background()))
 	}
 
 	run(func(sessions *cluster.Cache[string]) {

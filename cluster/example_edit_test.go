@@ -26,7 +26,7 @@ func ExampleCache_Edit() {
 			return allowed, nil // a refused attempt costs no write
 		})
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		fmt.Println(allowed)
 	}
@@ -42,7 +42,7 @@ func ExampleCache_Remove() {
 	codes, end := open("codes", cluster.Options[string]{TTL: 10 * time.Minute})
 	defer end()
 	if err := codes.Set(ctx, "ada:492817", "unused"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(codes.Remove(ctx, "ada:492817"))
 	fmt.Println(codes.Remove(ctx, "ada:492817"))
@@ -57,11 +57,11 @@ func ExampleCache_EditIf() {
 	carts, end := open("carts", cluster.Options[int]{})
 	defer end()
 	if err := carts.Set(ctx, "ada", 1, cluster.TTL(time.Hour)); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	shown, err := carts.Read(ctx, "ada")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for range 2 {
 		err := carts.EditIf(ctx, "ada", shown.Version, func(e *cluster.Entry[int]) (write bool, err error) {

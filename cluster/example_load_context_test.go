@@ -15,7 +15,11 @@ func ExampleOptions_loadContext() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	plans, err := cluster.NewCache(node, "plans", cluster.Options[string]{
 		LoadContext: func(ctx context.Context) context.Context {
 			return context.WithValue(context.Background(), key("tenant"), ctx.Value(key("tenant")))
@@ -26,7 +30,7 @@ func ExampleOptions_loadContext() {
 		},
 	})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	request := context.WithValue(context.Background(), key("tenant"), "acme")
 	request = context.WithValue(request, key("transaction"), 7)

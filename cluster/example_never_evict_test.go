@@ -24,7 +24,7 @@ func ExampleOptions_neverEvict() {
 	}()
 	attempts, err := cluster.NewCache(node, "attempts", cluster.Options[int]{TTL: time.Hour, NeverEvict: true, Reserve: 0.0001})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for i := 0; err == nil; i++ {
 		_, err = cluster.Add(ctx, attempts, fmt.Sprint("address ", i), 1)

@@ -25,7 +25,7 @@ func Example() {
 	}()
 	b, err := cluster.Start(ctx, cluster.Config{Name: "b", Join: []string{a.GossipAddr()}})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	defer func() {
 		if err := b.Leave(context.Background()); err != nil {
@@ -36,21 +36,21 @@ func Example() {
 	type user struct{ Name string }
 	onA, err := cluster.NewCache(a, "users", cluster.Options[user]{TTL: time.Hour})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	onB, err := cluster.NewCache(b, "users", cluster.Options[user]{TTL: time.Hour})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	if err := onA.Set(ctx, "42", user{"Ada"}); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	u, err := onB.Get(ctx, "42")
 	fmt.Println(u.Name, err)
 
 	if err := onB.Delete(ctx, "42"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	_, err = onA.Get(ctx, "42")
 	fmt.Println(errors.Is(err, cluster.ErrNotFound))
@@ -66,11 +66,17 @@ func open[V any](name string, o cluster.Options[V]) (*cluster.Cache[V], func()) 
 	if err != nil {
 		log.Fatal(err)
 	}
+	leave := func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}
 	c, err := cluster.NewCache(node, name, o)
 	if err != nil {
-		log.Fatal(err)
+		leave()
+		log.Panic(err)
 	}
-	return c, func() { _ = node.Close() }
+	return c, leave
 }
 
 // With Load the cache gets what it does not have. However many callers wait for a key, on all
@@ -166,7 +172,7 @@ func ExampleCache_SetIf() {
 	profiles, end := open("profiles", cluster.Options[profile]{})
 	defer end()
 	if err := profiles.Set(ctx, "42", profile{"Ada", "London"}); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	first, _ := profiles.Read(ctx, "42")
@@ -212,7 +218,7 @@ func ExampleCache_Update() {
 			return append(old[:len(old):len(old)], article), nil // a new slice: the old one is shared
 		})
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 	fmt.Println(carts.Get(ctx, "42"))
@@ -226,7 +232,7 @@ func ExampleCache_Touch() {
 	sessions, end := open("sessions", cluster.Options[string]{TTL: idle})
 	defer end()
 	if err := sessions.Set(ctx, "token", "Ada", cluster.TTL(10*time.Minute)); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	session, err := sessions.Read(ctx, "token")
@@ -248,7 +254,7 @@ func ExampleOptions_keepDeleted() {
 	sessions, end := open("sessions", cluster.Options[string]{TTL: time.Hour, KeepDeleted: 10 * time.Minute})
 	defer end()
 	if err := sessions.Set(ctx, "token", "Ada"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	session, _ := sessions.Get(ctx, "token") // the slow request begins
@@ -270,7 +276,7 @@ func ExampleCache_InvalidateTags() {
 	defer end()
 	for token, user := range map[string]string{"phone": "42", "laptop": "42", "tablet": "43"} {
 		if err := sessions.Set(ctx, token, "user "+user, cluster.Tags("user:"+user)); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 	fmt.Println(sessions.InvalidateTags(ctx, "user:42"))
@@ -288,7 +294,7 @@ func ExampleAdd() {
 	for range 4 {
 		n, err := cluster.Add(ctx, attempts, "192.0.2.7", 1)
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		fmt.Println(n, n <= 3)
 	}

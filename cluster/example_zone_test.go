@@ -10,7 +10,7 @@ import (
 
 // Two of three nodes share a zone. So the third has a copy of every entry.
 func ExampleConfig_zone() {
-	var node *cluster.Node
+	var last *cluster.Node
 	var join []string
 	for _, cfg := range []cluster.Config{
 		{Name: "a", Zone: "eu-west-1a"},
@@ -18,14 +18,19 @@ func ExampleConfig_zone() {
 		{Name: "c", Zone: "eu-west-1b"},
 	} {
 		cfg.Join = join
-		var err error
-		if node, err = cluster.Start(context.Background(), cfg); err != nil {
-			log.Fatal(err)
+		node, err := cluster.Start(context.Background(), cfg)
+		if err != nil {
+			log.Panic(err)
 		}
-		defer node.Close()
+		defer func() {
+			if err := node.Leave(context.Background()); err != nil {
+				log.Print(err)
+			}
+		}()
 		join = append(join, node.GossipAddr())
+		last = node
 	}
-	s := node.Stats()
+	s := last.Stats()
 	fmt.Println(s.Name, "holds every slot:", s.SlotsOwned+s.SlotsBacking == s.Slots)
 	// Output: c holds every slot: true
 }

@@ -14,13 +14,17 @@ func ExampleNode_CountKeys() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	pages, err := cluster.NewCache(node, "pages", cluster.Options[string]{})
 	if err == nil {
 		err = pages.Set(ctx, "home", "welcome")
 	}
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(node.CountKeys(ctx, "pages", "users"))
 	// Output: [{1 0 0s} {0 0 0s}] <nil>

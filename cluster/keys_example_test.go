@@ -16,17 +16,17 @@ func ExampleCache_Keys() {
 	defer end()
 	for _, path := range []string{"/blog/1", "/blog/2", "/about"} {
 		if err := pages.Set(ctx, path, "<html>"); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 	for path, err := range pages.Keys(ctx) {
 		if err != nil {
-			log.Fatal(err) // the list is incomplete
+			log.Panic(err) // the list is incomplete
 		}
 		if !strings.HasPrefix(path, "/blog/") {
 			fmt.Println(path, "stays")
 		} else if err := pages.Delete(ctx, path); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 	// Output: /about stays
@@ -39,13 +39,13 @@ func ExampleCache_KeysPage() {
 	defer end()
 	for _, id := range []string{"1", "2", "3"} {
 		if err := users.Set(ctx, id, "a name"); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 	for cursor := uint64(0); ; {
 		ids, next, err := users.KeysPage(ctx, cursor, 2)
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		for _, id := range ids {
 			fmt.Println(id)

@@ -17,7 +17,7 @@ func ExampleCache_KeysWithTag() {
 	defer end()
 	for token, user := range map[string]string{"laptop": "ada", "phone": "ada", "tablet": "bob"} {
 		if err := sessions.Set(ctx, token, user); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 	for token, err := range sessions.KeysWithTag(ctx, "user:ada") {
@@ -25,7 +25,7 @@ func ExampleCache_KeysWithTag() {
 			err = sessions.Delete(ctx, token)
 		}
 		if err != nil {
-			log.Fatal(err) // some sessions may be left
+			log.Panic(err) // some sessions may be left
 		}
 	}
 	fmt.Println(sessions.GetMany(ctx, []string{"laptop", "phone", "tablet"}))

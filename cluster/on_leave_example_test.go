@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"time"
@@ -14,11 +15,11 @@ func ExampleNode_OnLeave() {
 	defer cancel()
 	node, err := cluster.Start(ctx, cluster.Config{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	visits, err := cluster.NewCache(node, "visits", cluster.Options[int]{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(errors.Join(err, node.Leave(ctx)))
 	}
 	node.OnLeave(func(ctx context.Context) { fmt.Println("a last write:", visits.Set(ctx, "home", 1)) })
 	remove := node.OnLeave(func(context.Context) { fmt.Println("this was taken back") })

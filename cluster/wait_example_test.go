@@ -15,19 +15,19 @@ func ExampleCache_Wait() {
 	jobs, end := open("jobs", cluster.Options[string]{})
 	defer end()
 	if err := jobs.Set(ctx, "export-7", "running"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	job, err := jobs.Read(ctx, "export-7")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	go func() {
 		if err := jobs.Set(ctx, "export-7", "done"); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}()
 	if job, err = jobs.Wait(ctx, "export-7", job.Version); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(job.Value)
 	// Output: done
@@ -43,10 +43,10 @@ func ExampleCache_Watch() {
 		case errors.Is(err, cluster.ErrNotFound):
 			fmt.Println("the default level")
 			if err := settings.Set(ctx, "log level", "debug"); err != nil { // usually on another replica
-				log.Fatal(err)
+				log.Panic(err)
 			}
 		case err != nil:
-			log.Fatal(err) // ctx has ended, or the node is closed
+			log.Panic(err) // ctx has ended, or the node is closed
 		default:
 			fmt.Println("level", level.Value)
 			return

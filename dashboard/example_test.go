@@ -15,6 +15,11 @@ func ExampleNew() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	http.Handle("/peercache/", dashboard.New(node, dashboard.Options{Sampler: true}))
-	log.Fatal(http.ListenAndServe("127.0.0.1:8080", nil))
+	log.Print(http.ListenAndServe("127.0.0.1:8080", nil))
 }

@@ -23,7 +23,7 @@ func Example() {
 	}()
 	storage, err := fiberstore.New(node, fiberstore.Options{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	// With session.Config{Storage: storage}, Fiber makes these calls.

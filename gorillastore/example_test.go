@@ -24,7 +24,7 @@ func Example() {
 	}()
 	store, err := gorillastore.New(node, "sessions", []byte("a key of 32 random bytes"))
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

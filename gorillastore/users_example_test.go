@@ -27,7 +27,7 @@ func ExampleStore_EndOtherSessions() {
 	}()
 	store, err := gorillastore.New(node, "sessions", securecookie.GenerateRandomKey(32))
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	store.User = func(values map[any]any) string {
 		user, _ := values["user"].(string)
@@ -38,20 +38,20 @@ func ExampleStore_EndOtherSessions() {
 	for _, device := range []string{"phone", "laptop"} {
 		r := httptest.NewRequest("POST", "/login", nil)
 		if session, err = store.Get(r, "login"); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		session.Values["user"], session.Values["device"] = "ada", device
 		if err := session.Save(r, httptest.NewRecorder()); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 
 	if err := store.EndOtherSessions(ctx, "ada", session.ID); err != nil {
-		log.Fatal(err) // the phone may still be logged in
+		log.Panic(err) // the phone may still be logged in
 	}
 	list, err := store.Sessions(ctx, "ada", session.ID)
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for _, s := range list {
 		fmt.Println(s.Values["device"], s.Current)

@@ -15,7 +15,11 @@ func ExampleWatch() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	monitor := health.Watch(node)
 
 	for _, c := range monitor.Verdict(ctx).Conditions {

@@ -23,27 +23,27 @@ func Example() {
 	}()
 	locks, err := lock.New(node, lock.Options{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	first, err := locks.Lock(ctx, "invoices")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	_, err = locks.TryLock(ctx, "invoices") // on any replica
 	fmt.Println("held:", errors.Is(err, lock.ErrHeld))
 	if err := first.Unlock(ctx); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	second, err := locks.Lock(ctx, "invoices")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println("the first context has ended:", first.Context().Err() != nil)
 	fmt.Println("the token has risen:", second.Token() > first.Token())
 	if err := second.Unlock(ctx); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	// Output:
 	// held: true

@@ -17,6 +17,11 @@ func ExampleNewCollector() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	prometheus.MustRegister(metrics.NewCollector(node))
 	http.Handle("GET /metrics", promhttp.Handler())
 }

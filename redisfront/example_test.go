@@ -29,12 +29,12 @@ func Example() {
 		Patterns: []redisfront.Pattern{{Match: "greeting:*", Cache: "greetings"}},
 	})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	defer server.Shutdown(ctx)
 	listener, err := redisfront.Listen(ctx, "127.0.0.1:0")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	go func() {
 		if err := server.Serve(listener); err != nil {
@@ -44,7 +44,7 @@ func Example() {
 
 	client, err := net.Dial("tcp", listener.Addr().String())
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	defer client.Close()
 	fmt.Fprint(client, "SET greeting:en hello\r\nQUIT\r\n")
@@ -53,7 +53,7 @@ func Example() {
 
 	greetings, err := cluster.NewCache(node, "greetings", cluster.Options[string]{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(greetings.Get(ctx, "en"))
 	// Output:

@@ -25,16 +25,16 @@ func ExampleStore_AllCtx() {
 	}()
 	manager := scs.New()
 	if manager.Store, err = scsstore.New(node, scsstore.Options{}); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for _, user := range []string{"Ada", "Bob", "Ada"} {
 		session, err := manager.Load(ctx, "")
 		if err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		manager.Put(session, "user", user)
 		if _, _, err := manager.Commit(session); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 

@@ -26,7 +26,7 @@ func Example() {
 	}()
 	store, err := scsstore.New(node, scsstore.Options{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	manager := scs.New()
 	manager.Store = store

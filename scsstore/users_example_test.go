@@ -28,7 +28,7 @@ func ExampleStore_EndOtherSessions() {
 		return user
 	})})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	manager := scs.New()
 	manager.Store = store
@@ -36,21 +36,21 @@ func ExampleStore_EndOtherSessions() {
 	var request context.Context // LoadAndSave does this for each request
 	for _, device := range []string{"phone", "laptop"} {
 		if request, err = manager.Load(ctx, ""); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 		manager.Put(request, "user", "ada")
 		manager.Put(request, "device", device)
 		if _, _, err := manager.Commit(request); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 
 	if err := store.EndOtherSessions(request, "ada", manager.Token(request)); err != nil {
-		log.Fatal(err) // the phone may still be logged in
+		log.Panic(err) // the phone may still be logged in
 	}
 	list, err := store.Sessions(request, "ada", manager.Token(request))
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for _, s := range list {
 		fmt.Println(s.Values["device"], s.Current)

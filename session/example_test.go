@@ -53,7 +53,7 @@ func ExampleNew() {
 	}()
 	sessions, err := session.New(node, session.Options{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	now, granted := time.Now(), []string{"ReadOrder", "DeleteOrder"}
@@ -68,7 +68,7 @@ func ExampleNew() {
 		if err != nil || s.Stale(now) { // without Stale, a revoked permission would stay for a day
 			s = readDatabase(token)
 			if err := sessions.Set(ctx, s); err != nil {
-				log.Fatal(err)
+				log.Panic(err)
 			}
 		}
 		fmt.Println(s.User.ChannelPermissions[0].Permissions)
@@ -82,7 +82,7 @@ func ExampleNew() {
 
 	granted = nil
 	if err := sessions.Clear(ctx); err != nil { // takes effect at once
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	request("c7c6749e")
 	// Output:
@@ -122,7 +122,7 @@ func ExampleCluster_DeleteUser() {
 	}()
 	sessions, err := session.New(node, session.Options{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	fromDatabase := session.CachedSession{Token: "c7c6749e", User: &session.CachedSessionUser{ID: session.NumberID(1)}}

@@ -40,7 +40,7 @@ func startReplica(ctx context.Context, name, database string, join []string) (*r
 		r.server, err = serve(r.shop.handler())
 	}
 	if err != nil {
-		return nil, errors.Join(err, node.Close(), db.Close())
+		return nil, errors.Join(err, node.Leave(context.Background()), db.Close())
 	}
 	return r, nil
 }

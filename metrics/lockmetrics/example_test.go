@@ -24,7 +24,7 @@ func ExampleNewCollector() {
 	}()
 	locks, err := lock.New(node, lock.Options{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(prometheus.NewRegistry().Register(lockmetrics.NewCollector(locks)))
 	// Output: <nil>

@@ -17,7 +17,11 @@ func ExampleNewCollector() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	fmt.Println(prometheus.NewRegistry().Register(pubsubmetrics.NewCollector(pubsub.Open(node))))
 	// Output: <nil>
 }

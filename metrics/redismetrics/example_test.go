@@ -24,7 +24,7 @@ func ExampleNewCollector() {
 	}()
 	server, err := redisfront.New(node, redisfront.Options{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	defer server.Close()
 

@@ -9,6 +9,7 @@ import (
 )
 
 // People copy examples. A deferred Leave drops its error, and hands nothing over if its context is a signal's.
+// Close, and an exit that skips the deferred Leave, lose as much as a crash.
 func TestExamplesLeaveProperly(t *testing.T) {
 	wrong := regexp.MustCompile(`(?m)^[/\s]*defer \w+\.Leave\(\w.*`)
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
@@ -24,9 +25,36 @@ func TestExamplesLeaveProperly(t *testing.T) {
 				t.Errorf("%s: %s", path, strings.TrimSpace(line))
 			}
 		}
+		isExample := code && strings.Contains(strings.TrimPrefix(path, "../../"), "example")
+		if isExample || strings.HasSuffix(path, ".md") {
+			checkEveryPathLeaves(t, path)
+		}
 		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+var (
+	functionStart = regexp.MustCompile("(?m)^(func |```)")
+	nodeStart     = regexp.MustCompile(`(\w+), err :?= cluster\.Start\((.*)`)
+	exitsAtOnce   = regexp.MustCompile(`(?s)\bdefer (func\(\) \{[^}]*\.Leave|leave|end)\(.*(log\.Fatal|os\.Exit)`)
+)
+
+func checkEveryPathLeaves(t *testing.T, path string) {
+	for _, function := range functionStart.Split(readText(t, path), -1) {
+		head, _, _ := strings.Cut(function, "\n")
+		if exitsAtOnce.MatchString(function) {
+			t.Errorf("%s: %s exits without its deferred Leave: use log.Panic", path, head)
+		}
+		for _, start := range nodeStart.FindAllStringSubmatch(function, -1) {
+			node := start[1]
+			isClient := strings.Contains(start[2], "Client: true") || strings.Contains(function, ".Client = true")
+			leaves := strings.Contains(function, node+".Leave(") || strings.Contains(function, "return "+node+"\n")
+			if !isClient && (!leaves || strings.Contains(function, node+".Close(")) {
+				t.Errorf("%s: %s does not let %s leave on every path", path, head, node)
+			}
+		}
 	}
 }
