@@ -66,6 +66,7 @@
 //   - budget.go shares the budget between the shards, and locks them.
 //   - evict.go makes room, turns.go chooses the shard for that, and sweep.go frees ended entries.
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
+//   - spare.go lets slots use only the memory that is left.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
 //   - changes.go tells of changes to callers that wait for one.
 //   - decoded.go keeps a decoded value beside its bytes. full.go says how much room these get, and hot.go

@@ -36,6 +36,11 @@ func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) error {
 // is left that may go.
 func (s *shard) freeUnprotected(bytes int64, forKind Kind, keep *record) error {
 	for _, kind := range kindsToEvict {
+		if kind == Staged && forKind != Near {
+			if err := s.evictSpares(bytes); err != nil {
+				return err
+			}
+		}
 		if !s.mayEvict(kind, forKind) {
 			continue
 		}
@@ -120,6 +125,9 @@ func (s *shard) fits(kind Kind, bytes int64) error {
 		forms = max(0, forms-budget/decodedShare)
 	}
 	room := s.room() + forms + s.evictableCopies(Near) + s.evictableCopies(Staged)
+	if kind == Staged {
+		room += s.store.spares.bytes.Load()
+	}
 	if bytes <= room {
 		return nil
 	}

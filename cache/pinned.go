@@ -44,6 +44,9 @@ func (s *Store) Admits(ref Ref, valueBytes int) bool {
 		sh.expirePinned()
 		sh.unlock()
 	}
+	if !fits() {
+		s.emptySparesUntil(fits)
+	}
 	return fits()
 }
 

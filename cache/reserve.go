@@ -104,8 +104,11 @@ func (s *shard) reserveOf(cacheNumber uint32) int {
 }
 
 // rank returns the kind for which a new record makes room. That is Owned for a staged copy that is
-// pinned, or fits into its cache's reserve.
+// pinned, or fits into its cache's reserve. It is Near for all records of a spare slot.
 func (s *shard) rank(r *record) Kind {
+	if s.slot(r.hash).spare {
+		return Near
+	}
 	if i := s.reserveOf(r.cache()); r.pinned() || i >= 0 && s.reserves[i].left(r.kind()) >= r.cost() {
 		return Owned
 	}

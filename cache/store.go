@@ -94,6 +94,7 @@ type Store struct {
 	forgotTags     atomic.Int64             // when, see LastEnd
 	ticks          atomic.Uint32            // of the sweeper
 	several        several
+	spares         spares
 
 	stop    context.CancelFunc
 	sweeper sync.WaitGroup
@@ -172,7 +173,7 @@ func (s *Store) Peek(ref Ref, kind Kind) (Entry, bool) {
 //
 // Put returns ErrTooLarge for a key over MaxKey or a value over MaxValue. It returns ErrFull
 // for a near or staged entry if owned entries leave no room. There is always room for an owned
-// entry. After an error the key has the entries that it had.
+// entry, unless its slot is spare. After an error the key has the entries that it had.
 func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 	switch {
 	case e.Kind >= kindCount:

@@ -32,7 +32,7 @@ func (n *Node) Ring() map[string]int {
 }
 
 // Holders returns the names of the members that hold a slot by the table: its owner, and then
-// its backups. Slots are numbered from 0, see Stats.Slots.
+// its backups, which may include an extra one (see Stats.SlotsExtra). Slots are numbered from 0, see Stats.Slots.
 func (n *Node) Holders(slot int) []string {
 	return n.node.Holders(slot)
 }

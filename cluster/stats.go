@@ -172,6 +172,9 @@ type Stats struct {
 	Fence int `json:"fence"`
 	// SlotsReadable are those of SlotsBacking that this node answers reads of now.
 	SlotsReadable int `json:"slots_readable"`
+	// SlotsExtra are those of SlotsBacking whose other holders have all joined in the last minute. This node keeps an
+	// extra backup of them, in case the new ones crash.
+	SlotsExtra int `json:"slots_extra"`
 	// SlotsLost counts the slots that this node has taken over while no member had a copy. Their
 	// entries were lost: more nodes failed than there are backups, or the network was partitioned.
 	SlotsLost uint64 `json:"slots_lost"`
@@ -210,7 +213,7 @@ func (n *Node) Stats() Stats {
 	v := parts.Members.View()
 	s := Stats{
 		Name: parts.Config.Name, Members: len(v.Table.Members), Backups: v.Ring.Backups(), Slots: cache.Slots, SlotsOwned: v.Owned,
-		SlotsBackedUp: parts.Members.BackedUp(v), SlotsBacking: v.Backing,
+		SlotsBackedUp: parts.Members.BackedUp(v), SlotsBacking: v.Backing, SlotsExtra: v.Extra,
 		SlotsActive: parts.Slots.Served(), SlotsHeld: parts.Slots.Held(), Leases: parts.Shared.Leases.Used(), Store: parts.Store.Stats(),
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
 		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead.Load(),

@@ -160,6 +160,8 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.SlotsLost) }),
 	node(gauge, "slots_backing", "Slots of other nodes of which this node is a backup.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsBacking) }),
+	node(gauge, "slots_extra", "Slots of which this node keeps an extra backup, because their other holders have all joined in the last minute.",
+		func(s *cluster.Stats) float64 { return float64(s.SlotsExtra) }),
 	node(gauge, "slots_readable", "Slots of other nodes that this node answers reads of now, as their backup.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsReadable) }),
 	node(counter, "copied_entries_total", "Entries copied to or from this node for a join or a leave.",

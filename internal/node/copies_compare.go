@@ -59,7 +59,7 @@ func (c *comparison) run(ctx context.Context) ([]int, error) {
 func (c *comparison) heldSlots() (held []int) {
 	isSelf := func(h uint16) bool { return c.view.Holders[h].Peer == nil }
 	for slot := range cache.Slots {
-		if slices.ContainsFunc(c.view.Ring.Holders(slot), isSelf) {
+		if slices.ContainsFunc(c.view.Ring.Holders(slot), isSelf) && !c.view.BacksExtra(slot) {
 			held = append(held, slot)
 		}
 	}

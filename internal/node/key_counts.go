@@ -69,7 +69,7 @@ func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tall
 		codec.Tallied
 		err error
 	}
-	c := census{table: v.Table.Digest, caches: len(ask.Caches)}
+	c := census{table: v.Table.MembersDigest, caches: len(ask.Caches)}
 	if c.add(n.id, n.tally(ctx, ask)); c.slots() == cache.Slots {
 		return c.sums(), nil
 	}
@@ -184,7 +184,7 @@ func (n *Node) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
 			continue
 		}
 		takes := role == slots.Served && access&role == 0 && n.hasKeysOf(slot)
-		if access&role == 0 && !takes || v.Holders[holders[len(holders)-1]].Peer != nil && role == slots.Backing {
+		if access&role == 0 && !takes || v.Holders[holders[v.Ring.Backups()]].Peer != nil && role == slots.Backing {
 			continue
 		}
 		if access&slots.Writing != 0 && len(n.slots.Offered(slot)) > 0 {
@@ -203,7 +203,7 @@ func (n *Node) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
 	if keepersSums != nil && n.members.View() != v || !slices.Equal(numbers, n.cacheNumbers(ask)) { // a cache's name may come with a slot
 		return codec.Tallied{}
 	}
-	t := codec.Tallied{Table: v.Table.Digest}
+	t := codec.Tallied{Table: v.Table.MembersDigest}
 	for owner, sum := range sums {
 		if sum == nil || !n.authority.MayAnswer() {
 			continue

@@ -15,7 +15,7 @@ import (
 func (l *listing) shareWithAll(v *members.View, end int) (shares []*share) {
 	ask := codec.ListKeys{Cache: l.namespace.Name, From: l.page.Next, Count: l.count - len(l.page.Keys), Twice: l.twice}
 	if l.filter == nil {
-		ask.Table = v.Table.Digest
+		ask.Table = v.Table.MembersDigest
 	}
 	for slot := ask.From.Slot(); slot < end; slot++ {
 		ask.Slots = append(ask.Slots, slot)

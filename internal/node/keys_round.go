@@ -192,7 +192,7 @@ func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout ti
 		if b, s.err = s.member.Peer.Call(ctx, l.kind(), b, timeout); s.err == nil {
 			s.piece, s.err = codec.DecodeKeysPiece(b, s.ask)
 		}
-		if s.piece.Stalled && s.piece.Digest != n.members.View().Table.Digest {
+		if s.piece.Stalled && s.piece.Digest != n.members.View().Table.MembersDigest {
 			n.members.ExchangeSoon(s.member.ID)
 		}
 	}

@@ -62,7 +62,7 @@ func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, purpose codec.Ta
 
 // tagged returns the request for a share.
 func (l *listing) tagged(v *members.View, s *share) codec.ListTagged {
-	x := codec.ListTagged{ListKeys: s.ask, TagFilter: *l.filter, Digest: v.Table.Digest}
+	x := codec.ListTagged{ListKeys: s.ask, TagFilter: *l.filter, Digest: v.Table.MembersDigest}
 	x.End = nil
 	if l.filter.End != nil && codec.HasEnds.In(v.Oldest.Speaks) {
 		end := *l.filter.End

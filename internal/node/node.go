@@ -176,6 +176,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Queue:   func(list []protocol.Envelope) { n.peers.Send(list) },
 		Serving: func(count int) { n.members.OnServing(count) },
 		Stopped: func(slot int) { n.topics.Wake(uint64(slot)) },
+		Spare:   n.store.SetSpare,
 	})
 	n.peers = peers.New(peers.Config{
 		ID: n.id, Name: cfg.Name, Client: cfg.Client, Label: peers.Label(cfg.Cluster), Credentials: credentials, Speaks: cfg.Env.Speaks,

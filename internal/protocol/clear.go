@@ -135,7 +135,7 @@ func (c *Clears) Handle(from Member, m *Message, now time.Duration, out *Out) {
 			answer.Wait = max(c.barred()-now, 0)
 		}
 		if c.table != nil && c.shared.Fenced {
-			answer.Digest = c.table.Digest
+			answer.Digest = c.table.digestForClears()
 		}
 		out.send(from, answer)
 	case Cleared:
@@ -192,7 +192,7 @@ func (x *clearing) uninformed(from Member, behind bool, named []Member, raised b
 
 // confirms reports whether an answer confirms the clear.
 func (c *Clears) confirms(m *Message, x *clearing) bool {
-	return m.Generation == x.gen && (!c.shared.Fenced || c.table != nil && m.Digest == c.table.Digest)
+	return m.Generation == x.gen && (!c.shared.Fenced || c.table != nil && m.Digest == c.table.digestForClears())
 }
 
 func (c *Clears) finish(x *clearing, out *Out) {

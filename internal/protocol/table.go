@@ -6,8 +6,12 @@ import "time"
 // alone, so nodes with equal lists have tables with the same Digest. It never changes, and
 // all slots of a node share it.
 type Table struct {
-	// Digest stands for the names, incarnations, states and reset counts of all Members.
+	// Digest stands for the names, incarnations, states and reset counts of all Members. If slots have
+	// extra backups, it also stands for the ages of the members.
 	Digest uint64
+	// MembersDigest is the Digest without these ages. Clients and joining nodes before protocol 5.6 know no other, so
+	// clears, listings, counts and the orders of a wave use it.
+	MembersDigest uint64
 	// Members are the active and the leaving members, including this node. A take asks all
 	// of them.
 	Members []Member
@@ -27,6 +31,8 @@ type Table struct {
 	Barred, Lost time.Duration
 	// Place returns the owner of a slot and then its backups.
 	Place func(slot int) []Member
+	// ExtraAt is the index of an extra backup in that list, or 0 if no slot has one. See extra.go.
+	ExtraAt int
 }
 
 // holders returns the slot's owner and its backups. The owner is 0 if there is none.

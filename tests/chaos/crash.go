@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"syscall"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/tests/tools/fleet"
 )
 
@@ -40,6 +42,32 @@ func killOne(ctx context.Context, l *lab) {
 	l.f.Kill(hit)
 	l.notef("all served after %v", l.c.AwaitServed(ctx, l.nodes))
 	l.notef("all backed up after another %v", l.c.AwaitBackups(ctx, l.nodes))
+}
+
+// brokenRelease lets the nodes serve for a minute. Then it starts more new ones than a slot has backups, and kills them
+// together, again and again. Nothing may be lost.
+func brokenRelease(ctx context.Context, l *lab) {
+	fleet.Pause(ctx, roster.NewFor)
+	l.row.mayFail = true // calls for the keys of the killed nodes
+	healthy := len(l.nodes)
+	broken := l.trial.backups + 1
+	l.notef("%d new nodes are killed after each of 4 starts", broken)
+	underLoad(func(ctx context.Context, l *lab) {
+		for start := range 4 {
+			for i := range broken {
+				l.add(ctx, fmt.Sprint("broken", i+1))
+			}
+			if start%2 == 0 { // otherwise they die at some moment of their join
+				l.c.AwaitReady(ctx, l.nodes)
+			}
+			fleet.Pause(ctx, time.Duration(l.rng.Int64N(int64(time.Second))))
+			for _, n := range l.nodes[healthy:] {
+				fleet.Must(n.Process.Signal(os.Kill))
+			}
+			l.nodes = l.nodes[:healthy:healthy]
+			l.notef("all served after %v", l.c.AwaitServed(ctx, l.nodes))
+		}
+	})(ctx, l)
 }
 
 // freeze stops a node with SIGSTOP and wakes it later. The node must not answer with values

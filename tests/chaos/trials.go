@@ -27,6 +27,7 @@ func trials(short bool) []trial {
 		{name: "reboot of 3", nodes: 3, keys: many, rate: 2000, saves: true, play: stopAll},
 		{name: "reboot of 3, fence 2", args: []string{"-fence", "2"}, nodes: 3, keys: some, rate: 1000, saves: true, play: stopAll},
 		{name: "kill 1 of 5 under load", nodes: 5, keys: many, rate: 2000, play: underLoad(killOne)},
+		{name: "broken release beside 5", nodes: 5, keys: some, rate: 500, play: brokenRelease},
 		{name: "stop 1 of 5 and wake it", nodes: 5, keys: some, rate: 1000, play: underLoad(freeze(long))},
 		{name: "busy machine, 5 nodes", nodes: 5, keys: some, rate: 500, alone: true, play: underLoad(busy(long))},
 		{name: "split 3:3", nodes: 6, keys: some, rate: 500, split: true, play: splitAt(3, cuts)},

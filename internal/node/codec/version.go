@@ -67,6 +67,8 @@ const (
 	HasPacks = minor5 // EntryPack
 
 	HasBounds = minor6 // protocol.WriteCall.Bounded and KeepsAge; older members ignore Want.Due and Loaded.Ended
+
+	HasMemberAges = minor6 // records say when a member has turned old, and old members keep extra backups
 )
 
 // In reports whether a member of that version knows the feature.

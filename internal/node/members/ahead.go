@@ -82,6 +82,7 @@ func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped 
 	defer c.count(-1)
 	wanted := func() bool { return ctx.Err() == nil && (stopped == nil || !stopped.Load()) }
 	from := c.lacking(v, next)
+	c.markExtras(next)
 	tasks.Each(maps.Keys(from), func(p *peers.Peer) {
 		fruitless := 0
 		for slots := from[p]; wanted(); {
@@ -104,6 +105,18 @@ func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped 
 			slots = rest
 		}
 	})
+}
+
+// markExtras tells the slots which of them are copied for an extra backup, for which nothing may be evicted.
+func (c *copier) markExtras(next *ring.Ring) {
+	for slot := range cache.Slots {
+		if !next.Holds(c.m.Name, slot) {
+			continue
+		}
+		h, ok := next.Extra(slot)
+		extra := ok && next.Names()[h] == c.m.Name
+		c.m.Slots.Visit(slot, func(s *protocol.Slot, _ *protocol.Out) { s.ExpectExtra(extra) })
+	}
 }
 
 func (c *copier) count(calls int) {

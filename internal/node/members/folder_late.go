@@ -69,7 +69,7 @@ func (rs *Restarts) NoteListing(x *codec.ListTagged, found []uint64) bool {
 	if x.End == nil { // see Members.NoteEnd
 		rs.ledger.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, rs.status.Era)
 	}
-	return v.Table.Digest == x.Digest // that node may have come during the listing
+	return v.Table.MembersDigest == x.Digest // that node may have come during the listing
 }
 
 // compareHistories is compareHistory for all that this node has heard before it made its own decision. Members.mu is held.

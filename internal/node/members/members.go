@@ -13,6 +13,8 @@
 // A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
 // waits until the new owners have freed all its copies, and says goodbye.
 //
+// An active node is new for a minute, in which old members keep extra backups of its slots (age.go).
+//
 // Nodes that do either at about the same time form a wave (wave.go), which one member leads (wave_lead.go). Beside an
 // older member, each prepares by itself (alone.go).
 //
@@ -136,6 +138,7 @@ type Members struct {
 	restUntil time.Duration // goodbyes wait until then
 
 	awaitsSince atomic.Uint64 // see AwaitsSince; it is written under mu
+	oldAt       atomic.Int64  // when this node turns old; 0: it is not active yet, or old already
 
 	logged    loggedOnce
 	spreading chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time

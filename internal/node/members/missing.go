@@ -20,7 +20,7 @@ func (m *Members) keepForMissing(missing bool) {
 // NoteEnd remembers the sessions that a listing ends. Call it before the listing, so that each session that a merge brings is
 // either listed or deleted in that merge. It returns false if the caller has another table, which may miss other members.
 func (m *Members) NoteEnd(x *codec.ListTagged) bool {
-	if m.View().Table.Digest != x.Digest {
+	if m.View().Table.MembersDigest != x.Digest {
 		return false
 	}
 	m.Ends.Note(*x.End)

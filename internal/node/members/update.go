@@ -192,7 +192,13 @@ func (m *Members) tellStateTo(receivers map[protocol.Member]*peers.Peer) {
 // Advance moves this node on to a state and tells everybody, unless it is that far
 // already.
 func (m *Members) Advance(to roster.State) {
-	m.move(func(r *roster.Roster) bool { return r.Advance(to) })
+	m.move(func(r *roster.Roster) bool {
+		if to == roster.Active && r.Self().State == roster.Joining {
+			r.NoteJoin()
+			m.oldAt.Store(int64(m.Clock.Uptime() + roster.NewFor))
+		}
+		return r.Advance(to)
+	})
 }
 
 // QuitJoining lets a node leave that is still joining, and reports whether it was: it has
@@ -225,5 +231,6 @@ func (m *Members) Tick() {
 		})
 		m.ahead.tick(now)
 	}
+	m.tickAge(m.Clock.Uptime())
 	m.Alarm.By(m.nextTick)
 }

@@ -23,6 +23,7 @@ type View struct {
 	Holders  []Holder       // beside Ring.Names()
 	Owned    int            // slots that this node owns
 	Backing  int            // slots that it is a backup of
+	Extra    int            // of these, the extra backup
 	Backups  int            // that the members want and allow
 	MaxValue int            // the longest value that all members keep
 	Oldest   roster.Record  // see roster.Table
@@ -74,7 +75,7 @@ func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer fun
 	if t.ZonesCount {
 		v.zones = t.Zones
 	}
-	v.Ring = rings.InZones(slices.Collect(maps.Keys(t.Names)), v.zones, t.Backups)
+	v.Ring = rings.WithExtras(slices.Collect(maps.Keys(t.Names)), v.zones, t.Backups, t.Ages)
 	for _, name := range v.Ring.Names() {
 		h := Holder{ID: t.Names[name], Name: name, Zone: t.Zones[name]}
 		if h.ID != self {
@@ -88,6 +89,9 @@ func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer fun
 		case -1:
 		case 0:
 			v.Owned++
+		case v.Ring.Backups() + 1:
+			v.Backing++
+			v.Extra++
 		default:
 			v.Backing++
 		}
@@ -103,7 +107,8 @@ func (m *Members) ringWith(v *View, joiner *roster.Record) *ring.Ring {
 		zones[joiner.Name] = joiner.Zone
 	}
 	backups := min(max(joiner.Backups, v.Backups), joiner.BackupLimit(), roster.BackupLimit(v.Records()))
-	return m.Rings.InZones(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups)
+	ages := m.agesAfter(map[protocol.Member]string{joiner.ID: joiner.Name}, nil, backups)
+	return m.Rings.WithExtras(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups, ages)
 }
 
 // ringAfter returns the ring that follows v after a wave.
@@ -117,18 +122,23 @@ func (m *Members) ringAfter(v *View, steps []waves.Step) *ring.Ring {
 			backups = max(backups, rec.Backups)
 		}
 	}
+	joiners := make(map[protocol.Member]string)
+	var leavers []string
 	for _, s := range steps {
 		if s.Joins() {
 			zones[s.Name] = s.Zone
 			backups = max(backups, s.Backups)
+			joiners[s.ID] = s.Name
+		} else {
+			leavers = append(leavers, s.Name)
 		}
 	}
-	return m.Rings.InZones(slices.Collect(maps.Keys(zones)), zones, backups)
+	return m.Rings.WithExtras(slices.Collect(maps.Keys(zones)), zones, backups, m.agesAfter(joiners, leavers, backups))
 }
 
 // ringWithout returns the ring that follows v when a member leaves or is gone. After the last older member, the
 // slots may get further backups, which are not copied ahead.
 func (m *Members) ringWithout(v *View, member string) *ring.Ring {
 	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
-	return m.Rings.InZones(names, v.zones, v.Backups)
+	return m.Rings.WithExtras(names, v.zones, v.Backups, m.agesAfter(nil, []string{member}, v.Backups))
 }

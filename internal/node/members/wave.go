@@ -193,7 +193,7 @@ func (w *Waves) obey(from protocol.Member, order waves.Order) (yes bool) {
 
 // prepare carries out an order to gather or to copy.
 func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (ready bool) {
-	if order.Table != v.Table.Digest {
+	if order.Table != v.Table.MembersDigest {
 		w.m.ExchangeSoon(leader)
 		return false
 	}

@@ -65,6 +65,7 @@ func (l *leader) next(v *View) (waves.Order, []protocol.Member) {
 		l.running = false
 		return order, nil
 	}
+	order.Table = v.Table.MembersDigest
 	nodes := slices.Concat(v.Table.Active, l.planner.Waiting())
 	slices.Sort(nodes)
 	return order, slices.Compact(nodes)

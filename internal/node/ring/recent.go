@@ -14,7 +14,7 @@ type Recent struct {
 	rings *simplelru.LRU[string, *Ring]
 }
 
-const maxRecent = 8
+const maxRecent = 12
 
 // Ring returns the ring that New makes. For the same members it is the same pointer,
 // as long as it is kept.
@@ -26,6 +26,24 @@ func (r *Recent) InZones(names []string, zones map[string]string, backups int) *
 	names = sorted(names)
 	z := zoningOf(names, zones)
 	key := fmt.Sprintf("%d %q %v", min(backups+1, len(names)), names, z)
+	return r.get(key, func() *Ring { return newRing(names, z, backups) })
+}
+
+// WithExtras is InZones with extra backups for the slots of new members. Without ages there are none.
+func (r *Recent) WithExtras(names []string, zones map[string]string, backups int, ages map[string]Age) *Ring {
+	plain := r.InZones(names, zones, backups)
+	if ages == nil {
+		return plain
+	}
+	list := make([]Age, len(plain.names))
+	for i, name := range plain.names {
+		list[i] = ages[name]
+	}
+	key := fmt.Sprintf("%d %q %v %v", plain.width, plain.names, zoningOf(plain.names, zones), list)
+	return r.get(key, func() *Ring { return plain.withExtras(list) })
+}
+
+func (r *Recent) get(key string, build func() *Ring) *Ring {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.rings == nil {
@@ -33,7 +51,7 @@ func (r *Recent) InZones(names []string, zones map[string]string, backups int) *
 	}
 	ring, ok := r.rings.Get(key)
 	if !ok {
-		ring = newRing(names, z, backups)
+		ring = build()
 		r.rings.Add(key, ring)
 	}
 	return ring

@@ -3,7 +3,7 @@
 // members agree on every holder without asking each other.
 //
 // ring.go has the result, placement.go makes it, zones.go keeps backups out of their owner's zone,
-// recent.go keeps the last few, and hash.go turns a key into a slot.
+// extra.go adds backups on old members, recent.go keeps the last few, and hash.go turns a key into a slot.
 package ring
 
 import "slices"
@@ -15,8 +15,9 @@ const maxMembers = 1 << 16
 // Names. A Ring never changes, and its slices belong to it.
 type Ring struct {
 	names   []string
-	width   int      // holders of each slot
+	width   int      // holders of each slot, without an extra backup
 	holders []uint16 // of all slots, one after the other
+	starts  []uint16 // where each slot begins in holders; nil if none has an extra backup
 }
 
 // New places all slots on members of these names. Order and repetition of the names do not
@@ -41,12 +42,28 @@ func sorted(names []string) []string {
 // Names returns the members' names, sorted and each once.
 func (r *Ring) Names() []string { return r.names }
 
-// Backups returns how many backups each slot has.
+// Backups returns how many backups each slot has, without an extra one.
 func (r *Ring) Backups() int { return max(r.width-1, 0) }
 
 // Holders returns a slot's owner and then its backups, or nothing if the ring has
-// no members.
-func (r *Ring) Holders(slot int) []uint16 { return part(r.holders, slot, r.width) }
+// no members. An extra backup comes last.
+func (r *Ring) Holders(slot int) []uint16 { return partIn(r, r.holders, slot) }
+
+// Extra returns a slot's extra backup, if it has one.
+func (r *Ring) Extra(slot int) (holder uint16, ok bool) {
+	if h := r.Holders(slot); len(h) > r.width {
+		return h[r.width], true
+	}
+	return 0, false
+}
+
+// partIn is part for a list that has an element for each holder of r.
+func partIn[T any](r *Ring, all []T, slot int) []T {
+	if r.starts == nil {
+		return part(all, slot, r.width)
+	}
+	return slices.Clip(all[r.starts[slot]:r.starts[slot+1]])
+}
 
 // part returns the elements of a slot. Appending to them does not change those of the next one.
 func part[T any](all []T, slot, width int) []T {
@@ -64,5 +81,5 @@ func HoldersAs[T any](r *Ring, as func(holder uint16) T) func(slot int) []T {
 	for i, h := range r.holders {
 		all[i] = as(h)
 	}
-	return func(slot int) []T { return part(all, slot, r.width) }
+	return func(slot int) []T { return partIn(r, all, slot) }
 }

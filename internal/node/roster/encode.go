@@ -32,7 +32,8 @@ const (
 	// and the longest record has few bytes to spare.
 	moreBackupsShift = 2
 	moreBackupsMask  = 3
-	flagFailover     = 16 // the record ends with a Failover
+	flagFailover     = 16 // the record has a Failover
+	flagAge          = 32 // the record ends with an Age
 )
 
 // Append encodes a record with its length before it, so that later versions may add to it. signer
@@ -62,6 +63,9 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.Failover != 0 {
 		flags |= flagFailover
 	}
+	if r.Age.Rank != 0 {
+		flags |= flagAge
+	}
 	backups := min(r.Backups, OldMaxBackups)
 	flags |= byte(r.Backups-backups) << moreBackupsShift
 	b = append(b, flags)
@@ -76,6 +80,9 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	}
 	if r.Failover != 0 {
 		b = binary.AppendUvarint(b, uint64(r.Failover.Milliseconds()))
+	}
+	if r.Age.Rank != 0 {
+		b = appendAge(b, r.Age)
 	}
 	if signer != nil {
 		b = appendProof(b, start+recordHead, signer)
@@ -128,6 +135,9 @@ func decodeFields(d *codec.Decoder) Record {
 	}
 	if flags&flagFailover != 0 {
 		r.Failover = time.Duration(d.UpTo(int(timing.Max/time.Millisecond))) * time.Millisecond
+	}
+	if flags&flagAge != 0 && r.tellsAge() {
+		r.Age = decodeAge(d)
 	}
 	if r.ID == 0 || r.State < Joining || r.State > Left || r.Name == "" || len(r.Name) > MaxName || len(r.Zone) > MaxZone || r.Near > MaxNearTTL || r.Backups > MaxBackups {
 		d.Fail()

@@ -61,6 +61,11 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 	}
 	before := o.Record
 	newer, older := rec.State > o.State || rec.Resets > o.Resets, rec.State < o.State || rec.Resets < o.Resets
+	older = older || o.isAheadInAge(rec)
+	if rec.isAheadInAge(&o.Record) {
+		newer = true
+		o.Age = rec.Age
+	}
 	if newer || !older && from != FromOthers {
 		o.Raw = rec.Raw
 		o.Folder, o.Run, o.Together = rec.Folder, rec.Run, rec.Together

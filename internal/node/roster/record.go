@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -38,6 +39,7 @@ type Record struct {
 	Folder, Run uint64
 	// Together: the member has turned leaving because all active members were told to leave, see resume.go.
 	Together bool
+	Age      ring.Age // see age.go; zero while it is joining
 
 	Raw string // as the member has written and signed it; empty: this node's own
 }

@@ -12,6 +12,7 @@
 //   - missing.go says whether a lost member may come back with old entries.
 //   - meet.go finds out whether two members served the same slots without each other.
 //   - table.go makes the list of members that the slots work with.
+//   - age.go tells new members from old ones, which keep extra backups.
 //   - wave.go makes one table for nodes that join or leave together.
 //   - crowd.go spares many nodes the dials that they do not need yet.
 //   - stopped.go keeps the table after a pause of the process, and unmerged.go decides about its copies then.

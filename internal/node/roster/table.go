@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
@@ -31,6 +32,8 @@ type Table struct {
 	// it places backups without them.
 	Zones      map[string]string
 	ZonesCount bool
+	// Ages are those of the active members, by name, if slots may have extra backups. Then Digest includes them.
+	Ages map[string]ring.Age
 	// PlainLeases: a member is too old for extended near copies. Joining nodes own nothing, so they do not count.
 	PlainLeases bool
 
@@ -129,6 +132,14 @@ func (r *Roster) newTable() *Table {
 		if limit := m.BackupLimit(); limit < t.Backups {
 			t.Backups, t.LimitedBy = limit, m.Name
 		}
+	}
+	t.MembersDigest = t.Digest
+	if r.self.tellsAge() {
+		t.Ages = agesThatCount(members, t.Backups)
+	}
+	if t.Ages != nil {
+		t.Digest = digestWithAges(members)
+		t.ExtraAt = t.Backups + 1
 	}
 	t.Reach = slices.Clone(t.Members)
 	for _, m := range joiners {

@@ -108,7 +108,7 @@ func (r *Roster) changesWithoutWave() bool {
 	if r.nextTable.anew || r.self.Together {
 		return true
 	}
-	return r.nextTable.wanted && r.newTable().Digest != r.table.Digest
+	return r.nextTable.wanted && r.newTable().MembersDigest != r.table.MembersDigest
 }
 
 func (r *Roster) waveIsComplete() bool {

@@ -115,7 +115,7 @@ func (s *Server) stall(x codec.ListKeys) codec.KeysPiece {
 func (s *Server) copiesCount(slot int, before uint32, table uint64) bool {
 	v := s.Members.View()
 	switch owner := v.Owner(slot); {
-	case v.Table.Digest != table || owner == nil:
+	case v.Table.MembersDigest != table || owner == nil:
 		return false
 	case owner.ID == s.ID:
 		return s.servedSince(slot, before)
@@ -133,7 +133,7 @@ func (s *Server) servedSince(slot int, before uint32) bool {
 // is this node's, a caller that asks twice also gets the slots that this node still takes.
 func (s *Server) list(x codec.ListKeys, table uint64, scan func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool)) codec.KeysPiece {
 	v := s.Members.View()
-	p := codec.KeysPiece{Digest: v.Table.Digest}
+	p := codec.KeysPiece{Digest: v.Table.MembersDigest}
 	p.Next = codec.EndPosition
 	bytes, examined := 0, 0
 	var refs []cache.Ref

@@ -26,6 +26,7 @@ type part struct {
 	lost  atomic.Uint64            // slots that are being handed over
 	old   atomic.Uint64            // slots whose copy is unmerged
 	safe  atomic.Uint64            // slots that are served here, and complete at all backups
+	extra atomic.Uint64            // slots whose entries are those of an extra backup
 	slots [partSlots]protocol.Slot // last, because every event reads the fields above
 }
 
@@ -88,6 +89,9 @@ func (s *Slots) update(p *part, num int) {
 	set(&p.holds, bit, slot.Holds())
 	set(&p.lost, bit, slot.Lost())
 	set(&p.old, bit, slot.Unmerged())
+	if extra := slot.IsExtra(); set(&p.extra, bit, extra) {
+		s.cfg.Spare(num, extra)
+	}
 	switch changed := set(&p.safe, bit, slot.Safe()); {
 	case changed && slot.Safe():
 		s.safe.Add(1)

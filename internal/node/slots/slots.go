@@ -52,6 +52,8 @@ type Config struct {
 	Serving func(slots int)
 	// Stopped, if not nil, is told of a slot that is no longer served here. It does not wait.
 	Stopped func(slot int)
+	// Spare is told when protocol.Slot.IsExtra changes. It may call the store.
+	Spare func(slot int, spare bool)
 }
 
 // Outcome is what an event asks the node to do.

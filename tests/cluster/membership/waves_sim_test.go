@@ -6,11 +6,13 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -112,7 +114,7 @@ func (f fleet) copies() map[[2]string]bool {
 	copies := make(map[[2]string]bool)
 	for i := range f.pages {
 		at := f.All()[0].Where("keep", page(i))
-		for _, holder := range append(at.Backups, at.Owner) {
+		for _, holder := range []string{at.Owner, at.Backups[0]} { // an extra backup is not needed
 			copies[[2]string{page(i), holder}] = true
 		}
 	}
@@ -167,13 +169,10 @@ func TestSimWavesMoveDataOnce(t *testing.T) {
 		nodes int
 		run   func(f fleet, old []*harness.SimNode)
 	}{
-		"from 3 to 24": {3, func(f fleet, _ []*harness.SimNode) { f.change(21, nil) }},
-		"from 24 to 3": {24, func(f fleet, old []*harness.SimNode) { f.change(0, old[3:]) }},
-		"rolling deploy": {12, func(f fleet, old []*harness.SimNode) {
-			f.change(6, old[:3])
-			f.change(6, old[3:9])
-			f.change(0, old[9:])
-		}},
+		"from 3 to 24":                  {3, func(f fleet, _ []*harness.SimNode) { f.change(21, nil) }},
+		"from 24 to 3":                  {24, func(f fleet, old []*harness.SimNode) { f.change(0, old[3:]) }},
+		"rolling deploy":                {12, rollingDeploy},
+		"rolling deploy after a minute": {12, rollingDeploy},
 		"new ones first": {12, func(f fleet, old []*harness.SimNode) {
 			f.change(12, nil)
 			f.change(0, old)
@@ -182,22 +181,35 @@ func TestSimWavesMoveDataOnce(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateFleet(t, 1, c.nodes, 2000, func(f fleet) {
-				before, sentBefore, began := f.copies(), f.Net.Stats().Bytes, time.Now()
-				f.callDuring(func() { c.run(f, f.All()) })
-				f.BackedUp(1)
-				sent := f.Net.Stats().Bytes - sentBefore
-				var needed uint64
-				for held := range f.copies() {
-					if !before[held] {
-						needed += pageBytes
-					}
+				if strings.HasSuffix(name, "after a minute") {
+					time.Sleep(roster.NewFor)
 				}
-				t.Logf("%d kB needed, %d kB sent, in %v", needed>>10, sent>>10, time.Since(began))
-				if sent > 2*needed {
-					t.Errorf("%d bytes were sent, and %d needed", sent, needed)
-				}
+				f.sendsAtMostTwiceTheNeeded(func() { c.run(f, f.All()) })
 			})
 		})
+	}
+}
+
+func rollingDeploy(f fleet, old []*harness.SimNode) {
+	f.change(6, old[:3])
+	f.change(6, old[3:9])
+	f.change(0, old[9:])
+}
+
+func (f fleet) sendsAtMostTwiceTheNeeded(change func()) {
+	before, sentBefore, began := f.copies(), f.Net.Stats().Bytes, time.Now()
+	f.callDuring(change)
+	f.BackedUp(1)
+	sent := f.Net.Stats().Bytes - sentBefore
+	var needed uint64
+	for held := range f.copies() {
+		if !before[held] {
+			needed += pageBytes
+		}
+	}
+	f.T.Logf("%d kB needed, %d kB sent, in %v", needed>>10, sent>>10, time.Since(began))
+	if sent > 2*needed {
+		f.Errorf("%d bytes were sent, and %d needed", sent, needed)
 	}
 }
 

@@ -1,0 +1,14 @@
+//go:build mistakes
+
+package ring
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
+)
+
+func TestRulesNeededForExtraBackups(t *testing.T) {
+	found.By(t, "release/any-old-member", TestScalingInStepsKeepsOldHolders)
+	found.By(t, "release/refills-room", TestTurningOldMovesNoExtraBackup)
+}

@@ -1,0 +1,19 @@
+//go:build mistakes
+
+package failures
+
+import (
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/mistakes/found"
+)
+
+func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
+	found.By(t, "release/no-extra-backups", TestSimBrokenReleaseLosesNothing)
+	found.By(t, "release/reports-a-loss", TestSimBrokenReleaseLosesNothing)
+	found.By(t, "release/stays-new", TestSimFirstMinuteEndsUnnoticed)
+	found.By(t, "release/no-limit", TestSimQuickDeploySparesTheLastOldReplica)
+	found.By(t, "release/forgets-earlier-size", TestSimQuickDeploySparesTheLastOldReplica)
+	found.By(t, "release/one-digest", TestSimClientsSeeExtraBackups)
+	found.By(t, "release/evicts-for-extras", TestSimNothingIsEvictedForExtraBackups)
+}

@@ -1,0 +1,346 @@
+package failures
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+const releaseEntries = 2000
+
+// release is a cluster that has served for a minute, and gets new replicas.
+type release struct {
+	*harness.Simulation
+	old []*harness.SimNode
+}
+
+func oldCluster(s *harness.Simulation, count int) release {
+	old := s.Cluster(count)
+	s.Fill(releaseEntries)
+	time.Sleep(roster.NewFor)
+	return release{s, old}
+}
+
+// add starts new replicas one after another.
+func (r release) add(count int) (added []*harness.SimNode) {
+	for range count {
+		added = append(added, r.Join(fmt.Sprint("new", r.Hosts)))
+	}
+	r.Agreed()
+	return added
+}
+
+func (r release) extraBackups() (count int) {
+	for _, n := range r.All() {
+		count += n.Stats().SlotsExtra
+	}
+	return count
+}
+
+func slotsOf(n *harness.SimNode) int {
+	stats := n.Stats()
+	return stats.SlotsOwned + stats.SlotsBacking
+}
+
+func TestSimBrokenReleaseLosesNothing(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), brokenRelease)
+}
+
+func brokenRelease(s *harness.Simulation) {
+	var log harness.NodeLog
+	s.Change = harness.LogTo(&log)
+	r := oldCluster(s, 5)
+	for _, runsFor := range []time.Duration{0, time.Second} {
+		broken := r.add(2)
+		time.Sleep(runsFor)
+		s.Crash(false, broken...)
+		s.Agreed()
+		s.NoneLost(releaseEntries)
+	}
+	if log.Count("entries are missing") > 0 {
+		s.Errorf("the log reports a loss")
+	}
+}
+
+// New replicas start and crash at random moments, also in the middle of their joins and of each other's handoffs.
+func TestSimCrashLoopsLoseNothing(t *testing.T) {
+	slow.Test(t)
+	harness.EachSeed(t, 2, func(t *testing.T, seed uint64) {
+		harness.Simulate(t, seed, sim.LAN(), crashLoops)
+	})
+}
+
+func crashLoops(s *harness.Simulation) {
+	random := rand.New(rand.NewPCG(s.Seed, 63))
+	count := 1 + random.IntN(5)
+	backups := 1 + random.IntN(2)*random.IntN(cluster.MaxBackups)
+	broken := backups + 1 + random.IntN(2)
+	zones := random.IntN(4)
+	fenced := count > broken && harness.OneIn(random, 2)
+	s.T.Logf("%d old and %d broken replicas, %d backups, %d zones, fence: %v", count, broken, backups, zones, fenced)
+	s.MayFail = true
+	s.Links = harness.Uneven(rand.New(rand.NewPCG(s.Seed, 64)))
+	s.Change = func(c *cluster.Config) {
+		c.Backups = backups
+		if zones > 0 {
+			c.Zone = fmt.Sprint("zone", int(c.Name[len(c.Name)-1])%zones)
+		}
+		if fenced {
+			c.Fence = (count+broken)/2 + 1
+		}
+	}
+	for i := range count { // with the fence, none serves alone
+		s.Use(s.StartOn(s.Host(), fmt.Sprint("old", i), s.Addrs(), nil))
+	}
+	harness.WaitActive(s.T, harness.OnlyNodes(s.All())...)
+	s.Agreed()
+	s.Fill(releaseEntries / 2)
+	time.Sleep(roster.NewFor)
+
+	ctx, stop := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { s.Client(ctx, 1) })
+	for round := range 3 {
+		var started []*harness.SimNode
+		for i := range broken {
+			name := fmt.Sprint("new", round*int(s.Seed%2), "-", i) // the same in each round, or another
+			started = append(started, s.StartOn(s.Host(), name, s.Addrs(), nil))
+			time.Sleep(harness.Between(random, 0, 200*time.Millisecond))
+		}
+		select {
+		case <-harness.Joined(started[random.IntN(broken)].Node):
+		case <-time.After(harness.Between(random, 0, 4*time.Second)):
+		}
+		if round == 1 { // these entries begin on new replicas
+			harness.WaitActive(s.T, harness.OnlyNodes(started)...)
+			harness.WaitAgreed(s.T, harness.OnlyNodes(slices.Concat(s.All(), started))...)
+			s.Fill(releaseEntries)
+		}
+		apart := harness.Between(random, 0, 100*time.Millisecond)
+		for _, n := range started {
+			s.Kill(n)
+			time.Sleep(harness.Between(random, 0, apart))
+		}
+		time.Sleep(harness.Between(random, 0, time.Second))
+	}
+	stop()
+	running.Wait()
+	s.Agreed()
+	s.NoneLost(releaseEntries)
+}
+
+func TestSimFirstMinuteEndsUnnoticed(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 2, sim.LAN(), firstMinuteEnds)
+}
+
+func firstMinuteEnds(s *harness.Simulation) {
+	r := oldCluster(s, 3)
+	began := time.Now()
+	added := r.add(4)
+	s.BackedUp(1)
+	if took := time.Since(began); took > 2*time.Second {
+		s.Errorf("all backups were made after %v", took)
+	}
+	for _, n := range s.All() {
+		if stats := n.Stats(); stats.SlotsWithoutBackup > 0 || stats.SlotsHeld != slotsOf(n) {
+			s.Errorf("%s has %d slots without a backup, and holds %d instead of %d", n.Name(), stats.SlotsWithoutBackup, stats.SlotsHeld, slotsOf(n))
+		}
+	}
+	time.Sleep(roster.NewFor - time.Since(began) - 100*time.Millisecond)
+	if r.extraBackups() == 0 {
+		s.Errorf("there is no extra backup at the end of the minute")
+	}
+	var longest time.Duration
+	for i := 0; time.Since(began) < roster.NewFor+time.Second; i++ {
+		key := harness.Kept(i % releaseEntries)
+		called := time.Now()
+		errSet := added[i%len(added)].Keep.Set(context.Background(), key, []byte(key))
+		_, errGet := r.old[i%len(r.old)].Keep.Get(context.Background(), key)
+		if err := errors.Join(errSet, errGet); err != nil {
+			s.Errorf("a call has failed: %v", err)
+		}
+		longest = max(longest, time.Since(called))
+		time.Sleep(100 * time.Microsecond)
+	}
+	s.T.Logf("the longest Set and Get took %v", longest)
+	if longest > 30*time.Millisecond {
+		s.Errorf("a Set and a Get took %v", longest)
+	}
+	held := 0
+	for _, n := range s.All() {
+		held += n.Stats().SlotsHeld
+	}
+	if held != 2*cache.Slots {
+		s.Errorf("%d copies of slots are held after the minute", held)
+	}
+}
+
+func TestSimQuickDeploySparesTheLastOldReplica(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 3, sim.LAN(), quickDeploy)
+}
+
+func quickDeploy(s *harness.Simulation) {
+	r := oldCluster(s, 6)
+	last := r.old[0]
+	before := slotsOf(last)
+	for _, n := range r.old[1:] {
+		r.add(1)
+		s.Leave(n)
+		s.Agreed()
+		if now := slotsOf(last); now > before*3/2 {
+			s.Errorf("an old replica held %d slots, and now holds %d", before, now)
+		}
+	}
+	if r.extraBackups() == 0 {
+		s.Errorf("the last old replica has no extra backup")
+	}
+	began := time.Now()
+	s.Leave(last)
+	if took := time.Since(began); took > time.Second {
+		s.Errorf("the last old replica has left after %v", took)
+	}
+	s.Agreed()
+	s.NoneLost(releaseEntries)
+}
+
+func TestSimSomeClustersGetNoExtraBackups(t *testing.T) {
+	slow.Test(t)
+	for name, run := range withoutExtras {
+		t.Run(name, func(t *testing.T) { harness.Simulate(t, 4, sim.LAN(), run) })
+	}
+}
+
+var withoutExtras = map[string]func(*harness.Simulation){
+	"staggered start": func(s *harness.Simulation) {
+		r := release{s, s.Cluster(1)}
+		time.Sleep(roster.NewFor / 2)
+		r.add(3)
+		r.wantNoExtras()
+		time.Sleep(roster.NewFor/2 + time.Second)
+		r.wantNoExtras()
+	},
+	"no backups": func(s *harness.Simulation) {
+		s.Change = harness.Backups(0)
+		r := oldCluster(s, 1)
+		r.add(2)
+		r.wantNoExtras()
+	},
+	"an older member": func(s *harness.Simulation) {
+		r := oldCluster(s, 2)
+		r.add(2)
+		began := time.Now()
+		older := s.JoinWith(s.Host(), "older", speaksNoAges)
+		if took := time.Since(began); took > time.Second {
+			s.Errorf("the older member has joined after %v", took)
+		}
+		r.wantNoExtras()
+		s.Leave(older)
+		s.Agreed()
+		if r.extraBackups() == 0 {
+			s.Errorf("there is no extra backup after the older member has left")
+		}
+	},
+}
+
+func speaksNoAges(c *cluster.Config) {
+	harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: uint8(codec.HasMemberAges) - 1}
+}
+
+func (r release) wantNoExtras() {
+	r.Agreed()
+	if count := r.extraBackups(); count > 0 {
+		r.Errorf("%d slots have an extra backup", count)
+	}
+}
+
+func TestSimClientsSeeExtraBackups(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 5, sim.LAN(), clientsBesideExtras)
+}
+
+// A client of an older version knows no ages, so it makes a table without extra backups.
+func clientsBesideExtras(s *harness.Simulation) {
+	r := oldCluster(s, 2)
+	r.add(2)
+	for name, change := range map[string]func(*cluster.Config){"present": func(*cluster.Config) {}, "older": speaksNoAges} {
+		client := s.StartOn(s.Host(), name, s.Addrs(), func(c *cluster.Config) {
+			c.Client = true
+			change(c)
+		})
+		harness.WaitActive(s.T, client.Node)
+		sameHolders := true
+		for slot := range cache.Slots {
+			sameHolders = sameHolders && slices.Equal(client.Holders(slot), r.old[0].Holders(slot))
+		}
+		if sameHolders != (name == "present") {
+			s.Errorf("the %s client has the members' holders: %v", name, sameHolders)
+		}
+		counts, err := client.CountKeys(context.Background(), "keep")
+		if err != nil || counts[0].Keys != releaseEntries {
+			s.Errorf("the %s client counts %v: %v", name, counts, err)
+		}
+		listed := 0
+		for _, err := range client.Keep.Keys(context.Background()) {
+			if err != nil {
+				s.Errorf("the %s client lists: %v", name, err)
+			}
+			listed++
+		}
+		if lost := s.Lost(client, releaseEntries); lost > 0 || listed != releaseEntries {
+			s.Errorf("the %s client lists %d keys, and misses %d", name, listed, lost)
+		}
+		s.Kill(client)
+	}
+}
+
+func TestSimNothingIsEvictedForExtraBackups(t *testing.T) {
+	slow.Test(t)
+	harness.Simulate(t, 6, sim.LAN(), extrasOnAFullNode)
+}
+
+// The old replica has room for its own share of the values, and not for the extra backups.
+func extrasOnAFullNode(s *harness.Simulation) {
+	const values, size = 1200, 10 << 10
+	old := s.JoinWith(s.Host(), "old", func(c *cluster.Config) { c.Memory = 8 << 20 })
+	time.Sleep(roster.NewFor)
+	r := release{s, []*harness.SimNode{old}}
+	added := r.add(4)
+	for i := range values {
+		if err := added[0].Keep.Set(context.Background(), harness.Kept(i), make([]byte, size)); err != nil {
+			s.Errorf("writing: %v", err)
+		}
+	}
+	stats := old.Stats()
+	if stats.SlotsExtra == 0 || stats.Store.Bytes < stats.Store.Budget*9/10 {
+		s.Errorf("the old replica has %d extra backups, and uses %d bytes", stats.SlotsExtra, stats.Store.Bytes)
+	}
+	if evicted := stats.Store.Owned.Evictions; evicted > 0 {
+		s.Errorf("the old replica has evicted %d entries", evicted)
+	}
+	s.Crash(false, added[3]) // some slots now have a whole copy and one with gaps
+	s.Agreed()
+	for i := range values {
+		if old.Where("keep", harness.Kept(i)).Owner == old.Name() {
+			continue // it has no room for all of its new share
+		}
+		if _, err := added[0].Keep.Get(context.Background(), harness.Kept(i)); err != nil {
+			s.Errorf("reading: %v", err)
+		}
+	}
+}
