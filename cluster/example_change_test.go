@@ -30,7 +30,7 @@ func ExampleCache_Change() {
 		return nil
 	}, "tea")
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	// Output:
 	// 10 <nil>

@@ -22,7 +22,7 @@ func ExampleCache_LocalToken() {
 		return token, keyOf(token)
 	})
 	if err := sessions.Set(ctx, keyOf(token), "Ada"); err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	fmt.Println(sessions.Get(ctx, keyOf(token)))
 	// Output: Ada <nil>

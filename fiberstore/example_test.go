@@ -40,10 +40,14 @@ func ExampleNewPlain() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	storage, err := fiberstore.NewPlain(node, fiberstore.PlainOptions{})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 
 	// With limiter.Config{Storage: storage, LimiterMiddleware: limiter.AtomicFixedWindow{}}, Fiber makes this call.
