@@ -103,41 +103,41 @@ func TestSimNoStartAloneWhileDiscoverFails(t *testing.T) {
 	}
 }
 
-func TestSimStartWithDiscover(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		member := s.Cluster(1)[0]
-		recovers := time.Now().Add(8 * time.Second)
-		for _, c := range []struct {
-			name     string
-			discover discoverFunc
-			join     []string
-			members  int
-		}{
-			{"it fails at first", func(context.Context, string) ([]string, error) {
-				if time.Now().Before(recovers) {
-					return nil, errors.New("the database is down")
-				}
-				return []string{member.GossipAddr()}, nil
-			}, nil, 2},
-			{"it hangs, but Join leads to a member", func(ctx context.Context, _ string) ([]string, error) {
-				<-ctx.Done()
-				return nil, ctx.Err()
-			}, s.Addrs(), 2},
-			{"it finds nobody", func(context.Context, string) ([]string, error) { return nil, nil }, nil, 1},
-			{"it finds only this node", new(registry).discover, nil, 1},
-		} {
-			n, err := startDiscovering(s, false, c.discover, c.join...)
-			if err != nil {
-				s.T.Fatalf("%s: %v", c.name, err)
+func TestSimStartWithDiscover(t *testing.T) { harness.Simulate(t, 1, sim.LAN(), startsWithDiscover) }
+
+func startsWithDiscover(s *harness.Simulation) {
+	member := s.Cluster(1)[0]
+	recovers := time.Now().Add(8 * time.Second)
+	for _, c := range []struct {
+		name     string
+		discover discoverFunc
+		join     []string
+		members  int
+	}{
+		{"it fails at first", func(context.Context, string) ([]string, error) {
+			if time.Now().Before(recovers) {
+				return nil, errors.New("the database is down")
 			}
-			if got := n.Stats().Members; got != c.members {
-				s.Errorf("%s: %d members, want %d", c.name, got, c.members)
-			}
-			if err := errors.Join(n.Leave(context.Background()), n.Close()); err != nil {
-				s.Errorf("%s: %v", c.name, err)
-			}
+			return []string{member.GossipAddr()}, nil
+		}, nil, 2},
+		{"it hangs, but Join leads to a member", func(ctx context.Context, _ string) ([]string, error) {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}, s.Addrs(), 2},
+		{"it finds nobody", func(context.Context, string) ([]string, error) { return nil, nil }, nil, 1},
+		{"it finds only this node", new(registry).discover, nil, 1},
+	} {
+		n, err := startDiscovering(s, false, c.discover, c.join...)
+		if err != nil {
+			s.T.Fatalf("%s: %v", c.name, err)
 		}
-	})
+		if got := n.Stats().Members; got != c.members {
+			s.Errorf("%s: %d members, want %d", c.name, got, c.members)
+		}
+		if err := errors.Join(n.Leave(context.Background()), n.Close()); err != nil {
+			s.Errorf("%s: %v", c.name, err)
+		}
+	}
 }
 
 func TestSimDiscoverUnitesClustersLater(t *testing.T) {
