@@ -22,7 +22,7 @@ func open(t *testing.T, n *cluster.Node, o cluster.Options[string]) *cluster.Cac
 	return c
 }
 
-func TestAnHourPassesInABubble(t *testing.T) {
+func TestSimAnHourPassesInABubble(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := clustertest.Start(t, 2)
 		options := cluster.Options[string]{TTL: time.Hour}
