@@ -105,7 +105,7 @@ func discover(ctx context.Context, cfg *settings, self string) []Seed {
 		return append(list, Seed{Tried: true, MayRun: true, Err: fmt.Errorf("%s: %w", DiscoverEntry, err)})
 	}
 	if len(list) == 0 {
-		return []Seed{{Tried: true, Err: errors.New(DiscoverEntry + ": it returned no address")}}
+		return []Seed{{Tried: true, Err: fmt.Errorf("%s: it returned no address", DiscoverEntry)}}
 	}
 	return list
 }
