@@ -38,7 +38,7 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 
 	// Each of these rules is for one case.
 	for mistake, tell := range map[string]func(*story){
-		"commits-late":     failoverRenewsTheMarks,
+		"commits-late":     pauseRenewsTheMarks,
 		"trusts-silence":   unreadableMarksCount,
 		"miss-after-load":  updateOfAMissSparesAnInsert,
 		"no-second-delete": lateCommitIsDeleted,

@@ -38,7 +38,8 @@ var changeStories = map[string]func(*story){
 	"a reader outlives the call that queries":      readerOutlivesABoundQuery,
 	"a batch has two queries at most":              markedBatchSharesAQuery,
 	"marks that cannot be read count":              unreadableMarksCount,
-	"a failover renews the marks":                  failoverRenewsTheMarks,
+	"a Change outlasts a failover":                 changeOutlastsAFailover,
+	"marks are renewed after a pause":              pauseRenewsTheMarks,
 	"marks outlast a failed commit, and then end":  marksOutlastAFailedCommit,
 	"a mark ends on a key that keeps changing":     markEndsOnABusyKey,
 	"a late commit is followed by a Delete":        lateCommitIsDeleted,
@@ -58,6 +59,7 @@ func TestSimChangeStories(t *testing.T) {
 
 func newStory(s *harness.Simulation) *story {
 	s.Quiet = true
+	s.Near = 700 * time.Millisecond // so that the cluster is soon settled
 	s.Change = func(c *cluster.Config) { c.Memory = 8 << 20 }
 	x := &story{Simulation: s, ctx: context.Background(), db: new(source), nodes: s.Cluster(4)}
 	s.BackedUp(1)
@@ -301,6 +303,7 @@ func (x *story) readAll(c *cluster.Cache[int], keys []string) {
 }
 
 func unreadableMarksCount(x *story) {
+	x.Settled()
 	keys := numberedKeys(300) // of some, the paused nodes have only the marks and their backup
 	x.during(x.rows[0], func() {
 		x.nodes[2].Freeze()
@@ -313,11 +316,23 @@ func unreadableMarksCount(x *story) {
 	}, keys...)
 }
 
-// The first marks end while the others wait for a host that has crashed.
-func failoverRenewsTheMarks(x *story) {
+func changeOutlastsAFailover(x *story) {
+	x.changeBeside(func() { x.Crash(true, x.nodes[3]) })
+}
+
+func pauseRenewsTheMarks(x *story) {
+	x.changeBeside(func() {
+		x.nodes[3].Freeze()
+		time.AfterFunc(time.Second, x.nodes[3].Thaw)
+	})
+}
+
+// changeBeside changes keys while the last node is silent. The first marks end while the Change waits for that node.
+func (x *story) changeBeside(silence func()) {
+	x.Settled() // until then all writes would wait
 	keys := numberedKeys(30)
 	x.readAll(x.rows[3], keys) // its near copies hold up the Delete
-	x.Crash(true, x.nodes[3])
+	silence()
 	x.during(x.open("rows", x.db.options(changeTimeout/5))[0], func() {
 		x.readAll(x.rows[1], keys)
 		x.db.change(keys...)
