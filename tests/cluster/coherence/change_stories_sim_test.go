@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
+	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 const changeTimeout = time.Second
@@ -36,7 +37,7 @@ var changeStories = map[string]func(*story){
 	"an Update of a miss does not undo an insert":  updateOfAMissSparesAnInsert,
 	"readers of a marked key share queries":        markedReadersShareQueries,
 	"a reader outlives the call that queries":      readerOutlivesABoundQuery,
-	"a batch has two queries at most":              markedBatchSharesAQuery,
+	"a batch needs two queries":                    markedBatchSharesAQuery,
 	"marks that cannot be read count":              unreadableMarksCount,
 	"a Change outlasts a failover":                 changeOutlastsAFailover,
 	"marks are renewed after a pause":              pauseRenewsTheMarks,
@@ -50,6 +51,7 @@ var changeStories = map[string]func(*story){
 }
 
 func TestSimChangeStories(t *testing.T) {
+	slow.Test(t)
 	for name, tell := range changeStories {
 		t.Run(name, func(t *testing.T) {
 			harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) { tell(newStory(s)) })
@@ -187,9 +189,9 @@ func (x *story) slowly(node int, takes time.Duration, o cluster.Options[int]) *c
 }
 
 func earlierLoadIsVoid(x *story) {
-	slow := x.slowly(1, 100*time.Millisecond, x.db.options(changeTimeout))
+	lagging := x.slowly(1, 100*time.Millisecond, x.db.options(changeTimeout))
 	var reader sync.WaitGroup
-	reader.Go(func() { x.expectCurrent("k", slow) })
+	reader.Go(func() { x.expectCurrent("k", lagging) })
 	time.Sleep(20 * time.Millisecond)
 	x.during(x.rows[0], func() {
 		x.db.change("k")
@@ -227,9 +229,9 @@ func updateOfAMissSparesAnInsert(x *story) {
 	x.db.change("k", "k", "k")
 	o := x.db.options(changeTimeout)
 	o.NegativeTTL = 0
-	slow := x.slowly(1, 100*time.Millisecond, o)
+	lagging := x.slowly(1, 100*time.Millisecond, o)
 	var updater sync.WaitGroup
-	updater.Go(func() { _, _ = updateRow(x.ctx, slow, x.db, "k") })
+	updater.Go(func() { _, _ = updateRow(x.ctx, lagging, x.db, "k") })
 	time.Sleep(20 * time.Millisecond)
 	x.during(x.rows[0], func() { x.db.change("k") }, "k")
 	updater.Wait()
@@ -264,14 +266,14 @@ func markedReadersShareQueries(x *story) {
 func readerOutlivesABoundQuery(x *story) {
 	o := x.db.options(changeTimeout)
 	o.LoadContext = func(context.Context) context.Context { return nil }
-	slow := x.slowly(1, 200*time.Millisecond, o)
+	lagging := x.slowly(1, 200*time.Millisecond, o)
 	x.during(x.rows[0], func() {
 		var readers sync.WaitGroup
 		for _, patience := range []time.Duration{time.Minute, 100 * time.Millisecond, time.Minute} { // the second would run the next query
 			readers.Go(func() {
 				ctx, cancel := context.WithTimeout(x.ctx, patience)
 				defer cancel()
-				if rows, err := slow.GetMany(ctx, []string{"k"}); patience == time.Minute && rows["k"] != 1 {
+				if rows, err := lagging.GetMany(ctx, []string{"k"}); patience == time.Minute && rows["k"] != 1 {
 					x.Errorf("GetMany: %v, %v", rows, err)
 				}
 			})
