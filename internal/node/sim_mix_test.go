@@ -73,6 +73,9 @@ func (s *faultSim) mix(id int, b burst, num int, r *rand.Rand) {
 		s.checkFenced(a, off, d, err)
 		s.record(a, name+key, d, limit, err)
 	})
+	if in == a.fresh && num%2 == 0 {
+		_ = in.Touch(ctx, key, time.Hour) // it changes no value, but its version must not bring an old one back
+	}
 }
 
 // insist makes a random call in the cache whose writes are sent again. Half of them are Sets.
