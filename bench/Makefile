@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-reads bench-redis bench-hang bench-overload bench-quick one build node micro scale scale-together scale-restart scale-gib vet
+.PHONY: bench bench-all bench-reads bench-redis bench-full bench-hang bench-overload bench-quick one build node micro scale scale-together scale-restart scale-gib vet
 
 bench: build node ## all published tables and charts, in 30 minutes at most; rewrites results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most 30m -node $(BIN)/peercache $(ARGS)
@@ -14,6 +14,9 @@ bench-reads: build ## sessions, delay and redis, 5 rounds; replaces their tables
 
 bench-redis: build ## the comparisons with Redis, 5 rounds; replaces their tables in results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench sessions,two,five,tenfold,delay,rates,redis,full,hash,pubsub -time 400ms -update $(ARGS)
+
+bench-full: build ## a catalogue that does not fit, 5 rounds; replaces its table in results/ and README.md
+	$(BIN)/bench -bench catalogue-full -update $(ARGS)
 
 bench-hang: build ## what a paused replica costs the others, 5 rounds; replaces the table of hang in results/
 	$(BIN)/bench -bench hang -only 'for good' -update $(ARGS)

@@ -20,7 +20,10 @@ type cacheState struct {
 	everywhere atomic.Uint64
 	// tags is the watermark of the cache's tags: its tagged entries up to this version have ended.
 	tags atomic.Uint64
-	_    [32]byte
+	// These change seldom enough for the line that hits read. See displace.go.
+	loadedBytes  atomic.Int64
+	displaceable atomic.Bool
+	_            [20]byte
 
 	entries, bytes         atomic.Int64
 	evictions, expirations atomic.Uint64

@@ -37,6 +37,7 @@
 // entries are evicted last, because they cannot be fetched again. A near or staged copy never
 // evicts an owned entry, except for a staged copy within its cache's reserve. A cache with a reserve
 // loses no owned or staged entry while it takes less than that. A pinned entry is never evicted.
+// Hot near copies are the other exception: they may displace values that can be loaded again (displace.go).
 //
 // Entries that were not read again since they came are evicted before the others. So a scan
 // over many keys evicts little else. A hit takes no lock and only marks its record; the
@@ -65,6 +66,7 @@
 //     for another store.
 //   - budget.go shares the budget between the shards, and locks them.
 //   - evict.go makes room, turns.go chooses the shard for that, and sweep.go frees ended entries.
+//   - displace.go gives hot near copies room in a full store.
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
 //   - spare.go lets slots use only the memory that is left.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.

@@ -47,7 +47,7 @@ func (s *shard) freeUnprotected(bytes int64, forKind Kind, keep *record) error {
 		if err := s.dropForms(bytes, s.formsKeptFrom(kind)); err != nil {
 			return err
 		}
-		if err := s.evictKind(bytes, kind, keep); err != nil {
+		if err := s.evictKind(bytes, kind, keep, 0); err != nil {
 			return err
 		}
 	}
@@ -65,12 +65,15 @@ func (s *shard) mayEvict(kind, forKind Kind) bool {
 
 // evictKind evicts records of one kind in all shards, but never the one to keep or one that a reserve protects,
 // until there is room for more bytes. A live record that Get has found since it last moved gets a second
-// chance and moves to the end.
-func (s *shard) evictKind(bytes int64, kind Kind, keep *record) error {
+// chance and moves to the end. It stops when near copies take no more than nearRoom, if that is above 0.
+func (s *shard) evictKind(bytes int64, kind Kind, keep *record, nearRoom int64) error {
 	var spent shardSet // have no record to evict
 	from := s
 	chances := maxSecondChances
 	for !s.takeRoom(bytes) {
+		if nearRoom > 0 && s.store.copyBytes[Near].Load() <= nearRoom {
+			return nil
+		}
 		from = s.store.nextInTurn(lane(kind), from, &spent)
 		if from == nil {
 			return nil
@@ -79,12 +82,9 @@ func (s *shard) evictKind(bytes int64, kind Kind, keep *record) error {
 			return errBusy
 		}
 		k := &from.kinds[kind]
-		r := from.nextUnprotected(kind, keep)
+		r := from.nextUnprotected(kind, keep, k.skippedOrNext)
 		if r == nil {
-			spent.add(from.number)
-			if k.Entries > 0 {
-				from.dueInRound(lane(kind))
-			}
+			from.skipTurn(kind, &spent)
 			continue
 		}
 		from.tookTurn(lane(kind), k.inLineWith(r))

@@ -79,6 +79,14 @@ func (o *order) next(keep *record) *record {
 	return o.firstExcept(keep, 1-q)
 }
 
+// skippedOrNext is next, but the skipped records come first.
+func (o *order) skippedOrNext(keep *record) *record {
+	if r := o.firstExcept(keep, skipped); r != nil {
+		return r
+	}
+	return o.next(keep)
+}
+
 // firstExcept returns the first record of a queue that is not the one to keep, or nil.
 func (o *order) firstExcept(keep *record, q queue) *record {
 	r := o.first(q)

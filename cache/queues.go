@@ -9,7 +9,8 @@ const (
 	queueCount
 	// The queues after these have the records that reserves protect, see shard.nextUnprotected.
 	pinned    = queueCount + allReserves // never evicted
-	allQueues = pinned + 1
+	skipped   = pinned + 1               // would have been displaced, but may not: see displace.go
+	allQueues = skipped + 1
 )
 
 // parked returns the queue of the reserve with that index.
@@ -86,7 +87,7 @@ func (s *queues) move(q queue, r *record) {
 }
 
 // replace puts a record in the place of another with its hash, and moves it to the end of the queue. A
-// parked record returns to the recent queue.
+// parked or skipped record returns to the recent queue.
 func (s *queues) replace(old, r *record) {
 	r.element.Store(old.element.Load()) // with the touched bit
 	r.queue = old.queue

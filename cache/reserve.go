@@ -123,10 +123,10 @@ func (s *shard) stagedInReserves() (bytes int64) {
 	return bytes
 }
 
-// nextUnprotected is order.next, but it passes over the records that a reserve protects. They
+// nextUnprotected calls next until it returns a record that no reserve protects. The others
 // wait in their cache's parked queue, so that the next eviction does not meet them again. They are
 // the first to go when their cache has outgrown its reserve.
-func (s *shard) nextUnprotected(kind Kind, keep *record) *record {
+func (s *shard) nextUnprotected(kind Kind, keep *record, next func(keep *record) *record) *record {
 	k := &s.kinds[kind]
 	for i := range s.reserves {
 		if s.reserves[i].left(kind) < 0 {
@@ -136,7 +136,7 @@ func (s *shard) nextUnprotected(kind Kind, keep *record) *record {
 		}
 	}
 	for {
-		r := k.next(keep)
+		r := next(keep)
 		if r == nil {
 			return nil
 		}

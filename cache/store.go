@@ -57,6 +57,9 @@ type Config struct {
 	// Changed, if not nil, is told when owned entries may have changed: it gets the hash of a key or
 	// of a tag, a CacheTopic, or AllTags. It must return soon, and must not call the store.
 	Changed func(topic uint64)
+	// ByLoader, if not nil, reports whether a version is that of a value which a loader has stored. See
+	// [Store.AllowDisplacing]. Its result for a version must not change, and it must not call the store.
+	ByLoader func(version uint64) bool
 }
 
 // Store is the memory of one node. Its methods are safe for concurrent use.
@@ -68,6 +71,7 @@ type Store struct {
 	maxValue      int
 	clock         func() time.Duration
 	onChange      func(topic uint64)
+	byLoader      func(version uint64) bool
 	multiplier    uint64 // random and odd, see probe
 	maxTombstones int    // of each slot, kind and cache
 	allTombstones int    // of each slot and kind
@@ -95,6 +99,7 @@ type Store struct {
 	ticks          atomic.Uint32            // of the sweeper
 	several        several
 	spares         spares
+	hot            hotCopies
 
 	stop    context.CancelFunc
 	sweeper sync.WaitGroup
@@ -122,6 +127,7 @@ func New(cfg Config) (*Store, error) {
 	s := &Store{
 		shards: make([]shard, n), mask: uint64(n - 1), shift: uint(bits.TrailingZeros(uint(n))),
 		budget: cfg.Budget, maxValue: cfg.MaxValue, clock: cfg.Clock, onChange: cfg.Changed, multiplier: rand.Uint64() | 1,
+		byLoader: cfg.ByLoader,
 	}
 	tombstones := int(cfg.Budget / tombstoneShare / tombstoneBytes / Slots)
 	s.maxTombstones, s.allTombstones = max(minTombstones, tombstones), max(minTombstones, fullCaches*tombstones)
@@ -189,6 +195,9 @@ func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 	}
 	if ref.Cache != AnyCache {
 		raise(&s.caches.of(ref.Cache).ahead, e.Generation)
+	}
+	if e.Kind == Near {
+		s.noteFetch(&ref, &e)
 	}
 	result, err := s.lock(ref.Hash).putAndUnlock(&ref, &e)
 	if errors.Is(err, errBusy) {

@@ -44,6 +44,14 @@ func (s *shard) tookTurn(l lane, count int) {
 	s.due[l].Store((s.due[l].Load() + round/uint64(count)) | 1)
 }
 
+// skipTurn notes that the shard has no record of a kind to give up.
+func (s *shard) skipTurn(kind Kind, spent *shardSet) {
+	spent.add(s.number)
+	if s.kinds[kind].Entries > 0 {
+		s.dueInRound(lane(kind))
+	}
+}
+
 // inTurn reports whether the shard may give up an item now.
 func (s *shard) inTurn(l lane) bool {
 	due := s.due[l].Load()

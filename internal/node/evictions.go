@@ -18,7 +18,8 @@ type loggedEvictions struct {
 	at    time.Duration
 }
 
-// watchMemory logs evictions from protected caches, and counts the copies that this node lacks, until ctx ends.
+// watchMemory tells the store which caches are protected, logs evictions from them, and counts the copies that this
+// node lacks, until ctx ends.
 func (n *Node) watchMemory(ctx context.Context) {
 	t := time.NewTicker(memoryEvery)
 	defer t.Stop()
@@ -34,7 +35,17 @@ func (n *Node) watchMemory(ctx context.Context) {
 			return // its entries are moving to the others
 		}
 		n.logEvictions(logged)
+		n.allowDisplacing()
 		auditor.audit(ctx)
+	}
+}
+
+// allowDisplacing tells the store whose loaded values may make room for hot near copies. The version of a value is
+// not enough, because that of an old release may look like a loader's by chance.
+func (n *Node) allowDisplacing() {
+	for _, ns := range n.caches.All() {
+		hasLoader := ns.Counts.Loads.Load() > 0 || ns.Counts.LoadsServed.Load() > 0
+		n.store.AllowDisplacing(ns.Number, hasLoader && !n.caches.Protected(ns))
 	}
 }
 

@@ -135,7 +135,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	n.sweeps.serial = true
 	n.waits = newWaits(n)
 	n.locals.New = func() any { return make(server.LocalCall, 1) }
-	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake})
+	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake, ByLoader: protocol.ByLoader})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)
 	}

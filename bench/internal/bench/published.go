@@ -28,6 +28,7 @@ func Published() []Step {
 		{Name: "sticky12", Takes: 85 * time.Second},
 		{Name: "catalogue", Takes: 60 * time.Second},
 		{Name: "catalogue12", Takes: 130 * time.Second},
+		{Name: "catalogue-full", Takes: 60 * time.Second},
 		{Name: "pages", Takes: 35 * time.Second},
 		{Name: "delay", Takes: 80 * time.Second},
 		{Name: "redis", Takes: 45 * time.Second, kase: "-P 1, " + noBackup + "|-P 1, " + oneBackup},

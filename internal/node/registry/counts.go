@@ -28,9 +28,9 @@ type counters struct {
 	RemovalsDropped, LoadsMarked                       atomic.Uint64
 	Waiters, RemovalsPending                           atomic.Int64
 
-	WritesServed atomic.Uint64 // for other nodes, as the owner
-	mix          callMix
-	keepsDeleted atomic.Bool // see Namespace.NoteKeepDeleted
+	WritesServed, LoadsServed atomic.Uint64 // for other nodes, as the owner
+	mix                       callMix
+	keepsDeleted              atomic.Bool // see Namespace.NoteKeepDeleted
 }
 
 // Hits counts the reads of one cache that find a value in this node's memory, without a lock.

@@ -163,6 +163,7 @@ func (s *Server) onLoaded(from protocol.Member, c *wire.Conn, r wire.Request) er
 	if l.Ref, l.Value, err = s.received(req.Cache, req.Key, l.Value); err != nil {
 		return err
 	}
+	s.Caches.Numbered(l.Ref.Cache).Counts.LoadsServed.Add(1)
 	l.From, l.Deadline = from, now+s.timeFor(r)
 	s.Slots.Loaded(slots.Caller{Waiter: c, Number: r.ID}, l, now)
 	return nil

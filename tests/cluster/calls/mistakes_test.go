@@ -43,3 +43,21 @@ func TestSimNeedsALaterRequest(t *testing.T) {
 		t.Error("found nothing wrong with the mistake")
 	}
 }
+
+func TestSimNeedsRulesOfHotCopies(t *testing.T) {
+	defer mistakes.Make("")
+	for mistake, run := range map[string]func(*harness.Simulation){
+		"displaces-set-values": hotCopiesDisplaceOnlyLoadedValues,
+		"displaces-protected":  hotCopiesDisplaceOnlyLoadedValues,
+		"cold-copies-displace": coldCopiesDisplaceNothing,
+	} {
+		mistakes.Make("near/" + mistake)
+		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.ExpectsErrors = true
+			run(s)
+		})
+		if s.ErrorCount.Load() == 0 {
+			t.Errorf("found nothing wrong with the mistake %s", mistake)
+		}
+	}
+}

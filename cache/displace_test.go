@@ -1,0 +1,221 @@
+package cache
+
+import (
+	"math/rand/v2"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+)
+
+// The caches of a crowded store. All its entries are of one size.
+const (
+	loadedCache uint32 = iota
+	setCache
+	nearCache
+
+	crowdedEntries = 4000
+	crowdedValue   = 1000
+	crowdedCost    = Overhead + 8 + crowdedValue
+)
+
+// crowded is a store whose ticks the test makes. Odd versions are a loader's.
+type crowded struct {
+	*Store
+	t      *testing.T
+	random *rand.Rand
+	next   int // key of a new owned entry
+}
+
+// newCrowded returns a store that is full, with so many loaded values. The other entries are older.
+func newCrowded(t *testing.T, loaded int) *crowded {
+	s, err := New(Config{
+		Budget: crowdedEntries * crowdedCost, MaxValue: 32 << 10, Clock: func() time.Duration { return 1 },
+		ByLoader: func(version uint64) bool { return version%2 == 1 },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Close()
+	s.AllowDisplacing(loadedCache, true)
+	c := &crowded{Store: s, t: t, random: rand.New(rand.NewPCG(1, 1))}
+	c.add(setCache, crowdedEntries-loaded)
+	c.add(loadedCache, loaded)
+	c.limitHotCopies()
+	return c
+}
+
+func (c *crowded) ref(cacheNumber uint32, key int) Ref {
+	return Ref{Hash: mix(uint64(cacheNumber)<<32 | uint64(key)), Cache: cacheNumber, Key: strconv.Itoa(10_000_000 + key)}
+}
+
+func (c *crowded) put(cacheNumber uint32, key int) {
+	e := Entry{Version: 1 + uint64(cacheNumber), Value: make([]byte, crowdedValue)}
+	if _, err := c.Put(c.ref(cacheNumber, key), e); err != nil {
+		c.t.Error(err)
+	}
+}
+
+func (c *crowded) add(cacheNumber uint32, count int) {
+	for range count {
+		c.put(cacheNumber, c.next)
+		c.next++
+	}
+}
+
+// read fetches a key of another node, unless there is a copy.
+func (c *crowded) read(key int) {
+	ref := c.ref(nearCache, key)
+	if !c.Get(Near, ref.Hash, ref.Cache, ref.Key, new(Hit)) {
+		_, _ = c.Put(ref, Entry{Kind: Near, Version: 2, Value: make([]byte, crowdedValue), LeaseEnd: time.Hour}) // it may not fit
+	}
+}
+
+// readHot reads each of some keys about six times, and ends with a tick.
+func (c *crowded) readHot(keys int) {
+	for range 6 * keys {
+		c.read(c.random.IntN(keys))
+	}
+	c.limitHotCopies()
+}
+
+// reload stores the first loaded values again, as far as they were displaced. So all entries still fit.
+func (c *crowded) reload(loaded int) {
+	for key := crowdedEntries - loaded; key < crowdedEntries; key++ {
+		c.put(loadedCache, key)
+	}
+}
+
+func (c *crowded) expect(what string, got, least, most int) {
+	c.t.Helper()
+	if got < least || got > most {
+		c.t.Errorf("%d %s, want %d to %d", got, what, least, most)
+	}
+}
+
+func (c *crowded) copies() int { return c.Usage(nearCache).Entries }
+
+func TestHotCopiesGetAnEighth(t *testing.T) {
+	c := newCrowded(t, crowdedEntries/2)
+	for range 15 {
+		c.readHot(crowdedEntries / 5)
+	}
+	c.expect("copies", c.copies(), crowdedEntries/9, crowdedEntries/8)
+	c.expect("values that were set", c.Usage(setCache).Entries, crowdedEntries/2, crowdedEntries/2)
+}
+
+func TestHotCopiesLeaveASmallCacheMostOfItsRoom(t *testing.T) {
+	const loaded = crowdedEntries / 10
+	c := newCrowded(t, loaded)
+	for range 10 {
+		c.readHot(crowdedEntries / 20)
+	}
+	c.expect("loaded values", c.Usage(loadedCache).Entries, loaded*2/3, loaded*5/6)
+}
+
+func TestCopiesThatAreReadByChanceGetLittleRoom(t *testing.T) {
+	c := newCrowded(t, crowdedEntries)
+	for range 20 {
+		for range crowdedEntries {
+			c.read(c.random.IntN(3 * crowdedEntries))
+		}
+		c.add(loadedCache, crowdedEntries/20)
+		c.limitHotCopies()
+	}
+	c.expect("copies", c.copies(), 0, crowdedEntries/100)
+}
+
+func TestCopiesThatHaveCooledLoseTheirRoom(t *testing.T) {
+	const hot = crowdedEntries / 10
+	c := newCrowded(t, crowdedEntries)
+	for range 10 {
+		c.readHot(hot)
+		c.add(loadedCache, crowdedEntries/4)
+	}
+	c.expect("copies while they are read", c.copies(), hot*9/10, hot)
+	c.add(loadedCache, 4*crowdedEntries)
+	c.expect("copies afterwards", c.copies(), 0, 0)
+}
+
+// A tenth of the new entries are set, and nobody reads them. Without hot copies they would have a tenth of the store.
+func TestSkippedValuesDoNotPushOutTheLoadedOnes(t *testing.T) {
+	c := newCrowded(t, crowdedEntries)
+	most := 0
+	for range 100 {
+		c.readHot(crowdedEntries / 10)
+		c.add(loadedCache, 360)
+		c.add(setCache, 40)
+		most = max(most, c.Usage(setCache).Entries)
+	}
+	c.expect("values that were set", most, crowdedEntries/10, crowdedEntries*3/10)
+}
+
+func TestUnreadValuesMakeRoomInTheEnd(t *testing.T) {
+	c := newCrowded(t, crowdedEntries/2)
+	for range 40 {
+		c.readHot(crowdedEntries / 10)
+		c.add(loadedCache, crowdedEntries/20)
+	}
+	c.expect("values that were set", c.Usage(setCache).Entries, 0, 0)
+	c.expect("copies", c.copies(), crowdedEntries/12, crowdedEntries/10)
+}
+
+func TestCopiesReturnIfYieldingEvictsNothing(t *testing.T) {
+	const loaded, hot = crowdedEntries / 2, crowdedEntries / 10
+	c := newCrowded(t, loaded)
+	for tick := 0; c.hot.yieldTicks == 0; tick++ {
+		if tick == 100 {
+			t.Fatal("the copies never yield")
+		}
+		c.readHot(hot)
+		c.reload(loaded)
+	}
+	c.expect("copies while they yield", c.copies(), 0, 0)
+	for range stalledTicks + 2 {
+		c.limitHotCopies()
+	}
+	for range 5 {
+		c.readHot(hot)
+	}
+	c.expect("copies afterwards", c.copies(), hot*9/10, hot)
+	c.expect("values that were set", c.Usage(setCache).Entries, loaded, loaded)
+}
+
+func TestEntriesOfASpareSlotDisplaceNothing(t *testing.T) {
+	const hot = crowdedEntries / 10
+	c := newCrowded(t, crowdedEntries)
+	for range 5 {
+		c.readHot(hot)
+	}
+	for slot := range Slots {
+		c.DropSlot(slot, NearOnly)
+	}
+	c.add(loadedCache, hot) // the copies keep their room until the next tick
+	c.DropSlot(0, OwnedOnly)
+	c.SetSpare(0, true)
+	before := c.Usage(loadedCache).Evictions
+	for key := range hot {
+		ref := c.ref(setCache, key)
+		ref.Hash *= Slots
+		_, _ = c.Put(ref, Entry{Version: 2, Value: make([]byte, 20*crowdedValue)}) // it may not fit
+	}
+	c.expect("evictions", int(c.Usage(loadedCache).Evictions-before), 0, 0)
+}
+
+func TestDisplacingInParallelKeepsWhatFits(t *testing.T) {
+	c := newCrowded(t, crowdedEntries/2)
+	var all sync.WaitGroup
+	for worker := range uint64(4) {
+		all.Go(func() {
+			r := rand.New(rand.NewPCG(worker, 1))
+			for range 5000 {
+				c.read(r.IntN(crowdedEntries / 10))
+				c.put(loadedCache, crowdedEntries/2+r.IntN(crowdedEntries/2))
+			}
+		})
+	}
+	all.Wait()
+	c.expect("values that were set", c.Usage(setCache).Entries, crowdedEntries/2, crowdedEntries/2)
+	c.expect("copies", c.copies(), 1, crowdedEntries/8)
+	c.expect("bytes", int(c.Stats().Bytes), 0, int(c.budget))
+}
