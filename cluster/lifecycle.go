@@ -138,6 +138,9 @@ func (n *Node) OnLeave(f func(ctx context.Context)) (remove func()) {
 // stop has ended, so with that one nothing is handed over. If the node gives up entries, it logs
 // how many. So does the last node of a cluster, whose Leave returns nil.
 //
+// A node is not the last one while other members are silent and Config.Patience lasts. It goes on serving until one is
+// back, and returns an error if its time ends first.
+//
 // With Config.DataDir, the node first serves on for about 2 s, but for a quarter of its time at most. If all
 // members are told to leave meanwhile, each saves its entries instead. Saving may take for as long as ctx allows, also
 // beyond the 30 s. The error says if it failed, or was not over when ctx ended. In that case the save goes on: Close

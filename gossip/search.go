@@ -33,7 +33,7 @@ const maxTries = 16 // names or addresses that are tried at a time
 // gone.
 func (g *Gossip) search() {
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		inParallel(g.seeds, g.resolve)
+		g.resolveAll()
 		g.reconsider(netip.Addr{})
 		addrs := g.members.lostAddrs()
 		for _, s := range g.Seeds() {
@@ -82,6 +82,16 @@ func inParallel[T any](list []T, f func(T)) {
 		})
 	}
 	_ = calls.Wait()
+}
+
+// resolveAll looks up all entries. One caller does that at a time, so Config.Discover never runs twice at once.
+func (g *Gossip) resolveAll() {
+	select {
+	case g.resolving <- struct{}{}:
+		inParallel(g.seeds, g.resolve)
+		<-g.resolving
+	case <-g.ctx.Done():
+	}
 }
 
 // resolve looks up an entry of Config.Join, unless it is an address. Addresses that it had before keep

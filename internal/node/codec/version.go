@@ -69,6 +69,7 @@ const (
 	HasBounds = minor6 // protocol.WriteCall.Bounded and KeepsAge; older members ignore Want.Due and Loaded.Ended
 
 	HasMemberAges = minor6 // records say when a member has turned old, and old members keep extra backups
+	HasGaveUp     = minor6 // a goodbye says whether the member has handed its entries over
 )
 
 // In reports whether a member of that version knows the feature.

@@ -43,6 +43,10 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 	rs.linger(lingering)
 	cancel()
 
+	awaiting, stopAwaiting := halfOf(ctx) // the rest is for the file
+	defer stopAwaiting()
+	rs.m.awaitHeir(awaiting)
+
 	preparing, cancel := context.WithCancel(ctx)
 	var prepared sync.WaitGroup
 	if !rs.allLeave() {
@@ -54,12 +58,13 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 	rs.m.until(preparing, rs.allLeave)
 	cancel()
 	prepared.Wait()
+	rs.m.awaitHeir(awaiting)
 
 	silent := func(o roster.Record, h heard) bool { return o.State == roster.Active && !h.Leaves }
 	if !rs.anyOther(silent) {
 		rs.m.Update(func(r *roster.Roster, _ time.Duration) { r.LeaveTogether() })
 	}
-	return rs.m.turnLeaving(ctx)
+	return rs.m.turnLeaving(ctx, awaiting)
 }
 
 // Node is what Stop needs of the node.
@@ -88,7 +93,7 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 		memory = &parts
 		rs.saving.Store(farewell.Last)
 	}
-	if farewell.Last {
+	if farewell.Last && !errors.Is(handover, errAwaited) {
 		handover = nil
 	} else if handover == nil && node.HasServed() && rs.m.Slots.Held() > 0 {
 		handover = errNotLast

@@ -1,10 +1,13 @@
 package members
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -26,8 +29,26 @@ func (m *Members) HandOver(ctx context.Context) error {
 	}
 	m.awaitJoiner(ctx)
 	m.prepareOthers(ctx)
-	return m.turnLeaving(ctx)
+	if m.awaitHeir(ctx) {
+		m.prepareOthers(ctx)
+	}
+	return m.turnLeaving(ctx, ctx)
 }
+
+// errAwaited says that this node was the last one only because others were silent.
+var errAwaited = errors.New("cluster: entries were not handed over, because the other members are silent")
+
+// awaitHeir keeps this node active while no other one is, and a silent member may still come back. It reports whether it has waited.
+func (m *Members) awaitHeir(ctx context.Context) (waited bool) {
+	if !m.awaitsHeir() {
+		return false
+	}
+	m.Log.Warn("cluster: leaving waits for silent members to take the entries", "silent", strings.Join(m.SilentNames(), ", "))
+	m.until(ctx, func() bool { return !m.awaitsHeir() })
+	return true
+}
+
+func (m *Members) awaitsHeir() bool { return Query(m, (*roster.Roster).AwaitsHeir) }
 
 // halfOf returns a context with half of the time that ctx has left.
 func halfOf(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -50,8 +71,9 @@ func (m *Members) prepareOthers(ctx context.Context) {
 	}
 }
 
-// turnLeaving takes this node's slots from it, and waits until the new owners have freed its copies.
-func (m *Members) turnLeaving(ctx context.Context) error {
+// turnLeaving takes this node's slots from it, and waits until the new owners have freed its copies. If only
+// silent members could take them, it waits until awaiting ends.
+func (m *Members) turnLeaving(ctx, awaiting context.Context) error {
 	inWave := Query(m, (*roster.Roster).AwaitsWave)
 	m.Advance(roster.Leaving)
 	waiting, cancel := halfOf(ctx)
@@ -59,9 +81,13 @@ func (m *Members) turnLeaving(ctx context.Context) error {
 	cancel()
 	isLast := func() bool { return !m.hasSuccessor() && m.nobodyActive() } // in this order, because a joiner may turn active in between
 	done := func() bool {
-		return isLast() || m.Slots.Held() == 0 && m.Slots.Lost() == 0
+		hasNoHeir := isLast() && (!m.awaitsHeir() || awaiting.Err() != nil)
+		return hasNoHeir || m.Slots.Held() == 0 && m.Slots.Lost() == 0
 	}
 	m.until(ctx, done)
+	if m.awaitsHeir() && m.Slots.Held() > 0 {
+		return fmt.Errorf("%w (%s): %w", errAwaited, strings.Join(m.SilentNames(), ", "), cmp.Or(context.Cause(awaiting), context.Canceled))
+	}
 	if ctx.Err() != nil && !isLast() {
 		return fmt.Errorf("cluster: left while others were still taking over slots, %d of them from this node: %w", max(m.Slots.Held(), m.Slots.Lost()), context.Cause(ctx))
 	}
@@ -126,6 +152,9 @@ func (m *Members) SayGoodbye(ctx context.Context) {
 	telling, cancel := context.WithTimeout(m.Tasks.Context(), max(leastGoodbye, min(goodbyeFor, time.Until(end)))) // also if ctx was canceled
 	defer cancel()
 	m.awaitQueues(telling) // gossip spreads the new state, and would overtake them
+	if m.Slots.Held() > 0 {
+		m.Update(func(r *roster.Roster, _ time.Duration) { r.GiveUp() })
+	}
 	m.Advance(roster.Left)
 	tasks.Each(maps.Values(m.Peers.All()), func(p *peers.Peer) {
 		m.until(telling, func() bool { return hasSentAll(p) }) // the last grants go first

@@ -80,7 +80,7 @@ func (m *Members) OnMeet(from protocol.Member, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	if rec.State == roster.Left {
-		tell := m.addGoodbye(func(r *roster.Roster, now time.Duration) { r.Ended(now, from, rec.Raw) })
+		tell := m.addGoodbye(func(r *roster.Roster, now time.Duration) { r.SaidGoodbye(now, &rec) })
 		tell()
 		return nil, nil
 	}

@@ -30,6 +30,7 @@
 //   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
 //   - missing.go keeps what the merge with a missing member needs.
 //   - confirm.go dials a member that seems dead, before the roster drops it. heartbeat.go does that for a silent one.
+//   - inquiry.go asks the members about a departure that this node has not witnessed.
 //   - Reach (reach.go) finds out whether the others reach this node at the addresses that it advertises.
 //   - settings.go and opened.go log the settings that differ between members.
 //
@@ -129,11 +130,12 @@ type Members struct {
 	ahead        copier
 	news         news
 
-	// mu guards roster, lost, restUntil, writes to view, and the state of Restarts and BackupLeases. It is held while the slots switch
+	// mu guards roster, lost, doubt, restUntil, writes to view, and the state of Restarts and BackupLeases. It is held while the slots switch
 	// tables, and taken before any lock of the slots. It is never held across the network.
 	mu     sync.Mutex
 	roster *roster.Roster
 	lost   losses // the members lost since this node was complete
+	doubt  roster.Doubt
 
 	restUntil time.Duration // goodbyes wait until then
 

@@ -19,10 +19,9 @@ func (m *Members) AwaitsSince() uint64 { return m.awaitsSince.Load() }
 // beginAwaiting is called with mu held, before the slots get a table without an awaited member. Grants carry the clock,
 // so each copy that begins empty under that table has a later origin, whatever its owner's clock shows.
 func (m *Members) beginAwaiting() {
-	if m.awaitsSince.Load() != 0 {
-		return
-	}
-	since := max(m.Clock.Present(), 1)
+	now := m.Clock.Uptime()
+	m.doubt.Note(now, max(m.Clock.Present(), 1))
+	since := m.doubt.Since(now)
 	m.Clock.Observe(since)
 	m.awaitsSince.Store(since)
 }
@@ -37,7 +36,7 @@ func (m *Members) appendLossReport(b []byte) []byte {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b = roster.AppendLosses(b, m.roster.Losses(), m.Clock.Uptime())
-	return binary.AppendUvarint(b, m.awaitsSince.Load())
+	return binary.AppendUvarint(b, m.doubt.Since(m.Clock.Uptime()))
 }
 
 // decodeLossReport returns an empty report for a member before protocol 5.5.
@@ -56,10 +55,9 @@ func (m *Members) decodeLossReport(d *codec.Decoder) (report lossReport) {
 // takeLossReport must be called within Update.
 func (m *Members) takeLossReport(report lossReport) {
 	m.roster.OthersLost(report.losses)
-	own := m.awaitsSince.Load()
-	if report.awaitsSince != 0 && m.roster.AwaitsAny() && (own == 0 || report.awaitsSince < own) {
-		m.Clock.Observe(report.awaitsSince)
-		m.awaitsSince.Store(report.awaitsSince)
+	m.Clock.Observe(report.awaitsSince)
+	if m.roster.SharesDoubt() {
+		m.doubt.Note(m.Clock.Uptime(), report.awaitsSince)
 	}
 }
 

@@ -2,6 +2,7 @@ package members
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/gossip"
@@ -77,7 +78,10 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	if !e.Awaits { // only now, because a member that is back has its entries merged under this table
 		m.awaitsSince.Store(0)
 	}
-	for _, d := range e.Departed {
+	for _, d := range slices.Concat(e.Departed, e.Explained) {
+		if d.Unexplained {
+			continue
+		}
 		var tooMany []string
 		if !d.Left && !m.Client { // a client may have missed tables in between
 			tooMany = m.lost.add(d.Name, old, m.View().Backups)
@@ -111,6 +115,15 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	}
 	for _, rec := range e.Meet {
 		m.meetSoon(rec.ID)
+	}
+	for _, id := range e.Exchange {
+		m.ExchangeSoon(id)
+	}
+	for _, id := range e.Ask {
+		m.inquireOf(id, e.Round)
+	}
+	if e.LookUp {
+		m.lookUpJoin(e.Round)
 	}
 	for _, id := range e.Try {
 		m.confirmDead(id)

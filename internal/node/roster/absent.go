@@ -23,6 +23,8 @@ type Loss struct {
 	At       time.Duration // on this node's clock
 	Patience time.Duration // what is left of it
 
+	closed  bool // its process has ended, and an inquiry is open
+	unheard bool // this node has never heard the member, so others know better how long it has been silent
 	settled bool // this node has gone on without the member, so it was none in a later pause
 }
 
@@ -44,11 +46,17 @@ func (r *Roster) noteLoss(loss Loss) {
 // IsAwaited reports whether a member that was lost may still come back in time.
 func (r *Roster) IsAwaited(id protocol.Member) bool {
 	loss := r.absent[id]
-	if loss == nil || loss.Patience <= 0 {
+	if loss == nil {
 		return false
 	}
 	g := r.gone[id]
-	return g == nil || !g.ended && !g.refused && !g.replaced
+	return loss.closed || loss.Patience > 0 && (g == nil || !g.hasEnded())
+}
+
+// AwaitsHeir reports whether a node that leaves has to wait: no other member is active, but one is awaited.
+func (r *Roster) AwaitsHeir() bool {
+	isOther := func(id protocol.Member) bool { return id != r.self.ID }
+	return !slices.ContainsFunc(r.table.Active, isOther) && r.AwaitsAny()
 }
 
 // AwaitsAny reports whether any lost member is awaited.
@@ -61,8 +69,19 @@ func (r *Roster) AwaitsAny() bool {
 	return false
 }
 
+// hasLatelyLostAny reports whether a member that may still run was lost within rememberedFor.
+func (r *Roster) hasLatelyLostAny() bool {
+	for id, loss := range r.absent {
+		if g := r.gone[id]; r.beatAt < loss.At+rememberedFor && (g == nil || !g.hasEnded()) {
+			return true
+		}
+	}
+	return false
+}
+
 // spendPatience notes that this node has run on time for a while. The patience with a member that is back begins again.
 func (r *Roster) spendPatience(now, ran time.Duration) {
+	r.inquiry.patience = max(r.inquiry.patience-ran, 0)
 	for id, loss := range r.absent {
 		o := r.others[id]
 		switch {
@@ -76,19 +95,15 @@ func (r *Roster) spendPatience(now, ran time.Duration) {
 	}
 }
 
-// StopAwaiting notes that nothing listens at the address of a lost member.
-func (r *Roster) StopAwaiting(id protocol.Member) {
-	if loss := r.absent[id]; loss != nil && r.others[id] == nil {
-		loss.Patience = 0
-	}
-}
-
 // Losses lists the members that this node knows to be lost. It also lists this node, if others may once have lost it.
 func (r *Roster) Losses() []Loss {
 	list := make([]Loss, 0, len(r.absent))
 	for id, loss := range r.absent {
+		if r.hasHandedOver(id) {
+			continue
+		}
 		told := Loss{ID: id, At: loss.At}
-		if r.IsAwaited(id) {
+		if r.IsAwaited(id) && !loss.closed {
 			told.Patience = loss.Patience
 		}
 		list = append(list, told)
@@ -106,10 +121,17 @@ func (r *Roster) OthersLost(list []Loss) {
 			o.absentAt = max(o.absentAt, loss.At)
 			continue
 		}
+		own := r.absent[loss.ID]
+		if own != nil && own.unheard && !own.closed {
+			own.Patience = min(own.Patience, loss.Patience)
+		}
 		g := r.gone[loss.ID]
-		hasLeft := g != nil && g.goodbye
-		if hasLeft || loss.ID == r.self.ID || r.absent[loss.ID] != nil {
+		sawItLeave := g != nil && g.goodbye && g.InTable()
+		if own != nil || loss.ID == r.self.ID || sawItLeave || r.hasHandedOver(loss.ID) {
 			continue
+		}
+		if r.isPatient() && r.isResuming() && loss.At >= r.stop.since { // another member may have its goodbye
+			r.inquire(loss.At, false)
 		}
 		loss.Patience = min(loss.Patience, r.Patience())
 		r.noteLoss(loss)
@@ -130,6 +152,35 @@ func (r *Roster) Silent() (list []protocol.Member) {
 	}
 	return list
 }
+
+// Doubt says which copies may lack the entries of awaited members: those that have begun empty since a version. It outlasts
+// the wait by RememberAfter, because a member that is back may fall silent again before its entries are merged.
+type Doubt struct {
+	since uint64
+	until time.Duration
+}
+
+// Note extends the doubt to the copies since a version, unless that is 0.
+func (d *Doubt) Note(now time.Duration, since uint64) {
+	if since == 0 {
+		return
+	}
+	if now >= d.until || since < d.since {
+		d.since = since
+	}
+	d.until = now + RememberAfter
+}
+
+// Since returns that version, or 0.
+func (d *Doubt) Since(now time.Duration) uint64 {
+	if now >= d.until {
+		return 0
+	}
+	return d.since
+}
+
+// SharesDoubt reports whether this node takes over the Doubt of other members.
+func (r *Roster) SharesDoubt() bool { return r.AwaitsAny() || r.self.State == Joining }
 
 // AppendLosses encodes losses.
 func AppendLosses(b []byte, list []Loss, now time.Duration) []byte {

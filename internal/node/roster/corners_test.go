@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -23,9 +24,40 @@ var corners = map[string]func(w *world, a *process) bool{
 		resumed := w.now + time.Minute
 		a.Stopped(1, w.now, resumed)
 		a.Refused(resumed, 'b')
+		a.endInquiry()
 		hadHeir := a.judgeCopies() == keepCopies
 		a.Met(resumed, w.nodes[2].Self(), Terms{Known: true, Served: true, Behind: true}, true, true)
 		return hadHeir && a.judgeCopies() == dropCopies
+	},
+	"leaver-may-have-served": func(w *world, a *process) bool {
+		resumed := w.now + time.Minute
+		for _, i := range []int{1, 2} {
+			w.nodes[i].Advance(Leaving)
+			w.tellState(i, 0)
+		}
+		a.Stopped(1, w.now, resumed)
+		a.Refused(resumed, 'b') // the goodbyes are lost
+		a.Refused(resumed, 'c')
+		a.endInquiry()
+		return a.judgeCopies() == keepCopies
+	},
+	"inquiry-never-ends": func(w *world, a *process) bool {
+		a.loseBothUnseen(w.now + time.Minute)
+		beats := 0
+		for ; a.Effects(false).Table == nil && beats <= patienceBeats; beats++ { // the lookup never ends
+			a.Beat(w.now+time.Minute, beat, true, nil)
+		}
+		return beats == patienceBeats
+	},
+	"unnoticed-pause-is-witness": func(w *world, a *process) bool {
+		a.Refused(w.now, 'b')
+		a.Refused(w.now+time.Minute, 'c') // a alone is a quorum of these two
+		return a.Effects(false).LookUp
+	},
+	"asks-no-joiners": func(w *world, a *process) bool {
+		a.Heard(w.now, FromItself, Record{Speaks: codec.Protocol, ID: 'd', Name: "d", State: Joining})
+		a.loseBothUnseen(w.now + time.Minute)
+		return slices.Contains(a.Effects(false).Ask, 'd')
 	},
 	"table-for-each-joiner": func(w *world, a *process) bool {
 		w.beginWave()
@@ -65,6 +97,12 @@ var corners = map[string]func(w *world, a *process) bool{
 		}
 		return a.judgeCopies() == holdCopies
 	},
+}
+
+// loseBothUnseen lets node a find the ports of its two members closed, long after their last answers.
+func (a *process) loseBothUnseen(now time.Duration) {
+	a.Refused(now, 'b')
+	a.Refused(now, 'c')
 }
 
 // beginWave lets the first of two joiners turn active.

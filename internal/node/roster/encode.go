@@ -34,6 +34,7 @@ const (
 	moreBackupsMask  = 3
 	flagFailover     = 16 // the record has a Failover
 	flagAge          = 32 // the record ends with an Age
+	flagGaveUp       = 64
 )
 
 // Append encodes a record with its length before it, so that later versions may add to it. signer
@@ -59,6 +60,9 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	}
 	if r.Together {
 		flags |= flagTogether
+	}
+	if r.GaveUp {
+		flags |= flagGaveUp
 	}
 	if r.Failover != 0 {
 		flags |= flagFailover
@@ -125,6 +129,7 @@ func decodeFields(d *codec.Decoder) Record {
 	r.Near = d.Duration()
 	flags := d.Byte()
 	r.Seeks, r.Together = flags&flagSeeks != 0, flags&flagTogether != 0
+	r.GaveUp = flags&flagGaveUp != 0
 	r.Backups, r.Fence, r.MaxValue = d.UpTo(OldMaxBackups), d.UpTo(MaxFence), d.UpTo(MaxMaxValue)
 	r.Backups += int(flags >> moreBackupsShift & moreBackupsMask)
 	if r.KnowsZones() {

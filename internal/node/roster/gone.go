@@ -9,15 +9,25 @@ import (
 // departed is a member that is gone.
 type departed struct {
 	Record
-	ended    bool // its process has ended for good
-	goodbye  bool // it said so itself, in Record.Raw
-	refused  bool // nothing listens at its address
-	gossiped bool // gossip still lists it
-	replaced bool // another process of its name runs at its address
-	tried    bool // the node tries it until it answers
-	released bool // its leases have ended
-	at       time.Duration
+	ended       bool // its process has ended for good
+	goodbye     bool // it said so itself, in Record.Raw
+	refused     bool // nothing listens at its address
+	gossiped    bool // gossip still lists it
+	replaced    bool // another process of its name runs at its address
+	tried       bool // the node tries it until it answers
+	released    bool // its leases have ended
+	unexplained bool // see Departure
+	at          time.Duration
 	drops
+}
+
+// hasEnded reports whether the member's process seems to be gone.
+func (g *departed) hasEnded() bool { return g.ended || g.refused || g.replaced }
+
+// hasHandedOver reports whether a member has said goodbye, and others had all its entries by then.
+func (r *Roster) hasHandedOver(id protocol.Member) bool {
+	g := r.gone[id]
+	return g != nil && g.goodbye && !g.GaveUp
 }
 
 // drops counts how often each of two members has taken the other out of its table
@@ -35,6 +45,8 @@ type Departure struct {
 	Left        bool   // in order, with a goodbye
 	Why         string // otherwise
 	Folder, Run uint64 // see Record
+	// Unexplained: the member may have left in order all the same. Effects.Explained names it again when that is known.
+	Unexplained bool
 }
 
 // Replaced is Departure.Why for a member whose process was started again.
@@ -44,7 +56,7 @@ const Replaced = "another process runs at its address"
 const Silent = "it does not answer"
 
 func (g *departed) departure() Departure {
-	d := Departure{Name: g.Name, Peer: g.Peer, Left: g.goodbye, Why: Silent}
+	d := Departure{Name: g.Name, Peer: g.Peer, Left: g.goodbye, Why: Silent, Unexplained: g.unexplained}
 	d.Folder, d.Run = g.Folder, g.Run
 	switch {
 	case g.ended:
@@ -57,12 +69,17 @@ func (g *departed) departure() Departure {
 
 // drop removes a member; g gives the reason.
 func (r *Roster) drop(now time.Duration, o *other, g departed) {
-	wasMember := o.met || r.votes(o)
-	if wasMember && o.watched && !g.goodbye {
-		r.noteLoss(Loss{ID: o.ID, At: now, Patience: r.Patience() - o.waited})
+	mayHaveServed := (r.isResuming() || r.inquiry.open) && o.InTable() && o.firsthand
+	wasMember := o.met || r.votes(o) || mayHaveServed
+	inquires := wasMember && r.isPatient() && !r.witnessed(now, o, g.goodbye)
+	g.Record, g.drops, g.replaced = o.Record, o.drops, r.runsAgain(&o.Record)
+	if inquires {
+		r.inquire(o.answeredAt, g.goodbye)
+	}
+	if wasMember && !g.goodbye || inquires {
+		r.noteLoss(Loss{ID: o.ID, At: now, Patience: r.Patience() - o.waited, closed: inquires && g.hasEnded(), unheard: !o.watched})
 	}
 	delete(r.others, o.ID)
-	g.Record, g.drops, g.replaced = o.Record, o.drops, r.runsAgain(&o.Record)
 	if o.InTable() {
 		if !g.ended {
 			g.byUs++
@@ -71,6 +88,7 @@ func (r *Roster) drop(now time.Duration, o *other, g departed) {
 			r.lostAt = now
 			r.barred = max(r.barred, o.upheldUntil)
 		}
+		g.unexplained = inquires && g.hasEnded() && !g.goodbye
 		r.out.Departed = append(r.out.Departed, g.departure())
 	}
 	// Also with its goodbye: the members that have its last versions may be away.
@@ -109,6 +127,20 @@ func (r *Roster) Ended(now time.Duration, id protocol.Member, goodbye string) {
 	}
 }
 
+// SaidGoodbye is Ended for a member's last record.
+func (r *Roster) SaidGoodbye(now time.Duration, rec *Record) {
+	r.Ended(now, rec.ID, rec.Raw)
+	r.noteGoodbye(rec)
+}
+
+func (r *Roster) noteGoodbye(rec *Record) {
+	g := r.gone[rec.ID]
+	g.Speaks, g.GaveUp = rec.Speaks, rec.GaveUp
+}
+
+// GiveUp notes that this node leaves with entries that no member has taken. Call it before the node turns Left.
+func (r *Roster) GiveUp() { r.self.GaveUp = true }
+
 // end drops a member as Ended does, but lets its leases expire. Other members may report many
 // old goodbyes, and canceling leases costs a new table each time.
 func (r *Roster) end(now time.Duration, id protocol.Member, goodbye string) {
@@ -121,9 +153,10 @@ func (r *Roster) end(now time.Duration, id protocol.Member, goodbye string) {
 		}
 		r.drop(now, o, how)
 	case g == nil:
-		how.Record = Record{ID: id, State: Left}
+		how.Record = Record{ID: id, State: Left, Raw: goodbye}
 		r.keep(now, &how)
 	default:
+		r.StopAwaiting(id)
 		if how.goodbye && !g.goodbye {
 			g.goodbye, g.Raw = true, goodbye
 		}

@@ -30,11 +30,12 @@ func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
 		return
 	}
 	if rec.State == Left && r.others[rec.ID] != nil {
-		r.Ended(now, rec.ID, rec.Raw)
+		r.SaidGoodbye(now, rec)
 		return
 	}
 	if rec.State == Left {
 		r.end(now, rec.ID, rec.Raw)
+		r.noteGoodbye(rec)
 		return
 	}
 	g := r.gone[rec.ID]
@@ -99,6 +100,7 @@ func (r *Roster) add(now time.Duration, from Source, rec *Record, g *departed) *
 	if g != nil {
 		o.returned, o.drops = g.State >= Active, g.drops
 		o.unsteadyFor = r.silence
+		r.explain(g)
 		delete(r.gone, rec.ID)
 	}
 	r.others[rec.ID] = o

@@ -34,11 +34,14 @@ func (r *Roster) Others() []Record {
 const maxTold = 1024
 
 // Told lists the records that members tell each other: this node's own, those of all
-// others, and goodbyes.
+// others, and goodbyes. That of a member which this node has never known is passed on only for a while after a member has
+// fallen silent, which may need it. Otherwise it would go round for ever.
 func (r *Roster) Told() []Record {
 	list := append([]Record{r.self}, r.Others()...)
+	isNeeded := r.hasLatelyLostAny()
 	for _, g := range r.gone {
-		if g.goodbye && g.Raw != "" && len(list) < maxTold {
+		wasKnown := g.State != Left
+		if g.goodbye && g.Raw != "" && (wasKnown || isNeeded) && len(list) < maxTold {
 			list = append(list, g.Record)
 		}
 	}

@@ -63,6 +63,9 @@ func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind
 	// A member that is back and has not dropped this node has served nothing in its place.
 	stranger := apart && !o.met && !o.returned
 	r.nextTable.replaced = r.nextTable.replaced || byThem || stranger
+	if byThem || stranger { // it knows who has left meanwhile, and the addresses of those may be silent
+		r.out.Exchange = append(r.out.Exchange, o.ID)
+	}
 	if byThem && o.met {
 		r.bypassed(now)
 	}

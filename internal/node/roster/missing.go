@@ -90,7 +90,10 @@ func (r *Roster) OthersMiss(now time.Duration, list []Absence) {
 // gone for good.
 func (r *Roster) found(rec *Record) {
 	for _, g := range r.gone {
-		g.replaced = g.replaced || rec.replaces(&g.Record)
+		if rec.replaces(&g.Record) {
+			r.StopAwaiting(g.ID)
+			g.replaced = true
+		}
 	}
 	maps.DeleteFunc(r.missing, func(id protocol.Member, a Absence) bool { return id == rec.ID || rec.replaces(&a.Record) })
 }

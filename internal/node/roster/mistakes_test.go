@@ -55,6 +55,22 @@ var shows = []struct{ mistake, cluster, schedule string }{
 	{"returned-member-is-witness", "three", "c..10 .c.4 ..c4"},
 	{"serves-in-minority", "three", "s..10"},
 	{"unsteady-member-is-witness", "three", "pc.4 p..4"},
+
+	{"closed-port-is-a-crash", "three, two leave, by word", "lc.9"},
+	{"goodbye-lowers-quorum", "three, two leave, early", "lc.9"},
+	{"joiner-asks-nobody", "two are replaced, by word", "p.j8 p..8"},
+	{"never-looks-up", "three are replaced, by word", "llc.9"},
+	{"last-while-awaiting", "two, both leave, by word", "pl9"},
+	{"quorum-falls-under-old-table", "three are replaced, by word", "lc..9 o..p3"},
+	{"doubt-ends-with-return", "two are replaced, by word", "p.-8 ..-1 p.-8"},
+	{"trusts-any-goodbye", "three, one gives up, early", "p..9 .qq1"},
+	{"handover-has-no-heir", "three are replaced, by word", "pll.9"},
+	{"goodbye-travels-one-hop", "three are replaced, by word", "pl.-9 pol.3"},
+	{"misses-joiner-after-pause", "two are replaced, by word", "l.j8 op.8 opp8"},
+	{"believes-reported-loss", "three are replaced, by word", "p...3 pp.l9"},
+	{"awaits-member-that-has-left", "two are replaced, by word", "p.-8 p.j1 l.p8"},
+	{"forgets-silent-heir", "three are replaced, late", "llc.9 oo.p9"},
+	{"hears-no-goodbyes", "three are replaced, vanishes", "pll.9"},
 }
 
 func TestRulesNeededForRosters(t *testing.T) {
@@ -71,7 +87,8 @@ func TestRulesNeededForRosters(t *testing.T) {
 	mistakes.Make("")
 	for _, s := range shows {
 		t.Run(s.mistake, func(t *testing.T) {
-			b := &searches[slices.IndexFunc(searches, func(b bounds) bool { return b.name == s.cluster })]
+			all := allSearches()
+			b := &all[slices.IndexFunc(all, func(b bounds) bool { return b.name == s.cluster })]
 			if wrong := b.replay(s.schedule); wrong != "" {
 				t.Fatalf("without the mistake, in %q: %s", s.schedule, wrong)
 			}

@@ -9,6 +9,7 @@
 //   - heard.go takes such records in.
 //   - silence.go finds silent members, and quorum.go counts those that are needed to go on without them.
 //   - gone.go takes members out and remembers them, and absent.go waits for them.
+//   - inquiry.go asks the members about a departure that this node has not witnessed.
 //   - missing.go says whether a lost member may come back with old entries.
 //   - meet.go finds out whether two members served the same slots without each other.
 //   - table.go makes the list of members that the slots work with.
@@ -39,6 +40,9 @@ type Roster struct {
 	absent map[protocol.Member]*Loss
 
 	patience time.Duration // see SetPatience
+	// lastQuorum is the last Effects.Quorum, and beatAt the time of the last Beat.
+	lastQuorum int
+	beatAt     time.Duration
 	// lateFor is how much longer this node is no witness, because it was paused or starved.
 	lateFor time.Duration
 	// absentAt is when others could last have served without this node, because it was paused or heard no quorum; 0: never.
@@ -51,9 +55,10 @@ type Roster struct {
 	// zero: never.
 	lostAt time.Duration
 	// barred is when the last answer to the pings of such a member stops counting.
-	barred time.Duration
-	ended  []protocol.Member // see Table.Ended
-	stop   stop
+	barred  time.Duration
+	ended   []protocol.Member // see Table.Ended
+	stop    stop
+	inquiry inquiry
 	// silence is the limit that applied at the last Beat.
 	silence time.Duration
 	// awaited are members that have to be in the first table of this node, see resume.go.
@@ -101,6 +106,7 @@ type other struct {
 	seatedAt         time.Duration // when it was met
 	answeredAt       time.Duration // when this node sent the last ping that it has answered
 	retaken          uint64        // byThem, as far as the slots have been taken anew for it
+	question         question      // see inquiry.go
 	drops
 
 	// These are from its last ping, see codec.Ping.
@@ -163,8 +169,9 @@ type Effects struct {
 	// Table is the new table for the slots; nil: the last one stays.
 	Table *Table
 
-	Departed []Departure // members that were in the table and are gone
-	Joined   []Record    // members that came into the table
+	Departed  []Departure // members that were in the table and are gone
+	Explained []Departure // see Departure.Unexplained
+	Joined    []Record    // members that came into the table
 
 	// The rest is for after the lock.
 
@@ -174,6 +181,10 @@ type Effects struct {
 	Probe       []Record          // try these members: their connections are silent
 	Ping        []Record          // the same, but only by gossip
 	Return      []Record          // try these members until they answer, see Refused
+	Exchange    []protocol.Member // swap lists of members with these
+	Ask         []protocol.Member // swap lists and compare terms with these members, see Asked
+	LookUp      bool              // look Join up and try what is found, see LookedUp
+	Round       uint64            // of the inquiry, for Ask and LookUp
 	Full        bool              // a member was ignored: there are too many
 	FenceTooLow int               // the number of active members, if Fence is too low for it
 	Spread      bool              // put this node's record into gossip
@@ -190,6 +201,7 @@ func (r *Roster) Effects(overdue bool) Effects {
 		}
 		r.relink = false
 	}
+	r.pursueInquiry()
 	maySwitch := !overdue && r.goOn()
 	if maySwitch {
 		r.finishWave()
@@ -198,6 +210,10 @@ func (r *Roster) Effects(overdue bool) Effects {
 		r.out.Table = r.switchTable()
 	}
 	r.out.Quorum = r.quorum()
+	if !maySwitch { // the slots still serve under the old table
+		r.out.Quorum = max(r.out.Quorum, r.lastQuorum)
+	}
+	r.lastQuorum = r.out.Quorum
 	r.out.Awaits = r.AwaitsAny()
 	for _, o := range r.others {
 		if r.self.InTable() && o.InTable() && !o.met && !o.meeting && !o.waitsForWave {

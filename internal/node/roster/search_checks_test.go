@@ -31,6 +31,7 @@ type history struct {
 	unwellAt  [mostNodes]time.Duration            // when a node was last paused or starved
 	silentAt  [mostNodes][mostNodes]time.Duration // when one had last not reached the other for two such beats
 	reachedAt [mostNodes][mostNodes]time.Duration
+	abandoned bool    // all nodes were told to leave, or a goodbye has reached nobody
 	outwaits  bool    // a silence has lasted for the patience
 	halves    bool    // half of the nodes have run apart from the others
 	troubled  nodeSet // those that were not always healthy
@@ -49,6 +50,9 @@ func (w *world) noteHistory() {
 	if w.troubled != 0 {
 		w.beats++
 	}
+	if w.farewell != "" && w.beats >= patienceBeats && w.those(paused, cutOff) != 0 { // in a deploy, nodes inherit each other's patience
+		w.outwaits = true
+	}
 	for i := range w.running().all() {
 		reached := w.linked(i)
 		reached.add(i)
@@ -61,7 +65,11 @@ func (w *world) noteHistory() {
 			w.fencedOff[i] = 0
 		}
 		isHalf := 2*reached.size() == living.size()
+		if w.farewell != "" {
+			isHalf = w.isOneOfTwoHalves(i)
+		}
 		w.halves = w.halves || w.fence == 0 && isHalf && reached != w.running()
+		reached |= w.those(left)
 		if w.nodes[i].condition == healthy {
 			reached |= w.those(crashed)
 		}
@@ -86,10 +94,10 @@ func (w *world) fail(why string) {
 	}
 }
 
-func (w *world) mayLose() bool { return w.outwaits || w.those(crashed) != 0 }
+func (w *world) mayLose() bool { return w.outwaits || w.abandoned || w.those(crashed) != 0 }
 
-// checkRead checks a copy that is served. One that lacks the first write has begun empty, and gives no misses while its node awaits members.
-func (w *world) checkRead(c contents, confirmed writeSet, awaiting bool) {
+// checkRead checks a copy that is served. One that lacks the first write has begun empty, and gives no misses while its node awaits the members that were lost before.
+func (w *world) checkRead(c contents, confirmed writeSet, awaitsSince time.Duration) {
 	if c.missed&^c.known != 0 {
 		w.fail(oldValue)
 	}
@@ -100,7 +108,7 @@ func (w *world) checkRead(c contents, confirmed writeSet, awaiting bool) {
 	if oldest != 0 && confirmed&^c.known > oldest {
 		w.fail(staleRead)
 	}
-	if !awaiting {
+	if awaitsSince == 0 || c.began < awaitsSince {
 		w.fail(falseMiss)
 	}
 }
@@ -108,6 +116,9 @@ func (w *world) checkRead(c contents, confirmed writeSet, awaiting bool) {
 // checkDrop is called when a node drops its copies. Even a crash is no cause if the backups have all that the node had, or if it was in a minority.
 func (w *world) checkDrop(i int) {
 	dead := w.those(crashed).size()
+	if !w.holdsCopies(i) || w.abandoned || dead > 0 && w.leaves > 0 {
+		return
+	}
 	hasHeirs := dead <= w.backups && 2*w.slowed.size() < w.founders && w.living()&^w.slowed != 0 && !w.halves
 	servedNothing := 2*dead < w.founders && !w.apart && w.beats < patienceBeats
 	neverAlone := dead <= w.backups && 4*dead < w.founders && w.beats < patienceBeats // a minority even among a half
@@ -130,7 +141,7 @@ func (w *world) checkWitnesses(i int) {
 			witnesses++
 		}
 	}
-	if 2*witnesses < w.founders && !w.mayLose() {
+	if 2*witnesses < w.founders-w.those(left).size() && !w.mayLose() {
 		w.fail(hastyDrop)
 	}
 }
@@ -156,7 +167,7 @@ func (w *world) serveTogether(nodes nodeSet) bool {
 // checkProgress is called at the end of a phase that has lasted so many beats.
 func (w *world) checkProgress(beats int) {
 	well := w.those(healthy)
-	if well.size() < w.fence || w.joiners > 0 || w.serveTogether(well) {
+	if well.size() < w.fence || w.joiners > 0 || w.leaves > 0 || w.serveTogether(well) {
 		return
 	}
 	isFirstFault := w.beats == beats
@@ -168,25 +179,42 @@ func (w *world) checkProgress(beats int) {
 	}
 }
 
+func (w *world) isSettled() bool {
+	for i := range w.living().all() {
+		if w.nodes[i].inquiry.open || w.nodes[i].reconnects {
+			return false
+		}
+	}
+	return w.living() != 0 && !w.hasLeavers() && w.serveTogether(w.living())
+}
+
 // checkRecovery ends all faults.
 func (w *world) checkRecovery() {
-	living := w.living()
-	if living.size() < w.fence {
-		return
+	for i := range w.living().all() {
+		w.change(i, healthy)
 	}
-	for i := range living.all() {
-		w.nodes[i].condition = healthy
+	limit := recoveryBeats
+	if w.farewell != "" { // a leaver whose goodbye reached nobody looks like a host that has lost its power
+		limit += 2 * patienceBeats
 	}
-	w.step()
-	for beats := 1; !w.serveTogether(living); beats++ {
-		if beats == recoveryBeats {
+	for beats := 0; beats == 0 || !w.isSettled(); beats++ {
+		if w.living().size() < max(w.fence, 1) {
+			return
+		}
+		if beats == limit {
 			w.fail(noAgreement)
 			return
 		}
 		w.step()
 	}
+	for range lateBeats { // the last leaver's port is found closed
+		if w.farewell != "" {
+			w.step()
+		}
+	}
+	living := w.living()
 	for i := range living.all() {
-		if w.nodes[i].awaiting {
+		if w.nodes[i].awaitsSince != 0 && w.farewell != vanishing {
 			w.fail(needlessWait)
 		}
 	}

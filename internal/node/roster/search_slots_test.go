@@ -1,6 +1,11 @@
 package roster
 
-import "github.com/peercache/peercache/internal/timing"
+import (
+	"cmp"
+	"time"
+
+	"github.com/peercache/peercache/internal/timing"
+)
 
 // The slots of the search stand in for package protocol. A take or a sync is one step. An owner confirms one write after
 // each, as soon as it may. Any two writes may be of the same key or of different keys, so a copy is a set of writes.
@@ -11,8 +16,9 @@ type writeSet uint64
 // contents is what a copy holds.
 type contents struct {
 	values writeSet
-	known  writeSet // values, and those that were dropped: a floor keeps out what they had overwritten
-	missed writeSet // confirmed while some of the values were on a paused node
+	known  writeSet      // values, and those that were dropped: a floor keeps out what they had overwritten
+	missed writeSet      // confirmed while some of the values were on a paused node
+	began  time.Duration // when it was empty
 }
 
 // replica is one node's state of a slot.
@@ -51,8 +57,9 @@ func newSlots(nodes int) (slots []slot) {
 }
 
 func (s *slot) place(members nodeSet, backups int) (owner int, holders nodeSet) {
+	owner = -1
 	for _, i := range s.ring {
-		if holders == 0 {
+		if holders == 0 && members.has(i) {
 			owner = i
 		}
 		if members.has(i) && holders.size() <= backups {
@@ -74,7 +81,7 @@ func (w *world) switchSlots(i int, t *Table) {
 		if t.Resume.Drop && r.unmerged {
 			*r = replica{contents: contents{known: r.known}}
 		}
-		owner, holders := w.slots[k].place(w.nodes[i].members, t.Backups)
+		owner, holders := w.slots[k].place(w.nodes[i].active, t.Backups)
 		r.active = r.active && owner == i && !t.Anew
 		r.synced = r.synced && r.active && holders == r.holders
 		r.owner = owner
@@ -121,7 +128,7 @@ func (w *world) writeSlots(i int) {
 			continue
 		}
 		if !r.active && mayTake && agreeing == n.members {
-			s.merge(i, n.members)
+			s.merge(i, n.members, w.now)
 			n.served = true
 		}
 		if r.active && !r.synced {
@@ -142,20 +149,22 @@ func (s *slot) sync(owner int, members, agreeing nodeSet) {
 		}
 	}
 	if asked&^agreeing == 0 {
-		s.merge(owner, asked)
+		s.merge(owner, asked, 0)
 	}
 }
 
 // merge makes one copy of those of the givers. The holders get it, and the others are freed.
-func (s *slot) merge(owner int, givers nodeSet) {
+func (s *slot) merge(owner int, givers nodeSet, now time.Duration) {
 	var merged contents
 	for j := range givers.all() {
 		r := &s.at[j]
 		merged.values |= r.values
 		merged.known |= r.known
 		merged.missed |= r.missed
+		merged.began = earliest(merged.began, r.began)
 		*r = replica{owner: r.owner, holders: r.holders}
 	}
+	merged.began = cmp.Or(merged.began, now)
 	s.terms++
 	for j := range s.at[owner].holders.all() {
 		s.at[j].contents = merged
@@ -196,7 +205,7 @@ func (w *world) readSlots(i int) {
 	}
 	for k := range w.slots {
 		if s := &w.slots[k]; s.at[i].active {
-			w.checkRead(s.at[i].contents, s.confirmed, w.nodes[i].awaiting)
+			w.checkRead(s.at[i].contents, s.confirmed, w.nodes[i].awaitsSince)
 		}
 	}
 }

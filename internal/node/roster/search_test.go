@@ -17,6 +17,7 @@ import (
 // Messages arrive within their beat or never, and the nodes act in a fixed order. The simulations cover other orders.
 //
 //	search_world_test.go   the nodes around the rosters: pings, meetings, the quorum lease
+//	search_deploys_test.go nodes that join and leave
 //	search_slots_test.go   the data
 //	search_checks_test.go  the invariants
 //	mistakes_test.go       the search finds every deliberate mistake
@@ -31,6 +32,13 @@ const (
 	cutOff  condition = 'c' // it reaches only the others that are cut off
 	crashed condition = 'x'
 	unborn  condition = '-'
+
+	// These are for deploys.
+	copying       condition = 'j' // it starts, and is joining until the phase ends
+	leaving       condition = 'l' // it is told to leave, and goes on with that in later phases
+	leavingCutOff condition = 'k'
+	givingUp      condition = 'q' // it says goodbye without a handover, which counts as a crash
+	left          condition = 'o'
 )
 
 // bounds describe a cluster and its schedules.
@@ -40,7 +48,8 @@ type bounds struct {
 	backups, fence    int
 	wave              bool // the joiners form one, also if some never come
 	conditions        string
-	crashes           int
+	crashes, leaves   int
+	farewell          farewell
 	phases            int
 	lengths           []int // of a phase, in beats and ascending
 }
@@ -59,23 +68,17 @@ var searches = []bounds{
 }
 
 // nextPhases lists the conditions that the nodes may have after these phases. Of nodes with the same past, it tries only one order.
-func (b *bounds) nextPhases(past []string) []string {
+func (w *world) nextPhases(past []string) []string {
 	last := past[len(past)-1]
 	list := []string{""}
-	for i := range b.founders + b.joiners {
-		choices := b.conditions
-		switch condition(last[i]) {
-		case crashed:
-			choices = "x"
-		case unborn:
-			choices = "-.c"
-		}
+	for i := range w.founders + w.joiners {
+		choices := w.choices(i)
 		isTwin := i > 0 && !slices.ContainsFunc(past, func(p string) bool { return p[i] != p[i-1] })
 		var longer []string
 		for _, begun := range list {
 			for _, c := range []byte(choices) {
 				outOfOrder := isTwin && c > begun[i-1]
-				startsAlone := condition(last[i]) == unborn && condition(c) != unborn && strings.IndexByte(begun, c) < 0
+				startsAlone := w.farewell == "" && condition(last[i]) == unborn && condition(c) != unborn && strings.IndexByte(begun, c) < 0
 				if !outOfOrder && !startsAlone {
 					longer = append(longer, begun+string(c))
 				}
@@ -83,16 +86,31 @@ func (b *bounds) nextPhases(past []string) []string {
 		}
 		list = longer
 	}
-	return slices.DeleteFunc(list, func(p string) bool { return strings.HasPrefix(last, p) || strings.Count(p, "x") > b.crashes })
+	return slices.DeleteFunc(list, func(p string) bool {
+		crashes := strings.Count(p, "x") + strings.Count(p, "q")
+		return strings.HasPrefix(last, p) || crashes > w.crashes || countLeavers(append(slices.Clip(past), p)) > w.leaves
+	})
+}
+
+// choices returns the conditions that a node may have in the next phase.
+func (w *world) choices(i int) string {
+	n := &w.nodes[i]
+	switch {
+	case n.condition == crashed, n.condition == left:
+		return string(n.condition)
+	case n.condition == unborn && w.farewell != "":
+		return "-.j"
+	case n.condition == unborn:
+		return "-.c"
+	case n.leaves || n.Self().State == Joining:
+		return strings.NewReplacer("l", "", "k", "").Replace(w.conditions)
+	}
+	return w.conditions
 }
 
 func (w *world) enter(conditions string) {
 	for i, c := range []condition(conditions) {
-		starts := w.nodes[i].condition == unborn && c != unborn
-		w.nodes[i].condition = c
-		if starts {
-			w.start(i)
-		}
+		w.change(i, c)
 	}
 }
 
@@ -128,7 +146,7 @@ func (w *world) explore(past []string, yield func(schedule, wrong string) bool) 
 
 // The short test leaves out the last phase.
 func TestSearch(t *testing.T) {
-	for _, b := range searches {
+	for _, b := range allSearches() {
 		t.Run(b.name, func(t *testing.T) {
 			if *searchFull {
 				b.phases++

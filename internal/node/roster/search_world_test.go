@@ -50,18 +50,21 @@ func setOf(members []protocol.Member) (s nodeSet) {
 // process is a node around its roster.
 type process struct {
 	*Roster
+	deployed
 	condition condition
 	ranAt     time.Duration
 	served    bool
 	members   nodeSet // of its table
+	active    nodeSet
 	anewAt    time.Duration
 
-	needs     int  // Effects.Quorum
-	awaiting  bool // Effects.Awaits
-	pongUntil [mostNodes]time.Duration
-	heardFrom nodeSet // since the last Beat
-	toMeet    nodeSet
-	toTell    nodeSet
+	needs       int           // Effects.Quorum
+	awaitsSince time.Duration // 0 unless Effects.Awaits
+	doubt       Doubt
+	pongUntil   [mostNodes]time.Duration
+	heardFrom   nodeSet // since the last Beat
+	toMeet      nodeSet
+	toTell      nodeSet
 
 	stops     uint64
 	resumedAt time.Duration
@@ -167,10 +170,15 @@ func (w *world) start(i int) {
 		w.tellMembers(i, j)
 		w.tellMembers(j, i)
 	}
+	if w.farewell != "" {
+		w.hearGossip(i)
+	}
 	if w.wave && i >= w.founders {
 		w.announceWave(i)
 	}
-	n.Advance(Active)
+	if !n.copies {
+		n.Advance(Active)
+	}
 	w.apply(i)
 }
 
@@ -190,20 +198,27 @@ func (w *world) announceWave(i int) {
 // apply carries out the effects of a node's last events.
 func (w *world) apply(i int) {
 	n := &w.nodes[i]
-	e := n.Effects(false)
+	overdue := w.now-n.ranAt > timing.OwnOf(0).Awake && n.resumedAt != w.now
+	e := n.Effects(overdue)
 	n.needs = e.Quorum
-	n.awaiting = e.Awaits
+	n.awaitsSince = 0
+	if e.Awaits {
+		n.doubt.Note(w.now, uint64(w.now))
+		n.awaitsSince = time.Duration(n.doubt.Since(w.now))
+	}
 	if e.TellState {
 		n.toTell = w.living()
 	}
 	for k := range e.Meet {
 		n.toMeet.add(indexOf(e.Meet[k].ID))
 	}
+	w.noteQuestions(i, &e)
 	if e.Forget {
 		w.checkDrop(i)
 	}
 	if e.Table != nil {
 		n.members = setOf(e.Table.Members)
+		n.active = setOf(e.Table.Active)
 		for j := range (w.living() &^ n.members).all() {
 			n.pongUntil[j] = 0
 		}
@@ -219,9 +234,12 @@ func (w *world) apply(i int) {
 func (w *world) step() {
 	w.now += beat
 	w.noteHistory()
-	running := w.running()
-	for _, stage := range []func(int){w.wake, w.dial, w.talk, w.ping, w.countSilence, w.writeSlots, w.readSlots} {
-		for i := range running.all() {
+	stages := []func(int){w.wake, w.dial, w.talk, w.inquire, w.ping, w.countSilence, w.writeSlots, w.readSlots}
+	if w.farewell != "" {
+		stages = append(stages, w.gossip, w.deploy)
+	}
+	for _, stage := range stages {
+		for i := range w.running().all() {
 			stage(i)
 		}
 	}
@@ -240,6 +258,7 @@ func (w *world) wake(i int) {
 	n.resumedAt = w.now
 	n.asked = 0
 	n.Stopped(n.stops, n.ranAt, w.now)
+	w.readBuffers(i)
 	w.apply(i)
 }
 
@@ -247,15 +266,16 @@ func (w *world) wake(i int) {
 func (w *world) dial(i int) {
 	n := &w.nodes[i]
 	for j := range w.linked(i).all() {
-		if o := n.others[idOf(j)]; o == nil || !o.firsthand {
+		if o := n.others[idOf(j)]; (o == nil || !o.firsthand) && w.finds(i, j) {
 			n.Heard(w.now, FromDial, w.nodes[j].Self())
 			w.apply(i)
 		}
 	}
-	if n.condition != healthy {
+	if n.condition != healthy && !n.reconnects {
 		return
 	}
-	for j := range w.those(crashed).all() {
+	w.getGoodbyes(i)
+	for j := range w.closedPorts().all() {
 		if n.others[idOf(j)] != nil {
 			n.Refused(w.now, idOf(j))
 			w.apply(i)
@@ -273,7 +293,8 @@ func (w *world) talk(i int) {
 			n.toTell.remove(j)
 			w.tellState(i, j)
 		}
-		if n.toMeet.has(j) || w.unasked(i).has(j) {
+		isPeer := w.farewell == "" || n.others[idOf(j)] != nil
+		if n.toMeet.has(j) && isPeer || w.unasked(i).has(j) {
 			n.toMeet.remove(j)
 			n.asked.add(j)
 			if n.suspended { // as gossip does after a pause
@@ -326,8 +347,7 @@ func (w *world) meet(i, j int) {
 	answer := to.Met(w.now, from.Self(), question, to.served, to.suspended)
 	self := to.Self()
 	w.apply(j)
-	from.OthersLost(to.Losses())
-	w.apply(i)
+	w.tellLosses(j, i)
 	from.Met(w.now, self, answer, from.served, from.suspended)
 	w.apply(i)
 }
@@ -335,11 +355,24 @@ func (w *world) meet(i, j int) {
 func (w *world) tellMembers(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
 	records, missing := from.Told(), from.Missing(w.now)
+	for k, rec := range records {
+		if from.Gone(rec.ID) { // its bytes are the goodbye
+			records[k] = *w.nodes[indexOf(rec.ID)].goodbye
+		}
+	}
 	to.Heard(w.now, FromItself, records[0])
 	to.Heard(w.now, FromOthers, records[1:]...)
 	to.Disowned(w.now, missing, records)
 	to.OthersMiss(w.now, missing)
+	w.tellLosses(i, j)
+}
+
+func (w *world) tellLosses(i, j int) {
+	from, to := &w.nodes[i], &w.nodes[j]
 	to.OthersLost(from.Losses())
+	if to.SharesDoubt() {
+		to.doubt.Note(w.now, from.doubt.Since(w.now))
+	}
 	w.apply(j)
 }
 

@@ -45,6 +45,7 @@ func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.M
 	times := r.times()
 	shortened := times.Silence < r.silence // until now, members were neither asked nor tried as often
 	r.silence = times.Silence
+	r.beatAt = now
 	ranOnTime := ran
 	r.lateFor = max(r.lateFor-ran, 0)
 	if !onTime {

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
@@ -29,6 +30,7 @@ type stop struct {
 	seats                           // of the table before the stop
 	completeAt    time.Duration     // when all these members had last answered
 	awaited       []protocol.Member // when the stop began
+	leaving       []protocol.Member // the same
 }
 
 // Stopped notes that the process was stopped. Each stop has another number.
@@ -47,6 +49,9 @@ func (r *Roster) Stopped(number uint64, since, now time.Duration) {
 	if r.stoppedLong() {
 		r.absentAt = now
 	}
+	if r.stoppedLong() && r.AwaitsAny() { // that member may have come back and left
+		r.inquire(since, false)
+	}
 }
 
 // bypassed notes that a member has gone on without this node, which had kept it in its table. So this node was paused,
@@ -63,6 +68,9 @@ func (r *Roster) beginStop(since time.Duration) {
 	r.stop = stop{since: since, seats: r.seats, completeAt: since}
 	for _, o := range r.seats.members {
 		r.stop.completeAt = min(r.stop.completeAt, o.answeredAt)
+		if !slices.Contains(r.table.Active, o.ID) {
+			r.stop.leaving = append(r.stop.leaving, o.ID)
+		}
 	}
 	for id := range r.absent {
 		if r.IsAwaited(id) {
@@ -71,11 +79,11 @@ func (r *Roster) beginStop(since time.Duration) {
 	}
 }
 
-// Unmet lists the members that may have served slots and that this node has not met yet. Those that only
-// others have named are left out.
+// Unmet lists the members that may have served slots and that this node has not met yet. Joiners count, because they may
+// have turned active meanwhile. Those that only others have named are left out.
 func (r *Roster) Unmet() (list []protocol.Member) {
 	for id, o := range r.others {
-		if o.InTable() && !o.met && o.firsthand {
+		if (o.InTable() || r.self.InTable()) && !o.met && o.firsthand {
 			list = append(list, id)
 		}
 	}
@@ -99,7 +107,7 @@ func (r *Roster) isResuming() bool { return r.Behind() || r.stop.bypassed || r.s
 // That table has to follow at once.
 func (r *Roster) goOn() bool {
 	if !r.isResuming() {
-		return true
+		return !r.inquiry.open
 	}
 	if r.Behind() && !r.stop.over {
 		return false

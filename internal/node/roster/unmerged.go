@@ -3,6 +3,7 @@ package roster
 import (
 	"slices"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -22,6 +23,9 @@ const (
 
 // judgeCopies decides about the copies that are not merged yet. Every member has answered since the pause, or is gone.
 func (r *Roster) judgeCopies() verdict {
+	if r.inquiry.open {
+		return holdCopies
+	}
 	if !r.stoppedLong() {
 		return r.judgeWithoutPause()
 	}
@@ -33,7 +37,7 @@ func (r *Roster) judgeCopies() verdict {
 	}
 	away := r.outOfReach()
 	switch {
-	case len(away) == 0, r.cannotHaveServed(away), r.haveHeirs(away):
+	case r.ownedNothing(away), r.cannotHaveServed(away), r.haveHeirs(away):
 		return keepCopies
 	case slices.ContainsFunc(away, r.mayCome):
 		return holdCopies
@@ -102,6 +106,12 @@ func (r *Roster) mayCome(id protocol.Member) bool { return r.IsAwaited(id) || r.
 
 func (r *Roster) hasMet(id protocol.Member) bool { return r.others[id] != nil && r.others[id].met }
 
+// ownedNothing reports whether all these members were leaving before the pause began.
+func (r *Roster) ownedNothing(away []protocol.Member) bool {
+	mayHaveOwned := func(id protocol.Member) bool { return !slices.Contains(r.stop.leaving, id) }
+	return !slices.ContainsFunc(away, mayHaveOwned)
+}
+
 // cannotHaveServed reports whether these members are sure to have confirmed no write without this node. No other member may
 // have dropped this node.
 func (r *Roster) cannotHaveServed(away []protocol.Member) bool {
@@ -138,19 +148,21 @@ func (r *Roster) cannotHaveServedAlone(away []protocol.Member) bool {
 
 // haveHeirs reports whether the remaining members have all that these members have written. Each write was on the
 // backups too, and a member that leaves hands its entries over. That does not help if they have served alone. They
-// have not if one of the old members has kept up all the while.
+// have not if one of the old members has kept up all the while. If all have handed over, their entries
+// have only passed from member to member, until they reached one that remains.
 func (r *Roster) haveHeirs(away []protocol.Member) bool {
-	lost := 0
+	lost, allHandedOver := 0, true
 	for _, id := range away {
-		if g := r.gone[id]; g == nil || !g.goodbye {
+		if !r.hasHandedOver(id) {
 			lost++
 		}
+		allHandedOver = allHandedOver && lost == 0 && codec.HasGaveUp.In(r.gone[id].Speaks)
 	}
 	if lost > r.table.Backups {
 		return false
 	}
 	keptUp := func(o *other) bool { return r.others[o.ID] == o && o.absentAt <= r.stop.since }
-	return slices.ContainsFunc(r.stop.members, keptUp) || r.cannotHaveServedAlone(away)
+	return allHandedOver || slices.ContainsFunc(r.stop.members, keptUp) || r.cannotHaveServedAlone(away)
 }
 
 // Merging reports whether this node may have copies from before a pause that wait for their merge.

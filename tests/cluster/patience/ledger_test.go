@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -28,6 +29,8 @@ const (
 type shape struct {
 	nodes, backups, fence int
 	patience              time.Duration
+	folders               bool
+	spares                int // nodes that may start later
 }
 
 func (sh shape) String() string {
@@ -41,6 +44,10 @@ type trial struct {
 	nodes  []*harness.SimNode
 	caches []*cluster.Cache[string]
 	paused []atomic.Bool
+	// serves says that a node has started, and was not told to leave. Before that, its places in nodes and caches are empty.
+	serves   []atomic.Bool
+	platform platform
+	folders  string // has those of the nodes
 	// mayLose lets any read be a miss.
 	mayLose  bool
 	accounts [clients][keysPerClient]account
@@ -57,13 +64,32 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 	t.Helper()
 	return harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
+		all := sh.nodes + sh.spares
+		tr := &trial{Simulation: s, shape: sh, paused: make([]atomic.Bool, all), serves: make([]atomic.Bool, all)}
+		if sh.folders {
+			tr.folders = s.T.TempDir()
+		}
 		s.Change = func(c *cluster.Config) {
 			harness.Backups(sh.backups)(c)
 			c.Fence = sh.fence
 			c.Patience = sh.patience
+			if sh.folders {
+				c.DataDir = filepath.Join(tr.folders, c.Name)
+			}
+			if sh.spares > 0 {
+				tr.platform.register(c)
+			}
 		}
-		tr := &trial{Simulation: s, shape: sh, nodes: s.Cluster(sh.nodes), paused: make([]atomic.Bool, sh.nodes)}
-		tr.caches = harness.OpenEach(s.T, harness.OnlyNodes(tr.nodes), "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second})
+		tr.nodes = s.Cluster(sh.nodes)
+		for node, n := range tr.nodes {
+			tr.caches = append(tr.caches, openLedger(s.T, n))
+			tr.serves[node].Store(true)
+		}
+		for range sh.spares {
+			tr.nodes = append(tr.nodes, nil)
+			tr.caches = append(tr.caches, nil)
+			tr.platform.spares = append(tr.platform.spares, s.Host())
+		}
 		s.BackedUp(sh.backups)
 		time.Sleep(time.Second + time.Duration(seed%250)*ms) // the faults begin anywhere between two beats
 		for c := range tr.accounts {
@@ -75,6 +101,10 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 		defer tr.resumeAll()
 		story(tr)
 	})
+}
+
+func openLedger(t *testing.T, n *harness.SimNode) *cluster.Cache[string] {
+	return harness.OpenEach(t, []*cluster.Node{n.Node}, "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second})[0]
 }
 
 func (tr *trial) eachAccount(f func(*account)) {
@@ -154,9 +184,7 @@ func (tr *trial) endure(faults ...func()) {
 	time.Sleep(time.Second)
 	stop()
 	calling.Wait()
-	for node := range tr.nodes {
-		tr.readAll(node)
-	}
+	tr.readAll(tr.serving()...)
 	tr.BackedUp(tr.shape.backups)
 }
 
@@ -165,7 +193,8 @@ func (tr *trial) call(ctx context.Context, client int, healed *atomic.Bool) {
 	r := rand.New(rand.NewPCG(tr.Seed, uint64(client)+uint64(time.Since(tr.Start))))
 	for ctx.Err() == nil {
 		time.Sleep(harness.Between(r, 20*ms, 300*ms))
-		node, k := r.IntN(len(tr.nodes)), r.IntN(keysPerClient)
+		serving := tr.serving()
+		node, k := serving[r.IntN(len(serving))], r.IntN(keysPerClient)
 		if tr.paused[node].Load() {
 			continue
 		}
@@ -229,7 +258,9 @@ func (tr *trial) starving(node int, leastGap, mostGap, total time.Duration) func
 // isolating returns a fault that takes a node's network away.
 func (tr *trial) isolating(node int, length time.Duration) func() {
 	return func() {
-		tr.Isolate(tr.nodes[node])
+		own := tr.nodes[node].Host.Name()
+		others := slices.DeleteFunc(tr.Net.Hosts(), func(host string) bool { return host == own })
+		tr.Net.Split([]string{own}, others, sim.BlackHole)
 		time.Sleep(length)
 		tr.Net.Heal()
 	}

@@ -25,6 +25,8 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		"merged-at-once":                {two, writerDiesInMerge},
 		"serves-while-holding":          {five, oldCopiesWait},
 		"ignores-silent-clock":          {five, pausedHaveFastClocks},
+		"leaves-without-heir":           deployStories["the other one is paused"],
+		"tries-no-seeds":                deployStories["all others are replaced during a partition"],
 	} {
 		mistakes.Make("patience/" + mistake)
 		shows := func(seed uint64) bool { // a seed does not fix the order of goroutines

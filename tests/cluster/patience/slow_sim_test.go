@@ -61,34 +61,81 @@ func oneHasNoNetwork(tr *trial) {
 	tr.endure(tr.isolating(1, harness.Between(r, 5*time.Second, 12*time.Second)))
 }
 
-// Any set of nodes is paused or starved, for less than the patience.
+// Any set of nodes is paused or starved, and one may be cut off, for less than the patience. Meanwhile nodes come and go.
 func TestSimAnyNodesAreSlow(t *testing.T) {
 	harness.EachSeed(t, 8, func(t *testing.T, seed uint64) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		sh := shape{nodes: 2 + r.IntN(5), backups: r.IntN(3)}
+		sh.spares = 2 * sh.nodes
 		if harness.OneIn(r, 4) {
-			sh.fence = sh.nodes/2 + 1
+			sh.fence = (sh.nodes+1)/2 + 1 // a majority also with one node more
 		}
 		t.Log(sh)
 		simulate(t, seed, sh, func(tr *trial) {
-			for range 2 {
-				tr.endure(randomSlowness(tr, r)...)
+			for round := range 2 {
+				deploy, fewest := randomDeploy(tr, r, sh.nodes*(1+round))
+				mayCut := fewest > 2 || sh.fence > 0 // equal halves would both serve
+				tr.endure(append(randomSlowness(tr, r, mayCut), deploy)...)
 			}
 		})
 	})
 }
 
-func randomSlowness(tr *trial, r *rand.Rand) (faults []func()) {
-	for _, node := range r.Perm(len(tr.nodes))[:1+r.IntN(len(tr.nodes))] {
+func randomSlowness(tr *trial, r *rand.Rand, mayCut bool) (faults []func()) {
+	for _, node := range someOf(r, tr.serving()) {
 		from := time.Duration(r.IntN(5000)) * ms
 		length := harness.Between(r, 800*ms, 8*time.Second)
-		if harness.OneIn(r, 4) {
+		switch {
+		case mayCut && harness.OneIn(r, 3):
+			mayCut = false
+			tr.T.Logf("after %v node %d is cut off for %v", time.Since(tr.Start)+from, node, length)
+			faults = append(faults, inTurn(func() { time.Sleep(from) }, tr.isolating(node, length)))
+		case harness.OneIn(r, 4):
 			tr.T.Logf("after %v node %d starves for %v", time.Since(tr.Start), node, length)
 			faults = append(faults, tr.starving(node, 300*ms, 2500*ms, length))
-			continue
+		default:
+			tr.T.Logf("after %v node %d pauses for %v", time.Since(tr.Start)+from, node, length)
+			faults = append(faults, tr.pausing(node, from, from+length))
 		}
-		tr.T.Logf("after %v node %d pauses for %v", time.Since(tr.Start)+from, node, length)
-		faults = append(faults, tr.pausing(node, from, from+length))
 	}
 	return faults
+}
+
+// someOf returns at least one of the nodes, in a random order.
+func someOf(r *rand.Rand, nodes []int) []int {
+	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	return nodes[:1+r.IntN(len(nodes))]
+}
+
+// randomDeploy returns a deploy whose new nodes begin with that spare, and the fewest members that it leaves at any time.
+func randomDeploy(tr *trial, r *rand.Rand, spare int) (deploy func(), fewest int) {
+	fewest = len(tr.serving())
+	after := time.Duration(r.IntN(6000)) * ms
+	vanish := harness.OneIn(r, 3)
+	old := someOf(r, tr.serving())
+	var fresh []int
+	for i := range min(len(old), tr.shape.nodes) {
+		fresh = append(fresh, spare+i)
+	}
+	kind := []string{"none", "rolling", "rolling", "blue-green", "scale-out", "scale-in"}[r.IntN(6)]
+	if tr.shape.fence > 0 { // the fence fits only one size
+		kind = "rolling"
+	}
+	tr.T.Logf("after %v a deploy: %s, old nodes %v, new ones %v, hosts vanish: %v", time.Since(tr.Start)+after, kind, old, fresh, vanish)
+	switch kind {
+	case "rolling":
+		steps := []func(){func() { time.Sleep(after) }}
+		for i := range fresh {
+			steps = append(steps, tr.replacing(0, fresh[i:i+1], old[i:i+1], vanish))
+		}
+		return inTurn(steps...), fewest
+	case "blue-green":
+		return tr.replacing(after, fresh, old[:len(fresh)], vanish), fewest
+	case "scale-out":
+		return tr.replacing(after, fresh[:min(len(fresh), 2)], nil, vanish), fewest
+	case "scale-in":
+		old = old[:min(len(old), fewest-1)]
+		return tr.replacing(after, nil, old, vanish), fewest - len(old)
+	}
+	return func() {}, fewest
 }

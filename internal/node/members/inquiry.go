@@ -1,0 +1,51 @@
+package members
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// The roster inquires into a departure that this node has not witnessed. This file asks its questions. The roster
+// repeats one that has failed, and bounds the whole by the patience.
+
+// The pauses after a question and after a lookup that have failed.
+const (
+	questionPause = 50 * time.Millisecond
+	lookupPause   = 500 * time.Millisecond
+)
+
+// inquireOf asks a member for all that it knows, and for its terms. The goroutine ends with the answers.
+func (m *Members) inquireOf(id protocol.Member, round uint64) {
+	m.Tasks.Go(func(ctx context.Context) {
+		p := m.Peers.Get(id)
+		answered := p != nil && m.exchange(ctx, p) == nil && m.meetOnce(ctx, p, tellFor)
+		if !answered {
+			tasks.Sleep(ctx, m.View().scaled(questionPause))
+		}
+		m.Update(func(r *roster.Roster, _ time.Duration) { r.Asked(id, round, answered) })
+	})
+}
+
+// lookUpJoin tries the addresses to which Join leads now, except those of members. The goroutine ends when all are tried.
+func (m *Members) lookUpJoin(round uint64) {
+	m.Tasks.Go(func(ctx context.Context) {
+		known := slices.DeleteFunc(Query(m, (*roster.Roster).Others), func(o roster.Record) bool { return !o.InTable() })
+		isKnown := func(addr string) bool {
+			return slices.ContainsFunc(known, func(o roster.Record) bool { return o.Gossip == addr })
+		}
+		complete := m.Gossip.TrySeeds(isKnown)
+		for _, member := range m.Gossip.Members() { // gossip's own events may come after the end of the inquiry
+			m.hear(gossip.Event{Kind: gossip.Updated, Member: member})
+		}
+		if !complete {
+			tasks.Sleep(ctx, lookupPause)
+		}
+		m.Update(func(r *roster.Roster, _ time.Duration) { r.LookedUp(round, complete) })
+	})
+}
