@@ -32,7 +32,7 @@ func TestChaos(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer cancel()
-	args := []string{"-short", "-only", "1 of 7|rolling|stop|3:3|reboot of 3$", "-go", goTool}
+	args := []string{"-short", "-only", "1 of 7|rolling restart|stop|3:3|reboot of 3$", "-go", goTool}
 	if os.Getenv(needSplit) != "" {
 		args = append(args, "-need-split")
 	}

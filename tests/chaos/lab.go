@@ -21,6 +21,7 @@ type trial struct {
 	name   string
 	args   []string // more arguments of every node
 	nodes  int
+	spares int // nodes that start later, and need a namespace
 	keys   int
 	rate   int // calls a second
 	split  bool
@@ -77,7 +78,7 @@ func (l *lab) run(ctx context.Context, parent *fleet.Fleet, p *plan) (err error)
 		l.use(cmp.Or(l.released, l.next))
 	}
 	if l.trial.split {
-		l.network, err = createNetwork(ctx, l.trial.nodes)
+		l.network, err = createNetwork(ctx, l.trial.nodes+l.trial.spares)
 		if errors.Is(err, errNoNetworks) && !p.needSplit {
 			l.tab.skipped(l.trial.name, err.Error())
 			return nil

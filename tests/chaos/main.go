@@ -2,9 +2,9 @@
 // cuts the network between them. Meanwhile it reads, writes and deletes keys, and counts
 // what was lost or wrong.
 //
-//	go run ./tests/chaos                 # every trial once, about 13 minutes
+//	go run ./tests/chaos                 # every trial once, about 18 minutes
 //	go run ./tests/chaos -minutes 60     # repeat for an hour
-//	go run ./tests/chaos -short          # small clusters, about five minutes
+//	go run ./tests/chaos -short          # small clusters, about ten minutes
 //	go run ./tests/chaos -only split     # the trials whose name matches
 //	go run ./tests/chaos -from COMMITS   # upgrades from each of these commits to this version and back
 //	go run ./tests/chaos -only slow -rounds 10 -parallel 4   # busy, paused and cut off replicas
@@ -19,7 +19,7 @@
 // # Files
 //
 //   - trials.go lists the trials, plan.go runs them all, and lab.go runs one.
-//   - slow.go has the trials in which no process dies, and trouble.go runs one of these.
+//   - slow.go has the trials in which no process dies, deploy.go those with a deploy, and trouble.go runs one of these.
 //     visitors.go makes their calls, and history.go judges the answers.
 //   - crash.go, restart.go and split.go are what happens to the nodes.
 //   - networks.go cuts the network, and table.go prints the results.

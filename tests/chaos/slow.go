@@ -25,14 +25,17 @@ func slowTrials(replicas, backups int) []trial {
 		{name: "fence, EndSessions", nodes: 5, fenced: true, split: true, play: throughTrouble(endSessionsInPartition)},
 	}
 	for i := range all {
+		all[i].nodes = cmp.Or(replicas, all[i].nodes)
+	}
+	all = append(all, deployTrials(replicas)...)
+	for i := range all {
 		t := &all[i]
 		t.name = "slow: " + t.name
 		t.program = "tests/chaos/replica"
-		t.nodes = cmp.Or(replicas, t.nodes)
 		t.backups = cmp.Or(backups, 1)
 		t.args = []string{"-users"}
 		if t.fenced {
-			t.args = append(t.args, "-fence", strconv.Itoa(majority(t.nodes)))
+			t.args = append(t.args, "-fence", strconv.Itoa(majority(t.nodes+t.spares)))
 		}
 	}
 	// Two replicas have no minority that could be cut off.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -29,8 +30,9 @@ type trouble struct {
 	quit     chan struct{} // closed to end the visits
 	visiting sync.WaitGroup
 
-	mu     sync.Mutex          // guards pauses, and orders the signals
-	pauses map[*fleet.Node]int // a replica is paused while its count is above 0
+	mu      sync.Mutex          // guards pauses and stopped, and orders the signals
+	pauses  map[*fleet.Node]int // a replica is paused while its count is above 0
+	stopped []*fleet.Node
 }
 
 // throughTrouble plays a script, which returns when the trouble is over.
@@ -89,7 +91,7 @@ func (t *trouble) keepVisiting(ctx context.Context, n *fleet.Node) {
 		case <-t.quit:
 			return
 		}
-		if t.isPaused(n) || len(open) == cap(open) {
+		if !t.takesVisits(n) || len(open) == cap(open) {
 			continue
 		}
 		open <- struct{}{}
@@ -100,10 +102,10 @@ func (t *trouble) keepVisiting(ctx context.Context, n *fleet.Node) {
 	}
 }
 
-func (t *trouble) isPaused(n *fleet.Node) bool {
+func (t *trouble) takesVisits(n *fleet.Node) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.pauses[n] > 0
+	return t.pauses[n] == 0 && !slices.Contains(t.stopped, n)
 }
 
 func (t *trouble) pause(nodes ...*fleet.Node)  { t.addPauses(nodes, 1) }
