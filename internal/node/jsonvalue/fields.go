@@ -12,7 +12,6 @@ import (
 type field struct {
 	declared reflect.StructField // Index leads to it from the outer struct
 	name     string              // in JSON
-	label    string              // the name as it is written, with its colon
 	shape    *shape
 
 	tagged, omitEmpty, omitZero, quoted bool

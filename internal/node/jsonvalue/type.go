@@ -7,7 +7,7 @@
 //     with a stand-in (standin.go). methods.go does that for types with marshalers and unmarshalers.
 //   - zones.go keeps the instant of a time, and protobuf.go finds messages that would come back empty.
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
-//   - quick.go decodes the usual values in one pass, with the results of encoding/json. quick_write.go encodes them.
+//   - quick.go decodes the usual values in one pass, with the results of encoding/json.
 //   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
 //   - origin.go marks the JSON that a loader has made.
 //   - size.go says how much memory a decoded value takes.
@@ -28,9 +28,8 @@ import (
 
 // Type encodes and decodes the values of one Go type. Any goroutine may use it.
 type Type struct {
-	root    *shape
-	held    sync.Map  // reflect.Type to *shape, for the types that were found in interfaces
-	writers sync.Pool // of *writer
+	root *shape
+	held sync.Map // reflect.Type to *shape, for the types that were found in interfaces
 }
 
 // For returns the Type of t.
@@ -171,8 +170,6 @@ func (all shapes) addFields(s *shape) {
 	for i := range s.fields {
 		f := &s.fields[i]
 		f.shape, s.byName[f.name] = all.add(f.declared.Type), i
-		label, _ := json.Marshal(f.name) // a string cannot fail
-		f.label = string(label) + ":"
 		s.has |= structs
 		if f.always() {
 			s.required |= 1 << i

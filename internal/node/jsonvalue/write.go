@@ -14,9 +14,6 @@ const maxNesting = 10000
 // Marshal returns the JSON of v, which has the Type's type. It returns an error if Unmarshal could
 // not read that, or would return another number.
 func (t *Type) Marshal(v any) ([]byte, error) {
-	if b := t.encodeQuickly(v); b != nil {
-		return checkNesting(b)
-	}
 	out := v
 	if t.root.has&(doubts|times) != 0 {
 		standIn, r := t.walk(v, false)

@@ -3,48 +3,23 @@ package jsonvalue
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"math"
-	"math/rand/v2"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 )
 
-// writesAlike returns an error unless the quick encoder gives up, or has the bytes of encoding/json.
-func writesAlike(typ *Type, v any) (done bool, _ error) {
-	got := typ.encodeQuickly(v)
-	if got == nil {
-		return false, nil
-	}
-	if want, err := json.Marshal(v); err != nil || !bytes.Equal(got, want) {
-		return true, fmt.Errorf("a %T is written as\n%q, but encoding/json gives\n%q, %v", v, got, want, err)
-	}
-	return true, nil
-}
-
-func TestQuickWritesAsEncodingJSON(t *testing.T) {
-	written := uint64(0)
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
-		m := &maker{Rand: rand.New(rand.NewPCG(seed, 1))}
-		typ := For(m.typ(m.IntN(4)))
-		for range 3 {
-			done, err := writesAlike(typ, m.value(typ.root.t, 5).Interface())
-			if err != nil {
-				t.Fatalf("-seed %d -seeds 1: %v", seed, err)
-			}
-			if done {
-				written++
-			}
-		}
-	}
-	if written < *seeds/4 {
-		t.Errorf("the quick encoder has written only %d values", written)
+// writesAlike fails unless Marshal has the bytes of encoding/json, or both refuse the value.
+func writesAlike(t *testing.T, v any) {
+	t.Helper()
+	got, err := For(reflect.TypeOf(v)).Marshal(v)
+	if want, wantErr := json.Marshal(v); (err == nil) != (wantErr == nil) || !bytes.Equal(got, want) {
+		t.Fatalf("a %T is written as\n%q, %v, but encoding/json gives\n%q, %v", v, got, err, want, wantErr)
 	}
 }
 
-// plainMedley has a field of each kind that the quick encoder writes or hands over.
+// plainMedley has a field of each kind that needs no stand-in.
 type plainMedley struct {
 	Text   string
 	Texts  []string        `json:"<a&b>"`
@@ -65,7 +40,7 @@ type plainMedley struct {
 	Promoted
 }
 
-func TestQuickWritesEdgeCases(t *testing.T) {
+func TestEdgeCasesAreWrittenAsByEncodingJSON(t *testing.T) {
 	values := []plainMedley{{Texts: []string{}, Bytes: []byte{1}, Map: map[string]uint8{"b": 1, "a": 2}, Number: "1.0", Next: &plainMedley{}}}
 	for c := range 256 {
 		for _, at := range []int{0, 3, 7, 8, 15, 17} {
@@ -82,20 +57,8 @@ func TestQuickWritesEdgeCases(t *testing.T) {
 	for _, when := range []time.Time{time.Now(), time.Unix(1<<40, 0), time.Unix(1, 5).In(time.FixedZone("", 19800)), time.Unix(1, 0).In(time.FixedZone("", 25*3600))} {
 		values = append(values, plainMedley{When: when, Since: when})
 	}
-	typ := For(reflect.TypeFor[plainMedley]())
 	for _, v := range values {
-		done, err := writesAlike(typ, v)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := json.Marshal(v); !done && err == nil {
-			t.Errorf("the quick encoder gives up on %+v", v)
-		}
-	}
-	cycle := plainMedley{}
-	cycle.Next = &cycle
-	if typ.encodeQuickly(cycle) != nil {
-		t.Error("a cycle is written")
+		writesAlike(t, v)
 	}
 }
 
@@ -110,11 +73,9 @@ func decodedShopSessions(tb testing.TB) (sessions []*shopSession) {
 	return sessions
 }
 
-func TestQuickWritesUsualValues(t *testing.T) {
+func TestSessionsAreWrittenAsByEncodingJSON(t *testing.T) {
 	for _, s := range decodedShopSessions(t) {
-		if done, err := writesAlike(For(reflect.TypeOf(s)), s); !done || err != nil {
-			t.Errorf("written: %v, %v", done, err)
-		}
+		writesAlike(t, s)
 	}
 }
 
