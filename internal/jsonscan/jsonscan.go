@@ -12,6 +12,7 @@ import (
 type Scanner struct {
 	Text  []byte
 	At    int
+	Valid bool // encoding/json has accepted the text, and so has bounded its depth
 	depth int
 }
 
@@ -51,7 +52,7 @@ func (s *Scanner) Word(w string) bool {
 
 // List moves past an array or an object, and calls element to move past each of its parts.
 func (s *Scanner) List(open, end byte, element func() bool) bool {
-	if s.depth++; s.depth > maxDepth || !s.Take(open) {
+	if s.depth++; s.depth > maxDepth && !s.Valid || !s.Take(open) {
 		return false
 	}
 	for first := true; !s.Take(end); first = false {

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/peercache/peercache/internal/jsonscan"
 )
 
 // Fit says how JSON that was written for another version of a type differs from it.
@@ -22,7 +24,7 @@ func (t *Type) fit(b []byte) Fit {
 	if t.root.has&structs == 0 {
 		return Fit{}
 	}
-	s := matcher{scanner: scanner{text: b}}
+	s := matcher{Scanner: jsonscan.Scanner{Text: b, Valid: true}}
 	if r := s.match(t.root, false); r != nil {
 		return Fit{Incomplete: true, Renamed: strings.TrimPrefix(r.path, ".")}
 	}
@@ -30,52 +32,69 @@ func (t *Type) fit(b []byte) Fit {
 }
 
 type matcher struct {
-	scanner
+	jsonscan.Scanner
 	incomplete bool
 }
 
 // match moves past a value, unless it finds a renamed field. addressable is as when the value is written.
 func (s *matcher) match(of *shape, addressable bool) *refusal {
-	switch c, kind := s.peek(), of.t.Kind(); {
+	switch c, kind := s.Peek(), of.t.Kind(); {
 	case of.has&structs == 0 || of.reshaped || of.unmarshals || of.marshalsAt(addressable):
 	case kind == reflect.Pointer:
 		return s.match(of.elem, true)
 	case kind == reflect.Struct && c == '{':
 		return s.matchObject(of, addressable)
-	case kind == reflect.Map && c == '{', (kind == reflect.Slice || kind == reflect.Array) && c == '[':
-		for s.at++; s.more(); {
-			if kind == reflect.Map {
-				s.str()
-			}
-			if r := s.match(of.elem, kind == reflect.Slice || kind == reflect.Array && addressable); r != nil {
-				return r.in("[]")
-			}
-		}
-		return nil
+	case kind == reflect.Map && c == '{':
+		return s.matchElements('{', '}', of.elem, false)
+	case (kind == reflect.Slice || kind == reflect.Array) && c == '[':
+		return s.matchElements('[', ']', of.elem, kind == reflect.Slice || addressable)
 	}
-	s.skip()
+	s.Value()
 	return nil
 }
 
-func (s *matcher) matchObject(of *shape, addressable bool) *refusal {
+func (s *matcher) matchElements(open, end byte, elem *shape, addressable bool) (r *refusal) {
+	s.List(open, end, func() bool {
+		if open == '{' {
+			s.name()
+		}
+		if r = s.match(elem, addressable); r != nil {
+			r = r.in("[]")
+		}
+		return r == nil
+	})
+	return r
+}
+
+// name moves past a name and its colon, and returns the name with its quotes.
+func (s *matcher) name() []byte {
+	quoted, _ := s.Str()
+	s.Take(':')
+	return quoted
+}
+
+func (s *matcher) matchObject(of *shape, addressable bool) (r *refusal) {
 	var few [64]bool
 	seen := few[:]
 	if len(of.fields) > len(few) {
 		seen = make([]bool, len(of.fields))
 	}
 	unknown, next := false, 0
-	for s.at++; s.more(); {
-		i := of.fieldNamed(s.str(), next)
+	s.List('{', '}', func() bool {
+		i := of.fieldNamed(s.name(), next)
 		if i < 0 {
 			unknown = true
-			s.skip()
-			continue
+			return s.Value() != nil
 		}
 		f := &of.fields[i]
 		seen[i], next = true, i+1
-		if r := s.match(f.shape, addressable || f.indirect); r != nil {
-			return r.in("." + f.declared.Name)
+		if r = s.match(f.shape, addressable || f.indirect); r != nil {
+			r = r.in("." + f.declared.Name)
 		}
+		return r == nil
+	})
+	if r != nil {
+		return r
 	}
 	for i := range of.fields {
 		if f := &of.fields[i]; !seen[i] && f.always() {

@@ -3,6 +3,7 @@ package jsonvalue
 import (
 	"encoding/json"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 )
@@ -32,6 +33,7 @@ func TestMismatch(t *testing.T) {
 		{price{}, `{"NAME":"a"}`, ""},
 		{price{}, `{"name":"a","PRICE\u003c":1,"Old":1}`, ""},
 		{price{}, `null`, ""},
+		{price{}, `{"Old":` + strings.Repeat("[", 300) + strings.Repeat("]", 300) + `,"Name":"a"}`, "Cents"}, // too deep for the quick decoder
 		{order{}, `{"Lines":{"secret":[null,{"Name":"a","price<":1},{"Title":"a","price<":1}]},"Any":1}`, "Lines[][].Name"},
 		{order{}, `{"Lines":{"secret":[{"Name":"a"},{"Name":"a","price<":1,"Old":1}]},"Any":{"Old":1}}`, ""}, // in different objects
 		{[1]price{}, `[{"Old":1}]`, "[].Name"},

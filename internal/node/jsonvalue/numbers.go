@@ -1,10 +1,14 @@
 package jsonvalue
 
 import (
+	"bytes"
 	"encoding/json"
+	"iter"
 	"reflect"
 	"strconv"
 	"strings"
+
+	"github.com/peercache/peercache/internal/jsonscan"
 )
 
 // In an interface, encoding/json reads every number as a float64. Here it does so only if the number
@@ -47,6 +51,28 @@ func digits(number string) string {
 		number = number[:i]
 	}
 	return strings.Replace(strings.Trim(number, "-0."), ".", "", 1)
+}
+
+// longNumbersIn yields the start and the end of each number that may be too much for a float64. In invalid JSON it may end early.
+func longNumbersIn(text []byte) iter.Seq2[int, int] {
+	return func(yield func(start, end int) bool) {
+		s := jsonscan.Scanner{Text: text}
+		for c := s.Peek(); c != 0; c = s.Peek() {
+			switch start := s.At; {
+			case c == '"':
+				if quoted, _ := s.Str(); quoted == nil {
+					return
+				}
+			case c == '-' || '0' <= c && c <= '9':
+				number := s.Number()
+				if (len(number) > safeDigits || bytes.ContainsAny(number, "eE")) && !yield(start, s.At) {
+					return
+				}
+			default:
+				s.At++
+			}
+		}
+	}
 }
 
 // markIntegers returns JSON in which no integer is mistaken for a float64 next to it.

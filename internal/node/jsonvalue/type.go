@@ -8,7 +8,7 @@
 //   - zones.go keeps the instant of a time, and protobuf.go finds messages that would come back empty.
 //   - read.go decodes, and numbers.go decides which numbers in an interface become a float64.
 //   - quick.go decodes the usual values in one pass, with the results of encoding/json.
-//   - match.go notices JSON that was written for another version of a struct. It reads with scan.go.
+//   - match.go notices JSON that was written for another version of a struct.
 //   - origin.go marks the JSON that a loader has made.
 //   - size.go says how much memory a decoded value takes.
 //
