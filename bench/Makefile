@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-reads bench-redis bench-full bench-hang bench-overload bench-quick one build node micro scale scale-together scale-restart scale-gib vet
+.PHONY: bench bench-all bench-reads bench-redis bench-full bench-hang bench-overload bench-quick one build node micro vet
 
 bench: build node ## all published tables and charts, in 30 minutes at most; rewrites results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most 30m -node $(BIN)/peercache $(ARGS)
@@ -40,19 +40,6 @@ micro: build ## the Go benchmarks of the library, 10 times, summed up by benchst
 	cd .. && $(GO) test -run '^$$' -bench . -count 10 -benchtime 200ms ./cache ./internal/wire > $(BIN)/micro.txt
 	cd .. && $(GO) test -run '^$$' -bench 'Hit|Remote|Ring|Route' -count 10 -benchtime 200ms ./internal/node/... ./tests/cluster/calls >> $(BIN)/micro.txt
 	benchstat $(BIN)/micro.txt
-
-scale: ## 3 to 5 to 2 processes, 50,000 entries, one after the other (about 35 s)
-	$(GO) build -o $(BIN)/ ./scale
-	$(BIN)/scale $(ARGS)
-
-scale-together: ## the same, two joining and three leaving at the same time
-	$(MAKE) scale ARGS="-together $(ARGS)"
-
-scale-restart: ## 5 processes, 100,000 entries, 2,000 calls/s: three restart, one joins; medians of 5 runs (about 5 min)
-	$(MAKE) scale ARGS="-restart -rate 2000 -secret -quiet 1s -runs 5 $(ARGS)"
-
-scale-gib: ## 1 GiB over 3 processes, one joins, one leaves (about 45 s, 5 GiB of memory)
-	$(MAKE) scale ARGS="-gib 1 $(ARGS)"
 
 vet: ## everything that has to be green here
 	$(GO) vet ./...

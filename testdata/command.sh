@@ -56,7 +56,6 @@ case $command in
 "make micro") long; need benchstat ;;
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
 "make one "* | "make -C bench one "*) long; export ARGS="-quick" ;;
-"make scale-restart") long; export ARGS="-runs 1" ;;
 "make "* | *" -bench "* | *./tests/chaos* | *TestSimFindsFaults* | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
 
 # Those that need something
