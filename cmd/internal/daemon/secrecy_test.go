@@ -103,8 +103,18 @@ func TestNoCommandPrintsAPassword(t *testing.T) {
 
 	url := "redis://:" + mark + "@" + at
 	for _, args := range [][]string{
-		{url}, {"status", url}, {"health", url}, {"status", "-check=" + url}, {"get", "c", "k", "-join", url},
-		{"-join", url}, {"-bind", url}, {"-peer", url}, {"-advertise", url}, {"-http", url}, {"-redis", url}, {"-memory", url},
+		{url},
+		{"status", url},
+		{"health", url},
+		{"status", "-check=" + url},
+		{"get", "c", "k", "-join", url},
+		{"-join", url},
+		{"-bind", url},
+		{"-peer", url},
+		{"-advertise", url},
+		{"-http", url},
+		{"-redis", url},
+		{"-memory", url},
 	} {
 		check(variables(), args...)
 	}
