@@ -35,6 +35,9 @@ import (
 const joinVariable, gateVariable = "REPLICA_JOIN", "REPLICA_GATE"
 
 func TestMain(m *testing.M) {
+	if os.Getenv(preforkVariable) != "" {
+		log.Fatal(runPrefork())
+	}
 	if os.Getenv(gateVariable) == "" {
 		m.Run()
 	} else if err := runReplica(); err != nil {
