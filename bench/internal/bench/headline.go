@@ -1,35 +1,39 @@
 package bench
 
 import (
+	"slices"
+
 	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
 // workloads are in both READMEs.
-var workloads = []struct{ bench, label string }{
-	{"pages", "A page view through scs, 3 replicas"},
-	{"sessions", "Sessions, 3 replicas"},
-	{"sessions12", "Sessions, 12 replicas"},
-	{"sticky", "Sticky sessions, 3 replicas"},
-	{"sticky12", "Sticky sessions, 12 replicas"},
-	{"catalogue", "A catalogue, 3 replicas"},
-	{"catalogue12", "A catalogue, 12 replicas"},
+var workloads = []struct{ bench, kase, label string }{
+	{"pages", oneBackup, "A page view through scs, 3 replicas"},
+	{"sessions", oneBackup, "Sessions, 3 replicas"},
+	{"sessions12", oneBackup, "Sessions, 12 replicas"},
+	{"sticky", oneBackup, "Sticky sessions, 3 replicas"},
+	{"sticky12", oneBackup, "Sticky sessions, 12 replicas"},
+	{"sticky12", localTokens, "The same with local tokens"},
+	{"sticky12", afterDeploy, "The same after a rolling deploy"},
+	{"catalogue", oneBackup, "A catalogue, 3 replicas"},
+	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
 }
 
 func workloadBenches() (names []string) {
 	for _, w := range workloads {
 		names = append(names, w.bench)
 	}
-	return names
+	return slices.Compact(names)
 }
 
 // contenders picks from the rows of one benchmark.
-func (all results) contenders() (ours, redis, caching report.Row) {
+func (all results) contenders(kase string) (ours, redis, caching report.Row) {
 	redis = all.row(product.RedisStore, "")
 	if redis.Product == "" {
 		redis = all.row(plainRedis.name, plainRedis.kase)
 	}
-	return all.row(product.Peercache, oneBackup), redis, all.row(cachingRedis.name, cachingRedis.kase)
+	return all.row(product.Peercache, kase), redis, all.row(cachingRedis.name, cachingRedis.kase)
 }
 
 // Headline returns the project's README with the table of these rows.
@@ -39,13 +43,14 @@ func Headline(readme string, rows []report.Row) (string, error) {
 
 func headlineTable(all results) *report.Table {
 	t := &report.Table{Head: []string{"", "peercache", "Redis", "Redis with client-side caching", "peercache ÷ Redis"}}
-	add := func(label, bench, figure string) {
-		ours, redis, caching := all.of(bench).contenders()
+	addCase := func(label, bench, kase, figure string) {
+		ours, redis, caching := all.of(bench).contenders(kase)
 		t.Add(label, cell(ours, figure), cell(redis, figure), cell(caching, figure), quotient(ours, redis, figure))
 	}
+	add := func(label, bench, figure string) { addCase(label, bench, oneBackup, figure) }
 	t.Add("**CPU time of a call, in µs**", "", "", "", "")
 	for _, w := range workloads {
-		add(w.label, w.bench, cpuFigure)
+		addCase(w.label, w.bench, w.kase, cpuFigure)
 	}
 	ours, redis := all.servers("SET", oneBackup)
 	t.Add("A Redis client's `SET`, 3 nodes", cell(ours, cpuFigure), cell(redis, cpuFigure), "", quotient(ours, redis, cpuFigure))

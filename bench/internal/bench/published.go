@@ -25,7 +25,7 @@ func Published() []Step {
 		{Name: "sessions", Takes: 125 * time.Second},
 		{Name: "sessions12", Takes: 75 * time.Second},
 		{Name: "sticky", Takes: 55 * time.Second},
-		{Name: "sticky12", Takes: 85 * time.Second},
+		{Name: "sticky12", Takes: 180 * time.Second},
 		{Name: "catalogue", Takes: 60 * time.Second},
 		{Name: "catalogue12", Takes: 130 * time.Second},
 		{Name: "catalogue-full", Takes: 60 * time.Second},

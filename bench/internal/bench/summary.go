@@ -193,7 +193,7 @@ func workloadsSummary(all results) *report.Table {
 		"CPU µs a call", "peercache", "Redis", "with client-side caching", "groupcache-go", "peercache ÷ Redis", "÷ client-side caching",
 	}}
 	for _, w := range workloads {
-		ours, redis, caching := all.of(w.bench).contenders()
+		ours, redis, caching := all.of(w.bench).contenders(w.kase)
 		groupcache := all.of(w.bench).row(product.GroupcacheGo, "")
 		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), cell(caching, cpuFigure), cell(groupcache, cpuFigure),
 			quotient(ours, redis, cpuFigure), quotient(ours, caching, cpuFigure))

@@ -44,6 +44,10 @@ type Work struct {
 	Sticky bool `json:"sticky,omitempty"`
 	// NewTokens gives a user a new token after a logout, because a session store refuses the old one.
 	NewTokens bool `json:"new_tokens,omitempty"`
+	// LocalTokens gives each login a token that its process owns.
+	LocalTokens bool `json:"local_tokens,omitempty"`
+	// Filled says that earlier processes have stored the sessions.
+	Filled bool `json:"filled,omitempty"`
 	// IdleTimeout is that of scs, with Pages.
 	IdleTimeout time.Duration `json:"idle_timeout,omitempty"`
 }

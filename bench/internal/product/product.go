@@ -87,6 +87,10 @@ type Part struct {
 	// Sessions, where not nil, are the same with decoded values, where that is
 	// not a Get that is then decoded.
 	Sessions *Sessions
+	// LocalToken is cluster.Cache.LocalToken for the cache of Store.
+	LocalToken func(draw func() (token, key string)) string
+	// Leave hands the process's entries to the others.
+	Leave func(ctx context.Context) error
 	// Store is the product as a store of scs.
 	Store scs.Store
 	// Bus opens publish and subscribe.

@@ -30,7 +30,13 @@ func (part *Part) openSessions(n *cluster.Node, p Place) error {
 	var options cluster.Options[*load.Session]
 	switch p.Use {
 	case ForSessions, ForPages:
-		store, err := scsstore.New(n, scsstore.Options{AlwaysWait: p.Use == ForSessions})
+		const name = "scs"
+		same, err := cluster.NewCache(n, name, cluster.Options[[]byte]{Reserve: 0.5})
+		if err != nil {
+			return err
+		}
+		part.LocalToken = same.LocalToken
+		store, err := scsstore.New(n, scsstore.Options{Name: name, AlwaysWait: p.Use == ForSessions})
 		part.Store, part.Sessions = store, sessionsIn(store)
 		return err
 	case ForCatalogue:
