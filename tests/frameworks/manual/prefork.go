@@ -11,12 +11,12 @@ import (
 
 func startWithPrefork(ctx context.Context, cfg cluster.Config) (*cluster.Node, error) {
 	if fiber.IsChild() {
-		cfg.Client, cfg.Join = true, []string{os.Getenv("PARENT_NODE")}
-		return cluster.Start(ctx, cfg)
+		cfg.Client = true
+		cfg.Join = []string{os.Getenv("PARENT_NODE")}
 	}
 	node, err := cluster.Start(ctx, cfg)
-	if err != nil {
-		return nil, err
+	if err == nil && !fiber.IsChild() {
+		os.Setenv("PARENT_NODE", node.GossipAddr()) // the children inherit it
 	}
-	return node, os.Setenv("PARENT_NODE", node.GossipAddr()) // the children inherit it
+	return node, err
 }
