@@ -29,6 +29,23 @@ var corners = map[string]func(w *world, a *process) bool{
 		a.Met(resumed, w.nodes[2].Self(), Terms{Known: true, Served: true, Behind: true}, true, true)
 		return hadHeir && a.judgeCopies() == dropCopies
 	},
+	"paused-member-is-heir": func(w *world, a *process) bool {
+		c, resumed := &w.nodes[2], w.now+time.Minute
+		c.Stopped(1, w.now, resumed) // it has caught up before a asks it
+		a.Stopped(1, w.now, resumed)
+		a.Refused(resumed, 'b')
+		a.OthersLost(c.Losses())
+		a.endInquiry()
+		return a.judgeCopies() == dropCopies
+	},
+	"ignores-unheard-member": func(w *world, a *process) bool {
+		resumed := w.now + time.Minute
+		a.Stopped(1, w.now, resumed)
+		a.Heard(resumed, FromOthers, Record{Speaks: codec.Protocol, ID: 'd', Name: "d", State: Active})
+		a.Refused(resumed, 'b') // b and d may have had the only copies of a write
+		a.endInquiry()
+		return a.judgeCopies() == holdCopies
+	},
 	"leaver-may-have-served": func(w *world, a *process) bool {
 		resumed := w.now + time.Minute
 		for _, i := range []int{1, 2} {

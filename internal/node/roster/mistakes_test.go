@@ -31,7 +31,6 @@ var shows = []struct{ mistake, cluster, schedule string }{
 	{"keeps-offered-table", "three and a wave", "c....10 ...pp10"},
 	{"ignores-heirs", "three", "xp.10"},
 	{"ignores-returned-member", "five", "....p10 ...p.24 p...p18"},
-	{"ignores-unheard-member", "three and a joiner", "c...10 .p.p10"},
 	{"late-member-is-witness", "three", "p..3 ps.1 p..4"},
 	{"late-node-is-witness", "two", "p.1 sp7"},
 	{"later-answer-counts", "three", "pp.32 ...1 ..p32"},
@@ -48,7 +47,6 @@ var shows = []struct{ mistake, cluster, schedule string }{
 	{"patience-never-ends", "three", "pp.32"},
 	{"patience-never-restarts", "three", "pp.1 ...1 pp.32"},
 	{"patience-runs-while-late", "three", "spp32"},
-	{"paused-member-is-heir", "three", "p..10 pp.10 p.x1"},
 	{"resumed-half-is-enough", "three and a joiner", "c..c7 .p.c10 p...2"},
 	{"resumed-nodes-wait-for-each-other", "three", ".p.18 p.p14 ..p13 p..14"},
 	{"returned-member-has-no-vote", "four", "pp..9 ..c.4 ...p14 ..xc7"},
@@ -70,7 +68,6 @@ var shows = []struct{ mistake, cluster, schedule string }{
 	{"believes-reported-loss", "three are replaced, by word", "p...3 pp.l9"},
 	{"awaits-member-that-has-left", "two are replaced, by word", "p.-8 p.j1 l.p8"},
 	{"forgets-silent-heir", "three are replaced, late", "llc.9 oo.p9"},
-	{"hears-no-goodbyes", "three are replaced, vanishes", "pll.9"},
 }
 
 func TestRulesNeededForRosters(t *testing.T) {

@@ -26,6 +26,7 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		"serves-while-holding":          {five, oldCopiesWait},
 		"ignores-silent-clock":          {five, pausedHaveFastClocks},
 		"leaves-without-heir":           deployStories["the other one is paused"],
+		"hears-no-goodbyes":             deployStories["all others vanish during a pause"],
 		"tries-no-seeds":                deployStories["all others are replaced during a partition"],
 	} {
 		mistakes.Make("patience/" + mistake)
