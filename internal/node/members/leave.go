@@ -40,7 +40,7 @@ var errAwaited = errors.New("cluster: entries were not handed over, because the 
 
 // awaitHeir keeps this node active while no other one is, and a silent member may still come back. It reports whether it has waited.
 func (m *Members) awaitHeir(ctx context.Context) (waited bool) {
-	if !m.awaitsHeir() {
+	if ctx.Err() != nil || !m.awaitsHeir() {
 		return false
 	}
 	m.Log.Warn("cluster: leaving waits for silent members to take the entries", "silent", strings.Join(m.SilentNames(), ", "))

@@ -136,6 +136,7 @@ func (s *site) stopCutOff(how sim.Cut, m []*machine) {
 	s.cutOff(how, m[:1], m[1:]...)
 	s.agreed(m[0])
 	s.agreed(m[1:]...)
+	time.Sleep(cluster.DefaultPatience) // until then Leave would wait for the others
 	s.stop(m[0])
 	time.Sleep(20 * time.Second) // for its leases
 	s.Net.Heal()

@@ -112,6 +112,7 @@ var lateStories = map[string]story{
 		s.cutAll(sim.BlackHole)
 		s.agreed(m[0])
 		s.agreed(m[1])
+		time.Sleep(cluster.DefaultPatience) // until then Leave would wait for b
 		s.stop(m[0])
 		time.Sleep(10 * time.Second) // for the leases of a
 		s.remove(m[1], 20)
