@@ -53,6 +53,7 @@ var calls = map[string]func(*run, cache, step){
 var methodsLeftOut = map[string]string{
 	"Name":             "it depends on no option and no other call",
 	"Stats":            "the model has no counters",
+	"LocalToken":       "it only asks which node owns a key",
 	"CountUndecodable": "it only changes a counter",
 	"CountRefused":     "it only changes a counter",
 }
