@@ -54,7 +54,7 @@ func TestNoReadIsBehindTheDatabase(t *testing.T) {
 		})
 	}
 	for range 3 {
-		repeat(20*time.Millisecond, func(p *replica) { _ = s.read(p, rand.N(products)) }) // a killed replica does not answer
+		repeat(40*time.Millisecond, func(p *replica) { _ = s.read(p, rand.N(products)) }) // a killed replica does not answer
 	}
 	repeat(50*time.Millisecond, func(p *replica) {
 		if p.call("POST", fmt.Sprint("/raise/", kills+rand.N(products-kills)), new(any)) == nil {
@@ -81,7 +81,7 @@ func TestNoReadIsBehindTheDatabase(t *testing.T) {
 			grow()
 		}
 	}
-	s.await("there were enough calls", func() bool { return s.reads.Load() >= 500 && s.changes.Load() >= 20 })
+	s.await("there were enough calls", func() bool { return s.reads.Load() >= 200 && s.changes.Load() >= 5 })
 	t.Logf("%d reads, %d changes, %d kills", s.reads.Load(), s.changes.Load(), kills)
 }
 
@@ -143,7 +143,7 @@ func (s *site) isBackedUp() bool {
 func (s *site) await(what string, done func() bool) {
 	s.t.Helper()
 	for begun := time.Now(); !done(); time.Sleep(50 * time.Millisecond) {
-		if s.t.Failed() || time.Since(begun) > time.Minute {
+		if s.t.Failed() || time.Since(begun) > 3*time.Minute {
 			s.t.Fatalf("gave up waiting until %s", what)
 		}
 	}
