@@ -526,6 +526,12 @@ func (r *run) callKeysWithTag(c cache, st step) {
 	}
 }
 
+// callPlainSet has no condition. A Set that has to be sent again may come after the load, and a condition would tell.
+func (r *run) callPlainSet(c cache, st step) {
+	st.variant = 0
+	r.callSet(c, st)
+}
+
 // callDuringGet makes a call on another node while the loader of a Get runs.
 func (r *run) callDuringGet(c cache, st step) {
 	by, old := r.reader(), r.entry(st.key).content
@@ -542,7 +548,7 @@ func (r *run) callDuringGet(c cache, st step) {
 
 	st.node, st.keys = (st.node+1)%len(r.caches), []string{st.key}
 	other := r.caches[st.node]
-	writes := []func(cache, step){nil, r.callTouch, r.callTouch, r.callSet, r.callDelete, r.callInvalidateTags, r.callClear}
+	writes := []func(cache, step){nil, r.callTouch, r.callTouch, r.callPlainSet, r.callDelete, r.callInvalidateTags, r.callClear}
 	write := writes[st.variant%len(writes)]
 	if write != nil {
 		write(other, st)
