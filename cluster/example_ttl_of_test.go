@@ -31,11 +31,11 @@ func ExampleOptions_ttlOf() {
 		},
 	})
 	if err != nil {
-		log.Fatal(err)
+		log.Panic(err)
 	}
 	for _, service := range []string{"billing", "billing", "mail", "mail"} {
 		if _, err := tokens.Get(ctx, service); err != nil {
-			log.Fatal(err)
+			log.Panic(err)
 		}
 	}
 	// Output:
