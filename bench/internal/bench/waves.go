@@ -13,7 +13,7 @@ import (
 )
 
 // changeFor is the longest time for a change, with the start of its cluster.
-const changeFor = 2 * time.Minute
+const changeFor = 3 * time.Minute
 
 type waveCase struct {
 	name   string
@@ -75,6 +75,7 @@ func (r *Run) runCycle(ctx context.Context, cycle []*waveCase, cyclesLeft int) (
 				}
 			}
 			var o waves.Outcome
+			c.change.Aged = r.Aged
 			if err := ask(ctx, fleet, waves.DoChange, c.change, &o, changeFor); err != nil {
 				r.Fail(c.name, err)
 				r.Group.Stop()

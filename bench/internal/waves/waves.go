@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/bench/internal/load"
 	"github.com/peercache/peercache/bench/internal/loopback"
 	"github.com/peercache/peercache/bench/internal/proc"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -39,6 +40,8 @@ type Change struct {
 	Surge, Unavailable int
 	// StartFirst stops no replica before all new ones are ready.
 	StartFirst bool
+	// Aged waits until the replicas are old, so that they keep extra backups for the new ones.
+	Aged bool
 }
 
 // Outcome is what a Change has cost.
@@ -88,6 +91,9 @@ func (f *fleet) change(c Change) (Outcome, error) {
 		if err := f.rebuild(c); err != nil {
 			return Outcome{}, fmt.Errorf("before the change: %w", err)
 		}
+	}
+	if c.Aged && c.From > 0 {
+		time.Sleep(roster.NewFor)
 	}
 	f.outcome = Outcome{}
 	holdersBefore, errHolders := f.holders()
