@@ -37,7 +37,7 @@ func (c *Cache[V]) Prefetch(keys []string, values bool) {
 // change these bytes afterwards. Call it before the handle is used.
 func (c *Cache[V]) AdoptEdits() { c.adopts = c.raw }
 
-// Create is a Set with IfAbsent, for a caller that has just read the key at its owner. So it does not read again.
+// Create is a Set with IfAbsent that does not read first, because Redis clients save sessions with it.
 // A ttl of 0 means the cache's own.
 func (c *Cache[V]) Create(ctx context.Context, key string, v V, ttl time.Duration) error {
 	var o writeOp

@@ -116,16 +116,15 @@ func (u unit) overwrite(ctx context.Context) error {
 
 // overwriteIf is a Set with the condition of NX or XX, which the key's owner decides.
 func (u unit) overwriteIf(ctx context.Context) error {
-	now, present, only := time.Now().UnixMilli(), u.first.op.Needs == keyop.NeedsPresent, cluster.IfAbsent()
-	if present {
-		only = cluster.IfPresent()
-	}
+	now, present := time.Now().UnixMilli(), u.first.op.Needs == keyop.NeedsPresent
 	r, err := u.apply(keyop.Record{Exists: present}, now)
 	if err != nil {
 		return err
 	}
-	if u.first.Reply.Type != resp.TypeError {
-		err = u.first.space.Cache.Set(ctx, u.first.key, r.Stored, expiry(r, now)[0], only)
+	if u.first.Reply.Type != resp.TypeError && present {
+		err = u.first.space.Cache.Set(ctx, u.first.key, r.Stored, expiry(r, now)[0], cluster.IfPresent())
+	} else if u.first.Reply.Type != resp.TypeError {
+		err = u.create(ctx, r, now)
 	}
 	switch {
 	case u.first.Reply.Type == resp.TypeError, errors.Is(err, cluster.ErrTooLarge): // that is no error if the condition fails
@@ -134,6 +133,15 @@ func (u unit) overwriteIf(ctx context.Context) error {
 		_, err = u.apply(keyop.Record{Exists: !present}, now)
 	}
 	return err
+}
+
+// create stores a record if its key has no value, with one request.
+func (u unit) create(ctx context.Context, r *keyop.Record, now int64) error {
+	var ttl time.Duration
+	if r.Expires != 0 {
+		ttl = timeToLive(r, now)
+	}
+	return node.Of(u.first.space.Cache).Create(ctx, u.first.key, r.Stored, ttl)
 }
 
 // edit writes what the steps make of the present value.
@@ -162,11 +170,7 @@ func (u unit) edit(ctx context.Context) error {
 		if err != nil || !creates {
 			return err
 		}
-		var ttl time.Duration
-		if r.Expires != 0 {
-			ttl = timeToLive(r, now)
-		}
-		if err = node.Of(space.Cache).Create(ctx, key, r.Stored, ttl); !errors.Is(err, cluster.ErrChanged) {
+		if err = u.create(ctx, r, now); !errors.Is(err, cluster.ErrChanged) {
 			return err
 		}
 	}
