@@ -175,7 +175,8 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	if u.attempts > 1 { // a permit has not helped, and some other writer must get through
 		tasks.Sleep(ctx, rand.N(time.Millisecond<<min(u.attempts-2, 4)))
 	}
-	if u.marked { // until then each attempt would query the source in vain
+	hasMarks := u.c.marks != nil // the private query may have been that of another handle
+	if u.marked && hasMarks {    // until then each attempt would query the source in vain
 		if err := u.c.marks.awaitNone(ctx, r.hash); err != nil {
 			return *new(V), err
 		}

@@ -45,6 +45,7 @@ var changeStories = map[string]func(*story){
 	"a mark ends on a key that keeps changing":     markEndsOnABusyKey,
 	"a late commit is followed by a Delete":        lateCommitIsDeleted,
 	"a replica without the option gets the Delete": replicaWithoutTheOption,
+	"a handle without the option shares a query":   handleWithoutTheOption,
 	"two caches change together":                   twoCachesChange,
 	"a refusal names its cause":                    refusalsNameTheirCause,
 	"marks are bounded, and not evicted":           marksAreBounded,
@@ -414,6 +415,24 @@ func replicaWithoutTheOption(x *story) {
 		x.db.change("k")
 	}, "k")
 	x.expectCurrent("k", append(x.rows, without)...)
+}
+
+// The readers of a node share their wait for another node's load, and so the query that follows it.
+func handleWithoutTheOption(x *story) {
+	without := x.open("rows", x.db.options(0))[1]
+	var calls sync.WaitGroup
+	for _, c := range []*cluster.Cache[int]{x.slowly(0, time.Second, x.db.options(changeTimeout)), x.rows[1], x.rows[1]} {
+		calls.Go(func() { x.expectCurrent("k", c) })
+		time.Sleep(20 * time.Millisecond)
+	}
+	calls.Go(func() {
+		if _, err := updateRow(x.ctx, without, x.db, "k"); err != nil {
+			x.Errorf("Update: %v", err)
+		}
+	})
+	time.Sleep(20 * time.Millisecond)
+	x.during(x.rows[2], func() { time.Sleep(changeTimeout / 2) }, "k")
+	calls.Wait()
 }
 
 func twoCachesChange(x *story) {
