@@ -73,10 +73,8 @@ func (c *Cache[V]) tagsToKeep(ctx context.Context, t *turn, next V) ([]uint64, e
 	if t.want.Over == 0 || t.number == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
-	defer cancel()
-	var old found
-	tags, err := c.n.readWhole(ctx, t.namespace, t.hash, t.key, &old)
+	var old found // it comes with the tags and may be large, so this read has the whole RequestTimeout
+	tags, err := c.n.readWhole(context.WithoutCancel(ctx), t.namespace, t.hash, t.key, &old)
 	if err != nil && !isMiss(err) {
 		return nil, err
 	}

@@ -150,3 +150,33 @@ func TestSimRefreshKeepsNamedTags(t *testing.T) {
 		})
 	}
 }
+
+// A refresh fetches the old value for its tags, and the link needs 0.3 s for that.
+func TestSimLargeValueIsRefreshedOverASlowLink(t *testing.T) {
+	const size = 600 << 10
+	link := sim.LAN()
+	link.Bandwidth = 2 << 20
+	o := cluster.Options[[]byte]{
+		Fresh: 5 * time.Second,
+		Load:  func(context.Context, string) ([]byte, error) { return make([]byte, size+1), nil },
+	}
+	harness.Simulate(t, 1, link, func(s *harness.Simulation) {
+		ctx, nodes := context.Background(), harness.OnlyNodes(s.Cluster(2))
+		s.BackedUp(1)
+		harness.BackupsRead(s.T, nodes...)
+		viewer := harness.OpenBytes(s.T, nodes[0], "pairs")
+		for i, c := range harness.OpenEach(s.T, nodes, "pairs", o) { // one of them is not the owner
+			if err := c.Set(ctx, "key", make([]byte, size)); err != nil {
+				s.T.Fatal(err)
+			}
+			time.Sleep(o.Fresh + time.Second)
+			if _, err := c.Get(ctx, "key"); err != nil {
+				s.T.Fatal(err)
+			}
+			time.Sleep(3 * time.Second)
+			if v, err := viewer.Get(ctx, "key"); len(v) != size+1 {
+				s.Errorf("after a refresh on node %d, the value has %d bytes, with the error %v", i, len(v), err)
+			}
+		}
+	})
+}
