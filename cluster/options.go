@@ -27,8 +27,9 @@ type Options[V any] struct {
 	// loader's callers still get it. Add asks it only for the first number.
 	//
 	// No node serves the value after that time, not even while a refresh fails. To allow for the way between
-	// nodes, it ends a hundredth earlier, or a second if that is less. In such a cache, Touch can only bring an end
-	// forward, and returns errors.ErrUnsupported while a member is older than protocol 5.6.
+	// nodes, it ends a hundredth earlier, or a second if that is less. If the way takes longer, as to a node that
+	// is paused, the value ends that much later. In such a cache, Touch can only bring an end forward, and
+	// returns errors.ErrUnsupported while a member is older than protocol 5.6.
 	TTLOf func(key string, v V) time.Duration
 	// Codec encodes values. The default is encoding/json, and no encoding for []byte
 	// and string. Give all handles of a cache the same Codec, because those of one node share

@@ -74,8 +74,9 @@ func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 // needs Options.ChangeTimeout. The commit must take effect within that time, which is also the deadline of its context.
 //
 // Change marks the keys and deletes them, waiting for a failover if it must. If that fails, the error is an
-// ErrCommitNotRun. Otherwise Change calls commit once, deletes the keys again, and returns the result of commit.
-// If commit fails or panics, the marks stay for twice the timeout, because the source may still commit.
+// ErrCommitNotRun. Otherwise Change calls commit once, deletes the keys again even if ctx has ended, and returns
+// the result of commit. If commit fails or panics, the marks stay for twice the timeout, because the source
+// may still commit.
 //
 // While a key is marked, its reads run the loader, one at a time on each node, and nothing is stored. An Update or
 // Edit that writes waits until the marks are gone, and a SetIf that depends on such a read returns ErrChanged.
