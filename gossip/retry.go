@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"errors"
-	"net"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -30,16 +29,15 @@ func (g *Gossip) TrySeeds(skip func(addr string) bool) (complete bool) {
 	}
 	slices.Sort(addrs)
 	inParallel(slices.Compact(addrs), func(addr string) {
-		if isSilence(g.ask(addr)) {
+		if !isSettled(g.ask(addr)) {
 			inDoubt.Store(true)
 		}
 	})
 	return !inDoubt.Load()
 }
 
-// isSilence reports whether an attempt has failed in a way that a pause or a network partition can cause.
-func isSilence(err error) bool {
-	var network net.Error
-	timedOut := errors.As(err, &network) && network.Timeout()
-	return timedOut || address.IsErrno(err, syscall.EHOSTUNREACH) || address.IsErrno(err, syscall.ENETUNREACH)
+// isSettled reports whether an attempt has shown what runs at an address. An error of unknown cause has not.
+func isSettled(err error) bool {
+	refused := address.IsErrno(err, syscall.ECONNREFUSED) || errors.Is(err, errHungUp)
+	return err == nil || refused || isStranger(err) || errors.Is(err, errSelf)
 }

@@ -1,5 +1,7 @@
 package protocol
 
+import "slices"
+
 // A table may give a slot one backup more than the others have. This extra backup follows all rules of a backup. It only
 // gets less of its node's memory: to the protocol, that is a backup which evicts.
 
@@ -14,6 +16,26 @@ func (s *Slot) IsExtra() bool {
 	}
 	at := s.table.ExtraAt
 	return at != 0 && at == len(s.backups) && s.backups[at-1] == s.shared.Self && !s.hasOldCopy()
+}
+
+// noteNoRoom is called when an entry has not fit.
+func (s *Slot) noteNoRoom() { s.hasGaps = s.hasGaps || s.IsExtra() }
+
+// dropGaps is called before a table is switched. An extra backup that has lost entries must not pass for the slot's history
+// when its owner is gone: each lost entry would be a plain miss, and its floor would drop those of holders that come back.
+func (s *Slot) dropGaps(next *Table, out *Out) {
+	if !s.term.held() {
+		return
+	}
+	if s.IsExtra() && s.shared.Memory.Evictions(s.num) != s.evictions {
+		s.hasGaps = true
+	}
+	if !s.hasGaps || slices.Contains(next.Members, s.term.Raiser) {
+		return
+	}
+	dropped := Copy{s.shared.Self, s.term, s.writes}
+	s.Forget(out)
+	s.leaveRemnant(dropped)
 }
 
 // digestForClears is the same with and without extra backups, which make no difference to a clear.

@@ -140,6 +140,7 @@ func (s *Slot) adopt(out *Out) {
 	s.endPending()
 	s.endedOffers = 0
 	s.noteWhole(m.Have)
+	s.hasGaps = s.hasGaps && !s.whole && s.IsExtra()
 	s.unmerged = false
 	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)

@@ -84,6 +84,7 @@ func (s *Slot) drop() {
 		s.covered = nil
 	}
 	s.whole = false
+	s.hasGaps = false
 	s.unmerged = false
 	s.endPending()
 }
@@ -159,6 +160,7 @@ func (s *Slot) activate(now time.Duration) {
 	s.repeatedUpTo = s.shared.Clock.Now()
 	s.oldLeasesEnd = now + s.table.MaxNear
 	s.active = true
+	s.hasGaps = false
 	s.Thaw()
 	s.readable = false
 	s.endPending()

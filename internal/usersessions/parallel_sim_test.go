@@ -45,6 +45,9 @@ func TestSimParallelChangesOfOneSession(t *testing.T) {
 func TestSimParallelChangesDuringAHang(t *testing.T) {
 	slow.Test(t)
 	for name, open := range kinds {
+		if name == "session" { // it never repeats a save over a later one
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			simulate(t, open, nil, func(s *site) {
 				token := s.loginAt("ada")

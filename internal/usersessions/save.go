@@ -55,7 +55,7 @@ func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
 	default:
 		err = s.create(ctx, &w)
 	}
-	if node.IsUnproved(err) {
+	if node.IsUnproved(err) && !s.cfg.Database { // a later copy from the database may have newer permissions
 		err = s.replaceAgain(ctx, &w, s.Cache.WriteTimeout()-time.Since(begin), err)
 	}
 	return s.Cache.CountGivenUp(err)
@@ -67,7 +67,7 @@ func (s *Store[V]) replaceAgain(ctx context.Context, w *Save[V], within time.Dur
 	ctx, cancel := requestctx.WithTimeout(ctx, within)
 	defer cancel()
 	_, err := s.Cache.Update(ctx, w.Token, func(old V, found bool) (V, error) {
-		if !found || s.cfg.Database && !s.isOf(old, w.User) {
+		if !found {
 			return old, node.ErrNotFound
 		}
 		return w.Value, nil

@@ -36,18 +36,20 @@ func (r *Roster) activeRecords() (list []*Record) {
 
 // ageOfJoiner returns the age of a node that turns active beside these members.
 func ageOfJoiner(active []*Record) (age ring.Age) {
-	old := 0
+	old, founders := 0, 0
 	for _, m := range active {
 		if m.Age.Old {
 			old++
 			age.Rank = max(age.Rank, m.Age.Rank)
+		} else if m.Age.Rank == 0 { // it came before anybody was old, as in a staggered start
+			founders++
 		}
 		age.Before = max(age.Before, m.Age.Before) // a deploy may have replaced old members since it began
 	}
 	if old == 0 {
 		return ring.Age{}
 	}
-	age.Before = min(max(age.Before, old), len(active), gossip.MaxMembers)
+	age.Before = min(max(age.Before, old+founders), len(active), gossip.MaxMembers)
 	return age
 }
 

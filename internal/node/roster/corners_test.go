@@ -71,6 +71,16 @@ var corners = map[string]func(w *world, a *process) bool{
 		a.Refused(w.now+time.Minute, 'c') // a alone is a quorum of these two
 		return a.Effects(false).LookUp
 	},
+	"inquiry-ends-before-seat": func(w *world, a *process) bool {
+		now, d := w.now+time.Minute, Record{Speaks: codec.Protocol, ID: 'd', Name: "d", State: Active}
+		a.loseBothUnseen(now)
+		a.Met(now, d, Terms{Served: true, Behind: true}, true, false)
+		a.Asked('d', a.inquiry.round, true)
+		a.LookedUp(a.inquiry.round, true)
+		waited := a.Effects(false).Table == nil
+		a.Met(now, d, Terms{Served: true}, true, false)
+		return waited && a.Effects(false).Table != nil
+	},
 	"asks-no-joiners": func(w *world, a *process) bool {
 		a.Heard(w.now, FromItself, Record{Speaks: codec.Protocol, ID: 'd', Name: "d", State: Joining})
 		a.loseBothUnseen(w.now + time.Minute)

@@ -41,17 +41,20 @@ func (q *question) pose(round uint64) bool {
 
 // witnessed reports whether this node knows as much about a member's departure as the others do.
 func (r *Roster) witnessed(now time.Duration, o *other, goodbye bool) bool {
-	if r.isResuming() || r.self.InTable() && !r.holdsQuorumLease(now) {
+	if r.isResuming() || r.self.InTable() && !r.wasInTouch(now, o) {
 		return false
 	}
 	return goodbye || o.answeredAt > 0
 }
 
-// holdsQuorumLease reports whether a quorum has answered so lately that nobody can have gone on without this node.
-func (r *Roster) holdsQuorumLease(now time.Duration) bool {
+// wasInTouch reports whether a member or a quorum has answered so lately that the member cannot have gone on without this node.
+func (r *Roster) wasInTouch(now time.Duration, member *other) bool {
 	lease := r.table.Times.Unfenced
 	if r.self.Fence > 0 {
 		lease = r.table.Times.Quorum
+	}
+	if member.answeredAt > 0 && now < member.answeredAt+lease {
+		return true
 	}
 	count := 1
 	for _, o := range r.others {
@@ -137,9 +140,15 @@ func (r *Roster) askAll(chosen func(*other) bool) (answered bool) {
 		if o.question.pose(r.inquiry.round) {
 			r.out.Ask = append(r.out.Ask, id)
 		}
-		answered = answered && o.question.answered >= r.inquiry.round
+		answered = answered && o.question.answered >= r.inquiry.round && !r.awaitsSeat(o)
 	}
 	return answered
+}
+
+// awaitsSeat reports whether a member has answered, but comes into the table only when it has caught up after a pause.
+// A node that resumes waits for such a member in judgeCopies, and must not wait here, or both would.
+func (r *Roster) awaitsSeat(o *other) bool {
+	return o.InTable() && !o.met && !o.waitsForWave && r.self.InTable() && !r.isResuming()
 }
 
 // mayBeReplaced reports whether the members that have ended may have left their entries to nodes that nobody here knows.

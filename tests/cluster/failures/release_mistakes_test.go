@@ -14,6 +14,8 @@ func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
 	found.By(t, "release/stays-new", TestSimFirstMinuteEndsUnnoticed)
 	found.By(t, "release/no-limit", TestSimQuickDeploySparesTheLastOldReplica)
 	found.By(t, "release/forgets-earlier-size", TestSimQuickDeploySparesTheLastOldReplica)
+	found.By(t, "release/forgets-founders", TestSimDeployAfterAStaggeredStartSparesTheFirst)
+	found.By(t, "release/emptied-extra-counts", TestSimEmptiedExtraBackupIsNoCopy)
 	found.By(t, "release/one-digest", TestSimClientsSeeExtraBackups)
 	found.By(t, "release/evicts-for-extras", TestSimNothingIsEvictedForExtraBackups)
 }

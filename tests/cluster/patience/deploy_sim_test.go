@@ -43,6 +43,14 @@ var deployStories = map[string]struct {
 	"all others are replaced during a partition": {shape{nodes: 3, backups: 1, spares: 2}, func(tr *trial) {
 		tr.endure(tr.isolating(0, 12*time.Second), tr.replacingOthers(false))
 	}},
+	"the new ones are paused when a partition ends": {shape{nodes: 3, backups: 1, spares: 2}, func(tr *trial) {
+		pauseBoth := func() { tr.pause(3, 4) }
+		resumeLater := func() {
+			time.Sleep(12 * time.Second)
+			tr.resumeAll()
+		}
+		tr.endure(tr.isolating(0, 9*time.Second), inTurn(tr.replacingOthers(false), func() { time.Sleep(2 * time.Second) }, pauseBoth, resumeLater))
+	}},
 	"all others vanish during a pause": {shape{nodes: 3, spares: 2}, func(tr *trial) {
 		tr.endure(tr.pausing(0, 0, 12*time.Second), tr.replacingOthers(true))
 	}},
@@ -115,6 +123,21 @@ func TestSimLastNodeLeavesAfterThePatience(t *testing.T) {
 			tr.Errorf("Leave took %v, want the patience", took)
 		}
 	})
+}
+
+// Below the fence a node has no quorum lease, but it has witnessed the goodbyes.
+func TestSimFencedNodesLeaveInTurn(t *testing.T) { eachSeed(t, fiveFenced, leaveInTurn) }
+
+var fiveFenced = shape{nodes: 5, backups: 1, fence: 3}
+
+func leaveInTurn(tr *trial) {
+	for node := range tr.nodes {
+		begin := time.Now()
+		tr.stop(node, true)
+		if took := time.Since(begin); took > recovery {
+			tr.Errorf("the Leave of node %d took %v", node, took)
+		}
+	}
 }
 
 // A member that is back may fall silent again before its entries are merged.

@@ -27,6 +27,7 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		"ignores-silent-clock":          {five, pausedHaveFastClocks},
 		"leaves-without-heir":           deployStories["the other one is paused"],
 		"hears-no-goodbyes":             deployStories["all others vanish during a pause"],
+		"doubts-witnessed-goodbye":      {fiveFenced, leaveInTurn},
 		"tries-no-seeds":                deployStories["all others are replaced during a partition"],
 	} {
 		mistakes.Make("patience/" + mistake)
