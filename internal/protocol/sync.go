@@ -140,13 +140,13 @@ func (s *Slot) adopt(out *Out) {
 	s.endPending()
 	s.endedOffers = 0
 	s.noteWhole(m.Have)
-	s.hasGaps = s.hasGaps && !s.whole && s.IsExtra()
 	s.unmerged = false
 	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)
 	s.ancestors = m.Ancestors
 	s.covered = nil
 	s.addFreed(m.Freed)
+	s.hasGaps = s.hasGaps && !s.whole && s.IsExtra()
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
 }
 
