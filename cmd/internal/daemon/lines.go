@@ -27,7 +27,7 @@ var (
 	// trailingComment matches a comment behind a value. Behind a closing quote, systemd drops the blank before the #.
 	trailingComment = regexp.MustCompile(`[ \t]#|#[ \t]`)
 	urlUser         = regexp.MustCompile(`(://|:).*@`)
-	urlQuery        = regexp.MustCompile(`\?\w+=.*`)
+	urlQuery        = regexp.MustCompile(`(\?)[\w.-]+=.*|(?i)([,;] ?password=).*`)
 )
 
 // cutLine returns the first line of a value, and the rest without blanks and quotes around it.
@@ -48,7 +48,7 @@ func firstLine(value string) string {
 
 // withoutPassword hides the parts of a URL that may have a password, even if the URL is malformed.
 func withoutPassword(text string) string {
-	return urlQuery.ReplaceAllString(urlUser.ReplaceAllString(text, "$1…@"), "?…")
+	return urlQuery.ReplaceAllString(urlUser.ReplaceAllString(text, "$1…@"), "$1$2…")
 }
 
 func hasLaterLines(value string) bool {
@@ -94,6 +94,9 @@ func (o option) take(from string, values ...string) error {
 		}
 		if err != nil && o.flag == patternFlag && hasLaterLines(value) { // err quotes the pattern
 			return fmt.Errorf("%s: %w", from, errLaterPattern)
+		}
+		if err != nil && o.flag == patternFlag && strings.Contains(value, "://") && withoutPassword(value) != value {
+			return fmt.Errorf("%s: want PREFIX*=CACHE, and no URL", from)
 		}
 		shown = append(shown, firstLine(value))
 	}

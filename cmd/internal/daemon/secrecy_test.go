@@ -100,6 +100,8 @@ func TestNoCommandPrintsAPassword(t *testing.T) {
 		ask("http://admin:" + password + "@" + at)
 	}
 	ask("http://" + at + "/?password=" + mark)
+	ask("http://" + at + "/?auth-token=" + mark)
+	ask(at + ",password=" + mark)
 
 	url := "redis://:" + mark + "@" + at
 	for _, args := range [][]string{
@@ -114,6 +116,7 @@ func TestNoCommandPrintsAPassword(t *testing.T) {
 		{"-advertise", url},
 		{"-http", url},
 		{"-redis", url},
+		{"-redis-cache", url},
 		{"-memory", url},
 	} {
 		check(variables(), args...)
