@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -8,6 +9,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -94,6 +97,12 @@ func reachable(addr string) string {
 // errNoAnswer says that the node is down, hangs or cannot be reached.
 var errNoAnswer = errors.New("does not answer")
 
+// isWebURL reports whether a server could answer at u.
+func isWebURL(u *url.URL) bool {
+	_, badPort := strconv.ParseUint(cmp.Or(u.Port(), "80"), 10, 16)
+	return badPort == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+}
+
 // fetch gets a path below an address or a URL.
 func fetch(ctx context.Context, client *http.Client, at, path, token string) (code int, body []byte, err error) {
 	shown := withoutPassword(at)
@@ -103,7 +112,7 @@ func fetch(ctx context.Context, client *http.Client, at, path, token string) (co
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(at, "/")+path, nil)
-	if err != nil || req.URL.Host == "" || req.URL.Scheme != "http" && req.URL.Scheme != "https" { // err quotes the URL
+	if err != nil || !isWebURL(req.URL) { // err quotes the URL
 		return 0, nil, fmt.Errorf("-http %q: want host:port, or a URL with http or https whose password is percent-encoded", shown)
 	}
 	req.Close = true

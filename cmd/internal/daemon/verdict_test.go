@@ -67,6 +67,7 @@ func TestCheckOfANodeThatIsDownIsCritical(t *testing.T) {
 	defer locked.Close()
 	runs(t, 3, "401", variables(), "status", "-check", "-http", locked.URL)
 	runs(t, 3, "want host:port", variables(), "status", "-check", "-http", "ftp://"+locked.Listener.Addr().String())
+	runs(t, 3, "want host:port", variables(), "status", "-check", "-http", "127.0.0.1:99999")
 }
 
 func TestCheckOfANodeThatHangs(t *testing.T) {
