@@ -37,7 +37,7 @@ const (
 	aMember
 )
 
-const goneForGood = "If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise the cluster waits a day for it."
+const goneForGood = "If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise this condition ends after a day."
 
 // table has the most urgent level first, and within a level a cause before its effects.
 var table = []rule{

@@ -52,7 +52,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: After a stop of all nodes, more are missing than there are backups."
-          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise the cluster waits a day for it. The status and the log have the details."
+          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise this condition ends after a day. The status and the log have the details."
 
       - alert: PeercacheNotReady
         expr: max by (job, cache, member) (peercache_condition{condition="not_ready"})
@@ -156,7 +156,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A member was dropped, and is neither back nor replaced by a node of any name."
-          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise the cluster waits a day for it. The status and the log have the details."
+          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise this condition ends after a day. The status and the log have the details."
 
       - alert: PeercacheFilesMissing
         expr: max by (job, cache, member) (peercache_condition{condition="files_missing"})
@@ -164,7 +164,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: A node has not returned after all had stopped. Backups serve its entries."
-          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise the cluster waits a day for it. The status and the log have the details."
+          description: "Start the nodes that are missing, if any. If a node is gone for good, start a new one under its name and stop that gracefully. Otherwise this condition ends after a day. The status and the log have the details."
 
       - alert: PeercacheNodeAlone
         expr: max by (job, cache, member) (peercache_condition{condition="node_alone"})
