@@ -100,5 +100,9 @@ func (c *Cache[V]) commitAndDelete(ctx context.Context, deadline time.Time, comm
 	}()
 	committing, cancel := requestctx.WithDeadline(ctx, deadline)
 	defer cancel()
-	return commit(committing)
+	err := commit(committing)
+	if err == nil && time.Now().After(deadline) { // tx.Commit and the like do not look at the context
+		c.n.log.Warn("cluster: a commit took longer than ChangeTimeout, so reads may have been behind the source", "cache", c.Name(), "limit", c.o.ChangeTimeout)
+	}
+	return err
 }

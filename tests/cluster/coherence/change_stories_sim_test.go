@@ -520,3 +520,21 @@ func marksAreBounded(x *story) {
 		x.Errorf("the marks were evicted")
 	}
 }
+
+// The promise does not cover such a commit, and Change returns its nil. So only the log can tell.
+func TestSimLateCommitIsLogged(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		var log harness.NodeLog
+		s.Change = harness.LogTo(&log)
+		rows := harness.OpenEach(s.T, harness.OnlyNodes(s.Cluster(1)), "rows", cluster.Options[int]{ChangeTimeout: changeTimeout})[0]
+		for want, takes := range []time.Duration{changeTimeout / 2, 2 * changeTimeout} {
+			err := rows.Change(context.Background(), func(context.Context) error {
+				time.Sleep(takes)
+				return nil
+			}, "k")
+			if got := log.Count("longer than ChangeTimeout"); got != want || err != nil {
+				s.Errorf("after a commit of %v there are %d warnings, and the error is %v", takes, got, err)
+			}
+		}
+	})
+}
