@@ -90,6 +90,7 @@ func (r *runner) serveWrite(w *world, y, id uint8, call Call, repeated bool) {
 func (r *runner) writeCall(id uint8, call Call, basis uint16, repeated bool) WriteCall {
 	c := WriteCall{Call: call, Ref: ref, Value: values[id], Tags: r.sc.tagsOf(id), Deadline: never}
 	r.sc.asAdd(&c, id)
+	r.sc.asTouch(&c, id)
 	if call&^0xff == callAgain || r.sc.kinds[id-1] == 'd' {
 		c.Op, c.Value, c.Expires = OpDelete, nil, r.sc.expires
 	}
@@ -165,7 +166,7 @@ func (r *runner) get(w *world, x, y uint8) Get {
 
 // serveGet gives a read to y.
 func (r *runner) serveGet(w *world, y uint8, g Get) {
-	r.local(w, y, asked, uint32(g.Call), func(n *node) { n.slot.Get(g, now, &r.out) })
+	r.local(w, y, asked, uint32(g.Call), func(n *node) { n.slot.Get(r.sc.asRefresh(g, n), now, &r.out) })
 }
 
 // answered sends an answer of y to its caller.
@@ -221,6 +222,7 @@ func (r *runner) hear(w *world, x, y uint8, a *Answer, known uint8, p *packet) {
 		r.hearWrite(w, uint8(a.Call&0xff), a.Status, known)
 		r.hearReport(w, uint8(a.Call&0xff), a)
 		r.hearAdd(w, uint8(a.Call&0xff), a)
+		r.hearTouch(w, uint8(a.Call&0xff), a)
 	case callGet:
 		r.hearGet(w, x, y, a, known, p)
 	case callAgain:
@@ -326,6 +328,9 @@ func (r *runner) fill(w *world, x uint8, p *packet, g *reading) bool {
 // beginLoad runs x's loader. It reads the database at once, as early as it can.
 func (r *runner) beginLoad(w *world, x, owner uint8, turn uint32) {
 	l := loading{turn: turn, owner: owner}
+	if r.sc.refreshes() {
+		l.w = r.beginRefresh(w, x)
+	}
 	for i := range len(r.sc.kinds) {
 		v := uint8(i + 1)
 		if k := r.sc.kinds[i]; k == 'l' && w.ops[v].state == unborn {
@@ -347,6 +352,8 @@ func (r *runner) endLoad(w *world, x uint8) {
 	w.sides[x].load, w.sides[x].get = loading{}, reading{}
 	if l.w != 0 {
 		r.count.hits++
+	}
+	if l.w != 0 && !r.sc.refreshes() {
 		for k := range w.know {
 			if r.sc.sides(w.nodes[x], x)>>k&1 == 1 {
 				w.know[k].read(l.w, g.stale[k], g.older[k])

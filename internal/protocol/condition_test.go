@@ -35,6 +35,9 @@ func (r *runner) newNode(x uint8) *node {
 	if r.sc.offers {
 		n.clock.step = 4 // there are two backups at most
 	}
+	if r.sc.touches() {
+		n.clock.step, n.shared.MarksLoads = r.sc.stepOfClocks(), true
+	}
 	n.mem.cramped = r.sc.cramped>>x&1 == 1
 	return n
 }
@@ -77,7 +80,11 @@ func (r *runner) starts(w *world, x, id uint8) {
 		o.on, o.later, o.spared = w.know[0].seen, w.know[0].stale, r.spares(w)
 		return
 	}
+	if r.sc.kinds[id-1] == 'k' { // nor does a Touch
+		return
+	}
 	w.begun(id)
+	r.overtakesRefresh(w, id)
 	if r.enc.tags {
 		r.startsWithTags(w, id)
 	}

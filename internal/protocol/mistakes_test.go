@@ -216,6 +216,9 @@ var shows = []struct{ mistake, scenario string }{
 	{"serves-unequal-copies", "failover, two backups, a new table, crash of the new owner"},
 	{"serves-unfinished-write", "failover, an offer, crash of the new owner, A is back, backups read"},
 	{"writes-during-take", "failover, two backups, crash of the new owner"},
+	{"touch-keeps-version", "touch of a lent value, crash of the owner, backup"},
+	{"touch-asks-clock", "touch + delete, split of two, backup"},
+	{"refresh-follows-set", "touch + set + refresh, backup"},
 }
 
 // recording is such a trace.

@@ -104,7 +104,7 @@ func backupsName(set uint8) string {
 }
 
 func kindWord(k byte) string {
-	return map[byte]string{'s': "set", 'd': "delete", 'c': "clear", 'l': "load", 'i': "set-if", 'r': "remove", 'o': "stamped set", 't': "invalidation", 'a': "add", 'p': "set-if-present", 'n': "set-if-absent"}[k]
+	return map[byte]string{'s': "set", 'd': "delete", 'c': "clear", 'l': "load", 'i': "set-if", 'r': "remove", 'o': "stamped set", 't': "invalidation", 'a': "add", 'p': "set-if-present", 'n': "set-if-absent", 'k': "touch", 'f': "refresh"}[k]
 }
 
 func (r *runner) packetName(p *packet) string {

@@ -133,7 +133,7 @@ func (r *runner) first(w *world, id uint8) bool {
 
 // forget removes from c, the core of w, all that can no longer lead to an error.
 func (r *runner) forget(w *world, c *core) {
-	if r.sc.depends() || r.enc.adds {
+	if r.sc.depends() || r.enc.adds || r.sc.refreshes() {
 		return // what a write depends on matters for as long as it can take effect
 	}
 	live := uint8(0)

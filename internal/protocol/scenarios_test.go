@@ -17,6 +17,7 @@ var groups = []struct {
 	{"sets that are sent again", onceCases},
 	{"tags", tagCases},
 	{"adds", addCases},
+	{"touches and refreshes", touchCases},
 	{"crashes and restarts", crashCases},
 	{"evictions", evictCases},
 	{"copying ahead", copyCases},

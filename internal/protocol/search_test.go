@@ -25,6 +25,7 @@ import (
 //	resume_search_test.go  silent members, and their copies
 //	tags_test.go       the tag, and its invalidation
 //	adds_test.go       Adds, and what a sum must have
+//	touch_test.go      Touches that keep the age, and refreshes
 //	reader_test.go     reads at backups, and their leases
 //	near_test.go       the lease that near copies need
 //	pending_test.go    keys that backups hold back, and their misses

@@ -192,7 +192,7 @@ func (r *runner) nextCalls(w *world, x uint8) {
 	for id := uint8(1); int(id) <= len(sc.kinds); id++ {
 		o := &w.ops[id]
 		switch kind := sc.kinds[id-1]; {
-		case kind == 'l', kind == 'i' && o.state == unborn && w.sides[x].learnt.basis == 0:
+		case kind == 'l', kind == 'f', kind == 'i' && o.state == unborn && w.sides[x].learnt.basis == 0:
 		case o.state == unborn && sc.who>>x&1 == 1:
 			switch {
 			case r.reduces() && !r.first(w, id):

@@ -22,6 +22,8 @@ type core struct {
 	renewals uint8 // of backup leases
 	unsure   uint8 // see scenario.unsure
 
+	touched uint16 // the highest version of a confirmed Touch
+
 	crashed, crashed2, restarted, left, lostOne bool
 	cut, healed                                 bool
 	switching                                   uint8 // the member that must switch its table next, + 1
@@ -194,6 +196,9 @@ func (r *runner) hash(w *world) uint64 {
 		r.encodeBasis(s.learnt.basis)
 		e.b = append(e.b, s.learnt.value, s.learnt.later)
 	}
+	if c.touched != 0 {
+		e.num(uint64(c.touched))
+	}
 	e.bit(c.crashed)
 	e.bit(c.crashed2)
 	e.bit(c.restarted)
@@ -291,6 +296,9 @@ func (r *runner) check(w *world) {
 		}
 		if r.enc.adds {
 			r.checkSumsAt(w, x)
+		}
+		if w.touched != 0 {
+			r.checkTouchesAt(w, x)
 		}
 		r.checkBackup(w, x)
 		r.checkMiss(w, x)
