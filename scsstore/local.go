@@ -2,6 +2,7 @@ package scsstore
 
 import (
 	"context"
+	"errors"
 
 	"github.com/alexedwards/scs/v2"
 )
@@ -10,6 +11,9 @@ import (
 // behind a sticky load balancer: see cluster.Cache.LocalToken. Call it at the login, while no other goroutine commits the
 // request's session. The token keeps at least 246 of its 256 random bits.
 func (s *Store) RenewLocalToken(ctx context.Context, manager *scs.SessionManager) error {
+	if !hasSession(ctx, manager) {
+		return errors.New("scsstore: RenewLocalToken needs the manager, and the context of a request behind its LoadAndSave")
+	}
 	// scs makes a token only in RenewToken, which deletes the one before.
 	var last drawn
 	var err error
@@ -26,6 +30,13 @@ func (s *Store) RenewLocalToken(ctx context.Context, manager *scs.SessionManager
 		return token, last.key
 	})
 	return err
+}
+
+// hasSession reports whether the manager has loaded a session into ctx. scs says that only by a panic.
+func hasSession(ctx context.Context, manager *scs.SessionManager) (has bool) {
+	defer func() { has = recover() == nil }()
+	manager.Status(ctx)
+	return true
 }
 
 // drawn is the last token of a call of RenewLocalToken. It has never been stored, so it needs no deletion.

@@ -95,6 +95,8 @@ func publicCalls(ctx context.Context, n *cluster.Node) map[string]reflect.Value 
 		"JSON Cache":     must(cluster.NewCache(n, "json", cluster.Options[[]string]{})),
 		"loading Cache":  must(cluster.NewCache(n, "loading", loading)),
 		"detached Cache": must(cluster.NewCache(n, "detached", detached)),
+		"changing Cache": must(cluster.NewCache(n, "changing", cluster.Options[string]{ChangeTimeout: time.Second, Load: loadTenant})),
+		"Fiber's plain":  must(fiberstore.NewPlain(n, fiberstore.PlainOptions{})),
 		"Locker":         must(lock.New(n, lock.Options{Logger: quiet})),
 		"Bus":            pubsub.Open(n),
 		"Subscription":   must(pubsub.Open(n).Subscribe(ctx)),
@@ -238,6 +240,9 @@ func (r *lentRequest) fill(v reflect.Value) {
 			result := reflect.Zero(t.Out(0))
 			if result.Kind() == reflect.Bool { // an Edit writes
 				result = reflect.ValueOf(true)
+			}
+			if t.NumOut() == 1 { // a commit
+				return []reflect.Value{result}
 			}
 			return []reflect.Value{result, reflect.Zero(t.Out(1))}
 		}))
