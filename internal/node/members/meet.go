@@ -113,7 +113,9 @@ func (m *Members) OnState(from protocol.Member, b []byte) {
 	case err != nil:
 		m.Peers.NoteMalformed(from, err)
 	case rec.State == roster.Active && theirs.Known:
-		m.met(rec, theirs)
+		if _, mine := m.met(rec, theirs); mine.Drops > 0 { // this message gets no answer, and the member must hear that it was dropped
+			m.meetSoon(from)
+		}
 	default:
 		m.Heard(roster.FromItself, rec)
 	}

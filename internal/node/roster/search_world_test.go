@@ -334,7 +334,9 @@ func (w *world) unasked(i int) nodeSet {
 func (w *world) tellState(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
 	if terms := from.Terms(idOf(j), from.served, from.suspended); terms.Known {
-		to.Met(w.now, from.Self(), terms, to.served, to.suspended)
+		if mine := to.Met(w.now, from.Self(), terms, to.served, to.suspended); mine.Drops > 0 {
+			to.toMeet.add(i)
+		}
 	} else {
 		to.Heard(w.now, FromItself, from.Self())
 	}
