@@ -73,6 +73,16 @@ func (a *Authority) SetQuorum(quorum int) {
 	}
 }
 
+// RaiseQuorum is SetQuorum, but it never lowers the quorum.
+func (a *Authority) RaiseQuorum(quorum int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if quorum > a.quorum {
+		a.quorum = quorum
+		a.count()
+	}
+}
+
 // SetTable notes the members of this node's table: only their answers count. The caller
 // holds the roster's lock.
 func (a *Authority) SetTable(members []protocol.Member, self protocol.Member) {

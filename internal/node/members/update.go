@@ -57,7 +57,12 @@ func (m *Members) Heard(from roster.Source, records ...roster.Record) {
 func (m *Members) apply(e *roster.Effects) (finish func()) {
 	m.Clock.Raise(e.Raise)
 	m.Clock.Observe(e.Observe)
-	m.Authority.SetQuorum(e.Quorum)
+	if e.Table != nil && e.Table.Anew { // until the switch is over, slots still serve values that others may have overwritten
+		m.Authority.RaiseQuorum(e.Quorum)
+		defer m.Authority.SetQuorum(e.Quorum)
+	} else {
+		m.Authority.SetQuorum(e.Quorum)
+	}
 	if e.Awaits {
 		m.beginAwaiting()
 	}
