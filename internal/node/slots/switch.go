@@ -35,6 +35,9 @@ func (s *Slots) Switch(t *protocol.Table, stranger bool, resume protocol.Resume,
 			slot.Resume(resume, &o.Out)
 			mine := slot.Owner() == self
 			slot.Switch(t, stranger, now, &o.Out)
+			for _, m := range gone { // the first call may have begun a key's next write, which waits for all members of the old table
+				slot.Gone(m, now, &o.Out)
+			}
 			if mine && slot.Owner() != self && slot.Owner() != 0 {
 				moved++
 			}
