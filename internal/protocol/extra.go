@@ -21,8 +21,9 @@ func (s *Slot) IsExtra() bool {
 // noteNoRoom is called when an entry has not fit.
 func (s *Slot) noteNoRoom() { s.hasGaps = s.hasGaps || s.IsExtra() }
 
-// dropGaps is called before a table is switched. An extra backup that has lost entries must not pass for the slot's history
-// when its owner is gone: each lost entry would be a plain miss, and its floor would drop those of holders that come back.
+// dropGaps is called before a table is switched. When the owner is gone, an extra backup that has lost entries
+// must not count as a whole copy of the slot. Each lost entry would be a plain miss.
+// Its floor would also drop the entries of holders that come back.
 func (s *Slot) dropGaps(next *Table, out *Out) {
 	if !s.term.held() {
 		return
