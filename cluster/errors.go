@@ -9,7 +9,7 @@ import (
 
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -51,7 +51,7 @@ var (
 	// ErrUnavailable. Of nested calls, the outer one returns the error of the inner one.
 	ErrCommitNotRun = node.ErrCommitNotRun
 	// ErrName says that another living node has this node's name.
-	ErrName = members.ErrName
+	ErrName = lifecycle.ErrName
 	// ErrTooManyCaches says that a node has all the caches that it can.
 	ErrTooManyCaches = registry.ErrTooManyCaches
 )

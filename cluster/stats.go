@@ -221,7 +221,7 @@ func (n *Node) Stats() Stats {
 		BackupsWanted: v.Backups, BackupsLimitedBy: v.LimitedBy, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
 		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence, Failover: v.Times.Failover,
 	}
-	restart := parts.Members.Restarts.Outcome()
+	restart := parts.Lifecycle.Restarts.Outcome()
 	if s.Restored = restart.Restored; restart.Fault != nil {
 		s.NotRestored = string(restart.Fault.Cause)
 		s.NotRestoredWhy = restart.Fault.Why

@@ -131,7 +131,7 @@ func (m *Monitor) read(event cluster.Event) *facts {
 		Stats: m.node.Stats(), event: event, folderErr: m.folderErr, override: m.parts.Config.DataOverride,
 		symptoms: symptoms.Of(m.node).Report(), growing: growth.Of(m.node).Recent(now),
 	}
-	restart := m.parts.Members.Restarts.Outcome()
+	restart := m.parts.Lifecycle.Restarts.Outcome()
 	r.joined, r.stopped = restart.Joined, restart.Stopped
 	var members []cluster.Member
 	for _, member := range m.node.Members() {
@@ -188,7 +188,7 @@ func (m *Monitor) facts(now time.Time, states map[string]string) *facts {
 // watchFolder has a goroutine of its own, because a disk may hang.
 func (m *Monitor) watchFolder(ctx context.Context) {
 	for ctx.Err() == nil {
-		if !m.parts.Members.Restarts.Saving() { // otherwise the file itself takes the room
+		if !m.parts.Lifecycle.Restarts.Saving() { // otherwise the file itself takes the room
 			m.checkFolder(ctx)
 		}
 		tasks.Sleep(ctx, folderEvery)

@@ -65,7 +65,7 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 	deadline := n.clock.Uptime() + timeout
 	joining, cancel := requestctx.WithTimeout(ctx, timeout)
 	defer cancel()
-	for !n.authority.MayAnswer() || n.members.Restarts.OthersMayHaveSaved() { // the node could not confirm the clear yet
+	for !n.authority.MayAnswer() || n.lifecycle.Restarts.OthersMayHaveSaved() { // the node could not confirm the clear yet
 		if n.authority.FencedOff() {
 			return errFenced
 		}
@@ -73,7 +73,7 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 			return n.ended(joining)
 		}
 	}
-	if !n.members.Joiner.AwaitClears(joining) { // a node that does not know earlier clears must not clear
+	if !n.lifecycle.Joiner.AwaitClears(joining) { // a node that does not know earlier clears must not clear
 		return n.ended(joining)
 	}
 	var a protocol.Answer

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/internal/miss"
-	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -22,7 +22,7 @@ var (
 	ErrDeleted             = errors.New("cluster: the key or one of its tags was deleted a short time ago")
 	ErrMaybeDeleted  error = maybeDeleted{}
 	ErrCommitNotRun        = errors.New("cluster: Change has not run its commit")
-	ErrName                = members.ErrName
+	ErrName                = lifecycle.ErrName
 	ErrTooManyCaches       = registry.ErrTooManyCaches
 )
 

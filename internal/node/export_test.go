@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -65,6 +66,7 @@ type NodeInside struct {
 	Slots     *slots.Slots
 	Peers     *peers.Peers
 	Members   *members.Members
+	Lifecycle *lifecycle.Lifecycle
 	Server    *server.Server
 	Listener  *wire.Server
 	Hot       *atomic.Pointer[tally]
@@ -75,7 +77,7 @@ type NodeInside struct {
 
 func (n *Node) Inside() NodeInside {
 	return NodeInside{
-		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.server, n.listener,
+		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.lifecycle, n.server, n.listener,
 		&n.hot, &n.types, &n.shut, &n.waits.waiters,
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/lifecycle"
 )
 
 // Leave is documented at cluster.Node.Leave.
 func (n *Node) Leave(ctx context.Context) error {
-	leaving, cancel := context.WithTimeout(ctx, members.LeaveFor)
+	leaving, cancel := context.WithTimeout(ctx, lifecycle.LeaveFor)
 	defer cancel()
 	if n.folder == nil {
 		ctx = leaving
@@ -29,7 +29,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	case <-n.hasLeft:
 		n.awaitClosed(ctx)
 	case <-ctx.Done():
-		if !n.members.Restarts.Saving() {
+		if !n.lifecycle.Restarts.Saving() {
 			warn() // the process may end before leave gets to it
 		}
 	}
@@ -98,9 +98,9 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	if isLast {
 		n.runOnLeave(handing)
 	}
-	handOver := n.members.HandOver
+	handOver := n.lifecycle.Leaver.HandOver
 	if n.folder != nil {
-		handOver = n.members.Restarts.HandOver
+		handOver = n.lifecycle.Restarts.HandOver
 	}
 	err := handOver(handing)
 	n.events.handedOver(n.slots.HandedOver())
@@ -110,7 +110,7 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	n.services.leave(handing)
 	if n.folder != nil {
 		var hungUp error
-		err = n.members.Restarts.Stop(ctx, err, members.Node{
+		err = n.lifecycle.Restarts.Stop(ctx, err, lifecycle.Node{
 			DataDir:     n.cfg.DataDir,
 			HasServed:   n.hasServed,
 			RefuseCalls: func() { n.shut.Store(true) },
@@ -123,7 +123,7 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 		warn()
 		n.handoverErr.Store(&err)
 		n.shut.Store(true)
-		n.members.SayGoodbye(ctx)
+		n.lifecycle.Leaver.SayGoodbye(ctx)
 		n.logLeaving("cluster: left", errors.Join(err, n.hangUp()))
 	}
 	close(n.hasLeft)

@@ -50,7 +50,7 @@ func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
 		case <-t.C:
 			lacking = n.logLack(lacking)
 		case <-late.C:
-			if why := n.members.Joiner.Unfound(); len(why) > 0 {
+			if why := n.lifecycle.Joiner.Unfound(); len(why) > 0 {
 				n.log.Warn("cluster: entries of Join lead to no member: " + strings.Join(why, "; "))
 			}
 		}
@@ -110,7 +110,7 @@ func (n *Node) logLack(before bool) (lacks bool) {
 		return before
 	}
 	what := ""
-	if err := n.members.Shortage(); err != nil {
+	if err := n.lifecycle.Joiner.Shortage(); err != nil {
 		what = err.Error()
 	} else if lost := n.dead(); len(lost) > 0 && n.members.Active() == 1 && !n.cfg.Client {
 		what = fmt.Sprintf("cluster: alone: lost %s of %d members", and(lost), len(lost)+1)

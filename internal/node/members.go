@@ -77,12 +77,12 @@ func (n *Node) Ready() error {
 	case n.quit.Load():
 		return errors.New("cluster: leaving")
 	}
-	if err := cmp.Or(n.members.Joiner.NameError(), n.members.Reach.AddressError()); err != nil {
+	if err := cmp.Or(n.lifecycle.Joiner.NameError(), n.members.Reach.AddressError()); err != nil {
 		return err
 	}
 	select {
 	case <-n.joined:
-		if err := n.members.Shortage(); err != nil || n.authority.MayAnswer() {
+		if err := n.lifecycle.Joiner.Shortage(); err != nil || n.authority.MayAnswer() {
 			return err
 		}
 		if n.cfg.Fence == 0 && n.members.PatienceNow() > 0 { // or a rush would take all replicas out of the load balancer

@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/latency"
+	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -56,6 +57,7 @@ type Node struct {
 	folder    *datadir.Folder // nil without Config.DataDir
 	events    *events
 	members   *members.Members
+	lifecycle *lifecycle.Lifecycle
 	memory    memory.Reader
 	server    *server.Server
 	listener  *wire.Server
@@ -189,14 +191,23 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	n.contents = contents.New(contents.Config{
 		Peers: n.peers, Slots: n.slots, Store: n.store, Caches: n.caches, Now: n.clock.Uptime, Log: n.log, Go: n.tasks.Go,
 	})
+	seeks := len(cfg.Join) > 0 || cfg.Discover != nil
+	folder, run := lifecycle.NextRun(n.folder)
 	n.members = members.New(members.Config{
 		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
-		NearTTL: cfg.NearTTL, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Seeks: len(cfg.Join) > 0 || cfg.Discover != nil, Client: cfg.Client,
+		NearTTL: cfg.NearTTL, JoinWait: cfg.JoinWait, Patience: max(cfg.Patience, 0), Seeks: seeks, Client: cfg.Client, Folder: folder, Run: run,
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Contents: n.contents, Ends: n.ends,
-		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, Folder: n.folder, DataWait: cfg.DataWait,
-		SwitchTakes: cfg.Env.SwitchTakes,
-		DataTrust:   cfg.DataTrust, Waits: n.reportWait, Patience: max(cfg.Patience, 0),
+		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Ends: n.ends,
+		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, SwitchTakes: cfg.Env.SwitchTakes,
+		OnEffects: func(r *roster.Roster, e *roster.Effects) time.Duration { return n.lifecycle.Restarts.OnEffects(r, e) },
+		OnTick:    func(r *roster.Roster, now time.Duration) { n.lifecycle.Restarts.OnTick(r, now) },
+		OnJoined:  func(rec *roster.Record) { n.lifecycle.Restarts.OnJoined(rec) },
+	})
+	n.lifecycle = lifecycle.New(lifecycle.Config{
+		ID: n.id, Name: cfg.Name, Fence: cfg.Fence, Backups: cfg.Backups, MinMembers: cfg.MinMembers, JoinWait: cfg.JoinWait, Seeks: seeks, Client: cfg.Client,
+		Folder: n.folder, DataWait: cfg.DataWait, DataTrust: cfg.DataTrust, Waits: n.reportWait, Stall: cfg.Env.Stall,
+		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches, Ends: n.ends,
+		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members,
 	})
 	n.memory = memory.Reader{
 		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots, Members: n.members,
@@ -204,7 +215,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	n.server = server.New(server.Config{
 		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Memory: &n.memory, Topics: &n.topics,
+		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Memory: &n.memory, Topics: &n.topics,
 		CheckValue: n.checkValue, DeleteAgain: n.deleteAgain, Ask: n.onAsk, Service: n.onService, Observe: observeServe,
 	})
 }

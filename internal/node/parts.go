@@ -6,6 +6,7 @@ import (
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/latency"
+	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -27,6 +28,7 @@ type Parts struct {
 	Peers     *peers.Peers
 	Contents  *contents.Contents
 	Members   *members.Members
+	Lifecycle *lifecycle.Lifecycle
 	Server    *server.Server
 	Revoked   *latency.Histogram
 }
@@ -45,6 +47,7 @@ func (n *Node) Parts() *Parts {
 		Peers:     n.peers,
 		Contents:  n.contents,
 		Members:   n.members,
+		Lifecycle: n.lifecycle,
 		Server:    n.server,
 		Revoked:   &n.revoked,
 	}

@@ -101,6 +101,7 @@ func (n *Node) open(ctx context.Context) error {
 			n.cfg.Env.Stall()
 			n.slots.Tick(n.clock.Uptime())
 			n.members.Tick()
+			n.lifecycle.Tick(n.clock.Uptime())
 			n.events.handedOver(n.slots.HandedOver())
 		})
 	})
@@ -117,7 +118,7 @@ func (c Config) history() *gossip.History {
 
 // join returns when the node serves.
 func (n *Node) join(ctx context.Context) error {
-	join := n.members.Joiner.Join
+	join := n.lifecycle.Joiner.Join
 	if n.cfg.Client {
 		join = n.members.Follower.AwaitTable
 	}

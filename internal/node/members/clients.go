@@ -150,12 +150,10 @@ func outlineMark(v *View) uint64 {
 	return mark
 }
 
-func (v *View) has(id protocol.Member) bool { return slices.Contains(v.Table.Members, id) }
-
 // tableFor encodes the answer to a client.
 func (cl *Clients) tableFor(had marks) []byte {
 	v, flags := cl.m.View(), byte(0)
-	if v.has(cl.m.ID) {
+	if v.Has(cl.m.ID) {
 		flags |= flagSeated
 	}
 	now := marks{outline: outlineMark(v), clears: cl.m.Caches.ClearsDigest()}

@@ -64,13 +64,13 @@ func (m *Members) OnDialFailed(p *peers.Peer, err error) {
 func (m *Members) suspect(p *peers.Peer) {
 	m.Tasks.Single(task{"suspect", p.ID}, func(ctx context.Context) {
 		v := m.View()
-		m.Tasks.Go(func(context.Context) { m.ringWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
+		m.Tasks.Go(func(context.Context) { m.RingWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
 		// A relay may have connected the two meanwhile.
 		if !m.refusesAgain(ctx, p) || m.Peers.OthersReach(ctx, p.ID) || p.Connected() || m.Peers.Reach(ctx, p.ID, p.Addr, m.View().Times.Dial) == nil {
 			return
 		}
 		if ctx.Err() == nil && m.Peers.Get(p.ID) == p {
-			m.hearGoodbyes()
+			m.HearGoodbyes()
 			m.Update(func(r *roster.Roster, now time.Duration) { r.Refused(now, p.ID) })
 		}
 	})
@@ -102,7 +102,7 @@ func (m *Members) confirmDead(id protocol.Member) {
 			m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
 		}
 		if m.Stall(); ctx.Err() == nil {
-			m.hearGoodbyes()
+			m.HearGoodbyes()
 			m.Update(func(r *roster.Roster, now time.Duration) { r.Tried(now, id, alive) })
 		}
 	})

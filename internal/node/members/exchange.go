@@ -20,9 +20,9 @@ import (
 const (
 	maxRecords = 4096
 	minRecord  = 14 // no record has fewer bytes
-	// tellFor is how long a node waits for the answer to an exchange or a meeting, however
+	// TellFor is how long a node waits for the answer to an exchange or a meeting, however
 	// little time calls have.
-	tellFor = 2 * time.Second
+	TellFor = 2 * time.Second
 )
 
 // Knowledge encodes what this node knows, for an exchange.
@@ -74,9 +74,12 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 		r.OthersMiss(now, missing)
 		m.takeLossReport(lost)
 	})
-	m.Joiner.knowsClears.Store(true)
+	m.exchanged.Store(true)
 	return nil
 }
+
+// HasExchanged reports whether another node has told this one all that it knows, which includes the earlier clears.
+func (m *Members) HasExchanged() bool { return m.exchanged.Load() }
 
 // OnMembers answers an exchange.
 func (m *Members) OnMembers(from protocol.Member, body []byte) ([]byte, error) {
@@ -86,9 +89,9 @@ func (m *Members) OnMembers(from protocol.Member, body []byte) ([]byte, error) {
 	return m.Knowledge(), nil
 }
 
-// exchange asks a member for all it knows, and tells it the same.
-func (m *Members) exchange(ctx context.Context, p *peers.Peer) error {
-	b, err := p.Call(ctx, codec.KindMembers, m.Knowledge(), tellFor)
+// Exchange asks a member for all it knows, and tells it the same.
+func (m *Members) Exchange(ctx context.Context, p *peers.Peer) error {
+	b, err := p.Call(ctx, codec.KindMembers, m.Knowledge(), TellFor)
 	if err != nil {
 		return err
 	}
@@ -114,7 +117,7 @@ func (m *Members) ExchangeSoon(id protocol.Member) {
 				return
 			}
 		}
-		if err := m.exchange(ctx, p); err != nil {
+		if err := m.Exchange(ctx, p); err != nil {
 			m.Log.Debug("cluster: exchange of members failed", "member", p.Name, "err", err)
 		}
 		tasks.Sleep(ctx, m.View().scaled(exchangePause))

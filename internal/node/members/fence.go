@@ -48,15 +48,16 @@ type Pinger struct {
 	uncounted map[protocol.Member]codec.Pong
 }
 
-// outliveAnswers waits until the answers of an earlier run of this node do not count any
+// OutliveAnswers waits until the answers of an earlier run of this node do not count any
 // more.
-func (pg *Pinger) outliveAnswers(ctx context.Context) {
-	if left := pg.earlierAnswersLeft(); left > 0 {
+func (pg *Pinger) OutliveAnswers(ctx context.Context) {
+	if left := pg.EarlierAnswersLeft(); left > 0 {
 		tasks.Sleep(ctx, left)
 	}
 }
 
-func (pg *Pinger) earlierAnswersLeft() time.Duration {
+// EarlierAnswersLeft returns how long OutliveAnswers would wait.
+func (pg *Pinger) EarlierAnswersLeft() time.Duration {
 	if pg.m.Fence == 0 {
 		return 0
 	}

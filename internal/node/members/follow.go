@@ -15,6 +15,7 @@ import (
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -130,7 +131,7 @@ func (f *Follower) reported(s *source, r report, err error) {
 	if r.outline != old.outline || r.seated != old.seated || r.serves != old.serves {
 		f.choose(false)
 	}
-	f.m.progress()
+	f.m.NoteProgress()
 }
 
 // choose adopts the table that most members have. The caller holds the follower's lock.
@@ -139,7 +140,7 @@ func (f *Follower) choose(newCandidates bool) {
 	if best.serves {
 		newCandidates, f.candidates = newCandidates || len(f.candidates) > 0, nil
 	} else {
-		signal(f.lost)
+		tasks.Signal(f.lost)
 	}
 	if !best.seated {
 		best = f.adopted
@@ -194,19 +195,12 @@ func one(yes bool) int {
 	return 0
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // connected lets a client ask a member at once that it has a new connection to.
 func (f *Follower) connected(p *peers.Peer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s := f.sources[p]; s != nil {
-		signal(s.wake)
+		tasks.Signal(s.wake)
 	}
 }
 

@@ -1,18 +1,27 @@
 package members
 
 import (
+	"context"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
+
+// GoodbyeFor bounds the goodbye to every member, and then that by gossip. One that has not
+// heard it notices that the node is gone.
+const GoodbyeFor = time.Second
+
+// TellGoodbye tells a member that this node has left. Advance comes first.
+func (m *Members) TellGoodbye(ctx context.Context, p *peers.Peer) { m.meetOnce(ctx, p, GoodbyeFor) }
 
 // The goodbyes of a wave can arrive as fast as a starved node switches tables. The roster's lock would then never be
 // free, and all calls would wait behind heartbeats (see news.go). So a rest follows each switch, in which goodbyes
 // are only collected. Any other news takes them along at once, so a failover does not wait.
 const (
 	restPerSwitch = 3 // times as long as the switch took
-	maxRest       = goodbyeFor / 4
+	maxRest       = GoodbyeFor / 4
 )
 
 // beginRest is called with mu held. A member that has left answers no pings, so the rest is at most one heartbeat.
@@ -45,5 +54,5 @@ func (m *Members) addGoodbye(event func(r *roster.Roster, now time.Duration)) (t
 	}
 }
 
-// hearGoodbyes comes before a step that must not take a member that has left for failed, or for present.
-func (m *Members) hearGoodbyes() { m.Update(m.news.tell) }
+// HearGoodbyes comes before a step that must not take a member that has left for failed, or for present.
+func (m *Members) HearGoodbyes() { m.Update(m.news.tell) }

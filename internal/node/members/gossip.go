@@ -109,8 +109,8 @@ func (m *Members) hear(e gossip.Event) {
 	m.Update(m.news.tell)
 }
 
-// gossipListsMember reports whether gossip knows an active or leaving node that is not gone. The roster hears of it a little later.
-func (m *Members) gossipListsMember() bool {
+// GossipListsMember reports whether gossip knows an active or leaving node that is not gone. The roster hears of it a little later.
+func (m *Members) GossipListsMember() bool {
 	return slices.ContainsFunc(m.Gossip.Members(), func(g gossip.Member) bool {
 		d := codec.NewDecoder(g.Meta)
 		rec := roster.DecodeRecord(&d)

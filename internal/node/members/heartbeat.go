@@ -25,7 +25,7 @@ func (m *Members) heartbeat(ctx context.Context) {
 		case <-m.beats:
 		}
 		if someSilent {
-			m.hearGoodbyes()
+			m.HearGoodbyes()
 		}
 		m.Update(func(r *roster.Roster, now time.Duration) {
 			if !m.Authority.Overdue() { // otherwise the process was just stopped, and has read nothing yet
@@ -112,7 +112,7 @@ func (m *Members) probe(rec roster.Record, mayDial bool) {
 			return
 		}
 		if !m.Peers.Strained.Load() {
-			m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { m.ringWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
+			m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { m.RingWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
 		}
 		if m.Peers.Reach(ctx, rec.ID, rec.Peer, v.Times.Dial) == nil {
 			p.NoteAlive()

@@ -24,7 +24,7 @@ const (
 func (m *Members) inquireOf(id protocol.Member, round uint64) {
 	m.Tasks.Go(func(ctx context.Context) {
 		p := m.Peers.Get(id)
-		answered := p != nil && m.exchange(ctx, p) == nil && m.meetOnce(ctx, p, tellFor)
+		answered := p != nil && m.Exchange(ctx, p) == nil && m.meetOnce(ctx, p, TellFor)
 		if !answered {
 			tasks.Sleep(ctx, m.View().scaled(questionPause))
 		}

@@ -45,7 +45,7 @@ func (m *Members) meetSoon(id protocol.Member) {
 			if p == nil {
 				return
 			}
-			if m.meetOnce(ctx, p, tellFor) {
+			if m.meetOnce(ctx, p, TellFor) {
 				m.Pinger.pings(p) // until now it may have refused them
 				return
 			}

@@ -4,23 +4,8 @@
 // Members keeps the roster, its lock and the View. All events but pings go through Members.Update (update.go). It tells
 // the roster, and carries out the effects. Each other job has a type of its own, which is a field of Members.
 //
-// # Joining and leaving
-//
-// A node that starts is joining. Its Joiner finds an active member (join.go, seeds.go). It copies its
-// future slots while their owners go on serving (ahead.go). Then it turns active. That changes
-// every member's table (view.go), and the new owners take their slots.
-//
-// A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
-// waits until the new owners have freed all its copies, and says goodbye.
-//
-// An active node is new for a minute, in which old members keep extra backups of its slots (age.go).
-//
-// Nodes that do either at about the same time form a wave (wave.go), which one member leads (wave_lead.go). Beside an
-// older member, each prepares by itself (alone.go).
-//
-// Restarts does all that a data folder adds. A node first waits for those that stopped with it (folder_start.go), and
-// restores its entries (folder_open.go). While it serves, it keeps track of the nodes that it would need after the next
-// stop (folder.go), and of the files that may still come (folder_late.go). folder_leave.go has the whole stop.
+// It may call roster, reach and the parts in Config. Packages lifecycle and client build on it, and it reports to higher
+// packages only through the functions in Config.
 //
 // # Learning about members
 //
@@ -32,6 +17,7 @@
 //   - confirm.go dials a member that seems dead, before the roster drops it. heartbeat.go does that for a silent one.
 //   - inquiry.go asks the members about a departure that this node has not witnessed.
 //   - Reach (reach.go) finds out whether the others reach this node at the addresses that it advertises.
+//   - age.go ends the minute in which an active node is new, and old members keep extra backups of its slots.
 //   - settings.go and opened.go log the settings that differ between members.
 //
 // # Clients
@@ -58,8 +44,6 @@ import (
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/contents"
-	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -79,14 +63,11 @@ type Config struct {
 	Zone   string
 	Speaks wire.Version // zero: this version of the protocol
 	roster.Settings
-	NearTTL, JoinWait   time.Duration
-	Patience            time.Duration // 0: none
-	MinMembers          int
-	Seeks               bool // the node has seeds
-	Client              bool
-	Folder              *datadir.Folder // nil without one
-	DataWait, DataTrust time.Duration
-	Waits               func(Waiting) // is told what the node waits for at its start
+	NearTTL, JoinWait time.Duration
+	Patience          time.Duration // 0: none
+	Seeks             bool          // the node has seeds
+	Client            bool
+	Folder, Run       uint64 // as in roster.Record
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group
@@ -100,12 +81,17 @@ type Config struct {
 	Rings     *ring.Recent
 	Slots     *slots.Slots
 	Peers     *peers.Peers
-	Contents  *contents.Contents
 
 	// Joined and Departed are told of changes under the roster's lock, so they must not wait. When
 	// the losses first exceed the backups and one zone, tooMany names the lost members.
 	Joined   func(roster.Record)
 	Departed func(d roster.Departure, tooMany []string)
+	// OnEffects runs under the roster's lock, before the slots get the next table. It returns until when deletions must be kept.
+	OnEffects func(*roster.Roster, *roster.Effects) (keepUntil time.Duration)
+	// OnTick runs under the roster's lock, before the roster is told the time.
+	OnTick func(r *roster.Roster, now time.Duration)
+	// OnJoined runs without the lock, once a new member is a peer and the slots have the table.
+	OnJoined func(*roster.Record)
 	// Stall lets a test hold up a goroutine, as if the process were stopped.
 	Stall func()
 	// SwitchTakes lets a test make each switch of tables seem that much slower.
@@ -119,18 +105,14 @@ type Members struct {
 	view   atomic.Pointer[View]
 
 	// The parts. Each one says which lock guards it.
-	Joiner       Joiner
-	Restarts     Restarts
 	Follower     *Follower // nil on a member
 	Clients      Clients
 	BackupLeases BackupLeases
 	Pinger       Pinger
 	Reach        Reach
-	Waves        Waves
-	ahead        copier
 	news         news
 
-	// mu guards roster, lost, doubt, restUntil, writes to view, and the state of Restarts and BackupLeases. It is held while the slots switch
+	// mu guards roster, lost, doubt, restUntil, writes to view, and the state of BackupLeases. It is held while the slots switch
 	// tables, and taken before any lock of the slots. It is never held across the network.
 	mu     sync.Mutex
 	roster *roster.Roster
@@ -140,6 +122,7 @@ type Members struct {
 	restUntil time.Duration // goodbyes wait until then
 
 	awaitsSince atomic.Uint64 // see AwaitsSince; it is written under mu
+	exchanged   atomic.Bool   // see HasExchanged
 	oldAt       atomic.Int64  // when this node turns old; 0: it is not active yet, or old already
 
 	logged    loggedOnce
@@ -152,19 +135,15 @@ type Members struct {
 // New returns the membership of a joining node that knows no other.
 func New(cfg Config) *Members {
 	self := roster.Record{Speaks: cmp.Or(cfg.Speaks, codec.Protocol), ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
+	self.Folder, self.Run = cfg.Folder, cfg.Run
 	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1), beats: make(chan struct{}, 1)}
-	m.Joiner = Joiner{m: m}
-	m.Restarts = Restarts{m: m}
 	m.Clients = Clients{m: m, conns: make(map[*wire.Conn]bool)}
 	m.BackupLeases = BackupLeases{m: m, connected: make(chan struct{}, 1)}
 	m.Pinger = Pinger{m: m, uncounted: make(map[protocol.Member]codec.Pong)}
-	m.Waves = Waves{m: m, leader: leader{m: m}, released: make(chan struct{}, 1)}
-	m.ahead = copier{m: m}
 	m.Reach = Reach{m: m, witnesses: make(map[string]*witness)}
 	if cfg.Client {
 		m.Follower = &Follower{m: m, lost: make(chan struct{}, 1)}
 	}
-	m.Restarts.open(&cfg, &self)
 	m.roster = roster.New(self, cfg.Seeks)
 	m.roster.SetPatience(cfg.Patience)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))
@@ -184,6 +163,13 @@ func Query[T any](m *Members, question func(*roster.Roster) T) T {
 	return question(m.roster)
 }
 
+// Locked runs f under the roster's lock, for state that must change in step with the roster. An event that has effects needs Update.
+func (m *Members) Locked(f func(*roster.Roster)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f(m.roster)
+}
+
 // Self returns this node's own record.
 func (m *Members) Self() roster.Record { return Query(m, (*roster.Roster).Self) }
 
@@ -201,4 +187,4 @@ func (m *Members) NameOf(id protocol.Member) string {
 }
 
 // Seated reports whether this node is in its own table. Then it knows the earlier clears.
-func (m *Members) Seated() bool { return m.View().has(m.ID) }
+func (m *Members) Seated() bool { return m.View().Has(m.ID) }

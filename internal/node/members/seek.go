@@ -163,14 +163,14 @@ func (f *Follower) consider(named []roster.Record, outcomes []gossip.Seed) {
 	}
 	f.candidates = named
 	f.choose(true)
-	f.m.progress()
+	f.m.NoteProgress()
 }
 
 // AwaitTable returns when a client has a table, and has had the time to connect to its members.
 func (f *Follower) AwaitTable(ctx context.Context) error {
 	start := f.m.Clock.Uptime()
 	var ready, hopeless bool
-	f.m.until(ctx, func() bool {
+	f.m.Until(ctx, func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		now := f.m.Clock.Uptime()

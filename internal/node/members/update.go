@@ -66,8 +66,8 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	if e.Awaits {
 		m.beginAwaiting()
 	}
-	m.Restarts.applyToFolder(e)
-	m.keepForMissing(e.KeepDeletions || m.Clock.Uptime() < m.Restarts.keepUntil)
+	keepUntil := m.OnEffects(m.roster, e)
+	m.keepForMissing(e.KeepDeletions || m.Clock.Uptime() < keepUntil)
 	if e.TellState {
 		m.tellState()
 	}
@@ -104,9 +104,9 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	for i := range e.Found {
 		m.compareSettings(&e.Found[i])
 		v := m.View()
-		joinsAlone := len(v.Table.Reach) <= len(v.Table.Members)+1 || v.waveLeader() == 0
+		joinsAlone := len(v.Table.Reach) <= len(v.Table.Members)+1 || v.WaveLeader() == 0
 		if e.Found[i].State == roster.Joining && joinsAlone {
-			m.Tasks.Go(func(context.Context) { m.ringWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
+			m.Tasks.Go(func(context.Context) { m.RingWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
 		}
 	}
 	if finish != nil {
@@ -116,7 +116,7 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 		m.Pinger.pings(nil)
 	}
 	for i := range e.Joined {
-		m.Restarts.swapStatusSoon(&e.Joined[i])
+		m.OnJoined(&e.Joined[i])
 	}
 	for _, rec := range e.Meet {
 		m.meetSoon(rec.ID)
@@ -188,7 +188,7 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 	}
 	m.Leases.Near.Renew(m.Clock.Uptime())
 	close(old.Replaced)
-	m.progress()
+	m.NoteProgress()
 	return finish
 }
 
@@ -226,7 +226,7 @@ func (m *Members) QuitJoining() bool {
 }
 
 func (m *Members) move(event func(*roster.Roster) bool) (moved bool) {
-	m.hearGoodbyes()
+	m.HearGoodbyes()
 	m.Update(func(r *roster.Roster, _ time.Duration) { moved = event(r) })
 	if moved {
 		m.spreadState()
@@ -244,11 +244,23 @@ func (m *Members) Tick() {
 		m.nextTick = now + roster.TickEvery
 		seeks := m.Gossip.Sought()
 		m.Update(func(r *roster.Roster, now time.Duration) {
-			m.Restarts.trackFolders(now)
+			m.OnTick(r, now)
 			r.Tick(now, seeks)
 		})
-		m.ahead.tick(now)
 	}
 	m.tickAge(m.Clock.Uptime())
 	m.Alarm.By(m.nextTick)
+}
+
+// introduce tells a node of this joiner. Gossip would too, but a wave should not wait for that.
+func (m *Members) introduce(to *peers.Peer) {
+	speaks, err := to.Speaks()
+	if err != nil || !codec.HasWaves.In(speaks) {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.roster.Self().State == roster.Joining {
+		m.tellStateTo(map[protocol.Member]*peers.Peer{to.ID: to})
+	}
 }

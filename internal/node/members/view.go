@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -61,8 +62,11 @@ func (v *View) Records() []roster.Record { return v.outline.Records }
 // HasLeft reports whether a member had said goodbye shortly before this table.
 func (v *View) HasLeft(id protocol.Member) bool { return slices.Contains(v.outline.Goodbyes, id) }
 
-// holds tells whether this node holds the slot.
-func (v *View) holds(slot int) bool {
+// Has reports whether a member is in the table.
+func (v *View) Has(id protocol.Member) bool { return slices.Contains(v.Table.Members, id) }
+
+// Holds tells whether this node holds the slot.
+func (v *View) Holds(slot int) bool {
 	return slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return v.Holders[h].Peer == nil })
 }
 
@@ -99,8 +103,8 @@ func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer fun
 	return v
 }
 
-// ringWith returns the ring that follows v when a joining member turns active.
-func (m *Members) ringWith(v *View, joiner *roster.Record) *ring.Ring {
+// RingWith returns the ring that follows v when a joining member turns active.
+func (m *Members) RingWith(v *View, joiner *roster.Record) *ring.Ring {
 	var zones map[string]string
 	if v.zones != nil && joiner.KnowsZones() {
 		zones = maps.Clone(v.zones)
@@ -111,8 +115,8 @@ func (m *Members) ringWith(v *View, joiner *roster.Record) *ring.Ring {
 	return m.Rings.WithExtras(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups, ages)
 }
 
-// ringAfter returns the ring that follows v after a wave.
-func (m *Members) ringAfter(v *View, steps []waves.Step) *ring.Ring {
+// RingAfter returns the ring that follows v after a wave.
+func (m *Members) RingAfter(v *View, steps []waves.Step) *ring.Ring {
 	zones := make(map[string]string)
 	backups := 0
 	for _, rec := range v.Records() {
@@ -136,9 +140,18 @@ func (m *Members) ringAfter(v *View, steps []waves.Step) *ring.Ring {
 	return m.Rings.WithExtras(slices.Collect(maps.Keys(zones)), zones, backups, m.agesAfter(joiners, leavers, backups))
 }
 
-// ringWithout returns the ring that follows v when a member leaves or is gone. After the last older member, the
+// RingWithout returns the ring that follows v when a member leaves or is gone. After the last older member, the
 // slots may get further backups, which are not copied ahead.
-func (m *Members) ringWithout(v *View, member string) *ring.Ring {
+func (m *Members) RingWithout(v *View, member string) *ring.Ring {
 	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
 	return m.Rings.WithExtras(names, v.zones, v.Backups, m.agesAfter(nil, []string{member}, v.Backups))
+}
+
+// WaveLeader returns the member that leads the waves, or 0. Beside an older node there are none, because it would make a
+// table for each step.
+func (v *View) WaveLeader() protocol.Member {
+	if len(v.Table.Active) == 0 || !codec.HasWaves.In(v.Oldest.Speaks) {
+		return 0
+	}
+	return slices.Min(v.Table.Active)
 }

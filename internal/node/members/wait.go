@@ -5,21 +5,25 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// until waits for a condition. It looks whenever something has changed that may matter, and
+// LongestPollPause is the most time between two looks at a condition.
+const LongestPollPause = 100 * time.Millisecond
+
+// Until waits for a condition. It looks whenever something has changed that may matter, and
 // from time to time.
-func (m *Members) until(ctx context.Context, f func() bool) {
+func (m *Members) Until(ctx context.Context, f func() bool) {
 	for !f() && ctx.Err() == nil {
-		m.pause(ctx, 5*time.Millisecond)
+		m.Pause(ctx, 5*time.Millisecond)
 	}
 }
 
-// pause waits until something about the members or the slots has changed, for d at most. Among many nodes it may wait longer.
-func (m *Members) pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(max(d, min(m.View().scaled(d), longestPollPause)))
+// Pause waits until something about the members or the slots has changed, for d at most. Among many nodes it may wait longer.
+func (m *Members) Pause(ctx context.Context, d time.Duration) {
+	t := time.NewTimer(max(d, min(m.View().scaled(d), LongestPollPause)))
 	defer t.Stop()
 	select {
 	case <-m.changed:
@@ -28,12 +32,9 @@ func (m *Members) pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// progress wakes the goroutine that is in pause.
-func (m *Members) progress() {
-	select {
-	case m.changed <- struct{}{}:
-	default:
-	}
+// NoteProgress wakes the goroutine that is in Pause.
+func (m *Members) NoteProgress() {
+	tasks.Signal(m.changed)
 }
 
 // OnConnected is told when a member has a connection.
@@ -43,27 +44,17 @@ func (m *Members) OnConnected(p *peers.Peer) {
 		return
 	}
 	m.Reach.witness(p.Name, func(w *witness, _ time.Duration) { w.weReached = true })
-	m.progress()
-	m.Waves.introduce(p)
+	m.NoteProgress()
+	m.introduce(p)
 	m.Pinger.pings(p)
-	select {
-	case m.BackupLeases.connected <- struct{}{}:
-	default:
-	}
+	tasks.Signal(m.BackupLeases.connected)
 }
 
 // OnServing is told how many slots are served here, whenever one more is.
 func (m *Members) OnServing(slots int) {
 	if slots == m.View().Owned {
-		m.progress()
+		m.NoteProgress()
 	}
-}
-
-// awaitPeer waits until a peer is connected or its member is gone, for peers.DialFor at most.
-func (m *Members) awaitPeer(ctx context.Context, p *peers.Peer) {
-	ctx, cancel := context.WithTimeout(ctx, peers.DialFor)
-	defer cancel()
-	m.until(ctx, func() bool { return p.Connected() || m.Peers.Get(p.ID) != p })
 }
 
 // task is a key for tasks.Group.Single: work that runs once at a time for each member.

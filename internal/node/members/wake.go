@@ -50,10 +50,7 @@ func (m *Members) watch(ctx context.Context) {
 		}
 		last = now
 		m.Authority.Awake(now)
-		select {
-		case m.beats <- struct{}{}:
-		default:
-		}
+		tasks.Signal(m.beats)
 		if m.Fence > 0 && now+own.Beat/2 >= pinged+m.View().Times.PingEvery() || m.Clock.RunsShort() {
 			pinged = now
 			m.Pinger.pings(nil)
@@ -74,14 +71,14 @@ func (m *Members) resume(since, now time.Duration) {
 			return
 		}
 		m.Update(func(r *roster.Roster, _ time.Duration) { r.CaughtUp(stop) })
-		m.until(ctx, func() bool { return !Query(m, (*roster.Roster).Behind) || m.stoppedAgain(stop) })
+		m.Until(ctx, func() bool { return !Query(m, (*roster.Roster).Behind) || m.stoppedAgain(stop) })
 		if ctx.Err() == nil && m.Authority.CaughtUp(stop) {
 			m.Log.Warn("cluster: the process goes on: it knows what it missed")
 			for id := range m.Peers.All() { // members that have dropped this node let it in now
 				m.meetSoon(id)
 			}
 		}
-		m.progress()
+		m.NoteProgress()
 	})
 }
 
@@ -128,7 +125,7 @@ func (m *Members) catchUp(ctx context.Context, stop uint64) {
 				met.Store(p.ID, nil)
 			}
 		})
-		timeout = min(2*timeout, tellFor) // a busy member needs longer
+		timeout = min(2*timeout, TellFor) // a busy member needs longer
 	}
 }
 

@@ -14,7 +14,7 @@ func (s *Server) onClientsClear(c *wire.Conn, r wire.Request) error {
 	if err != nil {
 		return err
 	}
-	if !s.Members.Seated() || s.Members.Restarts.OthersMayHaveSaved() {
+	if !s.Members.Seated() || s.Lifecycle.Restarts.OthersMayHaveSaved() {
 		s.reply(c, r.ID, &protocol.Answer{Status: protocol.NotExecuted})
 		return nil
 	}

@@ -99,7 +99,7 @@ func (s *Server) ListTagged(x codec.ListTagged) codec.KeysPiece {
 		}
 		return refs, examined, s.copiesCount(slot, before, x.Digest)
 	})
-	if len(x.Slots) > 0 && !s.Members.Restarts.NoteListing(&x, found) {
+	if len(x.Slots) > 0 && !s.Lifecycle.Restarts.NoteListing(&x, found) {
 		return s.stall(x.ListKeys)
 	}
 	return p

@@ -62,13 +62,13 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.serveSlow(from, c, r, s.onTags)
 	case codec.KindPrepare:
 		id := r.ID
-		s.Members.OnPrepare(from, r.Timeout, func() { s.finish(from, c, codec.KindPrepare, id, nil, nil) })
+		s.Lifecycle.Waves.OnPrepare(from, r.Timeout, func() { s.finish(from, c, codec.KindPrepare, id, nil, nil) })
 	case codec.KindWave:
-		s.serveSlow(from, c, r, s.Members.Waves.OnOrder)
+		s.serveSlow(from, c, r, s.Lifecycle.Waves.OnOrder)
 	case codec.KindMeet:
 		s.serveSlow(from, c, r, s.Members.OnMeet)
 	case codec.KindFolder:
-		s.serveSlow(from, c, r, s.Members.Restarts.OnFolder)
+		s.serveSlow(from, c, r, s.Lifecycle.Restarts.OnFolder)
 	case codec.KindReach:
 		s.serveSlow(from, c, r, s.Peers.OnReach)
 	case codec.KindRelay:

@@ -26,6 +26,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -53,6 +54,7 @@ type Config struct {
 	Peers     *peers.Peers
 	Contents  *contents.Contents
 	Members   *members.Members
+	Lifecycle *lifecycle.Lifecycle
 	Memory    *memory.Reader
 	Topics    *wake.Topics // the store wakes those of its entries, and a slot that is lost wakes its number
 

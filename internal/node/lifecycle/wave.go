@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"context"
@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/waves"
@@ -17,29 +17,23 @@ import (
 
 // Waves is this node's part in the joins and leaves that happen together, see package waves. Its own state is atomic.
 type Waves struct {
-	m      *Members
-	leader leader
+	*Config
+	restarts *Restarts
+	ahead    *copier
+	leader   leader
 
-	orderedAt atomic.Int64  // when the leader last showed that this node's step will come
-	released  chan struct{} // has room for one; filled by the order to go
+	orderedAt  atomic.Int64  // when the leader last showed that this node's step will come
+	joinOrders atomic.Uint64 // counts the orders that this node has got as a joiner
+	released   chan struct{} // has room for one; filled by the order to go
 }
 
 // leaderFor is how long a node waits for a leader that gives no orders. Then it makes its step alone.
 const leaderFor = 10 * time.Second
 
-// waveLeader returns the member that leads the waves, or 0. Beside an older node there are none, because it would make a
-// table for each step.
-func (v *View) waveLeader() protocol.Member {
-	if len(v.Table.Active) == 0 || !codec.HasWaves.In(v.Oldest.Speaks) {
-		return 0
-	}
-	return slices.Min(v.Table.Active)
-}
-
 // await returns true when this node's wave has copied ahead, and the node is to make its step. It returns false if the node
 // has to prepare alone, and as soon as mayStep does.
 func (w *Waves) await(ctx context.Context, to roster.State, patience time.Duration, mayStep func() bool) bool {
-	self := w.m.Self()
+	self := w.Members.Self()
 	if !codec.HasWaves.In(self.Speaks) {
 		return false
 	}
@@ -54,14 +48,14 @@ func (w *Waves) await(ctx context.Context, to roster.State, patience time.Durati
 	if to == roster.Leaving {
 		step.Within = max(patience/2, time.Millisecond)
 	}
-	w.m.Tasks.Go(func(context.Context) { w.stayEnlisted(ctx, step) }) // ends with this call
+	w.Tasks.Go(func(context.Context) { w.stayEnlisted(ctx, step) }) // ends with this call
 
 	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	for {
-		v := w.m.View()
-		left := time.Duration(w.orderedAt.Load()) + patience - w.m.Clock.Uptime()
-		if left <= 0 || v.waveLeader() == 0 || ctx.Err() != nil || !mayStep() {
+		v := w.Members.View()
+		left := time.Duration(w.orderedAt.Load()) + patience - w.Clock.Uptime()
+		if left <= 0 || v.WaveLeader() == 0 || ctx.Err() != nil || !mayStep() {
 			return false
 		}
 		timer.Reset(min(left, waves.RenewEvery))
@@ -75,24 +69,24 @@ func (w *Waves) await(ctx context.Context, to roster.State, patience time.Durati
 	}
 }
 
-func (w *Waves) noteOrder() { w.orderedAt.Store(int64(w.m.Clock.Uptime())) }
+func (w *Waves) noteOrder() { w.orderedAt.Store(int64(w.Clock.Uptime())) }
 
 // stayEnlisted tells the leader of this node's step, again and again, and each new leader at once.
 func (w *Waves) stayEnlisted(ctx context.Context, step waves.Step) {
-	began := w.m.Clock.Uptime()
+	began := w.Clock.Uptime()
 	comparedAt := began
 	var knows protocol.Member
 	var renewAt time.Duration
 	for ctx.Err() == nil {
-		leader := w.m.View().waveLeader()
-		now := w.m.Clock.Uptime()
+		leader := w.Members.View().WaveLeader()
+		now := w.Clock.Uptime()
 		isDue := leader != knows || now >= renewAt
 		if isDue && w.ask(ctx, leader, waves.Order{Op: waves.Enlist, Steps: []waves.Step{step}}) {
 			knows = leader
 			renewAt = now + waves.RenewEvery
 		} else if isDue && now >= comparedAt+waves.RenewEvery { // the two may know different members
 			comparedAt = now
-			w.m.ExchangeSoon(leader)
+			w.Members.ExchangeSoon(leader)
 		}
 		tasks.Sleep(ctx, pollPause(now-began))
 	}
@@ -100,40 +94,27 @@ func (w *Waves) stayEnlisted(ctx context.Context, step waves.Step) {
 
 // awaitTable returns when the table no longer waits for the rest of a wave. When ctx ends, it ends that wait on all nodes.
 func (w *Waves) awaitTable(ctx context.Context) {
-	isOver := func() bool { return !Query(w.m, (*roster.Roster).AwaitsWave) }
-	w.m.until(ctx, isOver)
+	isOver := func() bool { return !members.Query(w.Members, (*roster.Roster).AwaitsWave) }
+	w.Members.Until(ctx, isOver)
 	if !isOver() {
-		w.obey(w.m.ID, waves.Order{Op: waves.GiveUp})
-		w.m.Tasks.Go(func(ctx context.Context) { // ends with the answers
-			w.askAll(ctx, w.m.View().Table.Reach, waves.Order{Op: waves.GiveUp})
+		w.obey(w.ID, waves.Order{Op: waves.GiveUp})
+		w.Tasks.Go(func(ctx context.Context) { // ends with the answers
+			w.askAll(ctx, w.Members.View().Table.Reach, waves.Order{Op: waves.GiveUp})
 		})
 	}
 }
 
 // awaitSettled waits until the active members have finished their takes, or the table has changed anyway.
 func (w *Waves) awaitSettled(ctx context.Context) {
-	v := w.m.View()
+	v := w.Members.View()
 	busy := slices.Clone(v.Table.Active)
-	for v.waveLeader() != 0 && ctx.Err() == nil && w.m.View().Table.Digest == v.Table.Digest {
+	for v.WaveLeader() != 0 && ctx.Err() == nil && w.Members.View().Table.Digest == v.Table.Digest {
 		yes := w.askAll(ctx, busy, waves.Order{Op: waves.Settled, Table: v.Table.Digest})
 		busy = slices.DeleteFunc(busy, func(id protocol.Member) bool { return yes[id] })
 		if len(busy) == 0 {
 			return
 		}
-		tasks.Sleep(ctx, longestPollPause)
-	}
-}
-
-// introduce tells a node of this joiner. Gossip would too, but a wave should not wait for that.
-func (w *Waves) introduce(to *peers.Peer) {
-	speaks, err := to.Speaks()
-	if err != nil || !codec.HasWaves.In(speaks) {
-		return
-	}
-	w.m.mu.Lock()
-	defer w.m.mu.Unlock()
-	if w.m.roster.Self().State == roster.Joining {
-		w.m.tellStateTo(map[protocol.Member]*peers.Peer{to.ID: to})
+		tasks.Sleep(ctx, members.LongestPollPause)
 	}
 }
 
@@ -151,14 +132,14 @@ func (w *Waves) askAll(ctx context.Context, nodes []protocol.Member, order waves
 }
 
 func (w *Waves) ask(ctx context.Context, id protocol.Member, order waves.Order) (yes bool) {
-	if id == w.m.ID {
+	if id == w.ID {
 		return w.obey(id, order)
 	}
-	p := w.m.Peers.Get(id)
+	p := w.Peers.Get(id)
 	if p == nil || !p.Connected() {
 		return false
 	}
-	answer, err := p.Call(ctx, codec.KindWave, order.Append(nil), tellFor)
+	answer, err := p.Call(ctx, codec.KindWave, order.Append(nil), members.TellFor)
 	return err == nil && len(answer) > 0 && answer[0] == 1
 }
 
@@ -168,23 +149,25 @@ func (w *Waves) OnOrder(from protocol.Member, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	yes := !w.m.Client && w.m.Peers.Get(from) != nil && w.obey(from, order)
-	return []byte{byte(one(yes))}, nil
+	if !w.Client && w.Peers.Get(from) != nil && w.obey(from, order) {
+		return []byte{1}, nil
+	}
+	return []byte{0}, nil
 }
 
 func (w *Waves) obey(from protocol.Member, order waves.Order) (yes bool) {
-	v := w.m.View()
+	v := w.Members.View()
 	switch order.Op {
 	case waves.Enlist:
 		return len(order.Steps) == 1 && order.Has(from) && w.leader.enlist(order.Steps[0])
 	case waves.Expect:
-		w.m.Update(func(r *roster.Roster, now time.Duration) { r.ExpectWave(now, order.States()) })
+		w.Members.Update(func(r *roster.Roster, now time.Duration) { r.ExpectWave(now, order.States()) })
 	case waves.GiveUp:
-		w.m.Update(func(r *roster.Roster, _ time.Duration) { r.GiveUpWave() })
+		w.Members.Update(func(r *roster.Roster, _ time.Duration) { r.GiveUpWave() })
 	case waves.Go:
-		signal(w.released)
+		tasks.Signal(w.released)
 	case waves.Settled:
-		return order.Table == v.Table.Digest && w.m.Slots.SafeCount() == v.Owned
+		return order.Table == v.Table.Digest && w.Slots.SafeCount() == v.Owned
 	default:
 		return w.prepare(v, from, order)
 	}
@@ -192,35 +175,35 @@ func (w *Waves) obey(from protocol.Member, order waves.Order) (yes bool) {
 }
 
 // prepare carries out an order to gather or to copy.
-func (w *Waves) prepare(v *View, leader protocol.Member, order waves.Order) (ready bool) {
+func (w *Waves) prepare(v *members.View, leader protocol.Member, order waves.Order) (ready bool) {
 	if order.Table != v.Table.MembersDigest {
-		w.m.ExchangeSoon(leader)
+		w.Members.ExchangeSoon(leader)
 		return false
 	}
-	joins := !v.has(w.m.ID)
-	if joins || order.Has(w.m.ID) { // a leaver has a deadline, so it waits only for its own wave
+	joins := !v.Has(w.ID)
+	if joins || order.Has(w.ID) { // a leaver has a deadline, so it waits only for its own wave
 		w.noteOrder()
 	}
 	if joins {
-		w.m.Joiner.progress.Add(1)
-		w.m.Update(func(r *roster.Roster, _ time.Duration) { r.PrepareWave(order.States()) })
+		w.joinOrders.Add(1)
+		w.Members.Update(func(r *roster.Roster, _ time.Duration) { r.PrepareWave(order.States()) })
 	}
-	if order.Op == waves.Gather || joins && !order.Has(w.m.ID) {
-		w.m.ahead.stop()
-		return w.m.Slots.Served() == v.Owned
+	if order.Op == waves.Gather || joins && !order.Has(w.ID) {
+		w.ahead.stop()
+		return w.Slots.Served() == v.Owned
 	}
 	for _, s := range order.Steps {
-		if !s.Joins() && s.ID != w.m.ID {
-			w.m.Restarts.noteLeaving(s.ID)
+		if !s.Joins() && s.ID != w.ID {
+			w.restarts.noteLeaving(s.ID)
 		}
 	}
-	copied := w.m.ahead.follow(v, w.m.ringAfter(v, order.Steps))
-	return copied && (!joins || w.m.Pinger.earlierAnswersLeft() <= 0 && w.hasDialedAll())
+	copied := w.ahead.follow(v, w.Members.RingAfter(v, order.Steps))
+	return copied && (!joins || w.Members.Pinger.EarlierAnswersLeft() <= 0 && w.hasDialedAll())
 }
 
 // hasDialedAll reports whether the first dial to each node has ended. Otherwise these would all run during the takes.
 func (w *Waves) hasDialedAll() bool {
-	for _, p := range w.m.Peers.All() {
+	for _, p := range w.Peers.All() {
 		if p.Dials() {
 			return false
 		}

@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"fmt"
@@ -14,38 +14,40 @@ import (
 // Progress returns a number that reaches a new height whenever the join gets on. A new connection counts, a piece of a
 // copy, a slot that is served, and an order of the leader, whose waves all end.
 func (j *Joiner) Progress() uint64 {
-	count := j.m.Slots.Served()
-	for _, p := range j.m.Peers.All() {
-		count += one(p.Connected())
+	count := j.Slots.Served()
+	for _, p := range j.Peers.All() {
+		if p.Connected() {
+			count++
+		}
 	}
-	return j.progress.Load() + j.m.Contents.Fetched.Load() + uint64(count)
+	return j.ahead.pieces.Load() + j.waves.joinOrders.Load() + j.Contents.Fetched.Load() + uint64(count)
 }
 
 // slowPart says what this node is waiting for. It is empty if the node knows no other.
 func (j *Joiner) slowPart() string {
-	v := j.m.View()
-	switch state := j.m.Self().State; {
-	case state == roster.Active && v.has(j.m.ID):
-		text := fmt.Sprintf("it has taken over %d of its %d slots", j.m.Slots.Served(), v.Owned)
+	v := j.Members.View()
+	switch state := j.Members.Self().State; {
+	case state == roster.Active && v.Has(j.ID):
+		text := fmt.Sprintf("it has taken over %d of its %d slots", j.Slots.Served(), v.Owned)
 		if givers := j.lateGivers(); len(givers) > 0 {
-			text += ", and waits for " + j.m.namesOf(givers)
+			text += ", and waits for " + j.namesOf(givers)
 		}
 		return text
 	case len(v.Table.Reach) == 0 || state > roster.Active:
 		return ""
 	case len(v.Table.Active) == 0:
-		return "it has found " + j.m.namesOf(v.Table.Reach) + ", and none of them serves yet"
+		return "it has found " + j.namesOf(v.Table.Reach) + ", and none of them serves yet"
 	case !j.foundMembers.Load():
-		return "it waits for the list of members from " + j.m.namesOf(v.Table.Active)
+		return "it waits for the list of members from " + j.namesOf(v.Table.Active)
 	}
 	var owners []protocol.Member
 	count := 0
-	for p, slots := range j.m.ahead.awaited(v) {
+	for p, slots := range j.ahead.awaited(v) {
 		owners = append(owners, p.ID)
 		count += len(slots)
 	}
 	if count > 0 {
-		return fmt.Sprintf("it has yet to copy the entries of %d slots from %s", count, j.m.namesOf(owners))
+		return fmt.Sprintf("it has yet to copy the entries of %d slots from %s", count, j.namesOf(owners))
 	}
 	return "it waits for the members and for other nodes that join or leave now"
 }
@@ -54,7 +56,7 @@ func (j *Joiner) slowPart() string {
 func (j *Joiner) lateGivers() []protocol.Member {
 	late := make(map[protocol.Member]bool)
 	for slot := range cache.Slots {
-		j.m.Slots.Look(slot, func(s *protocol.Slot) {
+		j.Slots.Look(slot, func(s *protocol.Slot) {
 			for _, id := range s.TakeWaitsFor() {
 				late[id] = true
 			}
@@ -64,11 +66,11 @@ func (j *Joiner) lateGivers() []protocol.Member {
 }
 
 // namesOf names the first few of these members.
-func (m *Members) namesOf(ids []protocol.Member) string {
+func (j *Joiner) namesOf(ids []protocol.Member) string {
 	const most = 5
 	var names []string
 	for _, id := range ids {
-		names = append(names, m.NameOf(id))
+		names = append(names, j.Members.NameOf(id))
 	}
 	slices.Sort(names)
 	if len(names) > most {

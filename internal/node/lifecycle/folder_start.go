@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -36,7 +37,7 @@ type Waiting struct {
 
 // restart is the state of openWithFolder. Only that goroutine uses it.
 type restart struct {
-	m              *Members
+	*Config
 	restarts       *Restarts
 	image          *datadir.Image
 	waiting        Waiting // as last reported
@@ -49,24 +50,24 @@ type restart struct {
 
 // hasFile reports whether this node has a file that may yet be used.
 func (rs *Restarts) hasFile() bool {
-	return Query(rs.m, func(*roster.Roster) bool { return rs.status.Stage == datadir.Saved })
+	return members.Query(rs.Members, func(*roster.Roster) bool { return rs.status.Stage == datadir.Saved })
 }
 
 // expectsOthers reports whether this node's folder makes it wait, so that it need not wait for another to start first.
 func (rs *Restarts) expectsOthers() bool {
-	return rs.hasFile() || Query(rs.m, func(*roster.Roster) bool { return len(rs.status.Needs) > 0 })
+	return rs.hasFile() || members.Query(rs.Members, func(*roster.Roster) bool { return len(rs.status.Needs) > 0 })
 }
 
 // openWithFolder returns when the node may turn active, and its folder is void. If it has yet to prepare for joining a
 // cluster that serves, it returns again instead.
 func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) {
-	if rs.m.Folder == nil {
+	if rs.Folder == nil {
 		return false, nil
 	}
-	r := &restart{m: rs.m, restarts: rs}
-	r.overridesAside = rs.m.Folder.NamesAside()
+	r := &restart{Config: rs.Config, restarts: rs}
+	r.overridesAside = rs.Folder.NamesAside()
 	defer r.report(Waiting{})
-	prepared := rs.m.Active() > 0 && !rs.hasFile()
+	prepared := rs.Members.Active() > 0 && !rs.hasFile()
 	for ctx.Err() == nil {
 		r.beginRound()
 		answered := rs.swapStatusWithAll(ctx)
@@ -106,25 +107,25 @@ func (rs *Restarts) openWithFolder(ctx context.Context) (again bool, err error) 
 	case len(r.waiting.Nodes) > 0:
 		return false, fmt.Errorf("cluster: the node still waits for %s: %w", strings.Join(r.waiting.Nodes, ", "), context.Cause(ctx))
 	}
-	return false, rs.m.Joiner.notJoined(ctx)
+	return false, rs.joiner.notJoined(ctx)
 }
 
 // beginRound begins the wait, or notes that it is over.
 func (r *restart) beginRound() {
-	r.m.mu.Lock()
-	defer r.m.mu.Unlock()
-	rs, now := r.restarts, r.m.Clock.Uptime()
-	if rs.status.Phase == datadir.Starting {
-		rs.status.Phase, rs.waitEnds = datadir.Waiting, now+r.m.DataWait
-	}
-	rs.status.Late = now >= rs.waitEnds
+	r.Members.Locked(func(*roster.Roster) {
+		rs, now := r.restarts, r.Clock.Uptime()
+		if rs.status.Phase == datadir.Starting {
+			rs.status.Phase, rs.waitEnds = datadir.Waiting, now+r.DataWait
+		}
+		rs.status.Late = now >= rs.waitEnds
+	})
 }
 
 // exchangeWithAll learns the members and the clears, and reports whether all have answered.
 func (r *restart) exchangeWithAll(ctx context.Context) bool {
 	var failed atomic.Bool
-	tasks.Each(slices.Values(Query(r.m, (*roster.Roster).Others)), func(o roster.Record) {
-		if p := r.m.Peers.Get(o.ID); p != nil && r.m.exchange(ctx, p) != nil {
+	tasks.Each(slices.Values(members.Query(r.Members, (*roster.Roster).Others)), func(o roster.Record) {
+		if p := r.Peers.Get(o.ID); p != nil && r.Members.Exchange(ctx, p) != nil {
 			failed.Store(true)
 		}
 	})
@@ -134,18 +135,18 @@ func (r *restart) exchangeWithAll(ctx context.Context) bool {
 // renumberIfCopied gives the folder a number of its own if another node has the same, as machines have that were made
 // from one image. Nothing that the folder says is true of this node then.
 func (r *restart) renumberIfCopied() {
-	if !Query(r.m, func(*roster.Roster) bool { return r.restarts.copied }) {
+	if !members.Query(r.Members, func(*roster.Roster) bool { return r.restarts.copied }) {
 		return
 	}
 	if r.restarts.hasFile() {
 		r.refuse(&datadir.Fault{Cause: datadir.Outdated, Why: "another node has a copy of the same folder"})
 	}
-	r.m.Update(func(ro *roster.Roster, _ time.Duration) {
+	r.Members.Update(func(ro *roster.Roster, _ time.Duration) {
 		r.restarts.copied = false
-		r.restarts.status.Note = datadir.Renumbered(r.m.Name)
+		r.restarts.status.Note = datadir.Renumbered(r.Name)
 		ro.SetFolder(r.restarts.status.Folder, 1)
 	})
-	r.m.Log.Warn("cluster: another node has a copy of this data folder, so the folder gets a new number: leave it out of images and backups")
+	r.Log.Warn("cluster: another node has a copy of this data folder, so the folder gets a new number: leave it out of images and backups")
 }
 
 // awaitsClock reports whether the file is from the future, and the wait is not over. A machine may set its clock only
@@ -154,7 +155,7 @@ func (r *restart) awaitsClock() bool {
 	if !r.restarts.hasFile() {
 		return false
 	}
-	fault, early := r.m.Folder.CheckAge()
+	fault, early := r.Folder.CheckAge()
 	if early && r.waitLeft() > 0 {
 		return true
 	}
@@ -165,45 +166,45 @@ func (r *restart) awaitsClock() bool {
 }
 
 func (r *restart) waitLeft() time.Duration {
-	return Query(r.m, func(*roster.Roster) time.Duration { return max(r.restarts.waitEnds-r.m.Clock.Uptime(), 0) })
+	return members.Query(r.Members, func(*roster.Roster) time.Duration { return max(r.restarts.waitEnds-r.Clock.Uptime(), 0) })
 }
 
 // staysTrusted reports whether the file will still be young enough for a decision at the end of the wait.
 func (r *restart) staysTrusted(d datadir.Decision) bool {
-	return len(d.Trusted) == 0 || r.overridesAside || r.m.Folder.Age()+r.waitLeft() < r.m.DataTrust
+	return len(d.Trusted) == 0 || r.overridesAside || r.Folder.Age()+r.waitLeft() < r.DataTrust
 }
 
 // decide takes the next step, and changes the phase under the same lock under which other nodes are answered.
 func (r *restart) decide(answered map[protocol.Member]bool) datadir.Decision {
-	r.m.mu.Lock()
-	defer r.m.mu.Unlock()
-	rs, now := r.restarts, r.m.Clock.Uptime()
-	if rs.copied { // it was heard just now
-		return datadir.Decision{}
-	}
-	rs.trackFolders(now)
-	s := r.situation(answered)
-	d := datadir.Decide(s)
-	switch {
-	case d.Step == datadir.Join:
-		r.join(s.Others, now)
-	case d.Step == datadir.Merge && r.informed:
-		r.join(s.Others, now)
-		r.useFile(d, s.Others, now)
-		rs.status.Phase = datadir.Going
-	case d.Step == datadir.Begin:
-		r.begin(d, s.Others, now)
-		rs.status.Phase = datadir.Going
-	case d.Step == datadir.Resume:
-		r.resume(d, s.Others, now)
-		rs.status.Phase, rs.status.With = datadir.Resuming, d.With
-	}
-	return d
+	return members.Query(r.Members, func(ro *roster.Roster) datadir.Decision {
+		rs, now := r.restarts, r.Clock.Uptime()
+		if rs.copied { // it was heard just now
+			return datadir.Decision{}
+		}
+		rs.trackFolders(ro, now)
+		s := r.situation(ro, answered)
+		d := datadir.Decide(s)
+		switch {
+		case d.Step == datadir.Join:
+			r.join(s.Others, now)
+		case d.Step == datadir.Merge && r.informed:
+			r.join(s.Others, now)
+			r.useFile(d, s.Others, now)
+			rs.status.Phase = datadir.Going
+		case d.Step == datadir.Begin:
+			r.begin(ro, d, s.Others, now)
+			rs.status.Phase = datadir.Going
+		case d.Step == datadir.Resume:
+			r.resume(ro, d, s.Others, now)
+			rs.status.Phase, rs.status.With = datadir.Resuming, d.With
+		}
+		return d
+	})
 }
 
-// situation returns what this node knows after a round of questions. Members.mu is held.
-func (r *restart) situation(answered map[protocol.Member]bool) datadir.Situation {
-	s := datadir.Situation{Me: &r.restarts.status, Trusts: r.m.Folder.Age() < r.m.DataTrust || r.overridesAside, Fence: r.m.Fence}
+// situation returns what this node knows after a round of questions. The roster's lock is held.
+func (r *restart) situation(ro *roster.Roster, answered map[protocol.Member]bool) datadir.Situation {
+	s := datadir.Situation{Me: &r.restarts.status, Trusts: r.Folder.Age() < r.DataTrust || r.overridesAside, Fence: r.Fence}
 	for id, h := range r.restarts.heard {
 		if answered[id] {
 			s.Others = append(s.Others, h.Status)
@@ -211,7 +212,7 @@ func (r *restart) situation(answered map[protocol.Member]bool) datadir.Situation
 			s.Silent = true
 		}
 	}
-	for _, o := range r.m.roster.Others() {
+	for _, o := range ro.Others() {
 		s.Silent = s.Silent || o.Folder != 0 && !answered[o.ID]
 		if o.Folder == 0 && o.InTable() {
 			member := datadir.Status{ID: o.ID, Phase: datadir.Serving, Note: datadir.Note{Name: o.Name}}
@@ -225,7 +226,7 @@ func (r *restart) situation(answered map[protocol.Member]bool) datadir.Situation
 }
 
 func (r *restart) load(ctx context.Context) {
-	image, fault := r.m.Folder.Load(ctx, r.restarts.memory())
+	image, fault := r.Folder.Load(ctx, r.restarts.memory())
 	if fault != nil {
 		r.refuse(fault)
 		return
@@ -239,11 +240,11 @@ func (r *restart) refuse(fault *datadir.Fault) {
 		r.image.Drop()
 		r.image = nil
 	}
-	r.m.mu.Lock()
-	defer r.m.mu.Unlock()
-	rs := r.restarts
-	rs.status.Stage, rs.status.Phase, rs.outcome.Fault = datadir.Left, datadir.Waiting, fault
-	rs.status.LoseMemory()
+	r.Members.Locked(func(*roster.Roster) {
+		rs := r.restarts
+		rs.status.Stage, rs.status.Phase, rs.outcome.Fault = datadir.Left, datadir.Waiting, fault
+		rs.status.LoseMemory()
+	})
 }
 
 // wait is the pause between two rounds of questions.
@@ -251,9 +252,9 @@ func (r *restart) wait(ctx context.Context, w Waiting) {
 	if w.Clock || len(w.Nodes) > 0 { // otherwise it is short, and the last reason may be back in the next round
 		r.report(w)
 	}
-	if now := r.m.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
+	if now := r.Clock.Uptime(); now >= r.searched+searchEvery { // a node without Join does not look for this one
 		r.searched = now
-		r.m.Gossip.Search()
+		r.Members.Gossip.Search()
 	}
 	tasks.Sleep(ctx, askEvery)
 }
@@ -265,13 +266,13 @@ func (r *restart) report(w Waiting) {
 	}
 	r.waiting = w
 	if !w.Clock && len(w.Nodes) == 0 {
-		r.m.Waits(Waiting{})
+		r.Waits(Waiting{})
 		return
 	}
 	w.Left = r.waitLeft()
 	args := []any{"for", w.Left.Round(time.Second)}
 	if r.restarts.hasFile() {
-		own, _ := r.m.Folder.Found()
+		own, _ := r.Folder.Found()
 		w.File = own.FileName()
 		then := "sets its file aside"
 		if w.Trusted {
@@ -279,10 +280,10 @@ func (r *restart) report(w Waiting) {
 		}
 		args = append(args, "file", w.File, "then", then)
 	}
-	r.m.Waits(w)
+	r.Waits(w)
 	if w.Clock {
-		r.m.Log.Warn("cluster: waiting for the clock to be set: the saved file is from the future", args...)
+		r.Log.Warn("cluster: waiting for the clock to be set: the saved file is from the future", args...)
 		return
 	}
-	r.m.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
+	r.Log.Warn("cluster: waiting for the nodes that stopped with this one", append([]any{"nodes", strings.Join(w.Nodes, ",")}, args...)...)
 }

@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -13,13 +14,13 @@ import (
 // A node may come with its file after the others have begun to serve. It turns active with those copies, and the owners
 // merge them with their own, as after a network partition. datadir.Ledger says which files the members expect.
 
-// trackLedger makes the store keep what an expected file must not undo. Members.mu is held.
+// trackLedger makes the store keep what an expected file must not undo. The roster's lock is held.
 func (rs *Restarts) trackLedger(now time.Duration) {
 	rs.ledger.Prune(now)
 	if rs.ledger.Expects() {
 		rs.keepUntil = now + roster.RememberAfter
 	}
-	rs.late.lostSlots(len(rs.ledger.Lacking()), rs.m.Slots.LostAllCopies())
+	rs.late.lostSlots(len(rs.ledger.Lacking()), rs.Slots.LostAllCopies())
 }
 
 // lateFiles tells slots that are only late from those that are lost.
@@ -54,32 +55,32 @@ func (l *lateFiles) lostSlots(missing int, withoutCopy uint64) uint64 {
 // NoteListing remembers a listing by tag for the files that may come. It returns false if the listing must be repeated,
 // because a node has got the earlier ones, and is about to bring its entries.
 func (rs *Restarts) NoteListing(x *codec.ListTagged, found []uint64) bool {
-	if rs.m.Folder == nil || x.OnlyShown {
+	if rs.Folder == nil || x.OnlyShown {
 		return true
 	}
-	rs.m.mu.Lock()
-	defer rs.m.mu.Unlock()
-	v := rs.m.View()
-	for id, h := range rs.heard {
-		loaded := h.Stage == datadir.Saved && h.Phase >= datadir.Loaded && h.Phase < datadir.Serving
-		if loaded && !v.has(id) && !rs.m.roster.Gone(id) {
-			return false
+	return members.Query(rs.Members, func(ro *roster.Roster) bool {
+		v := rs.Members.View()
+		for id, h := range rs.heard {
+			loaded := h.Stage == datadir.Saved && h.Phase >= datadir.Loaded && h.Phase < datadir.Serving
+			if loaded && !v.Has(id) && !ro.Gone(id) {
+				return false
+			}
 		}
-	}
-	if x.End == nil { // see Members.NoteEnd
-		rs.ledger.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, rs.status.Era)
-	}
-	return v.Table.MembersDigest == x.Digest // that node may have come during the listing
+		if x.End == nil { // see Members.NoteEnd
+			rs.ledger.Listed(datadir.Listing{Cache: x.Cache, Tag: x.Tag, OrNone: x.OrNone, Found: found}, rs.status.Era)
+		}
+		return v.Table.MembersDigest == x.Digest // that node may have come during the listing
+	})
 }
 
-// compareHistories is compareHistory for all that this node has heard before it made its own decision. Members.mu is held.
+// compareHistories is compareHistory for all that this node has heard before it made its own decision. The roster's lock is held.
 func (rs *Restarts) compareHistories() {
 	for _, h := range rs.heard {
 		rs.compareHistory(&h.Status)
 	}
 }
 
-// compareHistory takes in the status of a node that has decided with which memory it serves. Members.mu is held.
+// compareHistory takes in the status of a node that has decided with which memory it serves. The roster's lock is held.
 func (rs *Restarts) compareHistory(s *datadir.Status) {
 	own := &rs.status
 	if own.Phase < datadir.Resuming {
@@ -93,7 +94,7 @@ func (rs *Restarts) compareHistory(s *datadir.Status) {
 		return
 	}
 	if s.Phase >= datadir.Serving && own.Phase >= datadir.Serving {
-		rs.ledger.Meet(&s.History, rs.m.Clock.Uptime())
+		rs.ledger.Meet(&s.History, rs.Clock.Uptime())
 		own.Lineage, own.Era = max(own.Lineage, s.Lineage), max(own.Era, s.Era)
 	}
 	if rs.skipped && s.Stage == datadir.Saved { // it has brought its file after all
@@ -108,12 +109,10 @@ func (rs *Restarts) compareHistory(s *datadir.Status) {
 	}
 }
 
-// dropDoubted drops the entries that other runs have deleted without a trace, or may have. It takes too long for mu.
+// dropDoubted drops the entries that other runs have deleted without a trace, or may have. It takes too long for the roster's lock.
 func (rs *Restarts) dropDoubted() {
-	rs.m.mu.Lock()
-	missed := rs.missed
-	rs.missed = nil
-	rs.m.mu.Unlock()
+	var missed []*datadir.Missed
+	rs.Members.Locked(func(*roster.Roster) { missed, rs.missed = rs.missed, nil })
 	for _, x := range missed {
 		rs.dropMissed(x)
 	}
@@ -123,24 +122,27 @@ func (rs *Restarts) dropDoubted() {
 func (rs *Restarts) dropMissed(x *datadir.Missed) {
 	memory := rs.memory()
 	count := memory.DropMissed(x)
-	rs.m.Leases.Extensions.CancelAll()
+	rs.Leases.Extensions.CancelAll()
 	if count > 0 {
-		rs.m.Log.Info("cluster: restored entries are dropped: other nodes have listed their tags meanwhile, as to end a user's sessions", "entries", count)
+		rs.Log.Info("cluster: restored entries are dropped: other nodes have listed their tags meanwhile, as to end a user's sessions", "entries", count)
 	}
 }
 
 // dropBeforeStop drops the entries that a run with a lost memory may have deleted, and tells the other members.
 func (rs *Restarts) dropBeforeStop() {
-	rs.m.mu.Lock()
-	upTo, others := rs.ledger.DropUpTo, rs.m.roster.Others()
-	isNew := upTo > rs.dropped
-	rs.dropped = max(rs.dropped, upTo)
-	rs.m.mu.Unlock()
+	var upTo uint64
+	var others []roster.Record
+	var isNew bool
+	rs.Members.Locked(func(ro *roster.Roster) {
+		upTo, others = rs.ledger.DropUpTo, ro.Others()
+		isNew = upTo > rs.dropped
+		rs.dropped = max(rs.dropped, upTo)
+	})
 	if !isNew {
 		return
 	}
-	count := rs.m.Store.DropUpTo(upTo)
-	rs.m.Leases.Extensions.CancelAll()
+	count := rs.Store.DropUpTo(upTo)
+	rs.Leases.Extensions.CancelAll()
 	for i := range others {
 		rs.swapStatusSoon(&others[i])
 	}
@@ -148,10 +150,8 @@ func (rs *Restarts) dropBeforeStop() {
 		return
 	}
 	const why = "a node has served apart since the stop and has lost its memory, or the folder is a copy"
-	rs.m.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
-	rs.m.mu.Lock()
-	defer rs.m.mu.Unlock()
-	rs.outcome.Fault = &datadir.Fault{Cause: datadir.Outdated, Why: why}
+	rs.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
+	rs.Members.Locked(func(*roster.Roster) { rs.outcome.Fault = &datadir.Fault{Cause: datadir.Outdated, Why: why} })
 }
 
 // merging is a restored file that is safe only together with the memory of other nodes.
@@ -163,20 +163,18 @@ type merging struct {
 
 // hasMerged reports whether the cluster has merged this node's file, if it had to.
 func (rs *Restarts) hasMerged() bool {
-	x := Query(rs.m, func(*roster.Roster) *merging { return rs.merging })
+	x := members.Query(rs.Members, func(*roster.Roster) *merging { return rs.merging })
 	if x != nil && !x.image.Merged() {
 		return false
 	}
-	rs.m.mu.Lock()
-	defer rs.m.mu.Unlock()
-	rs.merging = nil
+	rs.Members.Locked(func(*roster.Roster) { rs.merging = nil })
 	return true
 }
 
-// checkKeepers abandons the merge if the next table lacks a keeper's memory. Members.mu is held.
+// checkKeepers abandons the merge if the next table lacks a keeper's memory. The roster's lock is held.
 func (rs *Restarts) checkKeepers(next *roster.Table) {
 	x := rs.merging
-	if x == nil || !slices.Contains(next.Members, rs.m.ID) {
+	if x == nil || !slices.Contains(next.Members, rs.ID) {
 		return
 	}
 	for _, id := range x.keepers {
@@ -190,7 +188,7 @@ func (rs *Restarts) checkKeepers(next *roster.Table) {
 }
 
 // abandonMerge drops the restored copies that are not merged yet, because nobody may know any more what was deleted in
-// them. Members.mu is held.
+// them. The roster's lock is held.
 func (rs *Restarts) abandonMerge() {
 	x := rs.merging
 	if x == nil || len(x.keepers) == 0 {
@@ -199,7 +197,7 @@ func (rs *Restarts) abandonMerge() {
 	rs.merging = nil
 	if count := x.image.DropUnmerged(); count > 0 {
 		const why = "a node that has served since the stop went away during the merge"
-		rs.m.Log.Warn("cluster: restored entries are dropped: "+why, "slots", count)
+		rs.Log.Warn("cluster: restored entries are dropped: "+why, "slots", count)
 		rs.outcome.Fault = &datadir.Fault{Cause: datadir.Outdated, Why: why}
 	}
 }

@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -27,11 +28,11 @@ import (
 // lingerFor is how long a node waits for the next one to be told to leave: 2 s, and the time of the message.
 const lingerFor = 2100 * time.Millisecond
 
-// HandOver is Members.HandOver for a node with a data folder. ctx must have a deadline.
+// HandOver is Leaver.HandOver for a node with a data folder. ctx must have a deadline.
 //
 // It copies nothing to members that leave too: each saves its own entries, and one node may have no room for all.
 func (rs *Restarts) HandOver(ctx context.Context) error {
-	if rs.m.QuitJoining() {
+	if rs.Members.QuitJoining() {
 		return nil
 	}
 	lingerTime := timeLeft(ctx) / 4
@@ -45,26 +46,26 @@ func (rs *Restarts) HandOver(ctx context.Context) error {
 
 	awaiting, stopAwaiting := halfOf(ctx) // the rest is for the file
 	defer stopAwaiting()
-	rs.m.awaitHeir(awaiting)
+	rs.leaver.awaitHeir(awaiting)
 
 	preparing, cancel := context.WithCancel(ctx)
 	var prepared sync.WaitGroup
 	if !rs.allLeave() {
 		prepared.Go(func() { // ends with preparing
 			defer cancel()
-			rs.m.prepareOthers(preparing)
+			rs.leaver.prepareOthers(preparing)
 		})
 	}
-	rs.m.until(preparing, rs.allLeave)
+	rs.Members.Until(preparing, rs.allLeave)
 	cancel()
 	prepared.Wait()
-	rs.m.awaitHeir(awaiting)
+	rs.leaver.awaitHeir(awaiting)
 
 	silent := func(o roster.Record, h heard) bool { return o.State == roster.Active && !h.Leaves }
 	if !rs.anyOther(silent) {
-		rs.m.Update(func(r *roster.Roster, _ time.Duration) { r.LeaveTogether() })
+		rs.Members.Update(func(r *roster.Roster, _ time.Duration) { r.LeaveTogether() })
 	}
-	return rs.m.turnLeaving(ctx, awaiting)
+	return rs.leaver.turnLeaving(ctx, awaiting)
 }
 
 // Node is what Stop needs of the node.
@@ -84,7 +85,7 @@ var errNotLast = errors.New("cluster: entries were not handed over, and another 
 func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 	farewell := rs.farewell(ctx)
 	node.RefuseCalls()
-	rs.m.SayGoodbye(ctx)
+	rs.leaver.SayGoodbye(ctx)
 	node.HangUp()
 
 	var memory *datadir.Memory
@@ -95,11 +96,11 @@ func (rs *Restarts) Stop(ctx context.Context, handover error, node Node) error {
 	}
 	if farewell.Last && !errors.Is(handover, errAwaited) {
 		handover = nil
-	} else if handover == nil && node.HasServed() && rs.m.Slots.Held() > 0 {
+	} else if handover == nil && node.HasServed() && rs.Slots.Held() > 0 {
 		handover = errNotLast
 	}
-	saved, err := rs.m.Folder.Leave(farewell.Needs, farewell.History, memory)
-	rs.m.Folder.Close()
+	saved, err := rs.Folder.Leave(farewell.Needs, farewell.History, memory)
+	rs.Folder.Close()
 	if err != nil {
 		err = fmt.Errorf("cluster: not saved in DataDir %s: %w", node.DataDir, err)
 	}
@@ -125,7 +126,7 @@ func (rs *Restarts) awaitNewNodes(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timeLeft(ctx)/3)
 	defer cancel()
 	isNew := func(joiner roster.Record) bool { return joiner.Run == 1 }
-	rs.m.until(ctx, func() bool { return rs.toldToLeave() > 0 || !slices.ContainsFunc(rs.m.successors(), isNew) })
+	rs.Members.Until(ctx, func() bool { return rs.toldToLeave() > 0 || !slices.ContainsFunc(rs.leaver.successors(), isNew) })
 }
 
 // admitNoMore lets those turn active that this node has told to join. Otherwise they would find nobody, and serve
@@ -134,24 +135,24 @@ func (rs *Restarts) admitNoMore(ctx context.Context) {
 	joins := func(o roster.Record, _ heard) bool { return o.State == roster.Joining }
 	waiting, cancel := context.WithTimeout(ctx, joinerFor)
 	defer cancel()
-	rs.m.until(waiting, func() bool { return !rs.m.nobodyActive() || !rs.anyOther(joins) })
+	rs.Members.Until(waiting, func() bool { return !rs.leaver.nobodyActive() || !rs.anyOther(joins) })
 
 	rs.setPhase(datadir.Stopping)
 	end, _ := ctx.Deadline()
 	waiting, cancel = context.WithTimeout(ctx, time.Until(end)/2)
 	defer cancel()
-	rs.m.until(waiting, func() bool {
+	rs.Members.Until(waiting, func() bool {
 		return !rs.anyOther(func(o roster.Record, h heard) bool { return h.invited && joins(o, h) })
 	})
 }
 
 // announceLeaving tells the others that this node was told to leave.
 func (rs *Restarts) announceLeaving() {
-	rs.m.mu.Lock()
-	rs.status.Leaves = true
-	rs.m.roster.WillLeave()
-	others := rs.m.roster.Others()
-	rs.m.mu.Unlock()
+	others := members.Query(rs.Members, func(ro *roster.Roster) []roster.Record {
+		rs.status.Leaves = true
+		ro.WillLeave()
+		return ro.Others()
+	})
 	for i := range others {
 		rs.swapStatusSoon(&others[i])
 	}
@@ -160,36 +161,36 @@ func (rs *Restarts) announceLeaving() {
 // linger goes on serving until all members were told to leave, or no further one was for lingerFor.
 func (rs *Restarts) linger(ctx context.Context) {
 	cannotSave := func(o roster.Record, _ heard) bool { return o.State == roster.Active && o.Folder == 0 }
-	told, since := 0, rs.m.Clock.Uptime()
-	rs.m.until(ctx, func() bool {
+	told, since := 0, rs.Clock.Uptime()
+	rs.Members.Until(ctx, func() bool {
 		if count := rs.toldToLeave(); count > told {
-			told, since = count, rs.m.Clock.Uptime()
+			told, since = count, rs.Clock.Uptime()
 		}
-		return rs.allLeave() || rs.anyOther(cannotSave) || rs.m.Clock.Uptime() >= since+lingerFor
+		return rs.allLeave() || rs.anyOther(cannotSave) || rs.Clock.Uptime() >= since+lingerFor
 	})
 }
 
 // toldToLeave counts the others that have announced it.
 func (rs *Restarts) toldToLeave() (count int) {
-	rs.m.mu.Lock()
-	defer rs.m.mu.Unlock()
-	for _, h := range rs.heard {
-		if h.Leaves {
-			count++
+	return members.Query(rs.Members, func(*roster.Roster) int {
+		for _, h := range rs.heard {
+			if h.Leaves {
+				count++
+			}
 		}
-	}
-	return count
+		return count
+	})
 }
 
 // allLeave reports whether no member stays.
 func (rs *Restarts) allLeave() bool {
 	stays := func(o roster.Record, h heard) bool { return o.State == roster.Active && !h.Leaves && !h.handsOver }
-	return rs.m.Self().Together || !rs.anyOther(stays)
+	return rs.Members.Self().Together || !rs.anyOther(stays)
 }
 
 // anyOther reports whether f holds for another member.
 func (rs *Restarts) anyOther(f func(roster.Record, heard) bool) bool {
-	return Query(rs.m, func(r *roster.Roster) bool {
+	return members.Query(rs.Members, func(r *roster.Roster) bool {
 		return slices.ContainsFunc(r.Others(), func(o roster.Record) bool { return f(o, rs.heard[o.ID]) })
 	})
 }
@@ -207,45 +208,45 @@ type farewell struct {
 // farewell returns what this node knows at the end of its run. Call it after HandOver and before SayGoodbye, because a
 // member may confirm writes without this node after that.
 func (rs *Restarts) farewell(ctx context.Context) farewell {
-	rs.m.until(ctx, func() bool { return !rs.m.Authority.Behind() })
-	rs.m.hearGoodbyes()
-	rs.m.mu.Lock()
-	defer rs.m.mu.Unlock()
-	now := rs.m.Clock.Uptime()
-	rs.trackFolders(now)
-	rs.logUnfit(true)
-	rs.abandonMerge()
-	table := rs.m.View().Table
-	leaving := rs.m.roster.Self().State == roster.Leaving
-	last := leaving && len(table.Active) == 0 && !rs.m.Authority.Behind()
-	for _, o := range rs.m.roster.Others() {
-		last = last && o.State != roster.Active
-		if o.State == roster.Joining && o.Folder != 0 { // it must not have served in this run
-			rs.needs.Inherit([]datadir.Need{{Name: o.Name, Folder: o.Folder, Run: o.Run - 1, Fate: datadir.Stopped, For: datadir.NeededFor}}, now)
+	rs.Members.Until(ctx, func() bool { return !rs.Authority.Behind() })
+	rs.Members.HearGoodbyes()
+	return members.Query(rs.Members, func(ro *roster.Roster) farewell {
+		now := rs.Clock.Uptime()
+		rs.trackFolders(ro, now)
+		rs.logUnfit(true)
+		rs.abandonMerge()
+		table := rs.Members.View().Table
+		leaving := ro.Self().State == roster.Leaving
+		last := leaving && len(table.Active) == 0 && !rs.Authority.Behind()
+		for _, o := range ro.Others() {
+			last = last && o.State != roster.Active
+			if o.State == roster.Joining && o.Folder != 0 { // it must not have served in this run
+				rs.needs.Inherit([]datadir.Need{{Name: o.Name, Folder: o.Folder, Run: o.Run - 1, Fate: datadir.Stopped, For: datadir.NeededFor}}, now)
+			}
 		}
-	}
-	unhanded := leaving && !slices.Contains(table.Active, rs.m.ID) && rs.m.Slots.Held() > 0
-	return farewell{Needs: rs.needs.List(rs.status.Folder, now), History: rs.lastHistory(now), Last: last, Saves: last || unhanded}
+		unhanded := leaving && !slices.Contains(table.Active, rs.ID) && rs.Slots.Held() > 0
+		return farewell{Needs: rs.needs.List(rs.status.Folder, now), History: rs.lastHistory(ro, now), Last: last, Saves: last || unhanded}
+	})
 }
 
-// lastHistory returns the history for this node's note. Members.mu is held.
-func (rs *Restarts) lastHistory(now time.Duration) datadir.History {
+// lastHistory returns the history for this node's note. The roster's lock is held.
+func (rs *Restarts) lastHistory(ro *roster.Roster, now time.Duration) datadir.History {
 	h := rs.status.History
-	h.Clock = rs.m.Clock.Now()
+	h.Clock = rs.Clock.Now()
 	rs.ledger.Fill(&h, now)
 	var ids []byte
 	for _, o := range rs.lastTable {
 		ids = binary.BigEndian.AppendUint64(ids, uint64(o.ID))
-		if o.ID != rs.m.ID && o.Folder != 0 { // no write was confirmed without its copies
+		if o.ID != rs.ID && o.Folder != 0 { // no write was confirmed without its copies
 			h.Expected = append(h.Expected, datadir.Absentee{Name: o.Name, Folder: o.Folder, Run: o.Run, For: datadir.LostFor})
 		}
 	}
 	if slices.ContainsFunc(rs.lastTable, func(o roster.Record) bool { return !keepsHistory(&o) }) {
 		h.Expected = nil // that member may have the only record of a deletion
 	}
-	h.Table = datadir.Table{ID: xxhash.Sum64(ids), Members: len(rs.lastTable), Fence: rs.m.Fence}
-	if rs.m.roster.Self().Together {
-		h.Table.Spare = min(rs.m.Backups, roster.BackupLimit(rs.lastTable))
+	h.Table = datadir.Table{ID: xxhash.Sum64(ids), Members: len(rs.lastTable), Fence: rs.Fence}
+	if ro.Self().Together {
+		h.Table.Spare = min(rs.Backups, roster.BackupLimit(rs.lastTable))
 	}
 	return h
 }
@@ -258,21 +259,21 @@ func (rs *Restarts) logSaved(saved datadir.Result, needs []datadir.Need) {
 		}
 	}
 	slices.Sort(all)
-	rs.m.Log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
+	rs.Log.Info("cluster: entries are saved in the data folder", "entries", saved.Values, "file", saved.File, "needs", strings.Join(all, ","))
 	if len(lost) > 0 {
-		rs.m.Log.Warn("cluster: the file will be used only together with the files of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
+		rs.Log.Warn("cluster: the file will be used only together with the files of these members, which may still serve", "file", saved.File, "lost", strings.Join(lost, ","))
 	}
 }
 
 // noteLastTable keeps the members of a table in which one can confirm writes. When the nodes leave together, those that
-// still seem active turn leaving before they have this table. Members.mu is held.
-func (rs *Restarts) noteLastTable(t *roster.Table) {
-	mayConfirm := func(id protocol.Member) bool { return !rs.m.roster.Self().Together || !rs.heard[id].Leaves }
+// still seem active turn leaving before they have this table. The roster's lock is held.
+func (rs *Restarts) noteLastTable(ro *roster.Roster, t *roster.Table) {
+	mayConfirm := func(id protocol.Member) bool { return !ro.Self().Together || !rs.heard[id].Leaves }
 	if !slices.ContainsFunc(t.Active, mayConfirm) {
 		return
 	}
 	rs.lastTable = rs.lastTable[:0]
-	records := append(rs.m.roster.Others(), rs.m.roster.Self())
+	records := append(ro.Others(), ro.Self())
 	for _, id := range t.Members {
 		i := slices.IndexFunc(records, func(o roster.Record) bool { return o.ID == id })
 		rs.lastTable = append(rs.lastTable, records[i])
@@ -281,24 +282,24 @@ func (rs *Restarts) noteLastTable(t *roster.Table) {
 
 // noteLeaving notes that a member has begun to leave.
 func (rs *Restarts) noteLeaving(id protocol.Member) {
-	if rs.m.Folder == nil {
+	if rs.Folder == nil {
 		return
 	}
-	rs.m.mu.Lock()
-	defer rs.m.mu.Unlock()
-	h := rs.heard[id]
-	h.handsOver = true
-	rs.heard[id] = h
-	if !rs.takingOver {
-		rs.takingOver, rs.unfitBefore = true, rs.unfit()
-	}
-	rs.m.progress()
+	rs.Members.Locked(func(*roster.Roster) {
+		h := rs.heard[id]
+		h.handsOver = true
+		rs.heard[id] = h
+		if !rs.takingOver {
+			rs.takingOver, rs.unfitBefore = true, rs.unfit()
+		}
+		rs.Members.NoteProgress()
+	})
 }
 
 // unfit counts the entries for which this node has had no room, and a few that have ended during a take.
-func (rs *Restarts) unfit() uint64 { return rs.m.Store.Stats().Owned.Evictions + rs.m.Slots.Lacked() }
+func (rs *Restarts) unfit() uint64 { return rs.Store.Stats().Owned.Evictions + rs.Slots.Lacked() }
 
-// logUnfit says what a handover to this node has cost, once no member hands over any more, or at the end. Members.mu is held.
+// logUnfit says what a handover to this node has cost, once no member hands over any more, or at the end. The roster's lock is held.
 func (rs *Restarts) logUnfit(end bool) {
 	for _, h := range rs.heard {
 		if h.handsOver && !end {
@@ -306,9 +307,9 @@ func (rs *Restarts) logUnfit(end bool) {
 		}
 	}
 	if rs.takingOver {
-		st := rs.m.Store.Stats()
+		st := rs.Store.Stats()
 		if count := rs.unfit() - rs.unfitBefore; count > 0 && st.Bytes > st.Budget/2 {
-			rs.m.Log.Warn("cluster: Memory is full: entries were dropped while members handed theirs over", "entries", count)
+			rs.Log.Warn("cluster: Memory is full: entries were dropped while members handed theirs over", "entries", count)
 		}
 	}
 	rs.takingOver = false

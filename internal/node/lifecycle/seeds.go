@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 )
@@ -20,7 +21,7 @@ import (
 // that has entries. So may one whose name could not be looked up. One that hangs up counts as absent.
 func (j *Joiner) askedSeeds() (refused, absent bool) {
 	absent = true
-	for _, s := range j.m.Gossip.Seeds() {
+	for _, s := range j.Members.Gossip.Seeds() {
 		refused = refused || s.Refused()
 		absent = absent && s.Tried && (!s.MayRun || s.HungUp)
 	}
@@ -33,13 +34,13 @@ const hangUpWait = 5 * time.Second
 
 // hangUps returns the seeds that accept a connection and hang up.
 func (j *Joiner) hangUps() []gossip.Seed {
-	return slices.DeleteFunc(j.m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.HungUp })
+	return slices.DeleteFunc(j.Members.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.HungUp })
 }
 
 // namesPeerPort reports whether a seed hangs up because it is the Peer port of a node that runs.
 func (j *Joiner) namesPeerPort(ctx context.Context) bool {
 	return slices.ContainsFunc(j.hangUps(), func(s gossip.Seed) bool {
-		return errors.Is(j.m.Peers.ReachDirectly(ctx, j.m.ID, s.Addr, peers.DialFor), peers.ErrReplaced)
+		return errors.Is(j.Peers.ReachDirectly(ctx, j.ID, s.Addr, peers.DialFor), peers.ErrReplaced)
 	})
 }
 
@@ -50,20 +51,20 @@ func (j *Joiner) warnOfHangUps() {
 		list = append(list, s.String())
 	}
 	if len(list) > 0 {
-		j.m.Log.Warn("cluster: starting without the seeds that hang up, and still looking for them: " + strings.Join(list, "; "))
+		j.Log.Warn("cluster: starting without the seeds that hang up, and still looking for them: " + strings.Join(list, "; "))
 	}
 }
 
 // needsBind reports whether a seed is on another host. It could not reach this one,
 // which listens on loopback.
 func (j *Joiner) needsBind() bool {
-	return slices.ContainsFunc(j.m.Gossip.Seeds(), func(s gossip.Seed) bool { return errors.Is(s.Err, gossip.ErrLoopback) })
+	return slices.ContainsFunc(j.Members.Gossip.Seeds(), func(s gossip.Seed) bool { return errors.Is(s.Err, gossip.ErrLoopback) })
 }
 
 // unreachable says which members gossip lists although they refuse this node's connections.
 func (j *Joiner) unreachable() []string {
 	var list []string
-	for _, o := range Query(j.m, (*roster.Roster).Unreachable) {
+	for _, o := range members.Query(j.Members, (*roster.Roster).Unreachable) {
 		list = append(list, o.Name+" refuses connections at "+o.Peer)
 	}
 	return list
@@ -73,7 +74,7 @@ func (j *Joiner) unreachable() []string {
 // only for those that failed.
 func (j *Joiner) seedResults(all bool) []string {
 	var list []string
-	for _, s := range j.m.Gossip.Seeds() {
+	for _, s := range j.Members.Gossip.Seeds() {
 		switch {
 		case s.Self:
 		case s.Err != nil || !s.Tried:
@@ -87,10 +88,10 @@ func (j *Joiner) seedResults(all bool) []string {
 
 // Unfound says for each entry of cluster.Config.Join that leads to no node how the attempt ended.
 func (j *Joiner) Unfound() (list []string) {
-	if j.m.Client {
+	if j.Client {
 		return nil
 	}
-	seeds := j.m.Gossip.Seeds()
+	seeds := j.Members.Gossip.Seeds()
 	for _, s := range seeds {
 		if !slices.ContainsFunc(seeds, func(o gossip.Seed) bool { return o.Entry == s.Entry && o.Err == nil }) {
 			list = append(list, s.String())
@@ -102,10 +103,10 @@ func (j *Joiner) Unfound() (list []string) {
 // logNotJoined logs why this node has not joined yet, once every seed was tried. It reports
 // whether it did.
 func (j *Joiner) logNotJoined() bool {
-	if slices.ContainsFunc(j.m.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.Tried }) {
+	if slices.ContainsFunc(j.Members.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.Tried }) {
 		return false
 	}
-	j.m.Log.Warn("cluster: not joined yet, still trying: " + strings.Join(j.seedResults(true), "; "))
+	j.Log.Warn("cluster: not joined yet, still trying: " + strings.Join(j.seedResults(true), "; "))
 	return true
 }
 
@@ -122,12 +123,12 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 		why = append([]string{slow}, j.seedResults(false)...)
 	}
 	why = append(why, j.unreachable()...)
-	for _, p := range j.m.Peers.All() {
+	for _, p := range j.Peers.All() {
 		if err := p.Err(); err != nil {
 			why = append(why, fmt.Sprintf("%s (%s): %v", p.Name, p.Addr, err))
 		}
 	}
-	if err := j.m.Reach.AddressError(); err != nil {
+	if err := j.Members.Reach.AddressError(); err != nil {
 		why = []string{strings.TrimPrefix(err.Error(), "cluster: ")}
 	}
 	if len(why) > mostReasons {
@@ -141,25 +142,25 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 }
 
 // Shortage returns an error if this node has too few members. Call it only after Join.
-func (m *Members) Shortage() error {
-	if m.Client {
-		if err := m.Follower.Unserved(); err != nil || m.Active() >= m.MinMembers {
+func (j *Joiner) Shortage() error {
+	if j.Client {
+		if err := j.Members.Follower.Unserved(); err != nil || j.Members.Active() >= j.MinMembers {
 			return err
 		}
-		return fmt.Errorf("cluster: %d of %d members (MinMembers)", m.Active(), m.MinMembers)
+		return fmt.Errorf("cluster: %d of %d members (MinMembers)", j.Members.Active(), j.MinMembers)
 	}
-	if answering := m.Authority.Answering(m.Clock.Uptime()); answering < m.Fence {
-		return fmt.Errorf("cluster: below the fence: %d of %d members answer", answering, m.Fence)
+	if answering := j.Authority.Answering(j.Clock.Uptime()); answering < j.Fence {
+		return fmt.Errorf("cluster: below the fence: %d of %d members answer", answering, j.Fence)
 	}
-	members := m.Active()
-	for _, s := range m.Gossip.Seeds() {
+	members := j.Members.Active()
+	for _, s := range j.Members.Gossip.Seeds() {
 		if s.Refused() && members == 1 {
 			return fmt.Errorf("cluster: %s refused this node: %s", s.Entry, strings.TrimPrefix(s.Err.Error(), "it has "))
 		}
 	}
-	if members >= m.MinMembers {
+	if members >= j.MinMembers {
 		return nil
 	}
-	lack := fmt.Sprintf("cluster: %d of %d members (MinMembers)", members, m.MinMembers)
-	return errors.New(strings.Join(append([]string{lack}, m.Joiner.seedResults(false)...), "; "))
+	lack := fmt.Sprintf("cluster: %d of %d members (MinMembers)", members, j.MinMembers)
+	return errors.New(strings.Join(append([]string{lack}, j.seedResults(false)...), "; "))
 }

@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/waves"
@@ -14,7 +15,8 @@ import (
 
 // leader runs the waves while this node is the first active member of its table.
 type leader struct {
-	m *Members
+	*Config
+	waves *Waves
 
 	mu      sync.Mutex // guards what follows; no other lock is taken under it
 	planner waves.Planner
@@ -23,23 +25,23 @@ type leader struct {
 
 // enlist puts a node on the list for a wave. It returns false if this node does not lead, or does not know the other yet.
 func (l *leader) enlist(step waves.Step) bool {
-	v := l.m.View()
-	if v.waveLeader() != l.m.ID || !slices.Contains(v.Table.Reach, step.ID) {
+	v := l.Members.View()
+	if v.WaveLeader() != l.ID || !slices.Contains(v.Table.Reach, step.ID) {
 		return false
 	}
 	l.mu.Lock()
-	l.planner.Enlist(l.m.Clock.Uptime(), step)
+	l.planner.Enlist(l.Clock.Uptime(), step)
 	running := l.running
 	l.running = true
 	l.mu.Unlock()
-	return running || l.m.Tasks.Go(l.run) // ends when no node waits
+	return running || l.Tasks.Go(l.run) // ends when no node waits
 }
 
 func (l *leader) run(ctx context.Context) {
-	began := l.m.Clock.Uptime()
+	began := l.Clock.Uptime()
 	for ctx.Err() == nil {
-		l.m.Stall()
-		v := l.m.View()
+		l.Stall()
+		v := l.Members.View()
 		order, nodes := l.next(v)
 		if nodes == nil {
 			return
@@ -47,20 +49,20 @@ func (l *leader) run(ctx context.Context) {
 		yes := l.poll(ctx, v, nodes, order)
 		if l.report(v, order, yes) {
 			l.launch(ctx, order)
-			began = l.m.Clock.Uptime()
+			began = l.Clock.Uptime()
 		}
-		tasks.Sleep(ctx, pollPause(l.m.Clock.Uptime()-began)*time.Duration(1+len(nodes)/16))
+		tasks.Sleep(ctx, pollPause(l.Clock.Uptime()-began)*time.Duration(1+len(nodes)/16))
 	}
 }
 
 // next returns an order and the nodes that get it. Without any, this node has stopped leading.
-func (l *leader) next(v *View) (waves.Order, []protocol.Member) {
+func (l *leader) next(v *members.View) (waves.Order, []protocol.Member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if v.waveLeader() != l.m.ID {
+	if v.WaveLeader() != l.ID {
 		l.planner = waves.Planner{}
 	}
-	order, more := l.planner.Next(l.m.Clock.Uptime(), v.Table)
+	order, more := l.planner.Next(l.Clock.Uptime(), v.Table)
 	if !more {
 		l.running = false
 		return order, nil
@@ -72,25 +74,25 @@ func (l *leader) next(v *View) (waves.Order, []protocol.Member) {
 }
 
 // poll sends an order to the nodes. It does not wait for joiners outside the wave, which may have been left out for being slow.
-func (l *leader) poll(ctx context.Context, v *View, nodes []protocol.Member, order waves.Order) (yes map[protocol.Member]bool) {
+func (l *leader) poll(ctx context.Context, v *members.View, nodes []protocol.Member, order waves.Order) (yes map[protocol.Member]bool) {
 	var needed []protocol.Member
 	for _, id := range nodes {
-		if v.has(id) || order.Has(id) {
+		if v.Has(id) || order.Has(id) {
 			needed = append(needed, id)
 		} else {
-			l.m.Tasks.Single(task{"order", id}, func(ctx context.Context) { l.m.Waves.ask(ctx, id, order) })
+			l.Tasks.Single(task{"order", id}, func(ctx context.Context) { l.waves.ask(ctx, id, order) })
 		}
 	}
-	return l.m.Waves.askAll(ctx, needed, order)
+	return l.waves.askAll(ctx, needed, order)
 }
 
-func (l *leader) report(v *View, order waves.Order, yes map[protocol.Member]bool) (goes bool) {
-	if l.m.View().Table.Digest != v.Table.Digest {
+func (l *leader) report(v *members.View, order waves.Order, yes map[protocol.Member]bool) (goes bool) {
+	if l.Members.View().Table.Digest != v.Table.Digest {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.planner.Report(l.m.Clock.Uptime(), v.Table, order, yes)
+	return l.planner.Report(l.Clock.Uptime(), v.Table, order, yes)
 }
 
 // launch lets the nodes of a wave make their steps, and returns when the table has changed.
@@ -99,18 +101,18 @@ func (l *leader) launch(ctx context.Context, order waves.Order) {
 	for _, s := range order.Steps {
 		movers = append(movers, s.ID)
 	}
-	l.m.Log.Debug("cluster: a wave has copied ahead", "nodes", len(movers))
+	l.Log.Debug("cluster: a wave has copied ahead", "nodes", len(movers))
 	if len(movers) > 1 {
 		order.Op = waves.Expect
 		telling, cancel := context.WithTimeout(ctx, roster.WaveWait(len(movers))/3)
-		l.m.Waves.askAll(telling, l.m.View().Table.Reach, order)
+		l.waves.askAll(telling, l.Members.View().Table.Reach, order)
 		cancel()
 	}
-	l.m.Waves.askAll(ctx, movers, waves.Order{Op: waves.Go})
+	l.waves.askAll(ctx, movers, waves.Order{Op: waves.Go})
 
 	ctx, cancel := context.WithTimeout(ctx, roster.WaveWait(len(movers)))
 	defer cancel()
-	for v := l.m.View(); ctx.Err() == nil && order.IsPending(v.Table); v = l.m.View() {
+	for v := l.Members.View(); ctx.Err() == nil && order.IsPending(v.Table); v = l.Members.View() {
 		select {
 		case <-v.Replaced:
 		case <-ctx.Done():
@@ -121,9 +123,7 @@ func (l *leader) launch(ctx context.Context, order waves.Order) {
 	l.planner.Done(order)
 }
 
-const longestPollPause = 100 * time.Millisecond
-
 // pollPause returns the time until a question is repeated. It adds an eighth at most to the wait so far.
 func pollPause(waited time.Duration) time.Duration {
-	return min(max(waited/8, time.Millisecond), longestPollPause)
+	return min(max(waited/8, time.Millisecond), members.LongestPollPause)
 }

@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -17,10 +18,12 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// Restarts starts and stops a node with a data folder, and keeps what it knows of the others that have one. Members.mu
-// guards all but saving.
+// Restarts starts and stops a node with a data folder, and keeps what it knows of the others that have one. The roster's
+// lock (members.Members.Locked) guards all but saving.
 type Restarts struct {
-	m *Members
+	*Config
+	joiner *Joiner
+	leaver *Leaver
 
 	status   datadir.Status
 	heard    map[protocol.Member]heard
@@ -73,25 +76,33 @@ type Restart struct {
 
 // Outcome returns what has become of the file. It is empty without a folder.
 func (rs *Restarts) Outcome() Restart {
-	rs.m.mu.Lock()
-	defer rs.m.mu.Unlock()
-	outcome := rs.outcome
-	outcome.FilesMissing = rs.ledger.Lacking()
-	outcome.SlotsLost = rs.late.lostSlots(len(outcome.FilesMissing), rs.m.Slots.LostAllCopies())
-	return outcome
+	return members.Query(rs.Members, func(*roster.Roster) Restart {
+		outcome := rs.outcome
+		outcome.FilesMissing = rs.ledger.Lacking()
+		outcome.SlotsLost = rs.late.lostSlots(len(outcome.FilesMissing), rs.Slots.LostAllCopies())
+		return outcome
+	})
 }
 
-// open prepares the exchange of statuses, and adds the folder to this node's record.
-func (rs *Restarts) open(cfg *Config, self *roster.Record) {
-	if cfg.Folder == nil {
+// NextRun returns the number of a folder and of the run that begins, for the node's record. Without a folder both are 0.
+func NextRun(folder *datadir.Folder) (number, run uint64) {
+	if folder == nil {
+		return 0, 0
+	}
+	note, _ := folder.Found()
+	return note.Folder, note.Run + 1
+}
+
+// open prepares the exchange of statuses.
+func (rs *Restarts) open() {
+	if rs.Folder == nil {
 		return
 	}
-	note, fault := cfg.Folder.Found()
-	renamed := note.Name != cfg.Name
-	note.Name = cfg.Name
-	cfg.Clock.Observe(note.Clock) // so its deletions are newer than the entries of a late file
-	self.Folder, self.Run = note.Folder, note.Run+1
-	rs.status = datadir.Status{ID: cfg.ID, Note: note, Renamed: renamed, KnowsEnds: codec.HasEnds.In(self.Speaks)}
+	note, fault := rs.Folder.Found()
+	renamed := note.Name != rs.Name
+	note.Name = rs.Name
+	rs.Clock.Observe(note.Clock) // so its deletions are newer than the entries of a late file
+	rs.status = datadir.Status{ID: rs.ID, Note: note, Renamed: renamed, KnowsEnds: codec.HasEnds.In(rs.Members.Self().Speaks)}
 	rs.outcome = Restart{Fault: fault}
 	rs.heard = make(map[protocol.Member]heard)
 	rs.needs = make(datadir.Needs)
@@ -101,7 +112,7 @@ func (rs *Restarts) open(cfg *Config, self *roster.Record) {
 
 // memory returns the parts of the node that a folder saves.
 func (rs *Restarts) memory() datadir.Memory {
-	return datadir.Memory{Store: rs.m.Store, Caches: rs.m.Caches, Slots: rs.m.Slots, Clock: rs.m.Clock, Ends: rs.m.Ends}
+	return datadir.Memory{Store: rs.Store, Caches: rs.Caches, Slots: rs.Slots, Clock: rs.Clock, Ends: rs.Ends}
 }
 
 // OnFolder takes the status of another node, and answers with this node's.
@@ -110,13 +121,14 @@ func (rs *Restarts) OnFolder(from protocol.Member, body []byte) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	if rs.m.Folder == nil {
+	if rs.Folder == nil {
 		return nil, errNoFolder
 	}
-	rs.m.mu.Lock()
-	mine := rs.folderStatus()
-	rs.hearStatus(theirs, mine.Phase == datadir.Serving)
-	rs.m.mu.Unlock()
+	var mine datadir.Status
+	rs.Members.Locked(func(ro *roster.Roster) {
+		mine = rs.folderStatus(ro)
+		rs.hearStatus(theirs, mine.Phase == datadir.Serving)
+	})
 	rs.dropDoubted()
 	return rs.encodeStatus(mine, theirs.KnowsEnds), nil
 }
@@ -124,19 +136,19 @@ func (rs *Restarts) OnFolder(from protocol.Member, body []byte) ([]byte, error) 
 // encodeStatus encodes this node's status. A node before protocol 5.5 gets the ended sessions as listings.
 func (rs *Restarts) encodeStatus(s datadir.Status, knowsEnds bool) []byte {
 	if !knowsEnds {
-		s.Listed = s.Listed.WithEnds(rs.m.Ends.Since(0), s.Era)
+		s.Listed = s.Listed.WithEnds(rs.Ends.Since(0), s.Era)
 	}
 	return s.Append(nil)
 }
 
 // swapStatus tells a node this one's status, and reports whether it has answered with its own.
 func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
-	mine := Query(rs.m, func(*roster.Roster) datadir.Status { return rs.folderStatus() })
+	mine := members.Query(rs.Members, rs.folderStatus)
 	speaks, err := p.Speaks()
 	if err != nil {
 		return false
 	}
-	b, err := p.Call(ctx, codec.KindFolder, rs.encodeStatus(mine, codec.HasEnds.In(speaks)), tellFor)
+	b, err := p.Call(ctx, codec.KindFolder, rs.encodeStatus(mine, codec.HasEnds.In(speaks)), members.TellFor)
 	if err != nil {
 		return false
 	}
@@ -144,9 +156,7 @@ func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
 	if err != nil {
 		return false
 	}
-	rs.m.mu.Lock()
-	rs.hearStatus(theirs, false)
-	rs.m.mu.Unlock()
+	rs.Members.Locked(func(*roster.Roster) { rs.hearStatus(theirs, false) })
 	rs.dropDoubted()
 	return true
 }
@@ -155,8 +165,8 @@ func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
 func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protocol.Member]bool) {
 	var mu sync.Mutex // guards answered
 	answered = make(map[protocol.Member]bool)
-	tasks.Each(slices.Values(Query(rs.m, (*roster.Roster).Others)), func(o roster.Record) {
-		if p := rs.m.Peers.Get(o.ID); p != nil && o.Folder != 0 && rs.swapStatus(ctx, p) {
+	tasks.Each(slices.Values(members.Query(rs.Members, (*roster.Roster).Others)), func(o roster.Record) {
+		if p := rs.Peers.Get(o.ID); p != nil && o.Folder != 0 && rs.swapStatus(ctx, p) {
 			mu.Lock()
 			defer mu.Unlock()
 			answered[o.ID] = true
@@ -167,13 +177,13 @@ func (rs *Restarts) swapStatusWithAll(ctx context.Context) (answered map[protoco
 
 // swapStatusSoon swaps statuses with a member, and tries until it has answered or is gone. The goroutine ends then.
 func (rs *Restarts) swapStatusSoon(o *roster.Record) {
-	if rs.m.Folder == nil || !keepsHistory(o) {
+	if rs.Folder == nil || !keepsHistory(o) {
 		return
 	}
 	id := o.ID
-	rs.m.Tasks.Go(func(ctx context.Context) {
+	rs.Tasks.Go(func(ctx context.Context) {
 		for wait := 10 * time.Millisecond; ctx.Err() == nil; wait = min(2*wait, time.Second) {
-			p := rs.m.Peers.Get(id)
+			p := rs.Peers.Get(id)
 			if p == nil || rs.swapStatus(ctx, p) {
 				return
 			}
@@ -182,52 +192,52 @@ func (rs *Restarts) swapStatusSoon(o *roster.Record) {
 	})
 }
 
-// hearStatus keeps a status unless a newer one has come before. Members.mu is held.
+// hearStatus keeps a status unless a newer one has come before. The roster's lock is held.
 func (rs *Restarts) hearStatus(s datadir.Status, invited bool) {
 	h := rs.heard[s.ID]
 	h.invited = h.invited || invited
 	if s.Sequence > h.Sequence {
-		h.Status, h.at = s, rs.m.Clock.Uptime()
+		h.Status, h.at = s, rs.Clock.Uptime()
 		rs.copied = rs.copied || rs.status.MustRenumber(&s)
 		rs.compareHistory(&s)
 	}
 	rs.heard[s.ID] = h
-	rs.m.progress()
+	rs.Members.NoteProgress()
 }
 
-// folderStatus returns what this node tells the others now. Members.mu is held.
-func (rs *Restarts) folderStatus() datadir.Status {
+// folderStatus returns what this node tells the others now. The roster's lock is held.
+func (rs *Restarts) folderStatus(ro *roster.Roster) datadir.Status {
 	own := &rs.status
 	own.Sequence++
-	if own.Phase < datadir.Serving && slices.Contains(rs.m.View().Table.Active, rs.m.ID) {
+	if own.Phase < datadir.Serving && slices.Contains(rs.Members.View().Table.Active, rs.ID) {
 		own.Phase = datadir.Serving
 	}
 	s := *own
-	s.Age, s.DropUpTo = rs.m.Folder.Age(), rs.ledger.DropUpTo
+	s.Age, s.DropUpTo = rs.Folder.Age(), rs.ledger.DropUpTo
 	if s.Phase >= datadir.Serving {
-		s.Needs, s.Age = rs.needsNow(), 0
+		s.Needs, s.Age = rs.needsNow(ro), 0
 	}
 	if s.Phase >= datadir.Going {
-		rs.ledger.Fill(&s.History, rs.m.Clock.Uptime())
+		rs.ledger.Fill(&s.History, rs.Clock.Uptime())
 	}
 	return s
 }
 
-// needsNow returns the nodes that this one would need if it left now. Members.mu is held.
-func (rs *Restarts) needsNow() []datadir.Need {
-	now := rs.m.Clock.Uptime()
-	rs.trackFolders(now)
+// needsNow returns the nodes that this one would need if it left now. The roster's lock is held.
+func (rs *Restarts) needsNow(ro *roster.Roster) []datadir.Need {
+	now := rs.Clock.Uptime()
+	rs.trackFolders(ro, now)
 	return rs.needs.List(rs.status.Folder, now)
 }
 
-// applyToFolder notes the changes of the members, before the slots get the next table. Members.mu is held.
-func (rs *Restarts) applyToFolder(e *roster.Effects) {
-	if rs.m.Folder == nil {
+// applyToFolder notes the changes of the members, before the slots get the next table. The roster's lock is held.
+func (rs *Restarts) applyToFolder(ro *roster.Roster, e *roster.Effects) {
+	if rs.Folder == nil {
 		return
 	}
-	now := rs.m.Clock.Uptime()
+	now := rs.Clock.Uptime()
 	if rs.late.onlyAside && (len(e.Departed) > 0 || e.Forget) {
-		rs.late.onlyAside, rs.late.notAside = false, rs.m.Slots.LostAllCopies()
+		rs.late.onlyAside, rs.late.notAside = false, rs.Slots.LostAllCopies()
 	}
 	for _, d := range e.Departed {
 		run := datadir.Need{Name: d.Name, Folder: d.Folder, Run: d.Run}
@@ -235,7 +245,7 @@ func (rs *Restarts) applyToFolder(e *roster.Effects) {
 		case !d.Left:
 			rs.ledger.Lost(run, rs.status.Era, now)
 			rs.status.Era++
-		case d.Folder != 0 && rs.m.roster.Self().State >= roster.Leaving: // it has stopped together with this node
+		case d.Folder != 0 && ro.Self().State >= roster.Leaving: // it has stopped together with this node
 			rs.ledger.Expect([]datadir.Need{run}, datadir.CutOff, now)
 		case d.Folder != 0:
 			rs.ledger.Left(run, rs.status.Era, now)
@@ -250,26 +260,26 @@ func (rs *Restarts) applyToFolder(e *roster.Effects) {
 		rs.ledger.ExpectOnly(folders...)
 	}
 	if e.Table != nil || len(e.Departed) > 0 {
-		rs.trackFolders(now)
+		rs.trackFolders(ro, now)
 	}
 	if e.Table != nil {
-		rs.noteLastTable(e.Table)
+		rs.noteLastTable(ro, e.Table)
 		rs.checkKeepers(e.Table)
 	}
 }
 
-// trackFolders brings the needs up to date, and forgets the statuses of nodes that are gone. Members.mu is held.
-func (rs *Restarts) trackFolders(now time.Duration) {
-	if rs.m.Folder == nil {
+// trackFolders brings the needs up to date, and forgets the statuses of nodes that are gone. The roster's lock is held.
+func (rs *Restarts) trackFolders(ro *roster.Roster, now time.Duration) {
+	if rs.Folder == nil {
 		return
 	}
 	maps.DeleteFunc(rs.heard, func(id protocol.Member, h heard) bool {
-		return rs.m.roster.Gone(id) || rs.m.Peers.Get(id) == nil && now >= h.at+heardFor
+		return ro.Gone(id) || rs.Peers.Get(id) == nil && now >= h.at+heardFor
 	})
 	rs.logUnfit(false)
 	rs.needs.Prune(now)
-	quorum := rs.m.Fence > 0 && rs.m.Authority.MayAnswer()
-	for _, g := range rs.m.roster.Formers() {
+	quorum := rs.Fence > 0 && rs.Authority.MayAnswer()
+	for _, g := range ro.Formers() {
 		fate := datadir.MayServe
 		if g.Stopped || quorum && now > g.At+timing.Outwaited(timing.FenceFor) {
 			fate = datadir.Stopped
@@ -278,7 +288,7 @@ func (rs *Restarts) trackFolders(now time.Duration) {
 		}
 		rs.needs.Gone(datadir.Need{Name: g.Name, Folder: g.Folder, Run: g.Run, Fate: fate}, g.At)
 	}
-	for _, o := range append(rs.m.roster.Others(), rs.m.roster.Self()) {
+	for _, o := range append(ro.Others(), ro.Self()) {
 		x := datadir.Need{Name: o.Name, Folder: o.Folder, Run: o.Run}
 		if o.State == roster.Leaving {
 			x.Fate = datadir.Stopped
@@ -298,13 +308,23 @@ func (rs *Restarts) trackFolders(now time.Duration) {
 func keepsHistory(o *roster.Record) bool { return o.Folder != 0 && codec.HasHistories.In(o.Speaks) }
 
 func (rs *Restarts) setPhase(p datadir.Phase) {
-	rs.m.mu.Lock()
-	defer rs.m.mu.Unlock()
-	rs.status.Phase = p
+	rs.Members.Locked(func(*roster.Roster) { rs.status.Phase = p })
 }
 
 // OthersMayHaveSaved reports whether no member is active, and the last ones save their entries. Their files would miss a
 // clear that this node confirms.
 func (rs *Restarts) OthersMayHaveSaved() bool {
-	return rs.m.Folder != nil && len(rs.m.View().Table.Active) == 0
+	return rs.Folder != nil && len(rs.Members.View().Table.Active) == 0
 }
+
+// OnEffects is members.Config.OnEffects.
+func (rs *Restarts) OnEffects(ro *roster.Roster, e *roster.Effects) (keepUntil time.Duration) {
+	rs.applyToFolder(ro, e)
+	return rs.keepUntil
+}
+
+// OnTick is members.Config.OnTick.
+func (rs *Restarts) OnTick(ro *roster.Roster, now time.Duration) { rs.trackFolders(ro, now) }
+
+// OnJoined is members.Config.OnJoined.
+func (rs *Restarts) OnJoined(o *roster.Record) { rs.swapStatusSoon(o) }

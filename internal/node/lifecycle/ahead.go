@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -24,7 +25,8 @@ const mostFruitless = 3 // attempts to copy from one owner
 
 // copier copies ahead. It remembers the slots that it has, so a change of the next ring only costs the difference.
 type copier struct {
-	m      *Members
+	*Config
+	pieces atomic.Uint64             // that have arrived
 	latest atomic.Pointer[ring.Ring] // for which it has copied last
 
 	mu      sync.Mutex              // guards what follows; taken before a slot's lock, and never held across the network
@@ -42,10 +44,10 @@ type copyJob struct {
 
 // follow copies for the ring next in the background, and reports whether that is done. It stops the copying for another
 // ring first, so the caller has to ask again.
-func (c *copier) follow(v *View, next *ring.Ring) (done bool) {
+func (c *copier) follow(v *members.View, next *ring.Ring) (done bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.usedAt = c.m.Clock.Uptime()
+	c.usedAt = c.Clock.Uptime()
 	if last := c.job; last != nil {
 		if last.present == v.Ring && last.next == next && !last.stopped.Load() {
 			return last.done.Load()
@@ -58,7 +60,7 @@ func (c *copier) follow(v *View, next *ring.Ring) (done bool) {
 	c.dropExcept(next)
 	job := &copyJob{present: v.Ring, next: next}
 	c.job = job
-	c.m.Tasks.Go(func(ctx context.Context) { // ends with the copying
+	c.Tasks.Go(func(ctx context.Context) { // ends with the copying
 		c.copyFor(ctx, v, next, &job.stopped)
 		job.done.Store(true)
 	})
@@ -76,7 +78,7 @@ func (c *copier) stop() {
 
 // copyFor copies the slots that this node will hold by the ring next, from all their owners at the same time. Only
 // a wave gives stopped, and has the time to try again after an attempt that has brought nothing.
-func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped *atomic.Bool) {
+func (c *copier) copyFor(ctx context.Context, v *members.View, next *ring.Ring, stopped *atomic.Bool) {
 	c.latest.Store(next)
 	c.count(1)
 	defer c.count(-1)
@@ -86,8 +88,8 @@ func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped 
 	tasks.Each(maps.Keys(from), func(p *peers.Peer) {
 		fruitless := 0
 		for slots := from[p]; wanted(); {
-			c.m.awaitPeer(ctx, p)
-			err := c.m.Contents.Copy(ctx, p, slots, func(arrived []int) bool {
+			c.awaitPeer(ctx, p)
+			err := c.Contents.Copy(ctx, p, slots, func(arrived []int) bool {
 				c.note(p.ID, arrived)
 				return wanted()
 			})
@@ -99,7 +101,7 @@ func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped 
 				fruitless++
 			}
 			if fruitless == mostFruitless || fruitless > 0 && stopped == nil {
-				c.m.Log.Debug("cluster: copying ahead failed: the rest comes with the slots", "member", p.Name, "err", err)
+				c.Log.Debug("cluster: copying ahead failed: the rest comes with the slots", "member", p.Name, "err", err)
 				return
 			}
 			slots = rest
@@ -110,12 +112,12 @@ func (c *copier) copyFor(ctx context.Context, v *View, next *ring.Ring, stopped 
 // markExtras tells the slots which of them are copied for an extra backup, for which nothing may be evicted.
 func (c *copier) markExtras(next *ring.Ring) {
 	for slot := range cache.Slots {
-		if !next.Holds(c.m.Name, slot) {
+		if !next.Holds(c.Name, slot) {
 			continue
 		}
 		h, ok := next.Extra(slot)
-		extra := ok && next.Names()[h] == c.m.Name
-		c.m.Slots.Visit(slot, func(s *protocol.Slot, _ *protocol.Out) { s.ExpectExtra(extra) })
+		extra := ok && next.Names()[h] == c.Name
+		c.Slots.Visit(slot, func(s *protocol.Slot, _ *protocol.Out) { s.ExpectExtra(extra) })
 	}
 }
 
@@ -123,14 +125,14 @@ func (c *copier) count(calls int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running += calls
-	c.usedAt = c.m.Clock.Uptime()
+	c.usedAt = c.Clock.Uptime()
 	if c.copied == nil {
 		c.copied = make(map[int]protocol.Member)
 	}
 }
 
 func (c *copier) note(owner protocol.Member, slots []int) {
-	c.m.Joiner.progress.Add(1)
+	c.pieces.Add(1)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, slot := range slots {
@@ -139,16 +141,16 @@ func (c *copier) note(owner protocol.Member, slots []int) {
 }
 
 // lacking lists, by their owners, the slots that are still to be copied.
-func (c *copier) lacking(v *View, next *ring.Ring) map[*peers.Peer][]int {
+func (c *copier) lacking(v *members.View, next *ring.Ring) map[*peers.Peer][]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	from := make(map[*peers.Peer][]int)
 	for slot := range cache.Slots {
 		owner := v.Owner(slot)
 		switch {
-		case owner == nil || v.holds(slot):
+		case owner == nil || v.Holds(slot):
 			delete(c.copied, slot)
-		case next.Holds(c.m.Name, slot) && c.copied[slot] != owner.ID:
+		case next.Holds(c.Name, slot) && c.copied[slot] != owner.ID:
 			from[owner.Peer] = append(from[owner.Peer], slot)
 		}
 	}
@@ -158,9 +160,9 @@ func (c *copier) lacking(v *View, next *ring.Ring) map[*peers.Peer][]int {
 // dropExcept frees the memory of the slots that were copied for another ring than next. The caller holds mu.
 func (c *copier) dropExcept(next *ring.Ring) {
 	for slot := range c.copied {
-		if !next.Holds(c.m.Name, slot) {
+		if !next.Holds(c.Name, slot) {
 			delete(c.copied, slot)
-			c.m.Slots.Look(slot, (*protocol.Slot).DropStaged)
+			c.Slots.Look(slot, (*protocol.Slot).DropStaged)
 		}
 	}
 }
@@ -175,15 +177,22 @@ func (c *copier) tick(now time.Duration) {
 	c.copied = nil
 	c.job = nil
 	for slot := range cache.Slots {
-		c.m.Slots.Look(slot, (*protocol.Slot).DropStaged)
+		c.Slots.Look(slot, (*protocol.Slot).DropStaged)
 	}
 }
 
 // awaited lists what the last copying still lacks.
-func (c *copier) awaited(v *View) map[*peers.Peer][]int {
+func (c *copier) awaited(v *members.View) map[*peers.Peer][]int {
 	next := c.latest.Load()
 	if next == nil {
 		return nil
 	}
 	return c.lacking(v, next)
+}
+
+// awaitPeer waits until a peer is connected or its member is gone, for peers.DialFor at most.
+func (c *copier) awaitPeer(ctx context.Context, p *peers.Peer) {
+	ctx, cancel := context.WithTimeout(ctx, peers.DialFor)
+	defer cancel()
+	c.Members.Until(ctx, func() bool { return p.Connected() || c.Peers.Get(p.ID) != p })
 }

@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -15,35 +16,35 @@ import (
 // copyForJoin copies what this node will hold when it has joined. It returns false if the
 // members have changed meanwhile: then it has to be done again.
 func (j *Joiner) copyForJoin(ctx context.Context) bool {
-	v, self := j.m.View(), j.m.Self()
-	j.m.ahead.copyFor(ctx, v, j.m.ringWith(v, &self), nil)
-	return j.m.View().Ring == v.Ring
+	v, self := j.Members.View(), j.Members.Self()
+	j.ahead.copyFor(ctx, v, j.Members.RingWith(v, &self), nil)
+	return j.Members.View().Ring == v.Ring
 }
 
 // prepareAlone lets the other members copy what they will hold when this node has left.
-func (m *Members) prepareAlone(ctx context.Context) {
-	tasks.Each(slices.Values(m.View().Holders), func(h Holder) {
+func (w *Waves) prepareAlone(ctx context.Context) {
+	tasks.Each(slices.Values(w.Members.View().Holders), func(h members.Holder) {
 		p := h.Peer
 		if p == nil {
 			return
 		}
-		m.awaitPeer(ctx, p)
+		w.ahead.awaitPeer(ctx, p)
 		if _, err := p.Call(ctx, codec.KindPrepare, nil, LeaveFor); err != nil && ctx.Err() == nil {
-			m.Log.Debug("cluster: a member has not prepared for this one to leave: the rest goes with the switch", "member", p.Name, "err", err)
+			w.Log.Debug("cluster: a member has not prepared for this one to leave: the rest goes with the switch", "member", p.Name, "err", err)
 		}
 	})
 }
 
 // OnPrepare copies what this node will hold when the sender has left, and then calls done.
 // Its goroutine ends then.
-func (m *Members) OnPrepare(from protocol.Member, timeout time.Duration, done func()) {
-	m.Restarts.noteLeaving(from)
-	started := m.Tasks.Single(task{"prepare", from}, func(ctx context.Context) {
+func (w *Waves) OnPrepare(from protocol.Member, timeout time.Duration, done func()) {
+	w.restarts.noteLeaving(from)
+	started := w.Tasks.Single(task{"prepare", from}, func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, min(timeout, LeaveFor))
 		defer cancel()
-		v := m.View()
-		if p := m.Peers.Get(from); p != nil {
-			m.ahead.copyFor(ctx, v, m.ringWithout(v, p.Name), nil)
+		v := w.Members.View()
+		if p := w.Peers.Get(from); p != nil {
+			w.ahead.copyFor(ctx, v, w.Members.RingWithout(v, p.Name), nil)
 		}
 		done()
 	})

@@ -1,4 +1,4 @@
-package members
+package lifecycle
 
 import (
 	"testing"
@@ -6,7 +6,8 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/datadir"
-	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -21,8 +22,8 @@ func TestDropOfRestoredEntriesCancelsExtensions(t *testing.T) {
 		"before the stop": {ledger: datadir.Ledger{DropUpTo: 1}},
 		"missed":          {missed: []*datadir.Missed{{}}},
 	} {
-		rs.m = &Members{Config: Config{Store: store, Leases: new(authority.Leases)}, roster: new(roster.Roster)}
-		extensions, readers := &rs.m.Leases.Extensions, []protocol.Member{2, 3}
+		rs.Config = &Config{Store: store, Leases: new(authority.Leases), Members: members.New(members.Config{ID: 1, Rings: new(ring.Recent)})}
+		extensions, readers := &rs.Leases.Extensions, []protocol.Member{2, 3}
 		for _, reader := range readers {
 			extensions.Give(reader, 0)
 		}

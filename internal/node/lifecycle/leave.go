@@ -1,0 +1,181 @@
+package lifecycle
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// LeaveFor bounds all of leaving, except the saving of a file.
+const LeaveFor = 30 * time.Second
+
+// Leaver hands a node's entries over, and says goodbye. It has no state of its own.
+type Leaver struct {
+	*Config
+	waves *Waves
+}
+
+// HandOver returns when the others have all entries of this node, and have freed its copies. A
+// node that is still joining has none. ctx must have a deadline. A node with a data folder calls
+// Restarts.HandOver instead.
+func (l *Leaver) HandOver(ctx context.Context) error {
+	if l.Client || l.Members.QuitJoining() {
+		return nil
+	}
+	l.awaitJoiner(ctx)
+	l.prepareOthers(ctx)
+	if l.awaitHeir(ctx) {
+		l.prepareOthers(ctx)
+	}
+	return l.turnLeaving(ctx, ctx)
+}
+
+// errAwaited says that this node was the last one only because others were silent.
+var errAwaited = errors.New("cluster: entries were not handed over, because the other members are silent")
+
+// awaitHeir keeps this node active while no other one is, and a silent member may still come back. It reports whether it has waited.
+func (l *Leaver) awaitHeir(ctx context.Context) (waited bool) {
+	if ctx.Err() != nil || !l.awaitsHeir() {
+		return false
+	}
+	l.Log.Warn("cluster: leaving waits for silent members to take the entries", "silent", strings.Join(l.Members.SilentNames(), ", "))
+	l.Members.Until(ctx, func() bool { return !l.awaitsHeir() })
+	return true
+}
+
+func (l *Leaver) awaitsHeir() bool { return members.Query(l.Members, (*roster.Roster).AwaitsHeir) }
+
+// halfOf returns a context with half of the time that ctx has left.
+func halfOf(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, timeLeft(ctx)/2)
+}
+
+func timeLeft(ctx context.Context) time.Duration {
+	end, _ := ctx.Deadline()
+	return time.Until(end)
+}
+
+// prepareOthers lets the other members copy what they will hold when this node has left. It
+// takes at most half of the time that there is.
+func (l *Leaver) prepareOthers(ctx context.Context) {
+	ctx, cancel := halfOf(ctx)
+	defer cancel()
+	hasOthers := func() bool { return len(l.Members.View().Table.Reach) > 1 }
+	if !l.waves.await(ctx, roster.Leaving, timeLeft(ctx)/2, hasOthers) && ctx.Err() == nil {
+		l.waves.prepareAlone(ctx)
+	}
+}
+
+// turnLeaving takes this node's slots from it, and waits until the new owners have freed its copies. If only
+// silent members could take them, it waits until awaiting ends.
+func (l *Leaver) turnLeaving(ctx, awaiting context.Context) error {
+	inWave := members.Query(l.Members, (*roster.Roster).AwaitsWave)
+	l.Members.Advance(roster.Leaving)
+	waiting, cancel := halfOf(ctx)
+	l.waves.awaitTable(waiting)
+	cancel()
+	isLast := func() bool { return !l.hasSuccessor() && l.nobodyActive() } // in this order, because a joiner may turn active in between
+	done := func() bool {
+		hasNoHeir := isLast() && (!l.awaitsHeir() || awaiting.Err() != nil)
+		return hasNoHeir || l.Slots.Held() == 0 && l.Slots.Lost() == 0
+	}
+	l.Members.Until(ctx, done)
+	if l.awaitsHeir() && l.Slots.Held() > 0 {
+		return fmt.Errorf("%w (%s): %w", errAwaited, strings.Join(l.Members.SilentNames(), ", "), cmp.Or(context.Cause(awaiting), context.Canceled))
+	}
+	if ctx.Err() != nil && !isLast() {
+		return fmt.Errorf("cluster: left while others were still taking over slots, %d of them from this node: %w", max(l.Slots.Held(), l.Slots.Lost()), context.Cause(ctx))
+	}
+	if inWave { // the goodbye makes a new table, which would void the other takes of the wave
+		waiting, cancel := halfOf(ctx)
+		defer cancel()
+		l.waves.awaitSettled(waiting)
+	}
+	return nil
+}
+
+// joinerFor is how long the last active node waits, before it leaves, until a joining node
+// turns active and can take its slots.
+const joinerFor = 2 * time.Second
+
+func (l *Leaver) awaitJoiner(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, joinerFor)
+	defer cancel()
+	l.Members.Until(ctx, func() bool { return !l.nobodyActive() || len(l.Peers.All()) == 0 })
+}
+
+// hasSuccessor reports whether a joining node can take this one's slots, even if no member is active any more. A node
+// with a data folder can save its entries instead, and has its own rule for joiners.
+func (l *Leaver) hasSuccessor() bool { return l.Folder == nil && len(l.successors()) > 0 }
+
+// successors lists the joiners that could take over from this node.
+func (l *Leaver) successors() (list []roster.Record) {
+	v := l.Members.View()
+	others := members.Query(l.Members, (*roster.Roster).Others)
+	if l.Slots.Held() == 0 || 1+len(others) < l.Fence {
+		return nil
+	}
+	for _, joiner := range others {
+		hasItsName := func(o roster.Record) bool { return o.Name == joiner.Name && v.Has(o.ID) }
+		waitsForName := joiner.Name == l.Name || slices.ContainsFunc(others, hasItsName)
+		joins := joiner.State < roster.Leaving && !v.Has(joiner.ID)
+		if joins && codec.HasWaves.In(joiner.Speaks) && !waitsForName {
+			list = append(list, joiner)
+		}
+	}
+	return list
+}
+
+// nobodyActive reports whether no other member can take this node's slots.
+func (l *Leaver) nobodyActive() bool {
+	return !slices.ContainsFunc(l.Members.View().Table.Active, func(id protocol.Member) bool { return id != l.ID })
+}
+
+const leastGoodbye = 100 * time.Millisecond // also when there is no time left
+
+// SayGoodbye tells all members, and then gossip, that this node has left. ctx must have a deadline.
+func (l *Leaver) SayGoodbye(ctx context.Context) {
+	if l.Client {
+		return
+	}
+	end, _ := ctx.Deadline()
+	telling, cancel := context.WithTimeout(l.Tasks.Context(), max(leastGoodbye, min(members.GoodbyeFor, time.Until(end)))) // also if ctx was canceled
+	defer cancel()
+	l.awaitQueues(telling) // gossip spreads the new state, and would overtake them
+	if l.Slots.Held() > 0 {
+		l.Members.Update(func(r *roster.Roster, _ time.Duration) { r.GiveUp() })
+	}
+	l.Members.Advance(roster.Left)
+	tasks.Each(maps.Values(l.Peers.All()), func(p *peers.Peer) {
+		l.Members.Until(telling, func() bool { return hasSentAll(p) }) // the last grants go first
+		l.Members.TellGoodbye(telling, p)
+	})
+	ctx, cancel = context.WithTimeout(ctx, members.GoodbyeFor)
+	defer cancel()
+	if err := l.Members.Gossip.Leave(ctx); err != nil {
+		l.Log.Debug("cluster: the goodbye may not have reached everybody", "err", err)
+	}
+}
+
+// awaitQueues waits until the queued messages have left, for half of the time at most.
+func (l *Leaver) awaitQueues(ctx context.Context) {
+	ctx, cancel := halfOf(ctx)
+	defer cancel()
+	for _, p := range l.Peers.All() {
+		l.Members.Until(ctx, func() bool { return hasSentAll(p) })
+	}
+}
+
+func hasSentAll(p *peers.Peer) bool { return p.Queued() == 0 || !p.Connected() }

@@ -1,0 +1,97 @@
+// Package lifecycle takes a node into the cluster and out of it again: joins, leaves, waves and restarts. It owns this
+// node's steps, the entries that are copied ahead of them, and the data folder.
+//
+// It may call members, waves, datadir and the parts in Config. The roster is not its own: it asks with members.Query, and
+// tells with Members.Update. Package members calls back only through the three functions of members.Config that Restarts has.
+//
+// A node that starts is joining. Its Joiner finds an active member (join.go, seeds.go). It copies its
+// future slots while their owners go on serving (ahead.go). Then it turns active. That changes
+// every member's table, and the new owners take their slots.
+//
+// A node that leaves (leave.go) first lets the others copy its entries. Then it turns leaving,
+// waits until the new owners have freed all its copies, and says goodbye.
+//
+// Nodes that do either at about the same time form a wave (wave.go), which one member leads (wave_lead.go). Beside an
+// older member, each prepares by itself (alone.go).
+//
+// Restarts does all that a data folder adds. A node first waits for those that stopped with it (folder_start.go), and
+// restores its entries (folder_open.go). While it serves, it keeps track of the nodes that it would need after the next
+// stop (folder.go), and of the files that may still come (folder_late.go). folder_leave.go has the whole stop.
+package lifecycle
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/contents"
+	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/ends"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Config is what joins and leaves need of the node. cluster.Config explains the settings.
+type Config struct {
+	ID                         protocol.Member
+	Name                       string
+	Fence, Backups, MinMembers int
+	JoinWait                   time.Duration
+	Seeks                      bool // the node has seeds
+	Client                     bool
+	Folder                     *datadir.Folder // nil without one
+	DataWait, DataTrust        time.Duration
+	Waits                      func(Waiting) // is told what the node waits for at its start
+
+	Log       *slog.Logger
+	Tasks     *tasks.Group
+	Clock     *hlc.Clock
+	Authority *authority.Authority
+	Leases    *authority.Leases
+	Store     *cache.Store
+	Caches    *registry.Registry
+	Ends      *ends.Table
+	Slots     *slots.Slots
+	Peers     *peers.Peers
+	Contents  *contents.Contents
+	Members   *members.Members
+
+	// Stall lets a test hold up a goroutine, as if the process were stopped.
+	Stall func()
+}
+
+// Lifecycle has the parts. Any goroutine may call their methods, and each says which lock guards it.
+type Lifecycle struct {
+	Joiner   Joiner
+	Leaver   Leaver
+	Waves    Waves
+	Restarts Restarts
+	ahead    copier
+}
+
+// New connects the parts. It starts nothing.
+func New(cfg Config) *Lifecycle {
+	l := &Lifecycle{ahead: copier{Config: &cfg}}
+	l.Joiner = Joiner{Config: &cfg, restarts: &l.Restarts, waves: &l.Waves, ahead: &l.ahead}
+	l.Leaver = Leaver{Config: &cfg, waves: &l.Waves}
+	l.Waves = Waves{Config: &cfg, restarts: &l.Restarts, ahead: &l.ahead, released: make(chan struct{}, 1)}
+	l.Waves.leader = leader{Config: &cfg, waves: &l.Waves}
+	l.Restarts = Restarts{Config: &cfg, joiner: &l.Joiner, leaver: &l.Leaver}
+	l.Restarts.open()
+	return l
+}
+
+// Tick frees the entries that were copied for a table that has not come.
+func (l *Lifecycle) Tick(now time.Duration) { l.ahead.tick(now) }
+
+// task is a key for tasks.Group.Single: work that runs once at a time for each member.
+type task struct {
+	name   string
+	member protocol.Member
+}
