@@ -137,7 +137,7 @@ func (n *Node) beginRemoteRead(ctx context.Context, o *op, t *attempt, when timi
 	want := o.want
 	want.Extend = n.wantsExtension(o, when.now)
 	body := codec.AppendGet(room[:0], o.namespace.Name, o.key, &want)
-	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.left())
+	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.left(), when.patience)
 	return err
 }
 
@@ -189,7 +189,7 @@ func (n *Node) finish(ctx context.Context, o *op, a *protocol.Answer, t *attempt
 		return
 	}
 	t.sent = false
-	reply, err := t.request.Finish()
+	reply, err := t.request.Finish(ctx)
 	if err == nil {
 		err = n.takeReply(reply, o, a, t)
 	}

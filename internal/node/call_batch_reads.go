@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/members"
@@ -16,6 +17,10 @@ import (
 type readGroup struct {
 	owner *members.Holder
 	calls []*batchCall
+}
+
+func (g readGroup) isDone() bool {
+	return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done })
 }
 
 // addToGroup adds a read to the last group of its owner, or to a new one.
@@ -70,9 +75,20 @@ func (b *batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when timin
 
 // askTogether makes one attempt for all reads of a group, and delivers the answers that are final.
 func (b *batch) askTogether(ctx context.Context, g readGroup) (putOff bool) {
+	t := b.beginTogether(ctx, g, 0)
+	return b.finishTogether(ctx, g, &t)
+}
+
+// groupAttempt is the attempt of a group.
+type groupAttempt struct {
+	attempt
+	buf *[]byte // has the request, and gets the reply
+}
+
+// beginTogether sends the request of askTogether. finishTogether must follow.
+func (b *batch) beginTogether(ctx context.Context, g readGroup, patience time.Duration) groupAttempt {
 	n, first := b.n, g.calls[0]
 	buf := n.buffers.Take()
-	defer n.buffers.Give(buf)
 	now := n.clock.Uptime()
 	want := first.want
 	want.Extend = n.wantsExtension(&first.op, now)
@@ -81,11 +97,26 @@ func (b *batch) askTogether(ctx context.Context, g readGroup) (putOff bool) {
 		c.attempt.fill = n.slots.Begin(c.ref(), g.owner.ID, c.want.Near, now)
 		*buf = codec.AppendString(*buf, c.key)
 	}
-	reply, err := g.owner.Peer.CallInto(ctx, codec.KindGetMany, *buf, *buf, n.timeout(ctx))
+	t := groupAttempt{attempt{owner: g.owner}, buf}
+	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, n.timeout(ctx), patience)
+	t.sent = t.err == nil
+	t.request.Flush()
+	return t
+}
+
+// finishTogether waits for the answers of a group. It does nothing if the request was not sent, or is finished.
+func (b *batch) finishTogether(ctx context.Context, g readGroup, t *groupAttempt) (putOff bool) {
+	if !t.sent {
+		return false
+	}
+	t.sent = false
+	n := b.n
+	defer n.buffers.Give(t.buf)
+	reply, err := t.request.Finish(ctx)
 	if err != nil {
 		return server.IsPutOff(err)
 	}
-	*buf = reply // the next reply of this size has room
+	*t.buf = reply // the next reply of this size has room
 	answers := codec.NewDecoder(reply)
 	for _, c := range g.calls {
 		a := &c.answer

@@ -15,7 +15,6 @@ import (
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
-	"github.com/peercache/peercache/internal/wire"
 )
 
 // A read whose owner is slow also goes to the key's backup (Dean and Barroso, The Tail at Scale, 2013). The
@@ -37,126 +36,120 @@ func (o *op) hedgesAt(t *attempt) *members.Holder {
 	return t.view.OtherBackup(ring.SlotOf(o.hash))
 }
 
-// hedge calls first, which asks an owner. If that takes long or gets no answer, it calls second in another
-// goroutine. When one of them has an answer, the other's context ends. Both have returned when hedge does.
-// The result says whether second has made up for first. A nil owner is this node, which does not serve the slot yet.
+// readHedged makes an attempt of a read at its owner. If that is slow or gives no answer, it also asks the givers and
+// the backup. If one of these wins, it becomes t.owner.
+func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when timing) {
+	ns := o.namespace // the owner's answer may change o
+	when.patience = hedgeAfter
+	n.begin(ctx, o, nil, a, t, when)
+	t.request.Flush()
+	if !t.isSlow(ctx) {
+		n.finish(ctx, o, a, t, when.deadline)
+		if t.wasPutOff() || t.err == nil && decides(a) {
+			return
+		}
+	}
+
+	ns.Counts.Hedged.Add(1)
+	var spare *spareAnswer
+	var ownerPutOff atomic.Bool
+	read := op{kind: codec.KindGet, namespace: ns, key: o.key, hash: o.hash, want: codec.Want{Bare: o.want.Bare}, begun: when.now}
+	deadline := when.deadline
+	others := startRace(ctx, func(ctx context.Context) bool {
+		spare = firstAnswer(ctx, givers, backup, func(ctx context.Context, h *members.Holder) *spareAnswer {
+			return n.readSpare(ctx, read, h, deadline, &ownerPutOff)
+		})
+		return spare != nil
+	})
+
+	n.finish(others.ctx, o, a, t, deadline)
+	answered, grace := t.err == nil && decides(a), time.Duration(0)
+	if t.wasPutOff() {
+		ownerPutOff.Store(true)
+		answered, grace = true, (deadline-n.clock.Uptime())/2
+	}
+	if !others.end(t.owner.Peer, answered, grace) {
+		return
+	}
+
+	ns.Counts.HedgesWon.Add(1)
+	*a = spare.Answer
+	t.owner = spare.from
+	t.err = nil
+	t.barred = false
+}
+
+// isSlow waits for an attempt that has begun, until its patience is over. It does not wait for an owner that was slow
+// the last time, nor for this node, which does not serve the slot yet.
+func (t *attempt) isSlow(ctx context.Context) bool {
+	if !t.isRemote() || t.owner.Peer.Slow.Load() {
+		return true
+	}
+	return t.sent && t.request.TurnsSlow(ctx)
+}
+
+// readSpare reads a key at a member that is not its owner. It returns nil unless the answer can stand for the owner's.
+func (n *Node) readSpare(ctx context.Context, read op, h *members.Holder, deadline time.Duration, ownerPutOff *atomic.Bool) *spareAnswer {
+	var a protocol.Answer
+	t := attempt{owner: h}
+	for {
+		n.begin(ctx, &read, nil, &a, &t, timing{now: n.clock.Uptime(), deadline: deadline})
+		t.request.Flush()
+		n.finish(ctx, &read, &a, &t, deadline)
+		if !errors.Is(t.err, errPutOff) {
+			break
+		}
+		tasks.Sleep(ctx, hedgeAfter) // the backup has no room yet, and the owner may never answer
+		if ownerPutOff.Load() {
+			break
+		}
+	}
+	if t.err == nil && (a.Status == protocol.Found || read.want.Bare && a.Status == protocol.Missing) {
+		return &spareAnswer{a, h}
+	}
+	return nil
+}
+
+// race is a second request beside that to an owner.
+type race struct {
+	ctx    context.Context // of both requests; it ends when one of them has an answer
+	cancel context.CancelFunc
+	won    chan bool
+}
+
+// startRace calls second in another goroutine. That reports whether it has an answer. end must follow.
+func startRace(ctx context.Context, second func(context.Context) bool) *race {
+	r := &race{won: make(chan bool, 1)}
+	r.ctx, r.cancel = requestctx.WithCancel(ctx)
+	go func() { // ends with its request
+		won := second(r.ctx)
+		if won {
+			r.cancel() // it reads the caller's context, so it comes first
+		}
+		r.won <- won
+	}()
+	return r
+}
+
+// end follows the end of the request to the owner, which is nil for this node. It waits for the second request, and
+// reports whether that has made up for the first.
 //
-// An owner that puts a read off has answered, but a second request that has begun gets the time grace to bring the value.
-func hedge(ctx context.Context, owner *peers.Peer, first func(context.Context) (answered bool, grace time.Duration), second func(context.Context) bool) (won bool) {
-	h := &hedging{Context: ctx, second: second}
-	ctx = h
-	if owner == nil || owner.Slow.Load() {
-		ctx = h.Slow()
-	}
-	answered, grace := first(ctx)
-	if answered && h.racing == nil {
-		return false
-	}
-	h.Slow()
-	defer h.cancel()
+// An owner that puts a read off has answered, but the second request gets the time grace to bring the value.
+func (r *race) end(owner *peers.Peer, answered bool, grace time.Duration) (won bool) {
+	defer r.cancel()
 	if !answered {
 		grace = lastRetry // the backup may hang, and there may be a new owner to ask
 	}
 	if grace > 0 {
-		defer time.AfterFunc(grace, h.cancel).Stop()
+		defer time.AfterFunc(grace, r.cancel).Stop()
 	} else {
-		h.cancel()
+		r.cancel()
 	}
-	won = <-h.result && grace > 0
+	won = <-r.won && grace > 0
 	if owner != nil && (won || answered) {
 		owner.Slow.Store(!answered)
 	}
 	return won
-}
-
-// hedging is the context of the request to an owner, and a wire.Impatient. Only the caller's goroutine uses it.
-// Most owners answer in time, so all that the second request needs is made in Slow.
-type hedging struct {
-	context.Context
-	second func(context.Context) bool
-
-	racing context.Context // of both requests, once the second has begun
-	cancel context.CancelFunc
-	result chan bool
-}
-
-func (h *hedging) Value(key any) any {
-	if key == (wire.ImpatientKey{}) {
-		return h
-	}
-	return h.Context.Value(key)
-}
-
-func (*hedging) Patience() time.Duration { return hedgeAfter }
-
-// Slow begins the second request, unless that has begun.
-func (h *hedging) Slow() context.Context {
-	if h.racing == nil {
-		h.racing, h.cancel = requestctx.WithCancel(h.Context)
-		h.result = make(chan bool, 1)
-		go func() { // ends with its request
-			won := h.second(h.racing)
-			if won {
-				h.cancel() // it reads the caller's context, so it comes first
-			}
-			h.result <- won
-		}()
-	}
-	return h.racing
-}
-
-// readHedged begins and finishes an attempt of a read at its owner, and further ones at the givers and the backup if the
-// owner is slow. If one of these wins, it becomes t.owner.
-func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when timing) {
-	var race struct { // one allocation
-		spare       *spareAnswer
-		ownerPutOff atomic.Bool
-	}
-	ns, key, hash, bare := o.namespace, o.key, o.hash, o.want.Bare // the first request may change o
-	atOwner := func(ctx context.Context) (bool, time.Duration) {
-		n.begin(ctx, o, nil, a, t, when)
-		t.request.Flush()
-		n.finish(ctx, o, a, t, when.deadline)
-		if t.wasPutOff() {
-			race.ownerPutOff.Store(true)
-			return true, (when.deadline - n.clock.Uptime()) / 2
-		}
-		return t.err == nil && decides(a), 0
-	}
-	atOthers := func(ctx context.Context) bool {
-		ns.Counts.Hedged.Add(1)
-		race.spare = firstAnswer(ctx, givers, backup, func(ctx context.Context, h *members.Holder) *spareAnswer {
-			spare := new(protocol.Answer)
-			read := reading(ns, hash, key, codec.Want{Bare: bare})
-			second := &attempt{owner: h}
-			read.begun = when.now
-			for {
-				n.begin(ctx, read, nil, spare, second, timing{now: n.clock.Uptime(), deadline: when.deadline})
-				second.request.Flush()
-				n.finish(ctx, read, spare, second, when.deadline)
-				if !errors.Is(second.err, errPutOff) {
-					break
-				}
-				tasks.Sleep(ctx, hedgeAfter) // the backup has no room yet, and the owner may never answer
-				if race.ownerPutOff.Load() {
-					break
-				}
-			}
-			if second.err == nil && (spare.Status == protocol.Found || bare && spare.Status == protocol.Missing) {
-				return &spareAnswer{*spare, h}
-			}
-			return nil
-		})
-		return race.spare != nil
-	}
-	if !hedge(ctx, t.owner.Peer, atOwner, atOthers) {
-		return
-	}
-	ns.Counts.HedgesWon.Add(1)
-	*a = race.spare.Answer
-	t.owner = race.spare.from
-	t.err = nil
-	t.barred = false
 }
 
 // decides reports whether an owner's answer to a read says what became of the key.
@@ -175,23 +168,30 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 	if !v.BackupsRead() && !moves {
 		return b.askTogether(ctx, g)
 	}
-	var spare []spareRead
-	atOwner := func(ctx context.Context) (bool, time.Duration) {
-		putOff = b.askTogether(ctx, g)
-		if putOff {
-			return true, b.n.timeout(ctx) / 2
+	t := b.beginTogether(ctx, g, hedgeAfter)
+	if !t.isSlow(ctx) {
+		putOff = b.finishTogether(ctx, g, &t)
+		if putOff || g.isDone() {
+			return putOff
 		}
-		return !slices.ContainsFunc(g.calls, func(c *batchCall) bool { return !c.done }), 0
 	}
-	atBackups := func(ctx context.Context) bool {
+
+	var spare []spareRead
+	others := startRace(ctx, func(ctx context.Context) bool {
 		if moves {
 			spare = b.askEachAlone(ctx, g.calls)
 		} else {
 			spare = b.askBackups(ctx, v, g.calls)
 		}
 		return !slices.ContainsFunc(spare, func(r spareRead) bool { return !r.counts })
+	})
+
+	putOff = b.finishTogether(others.ctx, g, &t)
+	if putOff {
+		others.end(g.owner.Peer, true, b.n.timeout(ctx)/2)
+	} else {
+		others.end(g.owner.Peer, g.isDone(), 0)
 	}
-	hedge(ctx, g.owner.Peer, atOwner, atBackups)
 	for i := range spare {
 		c := g.calls[i]
 		if !c.done && spare[i].counts {

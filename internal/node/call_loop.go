@@ -15,7 +15,10 @@ const (
 )
 
 // timing is when an attempt begins, and when its call must end. Both are on the node's clock.
-type timing struct{ now, deadline time.Duration }
+type timing struct {
+	now, deadline time.Duration
+	patience      time.Duration // after which a hedged read counts as slow; 0: it is not hedged
+}
 
 func (t timing) left() time.Duration { return t.deadline - t.now }
 

@@ -27,7 +27,7 @@ func (c *Conn) Call(ctx context.Context, kind Kind, body []byte, timeout time.Du
 // CallInto is Call, but a reply that fits into the capacity of room may be put there. room may be body.
 // The connection does not use it after CallInto has returned.
 func (c *Conn) CallInto(ctx context.Context, kind Kind, body, room []byte, timeout time.Duration) (reply []byte, took time.Duration, err error) {
-	p, err := c.Begin(ctx, kind, body, room, timeout)
+	p, err := c.Begin(ctx, kind, body, room, timeout, 0)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -37,16 +37,16 @@ func (c *Conn) CallInto(ctx context.Context, kind Kind, body, room []byte, timeo
 
 // Pending is a call in flight. With it, one goroutine can have many. Only one goroutine at a time may use it.
 type Pending struct {
-	c      *Conn
-	k      *call
-	caller Impatient
-	write  bool // it has the right to write
-	ended  bool // k.done was received
+	c     *Conn
+	k     *call
+	write bool // it has the right to write
+	ended bool // k.done was received
 }
 
 // Begin queues the request of a CallInto. Unless it fails, Flush must follow without any wait in between, because
 // the connection may send nothing until then. So requests that are begun in a row leave together. Wait must follow too.
-func (c *Conn) Begin(ctx context.Context, kind Kind, body, room []byte, timeout time.Duration) (p Pending, err error) {
+// patience is for TurnsSlow, or 0.
+func (c *Conn) Begin(ctx context.Context, kind Kind, body, room []byte, timeout, patience time.Duration) (p Pending, err error) {
 	if err := ctx.Err(); err != nil {
 		return p, notSent(err)
 	}
@@ -57,8 +57,7 @@ func (c *Conn) Begin(ctx context.Context, kind Kind, body, room []byte, timeout 
 		return p, notSent(ErrTimeout)
 	}
 	p.c = c
-	p.caller, _ = ctx.Value(ImpatientKey{}).(Impatient)
-	p.k, p.write, err = c.start(kind, body, room, timeout, p.caller)
+	p.k, p.write, err = c.start(kind, body, room, timeout, patience)
 	return p, err
 }
 
@@ -87,7 +86,7 @@ func (p *Pending) EndsBefore(timer <-chan time.Time) bool {
 func (p *Pending) Wait(ctx context.Context) (reply []byte, took time.Duration, err error) {
 	c, k := p.c, p.k
 	if !p.ended {
-		if err := c.await(ctx, k, p.caller); err != nil {
+		if err := c.await(ctx, k); err != nil {
 			k.err, k.at = notAnswered(err), c.now()
 		}
 	}
@@ -98,15 +97,42 @@ func (p *Pending) Wait(ctx context.Context) (reply []byte, took time.Duration, e
 	return reply, took, err
 }
 
+// await waits until a call has ended. If ctx ends first, it gives the call up and returns ctx's error.
+func (c *Conn) await(ctx context.Context, k *call) error {
+	if ctx.Done() == nil || len(k.done) > 0 { // cheaper than a select
+		<-k.done
+		return nil
+	}
+	select {
+	case <-k.done:
+		return nil
+	case <-ctx.Done():
+	}
+	if c.forget(k) {
+		return ctx.Err()
+	}
+	<-k.done // another goroutine has taken the call and is about to send
+	return nil
+}
+
+// recycle keeps the record of a call that has ended for a later one.
+func (c *Conn) recycle(k *call) {
+	if len(k.slow) > 0 {
+		<-k.slow
+	}
+	k.body, k.err = nil, nil
+	c.records.Put(k)
+}
+
 // start puts a request into the queue. If write is true, the caller must call flushSoon.
-func (c *Conn) start(kind Kind, body, room []byte, timeout time.Duration, caller Impatient) (k *call, write bool, err error) {
+func (c *Conn) start(kind Kind, body, room []byte, timeout, patience time.Duration) (k *call, write bool, err error) {
 	size := headSize + timeoutSize + len(body)
 	k = c.records.Get().(*call)
 	k.began = c.now()
 	k.over = k.began + timeout
-	if k.slowAt = never; caller != nil {
-		k.patience = caller.Patience()
-		k.slowAt = k.began + k.patience
+	k.slowAt, k.patience = never, patience
+	if patience > 0 {
+		k.slowAt = k.began + patience
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

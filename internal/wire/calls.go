@@ -12,8 +12,8 @@ type call struct {
 	over  time.Duration // its deadline
 
 	slow     chan struct{} // gets one notice at slowAt, under Conn.mu, if the call is still in flight
-	slowAt   time.Duration // never, unless the caller is Impatient
-	patience time.Duration // of that caller
+	slowAt   time.Duration // never, unless the call has a patience
+	patience time.Duration
 
 	body []byte // at first the caller's room; written before the send on done, like the next two
 	err  error

@@ -34,7 +34,7 @@ func (c *Conn) expect(over, now time.Duration) {
 	}
 }
 
-// overdue ends the calls whose deadline has passed, and tells Impatient callers of slow ones.
+// overdue ends the calls whose deadline has passed, and tells the callers of slow ones.
 func (c *Conn) overdue() {
 	c.mu.Lock()
 	now, next := c.now(), never

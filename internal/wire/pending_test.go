@@ -20,7 +20,7 @@ func TestOneGoroutineHasManyCalls(t *testing.T) {
 	var calls [3]Pending
 	for i := range calls {
 		var err error
-		if calls[i], err = c.Begin(ctx, 1, []byte{byte(i)}, nil, time.Minute); err != nil {
+		if calls[i], err = c.Begin(ctx, 1, []byte{byte(i)}, nil, time.Minute, 0); err != nil {
 			t.Fatal(err)
 		}
 		if i == 0 && calls[i].EndsBefore(time.After(0)) {

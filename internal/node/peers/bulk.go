@@ -85,7 +85,7 @@ func (p *Peer) StartWrite(ctx context.Context, kind wire.Kind, slot, size int, b
 			return Request{}, errDialingLane
 		}
 	}
-	r, err := p.startOn(ctx, c, kind, body, nil, timeout)
+	r, err := p.startOn(ctx, c, kind, body, nil, timeout, 0)
 	r.slot = slot
 	return r, err
 }
@@ -130,12 +130,12 @@ func (p *Peer) CallForPiece(ctx context.Context, kind wire.Kind, body []byte, ti
 	if counted {
 		defer func() { <-p.bulk.onMain }()
 	}
-	r, err := p.startOn(ctx, c, kind, body, nil, timeout)
+	r, err := p.startOn(ctx, c, kind, body, nil, timeout, 0)
 	if err != nil {
 		return nil, err
 	}
 	r.Flush()
-	piece, err := r.Finish()
+	piece, err := r.Finish(ctx)
 	if errors.Is(err, wire.ErrTimeout) {
 		c.AwaitReceipt(ctx)
 	}

@@ -25,17 +25,12 @@ func (p *Peer) Speaks() (wire.Version, error) {
 
 // Call sends a request and waits for its answer.
 func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout time.Duration) ([]byte, error) {
-	return p.CallInto(ctx, kind, body, nil, timeout)
-}
-
-// CallInto is Call with room for the answer, see wire.Conn.CallInto.
-func (p *Peer) CallInto(ctx context.Context, kind wire.Kind, body, room []byte, timeout time.Duration) ([]byte, error) {
-	r, err := p.Start(ctx, kind, body, room, timeout)
+	r, err := p.Start(ctx, kind, body, nil, timeout, 0)
 	if err != nil {
 		return nil, err
 	}
 	r.Flush()
-	return r.Finish()
+	return r.Finish(ctx)
 }
 
 // CallWithValue is Call for a request that may be large, and that keeps no order with other frames.
@@ -44,12 +39,12 @@ func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, t
 	if c == nil {
 		c = cmp.Or(p.bulk.lane.awaitDial(ctx), p.Conn())
 	}
-	r, err := p.startOn(ctx, c, kind, body, nil, timeout)
+	r, err := p.startOn(ctx, c, kind, body, nil, timeout, 0)
 	if err != nil {
 		return nil, err
 	}
 	r.Flush()
-	return r.Finish()
+	return r.Finish(ctx)
 }
 
 // count counts a request that has ended.

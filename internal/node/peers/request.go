@@ -14,35 +14,34 @@ type Request struct {
 	peer *Peer
 	conn *wire.Conn
 	kind wire.Kind
-	slot int // of a write
-	ctx  context.Context
+	slot int         // of a write
 	end  func(error) // of the Observer's step; may be nil
 }
 
 // Start queues a request, see wire.Conn.Begin. Unless it fails, Flush and Finish must follow.
-func (p *Peer) Start(ctx context.Context, kind wire.Kind, body, room []byte, timeout time.Duration) (Request, error) {
-	return p.startOn(ctx, p.Conn(), kind, body, room, timeout)
+func (p *Peer) Start(ctx context.Context, kind wire.Kind, body, room []byte, timeout, patience time.Duration) (Request, error) {
+	return p.startOn(ctx, p.Conn(), kind, body, room, timeout, patience)
 }
 
 // startOn is Start on one of the peer's connections, or on nil if there is none.
-func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, room []byte, timeout time.Duration) (Request, error) {
+func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, room []byte, timeout, patience time.Duration) (Request, error) {
 	if c == nil {
 		p.Failures.Add(1)
 		return Request{}, ErrNoConnection
 	}
 	p.peers.Requests[kind].Add(1)
-	r := Request{peer: p, conn: c, kind: kind, ctx: ctx}
+	r := Request{peer: p, conn: c, kind: kind}
 	observe := p.peers.cfg.Observe
 	if observe != nil {
 		var trace string
-		r.ctx, trace, r.end = observe(ctx, p, kind)
+		ctx, trace, r.end = observe(ctx, p, kind)
 		if trace != "" && len(trace) <= codec.MaxTrace {
 			body = codec.AppendTraced(nil, kind, trace, body)
 			kind = codec.KindTraced
 		}
 	}
 	var err error
-	r.Pending, err = c.Begin(r.ctx, kind, body, room, timeout)
+	r.Pending, err = c.Begin(ctx, kind, body, room, timeout, patience)
 	if err != nil {
 		r.ended(0, err)
 		return Request{}, err
@@ -53,9 +52,9 @@ func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, 
 	return r, nil
 }
 
-// Finish waits for the answer.
-func (r *Request) Finish() ([]byte, error) {
-	b, took, err := r.Wait(r.ctx)
+// Finish waits for the answer, or until ctx ends.
+func (r *Request) Finish(ctx context.Context) ([]byte, error) {
+	b, took, err := r.Wait(ctx)
 	if err != nil && codec.Writes(r.kind) {
 		r.peer.noteAbandoned(r.slot, r.conn)
 	}

@@ -9,32 +9,34 @@ import (
 	"time"
 )
 
-// impatient notes when it is told of a slow call, and then waits for another second.
-type impatient struct {
-	t    *testing.T
-	told []time.Time
+// callPatiently makes a call with a patience of one second. If it turns slow, it gets another second.
+func callPatiently(t *testing.T, c *Conn, kind Kind) (slowAfter time.Duration, err error) {
+	begun, ctx := time.Now(), t.Context()
+	p, err := c.Begin(ctx, kind, nil, nil, time.Minute, time.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.Flush()
+	if p.TurnsSlow(ctx) {
+		slowAfter = time.Since(begun)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Second)
+		defer cancel()
+	}
+	_, _, err = p.Wait(ctx)
+	return slowAfter, err
 }
 
-func (*impatient) Patience() time.Duration { return time.Second }
-
-func (i *impatient) Slow() context.Context {
-	i.told = append(i.told, time.Now())
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	i.t.Cleanup(cancel)
-	return ctx
-}
-
-func TestImpatientCallerIsTold(t *testing.T) {
+func TestCallTurnsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPipes()
 		c := dial(t, serve(t, p, Config{}, func(c *Conn, r Request) {
 			time.AfterFunc(time.Duration(r.Kind)*700*time.Millisecond, func() { _ = c.Reply(r.ID, nil) })
 		}), Config{}, nil)
 		for _, kind := range []Kind{1, 2, 1, 3, 1} { // the reply takes 0.7 s, 1.4 s or 2.1 s
-			caller, begun := &impatient{t: t}, time.Now()
-			_, _, err := c.Call(context.WithValue(context.Background(), ImpatientKey{}, caller), kind, nil, time.Minute)
-			if len(caller.told) != min(int(kind)-1, 1) || kind > 1 && caller.told[0].Sub(begun) != time.Second {
-				t.Errorf("kind %d: the call began at %v, and the caller was told at %v", kind, begun, caller.told)
+			slowAfter, err := callPatiently(t, c, kind)
+			if want := min(time.Duration(kind-1), 1) * time.Second; slowAfter != want {
+				t.Errorf("kind %d: slow after %v, want %v", kind, slowAfter, want)
 			}
 			if (err != nil) != (kind == 3) {
 				t.Errorf("kind %d: got %v", kind, err)
@@ -63,10 +65,8 @@ func TestCallIsNotSlowWhileItsReplyArrives(t *testing.T) {
 				_, _ = peer.Write(part)
 			}
 		}()
-		caller, begun := &impatient{t: t}, time.Now()
-		_, _, _ = c.Call(context.WithValue(t.Context(), ImpatientKey{}, caller), 1, nil, time.Minute)
-		if len(caller.told) != 1 || caller.told[0].Sub(begun) != parts*apart+time.Second {
-			t.Errorf("the call began at %v, and the caller was told at %v", begun, caller.told)
+		if slowAfter, _ := callPatiently(t, c, 1); slowAfter != parts*apart+time.Second {
+			t.Errorf("slow after %v", slowAfter)
 		}
 	})
 }
