@@ -218,7 +218,7 @@ func (n *Node) Stats() Stats {
 		Messages: make(map[string]uint64), Requests: make(map[string]uint64),
 		Dropped: parts.Peers.Dropped.Load(), Malformed: parts.Peers.Malformed.Load(), Copied: parts.Contents.Ahead.Load(),
 		Traffic: traffic(parts), Caches: make(map[string]CacheStats), Unwritten: make(map[string]CacheStats),
-		BackupsWanted: v.Backups, BackupsLimitedBy: v.LimitedBy, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
+		BackupsWanted: v.Backups, BackupsLimitedBy: v.Compat.BackupsLimitedBy, SlotsWithoutBackup: parts.Members.WithoutBackup(v),
 		SlotsInOneZone: parts.Members.InOneZone(v), Fence: parts.Config.Fence, Failover: v.Times.Failover,
 	}
 	restart := parts.Lifecycle.Restarts.Outcome()

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/pubsub/internal/rules"
@@ -29,7 +29,7 @@ func (b *Bus) greet(c *wire.Conn, f frame) error {
 }
 
 func (b *Bus) resumesWith(v wire.Version) bool {
-	return codec.HasResumingLinks.In(b.host.Self.Speaks) && codec.HasResumingLinks.In(v)
+	return compat.ForBoth(b.host.Self.Speaks, v).HasResumingLinks()
 }
 
 // onGreeting takes a knock, or the opening of a link.

@@ -189,7 +189,7 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 	}
 	o.write.KeepsAge = c.o.Fresh > 0
 	if c.o.TTLOf != nil {
-		if err := c.n.canBoundTouch(); err != nil {
+		if err := c.n.members.View().Compat.CheckBoundedTouch(); err != nil {
 			return c.unsent(err)
 		}
 		c.n.bound(&o, o.write.TTL)

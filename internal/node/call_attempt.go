@@ -99,7 +99,7 @@ func (n *Node) barred(w *protocol.WriteCall, v *members.View) error {
 		return errFenced
 	}
 	if w != nil && w.Pinned {
-		return mayPin(v)
+		return v.Compat.CheckPinning()
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/retry"
@@ -39,16 +40,16 @@ func fitToOlderOwner(w *protocol.WriteCall, owner *peers.Peer) error {
 	if err != nil {
 		return err
 	}
-	if !codec.HasBounds.In(speaks) { // protocol 5.0 cannot even skip these flags
+	if !compat.ForPeer(speaks).HasBounds() { // protocol 5.0 cannot even skip these flags
 		w.Bounded, w.KeepsAge = false, false
 	}
-	if w.Reports && !codec.HasReports.In(speaks) {
+	if w.Reports && !compat.ForPeer(speaks).HasReports() {
 		return errNoReports
 	}
-	if newCondition && !codec.HasConditions.In(speaks) {
+	if newCondition && !compat.ForPeer(speaks).HasConditions() {
 		return errNoConditions
 	}
-	if stamped && !codec.HasStamps.In(speaks) {
+	if stamped && !compat.ForPeer(speaks).HasStamps() {
 		if w.Stamp.Within != 0 {
 			return errNoStamps
 		}
@@ -60,7 +61,7 @@ func fitToOlderOwner(w *protocol.WriteCall, owner *peers.Peer) error {
 // knowsOffers reports whether a member can read a write with an Offer.
 func knowsOffers(owner *peers.Peer) bool {
 	speaks, err := owner.Speaks()
-	return err == nil && codec.HasValidates.In(speaks)
+	return err == nil && compat.ForPeer(speaks).HasValidates()
 }
 
 // setAtOlderOwner goes on with a Set whose condition the owner cannot decide. It reads the key, decides
@@ -140,20 +141,12 @@ func (n *Node) removeIfUnchanged(ctx context.Context, del op) (removed bool, err
 	return f.Version != 0, err
 }
 
-// mayPin returns an error if a member would evict pinned entries.
-func mayPin(v *members.View) error {
-	if m := v.Oldest; m.Name != "" && !codec.HasPinnedValues.In(m.Speaks) {
-		return fmt.Errorf("cluster: all members must be upgraded for NeverEvict, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
-	}
-	return nil
-}
-
 // olderMembersCanList returns an error if the listing must ask a member that cannot list keys.
 func (l *listing) olderMembersCanList() error {
 	for _, m := range members.Query(l.n.members, (*roster.Roster).Others) {
 		asked := m.State == roster.Active || l.filter != nil && m.State == roster.Leaving
-		if asked && !codec.HasKeys.In(m.Speaks) {
-			return fmt.Errorf("cluster: all members must be upgraded to list keys, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
+		if asked && !compat.ForPeer(m.Speaks).HasKeys() {
+			return compat.TooOld("to list keys", m.Name, m.Speaks)
 		}
 	}
 	return nil
@@ -162,7 +155,7 @@ func (l *listing) olderMembersCanList() error {
 // divide shares out the slots from the end of the page up to end. A member below protocol 5.3 lists its copies
 // only by tag. Beside one, a listing without a filter asks each slot's owner alone.
 func (l *listing) divide(v *members.View, end int) (shares []*share) {
-	if l.filter != nil || codec.HasListedCopies.In(v.Oldest.Speaks) {
+	if l.filter != nil || v.Compat.ListedCopies() {
 		return l.shareWithAll(v, end)
 	}
 	byOwner := make(map[*members.Holder]*share)
@@ -184,7 +177,7 @@ func (l *listing) divide(v *members.View, end int) (shares []*share) {
 func (n *Node) membersThatCannotCount() map[protocol.Member]wire.Version {
 	older := map[protocol.Member]wire.Version{}
 	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
-		if !codec.HasTallies.In(m.Speaks) {
+		if !compat.ForPeer(m.Speaks).HasTallies() {
 			older[m.ID] = m.Speaks
 		}
 	}
@@ -193,24 +186,11 @@ func (n *Node) membersThatCannotCount() map[protocol.Member]wire.Version {
 
 // canListCaches returns an error if a member cannot answer for CacheNames.
 func canListCaches(m *roster.Record) error {
-	if !codec.HasCacheNames.In(m.Speaks) {
-		return fmt.Errorf("cluster: all members must be upgraded to list caches, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
+	if !compat.ForPeer(m.Speaks).HasCacheNames() {
+		return compat.TooOld("to list caches", m.Name, m.Speaks)
 	}
 	return nil
 }
-
-// knowsServices reports whether a node takes the messages of packages like pubsub.
-func knowsServices(speaks wire.Version) bool { return codec.HasServices.In(speaks) }
-
-func (n *Node) memberWithoutWideMessages() string {
-	if m := n.members.View().Oldest; !codec.HasWideMessages.In(m.Speaks) {
-		return m.Name
-	}
-	return ""
-}
-
-// parksWaits reports whether the member at the other end can park a wait. If not, the key is polled.
-func parksWaits(c *wire.Conn) bool { return codec.HasWaits.In(c.PeerVersion()) }
 
 // marginForOlderOwner returns how much to take off the TTL of a write that keeps the value's end.
 //

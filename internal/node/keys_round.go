@@ -139,7 +139,7 @@ func (l *listing) guessSlots() int {
 func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout time.Duration) (stalled *share) {
 	end := min(l.page.Next.Slot()+slots, cache.Slots)
 	l.version = max(l.n.clock.Present(), 1)
-	l.twice = l.twice && codec.HasEarlyListings.In(v.Oldest.Speaks)
+	l.twice = l.twice && v.Compat.EarlyListings()
 	deadline := l.n.clock.Uptime() + timeout
 	shares := l.askAll(ctx, v, end, timeout)
 	if l.twice {

@@ -64,7 +64,7 @@ func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, purpose codec.Ta
 func (l *listing) tagged(v *members.View, s *share) codec.ListTagged {
 	x := codec.ListTagged{ListKeys: s.ask, TagFilter: *l.filter, Digest: v.Table.MembersDigest}
 	x.End = nil
-	if l.filter.End != nil && codec.HasEnds.In(v.Oldest.Speaks) {
+	if l.filter.End != nil && v.Compat.Ends() {
 		end := *l.filter.End
 		end.Tag, end.Version = x.Tag, l.version
 		x.End = &end

@@ -2,11 +2,8 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -90,12 +87,4 @@ func (c *Cache[V]) replaceEnded(ctx context.Context, r *manyRead, values map[str
 	for j, i := range indexes {
 		r.errs[i] = again.errs[j]
 	}
-}
-
-// canBoundTouch returns an error if a member would let a Touch put off the end of a value.
-func (n *Node) canBoundTouch() error {
-	if m := n.members.View().Oldest; m.Name != "" && !codec.HasBounds.In(m.Speaks) {
-		return fmt.Errorf("cluster: all members must be upgraded for Touch with TTLOf, and %s speaks protocol %s: %w", m.Name, m.Speaks, errors.ErrUnsupported)
-	}
-	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/authority"
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
@@ -111,7 +110,7 @@ func (n *Node) removeOutdated(ctx context.Context, ns *registry.Namespace, key s
 		if _, err := n.readWhole(ctx, ns, hash, key, &f); err != nil && !isMiss(err) {
 			return err
 		}
-		upgraded := codec.HasRemovals.In(n.members.View().Oldest.Speaks)
+		upgraded := n.members.View().Compat.Removals()
 		if what.refreshes && !upgraded { // an older owner's refresh looks like a later Set
 			what.upTo = math.MaxUint64
 		}

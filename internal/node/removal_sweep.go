@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -137,7 +138,7 @@ func (n *Node) endLoadsAt(ctx context.Context, h *members.Holder, request string
 		return err
 	}
 	speaks, err := h.Peer.Speaks()
-	if err != nil || !codec.HasRemovals.In(speaks) {
+	if err != nil || !compat.ForPeer(speaks).HasRemovals() {
 		return err
 	}
 	_, err = h.Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, endLoadsService, request), n.cfg.HandleTimeout)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/messaging"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/protocol"
@@ -54,7 +55,7 @@ func (n *Node) Service(number byte, create func(messaging.Host) messaging.Servic
 	service := create(messaging.Host{
 		Self: messaging.Remote{ID: uint64(n.id), Name: n.cfg.Name, Client: n.cfg.Client, Speaks: cmp.Or(n.cfg.Env.Speaks, codec.Protocol)},
 		Kind: codec.KindService, RequestTimeout: n.cfg.RequestTimeout, Log: n.log,
-		Memory: n.cfg.Memory, MaxValue: n.MaxValue, OlderMember: n.memberWithoutWideMessages,
+		Memory: n.cfg.Memory, MaxValue: n.MaxValue, OlderMember: func() string { return n.members.View().Compat.WithoutWideMessages() },
 		Members: n.serviceMembers, Clients: n.serviceClients, Serves: n.authority.MayAnswer, Go: n.tasks.Go,
 		HasLeft: func(id uint64) bool { return n.members.View().HasLeft(protocol.Member(id)) },
 		Stall:   n.members.Stall,
@@ -77,7 +78,7 @@ func (n *Node) Service(number byte, create func(messaging.Host) messaging.Servic
 
 func (n *Node) serviceMembers() (list []messaging.Remote) {
 	for _, rec := range n.members.View().Records() {
-		if rec.ID == n.id || !rec.InTable() || !knowsServices(rec.Speaks) {
+		if rec.ID == n.id || !rec.InTable() || !compat.ForPeer(rec.Speaks).HasServices() {
 			continue
 		}
 		member := messaging.Remote{ID: uint64(rec.ID), Name: rec.Name, Speaks: rec.Speaks}
@@ -93,7 +94,7 @@ func (n *Node) serviceClients() (list []messaging.Remote) {
 	n.services.adding.Lock()
 	defer n.services.adding.Unlock()
 	for _, c := range append(n.members.Clients.Conns(), n.services.refused...) {
-		if c.Err() == nil && knowsServices(c.PeerVersion()) {
+		if c.Err() == nil && compat.ForPeer(c.PeerVersion()).HasServices() {
 			list = append(list, messaging.Remote{ID: uint64(peers.SenderOf(c.Peer())), Client: true, Conn: c})
 		}
 	}

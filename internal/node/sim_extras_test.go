@@ -14,7 +14,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -70,7 +70,7 @@ func (p *plan) drawBackups(r *rand.Rand) {
 // sureBackups is how many backups the cluster keeps at least, if it has enough nodes.
 func (p *plan) sureBackups() int {
 	if p.old {
-		return min(p.backups, roster.OldMaxBackups)
+		return min(p.backups, compat.OldMaxBackups)
 	}
 	return p.backups
 }
@@ -114,7 +114,7 @@ func (s *faultSim) speakAsPlanned(p *replica, c *cluster.Config) {
 	old, dial := s.replica(0), harness.Env(c).Dial
 	if p == old {
 		harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: s.plan.oldMinor}
-		c.Backups = min(c.Backups, roster.OldMaxBackups)
+		c.Backups = min(c.Backups, compat.OldMaxBackups)
 	}
 	dialAs(c, s.plan.oldMinor)
 	dialOld := harness.Env(c).Dial

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/server"
@@ -37,7 +38,7 @@ func (w *waits) sleep(ctx context.Context, o *op, version uint64) {
 		return
 	}
 	c := h.Peer.Conn()
-	if c != nil && (!parksWaits(c) || !w.park(ctx, c, x, v, ring.SlotOf(o.hash))) {
+	if c != nil && (!compat.ForPeer(c.PeerVersion()).HasWaits() || !w.park(ctx, c, x, v, ring.SlotOf(o.hash))) {
 		o.namespace.Counts.WaitsPolled.Add(1)
 		w.mu.Lock()
 		looks := len(w.open)

@@ -48,7 +48,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		c.items(&m.Content)
 		c.history(m)
 		c.freed(m)
-		if c.extended() { // HasUrgentSyncs
+		if c.extended() { // since protocol 5.5
 			c.flags(&m.Urgent)
 		}
 	case protocol.Synced:
@@ -116,7 +116,7 @@ func (c *coder) copied(m *protocol.Message) {
 	c.version(&m.Version)
 }
 
-// freed encodes the fields of HasFreedFloors. An older member skips them, and keeps the highest floor
+// freed encodes Freed and Ancestors of protocol 5.4. An older member skips them, and keeps the highest floor
 // that copied has written. For a newer member, the copy's own floor replaces that one.
 func (c *coder) freed(m *protocol.Message) {
 	if !c.extended() {

@@ -39,7 +39,7 @@ type Status struct {
 	Leaves   bool   // it was told to leave, and waits to see whether all others were
 	DropUpTo uint64 // see Ledger
 
-	KnowsEnds bool // the node has codec.HasEnds
+	KnowsEnds bool // the node has compat.Peer.HasEnds
 }
 
 func (s *Status) hasFile() bool { return s.Stage == Saved }

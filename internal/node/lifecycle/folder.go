@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -102,7 +103,7 @@ func (rs *Restarts) open() {
 	renamed := note.Name != rs.Name
 	note.Name = rs.Name
 	rs.Clock.Observe(note.Clock) // so its deletions are newer than the entries of a late file
-	rs.status = datadir.Status{ID: rs.ID, Note: note, Renamed: renamed, KnowsEnds: codec.HasEnds.In(rs.Members.Self().Speaks)}
+	rs.status = datadir.Status{ID: rs.ID, Note: note, Renamed: renamed, KnowsEnds: compat.ForPeer(rs.Members.Self().Speaks).HasEnds()}
 	rs.outcome = Restart{Fault: fault}
 	rs.heard = make(map[protocol.Member]heard)
 	rs.needs = make(datadir.Needs)
@@ -148,7 +149,7 @@ func (rs *Restarts) swapStatus(ctx context.Context, p *peers.Peer) bool {
 	if err != nil {
 		return false
 	}
-	b, err := p.Call(ctx, codec.KindFolder, rs.encodeStatus(mine, codec.HasEnds.In(speaks)), members.TellFor)
+	b, err := p.Call(ctx, codec.KindFolder, rs.encodeStatus(mine, compat.ForPeer(speaks).HasEnds()), members.TellFor)
 	if err != nil {
 		return false
 	}
@@ -305,7 +306,9 @@ func (rs *Restarts) trackFolders(ro *roster.Roster, now time.Duration) {
 }
 
 // keepsHistory reports whether a member keeps its deletions for the files that the others expect.
-func keepsHistory(o *roster.Record) bool { return o.Folder != 0 && codec.HasHistories.In(o.Speaks) }
+func keepsHistory(o *roster.Record) bool {
+	return o.Folder != 0 && compat.ForPeer(o.Speaks).HasHistories()
+}
 
 func (rs *Restarts) setPhase(p datadir.Phase) {
 	rs.Members.Locked(func(*roster.Roster) { rs.status.Phase = p })

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -154,7 +154,7 @@ func (j *Joiner) sponsors() (list []*peers.Peer) {
 		return list
 	}
 	for _, rec := range v.Records() {
-		if rec.State == roster.Leaving && rec.Folder == 0 && codec.HasWaves.In(rec.Speaks) {
+		if rec.State == roster.Leaving && rec.Folder == 0 && compat.ForPeer(rec.Speaks).HasWaves() {
 			list = append(list, j.Peers.Get(rec.ID))
 		}
 	}

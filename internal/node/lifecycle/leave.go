@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -131,7 +131,7 @@ func (l *Leaver) successors() (list []roster.Record) {
 		hasItsName := func(o roster.Record) bool { return o.Name == joiner.Name && v.Has(o.ID) }
 		waitsForName := joiner.Name == l.Name || slices.ContainsFunc(others, hasItsName)
 		joins := joiner.State < roster.Leaving && !v.Has(joiner.ID)
-		if joins && codec.HasWaves.In(joiner.Speaks) && !waitsForName {
+		if joins && compat.ForPeer(joiner.Speaks).HasWaves() && !waitsForName {
 			list = append(list, joiner)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -34,7 +35,7 @@ const leaderFor = 10 * time.Second
 // has to prepare alone, and as soon as mayStep does.
 func (w *Waves) await(ctx context.Context, to roster.State, patience time.Duration, mayStep func() bool) bool {
 	self := w.Members.Self()
-	if !codec.HasWaves.In(self.Speaks) {
+	if !compat.ForPeer(self.Speaks).HasWaves() {
 		return false
 	}
 	select {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -95,7 +96,7 @@ func (cl *Clients) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) 
 	d := codec.NewDecoder(body)
 	had := marks{outline: d.Uint64(), clears: d.Uint64()}
 	clock := cl.m.Clock.Present() // the stamps of an older client have moved this clock to its own
-	if codec.HasClientClock.In(c.PeerVersion()) && d.More() {
+	if compat.ForPeer(c.PeerVersion()).HasClientClock() && d.More() {
 		clock = d.Uvarint()
 	}
 	if cl.m.compareOpened("", &d); d.Failed() {

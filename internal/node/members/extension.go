@@ -11,7 +11,7 @@ import (
 
 // mayExtend reports whether this node could now lend a member each of its near copies anew.
 func (bl *BackupLeases) mayExtend(v *View, to protocol.Member, digest uint64) bool {
-	if v.plainLeases {
+	if !v.Compat.Extensions() {
 		return false
 	}
 	sameTable := digest == v.Table.Digest && slices.Contains(v.Table.Members, to)

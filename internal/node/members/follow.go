@@ -12,6 +12,7 @@ import (
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -89,11 +90,11 @@ func (f *Follower) askOnce(ctx context.Context, p *peers.Peer, last report) (rep
 	if err != nil {
 		return report{}, cmp.Or(p.Err(), err)
 	}
-	if !codec.HasClients.In(v) {
+	if !compat.ForPeer(v).HasClients() {
 		return report{}, errTooOld(p.Name, v)
 	}
 	request := last.append(nil)
-	if codec.HasClientClock.In(v) {
+	if compat.ForPeer(v).HasClientClock() {
 		request = binary.AppendUvarint(request, hlc.At(f.m.Clock.Wall()))
 	}
 	last.at = f.m.Clock.Uptime()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 )
@@ -79,7 +80,7 @@ func (m *Members) hear(e gossip.Event) {
 		m.Log.Warn("cluster: a member's metadata is malformed", "member", e.Member.ID)
 		return
 	}
-	if rec.Speaks.Major != codec.Protocol.Major {
+	if !compat.SameMajor(rec.Speaks, codec.Protocol) {
 		m.Log.Warn("cluster: a member speaks another version of the protocol: it is ignored",
 			"member", e.Member.ID, "its version", rec.Speaks.Major, "own version", codec.Protocol.Major)
 		return
@@ -114,7 +115,7 @@ func (m *Members) GossipListsMember() bool {
 	return slices.ContainsFunc(m.Gossip.Members(), func(g gossip.Member) bool {
 		d := codec.NewDecoder(g.Meta)
 		rec := roster.DecodeRecord(&d)
-		usable := d.Err() == nil && rec.Speaks.Major == codec.Protocol.Major && GossipID(&rec) == g.ID
+		usable := d.Err() == nil && compat.SameMajor(rec.Speaks, codec.Protocol) && GossipID(&rec) == g.ID
 		return usable && rec.InTable() && !m.Gone(rec.ID) && m.believes(&rec)
 	})
 }

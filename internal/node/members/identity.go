@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -33,7 +34,7 @@ func NewIdentity(secret string, old []string) (protocol.Member, *wire.Credential
 // believes reports whether a record is from the member that it is about. Without a secret
 // everything is believed. The roster ignores records of another major version.
 func (m *Members) believes(rec *roster.Record) bool {
-	return m.Peers.Credentials() == nil || rec.Speaks.Major != codec.Protocol.Major ||
+	return m.Peers.Credentials() == nil || !compat.SameMajor(rec.Speaks, codec.Protocol) ||
 		Query(m, func(r *roster.Roster) bool { return r.Has(rec) }) || rec.Signed()
 }
 

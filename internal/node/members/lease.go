@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
@@ -33,17 +34,8 @@ type BackupLeases struct {
 	connected chan struct{} // has room for one; filled when a member has a new connection
 }
 
-// BackupsRead reports whether backups answer reads under this table. A member of protocol 5.0 would not wait
-// for their leases when it takes a slot, and one before 5.4 only for that of a single backup.
-func (v *View) BackupsRead() bool {
-	switch v.Ring.Backups() {
-	case 0:
-		return false
-	case 1:
-		return codec.HasBackupReads.In(v.Oldest.Speaks)
-	}
-	return codec.HasValidates.In(v.Oldest.Speaks)
-}
+// BackupsRead reports whether backups answer reads under this table.
+func (v *View) BackupsRead() bool { return v.Compat.BackupsRead(v.Ring.Backups()) }
 
 // OtherBackup returns another member that answers reads of a slot as a backup, or nil. It prefers one that is not slow.
 func (v *View) OtherBackup(slot int) (backup *Holder) {
@@ -211,7 +203,7 @@ func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
 	others := slices.DeleteFunc(slices.Clone(t.Members), func(id protocol.Member) bool { return id == bl.m.ID })
 	bl.m.Leases.SetTable(others, t.Times, bl.m.Clock.Uptime())
 	near := *v.Table
-	if !codec.HasFailover.In(bl.m.roster.Self().Speaks) { // it poses as an older node, whose near copies need no lease
+	if !compat.ForPeer(bl.m.roster.Self().Speaks).HasFailover() { // it poses as an older node, whose near copies need no lease
 		near.Older = near.Members
 	}
 	bl.m.Leases.Near.Welcome(others, t.Anew, timing.Of(timing.Min).Lease, bl.m.Clock.Uptime())
@@ -219,7 +211,7 @@ func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
 	bl.m.Leases.Extensions.SetTable(others, bl.m.ID, t.Anew, bl.m.Clock.Uptime())
 	bl.extendCopies()
 	bl.m.Leases.Shorten(0, bl.m.roster.AnswersNoMore)
-	if t.Anew || !codec.HasBackupReads.In(v.Oldest.Speaks) {
+	if t.Anew || !v.Compat.BackupsRead(1) {
 		bl.m.Leases.End()
 	}
 }

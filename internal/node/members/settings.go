@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/timing"
 )
@@ -32,7 +32,7 @@ func (m *Members) compareSettings(o *roster.Record) {
 		backupsInForce = fmt.Sprint(o.BackupLimit(), " while that member runs an older version")
 	}
 	failoverInForce := "the larger"
-	if !codec.HasFailover.In(o.Speaks) {
+	if !compat.ForPeer(o.Speaks).HasFailover() {
 		failoverInForce = "neither while that member runs an older version"
 	}
 	m.logDifferences([]difference{

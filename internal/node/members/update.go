@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
@@ -255,7 +256,7 @@ func (m *Members) Tick() {
 // introduce tells a node of this joiner. Gossip would too, but a wave should not wait for that.
 func (m *Members) introduce(to *peers.Peer) {
 	speaks, err := to.Speaks()
-	if err != nil || !codec.HasWaves.In(speaks) {
+	if err != nil || !compat.ForPeer(speaks).HasWaves() {
 		return
 	}
 	m.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/peercache/peercache/cache"
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -27,12 +27,9 @@ type View struct {
 	Extra    int            // of these, the extra backup
 	Backups  int            // that the members want and allow
 	MaxValue int            // the longest value that all members keep
-	Oldest   roster.Record  // see roster.Table
+	Compat   compat.Table   // what the versions of the members allow
 	Replaced chan struct{}  // closed when there is a newer view
 	outline  roster.Outline // for clients
-
-	LimitedBy   string // see roster.Table
-	plainLeases bool   // see roster.Table
 
 	zones map[string]string // by name; nil: they do not count
 
@@ -73,10 +70,10 @@ func (v *View) Holds(slot int) bool {
 // newView lays a table's slots out over its members. peer returns the way to a member.
 func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
 	v := &View{
-		Table: &t.Table, Backups: t.Backups, Oldest: t.Oldest, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
-		LimitedBy: t.LimitedBy, Times: t.Times, plainLeases: t.PlainLeases,
+		Table: &t.Table, Backups: t.Backups, MaxValue: min(t.MaxValue, roster.MaxMaxValue), Replaced: make(chan struct{}),
+		Times: t.Times, Compat: t.Compat,
 	}
-	if t.ZonesCount {
+	if t.Compat.Zones() {
 		v.zones = t.Zones
 	}
 	v.Ring = rings.WithExtras(slices.Collect(maps.Keys(t.Names)), v.zones, t.Backups, t.Ages)
@@ -106,7 +103,7 @@ func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer fun
 // RingWith returns the ring that follows v when a joining member turns active.
 func (m *Members) RingWith(v *View, joiner *roster.Record) *ring.Ring {
 	var zones map[string]string
-	if v.zones != nil && joiner.KnowsZones() {
+	if v.zones != nil && compat.ForPeer(joiner.Speaks).HasZones() {
 		zones = maps.Clone(v.zones)
 		zones[joiner.Name] = joiner.Zone
 	}
@@ -150,7 +147,7 @@ func (m *Members) RingWithout(v *View, member string) *ring.Ring {
 // WaveLeader returns the member that leads the waves, or 0. Beside an older node there are none, because it would make a
 // table for each step.
 func (v *View) WaveLeader() protocol.Member {
-	if len(v.Table.Active) == 0 || !codec.HasWaves.In(v.Oldest.Speaks) {
+	if len(v.Table.Active) == 0 || !v.Compat.Waves() {
 		return 0
 	}
 	return slices.Min(v.Table.Active)

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -33,7 +32,7 @@ type lane struct {
 }
 
 // hasLanes reports whether both ends of c know lanes.
-func (s *Peers) hasLanes(c *wire.Conn) bool { return s.bothKnow(c, codec.HasLanes) }
+func (s *Peers) hasLanes(c *wire.Conn) bool { return s.bothKnow(c).HasLanes() }
 
 // open dials the lane unless that is done. The caller holds l.mu, and has seen a connection of p.
 func (l *lane) open(p *Peer) {

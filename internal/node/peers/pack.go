@@ -13,7 +13,7 @@ const packFor = time.Millisecond
 
 // packs reports whether a message goes into a pack.
 func (p *Peer) packs(m *protocol.Message) bool {
-	return codec.Packable(m) && p.peers.bothKnow(p.Conn(), codec.HasPacks)
+	return codec.Packable(m) && p.peers.bothKnow(p.Conn()).HasPacks()
 }
 
 // addToPack queues a message in the pack. The caller holds mu.

@@ -28,6 +28,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -129,9 +130,12 @@ func (s *Peers) Listen(ln net.Listener, accepted func(name string)) (*wire.Serve
 // Credentials returns this node's keys, or nil without a secret.
 func (s *Peers) Credentials() *wire.Credentials { return s.cfg.Credentials }
 
-// bothKnow reports whether both ends of a connection know a feature. c may be nil.
-func (s *Peers) bothKnow(c *wire.Conn, f codec.Feature) bool {
-	return c != nil && f.In(c.PeerVersion()) && f.In(s.wire.Protocol)
+// bothKnow returns what both ends of a connection know. That is nothing if c is nil.
+func (s *Peers) bothKnow(c *wire.Conn) compat.Peer {
+	if c == nil {
+		return compat.Peer{}
+	}
+	return compat.ForBoth(c.PeerVersion(), s.wire.Protocol)
 }
 
 // NoteMalformed counts and logs a malformed message.

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -83,7 +84,7 @@ func (s *Peers) onOffer(c *wire.Conn) {
 // returns when neither is left, or ctx has ended. The caller closes own.
 func (p *Peer) useDirect(ctx context.Context, own *wire.Conn) {
 	cfg := &p.peers.cfg
-	shares := codec.HasSharing.In(own.PeerVersion())
+	shares := compat.ForPeer(own.PeerVersion()).HasSharing()
 	if !cfg.Client && cfg.ID < p.ID && shares {
 		_ = own.Send(codec.KindShare, nil) // the queue is empty, so this fails only if own has ended
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -103,7 +104,7 @@ func (t *tagSender) send(ctx context.Context) bool {
 	changes, sent := t.peer.peers.cfg.Store.TagChanges(), t.sent.Load()
 	switch {
 	case changes == sent:
-	case !codec.HasTagRequests.In(t.conn.PeerVersion()):
+	case !compat.ForPeer(t.conn.PeerVersion()).HasTagRequests():
 		if !t.sendList() {
 			return false
 		}
@@ -118,7 +119,7 @@ func (t *tagSender) send(ctx context.Context) bool {
 func (t *tagSender) sendEnds(ctx context.Context) bool {
 	table := t.peer.peers.cfg.Ends
 	changes, sent := table.Changes(), t.sentEnds.Load()
-	if changes != sent && codec.HasEnds.In(t.conn.PeerVersion()) {
+	if changes != sent && compat.ForPeer(t.conn.PeerVersion()).HasEnds() {
 		for piece := range slices.Chunk(table.Since(sent), tagsPiece) {
 			if _, err := t.call(ctx, codec.Tags{Ends: piece}); err != nil {
 				return false

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -23,7 +24,7 @@ const NewFor = time.Minute
 // maxRank fits into three bytes. Ranks rise by one a minute at most. At the limit, all old members take extra backups.
 const maxRank = 1<<21 - 1
 
-func (r *Record) tellsAge() bool { return codec.HasMemberAges.In(r.Speaks) }
+func (r *Record) tellsAge() bool { return compat.ForPeer(r.Speaks).HasMemberAges() }
 
 // activeRecords lists the members that count as active now, this node included.
 func (r *Roster) activeRecords() (list []*Record) {

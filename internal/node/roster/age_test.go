@@ -71,7 +71,7 @@ func TestDigestHasTheAgesIfTheyCount(t *testing.T) {
 		t.Error("tables with different extra backups have the same digest")
 	}
 	older := aged("d", ring.Age{})
-	older.Speaks.Minor = uint8(codec.HasMemberAges) - 1
+	older.Speaks.Minor = 5
 	for name, table := range map[string]*Table{
 		"one new member":  tableWithAges(a, b),
 		"staggered start": tableWithAges(a, aged("b", ring.Age{}), aged("c", ring.Age{})),

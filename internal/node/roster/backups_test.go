@@ -5,18 +5,19 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 )
 
 // An older node rejects a record whose count is over 2, and ignores flags that it does not know.
 func TestFurtherBackupsAreOnlyInTheFlags(t *testing.T) {
-	rec := Record{Speaks: codec.Protocol, ID: 5, State: Active, Name: "n", Settings: Settings{Backups: OldMaxBackups}}
+	rec := Record{Speaks: codec.Protocol, ID: 5, State: Active, Name: "n", Settings: Settings{Backups: compat.OldMaxBackups}}
 	two := rec.Append(nil, nil)
 	rec.Seeks = true
 	flagsAt := 0
 	for seeking := rec.Append(nil, nil); seeking[flagsAt] == two[flagsAt]; {
 		flagsAt++
 	}
-	for rec.Backups = OldMaxBackups; rec.Backups <= MaxBackups+1; rec.Backups++ {
+	for rec.Backups = compat.OldMaxBackups; rec.Backups <= MaxBackups+1; rec.Backups++ {
 		b := rec.Append(nil, nil)
 		d := codec.NewDecoder(b)
 		got := DecodeRecord(&d)
@@ -46,8 +47,8 @@ func TestOlderMemberLimitsBackups(t *testing.T) {
 		old := Record{Speaks: codec.Protocol, ID: 2, State: c.state, Name: "old", Settings: Settings{Backups: 1}}
 		old.Speaks.Minor = 3
 		r.others[old.ID] = &other{Record: old, met: true}
-		if table := r.newTable(); table.Backups != c.want || table.LimitedBy != c.limitedBy {
-			t.Errorf("%+v: %d backups, limited by %q", c, table.Backups, table.LimitedBy)
+		if table := r.newTable(); table.Backups != c.want || table.Compat.BackupsLimitedBy != c.limitedBy {
+			t.Errorf("%+v: %d backups, limited by %q", c, table.Backups, table.Compat.BackupsLimitedBy)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -19,16 +20,13 @@ const (
 	MaxMaxValue = 16 << 20 // bytes
 )
 
-// OldMaxBackups is the limit of members before protocol 5.4, which reject a record with more.
-const OldMaxBackups = 2
-
 const (
 	// MaxRecord is the size limit of a record in bytes. It must fit into gossip's metadata.
 	MaxRecord    = 512
 	recordHead   = 2 // bytes: the length of the rest
 	flagSeeks    = 1
 	flagTogether = 2
-	// Two bits of the flags count the backups beyond OldMaxBackups. Older members ignore these bits,
+	// Two bits of the flags count the backups beyond compat.OldMaxBackups. Older members ignore these bits,
 	// and the longest record has few bytes to spare.
 	moreBackupsShift = 2
 	moreBackupsMask  = 3
@@ -70,16 +68,16 @@ func (r *Record) Append(b []byte, signer *wire.Credentials) []byte {
 	if r.Age.Rank != 0 {
 		flags |= flagAge
 	}
-	backups := min(r.Backups, OldMaxBackups)
+	backups := min(r.Backups, compat.OldMaxBackups)
 	flags |= byte(r.Backups-backups) << moreBackupsShift
 	b = append(b, flags)
 	for _, x := range []int{backups, r.Fence, r.MaxValue} {
 		b = binary.AppendUvarint(b, uint64(x))
 	}
-	if r.KnowsZones() {
+	if compat.ForPeer(r.Speaks).HasZones() {
 		b = codec.AppendString(b, r.Zone)
 	}
-	if codec.HasFolders.In(r.Speaks) {
+	if compat.ForPeer(r.Speaks).HasFolders() {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, r.Folder), r.Run)
 	}
 	if r.Failover != 0 {
@@ -130,12 +128,12 @@ func decodeFields(d *codec.Decoder) Record {
 	flags := d.Byte()
 	r.Seeks, r.Together = flags&flagSeeks != 0, flags&flagTogether != 0
 	r.GaveUp = flags&flagGaveUp != 0
-	r.Backups, r.Fence, r.MaxValue = d.UpTo(OldMaxBackups), d.UpTo(MaxFence), d.UpTo(MaxMaxValue)
+	r.Backups, r.Fence, r.MaxValue = d.UpTo(compat.OldMaxBackups), d.UpTo(MaxFence), d.UpTo(MaxMaxValue)
 	r.Backups += int(flags >> moreBackupsShift & moreBackupsMask)
-	if r.KnowsZones() {
+	if compat.ForPeer(r.Speaks).HasZones() {
 		r.Zone = d.String()
 	}
-	if codec.HasFolders.In(r.Speaks) {
+	if compat.ForPeer(r.Speaks).HasFolders() {
 		r.Folder, r.Run = d.Uvarint(), d.Uvarint()
 	}
 	if flags&flagFailover != 0 {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -26,7 +27,7 @@ func (r *Roster) Heard(now time.Duration, from Source, records ...Record) {
 }
 
 func (r *Roster) heard(now time.Duration, from Source, rec *Record) {
-	if rec.ID == r.self.ID || rec.Speaks.Major != r.self.Speaks.Major {
+	if rec.ID == r.self.ID || !compat.SameMajor(rec.Speaks, r.self.Speaks) {
 		return
 	}
 	if rec.State == Left && r.others[rec.ID] != nil {

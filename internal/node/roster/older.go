@@ -4,10 +4,37 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
+
+// versionsOf returns what compat.ForTable needs of these records.
+func versionsOf(records []*Record) (list []compat.Record) {
+	for _, r := range records {
+		list = append(list, compat.Record{ID: r.ID, Name: r.Name, Speaks: r.Speaks})
+	}
+	return list
+}
+
+// BackupLimit returns the most backups that a table with this member can have.
+func (r *Record) BackupLimit() int {
+	if compat.ForPeer(r.Speaks).HasMoreBackups() {
+		return MaxBackups
+	}
+	return compat.OldMaxBackups
+}
+
+// BackupLimit returns the most backups that all these members allow. Joining ones do not count.
+func BackupLimit(members []Record) int {
+	limit := MaxBackups
+	for i := range members {
+		if members[i].InTable() {
+			limit = min(limit, members[i].BackupLimit())
+		}
+	}
+	return limit
+}
 
 // A member before protocol 5.5 has no patience: it goes on alone after a few seconds. Beside such a member, this node
 // follows the same rules, so that both make the same tables at the same time.
@@ -22,7 +49,7 @@ func (r *Roster) knowsOlder() bool {
 	return r.self.isOlder()
 }
 
-func (r *Record) isOlder() bool { return !codec.HasPatience.In(r.Speaks) }
+func (r *Record) isOlder() bool { return !compat.ForPeer(r.Speaks).HasPatience() }
 
 // impatientLimit returns the silence after which a node without patience drops a member.
 func (r *Roster) impatientLimit(times *timing.Cluster, silentMembers int) time.Duration {

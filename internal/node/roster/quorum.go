@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
@@ -83,7 +84,7 @@ func (r *Roster) Pings(id protocol.Member) bool {
 	if o == nil {
 		return false
 	}
-	return r.self.Fence > 0 || codec.HasPatience.In(r.self.Speaks) && codec.HasPatience.In(o.Speaks)
+	return r.self.Fence > 0 || compat.ForBoth(r.self.Speaks, o.Speaks).HasPatience()
 }
 
 // Pinged takes a ping, and says whether it gets an answer. version is as for ConfirmVersion.

@@ -3,7 +3,6 @@ package roster
 import (
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -48,28 +47,6 @@ type Record struct {
 
 // InTable reports whether a take asks the member.
 func (r *Record) InTable() bool { return r.State == Active || r.State == Leaving }
-
-// KnowsZones reports whether the member's version places backups by zones.
-func (r *Record) KnowsZones() bool { return codec.HasZones.In(r.Speaks) }
-
-// BackupLimit returns the most backups that a table with this member can have.
-func (r *Record) BackupLimit() int {
-	if codec.HasMoreBackups.In(r.Speaks) {
-		return MaxBackups
-	}
-	return OldMaxBackups
-}
-
-// BackupLimit returns the most backups that all these members allow. Joining ones do not count.
-func BackupLimit(members []Record) int {
-	limit := MaxBackups
-	for i := range members {
-		if members[i].InTable() {
-			limit = min(limit, members[i].BackupLimit())
-		}
-	}
-	return limit
-}
 
 // replaces reports whether two records have one name and one address. Then the process
 // that the other record is about has ended.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
@@ -22,7 +22,7 @@ import (
 func timesOf(members []*Record) timing.Cluster {
 	failover := timing.Min
 	for _, m := range members {
-		if !codec.HasFailover.In(m.Speaks) {
+		if !compat.ForPeer(m.Speaks).HasFailover() {
 			return timing.Old()
 		}
 		failover = max(failover, timing.Wanted(m.Failover, len(members)))

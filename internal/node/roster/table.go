@@ -9,7 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
@@ -22,20 +22,14 @@ type Table struct {
 	Times timing.Cluster
 	// Names are the active members by their names. If two share a name, the higher incarnation wins.
 	Names    map[string]protocol.Member
-	MaxValue int    // the longest value that all members keep
-	Oldest   Record // a member or a joining one with the lowest version of the protocol
-	// Backups is the highest count that an active member wants, as far as all members allow it. LimitedBy
-	// names an older member that allows fewer, and is empty if there is none.
-	Backups   int
-	LimitedBy string
-	// Zones are those of the active members, by name. They count if ZonesCount: no member is so old that
-	// it places backups without them.
-	Zones      map[string]string
-	ZonesCount bool
+	MaxValue int          // the longest value that all members keep
+	Compat   compat.Table // what the versions of the members allow
+	// Backups is the highest count that an active member wants, as far as all members allow it.
+	Backups int
+	// Zones are those of the active members, by name. They count only if Compat says so.
+	Zones map[string]string
 	// Ages are those of the active members, by name, if slots may have extra backups. Then Digest includes them.
 	Ages map[string]ring.Age
-	// PlainLeases: a member is too old for extended near copies. Joining nodes own nothing, so they do not count.
-	PlainLeases bool
 
 	// Anew: all slots have to be taken again, since members have served them apart or
 	// have dropped their copies.
@@ -112,15 +106,10 @@ func (r *Roster) newTable() *Table {
 	}
 	slices.SortFunc(members, func(a, b *Record) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	slices.SortFunc(joiners, func(a, b *Record) int { return cmp.Compare(a.ID, b.ID) })
-	t := &Table{Names: make(map[string]protocol.Member), Zones: make(map[string]string), ZonesCount: true, MaxValue: math.MaxInt}
+	t := &Table{Names: make(map[string]protocol.Member), Zones: make(map[string]string), MaxValue: math.MaxInt}
 	t.Digest = digest(members)
 	for _, m := range members {
 		t.Members = append(t.Members, m.ID)
-		if !codec.HasValidates.In(m.Speaks) {
-			t.Older = append(t.Older, m.ID)
-		}
-		t.PlainLeases = t.PlainLeases || !codec.HasExtensions.In(m.Speaks)
-		t.ZonesCount = t.ZonesCount && m.KnowsZones()
 		if m.State == Active {
 			t.Active = append(t.Active, m.ID)
 			t.Backups = max(t.Backups, m.Backups)
@@ -128,10 +117,10 @@ func (r *Roster) newTable() *Table {
 			t.Zones[m.Name] = m.Zone // the highest incarnation comes last
 		}
 	}
-	for _, m := range members { // an older member makes the same table, because it reads each count as 2 at most
-		if limit := m.BackupLimit(); limit < t.Backups {
-			t.Backups, t.LimitedBy = limit, m.Name
-		}
+	t.Compat = compat.ForTable(versionsOf(members), versionsOf(joiners), t.Backups)
+	t.Older = t.Compat.WithoutValidates
+	if t.Compat.BackupsLimitedBy != "" { // an older member makes the same table, because it reads each count as 2 at most
+		t.Backups = compat.OldMaxBackups
 	}
 	t.MembersDigest = t.Digest
 	if r.self.tellsAge() {
@@ -147,9 +136,6 @@ func (r *Roster) newTable() *Table {
 	}
 	for _, m := range slices.Concat(members, joiners) {
 		t.near = max(t.near, m.Near)
-		if t.Oldest.Name == "" || m.Speaks.Minor < t.Oldest.Speaks.Minor {
-			t.Oldest = *m
-		}
 		t.MaxValue = min(t.MaxValue, m.MaxValue)
 	}
 	t.MaxNear = max(t.near, r.table.near)

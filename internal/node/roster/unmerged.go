@@ -3,7 +3,7 @@ package roster
 import (
 	"slices"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -156,7 +156,7 @@ func (r *Roster) haveHeirs(away []protocol.Member) bool {
 		if !r.hasHandedOver(id) {
 			lost++
 		}
-		allHandedOver = allHandedOver && lost == 0 && codec.HasGaveUp.In(r.gone[id].Speaks)
+		allHandedOver = allHandedOver && lost == 0 && compat.ForPeer(r.gone[id].Speaks).HasGaveUp()
 	}
 	if lost > r.table.Backups {
 		return false

@@ -13,7 +13,7 @@ func TestZonesCountWhenAllMembersKnowThem(t *testing.T) {
 		old := Record{Speaks: codec.Protocol, ID: 2, State: state, Name: "old"}
 		old.Speaks.Minor = 0
 		r.others[old.ID] = &other{Record: old, met: true}
-		if table := r.newTable(); table.ZonesCount != want || table.Zones["new"] != "a" {
+		if table := r.newTable(); table.Compat.Zones() != want || table.Zones["new"] != "a" {
 			t.Errorf("an older member in state %d: %+v", state, table)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -54,9 +55,6 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 		s.putOff(c, id)
 		return
 	}
-	if !codec.HasCertainty.In(c.PeerVersion()) {
-		a.DeletionKnown, a.Exists = false, false
-	}
 	fitToOlderCaller(c, a)
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
@@ -68,7 +66,7 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 
 // fitToOlderCaller replaces a status that an older node cannot read by one that is no miss either.
 func fitToOlderCaller(c *wire.Conn, a *protocol.Answer) {
-	if a.Status == protocol.Unknown && !codec.HasPatience.In(c.PeerVersion()) {
+	if a.Status == protocol.Unknown && !compat.ForPeer(c.PeerVersion()).HasPatience() {
 		a.Status = protocol.NotExecuted
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
@@ -41,7 +41,7 @@ func (s *Server) hasNoRoom(c *wire.Conn, size int, limit time.Duration) bool {
 
 // putOff tells a reader to ask again.
 func (s *Server) putOff(c *wire.Conn, id uint32) {
-	if !codec.HasPutOff.In(c.PeerVersion()) {
+	if !compat.ForPeer(c.PeerVersion()).HasPutOff() {
 		s.reply(c, id, &protocol.Answer{Status: protocol.NotExecuted})
 		return
 	}
@@ -54,7 +54,7 @@ func (s *Server) putOff(c *wire.Conn, id uint32) {
 // putOffAsBackup puts off a single read if this node only backs its key up, and has other data to send. It reports whether it has.
 func (s *Server) putOffAsBackup(caller slots.Caller, ns *registry.Namespace, key []byte, a *protocol.Answer) bool {
 	c, single := caller.Waiter.(*wire.Conn)
-	if !single || !s.hasNoRoom(c, len(a.Value), backupsBacklog) || !codec.HasPutOff.In(c.PeerVersion()) || !s.backsUp(ns, key) {
+	if !single || !s.hasNoRoom(c, len(a.Value), backupsBacklog) || !compat.ForPeer(c.PeerVersion()).HasPutOff() || !s.backsUp(ns, key) {
 		return false
 	}
 	s.putOff(c, caller.Number)

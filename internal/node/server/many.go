@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -69,7 +70,7 @@ func (m *manyCall) answer(s *Server, key uint32, a *protocol.Answer) {
 // reply sends the answers. If they have no room, it puts off the whole request, or else its long values.
 func (m *manyCall) reply(s *Server) {
 	noRoom := s.hasNoRoom(m.conn, m.bytes, ownersBacklog)
-	if noRoom && codec.HasPutOff.In(m.conn.PeerVersion()) && !slices.ContainsFunc(m.answers, beginsOrEndsLoad) {
+	if noRoom && compat.ForPeer(m.conn.PeerVersion()).HasPutOff() && !slices.ContainsFunc(m.answers, beginsOrEndsLoad) {
 		s.putOff(m.conn, m.id)
 		return
 	}

@@ -259,7 +259,7 @@ var withoutExtras = map[string]func(*harness.Simulation){
 }
 
 func speaksNoAges(c *cluster.Config) {
-	harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: uint8(codec.HasMemberAges) - 1}
+	harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: 5}
 }
 
 func (r release) wantNoExtras() {
