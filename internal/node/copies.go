@@ -2,13 +2,10 @@ package node
 
 import (
 	"context"
-	"errors"
-	"strings"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
-	"github.com/peercache/peercache/internal/wire"
 )
 
 // Each node evicts by itself, and a full node drops copies that it is sent. So a slot can have all its
@@ -28,7 +25,6 @@ type auditor struct {
 	n         *Node
 	next      time.Duration   // when the next audit may begin
 	table     uint64          // the digest of the table with which all caches were last compared
-	refusedIn uint64          // the digest of a table with a member that is too old to count
 	wasFilled bool            // over half of the memory was in use since the last audit
 	admitted  map[uint32]bool // the caches that count towards maxAudited
 	lacking   map[uint32]bool // the protected caches whose last audit found missing copies
@@ -49,9 +45,6 @@ func (a *auditor) audit(ctx context.Context) {
 		return
 	}
 	c := comparison{n: n, view: n.members.View()}
-	if a.refusedIn == c.view.Table.Digest {
-		return
-	}
 	mayHaveDropped := a.wasFilled && a.table != c.view.Table.Digest // the store does not count dropped copies
 	var evictions []uint64
 	for _, ns := range n.caches.All() {
@@ -67,9 +60,6 @@ func (a *auditor) audit(ctx context.Context) {
 	}
 	missing, err := c.run(ctx)
 	a.next = n.clock.Uptime() + min(auditPauses*c.took, maxAuditPause)
-	if lacksService(err) {
-		a.refusedIn = c.view.Table.Digest
-	}
 	if err != nil {
 		return
 	}
@@ -102,12 +92,6 @@ func (a *auditor) admit(ns *registry.Namespace) bool {
 		a.admitted[ns.Number] = true
 	}
 	return a.admitted[ns.Number]
-}
-
-// lacksService reports whether a member has refused a request because it does not know the service.
-func lacksService(err error) bool {
-	var refusal *wire.RemoteError
-	return errors.As(err, &refusal) && strings.Contains(refusal.Error(), "has no service")
 }
 
 // isSettled reports whether this node serves all its slots, and their backups are made.

@@ -9,13 +9,14 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 const (
-	// slotKeysService is the service of Ask that counts keys by slot. Members before protocol 5.4 refuse it.
+	// slotKeysService is the service of Ask that counts keys by slot.
 	slotKeysService = "\x00slot keys"
 	// A write in flight makes the counts of its slot differ for a moment. So a difference counts only if
 	// all passes find it.
@@ -89,9 +90,14 @@ func (c *comparison) pass(ctx context.Context, slots []int, sweep bool) (slotKey
 	shared := make(map[string][]int) // by holder
 	for _, slot := range slots {
 		for _, h := range c.view.Ring.Holders(slot) {
-			if holder := &c.view.Holders[h]; holder.Peer != nil {
-				shared[holder.Name] = append(shared[holder.Name], slot)
+			holder := &c.view.Holders[h]
+			if holder.Peer == nil {
+				continue
 			}
+			if speaks, err := holder.Peer.Speaks(); err == nil && !compat.ForPeer(speaks).HasAudits() {
+				return nil, compat.TooOld("to compare copies", holder.Name, speaks)
+			}
+			shared[holder.Name] = append(shared[holder.Name], slot)
 		}
 	}
 	lacking := make(slotKeys)

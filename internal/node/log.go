@@ -28,7 +28,6 @@ func (n *Node) logServing() {
 		n.logMembers(ctx, events)
 	})
 	if !n.cfg.Client {
-		n.Handle(slotKeysService, n.onSlotKeys)
 		n.tasks.Go(n.watchMemory) // ends when the node leaves
 	}
 }

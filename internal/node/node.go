@@ -158,6 +158,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	n.Handle(endLoadsService, n.onEndLoads)
 	n.Handle(tallyService, n.onTally)
 	n.Handle(tallyCopiesService, n.onTallyCopies)
+	n.Handle(slotKeysService, n.onSlotKeys)
 	return n, nil
 }
 
