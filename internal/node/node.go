@@ -136,6 +136,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	}
 	n.sweeps.serial = true
 	n.waits = newWaits(n)
+	n.failedTurns.errs = newRecent[turnID, error]()
 	n.locals.New = func() any { return make(server.LocalCall, 1) }
 	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake, ByLoader: protocol.ByLoader})
 	if err != nil {

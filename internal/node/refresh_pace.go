@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/quietlog"
 )
@@ -29,7 +31,7 @@ type refreshes struct {
 
 	mu      sync.Mutex // guards the maps, which are by the hash of a key
 	claimed map[uint64]bool
-	pauses  recent[uint64, refreshPause]
+	pauses  *lru.Cache[uint64, refreshPause]
 }
 
 // refreshPause follows each attempt to refresh a value.
@@ -42,7 +44,7 @@ type refreshPause struct {
 func (n *Node) newRefreshes(fresh time.Duration, atOnce int) *refreshes {
 	return &refreshes{
 		fresh: fresh, now: n.clock.Uptime, log: quietlog.New(n.log, 1, quietlog.Message),
-		running: make(chan struct{}, atOnce), claimed: make(map[uint64]bool),
+		running: make(chan struct{}, atOnce), claimed: make(map[uint64]bool), pauses: newRecent[uint64, refreshPause](),
 	}
 }
 
@@ -51,7 +53,8 @@ func (p *refreshes) claim(hash uint64) bool {
 	now := p.now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.claimed[hash] || len(p.claimed) == maxClaimed || now < p.pauses.get(hash).until {
+	pause, _ := p.pauses.Peek(hash)
+	if p.claimed[hash] || len(p.claimed) == maxClaimed || now < pause.until {
 		return false
 	}
 	p.claimed[hash] = true
@@ -87,7 +90,7 @@ func (p *refreshes) finish(r *refresh, failed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.claimed, r.hash)
-	pause := p.pauses.get(r.hash)
+	pause, _ := p.pauses.Peek(r.hash)
 	if !protocol.SameAge(pause.version, r.want.Over) {
 		pause = refreshPause{version: r.want.Over}
 	}
@@ -97,7 +100,7 @@ func (p *refreshes) finish(r *refresh, failed bool) {
 		length = max(length, pause.backoff)
 	}
 	pause.until = p.now() + length
-	p.pauses.put(r.hash, pause)
+	p.pauses.Add(r.hash, pause)
 }
 
 // causeWithoutKey describes a loader's error for the log. Its text may have a key or a value, so only

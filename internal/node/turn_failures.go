@@ -1,7 +1,7 @@
 package node
 
 import (
-	"sync"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -19,42 +19,25 @@ type turnID struct {
 }
 
 // failedTurns has the errors of recent turns, as the readers that have waited get them.
-type failedTurns struct {
-	mu   sync.Mutex // guards errs
-	errs recent[turnID, error]
-}
+type failedTurns struct{ errs *lru.Cache[turnID, error] }
 
 // add notes an error, unless the turn has one.
 func (f *failedTurns) add(id turnID, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if id.number != 0 && f.errs.get(id) == nil {
-		f.errs.put(id, err)
+	if id.number != 0 && err != nil {
+		f.errs.ContainsOrAdd(id, err)
 	}
 }
 
 // errorOf returns nil unless the turn is known to have failed.
 func (f *failedTurns) errorOf(id turnID) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.errs.get(id)
+	err, _ := f.errs.Peek(id)
+	return err
 }
 
-const recentKeys = 4096
+const recentKeys = 8192
 
-// recent is a map that keeps the last recentKeys keys, and at most twice as many. The zero value is empty.
-type recent[K comparable, V any] struct{ current, previous map[K]V }
-
-func (r *recent[K, V]) get(key K) V {
-	if v, ok := r.current[key]; ok {
-		return v
-	}
-	return r.previous[key]
-}
-
-func (r *recent[K, V]) put(key K, v V) {
-	if r.current == nil || len(r.current) == recentKeys {
-		r.current, r.previous = make(map[K]V), r.current
-	}
-	r.current[key] = v
+// newRecent returns a map that keeps the last recentKeys keys.
+func newRecent[K comparable, V any]() *lru.Cache[K, V] {
+	recent, _ := lru.New[K, V](recentKeys) // fails only for a size below 1
+	return recent
 }
