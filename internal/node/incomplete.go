@@ -241,16 +241,13 @@ func (n *Node) askToComplete(ctx context.Context, list []*completion) {
 	ctx, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
 	defer cancel()
 	list = slices.DeleteFunc(slices.Clone(list), func(x *completion) bool { return x.private })
-	for wait := firstRetry; ctx.Err() == nil; wait = min(2*wait, lastRetry) {
+	tasks.Retry(ctx, firstRetry, lastRetry, func() bool {
 		each(len(list), func(i int) {
 			o := list[i].op
 			list[i].found = found{}
 			_ = n.read(ctx, &o, &list[i].found) // after an error the loader runs without a turn
 		})
 		list = slices.DeleteFunc(list, func(x *completion) bool { return !x.found.loading })
-		if len(list) == 0 {
-			return
-		}
-		tasks.Sleep(ctx, wait)
-	}
+		return len(list) == 0
+	})
 }

@@ -23,20 +23,19 @@ const (
 
 // fetch returns when all entries of a slot are here, or the protocol does not want them any more.
 func (c *Contents) fetch(ctx context.Context, f protocol.Fetch) {
-	for pause := firstRetry; ctx.Err() == nil; pause = min(2*pause, lastRetry) {
+	tasks.Retry(ctx, firstRetry, lastRetry, func() bool {
 		select {
 		case c.fetches <- struct{}{}:
 		case <-ctx.Done():
-			return
+			return true
 		}
 		err := c.tryFetch(ctx, f)
 		<-c.fetches // while this slot waits, others may be fetched
-		if err == nil {
-			return
+		if err != nil {
+			c.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
 		}
-		c.Log.Debug("cluster: fetching a slot failed", "slot", f.Slot, "err", err)
-		tasks.Sleep(ctx, pause)
-	}
+		return err == nil
+	})
 }
 
 func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {

@@ -183,13 +183,10 @@ func (rs *Restarts) swapStatusSoon(o *roster.Record) {
 	}
 	id := o.ID
 	rs.Tasks.Go(func(ctx context.Context) {
-		for wait := 10 * time.Millisecond; ctx.Err() == nil; wait = min(2*wait, time.Second) {
+		tasks.Retry(ctx, 10*time.Millisecond, time.Second, func() bool {
 			p := rs.Peers.Get(id)
-			if p == nil || rs.swapStatus(ctx, p) {
-				return
-			}
-			tasks.Sleep(ctx, wait)
-		}
+			return p == nil || rs.swapStatus(ctx, p)
+		})
 	})
 }
 

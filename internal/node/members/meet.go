@@ -40,17 +40,14 @@ func (m *Members) met(rec roster.Record, theirs roster.Terms) (self roster.Recor
 // ends then.
 func (m *Members) meetSoon(id protocol.Member) {
 	m.Tasks.Go(func(ctx context.Context) {
-		for wait := 10 * time.Millisecond; ctx.Err() == nil; wait = min(2*wait, time.Second) {
+		tasks.Retry(ctx, 10*time.Millisecond, time.Second, func() bool {
 			p := m.Peers.Get(id)
-			if p == nil {
-				return
-			}
-			if m.meetOnce(ctx, p, TellFor) {
+			if p != nil && m.meetOnce(ctx, p, TellFor) {
 				m.Pinger.pings(p) // until now it may have refused them
-				return
+				return true
 			}
-			tasks.Sleep(ctx, wait)
-		}
+			return p == nil
+		})
 	})
 }
 

@@ -80,6 +80,13 @@ func Each[T any](values iter.Seq[T], f func(T)) {
 	calls.Wait()
 }
 
+// Retry calls try until it returns true or ctx ends. The pause between two calls doubles from first to longest.
+func Retry(ctx context.Context, first, longest time.Duration, try func() bool) {
+	for pause := first; ctx.Err() == nil && !try(); pause = min(2*pause, longest) {
+		Sleep(ctx, pause)
+	}
+}
+
 // Sleep waits for d, or until ctx ends.
 func Sleep(ctx context.Context, d time.Duration) {
 	if d <= 0 {
