@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,32 @@ func TestGroup(t *testing.T) {
 		}
 		if g.Go(work) || g.Single("c", work) {
 			t.Error("a goroutine starts after Stop")
+		}
+	})
+}
+
+func TestRetry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			succeedsAt int
+			want       []time.Duration // the calls, and the return
+		}{
+			{1, []time.Duration{0, 0}},
+			{3, []time.Duration{0, 10, 30, 30}},
+			{100, []time.Duration{0, 10, 30, 70, 120, 170, 200}},
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), 200)
+			began := time.Now()
+			var got []time.Duration
+			Retry(ctx, 10, 50, func() bool {
+				got = append(got, time.Since(began))
+				return len(got) == c.succeedsAt
+			})
+			cancel()
+			got = append(got, time.Since(began))
+			if !slices.Equal(got, c.want) {
+				t.Errorf("success at call %d: got the times %v, want %v", c.succeedsAt, got, c.want)
+			}
 		}
 	})
 }
