@@ -146,7 +146,11 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 
 // readValues adds the values of some keys to a map. The caller must release the result.
 func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys []string, values map[string]V) *manyRead {
-	r := c.n.readMany(ctx, ns, keys, c.loader, c.readTimeout())
+	var load func(context.Context, *manyRead, []int)
+	if c.loader != nil {
+		load = func(ctx context.Context, r *manyRead, missing []int) { c.n.loadMissing(ctx, r, missing, c.loader) }
+	}
+	r := c.n.readMany(ctx, ns, keys, c.readTimeout(), load)
 	var unusable []int
 	for i, key := range keys {
 		if r.errs[i] != nil {

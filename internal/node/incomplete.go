@@ -54,11 +54,9 @@ func (c *Cache[V]) markLoaded(t *turn, value []byte) []byte {
 // completion is this node's attempt to complete one version of a value. All its callers share it.
 // The first caller owns the fields until it closes done.
 type completion struct {
-	op
+	load
 	private bool // it must not replace the stored value
 	done    chan struct{}
-	found   found
-	err     error
 	until   time.Duration // when later callers stop using the result; guarded by completions.mu
 }
 
@@ -146,7 +144,7 @@ func (c *Cache[V]) complete(ctx context.Context, l *loader, list []*lacking[V]) 
 		var joined, own []*completion
 		for _, v := range list {
 			next := &completion{
-				op:      *reading(ns, v.hash, strings.Clone(v.key), codec.Want{Load: true, Over: v.found.Version}),
+				load:    load{op: *reading(ns, v.hash, strings.Clone(v.key), codec.Want{Load: true, Over: v.found.Version})},
 				private: v.found.incompleteFrom == jsonvalue.Reloaded && c.n.clock.Age(v.found.Version) < keepCompleted,
 				done:    make(chan struct{}),
 			}
@@ -200,24 +198,21 @@ func (c *Cache[V]) runCompletions(ctx context.Context, l *loader, list []*comple
 		return
 	}
 	c.n.askToComplete(ctx, list)
-	var turns []*turn
-	for _, x := range list {
-		if x.found.turn == nil && x.found.Version == 0 {
-			x.found.turn = &turn{op: x.op, done: make(chan struct{})}
+	batch := make([]*load, len(list))
+	for i, x := range list {
+		if x.turn == nil && x.found.Version == 0 { // also after an error
+			x.turn = newTurn(x.op)
 		}
-		if t := x.found.turn; t != nil {
-			t.completes = true
-			turns = append(turns, t)
+		if x.turn != nil {
+			x.turn.completes = true
 		}
+		batch[i] = &x.load
 	}
-	if len(turns) > 0 {
-		leave := c.n.startLoading(ctx, l, turns...)
-		defer leave()
-	}
-	for _, x := range list {
-		if t := x.found.turn; t != nil {
-			x.found, x.err = t.wait(ctx, c.n)
-		}
+	by := &caller{loader: l, n: c.n}
+	defer by.leave()
+	c.n.runBatch(ctx, by, batch, func(i int, _ *load) {
+		x := list[i]
+		x.turn = nil // only its result is kept
 		var keep time.Duration
 		switch {
 		case x.err != nil && errors.Is(ctx.Err(), context.Canceled):
@@ -233,21 +228,22 @@ func (c *Cache[V]) runCompletions(ctx context.Context, l *loader, list []*comple
 			keep = min(keep, x.found.Expires-c.n.clock.Uptime())
 		}
 		c.completions.finish(x, c.n.clock.Uptime(), keep)
-	}
+	})
 }
 
 // askToComplete asks the owners for the turns. If another node has one, it waits a short time for that node's result.
 func (n *Node) askToComplete(ctx context.Context, list []*completion) {
 	ctx, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
 	defer cancel()
-	list = slices.DeleteFunc(slices.Clone(list), func(x *completion) bool { return x.private })
+	var batch []*load
+	for _, x := range list {
+		if !x.private {
+			batch = append(batch, &x.load)
+		}
+	}
 	tasks.Retry(ctx, firstRetry, lastRetry, func() bool {
-		each(len(list), func(i int) {
-			o := list[i].op
-			list[i].found = found{}
-			_ = n.read(ctx, &o, &list[i].found) // after an error the loader runs without a turn
-		})
-		list = slices.DeleteFunc(list, func(x *completion) bool { return !x.found.loading })
-		return len(list) == 0
+		n.askForTurns(ctx, batch)
+		batch = slices.DeleteFunc(batch, func(x *load) bool { return !x.found.loading })
+		return len(batch) == 0
 	})
 }

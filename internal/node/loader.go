@@ -17,7 +17,8 @@ type loader struct {
 	timeout time.Duration
 	running chan struct{} // limits how many run at the same time
 
-	marks *marks // nil without Options.ChangeTimeout
+	// marks says of some keys whether they are being changed (turn_marked.go). It is nil without Options.ChangeTimeout.
+	marks func(ctx context.Context, hashes ...uint64) []error
 
 	batchSize    int                                   // how many values one run may refresh
 	newContext   func(context.Context) context.Context // Options.LoadContext
@@ -71,7 +72,9 @@ func (n *Node) call(name string, f func() error) (err error) {
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
 	l := &loader{recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
 	l.newContext = c.o.LoadContext
-	l.marks = c.marks
+	if c.marks != nil {
+		l.marks = c.marks.read
+	}
 	l.batchSize = 1
 	if many != nil {
 		l.batchSize = maxClaimed

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -78,10 +77,9 @@ func (r *manyRead) release() {
 // sends one request to each owner, and a request of its own for each key that is still
 // missing then.
 //
-// With a loader, the owners say at once which keys this node is to load. It loads them before
-// it waits for others, so two calls never wait for each other.
-func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, l *loader, timeout time.Duration) *manyRead {
-	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: l != nil, Bare: l == nil})
+// With a function load, the owners say at once which keys this node is to load. load then gets the keys that were not in memory.
+func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []string, timeout time.Duration, load func(context.Context, *manyRead, []int)) *manyRead {
+	r := n.newManyRead(ns, keys, codec.Want{Near: n.cfg.NearTTL, Load: load != nil, Bare: load == nil})
 	missing := make([]int, 0, len(keys)) // in this node's memory
 	for i, key := range keys {
 		r.hashes[i] = ns.Hasher.Hash(key)
@@ -89,7 +87,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 			continue
 		}
 		r.got[i] = found{}
-		if l == nil && n.missesAsBackup(ns, r.hashes[i], key) {
+		if load == nil && n.missesAsBackup(ns, r.hashes[i], key) {
 			r.errs[i] = counted(ns, &r.got[i], ErrNotFound)
 		} else {
 			missing = append(missing, i)
@@ -100,35 +98,10 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 	}
 	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindGetMany), ns.Name)
 	r.askWithin(ctx, missing, timeout)
-	var turns []*turn
-	var wait []int // keys that others load
-	for _, i := range missing {
-		if l != nil && ctx.Err() == nil && errors.Is(r.errs[i], ErrUnavailable) { // its owner is silent
-			r.got[i].turn = &turn{op: r.op(i), done: make(chan struct{})}
-		}
-		if t := r.got[i].turn; t != nil {
-			turns = append(turns, t)
-		} else if r.got[i].loading {
-			wait = append(wait, i)
-		}
+	if load != nil {
+		load(ctx, r, missing)
 	}
-	if len(turns) > 0 {
-		leave := n.startLoading(ctx, l, turns...)
-		defer leave()
-	}
-	each(len(wait), func(j int) {
-		i := wait[j]
-		if err := n.sharedFailure(ns, r.got[i].awaited); err != nil {
-			r.errs[i] = err
-			return
-		}
-		o := r.op(i)
-		r.got[i], r.errs[i] = n.load(ctx, &o, l)
-	})
 	for _, i := range missing {
-		if t := r.got[i].turn; t != nil {
-			r.got[i], r.errs[i] = t.wait(ctx, n)
-		}
 		r.errs[i] = counted(ns, &r.got[i], r.errs[i])
 	}
 	end.with(firstFailure(r.errs))

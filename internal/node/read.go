@@ -89,13 +89,26 @@ type found struct {
 	deleted bool           // if there is no value: see Item.Deleted
 	miss    ownersMiss     // if there is no value
 	source  Source         // zero: this node's memory
-	turn    *turn          // this node loads the value
+	grant   *grant         // this node is to load the value
 	loading bool           // another reader does
 	awaited *turnID        // the turn of that reader
 	landing *landing       // if other readers may have the same answer
 
 	incompleteFrom jsonvalue.Origin // of a decoded value that is incomplete
 	forUpdate      bool             // set before the read: an update may repeat it, and counts a failure itself
+}
+
+// grant is an owner's answer that this node has the turn to load a value.
+type grant struct {
+	owner  *members.Holder
+	number uint64
+}
+
+// turnID names a turn in the cluster. Its number is 0 if the owner has not named it.
+type turnID struct {
+	owner  protocol.Member
+	hash   uint64
+	number uint64
 }
 
 // read asks a key's owner for its value. *f is zero before.
@@ -120,7 +133,7 @@ func (n *Node) heard(o *op, h *members.Holder, a *protocol.Answer, err error, f 
 	case !o.want.Load && (a.Status == protocol.YourTurn || a.Status == protocol.Loading):
 		return fmt.Errorf("%w: %s speaks of a loader, and this call has none", ErrUnavailable, h.Name)
 	case a.Status == protocol.YourTurn:
-		f.turn = &turn{op: *o, owner: h, number: a.Turn, done: make(chan struct{})}
+		f.grant = &grant{owner: h, number: a.Turn}
 	case a.Status == protocol.Loading:
 		f.loading = true
 		f.awaited = &turnID{owner: h.ID, hash: o.hash, number: a.Turn}

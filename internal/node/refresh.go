@@ -18,16 +18,8 @@ import (
 // one node at a time the turn for that. The values of one call share a run of LoadMany. Those of different
 // calls never do, because each call has its own context.
 
-// refresh is an attempt to replace one value.
-type refresh struct {
-	op
-	turn  *turn // nil if this node has not got it
-	found found // the result of the turn
-	err   error
-}
-
-// replaces reports whether the loader has returned a new value, or has found that there is none.
-func (r *refresh) replaces() bool { return r.turn != nil && (r.err == nil || isMiss(r.err)) }
+// replaces reports whether the loader of a refresh has returned a new value, or has found that there is none.
+func (r *load) replaces() bool { return r.turn != nil && (r.err == nil || isMiss(r.err)) }
 
 // isStale reports whether a value is due for a refresh.
 func (c *Cache[V]) isStale(f *found) bool {
@@ -46,12 +38,12 @@ func spread(d time.Duration, version uint64) time.Duration {
 }
 
 // claimRefresh appends the refresh of a value, unless this node has one or pauses after the last.
-func (c *Cache[V]) claimRefresh(list []*refresh, hash uint64, key string, version uint64) []*refresh {
+func (c *Cache[V]) claimRefresh(list []*load, hash uint64, key string, version uint64) []*load {
 	if !c.refreshes.claim(hash) {
 		return list
 	}
 	o := reading(c.known(), hash, strings.Clone(key), codec.Want{Load: true, Over: version, Due: true})
-	return append(list, &refresh{op: *o})
+	return append(list, &load{op: *o})
 }
 
 // refreshOne returns old, unless a refresh within the call replaces it or outlasts it.
@@ -82,7 +74,7 @@ func (c *Cache[V]) refreshMany(ctx context.Context, read *manyRead, values map[s
 	if c.o.Fresh == 0 || !slices.ContainsFunc(read.got, func(f found) bool { return c.isStale(&f) }) {
 		return
 	}
-	var list []*refresh
+	var list []*load
 	for i, key := range read.keys {
 		if read.errs[i] == nil && c.isOlder(&read.got[i], c.o.Fresh-c.o.Fresh/10) {
 			list = c.claimRefresh(list, read.hashes[i], key, read.got[i].Version)
@@ -92,7 +84,7 @@ func (c *Cache[V]) refreshMany(ctx context.Context, read *manyRead, values map[s
 		return
 	}
 	c.refreshInCall(ctx, c.loader, list)
-	replaced := make(map[string]*refresh)
+	replaced := make(map[string]*load)
 	for _, r := range list {
 		if !r.replaces() {
 			continue
@@ -123,7 +115,7 @@ func (c *Cache[V]) refreshWithoutWait(ctx context.Context, hash uint64, key stri
 }
 
 // refreshInBackground starts refreshes. If their loader must not outlive the call, it does nothing and returns false.
-func (c *Cache[V]) refreshInBackground(ctx context.Context, l *loader, list []*refresh) bool {
+func (c *Cache[V]) refreshInBackground(ctx context.Context, l *loader, list []*load) bool {
 	if len(list) == 0 {
 		return true
 	}
@@ -150,7 +142,7 @@ func (c *Cache[V]) refreshInBackground(ctx context.Context, l *loader, list []*r
 
 // refreshInCall carries out refreshes. It skips those that would have to wait for the refreshes of other calls.
 // It starts none after LoadTimeout, because ctx may have no deadline.
-func (c *Cache[V]) refreshInCall(ctx context.Context, l *loader, list []*refresh) {
+func (c *Cache[V]) refreshInCall(ctx context.Context, l *loader, list []*load) {
 	begun := c.n.clock.Uptime()
 	var g errgroup.Group // its goroutines end with ctx, or with their loaders
 	g.SetLimit(cap(c.refreshes.running))
@@ -171,38 +163,16 @@ func (c *Cache[V]) refreshInCall(ctx context.Context, l *loader, list []*refresh
 	_ = g.Wait() // the errors are in the list
 }
 
-// runRefreshes runs the loader once, for the values whose turn this node gets. It then gives back its place
-// in refreshes.running.
-func (c *Cache[V]) runRefreshes(ctx context.Context, by *caller, batch []*refresh) {
+// runRefreshes runs the loader once, for the values whose turn this node gets. A later read of another value asks again.
+// It then gives back its place in running.
+func (c *Cache[V]) runRefreshes(ctx context.Context, by *caller, batch []*load) {
 	defer func() { <-c.refreshes.running }()
-	if turns := c.n.askForTurns(ctx, batch); len(turns) > 0 {
-		c.n.startTurns(by, turns...)
-	}
-	for _, r := range batch {
-		if r.turn != nil {
-			r.found, r.err = r.turn.wait(ctx, c.n)
-		}
+	asking, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
+	c.n.askForTurns(asking, batch)
+	cancel()
+	c.n.runBatch(ctx, by, batch, func(_ int, r *load) {
 		givenUp := errors.Is(ctx.Err(), context.Canceled) || c.n.shut.Load()
 		failed := r.turn != nil && !r.replaces() && !givenUp
 		c.refreshes.finish(r, failed)
-	}
-}
-
-// askForTurns asks the owners for the turns of some refreshes, and returns those that this node has got.
-func (n *Node) askForTurns(ctx context.Context, batch []*refresh) (turns []*turn) {
-	ctx, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
-	defer cancel()
-	each(len(batch), func(i int) {
-		var f found
-		if ctx.Err() == nil {
-			_ = n.read(ctx, &batch[i].op, &f) // a later read of the value asks again
-		}
-		batch[i].turn = f.turn
 	})
-	for _, r := range batch {
-		if r.turn != nil {
-			turns = append(turns, r.turn)
-		}
-	}
-	return turns
 }

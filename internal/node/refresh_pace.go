@@ -72,7 +72,7 @@ func (p *refreshes) tryRun() bool {
 }
 
 // release gives back claims without an attempt.
-func (p *refreshes) release(list []*refresh) {
+func (p *refreshes) release(list []*load) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range list {
@@ -81,7 +81,7 @@ func (p *refreshes) release(list []*refresh) {
 }
 
 // finish gives back a claim after an attempt, and begins the pause.
-func (p *refreshes) finish(r *refresh, failed bool) {
+func (p *refreshes) finish(r *load, failed bool) {
 	if failed {
 		count := r.namespace.Counts.RefreshFailures.Add(1)
 		p.log.Warn("cluster: a refresh has failed, so the old value is still served",

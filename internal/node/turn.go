@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -47,8 +46,7 @@ func (t *ErrorTypes) endedWith(err, reason error) bool {
 // stored.
 type turn struct {
 	op
-	owner  *members.Holder
-	number uint64
+	grant
 	done   chan struct{} // closed when found and err are set
 	found  found
 	err    error
@@ -61,6 +59,23 @@ type turn struct {
 	private *turn   // the query that has its result instead
 	by      *caller // who has started it; only with private
 	begun   bool    // it is a private query that takes no further callers
+}
+
+// newTurn returns a turn without a number.
+func newTurn(o op) *turn { return &turn{op: o, done: make(chan struct{})} }
+
+// grantedTurn returns the turn that the owner has given in its answer to the read o, or nil.
+func grantedTurn(o op, f *found) *turn {
+	if f.grant == nil {
+		return nil
+	}
+	return &turn{op: o, grant: *f.grant, done: make(chan struct{})}
+}
+
+// asked is the result of a read with a loader, or else the turn that will have it.
+type asked struct {
+	found
+	turn *turn
 }
 
 // wait returns the result, if it comes before ctx ends.
@@ -146,7 +161,7 @@ func (n *Node) loadOnce(ctx context.Context, o *op, by *caller, givesUp func() b
 			if f.source == sourceLoaded { // on another node
 				o.namespace.Counts.LoadsShared.Add(1)
 			}
-			return f, err
+			return f.found, err
 		case givesUp():
 			return found{}, n.cfg.Errors.NewLoad(errHung.Error())
 		case o.want.Over != 0: // the owner answers at once
@@ -155,7 +170,7 @@ func (n *Node) loadOnce(ctx context.Context, o *op, by *caller, givesUp func() b
 		awaited, waiting := f.awaited, *o
 		o.followed = 0 // it shortens only the first wait
 		by.detach(ctx)
-		f, err = tasks.Share(ctx, &o.namespace.Turns, o.key, func() (found, error) { return n.awaitTurn(waiting, by, awaited) })
+		f, err = tasks.Share(ctx, &o.namespace.Turns, o.key, func() (asked, error) { return n.awaitTurn(waiting, by, awaited) })
 		if err == nil && !f.loading {
 			continue
 		}
@@ -170,9 +185,9 @@ func (n *Node) loadOnce(ctx context.Context, o *op, by *caller, givesUp func() b
 
 // awaitTurn waits at the owner for another reader's turn, for all readers of this node. If there is no need
 // for that any more, it says that the load goes on. Then each reader decides for itself.
-func (n *Node) awaitTurn(o op, by *caller, awaited *turnID) (found, error) {
+func (n *Node) awaitTurn(o op, by *caller, awaited *turnID) (asked, error) {
 	if by.hasLeft() || n.failedTurns.errorOf(*awaited) != nil {
-		return found{loading: true}, nil
+		return asked{found: found{loading: true}}, nil
 	}
 	o.want.Wait = true
 	f, err := n.askTurn(context.WithoutCancel(by.values), o, by)
@@ -185,6 +200,9 @@ func (n *Node) awaitTurn(o op, by *caller, awaited *turnID) (found, error) {
 
 // sharedFailure returns the error of the turn that a reader has waited for, or nil.
 func (n *Node) sharedFailure(ns *registry.Namespace, awaited *turnID) error {
+	if awaited == nil {
+		return nil
+	}
 	err := n.failedTurns.errorOf(*awaited)
 	if err != nil {
 		ns.Counts.LoadsShared.Add(1)
@@ -202,7 +220,7 @@ func (n *Node) ended(ctx context.Context) error {
 
 // askTurn asks the owner for the value or the turn. If the owner is silent, or cannot pass on
 // the value, it loads without a turn.
-func (n *Node) askTurn(ctx context.Context, o op, by *caller) (found, error) {
+func (n *Node) askTurn(ctx context.Context, o op, by *caller) (asked, error) {
 	f, err := n.askOwner(ctx, &o, by)
 	if n.cfg.Errors.endedWith(err, errHung) {
 		o.namespace.Hung.Add(1)
@@ -213,24 +231,26 @@ func (n *Node) askTurn(ctx context.Context, o op, by *caller) (found, error) {
 	}
 	by.detach(ctx)
 	if by.marks != nil { // it shares a private query
-		t := &turn{op: o, done: make(chan struct{})}
+		t := newTurn(o)
 		n.startTurns(by, t)
-		return found{turn: t}, nil
+		return asked{turn: t}, nil
 	}
-	return tasks.Share(ctx, &o.namespace.Alone, o.key, func() (found, error) {
-		t := &turn{op: o, done: make(chan struct{})}
+	return tasks.Share(ctx, &o.namespace.Alone, o.key, func() (asked, error) {
+		t := newTurn(o)
 		n.startTurns(by, t)
 		<-t.done
-		return found{turn: t}, nil
+		return asked{turn: t}, nil
 	})
 }
 
 // askOwner asks the owner, and starts the loader if this node has the turn.
-func (n *Node) askOwner(ctx context.Context, o *op, by *caller) (f found, err error) {
+func (n *Node) askOwner(ctx context.Context, o *op, by *caller) (f asked, err error) {
 	limit := patienceOf(ctx)
 	asking, cancel := requestctx.WithTimeout(ctx, max(limit-o.followed, limit/2))
 	defer cancel()
-	if err = n.read(asking, o, &f); f.turn != nil {
+	err = n.read(asking, o, &f.found)
+	f.turn = grantedTurn(*o, &f.found)
+	if f.turn != nil {
 		by.detach(ctx)
 		n.startTurns(by, f.turn)
 	}

@@ -1,22 +1,11 @@
 package node
 
-import (
-	lru "github.com/hashicorp/golang-lru/v2"
-
-	"github.com/peercache/peercache/internal/protocol"
-)
+import lru "github.com/hashicorp/golang-lru/v2"
 
 // A load without a value leaves nothing at the owner, and only one request of each node waits there. The
 // node's other readers would start the load again. So the owner tells each reader which turn it waits for,
 // and the node remembers how its last turns have failed. The owner names only a turn that has begun after
 // the key's last write, so no reader gets an outdated miss.
-
-// turnID names a turn in the cluster. Its number is 0 if the owner has not named it.
-type turnID struct {
-	owner  protocol.Member
-	hash   uint64
-	number uint64
-}
 
 // failedTurns has the errors of recent turns, as the readers that have waited get them.
 type failedTurns struct{ errs *lru.Cache[turnID, error] }

@@ -61,7 +61,7 @@ func (n *Node) splitByMarks(by *caller, turns []*turn) (free, marked []*turn) {
 	}
 	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.patience, patience))
 	defer cancel()
-	for i, err := range by.marks.read(ctx, hashes...) {
+	for i, err := range by.marks(ctx, hashes...) {
 		if err == nil {
 			free = append(free, leased[i])
 		} else {
@@ -122,7 +122,7 @@ func (p *privateQueries) join(turns []*turn) (queries, own, earlier []*turn) {
 			if query != nil {
 				earlier = append(earlier, query)
 			}
-			query = &turn{op: t.op, done: make(chan struct{})}
+			query = newTurn(t.op)
 			p.latest[key] = query
 			own = append(own, query)
 		}

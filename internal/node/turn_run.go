@@ -17,16 +17,7 @@ import (
 // unfitBasis marks a loaded value that the cache cannot take. No owner accepts a write that depends on it.
 var unfitBasis = protocol.Basis{Taken: math.MaxUint64}
 
-// startLoading runs a loader for some turns of one cache, whose keys must be copies. It sees the values
-// of ctx. The caller must call leave before its own call returns.
-func (n *Node) startLoading(ctx context.Context, l *loader, turns ...*turn) (leave func()) {
-	by := &caller{loader: l, n: n}
-	by.detach(ctx)
-	n.startTurns(by, turns...)
-	return by.leave
-}
-
-// startTurns is startLoading for a caller that is detached.
+// startTurns runs a loader for some turns of one cache, whose keys must be copies. The caller is detached.
 func (n *Node) startTurns(by *caller, turns ...*turn) {
 	if by.marks != nil {
 		n.startUnlessMarked(by, turns)

@@ -9,7 +9,6 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // mismatched is the decoded form of a value that was written for another version of V. It is no V,
@@ -162,10 +161,8 @@ func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loa
 	if v, err := c.value(hash, key, l, f); err == nil {
 		return v, nil
 	}
-	t := &turn{op: *reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), done: make(chan struct{})}
-	leave := c.n.startLoading(ctx, l, t)
-	defer leave()
-	if *f, err = t.wait(ctx, c.n); err != nil {
+	*f, err = c.n.loadUnstored(ctx, reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), l)
+	if err != nil {
 		return none, err
 	}
 	return c.value(hash, key, l, f)
@@ -174,36 +171,9 @@ func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loa
 // reloadMany replaces the unusable values of a GetMany, and adds the new ones to values. The keys
 // whose turn it gets at once share one run of Options.LoadMany.
 func (c *Cache[V]) reloadMany(ctx context.Context, r *manyRead, unusable []int, values map[string]V) {
-	asking, cancel := requestctx.WithTimeout(ctx, patience)
-	defer cancel()
-	asked := make([]found, len(unusable))
-	each(len(unusable), func(j int) {
-		o := r.op(unusable[j])
-		if o.want.Over = r.got[unusable[j]].Version; asking.Err() == nil {
-			_ = c.n.read(asking, &o, &asked[j]) // a key without a turn is asked for again below
-		}
-	})
-	var turns []*turn
-	for j := range asked {
-		if t := asked[j].turn; t != nil {
-			turns = append(turns, t)
-		}
-	}
-	if len(turns) > 0 {
-		leave := c.n.startLoading(ctx, c.loader, turns...)
-		defer leave()
-	}
-	errs := make([]error, len(unusable))
-	each(len(unusable), func(j int) {
-		i := unusable[j]
-		if f := &r.got[i]; asked[j].turn != nil {
-			*f, errs[j] = asked[j].turn.wait(ctx, c.n)
-		} else {
-			errs[j] = c.load(ctx, r.hashes[i], r.keys[i], f.Version, c.loader, f)
-		}
-	})
-	for j, i := range unusable { // the Codec and Clone run in the caller's goroutine
-		v, err := c.reloaded(ctx, r.hashes[i], r.keys[i], c.loader, &r.got[i], errs[j])
+	c.n.reload(ctx, r, unusable, c.loader)
+	for _, i := range unusable { // the Codec and Clone run in the caller's goroutine
+		v, err := c.reloaded(ctx, r.hashes[i], r.keys[i], c.loader, &r.got[i], r.errs[i])
 		if r.errs[i] = err; err == nil {
 			values[r.keys[i]] = v
 		}
