@@ -15,6 +15,17 @@ func (n *Node) Handle(service string, f func(ctx context.Context, request string
 	n.handled.Store(strings.Clone(service), &handler{f: f, running: make(chan struct{}, maxLoaders)})
 }
 
+// quickHandler serves a request on the connection's reader, so it must not wait. If it returns nil, it calls done once.
+type quickHandler func(request string, done func([]byte, error)) error
+
+// handleAtOnce is Handle for a quickHandler. Call it before the node listens.
+func (n *Node) handleAtOnce(service string, f quickHandler) {
+	if n.atOnce == nil {
+		n.atOnce = make(map[string]quickHandler)
+	}
+	n.atOnce[service] = f
+}
+
 // handler is what Handle was given.
 type handler struct {
 	f         func(ctx context.Context, request string) ([]byte, error)
@@ -51,8 +62,8 @@ func (n *Node) onAsk(ctx context.Context, body []byte, done func([]byte, error))
 	if err != nil {
 		return err
 	}
-	if service == permitService {
-		return n.onPermit(request, done)
+	if serve := n.atOnce[service]; serve != nil {
+		return serve(request, done)
 	}
 	v, ok := n.handled.Load(service)
 	if !ok {

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -195,56 +194,6 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 		c.n.bound(&o, o.write.TTL)
 	}
 	return c.n.write(ctx, &o)
-}
-
-// Delete is documented at cluster.Cache.Delete.
-func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
-	start := c.beginRemoval()
-	err := c.deleteKeys(ctx, keys)
-	c.goOnDeleting(start, err, keys...)
-	return err
-}
-
-func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
-	if err := c.n.check(ctx, keys...); err != nil {
-		return c.unsent(err)
-	}
-	ns, err := c.register()
-	if err != nil {
-		return c.unsent(err)
-	}
-	return c.n.deleteAll(ctx, ns, keys, c.WriteWait())
-}
-
-// DeleteIf is documented at cluster.Cache.DeleteIf.
-func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error {
-	var o writeOp
-	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
-		return err
-	}
-	o.write.If = protocol.UnchangedSince(read.on)
-	return c.n.write(ctx, &o)
-}
-
-// Clear is documented at cluster.Cache.Clear.
-func (c *Cache[V]) Clear(ctx context.Context) error {
-	ns, err := c.register()
-	if err != nil {
-		return c.n.wrote(c.namespace(), err)
-	}
-	ns.Counts.Clears.Add(1)
-	return c.clear(ctx, ns, 0)
-}
-
-// InvalidateTags is documented at cluster.Cache.InvalidateTags.
-func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
-	ns := c.known()
-	if slices.Contains(tags, "") {
-		return c.n.wrote(ns, errors.New("cluster: a tag is empty"))
-	}
-	errs := make([]error, len(tags))
-	each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })
-	return c.n.cfg.Errors.joinPartial(tags, errs)
 }
 
 // Namespace returns the cache's entry in the registry, which has its counters.

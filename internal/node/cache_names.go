@@ -8,8 +8,8 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/roster"
-	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // namesService is the service of Ask that every member has for CacheNames. A request is a name, or empty.
@@ -35,22 +35,9 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 		names = append(names, more...)
 		failed = append(failed, err)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == marksCache }) // a tool may clear all that it lists
+	names = slices.DeleteFunc(names, func(name string) bool { return name == registry.MarksCache }) // a tool may clear all that it lists
 	slices.Sort(names)
 	return slices.Compact(names), errors.Join(failed...)
-}
-
-// awaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
-func (n *Node) awaitQuorum(ctx context.Context) error {
-	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx))
-	defer cancel()
-	for n.authority.LacksQuorum() {
-		if n.authority.FencedOff() || ctx.Err() != nil || n.tasks.Context().Err() != nil {
-			return n.quorumError()
-		}
-		n.await(ctx, n.members.View(), firstRetry)
-	}
-	return nil
 }
 
 func (n *Node) ownCacheNames() (names []string) {

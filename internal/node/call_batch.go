@@ -300,3 +300,7 @@ func (b *batch) wait() {
 		b.waiting = nil
 	}
 }
+
+// writeShare is what part of Memory writes may take that wait for other members,
+// beside it.
+const writeShare = 8

@@ -11,7 +11,6 @@ import (
 // This file has what a call returns while members are silent and the patience lasts.
 
 var (
-	errMinority       = fmt.Errorf("%w: less than half of the members answer this node", ErrUnavailable)
 	errSilentHolders  = fmt.Errorf("%w: the members that may have the key are silent", ErrUnavailable)
 	errHoldersTimeout = fmt.Errorf("%w: %w", errSilentHolders, errTimeout)
 	// errUnknownMiss is the result of a read that finds nothing in a slot whose holders are awaited.
@@ -35,23 +34,5 @@ func acceptMissOfNewKey(ctx context.Context, a *protocol.Answer) {
 	}
 }
 
-// quorumError says why this node lacks its quorum.
-func (n *Node) quorumError() error {
-	if n.cfg.Fence > 0 {
-		return errFenced
-	}
-	return errMinority
-}
-
 // awaitsHolders reports whether a read has failed because the key's holders are silent.
 func awaitsHolders(err error) bool { return errors.Is(err, errSilentHolders) }
-
-// awaitHolders pauses an Update or an Edit whose key is unknown. The error makes it read again while it has time.
-func (u *update[V]) awaitHolders(ctx context.Context) error {
-	n := u.c.n
-	if u.until == 0 {
-		u.until = n.clock.Uptime() + n.cfg.RequestTimeout - lastRetry
-	}
-	n.await(ctx, n.members.View(), lastRetry)
-	return errHoldersTimeout
-}

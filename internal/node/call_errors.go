@@ -1,12 +1,10 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
 	"github.com/peercache/peercache/internal/node/members"
-	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -59,19 +57,6 @@ func unanswered(h *members.Holder, why error) error {
 	return fmt.Errorf("%w: %s, the key's owner, has not answered: %w", ErrUnavailable, h.Name, why)
 }
 
-// callError returns the error of a call that could not be sent to a member, or that it
-// refused.
-func callError(err error, name string) error {
-	var refused *wire.RemoteError
-	switch {
-	case errors.Is(err, wire.ErrOverloaded):
-		return fmt.Errorf("%w: the connection to %s: %w", ErrOverloaded, name, err)
-	case errors.As(err, &refused):
-		return fmt.Errorf("cluster: %s refused: %w", name, err)
-	}
-	return fmt.Errorf("%w: %s: %w", ErrUnavailable, name, err)
-}
-
 // errUnproved ends a write that was sent again, and refused. The first attempt may be the reason.
 var errUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", ErrUnavailable)
 
@@ -87,14 +72,12 @@ func (o *writeOp) admitDoubt(err error) error {
 	return errUnproved
 }
 
-var (
-	// errStopped is given while a node that was stopped asks what it has missed.
-	errStopped = fmt.Errorf("cluster: the process was stopped, and is asking the members what it missed: %w", wire.ErrNotSent)
-	errFenced  = fmt.Errorf("%w: fewer members answer than Fence", ErrUnavailable)
-)
-
-var errTimeout = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
+// errStopped is given while a node that was stopped asks what it has missed.
+var errStopped = fmt.Errorf("cluster: the process was stopped, and is asking the members what it missed: %w", wire.ErrNotSent)
 
 var errHeldBack = fmt.Errorf("%w: a write of the key waits for a backup: %w", ErrUnavailable, errTimeout)
 
-var errCrowded = fmt.Errorf("%w: more than %d calls for each processor wait", ErrOverloaded, registry.CallsPerProcessor)
+// errFencedMiss is the result of a read on a node without its quorum.
+var errFencedMiss = fmt.Errorf("%w, but other nodes may have it: %w", ErrNotFound, errFenced)
+
+var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")

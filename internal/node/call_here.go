@@ -71,22 +71,6 @@ func (n *Node) callHere(ctx context.Context, a *protocol.Answer, atMost time.Dur
 	return n.awaitHere(ctx, local, call, a, deadline, giveUp)
 }
 
-// timer returns a timer that fires after d. Give it back with stopTimer.
-func (n *Node) timer(d time.Duration) *time.Timer {
-	t, ok := n.timers.Get().(*time.Timer)
-	if !ok {
-		return time.NewTimer(d)
-	}
-	t.Reset(d)
-	return t
-}
-
-func (n *Node) stopTimer(t *time.Timer) {
-	if t.Stop() { // with GODEBUG=asynctimerchan=1, one that has fired may still send
-		n.timers.Put(t)
-	}
-}
-
 // tickSlack is how long after its deadline a call at this node waits for the answer that the slot's timer brings.
 const tickSlack = 2 * slots.TickEvery
 

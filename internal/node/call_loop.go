@@ -2,7 +2,10 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/retry"
@@ -99,4 +102,48 @@ func (n *Node) await(ctx context.Context, v *members.View, atMost time.Duration)
 	case <-ctx.Done():
 	case <-n.tasks.Context().Done():
 	}
+}
+
+// WriteTimeout returns a time that outlasts a failover among the present members.
+func (n *Node) WriteTimeout() time.Duration { return n.members.View().Times.WriteTimeout() }
+
+// ended returns the error of a call whose context, or node, has ended.
+func (n *Node) ended(ctx context.Context) error {
+	if n.tasks.Context().Err() != nil {
+		return ErrClosed
+	}
+	return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
+}
+
+// timer returns a timer that fires after d. Give it back with stopTimer.
+func (n *Node) timer(d time.Duration) *time.Timer {
+	t, ok := n.timers.Get().(*time.Timer)
+	if !ok {
+		return time.NewTimer(d)
+	}
+	t.Reset(d)
+	return t
+}
+
+func (n *Node) stopTimer(t *time.Timer) {
+	if t.Stop() { // with GODEBUG=asynctimerchan=1, one that has fired may still send
+		n.timers.Put(t)
+	}
+}
+
+// keysAtATime is how many keys of one call are worked on at the same time, where each needs a
+// request or a function of the application.
+const keysAtATime = 64
+
+// each calls f for the indexes of a list, for some of them at the same time.
+func each(count int, f func(i int)) {
+	var g errgroup.Group // ends with the calls of f, which have a deadline
+	g.SetLimit(keysAtATime)
+	for i := range count {
+		g.Go(func() error {
+			f(i)
+			return nil
+		})
+	}
+	_ = g.Wait()
 }

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // A Set with Options.WriteTimeout outlasts an owner that hangs, because its stamp makes a second attempt harmless.
@@ -51,3 +53,6 @@ func (n *Node) clearedWhileWaiting(o *op, w *protocol.WriteCall, waited time.Dur
 	cleared = lastClear > 0 && n.clock.Age(lastClear) < min(waited, w.Keep)
 	return cleared, behind
 }
+
+// errBehind holds back a Set of a client until it knows whether the cache was cleared, see clearedWhileWaiting.
+var errBehind = fmt.Errorf("cluster: no member has told this client of the latest clears: %w", wire.ErrNotSent)

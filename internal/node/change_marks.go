@@ -27,9 +27,8 @@ import (
 //     ends. Both are big-endian. So no two clocks are compared.
 
 const (
-	marksCache = "peercache-changes"
-	markBytes  = 16
-	maxMarks   = 1024 // of one key
+	markBytes = 16
+	maxMarks  = 1024 // of one key
 )
 
 var (
@@ -41,9 +40,9 @@ var (
 type marks struct{ *Cache[[]byte] }
 
 func openMarks(n *Node) (*marks, error) {
-	c, err := NewCache(n, marksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
+	c, err := NewCache(n, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
 	if err != nil {
-		return nil, fmt.Errorf("cluster: ChangeTimeout needs the cache %q: %w", marksCache, err)
+		return nil, fmt.Errorf("cluster: ChangeTimeout needs the cache %q: %w", registry.MarksCache, err)
 	}
 	return &marks{c}, nil
 }
@@ -151,7 +150,7 @@ func (m *mark) add(ctx context.Context, lifetime time.Duration) error {
 	defer cancel()
 	err := m.editAll(ctx, lifetime)
 	if errors.Is(err, ErrFull) {
-		return fmt.Errorf("cluster: the marks of changes have filled the cache %q, which has 1/64 of Memory by default: %w", marksCache, err)
+		return fmt.Errorf("cluster: the marks of changes have filled the cache %q, which has 1/64 of Memory by default: %w", registry.MarksCache, err)
 	}
 	return err
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
 // MaxKey is the length of the longest key.
@@ -51,6 +53,26 @@ func checkName(length int) error {
 	return nil
 }
 
-func tooLarge(what string, given, limit int) error {
-	return fmt.Errorf("%w: %s of %d bytes is over the limit of %d", ErrTooLarge, what, given, limit)
+// maxTTL is practically forever. Adding it to a time does not overflow.
+const maxTTL = 100 * 365 * 24 * time.Hour
+
+// quorumError says why this node lacks its quorum.
+func (n *Node) quorumError() error {
+	if n.cfg.Fence > 0 {
+		return errFenced
+	}
+	return errMinority
+}
+
+// awaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
+func (n *Node) awaitQuorum(ctx context.Context) error {
+	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx))
+	defer cancel()
+	for n.authority.LacksQuorum() {
+		if n.authority.FencedOff() || ctx.Err() != nil || n.tasks.Context().Err() != nil {
+			return n.quorumError()
+		}
+		n.await(ctx, n.members.View(), firstRetry)
+	}
+	return nil
 }

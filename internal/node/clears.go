@@ -1,13 +1,17 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -38,20 +42,6 @@ func (n *Node) numberForTags(ns *registry.Namespace) uint32 {
 		return cache.AnyCache
 	}
 	return listed.Number
-}
-
-// forgotTags counts and logs that the store had no room for the invalidated tags of a cache.
-func (n *Node) forgotTags(number uint32, count int) {
-	if number != cache.AnyCache {
-		ns := n.caches.Numbered(number)
-		ns.Counts.TagsForgotten.Add(uint64(count))
-		n.log.Warn("cluster: too many invalidated tags for Memory: the cache's older tagged entries are removed", "cache", ns.Name, "forgotten", count)
-		return
-	}
-	for _, ns := range n.caches.All() {
-		ns.Counts.TagsForgotten.Add(uint64(count))
-	}
-	n.log.Warn("cluster: too many invalidated tags for a node of an older version: older tagged entries of all caches are removed", "forgotten", count)
 }
 
 // errClearing says that this node has begun a clear, and goes on with it.
@@ -87,4 +77,41 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 		return fmt.Errorf("%w: %w", errClearing, err)
 	}
 	return n.answerError(&a)
+}
+
+// clearAtMember has a member clear a cache or invalidate a tag. If that member is lost, it asks
+// another. Like a second Delete, a second clear at worst removes newer values.
+func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag uint64, writeTimeout time.Duration) error {
+	request := codec.AppendClear(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: n.clock.Now()})
+	when := n.timingFromNow(ctx, writeTimeout)
+	var result error // of the last attempt
+	gaveUp := n.repeat(ctx, when, new(retry.Past), func(when timing) outcome {
+		result = n.check(ctx)
+		if result != nil {
+			return outcome{}
+		}
+		v := n.members.View()
+		p := n.members.Follower.Coordinator()
+		if p == nil {
+			return outcome{retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, v}
+		}
+		var a protocol.Answer
+		err := n.ask(ctx, p, codec.KindClear, request, &a, when.left())
+		if err != nil {
+			result = callError(err, p.Name)
+		} else {
+			result = n.answerError(&a)
+		}
+		return outcome{retry.Attempt{Call: retry.Delete, Err: err, Status: a.Status}, v}
+	})
+	if gaveUp == nil {
+		return result
+	}
+	if n.clock.Uptime() < when.deadline {
+		return cmp.Or(n.check(ctx), gaveUp)
+	}
+	if err := n.members.Follower.Unserved(); err != nil {
+		return fmt.Errorf("%w: %w: %w", ErrUnavailable, err, errTimeout)
+	}
+	return fmt.Errorf("%w: clearing: %w", ErrUnavailable, errTimeout)
 }

@@ -30,7 +30,8 @@ type auditor struct {
 	lacking   map[uint32]bool // the protected caches whose last audit found missing copies
 }
 
-func newAuditor(n *Node) *auditor {
+// newAuditor returns an auditor that has compared nothing yet.
+func (n *Node) newAuditor() *auditor {
 	return &auditor{n: n, admitted: make(map[uint32]bool), lacking: make(map[uint32]bool)}
 }
 

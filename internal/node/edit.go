@@ -72,7 +72,7 @@ func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *found) (Item[V
 	if countedUnless(true, ns, f, err) == nil {
 		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
 			err = ErrNotFound
-		} else if c.loader != nil && f.needsCompletion() {
+		} else if c.loader != nil && needsCompletion(f) {
 			stored := f.Version
 			v = c.completeOne(ctx, r.hash, u.key, c.loader, f, v)
 			if f.Version != stored { // the new value has its own end and tags

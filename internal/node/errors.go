@@ -1,29 +1,27 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/peercache/peercache/internal/miss"
-	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // These errors are documented in package cluster, which offers the same values.
 var (
-	ErrNotFound            = miss.ErrNotFound
-	ErrClosed              = errors.New("cluster: node is closed")
-	ErrTooLarge            = errors.New("cluster: too large")
-	ErrOverloaded          = errors.New("cluster: overloaded")
-	ErrFull                = errors.New("cluster: the cache is full: it has NeverEvict, and has used up its Reserve on the key's owner")
-	ErrUnavailable         = miss.ErrUnavailable
-	ErrChanged             = errors.New("cluster: the key has changed since it was read")
-	ErrDeleted             = errors.New("cluster: the key or one of its tags was deleted a short time ago")
-	ErrMaybeDeleted  error = maybeDeleted{}
-	ErrCommitNotRun        = errors.New("cluster: Change has not run its commit")
-	ErrName                = lifecycle.ErrName
-	ErrTooManyCaches       = registry.ErrTooManyCaches
+	ErrNotFound           = miss.ErrNotFound
+	ErrClosed             = errors.New("cluster: node is closed")
+	ErrTooLarge           = errors.New("cluster: too large")
+	ErrOverloaded         = errors.New("cluster: overloaded")
+	ErrFull               = errors.New("cluster: the cache is full: it has NeverEvict, and has used up its Reserve on the key's owner")
+	ErrUnavailable        = miss.ErrUnavailable
+	ErrChanged            = errors.New("cluster: the key has changed since it was read")
+	ErrDeleted            = errors.New("cluster: the key or one of its tags was deleted a short time ago")
+	ErrMaybeDeleted error = maybeDeleted{}
+	ErrCommitNotRun       = errors.New("cluster: Change has not run its commit")
 )
 
 type maybeDeleted struct{}
@@ -34,43 +32,41 @@ func (maybeDeleted) Error() string {
 
 func (maybeDeleted) Unwrap() error { return ErrDeleted }
 
-// errFencedMiss is the result of a read on a node without its quorum.
-var errFencedMiss = fmt.Errorf("%w, but other nodes may have it: %w", ErrNotFound, errFenced)
-
 // isMiss reports whether an error says for certain that a key has no value.
 func isMiss(err error) bool { return miss.Is(err) }
 
-var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")
+// These causes are wrapped by calls of all kinds.
+var (
+	errTimeout   = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
+	errFenced    = fmt.Errorf("%w: fewer members answer than Fence", ErrUnavailable)
+	errMinority  = fmt.Errorf("%w: less than half of the members answer this node", ErrUnavailable)
+	errCrowded   = fmt.Errorf("%w: more than %d calls for each processor wait", ErrOverloaded, registry.CallsPerProcessor)
+	errNotServed = errors.New("no owner serves the key")
+)
 
-// ErrorTypes makes and recognizes the errors whose types package cluster declares. Applications find
-// them with errors.As, at any depth, so the node must create the public types themselves.
-type ErrorTypes struct {
-	NewPartial func(members []string) error
-	AsPartial  func(err error) (members []string, ok bool)
-	NewLoad    func(text string) error
-	WrapLoad   func(cause error) error
-	AsLoad     func(err error) (text string, ok bool)
-	NewKeys    func(byKey map[string]error, first error) error
+// callError returns the error of a call that could not be sent to a member, or that it
+// refused.
+func callError(err error, name string) error {
+	var refused *wire.RemoteError
+	switch {
+	case errors.Is(err, wire.ErrOverloaded):
+		return fmt.Errorf("%w: the connection to %s: %w", ErrOverloaded, name, err)
+	case errors.As(err, &refused):
+		return fmt.Errorf("cluster: %s refused: %w", name, err)
+	}
+	return fmt.Errorf("%w: %s: %w", ErrUnavailable, name, err)
 }
 
-// keysError collects the errors of keys, but for those that say that there is nothing.
-func (t *ErrorTypes) keysError(keys []string, errs []error) error {
-	var (
-		byKey map[string]error
-		first error
-	)
-	for i, err := range errs {
-		if err == nil || isMiss(err) {
-			continue
+func tooLarge(what string, given, limit int) error {
+	return fmt.Errorf("%w: %s of %d bytes is over the limit of %d", ErrTooLarge, what, given, limit)
+}
+
+// firstFailure returns an error that is more than a missing value, if there is one.
+func firstFailure(errs []error) error {
+	for _, err := range errs {
+		if err != nil && !isMiss(err) {
+			return err
 		}
-		if first == nil {
-			first = err
-			byKey = make(map[string]error)
-		}
-		byKey[strings.Clone(keys[i])] = err
 	}
-	if first == nil {
-		return nil
-	}
-	return t.NewKeys(byKey, first)
+	return nil
 }

@@ -2,7 +2,11 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/memlimit"
 )
 
 const (
@@ -24,7 +28,7 @@ func (n *Node) watchMemory(ctx context.Context) {
 	t := time.NewTicker(memoryEvery)
 	defer t.Stop()
 	logged := make(map[uint32]loggedEvictions)
-	auditor := newAuditor(n)
+	auditor := n.newAuditor()
 	for {
 		select {
 		case <-ctx.Done():
@@ -62,4 +66,28 @@ func (n *Node) logEvictions(logged map[uint32]loggedEvictions) {
 		n.log.Warn("cluster: memory is full, and a protected cache loses entries, which logs users out if they are sessions: raise -memory (Config.Memory), or the cache's reserve if other caches fill the node",
 			"cache", ns.Name, "evicted", count-last.count, "memory", n.cfg.Memory)
 	}
+}
+
+// warnOfMemory logs a budget that the process has no room for. Nothing else shows that until the cache is full.
+func warnOfMemory(log *slog.Logger, cfg *Config) {
+	if cfg.Client {
+		return
+	}
+	if err := memlimit.OfProcess().Check(cfg.Memory); err != nil {
+		log.Warn("cluster: Memory does not fit: "+err.Error(), "memory_mib", cfg.Memory>>20)
+	}
+}
+
+// forgotTags counts and logs that the store had no room for the invalidated tags of a cache.
+func (n *Node) forgotTags(number uint32, count int) {
+	if number != cache.AnyCache {
+		ns := n.caches.Numbered(number)
+		ns.Counts.TagsForgotten.Add(uint64(count))
+		n.log.Warn("cluster: too many invalidated tags for Memory: the cache's older tagged entries are removed", "cache", ns.Name, "forgotten", count)
+		return
+	}
+	for _, ns := range n.caches.All() {
+		ns.Counts.TagsForgotten.Add(uint64(count))
+	}
+	n.log.Warn("cluster: too many invalidated tags for a node of an older version: older tagged entries of all caches are removed", "forgotten", count)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
 )
 
 // This file has what package usersessions needs beside the calls of an application.
@@ -64,4 +65,26 @@ func (c *Cache[V]) CountPostponeFailed(why error) {
 	if count := ns.Counts.PostponesFailed.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
 		c.n.log.Warn("cluster: a background save of a session has failed, so the session ends earlier", "cache", ns.Name, "count", count, "err", why)
 	}
+}
+
+// A node of n members owns about one key in n. So it finds none in drawsPerMember × n draws about once in 10 million times.
+const (
+	drawsPerMember = 16
+	maxDraws       = 1024
+)
+
+// LocalToken is documented at cluster.Cache.LocalToken.
+func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
+	token, key := draw()
+	if !c.n.wantsKeys() {
+		return token
+	}
+	v, hasher := c.n.members.View(), c.known().Hasher
+	for range min(drawsPerMember*len(v.Holders), maxDraws) - 1 {
+		if owner := v.Owner(ring.SlotOf(hasher.Hash(key))); owner == nil || owner.Peer == nil { // nobody, or this node
+			break
+		}
+		token, key = draw()
+	}
+	return token
 }

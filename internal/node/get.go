@@ -105,14 +105,14 @@ func (c *Cache[V]) loadAfter(ctx context.Context, read *op, l *loader, f *found)
 // finish returns the value that was found. If the caller cannot use that, it counts as a miss.
 func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
 	v, err := c.value(hash, key, l, f)
-	if l != nil && f.needsCompletion() {
+	if l != nil && needsCompletion(f) {
 		v = c.completeOne(ctx, hash, key, l, f, v)
-		if f.hasEnded(c.n.clock.Uptime()) {
+		if hasEnded(f, c.n.clock.Uptime()) {
 			err = ErrNotFound
 		}
 	}
 	switch {
-	case err == nil && l != nil && c.isStale(f):
+	case err == nil && l != nil && c.refreshes.isStale(f):
 		return c.refreshOne(ctx, hash, key, l, f, v)
 	case err == nil:
 		return v, nil

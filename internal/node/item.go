@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -86,17 +85,6 @@ func (c *Cache[V]) miss(ctx context.Context, key string) (f found) {
 		return found{}
 	}
 	return f
-}
-
-// readWhole asks a key's owner for its value and its tags. It takes no lease, because the write that
-// follows would have to revoke that. *f is zero before.
-func (n *Node) readWhole(ctx context.Context, ns *registry.Namespace, hash uint64, key string, f *found) (tags []uint64, err error) {
-	ctx, end := n.observe(ctx, StepCall, "get", ns.Name)
-	defer func() { end.with(err) }()
-	var a protocol.Answer
-	o := reading(ns, hash, key, codec.Want{Near: protocol.NoLease})
-	h, err := n.sendToOwner(ctx, o, nil, &a)
-	return a.Tags, n.heard(o, h, &a, err, f)
 }
 
 // SetIf is documented at cluster.Cache.SetIf.

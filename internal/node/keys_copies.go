@@ -35,7 +35,7 @@ func (n *Node) holderOf(v *members.View, id protocol.Member) *members.Holder {
 		return &v.Holders[i]
 	}
 	if id == n.id {
-		return &members.Holder{ID: id, Name: n.Name()}
+		return &members.Holder{ID: id, Name: n.cfg.Name}
 	}
 	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
 		if p := n.peers.Get(id); m.ID == id && p != nil {

@@ -200,3 +200,15 @@ func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout ti
 		s.piece.Next, s.piece.Stalled = s.ask.From, true
 	}
 }
+
+// tagged returns the request for a share.
+func (l *listing) tagged(v *members.View, s *share) codec.ListTagged {
+	x := codec.ListTagged{ListKeys: s.ask, TagFilter: *l.filter, Digest: v.Table.MembersDigest}
+	x.End = nil
+	if l.filter.End != nil && v.Compat.Ends() {
+		end := *l.filter.End
+		end.Tag, end.Version = x.Tag, l.version
+		x.End = &end
+	}
+	return x
+}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/ends"
-	"github.com/peercache/peercache/internal/node/members"
 )
 
 // KeysWithTag is documented at cluster.Cache.KeysWithTag.
@@ -51,23 +50,11 @@ func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, purpose codec.Ta
 		}
 		filter := &codec.TagFilter{Tag: ns.Tag(tag), OrNone: c.o.BackfillTags, OnlyShown: purpose.OnlyShown, End: purpose.End}
 		eachKey(yield, func(cursor uint64) (keys []string, next uint64, err error) {
-			keys, next, err = c.page(ctx, cursor, defaultPageKeys, filter)
+			keys, next, err = c.n.page(ctx, c.known(), cursor, 0, filter, c.readTimeout())
 			if err == nil && filter.OrNone && len(keys) > 0 {
 				keys, err = c.backfill(ctx, keys, filter.Tag)
 			}
 			return keys, next, err
 		})
 	}
-}
-
-// tagged returns the request for a share.
-func (l *listing) tagged(v *members.View, s *share) codec.ListTagged {
-	x := codec.ListTagged{ListKeys: s.ask, TagFilter: *l.filter, Digest: v.Table.MembersDigest}
-	x.End = nil
-	if l.filter.End != nil && v.Compat.Ends() {
-		end := *l.filter.End
-		end.Tag, end.Version = x.Tag, l.version
-		x.End = &end
-	}
-	return x
 }

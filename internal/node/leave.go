@@ -59,8 +59,7 @@ func (n *Node) finishErrands(ctx context.Context) {
 		cancel()
 	})
 	n.errands.Finish(ctx)
-	n.removals.await(ctx)
-	n.sweeps.await(ctx)
+	n.awaitRemovals(ctx)
 }
 
 // awaitClosed waits for Close, but not for long: a loader that ignores its context holds that up.

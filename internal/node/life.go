@@ -49,22 +49,8 @@ func (c *Cache[V]) limitEdit(key string, v V, w *result) {
 	c.n.bound(&w.writeOp, max(time.Until(w.expires), protocol.AtOnce))
 }
 
-// bound makes the value of a write end after ttl from now, however long the write takes.
-func (n *Node) bound(o *writeOp, ttl time.Duration) {
-	o.write.TTL, o.write.Bounded = ttl, true
-	o.ends = n.clock.Uptime() + ttl
-}
-
-// leftUntil returns the time to live of a value with that end, or 0 if it has none.
-func leftUntil(end, now time.Duration) time.Duration {
-	if end == 0 {
-		return 0
-	}
-	return max(end-now, protocol.AtOnce)
-}
-
 // hasEnded reports whether a value has expired since the call has got it. One that was never kept does not count.
-func (f *found) hasEnded(now time.Duration) bool {
+func hasEnded(f *found, now time.Duration) bool {
 	return f.Expires != 0 && now >= f.Expires && f.basis != unfitBasis
 }
 
@@ -74,7 +60,7 @@ func (c *Cache[V]) replaceEnded(ctx context.Context, r *manyRead, values map[str
 	var indexes []int
 	now := c.n.clock.Uptime()
 	for i, key := range r.keys {
-		if r.errs[i] == nil && r.got[i].hasEnded(now) {
+		if r.errs[i] == nil && hasEnded(&r.got[i], now) {
 			keys, indexes = append(keys, key), append(indexes, i)
 			delete(values, key)
 		}

@@ -2,40 +2,9 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"math/rand/v2"
-	"runtime/debug"
 	"time"
 )
-
-// loader is how an application gets the values that no node has.
-type loader struct {
-	// load calls done once for each of turns, with its index, before it returns.
-	load    func(ctx context.Context, turns []*turn, done func(i int, r loaded))
-	recall  time.Duration // how long to remember that there is no value
-	timeout time.Duration
-	running chan struct{} // limits how many run at the same time
-
-	// marks says of some keys whether they are being changed (turn_marked.go). It is nil without Options.ChangeTimeout.
-	marks func(ctx context.Context, hashes ...uint64) []error
-
-	batchSize    int                                   // how many values one run may refresh
-	newContext   func(context.Context) context.Context // Options.LoadContext
-	holdsRequest bool                                  // it is the function of one call, and may use that request's variables
-}
-
-// loaded is what a loader has for one key.
-type loaded struct {
-	found
-	tags  []uint64
-	err   error
-	unfit error // why the cache cannot take the value
-
-	lacksTags bool // the owner has not said which tags the value must keep
-}
-
-const maxLoaders = 1024
 
 // lifetime is the time to live of a value that was loaded now. Values that were loaded together
 // should not end together.
@@ -45,27 +14,6 @@ func (c *Cache[V]) lifetime(key string, v V) time.Duration {
 		ttl -= rand.N(ttl / 10)
 	}
 	return c.lifeOf(key, v, ttl)
-}
-
-var errNoReturn = errors.New("cluster: the function ended its goroutine instead of returning")
-
-// call calls a function of the application. A panic becomes an error without its text, which may
-// have the key. The log gets the stack.
-func (n *Node) call(name string, f func() error) (err error) {
-	done := make(chan struct{})
-	go func() { // a goroutine of its own, which f may end
-		defer close(done)
-		err = errNoReturn
-		defer func() {
-			if p := recover(); p != nil {
-				err = fmt.Errorf("cluster: %s panicked with a %T", name, p)
-				n.log.Error("cluster: a function of the application has panicked", "function", name, "type", fmt.Sprintf("%T", p), "stack", string(debug.Stack()))
-			}
-		}()
-		err = f()
-	}()
-	<-done
-	return err
 }
 
 // newLoader makes a loader from the functions of the application, of which one may be nil.

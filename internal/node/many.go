@@ -6,29 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/requestctx"
 )
-
-// keysAtATime is how many keys of one call are worked on at the same time, where each needs a
-// request or a function of the application.
-const keysAtATime = 64
-
-// each calls f for the indexes of a list, for some of them at the same time.
-func each(count int, f func(i int)) {
-	var g errgroup.Group // ends with the calls of f, which have a deadline
-	g.SetLimit(keysAtATime)
-	for i := range count {
-		g.Go(func() error {
-			f(i)
-			return nil
-		})
-	}
-	_ = g.Wait()
-}
 
 // manyRead is a GetMany on this node. hashes, got and errs are beside keys.
 type manyRead struct {
@@ -106,16 +87,6 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 	}
 	end.with(firstFailure(r.errs))
 	return r
-}
-
-// firstFailure returns an error that is more than a missing value, if there is one.
-func firstFailure(errs []error) error {
-	for _, err := range errs {
-		if err != nil && !isMiss(err) {
-			return err
-		}
-	}
-	return nil
 }
 
 // op returns the read of a key.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -64,10 +65,11 @@ type Node struct {
 	services  services
 
 	// For the application's calls.
-	hot     atomic.Pointer[tally] // nil while nobody asks for HotKeys
-	handled sync.Map              // by service: the *handler made by Handle
-	types   sync.Map              // by name: the reflect.Type of a cache's values
-	onLeave sync.Map              // its keys are the functions of OnLeave
+	hot     atomic.Pointer[tally]   // nil while nobody asks for HotKeys
+	handled sync.Map                // by service: the *handler made by Handle
+	atOnce  map[string]quickHandler // by service
+	types   sync.Map                // by name: the reflect.Type of a cache's values
+	onLeave sync.Map                // its keys are the functions of OnLeave
 	waits   *waits
 	revoked latency.Histogram
 	buffers codec.Buffers
@@ -104,9 +106,6 @@ const (
 	// records of all leases take an eighth more than Memory at most.
 	leaseShare = 8 * leaseBytes
 	leaseBytes = 256
-	// writeShare is what part of Memory writes may take that wait for other members,
-	// beside it.
-	writeShare = 8
 	syncBytes  = 64 << 10
 	tombstone  = protocol.MaxKeep
 	resend     = 250 * time.Millisecond
@@ -155,6 +154,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 		n.shared.Generations = ownersDecide{n.caches}
 	}
 	n.connectParts(credentials)
+	n.handleAtOnce(permitService, n.onPermit)
 	n.Handle(namesService, n.onCacheNames)
 	n.Handle(endLoadsService, n.onEndLoads)
 	n.Handle(tallyService, n.onTally)
@@ -225,11 +225,24 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 // Name returns the node's name.
 func (n *Node) Name() string { return n.cfg.Name }
 
-// WriteTimeout returns a time that outlasts a failover among the present members.
-func (n *Node) WriteTimeout() time.Duration { return n.members.View().Times.WriteTimeout() }
-
 // GossipAddr returns the address that the node listens on for gossip. A client has none.
 func (n *Node) GossipAddr() string { return n.members.Self().Gossip }
 
 // PeerAddr returns the address that the node listens on for other nodes. A client has none.
 func (n *Node) PeerAddr() string { return n.members.Self().Peer }
+
+// observeRequest is observe for a request to a peer. It returns the trace to send with it.
+func (n *Node) observeRequest(ctx context.Context, p *peers.Peer, kind wire.Kind) (_ context.Context, trace string, end func(error)) {
+	s := Step{Kind: StepRequest, Name: codec.KindName(kind), Peer: p.Name}
+	return n.cfg.Observer(ctx, s)
+}
+
+// observeServe is observe for the request of another member.
+func (n *Node) observeServe(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error)) {
+	s := Step{Kind: StepServe, Name: codec.KindName(kind), Trace: trace}
+	if p := n.peers.Get(from); p != nil {
+		s.Peer = p.Name
+	}
+	ctx, _, end := n.cfg.Observer(n.tasks.Context(), s)
+	return ctx, ending(end).with
+}

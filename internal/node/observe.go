@@ -1,13 +1,6 @@
 package node
 
-import (
-	"context"
-
-	"github.com/peercache/peercache/internal/node/codec"
-	"github.com/peercache/peercache/internal/node/peers"
-	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/wire"
-)
+import "context"
 
 // Observer is the method Begin of a cluster.Observer. It also returns the Trace that Begin has left in the step.
 type Observer func(ctx context.Context, s Step) (_ context.Context, trace string, end func(error))
@@ -48,20 +41,4 @@ func (n *Node) observe(ctx context.Context, kind StepKind, name, cacheName strin
 	}
 	ctx, _, end := n.cfg.Observer(ctx, Step{Kind: kind, Name: name, Cache: cacheName})
 	return ctx, end
-}
-
-// observeRequest is observe for a request to a peer. It returns the trace to send with it.
-func (n *Node) observeRequest(ctx context.Context, p *peers.Peer, kind wire.Kind) (_ context.Context, trace string, end func(error)) {
-	s := Step{Kind: StepRequest, Name: codec.KindName(kind), Peer: p.Name}
-	return n.cfg.Observer(ctx, s)
-}
-
-// observeServe is observe for the request of another member.
-func (n *Node) observeServe(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error)) {
-	s := Step{Kind: StepServe, Name: codec.KindName(kind), Trace: trace}
-	if p := n.peers.Get(from); p != nil {
-		s.Peer = p.Name
-	}
-	ctx, _, end := n.cfg.Observer(n.tasks.Context(), s)
-	return ctx, ending(end).with
 }

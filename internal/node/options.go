@@ -81,9 +81,10 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if o.KeepDeleted > 0 {
 		c.known().NoteKeepDeleted()
 	}
+	c.completions.tagged = o.Tags != nil
 	c.plain = o.Clone == nil && o.Fresh == 0
 	if o.Fresh > 0 {
-		c.refreshes = n.newRefreshes(o.Fresh, cmp.Or(o.MaxRefreshes, defaultMaxRefreshes))
+		c.refreshes = n.newRefreshes(o.Fresh, o.MaxRefreshes)
 	}
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
@@ -115,4 +116,20 @@ func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
 		p.Codec = "none"
 	}
 	return p
+}
+
+// WriteWait returns the WriteTimeout that applies now, or 0 for none.
+func (c *Cache[V]) WriteWait() time.Duration {
+	if c.o.WaitForFailover && c.o.WriteTimeout == 0 {
+		return c.n.WriteTimeout()
+	}
+	return c.o.WriteTimeout
+}
+
+// readTimeout is WriteWait for reads.
+func (c *Cache[V]) readTimeout() time.Duration {
+	if !c.o.WaitForFailover {
+		return 0
+	}
+	return c.WriteWait()
 }

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
@@ -160,4 +162,55 @@ func sourceOf(h *members.Holder, a *protocol.Answer) Source {
 		return sourceOwned
 	}
 	return Source{peer: h.Name}
+}
+
+// readWhole asks a key's owner for its value and its tags. It takes no lease, because the write that
+// follows would have to revoke that. *f is zero before.
+func (n *Node) readWhole(ctx context.Context, ns *registry.Namespace, hash uint64, key string, f *found) (tags []uint64, err error) {
+	ctx, end := n.observe(ctx, StepCall, "get", ns.Name)
+	defer func() { end.with(err) }()
+	var a protocol.Answer
+	o := reading(ns, hash, key, codec.Want{Near: protocol.NoLease})
+	h, err := n.sendToOwner(ctx, o, nil, &a)
+	return a.Tags, n.heard(o, h, &a, err, f)
+}
+
+// readOnce makes one attempt to read a key at its owner. Unlike Node.sendToOwner it does not count towards the
+// limit of calls that wait. *f is zero before.
+func (n *Node) readOnce(ctx context.Context, o *op, f *found) error {
+	var (
+		a protocol.Answer
+		t attempt
+	)
+	now := n.clock.Uptime()
+	n.makeAttempt(ctx, o, nil, &a, &t, timing{now: now, deadline: now + n.cfg.RequestTimeout})
+	switch {
+	case t.barred:
+		return t.err
+	case t.err != nil:
+		return unanswered(t.owner, t.err)
+	case n.needsAnother(o, &a, &t):
+		return unanswered(t.owner, errNotServed)
+	}
+	err := n.heard(o, t.owner, &a, n.answerError(&a), f)
+	if isMiss(err) && o.namespace.Number != registry.Unlisted {
+		n.dropOwnCopies(ctx, o)
+	}
+	return err
+}
+
+// settledAfter is the age at which a value no longer counts as often written.
+const settledAfter = time.Minute
+
+// wantsExtension reports whether a read asks for an extended lease. That costs a revoke at the key's next write, so it
+// pays only if this node is likely to read the key again before.
+func (n *Node) wantsExtension(o *op, now time.Duration) bool {
+	if !n.cfg.ExtendsNear || o.want.Near <= protocol.NoLease {
+		return false
+	}
+	if o.namespace.Counts.IsReadMostly(len(n.members.View().Table.Active), now) {
+		return true
+	}
+	justEnded := n.store.NearVersion(o.ref())
+	return justEnded != 0 && n.clock.Age(justEnded) >= settledAfter
 }

@@ -14,22 +14,6 @@ import (
 // A read that may wait begins like any other. Only once that has timed out does it count among the reads that
 // outlast a member that hangs. These have their own limit, and so leave room for other reads and for writes.
 
-// WriteWait returns the WriteTimeout that applies now, or 0 for none.
-func (c *Cache[V]) WriteWait() time.Duration {
-	if c.o.WaitForFailover && c.o.WriteTimeout == 0 {
-		return c.n.WriteTimeout()
-	}
-	return c.o.WriteTimeout
-}
-
-// readTimeout is WriteWait for reads.
-func (c *Cache[V]) readTimeout() time.Duration {
-	if !c.o.WaitForFailover {
-		return 0
-	}
-	return c.WriteWait()
-}
-
 // readWithin is read for a call that may take that long, if that is more than RequestTimeout.
 func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Duration) error {
 	err := n.read(ctx, o, f)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ const (
 // refreshes decides when a node may refresh the values of a cache.
 type refreshes struct {
 	fresh   time.Duration
-	now     func() time.Duration
+	n       *Node
 	log     *slog.Logger
 	running chan struct{} // limits the loaders that run at once
 
@@ -41,16 +42,17 @@ type refreshPause struct {
 	backoff time.Duration // the pause after its last failure; 0: there was none
 }
 
+// newRefreshes returns those of a cache with Options.Fresh and Options.MaxRefreshes.
 func (n *Node) newRefreshes(fresh time.Duration, atOnce int) *refreshes {
 	return &refreshes{
-		fresh: fresh, now: n.clock.Uptime, log: quietlog.New(n.log, 1, quietlog.Message),
-		running: make(chan struct{}, atOnce), claimed: make(map[uint64]bool), pauses: newRecent[uint64, refreshPause](),
+		n: n, fresh: fresh, log: quietlog.New(n.log, 1, quietlog.Message),
+		running: make(chan struct{}, cmp.Or(atOnce, defaultMaxRefreshes)), claimed: make(map[uint64]bool), pauses: newRecent[uint64, refreshPause](),
 	}
 }
 
 // claim reports whether a value may be refreshed now. If so, finish or release must follow.
 func (p *refreshes) claim(hash uint64) bool {
-	now := p.now()
+	now := p.n.clock.Uptime()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	pause, _ := p.pauses.Peek(hash)
@@ -99,7 +101,7 @@ func (p *refreshes) finish(r *load, failed bool) {
 		pause.backoff = min(max(2*pause.backoff, firstFailurePause), p.fresh)
 		length = max(length, pause.backoff)
 	}
-	pause.until = p.now() + length
+	pause.until = p.n.clock.Uptime() + length
 	p.pauses.Add(r.hash, pause)
 }
 

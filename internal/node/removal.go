@@ -34,39 +34,36 @@ type outdated struct {
 
 // removalStart is when a call has begun that removes entries.
 type removalStart struct {
+	what   outdated  // without upTo
 	wall   time.Time // zero: the cache has no loader
 	uptime time.Duration
 	seen   uint64 // the newest version that the node knew
 }
 
-func (c *Cache[V]) beginRemoval() removalStart {
-	if !c.loads.Load() {
-		return removalStart{}
-	}
-	clock := c.n.clock
-	return removalStart{wall: clock.Wall(), uptime: clock.Uptime(), seen: clock.Now()}
+// beginRemoval notes the start of a call in a cache with a loader. what has the cache's options.
+func (n *Node) beginRemoval(what outdated) removalStart {
+	return removalStart{what: what, wall: n.clock.Wall(), uptime: n.clock.Uptime(), seen: n.clock.Now()}
 }
 
 // goesOnAfter reports whether the node goes on with a call that has ended like this.
-func (c *Cache[V]) goesOnAfter(start removalStart, err error) bool {
+func (n *Node) goesOnAfter(start removalStart, err error) bool {
 	if err == nil || start.wall.IsZero() || errors.Is(err, errUncounted) {
 		return false
 	}
-	_, partial := c.n.cfg.Errors.AsPartial(err)
+	_, partial := n.cfg.Errors.AsPartial(err)
 	return partial || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded) || errors.Is(err, context.Canceled)
 }
 
 // outdatedBy describes a failed call, before it returns. The middle of the call leaves most room for clocks
 // that differ. Versions count whole milliseconds, so a call that has failed at once waits for the next one.
-func (c *Cache[V]) outdatedBy(start removalStart) outdated {
-	half := (c.n.clock.Uptime() - start.uptime) / 2
-	if !c.n.authority.FencedOff() { // otherwise the caller cannot write, and must hear that at once
+func (n *Node) outdatedBy(start removalStart) outdated {
+	half := (n.clock.Uptime() - start.uptime) / 2
+	if !n.authority.FencedOff() { // otherwise the caller cannot write, and must hear that at once
 		time.Sleep(time.Millisecond - half)
 	}
-	return outdated{
-		upTo:      max(start.seen, c.n.clock.Latest(start.wall.Add(half), c.n.leadOfDepartures())),
-		refreshes: c.o.Fresh > 0, keepsDeleted: c.o.KeepDeleted > 0, keepsMisses: c.o.NegativeTTL > 0,
-	}
+	what := start.what
+	what.upTo = max(start.seen, n.clock.Latest(start.wall.Add(half), n.leadOfDepartures()))
+	return what
 }
 
 // leadOfDepartures returns how far a departure moves the versions ahead. This node may not have heard of the last one.
@@ -80,20 +77,20 @@ func (n *Node) leadOfDepartures() time.Duration {
 
 // goOnDeleting queues the keys of a Delete, if that has failed. An error does not say which keys are
 // unconfirmed, so all are queued.
-func (c *Cache[V]) goOnDeleting(start removalStart, err error, keys ...string) {
-	if !c.goesOnAfter(start, err) {
+func (n *Node) goOnDeleting(start removalStart, of *registry.Namespace, err error, keys ...string) {
+	if !n.goesOnAfter(start, err) {
 		return
 	}
-	ns, err := c.register()
+	ns, err := n.caches.Add([]byte(of.Name))
 	if err != nil {
-		c.n.dropRemoval(c.namespace(), err)
+		n.dropRemoval(of, err)
 		return
 	}
-	what := c.outdatedBy(start)
+	what := n.outdatedBy(start)
 	for _, key := range keys {
 		key := strings.Clone(key)
-		c.n.removals.add(c.n, removalTarget{namespace: ns, key: key}, start.uptime, func(ctx context.Context) error {
-			return c.n.removeOutdated(ctx, ns, key, what)
+		n.removals.add(n, removalTarget{namespace: ns, key: key}, start.uptime, func(ctx context.Context) error {
+			return n.removeOutdated(ctx, ns, key, what)
 		})
 	}
 }

@@ -162,3 +162,9 @@ func (n *Node) unfinishedRemovals() error {
 	}
 	return nil
 }
+
+// awaitRemovals returns when both queues are empty, or ctx has ended.
+func (n *Node) awaitRemovals(ctx context.Context) {
+	n.removals.await(ctx)
+	n.sweeps.await(ctx)
+}

@@ -18,26 +18,19 @@ import (
 // Once a member has begun a Clear or an invalidation, the protocol goes on with it, and the queue only
 // waits for that. Any other failed one becomes a sweep, which lists the keys and removes the outdated ones.
 
-// clear clears the cache, or invalidates a tag if that is not 0. If that fails, the node may go on with it.
-func (c *Cache[V]) clear(ctx context.Context, ns *registry.Namespace, tag uint64) error {
-	start := c.beginRemoval()
-	err := c.n.clear(ctx, ns, protocol.Scope{Cache: ns.Number, Tag: tag}, c.WriteWait())
-	if c.goesOnAfter(start, err) {
-		c.goOnClearing(start, tag, err)
-	}
-	return err
-}
-
-func (c *Cache[V]) goOnClearing(start removalStart, tag uint64, failure error) {
-	n := c.n
-	ns, err := c.register()
-	if err != nil {
-		n.dropRemoval(c.namespace(), err)
+// goOnClearing queues a Clear, or the invalidation of a tag that is not 0, if that has failed.
+func (n *Node) goOnClearing(start removalStart, of *registry.Namespace, tag uint64, cause error) {
+	if !n.goesOnAfter(start, cause) {
 		return
 	}
-	target, what := removalTarget{namespace: ns, tag: tag}, c.outdatedBy(start)
-	_, partial := n.cfg.Errors.AsPartial(failure)
-	begunHere := !n.cfg.Client && (partial || errors.Is(failure, errClearing))
+	ns, err := n.caches.Add([]byte(of.Name))
+	if err != nil {
+		n.dropRemoval(of, err)
+		return
+	}
+	target, what := removalTarget{namespace: ns, tag: tag}, n.outdatedBy(start)
+	_, partial := n.cfg.Errors.AsPartial(cause)
+	begunHere := !n.cfg.Client && (partial || errors.Is(cause, errClearing))
 	if !begunHere {
 		s := &sweep{n: n, removalTarget: target, what: what}
 		n.sweeps.add(n, target, start.uptime, s.attempt)
@@ -70,27 +63,26 @@ func (s *sweep) attempt(ctx context.Context) error {
 		}
 		s.loadsEnded = true
 	}
+	var filter *codec.TagFilter
+	if s.tag != 0 {
+		filter = &codec.TagFilter{Tag: s.tag}
+	}
 	for s.next < codec.EndPosition {
-		l := listing{n: s.n, namespace: s.namespace, count: defaultPageKeys}
-		if s.tag != 0 {
-			l.filter = &codec.TagFilter{Tag: s.tag}
-		}
-		l.page.Next = s.next
-		err := l.fill(ctx)
+		page, err := s.n.pageFrom(ctx, s.namespace, s.next, filter)
 		if errors.Is(err, errors.ErrUnsupported) { // a member is too old to list keys
 			return s.n.clear(ctx, s.namespace, protocol.Scope{Cache: s.namespace.Number, Tag: s.tag}, 0)
 		}
 		if err != nil {
 			return err
 		}
-		keys := make([]string, len(l.page.Keys))
-		for i, listed := range l.page.Keys {
+		keys := make([]string, len(page.Keys))
+		for i, listed := range page.Keys {
 			keys[i] = listed.Key
 		}
 		if err := s.n.removeAllOutdated(ctx, s.namespace, keys, s.what); err != nil {
 			return err
 		}
-		s.next = l.page.Next
+		s.next = page.Next
 	}
 	return nil
 }

@@ -5,24 +5,6 @@ import (
 	"errors"
 )
 
-type retriesMark struct{}
-
-// WithRetries returns a context for calls whose caller tries again, or in another way, if the cluster is unavailable or
-// overloaded. Such a failure does not reach the application, so it is not counted. A caller that returns it after all
-// calls CountGivenUp. The context must not reach a loader, whose own calls would go uncounted.
-func WithRetries(ctx context.Context) context.Context {
-	return context.WithValue(ctx, retriesMark{}, true)
-}
-
-func isTemporary(err error) bool {
-	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded)
-}
-
-// isRetried reports whether a failure is left to the caller: see WithRetries.
-func isRetried(ctx context.Context, err error) bool {
-	return err != nil && isTemporary(err) && ctx.Value(retriesMark{}) != nil
-}
-
 // CountGivenUp counts the result of calls with WithRetries, if it is a failure that they have left uncounted. It returns err.
 func (c *Cache[V]) CountGivenUp(err error) error {
 	if isTemporary(err) {

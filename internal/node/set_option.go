@@ -25,9 +25,6 @@ func TTL(d time.Duration) SetOption { return SetOption{ttl: d, hasTTL: true} }
 // Tags is documented at cluster.Tags.
 func Tags(tags ...string) SetOption { return SetOption{tags: tags} }
 
-// maxTTL is practically forever. Adding it to a time does not overflow.
-const maxTTL = 100 * 365 * 24 * time.Hour
-
 // apply returns the time to live and the tags that a value gets.
 func apply(opts []SetOption, ns *registry.Namespace, ttl time.Duration) (time.Duration, []uint64, error) {
 	var tags []uint64

@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 )
@@ -75,4 +77,28 @@ func (n *Node) spawnOneOf(running chan struct{}, abandoned *atomic.Int64, watch 
 		return ErrClosed
 	}
 	return nil
+}
+
+// maxLoaders is how many loaders of a cache, or functions of one service, run at the same time.
+const maxLoaders = 1024
+
+var errNoReturn = errors.New("cluster: the function ended its goroutine instead of returning")
+
+// call calls a function of the application. A panic becomes an error without its text, which may
+// have the key. The log gets the stack.
+func (n *Node) call(name string, f func() error) (err error) {
+	done := make(chan struct{})
+	go func() { // a goroutine of its own, which f may end
+		defer close(done)
+		err = errNoReturn
+		defer func() {
+			if p := recover(); p != nil {
+				err = fmt.Errorf("cluster: %s panicked with a %T", name, p)
+				n.log.Error("cluster: a function of the application has panicked", "function", name, "type", fmt.Sprintf("%T", p), "stack", string(debug.Stack()))
+			}
+		}()
+		err = f()
+	}()
+	<-done
+	return err
 }

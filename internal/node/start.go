@@ -8,7 +8,9 @@ import (
 
 	"github.com/peercache/peercache/gossip"
 	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/slots"
 )
@@ -129,3 +131,9 @@ func (n *Node) join(ctx context.Context) error {
 	close(n.joined)
 	return nil
 }
+
+// These errors are documented in package cluster.
+var (
+	ErrName          = lifecycle.ErrName
+	ErrTooManyCaches = registry.ErrTooManyCaches
+)

@@ -36,12 +36,6 @@ var (
 	errUnfit = errors.New("cluster: the loader has returned a value that the cache cannot take")
 )
 
-// endedWith reports whether err says that another reader's turn has ended with that error.
-func (t *ErrorTypes) endedWith(err, reason error) bool {
-	text, ok := t.AsLoad(err)
-	return ok && text == reason.Error()
-}
-
 // turn is a run of a loader for a key. Its number is from the owner. Without one, the result is not
 // stored.
 type turn struct {
@@ -208,14 +202,6 @@ func (n *Node) sharedFailure(ns *registry.Namespace, awaited *turnID) error {
 		ns.Counts.LoadsShared.Add(1)
 	}
 	return err
-}
-
-// ended returns the error of a call whose context, or node, has ended.
-func (n *Node) ended(ctx context.Context) error {
-	if n.tasks.Context().Err() != nil {
-		return ErrClosed
-	}
-	return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
 }
 
 // askTurn asks the owner for the value or the turn. If the owner is silent, or cannot pass on

@@ -3,8 +3,6 @@ package node
 import (
 	"log/slog"
 	"time"
-
-	"github.com/peercache/peercache/internal/memlimit"
 )
 
 // lacksUnit reports whether a duration looks like a number of seconds or milliseconds that was
@@ -20,15 +18,5 @@ func warnOfUnit(log *slog.Logger, setting string, d time.Duration, attrs ...any)
 	if lacksUnit(d) {
 		log.Warn("cluster: "+setting+" is very short: a time.Duration counts nanoseconds, so multiply the number by a unit, like time.Second",
 			append([]any{"duration", d, "nanoseconds", int64(d)}, attrs...)...)
-	}
-}
-
-// warnOfMemory logs a budget that the process has no room for. Nothing else shows that until the cache is full.
-func warnOfMemory(log *slog.Logger, cfg *Config) {
-	if cfg.Client {
-		return
-	}
-	if err := memlimit.OfProcess().Check(cfg.Memory); err != nil {
-		log.Warn("cluster: Memory does not fit: "+err.Error(), "memory_mib", cfg.Memory>>20)
 	}
 }

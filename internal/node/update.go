@@ -269,3 +269,13 @@ func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss ownersMiss, 
 	r.miss = ownersMiss{}
 	return nil
 }
+
+// awaitHolders pauses an Update or an Edit whose key is unknown. The error makes it read again while it has time.
+func (u *update[V]) awaitHolders(ctx context.Context) error {
+	n := u.c.n
+	if u.until == 0 {
+		u.until = n.clock.Uptime() + n.cfg.RequestTimeout - lastRetry
+	}
+	n.await(ctx, n.members.View(), lastRetry)
+	return errHoldersTimeout
+}

@@ -70,7 +70,7 @@ func (r *round) add(ctx context.Context, w *result) {
 	if r.n.cfg.Observer != nil {
 		r.traced, _ = requestctx.Keep(ctx)
 	}
-	if ctx.Value(retriesMark{}) != nil {
+	if hasRetries(ctx) {
 		r.traced = WithRetries(r.traced)
 	}
 	r.state = state{value: w.write.Value, found: w.kind == codec.KindSet, expires: w.expires, tags: w.write.Tags}
@@ -163,4 +163,16 @@ func (r *round) countShared(ctx context.Context) {
 	if !isRetried(ctx, r.err) {
 		_ = r.n.wrote(r.namespace, r.err)
 	}
+}
+
+// marginForOlderOwner returns how much to take off the TTL of a write that keeps the value's end.
+//
+// An owner of protocol 5.0 does not keep the expiry, and counts the TTL from when the write arrives.
+// The read's answer and the write together travel about as long as the read took. So that time is
+// taken off, or a value that is written all the time would never end.
+func (r *round) marginForOlderOwner(w *result) time.Duration {
+	if !w.write.KeepsExpiry {
+		return 0
+	}
+	return r.readTook
 }

@@ -41,9 +41,6 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 	}
 }
 
-// maxWaiters is how many calls of Wait and Watch a node has at a time.
-const maxWaiters = 100_000
-
 var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this node, which is the limit", ErrOverloaded, maxWaiters)
 
 // enterWait counts a waiter, if the call can be made.

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -163,28 +162,5 @@ func (w *waits) gateOf(slot int) chan struct{} {
 	return w.gates[0]
 }
 
-var errNotServed = errors.New("no owner serves the key")
-
-// readOnce makes one attempt to read a key at its owner. Unlike Node.sendToOwner it does not count towards the
-// limit of calls that wait. *f is zero before.
-func (n *Node) readOnce(ctx context.Context, o *op, f *found) error {
-	var (
-		a protocol.Answer
-		t attempt
-	)
-	now := n.clock.Uptime()
-	n.makeAttempt(ctx, o, nil, &a, &t, timing{now: now, deadline: now + n.cfg.RequestTimeout})
-	switch {
-	case t.barred:
-		return t.err
-	case t.err != nil:
-		return unanswered(t.owner, t.err)
-	case n.needsAnother(o, &a, &t):
-		return unanswered(t.owner, errNotServed)
-	}
-	err := n.heard(o, t.owner, &a, n.answerError(&a), f)
-	if isMiss(err) && o.namespace.Number != registry.Unlisted {
-		n.dropOwnCopies(ctx, o)
-	}
-	return err
-}
+// maxWaiters is how many calls of Wait and Watch a node has at a time.
+const maxWaiters = 100_000

@@ -32,28 +32,6 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	return n.deleteAll(ctx, ns, []string{key}, 0)
 }
 
-// A node of n members owns about one key in n. So it finds none in drawsPerMember × n draws about once in 10 million times.
-const (
-	drawsPerMember = 16
-	maxDraws       = 1024
-)
-
-// LocalToken is documented at cluster.Cache.LocalToken.
-func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
-	token, key := draw()
-	if !c.n.wantsKeys() {
-		return token
-	}
-	v, hasher := c.n.members.View(), c.known().Hasher
-	for range min(drawsPerMember*len(v.Holders), maxDraws) - 1 {
-		if owner := v.Owner(ring.SlotOf(hasher.Hash(key))); owner == nil || owner.Peer == nil { // nobody, or this node
-			break
-		}
-		token, key = draw()
-	}
-	return token
-}
-
 // wantsKeys reports whether the node should own more than its share of new keys. One that gets most logins would
 // otherwise evict sessions while the others have room.
 func (n *Node) wantsKeys() bool {

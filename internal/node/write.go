@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -119,33 +119,6 @@ func (n *Node) deleteAll(ctx context.Context, ns *registry.Namespace, keys []str
 	return n.cfg.Errors.joinPartial(keys, errs)
 }
 
-// joinPartial joins the PartialErrors of all keys into one, and puts the other errors into a
-// KeysError. If there is only one key, it returns its error.
-func (t *ErrorTypes) joinPartial(keys []string, errs []error) error {
-	if len(errs) == 1 {
-		return errs[0]
-	}
-	var unconfirmed []string
-	anyPartial := false
-	for i, err := range errs {
-		if names, ok := t.AsPartial(err); ok {
-			errs[i] = nil
-			anyPartial = true
-			unconfirmed = append(unconfirmed, names...)
-		}
-	}
-	failed := t.keysError(keys, errs)
-	if !anyPartial {
-		return failed
-	}
-	slices.Sort(unconfirmed)
-	partial := t.NewPartial(slices.Compact(unconfirmed))
-	if failed == nil {
-		return partial
-	}
-	return errors.Join(partial, failed)
-}
-
 // deleteAgain carries on a deletion whose caller has got a PartialError, after this node
 // lost the slot. It ends when the new owner has the deletion, or has refused it for its condition.
 func (n *Node) deleteAgain(ref cache.Ref, only protocol.Condition) {
@@ -161,4 +134,44 @@ func (n *Node) deleteAgain(ref cache.Ref, only protocol.Condition) {
 			return outcome{retry.Attempt{Call: retry.Background, Err: err, Status: a.Status}, n.members.View()}
 		})
 	})
+}
+
+// bound makes the value of a write end after ttl from now, however long the write takes.
+func (n *Node) bound(o *writeOp, ttl time.Duration) {
+	o.write.TTL, o.write.Bounded = ttl, true
+	o.ends = n.clock.Uptime() + ttl
+}
+
+// leftUntil returns the time to live of a value with that end, or 0 if it has none.
+func leftUntil(end, now time.Duration) time.Duration {
+	if end == 0 {
+		return 0
+	}
+	return max(end-now, protocol.AtOnce)
+}
+
+var errUncounted = fmt.Errorf("%w: the key is deleted, but it is not known whether it had a value", ErrUnavailable)
+
+// remove sends a Delete that reports. A repeated one that finds no value proves nothing, because the
+// first attempt may have removed it.
+func (n *Node) remove(ctx context.Context, o *writeOp) (bool, error) {
+	deadline := n.clock.Uptime() + n.timeoutWith(ctx, o.writeTimeout)
+	o.write.Reports = true
+	_, err := n.sendToOwner(ctx, &o.op, &o.write, &o.answer)
+	removed, known := o.answer.Removed()
+	if errors.Is(err, errNoReports) {
+		ctx, cancel := requestctx.WithTimeout(ctx, deadline-n.clock.Uptime())
+		defer cancel()
+		removed, err = n.removeAtOlderOwner(ctx, o.op)
+		known = true
+	}
+	switch {
+	case err != nil:
+		return false, err
+	case o.answer.RemovedUnknown():
+		return false, ErrRemovedUnknown
+	case !known || o.past == retry.InDoubt && !removed:
+		return false, fmt.Errorf("%w: the owner's answer was lost", errUncounted)
+	}
+	return removed, nil
 }

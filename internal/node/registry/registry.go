@@ -22,6 +22,9 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
+// MarksCache is the name of the cache in which Change keeps its marks.
+const MarksCache = "peercache-changes"
+
 // ErrTooManyCaches says that the registry is full.
 var ErrTooManyCaches = errors.New("cluster: too many caches")
 

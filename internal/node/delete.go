@@ -1,0 +1,91 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Delete is documented at cluster.Cache.Delete.
+func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
+	start := c.beginRemoval()
+	err := c.deleteKeys(ctx, keys)
+	c.n.goOnDeleting(start, c.namespace(), err, keys...)
+	return err
+}
+
+func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
+	if err := c.n.check(ctx, keys...); err != nil {
+		return c.unsent(err)
+	}
+	ns, err := c.register()
+	if err != nil {
+		return c.unsent(err)
+	}
+	return c.n.deleteAll(ctx, ns, keys, c.WriteWait())
+}
+
+// DeleteIf is documented at cluster.Cache.DeleteIf.
+func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error {
+	var o writeOp
+	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
+		return err
+	}
+	o.write.If = protocol.UnchangedSince(read.on)
+	return c.n.write(ctx, &o)
+}
+
+// Remove is documented at cluster.Cache.Remove.
+func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
+	start := c.beginRemoval()
+	defer func() { c.n.goOnDeleting(start, c.namespace(), err, key) }()
+	var o writeOp
+	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
+		return false, err
+	}
+	ctx, end := c.n.observe(ctx, StepCall, codec.KindName(o.kind), o.namespace.Name)
+	defer func() { end.with(err) }()
+	o.namespace.Counts.Writes.Add(1)
+	found, err = c.n.remove(ctx, &o)
+	return found, c.n.wrote(o.namespace, o.admitDoubt(err))
+}
+
+// Clear is documented at cluster.Cache.Clear.
+func (c *Cache[V]) Clear(ctx context.Context) error {
+	ns, err := c.register()
+	if err != nil {
+		return c.n.wrote(c.namespace(), err)
+	}
+	ns.Counts.Clears.Add(1)
+	return c.clear(ctx, ns, 0)
+}
+
+// InvalidateTags is documented at cluster.Cache.InvalidateTags.
+func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
+	ns := c.known()
+	if slices.Contains(tags, "") {
+		return c.n.wrote(ns, errors.New("cluster: a tag is empty"))
+	}
+	errs := make([]error, len(tags))
+	each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })
+	return c.n.cfg.Errors.joinPartial(tags, errs)
+}
+
+// clear clears the cache, or invalidates a tag if that is not 0. If that fails, the node may go on with it.
+func (c *Cache[V]) clear(ctx context.Context, ns *registry.Namespace, tag uint64) error {
+	start := c.beginRemoval()
+	err := c.n.clear(ctx, ns, protocol.Scope{Cache: ns.Number, Tag: tag}, c.WriteWait())
+	c.n.goOnClearing(start, ns, tag, err)
+	return err
+}
+
+func (c *Cache[V]) beginRemoval() removalStart {
+	if !c.loads.Load() {
+		return removalStart{}
+	}
+	return c.n.beginRemoval(outdated{refreshes: c.o.Fresh > 0, keepsDeleted: c.o.KeepDeleted > 0, keepsMisses: c.o.NegativeTTL > 0})
+}

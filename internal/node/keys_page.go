@@ -1,0 +1,55 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
+)
+
+// defaultPageKeys is the count of a KeysPage that names none.
+const defaultPageKeys = 1000
+
+// page is KeysPage. With a filter it is a page of KeysWithTag. timeout counts if it is longer than RequestTimeout.
+func (n *Node) page(ctx context.Context, ns *registry.Namespace, cursor uint64, count int, filter *codec.TagFilter, timeout time.Duration) (keys []string, next uint64, err error) {
+	l := listing{n: n, namespace: ns, filter: filter, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys), timeout: timeout}
+	ctx, end := n.observe(ctx, StepCall, codec.KindName(l.kind()), ns.Name)
+	l.page.Next = codec.Position(cursor)
+	switch {
+	case l.page.Next >= codec.EndPosition:
+		err = fmt.Errorf("cluster: the cursor is %d: it must be 0 or come from KeysPage, which returns none from 2^48 on", cursor)
+	case count < 0:
+		err = fmt.Errorf("cluster: the count of keys is %d: it must not be negative", count)
+	default:
+		err = l.fill(ctx)
+	}
+	end.with(err)
+	if err != nil {
+		return nil, cursor, failedListing(ctx, ns, err)
+	}
+	keys = make([]string, len(l.page.Keys))
+	for i, k := range l.page.Keys {
+		keys[i] = strings.Clone(k.Key) // it would keep an entry or a whole answer in memory
+	}
+	return keys, uint64(l.page.Next % codec.EndPosition), nil
+}
+
+// pageFrom is page for the node's own work, so it is not observed or counted.
+func (n *Node) pageFrom(ctx context.Context, ns *registry.Namespace, from codec.Position, filter *codec.TagFilter) (codec.KeyPage, error) {
+	l := listing{n: n, namespace: ns, filter: filter, count: defaultPageKeys, page: codec.KeyPage{Next: from}}
+	err := l.fill(ctx)
+	return l.page, err
+}
+
+// failedListing counts the error of a listing, if there is one, and returns it.
+func failedListing(ctx context.Context, ns *registry.Namespace, err error) error {
+	if err != nil && !errors.Is(err, context.Canceled) && !isRetried(ctx, err) {
+		countFailedRead(ns, err)
+	}
+	return err
+}

@@ -1,0 +1,27 @@
+package node
+
+import (
+	"context"
+	"errors"
+)
+
+type retriesMark struct{}
+
+// WithRetries returns a context for calls whose caller tries again, or in another way, if the cluster is unavailable or
+// overloaded. Such a failure does not reach the application, so it is not counted. A caller that returns it after all
+// calls CountGivenUp. The context must not reach a loader, whose own calls would go uncounted.
+func WithRetries(ctx context.Context) context.Context {
+	return context.WithValue(ctx, retriesMark{}, true)
+}
+
+// hasRetries reports whether ctx comes from WithRetries.
+func hasRetries(ctx context.Context) bool { return ctx.Value(retriesMark{}) != nil }
+
+func isTemporary(err error) bool {
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded)
+}
+
+// isRetried reports whether a failure is left to the caller: see WithRetries.
+func isRetried(ctx context.Context, err error) bool {
+	return err != nil && isTemporary(err) && hasRetries(ctx)
+}
