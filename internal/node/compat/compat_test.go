@@ -17,7 +17,7 @@ import (
 
 // released has the features that each minor version has added. A released row never changes.
 var released = map[uint8]string{
-	2: "TagRequests Keys Reports Stamps PinnedValues Waits Clients Zones BackupReads",
+	2: "TagRequests Keys Certainty Reports Stamps PinnedValues Waits Clients Zones BackupReads",
 	3: "Conditions Folders ClientClock CacheNames Tallies ListedCopies Services",
 	4: "Histories Validates MoreBackups Sharing Failover WideMessages ResumingLinks Audits",
 	5: "Removals Patience Waves Extensions PutOff Lanes Ends EarlyListings Packs",

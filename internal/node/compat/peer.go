@@ -34,6 +34,7 @@ func TooOld(purpose, member string, speaks wire.Version) error {
 
 func (p Peer) HasTagRequests() bool  { return p.minor >= 2 } // KindTags
 func (p Peer) HasKeys() bool         { return p.minor >= 2 } // KindKeys and KindTaggedKeys
+func (p Peer) HasCertainty() bool    { return p.minor >= 2 } // protocol.Answer.DeletionKnown and Exists
 func (p Peer) HasReports() bool      { return p.minor >= 2 } // protocol.WriteCall.Reports
 func (p Peer) HasStamps() bool       { return p.minor >= 2 } // protocol.WriteCall.Stamp; older owners cannot read such a write
 func (p Peer) HasPinnedValues() bool { return p.minor >= 2 } // older owners cannot read a write of one, and older members evict them

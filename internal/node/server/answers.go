@@ -55,6 +55,9 @@ func (s *Server) reply(c *wire.Conn, id uint32, a *protocol.Answer) {
 		s.putOff(c, id)
 		return
 	}
+	if !compat.ForPeer(c.PeerVersion()).HasCertainty() {
+		a.DeletionKnown, a.Exists = false, false
+	}
 	fitToOlderCaller(c, a)
 	buf := s.buffers.Take()
 	*buf = s.appendAnswer(*buf, a)
