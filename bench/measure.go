@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/bench/internal/bench"
 	"github.com/peercache/peercache/bench/internal/proc"
+	"github.com/peercache/peercache/bench/internal/product"
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
@@ -22,7 +23,8 @@ const grace = 40 * time.Second
 // measure runs one benchmark after the other, and saves the results after each. A failure does not end it.
 func measure(ctx context.Context, o options, chosen []bench.Bench) error {
 	start, load, commit := time.Now(), report.Load(), report.Commit()
-	fmt.Fprintln(os.Stderr, commit)
+	rivals := product.Versions()
+	fmt.Fprintf(os.Stderr, "%s; %s\n", commit, rivals)
 	var all results
 	var measured []string
 	var errSave error
@@ -40,7 +42,8 @@ func measure(ctx context.Context, o options, chosen []bench.Bench) error {
 		all.rows = append(all.rows, r.Rows...)
 		all.notes = append(all.notes, r.Notes...)
 		all.failed = append(all.failed, r.Failed...)
-		all.head = fmt.Sprintf("%s; %s; load average before %s; %s; took %v.", commit, report.Machine(), load, o.describeRounds(), since(start))
+		all.head = fmt.Sprintf("%s; %s; load average before %s; %s; took %v. The rivals are %s.",
+			commit, report.Machine(), load, o.describeRounds(), since(start), rivals)
 		errSave = all.save(o, measured)
 		if errSave != nil {
 			r.Log("saving: %v", errSave)

@@ -11,15 +11,19 @@ import (
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
+// turn measures a product once.
+type turn func(ctx context.Context, t load.Task) (measured, error)
+
 // entrant is a product in one setting, that takes turns with others.
 type entrant struct {
 	name string
 	kase string
 	tls  bool
-	run  func(ctx context.Context, t load.Task) (measured, error)
+	run  turn
 
 	// deployment is nil unless the entrant's processes are members.
 	deployment *deployment
+	near       bool // its processes keep copies of what they read
 
 	got  map[int][]measured // by callers, one a round
 	gone bool               // it has failed

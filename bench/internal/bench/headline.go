@@ -7,8 +7,10 @@ import (
 	"github.com/peercache/peercache/bench/internal/report"
 )
 
-// workloads are in both READMEs.
-var workloads = []struct{ bench, kase, label string }{
+// workload is a line of a table that compares CPU times.
+type workload struct{ bench, kase, label string }
+
+var workloads = []workload{
 	{"pages", oneBackup, "A page view through scs, 3 replicas"},
 	{"sessions", oneBackup, "Sessions, 3 replicas"},
 	{"sessions12", oneBackup, "Sessions, 12 replicas"},
@@ -20,8 +22,19 @@ var workloads = []struct{ bench, kase, label string }{
 	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
 }
 
-func workloadBenches() (names []string) {
-	for _, w := range workloads {
+var visitedSites = []workload{{"views", oneBackup, "3 replicas"}, {"views12", oneBackup, "12 replicas"}}
+
+// headlineWorkloads are those that help a reader of the project's README to decide.
+var headlineWorkloads = []workload{
+	{"sessions", oneBackup, "Sessions, 3 replicas"},
+	{"sessions12", oneBackup, "Sessions, 12 replicas"},
+	{"sticky12", localTokens, "The same, sticky and with local tokens"},
+	{"sticky12", afterDeploy, "The same after a rolling deploy"},
+	{"catalogue12", oneBackup, "A catalogue, 12 replicas"},
+}
+
+func benchesOf(list []workload) (names []string) {
+	for _, w := range list {
 		names = append(names, w.bench)
 	}
 	return slices.Compact(names)
@@ -38,7 +51,8 @@ func (all results) contenders(kase string) (ours, redis, caching report.Row) {
 
 // Headline returns the project's README with the table of these rows.
 func Headline(readme string, rows []report.Row) (string, error) {
-	return summary{"speed", append(workloadBenches(), "delay", "redis"), headlineTable}.rewrite(readme, rows)
+	benches := slices.Concat(benchesOf(visitedSites), benchesOf(headlineWorkloads), []string{"delay", "redis"})
+	return summary{"speed", benches, headlineTable}.rewrite(readme, rows)
 }
 
 func headlineTable(all results) *report.Table {
@@ -48,8 +62,12 @@ func headlineTable(all results) *report.Table {
 		t.Add(label, cell(ours, figure), cell(redis, figure), cell(caching, figure), quotient(ours, redis, figure))
 	}
 	add := func(label, bench, figure string) { addCase(label, bench, oneBackup, figure) }
-	t.Add("**CPU time of a call, in µs**", "", "", "", "")
-	for _, w := range workloads {
+	t.Add("**CPU µs a page, at 1,000 a second**", "", "", "", "")
+	for _, w := range visitedSites {
+		addCase("Through scs, "+w.label, w.bench, w.kase, cpuFigure)
+	}
+	t.Add("**CPU µs a call, at full load**", "", "", "", "")
+	for _, w := range headlineWorkloads {
 		addCase(w.label, w.bench, w.kase, cpuFigure)
 	}
 	ours, redis := all.servers("SET", oneBackup)

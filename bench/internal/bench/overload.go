@@ -66,25 +66,40 @@ type curve struct {
 
 // measureCurve gives each round its own processes and its own peak, because a machine's speed drifts.
 func (b bottleneck) measureCurve(ctx context.Context, r *Run) error {
-	atOnce := r.Rounds
-	if b.setup.OneProcessor {
-		atOnce = 1
-	}
 	c := &curve{bottleneck: b}
 	var err error
-	for done := 0; done < r.Rounds && err == nil; done += atOnce {
-		rounds := r.openLabs(ctx, b.name, b.setup, atOnce)
-		if rounds == nil {
-			break
-		}
+	if b.setup.OneProcessor {
+		err = c.climbInTurn(ctx, r)
+	} else if rounds := r.openLabs(ctx, b.name, b.setup, r.Rounds); rounds != nil {
 		err = c.climb(ctx, r, rounds)
-		r.Group.Stop()
 	}
 	for _, row := range c.rows {
 		row.Ratio = row.Figures[shareOfPeak]
 		r.Add(*row)
 	}
 	return err
+}
+
+// climbInTurn makes one round after the other. It opens each lab one round ahead, so that its cluster settles meanwhile.
+func (c *curve) climbInTurn(ctx context.Context, r *Run) error {
+	next, ahead := r.openLabs(ctx, c.name, c.setup, 1), c.setup
+	ahead.Unsettled = true
+	for round := 0; next != nil; round++ {
+		current := next
+		next = nil
+		if round+1 < r.Rounds {
+			next = r.openLabs(ctx, c.name, ahead, 1)
+		}
+		settled := leasesEnd(0)
+		if err := c.climb(ctx, r, current); err != nil {
+			return err
+		}
+		current[0].Stop()
+		if err := sleepUntil(ctx, settled); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 const shareOfPeak = "share_of_peak"

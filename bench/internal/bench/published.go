@@ -21,23 +21,26 @@ type Step struct {
 // Published returns the benchmarks whose tables are in the READMEs. The time of waves varies most, so it
 // comes last, and gets all that is left.
 func Published() []Step {
+	const short, medium = 200 * time.Millisecond, 250 * time.Millisecond
 	return []Step{
-		{Name: "sessions", Takes: 125 * time.Second},
-		{Name: "sessions12", Takes: 75 * time.Second},
-		{Name: "sticky", Takes: 55 * time.Second},
-		{Name: "sticky12", Takes: 180 * time.Second},
-		{Name: "catalogue", Takes: 60 * time.Second},
-		{Name: "catalogue12", Takes: 130 * time.Second},
-		{Name: "catalogue-full", Takes: 60 * time.Second},
-		{Name: "pages", Takes: 35 * time.Second},
-		{Name: "delay", Takes: 80 * time.Second},
-		{Name: "redis", Takes: 45 * time.Second, kase: "-P 1, " + noBackup + "|-P 1, " + oneBackup},
-		{Name: "pubsub", Takes: 30 * time.Second, turn: 400 * time.Millisecond},
-		{Name: "hang", Takes: 45 * time.Second, turn: 500 * time.Millisecond, only: "one backup, paused for good"},
-		{Name: "links", Takes: 70 * time.Second},
+		{Name: "sessions", Takes: 105 * time.Second},
+		{Name: "sessions12", Takes: 50 * time.Second, turn: medium},
+		{Name: "sticky", Takes: 35 * time.Second, turn: short},
+		{Name: "sticky12", Takes: 100 * time.Second, turn: medium},
+		{Name: "catalogue", Takes: 40 * time.Second, turn: short},
+		{Name: "catalogue12", Takes: 85 * time.Second, turn: short},
+		{Name: "catalogue-full", Takes: 45 * time.Second},
+		{Name: "pages", Takes: 30 * time.Second},
+		{Name: "views", Takes: 30 * time.Second, turn: medium},
+		{Name: "views12", Takes: 35 * time.Second, turn: medium},
+		{Name: "delay", Takes: 55 * time.Second, turn: short},
+		{Name: "redis", Takes: 35 * time.Second, turn: short, kase: "-P 1, " + noBackup + "|-P 1, " + oneBackup},
+		{Name: "pubsub", Takes: 25 * time.Second},
+		{Name: "hang", Takes: 40 * time.Second, turn: 500 * time.Millisecond, only: "one backup, paused for good"},
+		{Name: "links", Takes: 60 * time.Second},
 		{Name: "busy", Takes: 35 * time.Second, turn: 400 * time.Millisecond},
-		{Name: "overload", Takes: 270 * time.Second, kase: "links|processors, 0.5 ×|processors, 2 ×|processors, 3 ×"},
-		{Name: "waves", Takes: 330 * time.Second},
+		{Name: "overload", Takes: 170 * time.Second, kase: "0.5 ×|2 ×"},
+		{Name: "waves", Takes: 270 * time.Second},
 	}
 }
 

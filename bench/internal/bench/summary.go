@@ -24,7 +24,8 @@ type summary struct {
 type shown struct{ head, figure string }
 
 var summaries = []summary{
-	{"workloads", workloadBenches(), workloadsSummary},
+	{"workloads", benchesOf(workloads), workloadsSummary},
+	{"views", benchesOf(visitedSites), viewsSummary},
 	listing("sessions", label, []shown{
 		{"CPU µs a call", cpuFigure}, {"stale reads in a million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
 	}),
@@ -197,6 +198,15 @@ func workloadsSummary(all results) *report.Table {
 		groupcache := all.of(w.bench).row(product.GroupcacheGo, "")
 		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), cell(caching, cpuFigure), cell(groupcache, cpuFigure),
 			quotient(ours, redis, cpuFigure), quotient(ours, caching, cpuFigure))
+	}
+	return t
+}
+
+func viewsSummary(all results) *report.Table {
+	t := &report.Table{Head: []string{"CPU µs a page view", "peercache", "Redis", "peercache ÷ Redis"}}
+	for _, w := range visitedSites {
+		ours, redis, _ := all.of(w.bench).contenders(w.kase)
+		t.Add(w.label, cell(ours, cpuFigure), cell(redis, cpuFigure), quotient(ours, redis, cpuFigure))
 	}
 	return t
 }

@@ -46,11 +46,20 @@ func wantIn(t *testing.T, page, text string) {
 
 func TestBothPagesDivideTheMediansThatTheyShow(t *testing.T) {
 	benchmarks, project := pagesWith(t,
-		recorded("sticky", product.Peercache, oneBackup, cpuFigure, 1, 2, 3, 4, 50),
-		recorded("sticky", plainRedis.name, "", cpuFigure, 20, 12, 4))
-	const times = "Sticky sessions, 3 replicas | 3 (1–50) | 12 (4–20), n=3 |"
+		recorded("sessions12", product.Peercache, oneBackup, cpuFigure, 1, 2, 3, 4, 50),
+		recorded("sessions12", plainRedis.name, "", cpuFigure, 20, 12, 4))
+	const times = "Sessions, 12 replicas | 3 (1–50) | 12 (4–20), n=3 |"
 	wantIn(t, benchmarks, times+" | | 0.25 |")
 	wantIn(t, project, times+" | 0.25 |")
+}
+
+func TestBothPagesShowThePageViewsAtAFixedRate(t *testing.T) {
+	benchmarks, project := pagesWith(t,
+		recorded("views12", product.Peercache, oneBackup, cpuFigure, 600),
+		recorded("views12", product.RedisStore, "", cpuFigure, 400))
+	const times = "12 replicas | 600, n=1 | 400, n=1 |"
+	wantIn(t, benchmarks, times+" 1.50 |")
+	wantIn(t, project, times+" | 1.50 |")
 }
 
 func TestEachPublishedFailureIsInATable(t *testing.T) {

@@ -120,7 +120,9 @@ func (h *host) startNode() error {
 		return err
 	}
 	err = product.BackedUp(h.ctx, node, Replicas)
-	time.Sleep(product.SettleFor)
+	if !h.Unsettled {
+		time.Sleep(product.SettleFor)
+	}
 	return err
 }
 

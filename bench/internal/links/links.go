@@ -37,6 +37,7 @@ type Setup struct {
 	Fence        int
 	Stored       int  // bytes in the cluster before the calls
 	Sessions     bool // each replica reads sessions beside every Load
+	Unsettled    bool // DoOpen does not wait for product.SettleFor, so the caller must
 }
 
 // Load is some writes, and what hinders them.

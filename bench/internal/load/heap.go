@@ -12,7 +12,8 @@ type Garbage struct {
 	Collections uint64 `json:"collections"`
 }
 
-func garbage() Garbage {
+// GarbageSoFar counts from the start of this process.
+func GarbageSoFar() Garbage {
 	return Garbage{Bytes: metric("/gc/heap/allocs:bytes"), Collections: metric("/gc/cycles/total:gc-cycles")}
 }
 
@@ -34,7 +35,7 @@ func AgeHeap() {
 	if metric("/gc/heap/goal:bytes") > 1<<40 {
 		return // the collector is off
 	}
-	for before := garbage(); garbage().since(before).Collections == 0; {
+	for before := GarbageSoFar(); GarbageSoFar().since(before).Collections == 0; {
 		b := make([]byte, chunk)
 		for i := 0; i < len(b); i += page {
 			b[i] = 1

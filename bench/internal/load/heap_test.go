@@ -23,9 +23,9 @@ func TestUnpaidCollections(t *testing.T) {
 func TestAgeHeapGrowsTheHeapToItsGoal(t *testing.T) {
 	live := make([]byte, 64<<20)
 	c := Collect()
-	before := garbage()
+	before := GarbageSoFar()
 	AgeHeap()
-	made := garbage().since(before)
+	made := GarbageSoFar().since(before)
 	runtime.KeepAlive(live)
 	if due := c.Due(made); made.Collections == 0 || math.Round(due) < 1 {
 		t.Errorf("%d collections have run, and %.2f were due", made.Collections, due)

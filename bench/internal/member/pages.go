@@ -16,9 +16,10 @@ import (
 	"github.com/peercache/peercache/bench/internal/product"
 )
 
-// site serves pages through scs's middleware, without a socket.
+// site serves pages through scs's middleware.
 type site struct {
 	manager *scs.SessionManager
+	pages   http.Handler
 	tokens  []string
 	draws   []uint32
 	next    atomic.Uint64
@@ -32,7 +33,8 @@ func newPages(p *product.Part, w Work) (*work, error) {
 	s := &site{manager: scs.New(), tokens: load.Keys(0, w.Keys), draws: w.draws()}
 	s.manager.Store, s.manager.IdleTimeout = p.Store, w.IdleTimeout
 	s.next.Store(uint64(w.Share * len(s.draws) / w.Of))
-	return &work{call: s.view}, w.eachOfShare(s.logIn)
+	s.pages = s.manager.LoadAndSave(http.HandlerFunc(s.page))
+	return &work{call: s.view, pages: s.pages}, w.eachOfShare(s.logIn)
 }
 
 func userOf(token string) string { return token[load.KeyLen-16:] }
@@ -50,23 +52,32 @@ func (s *site) logIn(i int) error {
 	return s.manager.Store.Commit(token, data, end)
 }
 
-// view shows a user's name. One view in twenty also changes the session.
-func (s *site) view(ctx context.Context, rnd *rand.Rand) (time.Time, error) {
+// page shows a user's name. One view in twenty also changes the session.
+func (s *site) page(w http.ResponseWriter, r *http.Request) {
+	if rand.IntN(20) == 0 {
+		s.manager.Put(r.Context(), "cart", rand.Int())
+	}
+	_, _ = io.WriteString(w, s.manager.GetString(r.Context(), "user"))
+}
+
+// view gets a page without a socket.
+func (s *site) view(ctx context.Context, _ *rand.Rand) (time.Time, error) {
 	began := time.Now()
 	ctx, cancel := context.WithCancel(ctx) // as net/http does for each request
 	defer cancel()
 	token := s.tokens[s.draws[s.next.Add(1)%uint64(len(s.draws))]]
-	request := &http.Request{Header: http.Header{"Cookie": {s.manager.Cookie.Name + "=" + token}}}
+	request := &http.Request{Header: cookieOf(token)}
 	response := httptest.NewRecorder()
-	page := func(w http.ResponseWriter, r *http.Request) {
-		if rnd.IntN(20) == 0 {
-			s.manager.Put(r.Context(), "cart", rnd.Int())
-		}
-		_, _ = io.WriteString(w, s.manager.GetString(r.Context(), "user"))
+	s.pages.ServeHTTP(response, request.WithContext(ctx))
+	return began, checkPage(token, response.Code, response.Body.String())
+}
+
+// cookieOf uses the name that scs gives its cookie by default.
+func cookieOf(token string) http.Header { return http.Header{"Cookie": {"session=" + token}} }
+
+func checkPage(token string, status int, page string) error {
+	if status != http.StatusOK || page != userOf(token) {
+		return errors.New("a page has failed, or does not show its user")
 	}
-	s.manager.LoadAndSave(http.HandlerFunc(page)).ServeHTTP(response, request.WithContext(ctx))
-	if response.Code != http.StatusOK || response.Body.String() != userOf(token) {
-		return began, errors.New("a page has failed, or does not show its user")
-	}
-	return began, nil
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -77,6 +78,7 @@ type work struct {
 	readAll func() error // fills the process's copies
 	call    load.Call
 	after   func(*load.Outcome)
+	pages   http.Handler // nil unless the calls are page views
 }
 
 func newWork(ctx context.Context, p *product.Part, w Work) (*work, error) {

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/alexedwards/scs/v2"
+
+	"github.com/peercache/peercache/bench/internal/load"
 )
 
 // Product is one way to keep values outside of the process that asks for them.
@@ -112,6 +114,8 @@ type Usage struct {
 	RSS    int64         `json:"rss"`              // bytes, now
 	// PeakRSS is the most so far. Only programs have it.
 	PeakRSS int64 `json:"peak_rss,omitempty"`
+	// Garbage is zero for programs.
+	Garbage load.Garbage `json:"garbage"`
 }
 
 // ErrMissing says that there is no value.
