@@ -232,7 +232,7 @@ func (n *Node) Stats() Stats {
 	s.Silent = parts.Members.SilentNames()
 	s.InMinority = parts.Members.InMinority()
 	s.FileAside, s.FilesMissing, s.SlotsLost = restart.Aside, restart.FilesMissing, restart.SlotsLost
-	s.Client, s.Clients = parts.Config.Client, parts.Members.Clients.Count()
+	s.Client, s.Clients = parts.Config.Client, parts.Clients.Count()
 	if parts.Clock.Uptime() < parts.Leases.Held() {
 		s.SlotsReadable = parts.Slots.Backed()
 	}

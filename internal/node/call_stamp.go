@@ -48,7 +48,7 @@ func (n *Node) clearedWhileWaiting(o *op, w *protocol.WriteCall, waited time.Dur
 	if o.past == retry.InDoubt { // the Set keeps its first stamp, which shows the owner any later clear
 		return false, false
 	}
-	behind := w.Keep > 0 && n.members.Follower.Behind()
+	behind := w.Keep > 0 && n.follower.Behind()
 	lastClear := n.caches.Of(o.namespace.Number).Count
 	cleared = lastClear > 0 && n.clock.Age(lastClear) < min(waited, w.Keep)
 	return cleared, behind

@@ -91,7 +91,7 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 			return outcome{}
 		}
 		v := n.members.View()
-		p := n.members.Follower.Coordinator()
+		p := n.follower.Coordinator()
 		if p == nil {
 			return outcome{retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, v}
 		}
@@ -110,7 +110,7 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 	if n.clock.Uptime() < when.deadline {
 		return cmp.Or(n.check(ctx), gaveUp)
 	}
-	if err := n.members.Follower.Unserved(); err != nil {
+	if err := n.follower.Unserved(); err != nil {
 		return fmt.Errorf("%w: %w: %w", ErrUnavailable, err, errTimeout)
 	}
 	return fmt.Errorf("%w: clearing: %w", ErrUnavailable, errTimeout)

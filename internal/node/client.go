@@ -29,5 +29,23 @@ func (n *Node) follow() (err error) {
 			return err
 		}
 	}
-	return n.members.Follower.Follow(cfg, n.cfg.Env.Dial)
+	return n.follower.Follow(cfg, n.cfg.Env.Dial)
+}
+
+// shortage returns an error if this node has too few members. Call it only after the node has joined.
+func (n *Node) shortage() error {
+	if n.cfg.Client {
+		return n.follower.Shortage()
+	}
+	return n.lifecycle.Joiner.Shortage()
+}
+
+// onConnected is told when a member has a connection.
+func (n *Node) onConnected(p *peers.Peer) {
+	if n.cfg.Client {
+		n.follower.OnConnected(p)
+	} else {
+		n.members.OnConnected(p)
+	}
+	n.services.changed()
 }

@@ -225,7 +225,7 @@ func TestSimClientInFailover(t *testing.T) {
 				c, _ := cluster.NewCache(client.Node, "c", o)
 				s.Fill(50)
 				victim := nodes[slices.IndexFunc(nodes, func(n *harness.SimNode) bool {
-					return node.Of(n).Inside().ID == node.Of(client).Inside().Members.Follower.Coordinator().ID
+					return node.Of(n).Inside().ID == node.Of(client).Inside().Follower.Coordinator().ID
 				})]
 				key := s.OwnedBy(victim, "c", 1)[0]
 				if err := c.Set(ctx, key, []byte("v")); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/lifecycle"
@@ -67,6 +68,7 @@ type NodeInside struct {
 	Peers     *peers.Peers
 	Members   *members.Members
 	Lifecycle *lifecycle.Lifecycle
+	Follower  *client.Follower
 	Server    *server.Server
 	Listener  *wire.Server
 	Hot       *atomic.Pointer[tally]
@@ -77,7 +79,7 @@ type NodeInside struct {
 
 func (n *Node) Inside() NodeInside {
 	return NodeInside{
-		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.lifecycle, n.server, n.listener,
+		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.lifecycle, n.follower, n.server, n.listener,
 		&n.hot, &n.types, &n.shut, &n.waits.waiters,
 	}
 }

@@ -43,7 +43,7 @@ func (c *Cache[V]) ClearedWithin(d time.Duration) bool {
 		return false
 	}
 	cleared := c.n.caches.Of(ns.Number).Count
-	return cleared > 0 && c.n.clock.Age(cleared) < d || c.n.members.Follower.Behind()
+	return cleared > 0 && c.n.clock.Age(cleared) < d || c.n.follower.Behind()
 }
 
 // Staying reports whether the node has not begun to leave or to close.

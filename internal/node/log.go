@@ -109,7 +109,7 @@ func (n *Node) logLack(before bool) (lacks bool) {
 		return before
 	}
 	what := ""
-	if err := n.lifecycle.Joiner.Shortage(); err != nil {
+	if err := n.shortage(); err != nil {
 		what = err.Error()
 	} else if lost := n.dead(); len(lost) > 0 && n.members.Active() == 1 && !n.cfg.Client {
 		what = fmt.Sprintf("cluster: alone: lost %s of %d members", and(lost), len(lost)+1)

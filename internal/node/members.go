@@ -82,7 +82,7 @@ func (n *Node) Ready() error {
 	}
 	select {
 	case <-n.joined:
-		if err := n.lifecycle.Joiner.Shortage(); err != nil || n.authority.MayAnswer() {
+		if err := n.shortage(); err != nil || n.authority.MayAnswer() {
 			return err
 		}
 		if n.cfg.Fence == 0 && n.members.PatienceNow() > 0 { // or a rush would take all replicas out of the load balancer

@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/datadir"
@@ -59,6 +60,8 @@ type Node struct {
 	events    *events
 	members   *members.Members
 	lifecycle *lifecycle.Lifecycle
+	follower  *client.Follower // nil on a member
+	clients   *client.Clients
 	memory    memory.Reader
 	server    *server.Server
 	listener  *wire.Server
@@ -186,7 +189,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		ID: n.id, Name: cfg.Name, Client: cfg.Client, Label: peers.Label(cfg.Cluster), Credentials: credentials, Speaks: cfg.Env.Speaks,
 		Tasks: n.tasks, Caches: n.caches, Store: n.store, Ends: n.ends, Now: n.clock.Uptime, Log: n.log, Dial: cfg.Env.Dial, Observe: observeRequest,
 		Serve:     func(c *wire.Conn, r wire.Request) { n.server.Serve(c, r) },
-		Connected: func(p *peers.Peer) { n.members.OnConnected(p); n.services.changed() },
+		Connected: n.onConnected,
 		Failed:    func(p *peers.Peer, err error) { n.members.OnDialFailed(p, err) },
 	})
 	n.shared.OnItsWay = n.peers.OnItsWay
@@ -197,7 +200,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	folder, run := lifecycle.NextRun(n.folder)
 	n.members = members.New(members.Config{
 		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
-		NearTTL: cfg.NearTTL, JoinWait: cfg.JoinWait, Patience: max(cfg.Patience, 0), Seeks: seeks, Client: cfg.Client, Folder: folder, Run: run,
+		NearTTL: cfg.NearTTL, Patience: max(cfg.Patience, 0), Seeks: seeks, Client: cfg.Client, Folder: folder, Run: run,
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Ends: n.ends,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, SwitchTakes: cfg.Env.SwitchTakes,
@@ -211,13 +214,21 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches, Ends: n.ends,
 		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members,
 	})
+	following := client.Config{
+		ID: n.id, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Stall: cfg.Env.Stall,
+		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Caches: n.caches, Peers: n.peers, Members: n.members,
+	}
+	n.clients = client.NewClients(following)
+	if cfg.Client {
+		n.follower = client.NewFollower(following)
+	}
 	n.memory = memory.Reader{
 		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots, Members: n.members,
 	}
 	n.server = server.New(server.Config{
 		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Memory: &n.memory, Topics: &n.topics,
+		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
 		CheckValue: n.checkValue, DeleteAgain: n.deleteAgain, Ask: n.onAsk, Service: n.onService, Observe: observeServe,
 	})
 }

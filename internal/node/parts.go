@@ -3,6 +3,7 @@ package node
 import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/latency"
@@ -29,6 +30,7 @@ type Parts struct {
 	Contents  *contents.Contents
 	Members   *members.Members
 	Lifecycle *lifecycle.Lifecycle
+	Clients   *client.Clients
 	Server    *server.Server
 	Revoked   *latency.Histogram
 }
@@ -48,6 +50,7 @@ func (n *Node) Parts() *Parts {
 		Contents:  n.contents,
 		Members:   n.members,
 		Lifecycle: n.lifecycle,
+		Clients:   n.clients,
 		Server:    n.server,
 		Revoked:   &n.revoked,
 	}

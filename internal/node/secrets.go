@@ -56,5 +56,9 @@ func (n *Node) SetSecrets(secret string, old ...string) error {
 		derived, _ := deriveKeys(folderKeys, secret, old) // gossipKeys has checked them
 		n.folder.SetSecrets(derived)
 	}
-	return n.members.SetGossipKeys(keys)
+	if n.cfg.Client {
+		n.follower.SetKeys(keys)
+		return nil
+	}
+	return n.members.Gossip.SetKeys(keys)
 }

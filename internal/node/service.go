@@ -93,7 +93,7 @@ func (n *Node) serviceMembers() (list []messaging.Remote) {
 func (n *Node) serviceClients() (list []messaging.Remote) {
 	n.services.adding.Lock()
 	defer n.services.adding.Unlock()
-	for _, c := range append(n.members.Clients.Conns(), n.services.refused...) {
+	for _, c := range append(n.clients.Conns(), n.services.refused...) {
 		if c.Err() == nil && compat.ForPeer(c.PeerVersion()).HasServices() {
 			list = append(list, messaging.Remote{ID: uint64(peers.SenderOf(c.Peer())), Client: true, Conn: c})
 		}

@@ -122,7 +122,7 @@ func (c Config) history() *gossip.History {
 func (n *Node) join(ctx context.Context) error {
 	join := n.lifecycle.Joiner.Join
 	if n.cfg.Client {
-		join = n.members.Follower.AwaitTable
+		join = n.follower.AwaitTable
 	}
 	if err := join(ctx); err != nil {
 		return err

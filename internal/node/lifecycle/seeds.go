@@ -141,14 +141,8 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 	return errors.New(text)
 }
 
-// Shortage returns an error if this node has too few members. Call it only after Join.
+// Shortage returns an error if this node, which is no client, has too few members. Call it only after Join.
 func (j *Joiner) Shortage() error {
-	if j.Client {
-		if err := j.Members.Follower.Unserved(); err != nil || j.Members.Active() >= j.MinMembers {
-			return err
-		}
-		return fmt.Errorf("cluster: %d of %d members (MinMembers)", j.Members.Active(), j.MinMembers)
-	}
 	if answering := j.Authority.Answering(j.Clock.Uptime()); answering < j.Fence {
 		return fmt.Errorf("cluster: below the fence: %d of %d members answer", answering, j.Fence)
 	}

@@ -40,17 +40,23 @@ func (m *Members) Knowledge() []byte {
 	return m.appendLossReport(b)
 }
 
+// DecodeRecords reads a list of records.
+func DecodeRecords(d *codec.Decoder) (list []roster.Record) {
+	count := d.Length(minRecord)
+	if count > maxRecords {
+		d.Fail()
+		return nil
+	}
+	for range count {
+		list = append(list, roster.DecodeRecord(d))
+	}
+	return list
+}
+
 // learn takes in what another node knows. The first record is its own.
 func (m *Members) learn(from protocol.Member, body []byte) error {
 	d := codec.NewDecoder(body)
-	count := d.Length(minRecord)
-	if count > maxRecords {
-		return codec.ErrMalformed
-	}
-	list := make([]roster.Record, count)
-	for i := range list {
-		list[i] = roster.DecodeRecord(&d)
-	}
+	list := DecodeRecords(&d)
 	gens := codec.DecodeGenerations(&d, m.Caches)
 	missing := roster.DecodeMissing(&d, m.Clock.Uptime())
 	lost := m.decodeLossReport(&d)
@@ -59,11 +65,11 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 	}
 	m.Caches.MergeAll(gens)
 	for i := range list {
-		if !m.believes(&list[i]) || i == 0 && list[0].ID != from {
+		if !m.Believes(&list[i]) || i == 0 && list[0].ID != from {
 			return errNotItself
 		}
 	}
-	if count > 0 {
+	if len(list) > 0 {
 		m.Heard(roster.FromItself, list[0])
 		m.Heard(roster.FromOthers, list[1:]...)
 	}

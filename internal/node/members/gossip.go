@@ -22,7 +22,7 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 	self := m.Self()
 	cfg.ID, cfg.Meta, cfg.Logger = GossipID(&self), self.Append(nil, m.Peers.Credentials()), m.Log
 	cfg.Foreign = func(label string) string { return peers.Foreign(cfg.Label, label) }
-	cfg.LocalState = func(bool) []byte { return m.gossipState() }
+	cfg.LocalState = func(bool) []byte { return m.Differences.gossipState() }
 	cfg.MergeState = func(b []byte, _ bool) { m.OnGossipState(b) }
 	cfg.OnEvent = m.OnGossip
 	if choose := cfg.Readvertise; choose != nil {
@@ -38,12 +38,13 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 		return fmt.Errorf("cluster: %w", err) // names the field
 	}
 	m.Gossip = g
+	m.Reach.Gossip = g
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
 	m.spreadState()
 	m.Tasks.Go(m.watch)
 	m.Tasks.Go(m.heartbeat)
 	m.Tasks.Go(m.BackupLeases.renewLease)
-	m.Tasks.Go(m.Reach.watchReach)
+	m.Tasks.Go(m.Reach.Watch)
 	return nil
 }
 
@@ -85,12 +86,12 @@ func (m *Members) hear(e gossip.Event) {
 			"member", e.Member.ID, "its version", rec.Speaks.Major, "own version", codec.Protocol.Major)
 		return
 	}
-	if !m.believes(&rec) || GossipID(&rec) != e.Member.ID {
+	if !m.Believes(&rec) || GossipID(&rec) != e.Member.ID {
 		m.Log.Warn("cluster: a member's metadata was not written by that member", "member", e.Member.ID)
 		return
 	}
 	rec.Gossip = e.Member.Addr
-	m.Reach.noteRecord(&rec)
+	m.Reach.NoteRecord(&rec)
 	// Anybody can say that a member has left: only the record is signed.
 	if e.Kind == gossip.Failed || e.Kind == gossip.Left && rec.State != roster.Left {
 		m.confirmDead(rec.ID)
@@ -116,7 +117,7 @@ func (m *Members) GossipListsMember() bool {
 		d := codec.NewDecoder(g.Meta)
 		rec := roster.DecodeRecord(&d)
 		usable := d.Err() == nil && compat.SameMajor(rec.Speaks, codec.Protocol) && GossipID(&rec) == g.ID
-		return usable && rec.InTable() && !m.Gone(rec.ID) && m.believes(&rec)
+		return usable && rec.InTable() && !m.Gone(rec.ID) && m.Believes(&rec)
 	})
 }
 
@@ -132,9 +133,9 @@ func (m *Members) OnGossipState(b []byte) {
 	m.Caches.MergeAll(gens)
 	member := d.String()
 	if !Query(m, func(r *roster.Roster) bool { return r.DialsLater(member) }) {
-		m.Reach.noteExchange(member)
+		m.Reach.NoteExchange(member)
 	}
-	m.compareOpened(member, &d)
+	m.Differences.CompareOpened(member, &d)
 }
 
 // spreadState puts this node's record into its gossip metadata. One caller does so at a time,

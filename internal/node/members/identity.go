@@ -31,9 +31,9 @@ func NewIdentity(secret string, old []string) (protocol.Member, *wire.Credential
 	return roster.IDOf(c.Identity()), c, nil
 }
 
-// believes reports whether a record is from the member that it is about. Without a secret
+// Believes reports whether a record is from the member that it is about. Without a secret
 // everything is believed. The roster ignores records of another major version.
-func (m *Members) believes(rec *roster.Record) bool {
+func (m *Members) Believes(rec *roster.Record) bool {
 	return m.Peers.Credentials() == nil || !compat.SameMajor(rec.Speaks, codec.Protocol) ||
 		Query(m, func(r *roster.Roster) bool { return r.Has(rec) }) || rec.Signed()
 }

@@ -97,7 +97,7 @@ func (m *Members) saidBy(from protocol.Member, b []byte) (rec roster.Record, the
 
 func (m *Members) decodeSaidBy(from protocol.Member, d *codec.Decoder) (rec roster.Record, theirs roster.Terms, err error) {
 	rec, theirs = roster.DecodeRecord(d), roster.DecodeTerms(d)
-	if err = d.Err(); err == nil && (rec.ID != from || !m.believes(&rec)) {
+	if err = d.Err(); err == nil && (rec.ID != from || !m.Believes(&rec)) {
 		err = errNotItself
 	}
 	return rec, theirs, err

@@ -16,14 +16,8 @@
 //   - missing.go keeps what the merge with a missing member needs.
 //   - confirm.go dials a member that seems dead, before the roster drops it. heartbeat.go does that for a silent one.
 //   - inquiry.go asks the members about a departure that this node has not witnessed.
-//   - Reach (reach.go) finds out whether the others reach this node at the addresses that it advertises.
 //   - age.go ends the minute in which an active node is new, and old members keep extra backups of its slots.
-//   - settings.go and opened.go log the settings that differ between members.
-//
-// # Clients
-//
-//   - Follower finds members for a client (seek.go), and keeps its table equal to theirs (follow.go).
-//   - Clients (clients.go) is the members' side of that.
+//   - Differences (settings.go, opened.go) logs the settings that differ between members.
 //
 // # Keeping the authority
 //
@@ -47,6 +41,7 @@ import (
 	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/reach"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -63,11 +58,11 @@ type Config struct {
 	Zone   string
 	Speaks wire.Version // zero: this version of the protocol
 	roster.Settings
-	NearTTL, JoinWait time.Duration
-	Patience          time.Duration // 0: none
-	Seeks             bool          // the node has seeds
-	Client            bool
-	Folder, Run       uint64 // as in roster.Record
+	NearTTL     time.Duration
+	Patience    time.Duration // 0: none
+	Seeks       bool          // the node has seeds
+	Client      bool
+	Folder, Run uint64 // as in roster.Record
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group
@@ -105,11 +100,10 @@ type Members struct {
 	view   atomic.Pointer[View]
 
 	// The parts. Each one says which lock guards it.
-	Follower     *Follower // nil on a member
-	Clients      Clients
 	BackupLeases BackupLeases
 	Pinger       Pinger
-	Reach        Reach
+	Reach        *reach.Reach
+	Differences  Differences
 	news         news
 
 	// mu guards roster, lost, doubt, restUntil, writes to view, and the state of BackupLeases. It is held while the slots switch
@@ -125,7 +119,6 @@ type Members struct {
 	exchanged   atomic.Bool   // see HasExchanged
 	oldAt       atomic.Int64  // when this node turns old; 0: it is not active yet, or old already
 
-	logged    loggedOnce
 	spreading chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
 	changed   chan struct{} // see progress
 	beats     chan struct{} // has room for one; the watchdog wakes the heartbeat
@@ -137,13 +130,10 @@ func New(cfg Config) *Members {
 	self := roster.Record{Speaks: cmp.Or(cfg.Speaks, codec.Protocol), ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
 	self.Folder, self.Run = cfg.Folder, cfg.Run
 	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1), beats: make(chan struct{}, 1)}
-	m.Clients = Clients{m: m, conns: make(map[*wire.Conn]bool)}
 	m.BackupLeases = BackupLeases{m: m, connected: make(chan struct{}, 1)}
 	m.Pinger = Pinger{m: m, uncounted: make(map[protocol.Member]codec.Pong)}
-	m.Reach = Reach{m: m, witnesses: make(map[string]*witness)}
-	if cfg.Client {
-		m.Follower = &Follower{m: m, lost: make(chan struct{}, 1)}
-	}
+	m.Reach = reach.New(reach.Config{Name: cfg.Name, Log: cfg.Log, Now: cfg.Clock.Uptime, Peers: cfg.Peers, Self: m.Self, Stall: cfg.Stall})
+	m.Differences = Differences{m: m}
 	m.roster = roster.New(self, cfg.Seeks)
 	m.roster.SetPatience(cfg.Patience)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))

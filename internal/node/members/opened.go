@@ -18,10 +18,10 @@ import (
 
 // gossipState is what this node tells a neighbour: generations, its name, and how it has
 // opened its caches.
-func (m *Members) gossipState() []byte {
-	b := codec.AppendGenerations(nil, m.Caches.List(), m.Caches)
-	b = codec.AppendString(b, m.Name)
-	for _, s := range m.Caches.All() {
+func (df *Differences) gossipState() []byte {
+	b := codec.AppendGenerations(nil, df.m.Caches.List(), df.m.Caches)
+	b = codec.AppendString(b, df.m.Name)
+	for _, s := range df.m.Caches.All() {
 		p := s.Opened.Load()
 		if p == nil {
 			continue
@@ -30,12 +30,12 @@ func (m *Members) gossipState() []byte {
 		b = codec.AppendDuration(b, p.TTL)
 		b = codec.AppendString(b, p.Codec)
 	}
-	return m.appendReserves(b)
+	return df.AppendReserves(b)
 }
 
-// appendReserves appends the rows of the reserves that the application here has asked for.
-func (m *Members) appendReserves(b []byte) []byte {
-	for name, part := range m.Caches.OwnReserves() {
+// AppendReserves appends the rows of the reserves that the application here has asked for.
+func (df *Differences) AppendReserves(b []byte) []byte {
+	for name, part := range df.m.Caches.OwnReserves() {
 		b = codec.AppendString(b, "")
 		b = codec.AppendDuration(b, time.Duration(part*float64(time.Second)))
 		b = codec.AppendString(b, name)
@@ -43,26 +43,26 @@ func (m *Members) appendReserves(b []byte) []byte {
 	return b
 }
 
-// compareOpened reads how a neighbour has opened its caches.
-func (m *Members) compareOpened(member string, d *codec.Decoder) {
+// CompareOpened reads how a neighbour has opened its caches.
+func (df *Differences) CompareOpened(member string, d *codec.Decoder) {
 	for range codec.MaxCaches + cache.MaxReserves + 1 { // nobody has more
 		if !d.More() {
 			break
 		}
 		name := d.Bytes()
-		s := m.Caches.Get(codec.Text(name))
+		s := df.m.Caches.Get(codec.Text(name))
 		theirs := registry.Opened{TTL: d.Duration(), Codec: d.String()}
 		if d.Failed() {
 			return
 		}
 		if part := theirs.TTL.Seconds(); len(name) == 0 && part > 0 && part <= 1 && len(theirs.Codec) <= codec.MaxCacheName {
-			_ = m.Caches.Reserve(theirs.Codec, part, false) // beyond the limit, this node's own reserves count
+			_ = df.m.Caches.Reserve(theirs.Codec, part, false) // beyond the limit, this node's own reserves count
 		}
 		if s == nil {
 			continue
 		}
 		if own := s.Opened.Load(); own != nil {
-			m.logDifferences([]difference{
+			df.logDifferences([]difference{
 				{member, "TTL", s.Name, theirs.TTL, own.TTL, "that of the node that sets"},
 				{member, "Codec", s.Name, encoding(theirs.Codec), encoding(own.Codec), "each on its own node"},
 			})

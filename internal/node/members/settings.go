@@ -13,6 +13,12 @@ import (
 // Some settings should be the same on all nodes (roster.Settings, opened.go). Each node
 // logs the differences that it finds.
 
+// Differences compares this node's settings with those of the others. It needs no lock.
+type Differences struct {
+	m      *Members
+	logged LoggedOnce
+}
+
 // difference is a setting that is not the same on two members.
 type difference struct {
 	member, setting string
@@ -23,28 +29,28 @@ type difference struct {
 
 // compareSettings logs how a member's settings differ from this node's. A member with this
 // node's name is an earlier run of it: gossip may still list one whose start failed.
-func (m *Members) compareSettings(o *roster.Record) {
-	if o.Name == m.Name {
+func (df *Differences) compareSettings(o *roster.Record) {
+	if o.Name == df.m.Name {
 		return
 	}
 	backupsInForce := "the higher"
-	if m.Backups > o.BackupLimit() {
+	if df.m.Backups > o.BackupLimit() {
 		backupsInForce = fmt.Sprint(o.BackupLimit(), " while that member runs an older version")
 	}
 	failoverInForce := "the larger"
 	if !compat.ForPeer(o.Speaks).HasFailover() {
 		failoverInForce = "neither while that member runs an older version"
 	}
-	m.logDifferences([]difference{
-		{o.Name, "Backups", "", o.Backups, m.Backups, backupsInForce},
-		{o.Name, "MaxValue", "", o.MaxValue, m.MaxValue, "the lower"},
-		{o.Name, "Fence", "", o.Fence, m.Fence, "each on its own node"},
-		{o.Name, "Failover", "", timing.Wanted(o.Failover, 0), timing.Wanted(m.Failover, 0), failoverInForce},
+	df.logDifferences([]difference{
+		{o.Name, "Backups", "", o.Backups, df.m.Backups, backupsInForce},
+		{o.Name, "MaxValue", "", o.MaxValue, df.m.MaxValue, "the lower"},
+		{o.Name, "Fence", "", o.Fence, df.m.Fence, "each on its own node"},
+		{o.Name, "Failover", "", timing.Wanted(o.Failover, 0), timing.Wanted(df.m.Failover, 0), failoverInForce},
 	})
 }
 
-// loggedOnce are the differences and refusals that have been logged.
-type loggedOnce struct {
+// LoggedOnce are the differences and refusals that have been logged.
+type LoggedOnce struct {
 	list  sync.Map
 	count atomic.Int32
 }
@@ -52,8 +58,8 @@ type loggedOnce struct {
 // maxDifferences is how many are logged.
 const maxDifferences = 256
 
-// first notes a line, and reports whether it has to be logged.
-func (l *loggedOnce) first(line any) bool {
+// First notes a line, and reports whether it has to be logged.
+func (l *LoggedOnce) First(line any) bool {
 	if l.count.Load() >= maxDifferences {
 		return false
 	}
@@ -65,15 +71,15 @@ func (l *loggedOnce) first(line any) bool {
 }
 
 // logDifferences logs the settings that differ, each once.
-func (m *Members) logDifferences(list []difference) {
+func (df *Differences) logDifferences(list []difference) {
 	for _, d := range list {
-		if d.theirs == d.own || !m.logged.first(d) {
+		if d.theirs == d.own || !df.logged.First(d) {
 			continue
 		}
 		args := []any{"setting", d.setting, "member", d.member, "there", d.theirs, "here", d.own, "counts", d.counts}
 		if d.cache != "" {
 			args = append(args, "cache", d.cache)
 		}
-		m.Log.Warn("cluster: a setting is not the same on all members", args...)
+		df.m.Log.Warn("cluster: a setting is not the same on all members", args...)
 	}
 }

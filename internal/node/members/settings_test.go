@@ -13,8 +13,9 @@ import (
 func TestLogHasNoDifferenceWithItself(t *testing.T) {
 	var out bytes.Buffer
 	m := &Members{Config: Config{Name: "n1", Settings: roster.Settings{MaxValue: 2000}, Log: slog.New(slog.NewTextHandler(&out, nil))}}
+	df := Differences{m: m}
 	for _, name := range []string{"n1", "n2"} {
-		m.compareSettings(&roster.Record{Name: name, Settings: roster.Settings{MaxValue: 1000}})
+		df.compareSettings(&roster.Record{Name: name, Settings: roster.Settings{MaxValue: 1000}})
 	}
 	if got := out.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "member=n2") {
 		t.Errorf("it logs\n%s", got)

@@ -103,7 +103,7 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 // follow does the rest, without the lock.
 func (m *Members) follow(e *roster.Effects, finish func()) {
 	for i := range e.Found {
-		m.compareSettings(&e.Found[i])
+		m.Differences.compareSettings(&e.Found[i])
 		v := m.View()
 		joinsAlone := len(v.Table.Reach) <= len(v.Table.Members)+1 || v.WaveLeader() == 0
 		if e.Found[i].State == roster.Joining && joinsAlone {
@@ -173,7 +173,7 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 		m.lost = losses{}
 	}
 	v := newView(m.ID, t, m.Rings, m.Peers.Get)
-	v.outline = m.roster.Outline(m.Clock.Uptime())
+	v.Outline = m.roster.Outline(m.Clock.Uptime())
 	if !t.Anew {
 		m.inheritGivers(v, old)
 	}

@@ -29,7 +29,7 @@ type View struct {
 	MaxValue int            // the longest value that all members keep
 	Compat   compat.Table   // what the versions of the members allow
 	Replaced chan struct{}  // closed when there is a newer view
-	outline  roster.Outline // for clients
+	Outline  roster.Outline // for clients
 
 	zones map[string]string // by name; nil: they do not count
 
@@ -54,10 +54,10 @@ func (v *View) Owner(slot int) *Holder {
 }
 
 // Records returns those of the table's members, and of the joining ones. Do not change them.
-func (v *View) Records() []roster.Record { return v.outline.Records }
+func (v *View) Records() []roster.Record { return v.Outline.Records }
 
 // HasLeft reports whether a member had said goodbye shortly before this table.
-func (v *View) HasLeft(id protocol.Member) bool { return slices.Contains(v.outline.Goodbyes, id) }
+func (v *View) HasLeft(id protocol.Member) bool { return slices.Contains(v.Outline.Goodbyes, id) }
 
 // Has reports whether a member is in the table.
 func (v *View) Has(id protocol.Member) bool { return slices.Contains(v.Table.Members, id) }

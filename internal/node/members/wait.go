@@ -37,13 +37,9 @@ func (m *Members) NoteProgress() {
 	tasks.Signal(m.changed)
 }
 
-// OnConnected is told when a member has a connection.
+// OnConnected is told when a member has a connection to this one, which is no client.
 func (m *Members) OnConnected(p *peers.Peer) {
-	if m.Client {
-		m.Follower.connected(p)
-		return
-	}
-	m.Reach.witness(p.Name, func(w *witness, _ time.Duration) { w.weReached = true })
+	m.Reach.OnConnected(p.Name)
 	m.NoteProgress()
 	m.introduce(p)
 	m.Pinger.pings(p)

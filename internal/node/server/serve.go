@@ -75,7 +75,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		s.serveSlow(from, c, r, s.Peers.OnRelay)
 	case codec.KindTable:
 		id := r.ID
-		s.Members.Clients.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindTable, id, reply, err) })
+		s.Clients.OnTable(c, r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindTable, id, reply, err) })
 	case codec.KindClear:
 		err = s.onClientsClear(c, r)
 	case codec.KindService:

@@ -23,6 +23,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/hlc"
@@ -55,6 +56,7 @@ type Config struct {
 	Contents  *contents.Contents
 	Members   *members.Members
 	Lifecycle *lifecycle.Lifecycle
+	Clients   *client.Clients
 	Memory    *memory.Reader
 	Topics    *wake.Topics // the store wakes those of its entries, and a slot that is lost wakes its number
 

@@ -1,4 +1,4 @@
-package members
+package client
 
 import (
 	"context"
@@ -58,16 +58,8 @@ func (k *seeking) remember(records []roster.Record) {
 	k.known = k.known[:min(len(k.known), maxKnown)]
 }
 
-// SetGossipKeys changes the keys of gossip, or those with which a client asks its seeds.
-func (m *Members) SetGossipKeys(keys [][]byte) error {
-	if m.Follower == nil {
-		return m.Gossip.SetKeys(keys)
-	}
-	m.Follower.setKeys(keys)
-	return nil
-}
-
-func (f *Follower) setKeys(keys [][]byte) {
+// SetKeys changes the keys with which a client asks its seeds.
+func (f *Follower) SetKeys(keys [][]byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.seeds.Keys = keys
@@ -103,7 +95,7 @@ func (f *Follower) survey(ctx context.Context) {
 	f.mu.Unlock()
 	answers, err := gossip.Survey(ctx, cfg, f.dial)
 	if err != nil { // Follow has checked all but the addresses that members have told
-		f.m.Log.Warn("cluster: the address of a member cannot be used", "err", err)
+		f.Log.Warn("cluster: the address of a member cannot be used", "err", err)
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.known = nil
@@ -114,13 +106,13 @@ func (f *Follower) survey(ctx context.Context) {
 	for seed, list := range answers {
 		if slices.Contains(join, seed.Entry) {
 			outcomes = append(outcomes, seed)
-		} else if seed.Refused() && f.m.logged.first("refused at "+seed.Addr) {
-			f.m.Log.Warn("cluster: the node at a lost member's address is refused: "+seed.Err.Error(), "addr", seed.Addr)
+		} else if seed.Refused() && f.logged.First("refused at "+seed.Addr) {
+			f.Log.Warn("cluster: the node at a lost member's address is refused: "+seed.Err.Error(), "addr", seed.Addr)
 		}
 		before := len(named)
 		if named = f.appendNamed(named, list); len(named) > before {
 			f.consider(named, nil)
-			for end := f.m.Clock.Uptime() + candidatesFor; !f.served() && f.m.Clock.Uptime() < end && ctx.Err() == nil; {
+			for end := f.Clock.Uptime() + candidatesFor; !f.served() && f.Clock.Uptime() < end && ctx.Err() == nil; {
 				tasks.Sleep(ctx, 5*time.Millisecond)
 			}
 		}
@@ -139,7 +131,7 @@ func (f *Follower) appendNamed(named []roster.Record, list []gossip.Member) []ro
 		d := codec.NewDecoder(member.Meta)
 		rec := roster.DecodeRecord(&d)
 		usable := d.Err() == nil && rec.ID != 0 && rec.State != roster.Left && rec.Peer != "" && len(named) < gossip.MaxMembers
-		if usable && !slices.ContainsFunc(named, func(o roster.Record) bool { return o.ID == rec.ID }) && f.m.believes(&rec) {
+		if usable && !slices.ContainsFunc(named, func(o roster.Record) bool { return o.ID == rec.ID }) && f.Members.Believes(&rec) {
 			named = append(named, rec)
 		}
 	}
@@ -163,18 +155,18 @@ func (f *Follower) consider(named []roster.Record, outcomes []gossip.Seed) {
 	}
 	f.candidates = named
 	f.choose(true)
-	f.m.NoteProgress()
+	f.Members.NoteProgress()
 }
 
 // AwaitTable returns when a client has a table, and has had the time to connect to its members.
 func (f *Follower) AwaitTable(ctx context.Context) error {
-	start := f.m.Clock.Uptime()
+	start := f.Clock.Uptime()
 	var ready, hopeless bool
-	f.m.Until(ctx, func() bool {
+	f.Members.Until(ctx, func() bool {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		now := f.m.Clock.Uptime()
-		ready, hopeless = f.ready(now), f.hopeless(now >= start+f.m.JoinWait)
+		now := f.Clock.Uptime()
+		ready, hopeless = f.ready(now), f.hopeless(now >= start+f.JoinWait)
 		return ready || hopeless
 	})
 	if ready {
@@ -259,4 +251,12 @@ func (f *Follower) Unserved() error {
 		return nil
 	}
 	return f.unserved()
+}
+
+// Shortage returns an error if no member serves this client, or there are too few.
+func (f *Follower) Shortage() error {
+	if err := f.Unserved(); err != nil || f.Members.Active() >= f.MinMembers {
+		return err
+	}
+	return fmt.Errorf("cluster: %d of %d members (MinMembers)", f.Members.Active(), f.MinMembers)
 }

@@ -1,4 +1,4 @@
-package members
+package client
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -40,11 +41,14 @@ var errTooManyClients = fmt.Errorf("cluster: the member has %d clients, which is
 
 // Clients answers the clients that follow this member, and keeps their connections. Its own mu guards them.
 type Clients struct {
-	m *Members
+	Config
 
 	mu    sync.Mutex          // guards conns
 	conns map[*wire.Conn]bool // true while a request is open
 }
+
+// NewClients returns a member's side, without clients.
+func NewClients(cfg Config) *Clients { return &Clients{Config: cfg, conns: make(map[*wire.Conn]bool)} }
 
 // Count counts the clients that are connected to this member.
 func (cl *Clients) Count() int {
@@ -69,7 +73,7 @@ func (cl *Clients) admit(c *wire.Conn) (held bool, err error) {
 		if len(cl.conns) >= maxClients {
 			return false, errTooManyClients
 		}
-		cl.m.Tasks.Go(func(ctx context.Context) { // ends with the connection
+		cl.Tasks.Go(func(ctx context.Context) { // ends with the connection
 			select {
 			case <-c.Done():
 			case <-ctx.Done():
@@ -95,31 +99,31 @@ func (cl *Clients) answered(c *wire.Conn) {
 func (cl *Clients) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) {
 	d := codec.NewDecoder(body)
 	had := marks{outline: d.Uint64(), clears: d.Uint64()}
-	clock := cl.m.Clock.Present() // the stamps of an older client have moved this clock to its own
+	clock := cl.Clock.Present() // the stamps of an older client have moved this clock to its own
 	if compat.ForPeer(c.PeerVersion()).HasClientClock() && d.More() {
 		clock = d.Uvarint()
 	}
-	if cl.m.compareOpened("", &d); d.Failed() {
+	if cl.Members.Differences.CompareOpened("", &d); d.Failed() {
 		done(nil, codec.ErrMalformed)
 		return
 	}
-	cl.m.Clock.ExpectFrom(clock)
+	cl.Clock.ExpectFrom(clock)
 	held, err := cl.admit(c)
 	if err != nil {
-		cl.m.Log.Warn("cluster: a client is refused", "limit", maxClients)
+		cl.Log.Warn("cluster: a client is refused", "limit", maxClients)
 		done(nil, err)
-		cl.m.Tasks.Go(func(context.Context) { c.Close() }) // ends within 2 s
+		cl.Tasks.Go(func(context.Context) { c.Close() }) // ends within 2 s
 		return
 	}
-	v := cl.m.View()
-	if !held || had.outline != outlineMark(v) || had.clears != cl.m.Caches.ClearsDigest() {
+	v := cl.Members.View()
+	if !held || had.outline != outlineMark(v) || had.clears != cl.Caches.ClearsDigest() {
 		if held {
 			cl.answered(c)
 		}
 		done(cl.tableFor(had), nil)
 		return
 	}
-	cl.m.Tasks.Go(func(ctx context.Context) { // ends after holdFor
+	cl.Tasks.Go(func(ctx context.Context) { // ends after holdFor
 		t := time.NewTimer(holdFor)
 		defer t.Stop()
 		select {
@@ -143,7 +147,7 @@ func (k marks) append(b []byte) []byte {
 }
 
 // outlineMark changes with the table's members, and with those that are joining.
-func outlineMark(v *View) uint64 {
+func outlineMark(v *members.View) uint64 {
 	mark := v.Table.Digest
 	for _, id := range v.Table.Reach {
 		mark += uint64(id)
@@ -153,26 +157,26 @@ func outlineMark(v *View) uint64 {
 
 // tableFor encodes the answer to a client.
 func (cl *Clients) tableFor(had marks) []byte {
-	v, flags := cl.m.View(), byte(0)
-	if v.Has(cl.m.ID) {
+	v, flags := cl.Members.View(), byte(0)
+	if v.Has(cl.ID) {
 		flags |= flagSeated
 	}
-	now := marks{outline: outlineMark(v), clears: cl.m.Caches.ClearsDigest()}
+	now := marks{outline: outlineMark(v), clears: cl.Caches.ClearsDigest()}
 	if now.outline != had.outline {
 		flags |= flagOutline
 	}
-	if cl.m.Authority.MayAnswer() {
+	if cl.Authority.MayAnswer() {
 		flags |= flagServes
 	}
 	if now.clears != had.clears {
 		flags |= flagClears
 	}
-	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), cl.m.Clock.Present())
+	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), cl.Clock.Present())
 	if flags&flagOutline != 0 {
-		b = appendOutline(b, v.outline)
+		b = appendOutline(b, v.Outline)
 	}
 	if flags&flagClears != 0 {
-		b = codec.AppendGenerations(b, cl.m.Caches.List(), cl.m.Caches)
+		b = codec.AppendGenerations(b, cl.Caches.List(), cl.Caches)
 	}
 	return b
 }
@@ -198,7 +202,7 @@ func (f *Follower) decodeReport(b []byte, last report) (r report, clock uint64, 
 		r.Outline = decodeOutline(&d)
 	}
 	if flags&flagClears != 0 {
-		r.generations = codec.DecodeGenerations(&d, f.m.Caches)
+		r.generations = codec.DecodeGenerations(&d, f.Caches)
 	}
 	return r, clock, d.Err()
 }
@@ -216,14 +220,7 @@ func appendOutline(b []byte, o roster.Outline) []byte {
 }
 
 func decodeOutline(d *codec.Decoder) (o roster.Outline) {
-	count := d.Length(minRecord)
-	if count > maxRecords {
-		d.Fail()
-		return o
-	}
-	for range count {
-		o.Records = append(o.Records, roster.DecodeRecord(d))
-	}
+	o.Records = members.DecodeRecords(d)
 	for range d.Length(8) {
 		o.Goodbyes = append(o.Goodbyes, d.Member())
 	}

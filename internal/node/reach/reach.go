@@ -1,20 +1,4 @@
-package members
-
-import (
-	"cmp"
-	"context"
-	"fmt"
-	"maps"
-	"slices"
-	"sync"
-	"time"
-
-	"github.com/peercache/peercache/internal/node/roster"
-	"github.com/peercache/peercache/internal/node/tasks"
-	"github.com/peercache/peercache/internal/timing"
-)
-
-// A node finds out whether the others reach it at the addresses that it advertises.
+// Package reach finds out whether the others reach this node at the addresses that it advertises.
 //
 // Every node dials every member that gossip names. An exchange of gossip state with another node
 // proves that this one runs and knows of us, whichever side has dialed. If such exchanges go on and
@@ -24,6 +8,26 @@ import (
 // A partition or a pause stops the exchanges too, and a relayed connection counts like a direct
 // one. A node that has connected once is never a witness again. So an address that stops working
 // later looks like a partition, and is reported as one.
+//
+// The package owns only that evidence, which package members reports to it. It may call peers and gossip.
+package reach
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/timing"
+)
 
 const (
 	// Exchanges count only if they are exchangeGap apart. A burst after a pause counts once.
@@ -67,9 +71,20 @@ type witness struct {
 	logged    bool // that this node cannot reach it
 }
 
+// Config is what Reach needs of the node.
+type Config struct {
+	Name  string
+	Log   *slog.Logger
+	Now   func() time.Duration
+	Peers *peers.Peers
+	Self  func() roster.Record // has the advertised addresses
+	Stall func()               // lets a test hold up a goroutine, as if the process were stopped
+}
+
 // Reach is the evidence on who reaches whom. Its own mu guards it.
 type Reach struct {
-	m *Members
+	Config
+	Gossip *gossip.Gossip // is set before Watch runs
 
 	mu        sync.Mutex          // guards all below; no other lock is taken with it
 	witnesses map[string]*witness // by name, because gossip state has only that
@@ -78,12 +93,15 @@ type Reach struct {
 	reached   bool                // some witness has connected
 }
 
+// New returns a Reach without evidence.
+func New(cfg Config) *Reach { return &Reach{Config: cfg, witnesses: make(map[string]*witness)} }
+
 // witness changes what is known about another node.
 func (r *Reach) witness(name string, change func(w *witness, now time.Duration)) {
-	if name == r.m.Name || name == "" || len(name) > roster.MaxName {
+	if name == r.Name || name == "" || len(name) > roster.MaxName {
 		return
 	}
-	now := r.m.Clock.Uptime()
+	now := r.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w := r.witnesses[name]
@@ -103,9 +121,9 @@ func (r *Reach) makeRoomForWitness() {
 	if len(all) < maxWitnesses {
 		return
 	}
-	for _, p := range r.m.Peers.All() {
+	for _, p := range r.Peers.All() {
 		if w := all[p.Name]; w != nil {
-			w.seen = r.m.Clock.Uptime()
+			w.seen = r.Now()
 		}
 	}
 	names := slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Compare(all[a].seen, all[b].seen) })
@@ -114,11 +132,13 @@ func (r *Reach) makeRoomForWitness() {
 	}
 }
 
-func (r *Reach) noteRecord(rec *roster.Record) {
+// NoteRecord is told what gossip says about a node.
+func (r *Reach) NoteRecord(rec *roster.Record) {
 	r.witness(rec.Name, func(w *witness, _ time.Duration) { w.state, w.peer = rec.State, rec.Peer })
 }
 
-func (r *Reach) noteExchange(name string) {
+// NoteExchange is told of each exchange of gossip state with a node that would dial this one.
+func (r *Reach) NoteExchange(name string) {
 	r.witness(name, func(w *witness, now time.Duration) {
 		w.add(now)
 		r.all.add(now)
@@ -131,12 +151,17 @@ func (r *Reach) OnAccepted(name string) {
 	r.witness(name, func(w *witness, _ time.Duration) { w.reachedUs, r.reached = true, true })
 }
 
+// OnConnected is told when this node has a connection to another one.
+func (r *Reach) OnConnected(name string) {
+	r.witness(name, func(w *witness, _ time.Duration) { w.weReached = true })
+}
+
 // AddressError returns an error if other nodes cannot reach this one at what it advertises.
 //
 // If some node has reached this one, a joining node that cannot is no reason. That one does not
 // start, and must not make a whole cluster unready.
 func (r *Reach) AddressError() error {
-	self, now := r.m.Self(), r.m.Clock.Uptime()
+	self, now := r.Self(), r.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	unreached := ""
@@ -155,31 +180,31 @@ func (r *Reach) AddressError() error {
 	if unreached != "" {
 		return fmt.Errorf("cluster: %s cannot reach this node at %s: check Advertise, and that the port of Peer is open", unreached, self.Peer)
 	}
-	if r.all.at(now) >= gossipExchanges && !r.m.Gossip.Reached() {
+	if r.all.at(now) >= gossipExchanges && !r.Gossip.Reached() {
 		return fmt.Errorf("cluster: no member reaches this node's gossip at %s: check Advertise, and that the port of Bind is open", self.Gossip)
 	}
 	return nil
 }
 
-// watchReach logs what the evidence says, until ctx ends. Gossip exchanges state only every ten
+// Watch logs what the evidence says, until ctx ends. Gossip exchanges state only every ten
 // seconds, so it asks for more exchanges while it is in doubt.
-func (r *Reach) watchReach(ctx context.Context) {
+func (r *Reach) Watch(ctx context.Context) {
 	logged := false
 	for tasks.Sleep(ctx, time.Second); ctx.Err() == nil; tasks.Sleep(ctx, time.Second) {
-		r.m.Stall()
+		r.Stall()
 		err := r.AddressError()
 		if err != nil && !logged {
-			r.m.Log.Error(err.Error())
+			r.Log.Error(err.Error())
 		} else if err == nil && logged {
-			r.m.Log.Info("cluster: no node fails to reach this one any more")
+			r.Log.Info("cluster: no node fails to reach this one any more")
 		}
 		logged = err != nil
 		doubt, unreached := r.reviewWitnesses()
 		for name, addr := range unreached {
-			r.m.Log.Warn("cluster: a node runs, but was never reached at the address that it advertises: check its Advertise", "member", name, "addr", addr)
+			r.Log.Warn("cluster: a node runs, but was never reached at the address that it advertises: check its Advertise", "member", name, "addr", addr)
 		}
 		if doubt && err == nil {
-			r.m.Gossip.Refresh()
+			r.Gossip.Refresh()
 		}
 	}
 }
@@ -188,10 +213,10 @@ func (r *Reach) watchReach(ctx context.Context) {
 // returns the addresses of the nodes that this one cannot reach, each only once.
 func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 	const recent = 3 * time.Second
-	now := r.m.Clock.Uptime()
+	now := r.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	doubt = r.all.count > 0 && now < r.all.last+recent && !r.m.Gossip.Reached()
+	doubt = r.all.count > 0 && now < r.all.last+recent && !r.Gossip.Reached()
 	unreached = make(map[string]string)
 	wasReached := false
 	for name, w := range r.witnesses {
@@ -202,7 +227,7 @@ func (r *Reach) reviewWitnesses() (doubt bool, unreached map[string]string) {
 			w.logged, unreached[name] = true, w.peer
 		}
 	}
-	if wasReached && len(r.m.Peers.All()) > timing.FewNodes { // the others are most likely busy, and further exchanges would add to that
+	if wasReached && len(r.Peers.All()) > timing.FewNodes { // the others are most likely busy, and further exchanges would add to that
 		doubt = false
 	}
 	return doubt, unreached

@@ -1,4 +1,11 @@
-package members
+// Package client lets a node follow the table without being a member. It owns what members have reported to a client, and
+// a member's list of its clients.
+//
+//   - Follower finds members for a client (seek.go), and keeps its table equal to theirs (follow.go).
+//   - Clients (clients.go) is the members' side of that.
+//
+// It may call members, gossip and the parts in Config. Package members does not call it.
+package client
 
 import (
 	"cmp"
@@ -6,17 +13,22 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -33,9 +45,28 @@ const (
 	askAgainAfter = 250 * time.Millisecond
 )
 
+// Config is what both sides need of the node. cluster.Config explains the settings.
+type Config struct {
+	ID         protocol.Member
+	JoinWait   time.Duration
+	MinMembers int
+
+	Log       *slog.Logger
+	Tasks     *tasks.Group
+	Clock     *hlc.Clock
+	Authority *authority.Authority
+	Caches    *registry.Registry
+	Peers     *peers.Peers
+	Members   *members.Members
+
+	// Stall lets a test hold up a goroutine, as if the process were stopped.
+	Stall func()
+}
+
 // Follower finds the members for a client, and follows their table. Its own mu guards it.
 type Follower struct {
-	m *Members
+	Config
+	logged members.LoggedOnce
 
 	// mu guards what follows. It is taken before the roster's lock, and never held across the network.
 	mu         sync.Mutex
@@ -45,6 +76,9 @@ type Follower struct {
 	lost       chan struct{}   // has room for one; filled when no member serves
 	seeking
 }
+
+// NewFollower returns a Follower that knows no member.
+func NewFollower(cfg Config) *Follower { return &Follower{Config: cfg, lost: make(chan struct{}, 1)} }
 
 // source is a member that the client asks.
 type source struct {
@@ -57,18 +91,18 @@ type source struct {
 // Follow makes this node a client, which looks for members at the seeds in cfg. dial may be nil.
 func (f *Follower) Follow(cfg gossip.Config, dial dialFunc) error {
 	cfg.Foreign = func(label string) string { return peers.Foreign(cfg.Label, label) }
-	if _, err := gossip.Survey(f.m.Tasks.Context(), cfg, dial); err != nil {
+	if _, err := gossip.Survey(f.Tasks.Context(), cfg, dial); err != nil {
 		return fmt.Errorf("cluster: %w", err)
 	}
 	f.seeds, f.dial = cfg, dial
-	f.m.Tasks.Go(f.seek) // ends with the node
+	f.Tasks.Go(f.seek) // ends with the node
 	return nil
 }
 
 // ask keeps a request for the table open at one member. It ends when that is no peer any more.
 func (f *Follower) ask(ctx context.Context, p *peers.Peer, s *source) {
 	var last report
-	for ctx.Err() == nil && f.m.Peers.Get(p.ID) == p {
+	for ctx.Err() == nil && f.Peers.Get(p.ID) == p {
 		next, err := f.askOnce(ctx, p, last)
 		last = next
 		f.reported(s, next, err)
@@ -85,7 +119,7 @@ func (f *Follower) ask(ctx context.Context, p *peers.Peer, s *source) {
 }
 
 func (f *Follower) askOnce(ctx context.Context, p *peers.Peer, last report) (report, error) {
-	f.m.Stall()
+	f.Stall()
 	v, err := p.Speaks()
 	if err != nil {
 		return report{}, cmp.Or(p.Err(), err)
@@ -95,21 +129,21 @@ func (f *Follower) askOnce(ctx context.Context, p *peers.Peer, last report) (rep
 	}
 	request := last.append(nil)
 	if compat.ForPeer(v).HasClientClock() {
-		request = binary.AppendUvarint(request, hlc.At(f.m.Clock.Wall()))
+		request = binary.AppendUvarint(request, hlc.At(f.Clock.Wall()))
 	}
-	last.at = f.m.Clock.Uptime()
+	last.at = f.Clock.Uptime()
 	defer time.AfterFunc(overdueAfter, p.NoteOverdue).Stop()
-	b, err := p.Poll(ctx, codec.KindTable, f.m.appendReserves(request), reportFor)
+	b, err := p.Poll(ctx, codec.KindTable, f.Members.Differences.AppendReserves(request), reportFor)
 	if err != nil {
 		return report{}, err
 	}
 	next, clock, err := f.decodeReport(b, last)
 	if err != nil {
-		f.m.Peers.NoteMalformed(p.ID, err)
+		f.Peers.NoteMalformed(p.ID, err)
 		return report{}, err
 	}
-	f.m.Clock.Observe(clock)
-	f.m.Clock.NoteLead(clock)
+	f.Clock.Observe(clock)
+	f.Clock.NoteLead(clock)
 	return next, nil
 }
 
@@ -127,12 +161,12 @@ func (f *Follower) reported(s *source, r report, err error) {
 		s.err = err
 	}
 	if r.seated && (r.clears != old.clears || !old.seated) {
-		f.m.Caches.MergeAll(r.generations)
+		f.Caches.MergeAll(r.generations)
 	}
 	if r.outline != old.outline || r.seated != old.seated || r.serves != old.serves {
 		f.choose(false)
 	}
-	f.m.NoteProgress()
+	f.Members.NoteProgress()
 }
 
 // choose adopts the table that most members have. The caller holds the follower's lock.
@@ -150,17 +184,17 @@ func (f *Follower) choose(newCandidates bool) {
 		return
 	}
 	if best.outline != f.adopted.outline {
-		f.m.Caches.Replace(best.generations) // a member that is gone may have been the only one to know of a clear
+		f.Caches.Replace(best.generations) // a member that is gone may have been the only one to know of a clear
 	}
 	f.adopted = best
 	f.remember(best.Records)
-	f.m.Update(func(r *roster.Roster, now time.Duration) { r.Adopt(now, best.Outline, f.candidates) })
+	f.Members.Update(func(r *roster.Roster, now time.Duration) { r.Adopt(now, best.Outline, f.candidates) })
 	sources := make(map[*peers.Peer]*source)
-	for _, p := range f.m.Peers.All() {
+	for _, p := range f.Peers.All() {
 		if sources[p] = f.sources[p]; sources[p] == nil {
-			s := &source{wake: make(chan struct{}, 1), connects: f.m.Clock.Uptime()}
+			s := &source{wake: make(chan struct{}, 1), connects: f.Clock.Uptime()}
 			sources[p] = s
-			f.m.Tasks.Go(func(ctx context.Context) { f.ask(ctx, p, s) })
+			f.Tasks.Go(func(ctx context.Context) { f.ask(ctx, p, s) })
 		}
 	}
 	f.sources = sources
@@ -196,8 +230,8 @@ func one(yes bool) int {
 	return 0
 }
 
-// connected lets a client ask a member at once that it has a new connection to.
-func (f *Follower) connected(p *peers.Peer) {
+// OnConnected lets a client ask a member at once that it has a new connection to.
+func (f *Follower) OnConnected(p *peers.Peer) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s := f.sources[p]; s != nil {
@@ -215,7 +249,7 @@ func (f *Follower) Coordinator() (chosen *peers.Peer) {
 		if !s.serves || !p.Connected() {
 			continue
 		}
-		active := slices.Contains(f.m.View().Table.Active, p.ID)
+		active := slices.Contains(f.Members.View().Table.Active, p.ID)
 		if r := []int64{int64(one(s.digest == f.adopted.digest)), int64(one(active)), int64(s.at)}; slices.Compare(r, rank) > 0 {
 			chosen, rank = p, r
 		}
@@ -232,7 +266,7 @@ func (f *Follower) Behind() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range f.sources {
-		if s.serves && f.m.Clock.Uptime() < s.at+reportFor {
+		if s.serves && f.Clock.Uptime() < s.at+reportFor {
 			return false
 		}
 	}
