@@ -17,7 +17,7 @@ import (
 // members have changed meanwhile: then it has to be done again.
 func (j *Joiner) copyForJoin(ctx context.Context) bool {
 	v, self := j.Members.View(), j.Members.Self()
-	j.ahead.copyFor(ctx, v, j.Members.RingWith(v, &self), nil)
+	j.ahead.copyFor(ctx, v, j.Members.Next.RingWith(v, &self), nil)
 	return j.Members.View().Ring == v.Ring
 }
 
@@ -44,7 +44,7 @@ func (w *Waves) OnPrepare(from protocol.Member, timeout time.Duration, done func
 		defer cancel()
 		v := w.Members.View()
 		if p := w.Peers.Get(from); p != nil {
-			w.ahead.copyFor(ctx, v, w.Members.RingWithout(v, p.Name), nil)
+			w.ahead.copyFor(ctx, v, w.Members.Next.RingWithout(v, p.Name), nil)
 		}
 		done()
 	})

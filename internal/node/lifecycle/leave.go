@@ -160,7 +160,7 @@ func (l *Leaver) SayGoodbye(ctx context.Context) {
 	l.Members.Advance(roster.Left)
 	tasks.Each(maps.Values(l.Peers.All()), func(p *peers.Peer) {
 		l.Members.Until(telling, func() bool { return hasSentAll(p) }) // the last grants go first
-		l.Members.TellGoodbye(telling, p)
+		l.Members.Meetings.TellGoodbye(telling, p)
 	})
 	ctx, cancel = context.WithTimeout(ctx, members.GoodbyeFor)
 	defer cancel()

@@ -198,7 +198,7 @@ func (w *Waves) prepare(v *members.View, leader protocol.Member, order waves.Ord
 			w.restarts.noteLeaving(s.ID)
 		}
 	}
-	copied := w.ahead.follow(v, w.Members.RingAfter(v, order.Steps))
+	copied := w.ahead.follow(v, w.Members.Next.RingAfter(v, order.Steps))
 	return copied && (!joins || w.Members.Pinger.EarlierAnswersLeft() <= 0 && w.hasDialedAll())
 }
 

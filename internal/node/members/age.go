@@ -21,8 +21,8 @@ func (m *Members) tickAge(now time.Duration) {
 }
 
 // agesAfter is roster.Roster.AgesAfter.
-func (m *Members) agesAfter(joiners map[protocol.Member]string, leavers []string, backups int) map[string]ring.Age {
-	return Query(m, func(r *roster.Roster) map[string]ring.Age { return r.AgesAfter(joiners, leavers, backups) })
+func (nr *NextRings) agesAfter(joiners map[protocol.Member]string, leavers []string, backups int) map[string]ring.Age {
+	return Query(nr.m, func(r *roster.Roster) map[string]ring.Age { return r.AgesAfter(joiners, leavers, backups) })
 }
 
 // BacksExtra reports whether this node is the slot's extra backup.

@@ -48,6 +48,12 @@ const (
 	lastReturn    = 5 * time.Second
 )
 
+// detector finds out which members are gone: in this file, heartbeat.go and inquiry.go. The roster keeps the results.
+type detector struct {
+	m     *Members
+	beats chan struct{} // has room for one; the watchdog wakes the heartbeat
+}
+
 // OnDialFailed takes the error of a dial to a member.
 func (m *Members) OnDialFailed(p *peers.Peer, err error) {
 	switch {
@@ -55,31 +61,31 @@ func (m *Members) OnDialFailed(p *peers.Peer, err error) {
 	case errors.Is(err, peers.ErrReplaced):
 		m.Tasks.Go(func(context.Context) { m.ProcessEnded(p.ID) }) // ends at once
 	case peers.Refused(err):
-		m.suspect(p)
+		m.detector.suspect(p)
 	}
 }
 
 // suspect finds out whether a member that has refused a connection is gone, in a goroutine
 // that ends then. One at a time is enough.
-func (m *Members) suspect(p *peers.Peer) {
-	m.Tasks.Single(task{"suspect", p.ID}, func(ctx context.Context) {
-		v := m.View()
-		m.Tasks.Go(func(context.Context) { m.RingWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
+func (dt *detector) suspect(p *peers.Peer) {
+	dt.m.Tasks.Single(task{"suspect", p.ID}, func(ctx context.Context) {
+		v := dt.m.View()
+		dt.m.Tasks.Go(func(context.Context) { dt.m.Next.RingWithout(v, p.Name) }) // made ahead, so that calls do not wait for it
 		// A relay may have connected the two meanwhile.
-		if !m.refusesAgain(ctx, p) || m.Peers.OthersReach(ctx, p.ID) || p.Connected() || m.Peers.Reach(ctx, p.ID, p.Addr, m.View().Times.Dial) == nil {
+		if !dt.refusesAgain(ctx, p) || dt.m.Peers.OthersReach(ctx, p.ID) || p.Connected() || dt.m.Peers.Reach(ctx, p.ID, p.Addr, dt.m.View().Times.Dial) == nil {
 			return
 		}
-		if ctx.Err() == nil && m.Peers.Get(p.ID) == p {
-			m.HearGoodbyes()
-			m.Update(func(r *roster.Roster, now time.Duration) { r.Refused(now, p.ID) })
+		if ctx.Err() == nil && dt.m.Peers.Get(p.ID) == p {
+			dt.m.HearGoodbyes()
+			dt.m.Update(func(r *roster.Roster, now time.Duration) { r.Refused(now, p.ID) })
 		}
 	})
 }
 
-func (m *Members) refusesAgain(ctx context.Context, p *peers.Peer) bool {
+func (dt *detector) refusesAgain(ctx context.Context, p *peers.Peer) bool {
 	for range refusals - 1 {
 		tasks.Sleep(ctx, refusalPause)
-		if p.Connected() || !peers.Refused(m.Peers.ReachDirectly(ctx, p.ID, p.Addr, refusalFor)) {
+		if p.Connected() || !peers.Refused(dt.m.Peers.ReachDirectly(ctx, p.ID, p.Addr, refusalFor)) {
 			return false
 		}
 	}
@@ -88,22 +94,22 @@ func (m *Members) refusesAgain(ctx context.Context, p *peers.Peer) bool {
 
 // confirmDead tries a member that gossip reports dead, in a goroutine that ends then. The
 // member is dropped if it does not answer.
-func (m *Members) confirmDead(id protocol.Member) {
-	m.news.add(func(r *roster.Roster, _ time.Duration) { r.Suspected(id) }) // after the news of its arrival
-	m.Update(m.news.tell)
-	p := m.Peers.Get(id)
+func (dt *detector) confirmDead(id protocol.Member) {
+	dt.m.news.add(func(r *roster.Roster, _ time.Duration) { r.Suspected(id) }) // after the news of its arrival
+	dt.m.Update(dt.m.news.tell)
+	p := dt.m.Peers.Get(id)
 	if p == nil {
 		return // it is gone
 	}
-	m.Tasks.Go(func(ctx context.Context) {
-		watched := Query(m, func(r *roster.Roster) bool { return r.IgnoresGossipOf(id) })
-		alive := watched || m.Peers.Reach(ctx, id, p.Addr, m.View().Times.Dial) == nil
+	dt.m.Tasks.Go(func(ctx context.Context) {
+		watched := Query(dt.m, func(r *roster.Roster) bool { return r.IgnoresGossipOf(id) })
+		alive := watched || dt.m.Peers.Reach(ctx, id, p.Addr, dt.m.View().Times.Dial) == nil
 		if alive {
-			m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
+			dt.m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
 		}
-		if m.Stall(); ctx.Err() == nil {
-			m.HearGoodbyes()
-			m.Update(func(r *roster.Roster, now time.Duration) { r.Tried(now, id, alive) })
+		if dt.m.Stall(); ctx.Err() == nil {
+			dt.m.HearGoodbyes()
+			dt.m.Update(func(r *roster.Roster, now time.Duration) { r.Tried(now, id, alive) })
 		}
 	})
 }
@@ -111,22 +117,22 @@ func (m *Members) confirmDead(id protocol.Member) {
 // awaitReturn tries a member that was dropped until it answers, and lets it in
 // again. It gives up when the member is neither awaited nor listed by gossip. The goroutine ends
 // then.
-func (m *Members) awaitReturn(rec roster.Record) {
-	m.Tasks.Go(func(ctx context.Context) {
+func (dt *detector) awaitReturn(rec roster.Record) {
+	dt.m.Tasks.Go(func(ctx context.Context) {
 		for wait := firstReturn; ctx.Err() == nil; wait = min(2*wait, lastReturn) {
-			if Query(m, func(r *roster.Roster) bool { return r.IsAwaited(rec.ID) }) {
+			if Query(dt.m, func(r *roster.Roster) bool { return r.IsAwaited(rec.ID) }) {
 				wait = min(wait, awaitedReturn)
 			}
 			tasks.Sleep(ctx, wait)
-			switch err := m.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
+			switch err := dt.m.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
 			case err == nil:
-				m.Heard(roster.FromDial, rec)
+				dt.m.Heard(roster.FromDial, rec)
 			case errors.Is(err, peers.ErrReplaced):
-				m.ProcessEnded(rec.ID)
+				dt.m.ProcessEnded(rec.ID)
 			case peers.Refused(err):
-				m.Update(func(r *roster.Roster, _ time.Duration) { r.StopAwaiting(rec.ID) })
+				dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.StopAwaiting(rec.ID) })
 			}
-			if !Query(m, func(r *roster.Roster) bool { return r.MayReturn(rec.ID) }) {
+			if !Query(dt.m, func(r *roster.Roster) bool { return r.MayReturn(rec.ID) }) {
 				return
 			}
 		}

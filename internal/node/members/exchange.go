@@ -37,7 +37,7 @@ func (m *Members) Knowledge() []byte {
 	}
 	b = codec.AppendGenerations(b, m.Caches.List(), m.Caches)
 	b = roster.AppendMissing(b, missing, now)
-	return m.appendLossReport(b)
+	return m.awaiting.appendLossReport(b)
 }
 
 // DecodeRecords reads a list of records.
@@ -59,7 +59,7 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 	list := DecodeRecords(&d)
 	gens := codec.DecodeGenerations(&d, m.Caches)
 	missing := roster.DecodeMissing(&d, m.Clock.Uptime())
-	lost := m.decodeLossReport(&d)
+	lost := m.awaiting.decodeLossReport(&d)
 	if err := d.Err(); err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 	m.Update(func(r *roster.Roster, now time.Duration) {
 		r.Disowned(now, unchecked, list)
 		r.OthersMiss(now, missing)
-		m.takeLossReport(lost)
+		m.awaiting.takeLossReport(lost)
 	})
 	m.exchanged.Store(true)
 	return nil

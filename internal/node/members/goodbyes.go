@@ -1,10 +1,8 @@
 package members
 
 import (
-	"context"
 	"time"
 
-	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
@@ -12,9 +10,6 @@ import (
 // GoodbyeFor bounds the goodbye to every member, and then that by gossip. One that has not
 // heard it notices that the node is gone.
 const GoodbyeFor = time.Second
-
-// TellGoodbye tells a member that this node has left. Advance comes first.
-func (m *Members) TellGoodbye(ctx context.Context, p *peers.Peer) { m.meetOnce(ctx, p, GoodbyeFor) }
 
 // The goodbyes of a wave can arrive as fast as a starved node switches tables. The roster's lock would then never be
 // free, and all calls would wait behind heartbeats (see news.go). So a rest follows each switch, in which goodbyes
@@ -24,15 +19,15 @@ const (
 	maxRest       = GoodbyeFor / 4
 )
 
-// beginRest is called with mu held. A member that has left answers no pings, so the rest is at most one heartbeat.
-func (m *Members) beginRest(switchTook time.Duration) {
-	m.restUntil = m.Clock.Uptime() + min(restPerSwitch*switchTook, maxRest, m.View().Times.Renew)
+// beginRest is called with Members.mu held. A member that has left answers no pings, so the rest is at most one heartbeat.
+func (n *news) beginRest(switchTook time.Duration) {
+	n.restUntil = n.m.Clock.Uptime() + min(restPerSwitch*switchTook, maxRest, n.m.View().Times.Renew)
 }
 
 // addGoodbye adds a goodbye to the news. The caller must run tell, which returns when the roster has heard it.
-func (m *Members) addGoodbye(event func(r *roster.Roster, now time.Duration)) (tell func()) {
-	told := false // guarded by mu
-	m.news.add(func(r *roster.Roster, now time.Duration) {
+func (n *news) addGoodbye(event func(r *roster.Roster, now time.Duration)) (tell func()) {
+	told := false // guarded by Members.mu
+	n.add(func(r *roster.Roster, now time.Duration) {
 		event(r, now)
 		told = true
 	})
@@ -40,15 +35,15 @@ func (m *Members) addGoodbye(event func(r *roster.Roster, now time.Duration)) (t
 		if told {
 			return 0
 		}
-		return m.restUntil - m.Clock.Uptime()
+		return n.restUntil - n.m.Clock.Uptime()
 	}
 	return func() {
-		if rest := Query(m, restLeft); rest > 0 {
-			tasks.Sleep(m.Tasks.Context(), rest)
+		if rest := Query(n.m, restLeft); rest > 0 {
+			tasks.Sleep(n.m.Tasks.Context(), rest)
 		}
-		m.Update(func(r *roster.Roster, now time.Duration) {
+		n.m.Update(func(r *roster.Roster, now time.Duration) {
 			if !told {
-				m.news.tell(r, now)
+				n.tell(r, now)
 			}
 		})
 	}

@@ -41,8 +41,8 @@ func (m *Members) StartGossip(cfg gossip.Config) error {
 	m.Reach.Gossip = g
 	m.Update(func(r *roster.Roster, _ time.Duration) { r.SetAddrs(g.Addr(), self.Peer) })
 	m.spreadState()
-	m.Tasks.Go(m.watch)
-	m.Tasks.Go(m.heartbeat)
+	m.Tasks.Go(m.watchdog.watch)
+	m.Tasks.Go(m.detector.heartbeat)
 	m.Tasks.Go(m.BackupLeases.renewLease)
 	m.Tasks.Go(m.Reach.Watch)
 	return nil
@@ -94,12 +94,12 @@ func (m *Members) hear(e gossip.Event) {
 	m.Reach.NoteRecord(&rec)
 	// Anybody can say that a member has left: only the record is signed.
 	if e.Kind == gossip.Failed || e.Kind == gossip.Left && rec.State != roster.Left {
-		m.confirmDead(rec.ID)
+		m.detector.confirmDead(rec.ID)
 		return
 	}
 	heard := func(r *roster.Roster, now time.Duration) { r.Heard(now, roster.FromGossip, rec) }
 	if rec.State == roster.Left { // gossip's next event may be a failure, which must not wait
-		tell := m.addGoodbye(heard)
+		tell := m.news.addGoodbye(heard)
 		m.Tasks.Go(func(context.Context) { tell() })
 		return
 	}

@@ -12,9 +12,9 @@ import (
 
 // heartbeat tells the roster which members are silent, and renews this node's leases. The watchdog wakes it, and does not
 // do that itself, because a wait for the roster's lock would look like a stop of the process. It ends with the node.
-func (m *Members) heartbeat(ctx context.Context) {
-	beat := timing.OwnOf(m.Failover).Beat
-	last, asked := m.Clock.Uptime(), -timing.Max
+func (dt *detector) heartbeat(ctx context.Context) {
+	beat := timing.OwnOf(dt.m.Failover).Beat
+	last, asked := dt.m.Clock.Uptime(), -timing.Max
 	var queued time.Duration
 	var minority minorityLog
 	someSilent := false
@@ -22,55 +22,55 @@ func (m *Members) heartbeat(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-m.beats:
+		case <-dt.beats:
 		}
 		if someSilent {
-			m.HearGoodbyes()
+			dt.m.HearGoodbyes()
 		}
-		m.Update(func(r *roster.Roster, now time.Duration) {
-			if !m.Authority.Overdue() { // otherwise the process was just stopped, and has read nothing yet
+		dt.m.Update(func(r *roster.Roster, now time.Duration) {
+			if !dt.m.Authority.Overdue() { // otherwise the process was just stopped, and has read nothing yet
 				onTime := now-last < 2*beat && queued < beat
-				r.Beat(now, ranFor(now-last, beat), onTime, m.heardOf)
+				r.Beat(now, ranFor(now-last, beat), onTime, dt.heardOf)
 			}
 			silent := r.Silent()
-			m.noteOverdue(silent)
+			dt.noteOverdue(silent)
 			someSilent = len(silent) > 0
-			m.Ends.NoteSilence(someSilent)
-			m.Peers.Strained.Store(r.Strained())
+			dt.m.Ends.NoteSilence(someSilent)
+			dt.m.Peers.Strained.Store(r.Strained())
 			last = now
 		})
-		if last+beat/2 >= asked+m.View().Times.Renew {
+		if last+beat/2 >= asked+dt.m.View().Times.Renew {
 			asked = last
-			m.sendHeartbeats()
+			dt.sendHeartbeats()
 		}
-		minority.beat(m)
-		queued = m.timeInRunQueue()
+		minority.beat(dt.m)
+		queued = dt.timeInRunQueue()
 	}
 }
 
 // sendHeartbeats asks each member for a lease. Without the fence, a ping travels in the same packet.
-func (m *Members) sendHeartbeats() {
-	read := m.BackupLeases.read.byOwner(m.View())
-	m.mu.Lock() // first, so that no connection is held during a wait for it
-	defer m.mu.Unlock()
-	for _, p := range m.Peers.All() {
+func (dt *detector) sendHeartbeats() {
+	read := dt.m.BackupLeases.read.byOwner(dt.m.View())
+	dt.m.mu.Lock() // first, so that no connection is held during a wait for it
+	defer dt.m.mu.Unlock()
+	for _, p := range dt.m.Peers.All() {
 		if c := p.Conn(); c != nil {
 			c.Hold()
 			defer c.Release()
 		}
 	}
-	m.BackupLeases.ask(0, read)
-	if m.Fence == 0 {
-		m.Pinger.sendPings(nil)
+	dt.m.BackupLeases.ask(0, read)
+	if dt.m.Fence == 0 {
+		dt.m.Pinger.sendPings(nil)
 	}
 }
 
 // timeInRunQueue measures how long a goroutine waits for a processor. Go runs one that a timer wakes next, but one that the
 // network wakes last. So in a busy application the watchdog may be punctual while no connection is read for seconds.
-func (m *Members) timeInRunQueue() time.Duration {
-	begin := m.Clock.Uptime()
+func (dt *detector) timeInRunQueue() time.Duration {
+	begin := dt.m.Clock.Uptime()
 	runtime.Gosched()
-	return m.Clock.Uptime() - begin
+	return dt.m.Clock.Uptime() - begin
 }
 
 // ranFor returns how much of the time between two beats counts as silence of others. A late beat counts like a punctual one,
@@ -82,39 +82,39 @@ func ranFor(gap, beat time.Duration) time.Duration {
 	return beat
 }
 
-func (m *Members) heardOf(id protocol.Member) bool {
-	p := m.Peers.Get(id)
+func (dt *detector) heardOf(id protocol.Member) bool {
+	p := dt.m.Peers.Get(id)
 	return p != nil && p.Heard()
 }
 
 // noteOverdue holds back the writes to silent members, as far as these may wait.
-func (m *Members) noteOverdue(silent []protocol.Member) {
+func (dt *detector) noteOverdue(silent []protocol.Member) {
 	for _, id := range silent {
-		if p := m.Peers.Get(id); p != nil {
+		if p := dt.m.Peers.Get(id); p != nil {
 			p.NoteOverdue()
 		}
 	}
 }
 
 // probe tries a member whose connection is silent, in a goroutine that ends then. A ping of gossip comes first, because it is cheap.
-func (m *Members) probe(rec roster.Record, mayDial bool) {
-	m.Tasks.Single(task{"probe", rec.ID}, func(ctx context.Context) {
-		p := m.Peers.Get(rec.ID)
+func (dt *detector) probe(rec roster.Record, mayDial bool) {
+	dt.m.Tasks.Single(task{"probe", rec.ID}, func(ctx context.Context) {
+		p := dt.m.Peers.Get(rec.ID)
 		if p == nil {
 			return
 		}
-		v := m.View()
-		if m.Gossip.Ping(GossipID(&rec), rec.Gossip) == nil {
+		v := dt.m.View()
+		if dt.m.Gossip.Ping(GossipID(&rec), rec.Gossip) == nil {
 			p.NoteAlive()
 			return
 		}
 		if !mayDial {
 			return
 		}
-		if !m.Peers.Strained.Load() {
-			m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { m.RingWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
+		if !dt.m.Peers.Strained.Load() {
+			dt.m.Tasks.Single(task{"ring", rec.ID}, func(context.Context) { dt.m.Next.RingWithout(v, rec.Name) }) // made ahead, so that calls do not wait for it
 		}
-		if m.Peers.Reach(ctx, rec.ID, rec.Peer, v.Times.Dial) == nil {
+		if dt.m.Peers.Reach(ctx, rec.ID, rec.Peer, v.Times.Dial) == nil {
 			p.NoteAlive()
 		}
 	})

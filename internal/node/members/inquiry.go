@@ -21,31 +21,31 @@ const (
 )
 
 // inquireOf asks a member for all that it knows, and for its terms. The goroutine ends with the answers.
-func (m *Members) inquireOf(id protocol.Member, round uint64) {
-	m.Tasks.Go(func(ctx context.Context) {
-		p := m.Peers.Get(id)
-		answered := p != nil && m.Exchange(ctx, p) == nil && m.meetOnce(ctx, p, TellFor)
+func (dt *detector) inquireOf(id protocol.Member, round uint64) {
+	dt.m.Tasks.Go(func(ctx context.Context) {
+		p := dt.m.Peers.Get(id)
+		answered := p != nil && dt.m.Exchange(ctx, p) == nil && dt.m.Meetings.meetOnce(ctx, p, TellFor)
 		if !answered {
-			tasks.Sleep(ctx, m.View().scaled(questionPause))
+			tasks.Sleep(ctx, dt.m.View().scaled(questionPause))
 		}
-		m.Update(func(r *roster.Roster, _ time.Duration) { r.Asked(id, round, answered) })
+		dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.Asked(id, round, answered) })
 	})
 }
 
 // lookUpJoin tries the addresses to which Join leads now, except those of members. The goroutine ends when all are tried.
-func (m *Members) lookUpJoin(round uint64) {
-	m.Tasks.Go(func(ctx context.Context) {
-		known := slices.DeleteFunc(Query(m, (*roster.Roster).Others), func(o roster.Record) bool { return !o.InTable() })
+func (dt *detector) lookUpJoin(round uint64) {
+	dt.m.Tasks.Go(func(ctx context.Context) {
+		known := slices.DeleteFunc(Query(dt.m, (*roster.Roster).Others), func(o roster.Record) bool { return !o.InTable() })
 		isKnown := func(addr string) bool {
 			return slices.ContainsFunc(known, func(o roster.Record) bool { return o.Gossip == addr })
 		}
-		complete := m.Gossip.TrySeeds(isKnown)
-		for _, member := range m.Gossip.Members() { // gossip's own events may come after the end of the inquiry
-			m.hear(gossip.Event{Kind: gossip.Updated, Member: member})
+		complete := dt.m.Gossip.TrySeeds(isKnown)
+		for _, member := range dt.m.Gossip.Members() { // gossip's own events may come after the end of the inquiry
+			dt.m.hear(gossip.Event{Kind: gossip.Updated, Member: member})
 		}
 		if !complete {
 			tasks.Sleep(ctx, lookupPause)
 		}
-		m.Update(func(r *roster.Roster, _ time.Duration) { r.LookedUp(round, complete) })
+		dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.LookedUp(round, complete) })
 	})
 }

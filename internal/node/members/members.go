@@ -12,16 +12,16 @@
 //   - gossip.go takes the events of gossip, and identity.go checks who wrote a record.
 //   - news.go lets records and goodbyes that arrive together make one table, and goodbyes.go collects more of them.
 //   - exchange.go swaps lists of members with a node whose table differs.
-//   - meet.go finds out whether two nodes have served apart. If so, both take their slots anew.
+//   - Meetings (meet.go) finds out whether two nodes have served apart. If so, both take their slots anew.
 //   - missing.go keeps what the merge with a missing member needs.
-//   - confirm.go dials a member that seems dead, before the roster drops it. heartbeat.go does that for a silent one.
+//   - detector (confirm.go) dials a member that seems dead, before the roster drops it. heartbeat.go does that for a silent one.
 //   - inquiry.go asks the members about a departure that this node has not witnessed.
 //   - age.go ends the minute in which an active node is new, and old members keep extra backups of its slots.
 //   - Differences (settings.go, opened.go) logs the settings that differ between members.
 //
 // # Keeping the authority
 //
-//   - wake.go notices that the process was stopped, and asks the members what it missed.
+//   - watchdog (wake.go) notices that the process was stopped, and asks the members what it missed.
 //   - Pinger (fence.go) sends and answers the pings of the quorum lease. patience.go reports the members that are awaited.
 //   - BackupLeases (lease.go) asks for and gives the leases under which backups and near copies answer reads.
 package members
@@ -104,24 +104,24 @@ type Members struct {
 	Pinger       Pinger
 	Reach        *reach.Reach
 	Differences  Differences
+	Meetings     Meetings
+	Next         NextRings
+	detector     detector
+	watchdog     watchdog
+	awaiting     awaiting
 	news         news
 
-	// mu guards roster, lost, doubt, restUntil, writes to view, and the state of BackupLeases. It is held while the slots switch
+	// mu guards roster, lost, writes to view, and the state of the parts that name it. It is held while the slots switch
 	// tables, and taken before any lock of the slots. It is never held across the network.
 	mu     sync.Mutex
 	roster *roster.Roster
 	lost   losses // the members lost since this node was complete
-	doubt  roster.Doubt
 
-	restUntil time.Duration // goodbyes wait until then
-
-	awaitsSince atomic.Uint64 // see AwaitsSince; it is written under mu
-	exchanged   atomic.Bool   // see HasExchanged
-	oldAt       atomic.Int64  // when this node turns old; 0: it is not active yet, or old already
+	exchanged atomic.Bool  // see HasExchanged
+	oldAt     atomic.Int64 // when this node turns old; 0: it is not active yet, or old already
 
 	spreading chan struct{} // the lock of spreadState; waiting for a mutex would stop virtual time
-	changed   chan struct{} // see progress
-	beats     chan struct{} // has room for one; the watchdog wakes the heartbeat
+	changed   chan struct{} // see NoteProgress
 	nextTick  time.Duration // only Tick uses it
 }
 
@@ -129,11 +129,17 @@ type Members struct {
 func New(cfg Config) *Members {
 	self := roster.Record{Speaks: cmp.Or(cfg.Speaks, codec.Protocol), ID: cfg.ID, State: roster.Joining, Name: cfg.Name, Zone: cfg.Zone, Near: cfg.NearTTL, Settings: cfg.Settings}
 	self.Folder, self.Run = cfg.Folder, cfg.Run
-	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1), beats: make(chan struct{}, 1)}
+	m := &Members{Config: cfg, changed: make(chan struct{}, 1), spreading: make(chan struct{}, 1)}
 	m.BackupLeases = BackupLeases{m: m, connected: make(chan struct{}, 1)}
 	m.Pinger = Pinger{m: m, uncounted: make(map[protocol.Member]codec.Pong)}
 	m.Reach = reach.New(reach.Config{Name: cfg.Name, Log: cfg.Log, Now: cfg.Clock.Uptime, Peers: cfg.Peers, Self: m.Self, Stall: cfg.Stall})
 	m.Differences = Differences{m: m}
+	m.Meetings = Meetings{m: m}
+	m.Next = NextRings{m: m}
+	m.detector = detector{m: m, beats: make(chan struct{}, 1)}
+	m.watchdog = watchdog{m: m}
+	m.awaiting = awaiting{m: m}
+	m.news = news{m: m}
 	m.roster = roster.New(self, cfg.Seeks)
 	m.roster.SetPatience(cfg.Patience)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))

@@ -12,6 +12,9 @@ import (
 
 // news are the events that wait for the roster. Each has a goroutine that will call Update, which bounds their number.
 type news struct {
+	m         *Members
+	restUntil time.Duration // goodbyes wait until then; Members.mu guards it
+
 	mu     sync.Mutex // guards events; no other lock is taken under it
 	events []func(r *roster.Roster, now time.Duration)
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
@@ -13,17 +14,24 @@ import (
 
 // The roster says which members are awaited. This file tells that to the slots, to other members and to the operator.
 
-// AwaitsSince is protocol.Shared.AwaitsSince. It takes no lock.
-func (m *Members) AwaitsSince() uint64 { return m.awaitsSince.Load() }
+// awaiting knows since when members are awaited. Members.mu guards it.
+type awaiting struct {
+	m           *Members
+	doubt       roster.Doubt
+	awaitsSince atomic.Uint64 // it is also read without the lock
+}
 
-// beginAwaiting is called with mu held, before the slots get a table without an awaited member. Grants carry the clock,
+// AwaitsSince is protocol.Shared.AwaitsSince. It takes no lock.
+func (m *Members) AwaitsSince() uint64 { return m.awaiting.awaitsSince.Load() }
+
+// beginAwaiting is called with Members.mu held, before the slots get a table without an awaited member. Grants carry the clock,
 // so each copy that begins empty under that table has a later origin, whatever its owner's clock shows.
-func (m *Members) beginAwaiting() {
-	now := m.Clock.Uptime()
-	m.doubt.Note(now, max(m.Clock.Present(), 1))
-	since := m.doubt.Since(now)
-	m.Clock.Observe(since)
-	m.awaitsSince.Store(since)
+func (aw *awaiting) beginAwaiting() {
+	now := aw.m.Clock.Uptime()
+	aw.doubt.Note(now, max(aw.m.Clock.Present(), 1))
+	since := aw.doubt.Since(now)
+	aw.m.Clock.Observe(since)
+	aw.awaitsSince.Store(since)
 }
 
 // lossReport is what a member knows of lost ones. It ends an exchange and the answer to a meeting.
@@ -32,19 +40,19 @@ type lossReport struct {
 	awaitsSince uint64
 }
 
-func (m *Members) appendLossReport(b []byte) []byte {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	b = roster.AppendLosses(b, m.roster.Losses(), m.Clock.Uptime())
-	return binary.AppendUvarint(b, m.doubt.Since(m.Clock.Uptime()))
+func (aw *awaiting) appendLossReport(b []byte) []byte {
+	aw.m.mu.Lock()
+	defer aw.m.mu.Unlock()
+	b = roster.AppendLosses(b, aw.m.roster.Losses(), aw.m.Clock.Uptime())
+	return binary.AppendUvarint(b, aw.doubt.Since(aw.m.Clock.Uptime()))
 }
 
 // decodeLossReport returns an empty report for a member before protocol 5.5.
-func (m *Members) decodeLossReport(d *codec.Decoder) (report lossReport) {
+func (aw *awaiting) decodeLossReport(d *codec.Decoder) (report lossReport) {
 	if !d.More() {
 		return report
 	}
-	report.losses = roster.DecodeLosses(d, m.Clock.Uptime())
+	report.losses = roster.DecodeLosses(d, aw.m.Clock.Uptime())
 	report.awaitsSince = d.Uvarint()
 	if !hlc.Plausible(report.awaitsSince) {
 		d.Fail()
@@ -53,11 +61,11 @@ func (m *Members) decodeLossReport(d *codec.Decoder) (report lossReport) {
 }
 
 // takeLossReport must be called within Update.
-func (m *Members) takeLossReport(report lossReport) {
-	m.roster.OthersLost(report.losses)
-	m.Clock.Observe(report.awaitsSince)
-	if m.roster.SharesDoubt() {
-		m.doubt.Note(m.Clock.Uptime(), report.awaitsSince)
+func (aw *awaiting) takeLossReport(report lossReport) {
+	aw.m.roster.OthersLost(report.losses)
+	aw.m.Clock.Observe(report.awaitsSince)
+	if aw.m.roster.SharesDoubt() {
+		aw.doubt.Note(aw.m.Clock.Uptime(), report.awaitsSince)
 	}
 }
 

@@ -65,12 +65,12 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 		m.Authority.SetQuorum(e.Quorum)
 	}
 	if e.Awaits {
-		m.beginAwaiting()
+		m.awaiting.beginAwaiting()
 	}
 	keepUntil := m.OnEffects(m.roster, e)
 	m.keepForMissing(e.KeepDeletions || m.Clock.Uptime() < keepUntil)
 	if e.TellState {
-		m.tellState()
+		m.tellStateTo(m.Peers.All())
 	}
 	if e.Others != nil {
 		m.Peers.Set(e.Others)
@@ -79,10 +79,10 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	if e.Table != nil {
 		began := m.Clock.Uptime()
 		finish = m.switchTable(e.Table)
-		m.beginRest(m.Clock.Uptime() - began + m.SwitchTakes)
+		m.news.beginRest(m.Clock.Uptime() - began + m.SwitchTakes)
 	}
 	if !e.Awaits { // only now, because a member that is back has its entries merged under this table
-		m.awaitsSince.Store(0)
+		m.awaiting.awaitsSince.Store(0)
 	}
 	for _, d := range slices.Concat(e.Departed, e.Explained) {
 		if d.Unexplained {
@@ -107,7 +107,7 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 		v := m.View()
 		joinsAlone := len(v.Table.Reach) <= len(v.Table.Members)+1 || v.WaveLeader() == 0
 		if e.Found[i].State == roster.Joining && joinsAlone {
-			m.Tasks.Go(func(context.Context) { m.RingWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
+			m.Tasks.Go(func(context.Context) { m.Next.RingWith(v, &e.Found[i]) }) // made ahead, so that calls do not wait for it
 		}
 	}
 	if finish != nil {
@@ -120,28 +120,28 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 		m.OnJoined(&e.Joined[i])
 	}
 	for _, rec := range e.Meet {
-		m.meetSoon(rec.ID)
+		m.Meetings.meetSoon(rec.ID)
 	}
 	for _, id := range e.Exchange {
 		m.ExchangeSoon(id)
 	}
 	for _, id := range e.Ask {
-		m.inquireOf(id, e.Round)
+		m.detector.inquireOf(id, e.Round)
 	}
 	if e.LookUp {
-		m.lookUpJoin(e.Round)
+		m.detector.lookUpJoin(e.Round)
 	}
 	for _, id := range e.Try {
-		m.confirmDead(id)
+		m.detector.confirmDead(id)
 	}
 	for _, rec := range e.Probe {
-		m.probe(rec, true)
+		m.detector.probe(rec, true)
 	}
 	for _, rec := range e.Ping {
-		m.probe(rec, false)
+		m.detector.probe(rec, false)
 	}
 	for _, rec := range e.Return {
-		m.awaitReturn(rec)
+		m.detector.awaitReturn(rec)
 	}
 	m.warn(e)
 	if e.Spread {
@@ -193,9 +193,7 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 	return finish
 }
 
-// tellState tells every member directly how far this node is. It is called with mu held.
-func (m *Members) tellState() { m.tellStateTo(m.Peers.All()) }
-
+// tellStateTo tells members directly how far this node is. It is called with mu held.
 func (m *Members) tellStateTo(receivers map[protocol.Member]*peers.Peer) {
 	self, served, behind := m.roster.Self(), m.Slots.EverServed(), m.Authority.Behind()
 	state := self.Append(nil, m.Peers.Credentials())

@@ -100,20 +100,23 @@ func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer fun
 	return v
 }
 
+// NextRings makes the rings of tables that are still to come.
+type NextRings struct{ m *Members }
+
 // RingWith returns the ring that follows v when a joining member turns active.
-func (m *Members) RingWith(v *View, joiner *roster.Record) *ring.Ring {
+func (nr *NextRings) RingWith(v *View, joiner *roster.Record) *ring.Ring {
 	var zones map[string]string
 	if v.zones != nil && compat.ForPeer(joiner.Speaks).HasZones() {
 		zones = maps.Clone(v.zones)
 		zones[joiner.Name] = joiner.Zone
 	}
 	backups := min(max(joiner.Backups, v.Backups), joiner.BackupLimit(), roster.BackupLimit(v.Records()))
-	ages := m.agesAfter(map[protocol.Member]string{joiner.ID: joiner.Name}, nil, backups)
-	return m.Rings.WithExtras(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups, ages)
+	ages := nr.agesAfter(map[protocol.Member]string{joiner.ID: joiner.Name}, nil, backups)
+	return nr.m.Rings.WithExtras(append([]string{joiner.Name}, v.Ring.Names()...), zones, backups, ages)
 }
 
 // RingAfter returns the ring that follows v after a wave.
-func (m *Members) RingAfter(v *View, steps []waves.Step) *ring.Ring {
+func (nr *NextRings) RingAfter(v *View, steps []waves.Step) *ring.Ring {
 	zones := make(map[string]string)
 	backups := 0
 	for _, rec := range v.Records() {
@@ -134,14 +137,14 @@ func (m *Members) RingAfter(v *View, steps []waves.Step) *ring.Ring {
 			leavers = append(leavers, s.Name)
 		}
 	}
-	return m.Rings.WithExtras(slices.Collect(maps.Keys(zones)), zones, backups, m.agesAfter(joiners, leavers, backups))
+	return nr.m.Rings.WithExtras(slices.Collect(maps.Keys(zones)), zones, backups, nr.agesAfter(joiners, leavers, backups))
 }
 
 // RingWithout returns the ring that follows v when a member leaves or is gone. After the last older member, the
 // slots may get further backups, which are not copied ahead.
-func (m *Members) RingWithout(v *View, member string) *ring.Ring {
+func (nr *NextRings) RingWithout(v *View, member string) *ring.Ring {
 	names := slices.DeleteFunc(slices.Clone(v.Ring.Names()), func(name string) bool { return name == member })
-	return m.Rings.WithExtras(names, v.zones, v.Backups, m.agesAfter(nil, []string{member}, v.Backups))
+	return nr.m.Rings.WithExtras(names, v.zones, v.Backups, nr.agesAfter(nil, []string{member}, v.Backups))
 }
 
 // WaveLeader returns the member that leads the waves, or 0. Beside an older node there are none, because it would make a

@@ -28,13 +28,16 @@ import (
 // catchUpPause is the time between two rounds of questions.
 const catchUpPause = 10 * time.Millisecond
 
-// watch is the watchdog. It notices that the process was stopped, sends the pings of fence.go, and
+// watchdog has no state of its own. Package authority keeps the stops.
+type watchdog struct{ m *Members }
+
+// watch notices that the process was stopped, sends the pings of fence.go, and
 // wakes the heartbeat. It ends with the node.
-func (m *Members) watch(ctx context.Context) {
-	own := timing.OwnOf(m.Failover)
+func (wd *watchdog) watch(ctx context.Context) {
+	own := timing.OwnOf(wd.m.Failover)
 	t := time.NewTicker(own.Beat)
 	defer t.Stop()
-	last := m.Clock.Uptime()
+	last := wd.m.Clock.Uptime()
 	pinged := -timing.Max
 	for {
 		select {
@@ -42,78 +45,78 @@ func (m *Members) watch(ctx context.Context) {
 			return
 		case <-t.C:
 		}
-		m.Stall()
-		now := m.Clock.Uptime()
+		wd.m.Stall()
+		now := wd.m.Clock.Uptime()
 		if stopped := now - last; stopped > own.Awake {
-			m.Log.Warn("cluster: the process was stopped: asking the members what it missed", "for", stopped.Round(time.Millisecond))
-			m.resume(last, now)
+			wd.m.Log.Warn("cluster: the process was stopped: asking the members what it missed", "for", stopped.Round(time.Millisecond))
+			wd.resume(last, now)
 		}
 		last = now
-		m.Authority.Awake(now)
-		tasks.Signal(m.beats)
-		if m.Fence > 0 && now+own.Beat/2 >= pinged+m.View().Times.PingEvery() || m.Clock.RunsShort() {
+		wd.m.Authority.Awake(now)
+		tasks.Signal(wd.m.detector.beats)
+		if wd.m.Fence > 0 && now+own.Beat/2 >= pinged+wd.m.View().Times.PingEvery() || wd.m.Clock.RunsShort() {
 			pinged = now
-			m.Pinger.pings(nil)
+			wd.m.Pinger.pings(nil)
 		}
 	}
 }
 
 // resume is called when the process was stopped. It starts to find out what the node missed,
 // in a goroutine that ends then.
-func (m *Members) resume(since, now time.Duration) {
-	stop := m.Authority.Suspend()
-	m.Update(func(r *roster.Roster, _ time.Duration) { r.Stopped(stop, since, now) })
-	m.Tasks.Go(func(ctx context.Context) {
-		m.Gossip.Refresh()
-		m.tryLost(ctx)
-		m.catchUp(ctx, stop)
-		if ctx.Err() != nil || m.stoppedAgain(stop) {
+func (wd *watchdog) resume(since, now time.Duration) {
+	stop := wd.m.Authority.Suspend()
+	wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.Stopped(stop, since, now) })
+	wd.m.Tasks.Go(func(ctx context.Context) {
+		wd.m.Gossip.Refresh()
+		wd.tryLost(ctx)
+		wd.catchUp(ctx, stop)
+		if ctx.Err() != nil || wd.stoppedAgain(stop) {
 			return
 		}
-		m.Update(func(r *roster.Roster, _ time.Duration) { r.CaughtUp(stop) })
-		m.Until(ctx, func() bool { return !Query(m, (*roster.Roster).Behind) || m.stoppedAgain(stop) })
-		if ctx.Err() == nil && m.Authority.CaughtUp(stop) {
-			m.Log.Warn("cluster: the process goes on: it knows what it missed")
-			for id := range m.Peers.All() { // members that have dropped this node let it in now
-				m.meetSoon(id)
+		wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.CaughtUp(stop) })
+		wd.m.Until(ctx, func() bool { return !Query(wd.m, (*roster.Roster).Behind) || wd.stoppedAgain(stop) })
+		if ctx.Err() == nil && wd.m.Authority.CaughtUp(stop) {
+			wd.m.Log.Warn("cluster: the process goes on: it knows what it missed")
+			for id := range wd.m.Peers.All() { // members that have dropped this node let it in now
+				wd.m.Meetings.meetSoon(id)
 			}
 		}
-		m.NoteProgress()
+		wd.m.NoteProgress()
 	})
 }
 
 // stoppedAgain reports whether a later stop has its own goroutine.
-func (m *Members) stoppedAgain(stop uint64) bool {
-	latest, _ := m.Authority.Stops()
+func (wd *watchdog) stoppedAgain(stop uint64) bool {
+	latest, _ := wd.m.Authority.Stops()
 	return latest != stop
 }
 
 // tryLost tries the members that this node had lost. They may have come back while the process was
 // stopped, and have served its slots.
-func (m *Members) tryLost(ctx context.Context) {
-	lost := Query(m, func(r *roster.Roster) []roster.Absence { return r.Missing(m.Clock.Uptime()) })
+func (wd *watchdog) tryLost(ctx context.Context) {
+	lost := Query(wd.m, func(r *roster.Roster) []roster.Absence { return r.Missing(wd.m.Clock.Uptime()) })
 	tasks.Each(slices.Values(lost), func(a roster.Absence) {
-		if m.Peers.Reach(ctx, a.ID, a.Peer, m.View().Times.Dial) == nil {
-			m.Heard(roster.FromDial, a.Record)
+		if wd.m.Peers.Reach(ctx, a.ID, a.Peer, wd.m.View().Times.Dial) == nil {
+			wd.m.Heard(roster.FromDial, a.Record)
 		}
 	})
 }
 
 // catchUp returns when every member of the table has told its terms or is gone. It also waits for members
 // that are back or that the node has only heard of, but only until gossip would have reported them dead.
-func (m *Members) catchUp(ctx context.Context, stop uint64) {
+func (wd *watchdog) catchUp(ctx context.Context, stop uint64) {
 	var met sync.Map // by protocol.Member
-	times := m.View().Times
+	times := wd.m.View().Times
 	timeout := times.Dial
-	for begin := m.Clock.Uptime(); ctx.Err() == nil && !m.stoppedAgain(stop); tasks.Sleep(ctx, catchUpPause) {
-		members := m.View().Table.Members
-		if m.Clock.Uptime() < begin+max(times.Lease, timing.OldLease) {
-			members = slices.Concat(members, Query(m, (*roster.Roster).Unmet))
+	for begin := wd.m.Clock.Uptime(); ctx.Err() == nil && !wd.stoppedAgain(stop); tasks.Sleep(ctx, catchUpPause) {
+		members := wd.m.View().Table.Members
+		if wd.m.Clock.Uptime() < begin+max(times.Lease, timing.OldLease) {
+			members = slices.Concat(members, Query(wd.m, (*roster.Roster).Unmet))
 		}
 		left := make(map[*peers.Peer]bool)
 		for _, id := range members {
 			_, done := met.Load(id)
-			if p := m.Peers.Get(id); p != nil && !done {
+			if p := wd.m.Peers.Get(id); p != nil && !done {
 				left[p] = true
 			}
 		}
@@ -121,7 +124,7 @@ func (m *Members) catchUp(ctx context.Context, stop uint64) {
 			return
 		}
 		tasks.Each(maps.Keys(left), func(p *peers.Peer) {
-			if m.meetOnce(ctx, p, timeout) {
+			if wd.m.Meetings.meetOnce(ctx, p, timeout) {
 				met.Store(p.ID, nil)
 			}
 		})

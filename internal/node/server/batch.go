@@ -54,7 +54,7 @@ func (s *Server) onEntry(x *batch, entry []byte) {
 	switch entry[0] {
 	case codec.EntryState:
 		x.flush(s)
-		s.Members.OnState(x.from, entry[1:])
+		s.Members.Meetings.OnState(x.from, entry[1:])
 	case codec.EntryClears:
 		x.flush(s)
 		s.onClears(x.from, entry[1:])

@@ -66,7 +66,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 	case codec.KindWave:
 		s.serveSlow(from, c, r, s.Lifecycle.Waves.OnOrder)
 	case codec.KindMeet:
-		s.serveSlow(from, c, r, s.Members.OnMeet)
+		s.serveSlow(from, c, r, s.Members.Meetings.OnMeet)
 	case codec.KindFolder:
 		s.serveSlow(from, c, r, s.Lifecycle.Restarts.OnFolder)
 	case codec.KindReach:
