@@ -36,7 +36,7 @@ type reading struct {
 	folderErr   error
 	override    string   // Config.DataOverride
 	joined      bool     // a cluster served already when this node opened its folder
-	stopped     []string // see members.Restart
+	stopped     []string // see restart.Outcome
 	dead        []string // the members that the status lists as failed
 	symptoms    symptoms.Report
 	growing     []growth.Collection

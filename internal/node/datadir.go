@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/datadir"
-	"github.com/peercache/peercache/internal/node/lifecycle"
+	"github.com/peercache/peercache/internal/node/restart"
 )
 
 // DataWaiting is documented at cluster.DataWaiting.
@@ -20,7 +20,7 @@ type DataWaiting struct {
 }
 
 // reportWait tells the application what the node waits for.
-func (n *Node) reportWait(w lifecycle.Waiting) {
+func (n *Node) reportWait(w restart.Waiting) {
 	if n.cfg.OnDataWait == nil {
 		return
 	}

@@ -204,12 +204,12 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Ends: n.ends,
 		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, SwitchTakes: cfg.Env.SwitchTakes,
-		OnEffects: func(r *roster.Roster, e *roster.Effects) time.Duration { return n.lifecycle.Restarts.OnEffects(r, e) },
-		OnTick:    func(r *roster.Roster, now time.Duration) { n.lifecycle.Restarts.OnTick(r, now) },
+		OnEffects: func(e *roster.Effects) time.Duration { return n.lifecycle.Restarts.OnEffects(e) },
+		OnTick:    func() { n.lifecycle.Restarts.OnTick() },
 		OnJoined:  func(rec *roster.Record) { n.lifecycle.Restarts.OnJoined(rec) },
 	})
 	n.lifecycle = lifecycle.New(lifecycle.Config{
-		ID: n.id, Name: cfg.Name, Fence: cfg.Fence, Backups: cfg.Backups, MinMembers: cfg.MinMembers, JoinWait: cfg.JoinWait, Seeks: seeks, Client: cfg.Client,
+		ID: n.id, Name: cfg.Name, Fence: cfg.Fence, MinMembers: cfg.MinMembers, JoinWait: cfg.JoinWait, Seeks: seeks, Client: cfg.Client,
 		Folder: n.folder, DataWait: cfg.DataWait, DataTrust: cfg.DataTrust, Waits: n.reportWait, Stall: cfg.Env.Stall,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches, Ends: n.ends,
 		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members,

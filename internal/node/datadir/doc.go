@@ -17,5 +17,5 @@
 //   - save.go: the entries, from memory to the file.
 //   - load.go: and back. image.go: from there to the slots.
 //
-// The rules are functions of plain values. Package members asks the other nodes, and acts on the result.
+// The rules are functions of plain values. Package restart applies them, and package lifecycle asks the other nodes.
 package datadir

@@ -94,13 +94,6 @@ func (n *Note) LoseMemory() {
 	}
 }
 
-// NameLineage gives a memory a Lineage, unless it has one.
-func (h *History) NameLineage() {
-	if h.Lineage == 0 {
-		h.Lineage = random()
-	}
-}
-
 func (h *History) append(b []byte) []byte {
 	lostAt := uint64(0)
 	if !h.LostAt.IsZero() {

@@ -105,6 +105,11 @@ type Missed struct {
 	Version uint64 // above those entries
 }
 
+// Covers reports whether those listings should have found a value.
+func (x *Missed) Covers(cacheName string, it *cache.Item) bool {
+	return it.Entry.Version <= x.Version && x.missed(cacheName, it, x.Era)
+}
+
 // DropMissed removes the values that those listings should have found. It returns their number.
 func (m *Memory) DropMissed(x *Missed) (dropped int) {
 	if len(x.tags) == 0 {
@@ -115,10 +120,7 @@ func (m *Memory) DropMissed(x *Missed) (dropped int) {
 		items = m.Store.AppendSlot(items[:0], num, cache.AllKinds)
 		for i := range items {
 			it := &items[i]
-			if it.Entry.Tombstone || it.Entry.Version > x.Version || !x.missed(m.Caches.Name(it.Ref.Cache), it, x.Era) {
-				continue
-			}
-			if m.Store.Drop(it.Ref, cache.AllKinds) {
+			if !it.Entry.Tombstone && x.Covers(m.Caches.Name(it.Ref.Cache), it) && m.Store.Drop(it.Ref, cache.AllKinds) {
 				dropped++
 			}
 		}

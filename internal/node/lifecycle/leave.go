@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/restart"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -106,12 +107,8 @@ func (l *Leaver) turnLeaving(ctx, awaiting context.Context) error {
 	return nil
 }
 
-// joinerFor is how long the last active node waits, before it leaves, until a joining node
-// turns active and can take its slots.
-const joinerFor = 2 * time.Second
-
 func (l *Leaver) awaitJoiner(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, joinerFor)
+	ctx, cancel := context.WithTimeout(ctx, restart.JoinerFor)
 	defer cancel()
 	l.Members.Until(ctx, func() bool { return !l.nobodyActive() || len(l.Peers.All()) == 0 })
 }

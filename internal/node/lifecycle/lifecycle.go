@@ -1,7 +1,7 @@
 // Package lifecycle takes a node into the cluster and out of it again: joins, leaves, waves and restarts. It owns this
 // node's steps, the entries that are copied ahead of them, and the data folder.
 //
-// It may call members, waves, datadir and the parts in Config. The roster is not its own: it asks with members.Query, and
+// It may call members, waves, restart, datadir and the parts in Config. The roster is not its own: it asks with members.Query, and
 // tells with Members.Update. Package members calls back only through the three functions of members.Config that Restarts has.
 //
 // A node that starts is joining. Its Joiner finds an active member (join.go, seeds.go). It copies its
@@ -14,9 +14,8 @@
 // Nodes that do either at about the same time form a wave (wave.go), which one member leads (wave_lead.go). Beside an
 // older member, each prepares by itself (alone.go).
 //
-// Restarts does all that a data folder adds. A node first waits for those that stopped with it (folder_start.go), and
-// restores its entries (folder_open.go). While it serves, it keeps track of the nodes that it would need after the next
-// stop (folder.go), and of the files that may still come (folder_late.go). folder_leave.go has the whole stop.
+// Restarts does all that a data folder adds, as package restart decides. folder.go brings that its events, and carries out the
+// effects. folder_start.go waits for the nodes that stopped with this one, and restores its entries. folder_leave.go has the stop.
 package lifecycle
 
 import (
@@ -32,6 +31,7 @@ import (
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/restart"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -39,15 +39,15 @@ import (
 
 // Config is what joins and leaves need of the node. cluster.Config explains the settings.
 type Config struct {
-	ID                         protocol.Member
-	Name                       string
-	Fence, Backups, MinMembers int
-	JoinWait                   time.Duration
-	Seeks                      bool // the node has seeds
-	Client                     bool
-	Folder                     *datadir.Folder // nil without one
-	DataWait, DataTrust        time.Duration
-	Waits                      func(Waiting) // is told what the node waits for at its start
+	ID                  protocol.Member
+	Name                string
+	Fence, MinMembers   int
+	JoinWait            time.Duration
+	Seeks               bool // the node has seeds
+	Client              bool
+	Folder              *datadir.Folder // nil without one
+	DataWait, DataTrust time.Duration
+	Waits               func(restart.Waiting) // is told what the node waits for at its start
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group

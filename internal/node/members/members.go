@@ -82,9 +82,9 @@ type Config struct {
 	Joined   func(roster.Record)
 	Departed func(d roster.Departure, tooMany []string)
 	// OnEffects runs under the roster's lock, before the slots get the next table. It returns until when deletions must be kept.
-	OnEffects func(*roster.Roster, *roster.Effects) (keepUntil time.Duration)
+	OnEffects func(*roster.Effects) (keepUntil time.Duration)
 	// OnTick runs under the roster's lock, before the roster is told the time.
-	OnTick func(r *roster.Roster, now time.Duration)
+	OnTick func()
 	// OnJoined runs without the lock, once a new member is a peer and the slots have the table.
 	OnJoined func(*roster.Record)
 	// Stall lets a test hold up a goroutine, as if the process were stopped.
@@ -157,13 +157,6 @@ func Query[T any](m *Members, question func(*roster.Roster) T) T {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return question(m.roster)
-}
-
-// Locked runs f under the roster's lock, for state that must change in step with the roster. An event that has effects needs Update.
-func (m *Members) Locked(f func(*roster.Roster)) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	f(m.roster)
 }
 
 // Self returns this node's own record.

@@ -67,7 +67,7 @@ func (m *Members) apply(e *roster.Effects) (finish func()) {
 	if e.Awaits {
 		m.awaiting.beginAwaiting()
 	}
-	keepUntil := m.OnEffects(m.roster, e)
+	keepUntil := m.OnEffects(e)
 	m.keepForMissing(e.KeepDeletions || m.Clock.Uptime() < keepUntil)
 	if e.TellState {
 		m.tellStateTo(m.Peers.All())
@@ -243,7 +243,7 @@ func (m *Members) Tick() {
 		m.nextTick = now + roster.TickEvery
 		seeks := m.Gossip.Sought()
 		m.Update(func(r *roster.Roster, now time.Duration) {
-			m.OnTick(r, now)
+			m.OnTick()
 			r.Tick(now, seeks)
 		})
 	}

@@ -6,8 +6,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/datadir"
-	"github.com/peercache/peercache/internal/node/members"
-	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/restart"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -18,17 +17,17 @@ func TestDropOfRestoredEntriesCancelsExtensions(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	for name, rs := range map[string]*Restarts{
-		"before the stop": {ledger: datadir.Ledger{DropUpTo: 1}},
-		"missed":          {missed: []*datadir.Missed{{}}},
+	for name, effects := range map[string]restart.Effects{
+		"before the stop": {DropUpTo: 1},
+		"missed":          {Missed: []*datadir.Missed{{}}},
 	} {
-		rs.Config = &Config{Store: store, Leases: new(authority.Leases), Members: members.New(members.Config{ID: 1, Rings: new(ring.Recent)})}
+		rs := &Restarts{Config: &Config{Store: store, Leases: new(authority.Leases)}}
 		extensions, readers := &rs.Leases.Extensions, []protocol.Member{2, 3}
 		for _, reader := range readers {
 			extensions.Give(reader, 0)
 		}
-		rs.dropDoubted()
-		rs.dropDoubted() // has nothing more to drop
+		rs.carryOut(effects)
+		rs.carryOut(restart.Effects{}) // has nothing more to drop
 		for _, reader := range readers {
 			if epoch := extensions.Give(reader, 0); epoch != 1 {
 				t.Errorf("%s: reader %d gets epoch %d, want 1", name, reader, epoch)
