@@ -120,7 +120,7 @@ real-mistakes: ## random calls over real sockets find theirs
 RACE = $(TEST) -race -cpu 1
 
 # The tests of SEQUENTIAL use one goroutine, and so do TestModel and TestHitRatio. The samples of data folders have all slots.
-SEQUENTIAL = protocol|roster|rules|ring|codec|layout|glob|docs|mistakes/go
+SEQUENTIAL = protocol|roster|node/restart|rules|ring|codec|layout|glob|docs|mistakes/go
 RACE_SKIP ?= ^TestSim
 race: ## the race detector, on all but the simulations
 	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' ./cache
@@ -164,7 +164,7 @@ SEARCH_TIMEOUT ?= 12h
 search: ## the model checker, to the end or for SEARCH_MAX states of each case (0: no limit)
 	$(GO) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestSearch ./internal/protocol -search.full -search.max $(SEARCH_MAX)
 	$(MISTAKES) test -count=1 -timeout $(SEARCH_TIMEOUT) -v -run TestRulesNeeded ./internal/protocol -search.full
-	PEERCACHE_TESTS=long $(GO) test -count=1 -v -run TestSearch ./internal/node/roster
+	PEERCACHE_TESTS=long $(GO) test -count=1 -v -run TestSearch ./internal/node/roster ./internal/node/restart
 
 COHERENCE_FOR ?= 60s
 coherence: ## checked random calls on nodes that come and go, for COHERENCE_FOR
