@@ -2,6 +2,7 @@ package proc
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime/pprof"
@@ -9,8 +10,26 @@ import (
 )
 
 // ProfilesVar names the environment variable with the folder that each child
-// writes a CPU profile of its whole life into. Without it there are none.
+// writes a CPU profile into. Without it there are none.
 const ProfilesVar = "PEERCACHE_BENCH_PROFILES"
+
+// profileFile is nil without a profile. It is set before the first question.
+var profileFile *os.File
+
+// RestartProfile drops what this child's profile has so far, such as the filling of a cache.
+func RestartProfile() error {
+	if profileFile == nil {
+		return nil
+	}
+	pprof.StopCPUProfile()
+	if err := profileFile.Truncate(0); err != nil {
+		return fmt.Errorf("proc: %w", err)
+	}
+	if _, err := profileFile.Seek(0, io.SeekStart); err != nil {
+		return fmt.Errorf("proc: %w", err)
+	}
+	return pprof.StartCPUProfile(profileFile)
+}
 
 // profile starts this child's profile and returns what ends it.
 func profile(dir, name string) (func(), error) {
@@ -31,6 +50,7 @@ func profile(dir, name string) (func(), error) {
 		_ = f.Close()
 		return nil, fmt.Errorf("proc: %w", err)
 	}
+	profileFile = f
 	return func() {
 		pprof.StopCPUProfile()
 		_ = f.Close()
