@@ -41,7 +41,7 @@ func TestReadsOfOtherSessionsShareNoLock(t *testing.T) {
 		}
 		readers.Go(func() {
 			r.note(t.Context(), token, read{value: []byte(token)})
-			m.note(token, time.Now(), seen{held: true})
+			m.hold(token, time.Now())
 			if found, _ := r.of(t.Context(), token); string(found.value) != token || !m.of(token).held {
 				t.Errorf("the read of session %d is forgotten", i)
 			}

@@ -86,7 +86,7 @@ func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) 
 }
 
 // Hold notes that a request has the session with this token. So its save is no login.
-func (s *Store[V]) Hold(token string) { s.tokens.note(token, time.Now(), seen{held: true}) }
+func (s *Store[V]) Hold(token string) { s.tokens.hold(token, time.Now()) }
 
 // Delete removes a session from all replicas. It goes on if the client does not wait, until the deadline of ctx.
 func (s *Store[V]) Delete(ctx context.Context, token string) error {

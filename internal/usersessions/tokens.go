@@ -55,13 +55,31 @@ func (t *tokens) note(token string, now time.Time, more seen) (before seen, know
 	}
 	hash, mu := t.lock(token)
 	defer mu.Unlock()
+	before, known = t.live.Load().lookUp(hash)
+	t.generationAt(now).add(hash, more)
+	return before, known
+}
+
+// hold notes that a request has the session of a token. Every read calls it, so it usually looks only once, and writes nothing.
+func (t *tokens) hold(token string, now time.Time) {
+	if t == nil {
+		return
+	}
+	hash, mu := t.lock(token)
+	defer mu.Unlock()
+	g := t.generationAt(now)
+	if !g.shards[hash%shards][hash].held {
+		g.add(hash, seen{held: true})
+	}
+}
+
+// generationAt returns the current generation. It first begins a new one if that is due.
+func (t *tokens) generationAt(now time.Time) *generation {
 	live := t.live.Load()
-	before, known = live.lookUp(hash)
 	if now.Sub(live.since) >= t.keep || live.current.count.Load() >= maxTokens {
 		t.live.CompareAndSwap(live, &generations{new(generation), live.current, now}) // another shard may be first
 	}
-	t.live.Load().current.add(hash, more)
-	return before, known
+	return t.live.Load().current
 }
 
 func (g *generation) add(hash uint64, more seen) {

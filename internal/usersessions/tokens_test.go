@@ -9,7 +9,7 @@ import (
 func TestTokensAreKeptForTheirTime(t *testing.T) {
 	start, m := time.Now(), newTokens(time.Minute)
 	m.note("first", start, seen{})
-	m.note("slow", start.Add(59*time.Second), seen{held: true})
+	m.hold("slow", start.Add(59*time.Second))
 	m.note("other", start.Add(time.Minute), seen{})
 	if _, known := m.note("new", start.Add(119*time.Second), seen{}); known || !m.of("slow").held {
 		t.Errorf("a new token is known: %v; the slow request has %+v", known, m.of("slow"))
@@ -19,10 +19,24 @@ func TestTokensAreKeptForTheirTime(t *testing.T) {
 	}
 }
 
+func TestEachHoldKeepsATokenAnew(t *testing.T) {
+	start, m := time.Now(), newTokens(time.Minute)
+	m.note("t", start, seen{misses: 1})
+	m.hold("t", start)
+	if got := m.of("t"); got != (seen{misses: 1, held: true}) {
+		t.Errorf("after a miss and a hit, the token has %+v", got)
+	}
+	m.hold("t", start.Add(time.Minute))
+	m.hold("other", start.Add(2*time.Minute))
+	if !m.of("t").held {
+		t.Error("a token is forgotten although it was held again")
+	}
+}
+
 func TestTokensAreBounded(t *testing.T) {
 	now, m := time.Now(), newTokens(time.Minute)
 	for i := range 2*maxTokens + 1 {
-		m.note(strconv.Itoa(i), now, seen{held: true})
+		m.hold(strconv.Itoa(i), now)
 	}
 	size, live := 0, m.live.Load()
 	for i := range shards {
