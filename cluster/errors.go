@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/internal/miss"
-	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/registry"
 )
@@ -21,15 +21,15 @@ var (
 	// test for ErrUnavailable first.
 	ErrNotFound = miss.ErrNotFound
 	// ErrClosed says that the node has left or was closed.
-	ErrClosed = node.ErrClosed
+	ErrClosed = failure.ErrClosed
 	// ErrTooLarge says that a key, a value or a name is over its limit.
-	ErrTooLarge = node.ErrTooLarge
+	ErrTooLarge = failure.ErrTooLarge
 	// ErrOverloaded says that too many calls wait already, or more data than the network carries
 	// in time. Nothing was done. If the value of a read found no room, the error is an ErrUnavailable too.
-	ErrOverloaded = node.ErrOverloaded
+	ErrOverloaded = failure.ErrOverloaded
 	// ErrFull says that a cache with Options.NeverEvict has used up its Reserve on the key's owner.
 	// Nothing was stored.
-	ErrFull = node.ErrFull
+	ErrFull = failure.ErrFull
 	// ErrUnavailable says that the owner of a key, or one of its backups, did not answer
 	// before the deadline. A Set or a Delete that returned it may still take effect. The
 	// error is a context.DeadlineExceeded too if time ran out, and a context.Canceled if the
@@ -37,19 +37,19 @@ var (
 	ErrUnavailable = miss.ErrUnavailable
 	// ErrChanged says that a SetIf found another version of the key than the caller had read, or
 	// that this cannot be ruled out. Nothing was stored.
-	ErrChanged = node.ErrChanged
+	ErrChanged = failure.ErrChanged
 	// ErrDeleted says that the key was deleted, or one of its tags invalidated, within
 	// Options.KeepDeleted. Nothing was stored. A SetIf with a version that was read since then
 	// is not refused for that.
-	ErrDeleted = node.ErrDeleted
+	ErrDeleted = failure.ErrDeleted
 	// ErrMaybeDeleted is an ErrDeleted without proof. The key's owner cannot rule out a recent
 	// deletion: the cache was cleared, the owner has lost or forgotten deletions, or it runs an older
 	// version. The key may well be new. Nothing was stored. To store a key that is new for certain,
 	// use Update.
-	ErrMaybeDeleted error = node.ErrMaybeDeleted
+	ErrMaybeDeleted error = failure.ErrMaybeDeleted
 	// ErrCommitNotRun says that Change has not called its function. The error also matches its cause, such as
 	// ErrUnavailable. Of nested calls, the outer one returns the error of the inner one.
-	ErrCommitNotRun = node.ErrCommitNotRun
+	ErrCommitNotRun = failure.ErrCommitNotRun
 	// ErrName says that another living node has this node's name.
 	ErrName = lifecycle.ErrName
 	// ErrTooManyCaches says that a node has all the caches that it can.
@@ -110,7 +110,7 @@ func (e *LoadError) Unwrap() error {
 func (e *LoadError) Error() string { return "cluster: loading failed: " + e.text }
 
 // errorTypes lets a node make and recognize the types above.
-var errorTypes = node.ErrorTypes{
+var errorTypes = failure.ErrorTypes{
 	NewPartial: func(members []string) error { return &PartialError{members} },
 	AsPartial:  asPartial,
 	NewLoad:    func(text string) error { return &LoadError{text: text} },

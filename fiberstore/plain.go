@@ -14,6 +14,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // PlainOptions configure a Plain. They must be the same on every replica.
@@ -88,7 +89,7 @@ func (p *Plain) SetWithContext(ctx context.Context, key string, value []byte, ex
 // tryTwice repeats a write that has failed before its time was over, as when its answer was lost in a failover.
 // The cache does not repeat a write that may then take effect twice, but Fiber would answer with status 500.
 func (p *Plain) tryTwice(ctx context.Context, write func(context.Context) error) error {
-	err := write(node.WithRetries(ctx))
+	err := write(failure.WithRetries(ctx))
 	if errors.Is(err, cluster.ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded) {
 		return write(ctx)
 	}

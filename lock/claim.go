@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -75,7 +75,7 @@ func (c *claim) next(ctx context.Context, e entry) (entry, error) {
 func (c *claim) write(ctx context.Context, e entry) (time.Time, error) {
 	now := time.Now()
 	value := c.id + strconv.FormatInt(int64(now.Sub(c.begun)), 10)
-	return now, c.c.SetIf(node.WithRetries(ctx), c.name, value, e.version, cluster.TTL(c.ttl))
+	return now, c.c.SetIf(failure.WithRetries(ctx), c.name, value, e.version, cluster.TTL(c.ttl))
 }
 
 // passing reports whether a later call may succeed after this error.
@@ -138,7 +138,7 @@ func (c *claim) release(ctx context.Context) (found bool, err error) {
 			return found, err
 		}
 		// The deletion of a free lock comes after a write that is in flight, or makes the owner refuse that.
-		switch err := c.c.DeleteIf(node.WithRetries(ctx), c.name, e.version); {
+		switch err := c.c.DeleteIf(failure.WithRetries(ctx), c.name, e.version); {
 		case passing(err):
 			sleep(ctx, retryAfter)
 		case !errors.Is(err, cluster.ErrChanged):

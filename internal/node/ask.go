@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // Handle is documented at cluster.Node.Handle.
@@ -36,7 +37,7 @@ type handler struct {
 // Ask is documented at cluster.Node.Ask.
 func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
 	if n.shut.Load() {
-		return nil, ErrClosed
+		return nil, failure.ErrClosed
 	}
 	if err := n.checkValue(len(request)); err != nil {
 		return nil, err
@@ -44,11 +45,11 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 	v := n.members.View()
 	i, ok := slices.BinarySearch(v.Ring.Names(), member)
 	if !ok || v.Holders[i].Peer == nil {
-		return nil, fmt.Errorf("%w: no other active member is called %q", ErrUnavailable, member)
+		return nil, fmt.Errorf("%w: no other active member is called %q", failure.ErrUnavailable, member)
 	}
 	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), n.timeout(ctx))
 	if err != nil {
-		return nil, callError(err, member)
+		return nil, failure.CallError(err, member)
 	}
 	return b, nil
 }

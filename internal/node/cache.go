@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -110,7 +111,7 @@ func (c *Cache[V]) prepareSet(ctx context.Context, key string, v V, only protoco
 // buildSet makes *o a call that stores a value.
 func (c *Cache[V]) buildSet(ctx context.Context, key string, v V, opts []SetOption, o *writeOp) error {
 	if err := c.buildWrite(ctx, codec.KindSet, key, opts, o); err != nil {
-		if o.namespace != nil && errors.Is(err, ErrTooLarge) { // the key was fine, so these are the call's tags
+		if o.namespace != nil && errors.Is(err, failure.ErrTooLarge) { // the key was fine, so these are the call's tags
 			o.namespace.Counts.NotStored.Add(1)
 		}
 		return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
@@ -67,7 +68,7 @@ func (o *op) waiting() *registry.Waiting {
 func (n *Node) sendToOwner(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer) (*members.Holder, error) {
 	waiting := o.waiting()
 	if !waiting.Enter() {
-		return nil, errCrowded
+		return nil, failure.ErrCrowded
 	}
 	defer waiting.Leave()
 	return n.sendCounted(ctx, o, w, a)
@@ -124,15 +125,15 @@ func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.Writ
 	timedOut := errors.Is(cmp.Or(gaveUp, t.err), context.DeadlineExceeded)
 	switch {
 	case errors.Is(t.err, wire.ErrBroken) && n.shut.Load(): // a member that hears the goodbye closes the connection
-		return ErrClosed
+		return failure.ErrClosed
 	case timedOut && n.members.InMinority():
-		return fmt.Errorf("%w: %w", errMinority, errTimeout)
+		return fmt.Errorf("%w: %w", failure.ErrMinority, failure.ErrTimeout)
 	case timedOut && unknown:
 		return errHoldersTimeout
-	case gaveUp == nil, errors.Is(gaveUp, errTimeout) && errors.Is(t.err, wire.ErrOverloaded):
-		return callError(t.err, t.owner.Name)
-	case errors.Is(gaveUp, ErrClosed):
-		return ErrClosed
+	case gaveUp == nil, errors.Is(gaveUp, failure.ErrTimeout) && errors.Is(t.err, wire.ErrOverloaded):
+		return failure.CallError(t.err, t.owner.Name)
+	case errors.Is(gaveUp, failure.ErrClosed):
+		return failure.ErrClosed
 	case heldBack && errors.Is(gaveUp, context.DeadlineExceeded):
 		return errHeldBack
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/wire"
@@ -35,7 +36,7 @@ func (t *attempt) admit(o *op, size int, when timing) bool {
 	ownTime := 2 * busy.Peer.Backlog(size).TimeFor(size) // to the owner, and on to a backup
 	if !o.hasTimeForAnother(when, ownTime) {
 		t.barred = true
-		t.err = fmt.Errorf("%w: more data waits for %s than can arrive in time", ErrOverloaded, busy.Name)
+		t.err = fmt.Errorf("%w: more data waits for %s than can arrive in time", failure.ErrOverloaded, busy.Name)
 	}
 	return false
 }
@@ -46,7 +47,7 @@ func (t *attempt) notePutOff(o *op, when timing) {
 	t.err = errPutOff
 	if !o.hasTimeForAnother(when, when.now-t.askedAt) {
 		t.barred = true
-		t.err = fmt.Errorf("%w: %w: more data waits at %s than can arrive: %w", ErrUnavailable, ErrOverloaded, t.owner.Name, errTimeout)
+		t.err = fmt.Errorf("%w: %w: more data waits at %s than can arrive: %w", failure.ErrUnavailable, failure.ErrOverloaded, t.owner.Name, failure.ErrTimeout)
 	}
 }
 

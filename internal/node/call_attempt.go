@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -96,7 +97,7 @@ func (n *Node) route(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attemp
 // barred returns an error if this node may not make the call at all.
 func (n *Node) barred(w *protocol.WriteCall, v *members.View) error {
 	if n.authority.FencedOff() {
-		return errFenced
+		return failure.ErrFenced
 	}
 	if w != nil && w.Pinned {
 		return v.Compat.CheckPinning()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
@@ -26,7 +27,7 @@ func (n *Node) readCopy(ctx context.Context, o *op, f *found) (answered bool, er
 	switch {
 	case n.shut.Load(): // as in hit
 	case a.Status == protocol.Missing && o.want.Bare:
-		return true, ErrNotFound
+		return true, failure.ErrNotFound
 	case a.Status == protocol.Found:
 		n.noteRead(o.namespace.Name, o.key)
 		n.takeValue(&a, sourceBackup, f)

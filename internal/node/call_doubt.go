@@ -5,16 +5,17 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
 // This file has what a call returns while members are silent and the patience lasts.
 
 var (
-	errSilentHolders  = fmt.Errorf("%w: the members that may have the key are silent", ErrUnavailable)
-	errHoldersTimeout = fmt.Errorf("%w: %w", errSilentHolders, errTimeout)
+	errSilentHolders  = fmt.Errorf("%w: the members that may have the key are silent", failure.ErrUnavailable)
+	errHoldersTimeout = fmt.Errorf("%w: %w", errSilentHolders, failure.ErrTimeout)
 	// errUnknownMiss is the result of a read that finds nothing in a slot whose holders are awaited.
-	errUnknownMiss = fmt.Errorf("%w, but other nodes may have it: %w", ErrNotFound, errSilentHolders)
+	errUnknownMiss = fmt.Errorf("%w, but other nodes may have it: %w", failure.ErrNotFound, errSilentHolders)
 
 	// ErrRemovedUnknown is the result of a Remove that has deleted a key in such a slot.
 	ErrRemovedUnknown = fmt.Errorf("%w: the members that may have had one are silent", errUncounted)

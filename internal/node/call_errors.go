@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
@@ -16,7 +17,7 @@ func (n *Node) answerError(a *protocol.Answer) error {
 	case protocol.Found, protocol.Written, protocol.YourTurn, protocol.Loading:
 		return nil
 	case protocol.Missing:
-		return ErrNotFound
+		return failure.ErrNotFound
 	case protocol.Partial:
 		var names []string
 		for _, id := range a.Unconfirmed {
@@ -24,48 +25,48 @@ func (n *Node) answerError(a *protocol.Answer) error {
 		}
 		return n.cfg.Errors.NewPartial(names)
 	case protocol.Overloaded:
-		return fmt.Errorf("%w: too many calls wait at the owner", ErrOverloaded)
+		return fmt.Errorf("%w: too many calls wait at the owner", failure.ErrOverloaded)
 	case protocol.Failed:
 		return n.cfg.Errors.NewLoad(a.Err.Error())
 	case protocol.Changed:
-		return ErrChanged
+		return failure.ErrChanged
 	case protocol.Deleted:
 		if !a.DeletionKnown {
-			return ErrMaybeDeleted
+			return failure.ErrMaybeDeleted
 		}
-		return ErrDeleted
+		return failure.ErrDeleted
 	case protocol.OutOfRange:
 		return errOutOfRange
 	case protocol.Full:
-		return ErrFull
+		return failure.ErrFull
 	case protocol.Fenced:
-		return errFenced
+		return failure.ErrFenced
 	case protocol.Unknown:
 		return errUnknownMiss
 	}
 	if a.HeldBack {
 		return errHeldBack
 	}
-	return fmt.Errorf("%w: the owner did not become active, or not all backups have acknowledged: %w", ErrUnavailable, errTimeout)
+	return fmt.Errorf("%w: the owner did not become active, or not all backups have acknowledged: %w", failure.ErrUnavailable, failure.ErrTimeout)
 }
 
 // unanswered returns the error of a call that no owner answered.
 func unanswered(h *members.Holder, why error) error {
 	if h == nil || h.Peer == nil { // nobody is the owner, or this node is
-		return fmt.Errorf("%w: no owner answered for the key: %w", ErrUnavailable, why)
+		return fmt.Errorf("%w: no owner answered for the key: %w", failure.ErrUnavailable, why)
 	}
-	return fmt.Errorf("%w: %s, the key's owner, has not answered: %w", ErrUnavailable, h.Name, why)
+	return fmt.Errorf("%w: %s, the key's owner, has not answered: %w", failure.ErrUnavailable, h.Name, why)
 }
 
 // errUnproved ends a write that was sent again, and refused. The first attempt may be the reason.
-var errUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", ErrUnavailable)
+var errUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", failure.ErrUnavailable)
 
 // admitDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
 func (o *writeOp) admitDoubt(err error) error {
 	if err == nil || o.writeTimeout == 0 || o.past != retry.InDoubt {
 		return err
 	}
-	if errors.Is(err, ErrUnavailable) || errors.Is(err, ErrClosed) || o.answer.Status == protocol.Partial {
+	if errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrClosed) || o.answer.Status == protocol.Partial {
 		return err // it leaves open what was done
 	}
 	o.answer = protocol.Answer{Status: protocol.Unavailable}
@@ -75,9 +76,9 @@ func (o *writeOp) admitDoubt(err error) error {
 // errStopped is given while a node that was stopped asks what it has missed.
 var errStopped = fmt.Errorf("cluster: the process was stopped, and is asking the members what it missed: %w", wire.ErrNotSent)
 
-var errHeldBack = fmt.Errorf("%w: a write of the key waits for a backup: %w", ErrUnavailable, errTimeout)
+var errHeldBack = fmt.Errorf("%w: a write of the key waits for a backup: %w", failure.ErrUnavailable, failure.ErrTimeout)
 
 // errFencedMiss is the result of a read on a node without its quorum.
-var errFencedMiss = fmt.Errorf("%w, but other nodes may have it: %w", ErrNotFound, errFenced)
+var errFencedMiss = fmt.Errorf("%w, but other nodes may have it: %w", failure.ErrNotFound, failure.ErrFenced)
 
 var errOutOfRange = errors.New("cluster: the sum does not fit into 64 bits")

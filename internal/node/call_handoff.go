@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -71,7 +72,7 @@ func (b *batch) askEachAlone(ctx context.Context, calls []*batchCall) []spareRea
 		c, r := calls[i], &spare[i]
 		c.namespace.Counts.Hedged.Add(1)
 		r.err = b.n.read(ctx, reading(c.namespace, c.hash, c.key, codec.Want{Bare: c.want.Bare}), &r.found)
-		r.counts = r.err == nil || c.want.Bare && isMiss(r.err)
+		r.counts = r.err == nil || c.want.Bare && failure.IsMiss(r.err)
 	})
 	return spare
 }

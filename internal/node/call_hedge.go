@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
@@ -229,7 +230,7 @@ func (b *batch) askBackups(ctx context.Context, v *members.View, calls []*batchC
 	tasks.Each(maps.Keys(byBackup), func(h *members.Holder) { b.askTogether(ctx, readGroup{h, byBackup[h]}) })
 	for i := range spare {
 		r := &spare[i]
-		r.counts = r.found.Version != 0 || calls[i].want.Bare && isMiss(r.err)
+		r.counts = r.found.Version != 0 || calls[i].want.Bare && failure.IsMiss(r.err)
 	}
 	return spare
 }

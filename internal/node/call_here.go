@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/server"
@@ -90,9 +91,9 @@ func (n *Node) awaitHere(ctx context.Context, local server.LocalCall, call proto
 	case <-ctx.Done():
 		err = ctx.Err()
 	case <-n.tasks.Context().Done():
-		err = ErrClosed
+		err = failure.ErrClosed
 	case <-t.C:
-		err = errTimeout
+		err = failure.ErrTimeout
 	}
 	if giveUp(call) {
 		return err

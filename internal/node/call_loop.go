@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/retry"
 )
@@ -54,7 +55,7 @@ type outcome struct {
 // another attempt follows. The loop keeps *past up to date.
 //
 // repeat returns nil after a final attempt, even a failed one. Otherwise it returns why it gave up:
-// the error of ctx, ErrClosed or errTimeout.
+// the error of ctx, ErrClosed or ErrTimeout.
 func (n *Node) repeat(ctx context.Context, when timing, past *retry.Past, attempt func(timing) outcome) error {
 	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
 		last := attempt(when)
@@ -70,7 +71,7 @@ func (n *Node) repeat(ctx context.Context, when timing, past *retry.Past, attemp
 		}
 		when.now = n.clock.Uptime()
 		if when.now >= when.deadline {
-			return errTimeout
+			return failure.ErrTimeout
 		}
 	}
 }
@@ -87,7 +88,7 @@ func (n *Node) interrupted(ctx context.Context) error {
 		return err
 	}
 	if n.tasks.Context().Err() != nil {
-		return ErrClosed
+		return failure.ErrClosed
 	}
 	return nil
 }
@@ -110,9 +111,9 @@ func (n *Node) WriteTimeout() time.Duration { return n.members.View().Times.Writ
 // ended returns the error of a call whose context, or node, has ended.
 func (n *Node) ended(ctx context.Context) error {
 	if n.tasks.Context().Err() != nil {
-		return ErrClosed
+		return failure.ErrClosed
 	}
-	return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
+	return fmt.Errorf("%w: %w", failure.ErrUnavailable, ctx.Err())
 }
 
 // timer returns a timer that fires after d. Give it back with stopTimer.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -39,7 +40,7 @@ func (n *Node) dropAtBackup(ctx context.Context, of *op) error {
 	o := deleting(of.namespace, of.hash, of.key, of.writeTimeout)
 	never := &protocol.WriteCall{If: protocol.UnchangedSince(protocol.Basis{Entry: 1})}
 	_, err := n.sendToOwner(ctx, &o, never, new(protocol.Answer))
-	if errors.Is(err, ErrChanged) {
+	if errors.Is(err, failure.ErrChanged) {
 		return nil
 	}
 	return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
@@ -73,18 +74,18 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 		switch {
 		case readsAgain(err, n.timeout(ctx) > lastRetry):
 			continue
-		case errors.Is(err, errFenced):
-			return errFenced // without ErrNotFound
-		case !hasValue && !isMiss(err):
+		case errors.Is(err, failure.ErrFenced):
+			return failure.ErrFenced // without ErrNotFound
+		case !hasValue && !failure.IsMiss(err):
 			return o.admitDoubt(err)
 		case o.past == retry.InDoubt && (!hasValue || f.Version > o.write.Stamp.Version): // an attempt at a former owner may be the cause
 			return errUnproved
 		case needsValue && !hasValue:
 			o.answer = protocol.Answer{Status: protocol.Missing, DeletionKnown: f.deleted, AtBackup: f.miss.atBackup}
-			return ErrNotFound
+			return failure.ErrNotFound
 		case !needsValue && hasValue:
 			o.answer = protocol.Answer{Status: protocol.Changed}
-			return ErrChanged
+			return failure.ErrChanged
 		}
 		next := writeOp{op: o.op, write: o.write}
 		next.past = retry.StampRefused
@@ -93,7 +94,7 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 		next.write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
 		_, err = n.sendToOwner(ctx, &next.op, &next.write, &next.answer)
 		err = next.admitDoubt(err)
-		if !errors.Is(err, ErrChanged) {
+		if !errors.Is(err, failure.ErrChanged) {
 			o.answer = next.answer
 			return err
 		}
@@ -111,7 +112,7 @@ func (n *Node) removeAtOlderOwner(ctx context.Context, del op) (bool, error) {
 		if err == nil {
 			return removed, nil
 		}
-		if !errors.Is(err, ErrChanged) {
+		if !errors.Is(err, failure.ErrChanged) {
 			break
 		}
 	}
@@ -126,7 +127,7 @@ func (n *Node) removeAtOlderOwner(ctx context.Context, del op) (bool, error) {
 func (n *Node) removeIfUnchanged(ctx context.Context, del op) (removed bool, err error) {
 	var f found
 	_, err = n.readWhole(ctx, del.namespace, del.hash, del.key, &f)
-	if err != nil && !isMiss(err) {
+	if err != nil && !failure.IsMiss(err) {
 		return false, err
 	}
 	o := writeOp{op: del}

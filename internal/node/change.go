@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -25,13 +26,13 @@ var errNoChangeTimeout = errors.New("cluster: Change needs Options.ChangeTimeout
 // Change is documented at cluster.Cache.Change.
 func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
 	if err := c.checkChange(ctx, commit, keys); err != nil {
-		return c.unsent(fmt.Errorf("%w: %w", ErrCommitNotRun, err))
+		return c.unsent(fmt.Errorf("%w: %w", failure.ErrCommitNotRun, err))
 	}
 	m := c.marks.newMark(c.namespace(), keys)
-	deadline, err := c.prepareChange(WithRetries(ctx), m, keys)
+	deadline, err := c.prepareChange(failure.WithRetries(ctx), m, keys)
 	if err != nil {
 		m.remove(ctx)
-		return fmt.Errorf("%w: %w", ErrCommitNotRun, c.CountGivenUp(err))
+		return fmt.Errorf("%w: %w", failure.ErrCommitNotRun, c.CountGivenUp(err))
 	}
 	if err := c.commitAndDelete(ctx, deadline, commit, keys); err != nil {
 		return err // the source may still commit, so the marks stay
@@ -64,14 +65,14 @@ func (c *Cache[V]) prepareChange(ctx context.Context, m *mark, keys []string) (d
 		took := now.Sub(begun)
 		switch {
 		case err != nil:
-			answerLost := errors.Is(err, ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
+			answerLost := errors.Is(err, failure.ErrUnavailable) && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
 			if !answerLost || round == maxChangeRounds {
 				return time.Time{}, err
 			}
 		case took < timeout:
 			return now.Add(timeout), c.n.check(ctx) // tx.Commit and the like do not look at the context
 		case round == maxChangeRounds:
-			return time.Time{}, fmt.Errorf("%w: it took %v to mark and delete the keys, and ChangeTimeout is %v", ErrUnavailable, took, timeout)
+			return time.Time{}, fmt.Errorf("%w: it took %v to mark and delete the keys, and ChangeTimeout is %v", failure.ErrUnavailable, took, timeout)
 		}
 	}
 }
@@ -82,7 +83,7 @@ func (c *Cache[V]) markAndDelete(ctx context.Context, m *mark, keys []string) er
 		return nil
 	}
 	if err := m.add(ctx, 2*c.o.ChangeTimeout); err != nil {
-		if !isTemporary(err) { // Change counts the others
+		if !failure.IsTemporary(err) { // Change counts the others
 			c.CountFailed(err)
 		}
 		return err

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -33,7 +34,7 @@ const (
 
 var (
 	errMarked       = errors.New("cluster: the key is being changed")
-	errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or have failed, which is the limit", ErrOverloaded, maxMarks)
+	errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or have failed, which is the limit", failure.ErrOverloaded, maxMarks)
 )
 
 // marks is a handle of the cache of marks.
@@ -97,9 +98,9 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 	for i := range got {
 		f := &got[i]
 		switch {
-		case isMiss(errs[i]) && f.basis.Taken != 0:
+		case failure.IsMiss(errs[i]) && f.basis.Taken != 0:
 			errs[i] = nil
-		case isMiss(errs[i]): // not by the owner's word
+		case failure.IsMiss(errs[i]): // not by the owner's word
 			errs[i] = errMarked
 		case errs[i] == nil:
 			left := f.Expires - ms.n.clock.Uptime()
@@ -115,8 +116,8 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
 	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
 		err := ms.read(ctx, hash)[0]
-		if errors.Is(err, ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
-			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", ErrUnavailable)
+		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
+			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
 		}
 		if !errors.Is(err, errMarked) {
 			return err
@@ -149,7 +150,7 @@ func (m *mark) add(ctx context.Context, lifetime time.Duration) error {
 	ctx, cancel := requestctx.WithCancel(ctx)
 	defer cancel()
 	err := m.editAll(ctx, lifetime)
-	if errors.Is(err, ErrFull) {
+	if errors.Is(err, failure.ErrFull) {
 		return fmt.Errorf("cluster: the marks of changes have filled the cache %q, which has 1/64 of Memory by default: %w", registry.MarksCache, err)
 	}
 	return err

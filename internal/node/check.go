@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -16,18 +17,18 @@ const MaxKey = codec.MaxKey
 // check returns an error for a call that cannot be made.
 func (n *Node) check(ctx context.Context, keys ...string) error {
 	if n.shut.Load() {
-		return ErrClosed
+		return failure.ErrClosed
 	}
 	for _, key := range keys {
 		if key == "" {
 			return errors.New("cluster: the key is empty")
 		}
 		if len(key) > MaxKey {
-			return tooLarge("a key", len(key), MaxKey)
+			return failure.TooLarge("a key", len(key), MaxKey)
 		}
 	}
 	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+		return fmt.Errorf("%w: %w", failure.ErrUnavailable, err)
 	}
 	return nil
 }
@@ -38,7 +39,7 @@ func (n *Node) MaxValue() int { return min(n.cfg.MaxValue, n.members.View().MaxV
 // checkValue refuses a value that not all members keep.
 func (n *Node) checkValue(size int) error {
 	if longest := n.MaxValue(); size > longest {
-		return fmt.Errorf("%w (Config.MaxValue, or the flag -max-value)", tooLarge("a value", size, longest))
+		return fmt.Errorf("%w (Config.MaxValue, or the flag -max-value)", failure.TooLarge("a value", size, longest))
 	}
 	return nil
 }
@@ -48,7 +49,7 @@ func checkName(length int) error {
 		return errors.New("cluster: the name of a cache is empty")
 	}
 	if length > codec.MaxCacheName {
-		return tooLarge("a cache's name", length, codec.MaxCacheName)
+		return failure.TooLarge("a cache's name", length, codec.MaxCacheName)
 	}
 	return nil
 }
@@ -59,9 +60,9 @@ const maxTTL = 100 * 365 * 24 * time.Hour
 // quorumError says why this node lacks its quorum.
 func (n *Node) quorumError() error {
 	if n.cfg.Fence > 0 {
-		return errFenced
+		return failure.ErrFenced
 	}
-	return errMinority
+	return failure.ErrMinority
 }
 
 // awaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
@@ -45,7 +46,7 @@ func (n *Node) numberForTags(ns *registry.Namespace) uint32 {
 }
 
 // errClearing says that this node has begun a clear, and goes on with it.
-var errClearing = fmt.Errorf("%w: clearing", ErrUnavailable)
+var errClearing = fmt.Errorf("%w: clearing", failure.ErrUnavailable)
 
 func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeTimeout time.Duration) error {
 	if err := n.check(ctx); err != nil {
@@ -57,7 +58,7 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 	defer cancel()
 	for !n.authority.MayAnswer() || n.lifecycle.Restarts.OthersMayHaveSaved() { // the node could not confirm the clear yet
 		if n.authority.FencedOff() {
-			return errFenced
+			return failure.ErrFenced
 		}
 		if n.await(joining, n.members.View(), firstRetry); joining.Err() != nil || n.tasks.Context().Err() != nil {
 			return n.ended(joining)
@@ -71,7 +72,7 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 		return n.slots.Clear(c, scope, deadline-slots.Margin(timeout))
 	}, n.slots.GiveUpClear)
 	if err != nil {
-		if errors.Is(err, ErrClosed) {
+		if errors.Is(err, failure.ErrClosed) {
 			return err
 		}
 		return fmt.Errorf("%w: %w", errClearing, err)
@@ -98,7 +99,7 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 		var a protocol.Answer
 		err := n.ask(ctx, p, codec.KindClear, request, &a, when.left())
 		if err != nil {
-			result = callError(err, p.Name)
+			result = failure.CallError(err, p.Name)
 		} else {
 			result = n.answerError(&a)
 		}
@@ -111,7 +112,7 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 		return cmp.Or(n.check(ctx), gaveUp)
 	}
 	if err := n.follower.Unserved(); err != nil {
-		return fmt.Errorf("%w: %w: %w", ErrUnavailable, err, errTimeout)
+		return fmt.Errorf("%w: %w: %w", failure.ErrUnavailable, err, failure.ErrTimeout)
 	}
-	return fmt.Errorf("%w: clearing: %w", ErrUnavailable, errTimeout)
+	return fmt.Errorf("%w: clearing: %w", failure.ErrUnavailable, failure.ErrTimeout)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -55,8 +56,8 @@ func (o *writeOp) unmet() bool {
 }
 
 var (
-	errMissingDeleted = fmt.Errorf("%w: %w", ErrNotFound, ErrDeleted)
-	errMissingInDoubt = fmt.Errorf("%w: %w", ErrNotFound, ErrMaybeDeleted)
+	errMissingDeleted = fmt.Errorf("%w: %w", failure.ErrNotFound, failure.ErrDeleted)
+	errMissingInDoubt = fmt.Errorf("%w: %w", failure.ErrNotFound, failure.ErrMaybeDeleted)
 )
 
 // whyMissing returns the error of a Set that has found no value to replace.
@@ -67,5 +68,5 @@ func whyMissing(a *protocol.Answer) error {
 	case a.DeletionKnown:
 		return errMissingDeleted
 	}
-	return ErrNotFound
+	return failure.ErrNotFound
 }

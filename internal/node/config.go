@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // Config is a cluster.Config, which documents the fields. It has been checked, and has all its defaults.
@@ -41,6 +43,6 @@ type Config struct {
 
 	Named         bool          // the application has chosen Name, so the data folder does not replace it
 	HandleTimeout time.Duration // for a function of Handle
-	Errors        ErrorTypes
+	Errors        failure.ErrorTypes
 	Env           Env
 }

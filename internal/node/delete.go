@@ -72,7 +72,7 @@ func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	}
 	errs := make([]error, len(tags))
 	each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })
-	return c.n.cfg.Errors.joinPartial(tags, errs)
+	return c.n.cfg.Errors.JoinPartial(tags, errs)
 }
 
 // clear clears the cache, or invalidates a tag if that is not 0. If that fails, the node may go on with it.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // Entry is documented at cluster.Entry.
@@ -41,7 +42,7 @@ type editsOf[V any] struct{ c *Cache[V] }
 // readWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
 func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V], error) {
 	item, err := u.readAtOwner(ctx, r, f)
-	if u.c.loader == nil || !isMiss(err) {
+	if u.c.loader == nil || !failure.IsMiss(err) {
 		return item, err
 	}
 	*f = found{forUpdate: true}
@@ -56,7 +57,7 @@ func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V],
 		return item, nil
 	}
 	var stored found // another caller may have stored the value, with tags of its own
-	if whole, err := u.readAtOwner(ctx, r, &stored); !isMiss(err) {
+	if whole, err := u.readAtOwner(ctx, r, &stored); !failure.IsMiss(err) {
 		*f = stored
 		return whole, err
 	}
@@ -71,7 +72,7 @@ func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *found) (Item[V
 	var v V
 	if countedUnless(true, ns, f, err) == nil {
 		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
-			err = ErrNotFound
+			err = failure.ErrNotFound
 		} else if c.loader != nil && needsCompletion(f) {
 			stored := f.Version
 			v = c.completeOne(ctx, r.hash, u.key, c.loader, f, v)

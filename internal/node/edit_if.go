@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -15,7 +16,7 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Edito
 	case err != nil:
 		return err
 	case r.version.on.Entry != read.on.Entry, u.marked:
-		return ErrChanged
+		return failure.ErrChanged
 	}
 	w := new(result)
 	if err := u.applyEdit(ctx, &r.state, old, w); errors.Is(err, errUnchanged) {

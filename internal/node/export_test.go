@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
@@ -42,15 +43,15 @@ const (
 )
 
 var (
-	ErrCrowded   = errCrowded
+	ErrCrowded   = failure.ErrCrowded
 	ErrHung      = errHung
-	ErrNoFence   = errFenced
+	ErrNoFence   = failure.ErrFenced
 	ErrNoReturn  = errNoReturn
 	ErrUncounted = errUncounted
 	ErrUnproved  = errUnproved
 
 	Each   = each
-	IsMiss = isMiss
+	IsMiss = failure.IsMiss
 )
 
 type JSONCodec[V any] = jsonCodec[V]

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -82,7 +83,7 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 		ns = c.namespace()
 	}
 	end.with(err)
-	return countedUnless(forUpdate || isRetried(ctx, err), ns, f, err)
+	return countedUnless(forUpdate || failure.IsRetried(ctx, err), ns, f, err)
 }
 
 // load loads a key that has no value, or only the one of the version over.
@@ -108,7 +109,7 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loade
 	if l != nil && needsCompletion(f) {
 		v = c.completeOne(ctx, hash, key, l, f, v)
 		if hasEnded(f, c.n.clock.Uptime()) {
-			err = ErrNotFound
+			err = failure.ErrNotFound
 		}
 	}
 	switch {
@@ -117,7 +118,7 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loade
 	case err == nil:
 		return v, nil
 	case l == nil:
-		return v, ErrNotFound
+		return v, failure.ErrNotFound
 	}
 	err = c.load(ctx, hash, key, f.Version, l, f)
 	return c.reloaded(ctx, hash, key, l, f, err)
@@ -141,7 +142,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 	if c.loader != nil && (c.o.TTLOf != nil || c.o.Fresh > 0) {
 		c.replaceEnded(ctx, r, values)
 	}
-	return values, c.n.cfg.Errors.keysError(keys, r.errs)
+	return values, c.n.cfg.Errors.KeysError(keys, r.errs)
 }
 
 // readValues adds the values of some keys to a map. The caller must release the result.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -38,15 +39,15 @@ func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], err
 		return c.item(v, f, err)
 	}
 	switch {
-	case c.loader != nil && isMiss(err) && c.marks == nil:
+	case c.loader != nil && failure.IsMiss(err) && c.marks == nil:
 		// The loader has found nothing. Only the key's owner knows what a write can depend on.
 		*f = c.miss(ctx, key)
-	case c.loader != nil && isMiss(err), err == nil && f.basis == unfitBasis:
+	case c.loader != nil && failure.IsMiss(err), err == nil && f.basis == unfitBasis:
 		// A write must depend on a miss from before the load, or it could undo a Delete or a Change.
 		before := c.miss(ctx, key)
 		*f = found{forUpdate: forUpdate}
 		v, err = c.get(ctx, key, c.loader, versionedMiss, f)
-		if isMiss(err) && f.basis != markedBasis {
+		if failure.IsMiss(err) && f.basis != markedBasis {
 			*f = before
 		} else if err == nil && f.basis == unfitBasis {
 			f.basis = before.basis
@@ -81,7 +82,7 @@ func (c *Cache[V]) item(v V, f *found, err error) (Item[V], error) {
 func (c *Cache[V]) miss(ctx context.Context, key string) (f found) {
 	ns := c.known()
 	o := reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL})
-	if err := c.n.readWithin(ctx, o, &f, c.readTimeout()); !isMiss(err) {
+	if err := c.n.readWithin(ctx, o, &f, c.readTimeout()); !failure.IsMiss(err) {
 		return found{}
 	}
 	return f

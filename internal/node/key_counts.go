@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -36,7 +37,7 @@ func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, err
 		return nil, err
 	}
 	if len(caches) > codec.MaxTallied {
-		return nil, fmt.Errorf("%w: CountKeys has got %d caches, and the limit is %d", ErrTooLarge, len(caches), codec.MaxTallied)
+		return nil, fmt.Errorf("%w: CountKeys has got %d caches, and the limit is %d", failure.ErrTooLarge, len(caches), codec.MaxTallied)
 	}
 	var ask codec.Tally
 	for _, name := range caches {
@@ -54,7 +55,7 @@ func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, err
 		}
 		v := n.members.View()
 		counts, err = n.countInTable(ctx, v, ask)
-		if !errors.Is(err, ErrUnavailable) { // the members have answered
+		if !errors.Is(err, failure.ErrUnavailable) { // the members have answered
 			return outcome{}
 		}
 		return outcome{retry.Attempt{Call: retry.Count, Err: err}, v}
@@ -74,7 +75,7 @@ func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tall
 		return c.sums(), nil
 	}
 	answers, asked, request := make(chan answer, len(v.Holders)), 0, string(codec.AppendTally(nil, ask))
-	why := fmt.Errorf("%w: some slots are not served now, so their keys cannot be counted", ErrUnavailable)
+	why := fmt.Errorf("%w: some slots are not served now, so their keys cannot be counted", failure.ErrUnavailable)
 	older := n.membersThatCannotCount()
 	for _, h := range v.Holders {
 		if h.Peer == nil {
@@ -96,7 +97,7 @@ func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tall
 	}
 	for range asked {
 		if a := <-answers; a.err != nil {
-			why = fmt.Errorf("%w: the keys of a member cannot be counted: %w", ErrUnavailable, a.err)
+			why = fmt.Errorf("%w: the keys of a member cannot be counted: %w", failure.ErrUnavailable, a.err)
 		} else if c.add(a.from, a.Tallied); c.slots() == cache.Slots {
 			return c.sums(), nil
 		}

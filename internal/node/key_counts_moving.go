@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -77,7 +78,7 @@ func (n *Node) onTallyCopies(_ context.Context, request string) ([]byte, error) 
 		})
 	}
 	if n.members.View().Table.Digest != ask.Table || !n.authority.MayAnswer() {
-		return nil, errNotServed
+		return nil, failure.ErrNotServed
 	}
 	answer.Counts = keyCounts(sums)
 	return codec.AppendTallyCopies(nil, answer), nil

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -53,12 +54,12 @@ func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error
 		switch {
 		case err == nil && len(tags) == 0:
 			return c.addTags(ctx, key, &f)
-		case !isMiss(err):
+		case !failure.IsMiss(err):
 			return tags, failedListing(ctx, ns, err)
 		}
 		var none V
 		miss, _ := c.item(none, &f, err)
-		if err := c.DeleteIf(ctx, key, miss.Version); !errors.Is(err, ErrChanged) {
+		if err := c.DeleteIf(ctx, key, miss.Version); !errors.Is(err, failure.ErrChanged) {
 			return nil, err
 		}
 	}
@@ -86,7 +87,7 @@ func (c *Cache[V]) addTags(ctx context.Context, key string, f *found) ([]uint64,
 	switch err := c.n.write(ctx, &o); {
 	case err == nil:
 		o.namespace.Counts.TagsBackfilled.Add(1)
-	case !errors.Is(err, ErrChanged):
+	case !errors.Is(err, failure.ErrChanged):
 		return nil, err
 	}
 	return tags, nil

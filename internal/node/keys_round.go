@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -61,7 +62,7 @@ const widen = 8
 func (l *listing) fill(ctx context.Context) error {
 	n := l.n
 	if !l.namespace.Waiting.Enter() {
-		return errCrowded
+		return failure.ErrCrowded
 	}
 	defer l.namespace.Waiting.Leave()
 	when := n.timingFromNow(ctx, l.timeout)
@@ -99,16 +100,16 @@ func (l *listing) fill(ctx context.Context) error {
 func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) error {
 	why := cmp.Or(gaveUp, l.n.interrupted(ctx))
 	switch {
-	case errors.Is(why, ErrClosed), why == nil && l.n.shut.Load():
-		return ErrClosed
-	case why == nil, errors.Is(why, errTimeout) && errors.Is(s.err, wire.ErrOverloaded):
-		return callError(s.err, s.member.Name)
+	case errors.Is(why, failure.ErrClosed), why == nil && l.n.shut.Load():
+		return failure.ErrClosed
+	case why == nil, errors.Is(why, failure.ErrTimeout) && errors.Is(s.err, wire.ErrOverloaded):
+		return failure.CallError(s.err, s.member.Name)
 	case s.member == nil:
-		return fmt.Errorf("%w: no member owns the keys: %w", ErrUnavailable, why)
+		return fmt.Errorf("%w: no member owns the keys: %w", failure.ErrUnavailable, why)
 	case l.n.members.AwaitsSince() != 0:
-		return fmt.Errorf("%w: %s has not listed its keys, while members are silent: %w", ErrUnavailable, s.member.Name, why)
+		return fmt.Errorf("%w: %s has not listed its keys, while members are silent: %w", failure.ErrUnavailable, s.member.Name, why)
 	}
-	return fmt.Errorf("%w: %s has not listed its keys: %w", ErrUnavailable, s.member.Name, why)
+	return fmt.Errorf("%w: %s has not listed its keys: %w", failure.ErrUnavailable, s.member.Name, why)
 }
 
 // possible returns an error if a listing cannot be complete now.
@@ -118,7 +119,7 @@ func (l *listing) possible(ctx context.Context) error {
 		return err
 	}
 	if n.authority.FencedOff() {
-		return errFenced
+		return failure.ErrFenced
 	}
 	return l.olderMembersCanList()
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // lifetime is the time to live of a value that was loaded now. Values that were loaded together
@@ -59,7 +61,7 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(contex
 	return func(key string) (V, error) {
 		v, ok := values[key]
 		if err == nil && !ok {
-			return v, ErrNotFound
+			return v, failure.ErrNotFound
 		}
 		return v, err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -69,7 +70,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 		}
 		r.got[i] = found{}
 		if load == nil && n.missesAsBackup(ns, r.hashes[i], key) {
-			r.errs[i] = counted(ns, &r.got[i], ErrNotFound)
+			r.errs[i] = counted(ns, &r.got[i], failure.ErrNotFound)
 		} else {
 			missing = append(missing, i)
 		}
@@ -85,7 +86,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 	for _, i := range missing {
 		r.errs[i] = counted(ns, &r.got[i], r.errs[i])
 	}
-	end.with(firstFailure(r.errs))
+	end.with(failure.FirstFailure(r.errs))
 	return r
 }
 

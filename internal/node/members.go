@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/roster"
 )
@@ -73,7 +74,7 @@ func (n *Node) Holders(slot int) []string {
 func (n *Node) Ready() error {
 	switch {
 	case n.shut.Load():
-		return ErrClosed
+		return failure.ErrClosed
 	case n.quit.Load():
 		return errors.New("cluster: leaving")
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
@@ -75,7 +76,7 @@ func (c *Cache[V]) tagsToKeep(ctx context.Context, t *turn, next V) ([]uint64, e
 	}
 	var old found // it comes with the tags and may be large, so this read has the whole RequestTimeout
 	tags, err := c.n.readWhole(context.WithoutCancel(ctx), t.namespace, t.hash, t.key, &old)
-	if err != nil && !isMiss(err) {
+	if err != nil && !failure.IsMiss(err) {
 		return nil, err
 	}
 	return c.namedTags(t.namespace, t.key, old.Value, tags, next), nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
@@ -55,7 +56,7 @@ func (n *Node) hit(ns *registry.Namespace, hash uint64, key string, f *found) bo
 // counted counts a read of the application that asked others, and returns its error.
 func counted(ns *registry.Namespace, f *found, err error) error {
 	switch {
-	case isMiss(err), err == nil && f.source == sourceLoaded:
+	case failure.IsMiss(err), err == nil && f.source == sourceLoaded:
 		ns.Counts.Misses.Add(1)
 	case err == nil && f.source == sourceOwned:
 		ns.Counts.Hits.Add(cache.Owned)
@@ -71,7 +72,7 @@ func counted(ns *registry.Namespace, f *found, err error) error {
 
 // countedUnless is counted, but leaves out the failure of a read that may be retried.
 func countedUnless(retried bool, ns *registry.Namespace, f *found, err error) error {
-	if retried && err != nil && !isMiss(err) {
+	if retried && err != nil && !failure.IsMiss(err) {
 		return err
 	}
 	return counted(ns, f, err)
@@ -79,7 +80,7 @@ func countedUnless(retried bool, ns *registry.Namespace, f *found, err error) er
 
 func countFailedRead(ns *registry.Namespace, err error) {
 	ns.Counts.FailedReads.Add(1)
-	if errors.Is(err, ErrOverloaded) {
+	if errors.Is(err, failure.ErrOverloaded) {
 		ns.Counts.OverloadedReads.Add(1)
 	}
 }
@@ -126,14 +127,14 @@ func (n *Node) read(ctx context.Context, o *op, f *found) error {
 // heard notes what a key's owner has answered to a read. *f is zero before.
 func (n *Node) heard(o *op, h *members.Holder, a *protocol.Answer, err error, f *found) error {
 	switch {
-	case errors.Is(err, errFenced) && !o.want.Load:
+	case errors.Is(err, failure.ErrFenced) && !o.want.Load:
 		return errFencedMiss
 	case a.Status == protocol.Missing && a.Taken != 0:
 		f.basis = protocol.Basis{Newest: a.Newest, Count: a.Generation.Count, Owner: h.ID, Taken: a.Taken}
 		f.deleted = a.DeletionKnown
 		f.miss = missOf(a)
 	case !o.want.Load && (a.Status == protocol.YourTurn || a.Status == protocol.Loading):
-		return fmt.Errorf("%w: %s speaks of a loader, and this call has none", ErrUnavailable, h.Name)
+		return fmt.Errorf("%w: %s speaks of a loader, and this call has none", failure.ErrUnavailable, h.Name)
 	case a.Status == protocol.YourTurn:
 		f.grant = &grant{owner: h, number: a.Turn}
 	case a.Status == protocol.Loading:
@@ -190,10 +191,10 @@ func (n *Node) readOnce(ctx context.Context, o *op, f *found) error {
 	case t.err != nil:
 		return unanswered(t.owner, t.err)
 	case n.needsAnother(o, &a, &t):
-		return unanswered(t.owner, errNotServed)
+		return unanswered(t.owner, failure.ErrNotServed)
 	}
 	err := n.heard(o, t.owner, &a, n.answerError(&a), f)
-	if isMiss(err) && o.namespace.Number != registry.Unlisted {
+	if failure.IsMiss(err) && o.namespace.Number != registry.Unlisted {
 		n.dropOwnCopies(ctx, o)
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -13,7 +14,7 @@ func TestTurnsAreForLoaders(t *testing.T) {
 	for _, s := range []protocol.Status{protocol.YourTurn, protocol.Loading} {
 		var f found
 		err := new(Node).heard(new(op), &members.Holder{Name: "n2"}, &protocol.Answer{Status: s, Turn: 1}, nil, &f)
-		if !errors.Is(err, ErrUnavailable) || f.grant != nil || f.loading {
+		if !errors.Is(err, failure.ErrUnavailable) || f.grant != nil || f.loading {
 			t.Errorf("status %d: %+v, %v", s, f, err)
 		}
 	}

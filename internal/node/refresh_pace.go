@@ -11,6 +11,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/quietlog"
 )
@@ -108,7 +109,7 @@ func (p *refreshes) finish(r *load, failed bool) {
 // causeWithoutKey describes a loader's error for the log. Its text may have a key or a value, so only
 // well-known texts are shown, and otherwise the type of the innermost error.
 func causeWithoutKey(err error) string {
-	for _, known := range []error{context.DeadlineExceeded, context.Canceled, ErrOverloaded} {
+	for _, known := range []error{context.DeadlineExceeded, context.Canceled, failure.ErrOverloaded} {
 		if errors.Is(err, known) {
 			return known.Error()
 		}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -20,7 +21,7 @@ import (
 // calls never do, because each call has its own context.
 
 // replaces reports whether the loader of a refresh has returned a new value, or has found that there is none.
-func (r *load) replaces() bool { return r.turn != nil && (r.err == nil || isMiss(r.err)) }
+func (r *load) replaces() bool { return r.turn != nil && (r.err == nil || failure.IsMiss(r.err)) }
 
 // isStale reports whether a value is due for a refresh. p may be nil.
 func (p *refreshes) isStale(f *found) bool {

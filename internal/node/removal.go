@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
@@ -51,7 +52,7 @@ func (n *Node) goesOnAfter(start removalStart, err error) bool {
 		return false
 	}
 	_, partial := n.cfg.Errors.AsPartial(err)
-	return partial || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded) || errors.Is(err, context.Canceled)
+	return partial || errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrOverloaded) || errors.Is(err, context.Canceled)
 }
 
 // outdatedBy describes a failed call, before it returns. The middle of the call leaves most room for clocks
@@ -104,7 +105,7 @@ func (n *Node) removeOutdated(ctx context.Context, ns *registry.Namespace, key s
 	hash := ns.Hasher.Hash(key)
 	for range maxRemovalRaces {
 		var f found
-		if _, err := n.readWhole(ctx, ns, hash, key, &f); err != nil && !isMiss(err) {
+		if _, err := n.readWhole(ctx, ns, hash, key, &f); err != nil && !failure.IsMiss(err) {
 			return err
 		}
 		upgraded := n.members.View().Compat.Removals()
@@ -119,7 +120,7 @@ func (n *Node) removeOutdated(ctx context.Context, ns *registry.Namespace, key s
 		o := deleting(ns, hash, key, 0)
 		w := protocol.WriteCall{If: protocol.UnchangedSince(f.basis), Expires: what.keepsDeleted && upgraded}
 		_, err = n.sendToOwner(ctx, &o, &w, new(protocol.Answer))
-		if !errors.Is(err, ErrChanged) {
+		if !errors.Is(err, failure.ErrChanged) {
 			break
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
@@ -22,7 +23,7 @@ const (
 	removalPause     = 100 * time.Millisecond
 )
 
-var errRemovalsFull = fmt.Errorf("%w: the failed removals of this node take %d MiB, which is the limit", ErrOverloaded, maxRemovalBytes>>20)
+var errRemovalsFull = fmt.Errorf("%w: the failed removals of this node take %d MiB, which is the limit", failure.ErrOverloaded, maxRemovalBytes>>20)
 
 // removalTarget is a key, a tag, or else a whole cache.
 type removalTarget struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -114,12 +115,12 @@ func (s *sweep) endLoads(ctx context.Context) error {
 	request := string([]byte{flags}) + s.namespace.Name
 	v := s.n.members.View()
 	if len(v.Holders) == 0 || s.n.authority.LacksQuorum() { // the members that count are not in this table
-		return errNotServed
+		return failure.ErrNotServed
 	}
 	errs := make([]error, len(v.Holders))
 	each(len(v.Holders), func(i int) { errs[i] = s.n.endLoadsAt(ctx, &v.Holders[i], request) })
 	if s.n.members.View() != v { // slots may have moved
-		return errNotServed
+		return failure.ErrNotServed
 	}
 	return cmp.Or(errs...)
 }

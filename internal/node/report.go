@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"errors"
+
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // CountGivenUp counts the result of calls with WithRetries, if it is a failure that they have left uncounted. It returns err.
 func (c *Cache[V]) CountGivenUp(err error) error {
-	if isTemporary(err) {
+	if failure.IsTemporary(err) {
 		c.CountFailed(err)
 	}
 	return err
@@ -21,7 +23,7 @@ func (c *Cache[V]) CountFailed(err error) {
 	counts := c.known().Counts
 	counts.Writes.Add(1)
 	counts.FailedWrites.Add(1)
-	if errors.Is(err, ErrOverloaded) {
+	if errors.Is(err, failure.ErrOverloaded) {
 		counts.OverloadedWrites.Add(1)
 	}
 }
@@ -42,5 +44,5 @@ func (c *Cache[V]) CountRefused(why error) {
 	}
 	ns.Counts.Writes.Add(1)
 	ns.Counts.Refused.Add(1)
-	c.n.noteDeleted(ns, errors.Is(why, ErrDeleted) && !errors.Is(why, ErrMaybeDeleted))
+	c.n.noteDeleted(ns, errors.Is(why, failure.ErrDeleted) && !errors.Is(why, failure.ErrMaybeDeleted))
 }

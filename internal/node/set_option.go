@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -58,7 +59,7 @@ func appendTags(ns *registry.Namespace, dst []uint64, tags []string) ([]uint64, 
 	slices.Sort(dst)
 	dst = slices.Compact(dst)
 	if len(dst) > codec.MaxTags {
-		return nil, fmt.Errorf("%w: %d tags are over the limit of %d", ErrTooLarge, len(dst), codec.MaxTags)
+		return nil, fmt.Errorf("%w: %d tags are over the limit of %d", failure.ErrTooLarge, len(dst), codec.MaxTags)
 	}
 	return dst, nil
 }

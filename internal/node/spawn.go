@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"sync/atomic"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // Go cannot stop a function of the application that ignores its context. The node abandons it: it
@@ -53,7 +55,7 @@ func (n *Node) spawnOneOf(running chan struct{}, abandoned *atomic.Int64, watch 
 	select {
 	case running <- struct{}{}:
 	default:
-		return fmt.Errorf("%w: %d of these run already, and %d more have ignored their deadline", ErrOverloaded, cap(running), abandoned.Load())
+		return fmt.Errorf("%w: %d of these run already, and %d more have ignored their deadline", failure.ErrOverloaded, cap(running), abandoned.Load())
 	}
 	started := n.tasks.Go(func(ctx context.Context) { // ends with the run, or soon after its deadline
 		r := &run{returned: make(chan struct{}), free: func() { <-running }}
@@ -74,7 +76,7 @@ func (n *Node) spawnOneOf(running chan struct{}, abandoned *atomic.Int64, watch 
 	})
 	if !started {
 		<-running
-		return ErrClosed
+		return failure.ErrClosed
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -133,7 +134,7 @@ func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
 	for {
 		f, err := n.loadOnce(ctx, o, by, givesUp)
 		returned := f.source == sourceLoaded // by a loader, which may pass on the error of another cache
-		if returned || !n.cfg.Errors.endedWith(err, errHung) || givesUp() {
+		if returned || !n.cfg.Errors.EndedWith(err, errHung) || givesUp() {
 			return f, err
 		}
 	}
@@ -186,7 +187,7 @@ func (n *Node) awaitTurn(o op, by *caller, awaited *turnID) (asked, error) {
 	o.want.Wait = true
 	f, err := n.askTurn(context.WithoutCancel(by.values), o, by)
 	text, failed := n.cfg.Errors.AsLoad(err)
-	if isMiss(err) || failed && text != errHung.Error() && text != errUnfit.Error() {
+	if failure.IsMiss(err) || failed && text != errHung.Error() && text != errUnfit.Error() {
 		n.failedTurns.add(*awaited, err)
 	}
 	return f, err
@@ -208,10 +209,10 @@ func (n *Node) sharedFailure(ns *registry.Namespace, awaited *turnID) error {
 // the value, it loads without a turn.
 func (n *Node) askTurn(ctx context.Context, o op, by *caller) (asked, error) {
 	f, err := n.askOwner(ctx, &o, by)
-	if n.cfg.Errors.endedWith(err, errHung) {
+	if n.cfg.Errors.EndedWith(err, errHung) {
 		o.namespace.Hung.Add(1)
 	}
-	alone := errors.Is(err, ErrUnavailable) || n.cfg.Errors.endedWith(err, errUnfit)
+	alone := errors.Is(err, failure.ErrUnavailable) || n.cfg.Errors.EndedWith(err, errUnfit)
 	if !alone || ctx.Err() != nil || n.tasks.Context().Err() != nil {
 		return f, err
 	}

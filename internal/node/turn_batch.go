@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -67,7 +68,7 @@ func (n *Node) loadMissing(ctx context.Context, r *manyRead, missing []int, l *l
 	var indexes []int
 	for _, i := range missing {
 		f := &r.got[i]
-		ownerSilent := ctx.Err() == nil && errors.Is(r.errs[i], ErrUnavailable)
+		ownerSilent := ctx.Err() == nil && errors.Is(r.errs[i], failure.ErrUnavailable)
 		if !ownerSilent && f.grant == nil && !f.loading {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -96,7 +97,7 @@ func (n *Node) runCompletions(ctx context.Context, cs *completions, l *loader, l
 		switch {
 		case x.err != nil && errors.Is(ctx.Err(), context.Canceled):
 			x.err = errCallerLeft
-		case isMiss(x.err):
+		case failure.IsMiss(x.err):
 			keep = pauseAfterMiss
 		case x.err != nil:
 			keep = pauseAfterFailure

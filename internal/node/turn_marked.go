@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -40,7 +41,7 @@ func (n *Node) startUnlessMarked(by *caller, turns []*turn) {
 		})
 	})
 	if !started {
-		failTurns(turns, ErrClosed)
+		failTurns(turns, failure.ErrClosed)
 	}
 }
 
@@ -97,7 +98,7 @@ func (n *Node) queryPrivately(by *caller, turns []*turn) []*turn {
 		awaitTurns(own)
 	})
 	if !started {
-		failTurns(own, ErrClosed)
+		failTurns(own, failure.ErrClosed)
 	}
 	return queries
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
@@ -94,7 +95,7 @@ func (n *Node) loadTurns(ctx context.Context, by *caller, turns []*turn, r *run)
 	})
 	close(settled)
 	keeping.Wait()
-	end.with(firstFailure(errs))
+	end.with(failure.FirstFailure(errs))
 }
 
 // keepTurns tells the owners that the turns go on, until one of the channels is ready. It reports
@@ -133,9 +134,9 @@ func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 	result := protocol.Loaded{TTL: leftUntil(r.Expires, n.clock.Uptime())}
 	result.Ended = result.TTL == protocol.AtOnce
 	switch {
-	case isMiss(r.err) && t.completes:
+	case failure.IsMiss(r.err) && t.completes:
 		result.Err = errUnfit // the stored value stays
-	case isMiss(r.err):
+	case failure.IsMiss(r.err):
 		result.Missing, result.Recall = true, l.recall
 	case errors.Is(r.err, errCallerLeft):
 		result.Err = errHung // makes the readers of every version start over
@@ -167,7 +168,7 @@ func (n *Node) noteFailure(t *turn) {
 	if err == nil || errors.Is(err, errHung) || errors.Is(err, errCallerLeft) {
 		return
 	}
-	if !isMiss(err) {
+	if !failure.IsMiss(err) {
 		err = n.cfg.Errors.WrapLoad(err)
 	}
 	n.failedTurns.add(turnID{owner: t.owner.ID, hash: t.hash, number: t.number}, err)

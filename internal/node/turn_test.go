@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
 
@@ -21,5 +22,5 @@ func TestLoaderThatCloseCancelsEndsWithErrClosed(t *testing.T) {
 	}
 	expect(context.Canceled)
 	n.tasks.Stop()
-	expect(ErrClosed)
+	expect(failure.ErrClosed)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -30,7 +31,7 @@ const (
 	slowFor  = 100 * time.Millisecond
 )
 
-var errQueueFull = fmt.Errorf("%w: %d calls of Update or Edit wait for the key", ErrOverloaded, tasks.MaxQueued)
+var errQueueFull = fmt.Errorf("%w: %d calls of Update or Edit wait for the key", failure.ErrOverloaded, tasks.MaxQueued)
 
 // update is a call of Update or of Edit. Only the caller's goroutine uses it.
 type update[V any] struct {
@@ -78,7 +79,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 		if begun || u.rereads(ctx, err) {
 			return v, true, err
 		}
-		return v, false, countedUnless(isRetried(ctx, err), u.namespace, nil, err)
+		return v, false, countedUnless(failure.IsRetried(ctx, err), u.namespace, nil, err)
 	}
 	tentative := r.write != nil // old is not stored yet
 	miss, w := r.miss, new(result)
@@ -100,7 +101,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 		if r.write != w {
 			r.countShared(ctx)
 		}
-		return v, errors.Is(r.err, ErrChanged), r.err
+		return v, errors.Is(r.err, failure.ErrChanged), r.err
 	case r.err != nil: // f has seen a value that may never have been stored
 		return v, true, nil
 	case err != nil:
@@ -108,7 +109,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	}
 	w.write.If = protocol.UnchangedSince(r.version.on) // the round has gone on without this caller
 	err = r.send(ctx, w)
-	if again = errors.Is(err, ErrChanged); again {
+	if again = errors.Is(err, failure.ErrChanged); again {
 		u.namespace.Streaks.Contended(r.hash)
 	}
 	return v, again, err
@@ -201,10 +202,10 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	}
 	u.marked = f.basis == markedBasis
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
-	if isMiss(err) {
+	if failure.IsMiss(err) {
 		err, r.miss = nil, f.miss
-	} else if errors.Is(err, errFenced) {
-		err = errFenced // without ErrNotFound, which callers may take for "nothing to change"
+	} else if errors.Is(err, failure.ErrFenced) {
+		err = failure.ErrFenced // without ErrNotFound, which callers may take for "nothing to change"
 	} else if errors.Is(err, errUnknownMiss) {
 		err = u.awaitHolders(ctx)
 	}
@@ -251,7 +252,7 @@ func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool)
 // rereads reports whether an Update or an Edit starts over after its read has failed.
 func (u *update[V]) rereads(ctx context.Context, err error) bool {
 	timeLeft := u.c.n.clock.Uptime() < u.until && ctx.Err() == nil
-	return errors.Is(err, ErrUnavailable) && readsAgain(err, timeLeft)
+	return errors.Is(err, failure.ErrUnavailable) && readsAgain(err, timeLeft)
 }
 
 // confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
@@ -115,7 +116,7 @@ func (n *Node) onPermit(request string, done func([]byte, error)) error {
 		ns.Permits.Release(claim)
 		answer(false)
 	case !ns.Permits.Request(claim, answer):
-		return fmt.Errorf("%w: %d requests for permits wait", ErrOverloaded, tasks.MaxClaims)
+		return fmt.Errorf("%w: %d requests for permits wait", failure.ErrOverloaded, tasks.MaxClaims)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -70,8 +71,8 @@ func (r *round) add(ctx context.Context, w *result) {
 	if r.n.cfg.Observer != nil {
 		r.traced, _ = requestctx.Keep(ctx)
 	}
-	if hasRetries(ctx) {
-		r.traced = WithRetries(r.traced)
+	if failure.HasRetries(ctx) {
+		r.traced = failure.WithRetries(r.traced)
 	}
 	r.state = state{value: w.write.Value, found: w.kind == codec.KindSet, expires: w.expires, tags: w.write.Tags}
 }
@@ -105,7 +106,7 @@ func (r *round) end() {
 	}
 	started := r.n.tasks.Go(func(context.Context) { r.commit(r.traced) }) // ends with the write's timeout
 	if !started {
-		r.err = ErrClosed
+		r.err = failure.ErrClosed
 		r.close(true)
 	}
 }
@@ -118,7 +119,7 @@ func (r *round) commit(ctx context.Context) {
 	case r.err == nil:
 		r.version = Version{}
 		r.version.on.Entry = r.write.answer.Version
-	case errors.Is(r.err, ErrChanged):
+	case errors.Is(r.err, failure.ErrChanged):
 		r.namespace.Streaks.Contended(r.hash)
 	default:
 		failed = ctx.Err() == nil
@@ -157,10 +158,10 @@ func (r *round) wait(ctx context.Context) bool {
 // countShared counts a call whose result was part of another call's write.
 func (r *round) countShared(ctx context.Context) {
 	r.namespace.Counts.Writes.Add(1)
-	if errors.Is(r.err, ErrChanged) {
+	if errors.Is(r.err, failure.ErrChanged) {
 		r.namespace.Counts.Refused.Add(1)
 	}
-	if !isRetried(ctx, r.err) {
+	if !failure.IsRetried(ctx, r.err) {
 		_ = r.n.wrote(r.namespace, r.err)
 	}
 }

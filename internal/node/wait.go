@@ -7,6 +7,7 @@ import (
 	"iter"
 	"strings"
 
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -33,7 +34,7 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 		defer c.n.waits.leave(ns)
 		for version := unread; ; {
 			item, err := c.next(ctx, key, version)
-			if !yield(item, err) || err != nil && !isMiss(err) {
+			if !yield(item, err) || err != nil && !failure.IsMiss(err) {
 				return
 			}
 			version = item.Version.on.Entry
@@ -41,7 +42,7 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 	}
 }
 
-var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this node, which is the limit", ErrOverloaded, maxWaiters)
+var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this node, which is the limit", failure.ErrOverloaded, maxWaiters)
 
 // enterWait counts a waiter, if the call can be made.
 func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespace, error) {
@@ -64,10 +65,10 @@ func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V
 	for target := unread; ctx.Err() == nil; {
 		l, err := c.n.waits.look(ctx, c.known(), key, target)
 		switch {
-		case errors.Is(err, ErrClosed):
+		case errors.Is(err, failure.ErrClosed):
 			return Item[V]{}, err
 		case err != nil: // ctx has ended
-		case l.err != nil && !isMiss(l.err):
+		case l.err != nil && !failure.IsMiss(l.err):
 			doubt, target = l.err, unread
 		case l.found.Version == version:
 			doubt, target = nil, version
@@ -82,7 +83,7 @@ func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V
 		doubt = c.n.quorumError()
 	}
 	if doubt != nil { // its own errors must not look like that of ctx
-		return Item[V]{}, fmt.Errorf("%w: the key may have changed (%v): %w", ErrUnavailable, doubt, ctx.Err())
+		return Item[V]{}, fmt.Errorf("%w: the key may have changed (%v): %w", failure.ErrUnavailable, doubt, ctx.Err())
 	}
 	return Item[V]{}, fmt.Errorf("cluster: no change of the key was seen: %w", ctx.Err())
 }
@@ -93,7 +94,7 @@ func (c *Cache[V]) looked(key string, l *look) (Item[V], error) {
 	var v V
 	if err == nil {
 		if v, err = c.value(c.known().Hasher.Hash(key), key, nil, &f); err != nil { // it cannot be decoded
-			err = ErrNotFound
+			err = failure.ErrNotFound
 		}
 	}
 	return c.item(v, &f, err)

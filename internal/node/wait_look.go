@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
@@ -78,12 +79,12 @@ type look struct {
 func (w *waits) look(ctx context.Context, ns *registry.Namespace, key string, version uint64) (*look, error) {
 	l := w.join(ns, lookKey{ns.Name, key, version})
 	if l == nil {
-		return nil, ErrClosed
+		return nil, failure.ErrClosed
 	}
 	select {
 	case <-l.done:
 		if w.n.shut.Load() { // its memory may be empty by now
-			return nil, ErrClosed
+			return nil, failure.ErrClosed
 		}
 		return l, nil
 	case <-ctx.Done():
@@ -147,7 +148,7 @@ func (w *waits) run(ctx context.Context, ns *registry.Namespace, l *look) {
 		return
 	}
 	v := w.n.members.View()
-	if l.err = w.n.readOnce(ctx, o, &l.found); l.err != nil && !isMiss(l.err) && ctx.Err() == nil {
+	if l.err = w.n.readOnce(ctx, o, &l.found); l.err != nil && !failure.IsMiss(l.err) && ctx.Err() == nil {
 		ns.Counts.WaitsInDoubt.Add(1)
 		w.n.await(ctx, v, afterFailure)
 	} else if l.found.Version == l.version { // owner and reader may disagree for a while, as during a Clear

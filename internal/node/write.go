@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
@@ -58,7 +59,7 @@ func (n *Node) concludeWrite(ctx context.Context, o *writeOp, err error) error {
 	case protocol.Full:
 		o.namespace.Counts.Full.Add(1)
 	}
-	if isRetried(ctx, err) {
+	if failure.IsRetried(ctx, err) {
 		return err
 	}
 	return n.wrote(o.namespace, err)
@@ -82,13 +83,13 @@ func (n *Node) wrote(ns *registry.Namespace, err error) error {
 	}
 	_, partial := n.cfg.Errors.AsPartial(err)
 	switch {
-	case errors.Is(err, ErrNotFound), errors.Is(err, ErrChanged), errors.Is(err, ErrDeleted), errors.Is(err, context.Canceled):
+	case errors.Is(err, failure.ErrNotFound), errors.Is(err, failure.ErrChanged), errors.Is(err, failure.ErrDeleted), errors.Is(err, context.Canceled):
 	case partial:
 		ns.Counts.Unconfirmed.Add(1)
 	default:
 		ns.Counts.FailedWrites.Add(1)
 	}
-	if errors.Is(err, ErrOverloaded) {
+	if errors.Is(err, failure.ErrOverloaded) {
 		ns.Counts.OverloadedWrites.Add(1)
 	}
 	return err
@@ -116,7 +117,7 @@ func (n *Node) deleteAll(ctx context.Context, ns *registry.Namespace, keys []str
 		})
 	}
 	b.Run(ctx)
-	return n.cfg.Errors.joinPartial(keys, errs)
+	return n.cfg.Errors.JoinPartial(keys, errs)
 }
 
 // deleteAgain carries on a deletion whose caller has got a PartialError, after this node
@@ -128,7 +129,7 @@ func (n *Node) deleteAgain(ref cache.Ref, only protocol.Condition) {
 		_ = n.repeat(ctx, forever, new(retry.Past), func(timing) outcome { // gives up only when the node ends
 			var a protocol.Answer
 			_, err := n.sendToOwner(ctx, &o, &protocol.WriteCall{If: only}, &a)
-			if errors.Is(err, ErrChanged) {
+			if errors.Is(err, failure.ErrChanged) {
 				return outcome{}
 			}
 			return outcome{retry.Attempt{Call: retry.Background, Err: err, Status: a.Status}, n.members.View()}
@@ -150,7 +151,7 @@ func leftUntil(end, now time.Duration) time.Duration {
 	return max(end-now, protocol.AtOnce)
 }
 
-var errUncounted = fmt.Errorf("%w: the key is deleted, but it is not known whether it had a value", ErrUnavailable)
+var errUncounted = fmt.Errorf("%w: the key is deleted, but it is not known whether it had a value", failure.ErrUnavailable)
 
 // remove sends a Delete that reports. A repeated one that finds no value proves nothing, because the
 // first attempt may have removed it.

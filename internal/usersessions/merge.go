@@ -9,6 +9,7 @@ import (
 	"reflect"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -54,7 +55,7 @@ var errNoMerge = errors.New("the session was not stored: another request has cha
 // saveFromBase stores a session, which then is the base of the request's next save.
 func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) {
 	if w.Base.Token == w.Token {
-		err = s.Cache.CountGivenUp(s.replaceChanges(node.WithRetries(ctx), w))
+		err = s.Cache.CountGivenUp(s.replaceChanges(failure.WithRetries(ctx), w))
 	} else {
 		err = s.Store.Save(ctx, w)
 	}
@@ -108,10 +109,10 @@ func (s *Sliding) replaceChanges(ctx context.Context, w Save[[]byte]) error {
 // whyGone counts a save that has found no session, and tells a logout from other causes.
 func (s *Sliding) whyGone(ctx context.Context, token string) error {
 	if item, _ := s.Cache.Read(ctx, token); item.Deleted {
-		s.Cache.CountRefused(node.ErrDeleted)
+		s.Cache.CountRefused(failure.ErrDeleted)
 		return ErrLoggedOut
 	}
-	s.Cache.CountRefused(node.ErrMaybeDeleted)
+	s.Cache.CountRefused(failure.ErrMaybeDeleted)
 	return ErrGone
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 const (
@@ -110,11 +111,11 @@ func (q *queue) next(last *postponement, again bool) *postponement {
 // was read, so it may be repeated, and loses against a logout or a newer save.
 func (q *queue) send(ctx context.Context, p *postponement) (again bool) {
 	opts := append([]node.SetOption{node.IfVersion(p.from.Version), node.TTL(max(time.Until(p.to), Ended))}, p.tag...)
-	err := q.cache.Set(node.WithRetries(ctx), p.token, p.from.Value, opts...)
-	if err == nil || errors.Is(err, node.ErrChanged) {
+	err := q.cache.Set(failure.WithRetries(ctx), p.token, p.from.Value, opts...)
+	if err == nil || errors.Is(err, failure.ErrChanged) {
 		return false
 	}
-	if (errors.Is(err, node.ErrUnavailable) || errors.Is(err, node.ErrOverloaded)) && time.Until(p.from.Expires) > retryAfter {
+	if (errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrOverloaded)) && time.Until(p.from.Expires) > retryAfter {
 		select {
 		case <-time.After(retryAfter):
 			return true

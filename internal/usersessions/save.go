@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -33,9 +34,9 @@ var (
 	// ErrLoggedOut says that nothing was stored, because the session was deleted for certain.
 	ErrLoggedOut = errors.New("the session was deleted")
 	// ErrGone says that nothing was stored, because the session has gone since the request found it.
-	ErrGone = fmt.Errorf("the session is gone, and was not stored again: %w", node.ErrMaybeDeleted)
+	ErrGone = fmt.Errorf("the session is gone, and was not stored again: %w", failure.ErrMaybeDeleted)
 
-	errInvalidated = fmt.Errorf("the session was not stored; its user's tag may have been invalidated within KeepDeleted: %w", node.ErrDeleted)
+	errInvalidated = fmt.Errorf("the session was not stored; its user's tag may have been invalidated within KeepDeleted: %w", failure.ErrDeleted)
 )
 
 // Save stores a session, unless that would undo a logout.
@@ -43,7 +44,7 @@ var (
 // No listing finds a session that has expired, was evicted, or is on its way from the database. So ending a
 // user's sessions leaves no tombstone for it, and a request that holds it must not store it as a new one.
 func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
-	ctx = node.WithRetries(ctx)
+	ctx = failure.WithRetries(ctx)
 	begin := time.Now()
 	before := s.tokens.of(w.Token)
 	var err error
@@ -68,7 +69,7 @@ func (s *Store[V]) replaceAgain(ctx context.Context, w *Save[V], within time.Dur
 	defer cancel()
 	_, err := s.Cache.Update(ctx, w.Token, func(old V, found bool) (V, error) {
 		if !found {
-			return old, node.ErrNotFound
+			return old, failure.ErrNotFound
 		}
 		return w.Value, nil
 	}, s.options(w)...)
@@ -92,10 +93,10 @@ func (s *Store[V]) options(w *Save[V], more ...node.SetOption) []node.SetOption 
 func (s *Store[V]) replace(ctx context.Context, w *Save[V]) error {
 	switch err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...); {
 	case isDeleted(err):
-		s.Cache.CountRefused(node.ErrDeleted)
+		s.Cache.CountRefused(failure.ErrDeleted)
 		return ErrLoggedOut
-	case miss.Is(err), errors.Is(err, node.ErrMaybeDeleted):
-		s.Cache.CountRefused(node.ErrMaybeDeleted)
+	case miss.Is(err), errors.Is(err, failure.ErrMaybeDeleted):
+		s.Cache.CountRefused(failure.ErrMaybeDeleted)
 		return ErrGone
 	default:
 		return err
@@ -104,14 +105,14 @@ func (s *Store[V]) replace(ctx context.Context, w *Save[V]) error {
 
 // isDeleted reports whether a write was refused for certain because of a deletion.
 func isDeleted(err error) bool {
-	return errors.Is(err, node.ErrDeleted) && !errors.Is(err, node.ErrMaybeDeleted)
+	return errors.Is(err, failure.ErrDeleted) && !errors.Is(err, failure.ErrMaybeDeleted)
 }
 
 // create stores a session that may be new. KeepDeleted refuses it after a logout.
 func (s *Store[V]) create(ctx context.Context, w *Save[V]) error {
 	_, known := s.tokens.note(w.Token, time.Now(), seen{})
 	err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w)...)
-	switch inDoubt := errors.Is(err, node.ErrMaybeDeleted); {
+	switch inDoubt := errors.Is(err, failure.ErrMaybeDeleted); {
 	case inDoubt && known:
 		if err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...); miss.Is(err) {
 			return ErrGone
@@ -172,7 +173,7 @@ func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (
 	if missed {
 		_, err = s.Cache.Update(ctx, w.Token, func(old V, found bool) (V, error) {
 			if cached = found && s.isOf(old, w.User); !cached {
-				return old, node.ErrNotFound
+				return old, failure.ErrNotFound
 			}
 			return w.Value, nil
 		}, s.options(w)...)
@@ -184,8 +185,8 @@ func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (
 	case cached:
 		return err
 	case s.Cache.ClearedWithin(time.Since(begin)): // the owner refuses for only 5 s after a clear
-		s.Cache.CountRefused(node.ErrMaybeDeleted)
-		return node.ErrMaybeDeleted
+		s.Cache.CountRefused(failure.ErrMaybeDeleted)
+		return failure.ErrMaybeDeleted
 	}
 	return s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.Tags(fillTag(w.User)))...) // safe after a failed read too
 }

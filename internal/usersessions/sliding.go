@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 const (
@@ -87,7 +88,7 @@ func (s *Sliding) postpone(ctx context.Context, w *Save[[]byte]) bool {
 		return false
 	}
 	// The session may have gone during the request, and the caller must hear that. This read usually sends nothing.
-	now, err := s.Cache.Read(node.WithRetries(ctx), w.Token)
+	now, err := s.Cache.Read(failure.WithRetries(ctx), w.Token)
 	switch {
 	case err != nil, !known && !only(read{now.Value, now.Expires}):
 		return false

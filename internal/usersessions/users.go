@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/ends"
+	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // Each session has a tag that names its user. To end them, a store lists the keys with that tag and
@@ -117,7 +118,7 @@ func (s *Store[V]) end(ctx context.Context, user string, list Lister, isEnded fu
 	}
 	ctx, cancel := Detach(ctx)
 	defer cancel()
-	err := End(node.WithRetries(ctx), s.byUser, list, s.tag(user), s.Cache.WriteWait(), isEnded)
+	err := End(failure.WithRetries(ctx), s.byUser, list, s.tag(user), s.Cache.WriteWait(), isEnded)
 	return s.Cache.CountGivenUp(err)
 }
 
@@ -137,7 +138,7 @@ func (s *Store[V]) refuseFills(ctx context.Context, user string, spared []string
 			}
 			err = s.Cache.Set(ctx, token, item.Value, s.options(&w, node.IfVersion(item.Version))...)
 		}
-		if err != nil && !miss.Is(err) && !errors.Is(err, node.ErrChanged) { // a write that was faster has taken the tag
+		if err != nil && !miss.Is(err) && !errors.Is(err, failure.ErrChanged) { // a write that was faster has taken the tag
 			return err
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package failure
 
 import (
 	"context"
@@ -14,14 +14,14 @@ func WithRetries(ctx context.Context) context.Context {
 	return context.WithValue(ctx, retriesMark{}, true)
 }
 
-// hasRetries reports whether ctx comes from WithRetries.
-func hasRetries(ctx context.Context) bool { return ctx.Value(retriesMark{}) != nil }
+// HasRetries reports whether ctx comes from WithRetries.
+func HasRetries(ctx context.Context) bool { return ctx.Value(retriesMark{}) != nil }
 
-func isTemporary(err error) bool {
+func IsTemporary(err error) bool {
 	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrOverloaded)
 }
 
-// isRetried reports whether a failure is left to the caller: see WithRetries.
-func isRetried(ctx context.Context, err error) bool {
-	return err != nil && isTemporary(err) && hasRetries(ctx)
+// IsRetried reports whether a failure is left to the caller: see WithRetries.
+func IsRetried(ctx context.Context, err error) bool {
+	return err != nil && IsTemporary(err) && HasRetries(ctx)
 }

@@ -1,4 +1,4 @@
-package node
+package failure
 
 import (
 	"errors"
@@ -17,14 +17,14 @@ type ErrorTypes struct {
 	NewKeys    func(byKey map[string]error, first error) error
 }
 
-// keysError collects the errors of keys, but for those that say that there is nothing.
-func (t *ErrorTypes) keysError(keys []string, errs []error) error {
+// KeysError collects the errors of keys, but for those that say that there is nothing.
+func (t *ErrorTypes) KeysError(keys []string, errs []error) error {
 	var (
 		byKey map[string]error
 		first error
 	)
 	for i, err := range errs {
-		if err == nil || isMiss(err) {
+		if err == nil || IsMiss(err) {
 			continue
 		}
 		if first == nil {
@@ -39,9 +39,9 @@ func (t *ErrorTypes) keysError(keys []string, errs []error) error {
 	return t.NewKeys(byKey, first)
 }
 
-// joinPartial joins the PartialErrors of all keys into one, and puts the other errors into a
+// JoinPartial joins the PartialErrors of all keys into one, and puts the other errors into a
 // KeysError. If there is only one key, it returns its error.
-func (t *ErrorTypes) joinPartial(keys []string, errs []error) error {
+func (t *ErrorTypes) JoinPartial(keys []string, errs []error) error {
 	if len(errs) == 1 {
 		return errs[0]
 	}
@@ -54,7 +54,7 @@ func (t *ErrorTypes) joinPartial(keys []string, errs []error) error {
 			unconfirmed = append(unconfirmed, names...)
 		}
 	}
-	failed := t.keysError(keys, errs)
+	failed := t.KeysError(keys, errs)
 	if !anyPartial {
 		return failed
 	}
@@ -66,8 +66,8 @@ func (t *ErrorTypes) joinPartial(keys []string, errs []error) error {
 	return errors.Join(partial, failed)
 }
 
-// endedWith reports whether err says that another reader's turn has ended with that error.
-func (t *ErrorTypes) endedWith(err, reason error) bool {
+// EndedWith reports whether err says that another reader's turn has ended with that error.
+func (t *ErrorTypes) EndedWith(err, reason error) bool {
 	text, ok := t.AsLoad(err)
 	return ok && text == reason.Error()
 }

@@ -1,4 +1,6 @@
-package node
+// Package failure has the errors that the layers of a call share, and says which of them are counted. It has no state,
+// and calls no part of the node.
+package failure
 
 import (
 	"context"
@@ -32,21 +34,21 @@ func (maybeDeleted) Error() string {
 
 func (maybeDeleted) Unwrap() error { return ErrDeleted }
 
-// isMiss reports whether an error says for certain that a key has no value.
-func isMiss(err error) bool { return miss.Is(err) }
+// IsMiss reports whether an error says for certain that a key has no value.
+func IsMiss(err error) bool { return miss.Is(err) }
 
 // These causes are wrapped by calls of all kinds.
 var (
-	errTimeout   = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
-	errFenced    = fmt.Errorf("%w: fewer members answer than Fence", ErrUnavailable)
-	errMinority  = fmt.Errorf("%w: less than half of the members answer this node", ErrUnavailable)
-	errCrowded   = fmt.Errorf("%w: more than %d calls for each processor wait", ErrOverloaded, registry.CallsPerProcessor)
-	errNotServed = errors.New("no owner serves the key")
+	ErrTimeout   = fmt.Errorf("no answer in time: %w", context.DeadlineExceeded)
+	ErrFenced    = fmt.Errorf("%w: fewer members answer than Fence", ErrUnavailable)
+	ErrMinority  = fmt.Errorf("%w: less than half of the members answer this node", ErrUnavailable)
+	ErrCrowded   = fmt.Errorf("%w: more than %d calls for each processor wait", ErrOverloaded, registry.CallsPerProcessor)
+	ErrNotServed = errors.New("no owner serves the key")
 )
 
-// callError returns the error of a call that could not be sent to a member, or that it
+// CallError returns the error of a call that could not be sent to a member, or that it
 // refused.
-func callError(err error, name string) error {
+func CallError(err error, name string) error {
 	var refused *wire.RemoteError
 	switch {
 	case errors.Is(err, wire.ErrOverloaded):
@@ -57,14 +59,14 @@ func callError(err error, name string) error {
 	return fmt.Errorf("%w: %s: %w", ErrUnavailable, name, err)
 }
 
-func tooLarge(what string, given, limit int) error {
+func TooLarge(what string, given, limit int) error {
 	return fmt.Errorf("%w: %s of %d bytes is over the limit of %d", ErrTooLarge, what, given, limit)
 }
 
-// firstFailure returns an error that is more than a missing value, if there is one.
-func firstFailure(errs []error) error {
+// FirstFailure returns an error that is more than a missing value, if there is one.
+func FirstFailure(errs []error) error {
 	for _, err := range errs {
-		if err != nil && !isMiss(err) {
+		if err != nil && !IsMiss(err) {
 			return err
 		}
 	}
