@@ -26,7 +26,7 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 // MaxValue returns the longest value that the cluster takes now: the lowest Config.MaxValue of this
 // node and all members.
 func (n *Node) MaxValue() int {
-	return n.node.MaxValue()
+	return n.node.Gate.MaxValue()
 }
 
 // Delete removes a key of any cache, which the application need not have opened here. It is for

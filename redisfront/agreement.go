@@ -66,7 +66,7 @@ func (s *Server) agree() (*agreement, error) {
 	a.stop, a.ended = stop, ctx.Done()
 	a.running.Go(func() { a.run(ctx) }) // ends with close
 	a.ask()
-	for end := time.Now().Add(node.Of(a.node).WriteTimeout()); a.reading.Load().waits && time.Now().Before(end); a.ask() {
+	for end := time.Now().Add(node.Of(a.node).Gate.WriteTimeout()); a.reading.Load().waits && time.Now().Before(end); a.ask() {
 		time.Sleep(disputedPoll)
 	}
 	return a, nil
@@ -143,7 +143,7 @@ func (a *agreement) run(ctx context.Context) {
 func (a *agreement) round(ctx context.Context, began time.Time) {
 	timeout := layout.Renew
 	if a.record == nil { // no command can run yet
-		timeout = node.Of(a.node).WriteTimeout()
+		timeout = node.Of(a.node).Gate.WriteTimeout()
 	}
 	call, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

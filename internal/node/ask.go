@@ -36,10 +36,10 @@ type handler struct {
 
 // Ask is documented at cluster.Node.Ask.
 func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
-	if n.shut.Load() {
+	if n.Gate.Shut.Load() {
 		return nil, failure.ErrClosed
 	}
-	if err := n.checkValue(len(request)); err != nil {
+	if err := n.Gate.CheckValue(len(request)); err != nil {
 		return nil, err
 	}
 	v := n.members.View()
@@ -47,7 +47,7 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 	if !ok || v.Holders[i].Peer == nil {
 		return nil, fmt.Errorf("%w: no other active member is called %q", failure.ErrUnavailable, member)
 	}
-	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), n.timeout(ctx))
+	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), n.Gate.Timeout(ctx))
 	if err != nil {
 		return nil, failure.CallError(err, member)
 	}
@@ -58,7 +58,7 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 func (n *Node) onAsk(ctx context.Context, body []byte, done func([]byte, error)) error {
 	service, request, err := codec.DecodeAsk(body)
 	if err == nil {
-		err = n.checkValue(len(request))
+		err = n.Gate.CheckValue(len(request))
 	}
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (n *Node) onAsk(ctx context.Context, body []byte, done func([]byte, error))
 			return
 		}
 		if err == nil {
-			err = n.checkValue(len(answer))
+			err = n.Gate.CheckValue(len(answer))
 		}
 		done(answer, err)
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -144,12 +145,12 @@ func (c *Cache[V]) encodeValue(key string, v V, o *writeOp) (err error) {
 			return err
 		}
 	}
-	return c.n.checkValue(len(w.Value))
+	return c.n.Gate.CheckValue(len(w.Value))
 }
 
 // buildWrite makes *o a call that writes a key, with the options of the cache and of the call. Returning it would be slower.
 func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, opts []SetOption, o *writeOp) error {
-	if err := c.n.check(ctx, key); err != nil {
+	if err := c.n.Gate.Check(ctx, key); err != nil {
 		return c.unsent(err)
 	}
 	ns, err := c.register()
@@ -168,8 +169,8 @@ func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, o
 		return c.unsent(err)
 	}
 	endsAtOnce := kind == codec.KindTouch && w.TTL == time.Nanosecond
-	if w.TTL != c.o.TTL && lacksUnit(w.TTL) && !endsAtOnce {
-		c.toldTTL.Do(func() { warnOfUnit(c.n.log, "the TTL of a call", w.TTL, "cache", ns.Name) })
+	if w.TTL != c.o.TTL && gate.LacksUnit(w.TTL) && !endsAtOnce {
+		c.toldTTL.Do(func() { gate.WarnOfUnit(c.n.log, "the TTL of a call", w.TTL, "cache", ns.Name) })
 	}
 	return nil
 }

@@ -18,10 +18,10 @@ const namesService = "\x00caches"
 
 // CacheNames is documented at cluster.Node.CacheNames.
 func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
-	if err := n.check(ctx); err != nil {
+	if err := n.Gate.Check(ctx); err != nil {
 		return nil, err
 	}
-	failed := []error{n.awaitQuorum(ctx)}
+	failed := []error{n.Gate.AwaitQuorum(ctx)}
 	names := n.ownCacheNames()
 	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
 		if !m.InTable() {
@@ -69,7 +69,7 @@ func (n *Node) cacheNamesOf(ctx context.Context, member string) (names []string,
 // onCacheNames answers namesService.
 func (n *Node) onCacheNames(_ context.Context, after string) (page []byte, _ error) {
 	for _, name := range n.ownCacheNames() {
-		if len(page) > 0 && n.checkValue(len(page)+1+len(name)) != nil {
+		if len(page) > 0 && n.Gate.CheckValue(len(page)+1+len(name)) != nil {
 			break
 		}
 		if name > after {

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
@@ -79,10 +80,10 @@ func (n *Node) sendCounted(ctx context.Context, o *op, w *protocol.WriteCall, a 
 	if w == nil {
 		n.noteRead(o.namespace.Name, o.key)
 	}
-	when := n.timingFromNow(ctx, o.writeTimeout)
-	o.begun = when.now - o.followed
+	when := n.Gate.TimingFromNow(ctx, o.writeTimeout)
+	o.begun = when.Now - o.followed
 	if o.followed > 0 {
-		when.deadline = min(when.deadline, o.begun+n.cfg.RequestTimeout)
+		when.Deadline = min(when.Deadline, o.begun+n.cfg.RequestTimeout)
 		o.followed = 0
 	}
 	var t attempt
@@ -92,12 +93,12 @@ func (n *Node) sendCounted(ctx context.Context, o *op, w *protocol.WriteCall, a 
 
 // attemptUntilAnswered makes the attempts of a call, each at the owner that the table names by then.
 // It returns the caller's error. A batch may have begun the first attempt in t.
-func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) error {
+func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) error {
 	heldBack, unknown := false, false // says the owner's last answer
-	gaveUp := n.repeat(ctx, when, &o.past, func(when timing) outcome {
+	gaveUp := n.Gate.Repeat(ctx, when, &o.past, func(when gate.Timing) gate.Outcome {
 		if t.inBatch {
 			t.inBatch = false
-			n.finish(ctx, o, a, t, when.deadline)
+			n.finish(ctx, o, a, t, when.Deadline)
 		} else {
 			n.makeAttempt(ctx, o, w, a, t, when)
 		}
@@ -110,7 +111,7 @@ func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.Writ
 		if t.err == nil || ctx.Err() == nil {
 			heldBack = a.HeldBack
 		}
-		return n.outcomeOf(o, w, a, t, when.deadline)
+		return n.outcomeOf(o, w, a, t, when.Deadline)
 	})
 	if t.barred {
 		return t.err
@@ -120,11 +121,11 @@ func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.Writ
 	}
 	*a = protocol.Answer{}
 	if gaveUp == nil {
-		gaveUp = n.interrupted(ctx)
+		gaveUp = n.Gate.Interrupted(ctx)
 	}
 	timedOut := errors.Is(cmp.Or(gaveUp, t.err), context.DeadlineExceeded)
 	switch {
-	case errors.Is(t.err, wire.ErrBroken) && n.shut.Load(): // a member that hears the goodbye closes the connection
+	case errors.Is(t.err, wire.ErrBroken) && n.Gate.Shut.Load(): // a member that hears the goodbye closes the connection
 		return failure.ErrClosed
 	case timedOut && n.members.InMinority():
 		return fmt.Errorf("%w: %w", failure.ErrMinority, failure.ErrTimeout)
@@ -141,7 +142,7 @@ func (n *Node) attemptUntilAnswered(ctx context.Context, o *op, w *protocol.Writ
 }
 
 // outcomeOf describes a finished attempt for retry.Attempt.Again.
-func (n *Node) outcomeOf(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, deadline time.Duration) outcome {
+func (n *Node) outcomeOf(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, deadline time.Duration) gate.Outcome {
 	x := retry.Attempt{
 		Call:    o.repetition(w),
 		Lasting: o.writeTimeout > 0,
@@ -151,9 +152,9 @@ func (n *Node) outcomeOf(o *op, w *protocol.WriteCall, a *protocol.Answer, t *at
 		Exists:  a.Exists,
 	}
 	if x.Lasting {
-		x.TimeLeft = deadline-n.clock.Uptime() > lastRetry+slots.Margin(o.writeTimeout)
+		x.TimeLeft = deadline-n.clock.Uptime() > gate.LastRetry+slots.Margin(o.writeTimeout)
 	}
-	return outcome{x, t.view}
+	return gate.Outcome{Attempt: x, View: t.view}
 }
 
 // needsAnother reports whether a finished attempt of a read would be repeated.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/wire"
@@ -27,8 +28,8 @@ const (
 var errPutOff = fmt.Errorf("cluster: the value has no room yet: %w", wire.ErrNotSent)
 
 // admit reports whether a Set may be sent now. If not, the attempt has ended.
-func (t *attempt) admit(o *op, size int, when timing) bool {
-	busy := t.busyReceiver(o, size, min(when.left()/backlogShare, maxBacklog))
+func (t *attempt) admit(o *op, size int, when gate.Timing) bool {
+	busy := t.busyReceiver(o, size, min(when.Left()/backlogShare, maxBacklog))
 	if busy == nil {
 		return true
 	}
@@ -43,9 +44,9 @@ func (t *attempt) admit(o *op, size int, when timing) bool {
 
 // notePutOff ends the attempt of a read whose value had no room. The last one's error is also that of a read without
 // an answer, so a loader stands in, and a read with more time goes on.
-func (t *attempt) notePutOff(o *op, when timing) {
+func (t *attempt) notePutOff(o *op, when gate.Timing) {
 	t.err = errPutOff
-	if !o.hasTimeForAnother(when, when.now-t.askedAt) {
+	if !o.hasTimeForAnother(when, when.Now-t.askedAt) {
 		t.barred = true
 		t.err = fmt.Errorf("%w: %w: more data waits at %s than can arrive: %w", failure.ErrUnavailable, failure.ErrOverloaded, t.owner.Name, failure.ErrTimeout)
 	}
@@ -55,9 +56,9 @@ func (t *attempt) notePutOff(o *op, when timing) {
 func (t *attempt) wasPutOff() bool { return t.barred || errors.Is(t.err, errPutOff) }
 
 // hasTimeForAnother reports whether a call has time for the next pause, and for an attempt that takes about so long.
-func (o *op) hasTimeForAnother(when timing, takes time.Duration) bool {
-	pause := min(when.now-o.begun+firstRetry, lastRetry) // at most, because the pauses double
-	return when.left() >= 2*pause+max(pause, takes)
+func (o *op) hasTimeForAnother(when gate.Timing, takes time.Duration) bool {
+	pause := min(when.Now-o.begun+gate.FirstRetry, gate.LastRetry) // at most, because the pauses double
+	return when.Left() >= 2*pause+max(pause, takes)
 }
 
 // busyReceiver returns a member to which this node would send the value, and whose backlog is over the limit.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -39,13 +40,13 @@ type attempt struct {
 func (t *attempt) isRemote() bool { return t.owner != nil && t.owner.Peer != nil }
 
 // makeAttempt takes all steps of an attempt.
-func (n *Node) makeAttempt(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) {
+func (n *Node) makeAttempt(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
 	*a = protocol.Answer{}
-	if !n.route(o, w, a, t, when.now) {
+	if !n.route(o, w, a, t, when.Now) {
 		return
 	}
 	if w == nil {
-		givers, backup := n.giversOf(o, t.view, when.now), o.hedgesAt(t)
+		givers, backup := n.giversOf(o, t.view, when.Now), o.hedgesAt(t)
 		if len(givers) > 0 || backup != nil {
 			n.readHedged(ctx, o, a, t, givers, backup, when)
 			return
@@ -55,14 +56,14 @@ func (n *Node) makeAttempt(ctx context.Context, o *op, w *protocol.WriteCall, a 
 		if !n.readBeforeClaim(ctx, o, a, t, when) {
 			return
 		}
-		when.now = n.clock.Uptime()
-		if !n.route(o, w, a, t, when.now) { // the read may have taken long
+		when.Now = n.clock.Uptime()
+		if !n.route(o, w, a, t, when.Now) { // the read may have taken long
 			return
 		}
 	}
 	n.begin(ctx, o, w, a, t, when)
 	t.request.Flush()
-	n.finish(ctx, o, a, t, when.deadline)
+	n.finish(ctx, o, a, t, when.Deadline)
 }
 
 // route finds the key's owner in the current table. If it returns false, the attempt has ended here.
@@ -106,12 +107,12 @@ func (n *Node) barred(w *protocol.WriteCall, v *members.View) error {
 }
 
 // begin hands a call to its owner, and does not wait. t.request.Flush must follow before any wait.
-func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) {
+func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
 	if o.kind == codec.KindSet && !t.admit(o, len(w.Value), when) {
 		return
 	}
 	if o.ends != 0 {
-		w.TTL, w.Bounded = leftUntil(o.ends, when.now), true
+		w.TTL, w.Bounded = leftUntil(o.ends, when.Now), true
 	}
 	switch {
 	case !t.isRemote():
@@ -131,19 +132,19 @@ func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *proto
 }
 
 // beginRemoteRead queues the request of a read. The slot notes it, so that the answer may become a near copy.
-func (n *Node) beginRemoteRead(ctx context.Context, o *op, t *attempt, when timing) (err error) {
-	t.fill = n.slots.Begin(o.ref(), t.owner.ID, o.want.Near, when.now)
-	t.askedAt = when.now
+func (n *Node) beginRemoteRead(ctx context.Context, o *op, t *attempt, when gate.Timing) (err error) {
+	t.fill = n.slots.Begin(o.ref(), t.owner.ID, o.want.Near, when.Now)
+	t.askedAt = when.Now
 	var room [96]byte // on the stack, and enough for most keys
 	want := o.want
-	want.Extend = n.wantsExtension(o, when.now)
+	want.Extend = n.wantsExtension(o, when.Now)
 	body := codec.AppendGet(room[:0], o.namespace.Name, o.key, &want)
-	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.left(), when.patience)
+	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.Left(), when.Patience)
 	return err
 }
 
 // beginRemoteWrite queues the request of a write.
-func (n *Node) beginRemoteWrite(ctx context.Context, o *op, w *protocol.WriteCall, t *attempt, when timing) error {
+func (n *Node) beginRemoteWrite(ctx context.Context, o *op, w *protocol.WriteCall, t *attempt, when gate.Timing) error {
 	n.stamp(o, w, true)
 	err := fitToOlderOwner(w, t.owner.Peer)
 	if err != nil {
@@ -151,11 +152,11 @@ func (n *Node) beginRemoteWrite(ctx context.Context, o *op, w *protocol.WriteCal
 	}
 	buf := n.buffers.Take()
 	defer n.buffers.Give(buf)
-	t.offer = n.offer(o, w, t.owner.Peer, when.now)
+	t.offer = n.offer(o, w, t.owner.Peer, when.Now)
 	w.Offer = t.offer
 	*buf = codec.AppendWrite((*buf)[:0], o.namespace.Name, o.key, w)
 	w.Offer = protocol.Offer{} // it holds for this attempt alone
-	t.request, err = t.owner.Peer.StartWrite(ctx, o.kind, ring.SlotOf(o.hash), len(w.Value), *buf, when.left())
+	t.request, err = t.owner.Peer.StartWrite(ctx, o.kind, ring.SlotOf(o.hash), len(w.Value), *buf, when.Left())
 	return err
 }
 
@@ -196,7 +197,7 @@ func (n *Node) finish(ctx context.Context, o *op, a *protocol.Answer, t *attempt
 	}
 	t.err = err
 	if err != nil && o.kind == codec.KindGet && server.IsPutOff(err) {
-		t.notePutOff(o, timing{now: n.clock.Uptime(), deadline: deadline})
+		t.notePutOff(o, gate.Timing{Now: n.clock.Uptime(), Deadline: deadline})
 	}
 	if t.offer.Version != 0 && !mayBeExecuted(a, err) {
 		n.withdrawOffer(o, a, t)

@@ -25,7 +25,7 @@ import (
 func (n *Node) readCopy(ctx context.Context, o *op, f *found) (answered bool, err error) {
 	a := n.memory.ReadCopy(o.ref(), func(now time.Duration) protocol.Answer { return n.awaitCopy(ctx, o.ref(), now) })
 	switch {
-	case n.shut.Load(): // as in hit
+	case n.Gate.Shut.Load(): // as in hit
 	case a.Status == protocol.Missing && o.want.Bare:
 		return true, failure.ErrNotFound
 	case a.Status == protocol.Found:
@@ -39,7 +39,7 @@ func (n *Node) readCopy(ctx context.Context, o *op, f *found) (answered bool, er
 // missesAsBackup reports whether this node is sure, without a wait, that a key has no value.
 func (n *Node) missesAsBackup(ns *registry.Namespace, hash uint64, key string) bool {
 	ref := cache.Ref{Hash: hash, Cache: ns.Number, Key: key}
-	return n.memory.ReadCopy(ref, nil).Status == protocol.Missing && !n.shut.Load()
+	return n.memory.ReadCopy(ref, nil).Status == protocol.Missing && !n.Gate.Shut.Load()
 }
 
 // awaitCopy waits until a key is no longer held back. If that takes too long, the answer is zero.

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
@@ -146,7 +147,7 @@ func (b *batch) send(ctx context.Context) {
 			c.ctx, c.end = b.n.observe(ctx, StepCall, c.step, c.namespace.Name)
 		}
 	}
-	when := b.n.timingFromNow(ctx, first.writeTimeout)
+	when := b.n.Gate.TimingFromNow(ctx, first.writeTimeout)
 	if b.waiting == nil { // too many calls wait, so each must find room for itself
 		for i := range b.calls {
 			b.goOnAlone(&b.calls[i], when)
@@ -161,7 +162,7 @@ func (b *batch) send(ctx context.Context) {
 }
 
 // makeFirstAttempts begins all attempts, and then finishes them. Afterwards each call is done, or goes on alone.
-func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
+func (b *batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
 	n := b.n
 	var groups []readGroup
 	var later []*batchCall
@@ -169,12 +170,12 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 	for i := range b.calls {
 		c := &b.calls[i]
 		w, t := c.writeOrNil(), &c.attempt
-		if w != nil && n.setAtOnce(&c.writeOp, when.now) {
+		if w != nil && n.setAtOnce(&c.writeOp, when.Now) {
 			b.deliver(c, nil, n.answerError(&c.answer))
 			continue
 		}
-		c.begun = when.now
-		routed := n.route(&c.op, w, &c.answer, t, when.now)
+		c.begun = when.Now
+		routed := n.route(&c.op, w, &c.answer, t, when.Now)
 		if routed && w == nil && t.isRemote() {
 			groups = b.addToGroup(groups, c)
 			continue
@@ -183,7 +184,7 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 			later = append(later, c)
 			continue
 		}
-		if w == nil && routed && len(n.giversOf(&c.op, t.view, when.now)) > 0 { // alone it is hedged
+		if w == nil && routed && len(n.giversOf(&c.op, t.view, when.Now)) > 0 { // alone it is hedged
 			later = append(later, c)
 			continue
 		}
@@ -223,10 +224,10 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when timing) {
 }
 
 // finishFirstAttempts waits for the attempts that have begun, until the batch's patience ends.
-func (b *batch) finishFirstAttempts(when timing) {
+func (b *batch) finishFirstAttempts(when gate.Timing) {
 	n := b.n
-	patience := n.timer(min(batchPatience, when.left()/4))
-	defer n.stopTimer(patience)
+	patience := n.Gate.Timer(min(batchPatience, when.Left()/4))
+	defer n.Gate.StopTimer(patience)
 	patient := true
 	for i := range b.calls {
 		c := &b.calls[i]
@@ -236,7 +237,7 @@ func (b *batch) finishFirstAttempts(when timing) {
 		}
 		patient = patient && t.endsBefore(patience.C)
 		if patient {
-			n.finish(c.ctx, &c.op, &c.answer, t, when.deadline)
+			n.finish(c.ctx, &c.op, &c.answer, t, when.Deadline)
 		}
 		switch {
 		case !patient || t.err != nil:
@@ -253,7 +254,7 @@ func (b *batch) finishFirstAttempts(when timing) {
 
 // goOnAlone gives a call a goroutine, in which it goes on like a single call. That gets a copy, so the
 // batch can take further calls meanwhile.
-func (b *batch) goOnAlone(inBatch *batchCall, when timing) {
+func (b *batch) goOnAlone(inBatch *batchCall, when gate.Timing) {
 	n, c := b.n, *inBatch
 	counted := b.waiting != nil
 	b.alone.Go(func() error { // ends by the call's deadline
@@ -264,7 +265,7 @@ func (b *batch) goOnAlone(inBatch *batchCall, when timing) {
 			return nil
 		}
 		if w == nil {
-			*c.err = n.check(c.ctx) // it may have waited too long for a goroutine
+			*c.err = n.Gate.Check(c.ctx) // it may have waited too long for a goroutine
 			if *c.err != nil {
 				return nil
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
@@ -40,7 +41,7 @@ func (b *batch) addToGroup(groups []readGroup, c *batchCall) []readGroup {
 }
 
 // readGroup sends the request of a group. The reads that this does not answer go on alone.
-func (b *batch) readGroup(ctx context.Context, g readGroup, when timing) {
+func (b *batch) readGroup(ctx context.Context, g readGroup, when gate.Timing) {
 	if g.calls[0].namespace.Number != registry.Unlisted { // only a single read gives the cache its number
 		b.askUntilThereIsRoom(ctx, g, when)
 	}
@@ -53,23 +54,23 @@ func (b *batch) readGroup(ctx context.Context, g readGroup, when timing) {
 
 // askUntilThereIsRoom repeats the request of a group while its owner puts it off. The reads stay
 // together, because an owner would send small values at once.
-func (b *batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when timing) {
+func (b *batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when gate.Timing) {
 	var past retry.Past
-	_ = b.n.repeat(ctx, when, &past, func(when timing) outcome { // the reads that go on alone meet the same error
-		t := attempt{view: b.n.members.View(), owner: g.owner, askedAt: when.now}
+	_ = b.n.Gate.Repeat(ctx, when, &past, func(when gate.Timing) gate.Outcome { // the reads that go on alone meet the same error
+		t := attempt{view: b.n.members.View(), owner: g.owner, askedAt: when.Now}
 		if putOff := b.askHedged(ctx, g); !putOff {
-			return outcome{}
+			return gate.Outcome{}
 		}
-		when.now = b.n.clock.Uptime()
+		when.Now = b.n.clock.Uptime()
 		t.notePutOff(&g.calls[0].op, when)
 		g.calls = slices.DeleteFunc(slices.Clone(g.calls), func(c *batchCall) bool { return c.done }) // backups have answered these
 		if !t.barred && len(g.calls) > 0 {
-			return outcome{retry.Attempt{Call: retry.Read, Err: t.err}, t.view}
+			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Read, Err: t.err}, View: t.view}
 		}
 		for _, c := range g.calls {
 			b.deliver(c, g.owner, t.err)
 		}
-		return outcome{}
+		return gate.Outcome{}
 	})
 }
 
@@ -98,7 +99,7 @@ func (b *batch) beginTogether(ctx context.Context, g readGroup, patience time.Du
 		*buf = codec.AppendString(*buf, c.key)
 	}
 	t := groupAttempt{attempt{owner: g.owner}, buf}
-	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, n.timeout(ctx), patience)
+	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, n.Gate.Timeout(ctx), patience)
 	t.sent = t.err == nil
 	t.request.Flush()
 	return t

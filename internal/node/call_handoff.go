@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -65,7 +66,7 @@ func (b *batch) mayMove(v *members.View, calls []*batchCall) bool {
 // moving slot also holds up the keys that only this owner has.
 func (b *batch) askEachAlone(ctx context.Context, calls []*batchCall) []spareRead {
 	spare := make([]spareRead, len(calls))
-	each(len(calls), func(i int) {
+	gate.Each(len(calls), func(i int) {
 		if ctx.Err() != nil {
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -31,13 +32,13 @@ func (t *attempt) readsFirst(o *op) bool {
 }
 
 // readBeforeClaim reports whether a claim is sent now. If not, the attempt has ended.
-func (n *Node) readBeforeClaim(ctx context.Context, o *op, a *protocol.Answer, t *attempt, when timing) bool {
+func (n *Node) readBeforeClaim(ctx context.Context, o *op, a *protocol.Answer, t *attempt, when gate.Timing) bool {
 	read := reading(o.namespace, o.hash, o.key, codec.Want{Near: protocol.NoLease})
 	first := attempt{view: t.view, owner: t.owner}
 	var found protocol.Answer
 	n.begin(ctx, read, nil, &found, &first, when)
 	first.request.Flush()
-	n.finish(ctx, read, &found, &first, when.deadline)
+	n.finish(ctx, read, &found, &first, when.Deadline)
 	switch {
 	case first.wasPutOff(): // the owner has answered, but has no room to send the value
 		return true

@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/ring"
@@ -39,13 +40,13 @@ func (o *op) hedgesAt(t *attempt) *members.Holder {
 
 // readHedged makes an attempt of a read at its owner. If that is slow or gives no answer, it also asks the givers and
 // the backup. If one of these wins, it becomes t.owner.
-func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when timing) {
+func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when gate.Timing) {
 	ns := o.namespace // the owner's answer may change o
-	when.patience = hedgeAfter
+	when.Patience = hedgeAfter
 	n.begin(ctx, o, nil, a, t, when)
 	t.request.Flush()
 	if !t.isSlow(ctx) {
-		n.finish(ctx, o, a, t, when.deadline)
+		n.finish(ctx, o, a, t, when.Deadline)
 		if t.wasPutOff() || t.err == nil && decides(a) {
 			return
 		}
@@ -54,8 +55,8 @@ func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *att
 	ns.Counts.Hedged.Add(1)
 	var spare *spareAnswer
 	var ownerPutOff atomic.Bool
-	read := op{kind: codec.KindGet, namespace: ns, key: o.key, hash: o.hash, want: codec.Want{Bare: o.want.Bare}, begun: when.now}
-	deadline := when.deadline
+	read := op{kind: codec.KindGet, namespace: ns, key: o.key, hash: o.hash, want: codec.Want{Bare: o.want.Bare}, begun: when.Now}
+	deadline := when.Deadline
 	others := startRace(ctx, func(ctx context.Context) bool {
 		spare = firstAnswer(ctx, givers, backup, func(ctx context.Context, h *members.Holder) *spareAnswer {
 			return n.readSpare(ctx, read, h, deadline, &ownerPutOff)
@@ -94,7 +95,7 @@ func (n *Node) readSpare(ctx context.Context, read op, h *members.Holder, deadli
 	var a protocol.Answer
 	t := attempt{owner: h}
 	for {
-		n.begin(ctx, &read, nil, &a, &t, timing{now: n.clock.Uptime(), deadline: deadline})
+		n.begin(ctx, &read, nil, &a, &t, gate.Timing{Now: n.clock.Uptime(), Deadline: deadline})
 		t.request.Flush()
 		n.finish(ctx, &read, &a, &t, deadline)
 		if !errors.Is(t.err, errPutOff) {
@@ -139,7 +140,7 @@ func startRace(ctx context.Context, second func(context.Context) bool) *race {
 func (r *race) end(owner *peers.Peer, answered bool, grace time.Duration) (won bool) {
 	defer r.cancel()
 	if !answered {
-		grace = lastRetry // the backup may hang, and there may be a new owner to ask
+		grace = gate.LastRetry // the backup may hang, and there may be a new owner to ask
 	}
 	if grace > 0 {
 		defer time.AfterFunc(grace, r.cancel).Stop()
@@ -189,7 +190,7 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 
 	putOff = b.finishTogether(others.ctx, g, &t)
 	if putOff {
-		others.end(g.owner.Peer, true, b.n.timeout(ctx)/2)
+		others.end(g.owner.Peer, true, b.n.Gate.Timeout(ctx)/2)
 	} else {
 		others.end(g.owner.Peer, g.isDone(), 0)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/server"
@@ -15,8 +16,8 @@ import (
 )
 
 // beginHere gives a call to a slot of this node.
-func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when timing) {
-	if !n.authority.MayAnswerAt(when.now) {
+func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
+	if !n.authority.MayAnswerAt(when.Now) {
 		t.err = errStopped
 		return
 	}
@@ -27,13 +28,13 @@ func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *at
 	}
 	t.local = n.locals.Get().(server.LocalCall)
 	caller := slots.Caller{Waiter: t.local}
-	deadline := when.deadline - slots.Margin(when.left())
+	deadline := when.Deadline - slots.Margin(when.Left())
 	if w == nil {
 		get := protocol.Get{
 			From: n.id, Ref: o.ref(), Near: o.want.Near, Load: o.want.Load, Wait: o.want.Wait, Over: o.want.Over,
 			Bare: o.want.Bare, Due: o.want.Due, Deadline: deadline,
 		}
-		t.call = n.slots.Get(caller, get, when.now)
+		t.call = n.slots.Get(caller, get, when.Now)
 		return
 	}
 	n.stamp(o, w, false)
@@ -42,7 +43,7 @@ func (n *Node) beginHere(o *op, w *protocol.WriteCall, a *protocol.Answer, t *at
 	write.Ref = o.ref()
 	write.Ref.Key = strings.Clone(o.key) // the write may outlive its call
 	write.Deadline = deadline
-	t.call = n.slots.Write(caller, write, when.now)
+	t.call = n.slots.Write(caller, write, when.Now)
 }
 
 // setAtOnce carries out a plain Set without the engine, if this node owns the key and no other member is
@@ -82,8 +83,8 @@ func (n *Node) awaitHere(ctx context.Context, local server.LocalCall, call proto
 		return nil
 	default:
 	}
-	t := n.timer(deadline - n.clock.Uptime() + tickSlack)
-	defer n.stopTimer(t)
+	t := n.Gate.Timer(deadline - n.clock.Uptime() + tickSlack)
+	defer n.Gate.StopTimer(t)
 	var err error
 	select {
 	case *a = <-local:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
@@ -72,7 +73,7 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 		_, err := n.readWhole(ctx, o.namespace, o.hash, o.key, &f)
 		hasValue := err == nil
 		switch {
-		case readsAgain(err, n.timeout(ctx) > lastRetry):
+		case gate.ReadsAgain(err, n.Gate.Timeout(ctx) > gate.LastRetry):
 			continue
 		case errors.Is(err, failure.ErrFenced):
 			return failure.ErrFenced // without ErrNotFound
@@ -105,7 +106,7 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 // of the time. These lose against other writers, are not repeated, and end with their deadline. So
 // if none succeeds, a plain Delete follows.
 func (n *Node) removeAtOlderOwner(ctx context.Context, del op) (bool, error) {
-	counting, cancel := requestctx.WithTimeout(ctx, n.timeoutWith(ctx, del.writeTimeout)/2)
+	counting, cancel := requestctx.WithTimeout(ctx, n.Gate.TimeoutWith(ctx, del.writeTimeout)/2)
 	defer cancel()
 	for { // the owner's answers set the pace
 		removed, err := n.removeIfUnchanged(counting, del)

@@ -48,7 +48,7 @@ func (c *Cache[V]) checkChange(ctx context.Context, commit func(context.Context)
 	if commit == nil {
 		return errors.New("cluster: Change needs a function")
 	}
-	if err := c.n.check(ctx, keys...); err != nil {
+	if err := c.n.Gate.Check(ctx, keys...); err != nil {
 		return err
 	}
 	_, err := c.register()
@@ -70,7 +70,7 @@ func (c *Cache[V]) prepareChange(ctx context.Context, m *mark, keys []string) (d
 				return time.Time{}, err
 			}
 		case took < timeout:
-			return now.Add(timeout), c.n.check(ctx) // tx.Commit and the like do not look at the context
+			return now.Add(timeout), c.n.Gate.Check(ctx) // tx.Commit and the like do not look at the context
 		case round == maxChangeRounds:
 			return time.Time{}, fmt.Errorf("%w: it took %v to mark and delete the keys, and ChangeTimeout is %v", failure.ErrUnavailable, took, timeout)
 		}
@@ -88,7 +88,7 @@ func (c *Cache[V]) markAndDelete(ctx context.Context, m *mark, keys []string) er
 		}
 		return err
 	}
-	return c.n.deleteAll(ctx, c.namespace(), keys, max(c.WriteWait(), c.n.WriteTimeout()))
+	return c.n.deleteAll(ctx, c.namespace(), keys, max(c.WriteWait(), c.n.Gate.WriteTimeout()))
 }
 
 // commitAndDelete runs commit, and then deletes the keys again, also after a panic. That is for what the marks

@@ -14,6 +14,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -89,7 +90,7 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 	ctx, cancel := requestctx.WithTimeout(ctx, ms.n.cfg.RequestTimeout)
 	defer cancel()
 	got, errs := make([]found, len(hashes)), make([]error, len(hashes))
-	b := ms.n.newBatch(keysAtATime)
+	b := ms.n.newBatch(gate.KeysAtATime)
 	for i, hash := range hashes {
 		key := marksKey(hash)
 		b.addRead(*reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: protocol.NoLease}), &got[i], &errs[i])
@@ -114,7 +115,7 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 
 // awaitNone waits until the key with that hash has no mark.
 func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
-	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
+	for wait := gate.FirstRetry; ; wait = min(2*wait, gate.LastRetry) {
 		err := ms.read(ctx, hash)[0]
 		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
 			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
@@ -123,7 +124,7 @@ func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
 			return err
 		}
 		tasks.Sleep(ctx, wait)
-		if err := ms.n.check(ctx); err != nil {
+		if err := ms.n.Gate.Check(ctx); err != nil {
 			return err
 		}
 	}
@@ -167,8 +168,8 @@ func (m *mark) remove(ctx context.Context) {
 	if !started {
 		return
 	}
-	timer := n.timer(n.cfg.RequestTimeout)
-	defer n.stopTimer(timer)
+	timer := n.Gate.Timer(n.cfg.RequestTimeout)
+	defer n.Gate.StopTimer(timer)
 	select {
 	case <-done:
 	case <-timer.C:
@@ -179,11 +180,11 @@ func (m *mark) remove(ctx context.Context) {
 // editAll gives the mark a lifetime in all its entries, or with 0 removes it. It stops at the first error.
 func (m *mark) editAll(ctx context.Context, lifetime time.Duration) error {
 	g, ctx := errgroup.WithContext(ctx) // its goroutines end with their edits
-	g.SetLimit(keysAtATime)
+	g.SetLimit(gate.KeysAtATime)
 	for _, entry := range m.entries {
 		g.Go(func() error {
 			if ctx.Err() != nil {
-				return m.in.n.ended(ctx)
+				return m.in.n.Gate.Ended(ctx)
 			}
 			ctx, cancel := context.WithTimeout(ctx, 2*m.in.WriteWait()) // the read and the write may each meet a failover
 			defer cancel()

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
@@ -49,10 +50,10 @@ func (n *Node) numberForTags(ns *registry.Namespace) uint32 {
 var errClearing = fmt.Errorf("%w: clearing", failure.ErrUnavailable)
 
 func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeTimeout time.Duration) error {
-	if err := n.check(ctx); err != nil {
+	if err := n.Gate.Check(ctx); err != nil {
 		return err
 	}
-	timeout := n.timeoutWith(ctx, writeTimeout)
+	timeout := n.Gate.TimeoutWith(ctx, writeTimeout)
 	deadline := n.clock.Uptime() + timeout
 	joining, cancel := requestctx.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -60,12 +61,12 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 		if n.authority.FencedOff() {
 			return failure.ErrFenced
 		}
-		if n.await(joining, n.members.View(), firstRetry); joining.Err() != nil || n.tasks.Context().Err() != nil {
-			return n.ended(joining)
+		if n.Gate.Await(joining, n.members.View(), gate.FirstRetry); joining.Err() != nil || n.tasks.Context().Err() != nil {
+			return n.Gate.Ended(joining)
 		}
 	}
 	if !n.lifecycle.Joiner.AwaitClears(joining) { // a node that does not know earlier clears must not clear
-		return n.ended(joining)
+		return n.Gate.Ended(joining)
 	}
 	var a protocol.Answer
 	err := n.callHere(ctx, &a, deadline-n.clock.Uptime(), func(c slots.Caller) protocol.Call {
@@ -84,32 +85,32 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 // another. Like a second Delete, a second clear at worst removes newer values.
 func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag uint64, writeTimeout time.Duration) error {
 	request := codec.AppendClear(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: n.clock.Now()})
-	when := n.timingFromNow(ctx, writeTimeout)
+	when := n.Gate.TimingFromNow(ctx, writeTimeout)
 	var result error // of the last attempt
-	gaveUp := n.repeat(ctx, when, new(retry.Past), func(when timing) outcome {
-		result = n.check(ctx)
+	gaveUp := n.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
+		result = n.Gate.Check(ctx)
 		if result != nil {
-			return outcome{}
+			return gate.Outcome{}
 		}
 		v := n.members.View()
 		p := n.follower.Coordinator()
 		if p == nil {
-			return outcome{retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, v}
+			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, View: v}
 		}
 		var a protocol.Answer
-		err := n.ask(ctx, p, codec.KindClear, request, &a, when.left())
+		err := n.ask(ctx, p, codec.KindClear, request, &a, when.Left())
 		if err != nil {
 			result = failure.CallError(err, p.Name)
 		} else {
 			result = n.answerError(&a)
 		}
-		return outcome{retry.Attempt{Call: retry.Delete, Err: err, Status: a.Status}, v}
+		return gate.Outcome{Attempt: retry.Attempt{Call: retry.Delete, Err: err, Status: a.Status}, View: v}
 	})
 	if gaveUp == nil {
 		return result
 	}
-	if n.clock.Uptime() < when.deadline {
-		return cmp.Or(n.check(ctx), gaveUp)
+	if n.clock.Uptime() < when.Deadline {
+		return cmp.Or(n.Gate.Check(ctx), gaveUp)
 	}
 	if err := n.follower.Unserved(); err != nil {
 		return fmt.Errorf("%w: %w: %w", failure.ErrUnavailable, err, failure.ErrTimeout)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/restart"
 )
 
@@ -59,9 +60,9 @@ func (c *Config) openFolder(named bool) (*datadir.Folder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: DataDir %s: %w", c.DataDir, err)
 	}
-	warnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
-	warnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
-	warnOfUnit(c.Logger, "Config.DataTrust", c.DataTrust)
+	gate.WarnOfUnit(c.Logger, "Config.DataWait", c.DataWait)
+	gate.WarnOfUnit(c.Logger, "Config.DataMaxAge", c.DataMaxAge)
+	gate.WarnOfUnit(c.Logger, "Config.DataTrust", c.DataTrust)
 	if err := folder.Unlocked(); err != nil {
 		c.Logger.Warn("cluster: the file system of DataDir has no locks, so make sure that no other node uses this folder", "err", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -19,7 +20,7 @@ func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 }
 
 func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
-	if err := c.n.check(ctx, keys...); err != nil {
+	if err := c.n.Gate.Check(ctx, keys...); err != nil {
 		return c.unsent(err)
 	}
 	ns, err := c.register()
@@ -71,7 +72,7 @@ func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 		return c.n.wrote(ns, errors.New("cluster: a tag is empty"))
 	}
 	errs := make([]error, len(tags))
-	each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })
+	gate.Each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })
 	return c.n.cfg.Errors.JoinPartial(tags, errs)
 }
 

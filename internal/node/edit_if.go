@@ -31,7 +31,7 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Edito
 // readAlone begins a round that no other call joins.
 func (u *update[V]) readAlone(ctx context.Context) (r *round, old V, err error) {
 	c := u.c
-	if err = c.n.check(ctx, u.key); err == nil {
+	if err = c.n.Gate.Check(ctx, u.key); err == nil {
 		u.namespace, err = c.register()
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
@@ -26,12 +27,12 @@ import (
 // This file gives it the insides.
 
 const (
-	KeysAtATime    = keysAtATime
+	KeysAtATime    = gate.KeysAtATime
 	MaxAbandoned   = maxAbandoned
 	MaxHung        = maxHung
 	MaxKeepDeleted = protocol.MaxKeep
 	MaxLoaders     = maxLoaders
-	MaxTTL         = maxTTL
+	MaxTTL         = gate.MaxTTL
 	MaxTallied     = maxTallied
 	Patience       = patience
 	PermitService  = permitService
@@ -50,7 +51,7 @@ var (
 	ErrUncounted = errUncounted
 	ErrUnproved  = errUnproved
 
-	Each   = each
+	Each   = gate.Each
 	IsMiss = failure.IsMiss
 )
 
@@ -81,7 +82,7 @@ type NodeInside struct {
 func (n *Node) Inside() NodeInside {
 	return NodeInside{
 		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.lifecycle, n.follower, n.server, n.listener,
-		&n.hot, &n.types, &n.shut, &n.waits.waiters,
+		&n.hot, &n.types, &n.Gate.Shut, &n.waits.waiters,
 	}
 }
 

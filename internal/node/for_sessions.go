@@ -47,7 +47,7 @@ func (c *Cache[V]) ClearedWithin(d time.Duration) bool {
 }
 
 // Staying reports whether the node has not begun to leave or to close.
-func (c *Cache[V]) Staying() bool { return c.n.errands.Open() && !c.n.shut.Load() }
+func (c *Cache[V]) Staying() bool { return c.n.errands.Open() && !c.n.Gate.Shut.Load() }
 
 // Go runs f in a goroutine that Leave waits for, or returns false if the node is not staying. The
 // context of f ends with the node.

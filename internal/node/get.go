@@ -65,7 +65,7 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loader, miss missKind
 func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, miss missKind, f *found) error {
 	forUpdate := f.forUpdate
 	*f = found{}
-	if err := c.n.check(ctx, key); err != nil {
+	if err := c.n.Gate.Check(ctx, key); err != nil {
 		return countedUnless(forUpdate, ns, f, err)
 	}
 	ctx, end := c.n.observe(ctx, StepCall, "get", ns.Name)
@@ -127,7 +127,7 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loade
 // GetMany is documented at cluster.Cache.GetMany.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
 	ns := c.known()
-	if err := c.n.check(ctx, keys...); err != nil {
+	if err := c.n.Gate.Check(ctx, keys...); err != nil {
 		return nil, counted(ns, nil, err)
 	}
 	if c.loader != nil {

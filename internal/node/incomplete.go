@@ -34,7 +34,7 @@ type incomplete[V any] struct {
 func (c *Cache[V]) markLoaded(t *turn, value []byte) []byte {
 	j, ok := c.codec.(jsonCodec[V])
 	switch {
-	case !ok || c.n.checkValue(len(value)+jsonvalue.MarkSize) != nil:
+	case !ok || c.n.Gate.CheckValue(len(value)+jsonvalue.MarkSize) != nil:
 		return value
 	case t.completes:
 		return j.typ().Mark(value, jsonvalue.Reloaded)

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -33,7 +34,7 @@ type KeyCount struct {
 
 // CountKeys is documented at cluster.Node.CountKeys.
 func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
-	if err := n.check(ctx); err != nil {
+	if err := n.Gate.Check(ctx); err != nil {
 		return nil, err
 	}
 	if len(caches) > codec.MaxTallied {
@@ -43,22 +44,22 @@ func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, err
 	for _, name := range caches {
 		ask.Caches = append(ask.Caches, []byte(name))
 	}
-	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx))
+	ctx, cancel := requestctx.WithTimeout(ctx, n.Gate.Timeout(ctx))
 	defer cancel()
 	var (
 		counts []KeyCount
 		err    error
 	)
-	_ = n.repeat(ctx, n.timingFromNow(ctx, 0), new(retry.Past), func(timing) outcome { // the last attempt's error says more
-		if err != nil && n.shut.Load() {
-			return outcome{}
+	_ = n.Gate.Repeat(ctx, n.Gate.TimingFromNow(ctx, 0), new(retry.Past), func(gate.Timing) gate.Outcome { // the last attempt's error says more
+		if err != nil && n.Gate.Shut.Load() {
+			return gate.Outcome{}
 		}
 		v := n.members.View()
 		counts, err = n.countInTable(ctx, v, ask)
 		if !errors.Is(err, failure.ErrUnavailable) { // the members have answered
-			return outcome{}
+			return gate.Outcome{}
 		}
-		return outcome{retry.Attempt{Call: retry.Count, Err: err}, v}
+		return gate.Outcome{Attempt: retry.Attempt{Call: retry.Count, Err: err}, View: v}
 	})
 	return counts, err
 }

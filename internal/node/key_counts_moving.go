@@ -38,7 +38,7 @@ func (n *Node) tallyAtKeepers(ctx context.Context, v *members.View, ask codec.Ta
 			return
 		}
 		request := codec.AppendTallyCopies(nil, codec.TallyCopies{Tally: ask, Table: v.Table.Digest, Slots: byKeeper[keeper]})
-		reply, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, tallyCopiesService, string(request)), n.timeout(ctx))
+		reply, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, tallyCopiesService, string(request)), n.Gate.Timeout(ctx))
 		if err != nil {
 			return // the caller of the count sees that slots are missing
 		}

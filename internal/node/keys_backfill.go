@@ -45,7 +45,7 @@ func (c *Cache[V]) backfill(ctx context.Context, keys []string, tag uint64) ([]s
 // If the owner has no value, another member may still have a copy. Nothing tells which
 // tags that should have, so it is deleted.
 func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error) {
-	ctx, cancel := requestctx.WithTimeout(ctx, c.n.cfg.RequestTimeout+c.n.timeoutWith(ctx, c.WriteWait()))
+	ctx, cancel := requestctx.WithTimeout(ctx, c.n.cfg.RequestTimeout+c.n.Gate.TimeoutWith(ctx, c.WriteWait()))
 	defer cancel()
 	for { // a write of the key has come in between
 		var f found

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -65,27 +66,27 @@ func (l *listing) fill(ctx context.Context) error {
 		return failure.ErrCrowded
 	}
 	defer l.namespace.Waiting.Leave()
-	when := n.timingFromNow(ctx, l.timeout)
-	halfTime := when.now + n.timeout(ctx)/2
+	when := n.Gate.TimingFromNow(ctx, l.timeout)
+	halfTime := when.Now + n.Gate.Timeout(ctx)/2
 	slots := l.guessSlots()
 	var (
 		impossible error
 		stalled    *share
 	)
-	gaveUp := n.repeat(ctx, when, new(retry.Past), func(when timing) outcome {
+	gaveUp := n.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
 		for { // an attempt goes on while its rounds make progress
 			impossible = l.possible(ctx)
 			if impossible != nil {
-				return outcome{}
+				return gate.Outcome{}
 			}
 			v := n.members.View()
-			stalled = l.round(ctx, v, slots, when.deadline-n.clock.Uptime())
+			stalled = l.round(ctx, v, slots, when.Deadline-n.clock.Uptime())
 			if stalled != nil {
 				l.twice = stalled.err == nil
-				return outcome{retry.Attempt{Call: retry.Read, Err: stalled.err, Status: protocol.NotExecuted}, v}
+				return gate.Outcome{Attempt: retry.Attempt{Call: retry.Read, Err: stalled.err, Status: protocol.NotExecuted}, View: v}
 			}
 			if l.full || l.page.Next == codec.EndPosition || n.clock.Uptime() >= halfTime {
-				return outcome{}
+				return gate.Outcome{}
 			}
 			slots = min(widen*slots, cache.Slots)
 		}
@@ -98,9 +99,9 @@ func (l *listing) fill(ctx context.Context) error {
 
 // stalledError returns the error of a listing that a share has held up. gaveUp is the result of Node.repeat.
 func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) error {
-	why := cmp.Or(gaveUp, l.n.interrupted(ctx))
+	why := cmp.Or(gaveUp, l.n.Gate.Interrupted(ctx))
 	switch {
-	case errors.Is(why, failure.ErrClosed), why == nil && l.n.shut.Load():
+	case errors.Is(why, failure.ErrClosed), why == nil && l.n.Gate.Shut.Load():
 		return failure.ErrClosed
 	case why == nil, errors.Is(why, failure.ErrTimeout) && errors.Is(s.err, wire.ErrOverloaded):
 		return failure.CallError(s.err, s.member.Name)
@@ -115,7 +116,7 @@ func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) erro
 // possible returns an error if a listing cannot be complete now.
 func (l *listing) possible(ctx context.Context) error {
 	n := l.n
-	if err := n.check(ctx); err != nil {
+	if err := n.Gate.Check(ctx); err != nil {
 		return err
 	}
 	if n.authority.FencedOff() {
@@ -168,7 +169,7 @@ func (l *listing) askAll(ctx context.Context, v *members.View, end int, timeout 
 	if len(shares) == 1 {
 		l.ask(ctx, v, shares[0], timeout)
 	} else {
-		each(len(shares), func(i int) { l.ask(ctx, v, shares[i], timeout) })
+		gate.Each(len(shares), func(i int) { l.ask(ctx, v, shares[i], timeout) })
 	}
 	return shares
 }

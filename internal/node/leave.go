@@ -112,7 +112,7 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 		err = n.lifecycle.Restarts.Stop(ctx, err, lifecycle.Node{
 			DataDir:     n.cfg.DataDir,
 			HasServed:   n.hasServed,
-			RefuseCalls: func() { n.shut.Store(true) },
+			RefuseCalls: func() { n.Gate.Shut.Store(true) },
 			HangUp:      func() { hungUp = n.hangUp() },
 			LogGivenUp:  warn,
 		})
@@ -121,7 +121,7 @@ func (n *Node) leave(ctx context.Context, warn func()) {
 	} else {
 		warn()
 		n.handoverErr.Store(&err)
-		n.shut.Store(true)
+		n.Gate.Shut.Store(true)
 		n.lifecycle.Leaver.SayGoodbye(ctx)
 		n.logLeaving("cluster: left", errors.Join(err, n.hangUp()))
 	}
@@ -174,7 +174,7 @@ func (n *Node) free() {
 // hangUp ends all that the node does for others and frees its addresses. Close waits
 // for what is still running.
 func (n *Node) hangUp() error {
-	n.shut.Store(true)
+	n.Gate.Shut.Store(true)
 	n.tasks.Stop()
 	if n.listener != nil {
 		n.listener.Shut()

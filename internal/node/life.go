@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -21,7 +22,7 @@ func (c *Cache[V]) lifeOf(key string, v V, ttl time.Duration) time.Duration {
 	if c.o.TTLOf == nil {
 		return ttl
 	}
-	life := min(c.o.TTLOf(key, v), maxTTL)
+	life := min(c.o.TTLOf(key, v), gate.MaxTTL)
 	life = max(life-min(life/travelShare, maxTravel), protocol.AtOnce)
 	if ttl > 0 {
 		return min(life, ttl)

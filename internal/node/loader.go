@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 )
 
 // lifetime is the time to live of a value that was loaded now. Values that were loaded together
 // should not end together.
 func (c *Cache[V]) lifetime(key string, v V) time.Duration {
-	ttl := min(c.o.TTL, maxTTL)
+	ttl := min(c.o.TTL, gate.MaxTTL)
 	if ttl >= 10 {
 		ttl -= rand.N(ttl / 10)
 	}
@@ -20,7 +21,7 @@ func (c *Cache[V]) lifetime(key string, v V) time.Duration {
 
 // newLoader makes a loader from the functions of the application, of which one may be nil.
 func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
-	l := &loader{recall: min(c.o.NegativeTTL, maxTTL), timeout: c.o.LoadTimeout, running: c.running}
+	l := &loader{recall: min(c.o.NegativeTTL, gate.MaxTTL), timeout: c.o.LoadTimeout, running: c.running}
 	l.newContext = c.o.LoadContext
 	if c.marks != nil {
 		l.marks = c.marks.read
@@ -39,7 +40,7 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 		if many != nil && (one == nil || len(turns) > 1) {
 			name, get = "a Codec, Tags or TTLOf", c.loadMany(ctx, turns, many)
 		}
-		each(len(turns), func(i int) { done(i, c.fill(ctx, turns[i], name, get)) })
+		gate.Each(len(turns), func(i int) { done(i, c.fill(ctx, turns[i], name, get)) })
 	}
 	return l
 }
@@ -101,5 +102,5 @@ func (c *Cache[V]) encodeLoaded(ctx context.Context, t *turn, v V, r *loaded) (e
 	if r.tags, err = c.tagsOf(t.namespace, t.key, v, named); err != nil {
 		return err
 	}
-	return c.n.checkValue(len(r.Value))
+	return c.n.Gate.CheckValue(len(r.Value))
 }

@@ -105,7 +105,7 @@ func (n *Node) logLeaving(what string, err error) {
 // logLack logs that this node begins to lack members, or that it does not any more. before
 // and the result say whether it lacks some.
 func (n *Node) logLack(before bool) (lacks bool) {
-	if n.quit.Load() || n.shut.Load() {
+	if n.quit.Load() || n.Gate.Shut.Load() {
 		return before
 	}
 	what := ""

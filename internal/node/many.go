@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -103,7 +104,7 @@ func (r *manyRead) op(i int) op {
 func (r *manyRead) ask(ctx context.Context, keys []int) {
 	ctx, cancel := requestctx.WithTimeout(ctx, r.n.cfg.RequestTimeout)
 	defer cancel()
-	b := r.n.newBatch(keysAtATime)
+	b := r.n.newBatch(gate.KeysAtATime)
 	for _, i := range keys {
 		b.addRead(r.op(i), &r.got[i], &r.errs[i])
 	}

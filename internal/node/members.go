@@ -73,7 +73,7 @@ func (n *Node) Holders(slot int) []string {
 // Ready is documented at cluster.Node.Ready.
 func (n *Node) Ready() error {
 	switch {
-	case n.shut.Load():
+	case n.Gate.Shut.Load():
 		return failure.ErrClosed
 	case n.quit.Load():
 		return errors.New("cluster: leaving")

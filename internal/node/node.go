@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/ends"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/lifecycle"
@@ -66,6 +67,7 @@ type Node struct {
 	server    *server.Server
 	listener  *wire.Server
 	services  services
+	Gate      *gate.Gate
 
 	// For the application's calls.
 	hot     atomic.Pointer[tally]   // nil while nobody asks for HotKeys
@@ -78,7 +80,6 @@ type Node struct {
 	buffers codec.Buffers
 	many    sync.Pool  // of *manyRead
 	locals  sync.Pool  // of server.LocalCall
-	timers  sync.Pool  // of *time.Timer, stopped
 	batches sync.Pool  // of *batch
 	setting sync.Mutex // held by SetSecrets
 
@@ -92,7 +93,6 @@ type Node struct {
 	joined      chan struct{}         // closed when this node first serves
 	quit        atomic.Bool           // Leave was called
 	handoverErr atomic.Pointer[error] // the result of handing over; nil before that
-	shut        atomic.Bool           // calls are refused
 	hasLeft     chan struct{}         // closed when Leave has freed the addresses
 	closing     atomic.Bool           // Close was called
 	done        chan struct{}         // closed when Close has finished
@@ -128,10 +128,10 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 		tasks: tasks.New(), alarm: tasks.NewAlarm(), clock: hlc.New(uint64(id)), events: newEvents(),
 		joined: make(chan struct{}), hasLeft: make(chan struct{}), done: make(chan struct{}),
 	}
-	warnOfUnit(n.log, "Config.NearTTL", cfg.NearTTL)
-	warnOfUnit(n.log, "Config.RequestTimeout", cfg.RequestTimeout)
-	warnOfUnit(n.log, "Config.Patience", cfg.Patience)
-	warnOfUnit(n.log, "Config.JoinWait", cfg.JoinWait)
+	gate.WarnOfUnit(n.log, "Config.NearTTL", cfg.NearTTL)
+	gate.WarnOfUnit(n.log, "Config.RequestTimeout", cfg.RequestTimeout)
+	gate.WarnOfUnit(n.log, "Config.Patience", cfg.Patience)
+	gate.WarnOfUnit(n.log, "Config.JoinWait", cfg.JoinWait)
 	warnOfMemory(n.log, &cfg)
 	if cfg.Env.Wall != nil {
 		n.clock.Wall = cfg.Env.Wall
@@ -225,11 +225,15 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	n.memory = memory.Reader{
 		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots, Members: n.members,
 	}
+	n.Gate = &gate.Gate{
+		Fence: cfg.Fence, OwnMaxValue: cfg.MaxValue, RequestTimeout: cfg.RequestTimeout, Authority: n.authority, Clock: n.clock,
+		Members: n.members, Tasks: n.tasks,
+	}
 	n.server = server.New(server.Config{
 		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
-		CheckValue: n.checkValue, DeleteAgain: n.deleteAgain, Ask: n.onAsk, Service: n.onService, Observe: observeServe,
+		CheckValue: n.Gate.CheckValue, DeleteAgain: n.deleteAgain, Ask: n.onAsk, Service: n.onService, Observe: observeServe,
 	})
 }
 

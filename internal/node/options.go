@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/internal/node/registry"
 )
@@ -41,7 +42,7 @@ type Options[V any] struct {
 
 // NewCache opens a cache. Package cluster has checked the options, and has filled in LoadTimeout.
 func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
-	if err := checkName(len(name)); err != nil {
+	if err := gate.CheckName(len(name)); err != nil {
 		return nil, err
 	}
 	name = strings.Clone(name)
@@ -95,20 +96,20 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 
 // warnOfUnits logs the durations that seem to lack their unit.
 func (o *Options[V]) warnOfUnits(log *slog.Logger, name string) {
-	warnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
-	warnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
-	warnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
-	warnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
-	warnOfUnit(log, "Options.ChangeTimeout", o.ChangeTimeout, "cache", name)
-	warnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
-	warnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
+	gate.WarnOfUnit(log, "Options.TTL", o.TTL, "cache", name)
+	gate.WarnOfUnit(log, "Options.KeepDeleted", o.KeepDeleted, "cache", name)
+	gate.WarnOfUnit(log, "Options.WriteTimeout", o.WriteTimeout, "cache", name)
+	gate.WarnOfUnit(log, "Options.LoadTimeout", o.LoadTimeout, "cache", name)
+	gate.WarnOfUnit(log, "Options.ChangeTimeout", o.ChangeTimeout, "cache", name)
+	gate.WarnOfUnit(log, "Options.NegativeTTL", o.NegativeTTL, "cache", name)
+	gate.WarnOfUnit(log, "Options.Fresh", o.Fresh, "cache", name)
 }
 
 // maxCodecName bounds the name of a codec's type.
 const maxCodecName = 128
 
 func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
-	p := &registry.Opened{TTL: (min(o.TTL, maxTTL) + time.Microsecond - 1).Truncate(time.Microsecond), Codec: "JSON"}
+	p := &registry.Opened{TTL: (min(o.TTL, gate.MaxTTL) + time.Microsecond - 1).Truncate(time.Microsecond), Codec: "JSON"}
 	if o.Codec != nil {
 		p.Codec = fmt.Sprintf("%T", o.Codec)
 		p.Codec = p.Codec[:min(len(p.Codec), maxCodecName)]
@@ -121,7 +122,7 @@ func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
 // WriteWait returns the WriteTimeout that applies now, or 0 for none.
 func (c *Cache[V]) WriteWait() time.Duration {
 	if c.o.WaitForFailover && c.o.WriteTimeout == 0 {
-		return c.n.WriteTimeout()
+		return c.n.Gate.WriteTimeout()
 	}
 	return c.o.WriteTimeout
 }

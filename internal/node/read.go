@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
@@ -40,7 +41,7 @@ func (s Source) String() string {
 // hit looks into this node's memory for the application, and counts a hit.
 func (n *Node) hit(ns *registry.Namespace, hash uint64, key string, f *found) bool {
 	place := n.memory.Find(ns, hash, key, &f.Hit)
-	if place == 0 || n.shut.Load() { // writes do not wait for the copies of a node that has said goodbye
+	if place == 0 || n.Gate.Shut.Load() { // writes do not wait for the copies of a node that has said goodbye
 		return false
 	}
 	if place == memory.AsBackup {
@@ -184,7 +185,7 @@ func (n *Node) readOnce(ctx context.Context, o *op, f *found) error {
 		t attempt
 	)
 	now := n.clock.Uptime()
-	n.makeAttempt(ctx, o, nil, &a, &t, timing{now: now, deadline: now + n.cfg.RequestTimeout})
+	n.makeAttempt(ctx, o, nil, &a, &t, gate.Timing{Now: now, Deadline: now + n.cfg.RequestTimeout})
 	switch {
 	case t.barred:
 		return t.err

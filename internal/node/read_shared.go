@@ -123,13 +123,13 @@ func (n *Node) readWithOthers(ctx context.Context, o *op, f *found) bool {
 		return false
 	}
 	now := n.clock.Uptime()
-	limit := min(began+followFor-now, n.timeout(ctx)/followShare)
+	limit := min(began+followFor-now, n.Gate.Timeout(ctx)/followShare)
 	if limit <= 0 {
 		return false
 	}
 	defer func() { o.followed = min(n.clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
-	timer := n.timer(limit)
-	defer n.stopTimer(timer)
+	timer := n.Gate.Timer(limit)
+	defer n.Gate.StopTimer(timer)
 	if !earlier.bringsValue(ctx, timer) {
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -20,7 +21,7 @@ func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Dur
 	if err == nil || timeout == 0 {
 		return err
 	}
-	left := min(o.begun+timeout-n.clock.Uptime(), n.timeoutWith(ctx, timeout))
+	left := min(o.begun+timeout-n.clock.Uptime(), n.Gate.TimeoutWith(ctx, timeout))
 	if !waitsOn(err, left) {
 		return err
 	}
@@ -39,14 +40,14 @@ func (r *manyRead) askWithin(ctx context.Context, keys []int, timeout time.Durat
 	if timeout == 0 || r.want.Load { // the loader stands in for a silent owner
 		return
 	}
-	left := min(begun+timeout-n.clock.Uptime(), n.timeoutWith(ctx, timeout))
+	left := min(begun+timeout-n.clock.Uptime(), n.Gate.TimeoutWith(ctx, timeout))
 	isLate := func(i int) bool { return waitsOn(r.errs[i], left) }
 	if !slices.ContainsFunc(keys, isLate) {
 		return
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, left)
 	defer cancel()
-	b := n.newBatch(keysAtATime)
+	b := n.newBatch(gate.KeysAtATime)
 	for _, i := range keys {
 		if !isLate(i) {
 			continue
@@ -61,5 +62,5 @@ func (r *manyRead) askWithin(ctx context.Context, keys []int, timeout time.Durat
 
 // waitsOn reports whether a read that has ended like this goes on for the time that is left.
 func waitsOn(err error, left time.Duration) bool {
-	return readsAgain(err, left > lastRetry) || awaitsHolders(err) && left > 0
+	return gate.ReadsAgain(err, left > gate.LastRetry) || awaitsHolders(err) && left > 0
 }

@@ -105,7 +105,7 @@ func (p *refreshes) runRefreshes(ctx context.Context, by *caller, batch []*load)
 	p.n.askForTurns(asking, batch)
 	cancel()
 	p.n.runBatch(ctx, by, batch, func(_ int, r *load) {
-		givenUp := errors.Is(ctx.Err(), context.Canceled) || p.n.shut.Load()
+		givenUp := errors.Is(ctx.Err(), context.Canceled) || p.n.Gate.Shut.Load()
 		failed := r.turn != nil && !r.replaces() && !givenUp
 		p.finish(r, failed)
 	})

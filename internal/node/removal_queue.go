@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
@@ -106,7 +107,7 @@ func (q *removalQueue) run(ctx context.Context) {
 				attempt(i)
 			}
 		} else {
-			each(len(round), attempt)
+			gate.Each(len(round), attempt)
 		}
 		if failures.Load() > 0 {
 			tasks.Sleep(ctx, removalPause)

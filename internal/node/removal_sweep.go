@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -39,7 +40,7 @@ func (n *Node) goOnClearing(start removalStart, of *registry.Namespace, tag uint
 	}
 	failedAt := n.clock.Uptime()
 	n.removals.add(n, target, start.uptime, func(context.Context) error {
-		if n.slots.StillClears(protocol.Scope{Cache: ns.Number, Tag: tag}, failedAt) || n.shut.Load() {
+		if n.slots.StillClears(protocol.Scope{Cache: ns.Number, Tag: tag}, failedAt) || n.Gate.Shut.Load() {
 			return errClearing
 		}
 		return nil
@@ -90,7 +91,7 @@ func (s *sweep) attempt(ctx context.Context) error {
 
 func (n *Node) removeAllOutdated(ctx context.Context, ns *registry.Namespace, keys []string, what outdated) error {
 	errs := make([]error, len(keys))
-	each(len(keys), func(i int) { errs[i] = n.removeOutdated(ctx, ns, keys[i], what) })
+	gate.Each(len(keys), func(i int) { errs[i] = n.removeOutdated(ctx, ns, keys[i], what) })
 	return cmp.Or(errs...)
 }
 
@@ -118,7 +119,7 @@ func (s *sweep) endLoads(ctx context.Context) error {
 		return failure.ErrNotServed
 	}
 	errs := make([]error, len(v.Holders))
-	each(len(v.Holders), func(i int) { errs[i] = s.n.endLoadsAt(ctx, &v.Holders[i], request) })
+	gate.Each(len(v.Holders), func(i int) { errs[i] = s.n.endLoadsAt(ctx, &v.Holders[i], request) })
 	if s.n.members.View() != v { // slots may have moved
 		return failure.ErrNotServed
 	}

@@ -55,7 +55,7 @@ func (n *Node) Service(number byte, create func(messaging.Host) messaging.Servic
 	service := create(messaging.Host{
 		Self: messaging.Remote{ID: uint64(n.id), Name: n.cfg.Name, Client: n.cfg.Client, Speaks: cmp.Or(n.cfg.Env.Speaks, codec.Protocol)},
 		Kind: codec.KindService, RequestTimeout: n.cfg.RequestTimeout, Log: n.log,
-		Memory: n.cfg.Memory, MaxValue: n.MaxValue, OlderMember: func() string { return n.members.View().Compat.WithoutWideMessages() },
+		Memory: n.cfg.Memory, MaxValue: n.Gate.MaxValue, OlderMember: func() string { return n.members.View().Compat.WithoutWideMessages() },
 		Members: n.serviceMembers, Clients: n.serviceClients, Serves: n.authority.MayAnswer, Go: n.tasks.Go,
 		HasLeft: func(id uint64) bool { return n.members.View().HasLeft(protocol.Member(id)) },
 		Stall:   n.members.Stall,

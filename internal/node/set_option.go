@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -41,7 +42,7 @@ func apply(opts []SetOption, ns *registry.Namespace, ttl time.Duration) (time.Du
 			return 0, nil, err
 		}
 	}
-	return min(ttl, maxTTL), tags, nil
+	return min(ttl, gate.MaxTTL), tags, nil
 }
 
 func hasTTL(opts []SetOption) bool {

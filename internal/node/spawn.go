@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 )
 
 // Go cannot stop a function of the application that ignores its context. The node abandons it: it
@@ -33,7 +34,7 @@ type run struct {
 
 // start calls f in a goroutine that Close does not wait for.
 func (r *run) start(timeout time.Duration, f func()) {
-	r.overdue = time.NewTimer(min(timeout, maxTTL) + returnWithin)
+	r.overdue = time.NewTimer(min(timeout, gate.MaxTTL) + returnWithin)
 	go func() { // ends with f
 		f()
 		close(r.returned)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -80,7 +81,7 @@ func (t *turn) wait(ctx context.Context, n *Node) (found, error) {
 		t.namespace.Counts.LoadsShared.Add(1)
 	}
 	if !t.await(ctx, n) {
-		return found{}, n.ended(ctx)
+		return found{}, n.Gate.Ended(ctx)
 	}
 	if t.private != nil {
 		return t.awaitPrivate(ctx, n, shared)
@@ -102,7 +103,7 @@ func (t *turn) await(ctx context.Context, n *Node) bool {
 func (t *turn) result(ctx context.Context, n *Node, shared bool) (found, error) {
 	closed := n.tasks.Context().Err() != nil
 	if closed && errors.Is(t.err, context.Canceled) { // Close cancels the loader
-		return found{}, n.ended(ctx)
+		return found{}, n.Gate.Ended(ctx)
 	}
 	if shared && errors.Is(t.err, errHung) || errors.Is(t.err, errCallerLeft) {
 		return found{}, n.cfg.Errors.NewLoad(errHung.Error())
@@ -143,13 +144,13 @@ func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
 // loadOnce is load until one run of a loader has ended.
 func (n *Node) loadOnce(ctx context.Context, o *op, by *caller, givesUp func() bool) (found, error) {
 	if ctx.Err() != nil { // it may have waited too long for its turn
-		return found{}, n.ended(ctx)
+		return found{}, n.Gate.Ended(ctx)
 	}
 	f, err := n.askTurn(ctx, *o, by)
-	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
+	for wait := gate.FirstRetry; ; wait = min(2*wait, gate.LastRetry) {
 		switch {
 		case ctx.Err() != nil || n.tasks.Context().Err() != nil:
-			return found{}, n.ended(ctx)
+			return found{}, n.Gate.Ended(ctx)
 		case f.turn != nil:
 			return f.turn.wait(ctx, n)
 		case !f.loading:

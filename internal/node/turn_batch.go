@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -21,7 +22,7 @@ type load struct {
 
 // askForTurns asks the owners for the values or the turns of some loads. After an error a load has neither.
 func (n *Node) askForTurns(ctx context.Context, batch []*load) {
-	each(len(batch), func(i int) {
+	gate.Each(len(batch), func(i int) {
 		x := batch[i]
 		x.found = found{}
 		if o := x.op; ctx.Err() == nil {
@@ -47,7 +48,7 @@ func (n *Node) runBatch(ctx context.Context, by *caller, batch []*load, done fun
 		by.detach(ctx)
 		n.startTurns(by, turns...)
 	}
-	each(len(single), func(i int) {
+	gate.Each(len(single), func(i int) {
 		x := single[i]
 		x.err = n.sharedFailure(x.namespace, x.found.awaited)
 		if x.err == nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -50,7 +51,7 @@ func (cs *completions) join(o *op, private bool, now time.Duration) (_ *completi
 	if cs.byKey == nil {
 		cs.byKey = make(map[string]*completion)
 	}
-	next := &completion{load: load{op: *o}, private: private, done: make(chan struct{}), until: now + maxTTL}
+	next := &completion{load: load{op: *o}, private: private, done: make(chan struct{}), until: now + gate.MaxTTL}
 	cs.byKey[next.key] = next
 	return next, true
 }
@@ -102,7 +103,7 @@ func (n *Node) runCompletions(ctx context.Context, cs *completions, l *loader, l
 		case x.err != nil:
 			keep = pauseAfterFailure
 		case x.private && !cs.tagged: // the result may have a tag whose invalidation spares the stored value
-			keep = maxTTL
+			keep = gate.MaxTTL
 		}
 		if x.found.Expires != 0 {
 			keep = min(keep, x.found.Expires-n.clock.Uptime())
@@ -121,7 +122,7 @@ func (n *Node) askToComplete(ctx context.Context, list []*completion) {
 			batch = append(batch, &x.load)
 		}
 	}
-	tasks.Retry(ctx, firstRetry, lastRetry, func() bool {
+	tasks.Retry(ctx, gate.FirstRetry, gate.LastRetry, func() bool {
 		n.askForTurns(ctx, batch)
 		batch = slices.DeleteFunc(batch, func(x *load) bool { return !x.found.loading })
 		return len(batch) == 0

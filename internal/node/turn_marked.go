@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -34,7 +35,7 @@ func (n *Node) startUnlessMarked(by *caller, turns []*turn) {
 			marked[i].private, marked[i].by = query, by
 			close(marked[i].done)
 		}
-		each(len(marked), func(i int) {
+		gate.Each(len(marked), func(i int) {
 			if t := marked[i]; t.number != 0 {
 				n.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
 			}
@@ -162,7 +163,7 @@ func (t *turn) awaitPrivate(ctx context.Context, n *Node, shared bool) (found, e
 			t.namespace.Counts.LoadsShared.Add(1)
 		}
 		if !query.await(ctx, n) {
-			return found{}, n.ended(ctx)
+			return found{}, n.Gate.Ended(ctx)
 		}
 		if !errors.Is(query.err, errCallerLeft) || t.by.hasLeft() {
 			break

@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/protocol"
@@ -88,7 +89,7 @@ func (n *Node) loadTurns(ctx context.Context, by *caller, turns []*turn, r *run)
 		n.keepTurns(turns, settled, nil)
 	})
 	errs := make([]error, len(turns))
-	each(len(turns), func(i int) {
+	gate.Each(len(turns), func(i int) {
 		next := <-results
 		n.settle(context.WithoutCancel(ctx), next.turn, l, &next.loaded)
 		errs[i] = next.turn.err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -56,7 +57,7 @@ func (u *update[V]) run(ctx context.Context) (v V, err error) {
 		u.until = c.n.clock.Uptime() + c.WriteWait() - c.n.cfg.RequestTimeout
 	}
 	for again := true; again; u.attempts++ {
-		if err = c.n.check(ctx, u.key); err == nil {
+		if err = c.n.Gate.Check(ctx, u.key); err == nil {
 			u.namespace, err = c.register()
 		}
 		if err != nil {
@@ -96,7 +97,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	case err != nil && !tentative:
 		return v, false, err
 	case !r.wait(ctx):
-		return v, false, u.c.n.ended(ctx)
+		return v, false, u.c.n.Gate.Ended(ctx)
 	case holds && err == nil:
 		if r.write != w {
 			r.countShared(ctx)
@@ -133,7 +134,7 @@ func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) 
 		case handed = <-ticket.Called:
 		case <-ctx.Done():
 			if q.Withdraw(ticket) {
-				return nil, false, n.ended(ctx)
+				return nil, false, n.Gate.Ended(ctx)
 			}
 			handed = <-ticket.Called
 		}
@@ -252,7 +253,7 @@ func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool)
 // rereads reports whether an Update or an Edit starts over after its read has failed.
 func (u *update[V]) rereads(ctx context.Context, err error) bool {
 	timeLeft := u.c.n.clock.Uptime() < u.until && ctx.Err() == nil
-	return errors.Is(err, failure.ErrUnavailable) && readsAgain(err, timeLeft)
+	return errors.Is(err, failure.ErrUnavailable) && gate.ReadsAgain(err, timeLeft)
 }
 
 // confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
@@ -275,8 +276,8 @@ func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss ownersMiss, 
 func (u *update[V]) awaitHolders(ctx context.Context) error {
 	n := u.c.n
 	if u.until == 0 {
-		u.until = n.clock.Uptime() + n.cfg.RequestTimeout - lastRetry
+		u.until = n.clock.Uptime() + n.cfg.RequestTimeout - gate.LastRetry
 	}
-	n.await(ctx, n.members.View(), lastRetry)
+	n.Gate.Await(ctx, n.members.View(), gate.LastRetry)
 	return errHoldersTimeout
 }

@@ -50,7 +50,7 @@ func (n *Node) awaitPermit(ctx context.Context, ns *registry.Namespace, hash uin
 		n.awaitPermitHere(ctx, p)
 		return p
 	}
-	answer, err := p.owner.Call(ctx, codec.KindAsk, p.request(permitWanted), n.timeout(ctx)/2)
+	answer, err := p.owner.Call(ctx, codec.KindAsk, p.request(permitWanted), n.Gate.Timeout(ctx)/2)
 	if len(answer) > 0 {
 		ns.Streaks.Contended(hash)
 	}
@@ -65,7 +65,7 @@ func (n *Node) awaitPermitHere(ctx context.Context, p permit) {
 	if !p.namespace.Permits.Request(p.Claim, func(bool) { granted <- struct{}{} }) || len(granted) > 0 {
 		return
 	}
-	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx)/2)
+	ctx, cancel := requestctx.WithTimeout(ctx, n.Gate.Timeout(ctx)/2)
 	defer cancel()
 	select {
 	case <-granted:

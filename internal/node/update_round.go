@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -80,7 +81,7 @@ func (r *round) add(ctx context.Context, w *result) {
 // send brings a result to the key's owner.
 func (r *round) send(ctx context.Context, w *result) error {
 	if !w.expires.IsZero() {
-		left := min(time.Until(w.expires), maxTTL)
+		left := min(time.Until(w.expires), gate.MaxTTL)
 		w.write.TTL = max(left-r.marginForOlderOwner(w), 1)
 	}
 	return r.n.write(ctx, &w.writeOp)

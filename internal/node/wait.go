@@ -47,7 +47,7 @@ var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this 
 // enterWait counts a waiter, if the call can be made.
 func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespace, error) {
 	ns := c.known()
-	if err := c.n.check(context.WithoutCancel(ctx), key); err != nil {
+	if err := c.n.Gate.Check(context.WithoutCancel(ctx), key); err != nil {
 		return nil, counted(ns, nil, err)
 	}
 	if !c.n.waits.enter(ns) {
@@ -80,7 +80,7 @@ func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V
 		}
 	}
 	if doubt == nil && c.n.authority.LacksQuorum() {
-		doubt = c.n.quorumError()
+		doubt = c.n.Gate.QuorumError()
 	}
 	if doubt != nil { // its own errors must not look like that of ctx
 		return Item[V]{}, fmt.Errorf("%w: the key may have changed (%v): %w", failure.ErrUnavailable, doubt, ctx.Err())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
@@ -83,7 +84,7 @@ func (w *waits) look(ctx context.Context, ns *registry.Namespace, key string, ve
 	}
 	select {
 	case <-l.done:
-		if w.n.shut.Load() { // its memory may be empty by now
+		if w.n.Gate.Shut.Load() { // its memory may be empty by now
 			return nil, failure.ErrClosed
 		}
 		return l, nil
@@ -135,10 +136,10 @@ func (w *waits) run(ctx context.Context, ns *registry.Namespace, l *look) {
 	if l.version != unread {
 		w.sleep(ctx, o, l.version)
 	}
-	gate := w.gateOf(ring.SlotOf(o.hash))
+	places := w.gateOf(ring.SlotOf(o.hash))
 	select {
-	case gate <- struct{}{}:
-		defer func() { <-gate }()
+	case places <- struct{}{}:
+		defer func() { <-places }()
 	case <-ctx.Done():
 	}
 	w.mu.Lock()
@@ -150,9 +151,9 @@ func (w *waits) run(ctx context.Context, ns *registry.Namespace, l *look) {
 	v := w.n.members.View()
 	if l.err = w.n.readOnce(ctx, o, &l.found); l.err != nil && !failure.IsMiss(l.err) && ctx.Err() == nil {
 		ns.Counts.WaitsInDoubt.Add(1)
-		w.n.await(ctx, v, afterFailure)
+		w.n.Gate.Await(ctx, v, afterFailure)
 	} else if l.found.Version == l.version { // owner and reader may disagree for a while, as during a Clear
-		w.n.await(ctx, v, begin+firstRetry-w.n.clock.Uptime())
+		w.n.Gate.Await(ctx, v, begin+gate.FirstRetry-w.n.clock.Uptime())
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
@@ -13,10 +14,10 @@ import (
 
 // Delete is documented at cluster.Node.Delete.
 func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
-	if err := n.check(ctx, key); err != nil {
+	if err := n.Gate.Check(ctx, key); err != nil {
 		return err
 	}
-	if err := checkName(len(cacheName)); err != nil {
+	if err := gate.CheckName(len(cacheName)); err != nil {
 		return err
 	}
 	ns := n.caches.GetOrUnlisted(cacheName)
@@ -40,7 +41,7 @@ func (n *Node) wantsKeys() bool {
 	default:
 		return false
 	}
-	staying := !n.quit.Load() && !n.shut.Load()
+	staying := !n.quit.Load() && !n.Gate.Shut.Load()
 	return staying && n.members.View().Owned > 0 && n.store.Used() <= 0.5
 }
 

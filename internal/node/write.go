@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/protocol"
@@ -102,7 +103,7 @@ func (n *Node) deleteAll(ctx context.Context, ns *registry.Namespace, keys []str
 	}
 	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindDelete), ns.Name)
 	defer func() { end.with(err) }()
-	ctx, cancel := requestctx.WithTimeout(ctx, n.timeoutWith(ctx, writeTimeout))
+	ctx, cancel := requestctx.WithTimeout(ctx, n.Gate.TimeoutWith(ctx, writeTimeout))
 	defer cancel()
 	errs := make([]error, len(keys))
 	b := n.newBatch(batchWrites)
@@ -125,14 +126,14 @@ func (n *Node) deleteAll(ctx context.Context, ns *registry.Namespace, keys []str
 func (n *Node) deleteAgain(ref cache.Ref, only protocol.Condition) {
 	n.tasks.Go(func(ctx context.Context) {
 		o := deleting(n.caches.Numbered(ref.Cache), ref.Hash, ref.Key, 0)
-		forever := timing{deadline: math.MaxInt64}
-		_ = n.repeat(ctx, forever, new(retry.Past), func(timing) outcome { // gives up only when the node ends
+		forever := gate.Timing{Deadline: math.MaxInt64}
+		_ = n.Gate.Repeat(ctx, forever, new(retry.Past), func(gate.Timing) gate.Outcome { // gives up only when the node ends
 			var a protocol.Answer
 			_, err := n.sendToOwner(ctx, &o, &protocol.WriteCall{If: only}, &a)
 			if errors.Is(err, failure.ErrChanged) {
-				return outcome{}
+				return gate.Outcome{}
 			}
-			return outcome{retry.Attempt{Call: retry.Background, Err: err, Status: a.Status}, n.members.View()}
+			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Background, Err: err, Status: a.Status}, View: n.members.View()}
 		})
 	})
 }
@@ -156,7 +157,7 @@ var errUncounted = fmt.Errorf("%w: the key is deleted, but it is not known wheth
 // remove sends a Delete that reports. A repeated one that finds no value proves nothing, because the
 // first attempt may have removed it.
 func (n *Node) remove(ctx context.Context, o *writeOp) (bool, error) {
-	deadline := n.clock.Uptime() + n.timeoutWith(ctx, o.writeTimeout)
+	deadline := n.clock.Uptime() + n.Gate.TimeoutWith(ctx, o.writeTimeout)
 	o.write.Reports = true
 	_, err := n.sendToOwner(ctx, &o.op, &o.write, &o.answer)
 	removed, known := o.answer.Removed()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -58,7 +59,7 @@ func New[V any](cache node.Facade[node.Cache[V]], cfg Config[V]) (*Store[V], err
 }
 
 // Possible reports whether there can be a session with this token. Clients may send anything.
-func Possible(token string) bool { return token != "" && len(token) <= node.MaxKey }
+func Possible(token string) bool { return token != "" && len(token) <= gate.MaxKey }
 
 // NewLocalToken returns a token whose session this node is likely to own. It keeps at least 250 of its 260 random bits.
 func (s *Store[V]) NewLocalToken(keyOf func(token string) string) string {

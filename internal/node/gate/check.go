@@ -1,4 +1,4 @@
-package node
+package gate
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 // MaxKey is the length of the longest key.
 const MaxKey = codec.MaxKey
 
-// check returns an error for a call that cannot be made.
-func (n *Node) check(ctx context.Context, keys ...string) error {
-	if n.shut.Load() {
+// Check returns an error for a call that cannot be made.
+func (g *Gate) Check(ctx context.Context, keys ...string) error {
+	if g.Shut.Load() {
 		return failure.ErrClosed
 	}
 	for _, key := range keys {
@@ -34,17 +34,17 @@ func (n *Node) check(ctx context.Context, keys ...string) error {
 }
 
 // MaxValue is documented at cluster.Node.MaxValue.
-func (n *Node) MaxValue() int { return min(n.cfg.MaxValue, n.members.View().MaxValue) }
+func (g *Gate) MaxValue() int { return min(g.OwnMaxValue, g.Members.View().MaxValue) }
 
-// checkValue refuses a value that not all members keep.
-func (n *Node) checkValue(size int) error {
-	if longest := n.MaxValue(); size > longest {
+// CheckValue refuses a value that not all members keep.
+func (g *Gate) CheckValue(size int) error {
+	if longest := g.MaxValue(); size > longest {
 		return fmt.Errorf("%w (Config.MaxValue, or the flag -max-value)", failure.TooLarge("a value", size, longest))
 	}
 	return nil
 }
 
-func checkName(length int) error {
+func CheckName(length int) error {
 	if length == 0 {
 		return errors.New("cluster: the name of a cache is empty")
 	}
@@ -54,26 +54,26 @@ func checkName(length int) error {
 	return nil
 }
 
-// maxTTL is practically forever. Adding it to a time does not overflow.
-const maxTTL = 100 * 365 * 24 * time.Hour
+// MaxTTL is practically forever. Adding it to a time does not overflow.
+const MaxTTL = 100 * 365 * 24 * time.Hour
 
-// quorumError says why this node lacks its quorum.
-func (n *Node) quorumError() error {
-	if n.cfg.Fence > 0 {
+// QuorumError says why this node lacks its quorum.
+func (g *Gate) QuorumError() error {
+	if g.Fence > 0 {
 		return failure.ErrFenced
 	}
 	return failure.ErrMinority
 }
 
-// awaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
-func (n *Node) awaitQuorum(ctx context.Context) error {
-	ctx, cancel := requestctx.WithTimeout(ctx, n.timeout(ctx))
+// AwaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
+func (g *Gate) AwaitQuorum(ctx context.Context) error {
+	ctx, cancel := requestctx.WithTimeout(ctx, g.Timeout(ctx))
 	defer cancel()
-	for n.authority.LacksQuorum() {
-		if n.authority.FencedOff() || ctx.Err() != nil || n.tasks.Context().Err() != nil {
-			return n.quorumError()
+	for g.Authority.LacksQuorum() {
+		if g.Authority.FencedOff() || ctx.Err() != nil || g.Tasks.Context().Err() != nil {
+			return g.QuorumError()
 		}
-		n.await(ctx, n.members.View(), firstRetry)
+		g.Await(ctx, g.Members.View(), FirstRetry)
 	}
 	return nil
 }
