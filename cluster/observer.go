@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 )
 
@@ -46,18 +46,18 @@ const (
 )
 
 var stepKinds = [...]StepKind{
-	node.StepCall:    StepCall,
-	node.StepLoad:    StepLoad,
-	node.StepRequest: StepRequest,
-	node.StepServe:   StepServe,
+	callback.StepCall:    StepCall,
+	callback.StepLoad:    StepLoad,
+	callback.StepRequest: StepRequest,
+	callback.StepServe:   StepServe,
 }
 
 // observerForNode returns the function through which a node calls o, or nil if o is nil.
-func observerForNode(o Observer) node.Observer {
+func observerForNode(o Observer) callback.Observer {
 	if o == nil {
 		return nil
 	}
-	return func(ctx context.Context, s node.Step) (context.Context, string, func(error)) {
+	return func(ctx context.Context, s callback.Step) (context.Context, string, func(error)) {
 		step := Step{Kind: stepKinds[s.Kind], Name: s.Name, Cache: s.Cache, Peer: s.Peer, Trace: s.Trace}
 		ctx, end := o.Begin(ctx, &step)
 		return ctx, step.Trace, end

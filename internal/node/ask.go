@@ -7,13 +7,14 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 )
 
 // Handle is documented at cluster.Node.Handle.
 func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
-	n.handled.Store(strings.Clone(service), &handler{f: f, running: make(chan struct{}, maxLoaders)})
+	n.handled.Store(strings.Clone(service), &handler{f: f, running: make(chan struct{}, callback.MaxLoaders)})
 }
 
 // quickHandler serves a request on the connection's reader, so it must not wait. If it returns nil, it calls done once.
@@ -71,20 +72,20 @@ func (n *Node) onAsk(ctx context.Context, body []byte, done func([]byte, error))
 		return fmt.Errorf("cluster: %s has no service %q", n.cfg.Name, service)
 	}
 	h := v.(*handler)
-	return n.spawnOneOf(h.running, &h.abandoned, func(_ context.Context, r *run) {
+	return n.callbacks.SpawnOneOf(h.running, &h.abandoned, func(_ context.Context, r *callback.Run) {
 		ctx, cancel := context.WithTimeout(ctx, n.cfg.HandleTimeout)
 		defer cancel()
 		var answer []byte
 		var err error
-		r.start(n.cfg.HandleTimeout, func() {
-			err = n.call("the function for "+service, func() (err error) {
+		r.Start(n.cfg.HandleTimeout, func() {
+			err = n.callbacks.Call("the function for "+service, func() (err error) {
 				answer, err = h.f(ctx, request)
 				return err
 			})
 		})
 		select {
-		case <-r.returned:
-		case <-r.overdue.C:
+		case <-r.Returned:
+		case <-r.Overdue.C:
 			n.log.Warn("cluster: a function of Handle ignores the end of its context, and is abandoned", "service", service)
 			done(nil, fmt.Errorf("cluster: the function for %s has not returned in time: %w", service, context.DeadlineExceeded))
 			return

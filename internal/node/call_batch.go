@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -49,9 +50,9 @@ type batchCall struct {
 	writeOp // a read leaves its write zero
 	attempt attempt
 	ctx     context.Context
-	step    string // if not empty, an Observer sees the call as a step with this name
-	end     ending // of that step
-	done    bool   // the caller has its result
+	step    string          // if not empty, an Observer sees the call as a step with this name
+	end     callback.Ending // of that step
+	done    bool            // the caller has its result
 
 	// The caller's:
 	found *found // nil for a write
@@ -144,7 +145,7 @@ func (b *batch) send(ctx context.Context) {
 		c := &b.calls[i]
 		c.ctx = ctx
 		if c.step != "" {
-			c.ctx, c.end = b.n.observe(ctx, StepCall, c.step, c.namespace.Name)
+			c.ctx, c.end = b.n.callbacks.Observe(ctx, callback.StepCall, c.step, c.namespace.Name)
 		}
 	}
 	when := b.n.Gate.TimingFromNow(ctx, first.writeTimeout)
@@ -243,7 +244,7 @@ func (b *batch) finishFirstAttempts(when gate.Timing) {
 		case !patient || t.err != nil:
 			b.goOnAlone(c, when)
 		case c.found == nil && c.answer.Status == protocol.Written:
-			c.end.with(nil)
+			c.end.With(nil)
 		case c.found != nil && !n.needsAnother(&c.op, &c.answer, t):
 			b.deliver(c, t.owner, n.answerError(&c.answer))
 		default:
@@ -290,7 +291,7 @@ func (b *batch) deliver(c *batchCall, owner *members.Holder, err error) {
 		*c.err = b.n.concludeWrite(c.ctx, &c.writeOp, err)
 	}
 	c.done = true
-	c.end.with(*c.err)
+	c.end.With(*c.err)
 }
 
 // wait returns when all calls that were sent have their results.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -25,14 +26,14 @@ func (n *Node) clear(ctx context.Context, ns *registry.Namespace, scope protocol
 	if scope.Tag != 0 {
 		name, scope.Cache = "invalidate_tag", n.numberForTags(ns)
 	}
-	ctx, end := n.observe(ctx, StepCall, name, ns.Name)
+	ctx, end := n.callbacks.Observe(ctx, callback.StepCall, name, ns.Name)
 	var err error
 	if n.cfg.Client {
 		err = n.clearAtMember(ctx, ns, scope.Tag, writeTimeout)
 	} else {
 		err = n.clearEverywhere(ctx, scope, writeTimeout)
 	}
-	end.with(err)
+	end.With(err)
 	return n.wrote(ns, err)
 }
 

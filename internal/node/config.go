@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/failure"
 )
 
@@ -39,7 +40,7 @@ type Config struct {
 	DataOverride   string
 	OnDataWait     func(DataWaiting)
 	Logger         *slog.Logger
-	Observer       Observer
+	Observer       callback.Observer
 
 	Named         bool          // the application has chosen Name, so the data folder does not replace it
 	HandleTimeout time.Duration // for a function of Handle

@@ -29,7 +29,7 @@ func (n *Node) reportWait(w restart.Waiting) {
 	if w.Clock || len(w.Nodes) > 0 {
 		waiting.Until = time.Now().Add(w.Left)
 	}
-	err := n.call("the function OnDataWait", func() error {
+	err := n.callbacks.Call("the function OnDataWait", func() error {
 		n.cfg.OnDataWait(waiting)
 		return nil
 	})

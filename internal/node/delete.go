@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -48,8 +49,8 @@ func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err erro
 	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
 		return false, err
 	}
-	ctx, end := c.n.observe(ctx, StepCall, codec.KindName(o.kind), o.namespace.Name)
-	defer func() { end.with(err) }()
+	ctx, end := c.n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.kind), o.namespace.Name)
+	defer func() { end.With(err) }()
 	o.namespace.Counts.Writes.Add(1)
 	found, err = c.n.remove(ctx, &o)
 	return found, c.n.wrote(o.namespace, o.admitDoubt(err))

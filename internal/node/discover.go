@@ -28,7 +28,7 @@ func (n *Node) discoverer() func(ctx context.Context, self string) ([]string, er
 		done := make(chan result, 1)
 		go func() { // ends with the application's function
 			var r result
-			r.err = n.call("Discover", func() error {
+			r.err = n.callbacks.Call("Discover", func() error {
 				entries, err := n.cfg.Discover(ctx, self)
 				r.entries = slices.Clone(entries)
 				return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
@@ -28,10 +29,10 @@ import (
 
 const (
 	KeysAtATime    = gate.KeysAtATime
-	MaxAbandoned   = maxAbandoned
+	MaxAbandoned   = callback.MaxAbandoned
 	MaxHung        = maxHung
 	MaxKeepDeleted = protocol.MaxKeep
-	MaxLoaders     = maxLoaders
+	MaxLoaders     = callback.MaxLoaders
 	MaxTTL         = gate.MaxTTL
 	MaxTallied     = maxTallied
 	Patience       = patience
@@ -47,7 +48,7 @@ var (
 	ErrCrowded   = failure.ErrCrowded
 	ErrHung      = errHung
 	ErrNoFence   = failure.ErrFenced
-	ErrNoReturn  = errNoReturn
+	ErrNoReturn  = callback.ErrNoReturn
 	ErrUncounted = errUncounted
 	ErrUnproved  = errUnproved
 

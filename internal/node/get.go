@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -68,13 +69,13 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 	if err := c.n.Gate.Check(ctx, key); err != nil {
 		return countedUnless(forUpdate, ns, f, err)
 	}
-	ctx, end := c.n.observe(ctx, StepCall, "get", ns.Name)
+	ctx, end := c.n.callbacks.Observe(ctx, callback.StepCall, "get", ns.Name)
 	o := reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Bare: l == nil && miss == bareMiss})
 	answered, err := c.n.readCopy(ctx, o, f)
 	switch {
 	case answered:
 	case c.n.readWithOthers(ctx, o, f):
-		end.with(nil)
+		end.With(nil)
 		return nil
 	case l == nil:
 		err = c.n.readWithin(ctx, o, f, c.readTimeout())
@@ -82,7 +83,7 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 		err = c.loadAfter(ctx, o, l, f)
 		ns = c.namespace()
 	}
-	end.with(err)
+	end.With(err)
 	return countedUnless(forUpdate || failure.IsRetried(ctx, err), ns, f, err)
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -19,7 +20,7 @@ const defaultPageKeys = 1000
 // page is KeysPage. With a filter it is a page of KeysWithTag. timeout counts if it is longer than RequestTimeout.
 func (n *Node) page(ctx context.Context, ns *registry.Namespace, cursor uint64, count int, filter *codec.TagFilter, timeout time.Duration) (keys []string, next uint64, err error) {
 	l := listing{n: n, namespace: ns, filter: filter, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys), timeout: timeout}
-	ctx, end := n.observe(ctx, StepCall, codec.KindName(l.kind()), ns.Name)
+	ctx, end := n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(l.kind()), ns.Name)
 	l.page.Next = codec.Position(cursor)
 	switch {
 	case l.page.Next >= codec.EndPosition:
@@ -29,7 +30,7 @@ func (n *Node) page(ctx context.Context, ns *registry.Namespace, cursor uint64, 
 	default:
 		err = l.fill(ctx)
 	}
-	end.with(err)
+	end.With(err)
 	if err != nil {
 		return nil, cursor, failedListing(ctx, ns, err)
 	}

@@ -52,7 +52,7 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(contex
 		keys[i] = t.key
 	}
 	var values map[string]V
-	err := c.n.call("LoadMany", func() (err error) {
+	err := c.n.callbacks.Call("LoadMany", func() (err error) {
 		if err = ctx.Err(); err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(contex
 
 // fill returns the result of a turn. It calls functions of the application, which may panic.
 func (c *Cache[V]) fill(ctx context.Context, t *turn, name string, get func(key string) (V, error)) (r loaded) {
-	r.err = c.n.call(name, func() error {
+	r.err = c.n.callbacks.Call(name, func() error {
 		v, err := get(t.key)
 		if err == nil {
 			r.unfit = c.encodeLoaded(ctx, t, v, &r)

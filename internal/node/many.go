@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -79,7 +80,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 	if len(missing) == 0 {
 		return r
 	}
-	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindGetMany), ns.Name)
+	ctx, end := n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(codec.KindGetMany), ns.Name)
 	r.askWithin(ctx, missing, timeout)
 	if load != nil {
 		load(ctx, r, missing)
@@ -87,7 +88,7 @@ func (n *Node) readMany(ctx context.Context, ns *registry.Namespace, keys []stri
 	for _, i := range missing {
 		r.errs[i] = counted(ns, &r.got[i], r.errs[i])
 	}
-	end.with(failure.FirstFailure(r.errs))
+	end.With(failure.FirstFailure(r.errs))
 	return r
 }
 

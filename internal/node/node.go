@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
@@ -68,6 +69,7 @@ type Node struct {
 	listener  *wire.Server
 	services  services
 	Gate      *gate.Gate
+	callbacks *callback.Runner
 
 	// For the application's calls.
 	hot     atomic.Pointer[tally]   // nil while nobody asks for HotKeys
@@ -229,6 +231,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Fence: cfg.Fence, OwnMaxValue: cfg.MaxValue, RequestTimeout: cfg.RequestTimeout, Authority: n.authority, Clock: n.clock,
 		Members: n.members, Tasks: n.tasks,
 	}
+	n.callbacks = &callback.Runner{Observer: cfg.Observer, Log: n.log, Tasks: n.tasks}
 	n.server = server.New(server.Config{
 		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
@@ -248,16 +251,16 @@ func (n *Node) PeerAddr() string { return n.members.Self().Peer }
 
 // observeRequest is observe for a request to a peer. It returns the trace to send with it.
 func (n *Node) observeRequest(ctx context.Context, p *peers.Peer, kind wire.Kind) (_ context.Context, trace string, end func(error)) {
-	s := Step{Kind: StepRequest, Name: codec.KindName(kind), Peer: p.Name}
+	s := callback.Step{Kind: callback.StepRequest, Name: codec.KindName(kind), Peer: p.Name}
 	return n.cfg.Observer(ctx, s)
 }
 
 // observeServe is observe for the request of another member.
 func (n *Node) observeServe(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error)) {
-	s := Step{Kind: StepServe, Name: codec.KindName(kind), Trace: trace}
+	s := callback.Step{Kind: callback.StepServe, Name: codec.KindName(kind), Trace: trace}
 	if p := n.peers.Get(from); p != nil {
 		s.Peer = p.Name
 	}
 	ctx, _, end := n.cfg.Observer(n.tasks.Context(), s)
-	return ctx, ending(end).with
+	return ctx, callback.Ending(end).With
 }

@@ -20,7 +20,7 @@ func (n *Node) runOnLeave(ctx context.Context) {
 	var all sync.WaitGroup
 	n.onLeave.Range(func(key, _ any) bool {
 		all.Go(func() { // ends with the application's function
-			err := n.call("the function of OnLeave", func() error {
+			err := n.callbacks.Call("the function of OnLeave", func() error {
 				(*key.(*func(context.Context)))(ctx)
 				return nil
 			})

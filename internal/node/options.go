@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -67,7 +68,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 			n.log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
 		}
 	}
-	c := &Cache[V]{n: n, o: o, codec: o.Codec, running: make(chan struct{}, maxLoaders)}
+	c := &Cache[V]{n: n, o: o, codec: o.Codec, running: make(chan struct{}, callback.MaxLoaders)}
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -169,8 +170,8 @@ func sourceOf(h *members.Holder, a *protocol.Answer) Source {
 // readWhole asks a key's owner for its value and its tags. It takes no lease, because the write that
 // follows would have to revoke that. *f is zero before.
 func (n *Node) readWhole(ctx context.Context, ns *registry.Namespace, hash uint64, key string, f *found) (tags []uint64, err error) {
-	ctx, end := n.observe(ctx, StepCall, "get", ns.Name)
-	defer func() { end.with(err) }()
+	ctx, end := n.callbacks.Observe(ctx, callback.StepCall, "get", ns.Name)
+	defer func() { end.With(err) }()
 	var a protocol.Answer
 	o := reading(ns, hash, key, codec.Want{Near: protocol.NoLease})
 	h, err := n.sendToOwner(ctx, o, nil, &a)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -128,7 +129,7 @@ func (t *turn) over() bool {
 func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
 	begun, hung := n.clock.Uptime(), o.namespace.Hung.Load()
 	givesUp := func() bool {
-		return o.namespace.Hung.Load() != hung && (n.clock.Uptime()-begun)/maxHung-returnWithin >= l.timeout
+		return o.namespace.Hung.Load() != hung && (n.clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= l.timeout
 	}
 	by := &caller{loader: l, n: n}
 	defer by.leave()

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -27,8 +28,8 @@ type caller struct {
 
 	patience time.Duration // how long a turn waits for the marks of its key; 0: the default
 
-	mu   sync.Mutex // guards runs
-	runs []*run     // of the loaders, if they are bound
+	mu   sync.Mutex      // guards runs
+	runs []*callback.Run // of the loaders, if they are bound
 }
 
 // detach makes the context for the loaders, unless there is one.
@@ -56,7 +57,7 @@ func (by *caller) keep(ctx context.Context) (context.Context, bool) {
 		return requestctx.Keep(ctx)
 	}
 	var made context.Context
-	_ = by.n.call("LoadContext", func() error { // it logs a panic
+	_ = by.n.callbacks.Call("LoadContext", func() error { // it logs a panic
 		made = by.newContext(ctx)
 		return nil
 	})
@@ -77,7 +78,7 @@ func (by *caller) bind(ctx context.Context) {
 func (by *caller) hasLeft() bool { return by.values.Err() != nil }
 
 // noteRun lets leave wait for a loader.
-func (by *caller) noteRun(r *run) {
+func (by *caller) noteRun(r *callback.Run) {
 	if by.cancel == nil {
 		return
 	}
@@ -98,8 +99,8 @@ func (by *caller) leave() {
 	by.mu.Unlock()
 	for _, r := range runs {
 		select {
-		case <-r.returned:
-		case <-time.After(returnWithin):
+		case <-r.Returned:
+		case <-time.After(callback.ReturnWithin):
 		}
 	}
 }

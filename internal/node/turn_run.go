@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -30,7 +31,7 @@ func (n *Node) startTurns(by *caller, turns ...*turn) {
 
 // runTurns starts the loader.
 func (n *Node) runTurns(by *caller, turns []*turn) {
-	err := n.spawnOneOf(by.running, &turns[0].namespace.Abandoned, func(ending context.Context, r *run) {
+	err := n.callbacks.SpawnOneOf(by.running, &turns[0].namespace.Abandoned, func(ending context.Context, r *callback.Run) {
 		by.noteRun(r)
 		ctx, cancel := context.WithCancel(by.values)
 		defer cancel()
@@ -52,10 +53,10 @@ func failTurns(turns []*turn, err error) {
 
 // loadTurns runs the loader, and gives its results to the callers here and to the owners. If the
 // loader is overdue, its turns end without it.
-func (n *Node) loadTurns(ctx context.Context, by *caller, turns []*turn, r *run) {
+func (n *Node) loadTurns(ctx context.Context, by *caller, turns []*turn, r *callback.Run) {
 	ns, l := turns[0].namespace, by.loader
 	ns.Counts.Loads.Add(uint64(len(turns)))
-	ctx, end := n.observe(ctx, StepLoad, "load", ns.Name)
+	ctx, end := n.callbacks.Observe(ctx, callback.StepLoad, "load", ns.Name)
 	running, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
 	type result struct {
@@ -77,11 +78,11 @@ func (n *Node) loadTurns(ctx context.Context, by *caller, turns []*turn, r *run)
 		}
 	}
 	defer context.AfterFunc(by.values, func() { failAll(errCallerLeft) })()
-	r.start(l.timeout, func() { l.load(running, turns, done) })
+	r.Start(l.timeout, func() { l.load(running, turns, done) })
 	var keeping sync.WaitGroup
 	settled := make(chan struct{})
 	keeping.Go(func() { // ends when all turns have ended
-		if !n.keepTurns(turns, r.returned, r.overdue.C) && slices.ContainsFunc(turns, func(t *turn) bool { return !t.ending.Load() }) {
+		if !n.keepTurns(turns, r.Returned, r.Overdue.C) && slices.ContainsFunc(turns, func(t *turn) bool { return !t.ending.Load() }) {
 			n.log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.timeout)
 			ns.Hung.Add(1)
 			failAll(errHung)
@@ -96,7 +97,7 @@ func (n *Node) loadTurns(ctx context.Context, by *caller, turns []*turn, r *run)
 	})
 	close(settled)
 	keeping.Wait()
-	end.with(failure.FirstFailure(errs))
+	end.With(failure.FirstFailure(errs))
 }
 
 // keepTurns tells the owners that the turns go on, until one of the channels is ready. It reports

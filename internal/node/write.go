@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -27,8 +28,8 @@ type writeOp struct {
 
 // write brings a write to the key's owner, and returns the caller's error.
 func (n *Node) write(ctx context.Context, o *writeOp) (err error) {
-	ctx, end := n.observe(ctx, StepCall, codec.KindName(o.kind), o.namespace.Name)
-	defer func() { end.with(err) }()
+	ctx, end := n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.kind), o.namespace.Name)
+	defer func() { end.With(err) }()
 	o.namespace.Counts.Writes.Add(1)
 	if n.setAtOnce(o, n.clock.Uptime()) {
 		return n.wrote(o.namespace, n.answerError(&o.answer))
@@ -101,8 +102,8 @@ func (n *Node) deleteAll(ctx context.Context, ns *registry.Namespace, keys []str
 	if len(keys) == 1 {
 		return n.write(ctx, &writeOp{op: deleting(ns, ns.Hasher.Hash(keys[0]), keys[0], writeTimeout)})
 	}
-	ctx, end := n.observe(ctx, StepCall, codec.KindName(codec.KindDelete), ns.Name)
-	defer func() { end.with(err) }()
+	ctx, end := n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(codec.KindDelete), ns.Name)
+	defer func() { end.With(err) }()
 	ctx, cancel := requestctx.WithTimeout(ctx, n.Gate.TimeoutWith(ctx, writeTimeout))
 	defer cancel()
 	errs := make([]error, len(keys))

@@ -1,4 +1,4 @@
-package node
+package callback
 
 import "context"
 
@@ -25,20 +25,20 @@ const (
 	StepServe
 )
 
-// ending is what ends a step. It is nil if nobody observes it.
-type ending func(error)
+// Ending is what ends a step. It is nil if nobody observes it.
+type Ending func(error)
 
-func (e ending) with(err error) {
+func (e Ending) With(err error) {
 	if e != nil {
 		e(err)
 	}
 }
 
-// observe tells the Observer, if there is one, that a step begins.
-func (n *Node) observe(ctx context.Context, kind StepKind, name, cacheName string) (context.Context, ending) {
-	if n.cfg.Observer == nil {
+// Observe tells the Observer, if there is one, that a step begins.
+func (c *Runner) Observe(ctx context.Context, kind StepKind, name, cacheName string) (context.Context, Ending) {
+	if c.Observer == nil {
 		return ctx, nil
 	}
-	ctx, _, end := n.cfg.Observer(ctx, Step{Kind: kind, Name: name, Cache: cacheName})
+	ctx, _, end := c.Observer(ctx, Step{Kind: kind, Name: name, Cache: cacheName})
 	return ctx, end
 }
