@@ -86,7 +86,7 @@ type HotKey struct {
 // returns nothing.
 func (n *Node) HotKeys() []HotKey {
 	var list []HotKey
-	for _, k := range n.node.HotKeys() {
+	for _, k := range n.node.HotKeys.List() {
 		list = append(list, HotKey(k))
 	}
 	return list

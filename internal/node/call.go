@@ -78,7 +78,7 @@ func (n *Node) sendToOwner(ctx context.Context, o *op, w *protocol.WriteCall, a 
 // sendCounted is sendToOwner for a call that is already counted as waiting.
 func (n *Node) sendCounted(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer) (*members.Holder, error) {
 	if w == nil {
-		n.noteRead(o.namespace.Name, o.key)
+		n.HotKeys.NoteRead(o.namespace.Name, o.key)
 	}
 	when := n.Gate.TimingFromNow(ctx, o.writeTimeout)
 	o.begun = when.Now - o.followed

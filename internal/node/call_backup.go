@@ -29,7 +29,7 @@ func (n *Node) readCopy(ctx context.Context, o *op, f *found) (answered bool, er
 	case a.Status == protocol.Missing && o.want.Bare:
 		return true, failure.ErrNotFound
 	case a.Status == protocol.Found:
-		n.noteRead(o.namespace.Name, o.key)
+		n.HotKeys.NoteRead(o.namespace.Name, o.key)
 		n.takeValue(&a, sourceBackup, f)
 		return true, nil
 	}

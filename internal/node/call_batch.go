@@ -194,7 +194,7 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
 			continue
 		}
 		if w == nil {
-			n.noteRead(c.namespace.Name, c.key)
+			n.HotKeys.NoteRead(c.namespace.Name, c.key)
 		}
 		if routed {
 			n.begin(c.ctx, &c.op, w, &c.answer, t, when)

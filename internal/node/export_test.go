@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/hotkeys"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -34,13 +35,13 @@ const (
 	MaxKeepDeleted = protocol.MaxKeep
 	MaxLoaders     = callback.MaxLoaders
 	MaxTTL         = gate.MaxTTL
-	MaxTallied     = maxTallied
+	MaxTallied     = hotkeys.MaxTallied
 	Patience       = patience
 	PermitService  = permitService
 	QuickFor       = quickFor
 	ShortestPoll   = shortestPoll
 	MaxWaiters     = maxWaiters
-	TallyFor       = tallyFor
+	TallyFor       = hotkeys.TallyFor
 	Tombstone      = tombstone
 )
 
@@ -74,7 +75,6 @@ type NodeInside struct {
 	Follower  *client.Follower
 	Server    *server.Server
 	Listener  *wire.Server
-	Hot       *atomic.Pointer[tally]
 	Types     *sync.Map
 	Shut      *atomic.Bool
 	Waiters   *atomic.Int64
@@ -83,7 +83,7 @@ type NodeInside struct {
 func (n *Node) Inside() NodeInside {
 	return NodeInside{
 		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.lifecycle, n.follower, n.server, n.listener,
-		&n.hot, &n.types, &n.Gate.Shut, &n.waits.waiters,
+		&n.types, &n.Gate.Shut, &n.waits.waiters,
 	}
 }
 

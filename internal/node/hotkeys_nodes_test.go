@@ -53,7 +53,7 @@ func testHotKeys(t *harness.Bubble) {
 	for range 200 { // of which some are noted
 		_, _ = c.Get(ctx, here)
 	}
-	if node.Of(n).Inside().Hot.Load() != nil {
+	if node.Of(n).HotKeys.Counts() {
 		t.Error("reads are still counted")
 	}
 }

@@ -168,7 +168,7 @@ func (n *Node) free() {
 	for _, p := range n.peers.All() {
 		p.Take(nil)
 	}
-	n.hot.Store(nil)
+	n.HotKeys.Free()
 }
 
 // hangUp ends all that the node does for others and frees its addresses. Close waits

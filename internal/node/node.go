@@ -19,6 +19,7 @@ import (
 	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/hotkeys"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/members"
@@ -70,9 +71,9 @@ type Node struct {
 	services  services
 	Gate      *gate.Gate
 	callbacks *callback.Runner
+	HotKeys   *hotkeys.Counter
 
 	// For the application's calls.
-	hot     atomic.Pointer[tally]   // nil while nobody asks for HotKeys
 	handled sync.Map                // by service: the *handler made by Handle
 	atOnce  map[string]quickHandler // by service
 	types   sync.Map                // by name: the reflect.Type of a cache's values
@@ -232,6 +233,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Members: n.members, Tasks: n.tasks,
 	}
 	n.callbacks = &callback.Runner{Observer: cfg.Observer, Log: n.log, Tasks: n.tasks}
+	n.HotKeys = &hotkeys.Counter{Clock: n.clock}
 	n.server = server.New(server.Config{
 		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,

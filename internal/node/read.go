@@ -51,7 +51,7 @@ func (n *Node) hit(ns *registry.Namespace, hash uint64, key string, f *found) bo
 	} else {
 		ns.Counts.Hits.Add(f.Kind)
 	}
-	n.noteRead(ns.Name, key)
+	n.HotKeys.NoteRead(ns.Name, key)
 	return true
 }
 

@@ -142,7 +142,7 @@ func (n *Node) readWithOthers(ctx context.Context, o *op, f *found) bool {
 		return false
 	}
 	*f = later.found
-	n.noteRead(o.namespace.Name, o.key)
+	n.HotKeys.NoteRead(o.namespace.Name, o.key)
 	o.namespace.Counts.FromPeers.Add(1)
 	return true
 }

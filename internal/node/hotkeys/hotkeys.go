@@ -1,4 +1,5 @@
-package node
+// Package hotkeys counts the keys that the application reads most. It calls only the clock.
+package hotkeys
 
 import (
 	"cmp"
@@ -8,7 +9,16 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/hlc"
 )
+
+// Counter does that for one node. All methods may be called from any goroutine.
+type Counter struct {
+	Clock *hlc.Clock
+
+	hot atomic.Pointer[tally] // nil while nobody asks for HotKeys
+}
 
 // HotKey is documented at cluster.HotKey.
 type HotKey struct {
@@ -18,45 +28,51 @@ type HotKey struct {
 }
 
 const (
-	// maxTallied is how many keys are counted at a time.
-	maxTallied = 256
+	// MaxTallied is how many keys are counted at a time.
+	MaxTallied = 256
 	// maxNoted is about how many reads are counted a second. If there are more, only some are counted.
 	maxNoted = 1000
 	// tallyOver is the longest time over which reads are counted. Then the older ones lose half
 	// their weight.
 	tallyOver = 20 * time.Second
-	// tallyFor is how long reads are counted after the last call of HotKeys.
-	tallyFor = time.Minute
+	// TallyFor is how long reads are counted after the last call of HotKeys.
+	TallyFor = time.Minute
 )
 
-// HotKeys is documented at cluster.Node.HotKeys.
-func (n *Node) HotKeys() []HotKey {
-	now := n.clock.Uptime()
-	t := n.hot.Load()
+// Counts reports whether reads are being counted.
+func (c *Counter) Counts() bool { return c.hot.Load() != nil }
+
+// Free forgets all counts.
+func (c *Counter) Free() { c.hot.Store(nil) }
+
+// List is documented at cluster.Node.HotKeys.
+func (c *Counter) List() []HotKey {
+	now := c.Clock.Uptime()
+	t := c.hot.Load()
 	if t == nil {
 		t = &tally{counts: make(map[HotKey]float64), since: now, second: now}
 		t.every.Store(1)
-		n.hot.Store(t)
+		c.hot.Store(t)
 	}
-	t.until.Store(int64(now + tallyFor))
+	t.until.Store(int64(now + TallyFor))
 	return t.list(now)
 }
 
-// noteRead counts a read of the application while somebody asks for HotKeys.
-func (n *Node) noteRead(cacheName, key string) {
-	if t := n.hot.Load(); t != nil {
-		n.tallyRead(t, cacheName, key)
+// NoteRead counts a read of the application while somebody asks for HotKeys.
+func (c *Counter) NoteRead(cacheName, key string) {
+	if t := c.hot.Load(); t != nil {
+		c.tallyRead(t, cacheName, key)
 	}
 }
 
 //go:noinline
-func (n *Node) tallyRead(t *tally, cacheName, key string) {
+func (c *Counter) tallyRead(t *tally, cacheName, key string) {
 	if every := t.every.Load(); every > 1 && rand.Uint32N(every) > 0 {
 		return
 	}
-	now := n.clock.Uptime()
+	now := c.Clock.Uptime()
 	if int64(now) > t.until.Load() {
-		n.hot.CompareAndSwap(t, nil)
+		c.hot.CompareAndSwap(t, nil)
 		return
 	}
 	t.add(now, HotKey{Cache: cacheName, Key: key})
@@ -94,7 +110,7 @@ func (t *tally) add(now time.Duration, k HotKey) {
 	count, ok := t.counts[k]
 	switch {
 	case ok:
-	case len(t.counts) < maxTallied:
+	case len(t.counts) < MaxTallied:
 		k = HotKey{Cache: strings.Clone(k.Cache), Key: strings.Clone(k.Key)} // they may be parts of something long
 	default:
 		t.reduce(func(count float64) float64 { return count - float64(weight) })
