@@ -7,13 +7,13 @@ import "context"
 // for f until that deadline. For an answer longer than MaxValue the other member gets an error.
 // Nobody can ask a client.
 func (n *Node) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
-	n.node.Handle(service, f)
+	n.node.Asks.Handle(service, f)
 }
 
 // Ask sends a request to a service of another active member, and returns the answer. Like
 // every call it takes RequestTimeout at most. A request may be as long as MaxValue.
 func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
-	return n.node.Ask(ctx, member, service, request)
+	return n.node.Asks.Ask(ctx, member, service, request)
 }
 
 // CacheNames returns the sorted names of the caches that hold entries on any member. It asks one member

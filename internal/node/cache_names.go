@@ -52,7 +52,7 @@ func (n *Node) ownCacheNames() (names []string) {
 
 func (n *Node) cacheNamesOf(ctx context.Context, member string) (names []string, err error) {
 	for last := ""; ; last = names[len(names)-1] {
-		page, err := n.Ask(ctx, member, namesService, last)
+		page, err := n.Asks.Ask(ctx, member, namesService, last)
 		if err != nil || len(page) == 0 {
 			return names, err
 		}

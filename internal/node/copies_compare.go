@@ -117,7 +117,7 @@ func (c *comparison) pass(ctx context.Context, slots []int, sweep bool) (slotKey
 // after the holder, so that writes in between make no difference.
 func (c *comparison) compareWith(ctx context.Context, holder string, q *slotKeysRequest, lacking slotKeys) error {
 	before := c.n.countSlotKeys(q)
-	answer, err := c.n.Ask(ctx, holder, slotKeysService, string(q.encode()))
+	answer, err := c.n.Asks.Ask(ctx, holder, slotKeysService, string(q.encode()))
 	if err != nil {
 		return err
 	}

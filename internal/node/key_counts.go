@@ -89,7 +89,7 @@ func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tall
 		asked++
 		go func() { // ends with ctx
 			a := answer{from: h.ID}
-			b, err := n.Ask(ctx, h.Name, tallyService, request)
+			b, err := n.Asks.Ask(ctx, h.Name, tallyService, request)
 			if a.err = err; err == nil {
 				a.Tallied, a.err = codec.DecodeTallied(b)
 			}

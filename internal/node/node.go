@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/asks"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/client"
@@ -72,12 +73,11 @@ type Node struct {
 	Gate      *gate.Gate
 	callbacks *callback.Runner
 	HotKeys   *hotkeys.Counter
+	Asks      *asks.Services
 
 	// For the application's calls.
-	handled sync.Map                // by service: the *handler made by Handle
-	atOnce  map[string]quickHandler // by service
-	types   sync.Map                // by name: the reflect.Type of a cache's values
-	onLeave sync.Map                // its keys are the functions of OnLeave
+	types   sync.Map // by name: the reflect.Type of a cache's values
+	onLeave sync.Map // its keys are the functions of OnLeave
 	waits   *waits
 	revoked latency.Histogram
 	buffers codec.Buffers
@@ -160,12 +160,12 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 		n.shared.Generations = ownersDecide{n.caches}
 	}
 	n.connectParts(credentials)
-	n.handleAtOnce(permitService, n.onPermit)
-	n.Handle(namesService, n.onCacheNames)
-	n.Handle(endLoadsService, n.onEndLoads)
-	n.Handle(tallyService, n.onTally)
-	n.Handle(tallyCopiesService, n.onTallyCopies)
-	n.Handle(slotKeysService, n.onSlotKeys)
+	n.Asks.HandleAtOnce(permitService, n.onPermit)
+	n.Asks.Handle(namesService, n.onCacheNames)
+	n.Asks.Handle(endLoadsService, n.onEndLoads)
+	n.Asks.Handle(tallyService, n.onTally)
+	n.Asks.Handle(tallyCopiesService, n.onTallyCopies)
+	n.Asks.Handle(slotKeysService, n.onSlotKeys)
 	return n, nil
 }
 
@@ -234,11 +234,14 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 	}
 	n.callbacks = &callback.Runner{Observer: cfg.Observer, Log: n.log, Tasks: n.tasks}
 	n.HotKeys = &hotkeys.Counter{Clock: n.clock}
+	n.Asks = &asks.Services{
+		HandleTimeout: cfg.HandleTimeout, Name: cfg.Name, Callbacks: n.callbacks, Gate: n.Gate, Log: n.log, Members: n.members,
+	}
 	n.server = server.New(server.Config{
 		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
-		CheckValue: n.Gate.CheckValue, DeleteAgain: n.deleteAgain, Ask: n.onAsk, Service: n.onService, Observe: observeServe,
+		CheckValue: n.Gate.CheckValue, DeleteAgain: n.deleteAgain, Ask: n.Asks.OnAsk, Service: n.onService, Observe: observeServe,
 	})
 }
 

@@ -1,0 +1,119 @@
+// Package asks has the named services that members ask of each other: those of the application, and those of the
+// packages above this one. It owns their table. It may call gate and callback, and sends requests to the peers in the view.
+package asks
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/members"
+)
+
+// Services are those of one node. All methods may be called from any goroutine.
+type Services struct {
+	HandleTimeout time.Duration
+	Name          string
+
+	Callbacks *callback.Runner
+	Gate      *gate.Gate
+	Log       *slog.Logger
+	Members   *members.Members
+
+	handled sync.Map                // by service: the *handler made by Handle
+	atOnce  map[string]QuickHandler // by service
+}
+
+// Handle is documented at cluster.Node.Handle.
+func (s *Services) Handle(service string, f func(ctx context.Context, request string) ([]byte, error)) {
+	s.handled.Store(strings.Clone(service), &handler{f: f, running: make(chan struct{}, callback.MaxLoaders)})
+}
+
+// QuickHandler serves a request on the connection's reader, so it must not wait. If it returns nil, it calls done once.
+type QuickHandler func(request string, done func([]byte, error)) error
+
+// HandleAtOnce is Handle for a QuickHandler. Call it before the node listens.
+func (s *Services) HandleAtOnce(service string, f QuickHandler) {
+	if s.atOnce == nil {
+		s.atOnce = make(map[string]QuickHandler)
+	}
+	s.atOnce[service] = f
+}
+
+// handler is what Handle was given.
+type handler struct {
+	f         func(ctx context.Context, request string) ([]byte, error)
+	running   chan struct{} // limits how many run at the same time
+	abandoned atomic.Int64  // how many still run after their deadline
+}
+
+// Ask is documented at cluster.Node.Ask.
+func (s *Services) Ask(ctx context.Context, member, service, request string) ([]byte, error) {
+	if s.Gate.Shut.Load() {
+		return nil, failure.ErrClosed
+	}
+	if err := s.Gate.CheckValue(len(request)); err != nil {
+		return nil, err
+	}
+	v := s.Members.View()
+	i, ok := slices.BinarySearch(v.Ring.Names(), member)
+	if !ok || v.Holders[i].Peer == nil {
+		return nil, fmt.Errorf("%w: no other active member is called %q", failure.ErrUnavailable, member)
+	}
+	b, err := v.Holders[i].Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, service, request), s.Gate.Timeout(ctx))
+	if err != nil {
+		return nil, failure.CallError(err, member)
+	}
+	return b, nil
+}
+
+// OnAsk answers a request of another member's application.
+func (s *Services) OnAsk(ctx context.Context, body []byte, done func([]byte, error)) error {
+	service, request, err := codec.DecodeAsk(body)
+	if err == nil {
+		err = s.Gate.CheckValue(len(request))
+	}
+	if err != nil {
+		return err
+	}
+	if serve := s.atOnce[service]; serve != nil {
+		return serve(request, done)
+	}
+	v, ok := s.handled.Load(service)
+	if !ok {
+		return fmt.Errorf("cluster: %s has no service %q", s.Name, service)
+	}
+	h := v.(*handler)
+	return s.Callbacks.SpawnOneOf(h.running, &h.abandoned, func(_ context.Context, r *callback.Run) {
+		ctx, cancel := context.WithTimeout(ctx, s.HandleTimeout)
+		defer cancel()
+		var answer []byte
+		var err error
+		r.Start(s.HandleTimeout, func() {
+			err = s.Callbacks.Call("the function for "+service, func() (err error) {
+				answer, err = h.f(ctx, request)
+				return err
+			})
+		})
+		select {
+		case <-r.Returned:
+		case <-r.Overdue.C:
+			s.Log.Warn("cluster: a function of Handle ignores the end of its context, and is abandoned", "service", service)
+			done(nil, fmt.Errorf("cluster: the function for %s has not returned in time: %w", service, context.DeadlineExceeded))
+			return
+		}
+		if err == nil {
+			err = s.Gate.CheckValue(len(answer))
+		}
+		done(answer, err)
+	})
+}
