@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -99,7 +100,7 @@ func itemOf[V any](item *node.Item[V]) Item[V] {
 
 // Source says where a value came from.
 type Source struct {
-	from node.Source
+	from calls.Source
 }
 
 // String returns "owned", "backup", "near", "peer NAME", "loaded", or "none".

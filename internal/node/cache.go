@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -84,36 +85,36 @@ func (c *Cache[V]) Set(ctx context.Context, key string, v V, opts ...SetOption) 
 
 // set is Set. If only is not zero, the options must have no condition.
 func (c *Cache[V]) set(ctx context.Context, key string, v V, only protocol.Condition, opts []SetOption) error {
-	var o writeOp
+	var o calls.WriteOp
 	if err := c.prepareSet(ctx, key, v, only, opts, &o); err != nil {
 		return err
 	}
-	return c.n.write(ctx, &o)
+	return c.n.calls.Write(ctx, &o)
 }
 
 // prepareSet makes *o the call of a Set, with its condition. The caller cannot change v before that call
 // returns, so its bytes are not copied.
-func (c *Cache[V]) prepareSet(ctx context.Context, key string, v V, only protocol.Condition, opts []SetOption, o *writeOp) (err error) {
-	o.write.If, err = oneCondition(only, opts)
+func (c *Cache[V]) prepareSet(ctx context.Context, key string, v V, only protocol.Condition, opts []SetOption, o *calls.WriteOp) (err error) {
+	o.Write.If, err = oneCondition(only, opts)
 	if err != nil {
 		return c.unsent(err)
 	}
 	if c.raw {
 		if b := rawBytes(v); len(b) > 0 && cache.Copies(b) {
-			o.write.Value = b
-			o.write.Borrowed = true
+			o.Write.Value = b
+			o.Write.Borrowed = true
 		}
 	}
 	err = c.buildSet(ctx, key, v, opts, o)
-	o.claims = c.o.WaitForFailover && o.write.If.Kind == protocol.IfAbsent
+	o.Claims = c.o.WaitForFailover && o.Write.If.Kind == protocol.IfAbsent
 	return err
 }
 
 // buildSet makes *o a call that stores a value.
-func (c *Cache[V]) buildSet(ctx context.Context, key string, v V, opts []SetOption, o *writeOp) error {
+func (c *Cache[V]) buildSet(ctx context.Context, key string, v V, opts []SetOption, o *calls.WriteOp) error {
 	if err := c.buildWrite(ctx, codec.KindSet, key, opts, o); err != nil {
-		if o.namespace != nil && errors.Is(err, failure.ErrTooLarge) { // the key was fine, so these are the call's tags
-			o.namespace.Counts.NotStored.Add(1)
+		if o.Namespace != nil && errors.Is(err, failure.ErrTooLarge) { // the key was fine, so these are the call's tags
+			o.Namespace.Counts.NotStored.Add(1)
 		}
 		return err
 	}
@@ -122,19 +123,19 @@ func (c *Cache[V]) buildSet(ctx context.Context, key string, v V, opts []SetOpti
 }
 
 // fillSet is encodeValue, and counts a failure.
-func (c *Cache[V]) fillSet(key string, v V, o *writeOp) error {
+func (c *Cache[V]) fillSet(key string, v V, o *calls.WriteOp) error {
 	if err := c.encodeValue(key, v, o); err != nil {
-		o.namespace.Counts.NotStored.Add(1)
+		o.Namespace.Counts.NotStored.Add(1)
 		return c.unsent(err)
 	}
 	return nil
 }
 
 // encodeValue gives a write its encoded value and that value's tags.
-func (c *Cache[V]) encodeValue(key string, v V, o *writeOp) (err error) {
-	w := &o.write
+func (c *Cache[V]) encodeValue(key string, v V, o *calls.WriteOp) (err error) {
+	w := &o.Write
 	if c.o.Tags != nil {
-		w.Tags, err = c.tagsOf(o.namespace, key, v, w.Tags)
+		w.Tags, err = c.tagsOf(o.Namespace, key, v, w.Tags)
 		if err != nil {
 			return err
 		}
@@ -149,7 +150,7 @@ func (c *Cache[V]) encodeValue(key string, v V, o *writeOp) (err error) {
 }
 
 // buildWrite makes *o a call that writes a key, with the options of the cache and of the call. Returning it would be slower.
-func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, opts []SetOption, o *writeOp) error {
+func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, opts []SetOption, o *calls.WriteOp) error {
 	if err := c.n.Gate.Check(ctx, key); err != nil {
 		return c.unsent(err)
 	}
@@ -157,8 +158,8 @@ func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, o
 	if err != nil {
 		return c.unsent(err)
 	}
-	o.op = op{kind: kind, namespace: ns, key: key, hash: ns.Hasher.Hash(key), writeTimeout: c.WriteWait()}
-	w := &o.write
+	o.Op = calls.Op{Kind: kind, Namespace: ns, Key: key, Hash: ns.Hasher.Hash(key), WriteTimeout: c.WriteWait()}
+	w := &o.Write
 	w.Keep = c.o.KeepDeleted
 	if c.o.NeverEvict && kind != codec.KindDelete {
 		w.Pinned = true
@@ -179,23 +180,23 @@ func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, o
 func (c *Cache[V]) unsent(err error) error {
 	ns := c.known()
 	ns.Counts.Writes.Add(1)
-	return c.n.wrote(ns, err)
+	return c.n.calls.Wrote(ns, err)
 }
 
 // Touch is documented at cluster.Cache.Touch.
 func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) error {
-	var o writeOp
+	var o calls.WriteOp
 	if err := c.buildWrite(ctx, codec.KindTouch, key, []SetOption{TTL(ttl)}, &o); err != nil {
 		return err
 	}
-	o.write.KeepsAge = c.o.Fresh > 0
+	o.Write.KeepsAge = c.o.Fresh > 0
 	if c.o.TTLOf != nil {
 		if err := c.n.members.View().Compat.CheckBoundedTouch(); err != nil {
 			return c.unsent(err)
 		}
-		c.n.bound(&o, o.write.TTL)
+		c.n.calls.Bound(&o, o.Write.TTL)
 	}
-	return c.n.write(ctx, &o)
+	return c.n.calls.Write(ctx, &o)
 }
 
 // Namespace returns the cache's entry in the registry, which has its counters.

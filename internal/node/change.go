@@ -88,7 +88,7 @@ func (c *Cache[V]) markAndDelete(ctx context.Context, m *mark, keys []string) er
 		}
 		return err
 	}
-	return c.n.deleteAll(ctx, c.namespace(), keys, max(c.WriteWait(), c.n.Gate.WriteTimeout()))
+	return c.n.calls.DeleteAll(ctx, c.namespace(), keys, max(c.WriteWait(), c.n.Gate.WriteTimeout()))
 }
 
 // commitAndDelete runs commit, and then deletes the keys again, also after a panic. That is for what the marks

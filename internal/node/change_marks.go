@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -89,17 +90,17 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, ms.n.cfg.RequestTimeout)
 	defer cancel()
-	got, errs := make([]found, len(hashes)), make([]error, len(hashes))
-	b := ms.n.newBatch(gate.KeysAtATime)
+	got, errs := make([]calls.Found, len(hashes)), make([]error, len(hashes))
+	b := ms.n.calls.NewBatch(gate.KeysAtATime)
 	for i, hash := range hashes {
 		key := marksKey(hash)
-		b.addRead(*reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: protocol.NoLease}), &got[i], &errs[i])
+		b.AddRead(*calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: protocol.NoLease}), &got[i], &errs[i])
 	}
 	b.Run(ctx)
 	for i := range got {
 		f := &got[i]
 		switch {
-		case failure.IsMiss(errs[i]) && f.basis.Taken != 0:
+		case failure.IsMiss(errs[i]) && f.Basis.Taken != 0:
 			errs[i] = nil
 		case failure.IsMiss(errs[i]): // not by the owner's word
 			errs[i] = errMarked

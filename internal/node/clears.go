@@ -34,7 +34,7 @@ func (n *Node) clear(ctx context.Context, ns *registry.Namespace, scope protocol
 		err = n.clearEverywhere(ctx, scope, writeTimeout)
 	}
 	end.With(err)
-	return n.wrote(ns, err)
+	return n.calls.Wrote(ns, err)
 }
 
 // numberForTags returns the number of a cache, and adds it to the registry. If that is full, this
@@ -70,7 +70,7 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 		return n.Gate.Ended(joining)
 	}
 	var a protocol.Answer
-	err := n.callHere(ctx, &a, deadline-n.clock.Uptime(), func(c slots.Caller) protocol.Call {
+	err := n.calls.CallHere(ctx, &a, deadline-n.clock.Uptime(), func(c slots.Caller) protocol.Call {
 		return n.slots.Clear(c, scope, deadline-slots.Margin(timeout))
 	}, n.slots.GiveUpClear)
 	if err != nil {
@@ -79,7 +79,7 @@ func (n *Node) clearEverywhere(ctx context.Context, scope protocol.Scope, writeT
 		}
 		return fmt.Errorf("%w: %w", errClearing, err)
 	}
-	return n.answerError(&a)
+	return n.calls.AnswerError(&a)
 }
 
 // clearAtMember has a member clear a cache or invalidate a tag. If that member is lost, it asks
@@ -99,11 +99,11 @@ func (n *Node) clearAtMember(ctx context.Context, ns *registry.Namespace, tag ui
 			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Delete, Err: peers.ErrNoConnection}, View: v}
 		}
 		var a protocol.Answer
-		err := n.ask(ctx, p, codec.KindClear, request, &a, when.Left())
+		err := n.calls.Request(ctx, p, codec.KindClear, request, &a, when.Left())
 		if err != nil {
 			result = failure.CallError(err, p.Name)
 		} else {
-			result = n.answerError(&a)
+			result = n.calls.AnswerError(&a)
 		}
 		return gate.Outcome{Attempt: retry.Attempt{Call: retry.Delete, Err: err, Status: a.Status}, View: v}
 	})

@@ -2,9 +2,7 @@ package node
 
 import (
 	"errors"
-	"fmt"
 
-	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -41,32 +39,4 @@ func noCondition(opts []SetOption) error {
 		}
 	}
 	return nil
-}
-
-// unmet reports whether the owner has said that the key has no value to replace, or has one although it
-// must not. It checks the stamp first, so no earlier attempt has taken effect either.
-func (o *writeOp) unmet() bool {
-	switch o.answer.Status {
-	case protocol.Missing:
-		return o.write.If.Kind == protocol.IfPresent
-	case protocol.Changed:
-		return o.answer.Exists
-	}
-	return false
-}
-
-var (
-	errMissingDeleted = fmt.Errorf("%w: %w", failure.ErrNotFound, failure.ErrDeleted)
-	errMissingInDoubt = fmt.Errorf("%w: %w", failure.ErrNotFound, failure.ErrMaybeDeleted)
-)
-
-// whyMissing returns the error of a Set that has found no value to replace.
-func whyMissing(a *protocol.Answer) error {
-	switch {
-	case a.DeletionPossible:
-		return errMissingInDoubt
-	case a.DeletionKnown:
-		return errMissingDeleted
-	}
-	return failure.ErrNotFound
 }

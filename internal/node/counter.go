@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 )
 
@@ -16,18 +17,18 @@ func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V,
 	if err := noCondition(opts); err != nil {
 		return 0, c.unsent(err)
 	}
-	var o writeOp
+	var o calls.WriteOp
 	if err := c.buildWrite(ctx, codec.KindAdd, key, opts, &o); err != nil {
 		return 0, err
 	}
 	c.limitLife(key, delta, opts, &o)
 	if c.o.Tags != nil { // any of them may be a tag that Options.Tags gives the sum
-		o.write.Tags, _ = joinTags(o.namespace, o.write.Tags, o.write.Tags) // buildWrite has checked their number
+		o.Write.Tags, _ = joinTags(o.Namespace, o.Write.Tags, o.Write.Tags) // buildWrite has checked their number
 	}
-	o.write.Delta = int64(delta)
-	if err := c.n.write(ctx, &o); err != nil {
+	o.Write.Delta = int64(delta)
+	if err := c.n.calls.Write(ctx, &o); err != nil {
 		return 0, err
 	}
-	sum, err := strconv.ParseInt(string(o.answer.Value), 10, 64)
+	sum, err := strconv.ParseInt(string(o.Answer.Value), 10, 64)
 	return V(sum), err
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -28,39 +29,39 @@ func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
 	if err != nil {
 		return c.unsent(err)
 	}
-	return c.n.deleteAll(ctx, ns, keys, c.WriteWait())
+	return c.n.calls.DeleteAll(ctx, ns, keys, c.WriteWait())
 }
 
 // DeleteIf is documented at cluster.Cache.DeleteIf.
 func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error {
-	var o writeOp
+	var o calls.WriteOp
 	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
 		return err
 	}
-	o.write.If = protocol.UnchangedSince(read.on)
-	return c.n.write(ctx, &o)
+	o.Write.If = protocol.UnchangedSince(read.on)
+	return c.n.calls.Write(ctx, &o)
 }
 
 // Remove is documented at cluster.Cache.Remove.
 func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
 	start := c.beginRemoval()
 	defer func() { c.n.goOnDeleting(start, c.namespace(), err, key) }()
-	var o writeOp
+	var o calls.WriteOp
 	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
 		return false, err
 	}
-	ctx, end := c.n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.kind), o.namespace.Name)
+	ctx, end := c.n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.Kind), o.Namespace.Name)
 	defer func() { end.With(err) }()
-	o.namespace.Counts.Writes.Add(1)
-	found, err = c.n.remove(ctx, &o)
-	return found, c.n.wrote(o.namespace, o.admitDoubt(err))
+	o.Namespace.Counts.Writes.Add(1)
+	found, err = c.n.calls.Remove(ctx, &o)
+	return found, c.n.calls.Wrote(o.Namespace, o.AdmitDoubt(err))
 }
 
 // Clear is documented at cluster.Cache.Clear.
 func (c *Cache[V]) Clear(ctx context.Context) error {
 	ns, err := c.register()
 	if err != nil {
-		return c.n.wrote(c.namespace(), err)
+		return c.n.calls.Wrote(c.namespace(), err)
 	}
 	ns.Counts.Clears.Add(1)
 	return c.clear(ctx, ns, 0)
@@ -70,7 +71,7 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	ns := c.known()
 	if slices.Contains(tags, "") {
-		return c.n.wrote(ns, errors.New("cluster: a tag is empty"))
+		return c.n.calls.Wrote(ns, errors.New("cluster: a tag is empty"))
 	}
 	errs := make([]error, len(tags))
 	gate.Each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 )
@@ -39,13 +40,13 @@ var errUnchanged = errors.New("cluster: nothing to write")
 // bring the tags.
 type editsOf[V any] struct{ c *Cache[V] }
 
-// readWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
-func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V], error) {
+// ReadWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
+func (u *update[V]) readWhole(ctx context.Context, r *round, f *calls.Found) (Item[V], error) {
 	item, err := u.readAtOwner(ctx, r, f)
 	if u.c.loader == nil || !failure.IsMiss(err) {
 		return item, err
 	}
-	*f = found{forUpdate: true}
+	*f = calls.Found{ForUpdate: true}
 	if item, err = u.c.read(ctx, u.key, f); err != nil {
 		return item, err
 	}
@@ -56,7 +57,7 @@ func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V],
 		}
 		return item, nil
 	}
-	var stored found // another caller may have stored the value, with tags of its own
+	var stored calls.Found // another caller may have stored the value, with tags of its own
 	if whole, err := u.readAtOwner(ctx, r, &stored); !failure.IsMiss(err) {
 		*f = stored
 		return whole, err
@@ -65,19 +66,19 @@ func (u *update[V]) readWhole(ctx context.Context, r *round, f *found) (Item[V],
 }
 
 // readAtOwner reads the key without a loader. If there is a value, the round gets its end and tags.
-func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *found) (Item[V], error) {
+func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *calls.Found) (Item[V], error) {
 	c, ns, begin := u.c, u.namespace, r.n.clock.Uptime()
-	tags, err := c.n.readWhole(ctx, ns, r.hash, u.key, f)
+	tags, err := c.n.calls.ReadWhole(ctx, ns, r.hash, u.key, f)
 	r.readTook = r.n.clock.Uptime() - begin
 	var v V
-	if countedUnless(true, ns, f, err) == nil {
+	if calls.CountedUnless(true, ns, f, err) == nil {
 		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded
 			err = failure.ErrNotFound
 		} else if c.loader != nil && needsCompletion(f) {
 			stored := f.Version
 			v = c.completeOne(ctx, r.hash, u.key, c.loader, f, v)
 			if f.Version != stored { // the new value has its own end and tags
-				*f = found{}
+				*f = calls.Found{}
 				return u.readAtOwner(ctx, r, f)
 			}
 		} else {
@@ -105,23 +106,23 @@ func (u *update[V]) applyEdit(ctx context.Context, before *state, old V, w *resu
 	}
 	keeps := before.found && e.Expires.Equal(before.expires)
 	if !e.Found || !keeps && !e.Expires.IsZero() && time.Until(e.Expires) <= 0 {
-		return c.buildWrite(ctx, codec.KindDelete, u.key, nil, &w.writeOp)
+		return c.buildWrite(ctx, codec.KindDelete, u.key, nil, &w.WriteOp)
 	}
 	if c.adopts {
-		w.write.Value = rawBytes(e.Value)
+		w.Write.Value = rawBytes(e.Value)
 	}
-	if err := c.buildWrite(ctx, codec.KindSet, u.key, nil, &w.writeOp); err != nil {
+	if err := c.buildWrite(ctx, codec.KindSet, u.key, nil, &w.WriteOp); err != nil {
 		return err
 	}
-	w.write.Tags = c.namedTags(u.namespace, u.key, before.value, before.tags, e.Value)
-	if err := c.fillSet(u.key, e.Value, &w.writeOp); err != nil {
+	w.Write.Tags = c.namedTags(u.namespace, u.key, before.value, before.tags, e.Value)
+	if err := c.fillSet(u.key, e.Value, &w.WriteOp); err != nil {
 		return err
 	}
-	w.expires, w.write.KeepsExpiry = e.Expires, keeps
+	w.expires, w.Write.KeepsExpiry = e.Expires, keeps
 	if keeps {
-		w.write.TTL = 0 // not Options.TTL, if the value has no end
-	} else if e.Expires.IsZero() && w.write.TTL > 0 {
-		w.expires = time.Now().Add(w.write.TTL)
+		w.Write.TTL = 0 // not Options.TTL, if the value has no end
+	} else if e.Expires.IsZero() && w.Write.TTL > 0 {
+		w.expires = time.Now().Add(w.Write.TTL)
 	}
 	if keeps || e.Expires.IsZero() {
 		c.limitEdit(u.key, e.Value, w)

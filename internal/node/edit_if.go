@@ -24,7 +24,7 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Edito
 	} else if err != nil {
 		return err
 	}
-	w.write.If = protocol.UnchangedSince(read.on)
+	w.Write.If = protocol.UnchangedSince(read.on)
 	return r.send(ctx, w)
 }
 

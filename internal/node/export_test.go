@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
@@ -50,8 +51,8 @@ var (
 	ErrHung      = errHung
 	ErrNoFence   = failure.ErrFenced
 	ErrNoReturn  = callback.ErrNoReturn
-	ErrUncounted = errUncounted
-	ErrUnproved  = errUnproved
+	ErrUncounted = calls.ErrUncounted
+	ErrUnproved  = calls.ErrUnproved
 
 	Each   = gate.Each
 	IsMiss = failure.IsMiss
@@ -111,16 +112,16 @@ func (i CacheInside[V]) AwaitPermit(ctx context.Context, key string) {
 // Load asks the key's owner for the value, or for the turn to load it.
 func (i CacheInside[V]) Load(ctx context.Context, key string) error {
 	ns := i.c.known()
-	_, err := i.c.n.load(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{Load: true}), i.c.loader)
+	_, err := i.c.n.load(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Load: true}), i.c.loader)
 	return err
 }
 
 // Set is Cache.Set, and returns the hash of the key and the owner's answer.
 func (i CacheInside[V]) Set(ctx context.Context, key string, v V) (uint64, protocol.Answer, error) {
-	var o writeOp
+	var o calls.WriteOp
 	err := i.c.buildSet(ctx, key, v, nil, &o)
 	if err == nil {
-		err = i.c.n.write(ctx, &o)
+		err = i.c.n.calls.Write(ctx, &o)
 	}
-	return o.hash, o.answer, err
+	return o.Hash, o.Answer, err
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/memory"
 )
 
@@ -13,8 +14,8 @@ import (
 // Hit is Get for a key that is in this node's memory, and returns the encoded value. It never waits,
 // and counts no miss.
 func (c *Cache[V]) Hit(key string) ([]byte, bool) {
-	var f found
-	if ns := c.known(); c.n.hit(ns, ns.Hasher.Hash(key), key, &f) {
+	var f calls.Found
+	if ns := c.known(); c.n.calls.Hit(ns, ns.Hasher.Hash(key), key, &f) {
 		return f.Value, true
 	}
 	return nil, false
@@ -40,23 +41,23 @@ func (c *Cache[V]) AdoptEdits() { c.adopts = c.raw }
 // Create is a Set with IfAbsent that does not read first, because Redis clients save sessions with it.
 // A ttl of 0 means the cache's own.
 func (c *Cache[V]) Create(ctx context.Context, key string, v V, ttl time.Duration) error {
-	var o writeOp
+	var o calls.WriteOp
 	opts := []SetOption{{ttl: ttl, hasTTL: ttl != 0}}
 	if err := c.prepareSet(ctx, key, v, IfAbsent().only, opts, &o); err != nil {
 		return err
 	}
-	o.claims = false
-	return c.n.write(ctx, &o)
+	o.Claims = false
+	return c.n.calls.Write(ctx, &o)
 }
 
 // Sets is the writes of a SetMany, for a caller that gets them one by one. The zero value has none.
-type Sets struct{ batch *batch }
+type Sets struct{ batch *calls.Batch }
 
 // Add adds a Set. The cache must be the same until Run. A ttl of 0 means the cache's own. The result is in *err
 // once Run has returned.
 func (s *Sets) Add(ctx context.Context, c *Cache[[]byte], key string, value []byte, ttl time.Duration, err *error) {
 	if s.batch == nil {
-		s.batch = c.n.newBatch(batchWrites)
+		s.batch = c.n.calls.NewBatch(calls.BatchWrites)
 	}
 	opts := []SetOption{{ttl: ttl, hasTTL: ttl != 0}}
 	c.addSet(ctx, s.batch, key, value, opts, err)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 )
@@ -54,7 +55,7 @@ func (c *Cache[V]) Staying() bool { return c.n.errands.Open() && !c.n.Gate.Shut.
 func (c *Cache[V]) Go(f func(context.Context)) bool { return c.n.errands.Go(c.n.tasks, f) }
 
 // IsUnproved reports whether a write was refused after a failover, although its first attempt may have taken effect.
-func IsUnproved(err error) bool { return errors.Is(err, errUnproved) }
+func IsUnproved(err error) bool { return errors.Is(err, calls.ErrUnproved) }
 
 // CountPostponed adds to CacheStats.Postponed.
 func (c *Cache[V]) CountPostponed() { c.known().Counts.Postponed.Add(1) }

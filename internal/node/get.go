@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -12,7 +13,7 @@ import (
 
 // Get is documented at cluster.Cache.Get.
 func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
-	var f found
+	var f calls.Found
 	return c.get(ctx, key, c.loader, bareMiss, &f)
 }
 
@@ -26,7 +27,7 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 	}
 	l := c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil)
 	l.holdsRequest = !c.o.DetachGetOrLoad
-	var f found
+	var f calls.Found
 	return c.get(ctx, key, l, bareMiss, &f)
 }
 
@@ -40,13 +41,13 @@ const (
 
 // get looks into this node's memory first, and then asks the key's owner. With a loader it
 // loads what is not there. *f is zero before.
-func (c *Cache[V]) get(ctx context.Context, key string, l *loader, miss missKind, f *found) (v V, err error) {
+func (c *Cache[V]) get(ctx context.Context, key string, l *loader, miss missKind, f *calls.Found) (v V, err error) {
 	ns := c.namespace()
 	if ns.Number == registry.Unlisted { // saves a hit one call
 		ns = c.known()
 	}
 	hash := ns.Hasher.Hash(key)
-	if !c.n.hit(ns, hash, key, f) {
+	if !c.n.calls.Hit(ns, hash, key, f) {
 		if err = c.ask(ctx, ns, hash, key, l, miss, f); err != nil {
 			return v, err
 		}
@@ -63,49 +64,49 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loader, miss missKind
 
 // ask gets a key that is not in this node's memory. *f may have the rest of an attempt to find it
 // there.
-func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, miss missKind, f *found) error {
-	forUpdate := f.forUpdate
-	*f = found{}
+func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, miss missKind, f *calls.Found) error {
+	forUpdate := f.ForUpdate
+	*f = calls.Found{}
 	if err := c.n.Gate.Check(ctx, key); err != nil {
-		return countedUnless(forUpdate, ns, f, err)
+		return calls.CountedUnless(forUpdate, ns, f, err)
 	}
 	ctx, end := c.n.callbacks.Observe(ctx, callback.StepCall, "get", ns.Name)
-	o := reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Bare: l == nil && miss == bareMiss})
-	answered, err := c.n.readCopy(ctx, o, f)
+	o := calls.Reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Bare: l == nil && miss == bareMiss})
+	answered, err := c.n.calls.ReadCopy(ctx, o, f)
 	switch {
 	case answered:
-	case c.n.readWithOthers(ctx, o, f):
+	case c.n.calls.ReadWithOthers(ctx, o, f):
 		end.With(nil)
 		return nil
 	case l == nil:
-		err = c.n.readWithin(ctx, o, f, c.readTimeout())
+		err = c.n.calls.ReadWithin(ctx, o, f, c.readTimeout())
 	default:
 		err = c.loadAfter(ctx, o, l, f)
 		ns = c.namespace()
 	}
 	end.With(err)
-	return countedUnless(forUpdate || failure.IsRetried(ctx, err), ns, f, err)
+	return calls.CountedUnless(forUpdate || failure.IsRetried(ctx, err), ns, f, err)
 }
 
 // load loads a key that has no value, or only the one of the version over.
-func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loader, f *found) error {
-	return c.loadAfter(ctx, reading(nil, hash, key, codec.Want{Over: over}), l, f)
+func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loader, f *calls.Found) error {
+	return c.loadAfter(ctx, calls.Reading(nil, hash, key, codec.Want{Over: over}), l, f)
 }
 
 // loadAfter turns a read that was not sent into a load.
-func (c *Cache[V]) loadAfter(ctx context.Context, read *op, l *loader, f *found) error {
+func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loader, f *calls.Found) error {
 	ns, err := c.register()
 	if err != nil {
 		return err
 	}
-	o := reading(ns, read.hash, strings.Clone(read.key), codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: read.want.Over})
-	o.followed = read.followed
+	o := calls.Reading(ns, read.Hash, strings.Clone(read.Key), codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: read.Want.Over})
+	o.Followed = read.Followed
 	*f, err = c.n.load(ctx, o, l)
 	return err
 }
 
 // finish returns the value that was found. If the caller cannot use that, it counts as a miss.
-func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loader, f *found) (V, error) {
+func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loader, f *calls.Found) (V, error) {
 	v, err := c.value(hash, key, l, f)
 	if l != nil && needsCompletion(f) {
 		v = c.completeOne(ctx, hash, key, l, f, v)
@@ -129,36 +130,38 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loade
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
 	ns := c.known()
 	if err := c.n.Gate.Check(ctx, keys...); err != nil {
-		return nil, counted(ns, nil, err)
+		return nil, calls.Counted(ns, nil, err)
 	}
 	if c.loader != nil {
 		var err error
 		if ns, err = c.register(); err != nil {
-			return nil, counted(c.namespace(), nil, err)
+			return nil, calls.Counted(c.namespace(), nil, err)
 		}
 	}
 	values := make(map[string]V, len(keys))
 	r := c.readValues(ctx, ns, keys, values)
-	defer r.release()
+	defer r.Release()
 	if c.loader != nil && (c.o.TTLOf != nil || c.o.Fresh > 0) {
 		c.replaceEnded(ctx, r, values)
 	}
-	return values, c.n.cfg.Errors.KeysError(keys, r.errs)
+	return values, c.n.cfg.Errors.KeysError(keys, r.Errs)
 }
 
 // readValues adds the values of some keys to a map. The caller must release the result.
-func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys []string, values map[string]V) *manyRead {
-	var load func(context.Context, *manyRead, []int)
+func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys []string, values map[string]V) *calls.ManyRead {
+	var load func(context.Context, *calls.ManyRead, []int)
 	if c.loader != nil {
-		load = func(ctx context.Context, r *manyRead, missing []int) { c.n.loadMissing(ctx, r, missing, c.loader) }
+		load = func(ctx context.Context, r *calls.ManyRead, missing []int) {
+			c.n.loadMissing(ctx, r, missing, c.loader)
+		}
 	}
-	r := c.n.readMany(ctx, ns, keys, c.readTimeout(), load)
+	r := c.n.calls.ReadMany(ctx, ns, keys, c.readTimeout(), load)
 	var unusable []int
 	for i, key := range keys {
-		if r.errs[i] != nil {
+		if r.Errs[i] != nil {
 			continue
 		}
-		if v, err := c.value(r.hashes[i], key, c.loader, &r.got[i]); err == nil {
+		if v, err := c.value(r.Hashes[i], key, c.loader, &r.Got[i]); err == nil {
 			values[key] = v
 		} else {
 			unusable = append(unusable, i)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 )
@@ -46,15 +47,15 @@ func (c *Cache[V]) markLoaded(t *turn, value []byte) []byte {
 type lacking[V any] struct {
 	hash  uint64
 	key   string
-	found found
+	found calls.Found
 	value V
 }
 
 // needsCompletion reports whether a value that was decoded is incomplete, and a loader's.
-func needsCompletion(f *found) bool { return f.incompleteFrom != jsonvalue.Unknown }
+func needsCompletion(f *calls.Found) bool { return f.IncompleteFrom != jsonvalue.Unknown }
 
 // completeOne returns the completed value and changes *f, or else returns stored.
-func (c *Cache[V]) completeOne(ctx context.Context, hash uint64, key string, l *loader, f *found, stored V) V {
+func (c *Cache[V]) completeOne(ctx context.Context, hash uint64, key string, l *loader, f *calls.Found, stored V) V {
 	v := &lacking[V]{hash, key, *f, stored}
 	c.complete(ctx, l, []*lacking[V]{v})
 	*f = v.found
@@ -62,18 +63,18 @@ func (c *Cache[V]) completeOne(ctx context.Context, hash uint64, key string, l *
 }
 
 // completeMany completes the values of a GetMany.
-func (c *Cache[V]) completeMany(ctx context.Context, r *manyRead, values map[string]V) {
+func (c *Cache[V]) completeMany(ctx context.Context, r *calls.ManyRead, values map[string]V) {
 	var list []*lacking[V]
 	var indexes []int
-	for i, key := range r.keys {
-		if r.errs[i] == nil && needsCompletion(&r.got[i]) {
-			list = append(list, &lacking[V]{r.hashes[i], key, r.got[i], values[key]})
+	for i, key := range r.Keys {
+		if r.Errs[i] == nil && needsCompletion(&r.Got[i]) {
+			list = append(list, &lacking[V]{r.Hashes[i], key, r.Got[i], values[key]})
 			indexes = append(indexes, i)
 		}
 	}
 	c.complete(ctx, c.loader, list)
 	for j, v := range list {
-		r.got[indexes[j]], values[v.key] = v.found, v.value
+		r.Got[indexes[j]], values[v.key] = v.found, v.value
 	}
 }
 
@@ -86,8 +87,8 @@ func (c *Cache[V]) complete(ctx context.Context, l *loader, list []*lacking[V]) 
 		}
 		var joined, own []*completion
 		for _, v := range list {
-			o := reading(ns, v.hash, strings.Clone(v.key), codec.Want{Load: true, Over: v.found.Version})
-			private := v.found.incompleteFrom == jsonvalue.Reloaded && c.n.clock.Age(v.found.Version) < keepCompleted
+			o := calls.Reading(ns, v.hash, strings.Clone(v.key), codec.Want{Load: true, Over: v.found.Version})
+			private := v.found.IncompleteFrom == jsonvalue.Reloaded && c.n.clock.Age(v.found.Version) < keepCompleted
 			x, isNew := c.completions.join(o, private, c.n.clock.Uptime())
 			joined = append(joined, x)
 			if isNew {
@@ -121,12 +122,12 @@ func (c *Cache[V]) takeCompletion(ctx context.Context, l *loader, x *completion,
 		return false
 	}
 	if f.Version == 0 { // it was not stored, so a write must depend on the stored value
-		encoded, marked := f.Value, f.basis == markedBasis
+		encoded, marked := f.Value, f.Basis == markedBasis
 		f = v.found
 		if marked {
-			f.basis = markedBasis
+			f.Basis = markedBasis
 		}
-		f.Value, f.Decoded, f.incompleteFrom = encoded, nil, jsonvalue.Unknown
+		f.Value, f.Decoded, f.IncompleteFrom = encoded, nil, jsonvalue.Unknown
 	}
 	v.found, v.value = f, value
 	return needsCompletion(&f)

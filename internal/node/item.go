@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
@@ -15,56 +16,56 @@ type Item[V any] struct {
 	Value   V
 	Version Version
 	Expires time.Time
-	Source  Source
+	Source  calls.Source
 	Deleted bool
 }
 
 // Read is documented at cluster.Cache.Read.
 func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
-	return c.read(ctx, key, new(found))
+	return c.read(ctx, key, new(calls.Found))
 }
 
 // Find is Read for a caller that needs no version of a miss. So a backup may answer with one.
 func (c *Cache[V]) Find(ctx context.Context, key string) (Item[V], error) {
-	var f found
+	var f calls.Found
 	v, err := c.get(ctx, key, c.loader, bareMiss, &f)
 	return c.item(v, &f, err)
 }
 
 // read is Read. *f is zero before, and gets the encoded value.
-func (c *Cache[V]) read(ctx context.Context, key string, f *found) (Item[V], error) {
-	forUpdate := f.forUpdate
+func (c *Cache[V]) read(ctx context.Context, key string, f *calls.Found) (Item[V], error) {
+	forUpdate := f.ForUpdate
 	v, err := c.get(ctx, key, c.loader, versionedMiss, f)
-	if f.basis == markedBasis { // no write may depend on it
+	if f.Basis == markedBasis { // no write may depend on it
 		return c.item(v, f, err)
 	}
 	switch {
 	case c.loader != nil && failure.IsMiss(err) && c.marks == nil:
 		// The loader has found nothing. Only the key's owner knows what a write can depend on.
 		*f = c.miss(ctx, key)
-	case c.loader != nil && failure.IsMiss(err), err == nil && f.basis == unfitBasis:
+	case c.loader != nil && failure.IsMiss(err), err == nil && f.Basis == unfitBasis:
 		// A write must depend on a miss from before the load, or it could undo a Delete or a Change.
 		before := c.miss(ctx, key)
-		*f = found{forUpdate: forUpdate}
+		*f = calls.Found{ForUpdate: forUpdate}
 		v, err = c.get(ctx, key, c.loader, versionedMiss, f)
-		if failure.IsMiss(err) && f.basis != markedBasis {
+		if failure.IsMiss(err) && f.Basis != markedBasis {
 			*f = before
-		} else if err == nil && f.basis == unfitBasis {
-			f.basis = before.basis
+		} else if err == nil && f.Basis == unfitBasis {
+			f.Basis = before.Basis
 		}
 	}
 	return c.item(v, f, err)
 }
 
 // item returns what a read has learnt.
-func (c *Cache[V]) item(v V, f *found, err error) (Item[V], error) {
-	item := Item[V]{Value: v, Version: Version{f.basis}, Deleted: f.deleted}
+func (c *Cache[V]) item(v V, f *calls.Found, err error) (Item[V], error) {
+	item := Item[V]{Value: v, Version: Version{f.Basis}, Deleted: f.Deleted}
 	if err == nil {
-		if item.Source = f.source; f.source == (Source{}) {
-			item.Source.kind = f.Kind.String()
+		if item.Source = f.Source; f.Source == (calls.Source{}) {
+			item.Source.Kind = f.Kind.String()
 		}
 	}
-	if f.Version != 0 && f.basis != markedBasis {
+	if f.Version != 0 && f.Basis != markedBasis {
 		item.Version = Version{protocol.Basis{Entry: f.Version}}
 	}
 	if f.Expires != 0 {
@@ -79,11 +80,11 @@ func (c *Cache[V]) item(v V, f *found, err error) (Item[V], error) {
 
 // miss asks a key's owner about a key without a value. The result is zero if there is a value by
 // now, because the caller has not seen that.
-func (c *Cache[V]) miss(ctx context.Context, key string) (f found) {
+func (c *Cache[V]) miss(ctx context.Context, key string) (f calls.Found) {
 	ns := c.known()
-	o := reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL})
-	if err := c.n.readWithin(ctx, o, &f, c.readTimeout()); !failure.IsMiss(err) {
-		return found{}
+	o := calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL})
+	if err := c.n.calls.ReadWithin(ctx, o, &f, c.readTimeout()); !failure.IsMiss(err) {
+		return calls.Found{}
 	}
 	return f
 }

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/protocol"
@@ -48,9 +49,9 @@ func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error
 	ctx, cancel := requestctx.WithTimeout(ctx, c.n.cfg.RequestTimeout+c.n.Gate.TimeoutWith(ctx, c.WriteWait()))
 	defer cancel()
 	for { // a write of the key has come in between
-		var f found
+		var f calls.Found
 		ns := c.known()
-		tags, err := c.n.readWhole(ctx, ns, ns.Hasher.Hash(key), key, &f)
+		tags, err := c.n.calls.ReadWhole(ctx, ns, ns.Hasher.Hash(key), key, &f)
 		switch {
 		case err == nil && len(tags) == 0:
 			return c.addTags(ctx, key, &f)
@@ -67,26 +68,26 @@ func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error
 
 // addTags stores the bytes of a value again, with the same end and the tags of Options.Tags. It
 // returns these tags also if another write was faster, because the key had that value during the listing.
-func (c *Cache[V]) addTags(ctx context.Context, key string, f *found) ([]uint64, error) {
+func (c *Cache[V]) addTags(ctx context.Context, key string, f *calls.Found) ([]uint64, error) {
 	v, err := c.codec.Decode(slices.Clone(f.Value))
 	if err != nil {
 		c.CountUndecodable(errNoTags)
 		return nil, nil
 	}
-	var o writeOp
-	if err := c.buildWrite(ctx, codec.KindSet, key, []SetOption{Tags(c.o.Tags(key, v)...)}, &o); err != nil || len(o.write.Tags) == 0 {
+	var o calls.WriteOp
+	if err := c.buildWrite(ctx, codec.KindSet, key, []SetOption{Tags(c.o.Tags(key, v)...)}, &o); err != nil || len(o.Write.Tags) == 0 {
 		return nil, err
 	}
-	w := &o.write
+	w := &o.Write
 	w.Value, w.TTL, w.KeepsExpiry = f.Value, 0, true
 	w.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
 	if f.Expires != 0 {
 		w.TTL = max(f.Expires-c.n.clock.Uptime(), 1)
 	}
 	tags := w.Tags
-	switch err := c.n.write(ctx, &o); {
+	switch err := c.n.calls.Write(ctx, &o); {
 	case err == nil:
-		o.namespace.Counts.TagsBackfilled.Add(1)
+		o.Namespace.Counts.TagsBackfilled.Add(1)
 	case !errors.Is(err, failure.ErrChanged):
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -51,7 +52,7 @@ func (n *Node) pageFrom(ctx context.Context, ns *registry.Namespace, from codec.
 // failedListing counts the error of a listing, if there is one, and returns it.
 func failedListing(ctx context.Context, ns *registry.Namespace, err error) error {
 	if err != nil && !errors.Is(err, context.Canceled) && !failure.IsRetried(ctx, err) {
-		countFailedRead(ns, err)
+		calls.CountFailedRead(ns, err)
 	}
 	return err
 }

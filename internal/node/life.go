@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -31,9 +32,9 @@ func (c *Cache[V]) lifeOf(key string, v V, ttl time.Duration) time.Duration {
 }
 
 // limitLife applies Options.TTLOf to a write, unless its call has the option TTL.
-func (c *Cache[V]) limitLife(key string, v V, opts []SetOption, o *writeOp) {
+func (c *Cache[V]) limitLife(key string, v V, opts []SetOption, o *calls.WriteOp) {
 	if c.o.TTLOf != nil && !hasTTL(opts) {
-		c.n.bound(o, c.lifeOf(key, v, o.write.TTL))
+		c.n.calls.Bound(o, c.lifeOf(key, v, o.Write.TTL))
 	}
 }
 
@@ -42,26 +43,26 @@ func (c *Cache[V]) limitEdit(key string, v V, w *result) {
 	if c.o.TTLOf == nil {
 		return
 	}
-	life := c.lifeOf(key, v, w.write.TTL)
+	life := c.lifeOf(key, v, w.Write.TTL)
 	end := time.Now().Add(life)
 	if w.expires.IsZero() || end.Before(w.expires) {
-		w.expires, w.write.KeepsExpiry = end, false
+		w.expires, w.Write.KeepsExpiry = end, false
 	}
-	c.n.bound(&w.writeOp, max(time.Until(w.expires), protocol.AtOnce))
+	c.n.calls.Bound(&w.WriteOp, max(time.Until(w.expires), protocol.AtOnce))
 }
 
 // hasEnded reports whether a value has expired since the call has got it. One that was never kept does not count.
-func hasEnded(f *found, now time.Duration) bool {
-	return f.Expires != 0 && now >= f.Expires && f.basis != unfitBasis
+func hasEnded(f *calls.Found, now time.Duration) bool {
+	return f.Expires != 0 && now >= f.Expires && f.Basis != unfitBasis
 }
 
 // replaceEnded reads those keys of a GetMany once more whose values have expired while it waited for loaders.
-func (c *Cache[V]) replaceEnded(ctx context.Context, r *manyRead, values map[string]V) {
+func (c *Cache[V]) replaceEnded(ctx context.Context, r *calls.ManyRead, values map[string]V) {
 	var keys []string
 	var indexes []int
 	now := c.n.clock.Uptime()
-	for i, key := range r.keys {
-		if r.errs[i] == nil && hasEnded(&r.got[i], now) {
+	for i, key := range r.Keys {
+		if r.Errs[i] == nil && hasEnded(&r.Got[i], now) {
 			keys, indexes = append(keys, key), append(indexes, i)
 			delete(values, key)
 		}
@@ -69,9 +70,9 @@ func (c *Cache[V]) replaceEnded(ctx context.Context, r *manyRead, values map[str
 	if len(keys) == 0 {
 		return
 	}
-	again := c.readValues(ctx, r.namespace, keys, values)
-	defer again.release()
+	again := c.readValues(ctx, r.Namespace, keys, values)
+	defer again.Release()
 	for j, i := range indexes {
-		r.errs[i] = again.errs[j]
+		r.Errs[i] = again.Errs[j]
 	}
 }

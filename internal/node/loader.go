@@ -49,7 +49,7 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(context.Context, []string) (map[string]V, error)) func(string) (V, error) {
 	keys := make([]string, len(turns))
 	for i, t := range turns {
-		keys[i] = t.key
+		keys[i] = t.Key
 	}
 	var values map[string]V
 	err := c.n.callbacks.Call("LoadMany", func() (err error) {
@@ -71,7 +71,7 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(contex
 // fill returns the result of a turn. It calls functions of the application, which may panic.
 func (c *Cache[V]) fill(ctx context.Context, t *turn, name string, get func(key string) (V, error)) (r loaded) {
 	r.err = c.n.callbacks.Call(name, func() error {
-		v, err := get(t.key)
+		v, err := get(t.Key)
 		if err == nil {
 			r.unfit = c.encodeLoaded(ctx, t, v, &r)
 		}
@@ -84,7 +84,7 @@ func (c *Cache[V]) fill(ctx context.Context, t *turn, name string, get func(key 
 // callers get the value as later readers decode it. If that is impossible, they get v itself.
 func (c *Cache[V]) encodeLoaded(ctx context.Context, t *turn, v V, r *loaded) (err error) {
 	now := c.n.clock.Uptime()
-	if ttl := c.lifetime(t.key, v); ttl > 0 {
+	if ttl := c.lifetime(t.Key, v); ttl > 0 {
 		r.Expires = now + ttl
 	}
 	r.Decoded = v
@@ -99,7 +99,7 @@ func (c *Cache[V]) encodeLoaded(ctx context.Context, t *turn, v V, r *loaded) (e
 	r.Value = c.markLoaded(t, r.Value)
 	named, err := c.tagsToKeep(ctx, t, v)
 	r.lacksTags = err != nil
-	if r.tags, err = c.tagsOf(t.namespace, t.key, v, named); err != nil {
+	if r.tags, err = c.tagsOf(t.Namespace, t.Key, v, named); err != nil {
 		return err
 	}
 	return c.n.Gate.CheckValue(len(r.Value))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -71,13 +72,13 @@ func (c *Cache[V]) namedTags(ns *registry.Namespace, key string, value []byte, t
 // tagsToKeep asks the owner for the named tags of the value that a turn is to replace. If the key has another
 // value by now, the owner refuses the turn's result.
 func (c *Cache[V]) tagsToKeep(ctx context.Context, t *turn, next V) ([]uint64, error) {
-	if t.want.Over == 0 || t.number == 0 {
+	if t.Want.Over == 0 || t.Number == 0 {
 		return nil, nil
 	}
-	var old found // it comes with the tags and may be large, so this read has the whole RequestTimeout
-	tags, err := c.n.readWhole(context.WithoutCancel(ctx), t.namespace, t.hash, t.key, &old)
+	var old calls.Found // it comes with the tags and may be large, so this read has the whole RequestTimeout
+	tags, err := c.n.calls.ReadWhole(context.WithoutCancel(ctx), t.Namespace, t.Hash, t.Key, &old)
 	if err != nil && !failure.IsMiss(err) {
 		return nil, err
 	}
-	return c.namedTags(t.namespace, t.key, old.Value, tags, next), nil
+	return c.namedTags(t.Namespace, t.Key, old.Value, tags, next), nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/asks"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
@@ -74,21 +75,17 @@ type Node struct {
 	callbacks *callback.Runner
 	HotKeys   *hotkeys.Counter
 	Asks      *asks.Services
+	calls     *calls.Engine
 
 	// For the application's calls.
 	types   sync.Map // by name: the reflect.Type of a cache's values
 	onLeave sync.Map // its keys are the functions of OnLeave
 	waits   *waits
 	revoked latency.Histogram
-	buffers codec.Buffers
-	many    sync.Pool  // of *manyRead
-	locals  sync.Pool  // of server.LocalCall
-	batches sync.Pool  // of *batch
 	setting sync.Mutex // held by SetSecrets
 
 	failedTurns failedTurns
 	private     privateQueries
-	flights     flights
 	removals    removalQueue // of keys, and of clears that the protocol goes on with
 	sweeps      removalQueue // apart, so that a long one holds up no key
 
@@ -141,8 +138,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	}
 	n.sweeps.serial = true
 	n.waits = newWaits(n)
-	n.failedTurns.errs = newRecent[turnID, error]()
-	n.locals.New = func() any { return make(server.LocalCall, 1) }
+	n.failedTurns.errs = newRecent[calls.TurnID, error]()
 	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake, ByLoader: protocol.ByLoader})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)
@@ -152,7 +148,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	n.shared = &protocol.Shared{
 		Self: n.id, Memory: n.store, Generations: n.caches, Clock: n.clock, Readers: &n.leases,
 		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases, Extensions: &n.leases.Extensions,
-		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / writeShare),
+		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / calls.WriteShare),
 		SyncBytes: syncBytes, Tombstone: tombstone, Resend: resend, Fenced: cfg.Fence > 0, Revoked: n.revoked.Add,
 		Admits: n.store.Admits, MarksLoads: true, Ends: n.ends,
 	}
@@ -160,6 +156,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 		n.shared.Generations = ownersDecide{n.caches}
 	}
 	n.connectParts(credentials)
+	n.connectCallers()
 	n.Asks.HandleAtOnce(permitService, n.onPermit)
 	n.Asks.Handle(namesService, n.onCacheNames)
 	n.Asks.Handle(endLoadsService, n.onEndLoads)
@@ -241,7 +238,19 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
 		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
 		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
-		CheckValue: n.Gate.CheckValue, DeleteAgain: n.deleteAgain, Ask: n.Asks.OnAsk, Service: n.onService, Observe: observeServe,
+		CheckValue: n.Gate.CheckValue, Ask: n.Asks.OnAsk, Service: n.onService, Observe: observeServe,
+		DeleteAgain: func(ref cache.Ref, only protocol.Condition) { n.calls.DeleteAgain(ref, only) },
+	})
+}
+
+// connectCallers makes the layers of the application's calls, from the bottom to the top.
+func (n *Node) connectCallers() {
+	cfg := &n.cfg
+	n.calls = calls.New(calls.Config{
+		Errors: cfg.Errors, ExtendsNear: cfg.ExtendsNear, Budget: cfg.Memory, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
+		Authority: n.authority, Caches: n.caches, Callbacks: n.callbacks, Clock: n.clock, Follower: n.follower, Gate: n.Gate,
+		HotKeys: n.HotKeys, ID: n.id, Log: n.log, Members: n.members, Memory: &n.memory, Server: n.server, Slots: n.slots, Store: n.store,
+		Tasks: n.tasks,
 	})
 }
 

@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"slices"
+
+	"github.com/peercache/peercache/internal/node/calls"
 )
 
 // refreshOne returns old, unless a refresh within the call replaces it or outlasts it.
-func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *loader, f *found, old V) (none V, _ error) {
+func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *loader, f *calls.Found, old V) (none V, _ error) {
 	list := c.refreshes.claimRefresh(nil, c.known(), hash, key, f.Version)
 	if c.refreshes.refreshInBackground(ctx, l, list) {
 		return old, nil
@@ -29,14 +31,14 @@ func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *l
 
 // refreshMany refreshes the values of a GetMany if one of them is due. It includes those that are due
 // soon, which would each need a query of their own.
-func (c *Cache[V]) refreshMany(ctx context.Context, read *manyRead, values map[string]V) {
-	if c.o.Fresh == 0 || !slices.ContainsFunc(read.got, func(f found) bool { return c.refreshes.isStale(&f) }) {
+func (c *Cache[V]) refreshMany(ctx context.Context, read *calls.ManyRead, values map[string]V) {
+	if c.o.Fresh == 0 || !slices.ContainsFunc(read.Got, func(f calls.Found) bool { return c.refreshes.isStale(&f) }) {
 		return
 	}
 	var list []*load
-	for i, key := range read.keys {
-		if read.errs[i] == nil && c.refreshes.isOlder(&read.got[i], c.o.Fresh-c.o.Fresh/10) {
-			list = c.refreshes.claimRefresh(list, c.known(), read.hashes[i], key, read.got[i].Version)
+	for i, key := range read.Keys {
+		if read.Errs[i] == nil && c.refreshes.isOlder(&read.Got[i], c.o.Fresh-c.o.Fresh/10) {
+			list = c.refreshes.claimRefresh(list, c.known(), read.Hashes[i], key, read.Got[i].Version)
 		}
 	}
 	if c.refreshes.refreshInBackground(ctx, c.loader, list) {
@@ -48,22 +50,22 @@ func (c *Cache[V]) refreshMany(ctx context.Context, read *manyRead, values map[s
 		if !r.replaces() {
 			continue
 		}
-		replaced[r.key] = r
+		replaced[r.Key] = r
 		if r.err != nil {
-			delete(values, r.key)
-		} else if v, err := c.value(r.hash, r.key, c.loader, &r.found); err == nil {
-			values[r.key] = v
+			delete(values, r.Key)
+		} else if v, err := c.value(r.Hash, r.Key, c.loader, &r.found); err == nil {
+			values[r.Key] = v
 		}
 	}
-	for i, key := range read.keys {
+	for i, key := range read.Keys {
 		if r := replaced[key]; r != nil {
-			read.got[i] = r.found
+			read.Got[i] = r.found
 		}
 	}
 }
 
 // refreshWithoutWait refreshes a value if it is due, and if that is possible in the background.
-func (c *Cache[V]) refreshWithoutWait(ctx context.Context, hash uint64, key string, f *found) {
+func (c *Cache[V]) refreshWithoutWait(ctx context.Context, hash uint64, key string, f *calls.Found) {
 	if c.loader == nil || !c.refreshes.isStale(f) {
 		return
 	}

@@ -79,23 +79,23 @@ func (p *refreshes) release(list []*load) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range list {
-		delete(p.claimed, r.hash)
+		delete(p.claimed, r.Hash)
 	}
 }
 
 // finish gives back a claim after an attempt, and begins the pause.
 func (p *refreshes) finish(r *load, failed bool) {
 	if failed {
-		count := r.namespace.Counts.RefreshFailures.Add(1)
+		count := r.Namespace.Counts.RefreshFailures.Add(1)
 		p.log.Warn("cluster: a refresh has failed, so the old value is still served",
-			"cache", r.namespace.Name, "count", count, "cause", causeWithoutKey(r.err))
+			"cache", r.Namespace.Name, "count", count, "cause", causeWithoutKey(r.err))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.claimed, r.hash)
-	pause, _ := p.pauses.Peek(r.hash)
-	if !protocol.SameAge(pause.version, r.want.Over) {
-		pause = refreshPause{version: r.want.Over}
+	delete(p.claimed, r.Hash)
+	pause, _ := p.pauses.Peek(r.Hash)
+	if !protocol.SameAge(pause.version, r.Want.Over) {
+		pause = refreshPause{version: r.Want.Over}
 	}
 	length := patience // another node may be loading
 	if failed {
@@ -103,7 +103,7 @@ func (p *refreshes) finish(r *load, failed bool) {
 		length = max(length, pause.backoff)
 	}
 	pause.until = p.n.clock.Uptime() + length
-	p.pauses.Add(r.hash, pause)
+	p.pauses.Add(r.Hash, pause)
 }
 
 // causeWithoutKey describes a loader's error for the log. Its text may have a key or a value, so only

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -24,13 +25,13 @@ import (
 func (r *load) replaces() bool { return r.turn != nil && (r.err == nil || failure.IsMiss(r.err)) }
 
 // isStale reports whether a value is due for a refresh. p may be nil.
-func (p *refreshes) isStale(f *found) bool {
+func (p *refreshes) isStale(f *calls.Found) bool {
 	return p != nil && p.isOlder(f, spread(p.fresh, f.Version))
 }
 
 // isOlder reports whether a value has that age, and was not just loaded for the caller.
-func (p *refreshes) isOlder(f *found, age time.Duration) bool {
-	return f.Version != 0 && p.n.clock.Age(f.Version) > age && f.source != sourceLoaded
+func (p *refreshes) isOlder(f *calls.Found, age time.Duration) bool {
+	return f.Version != 0 && p.n.clock.Age(f.Version) > age && f.Source != calls.SourceLoaded
 }
 
 // spread shortens a time by up to a tenth, by the entry's version. So values that came together
@@ -44,8 +45,8 @@ func (p *refreshes) claimRefresh(list []*load, ns *registry.Namespace, hash uint
 	if !p.claim(hash) {
 		return list
 	}
-	o := reading(ns, hash, strings.Clone(key), codec.Want{Load: true, Over: version, Due: true})
-	return append(list, &load{op: *o})
+	o := calls.Reading(ns, hash, strings.Clone(key), codec.Want{Load: true, Over: version, Due: true})
+	return append(list, &load{Op: *o})
 }
 
 // refreshInBackground starts refreshes. If their loader must not outlive the call, it does nothing and returns false.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -48,7 +49,7 @@ func (n *Node) beginRemoval(what outdated) removalStart {
 
 // goesOnAfter reports whether the node goes on with a call that has ended like this.
 func (n *Node) goesOnAfter(start removalStart, err error) bool {
-	if err == nil || start.wall.IsZero() || errors.Is(err, errUncounted) {
+	if err == nil || start.wall.IsZero() || errors.Is(err, calls.ErrUncounted) {
 		return false
 	}
 	_, partial := n.cfg.Errors.AsPartial(err)
@@ -104,8 +105,8 @@ const maxRemovalRaces = 4
 func (n *Node) removeOutdated(ctx context.Context, ns *registry.Namespace, key string, what outdated) (err error) {
 	hash := ns.Hasher.Hash(key)
 	for range maxRemovalRaces {
-		var f found
-		if _, err := n.readWhole(ctx, ns, hash, key, &f); err != nil && !failure.IsMiss(err) {
+		var f calls.Found
+		if _, err := n.calls.ReadWhole(ctx, ns, hash, key, &f); err != nil && !failure.IsMiss(err) {
 			return err
 		}
 		upgraded := n.members.View().Compat.Removals()
@@ -116,10 +117,10 @@ func (n *Node) removeOutdated(ctx context.Context, ns *registry.Namespace, key s
 		if isLater && !protocol.ByLoader(f.Version) {
 			return nil
 		}
-		f.basis.Entry = f.Version
-		o := deleting(ns, hash, key, 0)
-		w := protocol.WriteCall{If: protocol.UnchangedSince(f.basis), Expires: what.keepsDeleted && upgraded}
-		_, err = n.sendToOwner(ctx, &o, &w, new(protocol.Answer))
+		f.Basis.Entry = f.Version
+		o := calls.Deleting(ns, hash, key, 0)
+		w := protocol.WriteCall{If: protocol.UnchangedSince(f.Basis), Expires: what.keepsDeleted && upgraded}
+		_, err = n.calls.SendToOwner(ctx, &o, &w, new(protocol.Answer))
 		if !errors.Is(err, failure.ErrChanged) {
 			break
 		}

@@ -44,5 +44,5 @@ func (c *Cache[V]) CountRefused(why error) {
 	}
 	ns.Counts.Writes.Add(1)
 	ns.Counts.Refused.Add(1)
-	c.n.noteDeleted(ns, errors.Is(why, failure.ErrDeleted) && !errors.Is(why, failure.ErrMaybeDeleted))
+	c.n.calls.NoteDeleted(ns, errors.Is(why, failure.ErrDeleted) && !errors.Is(why, failure.ErrMaybeDeleted))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -18,7 +19,7 @@ type Write[V any] struct {
 
 // SetMany is documented at cluster.Cache.SetMany. write returns each of its count writes.
 func (c *Cache[V]) SetMany(ctx context.Context, count int, write func(i int) Write[V]) error {
-	b := c.n.newBatch(batchWrites)
+	b := c.n.calls.NewBatch(calls.BatchWrites)
 	for i := range count {
 		w := write(i)
 		c.addSet(ctx, b, w.Key, w.Value, w.Options, w.Err)
@@ -41,12 +42,12 @@ func (c *Cache[V]) SetMany(ctx context.Context, count int, write func(i int) Wri
 }
 
 // addSet adds a Set to a batch. If that is full or has the key already, its writes are carried out first.
-func (c *Cache[V]) addSet(ctx context.Context, b *batch, key string, v V, opts []SetOption, err *error) {
-	if !b.hasRoomFor(c.namespace().Hasher.Hash(key)) {
-		b.sendAndWait(ctx)
+func (c *Cache[V]) addSet(ctx context.Context, b *calls.Batch, key string, v V, opts []SetOption, err *error) {
+	if !b.HasRoomFor(c.namespace().Hasher.Hash(key)) {
+		b.SendAndWait(ctx)
 	}
 	step := codec.KindName(codec.KindSet) // an Observer sees each write as a Set
-	b.addWrite(step, err, func(o *writeOp) error {
+	b.AddWrite(step, err, func(o *calls.WriteOp) error {
 		return c.prepareSet(ctx, key, v, protocol.Condition{}, opts, o)
 	})
 }

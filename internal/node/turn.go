@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -42,10 +43,10 @@ var (
 // turn is a run of a loader for a key. Its number is from the owner. Without one, the result is not
 // stored.
 type turn struct {
-	op
-	grant
+	calls.Op
+	calls.Grant
 	done   chan struct{} // closed when found and err are set
-	found  found
+	found  calls.Found
 	err    error
 	waited atomic.Bool // a read waits for it, or did
 	ending atomic.Bool // it has its result, or was abandoned
@@ -59,30 +60,30 @@ type turn struct {
 }
 
 // newTurn returns a turn without a number.
-func newTurn(o op) *turn { return &turn{op: o, done: make(chan struct{})} }
+func newTurn(o calls.Op) *turn { return &turn{Op: o, done: make(chan struct{})} }
 
 // grantedTurn returns the turn that the owner has given in its answer to the read o, or nil.
-func grantedTurn(o op, f *found) *turn {
-	if f.grant == nil {
+func grantedTurn(o calls.Op, f *calls.Found) *turn {
+	if f.Grant == nil {
 		return nil
 	}
-	return &turn{op: o, grant: *f.grant, done: make(chan struct{})}
+	return &turn{Op: o, Grant: *f.Grant, done: make(chan struct{})}
 }
 
 // asked is the result of a read with a loader, or else the turn that will have it.
 type asked struct {
-	found
+	calls.Found
 	turn *turn
 }
 
 // wait returns the result, if it comes before ctx ends.
-func (t *turn) wait(ctx context.Context, n *Node) (found, error) {
+func (t *turn) wait(ctx context.Context, n *Node) (calls.Found, error) {
 	shared := t.waited.Swap(true)
 	if shared {
-		t.namespace.Counts.LoadsShared.Add(1)
+		t.Namespace.Counts.LoadsShared.Add(1)
 	}
 	if !t.await(ctx, n) {
-		return found{}, n.Gate.Ended(ctx)
+		return calls.Found{}, n.Gate.Ended(ctx)
 	}
 	if t.private != nil {
 		return t.awaitPrivate(ctx, n, shared)
@@ -101,13 +102,13 @@ func (t *turn) await(ctx context.Context, n *Node) bool {
 }
 
 // result is what a read gets of a turn that has ended. shared says that the loader has run for another read.
-func (t *turn) result(ctx context.Context, n *Node, shared bool) (found, error) {
+func (t *turn) result(ctx context.Context, n *Node, shared bool) (calls.Found, error) {
 	closed := n.tasks.Context().Err() != nil
 	if closed && errors.Is(t.err, context.Canceled) { // Close cancels the loader
-		return found{}, n.Gate.Ended(ctx)
+		return calls.Found{}, n.Gate.Ended(ctx)
 	}
 	if shared && errors.Is(t.err, errHung) || errors.Is(t.err, errCallerLeft) {
-		return found{}, n.cfg.Errors.NewLoad(errHung.Error())
+		return calls.Found{}, n.cfg.Errors.NewLoad(errHung.Error())
 	}
 	return t.found, t.err
 }
@@ -126,16 +127,16 @@ func (t *turn) over() bool {
 //
 // If the loader of another reader hangs, it starts over, but not for ever. It goes by the time,
 // because a reader that waits in Turns for another request does not hear how a run has ended.
-func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
-	begun, hung := n.clock.Uptime(), o.namespace.Hung.Load()
+func (n *Node) load(ctx context.Context, o *calls.Op, l *loader) (calls.Found, error) {
+	begun, hung := n.clock.Uptime(), o.Namespace.Hung.Load()
 	givesUp := func() bool {
-		return o.namespace.Hung.Load() != hung && (n.clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= l.timeout
+		return o.Namespace.Hung.Load() != hung && (n.clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= l.timeout
 	}
 	by := &caller{loader: l, n: n}
 	defer by.leave()
 	for {
 		f, err := n.loadOnce(ctx, o, by, givesUp)
-		returned := f.source == sourceLoaded // by a loader, which may pass on the error of another cache
+		returned := f.Source == calls.SourceLoaded // by a loader, which may pass on the error of another cache
 		if returned || !n.cfg.Errors.EndedWith(err, errHung) || givesUp() {
 			return f, err
 		}
@@ -143,50 +144,50 @@ func (n *Node) load(ctx context.Context, o *op, l *loader) (found, error) {
 }
 
 // loadOnce is load until one run of a loader has ended.
-func (n *Node) loadOnce(ctx context.Context, o *op, by *caller, givesUp func() bool) (found, error) {
+func (n *Node) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp func() bool) (calls.Found, error) {
 	if ctx.Err() != nil { // it may have waited too long for its turn
-		return found{}, n.Gate.Ended(ctx)
+		return calls.Found{}, n.Gate.Ended(ctx)
 	}
 	f, err := n.askTurn(ctx, *o, by)
 	for wait := gate.FirstRetry; ; wait = min(2*wait, gate.LastRetry) {
 		switch {
 		case ctx.Err() != nil || n.tasks.Context().Err() != nil:
-			return found{}, n.Gate.Ended(ctx)
+			return calls.Found{}, n.Gate.Ended(ctx)
 		case f.turn != nil:
 			return f.turn.wait(ctx, n)
-		case !f.loading:
-			if f.source == sourceLoaded { // on another node
-				o.namespace.Counts.LoadsShared.Add(1)
+		case !f.Loading:
+			if f.Source == calls.SourceLoaded { // on another node
+				o.Namespace.Counts.LoadsShared.Add(1)
 			}
-			return f.found, err
+			return f.Found, err
 		case givesUp():
-			return found{}, n.cfg.Errors.NewLoad(errHung.Error())
-		case o.want.Over != 0: // the owner answers at once
+			return calls.Found{}, n.cfg.Errors.NewLoad(errHung.Error())
+		case o.Want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, wait)
 		}
-		awaited, waiting := f.awaited, *o
-		o.followed = 0 // it shortens only the first wait
+		awaited, waiting := f.Awaited, *o
+		o.Followed = 0 // it shortens only the first wait
 		by.detach(ctx)
-		f, err = tasks.Share(ctx, &o.namespace.Turns, o.key, func() (asked, error) { return n.awaitTurn(waiting, by, awaited) })
-		if err == nil && !f.loading {
+		f, err = tasks.Share(ctx, &o.Namespace.Turns, o.Key, func() (asked, error) { return n.awaitTurn(waiting, by, awaited) })
+		if err == nil && !f.Loading {
 			continue
 		}
-		if err := n.sharedFailure(o.namespace, awaited); err != nil {
-			return found{source: sourceLoaded}, err
+		if err := n.sharedFailure(o.Namespace, awaited); err != nil {
+			return calls.Found{Source: calls.SourceLoaded}, err
 		}
-		if f.awaited == nil { // the owner was not asked
-			f.awaited = awaited
+		if f.Awaited == nil { // the owner was not asked
+			f.Awaited = awaited
 		}
 	}
 }
 
 // awaitTurn waits at the owner for another reader's turn, for all readers of this node. If there is no need
 // for that any more, it says that the load goes on. Then each reader decides for itself.
-func (n *Node) awaitTurn(o op, by *caller, awaited *turnID) (asked, error) {
+func (n *Node) awaitTurn(o calls.Op, by *caller, awaited *calls.TurnID) (asked, error) {
 	if by.hasLeft() || n.failedTurns.errorOf(*awaited) != nil {
-		return asked{found: found{loading: true}}, nil
+		return asked{Found: calls.Found{Loading: true}}, nil
 	}
-	o.want.Wait = true
+	o.Want.Wait = true
 	f, err := n.askTurn(context.WithoutCancel(by.values), o, by)
 	text, failed := n.cfg.Errors.AsLoad(err)
 	if failure.IsMiss(err) || failed && text != errHung.Error() && text != errUnfit.Error() {
@@ -196,7 +197,7 @@ func (n *Node) awaitTurn(o op, by *caller, awaited *turnID) (asked, error) {
 }
 
 // sharedFailure returns the error of the turn that a reader has waited for, or nil.
-func (n *Node) sharedFailure(ns *registry.Namespace, awaited *turnID) error {
+func (n *Node) sharedFailure(ns *registry.Namespace, awaited *calls.TurnID) error {
 	if awaited == nil {
 		return nil
 	}
@@ -209,10 +210,10 @@ func (n *Node) sharedFailure(ns *registry.Namespace, awaited *turnID) error {
 
 // askTurn asks the owner for the value or the turn. If the owner is silent, or cannot pass on
 // the value, it loads without a turn.
-func (n *Node) askTurn(ctx context.Context, o op, by *caller) (asked, error) {
+func (n *Node) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, error) {
 	f, err := n.askOwner(ctx, &o, by)
 	if n.cfg.Errors.EndedWith(err, errHung) {
-		o.namespace.Hung.Add(1)
+		o.Namespace.Hung.Add(1)
 	}
 	alone := errors.Is(err, failure.ErrUnavailable) || n.cfg.Errors.EndedWith(err, errUnfit)
 	if !alone || ctx.Err() != nil || n.tasks.Context().Err() != nil {
@@ -224,7 +225,7 @@ func (n *Node) askTurn(ctx context.Context, o op, by *caller) (asked, error) {
 		n.startTurns(by, t)
 		return asked{turn: t}, nil
 	}
-	return tasks.Share(ctx, &o.namespace.Alone, o.key, func() (asked, error) {
+	return tasks.Share(ctx, &o.Namespace.Alone, o.Key, func() (asked, error) {
 		t := newTurn(o)
 		n.startTurns(by, t)
 		<-t.done
@@ -233,12 +234,12 @@ func (n *Node) askTurn(ctx context.Context, o op, by *caller) (asked, error) {
 }
 
 // askOwner asks the owner, and starts the loader if this node has the turn.
-func (n *Node) askOwner(ctx context.Context, o *op, by *caller) (f asked, err error) {
+func (n *Node) askOwner(ctx context.Context, o *calls.Op, by *caller) (f asked, err error) {
 	limit := patienceOf(ctx)
-	asking, cancel := requestctx.WithTimeout(ctx, max(limit-o.followed, limit/2))
+	asking, cancel := requestctx.WithTimeout(ctx, max(limit-o.Followed, limit/2))
 	defer cancel()
-	err = n.read(asking, o, &f.found)
-	f.turn = grantedTurn(*o, &f.found)
+	err = n.calls.Read(asking, o, &f.Found)
+	f.turn = grantedTurn(*o, &f.Found)
 	if f.turn != nil {
 		by.detach(ctx)
 		n.startTurns(by, f.turn)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/requestctx"
@@ -13,10 +14,10 @@ import (
 
 // load is one key of such a batch. Its key is a copy.
 type load struct {
-	op
-	turn   *turn // nil: this node has not got it
-	singly bool  // without a turn, it goes on like a single read with a loader
-	found  found // the owner's answer, and then the result
+	calls.Op
+	turn   *turn       // nil: this node has not got it
+	singly bool        // without a turn, it goes on like a single read with a loader
+	found  calls.Found // the owner's answer, and then the result
 	err    error
 }
 
@@ -24,11 +25,11 @@ type load struct {
 func (n *Node) askForTurns(ctx context.Context, batch []*load) {
 	gate.Each(len(batch), func(i int) {
 		x := batch[i]
-		x.found = found{}
-		if o := x.op; ctx.Err() == nil {
-			_ = n.read(ctx, &o, &x.found)
+		x.found = calls.Found{}
+		if o := x.Op; ctx.Err() == nil {
+			_ = n.calls.Read(ctx, &o, &x.found)
 		}
-		x.turn = grantedTurn(x.op, &x.found)
+		x.turn = grantedTurn(x.Op, &x.found)
 	})
 }
 
@@ -50,9 +51,9 @@ func (n *Node) runBatch(ctx context.Context, by *caller, batch []*load, done fun
 	}
 	gate.Each(len(single), func(i int) {
 		x := single[i]
-		x.err = n.sharedFailure(x.namespace, x.found.awaited)
+		x.err = n.sharedFailure(x.Namespace, x.found.Awaited)
 		if x.err == nil {
-			x.found, x.err = n.load(ctx, &x.op, by.loader)
+			x.found, x.err = n.load(ctx, &x.Op, by.loader)
 		}
 	})
 	for i, x := range batch {
@@ -64,19 +65,19 @@ func (n *Node) runBatch(ctx context.Context, by *caller, batch []*load, done fun
 }
 
 // loadMissing loads the keys of a GetMany that have no value. The owners have said which of them this node is to load.
-func (n *Node) loadMissing(ctx context.Context, r *manyRead, missing []int, l *loader) {
+func (n *Node) loadMissing(ctx context.Context, r *calls.ManyRead, missing []int, l *loader) {
 	var batch []*load
 	var indexes []int
 	for _, i := range missing {
-		f := &r.got[i]
-		ownerSilent := ctx.Err() == nil && errors.Is(r.errs[i], failure.ErrUnavailable)
-		if !ownerSilent && f.grant == nil && !f.loading {
+		f := &r.Got[i]
+		ownerSilent := ctx.Err() == nil && errors.Is(r.Errs[i], failure.ErrUnavailable)
+		if !ownerSilent && f.Grant == nil && !f.Loading {
 			continue
 		}
-		x := &load{op: r.op(i), singly: true, found: *f}
-		x.turn = grantedTurn(x.op, f)
+		x := &load{Op: r.Op(i), singly: true, found: *f}
+		x.turn = grantedTurn(x.Op, f)
 		if ownerSilent {
-			x.turn = newTurn(x.op)
+			x.turn = newTurn(x.Op)
 		}
 		batch, indexes = append(batch, x), append(indexes, i)
 	}
@@ -84,11 +85,11 @@ func (n *Node) loadMissing(ctx context.Context, r *manyRead, missing []int, l *l
 }
 
 // reload loads those keys of a GetMany again whose values the caller cannot use.
-func (n *Node) reload(ctx context.Context, r *manyRead, unusable []int, l *loader) {
+func (n *Node) reload(ctx context.Context, r *calls.ManyRead, unusable []int, l *loader) {
 	batch := make([]*load, len(unusable))
 	for j, i := range unusable {
-		batch[j] = &load{op: r.op(i), singly: true}
-		batch[j].want.Over = r.got[i].Version
+		batch[j] = &load{Op: r.Op(i), singly: true}
+		batch[j].Want.Over = r.Got[i].Version
 	}
 	asking, cancel := requestctx.WithTimeout(ctx, patience)
 	defer cancel()
@@ -97,14 +98,14 @@ func (n *Node) reload(ctx context.Context, r *manyRead, unusable []int, l *loade
 }
 
 // runFor is runBatch for the keys of a GetMany at these indexes.
-func (n *Node) runFor(ctx context.Context, r *manyRead, indexes []int, batch []*load, l *loader) {
+func (n *Node) runFor(ctx context.Context, r *calls.ManyRead, indexes []int, batch []*load, l *loader) {
 	by := &caller{loader: l, n: n}
 	defer by.leave()
-	n.runBatch(ctx, by, batch, func(j int, x *load) { r.got[indexes[j]], r.errs[indexes[j]] = x.found, x.err })
+	n.runBatch(ctx, by, batch, func(j int, x *load) { r.Got[indexes[j]], r.Errs[indexes[j]] = x.found, x.err })
 }
 
 // loadUnstored runs a loader without asking the owner, so its result is not stored. The key of o must be a copy.
-func (n *Node) loadUnstored(ctx context.Context, o *op, l *loader) (found, error) {
+func (n *Node) loadUnstored(ctx context.Context, o *calls.Op, l *loader) (calls.Found, error) {
 	by := &caller{loader: l, n: n}
 	defer by.leave()
 	by.detach(ctx)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -42,17 +43,17 @@ type completions struct {
 }
 
 // join returns the completion of a version. If that is new, the caller must pass it to runCompletions.
-func (cs *completions) join(o *op, private bool, now time.Duration) (_ *completion, isNew bool) {
+func (cs *completions) join(o *calls.Op, private bool, now time.Duration) (_ *completion, isNew bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if old := cs.byKey[o.key]; old != nil && old.want.Over == o.want.Over && now < old.until {
+	if old := cs.byKey[o.Key]; old != nil && old.Want.Over == o.Want.Over && now < old.until {
 		return old, false
 	}
 	if cs.byKey == nil {
 		cs.byKey = make(map[string]*completion)
 	}
-	next := &completion{load: load{op: *o}, private: private, done: make(chan struct{}), until: now + gate.MaxTTL}
-	cs.byKey[next.key] = next
+	next := &completion{load: load{Op: *o}, private: private, done: make(chan struct{}), until: now + gate.MaxTTL}
+	cs.byKey[next.Key] = next
 	return next, true
 }
 
@@ -64,9 +65,9 @@ func (cs *completions) finish(x *completion, now, keep time.Duration) {
 	close(x.done)
 	x.until = now + keep
 	if keep > 0 {
-		cs.bytes += overhead + len(x.key) + decodedFactor*len(x.found.Value)
-	} else if cs.byKey[x.key] == x {
-		delete(cs.byKey, x.key)
+		cs.bytes += overhead + len(x.Key) + decodedFactor*len(x.found.Value)
+	} else if cs.byKey[x.Key] == x {
+		delete(cs.byKey, x.Key)
 	}
 	if cs.bytes > maxCompletionBytes {
 		cs.byKey, cs.bytes = nil, 0
@@ -82,7 +83,7 @@ func (n *Node) runCompletions(ctx context.Context, cs *completions, l *loader, l
 	batch := make([]*load, len(list))
 	for i, x := range list {
 		if x.turn == nil && x.found.Version == 0 { // also after an error
-			x.turn = newTurn(x.op)
+			x.turn = newTurn(x.Op)
 		}
 		if x.turn != nil {
 			x.turn.completes = true
@@ -124,7 +125,7 @@ func (n *Node) askToComplete(ctx context.Context, list []*completion) {
 	}
 	tasks.Retry(ctx, gate.FirstRetry, gate.LastRetry, func() bool {
 		n.askForTurns(ctx, batch)
-		batch = slices.DeleteFunc(batch, func(x *load) bool { return !x.found.loading })
+		batch = slices.DeleteFunc(batch, func(x *load) bool { return !x.found.Loading })
 		return len(batch) == 0
 	})
 }

@@ -1,6 +1,10 @@
 package node
 
-import lru "github.com/hashicorp/golang-lru/v2"
+import (
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/peercache/peercache/internal/node/calls"
+)
 
 // A load without a value leaves nothing at the owner, and only one request of each node waits there. The
 // node's other readers would start the load again. So the owner tells each reader which turn it waits for,
@@ -8,17 +12,19 @@ import lru "github.com/hashicorp/golang-lru/v2"
 // the key's last write, so no reader gets an outdated miss.
 
 // failedTurns has the errors of recent turns, as the readers that have waited get them.
-type failedTurns struct{ errs *lru.Cache[turnID, error] }
+type failedTurns struct {
+	errs *lru.Cache[calls.TurnID, error]
+}
 
 // add notes an error, unless the turn has one.
-func (f *failedTurns) add(id turnID, err error) {
-	if id.number != 0 && err != nil {
+func (f *failedTurns) add(id calls.TurnID, err error) {
+	if id.Number != 0 && err != nil {
 		f.errs.ContainsOrAdd(id, err)
 	}
 }
 
 // errorOf returns nil unless the turn is known to have failed.
-func (f *failedTurns) errorOf(id turnID) error {
+func (f *failedTurns) errorOf(id calls.TurnID) error {
 	err, _ := f.errs.Peek(id)
 	return err
 }

@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/calls"
 )
 
 // loader is how an application gets the values that no node has.
@@ -23,7 +25,7 @@ type loader struct {
 
 // loaded is what a loader has for one key.
 type loaded struct {
-	found
+	calls.Found
 	tags  []uint64
 	err   error
 	unfit error // why the cache cannot take the value

@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -36,7 +37,7 @@ func (n *Node) startUnlessMarked(by *caller, turns []*turn) {
 			close(marked[i].done)
 		}
 		gate.Each(len(marked), func(i int) {
-			if t := marked[i]; t.number != 0 {
+			if t := marked[i]; t.Number != 0 {
 				n.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
 			}
 		})
@@ -53,8 +54,8 @@ func (n *Node) splitByMarks(by *caller, turns []*turn) (free, marked []*turn) {
 	var hashes []uint64
 	for _, t := range turns {
 		switch {
-		case t.number != 0:
-			leased, hashes = append(leased, t), append(hashes, t.hash)
+		case t.Number != 0:
+			leased, hashes = append(leased, t), append(hashes, t.Hash)
 		case t.completes:
 			free = append(free, t)
 		default:
@@ -94,7 +95,7 @@ func (n *Node) queryPrivately(by *caller, turns []*turn) []*turn {
 		defer n.private.forget(own)
 		awaitTurns(earlier)
 		n.private.begin(own)
-		own[0].namespace.Counts.LoadsMarked.Add(uint64(len(own)))
+		own[0].Namespace.Counts.LoadsMarked.Add(uint64(len(own)))
 		n.runTurns(by, own)
 		awaitTurns(own)
 	})
@@ -118,13 +119,13 @@ func (p *privateQueries) join(turns []*turn) (queries, own, earlier []*turn) {
 		p.latest = make(map[privateKey]*turn)
 	}
 	for _, t := range turns {
-		key := privateKey{t.namespace, t.key}
+		key := privateKey{t.Namespace, t.Key}
 		query := p.latest[key]
 		if query == nil || query.begun {
 			if query != nil {
 				earlier = append(earlier, query)
 			}
-			query = newTurn(t.op)
+			query = newTurn(t.Op)
 			p.latest[key] = query
 			own = append(own, query)
 		}
@@ -146,7 +147,7 @@ func (p *privateQueries) forget(queries []*turn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, query := range queries {
-		key := privateKey{query.namespace, query.key}
+		key := privateKey{query.Namespace, query.Key}
 		if p.latest[key] == query {
 			delete(p.latest, key)
 		}
@@ -155,15 +156,15 @@ func (p *privateQueries) forget(queries []*turn) {
 
 // awaitPrivate returns the result of the private query that stands in for a turn. If that was bound to another
 // call, which has ended, it takes the next one. shared says that the read is counted as one that shares a load.
-func (t *turn) awaitPrivate(ctx context.Context, n *Node, shared bool) (found, error) {
+func (t *turn) awaitPrivate(ctx context.Context, n *Node, shared bool) (calls.Found, error) {
 	query := t.private
 	for {
 		if query.waited.Swap(true) && !shared {
 			shared = true
-			t.namespace.Counts.LoadsShared.Add(1)
+			t.Namespace.Counts.LoadsShared.Add(1)
 		}
 		if !query.await(ctx, n) {
-			return found{}, n.Gate.Ended(ctx)
+			return calls.Found{}, n.Gate.Ended(ctx)
 		}
 		if !errors.Is(query.err, errCallerLeft) || t.by.hasLeft() {
 			break
@@ -171,6 +172,6 @@ func (t *turn) awaitPrivate(ctx context.Context, n *Node, shared bool) (found, e
 		query = n.queryPrivately(t.by, []*turn{t})[0]
 	}
 	f, err := query.result(ctx, n, shared)
-	f.basis = markedBasis
+	f.Basis = markedBasis
 	return f, err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -31,7 +32,7 @@ func (n *Node) startTurns(by *caller, turns ...*turn) {
 
 // runTurns starts the loader.
 func (n *Node) runTurns(by *caller, turns []*turn) {
-	err := n.callbacks.SpawnOneOf(by.running, &turns[0].namespace.Abandoned, func(ending context.Context, r *callback.Run) {
+	err := n.callbacks.SpawnOneOf(by.running, &turns[0].Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
 		by.noteRun(r)
 		ctx, cancel := context.WithCancel(by.values)
 		defer cancel()
@@ -54,7 +55,7 @@ func failTurns(turns []*turn, err error) {
 // loadTurns runs the loader, and gives its results to the callers here and to the owners. If the
 // loader is overdue, its turns end without it.
 func (n *Node) loadTurns(ctx context.Context, by *caller, turns []*turn, r *callback.Run) {
-	ns, l := turns[0].namespace, by.loader
+	ns, l := turns[0].Namespace, by.loader
 	ns.Counts.Loads.Add(uint64(len(turns)))
 	ctx, end := n.callbacks.Observe(ctx, callback.StepLoad, "load", ns.Name)
 	running, cancel := context.WithTimeout(ctx, l.timeout)
@@ -114,14 +115,14 @@ func (n *Node) keepTurns(turns []*turn, ended <-chan struct{}, overdue <-chan ti
 		case <-tick.C:
 		}
 		for _, t := range turns {
-			if t.number == 0 || t.over() {
+			if t.Number == 0 || t.over() {
 				continue
 			}
-			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.hash), Nonce: t.number, Ref: t.ref()}
-			if t.owner.Peer == nil {
+			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.Hash), Nonce: t.Number, Ref: t.Ref()}
+			if t.Owner.Peer == nil {
 				n.slots.Handle(n.id, []protocol.Message{m}, n.server.Act)
 			} else {
-				n.peers.Send([]protocol.Envelope{{To: t.owner.ID, Message: m}})
+				n.peers.Send([]protocol.Envelope{{To: t.Owner.ID, Message: m}})
 			}
 		}
 	}
@@ -130,10 +131,10 @@ func (n *Node) keepTurns(turns []*turn, ended <-chan struct{}, overdue <-chan ti
 // settle ends a turn with its result.
 func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 	defer close(t.done)
-	t.found, t.err = r.found, r.err
-	t.found.source = sourceLoaded
-	ns := t.namespace
-	result := protocol.Loaded{TTL: leftUntil(r.Expires, n.clock.Uptime())}
+	t.found, t.err = r.Found, r.err
+	t.found.Source = calls.SourceLoaded
+	ns := t.Namespace
+	result := protocol.Loaded{TTL: calls.LeftUntil(r.Expires, n.clock.Uptime())}
 	result.Ended = result.TTL == protocol.AtOnce
 	switch {
 	case failure.IsMiss(r.err) && t.completes:
@@ -148,19 +149,19 @@ func (n *Node) settle(ctx context.Context, t *turn, l *loader, r *loaded) {
 	case r.unfit != nil:
 		ns.Counts.NotStored.Add(1)
 		n.log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", ns.Name, "err", r.unfit)
-		t.found.basis, result.Err = unfitBasis, errUnfit
+		t.found.Basis, result.Err = unfitBasis, errUnfit
 		n.expireOlder(ctx, t)
 	case r.lacksTags:
 		result.Err = errUnfit // the stored value stays
 	default:
 		result.Value, result.Tags = r.Value, r.tags
 	}
-	if t.number != 0 {
+	if t.Number != 0 {
 		n.noteFailure(t)
 		n.endTurn(ctx, t, result)
 	}
 	if result.Ended { // the key has no value
-		t.found.basis, t.found.Version = unfitBasis, 0
+		t.found.Basis, t.found.Version = unfitBasis, 0
 	}
 }
 
@@ -173,36 +174,36 @@ func (n *Node) noteFailure(t *turn) {
 	if !failure.IsMiss(err) {
 		err = n.cfg.Errors.WrapLoad(err)
 	}
-	n.failedTurns.add(turnID{owner: t.owner.ID, hash: t.hash, number: t.number}, err)
+	n.failedTurns.add(calls.TurnID{Owner: t.Owner.ID, Hash: t.Hash, Number: t.Number}, err)
 }
 
 // expireOlder ends the value that a turn was to replace, if it is still there. A deletion would make
 // Options.KeepDeleted refuse later writes. If this fails, the next refresh does it again.
 func (n *Node) expireOlder(ctx context.Context, t *turn) {
-	if t.want.Over == 0 || t.number == 0 {
+	if t.Want.Over == 0 || t.Number == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	touch := op{kind: codec.KindTouch, namespace: t.namespace, key: t.key, hash: t.hash}
-	_, _ = n.sendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.want.Over})}, new(protocol.Answer))
+	touch := calls.Op{Kind: codec.KindTouch, Namespace: t.Namespace, Key: t.Key, Hash: t.Hash}
+	_, _ = n.calls.SendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.Want.Over})}, new(protocol.Answer))
 }
 
 // endTurn hands a result to the key's owner. If the owner does not answer, the result is not
 // stored.
 func (n *Node) endTurn(ctx context.Context, t *turn, r protocol.Loaded) {
 	now := n.clock.Uptime()
-	r.From, r.Ref, r.Turn, r.Deadline = n.id, t.ref(), t.number, now+patience
+	r.From, r.Ref, r.Turn, r.Deadline = n.id, t.Ref(), t.Number, now+patience
 	var a protocol.Answer
 	var err error
-	if t.owner.Peer == nil {
+	if t.Owner.Peer == nil {
 		start := func(c slots.Caller) protocol.Call { return n.slots.Loaded(c, r, now) }
-		err = n.callHere(ctx, &a, patience, start, func(c protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(t.hash), c) })
+		err = n.calls.CallHere(ctx, &a, patience, start, func(c protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(t.Hash), c) })
 	} else {
 		var reply []byte
-		reply, err = t.owner.Peer.CallWithValue(ctx, codec.KindLoaded, codec.AppendLoaded(nil, t.namespace.Name, t.key, &r), patience)
+		reply, err = t.Owner.Peer.CallWithValue(ctx, codec.KindLoaded, codec.AppendLoaded(nil, t.Namespace.Name, t.Key, &r), patience)
 		if err == nil {
-			err = n.decodeAnswer(reply, &a, t.owner.ID)
+			err = n.calls.DecodeAnswer(reply, &a, t.Owner.ID)
 		}
 	}
 	if err == nil && a.Status == protocol.Written {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -80,7 +81,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 		if begun || u.rereads(ctx, err) {
 			return v, true, err
 		}
-		return v, false, countedUnless(failure.IsRetried(ctx, err), u.namespace, nil, err)
+		return v, false, calls.CountedUnless(failure.IsRetried(ctx, err), u.namespace, nil, err)
 	}
 	tentative := r.write != nil // old is not stored yet
 	miss, w := r.miss, new(result)
@@ -108,7 +109,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	case err != nil:
 		return v, false, err
 	}
-	w.write.If = protocol.UnchangedSince(r.version.on) // the round has gone on without this caller
+	w.Write.If = protocol.UnchangedSince(r.version.on) // the round has gone on without this caller
 	err = r.send(ctx, w)
 	if again = errors.Is(err, failure.ErrChanged); again {
 		u.namespace.Streaks.Contended(r.hash)
@@ -192,7 +193,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		return known.Value, nil
 	}
 	var (
-		f    = found{forUpdate: true}
+		f    = calls.Found{ForUpdate: true}
 		item Item[V]
 		err  error
 	)
@@ -201,13 +202,13 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	} else {
 		item, err = u.readWhole(ctx, r, &f)
 	}
-	u.marked = f.basis == markedBasis
+	u.marked = f.Basis == markedBasis
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
 	if failure.IsMiss(err) {
-		err, r.miss = nil, f.miss
+		err, r.miss = nil, f.Miss
 	} else if errors.Is(err, failure.ErrFenced) {
 		err = failure.ErrFenced // without ErrNotFound, which callers may take for "nothing to change"
-	} else if errors.Is(err, errUnknownMiss) {
+	} else if errors.Is(err, calls.ErrUnknownMiss) {
 		err = u.awaitHolders(ctx)
 	}
 	return item.Value, err
@@ -229,7 +230,7 @@ func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V,
 	if u.edit != nil {
 		err = u.applyEdit(ctx, &before, old, w)
 	} else if v, err = u.f(old, before.found); err == nil {
-		err = u.c.buildSet(ctx, u.key, v, u.opts, &w.writeOp)
+		err = u.c.buildSet(ctx, u.key, v, u.opts, &w.WriteOp)
 	}
 	u.took = r.n.clock.Uptime() - begin
 	return v, overdue.Stop(), err
@@ -256,11 +257,11 @@ func (u *update[V]) rereads(ctx context.Context, err error) bool {
 	return errors.Is(err, failure.ErrUnavailable) && gate.ReadsAgain(err, timeLeft)
 }
 
-// confirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
+// ConfirmMiss confirms the miss that a function of Edit has seen before it wrote nothing. If the caller holds
 // the round, it does that for the later callers too. After an error the round has ended.
-func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss ownersMiss, holds bool) error {
-	read := op{namespace: u.namespace, key: u.key, hash: r.hash, writeTimeout: u.c.WriteWait()}
-	err := r.n.confirmMiss(ctx, &read, miss)
+func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss calls.OwnersMiss, holds bool) error {
+	read := calls.Op{Namespace: u.namespace, Key: u.key, Hash: r.hash, WriteTimeout: u.c.WriteWait()}
+	err := r.n.calls.ConfirmMiss(ctx, &read, miss)
 	if !holds {
 		return err
 	}
@@ -268,7 +269,7 @@ func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss ownersMiss, 
 		r.close(ctx.Err() == nil)
 		return err
 	}
-	r.miss = ownersMiss{}
+	r.miss = calls.OwnersMiss{}
 	return nil
 }
 
@@ -279,5 +280,5 @@ func (u *update[V]) awaitHolders(ctx context.Context) error {
 		u.until = n.clock.Uptime() + n.cfg.RequestTimeout - gate.LastRetry
 	}
 	n.Gate.Await(ctx, n.members.View(), gate.LastRetry)
-	return errHoldersTimeout
+	return calls.ErrHoldersTimeout
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -32,10 +33,10 @@ type round struct {
 	last  uint64
 	until time.Duration // no caller is added after that
 
-	state                  // what the next function gets
-	version  Version       // of the read, and of the write once that has succeeded
-	readTook time.Duration // in a round of Edit
-	miss     ownersMiss    // if its read was one
+	state                     // what the next function gets
+	version  Version          // of the read, and of the write once that has succeeded
+	readTook time.Duration    // in a round of Edit
+	miss     calls.OwnersMiss // if its read was one
 
 	write  *result         // the last result of a function; nil: there is none
 	traced context.Context // has the values of that caller, for an Observer
@@ -54,7 +55,7 @@ type state struct {
 
 // result is the write that a function asks for.
 type result struct {
-	writeOp
+	calls.WriteOp
 	expires time.Time // if not zero, the write's TTL is the time until then
 }
 
@@ -64,9 +65,9 @@ type dissolved struct{}
 
 // add makes a caller's result the value that the round writes.
 func (r *round) add(ctx context.Context, w *result) {
-	w.write.If = protocol.UnchangedSince(r.version.on)
-	if r.write != nil && !r.write.write.KeepsExpiry { // the caller has kept an end that the owner does not have yet
-		w.write.KeepsExpiry = false
+	w.Write.If = protocol.UnchangedSince(r.version.on)
+	if r.write != nil && !r.write.Write.KeepsExpiry { // the caller has kept an end that the owner does not have yet
+		w.Write.KeepsExpiry = false
 	}
 	r.write, r.traced = w, context.Background()
 	if r.n.cfg.Observer != nil {
@@ -75,16 +76,16 @@ func (r *round) add(ctx context.Context, w *result) {
 	if failure.HasRetries(ctx) {
 		r.traced = failure.WithRetries(r.traced)
 	}
-	r.state = state{value: w.write.Value, found: w.kind == codec.KindSet, expires: w.expires, tags: w.write.Tags}
+	r.state = state{value: w.Write.Value, found: w.Kind == codec.KindSet, expires: w.expires, tags: w.Write.Tags}
 }
 
 // send brings a result to the key's owner.
 func (r *round) send(ctx context.Context, w *result) error {
 	if !w.expires.IsZero() {
 		left := min(time.Until(w.expires), gate.MaxTTL)
-		w.write.TTL = max(left-r.marginForOlderOwner(w), 1)
+		w.Write.TTL = max(left-r.marginForOlderOwner(w), 1)
 	}
-	return r.n.write(ctx, &w.writeOp)
+	return r.n.calls.Write(ctx, &w.WriteOp)
 }
 
 // handOn gives the round to the next caller, and reports whether there was one that may take part.
@@ -119,7 +120,7 @@ func (r *round) commit(ctx context.Context) {
 	switch r.err = r.send(ctx, r.write); {
 	case r.err == nil:
 		r.version = Version{}
-		r.version.on.Entry = r.write.answer.Version
+		r.version.on.Entry = r.write.Answer.Version
 	case errors.Is(r.err, failure.ErrChanged):
 		r.namespace.Streaks.Contended(r.hash)
 	default:
@@ -163,7 +164,7 @@ func (r *round) countShared(ctx context.Context) {
 		r.namespace.Counts.Refused.Add(1)
 	}
 	if !failure.IsRetried(ctx, r.err) {
-		_ = r.n.wrote(r.namespace, r.err)
+		_ = r.n.calls.Wrote(r.namespace, r.err)
 	}
 }
 
@@ -173,7 +174,7 @@ func (r *round) countShared(ctx context.Context) {
 // The read's answer and the write together travel about as long as the read took. So that time is
 // taken off, or a value that is written all the time would never end.
 func (r *round) marginForOlderOwner(w *result) time.Duration {
-	if !w.write.KeepsExpiry {
+	if !w.Write.KeepsExpiry {
 		return 0
 	}
 	return r.readTook

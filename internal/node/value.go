@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 )
@@ -18,7 +19,7 @@ type mismatched[V any] struct{ value V }
 var errMismatch = errors.New("cluster: the value was written for another version of its type")
 
 // value returns the value that was found, or an error if a caller with the loader l cannot use it.
-func (c *Cache[V]) value(hash uint64, key string, l *loader, f *found) (v V, err error) {
+func (c *Cache[V]) value(hash uint64, key string, l *loader, f *calls.Found) (v V, err error) {
 	if c.raw {
 		v = rawValue[V](f.Value)
 	} else if v, err = c.decoded(hash, key, l, f); err != nil {
@@ -31,7 +32,7 @@ func (c *Cache[V]) value(hash uint64, key string, l *loader, f *found) (v V, err
 }
 
 // decoded decodes a value. If this node has its bytes in memory, it may keep the decoded form too.
-func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V, err error) {
+func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *calls.Found) (none V, err error) {
 	ns := c.known() // the read may have brought this node's first entry of the cache
 	if f.Decoded == nil {
 		f.Decoded = c.decodedByOthers(hash, ns.Number, key, f)
@@ -60,7 +61,7 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 	}
 	if lacks, ok := form.(incomplete[V]); ok {
 		ns.Counts.Incomplete.Add(1)
-		f.incompleteFrom = lacks.origin
+		f.IncompleteFrom = lacks.origin
 		return lacks.value, nil
 	}
 	ns.Counts.Mismatched.Add(1)
@@ -72,10 +73,10 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *found) (none V
 
 // decodedByOthers returns the decoded form that this node has of these bytes, or nil. So readers
 // that have waited for the same value share the decoding of the first.
-func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, f *found) any {
+func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, f *calls.Found) any {
 	value := f.Value
-	if f.landing.brought(value) {
-		if decoded := f.landing.decoded.Load(); decoded != nil {
+	if f.Landing.Brought(value) {
+		if decoded := f.Landing.Decoded.Load(); decoded != nil {
 			return *decoded
 		}
 	}
@@ -86,17 +87,17 @@ func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, f *fo
 }
 
 // share leaves v to the other readers of the same answer, which may have brought no near copy.
-func (c *Cache[V]) share(f *found, v V) {
-	if !f.landing.brought(f.Value) || c.o.Weigher != nil && c.o.Weigher(v) < 0 {
+func (c *Cache[V]) share(f *calls.Found, v V) {
+	if !f.Landing.Brought(f.Value) || c.o.Weigher != nil && c.o.Weigher(v) < 0 {
 		return
 	}
 	var form any = v
-	f.landing.decoded.Store(&form)
+	f.Landing.Decoded.Store(&form)
 }
 
 // keep puts the decoded form of the value v beside its bytes, and charges the memory that it takes.
 // Free memory is only for values whose size is measured, because estimates could overfill the heap.
-func (c *Cache[V]) keep(ref cache.Ref, f *found, v V, misfit any) {
+func (c *Cache[V]) keep(ref cache.Ref, f *calls.Found, v V, misfit any) {
 	store := c.n.store
 	hasRoom := store.HasRoomForDecoded(ref, f.Version)
 	if !hasRoom && !store.WantsDecoded(ref, f.Version) {
@@ -154,14 +155,14 @@ func (c *Cache[V]) decode(b []byte) (v V, misfit any, err error) {
 // reloaded returns the result of a load that replaces an unusable value. A replica of another
 // version may have been first again. Then the caller's loader runs without a turn, and its result
 // is not stored. So two versions do not keep each other loading within one call.
-func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loader, f *found, err error) (none V, _ error) {
+func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loader, f *calls.Found, err error) (none V, _ error) {
 	if err != nil {
 		return none, err
 	}
 	if v, err := c.value(hash, key, l, f); err == nil {
 		return v, nil
 	}
-	*f, err = c.n.loadUnstored(ctx, reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), l)
+	*f, err = c.n.loadUnstored(ctx, calls.Reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), l)
 	if err != nil {
 		return none, err
 	}
@@ -170,12 +171,12 @@ func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loa
 
 // reloadMany replaces the unusable values of a GetMany, and adds the new ones to values. The keys
 // whose turn it gets at once share one run of Options.LoadMany.
-func (c *Cache[V]) reloadMany(ctx context.Context, r *manyRead, unusable []int, values map[string]V) {
+func (c *Cache[V]) reloadMany(ctx context.Context, r *calls.ManyRead, unusable []int, values map[string]V) {
 	c.n.reload(ctx, r, unusable, c.loader)
 	for _, i := range unusable { // the Codec and Clone run in the caller's goroutine
-		v, err := c.reloaded(ctx, r.hashes[i], r.keys[i], c.loader, &r.got[i], r.errs[i])
-		if r.errs[i] = err; err == nil {
-			values[r.keys[i]] = v
+		v, err := c.reloaded(ctx, r.Hashes[i], r.Keys[i], c.loader, &r.Got[i], r.Errs[i])
+		if r.Errs[i] = err; err == nil {
+			values[r.Keys[i]] = v
 		}
 	}
 }

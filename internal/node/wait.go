@@ -7,6 +7,7 @@ import (
 	"iter"
 	"strings"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 )
@@ -48,10 +49,10 @@ var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this 
 func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespace, error) {
 	ns := c.known()
 	if err := c.n.Gate.Check(context.WithoutCancel(ctx), key); err != nil {
-		return nil, counted(ns, nil, err)
+		return nil, calls.Counted(ns, nil, err)
 	}
 	if !c.n.waits.enter(ns) {
-		return nil, counted(ns, nil, errTooManyWaiters)
+		return nil, calls.Counted(ns, nil, errTooManyWaiters)
 	}
 	return ns, nil
 }

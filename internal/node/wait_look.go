@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
@@ -71,7 +72,7 @@ type look struct {
 	cancel  context.CancelFunc
 
 	done  chan struct{} // closed when what follows is set
-	found found
+	found calls.Found
 	err   error
 }
 
@@ -131,12 +132,12 @@ const afterFailure = 50 * time.Millisecond
 func (w *waits) run(ctx context.Context, ns *registry.Namespace, l *look) {
 	defer close(l.done)
 	defer l.cancel()
-	o := reading(ns, ns.Hasher.Hash(l.key), l.key, codec.Want{Near: protocol.NoLease})
+	o := calls.Reading(ns, ns.Hasher.Hash(l.key), l.key, codec.Want{Near: protocol.NoLease})
 	begin := w.n.clock.Uptime()
 	if l.version != unread {
 		w.sleep(ctx, o, l.version)
 	}
-	places := w.gateOf(ring.SlotOf(o.hash))
+	places := w.gateOf(ring.SlotOf(o.Hash))
 	select {
 	case places <- struct{}{}:
 		defer func() { <-places }()
@@ -149,7 +150,7 @@ func (w *waits) run(ctx context.Context, ns *registry.Namespace, l *look) {
 		return
 	}
 	v := w.n.members.View()
-	if l.err = w.n.readOnce(ctx, o, &l.found); l.err != nil && !failure.IsMiss(l.err) && ctx.Err() == nil {
+	if l.err = w.n.calls.ReadOnce(ctx, o, &l.found); l.err != nil && !failure.IsMiss(l.err) && ctx.Err() == nil {
 		ns.Counts.WaitsInDoubt.Add(1)
 		w.n.Gate.Await(ctx, v, afterFailure)
 	} else if l.found.Version == l.version { // owner and reader may disagree for a while, as during a Clear

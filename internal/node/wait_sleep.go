@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/members"
@@ -22,14 +23,14 @@ const (
 
 // sleep returns when a key may no longer have the version, or when ctx has ended. It parks a wait at the
 // key's owner. If that is too old or has no room, it only pauses.
-func (w *waits) sleep(ctx context.Context, o *op, version uint64) {
+func (w *waits) sleep(ctx context.Context, o *calls.Op, version uint64) {
 	n := w.n
 	id := ring.Mix(uint64(n.id)) + w.ids.Add(1)
 	// Waits that began together are renewed apart.
-	x := codec.Wait{ID: id, Cache: o.namespace.Name, Key: o.key, Version: version}
+	x := codec.Wait{ID: id, Cache: o.Namespace.Name, Key: o.Key, Version: version}
 	x.For = server.LongestWait - time.Duration(ring.Mix(id)%uint64(server.LongestWait/2))
 	v := n.members.View()
-	h := v.Owner(ring.SlotOf(o.hash))
+	h := v.Owner(ring.SlotOf(o.Hash))
 	if h == nil {
 		return
 	}
@@ -38,8 +39,8 @@ func (w *waits) sleep(ctx context.Context, o *op, version uint64) {
 		return
 	}
 	c := h.Peer.Conn()
-	if c != nil && (!compat.ForPeer(c.PeerVersion()).HasWaits() || !w.park(ctx, c, x, v, ring.SlotOf(o.hash))) {
-		o.namespace.Counts.WaitsPolled.Add(1)
+	if c != nil && (!compat.ForPeer(c.PeerVersion()).HasWaits() || !w.park(ctx, c, x, v, ring.SlotOf(o.Hash))) {
+		o.Namespace.Counts.WaitsPolled.Add(1)
 		w.mu.Lock()
 		looks := len(w.open)
 		w.mu.Unlock()

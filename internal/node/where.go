@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -22,7 +23,7 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 	}
 	ns := n.caches.GetOrUnlisted(cacheName)
 	if ns.Number == registry.Unlisted { // a mistyped name must not take a place in the registry
-		_, err := n.sendToOwner(ctx, reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), nil, new(protocol.Answer))
+		_, err := n.calls.SendToOwner(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{}), nil, new(protocol.Answer))
 		if err == nil {
 			ns, err = n.caches.Add([]byte(cacheName))
 		}
@@ -30,7 +31,7 @@ func (n *Node) Delete(ctx context.Context, cacheName, key string) error {
 			return err
 		}
 	}
-	return n.deleteAll(ctx, ns, []string{key}, 0)
+	return n.calls.DeleteAll(ctx, ns, []string{key}, 0)
 }
 
 // wantsKeys reports whether the node should own more than its share of new keys. One that gets most logins would

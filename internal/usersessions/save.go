@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -118,7 +119,7 @@ func (s *Store[V]) create(ctx context.Context, w *Save[V]) error {
 			return ErrGone
 		}
 	case inDoubt: // a token that was just made cannot have been deleted
-		_, err = s.Cache.Update(node.ForNewKey(ctx), w.Token, func(V, bool) (V, error) { return w.Value, nil }, s.options(w)...)
+		_, err = s.Cache.Update(calls.ForNewKey(ctx), w.Token, func(V, bool) (V, error) { return w.Value, nil }, s.options(w)...)
 	case isDeleted(err) && w.Tagged:
 		return s.whyRefused(ctx, w.Token)
 	case isDeleted(err):

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -39,7 +40,7 @@ func (u unit) run(ctx context.Context) error {
 	case u.first.kind&OnlyRemoves == OnlyRemoves && u.first.next == u.end:
 		found, err := u.first.space.Cache.Remove(ctx, u.first.key)
 		_, _ = u.apply(keyop.Record{Exists: found}, 0) // a number always has room
-		if errors.Is(err, node.ErrRemovedUnknown) {    // the key is deleted, and a logout must not fail for its count
+		if errors.Is(err, calls.ErrRemovedUnknown) {   // the key is deleted, and a logout must not fail for its count
 			return nil
 		}
 		return err

@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"bytes"
@@ -24,8 +24,8 @@ const (
 	followShare = 10
 )
 
-// flights has the reads that are on their way to an owner. If two keys need the same place, the later one is not shared.
-type flights [256]flight
+// Flights has the reads that are on their way to an owner. If two keys need the same place, the later one is not shared.
+type Flights [256]flight
 
 type flight struct {
 	mu      sync.Mutex // guards what follows; no other lock is taken under it
@@ -42,15 +42,15 @@ type flight struct {
 // landing is the end of a read that others wait for.
 type landing struct {
 	done  chan struct{}
-	found found // zero unless another member has sent a value; set before done is closed
+	found Found // zero unless another member has sent a value; set before done is closed
 
-	decoded atomic.Pointer[any] // the form of found.Value, once a reader has decoded it
+	Decoded atomic.Pointer[any] // the form of found.Value, once a reader has decoded it
 }
 
-// brought reports whether these are the bytes of the answer. l may be nil.
-func (l *landing) brought(value []byte) bool { return l != nil && bytes.Equal(l.found.Value, value) }
+// Brought reports whether these are the bytes of the answer. l may be nil.
+func (l *landing) Brought(value []byte) bool { return l != nil && bytes.Equal(l.found.Value, value) }
 
-func (all *flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
+func (all *Flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
 
 // lead lets other readers follow a read that has not been sent yet. If it returns true, land must follow.
 func (fl *flight) lead(ref cache.Ref, now time.Duration) bool {
@@ -65,19 +65,19 @@ func (fl *flight) lead(ref cache.Ref, now time.Duration) bool {
 	return true
 }
 
-func (fl *flight) land(f *found, now time.Duration) {
+func (fl *flight) land(f *Found, now time.Duration) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	if l := fl.landing; l != nil {
-		if f.source.peer != "" {
-			f.landing = l
+		if f.Source.peer != "" {
+			f.Landing = l
 			l.found = *f
 		}
 		close(l.done)
 	}
 	fl.wasSlow = now > fl.began+followFor
 	fl.missed = 0
-	if f.source.peer == "" {
+	if f.Source.peer == "" {
 		fl.missed = fl.ref.Hash
 	}
 	fl.busy = false
@@ -102,7 +102,7 @@ func (fl *flight) follow(ref cache.Ref) (_ *landing, began time.Duration) {
 func (l *landing) bringsValue(ctx context.Context, timer *time.Timer) bool {
 	select {
 	case <-l.done:
-		return l.found.source.peer != ""
+		return l.found.Source.peer != ""
 	case <-timer.C:
 	case <-ctx.Done():
 	}
@@ -110,39 +110,39 @@ func (l *landing) bringsValue(ctx context.Context, timer *time.Timer) bool {
 }
 
 // mayLead reports whether a read asks for a near copy.
-func (o *op) mayLead() bool {
-	return o.want.Near > 0 && !o.needsOwner() && o.namespace.Number != registry.Unlisted
+func (o *Op) mayLead() bool {
+	return o.Want.Near > 0 && !o.needsOwner() && o.Namespace.Number != registry.Unlisted
 }
 
-// readWithOthers tries to get a value through the requests of other readers, and counts it. If it fails, *f is zero,
+// ReadWithOthers tries to get a value through the requests of other readers, and counts it. If it fails, *f is zero,
 // and o.followed counts against the time of the read.
-func (n *Node) readWithOthers(ctx context.Context, o *op, f *found) bool {
-	place := n.flights.placeOf(o.hash)
-	earlier, began := place.follow(o.ref())
+func (e *Engine) ReadWithOthers(ctx context.Context, o *Op, f *Found) bool {
+	place := e.flights.placeOf(o.Hash)
+	earlier, began := place.follow(o.Ref())
 	if earlier == nil {
 		return false
 	}
-	now := n.clock.Uptime()
-	limit := min(began+followFor-now, n.Gate.Timeout(ctx)/followShare)
+	now := e.Clock.Uptime()
+	limit := min(began+followFor-now, e.Gate.Timeout(ctx)/followShare)
 	if limit <= 0 {
 		return false
 	}
-	defer func() { o.followed = min(n.clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
-	timer := n.Gate.Timer(limit)
-	defer n.Gate.StopTimer(timer)
+	defer func() { o.Followed = min(e.Clock.Uptime()-now, limit) }() // a starved reader keeps the time for its own request
+	timer := e.Gate.Timer(limit)
+	defer e.Gate.StopTimer(timer)
 	if !earlier.bringsValue(ctx, timer) {
 		return false
 	}
-	if n.hit(o.namespace, o.hash, o.key, f) {
+	if e.Hit(o.Namespace, o.Hash, o.Key, f) {
 		return true
 	}
-	*f = found{}
-	later, _ := place.follow(o.ref())
+	*f = Found{}
+	later, _ := place.follow(o.Ref())
 	if later == nil || !later.bringsValue(ctx, timer) {
 		return false
 	}
 	*f = later.found
-	n.HotKeys.NoteRead(o.namespace.Name, o.key)
-	o.namespace.Counts.FromPeers.Add(1)
+	e.HotKeys.NoteRead(o.Namespace.Name, o.Key)
+	o.Namespace.Counts.FromPeers.Add(1)
 	return true
 }

@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -26,27 +26,27 @@ import (
 const hedgeAfter = 20 * time.Millisecond
 
 // needsOwner reports whether no other member may answer a read. Only the owner knows an entry's tags, and decides about loads.
-func (o *op) needsOwner() bool {
-	return o.want.Near == protocol.NoLease || o.want.Over != 0 || o.want.Wait
+func (o *Op) needsOwner() bool {
+	return o.Want.Near == protocol.NoLease || o.Want.Over != 0 || o.Want.Wait
 }
 
 // hedgesAt returns the backup that may answer a read instead of another member that owns its key, or nil.
-func (o *op) hedgesAt(t *attempt) *members.Holder {
+func (o *Op) hedgesAt(t *attempt) *members.Holder {
 	if !t.isRemote() || o.needsOwner() {
 		return nil
 	}
-	return t.view.OtherBackup(ring.SlotOf(o.hash))
+	return t.view.OtherBackup(ring.SlotOf(o.Hash))
 }
 
 // readHedged makes an attempt of a read at its owner. If that is slow or gives no answer, it also asks the givers and
 // the backup. If one of these wins, it becomes t.owner.
-func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when gate.Timing) {
-	ns := o.namespace // the owner's answer may change o
+func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *attempt, givers []*members.Holder, backup *members.Holder, when gate.Timing) {
+	ns := o.Namespace // the owner's answer may change o
 	when.Patience = hedgeAfter
-	n.begin(ctx, o, nil, a, t, when)
+	e.begin(ctx, o, nil, a, t, when)
 	t.request.Flush()
 	if !t.isSlow(ctx) {
-		n.finish(ctx, o, a, t, when.Deadline)
+		e.finish(ctx, o, a, t, when.Deadline)
 		if t.wasPutOff() || t.err == nil && decides(a) {
 			return
 		}
@@ -55,20 +55,20 @@ func (n *Node) readHedged(ctx context.Context, o *op, a *protocol.Answer, t *att
 	ns.Counts.Hedged.Add(1)
 	var spare *spareAnswer
 	var ownerPutOff atomic.Bool
-	read := op{kind: codec.KindGet, namespace: ns, key: o.key, hash: o.hash, want: codec.Want{Bare: o.want.Bare}, begun: when.Now}
+	read := Op{Kind: codec.KindGet, Namespace: ns, Key: o.Key, Hash: o.Hash, Want: codec.Want{Bare: o.Want.Bare}, begun: when.Now}
 	deadline := when.Deadline
 	others := startRace(ctx, func(ctx context.Context) bool {
 		spare = firstAnswer(ctx, givers, backup, func(ctx context.Context, h *members.Holder) *spareAnswer {
-			return n.readSpare(ctx, read, h, deadline, &ownerPutOff)
+			return e.readSpare(ctx, read, h, deadline, &ownerPutOff)
 		})
 		return spare != nil
 	})
 
-	n.finish(others.ctx, o, a, t, deadline)
+	e.finish(others.ctx, o, a, t, deadline)
 	answered, grace := t.err == nil && decides(a), time.Duration(0)
 	if t.wasPutOff() {
 		ownerPutOff.Store(true)
-		answered, grace = true, (deadline-n.clock.Uptime())/2
+		answered, grace = true, (deadline-e.Clock.Uptime())/2
 	}
 	if !others.end(t.owner.Peer, answered, grace) {
 		return
@@ -91,13 +91,13 @@ func (t *attempt) isSlow(ctx context.Context) bool {
 }
 
 // readSpare reads a key at a member that is not its owner. It returns nil unless the answer can stand for the owner's.
-func (n *Node) readSpare(ctx context.Context, read op, h *members.Holder, deadline time.Duration, ownerPutOff *atomic.Bool) *spareAnswer {
+func (e *Engine) readSpare(ctx context.Context, read Op, h *members.Holder, deadline time.Duration, ownerPutOff *atomic.Bool) *spareAnswer {
 	var a protocol.Answer
 	t := attempt{owner: h}
 	for {
-		n.begin(ctx, &read, nil, &a, &t, gate.Timing{Now: n.clock.Uptime(), Deadline: deadline})
+		e.begin(ctx, &read, nil, &a, &t, gate.Timing{Now: e.Clock.Uptime(), Deadline: deadline})
 		t.request.Flush()
-		n.finish(ctx, &read, &a, &t, deadline)
+		e.finish(ctx, &read, &a, &t, deadline)
 		if !errors.Is(t.err, errPutOff) {
 			break
 		}
@@ -106,7 +106,7 @@ func (n *Node) readSpare(ctx context.Context, read op, h *members.Holder, deadli
 			break
 		}
 	}
-	if t.err == nil && (a.Status == protocol.Found || read.want.Bare && a.Status == protocol.Missing) {
+	if t.err == nil && (a.Status == protocol.Found || read.Want.Bare && a.Status == protocol.Missing) {
 		return &spareAnswer{a, h}
 	}
 	return nil
@@ -164,8 +164,8 @@ func decides(a *protocol.Answer) bool {
 }
 
 // askHedged is askTogether, with the help of the backups if the owner is slow.
-func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
-	v := b.n.members.View()
+func (b *Batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
+	v := b.engine.Members.View()
 	moves := b.mayMove(v, g.calls)
 	if !v.BackupsRead() && !moves {
 		return b.askTogether(ctx, g)
@@ -190,7 +190,7 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 
 	putOff = b.finishTogether(others.ctx, g, &t)
 	if putOff {
-		others.end(g.owner.Peer, true, b.n.Gate.Timeout(ctx)/2)
+		others.end(g.owner.Peer, true, b.engine.Gate.Timeout(ctx)/2)
 	} else {
 		others.end(g.owner.Peer, g.isDone(), 0)
 	}
@@ -199,7 +199,7 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 		if !c.done && spare[i].counts {
 			*c.found, *c.err = spare[i].found, spare[i].err
 			c.done = true
-			c.namespace.Counts.HedgesWon.Add(1)
+			c.Namespace.Counts.HedgesWon.Add(1)
 		}
 	}
 	return putOff
@@ -207,31 +207,31 @@ func (b *batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 
 // spareRead is a backup's answer to a read of a batch.
 type spareRead struct {
-	found  found
+	found  Found
 	err    error
 	counts bool // it can stand for the owner's
 }
 
 // askBackups reads the keys of some calls at their backups, and returns the answers beside the calls. It
 // does not change the calls, because their owner is asked at the same time.
-func (b *batch) askBackups(ctx context.Context, v *members.View, calls []*batchCall) []spareRead {
+func (b *Batch) askBackups(ctx context.Context, v *members.View, calls []*batchCall) []spareRead {
 	spare := make([]spareRead, len(calls))
 	byBackup := make(map[*members.Holder][]*batchCall)
 	for i, c := range calls {
-		h := v.OtherBackup(ring.SlotOf(c.hash))
+		h := v.OtherBackup(ring.SlotOf(c.Hash))
 		if h == nil {
 			continue
 		}
 		second := &batchCall{found: &spare[i].found, err: &spare[i].err}
-		second.op = *reading(c.namespace, c.hash, c.key, codec.Want{Bare: c.want.Bare})
+		second.Op = *Reading(c.Namespace, c.Hash, c.Key, codec.Want{Bare: c.Want.Bare})
 		second.attempt.owner = h
 		byBackup[h] = append(byBackup[h], second)
-		c.namespace.Counts.Hedged.Add(1)
+		c.Namespace.Counts.Hedged.Add(1)
 	}
 	tasks.Each(maps.Keys(byBackup), func(h *members.Holder) { b.askTogether(ctx, readGroup{h, byBackup[h]}) })
 	for i := range spare {
 		r := &spare[i]
-		r.counts = r.found.Version != 0 || calls[i].want.Bare && failure.IsMiss(r.err)
+		r.counts = r.found.Version != 0 || calls[i].Want.Bare && failure.IsMiss(r.err)
 	}
 	return spare
 }

@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"fmt"
@@ -14,17 +14,17 @@ import (
 // This file only prepares the attempts of such a Set. Package retry decides whether there is another one.
 
 // isLastingSet reports whether a call is a Set with a WriteTimeout that depends on no read.
-func (o *op) isLastingSet(w *protocol.WriteCall) bool {
-	return o.writeTimeout > 0 && o.kind == codec.KindSet && w.If.Kind != protocol.IfUnchanged
+func (o *Op) isLastingSet(w *protocol.WriteCall) bool {
+	return o.WriteTimeout > 0 && o.Kind == codec.KindSet && w.If.Kind != protocol.IfUnchanged
 }
 
 // stamp gives the next attempt of a write the stamp that its past asks for.
-func (n *Node) stamp(o *op, w *protocol.WriteCall, remote bool) {
+func (e *Engine) stamp(o *Op, w *protocol.WriteCall, remote bool) {
 	if !o.isLastingSet(w) {
 		return
 	}
 	if o.past == retry.InDoubt {
-		w.Stamp.Within = max(o.writeTimeout, n.cfg.RequestTimeout)
+		w.Stamp.Within = max(o.WriteTimeout, e.RequestTimeout)
 		return
 	}
 	w.Stamp = protocol.Stamp{}
@@ -33,24 +33,24 @@ func (n *Node) stamp(o *op, w *protocol.WriteCall, remote bool) {
 	if !needed || o.past == retry.StampRefused {
 		return
 	}
-	if version, ok := n.clock.Next(0); ok {
-		w.Stamp = protocol.Stamp{Version: version, Count: n.caches.Of(o.namespace.Number).Count}
+	if version, ok := e.Clock.Next(0); ok {
+		w.Stamp = protocol.Stamp{Version: version, Count: e.Caches.Of(o.Namespace.Number).Count}
 	}
 }
 
 // clearedWhileWaiting reports whether KeepDeleted refuses a Set, because the cache was cleared while the call has
 // waited. The owner refuses only for 5 s after a clear, and a call may take longer. On a client that may not
 // have heard of all clears, the result is unknown.
-func (n *Node) clearedWhileWaiting(o *op, w *protocol.WriteCall, waited time.Duration) (cleared, unknown bool) {
+func (e *Engine) clearedWhileWaiting(o *Op, w *protocol.WriteCall, waited time.Duration) (cleared, unknown bool) {
 	if waited == 0 || !o.isLastingSet(w) {
 		return false, false
 	}
 	if o.past == retry.InDoubt { // the Set keeps its first stamp, which shows the owner any later clear
 		return false, false
 	}
-	behind := w.Keep > 0 && n.follower.Behind()
-	lastClear := n.caches.Of(o.namespace.Number).Count
-	cleared = lastClear > 0 && n.clock.Age(lastClear) < min(waited, w.Keep)
+	behind := w.Keep > 0 && e.Follower.Behind()
+	lastClear := e.Caches.Of(o.Namespace.Number).Count
+	cleared = lastClear > 0 && e.Clock.Age(lastClear) < min(waited, w.Keep)
 	return cleared, behind
 }
 

@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -20,58 +20,58 @@ import (
 
 // This file has what a call does if this node is a backup of its key.
 
-// readCopy tries to answer a read without the owner, after the quick look into memory has failed. It waits a moment for a key
+// ReadCopy tries to answer a read without the owner, after the quick look into memory has failed. It waits a moment for a key
 // that is held back. If it reports an answer, that is in *f, or err is ErrNotFound. *f is zero before.
-func (n *Node) readCopy(ctx context.Context, o *op, f *found) (answered bool, err error) {
-	a := n.memory.ReadCopy(o.ref(), func(now time.Duration) protocol.Answer { return n.awaitCopy(ctx, o.ref(), now) })
+func (e *Engine) ReadCopy(ctx context.Context, o *Op, f *Found) (answered bool, err error) {
+	a := e.Memory.ReadCopy(o.Ref(), func(now time.Duration) protocol.Answer { return e.awaitCopy(ctx, o.Ref(), now) })
 	switch {
-	case n.Gate.Shut.Load(): // as in hit
-	case a.Status == protocol.Missing && o.want.Bare:
+	case e.Gate.Shut.Load(): // as in hit
+	case a.Status == protocol.Missing && o.Want.Bare:
 		return true, failure.ErrNotFound
 	case a.Status == protocol.Found:
-		n.HotKeys.NoteRead(o.namespace.Name, o.key)
-		n.takeValue(&a, sourceBackup, f)
+		e.HotKeys.NoteRead(o.Namespace.Name, o.Key)
+		e.takeValue(&a, sourceBackup, f)
 		return true, nil
 	}
 	return false, nil
 }
 
 // missesAsBackup reports whether this node is sure, without a wait, that a key has no value.
-func (n *Node) missesAsBackup(ns *registry.Namespace, hash uint64, key string) bool {
+func (e *Engine) missesAsBackup(ns *registry.Namespace, hash uint64, key string) bool {
 	ref := cache.Ref{Hash: hash, Cache: ns.Number, Key: key}
-	return n.memory.ReadCopy(ref, nil).Status == protocol.Missing && !n.Gate.Shut.Load()
+	return e.Memory.ReadCopy(ref, nil).Status == protocol.Missing && !e.Gate.Shut.Load()
 }
 
 // awaitCopy waits until a key is no longer held back. If that takes too long, the answer is zero.
-func (n *Node) awaitCopy(ctx context.Context, ref cache.Ref, now time.Duration) (a protocol.Answer) {
-	local := n.locals.Get().(server.LocalCall)
-	defer n.locals.Put(local)
-	call := n.slots.AwaitCopy(slots.Caller{Waiter: local}, ref, now)
-	giveUp := func(call protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(ref.Hash), call) }
-	_ = n.awaitHere(ctx, local, call, &a, now+protocol.ValidateWithin-tickSlack, giveUp) // the owner is asked next
+func (e *Engine) awaitCopy(ctx context.Context, ref cache.Ref, now time.Duration) (a protocol.Answer) {
+	local := e.locals.Get().(server.LocalCall)
+	defer e.locals.Put(local)
+	call := e.Slots.AwaitCopy(slots.Caller{Waiter: local}, ref, now)
+	giveUp := func(call protocol.Call) bool { return e.Slots.GiveUp(ring.SlotOf(ref.Hash), call) }
+	_ = e.awaitHere(ctx, local, call, &a, now+protocol.ValidateWithin-tickSlack, giveUp) // the owner is asked next
 	return a
 }
 
 // offer lets this node keep the value of a write that it sends, so that the owner need not send it back.
-func (n *Node) offer(o *op, w *protocol.WriteCall, owner *peers.Peer, now time.Duration) protocol.Offer {
-	if n.slots.Access(ring.SlotOf(o.hash))&slots.Backing == 0 || !knowsOffers(owner) {
+func (e *Engine) offer(o *Op, w *protocol.WriteCall, owner *peers.Peer, now time.Duration) protocol.Offer {
+	if e.Slots.Access(ring.SlotOf(o.Hash))&slots.Backing == 0 || !knowsOffers(owner) {
 		return protocol.Offer{}
 	}
 	write := *w
-	write.Op = codec.OpOf(o.kind)
-	write.Ref = o.ref()
-	return n.slots.Offer(&write, now)
+	write.Op = codec.OpOf(o.Kind)
+	write.Ref = o.Ref()
+	return e.Slots.Offer(&write, now)
 }
 
 // errOfferStored ends an attempt that the owner has not executed, after this node has taken that owner for dead.
 var errOfferStored = fmt.Errorf("the owner was dropped during the call, and the write may have taken effect: %w", wire.ErrBroken)
 
 // withdrawOffer ends the offer of an attempt that was not executed.
-func (n *Node) withdrawOffer(o *op, a *protocol.Answer, t *attempt) {
+func (e *Engine) withdrawOffer(o *Op, a *protocol.Answer, t *attempt) {
 	offer, undone := t.offer, false
 	t.offer = protocol.Offer{}
-	n.slots.Visit(ring.SlotOf(o.hash), func(slot *protocol.Slot, out *protocol.Out) {
-		undone = slot.Withdraw(offer, n.clock.Uptime(), out)
+	e.Slots.Visit(ring.SlotOf(o.Hash), func(slot *protocol.Slot, out *protocol.Out) {
+		undone = slot.Withdraw(offer, e.Clock.Uptime(), out)
 	})
 	if !undone {
 		*a = protocol.Answer{}

@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -21,10 +21,10 @@ import (
 // owners, one of which still answers (protocol/frozen.go).
 
 // giversOf returns the earlier owners that may answer a read.
-func (n *Node) giversOf(o *op, v *members.View, now time.Duration) []*members.Holder {
-	slot := ring.SlotOf(o.hash)
+func (e *Engine) giversOf(o *Op, v *members.View, now time.Duration) []*members.Holder {
+	slot := ring.SlotOf(o.Hash)
 	givers := v.Givers(slot, now)
-	if len(givers) == 0 || o.needsOwner() || n.slots.Access(slot)&slots.Served != 0 {
+	if len(givers) == 0 || o.needsOwner() || e.Slots.Access(slot)&slots.Served != 0 {
 		return nil
 	}
 	return givers
@@ -57,23 +57,23 @@ func firstAnswer(ctx context.Context, givers []*members.Holder, backup *members.
 }
 
 // mayMove reports whether the slot of one of these reads may be on its way to its owner.
-func (b *batch) mayMove(v *members.View, calls []*batchCall) bool {
-	now := b.n.clock.Uptime()
-	return slices.ContainsFunc(calls, func(c *batchCall) bool { return len(b.n.giversOf(&c.op, v, now)) > 0 })
+func (b *Batch) mayMove(v *members.View, calls []*batchCall) bool {
+	now := b.engine.Clock.Uptime()
+	return slices.ContainsFunc(calls, func(c *batchCall) bool { return len(b.engine.giversOf(&c.Op, v, now)) > 0 })
 }
 
 // askEachAlone is askBackups while slots move. An owner answers a group only when it can answer all of it, so one
 // moving slot also holds up the keys that only this owner has.
-func (b *batch) askEachAlone(ctx context.Context, calls []*batchCall) []spareRead {
+func (b *Batch) askEachAlone(ctx context.Context, calls []*batchCall) []spareRead {
 	spare := make([]spareRead, len(calls))
 	gate.Each(len(calls), func(i int) {
 		if ctx.Err() != nil {
 			return
 		}
 		c, r := calls[i], &spare[i]
-		c.namespace.Counts.Hedged.Add(1)
-		r.err = b.n.read(ctx, reading(c.namespace, c.hash, c.key, codec.Want{Bare: c.want.Bare}), &r.found)
-		r.counts = r.err == nil || c.want.Bare && failure.IsMiss(r.err)
+		c.Namespace.Counts.Hedged.Add(1)
+		r.err = b.engine.Read(ctx, Reading(c.Namespace, c.Hash, c.Key, codec.Want{Bare: c.Want.Bare}), &r.found)
+		r.counts = r.err == nil || c.Want.Bare && failure.IsMiss(r.err)
 	})
 	return spare
 }

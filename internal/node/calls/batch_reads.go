@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ func (g readGroup) isDone() bool {
 }
 
 // addToGroup adds a read to the last group of its owner, or to a new one.
-func (b *batch) addToGroup(groups []readGroup, c *batchCall) []readGroup {
+func (b *Batch) addToGroup(groups []readGroup, c *batchCall) []readGroup {
 	owner := c.attempt.owner
 	at := len(groups) - 1
 	for at >= 0 && groups[at].owner != owner {
@@ -41,8 +41,8 @@ func (b *batch) addToGroup(groups []readGroup, c *batchCall) []readGroup {
 }
 
 // readGroup sends the request of a group. The reads that this does not answer go on alone.
-func (b *batch) readGroup(ctx context.Context, g readGroup, when gate.Timing) {
-	if g.calls[0].namespace.Number != registry.Unlisted { // only a single read gives the cache its number
+func (b *Batch) readGroup(ctx context.Context, g readGroup, when gate.Timing) {
+	if g.calls[0].Namespace.Number != registry.Unlisted { // only a single read gives the cache its number
 		b.askUntilThereIsRoom(ctx, g, when)
 	}
 	for _, c := range g.calls {
@@ -54,15 +54,15 @@ func (b *batch) readGroup(ctx context.Context, g readGroup, when gate.Timing) {
 
 // askUntilThereIsRoom repeats the request of a group while its owner puts it off. The reads stay
 // together, because an owner would send small values at once.
-func (b *batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when gate.Timing) {
+func (b *Batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when gate.Timing) {
 	var past retry.Past
-	_ = b.n.Gate.Repeat(ctx, when, &past, func(when gate.Timing) gate.Outcome { // the reads that go on alone meet the same error
-		t := attempt{view: b.n.members.View(), owner: g.owner, askedAt: when.Now}
+	_ = b.engine.Gate.Repeat(ctx, when, &past, func(when gate.Timing) gate.Outcome { // the reads that go on alone meet the same error
+		t := attempt{view: b.engine.Members.View(), owner: g.owner, askedAt: when.Now}
 		if putOff := b.askHedged(ctx, g); !putOff {
 			return gate.Outcome{}
 		}
-		when.Now = b.n.clock.Uptime()
-		t.notePutOff(&g.calls[0].op, when)
+		when.Now = b.engine.Clock.Uptime()
+		t.notePutOff(&g.calls[0].Op, when)
 		g.calls = slices.DeleteFunc(slices.Clone(g.calls), func(c *batchCall) bool { return c.done }) // backups have answered these
 		if !t.barred && len(g.calls) > 0 {
 			return gate.Outcome{Attempt: retry.Attempt{Call: retry.Read, Err: t.err}, View: t.view}
@@ -75,7 +75,7 @@ func (b *batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when gate.
 }
 
 // askTogether makes one attempt for all reads of a group, and delivers the answers that are final.
-func (b *batch) askTogether(ctx context.Context, g readGroup) (putOff bool) {
+func (b *Batch) askTogether(ctx context.Context, g readGroup) (putOff bool) {
 	t := b.beginTogether(ctx, g, 0)
 	return b.finishTogether(ctx, g, &t)
 }
@@ -87,32 +87,32 @@ type groupAttempt struct {
 }
 
 // beginTogether sends the request of askTogether. finishTogether must follow.
-func (b *batch) beginTogether(ctx context.Context, g readGroup, patience time.Duration) groupAttempt {
-	n, first := b.n, g.calls[0]
-	buf := n.buffers.Take()
-	now := n.clock.Uptime()
-	want := first.want
-	want.Extend = n.wantsExtension(&first.op, now)
-	*buf = codec.AppendGetMany(*buf, first.namespace.Name, want, len(g.calls))
+func (b *Batch) beginTogether(ctx context.Context, g readGroup, patience time.Duration) groupAttempt {
+	e, first := b.engine, g.calls[0]
+	buf := e.buffers.Take()
+	now := e.Clock.Uptime()
+	want := first.Want
+	want.Extend = e.wantsExtension(&first.Op, now)
+	*buf = codec.AppendGetMany(*buf, first.Namespace.Name, want, len(g.calls))
 	for _, c := range g.calls {
-		c.attempt.fill = n.slots.Begin(c.ref(), g.owner.ID, c.want.Near, now)
-		*buf = codec.AppendString(*buf, c.key)
+		c.attempt.fill = e.Slots.Begin(c.Ref(), g.owner.ID, c.Want.Near, now)
+		*buf = codec.AppendString(*buf, c.Key)
 	}
 	t := groupAttempt{attempt{owner: g.owner}, buf}
-	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, n.Gate.Timeout(ctx), patience)
+	t.request, t.err = g.owner.Peer.Start(ctx, codec.KindGetMany, *buf, *buf, e.Gate.Timeout(ctx), patience)
 	t.sent = t.err == nil
 	t.request.Flush()
 	return t
 }
 
 // finishTogether waits for the answers of a group. It does nothing if the request was not sent, or is finished.
-func (b *batch) finishTogether(ctx context.Context, g readGroup, t *groupAttempt) (putOff bool) {
+func (b *Batch) finishTogether(ctx context.Context, g readGroup, t *groupAttempt) (putOff bool) {
 	if !t.sent {
 		return false
 	}
 	t.sent = false
-	n := b.n
-	defer n.buffers.Give(t.buf)
+	e := b.engine
+	defer e.buffers.Give(t.buf)
 	reply, err := t.request.Finish(ctx)
 	if err != nil {
 		return server.IsPutOff(err)
@@ -120,14 +120,14 @@ func (b *batch) finishTogether(ctx context.Context, g readGroup, t *groupAttempt
 	*t.buf = reply // the next reply of this size has room
 	answers := codec.NewDecoder(reply)
 	for _, c := range g.calls {
-		a := &c.answer
-		if err := n.decodeAnswer(answers.Bytes(), a, g.owner.ID); err != nil {
+		a := &c.Answer
+		if err := e.DecodeAnswer(answers.Bytes(), a, g.owner.ID); err != nil {
 			continue
 		}
 		a.Value = slices.Clip(bytes.Clone(a.Value)) // the reply's memory is used again
-		n.endRead(&c.attempt.fill, a, c.want.Load)
-		if !n.needsAnother(&c.op, a, &c.attempt) {
-			b.deliver(c, g.owner, n.answerError(a))
+		e.endRead(&c.attempt.fill, a, c.Want.Load)
+		if !e.needsAnother(&c.Op, a, &c.attempt) {
+			b.deliver(c, g.owner, e.AnswerError(a))
 		}
 	}
 	return false

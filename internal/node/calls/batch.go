@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// A batch has at most batchWrites writes. It takes no further one once they have batchBytes.
-	batchWrites = 128
+	// A batch has at most BatchWrites writes. It takes no further one once they have batchBytes.
+	BatchWrites = 128
 	batchBytes  = 1 << 20
 	// besideWrite is about what an owner charges for a write beside its key and value.
 	besideWrite = 512
@@ -27,13 +27,13 @@ const (
 	batchPatience = 50 * time.Millisecond
 )
 
-// batch is the reads of a GetMany, or some writes of a SetMany or a Delete, all of one cache. The caller's
+// Batch is the reads of a GetMany, or some writes of a SetMany or a Delete, all of one cache. The caller's
 // goroutine begins the first attempt of each, so that their frames leave together. A call whose first attempt
 // is late or fails goes on alone, in a goroutine.
 //
-// Add calls, and then call Run. To make room in between, call send or sendAndWait.
-type batch struct {
-	n      *Node
+// Add calls, and then call Run. To make room in between, call send or SendAndWait.
+type Batch struct {
+	engine *Engine
 	calls  []batchCall
 	hashes []uint64 // of the keys of its writes
 	bytes  int      // that the owners charge for its writes
@@ -47,7 +47,7 @@ type batch struct {
 
 // batchCall is a call in a batch. One goroutine at a time has it.
 type batchCall struct {
-	writeOp // a read leaves its write zero
+	WriteOp // a read leaves its write zero
 	attempt attempt
 	ctx     context.Context
 	step    string          // if not empty, an Observer sees the call as a step with this name
@@ -55,7 +55,7 @@ type batchCall struct {
 	done    bool            // the caller has its result
 
 	// The caller's:
-	found *found // nil for a write
+	found *Found // nil for a write
 	err   *error
 }
 
@@ -64,14 +64,14 @@ func (c *batchCall) writeOrNil() *protocol.WriteCall {
 	if c.found != nil {
 		return nil
 	}
-	return &c.write
+	return &c.Write
 }
 
-// newBatch returns an empty batch. At most limit of its calls go on alone at a time.
-func (n *Node) newBatch(limit int) *batch {
-	b, ok := n.batches.Get().(*batch)
+// NewBatch returns an empty batch. At most limit of its calls go on alone at a time.
+func (e *Engine) NewBatch(limit int) *Batch {
+	b, ok := e.batches.Get().(*Batch)
 	if !ok {
-		b = &batch{n: n}
+		b = &Batch{engine: e}
 	}
 	if b.limit != limit {
 		b.limit = limit
@@ -81,7 +81,7 @@ func (n *Node) newBatch(limit int) *batch {
 }
 
 // add appends a zero call, whose error goes to *err. The result is valid until the next add.
-func (b *batch) add(err *error) *batchCall {
+func (b *Batch) add(err *error) *batchCall {
 	last := len(b.calls)
 	b.calls = slices.Grow(b.calls, 1)[:last+1] // all spare capacity is zero
 	c := &b.calls[last]
@@ -89,48 +89,48 @@ func (b *batch) add(err *error) *batchCall {
 	return c
 }
 
-// addRead adds a read, whose result goes to *f and *err.
-func (b *batch) addRead(o op, f *found, err *error) {
+// AddRead adds a read, whose result goes to *f and *err.
+func (b *Batch) AddRead(o Op, f *Found, err *error) {
 	c := b.add(err)
-	c.op = o
+	c.Op = o
 	c.found = f
 }
 
-// hasRoomFor reports whether the batch takes a write of the key with that hash. Its writes have different keys.
-func (b *batch) hasRoomFor(hash uint64) bool {
-	room := min(batchBytes, b.n.cfg.Memory/writeShare/4) // an owner with the same Memory does not refuse that much
-	return len(b.calls) < batchWrites && int64(b.bytes) <= room && !slices.Contains(b.hashes, hash)
+// HasRoomFor reports whether the batch takes a write of the key with that hash. Its writes have different keys.
+func (b *Batch) HasRoomFor(hash uint64) bool {
+	room := min(batchBytes, b.engine.Budget/WriteShare/4) // an owner with the same Memory does not refuse that much
+	return len(b.calls) < BatchWrites && int64(b.bytes) <= room && !slices.Contains(b.hashes, hash)
 }
 
-// addWrite adds the write that build makes, unless that fails. Its result goes to *err. For step, see batchCall.
-func (b *batch) addWrite(step string, err *error, build func(*writeOp) error) {
+// AddWrite adds the write that build makes, unless that fails. Its result goes to *err. For step, see batchCall.
+func (b *Batch) AddWrite(step string, err *error, build func(*WriteOp) error) {
 	c := b.add(err)
-	*err = build(&c.writeOp)
+	*err = build(&c.WriteOp)
 	if *err != nil {
 		b.calls = slices.Delete(b.calls, len(b.calls)-1, len(b.calls))
 		return
 	}
 	c.step = step
-	b.hashes = append(b.hashes, c.hash)
-	b.bytes += besideWrite + len(c.key) + len(c.write.Value)
+	b.hashes = append(b.hashes, c.Hash)
+	b.bytes += besideWrite + len(c.Key) + len(c.Write.Value)
 }
 
 // Run sends the calls, waits for all results, and ends the use of the batch.
-func (b *batch) Run(ctx context.Context) {
-	b.sendAndWait(ctx)
+func (b *Batch) Run(ctx context.Context) {
+	b.SendAndWait(ctx)
 	if cap(b.calls) <= 2*keptKeys {
-		b.n.batches.Put(b) // not deferred: after a panic the batch is not empty
+		b.engine.batches.Put(b) // not deferred: after a panic the batch is not empty
 	}
 }
 
-// sendAndWait sends the calls, and waits for all results. The batch then takes further calls.
-func (b *batch) sendAndWait(ctx context.Context) {
+// SendAndWait sends the calls, and waits for all results. The batch then takes further calls.
+func (b *Batch) SendAndWait(ctx context.Context) {
 	defer b.wait() // also if the Observer panics
 	b.send(ctx)
 }
 
 // send makes the first attempt of each call, and empties the batch.
-func (b *batch) send(ctx context.Context) {
+func (b *Batch) send(ctx context.Context) {
 	if len(b.calls) == 0 {
 		return
 	}
@@ -139,16 +139,16 @@ func (b *batch) send(ctx context.Context) {
 		b.waiting = first.waiting()
 	}
 	if first.found == nil {
-		first.namespace.Counts.Writes.Add(uint64(len(b.calls)))
+		first.Namespace.Counts.Writes.Add(uint64(len(b.calls)))
 	}
 	for i := range b.calls {
 		c := &b.calls[i]
 		c.ctx = ctx
 		if c.step != "" {
-			c.ctx, c.end = b.n.callbacks.Observe(ctx, callback.StepCall, c.step, c.namespace.Name)
+			c.ctx, c.end = b.engine.Callbacks.Observe(ctx, callback.StepCall, c.step, c.Namespace.Name)
 		}
 	}
-	when := b.n.Gate.TimingFromNow(ctx, first.writeTimeout)
+	when := b.engine.Gate.TimingFromNow(ctx, first.WriteTimeout)
 	if b.waiting == nil { // too many calls wait, so each must find room for itself
 		for i := range b.calls {
 			b.goOnAlone(&b.calls[i], when)
@@ -163,20 +163,20 @@ func (b *batch) send(ctx context.Context) {
 }
 
 // makeFirstAttempts begins all attempts, and then finishes them. Afterwards each call is done, or goes on alone.
-func (b *batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
-	n := b.n
+func (b *Batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
+	e := b.engine
 	var groups []readGroup
 	var later []*batchCall
 	begun, parked := 0, 0
 	for i := range b.calls {
 		c := &b.calls[i]
 		w, t := c.writeOrNil(), &c.attempt
-		if w != nil && n.setAtOnce(&c.writeOp, when.Now) {
-			b.deliver(c, nil, n.answerError(&c.answer))
+		if w != nil && e.setAtOnce(&c.WriteOp, when.Now) {
+			b.deliver(c, nil, e.AnswerError(&c.Answer))
 			continue
 		}
 		c.begun = when.Now
-		routed := n.route(&c.op, w, &c.answer, t, when.Now)
+		routed := e.route(&c.Op, w, &c.Answer, t, when.Now)
 		if routed && w == nil && t.isRemote() {
 			groups = b.addToGroup(groups, c)
 			continue
@@ -185,19 +185,19 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
 			later = append(later, c)
 			continue
 		}
-		if w == nil && routed && len(n.giversOf(&c.op, t.view, when.Now)) > 0 { // alone it is hedged
+		if w == nil && routed && len(e.giversOf(&c.Op, t.view, when.Now)) > 0 { // alone it is hedged
 			later = append(later, c)
 			continue
 		}
-		if routed && t.readsFirst(&c.op) {
+		if routed && t.readsFirst(&c.Op) {
 			later = append(later, c)
 			continue
 		}
 		if w == nil {
-			n.HotKeys.NoteRead(c.namespace.Name, c.key)
+			e.HotKeys.NoteRead(c.Namespace.Name, c.Key)
 		}
 		if routed {
-			n.begin(c.ctx, &c.op, w, &c.answer, t, when)
+			e.begin(c.ctx, &c.Op, w, &c.Answer, t, when)
 		}
 		if t.local != nil && len(t.local) == 0 {
 			parked++
@@ -225,10 +225,10 @@ func (b *batch) makeFirstAttempts(ctx context.Context, when gate.Timing) {
 }
 
 // finishFirstAttempts waits for the attempts that have begun, until the batch's patience ends.
-func (b *batch) finishFirstAttempts(when gate.Timing) {
-	n := b.n
-	patience := n.Gate.Timer(min(batchPatience, when.Left()/4))
-	defer n.Gate.StopTimer(patience)
+func (b *Batch) finishFirstAttempts(when gate.Timing) {
+	e := b.engine
+	patience := e.Gate.Timer(min(batchPatience, when.Left()/4))
+	defer e.Gate.StopTimer(patience)
 	patient := true
 	for i := range b.calls {
 		c := &b.calls[i]
@@ -238,15 +238,15 @@ func (b *batch) finishFirstAttempts(when gate.Timing) {
 		}
 		patient = patient && t.endsBefore(patience.C)
 		if patient {
-			n.finish(c.ctx, &c.op, &c.answer, t, when.Deadline)
+			e.finish(c.ctx, &c.Op, &c.Answer, t, when.Deadline)
 		}
 		switch {
 		case !patient || t.err != nil:
 			b.goOnAlone(c, when)
-		case c.found == nil && c.answer.Status == protocol.Written:
+		case c.found == nil && c.Answer.Status == protocol.Written:
 			c.end.With(nil)
-		case c.found != nil && !n.needsAnother(&c.op, &c.answer, t):
-			b.deliver(c, t.owner, n.answerError(&c.answer))
+		case c.found != nil && !e.needsAnother(&c.Op, &c.Answer, t):
+			b.deliver(c, t.owner, e.AnswerError(&c.Answer))
 		default:
 			b.goOnAlone(c, when)
 		}
@@ -255,47 +255,47 @@ func (b *batch) finishFirstAttempts(when gate.Timing) {
 
 // goOnAlone gives a call a goroutine, in which it goes on like a single call. That gets a copy, so the
 // batch can take further calls meanwhile.
-func (b *batch) goOnAlone(inBatch *batchCall, when gate.Timing) {
-	n, c := b.n, *inBatch
+func (b *Batch) goOnAlone(inBatch *batchCall, when gate.Timing) {
+	e, c := b.engine, *inBatch
 	counted := b.waiting != nil
 	b.alone.Go(func() error { // ends by the call's deadline
 		w, t := c.writeOrNil(), &c.attempt
 		if t.inBatch {
-			err := n.attemptUntilAnswered(c.ctx, &c.op, w, &c.answer, t, when)
+			err := e.attemptUntilAnswered(c.ctx, &c.Op, w, &c.Answer, t, when)
 			b.deliver(&c, t.owner, err)
 			return nil
 		}
 		if w == nil {
-			*c.err = n.Gate.Check(c.ctx) // it may have waited too long for a goroutine
+			*c.err = e.Gate.Check(c.ctx) // it may have waited too long for a goroutine
 			if *c.err != nil {
 				return nil
 			}
 		}
-		c.answer = protocol.Answer{}
-		send := n.sendToOwner
+		c.Answer = protocol.Answer{}
+		send := e.SendToOwner
 		if counted && b.lent.CompareAndSwap(false, true) { // otherwise a batch of one call would count twice
 			defer b.lent.Store(false)
-			send = n.sendCounted
+			send = e.sendCounted
 		}
-		owner, err := send(c.ctx, &c.op, w, &c.answer)
+		owner, err := send(c.ctx, &c.Op, w, &c.Answer)
 		b.deliver(&c, owner, err)
 		return nil
 	})
 }
 
 // deliver gives the caller the result of a call's last attempt.
-func (b *batch) deliver(c *batchCall, owner *members.Holder, err error) {
+func (b *Batch) deliver(c *batchCall, owner *members.Holder, err error) {
 	if c.found != nil {
-		*c.err = b.n.heard(&c.op, owner, &c.answer, err, c.found)
+		*c.err = b.engine.heard(&c.Op, owner, &c.Answer, err, c.found)
 	} else {
-		*c.err = b.n.concludeWrite(c.ctx, &c.writeOp, err)
+		*c.err = b.engine.concludeWrite(c.ctx, &c.WriteOp, err)
 	}
 	c.done = true
 	c.end.With(*c.err)
 }
 
 // wait returns when all calls that were sent have their results.
-func (b *batch) wait() {
+func (b *Batch) wait() {
 	_ = b.alone.Wait() // the errors are with the calls
 	if b.waiting != nil {
 		b.waiting.Leave()
@@ -303,6 +303,6 @@ func (b *batch) wait() {
 	}
 }
 
-// writeShare is what part of Memory writes may take that wait for other members,
+// WriteShare is what part of Memory writes may take that wait for other members,
 // beside it.
-const writeShare = 8
+const WriteShare = 8

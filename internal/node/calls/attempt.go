@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -40,42 +40,42 @@ type attempt struct {
 func (t *attempt) isRemote() bool { return t.owner != nil && t.owner.Peer != nil }
 
 // makeAttempt takes all steps of an attempt.
-func (n *Node) makeAttempt(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
+func (e *Engine) makeAttempt(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
 	*a = protocol.Answer{}
-	if !n.route(o, w, a, t, when.Now) {
+	if !e.route(o, w, a, t, when.Now) {
 		return
 	}
 	if w == nil {
-		givers, backup := n.giversOf(o, t.view, when.Now), o.hedgesAt(t)
+		givers, backup := e.giversOf(o, t.view, when.Now), o.hedgesAt(t)
 		if len(givers) > 0 || backup != nil {
-			n.readHedged(ctx, o, a, t, givers, backup, when)
+			e.readHedged(ctx, o, a, t, givers, backup, when)
 			return
 		}
 	}
 	if t.readsFirst(o) {
-		if !n.readBeforeClaim(ctx, o, a, t, when) {
+		if !e.readBeforeClaim(ctx, o, a, t, when) {
 			return
 		}
-		when.Now = n.clock.Uptime()
-		if !n.route(o, w, a, t, when.Now) { // the read may have taken long
+		when.Now = e.Clock.Uptime()
+		if !e.route(o, w, a, t, when.Now) { // the read may have taken long
 			return
 		}
 	}
-	n.begin(ctx, o, w, a, t, when)
+	e.begin(ctx, o, w, a, t, when)
 	t.request.Flush()
-	n.finish(ctx, o, a, t, when.Deadline)
+	e.finish(ctx, o, a, t, when.Deadline)
 }
 
 // route finds the key's owner in the current table. If it returns false, the attempt has ended here.
-func (n *Node) route(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, now time.Duration) bool {
-	t.view = n.members.View()
-	cleared, unknown := n.clearedWhileWaiting(o, w, now-o.begun)
+func (e *Engine) route(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, now time.Duration) bool {
+	t.view = e.Members.View()
+	cleared, unknown := e.clearedWhileWaiting(o, w, now-o.begun)
 	if cleared {
 		t.err = nil
 		a.Status = protocol.Deleted
 		return false
 	}
-	t.err = n.barred(w, t.view)
+	t.err = e.barred(w, t.view)
 	if t.err != nil {
 		t.barred = true
 		return false
@@ -84,10 +84,10 @@ func (n *Node) route(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attemp
 		t.err = errBehind
 		return false
 	}
-	if o.namespace.Number == registry.Unlisted {
-		o.namespace = n.caches.GetOrUnlisted(o.namespace.Name)
+	if o.Namespace.Number == registry.Unlisted {
+		o.Namespace = e.Caches.GetOrUnlisted(o.Namespace.Name)
 	}
-	t.owner = t.view.Owner(ring.SlotOf(o.hash))
+	t.owner = t.view.Owner(ring.SlotOf(o.Hash))
 	if t.owner == nil {
 		t.err = peers.ErrNoConnection
 		return false
@@ -96,8 +96,8 @@ func (n *Node) route(o *op, w *protocol.WriteCall, a *protocol.Answer, t *attemp
 }
 
 // barred returns an error if this node may not make the call at all.
-func (n *Node) barred(w *protocol.WriteCall, v *members.View) error {
-	if n.authority.FencedOff() {
+func (e *Engine) barred(w *protocol.WriteCall, v *members.View) error {
+	if e.Authority.FencedOff() {
 		return failure.ErrFenced
 	}
 	if w != nil && w.Pinned {
@@ -107,56 +107,56 @@ func (n *Node) barred(w *protocol.WriteCall, v *members.View) error {
 }
 
 // begin hands a call to its owner, and does not wait. t.request.Flush must follow before any wait.
-func (n *Node) begin(ctx context.Context, o *op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
-	if o.kind == codec.KindSet && !t.admit(o, len(w.Value), when) {
+func (e *Engine) begin(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) {
+	if o.Kind == codec.KindSet && !t.admit(o, len(w.Value), when) {
 		return
 	}
 	if o.ends != 0 {
-		w.TTL, w.Bounded = leftUntil(o.ends, when.Now), true
+		w.TTL, w.Bounded = LeftUntil(o.ends, when.Now), true
 	}
 	switch {
 	case !t.isRemote():
-		n.beginHere(o, w, a, t, when)
+		e.beginHere(o, w, a, t, when)
 		return
 	case w == nil:
-		t.err = n.beginRemoteRead(ctx, o, t, when)
+		t.err = e.beginRemoteRead(ctx, o, t, when)
 	case t.awaitsOwner(o):
 		t.err = errOwnerSilent
 	default:
-		t.err = n.beginRemoteWrite(ctx, o, w, t, when)
+		t.err = e.beginRemoteWrite(ctx, o, w, t, when)
 	}
 	t.sent = t.err == nil
 	if !t.sent && t.offer.Version != 0 {
-		n.withdrawOffer(o, a, t)
+		e.withdrawOffer(o, a, t)
 	}
 }
 
 // beginRemoteRead queues the request of a read. The slot notes it, so that the answer may become a near copy.
-func (n *Node) beginRemoteRead(ctx context.Context, o *op, t *attempt, when gate.Timing) (err error) {
-	t.fill = n.slots.Begin(o.ref(), t.owner.ID, o.want.Near, when.Now)
+func (e *Engine) beginRemoteRead(ctx context.Context, o *Op, t *attempt, when gate.Timing) (err error) {
+	t.fill = e.Slots.Begin(o.Ref(), t.owner.ID, o.Want.Near, when.Now)
 	t.askedAt = when.Now
 	var room [96]byte // on the stack, and enough for most keys
-	want := o.want
-	want.Extend = n.wantsExtension(o, when.Now)
-	body := codec.AppendGet(room[:0], o.namespace.Name, o.key, &want)
-	t.request, err = t.owner.Peer.Start(ctx, o.kind, body, nil, when.Left(), when.Patience)
+	want := o.Want
+	want.Extend = e.wantsExtension(o, when.Now)
+	body := codec.AppendGet(room[:0], o.Namespace.Name, o.Key, &want)
+	t.request, err = t.owner.Peer.Start(ctx, o.Kind, body, nil, when.Left(), when.Patience)
 	return err
 }
 
 // beginRemoteWrite queues the request of a write.
-func (n *Node) beginRemoteWrite(ctx context.Context, o *op, w *protocol.WriteCall, t *attempt, when gate.Timing) error {
-	n.stamp(o, w, true)
+func (e *Engine) beginRemoteWrite(ctx context.Context, o *Op, w *protocol.WriteCall, t *attempt, when gate.Timing) error {
+	e.stamp(o, w, true)
 	err := fitToOlderOwner(w, t.owner.Peer)
 	if err != nil {
 		return err
 	}
-	buf := n.buffers.Take()
-	defer n.buffers.Give(buf)
-	t.offer = n.offer(o, w, t.owner.Peer, when.Now)
+	buf := e.buffers.Take()
+	defer e.buffers.Give(buf)
+	t.offer = e.offer(o, w, t.owner.Peer, when.Now)
 	w.Offer = t.offer
-	*buf = codec.AppendWrite((*buf)[:0], o.namespace.Name, o.key, w)
+	*buf = codec.AppendWrite((*buf)[:0], o.Namespace.Name, o.Key, w)
 	w.Offer = protocol.Offer{} // it holds for this attempt alone
-	t.request, err = t.owner.Peer.StartWrite(ctx, o.kind, ring.SlotOf(o.hash), len(w.Value), *buf, when.Left())
+	t.request, err = t.owner.Peer.StartWrite(ctx, o.Kind, ring.SlotOf(o.Hash), len(w.Value), *buf, when.Left())
 	return err
 }
 
@@ -179,11 +179,11 @@ func (t *attempt) endsBefore(timer <-chan time.Time) bool {
 }
 
 // finish waits until the attempt has its answer in *a, or an error in t.err. It does nothing if that is so already.
-func (n *Node) finish(ctx context.Context, o *op, a *protocol.Answer, t *attempt, deadline time.Duration) {
+func (e *Engine) finish(ctx context.Context, o *Op, a *protocol.Answer, t *attempt, deadline time.Duration) {
 	if t.local != nil {
-		giveUp := func(call protocol.Call) bool { return n.slots.GiveUp(ring.SlotOf(o.hash), call) }
-		t.err = n.awaitHere(ctx, t.local, t.call, a, deadline, giveUp)
-		n.locals.Put(t.local)
+		giveUp := func(call protocol.Call) bool { return e.Slots.GiveUp(ring.SlotOf(o.Hash), call) }
+		t.err = e.awaitHere(ctx, t.local, t.call, a, deadline, giveUp)
+		e.locals.Put(t.local)
 		t.local = nil
 		return
 	}
@@ -193,48 +193,48 @@ func (n *Node) finish(ctx context.Context, o *op, a *protocol.Answer, t *attempt
 	t.sent = false
 	reply, err := t.request.Finish(ctx)
 	if err == nil {
-		err = n.takeReply(reply, o, a, t)
+		err = e.takeReply(reply, o, a, t)
 	}
 	t.err = err
-	if err != nil && o.kind == codec.KindGet && server.IsPutOff(err) {
-		t.notePutOff(o, gate.Timing{Now: n.clock.Uptime(), Deadline: deadline})
+	if err != nil && o.Kind == codec.KindGet && server.IsPutOff(err) {
+		t.notePutOff(o, gate.Timing{Now: e.Clock.Uptime(), Deadline: deadline})
 	}
 	if t.offer.Version != 0 && !mayBeExecuted(a, err) {
-		n.withdrawOffer(o, a, t)
+		e.withdrawOffer(o, a, t)
 	}
 	t.offer = protocol.Offer{}
 }
 
 // takeReply decodes the answer of another member, and lets this node learn from it.
-func (n *Node) takeReply(reply []byte, o *op, a *protocol.Answer, t *attempt) error {
-	if err := n.decodeAnswer(reply, a, t.owner.ID); err != nil {
+func (e *Engine) takeReply(reply []byte, o *Op, a *protocol.Answer, t *attempt) error {
+	if err := e.DecodeAnswer(reply, a, t.owner.ID); err != nil {
 		return err
 	}
-	if o.kind == codec.KindGet && n.listed(o, a) {
-		t.fill.Ref.Cache = o.namespace.Number
-		n.endRead(&t.fill, a, o.want.Load)
+	if o.Kind == codec.KindGet && e.listed(o, a) {
+		t.fill.Ref.Cache = o.Namespace.Number
+		e.endRead(&t.fill, a, o.Want.Load)
 	}
 	if a.Status == protocol.Written {
-		n.clock.Observe(a.Version) // a later deletion needs a higher version, see protocol.Shared.End
+		e.Clock.Observe(a.Version) // a later deletion needs a higher version, see protocol.Shared.End
 	}
 	return nil
 }
 
 // listed reports whether this node has a number for the cache that was read. If the owner
 // has something of that cache, it gets one.
-func (n *Node) listed(o *op, a *protocol.Answer) bool {
-	if o.namespace.Number == registry.Unlisted && (a.Status == protocol.Found || a.Generation.Count > 0) {
-		if ns, err := n.caches.Add([]byte(o.namespace.Name)); err == nil {
-			o.namespace = ns
+func (e *Engine) listed(o *Op, a *protocol.Answer) bool {
+	if o.Namespace.Number == registry.Unlisted && (a.Status == protocol.Found || a.Generation.Count > 0) {
+		if ns, err := e.Caches.Add([]byte(o.Namespace.Name)); err == nil {
+			o.Namespace = ns
 		}
 	}
-	return o.namespace.Number != registry.Unlisted
+	return o.Namespace.Number != registry.Unlisted
 }
 
 // endRead takes the owner's answer to a read. The owner may not have heard yet of a Clear
 // that this node knows. Its value then counts as a miss, or the loader here runs without a turn.
-func (n *Node) endRead(fill *protocol.Fill, a *protocol.Answer, load bool) {
-	switch hit := n.slots.End(fill, a); {
+func (e *Engine) endRead(fill *protocol.Fill, a *protocol.Answer, load bool) {
+	switch hit := e.Slots.End(fill, a); {
 	case hit || a.Status != protocol.Found:
 	case load:
 		*a = protocol.Answer{Status: protocol.Unavailable}
@@ -243,21 +243,21 @@ func (n *Node) endRead(fill *protocol.Fill, a *protocol.Answer, load bool) {
 	}
 }
 
-// ask sends a request that is no call on a key, and waits for the answer.
-func (n *Node) ask(ctx context.Context, p *peers.Peer, kind wire.Kind, request []byte, a *protocol.Answer, atMost time.Duration) error {
+// Request sends a request that is no call on a key, and waits for the answer.
+func (e *Engine) Request(ctx context.Context, p *peers.Peer, kind wire.Kind, request []byte, a *protocol.Answer, atMost time.Duration) error {
 	b, err := p.Call(ctx, kind, request, atMost)
 	if err != nil {
 		return err
 	}
-	return n.decodeAnswer(b, a, p.ID)
+	return e.DecodeAnswer(b, a, p.ID)
 }
 
-// decodeAnswer reads the answer of a member. If that is not the key's owner by its own
+// DecodeAnswer reads the answer of a member. If that is not the key's owner by its own
 // table, the two nodes tell each other which members they know.
-func (n *Node) decodeAnswer(b []byte, a *protocol.Answer, from protocol.Member) error {
+func (e *Engine) DecodeAnswer(b []byte, a *protocol.Answer, from protocol.Member) error {
 	digest, err := codec.DecodeAnswer(b, a)
-	if err == nil && a.Status == protocol.NotMine && digest != n.members.View().Table.Digest {
-		n.members.ExchangeSoon(from)
+	if err == nil && a.Status == protocol.NotMine && digest != e.Members.View().Table.Digest {
+		e.Members.ExchangeSoon(from)
 	}
 	return err
 }

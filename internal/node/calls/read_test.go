@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"errors"
@@ -12,9 +12,9 @@ import (
 // A faulty owner may offer a reader the turn to load, although the call has no loader.
 func TestTurnsAreForLoaders(t *testing.T) {
 	for _, s := range []protocol.Status{protocol.YourTurn, protocol.Loading} {
-		var f found
-		err := new(Node).heard(new(op), &members.Holder{Name: "n2"}, &protocol.Answer{Status: s, Turn: 1}, nil, &f)
-		if !errors.Is(err, failure.ErrUnavailable) || f.grant != nil || f.loading {
+		var f Found
+		err := new(Engine).heard(new(Op), &members.Holder{Name: "n2"}, &protocol.Answer{Status: s, Turn: 1}, nil, &f)
+		if !errors.Is(err, failure.ErrUnavailable) || f.Grant != nil || f.Loading {
 			t.Errorf("status %d: %+v, %v", s, f, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -21,24 +21,24 @@ import (
 var errOwnerSilent = fmt.Errorf("cluster: the key's owner seems to hang: %w", wire.ErrNotSent)
 
 // awaitsOwner reports whether a write that may wait is held back.
-func (t *attempt) awaitsOwner(o *op) bool {
-	return o.writeTimeout > 0 && t.owner.Peer.Overdue()
+func (t *attempt) awaitsOwner(o *Op) bool {
+	return o.WriteTimeout > 0 && t.owner.Peer.Overdue()
 }
 
 // readsFirst reports whether an attempt begins with readBeforeClaim. After an attempt that may have been
 // executed, a read decides nothing, because the value may be that attempt's.
-func (t *attempt) readsFirst(o *op) bool {
-	return o.claims && t.isRemote() && o.past != retry.InDoubt
+func (t *attempt) readsFirst(o *Op) bool {
+	return o.Claims && t.isRemote() && o.past != retry.InDoubt
 }
 
 // readBeforeClaim reports whether a claim is sent now. If not, the attempt has ended.
-func (n *Node) readBeforeClaim(ctx context.Context, o *op, a *protocol.Answer, t *attempt, when gate.Timing) bool {
-	read := reading(o.namespace, o.hash, o.key, codec.Want{Near: protocol.NoLease})
+func (e *Engine) readBeforeClaim(ctx context.Context, o *Op, a *protocol.Answer, t *attempt, when gate.Timing) bool {
+	read := Reading(o.Namespace, o.Hash, o.Key, codec.Want{Near: protocol.NoLease})
 	first := attempt{view: t.view, owner: t.owner}
 	var found protocol.Answer
-	n.begin(ctx, read, nil, &found, &first, when)
+	e.begin(ctx, read, nil, &found, &first, when)
 	first.request.Flush()
-	n.finish(ctx, read, &found, &first, when.Deadline)
+	e.finish(ctx, read, &found, &first, when.Deadline)
 	switch {
 	case first.wasPutOff(): // the owner has answered, but has no room to send the value
 		return true

@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"errors"
@@ -28,7 +28,7 @@ const (
 var errPutOff = fmt.Errorf("cluster: the value has no room yet: %w", wire.ErrNotSent)
 
 // admit reports whether a Set may be sent now. If not, the attempt has ended.
-func (t *attempt) admit(o *op, size int, when gate.Timing) bool {
+func (t *attempt) admit(o *Op, size int, when gate.Timing) bool {
 	busy := t.busyReceiver(o, size, min(when.Left()/backlogShare, maxBacklog))
 	if busy == nil {
 		return true
@@ -44,7 +44,7 @@ func (t *attempt) admit(o *op, size int, when gate.Timing) bool {
 
 // notePutOff ends the attempt of a read whose value had no room. The last one's error is also that of a read without
 // an answer, so a loader stands in, and a read with more time goes on.
-func (t *attempt) notePutOff(o *op, when gate.Timing) {
+func (t *attempt) notePutOff(o *Op, when gate.Timing) {
 	t.err = errPutOff
 	if !o.hasTimeForAnother(when, when.Now-t.askedAt) {
 		t.barred = true
@@ -56,20 +56,20 @@ func (t *attempt) notePutOff(o *op, when gate.Timing) {
 func (t *attempt) wasPutOff() bool { return t.barred || errors.Is(t.err, errPutOff) }
 
 // hasTimeForAnother reports whether a call has time for the next pause, and for an attempt that takes about so long.
-func (o *op) hasTimeForAnother(when gate.Timing, takes time.Duration) bool {
+func (o *Op) hasTimeForAnother(when gate.Timing, takes time.Duration) bool {
 	pause := min(when.Now-o.begun+gate.FirstRetry, gate.LastRetry) // at most, because the pauses double
 	return when.Left() >= 2*pause+max(pause, takes)
 }
 
 // busyReceiver returns a member to which this node would send the value, and whose backlog is over the limit.
-func (t *attempt) busyReceiver(o *op, size int, limit time.Duration) *members.Holder {
+func (t *attempt) busyReceiver(o *Op, size int, limit time.Duration) *members.Holder {
 	if t.isRemote() {
 		if t.owner.Peer.Backlog(size).Wait > limit {
 			return t.owner
 		}
 		return nil
 	}
-	for _, at := range t.view.Ring.Holders(ring.SlotOf(o.hash)) {
+	for _, at := range t.view.Ring.Holders(ring.SlotOf(o.Hash)) {
 		h := &t.view.Holders[at]
 		if h.Peer != nil && h.Peer.Backlog(size).Wait > limit {
 			return h

@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -15,47 +15,47 @@ import (
 // A read that may wait begins like any other. Only once that has timed out does it count among the reads that
 // outlast a member that hangs. These have their own limit, and so leave room for other reads and for writes.
 
-// readWithin is read for a call that may take that long, if that is more than RequestTimeout.
-func (n *Node) readWithin(ctx context.Context, o *op, f *found, timeout time.Duration) error {
-	err := n.read(ctx, o, f)
+// ReadWithin is read for a call that may take that long, if that is more than RequestTimeout.
+func (e *Engine) ReadWithin(ctx context.Context, o *Op, f *Found, timeout time.Duration) error {
+	err := e.Read(ctx, o, f)
 	if err == nil || timeout == 0 {
 		return err
 	}
-	left := min(o.begun+timeout-n.clock.Uptime(), n.Gate.TimeoutWith(ctx, timeout))
+	left := min(o.begun+timeout-e.Clock.Uptime(), e.Gate.TimeoutWith(ctx, timeout))
 	if !waitsOn(err, left) {
 		return err
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, left)
 	defer cancel()
-	o.writeTimeout = left
-	*f = found{}
-	return n.read(ctx, o, f)
+	o.WriteTimeout = left
+	*f = Found{}
+	return e.Read(ctx, o, f)
 }
 
 // askWithin is ask for a call that may take that long, if that is more than RequestTimeout.
-func (r *manyRead) askWithin(ctx context.Context, keys []int, timeout time.Duration) {
-	n := r.n
-	begun := n.clock.Uptime()
+func (r *ManyRead) askWithin(ctx context.Context, keys []int, timeout time.Duration) {
+	e := r.engine
+	begun := e.Clock.Uptime()
 	r.ask(ctx, keys)
 	if timeout == 0 || r.want.Load { // the loader stands in for a silent owner
 		return
 	}
-	left := min(begun+timeout-n.clock.Uptime(), n.Gate.TimeoutWith(ctx, timeout))
-	isLate := func(i int) bool { return waitsOn(r.errs[i], left) }
+	left := min(begun+timeout-e.Clock.Uptime(), e.Gate.TimeoutWith(ctx, timeout))
+	isLate := func(i int) bool { return waitsOn(r.Errs[i], left) }
 	if !slices.ContainsFunc(keys, isLate) {
 		return
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, left)
 	defer cancel()
-	b := n.newBatch(gate.KeysAtATime)
+	b := e.NewBatch(gate.KeysAtATime)
 	for _, i := range keys {
 		if !isLate(i) {
 			continue
 		}
-		o := r.op(i)
-		o.writeTimeout = left
-		r.got[i] = found{}
-		b.addRead(o, &r.got[i], &r.errs[i])
+		o := r.Op(i)
+		o.WriteTimeout = left
+		r.Got[i] = Found{}
+		b.AddRead(o, &r.Got[i], &r.Errs[i])
 	}
 	b.Run(ctx)
 }

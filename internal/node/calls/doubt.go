@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -13,12 +13,12 @@ import (
 
 var (
 	errSilentHolders  = fmt.Errorf("%w: the members that may have the key are silent", failure.ErrUnavailable)
-	errHoldersTimeout = fmt.Errorf("%w: %w", errSilentHolders, failure.ErrTimeout)
-	// errUnknownMiss is the result of a read that finds nothing in a slot whose holders are awaited.
-	errUnknownMiss = fmt.Errorf("%w, but other nodes may have it: %w", failure.ErrNotFound, errSilentHolders)
+	ErrHoldersTimeout = fmt.Errorf("%w: %w", errSilentHolders, failure.ErrTimeout)
+	// ErrUnknownMiss is the result of a read that finds nothing in a slot whose holders are awaited.
+	ErrUnknownMiss = fmt.Errorf("%w, but other nodes may have it: %w", failure.ErrNotFound, errSilentHolders)
 
 	// ErrRemovedUnknown is the result of a Remove that has deleted a key in such a slot.
-	ErrRemovedUnknown = fmt.Errorf("%w: the members that may have had one are silent", errUncounted)
+	ErrRemovedUnknown = fmt.Errorf("%w: the members that may have had one are silent", ErrUncounted)
 )
 
 type newKeyMark struct{}

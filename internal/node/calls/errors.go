@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"errors"
@@ -11,8 +11,8 @@ import (
 	"github.com/peercache/peercache/internal/wire"
 )
 
-// answerError returns the error that an answer stands for, if any.
-func (n *Node) answerError(a *protocol.Answer) error {
+// AnswerError returns the error that an answer stands for, if any.
+func (e *Engine) AnswerError(a *protocol.Answer) error {
 	switch a.Status {
 	case protocol.Found, protocol.Written, protocol.YourTurn, protocol.Loading:
 		return nil
@@ -21,13 +21,13 @@ func (n *Node) answerError(a *protocol.Answer) error {
 	case protocol.Partial:
 		var names []string
 		for _, id := range a.Unconfirmed {
-			names = append(names, n.members.NameOf(id))
+			names = append(names, e.Members.NameOf(id))
 		}
-		return n.cfg.Errors.NewPartial(names)
+		return e.Errors.NewPartial(names)
 	case protocol.Overloaded:
 		return fmt.Errorf("%w: too many calls wait at the owner", failure.ErrOverloaded)
 	case protocol.Failed:
-		return n.cfg.Errors.NewLoad(a.Err.Error())
+		return e.Errors.NewLoad(a.Err.Error())
 	case protocol.Changed:
 		return failure.ErrChanged
 	case protocol.Deleted:
@@ -42,7 +42,7 @@ func (n *Node) answerError(a *protocol.Answer) error {
 	case protocol.Fenced:
 		return failure.ErrFenced
 	case protocol.Unknown:
-		return errUnknownMiss
+		return ErrUnknownMiss
 	}
 	if a.HeldBack {
 		return errHeldBack
@@ -58,19 +58,19 @@ func unanswered(h *members.Holder, why error) error {
 	return fmt.Errorf("%w: %s, the key's owner, has not answered: %w", failure.ErrUnavailable, h.Name, why)
 }
 
-// errUnproved ends a write that was sent again, and refused. The first attempt may be the reason.
-var errUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", failure.ErrUnavailable)
+// ErrUnproved ends a write that was sent again, and refused. The first attempt may be the reason.
+var ErrUnproved = fmt.Errorf("%w: the owner's answer was lost, and it is not known whether the write took effect", failure.ErrUnavailable)
 
-// admitDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
-func (o *writeOp) admitDoubt(err error) error {
-	if err == nil || o.writeTimeout == 0 || o.past != retry.InDoubt {
+// AdmitDoubt replaces an error that says "nothing was done", if an earlier attempt may have been executed.
+func (o *WriteOp) AdmitDoubt(err error) error {
+	if err == nil || o.WriteTimeout == 0 || o.past != retry.InDoubt {
 		return err
 	}
-	if errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrClosed) || o.answer.Status == protocol.Partial {
+	if errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrClosed) || o.Answer.Status == protocol.Partial {
 		return err // it leaves open what was done
 	}
-	o.answer = protocol.Answer{Status: protocol.Unavailable}
-	return errUnproved
+	o.Answer = protocol.Answer{Status: protocol.Unavailable}
+	return ErrUnproved
 }
 
 // errStopped is given while a node that was stopped asks what it has missed.

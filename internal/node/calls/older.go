@@ -1,4 +1,4 @@
-package node
+package calls
 
 import (
 	"context"
@@ -63,40 +63,40 @@ func knowsOffers(owner *peers.Peer) bool {
 
 // setAtOlderOwner goes on with a Set whose condition the owner cannot decide. It reads the key, decides
 // here, and sends a write that depends on the read. The read can be repeated while the owner hangs.
-func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
-	deadline := o.begun + max(n.cfg.RequestTimeout, o.writeTimeout)
-	ctx, cancel := requestctx.WithTimeout(ctx, deadline-n.clock.Uptime())
+func (e *Engine) setAtOlderOwner(ctx context.Context, o *WriteOp) error {
+	deadline := o.begun + max(e.RequestTimeout, o.WriteTimeout)
+	ctx, cancel := requestctx.WithTimeout(ctx, deadline-e.Clock.Uptime())
 	defer cancel()
-	needsValue := o.write.If.Kind == protocol.IfPresent
+	needsValue := o.Write.If.Kind == protocol.IfPresent
 	for { // the owner's answers set the pace
-		var f found
-		_, err := n.readWhole(ctx, o.namespace, o.hash, o.key, &f)
+		var f Found
+		_, err := e.ReadWhole(ctx, o.Namespace, o.Hash, o.Key, &f)
 		hasValue := err == nil
 		switch {
-		case gate.ReadsAgain(err, n.Gate.Timeout(ctx) > gate.LastRetry):
+		case gate.ReadsAgain(err, e.Gate.Timeout(ctx) > gate.LastRetry):
 			continue
 		case errors.Is(err, failure.ErrFenced):
 			return failure.ErrFenced // without ErrNotFound
 		case !hasValue && !failure.IsMiss(err):
-			return o.admitDoubt(err)
-		case o.past == retry.InDoubt && (!hasValue || f.Version > o.write.Stamp.Version): // an attempt at a former owner may be the cause
-			return errUnproved
+			return o.AdmitDoubt(err)
+		case o.past == retry.InDoubt && (!hasValue || f.Version > o.Write.Stamp.Version): // an attempt at a former owner may be the cause
+			return ErrUnproved
 		case needsValue && !hasValue:
-			o.answer = protocol.Answer{Status: protocol.Missing, DeletionKnown: f.deleted, AtBackup: f.miss.atBackup}
+			o.Answer = protocol.Answer{Status: protocol.Missing, DeletionKnown: f.Deleted, AtBackup: f.Miss.atBackup}
 			return failure.ErrNotFound
 		case !needsValue && hasValue:
-			o.answer = protocol.Answer{Status: protocol.Changed}
+			o.Answer = protocol.Answer{Status: protocol.Changed}
 			return failure.ErrChanged
 		}
-		next := writeOp{op: o.op, write: o.write}
+		next := WriteOp{Op: o.Op, Write: o.Write}
 		next.past = retry.StampRefused
-		next.claims = false
-		next.write.Stamp = protocol.Stamp{}
-		next.write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
-		_, err = n.sendToOwner(ctx, &next.op, &next.write, &next.answer)
-		err = next.admitDoubt(err)
+		next.Claims = false
+		next.Write.Stamp = protocol.Stamp{}
+		next.Write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
+		_, err = e.SendToOwner(ctx, &next.Op, &next.Write, &next.Answer)
+		err = next.AdmitDoubt(err)
 		if !errors.Is(err, failure.ErrChanged) {
-			o.answer = next.answer
+			o.Answer = next.Answer
 			return err
 		}
 	}
@@ -105,11 +105,11 @@ func (n *Node) setAtOlderOwner(ctx context.Context, o *writeOp) error {
 // removeAtOlderOwner removes a key whose owner does not report. It tries conditional deletions for half
 // of the time. These lose against other writers, are not repeated, and end with their deadline. So
 // if none succeeds, a plain Delete follows.
-func (n *Node) removeAtOlderOwner(ctx context.Context, del op) (bool, error) {
-	counting, cancel := requestctx.WithTimeout(ctx, n.Gate.TimeoutWith(ctx, del.writeTimeout)/2)
+func (e *Engine) removeAtOlderOwner(ctx context.Context, del Op) (bool, error) {
+	counting, cancel := requestctx.WithTimeout(ctx, e.Gate.TimeoutWith(ctx, del.WriteTimeout)/2)
 	defer cancel()
 	for { // the owner's answers set the pace
-		removed, err := n.removeIfUnchanged(counting, del)
+		removed, err := e.removeIfUnchanged(counting, del)
 		if err == nil {
 			return removed, nil
 		}
@@ -117,23 +117,23 @@ func (n *Node) removeAtOlderOwner(ctx context.Context, del op) (bool, error) {
 			break
 		}
 	}
-	o := writeOp{op: del}
-	if _, err := n.sendToOwner(ctx, &o.op, &o.write, &o.answer); err != nil {
+	o := WriteOp{Op: del}
+	if _, err := e.SendToOwner(ctx, &o.Op, &o.Write, &o.Answer); err != nil {
 		return false, err
 	}
-	return false, fmt.Errorf("%w: its owner speaks protocol 5.0, and no conditional deletion succeeded", errUncounted)
+	return false, fmt.Errorf("%w: its owner speaks protocol 5.0, and no conditional deletion succeeded", ErrUncounted)
 }
 
 // removeIfUnchanged reads a key and deletes what it has read.
-func (n *Node) removeIfUnchanged(ctx context.Context, del op) (removed bool, err error) {
-	var f found
-	_, err = n.readWhole(ctx, del.namespace, del.hash, del.key, &f)
+func (e *Engine) removeIfUnchanged(ctx context.Context, del Op) (removed bool, err error) {
+	var f Found
+	_, err = e.ReadWhole(ctx, del.Namespace, del.Hash, del.Key, &f)
 	if err != nil && !failure.IsMiss(err) {
 		return false, err
 	}
-	o := writeOp{op: del}
-	o.writeTimeout = 0 // ErrChanged must prove that this call has removed nothing
-	o.write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
-	_, err = n.sendToOwner(ctx, &o.op, &o.write, &o.answer)
+	o := WriteOp{Op: del}
+	o.WriteTimeout = 0 // ErrChanged must prove that this call has removed nothing
+	o.Write.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
+	_, err = e.SendToOwner(ctx, &o.Op, &o.Write, &o.Answer)
 	return f.Version != 0, err
 }
