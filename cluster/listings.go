@@ -61,7 +61,7 @@ type KeyCount struct {
 // A slot's last backup counts for a silent owner. If nobody counts a slot, CountKeys returns ErrUnavailable,
 // and no counts. Members of v0.2.0 and earlier do not count, which may make that errors.ErrUnsupported.
 func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
-	counted, err := n.node.CountKeys(ctx, caches...)
+	counted, err := n.node.Listings.CountKeys(ctx, caches...)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ func (n *Node) Ask(ctx context.Context, member, service, request string) ([]byte
 // after another. If one does not answer or is of an older version, it returns an error and the names
 // that the others have. It leaves out the cache in which Cache.Change keeps its marks.
 func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
-	return n.node.CacheNames(ctx)
+	return n.node.Listings.CacheNames(ctx)
 }
 
 // MaxValue returns the longest value that the cluster takes now: the lowest Config.MaxValue of this

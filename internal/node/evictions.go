@@ -28,7 +28,7 @@ func (n *Node) watchMemory(ctx context.Context) {
 	t := time.NewTicker(memoryEvery)
 	defer t.Stop()
 	logged := make(map[uint32]loggedEvictions)
-	auditor := n.newAuditor()
+	auditor := n.Listings.NewAuditor()
 	for {
 		select {
 		case <-ctx.Done():
@@ -40,7 +40,7 @@ func (n *Node) watchMemory(ctx context.Context) {
 		}
 		n.logEvictions(logged)
 		n.allowDisplacing()
-		auditor.audit(ctx)
+		auditor.Audit(ctx)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
 )
@@ -56,7 +57,7 @@ func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error
 		case err == nil && len(tags) == 0:
 			return c.addTags(ctx, key, &f)
 		case !failure.IsMiss(err):
-			return tags, failedListing(ctx, ns, err)
+			return tags, listing.FailedListing(ctx, ns, err)
 		}
 		var none V
 		miss, _ := c.item(none, &f, err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/ends"
+	"github.com/peercache/peercache/internal/node/listing"
 )
 
 // KeysWithTag is documented at cluster.Cache.KeysWithTag.
@@ -45,12 +46,12 @@ func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, purpose codec.Ta
 		ns := c.known()
 		ns.Counts.TagListings.Add(1)
 		if tag == "" {
-			yield("", failedListing(ctx, ns, errors.New("cluster: a tag is empty")))
+			yield("", listing.FailedListing(ctx, ns, errors.New("cluster: a tag is empty")))
 			return
 		}
 		filter := &codec.TagFilter{Tag: ns.Tag(tag), OrNone: c.o.BackfillTags, OnlyShown: purpose.OnlyShown, End: purpose.End}
 		eachKey(yield, func(cursor uint64) (keys []string, next uint64, err error) {
-			keys, next, err = c.n.page(ctx, c.known(), cursor, 0, filter, c.readTimeout())
+			keys, next, err = c.n.Listings.Page(ctx, c.known(), cursor, 0, filter, c.readTimeout())
 			if err == nil && filter.OrNone && len(keys) > 0 {
 				keys, err = c.backfill(ctx, keys, filter.Tag)
 			}

@@ -24,6 +24,7 @@ import (
 	"github.com/peercache/peercache/internal/node/hotkeys"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/lifecycle"
+	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -76,6 +77,7 @@ type Node struct {
 	HotKeys   *hotkeys.Counter
 	Asks      *asks.Services
 	calls     *calls.Engine
+	Listings  *listing.Lister
 
 	// For the application's calls.
 	types   sync.Map // by name: the reflect.Type of a cache's values
@@ -158,11 +160,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	n.connectParts(credentials)
 	n.connectCallers()
 	n.Asks.HandleAtOnce(permitService, n.onPermit)
-	n.Asks.Handle(namesService, n.onCacheNames)
 	n.Asks.Handle(endLoadsService, n.onEndLoads)
-	n.Asks.Handle(tallyService, n.onTally)
-	n.Asks.Handle(tallyCopiesService, n.onTallyCopies)
-	n.Asks.Handle(slotKeysService, n.onSlotKeys)
 	return n, nil
 }
 
@@ -251,6 +249,10 @@ func (n *Node) connectCallers() {
 		Authority: n.authority, Caches: n.caches, Callbacks: n.callbacks, Clock: n.clock, Follower: n.follower, Gate: n.Gate,
 		HotKeys: n.HotKeys, ID: n.id, Log: n.log, Members: n.members, Memory: &n.memory, Server: n.server, Slots: n.slots, Store: n.store,
 		Tasks: n.tasks,
+	})
+	n.Listings = listing.New(listing.Config{
+		Name: cfg.Name, Asks: n.Asks, Authority: n.authority, Caches: n.caches, Callbacks: n.callbacks, Clock: n.clock, Gate: n.Gate, ID: n.id,
+		Log: n.log, Members: n.members, Peers: n.peers, Server: n.server, Slots: n.slots, Store: n.store,
 	})
 }
 

@@ -70,7 +70,7 @@ func (s *sweep) attempt(ctx context.Context) error {
 		filter = &codec.TagFilter{Tag: s.tag}
 	}
 	for s.next < codec.EndPosition {
-		page, err := s.n.pageFrom(ctx, s.namespace, s.next, filter)
+		page, err := s.n.Listings.PageFrom(ctx, s.namespace, s.next, filter)
 		if errors.Is(err, errors.ErrUnsupported) { // a member is too old to list keys
 			return s.n.clear(ctx, s.namespace, protocol.Scope{Cache: s.namespace.Number, Tag: s.tag}, 0)
 		}

@@ -1,4 +1,4 @@
-package node
+package listing
 
 import (
 	"context"
@@ -22,7 +22,7 @@ const (
 
 // auditor finds out how many copies this node lacks. The goroutine of watchMemory owns it.
 type auditor struct {
-	n         *Node
+	lister    *Lister
 	next      time.Duration   // when the next audit may begin
 	table     uint64          // the digest of the table with which all caches were last compared
 	wasFilled bool            // over half of the memory was in use since the last audit
@@ -30,26 +30,26 @@ type auditor struct {
 	lacking   map[uint32]bool // the protected caches whose last audit found missing copies
 }
 
-// newAuditor returns an auditor that has compared nothing yet.
-func (n *Node) newAuditor() *auditor {
-	return &auditor{n: n, admitted: make(map[uint32]bool), lacking: make(map[uint32]bool)}
+// NewAuditor returns an auditor that has compared nothing yet.
+func (ls *Lister) NewAuditor() *auditor {
+	return &auditor{lister: ls, admitted: make(map[uint32]bool), lacking: make(map[uint32]bool)}
 }
 
-// audit compares the caches of which this node may lack copies. If a holder gives no counts, the
+// Audit compares the caches of which this node may lack copies. If a holder gives no counts, the
 // last results stay, and the next call tries again.
-func (a *auditor) audit(ctx context.Context) {
-	n := a.n
-	store := n.store.Stats()
+func (a *auditor) Audit(ctx context.Context) {
+	ls := a.lister
+	store := ls.Store.Stats()
 	isFilled := store.Bytes > store.Budget/2
 	a.wasFilled = a.wasFilled || isFilled
-	if n.clock.Uptime() < a.next {
+	if ls.Clock.Uptime() < a.next {
 		return
 	}
-	c := comparison{n: n, view: n.members.View()}
+	c := comparison{lister: ls, view: ls.Members.View()}
 	mayHaveDropped := a.wasFilled && a.table != c.view.Table.Digest // the store does not count dropped copies
 	var evictions []uint64
-	for _, ns := range n.caches.All() {
-		evicted := n.store.Usage(ns.Number).Evictions
+	for _, ns := range ls.Caches.All() {
+		evicted := ls.Store.Usage(ns.Number).Evictions
 		mayLack := mayHaveDropped || ns.CopiesMissing(evicted) > 0
 		if mayLack && a.admit(ns) {
 			c.caches = append(c.caches, ns)
@@ -60,7 +60,7 @@ func (a *auditor) audit(ctx context.Context) {
 		return
 	}
 	missing, err := c.run(ctx)
-	a.next = n.clock.Uptime() + min(auditPauses*c.took, maxAuditPause)
+	a.next = ls.Clock.Uptime() + min(auditPauses*c.took, maxAuditPause)
 	if err != nil {
 		return
 	}
@@ -76,9 +76,9 @@ func (a *auditor) audit(ctx context.Context) {
 // note keeps the result for a cache, and logs when a protected one begins to lack copies.
 func (a *auditor) note(ns *registry.Namespace, missing int, evictions uint64) {
 	ns.NoteAudit(missing, evictions)
-	lacks := missing > 0 && a.n.caches.Protected(ns)
+	lacks := missing > 0 && a.lister.Caches.Protected(ns)
 	if lacks && !a.lacking[ns.Number] {
-		a.n.log.Warn("cluster: no room for all copies of a protected cache, so a crash of another node could lose entries: raise -memory (Config.Memory)",
+		a.lister.Log.Warn("cluster: no room for all copies of a protected cache, so a crash of another node could lose entries: raise -memory (Config.Memory)",
 			"cache", ns.Name, "missing", missing)
 	}
 	a.lacking[ns.Number] = lacks
@@ -86,7 +86,7 @@ func (a *auditor) note(ns *registry.Namespace, missing int, evictions uint64) {
 
 // admit reports whether a cache may be compared.
 func (a *auditor) admit(ns *registry.Namespace) bool {
-	if a.n.caches.Protected(ns) {
+	if a.lister.Caches.Protected(ns) {
 		return true
 	}
 	if len(a.admitted) < maxAudited {
@@ -96,6 +96,6 @@ func (a *auditor) admit(ns *registry.Namespace) bool {
 }
 
 // isSettled reports whether this node serves all its slots, and their backups are made.
-func (n *Node) isSettled(v *members.View) bool {
-	return n.authority.MayAnswer() && n.members.BackedUp(v) == v.Owned
+func (ls *Lister) isSettled(v *members.View) bool {
+	return ls.Authority.MayAnswer() && ls.Members.BackedUp(v) == v.Owned
 }

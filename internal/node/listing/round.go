@@ -1,4 +1,4 @@
-package node
+package listing
 
 import (
 	"cmp"
@@ -24,7 +24,7 @@ import (
 // up to the first position that a member has not covered. So exactly one round counts for each position, whatever
 // happens to the table in between.
 type listing struct {
-	n         *Node
+	lister    *Lister
 	namespace *registry.Namespace
 	filter    *codec.TagFilter // nil: all keys
 	count     int
@@ -61,31 +61,31 @@ const widen = 8
 // fill runs rounds until the page is full or the keys end. Like a read, it waits for an owner that
 // does not serve. If the owners answer but find little, it settles for a short page.
 func (l *listing) fill(ctx context.Context) error {
-	n := l.n
+	ls := l.lister
 	if !l.namespace.Waiting.Enter() {
 		return failure.ErrCrowded
 	}
 	defer l.namespace.Waiting.Leave()
-	when := n.Gate.TimingFromNow(ctx, l.timeout)
-	halfTime := when.Now + n.Gate.Timeout(ctx)/2
+	when := ls.Gate.TimingFromNow(ctx, l.timeout)
+	halfTime := when.Now + ls.Gate.Timeout(ctx)/2
 	slots := l.guessSlots()
 	var (
 		impossible error
 		stalled    *share
 	)
-	gaveUp := n.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
+	gaveUp := ls.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {
 		for { // an attempt goes on while its rounds make progress
 			impossible = l.possible(ctx)
 			if impossible != nil {
 				return gate.Outcome{}
 			}
-			v := n.members.View()
-			stalled = l.round(ctx, v, slots, when.Deadline-n.clock.Uptime())
+			v := ls.Members.View()
+			stalled = l.round(ctx, v, slots, when.Deadline-ls.Clock.Uptime())
 			if stalled != nil {
 				l.twice = stalled.err == nil
 				return gate.Outcome{Attempt: retry.Attempt{Call: retry.Read, Err: stalled.err, Status: protocol.NotExecuted}, View: v}
 			}
-			if l.full || l.page.Next == codec.EndPosition || n.clock.Uptime() >= halfTime {
+			if l.full || l.page.Next == codec.EndPosition || ls.Clock.Uptime() >= halfTime {
 				return gate.Outcome{}
 			}
 			slots = min(widen*slots, cache.Slots)
@@ -99,15 +99,15 @@ func (l *listing) fill(ctx context.Context) error {
 
 // stalledError returns the error of a listing that a share has held up. gaveUp is the result of Node.repeat.
 func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) error {
-	why := cmp.Or(gaveUp, l.n.Gate.Interrupted(ctx))
+	why := cmp.Or(gaveUp, l.lister.Gate.Interrupted(ctx))
 	switch {
-	case errors.Is(why, failure.ErrClosed), why == nil && l.n.Gate.Shut.Load():
+	case errors.Is(why, failure.ErrClosed), why == nil && l.lister.Gate.Shut.Load():
 		return failure.ErrClosed
 	case why == nil, errors.Is(why, failure.ErrTimeout) && errors.Is(s.err, wire.ErrOverloaded):
 		return failure.CallError(s.err, s.member.Name)
 	case s.member == nil:
 		return fmt.Errorf("%w: no member owns the keys: %w", failure.ErrUnavailable, why)
-	case l.n.members.AwaitsSince() != 0:
+	case l.lister.Members.AwaitsSince() != 0:
 		return fmt.Errorf("%w: %s has not listed its keys, while members are silent: %w", failure.ErrUnavailable, s.member.Name, why)
 	}
 	return fmt.Errorf("%w: %s has not listed its keys: %w", failure.ErrUnavailable, s.member.Name, why)
@@ -115,11 +115,11 @@ func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) erro
 
 // possible returns an error if a listing cannot be complete now.
 func (l *listing) possible(ctx context.Context) error {
-	n := l.n
-	if err := n.Gate.Check(ctx); err != nil {
+	ls := l.lister
+	if err := ls.Gate.Check(ctx); err != nil {
 		return err
 	}
-	if n.authority.FencedOff() {
+	if ls.Authority.FencedOff() {
 		return failure.ErrFenced
 	}
 	return l.olderMembersCanList()
@@ -128,8 +128,8 @@ func (l *listing) possible(ctx context.Context) error {
 // guessSlots estimates how many slots fill the page, from the entries that this node has. So a large
 // cache lists few slots for a page, and a small one needs one round. A wrong guess only costs time.
 func (l *listing) guessSlots() int {
-	v := l.n.members.View()
-	entries := int64(l.n.store.Usage(l.namespace.Number).Entries)
+	v := l.lister.Members.View()
+	entries := int64(l.lister.Store.Usage(l.namespace.Number).Entries)
 	if entries == 0 || l.filter != nil {
 		return cache.Slots
 	}
@@ -140,12 +140,12 @@ func (l *listing) guessSlots() int {
 // round extends the page by at most so many slots. It returns the share that has held the page up, if any.
 func (l *listing) round(ctx context.Context, v *members.View, slots int, timeout time.Duration) (stalled *share) {
 	end := min(l.page.Next.Slot()+slots, cache.Slots)
-	l.version = max(l.n.clock.Present(), 1)
+	l.version = max(l.lister.Clock.Present(), 1)
 	l.twice = l.twice && v.Compat.EarlyListings()
-	deadline := l.n.clock.Uptime() + timeout
+	deadline := l.lister.Clock.Uptime() + timeout
 	shares := l.askAll(ctx, v, end, timeout)
 	if l.twice {
-		shares = append(shares, l.askAll(ctx, v, end, max(deadline-l.n.clock.Uptime(), 1))...)
+		shares = append(shares, l.askAll(ctx, v, end, max(deadline-l.lister.Clock.Uptime(), 1))...)
 	}
 	next := codec.SlotStart(end)
 	for _, s := range shares {
@@ -176,14 +176,14 @@ func (l *listing) askAll(ctx context.Context, v *members.View, end int, timeout 
 
 // ask gets the answer to a share from its member, which may be this node.
 func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout time.Duration) {
-	n := l.n
+	ls := l.lister
 	switch {
 	case s.member == nil:
 		s.err = peers.ErrNoConnection
 	case s.member.Peer == nil && l.filter != nil:
-		s.piece = n.server.ListTagged(l.tagged(v, s))
+		s.piece = ls.Server.ListTagged(l.tagged(v, s))
 	case s.member.Peer == nil:
-		s.piece = n.server.ListKeys(s.ask)
+		s.piece = ls.Server.ListKeys(s.ask)
 	default:
 		var b []byte
 		if l.filter != nil {
@@ -194,8 +194,8 @@ func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout ti
 		if b, s.err = s.member.Peer.Call(ctx, l.kind(), b, timeout); s.err == nil {
 			s.piece, s.err = codec.DecodeKeysPiece(b, s.ask)
 		}
-		if s.piece.Stalled && s.piece.Digest != n.members.View().Table.MembersDigest {
-			n.members.ExchangeSoon(s.member.ID)
+		if s.piece.Stalled && s.piece.Digest != ls.Members.View().Table.MembersDigest {
+			ls.Members.ExchangeSoon(s.member.ID)
 		}
 	}
 	if s.err != nil {

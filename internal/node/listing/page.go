@@ -1,4 +1,4 @@
-package node
+package listing
 
 import (
 	"cmp"
@@ -18,10 +18,10 @@ import (
 // defaultPageKeys is the count of a KeysPage that names none.
 const defaultPageKeys = 1000
 
-// page is KeysPage. With a filter it is a page of KeysWithTag. timeout counts if it is longer than RequestTimeout.
-func (n *Node) page(ctx context.Context, ns *registry.Namespace, cursor uint64, count int, filter *codec.TagFilter, timeout time.Duration) (keys []string, next uint64, err error) {
-	l := listing{n: n, namespace: ns, filter: filter, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys), timeout: timeout}
-	ctx, end := n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(l.kind()), ns.Name)
+// Page is KeysPage. With a filter it is a page of KeysWithTag. timeout counts if it is longer than RequestTimeout.
+func (ls *Lister) Page(ctx context.Context, ns *registry.Namespace, cursor uint64, count int, filter *codec.TagFilter, timeout time.Duration) (keys []string, next uint64, err error) {
+	l := listing{lister: ls, namespace: ns, filter: filter, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys), timeout: timeout}
+	ctx, end := ls.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(l.kind()), ns.Name)
 	l.page.Next = codec.Position(cursor)
 	switch {
 	case l.page.Next >= codec.EndPosition:
@@ -33,7 +33,7 @@ func (n *Node) page(ctx context.Context, ns *registry.Namespace, cursor uint64, 
 	}
 	end.With(err)
 	if err != nil {
-		return nil, cursor, failedListing(ctx, ns, err)
+		return nil, cursor, FailedListing(ctx, ns, err)
 	}
 	keys = make([]string, len(l.page.Keys))
 	for i, k := range l.page.Keys {
@@ -42,15 +42,15 @@ func (n *Node) page(ctx context.Context, ns *registry.Namespace, cursor uint64, 
 	return keys, uint64(l.page.Next % codec.EndPosition), nil
 }
 
-// pageFrom is page for the node's own work, so it is not observed or counted.
-func (n *Node) pageFrom(ctx context.Context, ns *registry.Namespace, from codec.Position, filter *codec.TagFilter) (codec.KeyPage, error) {
-	l := listing{n: n, namespace: ns, filter: filter, count: defaultPageKeys, page: codec.KeyPage{Next: from}}
+// PageFrom is page for the node's own work, so it is not observed or counted.
+func (ls *Lister) PageFrom(ctx context.Context, ns *registry.Namespace, from codec.Position, filter *codec.TagFilter) (codec.KeyPage, error) {
+	l := listing{lister: ls, namespace: ns, filter: filter, count: defaultPageKeys, page: codec.KeyPage{Next: from}}
 	err := l.fill(ctx)
 	return l.page, err
 }
 
-// failedListing counts the error of a listing, if there is one, and returns it.
-func failedListing(ctx context.Context, ns *registry.Namespace, err error) error {
+// FailedListing counts the error of a listing, if there is one, and returns it.
+func FailedListing(ctx context.Context, ns *registry.Namespace, err error) error {
 	if err != nil && !errors.Is(err, context.Canceled) && !failure.IsRetried(ctx, err) {
 		calls.CountFailedRead(ns, err)
 	}

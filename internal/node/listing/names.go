@@ -1,4 +1,4 @@
-package node
+package listing
 
 import (
 	"context"
@@ -17,13 +17,13 @@ import (
 const namesService = "\x00caches"
 
 // CacheNames is documented at cluster.Node.CacheNames.
-func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
-	if err := n.Gate.Check(ctx); err != nil {
+func (ls *Lister) CacheNames(ctx context.Context) ([]string, error) {
+	if err := ls.Gate.Check(ctx); err != nil {
 		return nil, err
 	}
-	failed := []error{n.Gate.AwaitQuorum(ctx)}
-	names := n.ownCacheNames()
-	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
+	failed := []error{ls.Gate.AwaitQuorum(ctx)}
+	names := ls.ownCacheNames()
+	for _, m := range members.Query(ls.Members, (*roster.Roster).Others) {
 		if !m.InTable() {
 			continue
 		}
@@ -31,7 +31,7 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 			failed = append(failed, err)
 			continue
 		}
-		more, err := n.cacheNamesOf(ctx, m.Name)
+		more, err := ls.cacheNamesOf(ctx, m.Name)
 		names = append(names, more...)
 		failed = append(failed, err)
 	}
@@ -40,9 +40,9 @@ func (n *Node) CacheNames(ctx context.Context) ([]string, error) {
 	return slices.Compact(names), errors.Join(failed...)
 }
 
-func (n *Node) ownCacheNames() (names []string) {
-	for _, ns := range n.caches.All() {
-		if n.store.Usage(ns.Number).Entries > 0 {
+func (ls *Lister) ownCacheNames() (names []string) {
+	for _, ns := range ls.Caches.All() {
+		if ls.Store.Usage(ns.Number).Entries > 0 {
 			names = append(names, ns.Name)
 		}
 	}
@@ -50,9 +50,9 @@ func (n *Node) ownCacheNames() (names []string) {
 	return names
 }
 
-func (n *Node) cacheNamesOf(ctx context.Context, member string) (names []string, err error) {
+func (ls *Lister) cacheNamesOf(ctx context.Context, member string) (names []string, err error) {
 	for last := ""; ; last = names[len(names)-1] {
-		page, err := n.Asks.Ask(ctx, member, namesService, last)
+		page, err := ls.Asks.Ask(ctx, member, namesService, last)
 		if err != nil || len(page) == 0 {
 			return names, err
 		}
@@ -67,9 +67,9 @@ func (n *Node) cacheNamesOf(ctx context.Context, member string) (names []string,
 }
 
 // onCacheNames answers namesService.
-func (n *Node) onCacheNames(_ context.Context, after string) (page []byte, _ error) {
-	for _, name := range n.ownCacheNames() {
-		if len(page) > 0 && n.Gate.CheckValue(len(page)+1+len(name)) != nil {
+func (ls *Lister) onCacheNames(_ context.Context, after string) (page []byte, _ error) {
+	for _, name := range ls.ownCacheNames() {
+		if len(page) > 0 && ls.Gate.CheckValue(len(page)+1+len(name)) != nil {
 			break
 		}
 		if name > after {

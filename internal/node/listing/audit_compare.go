@@ -1,4 +1,4 @@
-package node
+package listing
 
 import (
 	"context"
@@ -29,7 +29,7 @@ var errUnsettled = errors.New("cluster: slots are moving, so their copies cannot
 // comparison finds out how many keys other holders have and this node lacks. The result is a lower
 // bound: two nodes that lack different keys of a slot may have the same count.
 type comparison struct {
-	n      *Node
+	lister *Lister
 	view   *members.View
 	caches []*registry.Namespace
 	took   time.Duration // without the pauses
@@ -40,7 +40,7 @@ type slotKeys map[int][]int
 
 // run returns the number of missing keys for each cache.
 func (c *comparison) run(ctx context.Context) ([]int, error) {
-	if !c.n.isSettled(c.view) {
+	if !c.lister.isSettled(c.view) {
 		return nil, errUnsettled
 	}
 	lacking, err := c.pass(ctx, c.heldSlots(), false)
@@ -85,8 +85,8 @@ func (c *comparison) confirm(ctx context.Context, before slotKeys) (slotKeys, er
 
 // pass compares slots with each of their other holders. It returns those in which this node has fewer keys.
 func (c *comparison) pass(ctx context.Context, slots []int, sweep bool) (slotKeys, error) {
-	began := c.n.clock.Uptime()
-	defer func() { c.took += c.n.clock.Uptime() - began }()
+	began := c.lister.Clock.Uptime()
+	defer func() { c.took += c.lister.Clock.Uptime() - began }()
 	shared := make(map[string][]int) // by holder
 	for _, slot := range slots {
 		for _, h := range c.view.Ring.Holders(slot) {
@@ -116,12 +116,12 @@ func (c *comparison) pass(ctx context.Context, slots []int, sweep bool) (slotKey
 // compareWith raises the counts in lacking to what one holder has more. This node counts before and
 // after the holder, so that writes in between make no difference.
 func (c *comparison) compareWith(ctx context.Context, holder string, q *slotKeysRequest, lacking slotKeys) error {
-	before := c.n.countSlotKeys(q)
-	answer, err := c.n.Asks.Ask(ctx, holder, slotKeysService, string(q.encode()))
+	before := c.lister.countSlotKeys(q)
+	answer, err := c.lister.Asks.Ask(ctx, holder, slotKeysService, string(q.encode()))
 	if err != nil {
 		return err
 	}
-	after := c.n.countSlotKeys(q)
+	after := c.lister.countSlotKeys(q)
 	d := codec.NewDecoder(answer)
 	for _, slot := range q.slots {
 		for i := range q.caches {
@@ -181,15 +181,15 @@ func decodeSlotKeysRequest(b []byte) (slotKeysRequest, error) {
 }
 
 // onSlotKeys answers slotKeysService.
-func (n *Node) onSlotKeys(_ context.Context, request string) ([]byte, error) {
+func (ls *Lister) onSlotKeys(_ context.Context, request string) ([]byte, error) {
 	q, err := decodeSlotKeysRequest([]byte(request))
 	if err != nil {
 		return nil, err
 	}
-	if v := n.members.View(); v.Table.Digest != q.table || !n.isSettled(v) {
+	if v := ls.Members.View(); v.Table.Digest != q.table || !ls.isSettled(v) {
 		return nil, errUnsettled
 	}
-	counts := n.countSlotKeys(&q)
+	counts := ls.countSlotKeys(&q)
 	var answer []byte
 	for _, slot := range q.slots {
 		for _, count := range counts[slot] {
@@ -200,11 +200,11 @@ func (n *Node) onSlotKeys(_ context.Context, request string) ([]byte, error) {
 }
 
 // countSlotKeys counts the values that this node has as an owner or a backup.
-func (n *Node) countSlotKeys(q *slotKeysRequest) slotKeys {
+func (ls *Lister) countSlotKeys(q *slotKeysRequest) slotKeys {
 	numbers := make([]uint32, len(q.caches))
 	for i, name := range q.caches {
 		numbers[i] = cache.MaxCaches // which the store ignores
-		if ns := n.caches.Get(name); ns != nil {
+		if ns := ls.Caches.Get(name); ns != nil {
 			numbers[i] = ns.Number
 		}
 	}
@@ -212,7 +212,7 @@ func (n *Node) countSlotKeys(q *slotKeysRequest) slotKeys {
 	tallies := make([]cache.Tally, len(numbers))
 	for _, slot := range q.slots {
 		clear(tallies)
-		n.store.Tally(tallies, slot, numbers, q.sweep)
+		ls.Store.Tally(tallies, slot, numbers, q.sweep)
 		counts := make([]int, len(tallies))
 		for i, t := range tallies {
 			counts[i] = t.Keys

@@ -1,4 +1,4 @@
-package node
+package listing
 
 import (
 	"context"
@@ -33,8 +33,8 @@ type KeyCount struct {
 }
 
 // CountKeys is documented at cluster.Node.CountKeys.
-func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
-	if err := n.Gate.Check(ctx); err != nil {
+func (ls *Lister) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, error) {
+	if err := ls.Gate.Check(ctx); err != nil {
 		return nil, err
 	}
 	if len(caches) > codec.MaxTallied {
@@ -44,18 +44,18 @@ func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, err
 	for _, name := range caches {
 		ask.Caches = append(ask.Caches, []byte(name))
 	}
-	ctx, cancel := requestctx.WithTimeout(ctx, n.Gate.Timeout(ctx))
+	ctx, cancel := requestctx.WithTimeout(ctx, ls.Gate.Timeout(ctx))
 	defer cancel()
 	var (
 		counts []KeyCount
 		err    error
 	)
-	_ = n.Gate.Repeat(ctx, n.Gate.TimingFromNow(ctx, 0), new(retry.Past), func(gate.Timing) gate.Outcome { // the last attempt's error says more
-		if err != nil && n.Gate.Shut.Load() {
+	_ = ls.Gate.Repeat(ctx, ls.Gate.TimingFromNow(ctx, 0), new(retry.Past), func(gate.Timing) gate.Outcome { // the last attempt's error says more
+		if err != nil && ls.Gate.Shut.Load() {
 			return gate.Outcome{}
 		}
-		v := n.members.View()
-		counts, err = n.countInTable(ctx, v, ask)
+		v := ls.Members.View()
+		counts, err = ls.countInTable(ctx, v, ask)
 		if !errors.Is(err, failure.ErrUnavailable) { // the members have answered
 			return gate.Outcome{}
 		}
@@ -65,19 +65,19 @@ func (n *Node) CountKeys(ctx context.Context, caches ...string) ([]KeyCount, err
 }
 
 // countInTable returns as soon as the answers cover all slots. So it asks nobody if this node has a copy of all.
-func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tally) ([]KeyCount, error) {
+func (ls *Lister) countInTable(ctx context.Context, v *members.View, ask codec.Tally) ([]KeyCount, error) {
 	type answer struct {
 		from protocol.Member
 		codec.Tallied
 		err error
 	}
 	c := census{table: v.Table.MembersDigest, caches: len(ask.Caches)}
-	if c.add(n.id, n.tally(ctx, ask)); c.slots() == cache.Slots {
+	if c.add(ls.ID, ls.tally(ctx, ask)); c.slots() == cache.Slots {
 		return c.sums(), nil
 	}
 	answers, asked, request := make(chan answer, len(v.Holders)), 0, string(codec.AppendTally(nil, ask))
 	why := fmt.Errorf("%w: some slots are not served now, so their keys cannot be counted", failure.ErrUnavailable)
-	older := n.membersThatCannotCount()
+	older := ls.membersThatCannotCount()
 	for _, h := range v.Holders {
 		if h.Peer == nil {
 			continue
@@ -89,7 +89,7 @@ func (n *Node) countInTable(ctx context.Context, v *members.View, ask codec.Tall
 		asked++
 		go func() { // ends with ctx
 			a := answer{from: h.ID}
-			b, err := n.Asks.Ask(ctx, h.Name, tallyService, request)
+			b, err := ls.Asks.Ask(ctx, h.Name, tallyService, request)
 			if a.err = err; err == nil {
 				a.Tallied, a.err = codec.DecodeTallied(b)
 			}
@@ -154,23 +154,23 @@ func (c *census) sums() []KeyCount {
 }
 
 // onTally answers tallyService.
-func (n *Node) onTally(ctx context.Context, request string) ([]byte, error) {
+func (ls *Lister) onTally(ctx context.Context, request string) ([]byte, error) {
 	ask, err := codec.DecodeTally([]byte(request))
 	if err != nil {
 		return nil, err
 	}
-	return codec.AppendTallied(nil, n.tally(ctx, ask)), nil
+	return codec.AppendTallied(nil, ls.tally(ctx, ask)), nil
 }
 
 // tally counts the slots that this node serves or takes, or could answer reads of as their backup. It returns no
 // part if one of them has changed hands meanwhile, or if the node may have missed writes.
-func (n *Node) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
-	v := n.members.View()
-	atKeepers, keepersSums := n.tallyAtKeepers(ctx, v, ask)
-	numbers := n.cacheNumbers(ask)
+func (ls *Lister) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
+	v := ls.Members.View()
+	atKeepers, keepersSums := ls.tallyAtKeepers(ctx, v, ask)
+	numbers := ls.cacheNumbers(ask)
 	sums, counted, examined := make([][]cache.Tally, len(v.Holders)), make([]int, len(v.Holders)), 0
 	for slot := range cache.Slots {
-		holders, access, role := v.Ring.Holders(slot), n.slots.Access(slot), slots.Backing
+		holders, access, role := v.Ring.Holders(slot), ls.Slots.Access(slot), slots.Backing
 		if len(holders) == 0 {
 			continue
 		}
@@ -185,29 +185,29 @@ func (n *Node) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
 			counted[owner]++
 			continue
 		}
-		takes := role == slots.Served && access&role == 0 && n.hasKeysOf(slot)
+		takes := role == slots.Served && access&role == 0 && ls.hasKeysOf(slot)
 		if access&role == 0 && !takes || v.Holders[holders[v.Ring.Backups()]].Peer != nil && role == slots.Backing {
 			continue
 		}
-		if access&slots.Writing != 0 && len(n.slots.Offered(slot)) > 0 {
+		if access&slots.Writing != 0 && len(ls.Slots.Offered(slot)) > 0 {
 			continue
 		}
-		if n.server.AwaitsHolders(slot) {
+		if ls.Server.AwaitsHolders(slot) {
 			continue
 		}
 		if counted[owner]++; sums[owner] == nil {
 			sums[owner] = make([]cache.Tally, len(numbers))
 		}
-		if examined += n.store.Tally(sums[owner], slot, numbers, examined < tallySweep); !takes && !n.slots.Unchanged(slot, access) {
+		if examined += ls.Store.Tally(sums[owner], slot, numbers, examined < tallySweep); !takes && !ls.Slots.Unchanged(slot, access) {
 			return codec.Tallied{}
 		}
 	}
-	if keepersSums != nil && n.members.View() != v || !slices.Equal(numbers, n.cacheNumbers(ask)) { // a cache's name may come with a slot
+	if keepersSums != nil && ls.Members.View() != v || !slices.Equal(numbers, ls.cacheNumbers(ask)) { // a cache's name may come with a slot
 		return codec.Tallied{}
 	}
 	t := codec.Tallied{Table: v.Table.MembersDigest}
 	for owner, sum := range sums {
-		if sum == nil || !n.authority.MayAnswer() {
+		if sum == nil || !ls.Authority.MayAnswer() {
 			continue
 		}
 		t.Parts = append(t.Parts, codec.TalliedPart{Owner: v.Holders[owner].ID, Slots: counted[owner], Caches: keyCounts(sum)})
@@ -216,11 +216,11 @@ func (n *Node) tally(ctx context.Context, ask codec.Tally) codec.Tallied {
 }
 
 // cacheNumbers returns the numbers of the caches to count. An unknown cache gets one that no entry has.
-func (n *Node) cacheNumbers(ask codec.Tally) []uint32 {
+func (ls *Lister) cacheNumbers(ask codec.Tally) []uint32 {
 	numbers := make([]uint32, len(ask.Caches))
 	for i, name := range ask.Caches {
 		numbers[i] = cache.MaxCaches
-		if ns := n.caches.Get(string(name)); ns != nil {
+		if ns := ls.Caches.Get(string(name)); ns != nil {
 			numbers[i] = ns.Number
 		}
 	}

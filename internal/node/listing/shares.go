@@ -1,4 +1,4 @@
-package node
+package listing
 
 import (
 	"cmp"
@@ -24,21 +24,21 @@ func (l *listing) shareWithAll(v *members.View, end int) (shares []*share) {
 		return []*share{{ask: ask}}
 	}
 	for _, id := range v.Table.Members {
-		shares = append(shares, &share{member: l.n.holderOf(v, id), ask: ask})
+		shares = append(shares, &share{member: l.lister.holderOf(v, id), ask: ask})
 	}
 	return shares
 }
 
 // holderOf returns the way to a member of the table, or nil if the member has gone since.
-func (n *Node) holderOf(v *members.View, id protocol.Member) *members.Holder {
+func (ls *Lister) holderOf(v *members.View, id protocol.Member) *members.Holder {
 	if i := slices.IndexFunc(v.Holders, func(h members.Holder) bool { return h.ID == id }); i >= 0 {
 		return &v.Holders[i]
 	}
-	if id == n.id {
-		return &members.Holder{ID: id, Name: n.cfg.Name}
+	if id == ls.ID {
+		return &members.Holder{ID: id, Name: ls.Name}
 	}
-	for _, m := range members.Query(n.members, (*roster.Roster).Others) {
-		if p := n.peers.Get(id); m.ID == id && p != nil {
+	for _, m := range members.Query(ls.Members, (*roster.Roster).Others) {
+		if p := ls.Peers.Get(id); m.ID == id && p != nil {
 			return &members.Holder{ID: id, Name: m.Name, Peer: p}
 		}
 	}

@@ -1,4 +1,4 @@
-package node
+package listing
 
 import (
 	"context"
@@ -20,25 +20,25 @@ import (
 const tallyCopiesService = "\x00tally-copies"
 
 // tallyAtKeepers returns the slots of this node that others have counted, and the sums of these.
-func (n *Node) tallyAtKeepers(ctx context.Context, v *members.View, ask codec.Tally) (counted map[int]bool, sums []cache.Tally) {
-	if n.slots.Served() == v.Owned {
+func (ls *Lister) tallyAtKeepers(ctx context.Context, v *members.View, ask codec.Tally) (counted map[int]bool, sums []cache.Tally) {
+	if ls.Slots.Served() == v.Owned {
 		return nil, nil
 	}
 	byKeeper := make(map[protocol.Member][]int)
 	for slot := range cache.Slots {
-		if keeper := n.slots.Keeper(slot); keeper != 0 && keeper != n.id {
+		if keeper := ls.Slots.Keeper(slot); keeper != 0 && keeper != ls.ID {
 			byKeeper[keeper] = append(byKeeper[keeper], slot)
 		}
 	}
 	var mu sync.Mutex // guards the results
 	counted, sums = make(map[int]bool), make([]cache.Tally, len(ask.Caches))
 	tasks.Each(maps.Keys(byKeeper), func(keeper protocol.Member) {
-		p := n.peers.Get(keeper)
+		p := ls.Peers.Get(keeper)
 		if p == nil {
 			return
 		}
 		request := codec.AppendTallyCopies(nil, codec.TallyCopies{Tally: ask, Table: v.Table.Digest, Slots: byKeeper[keeper]})
-		reply, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, tallyCopiesService, string(request)), n.Gate.Timeout(ctx))
+		reply, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, tallyCopiesService, string(request)), ls.Gate.Timeout(ctx))
 		if err != nil {
 			return // the caller of the count sees that slots are missing
 		}
@@ -61,23 +61,23 @@ func (n *Node) tallyAtKeepers(ctx context.Context, v *members.View, ask codec.Ta
 }
 
 // onTallyCopies answers tallyCopiesService. It leaves out the copies that are freed by now, for their owner has them.
-func (n *Node) onTallyCopies(_ context.Context, request string) ([]byte, error) {
+func (ls *Lister) onTallyCopies(_ context.Context, request string) ([]byte, error) {
 	ask, err := codec.DecodeTallyCopies([]byte(request))
 	if err != nil {
 		return nil, err
 	}
-	numbers := n.cacheNumbers(ask.Tally)
+	numbers := ls.cacheNumbers(ask.Tally)
 	sums, examined := make([]cache.Tally, len(numbers)), 0
 	var answer codec.TallyCopies
 	for _, slot := range ask.Slots {
-		n.slots.Look(slot, func(s *protocol.Slot) {
+		ls.Slots.Look(slot, func(s *protocol.Slot) {
 			if s.Holds() && len(s.Offered()) == 0 {
-				examined += n.store.Tally(sums, slot, numbers, examined < tallySweep)
+				examined += ls.Store.Tally(sums, slot, numbers, examined < tallySweep)
 				answer.Slots = append(answer.Slots, slot)
 			}
 		})
 	}
-	if n.members.View().Table.Digest != ask.Table || !n.authority.MayAnswer() {
+	if ls.Members.View().Table.Digest != ask.Table || !ls.Authority.MayAnswer() {
 		return nil, failure.ErrNotServed
 	}
 	answer.Counts = keyCounts(sums)
@@ -85,6 +85,6 @@ func (n *Node) onTallyCopies(_ context.Context, request string) ([]byte, error) 
 }
 
 // hasKeysOf reports whether this node serves a slot, or still takes it and has its keys.
-func (n *Node) hasKeysOf(slot int) bool {
-	return n.slots.Keeper(slot) == n.id || n.slots.Access(slot)&slots.Served != 0 // in the order of these states
+func (ls *Lister) hasKeysOf(slot int) bool {
+	return ls.Slots.Keeper(slot) == ls.ID || ls.Slots.Access(slot)&slots.Served != 0 // in the order of these states
 }
