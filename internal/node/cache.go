@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -24,19 +25,19 @@ type Cache[V any] struct {
 	at      atomic.Pointer[registry.Namespace]
 	o       Options[V]
 	codec   Codec[V]
-	raw     bool          // values are bytes already
-	adopts  bool          // see AdoptEdits
-	loader  *loader       // nil if there is none
-	running chan struct{} // limits the loaders that run at once
+	raw     bool            // values are bytes already
+	adopts  bool            // see AdoptEdits
+	loader  *loading.Loader // nil if there is none
+	running chan struct{}   // limits the loaders that run at once
 	opened  *registry.Opened
 	plain   bool      // without Options.Clone and Fresh: a hit is returned as it is
 	told    sync.Once // that a value could not be decoded
 	toldTTL sync.Once // that the TTL of a call seems to lack its unit
 
-	refreshes *refreshes  // nil without Options.Fresh
-	loads     atomic.Bool // it has a loader, or was used with GetOrLoad
+	refreshes *loading.Refreshes // nil without Options.Fresh
+	loads     atomic.Bool        // it has a loader, or was used with GetOrLoad
 
-	completions completions
+	completions loading.Completions
 	marks       *marks // nil without Options.ChangeTimeout
 }
 

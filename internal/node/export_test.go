@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/hotkeys"
 	"github.com/peercache/peercache/internal/node/lifecycle"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
@@ -32,12 +33,12 @@ import (
 const (
 	KeysAtATime    = gate.KeysAtATime
 	MaxAbandoned   = callback.MaxAbandoned
-	MaxHung        = maxHung
+	MaxHung        = loading.MaxHung
 	MaxKeepDeleted = protocol.MaxKeep
 	MaxLoaders     = callback.MaxLoaders
 	MaxTTL         = gate.MaxTTL
 	MaxTallied     = hotkeys.MaxTallied
-	Patience       = patience
+	Patience       = loading.Patience
 	PermitService  = permitService
 	QuickFor       = quickFor
 	ShortestPoll   = shortestPoll
@@ -48,7 +49,7 @@ const (
 
 var (
 	ErrCrowded   = failure.ErrCrowded
-	ErrHung      = errHung
+	ErrHung      = loading.ErrHung
 	ErrNoFence   = failure.ErrFenced
 	ErrNoReturn  = callback.ErrNoReturn
 	ErrUncounted = calls.ErrUncounted
@@ -112,7 +113,7 @@ func (i CacheInside[V]) AwaitPermit(ctx context.Context, key string) {
 // Load asks the key's owner for the value, or for the turn to load it.
 func (i CacheInside[V]) Load(ctx context.Context, key string) error {
 	ns := i.c.known()
-	_, err := i.c.n.load(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Load: true}), i.c.loader)
+	_, err := i.c.n.loads.Load(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Load: true}), i.c.loader)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 )
 
@@ -26,7 +27,7 @@ func (c *Cache[V]) GetOrLoad(ctx context.Context, key string, load func(ctx cont
 		c.loads.Store(true)
 	}
 	l := c.newLoader(func(ctx context.Context, _ string) (V, error) { return load(ctx) }, nil)
-	l.holdsRequest = !c.o.DetachGetOrLoad
+	l.HoldsRequest = !c.o.DetachGetOrLoad
 	var f calls.Found
 	return c.get(ctx, key, l, bareMiss, &f)
 }
@@ -41,7 +42,7 @@ const (
 
 // get looks into this node's memory first, and then asks the key's owner. With a loader it
 // loads what is not there. *f is zero before.
-func (c *Cache[V]) get(ctx context.Context, key string, l *loader, miss missKind, f *calls.Found) (v V, err error) {
+func (c *Cache[V]) get(ctx context.Context, key string, l *loading.Loader, miss missKind, f *calls.Found) (v V, err error) {
 	ns := c.namespace()
 	if ns.Number == registry.Unlisted { // saves a hit one call
 		ns = c.known()
@@ -64,7 +65,7 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loader, miss missKind
 
 // ask gets a key that is not in this node's memory. *f may have the rest of an attempt to find it
 // there.
-func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loader, miss missKind, f *calls.Found) error {
+func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loading.Loader, miss missKind, f *calls.Found) error {
 	forUpdate := f.ForUpdate
 	*f = calls.Found{}
 	if err := c.n.Gate.Check(ctx, key); err != nil {
@@ -89,24 +90,24 @@ func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64,
 }
 
 // load loads a key that has no value, or only the one of the version over.
-func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loader, f *calls.Found) error {
+func (c *Cache[V]) load(ctx context.Context, hash uint64, key string, over uint64, l *loading.Loader, f *calls.Found) error {
 	return c.loadAfter(ctx, calls.Reading(nil, hash, key, codec.Want{Over: over}), l, f)
 }
 
 // loadAfter turns a read that was not sent into a load.
-func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loader, f *calls.Found) error {
+func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loading.Loader, f *calls.Found) error {
 	ns, err := c.register()
 	if err != nil {
 		return err
 	}
 	o := calls.Reading(ns, read.Hash, strings.Clone(read.Key), codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: read.Want.Over})
 	o.Followed = read.Followed
-	*f, err = c.n.load(ctx, o, l)
+	*f, err = c.n.loads.Load(ctx, o, l)
 	return err
 }
 
 // finish returns the value that was found. If the caller cannot use that, it counts as a miss.
-func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loader, f *calls.Found) (V, error) {
+func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found) (V, error) {
 	v, err := c.value(hash, key, l, f)
 	if l != nil && needsCompletion(f) {
 		v = c.completeOne(ctx, hash, key, l, f, v)
@@ -115,7 +116,7 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loade
 		}
 	}
 	switch {
-	case err == nil && l != nil && c.refreshes.isStale(f):
+	case err == nil && l != nil && c.refreshes.IsStale(f):
 		return c.refreshOne(ctx, hash, key, l, f, v)
 	case err == nil:
 		return v, nil
@@ -152,7 +153,7 @@ func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys 
 	var load func(context.Context, *calls.ManyRead, []int)
 	if c.loader != nil {
 		load = func(ctx context.Context, r *calls.ManyRead, missing []int) {
-			c.n.loadMissing(ctx, r, missing, c.loader)
+			c.n.loads.LoadMissing(ctx, r, missing, c.loader)
 		}
 	}
 	r := c.n.calls.ReadMany(ctx, ns, keys, c.readTimeout(), load)

@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/internal/node/loading"
 )
 
 // A value is incomplete if it lacks a field that its type always writes, as after a deploy that adds one. If a
@@ -32,12 +33,12 @@ type incomplete[V any] struct {
 }
 
 // markLoaded notes in an encoded value that a loader has made it, if there is room for that.
-func (c *Cache[V]) markLoaded(t *turn, value []byte) []byte {
+func (c *Cache[V]) markLoaded(t *loading.Turn, value []byte) []byte {
 	j, ok := c.codec.(jsonCodec[V])
 	switch {
 	case !ok || c.n.Gate.CheckValue(len(value)+jsonvalue.MarkSize) != nil:
 		return value
-	case t.completes:
+	case t.Completes:
 		return j.typ().Mark(value, jsonvalue.Reloaded)
 	}
 	return j.typ().Mark(value, jsonvalue.Loaded)
@@ -55,7 +56,7 @@ type lacking[V any] struct {
 func needsCompletion(f *calls.Found) bool { return f.IncompleteFrom != jsonvalue.Unknown }
 
 // completeOne returns the completed value and changes *f, or else returns stored.
-func (c *Cache[V]) completeOne(ctx context.Context, hash uint64, key string, l *loader, f *calls.Found, stored V) V {
+func (c *Cache[V]) completeOne(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found, stored V) V {
 	v := &lacking[V]{hash, key, *f, stored}
 	c.complete(ctx, l, []*lacking[V]{v})
 	*f = v.found
@@ -79,23 +80,23 @@ func (c *Cache[V]) completeMany(ctx context.Context, r *calls.ManyRead, values m
 }
 
 // complete replaces those values in the list that it can load. They share a run of Options.LoadMany.
-func (c *Cache[V]) complete(ctx context.Context, l *loader, list []*lacking[V]) {
+func (c *Cache[V]) complete(ctx context.Context, l *loading.Loader, list []*lacking[V]) {
 	for round := 0; len(list) > 0 && round < maxCompletionRounds && ctx.Err() == nil; round++ {
 		ns, err := c.register()
 		if err != nil {
 			return
 		}
-		var joined, own []*completion
+		var joined, own []*loading.Completion
 		for _, v := range list {
 			o := calls.Reading(ns, v.hash, strings.Clone(v.key), codec.Want{Load: true, Over: v.found.Version})
 			private := v.found.IncompleteFrom == jsonvalue.Reloaded && c.n.clock.Age(v.found.Version) < keepCompleted
-			x, isNew := c.completions.join(o, private, c.n.clock.Uptime())
+			x, isNew := c.completions.Join(o, private, c.n.clock.Uptime())
 			joined = append(joined, x)
 			if isNew {
 				own = append(own, x)
 			}
 		}
-		c.n.runCompletions(ctx, &c.completions, l, own)
+		c.n.loads.RunCompletions(ctx, &c.completions, l, own)
 		var left []*lacking[V]
 		for i, v := range list {
 			if again := c.takeCompletion(ctx, l, joined[i], v); again {
@@ -107,25 +108,25 @@ func (c *Cache[V]) complete(ctx context.Context, l *loader, list []*lacking[V]) 
 }
 
 // takeCompletion waits for a completion, and gives v its result. It reports whether to try again.
-func (c *Cache[V]) takeCompletion(ctx context.Context, l *loader, x *completion, v *lacking[V]) (again bool) {
+func (c *Cache[V]) takeCompletion(ctx context.Context, l *loading.Loader, x *loading.Completion, v *lacking[V]) (again bool) {
 	select {
-	case <-x.done:
+	case <-x.Done:
 	case <-ctx.Done():
 		return false
 	}
-	if x.err != nil {
-		return errors.Is(x.err, errCallerLeft)
+	if x.Err != nil {
+		return errors.Is(x.Err, loading.ErrCallerLeft)
 	}
-	f := x.found
+	f := x.Found
 	value, err := c.value(v.hash, v.key, l, &f)
 	if err != nil {
 		return false
 	}
 	if f.Version == 0 { // it was not stored, so a write must depend on the stored value
-		encoded, marked := f.Value, f.Basis == markedBasis
+		encoded, marked := f.Value, f.Basis == loading.MarkedBasis
 		f = v.found
 		if marked {
-			f.Basis = markedBasis
+			f.Basis = loading.MarkedBasis
 		}
 		f.Value, f.Decoded, f.IncompleteFrom = encoded, nil, jsonvalue.Unknown
 	}

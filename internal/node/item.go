@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -36,21 +37,21 @@ func (c *Cache[V]) Find(ctx context.Context, key string) (Item[V], error) {
 func (c *Cache[V]) read(ctx context.Context, key string, f *calls.Found) (Item[V], error) {
 	forUpdate := f.ForUpdate
 	v, err := c.get(ctx, key, c.loader, versionedMiss, f)
-	if f.Basis == markedBasis { // no write may depend on it
+	if f.Basis == loading.MarkedBasis { // no write may depend on it
 		return c.item(v, f, err)
 	}
 	switch {
 	case c.loader != nil && failure.IsMiss(err) && c.marks == nil:
 		// The loader has found nothing. Only the key's owner knows what a write can depend on.
 		*f = c.miss(ctx, key)
-	case c.loader != nil && failure.IsMiss(err), err == nil && f.Basis == unfitBasis:
+	case c.loader != nil && failure.IsMiss(err), err == nil && f.Basis == loading.UnfitBasis:
 		// A write must depend on a miss from before the load, or it could undo a Delete or a Change.
 		before := c.miss(ctx, key)
 		*f = calls.Found{ForUpdate: forUpdate}
 		v, err = c.get(ctx, key, c.loader, versionedMiss, f)
-		if failure.IsMiss(err) && f.Basis != markedBasis {
+		if failure.IsMiss(err) && f.Basis != loading.MarkedBasis {
 			*f = before
-		} else if err == nil && f.Basis == unfitBasis {
+		} else if err == nil && f.Basis == loading.UnfitBasis {
 			f.Basis = before.Basis
 		}
 	}
@@ -65,7 +66,7 @@ func (c *Cache[V]) item(v V, f *calls.Found, err error) (Item[V], error) {
 			item.Source.Kind = f.Kind.String()
 		}
 	}
-	if f.Version != 0 && f.Basis != markedBasis {
+	if f.Version != 0 && f.Basis != loading.MarkedBasis {
 		item.Version = Version{protocol.Basis{Entry: f.Version}}
 	}
 	if f.Expires != 0 {

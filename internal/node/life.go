@@ -6,6 +6,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -53,7 +54,7 @@ func (c *Cache[V]) limitEdit(key string, v V, w *result) {
 
 // hasEnded reports whether a value has expired since the call has got it. One that was never kept does not count.
 func hasEnded(f *calls.Found, now time.Duration) bool {
-	return f.Expires != 0 && now >= f.Expires && f.Basis != unfitBasis
+	return f.Expires != 0 && now >= f.Expires && f.Basis != loading.UnfitBasis
 }
 
 // replaceEnded reads those keys of a GetMany once more whose values have expired while it waited for loaders.

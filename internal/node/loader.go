@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/loading"
 )
 
 // lifetime is the time to live of a value that was loaded now. Values that were loaded together
@@ -20,17 +21,17 @@ func (c *Cache[V]) lifetime(key string, v V) time.Duration {
 }
 
 // newLoader makes a loader from the functions of the application, of which one may be nil.
-func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loader {
-	l := &loader{recall: min(c.o.NegativeTTL, gate.MaxTTL), timeout: c.o.LoadTimeout, running: c.running}
-	l.newContext = c.o.LoadContext
+func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many func(context.Context, []string) (map[string]V, error)) *loading.Loader {
+	l := &loading.Loader{Recall: min(c.o.NegativeTTL, gate.MaxTTL), Timeout: c.o.LoadTimeout, Running: c.running}
+	l.NewContext = c.o.LoadContext
 	if c.marks != nil {
-		l.marks = c.marks.read
+		l.Marks = c.marks.read
 	}
-	l.batchSize = 1
+	l.BatchSize = 1
 	if many != nil {
-		l.batchSize = maxClaimed
+		l.BatchSize = loading.MaxClaimed
 	}
-	l.load = func(ctx context.Context, turns []*turn, done func(int, loaded)) {
+	l.Load = func(ctx context.Context, turns []*loading.Turn, done func(int, loading.Loaded)) {
 		name, get := "Load", func(key string) (v V, err error) {
 			if err = ctx.Err(); err != nil { // it has waited too long for its turn
 				return v, err
@@ -46,7 +47,7 @@ func (c *Cache[V]) newLoader(one func(context.Context, string) (V, error), many 
 }
 
 // loadMany loads the values for turns with one call. It returns a function that has them.
-func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(context.Context, []string) (map[string]V, error)) func(string) (V, error) {
+func (c *Cache[V]) loadMany(ctx context.Context, turns []*loading.Turn, many func(context.Context, []string) (map[string]V, error)) func(string) (V, error) {
 	keys := make([]string, len(turns))
 	for i, t := range turns {
 		keys[i] = t.Key
@@ -69,11 +70,11 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*turn, many func(contex
 }
 
 // fill returns the result of a turn. It calls functions of the application, which may panic.
-func (c *Cache[V]) fill(ctx context.Context, t *turn, name string, get func(key string) (V, error)) (r loaded) {
-	r.err = c.n.callbacks.Call(name, func() error {
+func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get func(key string) (V, error)) (r loading.Loaded) {
+	r.Err = c.n.callbacks.Call(name, func() error {
 		v, err := get(t.Key)
 		if err == nil {
-			r.unfit = c.encodeLoaded(ctx, t, v, &r)
+			r.Unfit = c.encodeLoaded(ctx, t, v, &r)
 		}
 		return err
 	})
@@ -82,7 +83,7 @@ func (c *Cache[V]) fill(ctx context.Context, t *turn, name string, get func(key 
 
 // encodeLoaded puts a loader's value into r, and returns an error if the cache cannot take it. The
 // callers get the value as later readers decode it. If that is impossible, they get v itself.
-func (c *Cache[V]) encodeLoaded(ctx context.Context, t *turn, v V, r *loaded) (err error) {
+func (c *Cache[V]) encodeLoaded(ctx context.Context, t *loading.Turn, v V, r *loading.Loaded) (err error) {
 	now := c.n.clock.Uptime()
 	if ttl := c.lifetime(t.Key, v); ttl > 0 {
 		r.Expires = now + ttl
@@ -98,8 +99,8 @@ func (c *Cache[V]) encodeLoaded(ctx context.Context, t *turn, v V, r *loaded) (e
 	r.Decoded = decoded
 	r.Value = c.markLoaded(t, r.Value)
 	named, err := c.tagsToKeep(ctx, t, v)
-	r.lacksTags = err != nil
-	if r.tags, err = c.tagsOf(t.Namespace, t.Key, v, named); err != nil {
+	r.LacksTags = err != nil
+	if r.Tags, err = c.tagsOf(t.Namespace, t.Key, v, named); err != nil {
 		return err
 	}
 	return c.n.Gate.CheckValue(len(r.Value))

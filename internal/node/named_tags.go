@@ -7,6 +7,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/protocol"
@@ -71,7 +72,7 @@ func (c *Cache[V]) namedTags(ns *registry.Namespace, key string, value []byte, t
 
 // tagsToKeep asks the owner for the named tags of the value that a turn is to replace. If the key has another
 // value by now, the owner refuses the turn's result.
-func (c *Cache[V]) tagsToKeep(ctx context.Context, t *turn, next V) ([]uint64, error) {
+func (c *Cache[V]) tagsToKeep(ctx context.Context, t *loading.Turn, next V) ([]uint64, error) {
 	if t.Want.Over == 0 || t.Number == 0 {
 		return nil, nil
 	}

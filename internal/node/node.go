@@ -25,6 +25,7 @@ import (
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/listing"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/peers"
@@ -78,6 +79,7 @@ type Node struct {
 	Asks      *asks.Services
 	calls     *calls.Engine
 	Listings  *listing.Lister
+	loads     *loading.Loads
 
 	// For the application's calls.
 	types   sync.Map // by name: the reflect.Type of a cache's values
@@ -86,10 +88,8 @@ type Node struct {
 	revoked latency.Histogram
 	setting sync.Mutex // held by SetSecrets
 
-	failedTurns failedTurns
-	private     privateQueries
-	removals    removalQueue // of keys, and of clears that the protocol goes on with
-	sweeps      removalQueue // apart, so that a long one holds up no key
+	removals removalQueue // of keys, and of clears that the protocol goes on with
+	sweeps   removalQueue // apart, so that a long one holds up no key
 
 	// The stages of the node's life, in order.
 	joined      chan struct{}         // closed when this node first serves
@@ -140,7 +140,6 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	}
 	n.sweeps.serial = true
 	n.waits = newWaits(n)
-	n.failedTurns.errs = newRecent[calls.TurnID, error]()
 	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake, ByLoader: protocol.ByLoader})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)
@@ -253,6 +252,10 @@ func (n *Node) connectCallers() {
 	n.Listings = listing.New(listing.Config{
 		Name: cfg.Name, Asks: n.Asks, Authority: n.authority, Caches: n.caches, Callbacks: n.callbacks, Clock: n.clock, Gate: n.Gate, ID: n.id,
 		Log: n.log, Members: n.members, Peers: n.peers, Server: n.server, Slots: n.slots, Store: n.store,
+	})
+	n.loads = loading.New(loading.Config{
+		Errors: cfg.Errors, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Log: n.log, Peers: n.peers,
+		Server: n.server, Slots: n.slots, Tasks: n.tasks,
 	})
 }
 

@@ -83,10 +83,10 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if o.KeepDeleted > 0 {
 		c.known().NoteKeepDeleted()
 	}
-	c.completions.tagged = o.Tags != nil
+	c.completions.Tagged = o.Tags != nil
 	c.plain = o.Clone == nil && o.Fresh == 0
 	if o.Fresh > 0 {
-		c.refreshes = n.newRefreshes(o.Fresh, o.MaxRefreshes)
+		c.refreshes = n.loads.NewRefreshes(o.Fresh, o.MaxRefreshes)
 	}
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)

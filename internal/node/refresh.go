@@ -5,26 +5,27 @@ import (
 	"slices"
 
 	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/loading"
 )
 
 // refreshOne returns old, unless a refresh within the call replaces it or outlasts it.
-func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *loader, f *calls.Found, old V) (none V, _ error) {
-	list := c.refreshes.claimRefresh(nil, c.known(), hash, key, f.Version)
-	if c.refreshes.refreshInBackground(ctx, l, list) {
+func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found, old V) (none V, _ error) {
+	list := c.refreshes.ClaimRefresh(nil, c.known(), hash, key, f.Version)
+	if c.refreshes.RefreshInBackground(ctx, l, list) {
 		return old, nil
 	}
-	c.refreshes.refreshInCall(ctx, l, list)
+	c.refreshes.RefreshInCall(ctx, l, list)
 	r := list[0]
-	if !r.replaces() && !hasEnded(f, c.n.clock.Uptime()) {
+	if !r.Replaces() && !hasEnded(f, c.n.clock.Uptime()) {
 		return old, nil
 	}
-	if r.turn == nil { // no loader has run
+	if r.Turn == nil { // no loader has run
 		err := c.load(ctx, hash, key, 0, l, f)
 		return c.reloaded(ctx, hash, key, l, f, err)
 	}
-	*f = r.found
-	if r.err != nil {
-		return none, r.err
+	*f = r.Found
+	if r.Err != nil {
+		return none, r.Err
 	}
 	return c.value(hash, key, l, f)
 }
@@ -32,45 +33,45 @@ func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *l
 // refreshMany refreshes the values of a GetMany if one of them is due. It includes those that are due
 // soon, which would each need a query of their own.
 func (c *Cache[V]) refreshMany(ctx context.Context, read *calls.ManyRead, values map[string]V) {
-	if c.o.Fresh == 0 || !slices.ContainsFunc(read.Got, func(f calls.Found) bool { return c.refreshes.isStale(&f) }) {
+	if c.o.Fresh == 0 || !slices.ContainsFunc(read.Got, func(f calls.Found) bool { return c.refreshes.IsStale(&f) }) {
 		return
 	}
-	var list []*load
+	var list []*loading.Load
 	for i, key := range read.Keys {
-		if read.Errs[i] == nil && c.refreshes.isOlder(&read.Got[i], c.o.Fresh-c.o.Fresh/10) {
-			list = c.refreshes.claimRefresh(list, c.known(), read.Hashes[i], key, read.Got[i].Version)
+		if read.Errs[i] == nil && c.refreshes.IsOlder(&read.Got[i], c.o.Fresh-c.o.Fresh/10) {
+			list = c.refreshes.ClaimRefresh(list, c.known(), read.Hashes[i], key, read.Got[i].Version)
 		}
 	}
-	if c.refreshes.refreshInBackground(ctx, c.loader, list) {
+	if c.refreshes.RefreshInBackground(ctx, c.loader, list) {
 		return
 	}
-	c.refreshes.refreshInCall(ctx, c.loader, list)
-	replaced := make(map[string]*load)
+	c.refreshes.RefreshInCall(ctx, c.loader, list)
+	replaced := make(map[string]*loading.Load)
 	for _, r := range list {
-		if !r.replaces() {
+		if !r.Replaces() {
 			continue
 		}
 		replaced[r.Key] = r
-		if r.err != nil {
+		if r.Err != nil {
 			delete(values, r.Key)
-		} else if v, err := c.value(r.Hash, r.Key, c.loader, &r.found); err == nil {
+		} else if v, err := c.value(r.Hash, r.Key, c.loader, &r.Found); err == nil {
 			values[r.Key] = v
 		}
 	}
 	for i, key := range read.Keys {
 		if r := replaced[key]; r != nil {
-			read.Got[i] = r.found
+			read.Got[i] = r.Found
 		}
 	}
 }
 
 // refreshWithoutWait refreshes a value if it is due, and if that is possible in the background.
 func (c *Cache[V]) refreshWithoutWait(ctx context.Context, hash uint64, key string, f *calls.Found) {
-	if c.loader == nil || !c.refreshes.isStale(f) {
+	if c.loader == nil || !c.refreshes.IsStale(f) {
 		return
 	}
-	list := c.refreshes.claimRefresh(nil, c.known(), hash, key, f.Version)
-	if !c.refreshes.refreshInBackground(ctx, c.loader, list) {
-		c.refreshes.release(list)
+	list := c.refreshes.ClaimRefresh(nil, c.known(), hash, key, f.Version)
+	if !c.refreshes.RefreshInBackground(ctx, c.loader, list) {
+		c.refreshes.Release(list)
 	}
 }

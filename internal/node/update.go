@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -202,7 +203,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	} else {
 		item, err = u.readWhole(ctx, r, &f)
 	}
-	u.marked = f.Basis == markedBasis
+	u.marked = f.Basis == loading.MarkedBasis
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
 	if failure.IsMiss(err) {
 		err, r.miss = nil, f.Miss

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
+	"github.com/peercache/peercache/internal/node/loading"
 )
 
 // mismatched is the decoded form of a value that was written for another version of V. It is no V,
@@ -19,7 +20,7 @@ type mismatched[V any] struct{ value V }
 var errMismatch = errors.New("cluster: the value was written for another version of its type")
 
 // value returns the value that was found, or an error if a caller with the loader l cannot use it.
-func (c *Cache[V]) value(hash uint64, key string, l *loader, f *calls.Found) (v V, err error) {
+func (c *Cache[V]) value(hash uint64, key string, l *loading.Loader, f *calls.Found) (v V, err error) {
 	if c.raw {
 		v = rawValue[V](f.Value)
 	} else if v, err = c.decoded(hash, key, l, f); err != nil {
@@ -32,7 +33,7 @@ func (c *Cache[V]) value(hash uint64, key string, l *loader, f *calls.Found) (v 
 }
 
 // decoded decodes a value. If this node has its bytes in memory, it may keep the decoded form too.
-func (c *Cache[V]) decoded(hash uint64, key string, l *loader, f *calls.Found) (none V, err error) {
+func (c *Cache[V]) decoded(hash uint64, key string, l *loading.Loader, f *calls.Found) (none V, err error) {
 	ns := c.known() // the read may have brought this node's first entry of the cache
 	if f.Decoded == nil {
 		f.Decoded = c.decodedByOthers(hash, ns.Number, key, f)
@@ -155,14 +156,14 @@ func (c *Cache[V]) decode(b []byte) (v V, misfit any, err error) {
 // reloaded returns the result of a load that replaces an unusable value. A replica of another
 // version may have been first again. Then the caller's loader runs without a turn, and its result
 // is not stored. So two versions do not keep each other loading within one call.
-func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loader, f *calls.Found, err error) (none V, _ error) {
+func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loading.Loader, f *calls.Found, err error) (none V, _ error) {
 	if err != nil {
 		return none, err
 	}
 	if v, err := c.value(hash, key, l, f); err == nil {
 		return v, nil
 	}
-	*f, err = c.n.loadUnstored(ctx, calls.Reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), l)
+	*f, err = c.n.loads.LoadUnstored(ctx, calls.Reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), l)
 	if err != nil {
 		return none, err
 	}
@@ -172,7 +173,7 @@ func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loa
 // reloadMany replaces the unusable values of a GetMany, and adds the new ones to values. The keys
 // whose turn it gets at once share one run of Options.LoadMany.
 func (c *Cache[V]) reloadMany(ctx context.Context, r *calls.ManyRead, unusable []int, values map[string]V) {
-	c.n.reload(ctx, r, unusable, c.loader)
+	c.n.loads.Reload(ctx, r, unusable, c.loader)
 	for _, i := range unusable { // the Codec and Clone run in the caller's goroutine
 		v, err := c.reloaded(ctx, r.Hashes[i], r.Keys[i], c.loader, &r.Got[i], r.Errs[i])
 		if r.Errs[i] = err; err == nil {

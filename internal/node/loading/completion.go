@@ -1,4 +1,4 @@
-package node
+package loading
 
 import (
 	"context"
@@ -24,48 +24,48 @@ const (
 	maxCompletionBytes = 8 << 20
 )
 
-// completion is this node's attempt to complete one version of a value. All its callers share it.
+// Completion is this node's attempt to complete one version of a value. All its callers share it.
 // The first caller owns the fields until it closes done.
-type completion struct {
-	load
+type Completion struct {
+	Load
 	private bool // it must not replace the stored value
-	done    chan struct{}
+	Done    chan struct{}
 	until   time.Duration // when later callers stop using the result; guarded by completions.mu
 }
 
-// completions has those that run, and those whose result still counts. The zero value is ready for use.
-type completions struct {
-	tagged bool // the cache has Options.Tags
+// Completions has those that run, and those whose result still counts. The zero value is ready for use.
+type Completions struct {
+	Tagged bool // the cache has Options.Tags
 
 	mu    sync.Mutex // guards the fields below
-	byKey map[string]*completion
+	byKey map[string]*Completion
 	bytes int // added since byKey was empty
 }
 
-// join returns the completion of a version. If that is new, the caller must pass it to runCompletions.
-func (cs *completions) join(o *calls.Op, private bool, now time.Duration) (_ *completion, isNew bool) {
+// Join returns the completion of a version. If that is new, the caller must pass it to RunCompletions.
+func (cs *Completions) Join(o *calls.Op, private bool, now time.Duration) (_ *Completion, isNew bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if old := cs.byKey[o.Key]; old != nil && old.Want.Over == o.Want.Over && now < old.until {
 		return old, false
 	}
 	if cs.byKey == nil {
-		cs.byKey = make(map[string]*completion)
+		cs.byKey = make(map[string]*Completion)
 	}
-	next := &completion{load: load{Op: *o}, private: private, done: make(chan struct{}), until: now + gate.MaxTTL}
+	next := &Completion{Load: Load{Op: *o}, private: private, Done: make(chan struct{}), until: now + gate.MaxTTL}
 	cs.byKey[next.Key] = next
 	return next, true
 }
 
 // finish ends a completion, and keeps its result for some time. When there is no room, it forgets all results.
-func (cs *completions) finish(x *completion, now, keep time.Duration) {
+func (cs *Completions) finish(x *Completion, now, keep time.Duration) {
 	const overhead, decodedFactor = 512, 4
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	close(x.done)
+	close(x.Done)
 	x.until = now + keep
 	if keep > 0 {
-		cs.bytes += overhead + len(x.Key) + decodedFactor*len(x.found.Value)
+		cs.bytes += overhead + len(x.Key) + decodedFactor*len(x.Found.Value)
 	} else if cs.byKey[x.Key] == x {
 		delete(cs.byKey, x.Key)
 	}
@@ -74,58 +74,58 @@ func (cs *completions) finish(x *completion, now, keep time.Duration) {
 	}
 }
 
-// runCompletions runs the loader once, for the values that no other node has replaced meanwhile.
-func (n *Node) runCompletions(ctx context.Context, cs *completions, l *loader, list []*completion) {
+// RunCompletions runs the loader once, for the values that no other node has replaced meanwhile.
+func (ls *Loads) RunCompletions(ctx context.Context, cs *Completions, l *Loader, list []*Completion) {
 	if len(list) == 0 {
 		return
 	}
-	n.askToComplete(ctx, list)
-	batch := make([]*load, len(list))
+	ls.askToComplete(ctx, list)
+	batch := make([]*Load, len(list))
 	for i, x := range list {
-		if x.turn == nil && x.found.Version == 0 { // also after an error
-			x.turn = newTurn(x.Op)
+		if x.Turn == nil && x.Found.Version == 0 { // also after an error
+			x.Turn = newTurn(x.Op)
 		}
-		if x.turn != nil {
-			x.turn.completes = true
+		if x.Turn != nil {
+			x.Turn.Completes = true
 		}
-		batch[i] = &x.load
+		batch[i] = &x.Load
 	}
-	by := &caller{loader: l, n: n}
+	by := &caller{Loader: l, loads: ls}
 	defer by.leave()
-	n.runBatch(ctx, by, batch, func(i int, _ *load) {
+	ls.runBatch(ctx, by, batch, func(i int, _ *Load) {
 		x := list[i]
-		x.turn = nil // only its result is kept
+		x.Turn = nil // only its result is kept
 		var keep time.Duration
 		switch {
-		case x.err != nil && errors.Is(ctx.Err(), context.Canceled):
-			x.err = errCallerLeft
-		case failure.IsMiss(x.err):
+		case x.Err != nil && errors.Is(ctx.Err(), context.Canceled):
+			x.Err = ErrCallerLeft
+		case failure.IsMiss(x.Err):
 			keep = pauseAfterMiss
-		case x.err != nil:
+		case x.Err != nil:
 			keep = pauseAfterFailure
-		case x.private && !cs.tagged: // the result may have a tag whose invalidation spares the stored value
+		case x.private && !cs.Tagged: // the result may have a tag whose invalidation spares the stored value
 			keep = gate.MaxTTL
 		}
-		if x.found.Expires != 0 {
-			keep = min(keep, x.found.Expires-n.clock.Uptime())
+		if x.Found.Expires != 0 {
+			keep = min(keep, x.Found.Expires-ls.Clock.Uptime())
 		}
-		cs.finish(x, n.clock.Uptime(), keep)
+		cs.finish(x, ls.Clock.Uptime(), keep)
 	})
 }
 
 // askToComplete asks the owners for the turns. If another node has one, it waits a short time for that node's result.
-func (n *Node) askToComplete(ctx context.Context, list []*completion) {
+func (ls *Loads) askToComplete(ctx context.Context, list []*Completion) {
 	ctx, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
 	defer cancel()
-	var batch []*load
+	var batch []*Load
 	for _, x := range list {
 		if !x.private {
-			batch = append(batch, &x.load)
+			batch = append(batch, &x.Load)
 		}
 	}
 	tasks.Retry(ctx, gate.FirstRetry, gate.LastRetry, func() bool {
-		n.askForTurns(ctx, batch)
-		batch = slices.DeleteFunc(batch, func(x *load) bool { return !x.found.Loading })
+		ls.askForTurns(ctx, batch)
+		batch = slices.DeleteFunc(batch, func(x *Load) bool { return !x.Found.Loading })
 		return len(batch) == 0
 	})
 }

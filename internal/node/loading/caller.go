@@ -1,4 +1,4 @@
-package node
+package loading
 
 import (
 	"context"
@@ -14,13 +14,13 @@ import (
 // depend on memory that the caller's next request overwrites. Such a loader is bound to its call: when
 // that returns, the loader's context ends, its result is dropped, and another reader gets the turn.
 
-var errCallerLeft = errors.New("cluster: the call has ended before its loader")
+var ErrCallerLeft = errors.New("cluster: the call has ended before its loader")
 
 // caller is a call for which loaders may run. The call's goroutine calls detach before it shares the caller
 // with another goroutine, and leave before it returns.
 type caller struct {
-	*loader
-	n *Node
+	*Loader
+	loads *Loads
 
 	values   context.Context // for the loaders; nil before detach. It ends only if they are bound.
 	cancel   func()          // nil unless they are bound
@@ -37,7 +37,7 @@ func (by *caller) detach(ctx context.Context) {
 	if by.values != nil {
 		return
 	}
-	if by.marks != nil {
+	if by.Marks != nil {
 		by.patience = patienceOf(ctx)
 	}
 	kept, ok := by.keep(ctx)
@@ -50,15 +50,15 @@ func (by *caller) detach(ctx context.Context) {
 
 // keep returns the context for a loader that may outlive the call, if there is one.
 func (by *caller) keep(ctx context.Context) (context.Context, bool) {
-	if by.holdsRequest && requestctx.Recycled(ctx) {
+	if by.HoldsRequest && requestctx.Recycled(ctx) {
 		return nil, false
 	}
-	if by.newContext == nil {
+	if by.NewContext == nil {
 		return requestctx.Keep(ctx)
 	}
 	var made context.Context
-	_ = by.n.callbacks.Call("LoadContext", func() error { // it logs a panic
-		made = by.newContext(ctx)
+	_ = by.loads.Callbacks.Call("LoadContext", func() error { // it logs a panic
+		made = by.NewContext(ctx)
 		return nil
 	})
 	if made == nil {

@@ -1,4 +1,4 @@
-package node
+package loading
 
 import (
 	"context"
@@ -6,21 +6,23 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // Close cancels the loader, which may return before its caller wakes.
 func TestLoaderThatCloseCancelsEndsWithErrClosed(t *testing.T) {
-	n := &Node{tasks: tasks.New()}
+	group := tasks.New()
+	ls := New(Config{Tasks: group, Gate: &gate.Gate{Tasks: group}})
 	expect := func(want error) {
 		t.Helper()
-		canceled := &turn{done: make(chan struct{}), err: context.Canceled}
+		canceled := &Turn{done: make(chan struct{}), err: context.Canceled}
 		close(canceled.done)
-		if _, err := canceled.wait(t.Context(), n); !errors.Is(err, want) {
+		if _, err := canceled.wait(t.Context(), ls); !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)
 		}
 	}
 	expect(context.Canceled)
-	n.tasks.Stop()
+	ls.Tasks.Stop()
 	expect(failure.ErrClosed)
 }

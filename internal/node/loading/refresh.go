@@ -1,4 +1,4 @@
-package node
+package loading
 
 import (
 	"context"
@@ -21,17 +21,17 @@ import (
 // one node at a time the turn for that. The values of one call share a run of LoadMany. Those of different
 // calls never do, because each call has its own context.
 
-// replaces reports whether the loader of a refresh has returned a new value, or has found that there is none.
-func (r *load) replaces() bool { return r.turn != nil && (r.err == nil || failure.IsMiss(r.err)) }
+// Replaces reports whether the loader of a refresh has returned a new value, or has found that there is none.
+func (r *Load) Replaces() bool { return r.Turn != nil && (r.Err == nil || failure.IsMiss(r.Err)) }
 
-// isStale reports whether a value is due for a refresh. p may be nil.
-func (p *refreshes) isStale(f *calls.Found) bool {
-	return p != nil && p.isOlder(f, spread(p.fresh, f.Version))
+// IsStale reports whether a value is due for a refresh. p may be nil.
+func (p *Refreshes) IsStale(f *calls.Found) bool {
+	return p != nil && p.IsOlder(f, spread(p.fresh, f.Version))
 }
 
-// isOlder reports whether a value has that age, and was not just loaded for the caller.
-func (p *refreshes) isOlder(f *calls.Found, age time.Duration) bool {
-	return f.Version != 0 && p.n.clock.Age(f.Version) > age && f.Source != calls.SourceLoaded
+// IsOlder reports whether a value has that age, and was not just loaded for the caller.
+func (p *Refreshes) IsOlder(f *calls.Found, age time.Duration) bool {
+	return f.Version != 0 && p.loads.Clock.Age(f.Version) > age && f.Source != calls.SourceLoaded
 }
 
 // spread shortens a time by up to a tenth, by the entry's version. So values that came together
@@ -40,31 +40,31 @@ func spread(d time.Duration, version uint64) time.Duration {
 	return d - d/10*time.Duration(ring.Mix(version)%64)/64
 }
 
-// claimRefresh appends the refresh of a value, unless this node has one or pauses after the last.
-func (p *refreshes) claimRefresh(list []*load, ns *registry.Namespace, hash uint64, key string, version uint64) []*load {
+// ClaimRefresh appends the refresh of a value, unless this node has one or pauses after the last.
+func (p *Refreshes) ClaimRefresh(list []*Load, ns *registry.Namespace, hash uint64, key string, version uint64) []*Load {
 	if !p.claim(hash) {
 		return list
 	}
 	o := calls.Reading(ns, hash, strings.Clone(key), codec.Want{Load: true, Over: version, Due: true})
-	return append(list, &load{Op: *o})
+	return append(list, &Load{Op: *o})
 }
 
-// refreshInBackground starts refreshes. If their loader must not outlive the call, it does nothing and returns false.
-func (p *refreshes) refreshInBackground(ctx context.Context, l *loader, list []*load) bool {
+// RefreshInBackground starts refreshes. If their loader must not outlive the call, it does nothing and returns false.
+func (p *Refreshes) RefreshInBackground(ctx context.Context, l *Loader, list []*Load) bool {
 	if len(list) == 0 {
 		return true
 	}
-	if l.holdsRequest {
+	if l.HoldsRequest {
 		return false
 	}
-	by := &caller{loader: l, n: p.n}
+	by := &caller{Loader: l, loads: p.loads}
 	values, ok := by.keep(ctx)
 	if !ok {
 		return false
 	}
 	by.values = values
-	for batch := range slices.Chunk(list, l.batchSize) {
-		p.n.tasks.Go(func(ending context.Context) { // ends with the loader, or with the node
+	for batch := range slices.Chunk(list, l.BatchSize) {
+		p.loads.Tasks.Go(func(ending context.Context) { // ends with the loader, or with the node
 			select {
 			case p.running <- struct{}{}:
 				p.runRefreshes(values, by, batch)
@@ -75,20 +75,20 @@ func (p *refreshes) refreshInBackground(ctx context.Context, l *loader, list []*
 	return true
 }
 
-// refreshInCall carries out refreshes. It skips those that would have to wait for the refreshes of other calls.
+// RefreshInCall carries out refreshes. It skips those that would have to wait for the refreshes of other calls.
 // It starts none after LoadTimeout, because ctx may have no deadline.
-func (p *refreshes) refreshInCall(ctx context.Context, l *loader, list []*load) {
-	begun := p.n.clock.Uptime()
+func (p *Refreshes) RefreshInCall(ctx context.Context, l *Loader, list []*Load) {
+	begun := p.loads.Clock.Uptime()
 	var g errgroup.Group // its goroutines end with ctx, or with their loaders
 	g.SetLimit(cap(p.running))
-	for batch := range slices.Chunk(list, l.batchSize) {
+	for batch := range slices.Chunk(list, l.BatchSize) {
 		g.Go(func() error {
-			late := p.n.clock.Uptime()-begun >= l.timeout
+			late := p.loads.Clock.Uptime()-begun >= l.Timeout
 			if late || ctx.Err() != nil || !p.tryRun() {
-				p.release(batch)
+				p.Release(batch)
 				return nil
 			}
-			by := &caller{loader: l, n: p.n}
+			by := &caller{Loader: l, loads: p.loads}
 			by.bind(ctx)
 			defer by.leave()
 			p.runRefreshes(ctx, by, batch)
@@ -100,14 +100,14 @@ func (p *refreshes) refreshInCall(ctx context.Context, l *loader, list []*load) 
 
 // runRefreshes runs the loader once, for the values whose turn this node gets. A later read of another value asks again.
 // It then gives back its place in running.
-func (p *refreshes) runRefreshes(ctx context.Context, by *caller, batch []*load) {
+func (p *Refreshes) runRefreshes(ctx context.Context, by *caller, batch []*Load) {
 	defer func() { <-p.running }()
 	asking, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
-	p.n.askForTurns(asking, batch)
+	p.loads.askForTurns(asking, batch)
 	cancel()
-	p.n.runBatch(ctx, by, batch, func(_ int, r *load) {
-		givenUp := errors.Is(ctx.Err(), context.Canceled) || p.n.Gate.Shut.Load()
-		failed := r.turn != nil && !r.replaces() && !givenUp
+	p.loads.runBatch(ctx, by, batch, func(_ int, r *Load) {
+		givenUp := errors.Is(ctx.Err(), context.Canceled) || p.loads.Gate.Shut.Load()
+		failed := r.Turn != nil && !r.Replaces() && !givenUp
 		p.finish(r, failed)
 	})
 }

@@ -1,4 +1,4 @@
-package node
+package loading
 
 import (
 	"context"
@@ -25,24 +25,24 @@ import (
 const (
 	// A reader waits for the owner for patience, or for one partOfTime-th of its own time if that is
 	// shorter.
-	patience   = 250 * time.Millisecond
+	Patience   = 250 * time.Millisecond
 	partOfTime = 4
 	// stillLoadingEvery is how often a loader says that it still runs.
 	stillLoadingEvery = 250 * time.Millisecond
-	// maxHung is for how many runs of hung loaders a reader waits before it gives up.
-	maxHung = 2
+	// MaxHung is for how many runs of hung loaders a reader waits before it gives up.
+	MaxHung = 2
 )
 
 // These errors end a turn without a value for the readers that wait. The owner passes on only the
 // text, so the texts are part of the protocol.
 var (
-	errHung  = fmt.Errorf("cluster: the loader has not returned within LoadTimeout: %w", context.DeadlineExceeded)
+	ErrHung  = fmt.Errorf("cluster: the loader has not returned within LoadTimeout: %w", context.DeadlineExceeded)
 	errUnfit = errors.New("cluster: the loader has returned a value that the cache cannot take")
 )
 
-// turn is a run of a loader for a key. Its number is from the owner. Without one, the result is not
+// Turn is a run of a loader for a key. Its number is from the owner. Without one, the result is not
 // stored.
-type turn struct {
+type Turn struct {
 	calls.Op
 	calls.Grant
 	done   chan struct{} // closed when found and err are set
@@ -51,69 +51,69 @@ type turn struct {
 	waited atomic.Bool // a read waits for it, or did
 	ending atomic.Bool // it has its result, or was abandoned
 
-	completes bool // it is to replace an incomplete value
+	Completes bool // it is to replace an incomplete value
 
 	// See turn_marked.go. The first two are set before done is closed.
-	private *turn   // the query that has its result instead
+	private *Turn   // the query that has its result instead
 	by      *caller // who has started it; only with private
 	begun   bool    // it is a private query that takes no further callers
 }
 
 // newTurn returns a turn without a number.
-func newTurn(o calls.Op) *turn { return &turn{Op: o, done: make(chan struct{})} }
+func newTurn(o calls.Op) *Turn { return &Turn{Op: o, done: make(chan struct{})} }
 
 // grantedTurn returns the turn that the owner has given in its answer to the read o, or nil.
-func grantedTurn(o calls.Op, f *calls.Found) *turn {
+func grantedTurn(o calls.Op, f *calls.Found) *Turn {
 	if f.Grant == nil {
 		return nil
 	}
-	return &turn{Op: o, Grant: *f.Grant, done: make(chan struct{})}
+	return &Turn{Op: o, Grant: *f.Grant, done: make(chan struct{})}
 }
 
 // asked is the result of a read with a loader, or else the turn that will have it.
 type asked struct {
 	calls.Found
-	turn *turn
+	turn *Turn
 }
 
 // wait returns the result, if it comes before ctx ends.
-func (t *turn) wait(ctx context.Context, n *Node) (calls.Found, error) {
+func (t *Turn) wait(ctx context.Context, ls *Loads) (calls.Found, error) {
 	shared := t.waited.Swap(true)
 	if shared {
 		t.Namespace.Counts.LoadsShared.Add(1)
 	}
-	if !t.await(ctx, n) {
-		return calls.Found{}, n.Gate.Ended(ctx)
+	if !t.await(ctx, ls) {
+		return calls.Found{}, ls.Gate.Ended(ctx)
 	}
 	if t.private != nil {
-		return t.awaitPrivate(ctx, n, shared)
+		return t.awaitPrivate(ctx, ls, shared)
 	}
-	return t.result(ctx, n, shared)
+	return t.result(ctx, ls, shared)
 }
 
 // await reports whether the turn has ended before ctx and the node did.
-func (t *turn) await(ctx context.Context, n *Node) bool {
+func (t *Turn) await(ctx context.Context, ls *Loads) bool {
 	select {
 	case <-t.done:
 	case <-ctx.Done():
-	case <-n.tasks.Context().Done():
+	case <-ls.Tasks.Context().Done():
 	}
 	return t.over()
 }
 
 // result is what a read gets of a turn that has ended. shared says that the loader has run for another read.
-func (t *turn) result(ctx context.Context, n *Node, shared bool) (calls.Found, error) {
-	closed := n.tasks.Context().Err() != nil
+func (t *Turn) result(ctx context.Context, ls *Loads, shared bool) (calls.Found, error) {
+	closed := ls.Tasks.Context().Err() != nil
 	if closed && errors.Is(t.err, context.Canceled) { // Close cancels the loader
-		return calls.Found{}, n.Gate.Ended(ctx)
+		return calls.Found{}, ls.Gate.Ended(ctx)
 	}
-	if shared && errors.Is(t.err, errHung) || errors.Is(t.err, errCallerLeft) {
-		return calls.Found{}, n.cfg.Errors.NewLoad(errHung.Error())
+	if shared && errors.Is(t.err, ErrHung) || errors.Is(t.err, ErrCallerLeft) {
+		return calls.Found{}, ls.Errors.NewLoad(ErrHung.Error())
 	}
 	return t.found, t.err
 }
 
-func (t *turn) over() bool {
+func (t *Turn) over() bool {
 	select {
 	case <-t.done:
 		return true
@@ -122,57 +122,57 @@ func (t *turn) over() bool {
 	}
 }
 
-// load returns the value of a key. If there is none, or only the one that o wants to replace, it
+// Load returns the value of a key. If there is none, or only the one that o wants to replace, it
 // loads the value, or waits for another reader that does. The key of o must be a copy.
 //
 // If the loader of another reader hangs, it starts over, but not for ever. It goes by the time,
 // because a reader that waits in Turns for another request does not hear how a run has ended.
-func (n *Node) load(ctx context.Context, o *calls.Op, l *loader) (calls.Found, error) {
-	begun, hung := n.clock.Uptime(), o.Namespace.Hung.Load()
+func (ls *Loads) Load(ctx context.Context, o *calls.Op, l *Loader) (calls.Found, error) {
+	begun, hung := ls.Clock.Uptime(), o.Namespace.Hung.Load()
 	givesUp := func() bool {
-		return o.Namespace.Hung.Load() != hung && (n.clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= l.timeout
+		return o.Namespace.Hung.Load() != hung && (ls.Clock.Uptime()-begun)/MaxHung-callback.ReturnWithin >= l.Timeout
 	}
-	by := &caller{loader: l, n: n}
+	by := &caller{Loader: l, loads: ls}
 	defer by.leave()
 	for {
-		f, err := n.loadOnce(ctx, o, by, givesUp)
+		f, err := ls.loadOnce(ctx, o, by, givesUp)
 		returned := f.Source == calls.SourceLoaded // by a loader, which may pass on the error of another cache
-		if returned || !n.cfg.Errors.EndedWith(err, errHung) || givesUp() {
+		if returned || !ls.Errors.EndedWith(err, ErrHung) || givesUp() {
 			return f, err
 		}
 	}
 }
 
 // loadOnce is load until one run of a loader has ended.
-func (n *Node) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp func() bool) (calls.Found, error) {
+func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp func() bool) (calls.Found, error) {
 	if ctx.Err() != nil { // it may have waited too long for its turn
-		return calls.Found{}, n.Gate.Ended(ctx)
+		return calls.Found{}, ls.Gate.Ended(ctx)
 	}
-	f, err := n.askTurn(ctx, *o, by)
+	f, err := ls.askTurn(ctx, *o, by)
 	for wait := gate.FirstRetry; ; wait = min(2*wait, gate.LastRetry) {
 		switch {
-		case ctx.Err() != nil || n.tasks.Context().Err() != nil:
-			return calls.Found{}, n.Gate.Ended(ctx)
+		case ctx.Err() != nil || ls.Tasks.Context().Err() != nil:
+			return calls.Found{}, ls.Gate.Ended(ctx)
 		case f.turn != nil:
-			return f.turn.wait(ctx, n)
+			return f.turn.wait(ctx, ls)
 		case !f.Loading:
 			if f.Source == calls.SourceLoaded { // on another node
 				o.Namespace.Counts.LoadsShared.Add(1)
 			}
 			return f.Found, err
 		case givesUp():
-			return calls.Found{}, n.cfg.Errors.NewLoad(errHung.Error())
+			return calls.Found{}, ls.Errors.NewLoad(ErrHung.Error())
 		case o.Want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, wait)
 		}
 		awaited, waiting := f.Awaited, *o
 		o.Followed = 0 // it shortens only the first wait
 		by.detach(ctx)
-		f, err = tasks.Share(ctx, &o.Namespace.Turns, o.Key, func() (asked, error) { return n.awaitTurn(waiting, by, awaited) })
+		f, err = tasks.Share(ctx, &o.Namespace.Turns, o.Key, func() (asked, error) { return ls.awaitTurn(waiting, by, awaited) })
 		if err == nil && !f.Loading {
 			continue
 		}
-		if err := n.sharedFailure(o.Namespace, awaited); err != nil {
+		if err := ls.sharedFailure(o.Namespace, awaited); err != nil {
 			return calls.Found{Source: calls.SourceLoaded}, err
 		}
 		if f.Awaited == nil { // the owner was not asked
@@ -183,25 +183,25 @@ func (n *Node) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp fu
 
 // awaitTurn waits at the owner for another reader's turn, for all readers of this node. If there is no need
 // for that any more, it says that the load goes on. Then each reader decides for itself.
-func (n *Node) awaitTurn(o calls.Op, by *caller, awaited *calls.TurnID) (asked, error) {
-	if by.hasLeft() || n.failedTurns.errorOf(*awaited) != nil {
+func (ls *Loads) awaitTurn(o calls.Op, by *caller, awaited *calls.TurnID) (asked, error) {
+	if by.hasLeft() || ls.failedTurns.errorOf(*awaited) != nil {
 		return asked{Found: calls.Found{Loading: true}}, nil
 	}
 	o.Want.Wait = true
-	f, err := n.askTurn(context.WithoutCancel(by.values), o, by)
-	text, failed := n.cfg.Errors.AsLoad(err)
-	if failure.IsMiss(err) || failed && text != errHung.Error() && text != errUnfit.Error() {
-		n.failedTurns.add(*awaited, err)
+	f, err := ls.askTurn(context.WithoutCancel(by.values), o, by)
+	text, failed := ls.Errors.AsLoad(err)
+	if failure.IsMiss(err) || failed && text != ErrHung.Error() && text != errUnfit.Error() {
+		ls.failedTurns.add(*awaited, err)
 	}
 	return f, err
 }
 
 // sharedFailure returns the error of the turn that a reader has waited for, or nil.
-func (n *Node) sharedFailure(ns *registry.Namespace, awaited *calls.TurnID) error {
+func (ls *Loads) sharedFailure(ns *registry.Namespace, awaited *calls.TurnID) error {
 	if awaited == nil {
 		return nil
 	}
-	err := n.failedTurns.errorOf(*awaited)
+	err := ls.failedTurns.errorOf(*awaited)
 	if err != nil {
 		ns.Counts.LoadsShared.Add(1)
 	}
@@ -210,39 +210,39 @@ func (n *Node) sharedFailure(ns *registry.Namespace, awaited *calls.TurnID) erro
 
 // askTurn asks the owner for the value or the turn. If the owner is silent, or cannot pass on
 // the value, it loads without a turn.
-func (n *Node) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, error) {
-	f, err := n.askOwner(ctx, &o, by)
-	if n.cfg.Errors.EndedWith(err, errHung) {
+func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, error) {
+	f, err := ls.askOwner(ctx, &o, by)
+	if ls.Errors.EndedWith(err, ErrHung) {
 		o.Namespace.Hung.Add(1)
 	}
-	alone := errors.Is(err, failure.ErrUnavailable) || n.cfg.Errors.EndedWith(err, errUnfit)
-	if !alone || ctx.Err() != nil || n.tasks.Context().Err() != nil {
+	alone := errors.Is(err, failure.ErrUnavailable) || ls.Errors.EndedWith(err, errUnfit)
+	if !alone || ctx.Err() != nil || ls.Tasks.Context().Err() != nil {
 		return f, err
 	}
 	by.detach(ctx)
-	if by.marks != nil { // it shares a private query
+	if by.Marks != nil { // it shares a private query
 		t := newTurn(o)
-		n.startTurns(by, t)
+		ls.startTurns(by, t)
 		return asked{turn: t}, nil
 	}
 	return tasks.Share(ctx, &o.Namespace.Alone, o.Key, func() (asked, error) {
 		t := newTurn(o)
-		n.startTurns(by, t)
+		ls.startTurns(by, t)
 		<-t.done
 		return asked{turn: t}, nil
 	})
 }
 
 // askOwner asks the owner, and starts the loader if this node has the turn.
-func (n *Node) askOwner(ctx context.Context, o *calls.Op, by *caller) (f asked, err error) {
+func (ls *Loads) askOwner(ctx context.Context, o *calls.Op, by *caller) (f asked, err error) {
 	limit := patienceOf(ctx)
 	asking, cancel := requestctx.WithTimeout(ctx, max(limit-o.Followed, limit/2))
 	defer cancel()
-	err = n.calls.Read(asking, o, &f.Found)
+	err = ls.Calls.Read(asking, o, &f.Found)
 	f.turn = grantedTurn(*o, &f.Found)
 	if f.turn != nil {
 		by.detach(ctx)
-		n.startTurns(by, f.turn)
+		ls.startTurns(by, f.turn)
 	}
 	return f, err
 }
@@ -250,7 +250,7 @@ func (n *Node) askOwner(ctx context.Context, o *calls.Op, by *caller) (f asked, 
 // patienceOf returns how long a reader with a loader waits for the owner.
 func patienceOf(ctx context.Context) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
-		return min(patience, time.Until(end)/partOfTime)
+		return min(Patience, time.Until(end)/partOfTime)
 	}
-	return patience
+	return Patience
 }

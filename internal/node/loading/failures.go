@@ -1,4 +1,4 @@
-package node
+package loading
 
 import (
 	lru "github.com/hashicorp/golang-lru/v2"

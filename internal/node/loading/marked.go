@@ -1,4 +1,4 @@
-package node
+package loading
 
 import (
 	"cmp"
@@ -22,23 +22,23 @@ import (
 // Such a private query is a turn without a lease. A node runs one for a key at a time, and the callers that
 // arrive meanwhile share the next one. So no caller gets the result of a query that began before its call.
 
-// markedBasis is that of the result of a private query. No owner accepts a write that depends on it.
-var markedBasis = protocol.Basis{Taken: math.MaxUint64 - 1}
+// MarkedBasis is that of the result of a private query. No owner accepts a write that depends on it.
+var MarkedBasis = protocol.Basis{Taken: math.MaxUint64 - 1}
 
 // startUnlessMarked is startTurns in a cache with ChangeTimeout.
-func (n *Node) startUnlessMarked(by *caller, turns []*turn) {
-	started := n.tasks.Go(func(context.Context) { // ends after two requests, which have a deadline
-		free, marked := n.splitByMarks(by, turns)
+func (ls *Loads) startUnlessMarked(by *caller, turns []*Turn) {
+	started := ls.Tasks.Go(func(context.Context) { // ends after two requests, which have a deadline
+		free, marked := ls.splitByMarks(by, turns)
 		if len(free) > 0 {
-			n.runTurns(by, free)
+			ls.runTurns(by, free)
 		}
-		for i, query := range n.queryPrivately(by, marked) {
+		for i, query := range ls.queryPrivately(by, marked) {
 			marked[i].private, marked[i].by = query, by
 			close(marked[i].done)
 		}
 		gate.Each(len(marked), func(i int) {
 			if t := marked[i]; t.Number != 0 {
-				n.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
+				ls.endTurn(context.WithoutCancel(by.values), t, protocol.Loaded{Err: errUnfit})
 			}
 		})
 	})
@@ -49,22 +49,22 @@ func (n *Node) startUnlessMarked(by *caller, turns []*turn) {
 
 // splitByMarks reads the marks of the turns that have a lease. A turn without one counts as marked, because
 // no Delete can void it. A completion is the exception: its result counts only as long as the stored value.
-func (n *Node) splitByMarks(by *caller, turns []*turn) (free, marked []*turn) {
-	var leased []*turn
+func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) {
+	var leased []*Turn
 	var hashes []uint64
 	for _, t := range turns {
 		switch {
 		case t.Number != 0:
 			leased, hashes = append(leased, t), append(hashes, t.Hash)
-		case t.completes:
+		case t.Completes:
 			free = append(free, t)
 		default:
 			marked = append(marked, t)
 		}
 	}
-	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.patience, patience))
+	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.patience, Patience))
 	defer cancel()
-	for i, err := range by.marks(ctx, hashes...) {
+	for i, err := range by.Marks(ctx, hashes...) {
 		if err == nil {
 			free = append(free, leased[i])
 		} else {
@@ -77,7 +77,7 @@ func (n *Node) splitByMarks(by *caller, turns []*turn) (free, marked []*turn) {
 // privateQueries has the latest private query of each key, until that has ended. The zero value is ready for use.
 type privateQueries struct {
 	mu     sync.Mutex // guards latest, and turn.begun
-	latest map[privateKey]*turn
+	latest map[privateKey]*Turn
 }
 
 type privateKey struct {
@@ -86,17 +86,17 @@ type privateKey struct {
 }
 
 // queryPrivately returns for each turn a query of its key that has not begun yet. The new ones share a run of the loader.
-func (n *Node) queryPrivately(by *caller, turns []*turn) []*turn {
-	queries, own, earlier := n.private.join(turns)
+func (ls *Loads) queryPrivately(by *caller, turns []*Turn) []*Turn {
+	queries, own, earlier := ls.private.join(turns)
 	if len(own) == 0 {
 		return queries
 	}
-	started := n.tasks.Go(func(context.Context) { // ends after two runs of loaders
-		defer n.private.forget(own)
+	started := ls.Tasks.Go(func(context.Context) { // ends after two runs of loaders
+		defer ls.private.forget(own)
 		awaitTurns(earlier)
-		n.private.begin(own)
+		ls.private.begin(own)
 		own[0].Namespace.Counts.LoadsMarked.Add(uint64(len(own)))
-		n.runTurns(by, own)
+		ls.runTurns(by, own)
 		awaitTurns(own)
 	})
 	if !started {
@@ -105,18 +105,18 @@ func (n *Node) queryPrivately(by *caller, turns []*turn) []*turn {
 	return queries
 }
 
-func awaitTurns(turns []*turn) {
+func awaitTurns(turns []*Turn) {
 	for _, t := range turns {
 		<-t.done
 	}
 }
 
 // join returns the query for each turn. The caller must run those in own, once those in earlier have ended.
-func (p *privateQueries) join(turns []*turn) (queries, own, earlier []*turn) {
+func (p *privateQueries) join(turns []*Turn) (queries, own, earlier []*Turn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.latest == nil {
-		p.latest = make(map[privateKey]*turn)
+		p.latest = make(map[privateKey]*Turn)
 	}
 	for _, t := range turns {
 		key := privateKey{t.Namespace, t.Key}
@@ -135,7 +135,7 @@ func (p *privateQueries) join(turns []*turn) (queries, own, earlier []*turn) {
 }
 
 // begin makes later callers wait for the next queries.
-func (p *privateQueries) begin(queries []*turn) {
+func (p *privateQueries) begin(queries []*Turn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, query := range queries {
@@ -143,7 +143,7 @@ func (p *privateQueries) begin(queries []*turn) {
 	}
 }
 
-func (p *privateQueries) forget(queries []*turn) {
+func (p *privateQueries) forget(queries []*Turn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, query := range queries {
@@ -156,22 +156,22 @@ func (p *privateQueries) forget(queries []*turn) {
 
 // awaitPrivate returns the result of the private query that stands in for a turn. If that was bound to another
 // call, which has ended, it takes the next one. shared says that the read is counted as one that shares a load.
-func (t *turn) awaitPrivate(ctx context.Context, n *Node, shared bool) (calls.Found, error) {
+func (t *Turn) awaitPrivate(ctx context.Context, ls *Loads, shared bool) (calls.Found, error) {
 	query := t.private
 	for {
 		if query.waited.Swap(true) && !shared {
 			shared = true
 			t.Namespace.Counts.LoadsShared.Add(1)
 		}
-		if !query.await(ctx, n) {
-			return calls.Found{}, n.Gate.Ended(ctx)
+		if !query.await(ctx, ls) {
+			return calls.Found{}, ls.Gate.Ended(ctx)
 		}
-		if !errors.Is(query.err, errCallerLeft) || t.by.hasLeft() {
+		if !errors.Is(query.err, ErrCallerLeft) || t.by.hasLeft() {
 			break
 		}
-		query = n.queryPrivately(t.by, []*turn{t})[0]
+		query = ls.queryPrivately(t.by, []*Turn{t})[0]
 	}
-	f, err := query.result(ctx, n, shared)
-	f.Basis = markedBasis
+	f, err := query.result(ctx, ls, shared)
+	f.Basis = MarkedBasis
 	return f, err
 }

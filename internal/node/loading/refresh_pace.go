@@ -1,4 +1,4 @@
-package node
+package loading
 
 import (
 	"cmp"
@@ -18,16 +18,16 @@ import (
 
 const (
 	defaultMaxRefreshes = 16
-	// maxClaimed is how many values of a cache may wait for their refresh, or be in it.
-	maxClaimed = 4096
+	// MaxClaimed is how many values of a cache may wait for their refresh, or be in it.
+	MaxClaimed = 4096
 	// firstFailurePause follows a failed refresh. It doubles with each further failure, up to Options.Fresh.
 	firstFailurePause = time.Second
 )
 
-// refreshes decides when a node may refresh the values of a cache.
-type refreshes struct {
+// Refreshes decides when a node may refresh the values of a cache.
+type Refreshes struct {
 	fresh   time.Duration
-	n       *Node
+	loads   *Loads
 	log     *slog.Logger
 	running chan struct{} // limits the loaders that run at once
 
@@ -43,21 +43,21 @@ type refreshPause struct {
 	backoff time.Duration // the pause after its last failure; 0: there was none
 }
 
-// newRefreshes returns those of a cache with Options.Fresh and Options.MaxRefreshes.
-func (n *Node) newRefreshes(fresh time.Duration, atOnce int) *refreshes {
-	return &refreshes{
-		n: n, fresh: fresh, log: quietlog.New(n.log, 1, quietlog.Message),
+// NewRefreshes returns those of a cache with Options.Fresh and Options.MaxRefreshes.
+func (ls *Loads) NewRefreshes(fresh time.Duration, atOnce int) *Refreshes {
+	return &Refreshes{
+		loads: ls, fresh: fresh, log: quietlog.New(ls.Log, 1, quietlog.Message),
 		running: make(chan struct{}, cmp.Or(atOnce, defaultMaxRefreshes)), claimed: make(map[uint64]bool), pauses: newRecent[uint64, refreshPause](),
 	}
 }
 
 // claim reports whether a value may be refreshed now. If so, finish or release must follow.
-func (p *refreshes) claim(hash uint64) bool {
-	now := p.n.clock.Uptime()
+func (p *Refreshes) claim(hash uint64) bool {
+	now := p.loads.Clock.Uptime()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	pause, _ := p.pauses.Peek(hash)
-	if p.claimed[hash] || len(p.claimed) == maxClaimed || now < pause.until {
+	if p.claimed[hash] || len(p.claimed) == MaxClaimed || now < pause.until {
 		return false
 	}
 	p.claimed[hash] = true
@@ -65,7 +65,7 @@ func (p *refreshes) claim(hash uint64) bool {
 }
 
 // tryRun takes a place in running, if one is free.
-func (p *refreshes) tryRun() bool {
+func (p *Refreshes) tryRun() bool {
 	select {
 	case p.running <- struct{}{}:
 		return true
@@ -74,8 +74,8 @@ func (p *refreshes) tryRun() bool {
 	}
 }
 
-// release gives back claims without an attempt.
-func (p *refreshes) release(list []*load) {
+// Release gives back claims without an attempt.
+func (p *Refreshes) Release(list []*Load) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range list {
@@ -84,11 +84,11 @@ func (p *refreshes) release(list []*load) {
 }
 
 // finish gives back a claim after an attempt, and begins the pause.
-func (p *refreshes) finish(r *load, failed bool) {
+func (p *Refreshes) finish(r *Load, failed bool) {
 	if failed {
 		count := r.Namespace.Counts.RefreshFailures.Add(1)
 		p.log.Warn("cluster: a refresh has failed, so the old value is still served",
-			"cache", r.Namespace.Name, "count", count, "cause", causeWithoutKey(r.err))
+			"cache", r.Namespace.Name, "count", count, "cause", causeWithoutKey(r.Err))
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -97,12 +97,12 @@ func (p *refreshes) finish(r *load, failed bool) {
 	if !protocol.SameAge(pause.version, r.Want.Over) {
 		pause = refreshPause{version: r.Want.Over}
 	}
-	length := patience // another node may be loading
+	length := Patience // another node may be loading
 	if failed {
 		pause.backoff = min(max(2*pause.backoff, firstFailurePause), p.fresh)
 		length = max(length, pause.backoff)
 	}
-	pause.until = p.n.clock.Uptime() + length
+	pause.until = p.loads.Clock.Uptime() + length
 	p.pauses.Add(r.Hash, pause)
 }
 

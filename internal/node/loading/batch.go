@@ -1,0 +1,115 @@
+package loading
+
+import (
+	"context"
+	"errors"
+
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/requestctx"
+)
+
+// A GetMany, a refresh and a completion each load several keys, which share one run of Options.LoadMany.
+
+// Load is one key of such a batch. Its key is a copy.
+type Load struct {
+	calls.Op
+	Turn   *Turn       // nil: this node has not got it
+	singly bool        // without a turn, it goes on like a single read with a loader
+	Found  calls.Found // the owner's answer, and then the result
+	Err    error
+}
+
+// askForTurns asks the owners for the values or the turns of some loads. After an error a load has neither.
+func (ls *Loads) askForTurns(ctx context.Context, batch []*Load) {
+	gate.Each(len(batch), func(i int) {
+		x := batch[i]
+		x.Found = calls.Found{}
+		if o := x.Op; ctx.Err() == nil {
+			_ = ls.Calls.Read(ctx, &o, &x.Found)
+		}
+		x.Turn = grantedTurn(x.Op, &x.Found)
+	})
+}
+
+// runBatch runs the loader once for all loads that have a turn. It starts that before it waits for other readers, so two
+// calls never wait for each other. It calls done for each load in order, when that has its result.
+func (ls *Loads) runBatch(ctx context.Context, by *caller, batch []*Load, done func(i int, x *Load)) {
+	var turns []*Turn
+	var single []*Load
+	for _, x := range batch {
+		if x.Turn != nil {
+			turns = append(turns, x.Turn)
+		} else if x.singly {
+			single = append(single, x)
+		}
+	}
+	if len(turns) > 0 {
+		by.detach(ctx)
+		ls.startTurns(by, turns...)
+	}
+	gate.Each(len(single), func(i int) {
+		x := single[i]
+		x.Err = ls.sharedFailure(x.Namespace, x.Found.Awaited)
+		if x.Err == nil {
+			x.Found, x.Err = ls.Load(ctx, &x.Op, by.Loader)
+		}
+	})
+	for i, x := range batch {
+		if x.Turn != nil {
+			x.Found, x.Err = x.Turn.wait(ctx, ls)
+		}
+		done(i, x)
+	}
+}
+
+// LoadMissing loads the keys of a GetMany that have no value. The owners have said which of them this node is to load.
+func (ls *Loads) LoadMissing(ctx context.Context, r *calls.ManyRead, missing []int, l *Loader) {
+	var batch []*Load
+	var indexes []int
+	for _, i := range missing {
+		f := &r.Got[i]
+		ownerSilent := ctx.Err() == nil && errors.Is(r.Errs[i], failure.ErrUnavailable)
+		if !ownerSilent && f.Grant == nil && !f.Loading {
+			continue
+		}
+		x := &Load{Op: r.Op(i), singly: true, Found: *f}
+		x.Turn = grantedTurn(x.Op, f)
+		if ownerSilent {
+			x.Turn = newTurn(x.Op)
+		}
+		batch, indexes = append(batch, x), append(indexes, i)
+	}
+	ls.runFor(ctx, r, indexes, batch, l)
+}
+
+// Reload loads those keys of a GetMany again whose values the caller cannot use.
+func (ls *Loads) Reload(ctx context.Context, r *calls.ManyRead, unusable []int, l *Loader) {
+	batch := make([]*Load, len(unusable))
+	for j, i := range unusable {
+		batch[j] = &Load{Op: r.Op(i), singly: true}
+		batch[j].Want.Over = r.Got[i].Version
+	}
+	asking, cancel := requestctx.WithTimeout(ctx, Patience)
+	defer cancel()
+	ls.askForTurns(asking, batch)
+	ls.runFor(ctx, r, unusable, batch, l)
+}
+
+// runFor is runBatch for the keys of a GetMany at these indexes.
+func (ls *Loads) runFor(ctx context.Context, r *calls.ManyRead, indexes []int, batch []*Load, l *Loader) {
+	by := &caller{Loader: l, loads: ls}
+	defer by.leave()
+	ls.runBatch(ctx, by, batch, func(j int, x *Load) { r.Got[indexes[j]], r.Errs[indexes[j]] = x.Found, x.Err })
+}
+
+// LoadUnstored runs a loader without asking the owner, so its result is not stored. The key of o must be a copy.
+func (ls *Loads) LoadUnstored(ctx context.Context, o *calls.Op, l *Loader) (calls.Found, error) {
+	by := &caller{Loader: l, loads: ls}
+	defer by.leave()
+	by.detach(ctx)
+	t := newTurn(*o)
+	ls.startTurns(by, t)
+	return t.wait(ctx, ls)
+}

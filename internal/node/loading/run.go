@@ -1,0 +1,213 @@
+package loading
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// UnfitBasis marks a loaded value that the cache cannot take. No owner accepts a write that depends on it.
+var UnfitBasis = protocol.Basis{Taken: math.MaxUint64}
+
+// startTurns runs a loader for some turns of one cache, whose keys must be copies. The caller is detached.
+func (ls *Loads) startTurns(by *caller, turns ...*Turn) {
+	if by.Marks != nil {
+		ls.startUnlessMarked(by, turns)
+		return
+	}
+	ls.runTurns(by, turns)
+}
+
+// runTurns starts the loader.
+func (ls *Loads) runTurns(by *caller, turns []*Turn) {
+	err := ls.Callbacks.SpawnOneOf(by.Running, &turns[0].Namespace.Abandoned, func(ending context.Context, r *callback.Run) {
+		by.noteRun(r)
+		ctx, cancel := context.WithCancel(by.values)
+		defer cancel()
+		defer context.AfterFunc(ending, cancel)()
+		ls.loadTurns(ctx, by, turns, r)
+	})
+	if err != nil {
+		failTurns(turns, err)
+	}
+}
+
+// failTurns ends turns whose loader has not begun.
+func failTurns(turns []*Turn, err error) {
+	for _, t := range turns {
+		t.err = err
+		close(t.done)
+	}
+}
+
+// loadTurns runs the loader, and gives its results to the callers here and to the owners. If the
+// loader is overdue, its turns end without it.
+func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *callback.Run) {
+	ns, l := turns[0].Namespace, by.Loader
+	ns.Counts.Loads.Add(uint64(len(turns)))
+	ctx, end := ls.Callbacks.Observe(ctx, callback.StepLoad, "load", ns.Name)
+	running, cancel := context.WithTimeout(ctx, l.Timeout)
+	defer cancel()
+	type result struct {
+		*Turn
+		Loaded
+	}
+	results := make(chan result, len(turns)) // so that a slow owner does not hold up the loader
+	done := func(i int, r Loaded) {
+		if by.hasLeft() {
+			r = Loaded{Err: ErrCallerLeft}
+		}
+		if !turns[i].ending.Swap(true) { // the first result counts
+			results <- result{turns[i], r}
+		}
+	}
+	failAll := func(err error) {
+		for i := range turns {
+			done(i, Loaded{Err: err})
+		}
+	}
+	defer context.AfterFunc(by.values, func() { failAll(ErrCallerLeft) })()
+	r.Start(l.Timeout, func() { l.Load(running, turns, done) })
+	var keeping sync.WaitGroup
+	settled := make(chan struct{})
+	keeping.Go(func() { // ends when all turns have ended
+		if !ls.keepTurns(turns, r.Returned, r.Overdue.C) && slices.ContainsFunc(turns, func(t *Turn) bool { return !t.ending.Load() }) {
+			ls.Log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.Timeout)
+			ns.Hung.Add(1)
+			failAll(ErrHung)
+		}
+		ls.keepTurns(turns, settled, nil)
+	})
+	errs := make([]error, len(turns))
+	gate.Each(len(turns), func(i int) {
+		next := <-results
+		ls.settle(context.WithoutCancel(ctx), next.Turn, l, &next.Loaded)
+		errs[i] = next.Turn.err
+	})
+	close(settled)
+	keeping.Wait()
+	end.With(failure.FirstFailure(errs))
+}
+
+// keepTurns tells the owners that the turns go on, until one of the channels is ready. It reports
+// whether that was ended.
+func (ls *Loads) keepTurns(turns []*Turn, ended <-chan struct{}, overdue <-chan time.Time) bool {
+	tick := time.NewTicker(stillLoadingEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ended:
+			return true
+		case <-overdue:
+			return false
+		case <-tick.C:
+		}
+		for _, t := range turns {
+			if t.Number == 0 || t.over() {
+				continue
+			}
+			m := protocol.Message{Kind: protocol.StillLoading, Slot: ring.SlotOf(t.Hash), Nonce: t.Number, Ref: t.Ref()}
+			if t.Owner.Peer == nil {
+				ls.Slots.Handle(ls.ID, []protocol.Message{m}, ls.Server.Act)
+			} else {
+				ls.Peers.Send([]protocol.Envelope{{To: t.Owner.ID, Message: m}})
+			}
+		}
+	}
+}
+
+// settle ends a turn with its result.
+func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
+	defer close(t.done)
+	t.found, t.err = r.Found, r.Err
+	t.found.Source = calls.SourceLoaded
+	ns := t.Namespace
+	result := protocol.Loaded{TTL: calls.LeftUntil(r.Expires, ls.Clock.Uptime())}
+	result.Ended = result.TTL == protocol.AtOnce
+	switch {
+	case failure.IsMiss(r.Err) && t.Completes:
+		result.Err = errUnfit // the stored value stays
+	case failure.IsMiss(r.Err):
+		result.Missing, result.Recall = true, l.Recall
+	case errors.Is(r.Err, ErrCallerLeft):
+		result.Err = ErrHung // makes the readers of every version start over
+	case r.Err != nil:
+		ns.Counts.LoadFailures.Add(1)
+		result.Err = r.Err
+	case r.Unfit != nil:
+		ns.Counts.NotStored.Add(1)
+		ls.Log.Warn("cluster: a loaded value goes to its callers, but is not stored", "cache", ns.Name, "err", r.Unfit)
+		t.found.Basis, result.Err = UnfitBasis, errUnfit
+		ls.expireOlder(ctx, t)
+	case r.LacksTags:
+		result.Err = errUnfit // the stored value stays
+	default:
+		result.Value, result.Tags = r.Value, r.Tags
+	}
+	if t.Number != 0 {
+		ls.noteFailure(t)
+		ls.endTurn(ctx, t, result)
+	}
+	if result.Ended { // the key has no value
+		t.found.Basis, t.found.Version = UnfitBasis, 0
+	}
+}
+
+// noteFailure keeps the error of a loader for this node's other readers, before the owner wakes them.
+func (ls *Loads) noteFailure(t *Turn) {
+	err := t.err
+	if err == nil || errors.Is(err, ErrHung) || errors.Is(err, ErrCallerLeft) {
+		return
+	}
+	if !failure.IsMiss(err) {
+		err = ls.Errors.WrapLoad(err)
+	}
+	ls.failedTurns.add(calls.TurnID{Owner: t.Owner.ID, Hash: t.Hash, Number: t.Number}, err)
+}
+
+// expireOlder ends the value that a turn was to replace, if it is still there. A deletion would make
+// Options.KeepDeleted refuse later writes. If this fails, the next refresh does it again.
+func (ls *Loads) expireOlder(ctx context.Context, t *Turn) {
+	if t.Want.Over == 0 || t.Number == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, Patience)
+	defer cancel()
+	touch := calls.Op{Kind: codec.KindTouch, Namespace: t.Namespace, Key: t.Key, Hash: t.Hash}
+	_, _ = ls.Calls.SendToOwner(ctx, &touch, &protocol.WriteCall{TTL: 1, If: protocol.UnchangedSince(protocol.Basis{Entry: t.Want.Over})}, new(protocol.Answer))
+}
+
+// endTurn hands a result to the key's owner. If the owner does not answer, the result is not
+// stored.
+func (ls *Loads) endTurn(ctx context.Context, t *Turn, r protocol.Loaded) {
+	now := ls.Clock.Uptime()
+	r.From, r.Ref, r.Turn, r.Deadline = ls.ID, t.Ref(), t.Number, now+Patience
+	var a protocol.Answer
+	var err error
+	if t.Owner.Peer == nil {
+		start := func(c slots.Caller) protocol.Call { return ls.Slots.Loaded(c, r, now) }
+		err = ls.Calls.CallHere(ctx, &a, Patience, start, func(c protocol.Call) bool { return ls.Slots.GiveUp(ring.SlotOf(t.Hash), c) })
+	} else {
+		var reply []byte
+		reply, err = t.Owner.Peer.CallWithValue(ctx, codec.KindLoaded, codec.AppendLoaded(nil, t.Namespace.Name, t.Key, &r), Patience)
+		if err == nil {
+			err = ls.Calls.DecodeAnswer(reply, &a, t.Owner.ID)
+		}
+	}
+	if err == nil && a.Status == protocol.Written {
+		t.found.Version = a.Version
+		ls.Clock.Observe(a.Version)
+	}
+}
