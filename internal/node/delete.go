@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/removal"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -17,7 +18,7 @@ import (
 func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 	start := c.beginRemoval()
 	err := c.deleteKeys(ctx, keys)
-	c.n.goOnDeleting(start, c.namespace(), err, keys...)
+	c.n.remover.GoOnDeleting(start, c.namespace(), err, keys...)
 	return err
 }
 
@@ -45,7 +46,7 @@ func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error
 // Remove is documented at cluster.Cache.Remove.
 func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
 	start := c.beginRemoval()
-	defer func() { c.n.goOnDeleting(start, c.namespace(), err, key) }()
+	defer func() { c.n.remover.GoOnDeleting(start, c.namespace(), err, key) }()
 	var o calls.WriteOp
 	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
 		return false, err
@@ -81,14 +82,14 @@ func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 // clear clears the cache, or invalidates a tag if that is not 0. If that fails, the node may go on with it.
 func (c *Cache[V]) clear(ctx context.Context, ns *registry.Namespace, tag uint64) error {
 	start := c.beginRemoval()
-	err := c.n.clear(ctx, ns, protocol.Scope{Cache: ns.Number, Tag: tag}, c.WriteWait())
-	c.n.goOnClearing(start, ns, tag, err)
+	err := c.n.remover.Clear(ctx, ns, protocol.Scope{Cache: ns.Number, Tag: tag}, c.WriteWait())
+	c.n.remover.GoOnClearing(start, ns, tag, err)
 	return err
 }
 
-func (c *Cache[V]) beginRemoval() removalStart {
+func (c *Cache[V]) beginRemoval() removal.Start {
 	if !c.loads.Load() {
-		return removalStart{}
+		return removal.Start{}
 	}
-	return c.n.beginRemoval(outdated{refreshes: c.o.Fresh > 0, keepsDeleted: c.o.KeepDeleted > 0, keepsMisses: c.o.NegativeTTL > 0})
+	return c.n.remover.BeginRemoval(removal.Outdated{Refreshes: c.o.Fresh > 0, KeepsDeleted: c.o.KeepDeleted > 0, KeepsMisses: c.o.NegativeTTL > 0})
 }

@@ -33,7 +33,7 @@ func (n *Node) Leave(ctx context.Context) error {
 			warn() // the process may end before leave gets to it
 		}
 	}
-	unfinished := n.unfinishedRemovals()
+	unfinished := n.remover.UnfinishedRemovals()
 	switch err := n.handoverErr.Load(); {
 	case err == nil:
 		return fmt.Errorf("cluster: leaving is not over: %w", ctx.Err())
@@ -59,7 +59,7 @@ func (n *Node) finishErrands(ctx context.Context) {
 		cancel()
 	})
 	n.errands.Finish(ctx)
-	n.awaitRemovals(ctx)
+	n.remover.AwaitRemovals(ctx)
 }
 
 // awaitClosed waits for Close, but not for long: a loader that ignores its context holds that up.
@@ -147,7 +147,7 @@ func (n *Node) Close() error {
 	late := time.AfterFunc(freeAfter, n.free)
 	n.tasks.Wait()
 	late.Stop()
-	if err := n.unfinishedRemovals(); err != nil {
+	if err := n.remover.UnfinishedRemovals(); err != nil {
 		n.log.Warn("cluster: closed with work left", "err", err)
 	}
 	n.free()

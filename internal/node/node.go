@@ -30,6 +30,7 @@ import (
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/removal"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/server"
@@ -80,6 +81,7 @@ type Node struct {
 	calls     *calls.Engine
 	Listings  *listing.Lister
 	loads     *loading.Loads
+	remover   *removal.Remover
 
 	// For the application's calls.
 	types   sync.Map // by name: the reflect.Type of a cache's values
@@ -87,9 +89,6 @@ type Node struct {
 	waits   *waits
 	revoked latency.Histogram
 	setting sync.Mutex // held by SetSecrets
-
-	removals removalQueue // of keys, and of clears that the protocol goes on with
-	sweeps   removalQueue // apart, so that a long one holds up no key
 
 	// The stages of the node's life, in order.
 	joined      chan struct{}         // closed when this node first serves
@@ -138,7 +137,6 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	if cfg.Env.Wall != nil {
 		n.clock.Wall = cfg.Env.Wall
 	}
-	n.sweeps.serial = true
 	n.waits = newWaits(n)
 	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake, ByLoader: protocol.ByLoader})
 	if err != nil {
@@ -159,7 +157,6 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	n.connectParts(credentials)
 	n.connectCallers()
 	n.Asks.HandleAtOnce(permitService, n.onPermit)
-	n.Asks.Handle(endLoadsService, n.onEndLoads)
 	return n, nil
 }
 
@@ -256,6 +253,11 @@ func (n *Node) connectCallers() {
 	n.loads = loading.New(loading.Config{
 		Errors: cfg.Errors, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Log: n.log, Peers: n.peers,
 		Server: n.server, Slots: n.slots, Tasks: n.tasks,
+	})
+	n.remover = removal.New(removal.Config{
+		Client: cfg.Client, Errors: cfg.Errors, Fence: cfg.Fence, HandleTimeout: cfg.HandleTimeout, Authority: n.authority, Caches: n.caches,
+		Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Follower: n.follower, Gate: n.Gate, Lifecycle: n.lifecycle,
+		Listings: n.Listings, Log: n.log, Members: n.members, Slots: n.slots, Store: n.store, Tasks: n.tasks, Asks: n.Asks,
 	})
 }
 

@@ -1,4 +1,4 @@
-package node
+package removal
 
 import (
 	"context"
@@ -53,14 +53,14 @@ type removalQueue struct {
 }
 
 // add queues a removal. Of two for one target, the later one does the work of both.
-func (q *removalQueue) add(n *Node, target removalTarget, begun time.Duration, attempt func(context.Context) error) {
-	if !q.insert(n, removal{target, begun, attempt}) {
-		n.dropRemoval(target.namespace, errRemovalsFull)
+func (q *removalQueue) add(rm *Remover, target removalTarget, begun time.Duration, attempt func(context.Context) error) {
+	if !q.insert(rm, removal{target, begun, attempt}) {
+		rm.dropRemoval(target.namespace, errRemovalsFull)
 	}
 }
 
 // insert reports whether there was room.
-func (q *removalQueue) insert(n *Node, r removal) bool {
+func (q *removalQueue) insert(rm *Remover, r removal) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if old := q.pending[r.removalTarget]; old != nil {
@@ -74,7 +74,7 @@ func (q *removalQueue) insert(n *Node, r removal) bool {
 	}
 	if q.idle == nil {
 		q.pending, q.idle = make(map[removalTarget]*removal), make(chan struct{})
-		n.tasks.Go(q.run) // ends when the queue is empty, or with the node
+		rm.Tasks.Go(q.run) // ends when the queue is empty, or with the node
 	}
 	q.pending[r.removalTarget] = &r
 	q.bytes += r.size()
@@ -83,9 +83,9 @@ func (q *removalQueue) insert(n *Node, r removal) bool {
 }
 
 // dropRemoval counts and logs a failed call that the node cannot go on with.
-func (n *Node) dropRemoval(ns *registry.Namespace, why error) {
+func (rm *Remover) dropRemoval(ns *registry.Namespace, why error) {
 	ns.Counts.RemovalsDropped.Add(1)
-	n.log.Warn("cluster: a failed removal is not repeated, so an old value may stay", "cache", ns.Name, "err", why)
+	rm.Log.Warn("cluster: a failed removal is not repeated, so an old value may stay", "cache", ns.Name, "err", why)
 }
 
 func (q *removalQueue) run(ctx context.Context) {
@@ -157,16 +157,16 @@ func (q *removalQueue) count() int {
 	return len(q.pending)
 }
 
-// unfinishedRemovals returns the error of a node that ends with removals in its queues.
-func (n *Node) unfinishedRemovals() error {
-	if count := n.removals.count() + n.sweeps.count(); count > 0 {
+// UnfinishedRemovals returns the error of a node that ends with removals in its queues.
+func (rm *Remover) UnfinishedRemovals() error {
+	if count := rm.removals.count() + rm.sweeps.count(); count > 0 {
 		return fmt.Errorf("cluster: %d failed removals of keys, tags or caches were not finished, so old values may stay", count)
 	}
 	return nil
 }
 
-// awaitRemovals returns when both queues are empty, or ctx has ended.
-func (n *Node) awaitRemovals(ctx context.Context) {
-	n.removals.await(ctx)
-	n.sweeps.await(ctx)
+// AwaitRemovals returns when both queues are empty, or ctx has ended.
+func (rm *Remover) AwaitRemovals(ctx context.Context) {
+	rm.removals.await(ctx)
+	rm.sweeps.await(ctx)
 }

@@ -1,4 +1,4 @@
-package node
+package removal
 
 import (
 	"cmp"
@@ -20,27 +20,27 @@ import (
 // Once a member has begun a Clear or an invalidation, the protocol goes on with it, and the queue only
 // waits for that. Any other failed one becomes a sweep, which lists the keys and removes the outdated ones.
 
-// goOnClearing queues a Clear, or the invalidation of a tag that is not 0, if that has failed.
-func (n *Node) goOnClearing(start removalStart, of *registry.Namespace, tag uint64, cause error) {
-	if !n.goesOnAfter(start, cause) {
+// GoOnClearing queues a Clear, or the invalidation of a tag that is not 0, if that has failed.
+func (rm *Remover) GoOnClearing(start Start, of *registry.Namespace, tag uint64, cause error) {
+	if !rm.goesOnAfter(start, cause) {
 		return
 	}
-	ns, err := n.caches.Add([]byte(of.Name))
+	ns, err := rm.Caches.Add([]byte(of.Name))
 	if err != nil {
-		n.dropRemoval(of, err)
+		rm.dropRemoval(of, err)
 		return
 	}
-	target, what := removalTarget{namespace: ns, tag: tag}, n.outdatedBy(start)
-	_, partial := n.cfg.Errors.AsPartial(cause)
-	begunHere := !n.cfg.Client && (partial || errors.Is(cause, errClearing))
+	target, what := removalTarget{namespace: ns, tag: tag}, rm.outdatedBy(start)
+	_, partial := rm.Errors.AsPartial(cause)
+	begunHere := !rm.Client && (partial || errors.Is(cause, errClearing))
 	if !begunHere {
-		s := &sweep{n: n, removalTarget: target, what: what}
-		n.sweeps.add(n, target, start.uptime, s.attempt)
+		s := &sweep{remover: rm, removalTarget: target, what: what}
+		rm.sweeps.add(rm, target, start.uptime, s.attempt)
 		return
 	}
-	failedAt := n.clock.Uptime()
-	n.removals.add(n, target, start.uptime, func(context.Context) error {
-		if n.slots.StillClears(protocol.Scope{Cache: ns.Number, Tag: tag}, failedAt) || n.Gate.Shut.Load() {
+	failedAt := rm.Clock.Uptime()
+	rm.removals.add(rm, target, start.uptime, func(context.Context) error {
+		if rm.Slots.StillClears(protocol.Scope{Cache: ns.Number, Tag: tag}, failedAt) || rm.Gate.Shut.Load() {
 			return errClearing
 		}
 		return nil
@@ -49,9 +49,9 @@ func (n *Node) goOnClearing(start removalStart, of *registry.Namespace, tag uint
 
 // sweep removes the outdated entries of a cache or a tag. Only the goroutine of its queue uses it.
 type sweep struct {
-	n *Node
+	remover *Remover
 	removalTarget
-	what outdated
+	what Outdated
 
 	loadsEnded bool
 	next       codec.Position // of the listing
@@ -70,9 +70,9 @@ func (s *sweep) attempt(ctx context.Context) error {
 		filter = &codec.TagFilter{Tag: s.tag}
 	}
 	for s.next < codec.EndPosition {
-		page, err := s.n.Listings.PageFrom(ctx, s.namespace, s.next, filter)
+		page, err := s.remover.Listings.PageFrom(ctx, s.namespace, s.next, filter)
 		if errors.Is(err, errors.ErrUnsupported) { // a member is too old to list keys
-			return s.n.clear(ctx, s.namespace, protocol.Scope{Cache: s.namespace.Number, Tag: s.tag}, 0)
+			return s.remover.Clear(ctx, s.namespace, protocol.Scope{Cache: s.namespace.Number, Tag: s.tag}, 0)
 		}
 		if err != nil {
 			return err
@@ -81,7 +81,7 @@ func (s *sweep) attempt(ctx context.Context) error {
 		for i, listed := range page.Keys {
 			keys[i] = listed.Key
 		}
-		if err := s.n.removeAllOutdated(ctx, s.namespace, keys, s.what); err != nil {
+		if err := s.remover.removeAllOutdated(ctx, s.namespace, keys, s.what); err != nil {
 			return err
 		}
 		s.next = page.Next
@@ -89,9 +89,9 @@ func (s *sweep) attempt(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) removeAllOutdated(ctx context.Context, ns *registry.Namespace, keys []string, what outdated) error {
+func (rm *Remover) removeAllOutdated(ctx context.Context, ns *registry.Namespace, keys []string, what Outdated) error {
 	errs := make([]error, len(keys))
-	gate.Each(len(keys), func(i int) { errs[i] = n.removeOutdated(ctx, ns, keys[i], what) })
+	gate.Each(len(keys), func(i int) { errs[i] = rm.removeOutdated(ctx, ns, keys[i], what) })
 	return cmp.Or(errs...)
 }
 
@@ -107,60 +107,60 @@ const (
 // endLoads calls endLoadsService at all members.
 func (s *sweep) endLoads(ctx context.Context) error {
 	var flags byte
-	if s.what.keepsDeleted {
+	if s.what.KeepsDeleted {
 		flags |= endsWithoutTombstones
 	}
-	if s.what.keepsMisses && s.tag == 0 {
+	if s.what.KeepsMisses && s.tag == 0 {
 		flags |= endsMisses
 	}
 	request := string([]byte{flags}) + s.namespace.Name
-	v := s.n.members.View()
-	if len(v.Holders) == 0 || s.n.authority.LacksQuorum() { // the members that count are not in this table
+	v := s.remover.Members.View()
+	if len(v.Holders) == 0 || s.remover.Authority.LacksQuorum() { // the members that count are not in this table
 		return failure.ErrNotServed
 	}
 	errs := make([]error, len(v.Holders))
-	gate.Each(len(v.Holders), func(i int) { errs[i] = s.n.endLoadsAt(ctx, &v.Holders[i], request) })
-	if s.n.members.View() != v { // slots may have moved
+	gate.Each(len(v.Holders), func(i int) { errs[i] = s.remover.endLoadsAt(ctx, &v.Holders[i], request) })
+	if s.remover.Members.View() != v { // slots may have moved
 		return failure.ErrNotServed
 	}
 	return cmp.Or(errs...)
 }
 
-func (n *Node) endLoadsAt(ctx context.Context, h *members.Holder, request string) error {
+func (rm *Remover) endLoadsAt(ctx context.Context, h *members.Holder, request string) error {
 	if h.Peer == nil {
-		_, err := n.onEndLoads(ctx, request)
+		_, err := rm.onEndLoads(ctx, request)
 		return err
 	}
 	speaks, err := h.Peer.Speaks()
 	if err != nil || !compat.ForPeer(speaks).HasRemovals() {
 		return err
 	}
-	_, err = h.Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, endLoadsService, request), n.cfg.HandleTimeout)
+	_, err = h.Peer.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, endLoadsService, request), rm.HandleTimeout)
 	return err
 }
 
 // onEndLoads answers endLoadsService. It spares all values that no loader has stored.
-func (n *Node) onEndLoads(ctx context.Context, request string) ([]byte, error) {
+func (rm *Remover) onEndLoads(ctx context.Context, request string) ([]byte, error) {
 	if len(request) < 2 {
 		return nil, fmt.Errorf("%w: a request to end loads", codec.ErrMalformed)
 	}
-	flags, ns := request[0], n.caches.Get(request[1:])
+	flags, ns := request[0], rm.Caches.Get(request[1:])
 	if ns == nil {
 		return nil, nil
 	}
 	var keys []string
 	var items []cache.Item
 	for slot := range cache.Slots {
-		n.slots.Look(slot, func(s *protocol.Slot) { keys = s.AppendLoading(keys, ns.Number) })
-		if flags&endsMisses == 0 || n.slots.Access(slot)&slots.Backing != 0 {
+		rm.Slots.Look(slot, func(s *protocol.Slot) { keys = s.AppendLoading(keys, ns.Number) })
+		if flags&endsMisses == 0 || rm.Slots.Access(slot)&slots.Backing != 0 {
 			continue
 		}
-		items = n.store.AppendSlot(items[:0], slot, cache.OwnedOnly)
+		items = rm.Store.AppendSlot(items[:0], slot, cache.OwnedOnly)
 		for i := range items {
 			if items[i].Ref.Cache == ns.Number && items[i].Entry.Negative {
 				keys = append(keys, items[i].Ref.Key)
 			}
 		}
 	}
-	return nil, n.removeAllOutdated(ctx, ns, keys, outdated{keepsDeleted: flags&endsWithoutTombstones != 0})
+	return nil, rm.removeAllOutdated(ctx, ns, keys, Outdated{KeepsDeleted: flags&endsWithoutTombstones != 0})
 }

@@ -1,4 +1,4 @@
-package node
+package removal
 
 import (
 	"context"
@@ -26,73 +26,73 @@ import (
 // Only its version tells when a value was stored, and versions may be ahead of the clock. In doubt the
 // node removes the value, because that is only a miss.
 
-// outdated says which entries a failed call was to remove, and how.
-type outdated struct {
+// Outdated says which entries a failed call was to remove, and how.
+type Outdated struct {
 	upTo         uint64 // no value from before that call has a higher version
-	refreshes    bool   // the cache has Options.Fresh
-	keepsDeleted bool   // it has Options.KeepDeleted
-	keepsMisses  bool   // it has Options.NegativeTTL
+	Refreshes    bool   // the cache has Options.Fresh
+	KeepsDeleted bool   // it has Options.KeepDeleted
+	KeepsMisses  bool   // it has Options.NegativeTTL
 }
 
-// removalStart is when a call has begun that removes entries.
-type removalStart struct {
-	what   outdated  // without upTo
+// Start is when a call has begun that removes entries.
+type Start struct {
+	what   Outdated  // without upTo
 	wall   time.Time // zero: the cache has no loader
 	uptime time.Duration
 	seen   uint64 // the newest version that the node knew
 }
 
-// beginRemoval notes the start of a call in a cache with a loader. what has the cache's options.
-func (n *Node) beginRemoval(what outdated) removalStart {
-	return removalStart{what: what, wall: n.clock.Wall(), uptime: n.clock.Uptime(), seen: n.clock.Now()}
+// BeginRemoval notes the start of a call in a cache with a loader. what has the cache's options.
+func (rm *Remover) BeginRemoval(what Outdated) Start {
+	return Start{what: what, wall: rm.Clock.Wall(), uptime: rm.Clock.Uptime(), seen: rm.Clock.Now()}
 }
 
 // goesOnAfter reports whether the node goes on with a call that has ended like this.
-func (n *Node) goesOnAfter(start removalStart, err error) bool {
+func (rm *Remover) goesOnAfter(start Start, err error) bool {
 	if err == nil || start.wall.IsZero() || errors.Is(err, calls.ErrUncounted) {
 		return false
 	}
-	_, partial := n.cfg.Errors.AsPartial(err)
+	_, partial := rm.Errors.AsPartial(err)
 	return partial || errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrOverloaded) || errors.Is(err, context.Canceled)
 }
 
 // outdatedBy describes a failed call, before it returns. The middle of the call leaves most room for clocks
 // that differ. Versions count whole milliseconds, so a call that has failed at once waits for the next one.
-func (n *Node) outdatedBy(start removalStart) outdated {
-	half := (n.clock.Uptime() - start.uptime) / 2
-	if !n.authority.FencedOff() { // otherwise the caller cannot write, and must hear that at once
+func (rm *Remover) outdatedBy(start Start) Outdated {
+	half := (rm.Clock.Uptime() - start.uptime) / 2
+	if !rm.Authority.FencedOff() { // otherwise the caller cannot write, and must hear that at once
 		time.Sleep(time.Millisecond - half)
 	}
 	what := start.what
-	what.upTo = max(start.seen, n.clock.Latest(start.wall.Add(half), n.leadOfDepartures()))
+	what.upTo = max(start.seen, rm.Clock.Latest(start.wall.Add(half), rm.leadOfDepartures()))
 	return what
 }
 
 // leadOfDepartures returns how far a departure moves the versions ahead. This node may not have heard of the last one.
-func (n *Node) leadOfDepartures() time.Duration {
+func (rm *Remover) leadOfDepartures() time.Duration {
 	announces := func(r roster.Record) bool { return r.Fence > 1 }
-	if n.cfg.Fence > 1 || slices.ContainsFunc(n.members.View().Records(), announces) { // a client has no Fence of its own
+	if rm.Fence > 1 || slices.ContainsFunc(rm.Members.View().Records(), announces) { // a client has no Fence of its own
 		return authority.Headroom
 	}
 	return 0
 }
 
-// goOnDeleting queues the keys of a Delete, if that has failed. An error does not say which keys are
+// GoOnDeleting queues the keys of a Delete, if that has failed. An error does not say which keys are
 // unconfirmed, so all are queued.
-func (n *Node) goOnDeleting(start removalStart, of *registry.Namespace, err error, keys ...string) {
-	if !n.goesOnAfter(start, err) {
+func (rm *Remover) GoOnDeleting(start Start, of *registry.Namespace, err error, keys ...string) {
+	if !rm.goesOnAfter(start, err) {
 		return
 	}
-	ns, err := n.caches.Add([]byte(of.Name))
+	ns, err := rm.Caches.Add([]byte(of.Name))
 	if err != nil {
-		n.dropRemoval(of, err)
+		rm.dropRemoval(of, err)
 		return
 	}
-	what := n.outdatedBy(start)
+	what := rm.outdatedBy(start)
 	for _, key := range keys {
 		key := strings.Clone(key)
-		n.removals.add(n, removalTarget{namespace: ns, key: key}, start.uptime, func(ctx context.Context) error {
-			return n.removeOutdated(ctx, ns, key, what)
+		rm.removals.add(rm, removalTarget{namespace: ns, key: key}, start.uptime, func(ctx context.Context) error {
+			return rm.removeOutdated(ctx, ns, key, what)
 		})
 	}
 }
@@ -102,25 +102,25 @@ const maxRemovalRaces = 4
 
 // removeOutdated returns nil once a key has no outdated value, and no load in flight can store one. That
 // is why it deletes a key without a value too.
-func (n *Node) removeOutdated(ctx context.Context, ns *registry.Namespace, key string, what outdated) (err error) {
+func (rm *Remover) removeOutdated(ctx context.Context, ns *registry.Namespace, key string, what Outdated) (err error) {
 	hash := ns.Hasher.Hash(key)
 	for range maxRemovalRaces {
 		var f calls.Found
-		if _, err := n.calls.ReadWhole(ctx, ns, hash, key, &f); err != nil && !failure.IsMiss(err) {
+		if _, err := rm.Calls.ReadWhole(ctx, ns, hash, key, &f); err != nil && !failure.IsMiss(err) {
 			return err
 		}
-		upgraded := n.members.View().Compat.Removals()
-		if what.refreshes && !upgraded { // an older owner's refresh looks like a later Set
+		upgraded := rm.Members.View().Compat.Removals()
+		if what.Refreshes && !upgraded { // an older owner's refresh looks like a later Set
 			what.upTo = math.MaxUint64
 		}
-		isLater := f.Version > what.upTo && !n.clock.IsAhead(f.Version)
+		isLater := f.Version > what.upTo && !rm.Clock.IsAhead(f.Version)
 		if isLater && !protocol.ByLoader(f.Version) {
 			return nil
 		}
 		f.Basis.Entry = f.Version
 		o := calls.Deleting(ns, hash, key, 0)
-		w := protocol.WriteCall{If: protocol.UnchangedSince(f.Basis), Expires: what.keepsDeleted && upgraded}
-		_, err = n.calls.SendToOwner(ctx, &o, &w, new(protocol.Answer))
+		w := protocol.WriteCall{If: protocol.UnchangedSince(f.Basis), Expires: what.KeepsDeleted && upgraded}
+		_, err = rm.Calls.SendToOwner(ctx, &o, &w, new(protocol.Answer))
 		if !errors.Is(err, failure.ErrChanged) {
 			break
 		}
