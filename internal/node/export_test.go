@@ -19,6 +19,7 @@ import (
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
@@ -39,7 +40,7 @@ const (
 	MaxTTL         = gate.MaxTTL
 	MaxTallied     = hotkeys.MaxTallied
 	Patience       = loading.Patience
-	PermitService  = permitService
+	PermitService  = permits.PermitService
 	QuickFor       = quickFor
 	ShortestPoll   = shortestPoll
 	MaxWaiters     = maxWaiters
@@ -107,7 +108,7 @@ func (i CacheInside[V]) Edits() any { return editsOf[V]{i.c} }
 // AwaitPermit takes the permit for a key, and never gives it back.
 func (i CacheInside[V]) AwaitPermit(ctx context.Context, key string) {
 	ns, _ := i.c.register()
-	i.c.n.awaitPermit(ctx, ns, ns.Hasher.Hash(key))
+	i.c.n.permits.AwaitPermit(ctx, ns, ns.Hasher.Hash(key))
 }
 
 // Load asks the key's owner for the value, or for the turn to load it.

@@ -29,6 +29,7 @@ import (
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/removal"
 	"github.com/peercache/peercache/internal/node/ring"
@@ -82,6 +83,7 @@ type Node struct {
 	Listings  *listing.Lister
 	loads     *loading.Loads
 	remover   *removal.Remover
+	permits   *permits.Permits
 
 	// For the application's calls.
 	types   sync.Map // by name: the reflect.Type of a cache's values
@@ -156,7 +158,6 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	}
 	n.connectParts(credentials)
 	n.connectCallers()
-	n.Asks.HandleAtOnce(permitService, n.onPermit)
 	return n, nil
 }
 
@@ -258,6 +259,9 @@ func (n *Node) connectCallers() {
 		Client: cfg.Client, Errors: cfg.Errors, Fence: cfg.Fence, HandleTimeout: cfg.HandleTimeout, Authority: n.authority, Caches: n.caches,
 		Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Follower: n.follower, Gate: n.Gate, Lifecycle: n.lifecycle,
 		Listings: n.Listings, Log: n.log, Members: n.members, Slots: n.slots, Store: n.store, Tasks: n.tasks, Asks: n.Asks,
+	})
+	n.permits = permits.New(permits.Config{
+		Authority: n.authority, Caches: n.caches, Gate: n.Gate, ID: n.id, Members: n.members, Tasks: n.tasks, Asks: n.Asks,
 	})
 }
 

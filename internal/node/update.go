@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
+	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -186,10 +187,10 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		}
 	}
 	if r.queue != nil {
-		r.permit = r.n.awaitPermit(ctx, r.namespace, r.hash)
+		r.permit = r.n.permits.AwaitPermit(ctx, r.namespace, r.hash)
 		r.last = r.queue.Last()
 	}
-	if known := u.known; known != nil && u.attempts == 0 && r.permit == (permit{}) {
+	if known := u.known; known != nil && u.attempts == 0 && r.permit == (permits.Permit{}) {
 		r.value, r.found, r.version, r.until = rawBytes(known.Value), true, known.Version, r.n.clock.Uptime()+roundFor
 		return known.Value, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -27,7 +28,7 @@ type round struct {
 	namespace *registry.Namespace
 	hash      uint64
 	queue     *tasks.Queue // nil: the round has one caller
-	permit    permit
+	permit    permits.Permit
 	// last is the last caller that may take part. One that came after the read began may know of a
 	// newer value.
 	last  uint64
@@ -130,7 +131,7 @@ func (r *round) commit(ctx context.Context) {
 
 // close tells the round's callers its result, and lets the next round begin.
 func (r *round) close(failed bool) {
-	r.n.releasePermit(r.permit)
+	r.n.permits.ReleasePermit(r.permit)
 	close(r.done)
 	switch {
 	case r.queue == nil:

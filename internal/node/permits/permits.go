@@ -1,4 +1,6 @@
-package node
+// Package permits lets the nodes that update one key take turns. The claims are kept with each cache in the registry.
+// It may call gate and asks, and sends requests to the key's owner.
+package permits
 
 import (
 	"context"
@@ -7,78 +9,106 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"github.com/peercache/peercache/internal/node/asks"
+	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
 )
+
+// Config is what the package needs of the node. cluster.Config explains the settings.
+type Config struct {
+	Authority *authority.Authority
+	Caches    *registry.Registry
+	Gate      *gate.Gate
+	ID        protocol.Member
+	Members   *members.Members
+	Tasks     *tasks.Group
+	Asks      *asks.Services
+}
+
+// Permits asks for and grants them for one node. All methods may be called from any goroutine.
+type Permits struct {
+	Config
+}
+
+// New returns the permits of a node, and lets them answer the other members.
+func New(cfg Config) *Permits {
+	ps := &Permits{cfg}
+	cfg.Asks.HandleAtOnce(PermitService, ps.onPermit)
+	return ps
+}
 
 // Of nodes that race to update a key, the one nearest to the owner would always win. So they ask the
 // owner for a permit before they read, and get it in the order of their requests. A permit only
 // gives fairness: the write still depends on the version that was read. So a node goes on without
 // one if the owner is silent, is busy, or has a version without permits.
 
-// permitService is the service of Ask that every node has for permits. A request is one of the bytes
+// PermitService is the service of Ask that every node has for permits. A request is one of the bytes
 // below, the three numbers of a tasks.Claim, and the name of the cache. The answer to permitWanted
 // has one byte if another node was ahead, and is empty otherwise.
-const permitService = "\x00update"
+const PermitService = "\x00update"
 
 const (
 	permitWanted byte = iota + 1
 	permitReturned
 )
 
-// permit is a claim that this node must release. The zero value is none.
-type permit struct {
+// Permit is a claim that this node must release. The zero value is none.
+type Permit struct {
 	tasks.Claim
 	namespace *registry.Namespace
 	owner     *peers.Peer // nil: this node
 }
 
-// awaitPermit waits until it is this node's turn to update a key, for half of the call's time at
+// AwaitPermit waits until it is this node's turn to update a key, for half of the call's time at
 // most. It asks another node only if the key is contended, or may be.
-func (n *Node) awaitPermit(ctx context.Context, ns *registry.Namespace, hash uint64) permit {
-	h := n.members.View().Owner(ring.SlotOf(hash))
-	if h == nil || h.Peer != nil && !ns.Streaks.Due(hash) || n.authority.FencedOff() {
-		return permit{}
+func (ps *Permits) AwaitPermit(ctx context.Context, ns *registry.Namespace, hash uint64) Permit {
+	h := ps.Members.View().Owner(ring.SlotOf(hash))
+	if h == nil || h.Peer != nil && !ns.Streaks.Due(hash) || ps.Authority.FencedOff() {
+		return Permit{}
 	}
-	p := permit{Claim: tasks.Claim{Key: hash, Node: uint64(n.id), Number: rand.Uint64()}, namespace: ns, owner: h.Peer}
+	p := Permit{Claim: tasks.Claim{Key: hash, Node: uint64(ps.ID), Number: rand.Uint64()}, namespace: ns, owner: h.Peer}
 	if p.owner == nil {
-		n.awaitPermitHere(ctx, p)
+		ps.awaitPermitHere(ctx, p)
 		return p
 	}
-	answer, err := p.owner.Call(ctx, codec.KindAsk, p.request(permitWanted), n.Gate.Timeout(ctx)/2)
+	answer, err := p.owner.Call(ctx, codec.KindAsk, p.request(permitWanted), ps.Gate.Timeout(ctx)/2)
 	if len(answer) > 0 {
 		ns.Streaks.Contended(hash)
 	}
 	if err != nil && !errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // the owner does not have the claim
-		return permit{}
+		return Permit{}
 	}
 	return p
 }
 
-func (n *Node) awaitPermitHere(ctx context.Context, p permit) {
+func (ps *Permits) awaitPermitHere(ctx context.Context, p Permit) {
 	granted := make(chan struct{}, 1)
 	if !p.namespace.Permits.Request(p.Claim, func(bool) { granted <- struct{}{} }) || len(granted) > 0 {
 		return
 	}
-	ctx, cancel := requestctx.WithTimeout(ctx, n.Gate.Timeout(ctx)/2)
+	ctx, cancel := requestctx.WithTimeout(ctx, ps.Gate.Timeout(ctx)/2)
 	defer cancel()
 	select {
 	case <-granted:
 	case <-ctx.Done():
-	case <-n.tasks.Context().Done():
+	case <-ps.Tasks.Context().Done():
 	}
 }
 
-// releasePermit does not wait for the owner. If the request is lost, the permit expires.
-func (n *Node) releasePermit(p permit) {
+// ReleasePermit does not wait for the owner. If the request is lost, the permit expires.
+func (ps *Permits) ReleasePermit(p Permit) {
 	switch {
 	case p.owner != nil:
-		n.tasks.Go(func(ctx context.Context) { // ends with the call
+		ps.Tasks.Go(func(ctx context.Context) { // ends with the call
 			_, _ = p.owner.Call(ctx, codec.KindAsk, p.request(permitReturned), tasks.PermitFor)
 		})
 	case p.namespace != nil:
@@ -86,8 +116,8 @@ func (n *Node) releasePermit(p permit) {
 	}
 }
 
-func (p permit) request(what byte) []byte {
-	b := append(codec.AppendAsk(nil, permitService, ""), what)
+func (p Permit) request(what byte) []byte {
+	b := append(codec.AppendAsk(nil, PermitService, ""), what)
 	for _, number := range []uint64{p.Key, p.Node, p.Number} {
 		b = binary.BigEndian.AppendUint64(b, number)
 	}
@@ -95,7 +125,7 @@ func (p permit) request(what byte) []byte {
 }
 
 // onPermit answers another node's request as the key's owner.
-func (n *Node) onPermit(request string, done func([]byte, error)) error {
+func (ps *Permits) onPermit(request string, done func([]byte, error)) error {
 	const head = 1 + 3*8
 	if len(request) <= head || request[0] != permitWanted && request[0] != permitReturned {
 		return fmt.Errorf("%w: a request for a permit", codec.ErrMalformed)
@@ -109,7 +139,7 @@ func (n *Node) onPermit(request string, done func([]byte, error)) error {
 		}
 		done(b, nil)
 	}
-	switch ns := n.caches.Get(request[head:]); {
+	switch ns := ps.Caches.Get(request[head:]); {
 	case ns == nil: // no write of this cache has come yet
 		answer(false)
 	case request[0] == permitReturned:
