@@ -24,6 +24,7 @@ import (
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/node/waiting"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -42,8 +43,8 @@ const (
 	Patience       = loading.Patience
 	PermitService  = permits.PermitService
 	QuickFor       = quickFor
-	ShortestPoll   = shortestPoll
-	MaxWaiters     = maxWaiters
+	ShortestPoll   = waiting.ShortestPoll
+	MaxWaiters     = waiting.MaxWaiters
 	TallyFor       = hotkeys.TallyFor
 	Tombstone      = tombstone
 )
@@ -86,7 +87,7 @@ type NodeInside struct {
 func (n *Node) Inside() NodeInside {
 	return NodeInside{
 		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.lifecycle, n.follower, n.server, n.listener,
-		&n.types, &n.Gate.Shut, &n.waits.waiters,
+		&n.types, &n.Gate.Shut, &n.waits.Waiters,
 	}
 }
 

@@ -37,6 +37,7 @@ import (
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/node/waiting"
 	"github.com/peercache/peercache/internal/node/wake"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/quietlog"
@@ -84,11 +85,11 @@ type Node struct {
 	loads     *loading.Loads
 	remover   *removal.Remover
 	permits   *permits.Permits
+	waits     *waiting.Waits
 
 	// For the application's calls.
 	types   sync.Map // by name: the reflect.Type of a cache's values
 	onLeave sync.Map // its keys are the functions of OnLeave
-	waits   *waits
 	revoked latency.Histogram
 	setting sync.Mutex // held by SetSecrets
 
@@ -139,7 +140,6 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	if cfg.Env.Wall != nil {
 		n.clock.Wall = cfg.Env.Wall
 	}
-	n.waits = newWaits(n)
 	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake, ByLoader: protocol.ByLoader})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)
@@ -262,6 +262,10 @@ func (n *Node) connectCallers() {
 	})
 	n.permits = permits.New(permits.Config{
 		Authority: n.authority, Caches: n.caches, Gate: n.Gate, ID: n.id, Members: n.members, Tasks: n.tasks, Asks: n.Asks,
+	})
+	n.waits = waiting.New(waiting.Config{
+		RequestTimeout: cfg.RequestTimeout, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Members: n.members, Peers: n.peers,
+		Server: n.server, Tasks: n.tasks, Topics: &n.topics,
 	})
 }
 

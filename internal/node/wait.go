@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/waiting"
 )
 
 // Wait is documented at cluster.Cache.Wait.
@@ -18,7 +19,7 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 	if err != nil {
 		return Item[V]{}, err
 	}
-	defer c.n.waits.leave(ns)
+	defer c.n.waits.Leave(ns)
 	key = strings.Clone(key)
 	return c.next(ctx, key, read.on.Entry)
 }
@@ -32,8 +33,8 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 			yield(Item[V]{}, err)
 			return
 		}
-		defer c.n.waits.leave(ns)
-		for version := unread; ; {
+		defer c.n.waits.Leave(ns)
+		for version := waiting.Unread; ; {
 			item, err := c.next(ctx, key, version)
 			if !yield(item, err) || err != nil && !failure.IsMiss(err) {
 				return
@@ -43,7 +44,7 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 	}
 }
 
-var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this node, which is the limit", failure.ErrOverloaded, maxWaiters)
+var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this node, which is the limit", failure.ErrOverloaded, waiting.MaxWaiters)
 
 // enterWait counts a waiter, if the call can be made.
 func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespace, error) {
@@ -51,7 +52,7 @@ func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespa
 	if err := c.n.Gate.Check(context.WithoutCancel(ctx), key); err != nil {
 		return nil, calls.Counted(ns, nil, err)
 	}
-	if !c.n.waits.enter(ns) {
+	if !c.n.waits.Enter(ns) {
 		return nil, calls.Counted(ns, nil, errTooManyWaiters)
 	}
 	return ns, nil
@@ -63,18 +64,18 @@ var errNoLook = errors.New("its owner has not answered yet")
 // The key must be a copy, because other waiters share the look.
 func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V], error) {
 	doubt := errNoLook // why the last look has failed
-	for target := unread; ctx.Err() == nil; {
-		l, err := c.n.waits.look(ctx, c.known(), key, target)
+	for target := waiting.Unread; ctx.Err() == nil; {
+		l, err := c.n.waits.Look(ctx, c.known(), key, target)
 		switch {
 		case errors.Is(err, failure.ErrClosed):
 			return Item[V]{}, err
 		case err != nil: // ctx has ended
-		case l.err != nil && !failure.IsMiss(l.err):
-			doubt, target = l.err, unread
-		case l.found.Version == version:
+		case l.Err != nil && !failure.IsMiss(l.Err):
+			doubt, target = l.Err, waiting.Unread
+		case l.Found.Version == version:
 			doubt, target = nil, version
 		default:
-			if version != unread {
+			if version != waiting.Unread {
 				c.known().Counts.WaitsWoken.Add(1)
 			}
 			return c.looked(key, l)
@@ -90,8 +91,8 @@ func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V
 }
 
 // looked returns the result of a look to one of its callers.
-func (c *Cache[V]) looked(key string, l *look) (Item[V], error) {
-	f, err := l.found, l.err
+func (c *Cache[V]) looked(key string, l *waiting.Look) (Item[V], error) {
+	f, err := l.Found, l.Err
 	var v V
 	if err == nil {
 		if v, err = c.value(c.known().Hasher.Hash(key), key, nil, &f); err != nil { // it cannot be decoded

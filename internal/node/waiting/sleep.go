@@ -1,4 +1,4 @@
-package node
+package waiting
 
 import (
 	"context"
@@ -15,27 +15,26 @@ import (
 )
 
 const (
-	// shortestPoll is how often a key is read whose owner cannot park a wait.
-	shortestPoll = 100 * time.Millisecond
+	// ShortestPoll is how often a key is read whose owner cannot park a wait.
+	ShortestPoll = 100 * time.Millisecond
 	// pollPerLook makes that time longer if many keys are waited for: 2,000 reads a second at most.
 	pollPerLook = 500 * time.Microsecond
 )
 
 // sleep returns when a key may no longer have the version, or when ctx has ended. It parks a wait at the
 // key's owner. If that is too old or has no room, it only pauses.
-func (w *waits) sleep(ctx context.Context, o *calls.Op, version uint64) {
-	n := w.n
-	id := ring.Mix(uint64(n.id)) + w.ids.Add(1)
+func (w *Waits) sleep(ctx context.Context, o *calls.Op, version uint64) {
+	id := ring.Mix(uint64(w.ID)) + w.ids.Add(1)
 	// Waits that began together are renewed apart.
 	x := codec.Wait{ID: id, Cache: o.Namespace.Name, Key: o.Key, Version: version}
 	x.For = server.LongestWait - time.Duration(ring.Mix(id)%uint64(server.LongestWait/2))
-	v := n.members.View()
+	v := w.Members.View()
 	h := v.Owner(ring.SlotOf(o.Hash))
 	if h == nil {
 		return
 	}
 	if h.Peer == nil {
-		n.server.AwaitChange(x, ctx.Done(), nil)
+		w.Server.AwaitChange(x, ctx.Done(), nil)
 		return
 	}
 	c := h.Peer.Conn()
@@ -44,23 +43,23 @@ func (w *waits) sleep(ctx context.Context, o *calls.Op, version uint64) {
 		w.mu.Lock()
 		looks := len(w.open)
 		w.mu.Unlock()
-		tasks.Sleep(ctx, max(shortestPoll, time.Duration(looks)*pollPerLook))
+		tasks.Sleep(ctx, max(ShortestPoll, time.Duration(looks)*pollPerLook))
 	}
 }
 
 // park keeps a wait at the slot's owner in v, until that says that it is over, the connection ends, or the
 // slot has another owner. It returns false if there was no room. Waits are one-way messages, so they take
 // nothing of a connection's limit of requests.
-func (w *waits) park(ctx context.Context, c *wire.Conn, x codec.Wait, v *members.View, slot int) bool {
-	n, owner := w.n, v.Owner(slot).ID
-	over, refused := n.topics.Subscribe(server.WaitTopic(x.ID, codec.WaitOver)), n.topics.Subscribe(server.WaitTopic(x.ID, codec.WaitRefused))
+func (w *Waits) park(ctx context.Context, c *wire.Conn, x codec.Wait, v *members.View, slot int) bool {
+	owner := v.Owner(slot).ID
+	over, refused := w.Topics.Subscribe(server.WaitTopic(x.ID, codec.WaitOver)), w.Topics.Subscribe(server.WaitTopic(x.ID, codec.WaitRefused))
 	defer over.Close()
 	defer refused.Close()
-	n.peers.Requests[codec.KindWait].Add(1)
+	w.Peers.Requests[codec.KindWait].Add(1)
 	if c.Send(codec.KindWait, codec.AppendWait(nil, x)) != nil {
 		return false
 	}
-	late := time.NewTimer(x.For + n.cfg.RequestTimeout)
+	late := time.NewTimer(x.For + w.RequestTimeout)
 	defer late.Stop()
 	for ctx.Err() == nil {
 		select {
@@ -75,7 +74,7 @@ func (w *waits) park(ctx context.Context, c *wire.Conn, x codec.Wait, v *members
 		case <-ctx.Done():
 		case <-v.Replaced:
 		}
-		v = n.members.View()
+		v = w.Members.View()
 		if h := v.Owner(slot); h == nil || h.ID != owner {
 			break
 		}
