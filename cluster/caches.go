@@ -4,18 +4,19 @@ import (
 	"errors"
 
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 // Cache is a named cache of values of one type, the same on all nodes. Its
 // methods may be called from any goroutine.
 type Cache[V any] struct {
-	cache *node.Cache[V]
+	cache *typedcache.Cache[V]
 	n     *Node
 	cacheRef[V]
 }
 
 // cacheRef lets node.Of find the cache behind a Cache. Its name keeps it out of the API.
-type cacheRef[V any] = node.Ref[node.Cache[V]]
+type cacheRef[V any] = node.Ref[typedcache.Cache[V]]
 
 // NewCache opens the cache of that name on a node. Names are 1 to 255 bytes. A cluster has at
 // most 4,096 caches. Only those count that were written to, loaded or cleared. A value that
@@ -29,7 +30,7 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	c, err := node.NewCache(n.node, name, o.forNode())
+	c, err := typedcache.NewCache(n.node.Typed, name, o.forNode())
 	if err != nil {
 		return nil, err
 	}

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/server"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -183,11 +183,11 @@ func (o *Options[V]) check() error {
 	case o.ChangeTimeout > maxChangeTimeout:
 		return fmt.Errorf("cluster: ChangeTimeout is %v: the limit is %v", o.ChangeTimeout, maxChangeTimeout)
 	case o.NeverEvict && o.ChangeTimeout > 0:
-		return fmt.Errorf("%w, so it cannot have a ChangeTimeout", node.ErrNeverEvictLoads)
+		return fmt.Errorf("%w, so it cannot have a ChangeTimeout", typedcache.ErrNeverEvictLoads)
 	case !(o.Reserve >= 0 && o.Reserve <= 1):
 		return fmt.Errorf("cluster: Reserve is %v: want a part of Memory from 0 to 1, like 0.25", o.Reserve)
 	case o.NeverEvict && (o.Load != nil || o.LoadMany != nil || o.Fresh > 0):
-		return node.ErrNeverEvictLoads
+		return typedcache.ErrNeverEvictLoads
 	case o.MaxRefreshes < 0 || o.MaxRefreshes > maxRefreshes:
 		return fmt.Errorf("cluster: MaxRefreshes is %d: want 0 for the default, or up to %d", o.MaxRefreshes, maxRefreshes)
 	case o.BackfillTags && o.Tags == nil:
@@ -197,8 +197,8 @@ func (o *Options[V]) check() error {
 }
 
 // forNode returns the options as package node takes them.
-func (o *Options[V]) forNode() node.Options[V] {
-	return node.Options[V]{
+func (o *Options[V]) forNode() typedcache.Options[V] {
+	return typedcache.Options[V]{
 		TTL:             o.TTL,
 		TTLOf:           o.TTLOf,
 		Codec:           o.Codec,

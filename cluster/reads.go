@@ -7,9 +7,9 @@ import (
 	"iter"
 	"time"
 
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -71,7 +71,7 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], error] {
 	changes := c.cache.Watch(ctx, key)
 	return func(yield func(Item[V], error) bool) {
-		changes(func(item node.Item[V], err error) bool {
+		changes(func(item typedcache.Item[V], err error) bool {
 			return yield(itemOf(&item), err)
 		})
 	}
@@ -88,7 +88,7 @@ type Item[V any] struct {
 	Deleted bool
 }
 
-func itemOf[V any](item *node.Item[V]) Item[V] {
+func itemOf[V any](item *typedcache.Item[V]) Item[V] {
 	return Item[V]{
 		Value:   item.Value,
 		Version: Version{item.Version.Basis()},
@@ -115,7 +115,7 @@ func (s Source) String() string {
 // deletion within Options.KeepDeleted still counts.
 type Version struct{ on protocol.Basis }
 
-func (v Version) forNode() node.Version { return node.VersionOf(v.on) }
+func (v Version) forNode() typedcache.Version { return typedcache.VersionOf(v.on) }
 
 // MarshalText returns the version as letters, digits, '-' and '_', for a web form or an ETag.
 func (v Version) MarshalText() ([]byte, error) {

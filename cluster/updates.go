@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 // Update changes a value: it reads the key, calls f, and stores what f returns, if nobody has
@@ -65,10 +65,10 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f func(
 	return c.cache.EditIf(ctx, key, read.forNode(), editor[V](f))
 }
 
-// editor is the function of an Edit as a node.Editor. Unlike a closure, it needs no allocation.
+// editor is the function of an Edit as a typedcache.Editor. Unlike a closure, it needs no allocation.
 type editor[V any] func(*Entry[V]) (bool, error)
 
-func (f editor[V]) Edit(e *node.Entry[V]) (bool, error) { return f((*Entry[V])(e)) }
+func (f editor[V]) Edit(e *typedcache.Entry[V]) (bool, error) { return f((*Entry[V])(e)) }
 
 // Add adds delta to a number and returns the result. The key's owner does it, so any number of
 // callers may add to one key at the same time. A key without a value counts as 0.
@@ -79,5 +79,5 @@ func (f editor[V]) Edit(e *node.Entry[V]) (bool, error) { return f((*Entry[V])(e
 // The cache must have no Codec of its own. After an ErrUnavailable the number may have changed
 // or not.
 func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V, opts ...SetOption) (V, error) {
-	return node.Add(ctx, c.cache, key, delta, optionsForNode(opts)...)
+	return typedcache.Add(ctx, c.cache, key, delta, optionsForNode(opts)...)
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 // Set stores a value for the cache's TTL. Once it has returned nil, no node serves an older
@@ -41,9 +41,9 @@ type Write[V any] struct {
 // Writes of one key take effect in their order, and others in any order. SetMany returns nil if all have
 // succeeded. Otherwise it wraps the first error, and the field Err tells which have failed.
 func (c *Cache[V]) SetMany(ctx context.Context, writes []Write[V]) error {
-	return c.cache.SetMany(ctx, len(writes), func(i int) node.Write[V] {
+	return c.cache.SetMany(ctx, len(writes), func(i int) typedcache.Write[V] {
 		w := &writes[i]
-		return node.Write[V]{Key: w.Key, Value: w.Value, Options: optionsForNode(w.Options), Err: &w.Err}
+		return typedcache.Write[V]{Key: w.Key, Value: w.Value, Options: optionsForNode(w.Options), Err: &w.Err}
 	})
 }
 
@@ -120,39 +120,39 @@ func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 
 // SetOption says how to store one value. See TTL, Tags, IfAbsent, IfPresent and IfVersion.
 type SetOption struct {
-	option node.SetOption // optionsForNode needs this to be the only field
+	option typedcache.SetOption // optionsForNode needs this to be the only field
 }
 
 // optionsForNode converts a list without a copy, so that a Set with options allocates no more than one without.
-func optionsForNode(opts []SetOption) []node.SetOption {
-	return *(*[]node.SetOption)(unsafe.Pointer(&opts))
+func optionsForNode(opts []SetOption) []typedcache.SetOption {
+	return *(*[]typedcache.SetOption)(unsafe.Pointer(&opts))
 }
 
 // TTL is how long the value lives, instead of Options.TTL. It must be above zero.
 func TTL(d time.Duration) SetOption {
-	return SetOption{node.TTL(d)}
+	return SetOption{typedcache.TTL(d)}
 }
 
 // Tags are names under which the value can be removed together with others: see
 // Cache.InvalidateTags. A value may have up to 16 different ones.
 func Tags(tags ...string) SetOption {
-	return SetOption{node.Tags(tags...)}
+	return SetOption{typedcache.Tags(tags...)}
 }
 
 // IfAbsent makes a Set store its value only if the key has none. Otherwise Set returns ErrChanged. Like
 // a plain Set, it is refused after a deletion within Options.KeepDeleted.
 func IfAbsent() SetOption {
-	return SetOption{node.IfAbsent()}
+	return SetOption{typedcache.IfAbsent()}
 }
 
 // IfPresent makes a Set replace the key's value, and never create one. Without a value Set returns
 // ErrNotFound. That is an ErrDeleted too if the owner remembers a Delete of the key, see Item.Deleted.
 // It is an ErrMaybeDeleted too if Options.KeepDeleted cannot rule out a recent deletion.
 func IfPresent() SetOption {
-	return SetOption{node.IfPresent()}
+	return SetOption{typedcache.IfPresent()}
 }
 
 // IfVersion makes a Set store its value only if nothing has changed since a read, as SetIf does.
 func IfVersion(read Version) SetOption {
-	return SetOption{node.IfVersion(read.forNode())}
+	return SetOption{typedcache.IfVersion(read.forNode())}
 }

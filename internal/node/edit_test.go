@@ -49,7 +49,7 @@ func editsInOneRound(t testing.TB, c *cluster.Cache[int], editors ...editor) {
 	for _, f := range editors {
 		calls = append(calls, editing(t, c, f))
 	}
-	inOneRoundOf(c, node.Of(c).Inside().Edits(), calls)
+	inOneRoundOf(c, node.EditScope(node.Of(c)), calls)
 }
 
 // expectEntry checks what an Edit sees of the key "k".

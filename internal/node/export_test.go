@@ -24,6 +24,7 @@ import (
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/node/waiting"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
@@ -42,7 +43,7 @@ const (
 	MaxTallied     = hotkeys.MaxTallied
 	Patience       = loading.Patience
 	PermitService  = permits.PermitService
-	QuickFor       = quickFor
+	QuickFor       = typedcache.QuickFor
 	ShortestPoll   = waiting.ShortestPoll
 	MaxWaiters     = waiting.MaxWaiters
 	TallyFor       = hotkeys.TallyFor
@@ -61,7 +62,7 @@ var (
 	IsMiss = failure.IsMiss
 )
 
-type JSONCodec[V any] = jsonCodec[V]
+type JSONCodec[V any] = typedcache.JsonCodec[V]
 
 // NodeInside has the parts of a Node.
 type NodeInside struct {
@@ -82,49 +83,34 @@ type NodeInside struct {
 	Types     *sync.Map
 	Shut      *atomic.Bool
 	Waiters   *atomic.Int64
+	Calls     *calls.Engine
+	Loads     *loading.Loads
+	Permits   *permits.Permits
 }
 
 func (n *Node) Inside() NodeInside {
 	return NodeInside{
 		&n.cfg, n.id, n.alarm, n.clock, n.authority, n.store, n.caches, n.slots, n.peers, n.members, n.lifecycle, n.follower, n.server, n.listener,
-		&n.types, &n.Gate.Shut, &n.waits.Waiters,
+		&n.Typed.Types, &n.Gate.Shut, &n.waits.Waiters, n.calls, n.loads, n.permits,
 	}
 }
 
-// CacheInside has the parts of a Cache.
-type CacheInside[V any] struct {
-	Running chan struct{}
-	c       *Cache[V]
+// Register adds a cache's name to the registry.
+func (i NodeInside) Register(name string) (*registry.Namespace, error) {
+	return i.Caches.Add([]byte(name))
 }
 
-func (c *Cache[V]) Inside() CacheInside[V] { return CacheInside[V]{c.running, c} }
-
-func (i CacheInside[V]) Namespace() *registry.Namespace         { return i.c.namespace() }
-func (i CacheInside[V]) Known() *registry.Namespace             { return i.c.known() }
-func (i CacheInside[V]) Register() (*registry.Namespace, error) { return i.c.register() }
-
-// Edits returns the scope of the queues of Edit.
-func (i CacheInside[V]) Edits() any { return editsOf[V]{i.c} }
-
-// AwaitPermit takes the permit for a key, and never gives it back.
-func (i CacheInside[V]) AwaitPermit(ctx context.Context, key string) {
-	ns, _ := i.c.register()
-	i.c.n.permits.AwaitPermit(ctx, ns, ns.Hasher.Hash(key))
-}
-
-// Load asks the key's owner for the value, or for the turn to load it.
-func (i CacheInside[V]) Load(ctx context.Context, key string) error {
-	ns := i.c.known()
-	_, err := i.c.n.loads.Load(ctx, calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Load: true}), i.c.loader)
-	return err
-}
-
-// Set is Cache.Set, and returns the hash of the key and the owner's answer.
-func (i CacheInside[V]) Set(ctx context.Context, key string, v V) (uint64, protocol.Answer, error) {
-	var o calls.WriteOp
-	err := i.c.buildSet(ctx, key, v, nil, &o)
-	if err == nil {
-		err = i.c.n.calls.Write(ctx, &o)
+// Set is a plain Set, and returns the hash of the key and the owner's answer.
+func (i NodeInside) Set(ctx context.Context, name, key string, value []byte) (uint64, protocol.Answer, error) {
+	ns, err := i.Register(name)
+	if err != nil {
+		return 0, protocol.Answer{}, err
 	}
+	o := calls.WriteOp{Op: calls.Op{Kind: codec.KindSet, Namespace: ns, Key: key, Hash: ns.Hasher.Hash(key)}}
+	o.Write.Value = value
+	err = i.Calls.Write(ctx, &o)
 	return o.Hash, o.Answer, err
 }
+
+// EditScope returns the scope of the queues of Edit.
+func EditScope[V any](c *typedcache.Cache[V]) any { return typedcache.EditsOf[V]{C: c} }

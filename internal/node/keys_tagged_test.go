@@ -170,11 +170,11 @@ func TestSimKeysWithTagFindsEvictedValues(t *testing.T) {
 				t.Fatal(err)
 			}
 			if i > 0 {
-				node.Of(n).Inside().Store.Drop(node.Of(plain[i]).Inside().Known().Ref(onlyNear), cache.OwnedOnly)
+				node.Of(n).Inside().Store.Drop(node.Of(plain[i]).Namespace().Ref(onlyNear), cache.OwnedOnly)
 			}
 		}
 		for _, key := range keys {
-			node.Of(nodes[0]).Inside().Store.Drop(node.Of(plain[0]).Inside().Known().Ref(key), cache.OwnedOnly)
+			node.Of(nodes[0]).Inside().Store.Drop(node.Of(plain[0]).Namespace().Ref(key), cache.OwnedOnly)
 		}
 		wantTagged(t, plain[1], "ada", atBackup, onlyNear)
 
@@ -204,7 +204,7 @@ func BenchmarkKeysWithTag(b *testing.B) {
 	const sessions, users = 1_000_000, 200_000
 	all, value := harness.OpenAll(b, nodes, "c"), make([]byte, 200)
 	for i, n := range nodes {
-		ns, err := node.Of(all[i]).Inside().Register()
+		ns, err := register(all[i])
 		for j := 0; j < sessions && err == nil; j++ { // straight into the memory of its holders
 			if ref := ns.Ref(fmt.Sprintf("%043d", j)); slices.Contains(n.Holders(ring.SlotOf(ref.Hash)), n.Name()) {
 				_, err = node.Of(n).Inside().Store.Put(ref, cache.Entry{Version: 1, Value: value, Tags: []uint64{ns.Tag(fmt.Sprint(j % users))}})

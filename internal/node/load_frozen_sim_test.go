@@ -18,7 +18,7 @@ import (
 )
 
 // loading is a cluster whose cache has a loader that always has a value.
-type loading struct {
+type loadingCluster struct {
 	*harness.Simulation
 	nodes  []*harness.SimNode
 	caches []*cluster.Cache[string]
@@ -26,8 +26,8 @@ type loading struct {
 	runs   atomic.Int64
 }
 
-func newLoading(s *harness.Simulation, count int, takes time.Duration, o cluster.Options[string]) *loading {
-	l := &loading{Simulation: s, nodes: s.Cluster(count), takes: takes}
+func newLoading(s *harness.Simulation, count int, takes time.Duration, o cluster.Options[string]) *loadingCluster {
+	l := &loadingCluster{Simulation: s, nodes: s.Cluster(count), takes: takes}
 	for _, n := range l.nodes {
 		o.Load = func(_ context.Context, key string) (string, error) {
 			l.runs.Add(1)
@@ -45,7 +45,7 @@ func newLoading(s *harness.Simulation, count int, takes time.Duration, o cluster
 }
 
 // keys returns keys for which the first node has a part.
-func (l *loading) keys(count int, is func(w cluster.Where) bool) (list []string) {
+func (l *loadingCluster) keys(count int, is func(w cluster.Where) bool) (list []string) {
 	for i := 0; len(list) < count; i++ {
 		if key := fmt.Sprint("k", i); is(l.nodes[0].Where("loaded", key)) {
 			list = append(list, key)
@@ -56,7 +56,7 @@ func (l *loading) keys(count int, is func(w cluster.Where) bool) (list []string)
 
 // readElsewhere reads keys at all nodes but the first one, each with some callers, and returns the
 // longest time that a call took.
-func (l *loading) readElsewhere(keys []string) (longest time.Duration) {
+func (l *loadingCluster) readElsewhere(keys []string) (longest time.Duration) {
 	var mu sync.Mutex // guards longest
 	var calls sync.WaitGroup
 	begun := time.Now()
@@ -83,13 +83,13 @@ func (l *loading) readElsewhere(keys []string) (longest time.Duration) {
 func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 	slow.Long(t)
 	const ttl, takes = 300 * time.Millisecond, 20 * time.Millisecond
-	get := func(l *loading, at int, key string) {
+	get := func(l *loadingCluster, at int, key string) {
 		if _, err := l.caches[at].Get(context.Background(), key); err != nil {
 			l.T.Error(err)
 		}
 	}
-	begin := func(at int) func(*loading, string) {
-		return func(l *loading, key string) {
+	begin := func(at int) func(*loadingCluster, string) {
+		return func(l *loadingCluster, key string) {
 			go get(l, at, key) // ends with the load, or when the member goes on
 			time.Sleep(takes / 4)
 		}
@@ -98,15 +98,15 @@ func TestSimFrozenMemberStopsNoLoad(t *testing.T) {
 		name   string
 		owner  bool
 		backup bool
-		before func(l *loading, key string) // at the member that is frozen then
-		within time.Duration                // takes not counted
+		before func(l *loadingCluster, key string) // at the member that is frozen then
+		within time.Duration                       // takes not counted
 	}{
 		{"the owner", true, false, nil, node.Patience},
 		{"the owner, after others have begun", true, false, begin(1), 2 * node.Patience},
 		// The first result is not stored in time, and the next reader gets the turn. Rarely, another
 		// one waits for that as well.
 		{"a backup", false, true, nil, 3 * node.Patience},
-		{"a lease holder", false, false, func(l *loading, key string) {
+		{"a lease holder", false, false, func(l *loadingCluster, key string) {
 			get(l, 0, key)
 			get(l, 0, key) // and keeps a near copy
 		}, 2 * node.Patience},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -180,7 +181,7 @@ func testHungLoadersAreLimited(t *harness.Bubble) {
 	}
 	h.free()
 	synctest.Wait()
-	if v, err := c.Get(context.Background(), "another"); v != "new" || len(node.Of(c).Inside().Running) > 1 || node.Of(c).Inside().Namespace().Abandoned.Load() != 0 {
+	if v, err := c.Get(context.Background(), "another"); v != "new" || reflect.ValueOf(node.Of(c)).Elem().FieldByName("running").Len() > 1 || node.Of(c).Namespace().Abandoned.Load() != 0 {
 		t.Errorf("after they have returned: %q, %v", v, err)
 	}
 }

@@ -10,6 +10,9 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 )
@@ -63,7 +66,10 @@ func TestSimEndedCallLoadsNothing(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		if err := node.Of(c).Inside().Load(ctx, "a"); !errors.Is(err, context.Canceled) {
+		ns := node.Of(c).Namespace()
+		read := calls.Reading(ns, ns.Hasher.Hash("a"), "a", codec.Want{Load: true})
+		loader := &loading.Loader{Running: make(chan struct{}, 1), Load: func(context.Context, []*loading.Turn, func(int, loading.Loaded)) { loads.Add(1) }}
+		if _, err := node.Of(nodeOf(c)).Inside().Loads.Load(ctx, read, loader); !errors.Is(err, context.Canceled) {
 			t.Errorf("load: %v", err)
 		}
 		time.Sleep(time.Second)

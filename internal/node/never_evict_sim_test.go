@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -78,11 +79,11 @@ func TestNeverEvictRefuses(t *testing.T) {
 	harness.Virtual(t, func(t *harness.Bubble) {
 		n, ctx := harness.StartNodes(t, 1, nil)[0], context.Background()
 		load := func(context.Context, string) (int, error) { return 1, nil }
-		if _, err := cluster.NewCache(n, "c", cluster.Options[int]{NeverEvict: true, Load: load}); !errors.Is(err, node.ErrNeverEvictLoads) {
+		if _, err := cluster.NewCache(n, "c", cluster.Options[int]{NeverEvict: true, Load: load}); !errors.Is(err, typedcache.ErrNeverEvictLoads) {
 			t.Errorf("with Load: %v", err)
 		}
 		c := harness.OpenEach(t, []*cluster.Node{n}, "c", cluster.Options[int]{NeverEvict: true})[0]
-		if _, err := c.GetOrLoad(ctx, "k", func(context.Context) (int, error) { return 1, nil }); !errors.Is(err, node.ErrNeverEvictLoads) {
+		if _, err := c.GetOrLoad(ctx, "k", func(context.Context) (int, error) { return 1, nil }); !errors.Is(err, typedcache.ErrNeverEvictLoads) {
 			t.Errorf("GetOrLoad: %v", err)
 		}
 

@@ -37,6 +37,7 @@ import (
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/node/waiting"
 	"github.com/peercache/peercache/internal/node/wake"
 	"github.com/peercache/peercache/internal/protocol"
@@ -86,9 +87,9 @@ type Node struct {
 	remover   *removal.Remover
 	permits   *permits.Permits
 	waits     *waiting.Waits
+	Typed     *typedcache.Parts
 
 	// For the application's calls.
-	types   sync.Map // by name: the reflect.Type of a cache's values
 	onLeave sync.Map // its keys are the functions of OnLeave
 	revoked latency.Histogram
 	setting sync.Mutex // held by SetSecrets
@@ -267,6 +268,12 @@ func (n *Node) connectCallers() {
 		RequestTimeout: cfg.RequestTimeout, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Members: n.members, Peers: n.peers,
 		Server: n.server, Tasks: n.tasks, Topics: &n.topics,
 	})
+	n.Typed = &typedcache.Parts{
+		Errors: cfg.Errors, NearTTL: cfg.NearTTL, Observer: cfg.Observer, RequestTimeout: cfg.RequestTimeout, Authority: n.authority,
+		Caches: n.caches, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Errands: &n.errands, Follower: n.follower, Gate: n.Gate,
+		ID: n.id, Listings: n.Listings, Loads: n.loads, Log: n.log, Members: n.members, Memory: &n.memory, Permits: n.permits,
+		Remover: n.remover, Store: n.store, Tasks: n.tasks, Waits: n.waits, WantsKeys: n.wantsKeys,
+	}
 }
 
 // Name returns the node's name.

@@ -102,7 +102,7 @@ func (s *faultSim) keepWriting(r *rand.Rand) {
 		}
 		key := fmt.Sprint("keep", i)
 		begun := s.log.Now()
-		hash, answer, err := node.Of(a.Keep).Inside().Set(context.Background(), key, []byte(key))
+		hash, answer, err := node.Of(a).Inside().Set(context.Background(), a.Keep.Name(), key, []byte(key))
 		if err != nil {
 			continue
 		}
@@ -202,7 +202,7 @@ func (s *faultSim) outlivesEviction(a *nodeRun, living []*nodeRun, key string) b
 		return false
 	}
 	refAt := func(run *nodeRun) cache.Ref {
-		ns := node.Of(run.C).Inside().Namespace()
+		ns := node.Of(run.C).Namespace()
 		return cache.Ref{Hash: ns.Hasher.Hash(key), Cache: ns.Number, Key: key}
 	}
 	backup := node.Of(a).Inside()

@@ -107,7 +107,8 @@ func TestSimUpdateOfAFarNodeGetsThrough(t *testing.T) {
 func TestSimUpdateAfterALostPermit(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		_, caches, key := numbers(s)
-		node.Of(caches[0]).Inside().AwaitPermit(context.Background(), key)
+		ns, _ := register(caches[0])
+		node.Of(nodeOf(caches[0])).Inside().Permits.AwaitPermit(context.Background(), ns, ns.Hasher.Hash(key)) // and never gives it back
 		r := runRace(s.T, caches, key, 2, 2*tasks.PermitFor)
 		if (r.longest-tasks.PermitFor).Abs() > 50*time.Millisecond || slices.Min(r.wins) < 10 {
 			s.Errorf("the nodes won %v, and a call took %v", r.wins, r.longest)
@@ -119,7 +120,7 @@ func TestSimUpdateAfterALostPermit(t *testing.T) {
 func TestSimUpdateWithoutPermits(t *testing.T) {
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		_, caches, key := numbers(s)
-		ns, _ := node.Of(caches[0]).Inside().Register()
+		ns, _ := register(caches[0])
 		for i := range uint64(tasks.MaxClaims) { // they expire one after the other
 			ns.Permits.Request(tasks.Claim{Number: i}, func(bool) {})
 		}

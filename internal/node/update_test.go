@@ -21,7 +21,7 @@ import (
 func inOneRound[V any](c *cluster.Cache[V], calls ...func()) { inOneRoundOf(c, c, calls) }
 
 func inOneRoundOf[V any](c *cluster.Cache[V], scope any, calls []func()) {
-	ns, _ := node.Of(c).Inside().Register()
+	ns, _ := register(c)
 	q, _ := ns.Updates.Join(tasks.QueueKey{Scope: scope, Key: "k"})
 	var running sync.WaitGroup
 	for _, call := range calls {

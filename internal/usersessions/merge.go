@@ -8,8 +8,8 @@ import (
 	"maps"
 	"reflect"
 
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -28,23 +28,23 @@ type Format interface {
 type Base struct {
 	Token string
 	// Item has a version only if its value is known to have been stored under that version.
-	node.Item[[]byte]
+	typedcache.Item[[]byte]
 	later [][]byte // the other values that the request has read since
 }
 
-func (b *Base) hasVersion() bool { return b.Version != node.Version{} }
+func (b *Base) hasVersion() bool { return b.Version != typedcache.Version{} }
 
 // isOnly reports whether all reads of the request have found this value.
 func (b *Base) isOnly(value []byte) bool { return len(b.later) == 0 && bytes.Equal(b.Value, value) }
 
 // ReadAgain notes another read, for a caller that cannot tell which read the request will save. A value
 // then counts as the request's change only if no read has had it.
-func (b *Base) ReadAgain(item node.Item[[]byte]) {
+func (b *Base) ReadAgain(item typedcache.Item[[]byte]) {
 	if b.isOnly(item.Value) {
 		b.Item = item
 		return
 	}
-	b.Version = node.Version{}
+	b.Version = typedcache.Version{}
 	if len(b.later) == 0 || !bytes.Equal(b.later[len(b.later)-1], item.Value) {
 		b.later = append(b.later, item.Value)
 	}
@@ -60,7 +60,7 @@ func (s *Sliding) saveFromBase(ctx context.Context, w Save[[]byte]) (err error) 
 		err = s.Store.Save(ctx, w)
 	}
 	if err == nil {
-		*w.Base = Base{Token: w.Token, Item: node.Item[[]byte]{Value: w.Value}}
+		*w.Base = Base{Token: w.Token, Item: typedcache.Item[[]byte]{Value: w.Value}}
 	}
 	return err
 }
@@ -89,18 +89,18 @@ func (s *Sliding) replaceChanges(ctx context.Context, w Save[[]byte]) error {
 		}
 		return nil, errNoMerge
 	}
-	var known *node.Item[[]byte]
+	var known *typedcache.Item[[]byte]
 	if w.Base.hasVersion() {
 		known = &w.Base.Item
 	}
 	for ; ; known = nil {
-		switch err := node.UpdateFrom(ctx, cache, w.Token, known, apply, s.options(&w)...); {
+		switch err := typedcache.UpdateFrom(ctx, cache, w.Token, known, apply, s.options(&w)...); {
 		case errors.Is(err, ErrGone):
 			return s.whyGone(ctx, w.Token)
 		case errors.Is(err, errNoMerge):
 			s.Cache.CountUndecodable(err)
 			return err
-		case !node.IsUnproved(err) || ended(ctx): // it does no harm to merge the same changes twice
+		case !typedcache.IsUnproved(err) || ended(ctx): // it does no harm to merge the same changes twice
 			return err
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 const (
@@ -19,17 +19,17 @@ const (
 // postponement gives one version of a session a later end. It never changes.
 type postponement struct {
 	token string
-	from  node.Item[[]byte]
+	from  typedcache.Item[[]byte]
 	to    time.Time
 	ttl   time.Duration // that the save has asked for
-	tag   []node.SetOption
+	tag   []typedcache.SetOption
 }
 
 func (p *postponement) size() int { return overhead + len(p.token) + len(p.from.Value) }
 
 // queue sends postponements in the background, one of each session at a time.
 type queue struct {
-	cache *node.Cache[[]byte]
+	cache *typedcache.Cache[[]byte]
 
 	mu      sync.Mutex               // guards the fields below
 	latest  map[string]*postponement // by token; it waits or is being sent
@@ -110,7 +110,7 @@ func (q *queue) next(last *postponement, again bool) *postponement {
 // send makes one attempt, and reports whether another must follow. The write depends on the version that
 // was read, so it may be repeated, and loses against a logout or a newer save.
 func (q *queue) send(ctx context.Context, p *postponement) (again bool) {
-	opts := append([]node.SetOption{node.IfVersion(p.from.Version), node.TTL(max(time.Until(p.to), Ended))}, p.tag...)
+	opts := append([]typedcache.SetOption{typedcache.IfVersion(p.from.Version), typedcache.TTL(max(time.Until(p.to), Ended))}, p.tag...)
 	err := q.cache.Set(failure.WithRetries(ctx), p.token, p.from.Value, opts...)
 	if err == nil || errors.Is(err, failure.ErrChanged) {
 		return false

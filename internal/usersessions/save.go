@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/miss"
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -57,7 +57,7 @@ func (s *Store[V]) Save(ctx context.Context, w Save[V]) error {
 	default:
 		err = s.create(ctx, &w)
 	}
-	if node.IsUnproved(err) && !s.cfg.Database { // a later copy from the database may have newer permissions
+	if typedcache.IsUnproved(err) && !s.cfg.Database { // a later copy from the database may have newer permissions
 		err = s.replaceAgain(ctx, &w, s.Cache.WriteTimeout()-time.Since(begin), err)
 	}
 	return s.Cache.CountGivenUp(err)
@@ -80,19 +80,19 @@ func (s *Store[V]) replaceAgain(ctx context.Context, w *Save[V], within time.Dur
 	return nil
 }
 
-func (s *Store[V]) options(w *Save[V], more ...node.SetOption) []node.SetOption {
+func (s *Store[V]) options(w *Save[V], more ...typedcache.SetOption) []typedcache.SetOption {
 	if w.TTL > 0 {
-		more = append(more, node.TTL(w.TTL))
+		more = append(more, typedcache.TTL(w.TTL))
 	}
 	if w.Tagged {
-		more = append(more, node.Tags(s.tag(w.User)))
+		more = append(more, typedcache.Tags(s.tag(w.User)))
 	}
 	return more
 }
 
 // replace stores a session if it still exists, and counts a refusal otherwise.
 func (s *Store[V]) replace(ctx context.Context, w *Save[V]) error {
-	switch err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...); {
+	switch err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w, typedcache.IfPresent())...); {
 	case isDeleted(err):
 		s.Cache.CountRefused(failure.ErrDeleted)
 		return ErrLoggedOut
@@ -115,7 +115,7 @@ func (s *Store[V]) create(ctx context.Context, w *Save[V]) error {
 	err := s.Cache.Set(ctx, w.Token, w.Value, s.options(w)...)
 	switch inDoubt := errors.Is(err, failure.ErrMaybeDeleted); {
 	case inDoubt && known:
-		if err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...); miss.Is(err) {
+		if err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, typedcache.IfPresent())...); miss.Is(err) {
 			return ErrGone
 		}
 	case inDoubt: // a token that was just made cannot have been deleted
@@ -179,7 +179,7 @@ func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (
 			return w.Value, nil
 		}, s.options(w)...)
 	} else {
-		err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.IfPresent())...)
+		err = s.Cache.Set(ctx, w.Token, w.Value, s.options(w, typedcache.IfPresent())...)
 		cached = !miss.Is(err)
 	}
 	switch {
@@ -189,5 +189,5 @@ func (s *Store[V]) replaceOrFill(ctx context.Context, w *Save[V], missed bool) (
 		s.Cache.CountRefused(failure.ErrMaybeDeleted)
 		return failure.ErrMaybeDeleted
 	}
-	return s.Cache.Set(ctx, w.Token, w.Value, s.options(w, node.Tags(fillTag(w.User)))...) // safe after a failed read too
+	return s.Cache.Set(ctx, w.Token, w.Value, s.options(w, typedcache.Tags(fillTag(w.User)))...) // safe after a failed read too
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 const (
@@ -38,7 +38,7 @@ func NewSliding(s *Store[[]byte], equal func(a, b []byte) bool, alwaysWait *bool
 }
 
 // Find is Store.Find. It remembers what the request has found.
-func (s *Sliding) Find(ctx context.Context, token string) (item node.Item[[]byte], found bool, err error) {
+func (s *Sliding) Find(ctx context.Context, token string) (item typedcache.Item[[]byte], found bool, err error) {
 	if item, found, err = s.Store.Find(ctx, token, nil); found && !*s.alwaysWait {
 		s.reads.note(ctx, token, read{item.Value, item.Expires})
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -32,15 +33,15 @@ type Config[V any] struct {
 
 // Store keeps sessions by their token. Its methods may be called from any goroutine.
 type Store[V any] struct {
-	Cache *node.Cache[V]
+	Cache *typedcache.Cache[V]
 
 	cfg    Config[V]
-	byUser *node.Cache[V] // the same cache, for listings
-	tokens *tokens        // nil without KeepDeleted
+	byUser *typedcache.Cache[V] // the same cache, for listings
+	tokens *tokens              // nil without KeepDeleted
 }
 
 // New returns a store that keeps its sessions in a *cluster.Cache.
-func New[V any](cache node.Facade[node.Cache[V]], cfg Config[V]) (*Store[V], error) {
+func New[V any](cache node.Facade[typedcache.Cache[V]], cfg Config[V]) (*Store[V], error) {
 	c := node.Of(cache)
 	s := &Store[V]{Cache: c, cfg: cfg, byUser: c}
 	if keep := c.Options().KeepDeleted; keep > 0 && cfg.Database {
@@ -71,7 +72,7 @@ func (s *Store[V]) NewLocalToken(keyOf func(token string) string) string {
 
 // Find returns the session of a request. If there is none for certain, it returns no error. If usable
 // is not nil, a session that it rejects counts as none.
-func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) (item node.Item[V], found bool, err error) {
+func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) (item typedcache.Item[V], found bool, err error) {
 	item, err = s.Cache.Find(ctx, token)
 	if err == nil && (usable == nil || usable(item.Value)) {
 		s.Hold(token)
@@ -83,7 +84,7 @@ func (s *Store[V]) Find(ctx context.Context, token string, usable func(V) bool) 
 	if miss.Is(err) {
 		err = nil
 	}
-	return node.Item[V]{}, false, err
+	return typedcache.Item[V]{}, false, err
 }
 
 // Hold notes that a request has the session with this token. So its save is no login.

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/internal/miss"
-	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 // Each session has a tag that names its user. To end them, a store lists the keys with that tag and
@@ -50,7 +50,7 @@ func ID(key string) string { return ends.ID(key) }
 // Listed is a session with a user's tag. Another user may have logged in since the tag was found.
 type Listed[V any] struct {
 	Token string
-	node.Item[V]
+	typedcache.Item[V]
 }
 
 // readsAtATime is how many sessions List reads at once.
@@ -136,7 +136,7 @@ func (s *Store[V]) refuseFills(ctx context.Context, user string, spared []string
 			if !item.Expires.IsZero() {
 				w.TTL = max(time.Until(item.Expires), Ended)
 			}
-			err = s.Cache.Set(ctx, token, item.Value, s.options(&w, node.IfVersion(item.Version))...)
+			err = s.Cache.Set(ctx, token, item.Value, s.options(&w, typedcache.IfVersion(item.Version))...)
 		}
 		if err != nil && !miss.Is(err) && !errors.Is(err, failure.ErrChanged) { // a write that was faster has taken the tag
 			return err

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/redisfront/internal/keyop"
 	"github.com/peercache/peercache/redisfront/internal/resp"
 )
@@ -13,7 +13,7 @@ import (
 // for one cache. Each is the only step of its key, overwrites that, and has a small value.
 type sets struct {
 	steps []*Step
-	batch node.Sets
+	batch typedcache.Sets
 	now   int64 // when the first was added, in milliseconds since 1970
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/typedcache"
 )
 
 // MaxSpaces is the most caches of one database. A cursor of Scan has five bits for them.
@@ -29,7 +30,7 @@ type Space struct {
 	// OnKey, if not nil, learns of each command's key before the command runs. It must not keep the key.
 	OnKey func(key []byte, writes bool)
 
-	memory *node.Cache[[]byte]
+	memory *typedcache.Cache[[]byte]
 }
 
 // NewSpace returns a space that is ready for use, with the exported fields of s.

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -34,9 +34,9 @@ type incomplete[V any] struct {
 
 // markLoaded notes in an encoded value that a loader has made it, if there is room for that.
 func (c *Cache[V]) markLoaded(t *loading.Turn, value []byte) []byte {
-	j, ok := c.codec.(jsonCodec[V])
+	j, ok := c.codec.(JsonCodec[V])
 	switch {
-	case !ok || c.n.Gate.CheckValue(len(value)+jsonvalue.MarkSize) != nil:
+	case !ok || c.parts.Gate.CheckValue(len(value)+jsonvalue.MarkSize) != nil:
 		return value
 	case t.Completes:
 		return j.typ().Mark(value, jsonvalue.Reloaded)
@@ -89,14 +89,14 @@ func (c *Cache[V]) complete(ctx context.Context, l *loading.Loader, list []*lack
 		var joined, own []*loading.Completion
 		for _, v := range list {
 			o := calls.Reading(ns, v.hash, strings.Clone(v.key), codec.Want{Load: true, Over: v.found.Version})
-			private := v.found.IncompleteFrom == jsonvalue.Reloaded && c.n.clock.Age(v.found.Version) < keepCompleted
-			x, isNew := c.completions.Join(o, private, c.n.clock.Uptime())
+			private := v.found.IncompleteFrom == jsonvalue.Reloaded && c.parts.Clock.Age(v.found.Version) < keepCompleted
+			x, isNew := c.completions.Join(o, private, c.parts.Clock.Uptime())
 			joined = append(joined, x)
 			if isNew {
 				own = append(own, x)
 			}
 		}
-		c.n.loads.RunCompletions(ctx, &c.completions, l, own)
+		c.parts.Loads.RunCompletions(ctx, &c.completions, l, own)
 		var left []*lacking[V]
 		for i, v := range list {
 			if again := c.takeCompletion(ctx, l, joined[i], v); again {

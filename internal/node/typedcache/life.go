@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -35,7 +35,7 @@ func (c *Cache[V]) lifeOf(key string, v V, ttl time.Duration) time.Duration {
 // limitLife applies Options.TTLOf to a write, unless its call has the option TTL.
 func (c *Cache[V]) limitLife(key string, v V, opts []SetOption, o *calls.WriteOp) {
 	if c.o.TTLOf != nil && !hasTTL(opts) {
-		c.n.calls.Bound(o, c.lifeOf(key, v, o.Write.TTL))
+		c.parts.Calls.Bound(o, c.lifeOf(key, v, o.Write.TTL))
 	}
 }
 
@@ -49,7 +49,7 @@ func (c *Cache[V]) limitEdit(key string, v V, w *result) {
 	if w.expires.IsZero() || end.Before(w.expires) {
 		w.expires, w.Write.KeepsExpiry = end, false
 	}
-	c.n.calls.Bound(&w.WriteOp, max(time.Until(w.expires), protocol.AtOnce))
+	c.parts.Calls.Bound(&w.WriteOp, max(time.Until(w.expires), protocol.AtOnce))
 }
 
 // hasEnded reports whether a value has expired since the call has got it. One that was never kept does not count.
@@ -61,7 +61,7 @@ func hasEnded(f *calls.Found, now time.Duration) bool {
 func (c *Cache[V]) replaceEnded(ctx context.Context, r *calls.ManyRead, values map[string]V) {
 	var keys []string
 	var indexes []int
-	now := c.n.clock.Uptime()
+	now := c.parts.Clock.Uptime()
 	for i, key := range r.Keys {
 		if r.Errs[i] == nil && hasEnded(&r.Got[i], now) {
 			keys, indexes = append(keys, key), append(indexes, i)

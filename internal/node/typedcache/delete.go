@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -18,19 +18,19 @@ import (
 func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 	start := c.beginRemoval()
 	err := c.deleteKeys(ctx, keys)
-	c.n.remover.GoOnDeleting(start, c.namespace(), err, keys...)
+	c.parts.Remover.GoOnDeleting(start, c.namespace(), err, keys...)
 	return err
 }
 
 func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
-	if err := c.n.Gate.Check(ctx, keys...); err != nil {
+	if err := c.parts.Gate.Check(ctx, keys...); err != nil {
 		return c.unsent(err)
 	}
 	ns, err := c.register()
 	if err != nil {
 		return c.unsent(err)
 	}
-	return c.n.calls.DeleteAll(ctx, ns, keys, c.WriteWait())
+	return c.parts.Calls.DeleteAll(ctx, ns, keys, c.WriteWait())
 }
 
 // DeleteIf is documented at cluster.Cache.DeleteIf.
@@ -40,29 +40,29 @@ func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error
 		return err
 	}
 	o.Write.If = protocol.UnchangedSince(read.on)
-	return c.n.calls.Write(ctx, &o)
+	return c.parts.Calls.Write(ctx, &o)
 }
 
 // Remove is documented at cluster.Cache.Remove.
 func (c *Cache[V]) Remove(ctx context.Context, key string) (found bool, err error) {
 	start := c.beginRemoval()
-	defer func() { c.n.remover.GoOnDeleting(start, c.namespace(), err, key) }()
+	defer func() { c.parts.Remover.GoOnDeleting(start, c.namespace(), err, key) }()
 	var o calls.WriteOp
 	if err := c.buildWrite(ctx, codec.KindDelete, key, nil, &o); err != nil {
 		return false, err
 	}
-	ctx, end := c.n.callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.Kind), o.Namespace.Name)
+	ctx, end := c.parts.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(o.Kind), o.Namespace.Name)
 	defer func() { end.With(err) }()
 	o.Namespace.Counts.Writes.Add(1)
-	found, err = c.n.calls.Remove(ctx, &o)
-	return found, c.n.calls.Wrote(o.Namespace, o.AdmitDoubt(err))
+	found, err = c.parts.Calls.Remove(ctx, &o)
+	return found, c.parts.Calls.Wrote(o.Namespace, o.AdmitDoubt(err))
 }
 
 // Clear is documented at cluster.Cache.Clear.
 func (c *Cache[V]) Clear(ctx context.Context) error {
 	ns, err := c.register()
 	if err != nil {
-		return c.n.calls.Wrote(c.namespace(), err)
+		return c.parts.Calls.Wrote(c.namespace(), err)
 	}
 	ns.Counts.Clears.Add(1)
 	return c.clear(ctx, ns, 0)
@@ -72,18 +72,18 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	ns := c.known()
 	if slices.Contains(tags, "") {
-		return c.n.calls.Wrote(ns, errors.New("cluster: a tag is empty"))
+		return c.parts.Calls.Wrote(ns, errors.New("cluster: a tag is empty"))
 	}
 	errs := make([]error, len(tags))
 	gate.Each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })
-	return c.n.cfg.Errors.JoinPartial(tags, errs)
+	return c.parts.Errors.JoinPartial(tags, errs)
 }
 
 // clear clears the cache, or invalidates a tag if that is not 0. If that fails, the node may go on with it.
 func (c *Cache[V]) clear(ctx context.Context, ns *registry.Namespace, tag uint64) error {
 	start := c.beginRemoval()
-	err := c.n.remover.Clear(ctx, ns, protocol.Scope{Cache: ns.Number, Tag: tag}, c.WriteWait())
-	c.n.remover.GoOnClearing(start, ns, tag, err)
+	err := c.parts.Remover.Clear(ctx, ns, protocol.Scope{Cache: ns.Number, Tag: tag}, c.WriteWait())
+	c.parts.Remover.GoOnClearing(start, ns, tag, err)
 	return err
 }
 
@@ -91,5 +91,5 @@ func (c *Cache[V]) beginRemoval() removal.Start {
 	if !c.loads.Load() {
 		return removal.Start{}
 	}
-	return c.n.remover.BeginRemoval(removal.Outdated{Refreshes: c.o.Fresh > 0, KeepsDeleted: c.o.KeepDeleted > 0, KeepsMisses: c.o.NegativeTTL > 0})
+	return c.parts.Remover.BeginRemoval(removal.Outdated{Refreshes: c.o.Fresh > 0, KeepsDeleted: c.o.KeepDeleted > 0, KeepsMisses: c.o.NegativeTTL > 0})
 }

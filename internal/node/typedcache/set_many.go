@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -19,7 +19,7 @@ type Write[V any] struct {
 
 // SetMany is documented at cluster.Cache.SetMany. write returns each of its count writes.
 func (c *Cache[V]) SetMany(ctx context.Context, count int, write func(i int) Write[V]) error {
-	b := c.n.calls.NewBatch(calls.BatchWrites)
+	b := c.parts.Calls.NewBatch(calls.BatchWrites)
 	for i := range count {
 		w := write(i)
 		c.addSet(ctx, b, w.Key, w.Value, w.Options, w.Err)

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -35,5 +35,5 @@ func eachKey(yield func(string, error) bool, page func(cursor uint64) (keys []st
 
 // KeysPage is documented at cluster.Cache.KeysPage.
 func (c *Cache[V]) KeysPage(ctx context.Context, cursor uint64, count int) (keys []string, next uint64, err error) {
-	return c.n.Listings.Page(ctx, c.known(), cursor, count, nil, c.readTimeout())
+	return c.parts.Listings.Page(ctx, c.known(), cursor, count, nil, c.readTimeout())
 }

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -32,7 +32,7 @@ func (c *Cache[V]) CountFailed(err error) {
 func (c *Cache[V]) CountUndecodable(why error) {
 	ns := c.known()
 	if count := ns.Counts.Undecodable.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
-		c.n.log.Warn("cluster: a value cannot be decoded, and counts as a miss", "cache", ns.Name, "count", count, "err", why)
+		c.parts.Log.Warn("cluster: a value cannot be decoded, and counts as a miss", "cache", ns.Name, "count", count, "err", why)
 	}
 }
 
@@ -44,5 +44,5 @@ func (c *Cache[V]) CountRefused(why error) {
 	}
 	ns.Counts.Writes.Add(1)
 	ns.Counts.Refused.Add(1)
-	c.n.calls.NoteDeleted(ns, errors.Is(why, failure.ErrDeleted) && !errors.Is(why, failure.ErrMaybeDeleted))
+	c.parts.Calls.NoteDeleted(ns, errors.Is(why, failure.ErrDeleted) && !errors.Is(why, failure.ErrMaybeDeleted))
 }

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -36,9 +36,9 @@ func (c *Cache[V]) Edit(ctx context.Context, key string, f Editor[V]) error {
 // counts only once the value that the function has seen is stored.
 var errUnchanged = errors.New("cluster: nothing to write")
 
-// editsOf is the scope of a handle's queues for Edit. Update has its own, because its read does not
+// EditsOf is the scope of a handle's queues for Edit. Update has its own, because its read does not
 // bring the tags.
-type editsOf[V any] struct{ c *Cache[V] }
+type EditsOf[V any] struct{ C *Cache[V] }
 
 // ReadWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
 func (u *update[V]) readWhole(ctx context.Context, r *round, f *calls.Found) (Item[V], error) {
@@ -67,9 +67,9 @@ func (u *update[V]) readWhole(ctx context.Context, r *round, f *calls.Found) (It
 
 // readAtOwner reads the key without a loader. If there is a value, the round gets its end and tags.
 func (u *update[V]) readAtOwner(ctx context.Context, r *round, f *calls.Found) (Item[V], error) {
-	c, ns, begin := u.c, u.namespace, r.n.clock.Uptime()
-	tags, err := c.n.calls.ReadWhole(ctx, ns, r.hash, u.key, f)
-	r.readTook = r.n.clock.Uptime() - begin
+	c, ns, begin := u.c, u.namespace, r.parts.Clock.Uptime()
+	tags, err := c.parts.Calls.ReadWhole(ctx, ns, r.hash, u.key, f)
+	r.readTook = r.parts.Clock.Uptime() - begin
 	var v V
 	if calls.CountedUnless(true, ns, f, err) == nil {
 		if v, err = c.value(r.hash, u.key, c.loader, f); err != nil { // it cannot be decoded

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -16,7 +16,7 @@ func (c *Cache[V]) refreshOne(ctx context.Context, hash uint64, key string, l *l
 	}
 	c.refreshes.RefreshInCall(ctx, l, list)
 	r := list[0]
-	if !r.Replaces() && !hasEnded(f, c.n.clock.Uptime()) {
+	if !r.Replaces() && !hasEnded(f, c.parts.Clock.Uptime()) {
 		return old, nil
 	}
 	if r.Turn == nil { // no loader has run

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -24,7 +24,7 @@ const roundFor = 20 * time.Millisecond
 // callers pass it on in the order of their queue, and each applies its function. Only the caller that
 // holds the round may use its fields. Once done is closed, all may read err, version and readTook.
 type round struct {
-	n         *Node
+	parts     *Parts
 	namespace *registry.Namespace
 	hash      uint64
 	queue     *tasks.Queue // nil: the round has one caller
@@ -71,7 +71,7 @@ func (r *round) add(ctx context.Context, w *result) {
 		w.Write.KeepsExpiry = false
 	}
 	r.write, r.traced = w, context.Background()
-	if r.n.cfg.Observer != nil {
+	if r.parts.Observer != nil {
 		r.traced, _ = requestctx.Keep(ctx)
 	}
 	if failure.HasRetries(ctx) {
@@ -86,7 +86,7 @@ func (r *round) send(ctx context.Context, w *result) error {
 		left := min(time.Until(w.expires), gate.MaxTTL)
 		w.Write.TTL = max(left-r.marginForOlderOwner(w), 1)
 	}
-	return r.n.calls.Write(ctx, &w.WriteOp)
+	return r.parts.Calls.Write(ctx, &w.WriteOp)
 }
 
 // handOn gives the round to the next caller, and reports whether there was one that may take part.
@@ -97,7 +97,7 @@ func (r *round) send(ctx context.Context, w *result) error {
 func (r *round) handOn() bool {
 	overMiss := r.found && r.version.on.Entry == 0
 	deletes := r.write != nil && !r.found
-	return r.queue != nil && !overMiss && !deletes && r.n.clock.Uptime() < r.until && r.queue.Hand(r, r.last)
+	return r.queue != nil && !overMiss && !deletes && r.parts.Clock.Uptime() < r.until && r.queue.Hand(r, r.last)
 }
 
 // end writes what the round has, and does not wait for that. No caller's context can end the write,
@@ -107,7 +107,7 @@ func (r *round) end() {
 		r.close(false)
 		return
 	}
-	started := r.n.tasks.Go(func(context.Context) { r.commit(r.traced) }) // ends with the write's timeout
+	started := r.parts.Tasks.Go(func(context.Context) { r.commit(r.traced) }) // ends with the write's timeout
 	if !started {
 		r.err = failure.ErrClosed
 		r.close(true)
@@ -131,7 +131,7 @@ func (r *round) commit(ctx context.Context) {
 
 // close tells the round's callers its result, and lets the next round begin.
 func (r *round) close(failed bool) {
-	r.n.permits.ReleasePermit(r.permit)
+	r.parts.Permits.ReleasePermit(r.permit)
 	close(r.done)
 	switch {
 	case r.queue == nil:
@@ -148,7 +148,7 @@ func (r *round) wait(ctx context.Context) bool {
 	case <-r.done:
 		return true
 	case <-ctx.Done():
-	case <-r.n.tasks.Context().Done():
+	case <-r.parts.Tasks.Context().Done():
 	}
 	select {
 	case <-r.done:
@@ -165,7 +165,7 @@ func (r *round) countShared(ctx context.Context) {
 		r.namespace.Counts.Refused.Add(1)
 	}
 	if !failure.IsRetried(ctx, r.err) {
-		_ = r.n.calls.Wrote(r.namespace, r.err)
+		_ = r.parts.Calls.Wrote(r.namespace, r.err)
 	}
 }
 

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -49,7 +49,7 @@ func (c *Cache[V]) decoded(hash uint64, key string, l *loading.Loader, f *calls.
 		if err != nil {
 			ns.Counts.Undecodable.Add(1)
 			c.told.Do(func() {
-				c.n.log.Warn("cluster: a value cannot be decoded, and counts as a miss; further ones are only counted", "cache", c.Name(), "type", reflect.TypeFor[V]().String(), "err", err)
+				c.parts.Log.Warn("cluster: a value cannot be decoded, and counts as a miss; further ones are only counted", "cache", c.Name(), "type", reflect.TypeFor[V]().String(), "err", err)
 			})
 			return none, err
 		}
@@ -81,10 +81,10 @@ func (c *Cache[V]) decodedByOthers(hash uint64, number uint32, key string, f *ca
 			return *decoded
 		}
 	}
-	if decoded := c.n.store.Decoded(cache.Owned, hash, number, key, value); decoded != nil {
+	if decoded := c.parts.Store.Decoded(cache.Owned, hash, number, key, value); decoded != nil {
 		return decoded
 	}
-	return c.n.store.Decoded(cache.Near, hash, number, key, value)
+	return c.parts.Store.Decoded(cache.Near, hash, number, key, value)
 }
 
 // share leaves v to the other readers of the same answer, which may have brought no near copy.
@@ -99,7 +99,7 @@ func (c *Cache[V]) share(f *calls.Found, v V) {
 // keep puts the decoded form of the value v beside its bytes, and charges the memory that it takes.
 // Free memory is only for values whose size is measured, because estimates could overfill the heap.
 func (c *Cache[V]) keep(ref cache.Ref, f *calls.Found, v V, misfit any) {
-	store := c.n.store
+	store := c.parts.Store
 	hasRoom := store.HasRoomForDecoded(ref, f.Version)
 	if !hasRoom && !store.WantsDecoded(ref, f.Version) {
 		return
@@ -125,7 +125,7 @@ func (c *Cache[V]) weigh(v V, encoded int) (size int64, measured bool) {
 	if c.o.Weigher != nil {
 		return c.o.Weigher(v), true
 	}
-	if j, ok := c.codec.(jsonCodec[V]); ok && j.known != nil {
+	if j, ok := c.codec.(JsonCodec[V]); ok && j.known != nil {
 		return j.known.Size(&v, encoded)
 	}
 	return jsonvalue.Estimate(reflect.TypeFor[V](), encoded), false
@@ -133,7 +133,7 @@ func (c *Cache[V]) weigh(v V, encoded int) (size int64, measured bool) {
 
 // decode also returns v as a mismatched or an incomplete value, if it is one. It logs the first mismatch.
 func (c *Cache[V]) decode(b []byte) (v V, misfit any, err error) {
-	j, ok := c.codec.(jsonCodec[V])
+	j, ok := c.codec.(JsonCodec[V])
 	if !ok || j.known == nil {
 		v, err = c.codec.Decode(b)
 		return v, nil, err
@@ -143,7 +143,7 @@ func (c *Cache[V]) decode(b []byte) (v V, misfit any, err error) {
 	case fit.Renamed != "":
 		misfit = mismatched[V]{v}
 		j.told.Do(func() {
-			c.n.log.Warn("cluster: a value was written for another version of its type: it lacks a field and has an unknown one. "+
+			c.parts.Log.Warn("cluster: a value was written for another version of its type: it lacks a field and has an unknown one. "+
 				"With a loader or Options.MissOnMismatch it is a miss, and otherwise the field reads as zero; further ones are only counted",
 				"cache", c.Name(), "type", reflect.TypeFor[V]().String(), "field", fit.Renamed)
 		})
@@ -163,7 +163,7 @@ func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loa
 	if v, err := c.value(hash, key, l, f); err == nil {
 		return v, nil
 	}
-	*f, err = c.n.loads.LoadUnstored(ctx, calls.Reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), l)
+	*f, err = c.parts.Loads.LoadUnstored(ctx, calls.Reading(c.namespace(), hash, strings.Clone(key), codec.Want{Load: true}), l)
 	if err != nil {
 		return none, err
 	}
@@ -173,7 +173,7 @@ func (c *Cache[V]) reloaded(ctx context.Context, hash uint64, key string, l *loa
 // reloadMany replaces the unusable values of a GetMany, and adds the new ones to values. The keys
 // whose turn it gets at once share one run of Options.LoadMany.
 func (c *Cache[V]) reloadMany(ctx context.Context, r *calls.ManyRead, unusable []int, values map[string]V) {
-	c.n.loads.Reload(ctx, r, unusable, c.loader)
+	c.parts.Loads.Reload(ctx, r, unusable, c.loader)
 	for _, i := range unusable { // the Codec and Clone run in the caller's goroutine
 		v, err := c.reloaded(ctx, r.Hashes[i], r.Keys[i], c.loader, &r.Got[i], r.Errs[i])
 		if r.Errs[i] = err; err == nil {

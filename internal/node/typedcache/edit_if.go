@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -31,14 +31,14 @@ func (c *Cache[V]) EditIf(ctx context.Context, key string, read Version, f Edito
 // readAlone begins a round that no other call joins.
 func (u *update[V]) readAlone(ctx context.Context) (r *round, old V, err error) {
 	c := u.c
-	if err = c.n.Gate.Check(ctx, u.key); err == nil {
+	if err = c.parts.Gate.Check(ctx, u.key); err == nil {
 		u.namespace, err = c.register()
 	}
 	if err != nil {
 		return nil, old, c.unsent(err)
 	}
-	u.until = c.n.clock.Uptime() + c.WriteWait() - c.n.cfg.RequestTimeout
-	r = &round{n: c.n, namespace: u.namespace, hash: u.namespace.Hasher.Hash(u.key)}
+	u.until = c.parts.Clock.Uptime() + c.WriteWait() - c.parts.RequestTimeout
+	r = &round{parts: c.parts, namespace: u.namespace, hash: u.namespace.Hasher.Hash(u.key)}
 	old, err = u.read(ctx, r)
 	for err != nil && u.rereads(ctx, err) {
 		old, err = u.read(ctx, r)

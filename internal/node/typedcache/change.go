@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -48,7 +48,7 @@ func (c *Cache[V]) checkChange(ctx context.Context, commit func(context.Context)
 	if commit == nil {
 		return errors.New("cluster: Change needs a function")
 	}
-	if err := c.n.Gate.Check(ctx, keys...); err != nil {
+	if err := c.parts.Gate.Check(ctx, keys...); err != nil {
 		return err
 	}
 	_, err := c.register()
@@ -70,7 +70,7 @@ func (c *Cache[V]) prepareChange(ctx context.Context, m *mark, keys []string) (d
 				return time.Time{}, err
 			}
 		case took < timeout:
-			return now.Add(timeout), c.n.Gate.Check(ctx) // tx.Commit and the like do not look at the context
+			return now.Add(timeout), c.parts.Gate.Check(ctx) // tx.Commit and the like do not look at the context
 		case round == maxChangeRounds:
 			return time.Time{}, fmt.Errorf("%w: it took %v to mark and delete the keys, and ChangeTimeout is %v", failure.ErrUnavailable, took, timeout)
 		}
@@ -88,7 +88,7 @@ func (c *Cache[V]) markAndDelete(ctx context.Context, m *mark, keys []string) er
 		}
 		return err
 	}
-	return c.n.calls.DeleteAll(ctx, c.namespace(), keys, max(c.WriteWait(), c.n.Gate.WriteTimeout()))
+	return c.parts.Calls.DeleteAll(ctx, c.namespace(), keys, max(c.WriteWait(), c.parts.Gate.WriteTimeout()))
 }
 
 // commitAndDelete runs commit, and then deletes the keys again, also after a panic. That is for what the marks
@@ -103,7 +103,7 @@ func (c *Cache[V]) commitAndDelete(ctx context.Context, deadline time.Time, comm
 	defer cancel()
 	err := commit(committing)
 	if err == nil && time.Now().After(deadline) { // tx.Commit and the like do not look at the context
-		c.n.log.Warn("cluster: a commit took longer than ChangeTimeout, so reads may have been behind the source", "cache", c.Name(), "limit", c.o.ChangeTimeout)
+		c.parts.Log.Warn("cluster: a commit took longer than ChangeTimeout, so reads may have been behind the source", "cache", c.Name(), "limit", c.o.ChangeTimeout)
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 // and counts no miss.
 func (c *Cache[V]) Hit(key string) ([]byte, bool) {
 	var f calls.Found
-	if ns := c.known(); c.n.calls.Hit(ns, ns.Hasher.Hash(key), key, &f) {
+	if ns := c.known(); c.parts.Calls.Hit(ns, ns.Hasher.Hash(key), key, &f) {
 		return f.Value, true
 	}
 	return nil, false
@@ -30,7 +30,7 @@ func (c *Cache[V]) Prefetch(keys []string, values bool) {
 		for i, key := range part {
 			room[i] = hasher.Hash(key)
 		}
-		c.n.memory.Prefetch(room[:len(part)], values)
+		c.parts.Memory.Prefetch(room[:len(part)], values)
 	}
 }
 
@@ -47,7 +47,7 @@ func (c *Cache[V]) Create(ctx context.Context, key string, v V, ttl time.Duratio
 		return err
 	}
 	o.Claims = false
-	return c.n.calls.Write(ctx, &o)
+	return c.parts.Calls.Write(ctx, &o)
 }
 
 // Sets is the writes of a SetMany, for a caller that gets them one by one. The zero value has none.
@@ -57,7 +57,7 @@ type Sets struct{ batch *calls.Batch }
 // once Run has returned.
 func (s *Sets) Add(ctx context.Context, c *Cache[[]byte], key string, value []byte, ttl time.Duration, err *error) {
 	if s.batch == nil {
-		s.batch = c.n.calls.NewBatch(calls.BatchWrites)
+		s.batch = c.parts.Calls.NewBatch(calls.BatchWrites)
 	}
 	opts := []SetOption{{ttl: ttl, hasTTL: ttl != 0}}
 	c.addSet(ctx, s.batch, key, value, opts, err)

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -42,8 +42,8 @@ var (
 // marks is a handle of the cache of marks.
 type marks struct{ *Cache[[]byte] }
 
-func openMarks(n *Node) (*marks, error) {
-	c, err := NewCache(n, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
+func openMarks(p *Parts) (*marks, error) {
+	c, err := NewCache(p, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: ChangeTimeout needs the cache %q: %w", registry.MarksCache, err)
 	}
@@ -88,10 +88,10 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 	if err != nil {
 		return slices.Repeat([]error{err}, len(hashes))
 	}
-	ctx, cancel := requestctx.WithTimeout(ctx, ms.n.cfg.RequestTimeout)
+	ctx, cancel := requestctx.WithTimeout(ctx, ms.parts.RequestTimeout)
 	defer cancel()
 	got, errs := make([]calls.Found, len(hashes)), make([]error, len(hashes))
-	b := ms.n.calls.NewBatch(gate.KeysAtATime)
+	b := ms.parts.Calls.NewBatch(gate.KeysAtATime)
 	for i, hash := range hashes {
 		key := marksKey(hash)
 		b.AddRead(*calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: protocol.NoLease}), &got[i], &errs[i])
@@ -105,7 +105,7 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 		case failure.IsMiss(errs[i]): // not by the owner's word
 			errs[i] = errMarked
 		case errs[i] == nil:
-			left := f.Expires - ms.n.clock.Uptime()
+			left := f.Expires - ms.parts.Clock.Uptime()
 			if len(liveMarks(f.Value, time.Now().Add(left))) > 0 {
 				errs[i] = errMarked
 			}
@@ -125,7 +125,7 @@ func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
 			return err
 		}
 		tasks.Sleep(ctx, wait)
-		if err := ms.n.Gate.Check(ctx); err != nil {
+		if err := ms.parts.Gate.Check(ctx); err != nil {
 			return err
 		}
 	}
@@ -160,17 +160,17 @@ func (m *mark) add(ctx context.Context, lifetime time.Duration) error {
 
 // remove takes the marks away. If that is slow it goes on in the background, and if it fails the marks end by themselves.
 func (m *mark) remove(ctx context.Context) {
-	n := m.in.n
+	p := m.in.parts
 	done := make(chan struct{})
-	started := n.tasks.Go(func(ctx context.Context) { // ends with its edits
+	started := p.Tasks.Go(func(ctx context.Context) { // ends with its edits
 		defer close(done)
 		_ = m.editAll(ctx, 0) // the cache of marks counts it
 	})
 	if !started {
 		return
 	}
-	timer := n.Gate.Timer(n.cfg.RequestTimeout)
-	defer n.Gate.StopTimer(timer)
+	timer := p.Gate.Timer(p.RequestTimeout)
+	defer p.Gate.StopTimer(timer)
 	select {
 	case <-done:
 	case <-timer.C:
@@ -185,7 +185,7 @@ func (m *mark) editAll(ctx context.Context, lifetime time.Duration) error {
 	for _, entry := range m.entries {
 		g.Go(func() error {
 			if ctx.Err() != nil {
-				return m.in.n.Gate.Ended(ctx)
+				return m.in.parts.Gate.Ended(ctx)
 			}
 			ctx, cancel := context.WithTimeout(ctx, 2*m.in.WriteWait()) // the read and the write may each meet a failover
 			defer cancel()

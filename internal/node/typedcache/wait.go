@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -19,7 +19,7 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 	if err != nil {
 		return Item[V]{}, err
 	}
-	defer c.n.waits.Leave(ns)
+	defer c.parts.Waits.Leave(ns)
 	key = strings.Clone(key)
 	return c.next(ctx, key, read.on.Entry)
 }
@@ -33,7 +33,7 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 			yield(Item[V]{}, err)
 			return
 		}
-		defer c.n.waits.Leave(ns)
+		defer c.parts.Waits.Leave(ns)
 		for version := waiting.Unread; ; {
 			item, err := c.next(ctx, key, version)
 			if !yield(item, err) || err != nil && !failure.IsMiss(err) {
@@ -49,10 +49,10 @@ var errTooManyWaiters = fmt.Errorf("%w: %d calls of Wait and Watch wait on this 
 // enterWait counts a waiter, if the call can be made.
 func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespace, error) {
 	ns := c.known()
-	if err := c.n.Gate.Check(context.WithoutCancel(ctx), key); err != nil {
+	if err := c.parts.Gate.Check(context.WithoutCancel(ctx), key); err != nil {
 		return nil, calls.Counted(ns, nil, err)
 	}
-	if !c.n.waits.Enter(ns) {
+	if !c.parts.Waits.Enter(ns) {
 		return nil, calls.Counted(ns, nil, errTooManyWaiters)
 	}
 	return ns, nil
@@ -65,7 +65,7 @@ var errNoLook = errors.New("its owner has not answered yet")
 func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V], error) {
 	doubt := errNoLook // why the last look has failed
 	for target := waiting.Unread; ctx.Err() == nil; {
-		l, err := c.n.waits.Look(ctx, c.known(), key, target)
+		l, err := c.parts.Waits.Look(ctx, c.known(), key, target)
 		switch {
 		case errors.Is(err, failure.ErrClosed):
 			return Item[V]{}, err
@@ -81,8 +81,8 @@ func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V
 			return c.looked(key, l)
 		}
 	}
-	if doubt == nil && c.n.authority.LacksQuorum() {
-		doubt = c.n.Gate.QuorumError()
+	if doubt == nil && c.parts.Authority.LacksQuorum() {
+		doubt = c.parts.Gate.QuorumError()
 	}
 	if doubt != nil { // its own errors must not look like that of ctx
 		return Item[V]{}, fmt.Errorf("%w: the key may have changed (%v): %w", failure.ErrUnavailable, doubt, ctx.Err())

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -29,9 +29,9 @@ func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found b
 }
 
 const (
-	// A round waits for a function for quickFor, and for as long as its last run took. It does not
+	// A round waits for a function for QuickFor, and for as long as its last run took. It does not
 	// wait for one that took more than slowFor.
-	quickFor = 25 * time.Millisecond
+	QuickFor = 25 * time.Millisecond
 	slowFor  = 100 * time.Millisecond
 )
 
@@ -57,10 +57,10 @@ func (u *update[V]) run(ctx context.Context) (v V, err error) {
 	c := u.c
 	u.key = strings.Clone(u.key) // its queue and its round may outlive the call
 	if c.WriteWait() > 0 {
-		u.until = c.n.clock.Uptime() + c.WriteWait() - c.n.cfg.RequestTimeout
+		u.until = c.parts.Clock.Uptime() + c.WriteWait() - c.parts.RequestTimeout
 	}
 	for again := true; again; u.attempts++ {
-		if err = c.n.Gate.Check(ctx, u.key); err == nil {
+		if err = c.parts.Gate.Check(ctx, u.key); err == nil {
 			u.namespace, err = c.register()
 		}
 		if err != nil {
@@ -100,7 +100,7 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 	case err != nil && !tentative:
 		return v, false, err
 	case !r.wait(ctx):
-		return v, false, u.c.n.Gate.Ended(ctx)
+		return v, false, u.c.parts.Gate.Ended(ctx)
 	case holds && err == nil:
 		if r.write != w {
 			r.countShared(ctx)
@@ -121,10 +121,10 @@ func (u *update[V]) attempt(ctx context.Context) (v V, again bool, err error) {
 
 // join waits until the caller holds a round. begun says whether that has read the key.
 func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) {
-	n := u.c.n
+	p := u.c.parts
 	var scope any = u.c // other handles may have other Options
 	if u.edit != nil {
-		scope = editsOf[V]{u.c}
+		scope = EditsOf[V]{u.c}
 	}
 	q, ticket := u.namespace.Updates.Join(tasks.QueueKey{Scope: scope, Key: u.key})
 	if q == nil {
@@ -137,7 +137,7 @@ func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) 
 		case handed = <-ticket.Called:
 		case <-ctx.Done():
 			if q.Withdraw(ticket) {
-				return nil, false, n.Gate.Ended(ctx)
+				return nil, false, p.Gate.Ended(ctx)
 			}
 			handed = <-ticket.Called
 		}
@@ -148,7 +148,7 @@ func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) 
 			q = nil
 		}
 	}
-	return &round{n: n, namespace: u.namespace, hash: u.namespace.Hasher.Hash(u.key), queue: q, done: make(chan struct{})}, false, nil
+	return &round{parts: p, namespace: u.namespace, hash: u.namespace.Hasher.Hash(u.key), queue: q, done: make(chan struct{})}, false, nil
 }
 
 // input returns the value for f. If there is an error, the round has ended.
@@ -187,11 +187,11 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		}
 	}
 	if r.queue != nil {
-		r.permit = r.n.permits.AwaitPermit(ctx, r.namespace, r.hash)
+		r.permit = r.parts.Permits.AwaitPermit(ctx, r.namespace, r.hash)
 		r.last = r.queue.Last()
 	}
 	if known := u.known; known != nil && u.attempts == 0 && r.permit == (permits.Permit{}) {
-		r.value, r.found, r.version, r.until = rawBytes(known.Value), true, known.Version, r.n.clock.Uptime()+roundFor
+		r.value, r.found, r.version, r.until = rawBytes(known.Value), true, known.Version, r.parts.Clock.Uptime()+roundFor
 		return known.Value, nil
 	}
 	var (
@@ -205,7 +205,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		item, err = u.readWhole(ctx, r, &f)
 	}
 	u.marked = f.Basis == loading.MarkedBasis
-	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.n.clock.Uptime()+roundFor
+	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.parts.Clock.Uptime()+roundFor
 	if failure.IsMiss(err) {
 		err, r.miss = nil, f.Miss
 	} else if errors.Is(err, failure.ErrFenced) {
@@ -219,7 +219,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 // apply calls f and makes *w the write of its result. holds is false if that took too long. Then
 // the round has ended, as it has if f does not return. So f may even call Update for the same key.
 func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V, holds bool, err error) {
-	before, begin, limit := r.state, r.n.clock.Uptime(), quickFor+u.took
+	before, begin, limit := r.state, r.parts.Clock.Uptime(), QuickFor+u.took
 	if u.took > slowFor {
 		limit = 0
 	}
@@ -234,7 +234,7 @@ func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V,
 	} else if v, err = u.f(old, before.found); err == nil {
 		err = u.c.buildSet(ctx, u.key, v, u.opts, &w.WriteOp)
 	}
-	u.took = r.n.clock.Uptime() - begin
+	u.took = r.parts.Clock.Uptime() - begin
 	return v, overdue.Stop(), err
 }
 
@@ -255,7 +255,7 @@ func (u *update[V]) leave(ctx context.Context, r *round, w *result, writes bool)
 
 // rereads reports whether an Update or an Edit starts over after its read has failed.
 func (u *update[V]) rereads(ctx context.Context, err error) bool {
-	timeLeft := u.c.n.clock.Uptime() < u.until && ctx.Err() == nil
+	timeLeft := u.c.parts.Clock.Uptime() < u.until && ctx.Err() == nil
 	return errors.Is(err, failure.ErrUnavailable) && gate.ReadsAgain(err, timeLeft)
 }
 
@@ -263,7 +263,7 @@ func (u *update[V]) rereads(ctx context.Context, err error) bool {
 // the round, it does that for the later callers too. After an error the round has ended.
 func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss calls.OwnersMiss, holds bool) error {
 	read := calls.Op{Namespace: u.namespace, Key: u.key, Hash: r.hash, WriteTimeout: u.c.WriteWait()}
-	err := r.n.calls.ConfirmMiss(ctx, &read, miss)
+	err := r.parts.Calls.ConfirmMiss(ctx, &read, miss)
 	if !holds {
 		return err
 	}
@@ -277,10 +277,10 @@ func (u *update[V]) confirmMiss(ctx context.Context, r *round, miss calls.Owners
 
 // awaitHolders pauses an Update or an Edit whose key is unknown. The error makes it read again while it has time.
 func (u *update[V]) awaitHolders(ctx context.Context) error {
-	n := u.c.n
+	p := u.c.parts
 	if u.until == 0 {
-		u.until = n.clock.Uptime() + n.cfg.RequestTimeout - gate.LastRetry
+		u.until = p.Clock.Uptime() + p.RequestTimeout - gate.LastRetry
 	}
-	n.Gate.Await(ctx, n.members.View(), gate.LastRetry)
+	p.Gate.Await(ctx, p.Members.View(), gate.LastRetry)
 	return calls.ErrHoldersTimeout
 }

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -53,7 +53,7 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*loading.Turn, many fun
 		keys[i] = t.Key
 	}
 	var values map[string]V
-	err := c.n.callbacks.Call("LoadMany", func() (err error) {
+	err := c.parts.Callbacks.Call("LoadMany", func() (err error) {
 		if err = ctx.Err(); err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (c *Cache[V]) loadMany(ctx context.Context, turns []*loading.Turn, many fun
 
 // fill returns the result of a turn. It calls functions of the application, which may panic.
 func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get func(key string) (V, error)) (r loading.Loaded) {
-	r.Err = c.n.callbacks.Call(name, func() error {
+	r.Err = c.parts.Callbacks.Call(name, func() error {
 		v, err := get(t.Key)
 		if err == nil {
 			r.Unfit = c.encodeLoaded(ctx, t, v, &r)
@@ -84,7 +84,7 @@ func (c *Cache[V]) fill(ctx context.Context, t *loading.Turn, name string, get f
 // encodeLoaded puts a loader's value into r, and returns an error if the cache cannot take it. The
 // callers get the value as later readers decode it. If that is impossible, they get v itself.
 func (c *Cache[V]) encodeLoaded(ctx context.Context, t *loading.Turn, v V, r *loading.Loaded) (err error) {
-	now := c.n.clock.Uptime()
+	now := c.parts.Clock.Uptime()
 	if ttl := c.lifetime(t.Key, v); ttl > 0 {
 		r.Expires = now + ttl
 	}
@@ -103,5 +103,5 @@ func (c *Cache[V]) encodeLoaded(ctx context.Context, t *loading.Turn, v V, r *lo
 	if r.Tags, err = c.tagsOf(t.Namespace, t.Key, v, named); err != nil {
 		return err
 	}
-	return c.n.Gate.CheckValue(len(r.Value))
+	return c.parts.Gate.CheckValue(len(r.Value))
 }

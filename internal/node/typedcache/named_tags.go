@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -77,7 +77,7 @@ func (c *Cache[V]) tagsToKeep(ctx context.Context, t *loading.Turn, next V) ([]u
 		return nil, nil
 	}
 	var old calls.Found // it comes with the tags and may be large, so this read has the whole RequestTimeout
-	tags, err := c.n.calls.ReadWhole(context.WithoutCancel(ctx), t.Namespace, t.Hash, t.Key, &old)
+	tags, err := c.parts.Calls.ReadWhole(context.WithoutCancel(ctx), t.Namespace, t.Hash, t.Key, &old)
 	if err != nil && !failure.IsMiss(err) {
 		return nil, err
 	}

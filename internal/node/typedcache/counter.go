@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 
 // Add is documented at cluster.Add.
 func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V, opts ...SetOption) (V, error) {
-	if _, ok := c.codec.(jsonCodec[V]); !ok {
+	if _, ok := c.codec.(JsonCodec[V]); !ok {
 		return 0, c.unsent(errors.New("cluster: Add needs a cache without a Codec"))
 	}
 	if err := noCondition(opts); err != nil {
@@ -26,7 +26,7 @@ func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V,
 		o.Write.Tags, _ = joinTags(o.Namespace, o.Write.Tags, o.Write.Tags) // buildWrite has checked their number
 	}
 	o.Write.Delta = int64(delta)
-	if err := c.n.calls.Write(ctx, &o); err != nil {
+	if err := c.parts.Calls.Write(ctx, &o); err != nil {
 		return 0, err
 	}
 	sum, err := strconv.ParseInt(string(o.Answer.Value), 10, 64)

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 // Cache is a named cache of values of one type, the same on all nodes. Its
 // methods may be called from any goroutine.
 type Cache[V any] struct {
-	n       *Node
+	parts   *Parts
 	at      atomic.Pointer[registry.Namespace]
 	o       Options[V]
 	codec   Codec[V]
@@ -48,7 +48,7 @@ func (c *Cache[V]) namespace() *registry.Namespace { return c.at.Load() }
 func (c *Cache[V]) known() *registry.Namespace {
 	ns := c.at.Load()
 	if ns.Number == registry.Unlisted {
-		if listed := c.n.caches.Get(ns.Name); listed != nil {
+		if listed := c.parts.Caches.Get(ns.Name); listed != nil {
 			c.found(listed)
 			return listed
 		}
@@ -63,7 +63,7 @@ func (c *Cache[V]) register() (*registry.Namespace, error) {
 	if ns.Number != registry.Unlisted {
 		return ns, nil
 	}
-	ns, err := c.n.caches.Add([]byte(ns.Name))
+	ns, err := c.parts.Caches.Add([]byte(ns.Name))
 	if err == nil {
 		c.found(ns)
 	}
@@ -90,7 +90,7 @@ func (c *Cache[V]) set(ctx context.Context, key string, v V, only protocol.Condi
 	if err := c.prepareSet(ctx, key, v, only, opts, &o); err != nil {
 		return err
 	}
-	return c.n.calls.Write(ctx, &o)
+	return c.parts.Calls.Write(ctx, &o)
 }
 
 // prepareSet makes *o the call of a Set, with its condition. The caller cannot change v before that call
@@ -147,12 +147,12 @@ func (c *Cache[V]) encodeValue(key string, v V, o *calls.WriteOp) (err error) {
 			return err
 		}
 	}
-	return c.n.Gate.CheckValue(len(w.Value))
+	return c.parts.Gate.CheckValue(len(w.Value))
 }
 
 // buildWrite makes *o a call that writes a key, with the options of the cache and of the call. Returning it would be slower.
 func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, opts []SetOption, o *calls.WriteOp) error {
-	if err := c.n.Gate.Check(ctx, key); err != nil {
+	if err := c.parts.Gate.Check(ctx, key); err != nil {
 		return c.unsent(err)
 	}
 	ns, err := c.register()
@@ -172,7 +172,7 @@ func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, o
 	}
 	endsAtOnce := kind == codec.KindTouch && w.TTL == time.Nanosecond
 	if w.TTL != c.o.TTL && gate.LacksUnit(w.TTL) && !endsAtOnce {
-		c.toldTTL.Do(func() { gate.WarnOfUnit(c.n.log, "the TTL of a call", w.TTL, "cache", ns.Name) })
+		c.toldTTL.Do(func() { gate.WarnOfUnit(c.parts.Log, "the TTL of a call", w.TTL, "cache", ns.Name) })
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (c *Cache[V]) buildWrite(ctx context.Context, kind wire.Kind, key string, o
 func (c *Cache[V]) unsent(err error) error {
 	ns := c.known()
 	ns.Counts.Writes.Add(1)
-	return c.n.calls.Wrote(ns, err)
+	return c.parts.Calls.Wrote(ns, err)
 }
 
 // Touch is documented at cluster.Cache.Touch.
@@ -192,12 +192,12 @@ func (c *Cache[V]) Touch(ctx context.Context, key string, ttl time.Duration) err
 	}
 	o.Write.KeepsAge = c.o.Fresh > 0
 	if c.o.TTLOf != nil {
-		if err := c.n.members.View().Compat.CheckBoundedTouch(); err != nil {
+		if err := c.parts.Members.View().Compat.CheckBoundedTouch(); err != nil {
 			return c.unsent(err)
 		}
-		c.n.calls.Bound(&o, o.Write.TTL)
+		c.parts.Calls.Bound(&o, o.Write.TTL)
 	}
-	return c.n.calls.Write(ctx, &o)
+	return c.parts.Calls.Write(ctx, &o)
 }
 
 // Namespace returns the cache's entry in the registry, which has its counters.

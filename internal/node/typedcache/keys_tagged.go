@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -51,7 +51,7 @@ func (c *Cache[V]) keysWithTag(ctx context.Context, tag string, purpose codec.Ta
 		}
 		filter := &codec.TagFilter{Tag: ns.Tag(tag), OrNone: c.o.BackfillTags, OnlyShown: purpose.OnlyShown, End: purpose.End}
 		eachKey(yield, func(cursor uint64) (keys []string, next uint64, err error) {
-			keys, next, err = c.n.Listings.Page(ctx, c.known(), cursor, 0, filter, c.readTimeout())
+			keys, next, err = c.parts.Listings.Page(ctx, c.known(), cursor, 0, filter, c.readTimeout())
 			if err == nil && filter.OrNone && len(keys) > 0 {
 				keys, err = c.backfill(ctx, keys, filter.Tag)
 			}

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -70,11 +70,11 @@ func (c *Cache[V]) item(v V, f *calls.Found, err error) (Item[V], error) {
 		item.Version = Version{protocol.Basis{Entry: f.Version}}
 	}
 	if f.Expires != 0 {
-		item.Expires = time.Now().Add(f.Expires - c.n.clock.Uptime())
+		item.Expires = time.Now().Add(f.Expires - c.parts.Clock.Uptime())
 	}
 	if item.Version == (Version{}) {
 		// Nothing is known about this miss. The owner refuses a write that depends on this version.
-		item.Version = Version{protocol.Basis{Owner: c.n.id, Taken: math.MaxUint64}}
+		item.Version = Version{protocol.Basis{Owner: c.parts.ID, Taken: math.MaxUint64}}
 	}
 	return item, err
 }
@@ -83,8 +83,8 @@ func (c *Cache[V]) item(v V, f *calls.Found, err error) (Item[V], error) {
 // now, because the caller has not seen that.
 func (c *Cache[V]) miss(ctx context.Context, key string) (f calls.Found) {
 	ns := c.known()
-	o := calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.n.cfg.NearTTL})
-	if err := c.n.calls.ReadWithin(ctx, o, &f, c.readTimeout()); !failure.IsMiss(err) {
+	o := calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: c.parts.NearTTL})
+	if err := c.parts.Calls.ReadWithin(ctx, o, &f, c.readTimeout()); !failure.IsMiss(err) {
 		return calls.Found{}
 	}
 	return f

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -20,7 +20,7 @@ func (c *Cache[V]) WithBackfill(tags func(key string, v V) []string) (*Cache[V],
 	o := c.o
 	o.Tags = tags
 	o.BackfillTags = true
-	return NewCache(c.n, c.Name(), o)
+	return NewCache(c.parts, c.Name(), o)
 }
 
 // UpdateFrom is Update for a caller that may have read the value before. Unless the key is contended, the first attempt
@@ -33,7 +33,7 @@ func UpdateFrom(ctx context.Context, c *Cache[[]byte], key string, known *Item[[
 
 // WriteTimeout returns how long a write may take.
 func (c *Cache[V]) WriteTimeout() time.Duration {
-	return max(c.n.cfg.RequestTimeout, c.WriteWait())
+	return max(c.parts.RequestTimeout, c.WriteWait())
 }
 
 // ClearedWithin reports whether this node knows of a clear of the cache that is younger than d, or is a
@@ -43,16 +43,16 @@ func (c *Cache[V]) ClearedWithin(d time.Duration) bool {
 	if ns.Number == registry.Unlisted {
 		return false
 	}
-	cleared := c.n.caches.Of(ns.Number).Count
-	return cleared > 0 && c.n.clock.Age(cleared) < d || c.n.follower.Behind()
+	cleared := c.parts.Caches.Of(ns.Number).Count
+	return cleared > 0 && c.parts.Clock.Age(cleared) < d || c.parts.Follower.Behind()
 }
 
 // Staying reports whether the node has not begun to leave or to close.
-func (c *Cache[V]) Staying() bool { return c.n.errands.Open() && !c.n.Gate.Shut.Load() }
+func (c *Cache[V]) Staying() bool { return c.parts.Errands.Open() && !c.parts.Gate.Shut.Load() }
 
 // Go runs f in a goroutine that Leave waits for, or returns false if the node is not staying. The
 // context of f ends with the node.
-func (c *Cache[V]) Go(f func(context.Context)) bool { return c.n.errands.Go(c.n.tasks, f) }
+func (c *Cache[V]) Go(f func(context.Context)) bool { return c.parts.Errands.Go(c.parts.Tasks, f) }
 
 // IsUnproved reports whether a write was refused after a failover, although its first attempt may have taken effect.
 func IsUnproved(err error) bool { return errors.Is(err, calls.ErrUnproved) }
@@ -64,7 +64,7 @@ func (c *Cache[V]) CountPostponed() { c.known().Counts.Postponed.Add(1) }
 func (c *Cache[V]) CountPostponeFailed(why error) {
 	ns := c.known()
 	if count := ns.Counts.PostponesFailed.Add(1); count&(count-1) == 0 { // the 1st, 2nd, 4th and so on
-		c.n.log.Warn("cluster: a background save of a session has failed, so the session ends earlier", "cache", ns.Name, "count", count, "err", why)
+		c.parts.Log.Warn("cluster: a background save of a session has failed, so the session ends earlier", "cache", ns.Name, "count", count, "err", why)
 	}
 }
 
@@ -77,10 +77,10 @@ const (
 // LocalToken is documented at cluster.Cache.LocalToken.
 func (c *Cache[V]) LocalToken(draw func() (token, key string)) string {
 	token, key := draw()
-	if !c.n.wantsKeys() {
+	if !c.parts.WantsKeys() {
 		return token
 	}
-	v, hasher := c.n.members.View(), c.known().Hasher
+	v, hasher := c.parts.Members.View(), c.known().Hasher
 	for range min(drawsPerMember*len(v.Holders), maxDraws) - 1 {
 		if owner := v.Owner(ring.SlotOf(hasher.Hash(key))); owner == nil || owner.Peer == nil { // nobody, or this node
 			break

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"cmp"
@@ -42,7 +42,7 @@ type Options[V any] struct {
 }
 
 // NewCache opens a cache. Package cluster has checked the options, and has filled in LoadTimeout.
-func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
+func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 	if err := gate.CheckName(len(name)); err != nil {
 		return nil, err
 	}
@@ -53,40 +53,40 @@ func NewCache[V any](n *Node, name string, o Options[V]) (*Cache[V], error) {
 		}
 	}
 	if own := reflect.TypeFor[V](); own != reflect.TypeFor[[]byte]() {
-		if other, open := n.types.LoadOrStore(name, own); open && other != own {
+		if other, open := p.Types.LoadOrStore(name, own); open && other != own {
 			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
 		}
 	}
-	o.warnOfUnits(n.log, name)
+	o.warnOfUnits(p.Log, name)
 	if o.NeverEvict {
-		o.Reserve = cmp.Or(o.Reserve, n.caches.OwnReserves()[name], neverEvictReserve)
+		o.Reserve = cmp.Or(o.Reserve, p.Caches.OwnReserves()[name], neverEvictReserve)
 	}
 	if o.Reserve > 0 {
-		if err := n.caches.Reserve(name, o.Reserve, true); err != nil && o.NeverEvict {
+		if err := p.Caches.Reserve(name, o.Reserve, true); err != nil && o.NeverEvict {
 			return nil, fmt.Errorf("%w, and NeverEvict needs one", err)
 		} else if err != nil {
-			n.log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
+			p.Log.Warn("cluster: a cache gets no reserve, so others can evict all its entries", "cache", name, "err", err)
 		}
 	}
-	c := &Cache[V]{n: n, o: o, codec: o.Codec, running: make(chan struct{}, callback.MaxLoaders)}
+	c := &Cache[V]{parts: p, o: o, codec: o.Codec, running: make(chan struct{}, callback.MaxLoaders)}
 	if c.codec == nil {
 		c.codec, c.raw = defaultCodec[V]()
 	}
 	if o.ChangeTimeout > 0 {
 		var err error
-		if c.marks, err = openMarks(n); err != nil {
+		if c.marks, err = openMarks(p); err != nil {
 			return nil, err
 		}
 	}
 	c.opened = openedWith(&o, c.raw)
-	c.found(n.caches.GetOrUnlisted(name))
+	c.found(p.Caches.GetOrUnlisted(name))
 	if o.KeepDeleted > 0 {
 		c.known().NoteKeepDeleted()
 	}
 	c.completions.Tagged = o.Tags != nil
 	c.plain = o.Clone == nil && o.Fresh == 0
 	if o.Fresh > 0 {
-		c.refreshes = n.loads.NewRefreshes(o.Fresh, o.MaxRefreshes)
+		c.refreshes = p.Loads.NewRefreshes(o.Fresh, o.MaxRefreshes)
 	}
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
@@ -123,7 +123,7 @@ func openedWith[V any](o *Options[V], raw bool) *registry.Opened {
 // WriteWait returns the WriteTimeout that applies now, or 0 for none.
 func (c *Cache[V]) WriteWait() time.Duration {
 	if c.o.WaitForFailover && c.o.WriteTimeout == 0 {
-		return c.n.Gate.WriteTimeout()
+		return c.parts.Gate.WriteTimeout()
 	}
 	return c.o.WriteTimeout
 }

@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -47,12 +47,12 @@ func (c *Cache[V]) backfill(ctx context.Context, keys []string, tag uint64) ([]s
 // If the owner has no value, another member may still have a copy. Nothing tells which
 // tags that should have, so it is deleted.
 func (c *Cache[V]) backfillKey(ctx context.Context, key string) ([]uint64, error) {
-	ctx, cancel := requestctx.WithTimeout(ctx, c.n.cfg.RequestTimeout+c.n.Gate.TimeoutWith(ctx, c.WriteWait()))
+	ctx, cancel := requestctx.WithTimeout(ctx, c.parts.RequestTimeout+c.parts.Gate.TimeoutWith(ctx, c.WriteWait()))
 	defer cancel()
 	for { // a write of the key has come in between
 		var f calls.Found
 		ns := c.known()
-		tags, err := c.n.calls.ReadWhole(ctx, ns, ns.Hasher.Hash(key), key, &f)
+		tags, err := c.parts.Calls.ReadWhole(ctx, ns, ns.Hasher.Hash(key), key, &f)
 		switch {
 		case err == nil && len(tags) == 0:
 			return c.addTags(ctx, key, &f)
@@ -83,10 +83,10 @@ func (c *Cache[V]) addTags(ctx context.Context, key string, f *calls.Found) ([]u
 	w.Value, w.TTL, w.KeepsExpiry = f.Value, 0, true
 	w.If = protocol.UnchangedSince(protocol.Basis{Entry: f.Version})
 	if f.Expires != 0 {
-		w.TTL = max(f.Expires-c.n.clock.Uptime(), 1)
+		w.TTL = max(f.Expires-c.parts.Clock.Uptime(), 1)
 	}
 	tags := w.Tags
-	switch err := c.n.calls.Write(ctx, &o); {
+	switch err := c.parts.Calls.Write(ctx, &o); {
 	case err == nil:
 		o.Namespace.Counts.TagsBackfilled.Add(1)
 	case !errors.Is(err, failure.ErrChanged):

@@ -1,8 +1,6 @@
-package node
+package typedcache
 
-import (
-	"errors"
-)
+import "errors"
 
 // Options.NeverEvict travels with each write and each entry, so it also holds on members that have not
 // opened the cache. The key's owner refuses a write that does not fit. Backups and new owners take

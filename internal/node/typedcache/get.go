@@ -1,4 +1,4 @@
-package node
+package typedcache
 
 import (
 	"context"
@@ -48,7 +48,7 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loading.Loader, miss 
 		ns = c.known()
 	}
 	hash := ns.Hasher.Hash(key)
-	if !c.n.calls.Hit(ns, hash, key, f) {
+	if !c.parts.Calls.Hit(ns, hash, key, f) {
 		if err = c.ask(ctx, ns, hash, key, l, miss, f); err != nil {
 			return v, err
 		}
@@ -68,19 +68,19 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loading.Loader, miss 
 func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loading.Loader, miss missKind, f *calls.Found) error {
 	forUpdate := f.ForUpdate
 	*f = calls.Found{}
-	if err := c.n.Gate.Check(ctx, key); err != nil {
+	if err := c.parts.Gate.Check(ctx, key); err != nil {
 		return calls.CountedUnless(forUpdate, ns, f, err)
 	}
-	ctx, end := c.n.callbacks.Observe(ctx, callback.StepCall, "get", ns.Name)
-	o := calls.Reading(ns, hash, key, codec.Want{Near: c.n.cfg.NearTTL, Bare: l == nil && miss == bareMiss})
-	answered, err := c.n.calls.ReadCopy(ctx, o, f)
+	ctx, end := c.parts.Callbacks.Observe(ctx, callback.StepCall, "get", ns.Name)
+	o := calls.Reading(ns, hash, key, codec.Want{Near: c.parts.NearTTL, Bare: l == nil && miss == bareMiss})
+	answered, err := c.parts.Calls.ReadCopy(ctx, o, f)
 	switch {
 	case answered:
-	case c.n.calls.ReadWithOthers(ctx, o, f):
+	case c.parts.Calls.ReadWithOthers(ctx, o, f):
 		end.With(nil)
 		return nil
 	case l == nil:
-		err = c.n.calls.ReadWithin(ctx, o, f, c.readTimeout())
+		err = c.parts.Calls.ReadWithin(ctx, o, f, c.readTimeout())
 	default:
 		err = c.loadAfter(ctx, o, l, f)
 		ns = c.namespace()
@@ -100,9 +100,9 @@ func (c *Cache[V]) loadAfter(ctx context.Context, read *calls.Op, l *loading.Loa
 	if err != nil {
 		return err
 	}
-	o := calls.Reading(ns, read.Hash, strings.Clone(read.Key), codec.Want{Near: c.n.cfg.NearTTL, Load: true, Over: read.Want.Over})
+	o := calls.Reading(ns, read.Hash, strings.Clone(read.Key), codec.Want{Near: c.parts.NearTTL, Load: true, Over: read.Want.Over})
 	o.Followed = read.Followed
-	*f, err = c.n.loads.Load(ctx, o, l)
+	*f, err = c.parts.Loads.Load(ctx, o, l)
 	return err
 }
 
@@ -111,7 +111,7 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loadi
 	v, err := c.value(hash, key, l, f)
 	if l != nil && needsCompletion(f) {
 		v = c.completeOne(ctx, hash, key, l, f, v)
-		if hasEnded(f, c.n.clock.Uptime()) {
+		if hasEnded(f, c.parts.Clock.Uptime()) {
 			err = failure.ErrNotFound
 		}
 	}
@@ -130,7 +130,7 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loadi
 // GetMany is documented at cluster.Cache.GetMany.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
 	ns := c.known()
-	if err := c.n.Gate.Check(ctx, keys...); err != nil {
+	if err := c.parts.Gate.Check(ctx, keys...); err != nil {
 		return nil, calls.Counted(ns, nil, err)
 	}
 	if c.loader != nil {
@@ -145,7 +145,7 @@ func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, er
 	if c.loader != nil && (c.o.TTLOf != nil || c.o.Fresh > 0) {
 		c.replaceEnded(ctx, r, values)
 	}
-	return values, c.n.cfg.Errors.KeysError(keys, r.Errs)
+	return values, c.parts.Errors.KeysError(keys, r.Errs)
 }
 
 // readValues adds the values of some keys to a map. The caller must release the result.
@@ -153,10 +153,10 @@ func (c *Cache[V]) readValues(ctx context.Context, ns *registry.Namespace, keys 
 	var load func(context.Context, *calls.ManyRead, []int)
 	if c.loader != nil {
 		load = func(ctx context.Context, r *calls.ManyRead, missing []int) {
-			c.n.loads.LoadMissing(ctx, r, missing, c.loader)
+			c.parts.Loads.LoadMissing(ctx, r, missing, c.loader)
 		}
 	}
-	r := c.n.calls.ReadMany(ctx, ns, keys, c.readTimeout(), load)
+	r := c.parts.Calls.ReadMany(ctx, ns, keys, c.readTimeout(), load)
 	var unusable []int
 	for i, key := range keys {
 		if r.Errs[i] != nil {

@@ -1,0 +1,61 @@
+// Package typedcache has Cache[V], which stands behind cluster.Cache. It applies a cache's options, encodes and decodes its values, and
+// builds Update, Edit and Change from reads and conditional writes. It owns what belongs to one handle of a cache.
+//
+// It may call the layers in Parts. It never sees a slot or a connection, so all that it sends goes through one of these layers.
+package typedcache
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/client"
+	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/listing"
+	"github.com/peercache/peercache/internal/node/loading"
+	"github.com/peercache/peercache/internal/node/members"
+	"github.com/peercache/peercache/internal/node/memory"
+	"github.com/peercache/peercache/internal/node/permits"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/removal"
+	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/node/waiting"
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+// Parts are what the caches of one node share. cluster.Config explains the settings.
+type Parts struct {
+	Errors         failure.ErrorTypes
+	NearTTL        time.Duration
+	Observer       callback.Observer
+	RequestTimeout time.Duration
+
+	Authority *authority.Authority
+	Caches    *registry.Registry
+	Callbacks *callback.Runner
+	Calls     *calls.Engine
+	Clock     *hlc.Clock
+	Errands   *tasks.Errands
+	Follower  *client.Follower
+	Gate      *gate.Gate
+	ID        protocol.Member
+	Listings  *listing.Lister
+	Loads     *loading.Loads
+	Log       *slog.Logger
+	Members   *members.Members
+	Memory    *memory.Reader
+	Permits   *permits.Permits
+	Remover   *removal.Remover
+	Store     *cache.Store
+	Tasks     *tasks.Group
+	Waits     *waiting.Waits
+	WantsKeys func() bool
+
+	Types sync.Map // by name: the reflect.Type of a cache's values
+}
