@@ -12,7 +12,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 

@@ -1,6 +1,6 @@
-// Package node is the node behind package cluster: its life, the caller's side of every call, and the
-// wiring of the parts in the folders below. Package cluster documents what the calls promise, and
-// docs/internals/architecture.md leads through the files.
+// Package node is the node behind package cluster. It owns the node's life: it makes and connects the parts in the
+// folders below, starts them, and stops them. It may call all of them, and none imports it. Package cluster documents
+// what the calls promise, and docs/internals/architecture.md leads through the parts.
 //
 // Packages that need more than the public API get a node or a cache from [Of].
 package node

@@ -62,7 +62,7 @@ var (
 	IsMiss = failure.IsMiss
 )
 
-type JSONCodec[V any] = typedcache.JsonCodec[V]
+type JSONCodec[V any] = typedcache.JSONCodec[V]
 
 // NodeInside has the parts of a Node.
 type NodeInside struct {

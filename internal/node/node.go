@@ -1,8 +1,6 @@
 package node
 
 import (
-	"cmp"
-	"context"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -15,7 +13,6 @@ import (
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/client"
-	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
 	"github.com/peercache/peercache/internal/node/datadir"
 	"github.com/peercache/peercache/internal/node/ends"
@@ -32,8 +29,6 @@ import (
 	"github.com/peercache/peercache/internal/node/permits"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/removal"
-	"github.com/peercache/peercache/internal/node/ring"
-	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -77,6 +72,8 @@ type Node struct {
 	server    *server.Server
 	listener  *wire.Server
 	services  services
+
+	// The layers of the application's calls, from the bottom to the top. Package cluster uses the exported ones.
 	Gate      *gate.Gate
 	callbacks *callback.Runner
 	HotKeys   *hotkeys.Counter
@@ -89,7 +86,6 @@ type Node struct {
 	waits     *waiting.Waits
 	Typed     *typedcache.Parts
 
-	// For the application's calls.
 	onLeave sync.Map // its keys are the functions of OnLeave
 	revoked latency.Histogram
 	setting sync.Mutex // held by SetSecrets
@@ -162,120 +158,6 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	return n, nil
 }
 
-// connectParts makes the parts that talk to each other. A part reports to a later one only through
-// the functions that it gets here.
-func (n *Node) connectParts(credentials *wire.Credentials) {
-	cfg := &n.cfg
-	observeRequest, observeServe := n.observeRequest, n.observeServe
-	if cfg.Observer == nil {
-		observeRequest, observeServe = nil, nil
-	}
-	n.authority = authority.New(cfg.Fence, cfg.Failover, n.clock, func() { n.members.Pinger.WantVersion() })
-	n.shared.MayServe = n.authority.MayAnswer
-	n.shared.AwaitsSince = func() uint64 { return n.members.AwaitsSince() }
-	n.slots = slots.New(slots.Config{
-		Protocol: n.shared, Now: n.clock.Uptime, WakeBy: n.alarm.By,
-		Act:     func(o *slots.Outcome) { n.server.Act(o) },
-		Queue:   func(list []protocol.Envelope) { n.peers.Send(list) },
-		Serving: func(count int) { n.members.OnServing(count) },
-		Stopped: func(slot int) { n.topics.Wake(uint64(slot)) },
-		Spare:   n.store.SetSpare,
-	})
-	n.peers = peers.New(peers.Config{
-		ID: n.id, Name: cfg.Name, Client: cfg.Client, Label: peers.Label(cfg.Cluster), Credentials: credentials, Speaks: cfg.Env.Speaks,
-		Tasks: n.tasks, Caches: n.caches, Store: n.store, Ends: n.ends, Now: n.clock.Uptime, Log: n.log, Dial: cfg.Env.Dial, Observe: observeRequest,
-		Serve:     func(c *wire.Conn, r wire.Request) { n.server.Serve(c, r) },
-		Connected: n.onConnected,
-		Failed:    func(p *peers.Peer, err error) { n.members.OnDialFailed(p, err) },
-	})
-	n.shared.OnItsWay = n.peers.OnItsWay
-	n.contents = contents.New(contents.Config{
-		Peers: n.peers, Slots: n.slots, Store: n.store, Caches: n.caches, Now: n.clock.Uptime, Log: n.log, Go: n.tasks.Go,
-	})
-	seeks := len(cfg.Join) > 0 || cfg.Discover != nil
-	folder, run := lifecycle.NextRun(n.folder)
-	n.members = members.New(members.Config{
-		ID: n.id, Name: cfg.Name, Zone: cfg.Zone, Speaks: cfg.Env.Speaks, Settings: roster.Settings{Backups: cfg.Backups, Fence: cfg.Fence, MaxValue: cfg.MaxValue, Failover: cfg.Failover},
-		NearTTL: cfg.NearTTL, Patience: max(cfg.Patience, 0), Seeks: seeks, Client: cfg.Client, Folder: folder, Run: run,
-		Log: n.log, Tasks: n.tasks, Alarm: n.alarm, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		Rings: cmp.Or(cfg.Env.Rings, new(ring.Recent)), Slots: n.slots, Peers: n.peers, Ends: n.ends,
-		Joined: n.events.joined, Departed: n.events.departed, Stall: cfg.Env.Stall, SwitchTakes: cfg.Env.SwitchTakes,
-		OnEffects: func(e *roster.Effects) time.Duration { return n.lifecycle.Restarts.OnEffects(e) },
-		OnTick:    func() { n.lifecycle.Restarts.OnTick() },
-		OnJoined:  func(rec *roster.Record) { n.lifecycle.Restarts.OnJoined(rec) },
-	})
-	n.lifecycle = lifecycle.New(lifecycle.Config{
-		ID: n.id, Name: cfg.Name, Fence: cfg.Fence, MinMembers: cfg.MinMembers, JoinWait: cfg.JoinWait, Seeks: seeks, Client: cfg.Client,
-		Folder: n.folder, DataWait: cfg.DataWait, DataTrust: cfg.DataTrust, Waits: n.reportWait, Stall: cfg.Env.Stall,
-		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches, Ends: n.ends,
-		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members,
-	})
-	following := client.Config{
-		ID: n.id, JoinWait: cfg.JoinWait, MinMembers: cfg.MinMembers, Stall: cfg.Env.Stall,
-		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Caches: n.caches, Peers: n.peers, Members: n.members,
-	}
-	n.clients = client.NewClients(following)
-	if cfg.Client {
-		n.follower = client.NewFollower(following)
-	}
-	n.memory = memory.Reader{
-		NearTTL: cfg.NearTTL, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Slots: n.slots, Members: n.members,
-	}
-	n.Gate = &gate.Gate{
-		Fence: cfg.Fence, OwnMaxValue: cfg.MaxValue, RequestTimeout: cfg.RequestTimeout, Authority: n.authority, Clock: n.clock,
-		Members: n.members, Tasks: n.tasks,
-	}
-	n.callbacks = &callback.Runner{Observer: cfg.Observer, Log: n.log, Tasks: n.tasks}
-	n.HotKeys = &hotkeys.Counter{Clock: n.clock}
-	n.Asks = &asks.Services{
-		HandleTimeout: cfg.HandleTimeout, Name: cfg.Name, Callbacks: n.callbacks, Gate: n.Gate, Log: n.log, Members: n.members,
-	}
-	n.server = server.New(server.Config{
-		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
-		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
-		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
-		CheckValue: n.Gate.CheckValue, Ask: n.Asks.OnAsk, Service: n.onService, Observe: observeServe,
-		DeleteAgain: func(ref cache.Ref, only protocol.Condition) { n.calls.DeleteAgain(ref, only) },
-	})
-}
-
-// connectCallers makes the layers of the application's calls, from the bottom to the top.
-func (n *Node) connectCallers() {
-	cfg := &n.cfg
-	n.calls = calls.New(calls.Config{
-		Errors: cfg.Errors, ExtendsNear: cfg.ExtendsNear, Budget: cfg.Memory, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
-		Authority: n.authority, Caches: n.caches, Callbacks: n.callbacks, Clock: n.clock, Follower: n.follower, Gate: n.Gate,
-		HotKeys: n.HotKeys, ID: n.id, Log: n.log, Members: n.members, Memory: &n.memory, Server: n.server, Slots: n.slots, Store: n.store,
-		Tasks: n.tasks,
-	})
-	n.Listings = listing.New(listing.Config{
-		Name: cfg.Name, Asks: n.Asks, Authority: n.authority, Caches: n.caches, Callbacks: n.callbacks, Clock: n.clock, Gate: n.Gate, ID: n.id,
-		Log: n.log, Members: n.members, Peers: n.peers, Server: n.server, Slots: n.slots, Store: n.store,
-	})
-	n.loads = loading.New(loading.Config{
-		Errors: cfg.Errors, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Log: n.log, Peers: n.peers,
-		Server: n.server, Slots: n.slots, Tasks: n.tasks,
-	})
-	n.remover = removal.New(removal.Config{
-		Client: cfg.Client, Errors: cfg.Errors, Fence: cfg.Fence, HandleTimeout: cfg.HandleTimeout, Authority: n.authority, Caches: n.caches,
-		Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Follower: n.follower, Gate: n.Gate, Lifecycle: n.lifecycle,
-		Listings: n.Listings, Log: n.log, Members: n.members, Slots: n.slots, Store: n.store, Tasks: n.tasks, Asks: n.Asks,
-	})
-	n.permits = permits.New(permits.Config{
-		Authority: n.authority, Caches: n.caches, Gate: n.Gate, ID: n.id, Members: n.members, Tasks: n.tasks, Asks: n.Asks,
-	})
-	n.waits = waiting.New(waiting.Config{
-		RequestTimeout: cfg.RequestTimeout, Calls: n.calls, Clock: n.clock, Gate: n.Gate, ID: n.id, Members: n.members, Peers: n.peers,
-		Server: n.server, Tasks: n.tasks, Topics: &n.topics,
-	})
-	n.Typed = &typedcache.Parts{
-		Errors: cfg.Errors, NearTTL: cfg.NearTTL, Observer: cfg.Observer, RequestTimeout: cfg.RequestTimeout, Authority: n.authority,
-		Caches: n.caches, Callbacks: n.callbacks, Calls: n.calls, Clock: n.clock, Errands: &n.errands, Follower: n.follower, Gate: n.Gate,
-		ID: n.id, Listings: n.Listings, Loads: n.loads, Log: n.log, Members: n.members, Memory: &n.memory, Permits: n.permits,
-		Remover: n.remover, Store: n.store, Tasks: n.tasks, Waits: n.waits, WantsKeys: n.wantsKeys,
-	}
-}
-
 // Name returns the node's name.
 func (n *Node) Name() string { return n.cfg.Name }
 
@@ -284,19 +166,3 @@ func (n *Node) GossipAddr() string { return n.members.Self().Gossip }
 
 // PeerAddr returns the address that the node listens on for other nodes. A client has none.
 func (n *Node) PeerAddr() string { return n.members.Self().Peer }
-
-// observeRequest is observe for a request to a peer. It returns the trace to send with it.
-func (n *Node) observeRequest(ctx context.Context, p *peers.Peer, kind wire.Kind) (_ context.Context, trace string, end func(error)) {
-	s := callback.Step{Kind: callback.StepRequest, Name: codec.KindName(kind), Peer: p.Name}
-	return n.cfg.Observer(ctx, s)
-}
-
-// observeServe is observe for the request of another member.
-func (n *Node) observeServe(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error)) {
-	s := callback.Step{Kind: callback.StepServe, Name: codec.KindName(kind), Trace: trace}
-	if p := n.peers.Get(from); p != nil {
-		s.Peer = p.Name
-	}
-	ctx, _, end := n.cfg.Observer(n.tasks.Context(), s)
-	return ctx, callback.Ending(end).With
-}

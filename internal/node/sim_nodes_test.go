@@ -24,12 +24,12 @@ type replica struct {
 // nodeRun is a node from its start to its end.
 type nodeRun struct {
 	*harness.SimNode
-	loading *cluster.Cache[[]byte] // it has a loader
-	fresh          *cluster.Cache[[]byte] // its values are refreshed
-	deleting       *cluster.Cache[[]byte] // it keeps deletions
-	patient        *cluster.Cache[[]byte] // it has a WriteTimeout
-	counts         *cluster.Cache[int64]
-	watchers       []*watcher
+	loading  *cluster.Cache[[]byte] // it has a loader
+	fresh    *cluster.Cache[[]byte] // its values are refreshed
+	deleting *cluster.Cache[[]byte] // it keeps deletions
+	patient  *cluster.Cache[[]byte] // it has a WriteTimeout
+	counts   *cluster.Cache[int64]
+	watchers []*watcher
 	storyCaches
 
 	// faultSim.stateMu guards what follows.

@@ -152,7 +152,7 @@ func TestSimFrozenNodeSharesNoLoad(t *testing.T) {
 		late := s.Join("late")
 		s.Settled()
 		keys := s.OwnedBy(late, "loaded", 2)
-		loadingCluster := func(n *harness.SimNode, load func(context.Context, string) ([]byte, error)) *cluster.Cache[[]byte] {
+		loading := func(n *harness.SimNode, load func(context.Context, string) ([]byte, error)) *cluster.Cache[[]byte] {
 			c, err := cluster.NewCache(n.Node, "loaded", cluster.Options[[]byte]{Load: load})
 			if err != nil {
 				t.Fatal(err)

@@ -30,7 +30,7 @@ type Services struct {
 	Members   *members.Members
 
 	handled sync.Map                // by service: the *handler made by Handle
-	atOnce  map[string]QuickHandler // by service
+	atOnce  map[string]quickHandler // by service
 }
 
 // Handle is documented at cluster.Node.Handle.
@@ -38,13 +38,13 @@ func (s *Services) Handle(service string, f func(ctx context.Context, request st
 	s.handled.Store(strings.Clone(service), &handler{f: f, running: make(chan struct{}, callback.MaxLoaders)})
 }
 
-// QuickHandler serves a request on the connection's reader, so it must not wait. If it returns nil, it calls done once.
-type QuickHandler func(request string, done func([]byte, error)) error
+// quickHandler serves a request on the connection's reader, so it must not wait. If it returns nil, it calls done once.
+type quickHandler func(request string, done func([]byte, error)) error
 
-// HandleAtOnce is Handle for a QuickHandler. Call it before the node listens.
-func (s *Services) HandleAtOnce(service string, f QuickHandler) {
+// HandleAtOnce is Handle for a quickHandler. Call it before the node listens.
+func (s *Services) HandleAtOnce(service string, f quickHandler) {
 	if s.atOnce == nil {
-		s.atOnce = make(map[string]QuickHandler)
+		s.atOnce = make(map[string]quickHandler)
 	}
 	s.atOnce[service] = f
 }

@@ -30,10 +30,10 @@ type Op struct {
 	Hash         uint64
 	Want         codec.Want    // of a read
 	past         retry.Past    // of its attempts
-	Claims       bool          // it is a Set with IfAbsent that reads first, see call_hang.go
+	Claims       bool          // it is a Set with IfAbsent that reads first, see hang.go
 	WriteTimeout time.Duration // of a write: Options.WriteTimeout; of a read: see ReadWithin
 	begun        time.Duration // when its time has begun
-	ends         time.Duration // when the value of a bounded write ends (life.go)
+	ends         time.Duration // when the value of a bounded write ends (typedcache/life.go)
 	Followed     time.Duration // how long a read has waited for others, see ReadWithOthers
 }
 

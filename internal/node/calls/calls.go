@@ -67,7 +67,7 @@ type Engine struct {
 	many    sync.Pool // of *ManyRead
 	locals  sync.Pool // of server.LocalCall
 	batches sync.Pool // of *batch
-	flights Flights
+	flights flights
 }
 
 // New returns an engine.

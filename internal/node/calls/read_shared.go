@@ -24,8 +24,8 @@ const (
 	followShare = 10
 )
 
-// Flights has the reads that are on their way to an owner. If two keys need the same place, the later one is not shared.
-type Flights [256]flight
+// flights has the reads that are on their way to an owner. If two keys need the same place, the later one is not shared.
+type flights [256]flight
 
 type flight struct {
 	mu      sync.Mutex // guards what follows; no other lock is taken under it
@@ -50,7 +50,7 @@ type landing struct {
 // Brought reports whether these are the bytes of the answer. l may be nil.
 func (l *landing) Brought(value []byte) bool { return l != nil && bytes.Equal(l.found.Value, value) }
 
-func (all *Flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
+func (all *flights) placeOf(hash uint64) *flight { return &all[hash%uint64(len(all))] }
 
 // lead lets other readers follow a read that has not been sent yet. If it returns true, land must follow.
 func (fl *flight) lead(ref cache.Ref, now time.Duration) bool {

@@ -10,7 +10,7 @@ import (
 
 // Each node evicts by itself, and a full node drops copies that it is sent. So a slot can have all its
 // backups while some of its entries have one copy only. A node that may lack copies compares its number of
-// keys in each slot with those of the slot's other holders: see copies_compare.go.
+// keys in each slot with those of the slot's other holders: see audit_compare.go.
 
 const (
 	// The pause after an audit is auditPauses times as long as its work took, up to maxAuditPause.

@@ -15,7 +15,7 @@ type Loader struct {
 	Timeout time.Duration
 	Running chan struct{} // limits how many run at the same time
 
-	// Marks says of some keys whether they are being changed (turn_marked.go). It is nil without Options.ChangeTimeout.
+	// Marks says of some keys whether they are being changed (marked.go). It is nil without Options.ChangeTimeout.
 	Marks func(ctx context.Context, hashes ...uint64) []error
 
 	BatchSize    int                                   // how many values one run may refresh

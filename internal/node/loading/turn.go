@@ -53,7 +53,7 @@ type Turn struct {
 
 	Completes bool // it is to replace an incomplete value
 
-	// See turn_marked.go. The first two are set before done is closed.
+	// See marked.go. The first two are set before done is closed.
 	private *Turn   // the query that has its result instead
 	by      *caller // who has started it; only with private
 	begun   bool    // it is a private query that takes no further callers

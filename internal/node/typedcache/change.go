@@ -12,7 +12,7 @@ import (
 
 // Change keeps a cache from being behind its source, also if the process dies just after its commit. It marks the
 // keys (change_marks.go), deletes them, commits, and removes the marks. A load gets its lease, reads the key's
-// marks, and only then queries (turn_marked.go). So a load is in one of three cases:
+// marks, and only then queries (loading/marked.go). So a load is in one of three cases:
 //
 //   - It has read the marks before the mark was there. Then its lease is older than the Delete, which voids it.
 //   - It has seen the mark. Then its result is not stored, and goes only to callers that came before its query.

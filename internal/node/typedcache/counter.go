@@ -11,7 +11,7 @@ import (
 
 // Add is documented at cluster.Add.
 func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V, opts ...SetOption) (V, error) {
-	if _, ok := c.codec.(JsonCodec[V]); !ok {
+	if _, ok := c.codec.(JSONCodec[V]); !ok {
 		return 0, c.unsent(errors.New("cluster: Add needs a cache without a Codec"))
 	}
 	if err := noCondition(opts); err != nil {

@@ -49,7 +49,7 @@ type update[V any] struct {
 	attempts  int           // that have failed
 	took      time.Duration // the last run of f
 	until     time.Duration // a read that has timed out is repeated until then; see Options.WriteTimeout
-	marked    bool          // the last read was a private query, see turn_marked.go
+	marked    bool          // the last read was a private query, see loading/marked.go
 }
 
 // run makes attempts until one ends the call.
