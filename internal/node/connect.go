@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -13,7 +14,10 @@ import (
 	"github.com/peercache/peercache/internal/node/client"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/contents"
+	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/ends"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/hotkeys"
 	"github.com/peercache/peercache/internal/node/lifecycle"
 	"github.com/peercache/peercache/internal/node/listing"
@@ -22,16 +26,76 @@ import (
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/permits"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/removal"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/node/waiting"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/internal/wire"
 )
+
+// Limits and times of the protocol.
+const (
+	maxParked = 1024
+	maxQueued = 1024
+	maxLeases = 1 << 15 // of one slot
+	// leaseShare is for how many bytes of Memory one near copy may be lent: the
+	// records of all leases take an eighth more than Memory at most.
+	leaseShare = 8 * leaseBytes
+	leaseBytes = 256
+	syncBytes  = 64 << 10
+	tombstone  = protocol.MaxKeep
+	resend     = 250 * time.Millisecond
+)
+
+// newNode makes the parts of a node. It opens no port.
+func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
+	id, credentials, err := members.NewIdentity(cfg.Secret, cfg.OldSecrets)
+	if err != nil {
+		return nil, err
+	}
+	if cfg.Env.Stall == nil {
+		cfg.Env.Stall = func() {}
+	}
+	n := &Node{
+		id: id, cfg: cfg, folder: folder, log: quietlog.New(cfg.Logger, 10, quietlog.Peer),
+		tasks: tasks.New(), alarm: tasks.NewAlarm(), clock: hlc.New(uint64(id)), events: newEvents(),
+		joined: make(chan struct{}), hasLeft: make(chan struct{}), done: make(chan struct{}),
+	}
+	gate.WarnOfUnit(n.log, "Config.NearTTL", cfg.NearTTL)
+	gate.WarnOfUnit(n.log, "Config.RequestTimeout", cfg.RequestTimeout)
+	gate.WarnOfUnit(n.log, "Config.Patience", cfg.Patience)
+	gate.WarnOfUnit(n.log, "Config.JoinWait", cfg.JoinWait)
+	warnOfMemory(n.log, &cfg)
+	if cfg.Env.Wall != nil {
+		n.clock.Wall = cfg.Env.Wall
+	}
+	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake, ByLoader: protocol.ByLoader})
+	if err != nil {
+		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)
+	}
+	n.caches = registry.New(n.id, n.clock, n.store)
+	n.ends = ends.NewTable(n.clock, n.store, n.caches.Name)
+	n.shared = &protocol.Shared{
+		Self: n.id, Memory: n.store, Generations: n.caches, Clock: n.clock, Readers: &n.leases,
+		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases, Extensions: &n.leases.Extensions,
+		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / calls.WriteShare),
+		SyncBytes: syncBytes, Tombstone: tombstone, Resend: resend, Fenced: cfg.Fence > 0, Revoked: n.revoked.Add,
+		Admits: n.store.Admits, MarksLoads: true, Ends: n.ends,
+	}
+	if cfg.Client {
+		n.shared.Generations = ownersDecide{n.caches}
+	}
+	n.connectParts(credentials)
+	n.connectCallers()
+	return n, nil
+}
 
 // connectParts makes the parts that talk to each other. A part reports to a later one only through
 // the functions that it gets here.

@@ -19,7 +19,7 @@ import (
 	"github.com/peercache/peercache/internal/node/members"
 )
 
-// Services are those of one node. All methods may be called from any goroutine.
+// Services is the table of one node. All methods may be called from any goroutine.
 type Services struct {
 	HandleTimeout time.Duration
 	Name          string

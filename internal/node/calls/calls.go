@@ -4,7 +4,7 @@
 // It may call gate, callback and hotkeys, the parts that answer at this node (memory, slots, server), and the peers. In the order of a call:
 //
 //   - read.go, many.go and write.go begin and conclude it.
-//   - call.go counts it as waiting, and has the loop of package gate repeat its attempts.
+//   - calls.go counts it as waiting, and has the loop of package gate repeat its attempts.
 //   - attempt.go routes, begins and finishes one attempt. here.go does that at this node.
 //   - hedge.go also asks a backup if the owner is slow.
 //   - batch.go makes the first attempts of many calls together.
@@ -13,6 +13,10 @@
 package calls
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -29,17 +33,19 @@ import (
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/memory"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/retry"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/wire"
 )
 
 // Config is what the package needs of the node. cluster.Config explains the settings.
 type Config struct {
 	Errors         failure.ErrorTypes
 	ExtendsNear    bool
-	Budget         int64
+	Budget         int64 // Config.Memory
 	NearTTL        time.Duration
 	RequestTimeout time.Duration
 
@@ -75,4 +81,162 @@ func New(cfg Config) *Engine {
 	e := &Engine{Config: cfg}
 	e.locals.New = func() any { return make(server.LocalCall, 1) }
 	return e
+}
+
+// A call is passed as three parts: o says which key, w is the write, and a gets the answer. A read has no w,
+// and so takes less stack. In w, the fields Call, Op, Ref and Deadline are left to the engine.
+
+// Op is a call on one key, from the application until it is answered.
+type Op struct {
+	Kind         wire.Kind // codec.KindGet, or that of a write
+	Namespace    *registry.Namespace
+	Key          string
+	Hash         uint64
+	Want         codec.Want    // of a read
+	past         retry.Past    // of its attempts
+	Claims       bool          // it is a Set with IfAbsent that reads first, see hang.go
+	WriteTimeout time.Duration // of a write: Options.WriteTimeout; of a read: see ReadWithin
+	begun        time.Duration // when its time has begun
+	ends         time.Duration // when the value of a bounded write ends (typedcache/life.go)
+	Followed     time.Duration // how long a read has waited for others, see ReadWithOthers
+}
+
+// Reading returns the read of a key.
+func Reading(ns *registry.Namespace, hash uint64, key string, want codec.Want) *Op {
+	return &Op{Kind: codec.KindGet, Namespace: ns, Key: key, Hash: hash, Want: want}
+}
+
+// Deleting returns the Delete of a key.
+func Deleting(ns *registry.Namespace, hash uint64, key string, writeTimeout time.Duration) Op {
+	return Op{Kind: codec.KindDelete, Namespace: ns, Key: key, Hash: hash, WriteTimeout: writeTimeout}
+}
+
+func (o *Op) Ref() cache.Ref {
+	return cache.Ref{Hash: o.Hash, Cache: o.Namespace.Number, Key: o.Key}
+}
+
+// waiting returns the count that the call is part of while it waits.
+func (o *Op) waiting() *registry.Waiting {
+	switch {
+	case o.WriteTimeout == 0:
+		return o.Namespace.Waiting
+	case o.Kind == codec.KindGet:
+		return &o.Namespace.Patient
+	}
+	return &o.Namespace.Lasting
+}
+
+// SendToOwner brings a call to its key's owner, and returns the member that has answered.
+func (e *Engine) SendToOwner(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer) (*members.Holder, error) {
+	waiting := o.waiting()
+	if !waiting.Enter() {
+		return nil, failure.ErrCrowded
+	}
+	defer waiting.Leave()
+	return e.sendCounted(ctx, o, w, a)
+}
+
+// sendCounted is SendToOwner for a call that is already counted as waiting.
+func (e *Engine) sendCounted(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer) (*members.Holder, error) {
+	if w == nil {
+		e.HotKeys.NoteRead(o.Namespace.Name, o.Key)
+	}
+	when := e.Gate.TimingFromNow(ctx, o.WriteTimeout)
+	o.begun = when.Now - o.Followed
+	if o.Followed > 0 {
+		when.Deadline = min(when.Deadline, o.begun+e.RequestTimeout)
+		o.Followed = 0
+	}
+	var t attempt
+	err := e.attemptUntilAnswered(ctx, o, w, a, &t, when)
+	return t.owner, err
+}
+
+// attemptUntilAnswered makes the attempts of a call, each at the owner that the table names by then.
+// It returns the caller's error. A batch may have begun the first attempt in t.
+func (e *Engine) attemptUntilAnswered(ctx context.Context, o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, when gate.Timing) error {
+	heldBack, unknown := false, false // says the owner's last answer
+	gaveUp := e.Gate.Repeat(ctx, when, &o.past, func(when gate.Timing) gate.Outcome {
+		if t.inBatch {
+			t.inBatch = false
+			e.finish(ctx, o, a, t, when.Deadline)
+		} else {
+			e.makeAttempt(ctx, o, w, a, t, when)
+		}
+		if w == nil {
+			acceptMissOfNewKey(ctx, a)
+		}
+		if t.err == nil && a.Status != protocol.NotExecuted {
+			unknown = a.Status == protocol.Unknown
+		}
+		if t.err == nil || ctx.Err() == nil {
+			heldBack = a.HeldBack
+		}
+		return e.outcomeOf(o, w, a, t, when.Deadline)
+	})
+	if t.barred {
+		return t.err
+	}
+	if gaveUp == nil && t.err == nil {
+		return e.AnswerError(a)
+	}
+	*a = protocol.Answer{}
+	if gaveUp == nil {
+		gaveUp = e.Gate.Interrupted(ctx)
+	}
+	timedOut := errors.Is(cmp.Or(gaveUp, t.err), context.DeadlineExceeded)
+	switch {
+	case errors.Is(t.err, wire.ErrBroken) && e.Gate.Shut.Load(): // a member that hears the goodbye closes the connection
+		return failure.ErrClosed
+	case timedOut && e.Members.InMinority():
+		return fmt.Errorf("%w: %w", failure.ErrMinority, failure.ErrTimeout)
+	case timedOut && unknown:
+		return ErrHoldersTimeout
+	case gaveUp == nil, errors.Is(gaveUp, failure.ErrTimeout) && errors.Is(t.err, wire.ErrOverloaded):
+		return failure.CallError(t.err, t.owner.Name)
+	case errors.Is(gaveUp, failure.ErrClosed):
+		return failure.ErrClosed
+	case heldBack && errors.Is(gaveUp, context.DeadlineExceeded):
+		return errHeldBack
+	}
+	return unanswered(t.owner, gaveUp)
+}
+
+// outcomeOf describes a finished attempt for retry.Attempt.Again.
+func (e *Engine) outcomeOf(o *Op, w *protocol.WriteCall, a *protocol.Answer, t *attempt, deadline time.Duration) gate.Outcome {
+	x := retry.Attempt{
+		Call:    o.repetition(w),
+		Lasting: o.WriteTimeout > 0,
+		Remote:  t.isRemote(),
+		Err:     t.err,
+		Status:  a.Status,
+		Exists:  a.Exists,
+	}
+	if x.Lasting {
+		x.TimeLeft = deadline-e.Clock.Uptime() > gate.LastRetry+slots.Margin(o.WriteTimeout)
+	}
+	return gate.Outcome{Attempt: x, View: t.view}
+}
+
+// needsAnother reports whether a finished attempt of a read would be repeated.
+func (e *Engine) needsAnother(o *Op, a *protocol.Answer, t *attempt) bool {
+	again, _ := e.outcomeOf(o, nil, a, t, 0).Again()
+	return again
+}
+
+// repetition says what a second execution of the call would do.
+func (o *Op) repetition(w *protocol.WriteCall) retry.Call {
+	switch {
+	case w == nil && o.Want.Load:
+		return retry.Load
+	case w == nil:
+		return retry.Read
+	case o.Kind == codec.KindDelete && w.If.Kind == protocol.Always:
+		return retry.Delete
+	case w.Stamp.Version != 0:
+		return retry.Stamped
+	case w.If.Read.Entry != 0:
+		return retry.Replacement
+	}
+	return retry.Write
 }

@@ -22,7 +22,7 @@ import (
 // WriteOp is a call that writes a key.
 type WriteOp struct {
 	Op
-	Write  protocol.WriteCall // see call.go
+	Write  protocol.WriteCall // see calls.go
 	Answer protocol.Answer    // of the key's owner
 }
 

@@ -3,17 +3,24 @@
 package gate
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/authority"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// Gate is that of one node. All methods may be called from any goroutine.
+// Gate checks and paces the calls of one node. All methods may be called from any goroutine.
 type Gate struct {
 	Fence          int
 	OwnMaxValue    int
@@ -26,4 +33,87 @@ type Gate struct {
 
 	Shut   atomic.Bool // calls are refused
 	timers sync.Pool   // of *time.Timer, stopped
+}
+
+// MaxKey is the length of the longest key.
+const MaxKey = codec.MaxKey
+
+// Check returns an error for a call that cannot be made.
+func (g *Gate) Check(ctx context.Context, keys ...string) error {
+	if g.Shut.Load() {
+		return failure.ErrClosed
+	}
+	for _, key := range keys {
+		if key == "" {
+			return errors.New("cluster: the key is empty")
+		}
+		if len(key) > MaxKey {
+			return failure.TooLarge("a key", len(key), MaxKey)
+		}
+	}
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("%w: %w", failure.ErrUnavailable, err)
+	}
+	return nil
+}
+
+// MaxValue is documented at cluster.Node.MaxValue.
+func (g *Gate) MaxValue() int { return min(g.OwnMaxValue, g.Members.View().MaxValue) }
+
+// CheckValue refuses a value that not all members keep.
+func (g *Gate) CheckValue(size int) error {
+	if longest := g.MaxValue(); size > longest {
+		return fmt.Errorf("%w (Config.MaxValue, or the flag -max-value)", failure.TooLarge("a value", size, longest))
+	}
+	return nil
+}
+
+func CheckName(length int) error {
+	if length == 0 {
+		return errors.New("cluster: the name of a cache is empty")
+	}
+	if length > codec.MaxCacheName {
+		return failure.TooLarge("a cache's name", length, codec.MaxCacheName)
+	}
+	return nil
+}
+
+// MaxTTL is practically forever. Adding it to a time does not overflow.
+const MaxTTL = 100 * 365 * 24 * time.Hour
+
+// QuorumError says why this node lacks its quorum.
+func (g *Gate) QuorumError() error {
+	if g.Fence > 0 {
+		return failure.ErrFenced
+	}
+	return failure.ErrMinority
+}
+
+// AwaitQuorum returns an error if the node lacks its quorum. After a pause it first waits for that, as long as a call may.
+func (g *Gate) AwaitQuorum(ctx context.Context) error {
+	ctx, cancel := requestctx.WithTimeout(ctx, g.Timeout(ctx))
+	defer cancel()
+	for g.Authority.LacksQuorum() {
+		if g.Authority.FencedOff() || ctx.Err() != nil || g.Tasks.Context().Err() != nil {
+			return g.QuorumError()
+		}
+		g.Await(ctx, g.Members.View(), FirstRetry)
+	}
+	return nil
+}
+
+// LacksUnit reports whether a duration looks like a number of seconds or milliseconds that was
+// written without a unit, and so counts as nanoseconds. That is so for anything below a millisecond.
+// Longer times are whole hours, like 2592000 for 30 days, and do not come out as whole milliseconds.
+func LacksUnit(d time.Duration) bool {
+	return d > 0 && (d < time.Millisecond || d < time.Second && d%3600 == 0 && d%time.Millisecond != 0)
+}
+
+// WarnOfUnit logs a warning if the duration of a setting seems to lack its unit. attrs are added to
+// the line.
+func WarnOfUnit(log *slog.Logger, setting string, d time.Duration, attrs ...any) {
+	if LacksUnit(d) {
+		log.Warn("cluster: "+setting+" is very short: a time.Duration counts nanoseconds, so multiply the number by a unit, like time.Second",
+			append([]any{"duration", d, "nanoseconds", int64(d)}, attrs...)...)
+	}
 }

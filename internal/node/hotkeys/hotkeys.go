@@ -13,7 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/hlc"
 )
 
-// Counter does that for one node. All methods may be called from any goroutine.
+// Counter counts the reads of one node. All methods may be called from any goroutine.
 type Counter struct {
 	Clock *hlc.Clock
 

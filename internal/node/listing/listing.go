@@ -4,12 +4,21 @@
 package listing
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"log/slog"
+	"strings"
+	"time"
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/asks"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/callback"
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/members"
@@ -52,4 +61,46 @@ func New(cfg Config) *Lister {
 	cfg.Asks.Handle(tallyCopiesService, ls.onTallyCopies)
 	cfg.Asks.Handle(slotKeysService, ls.onSlotKeys)
 	return ls
+}
+
+// defaultPageKeys is the count of a KeysPage that names none.
+const defaultPageKeys = 1000
+
+// Page is KeysPage. With a filter it is a page of KeysWithTag. timeout counts if it is longer than RequestTimeout.
+func (ls *Lister) Page(ctx context.Context, ns *registry.Namespace, cursor uint64, count int, filter *codec.TagFilter, timeout time.Duration) (keys []string, next uint64, err error) {
+	l := listing{lister: ls, namespace: ns, filter: filter, count: min(cmp.Or(count, defaultPageKeys), codec.MaxPageKeys), timeout: timeout}
+	ctx, end := ls.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(l.kind()), ns.Name)
+	l.page.Next = codec.Position(cursor)
+	switch {
+	case l.page.Next >= codec.EndPosition:
+		err = fmt.Errorf("cluster: the cursor is %d: it must be 0 or come from KeysPage, which returns none from 2^48 on", cursor)
+	case count < 0:
+		err = fmt.Errorf("cluster: the count of keys is %d: it must not be negative", count)
+	default:
+		err = l.fill(ctx)
+	}
+	end.With(err)
+	if err != nil {
+		return nil, cursor, FailedListing(ctx, ns, err)
+	}
+	keys = make([]string, len(l.page.Keys))
+	for i, k := range l.page.Keys {
+		keys[i] = strings.Clone(k.Key) // it would keep an entry or a whole answer in memory
+	}
+	return keys, uint64(l.page.Next % codec.EndPosition), nil
+}
+
+// PageFrom is page for the node's own work, so it is not observed or counted.
+func (ls *Lister) PageFrom(ctx context.Context, ns *registry.Namespace, from codec.Position, filter *codec.TagFilter) (codec.KeyPage, error) {
+	l := listing{lister: ls, namespace: ns, filter: filter, count: defaultPageKeys, page: codec.KeyPage{Next: from}}
+	err := l.fill(ctx)
+	return l.page, err
+}
+
+// FailedListing counts the error of a listing, if there is one, and returns it.
+func FailedListing(ctx context.Context, ns *registry.Namespace, err error) error {
+	if err != nil && !errors.Is(err, context.Canceled) && !failure.IsRetried(ctx, err) {
+		calls.CountFailedRead(ns, err)
+	}
+	return err
 }

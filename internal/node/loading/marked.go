@@ -22,6 +22,9 @@ import (
 // Such a private query is a turn without a lease. A node runs one for a key at a time, and the callers that
 // arrive meanwhile share the next one. So no caller gets the result of a query that began before its call.
 
+// ErrMarked is what Loader.Marks says of a key that has a mark.
+var ErrMarked = errors.New("cluster: the key is being changed")
+
 // MarkedBasis is that of the result of a private query. No owner accepts a write that depends on it.
 var MarkedBasis = protocol.Basis{Taken: math.MaxUint64 - 1}
 

@@ -3,7 +3,12 @@
 package removal
 
 import (
+	"context"
+	"errors"
 	"log/slog"
+	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -19,8 +24,10 @@ import (
 	"github.com/peercache/peercache/internal/node/listing"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // Config is what the package needs of the node. cluster.Config explains the settings.
@@ -47,7 +54,7 @@ type Config struct {
 	Asks      *asks.Services
 }
 
-// Remover does that for one node. All methods may be called from any goroutine.
+// Remover makes the clears and retries of one node. All methods may be called from any goroutine.
 type Remover struct {
 	Config
 	removals removalQueue // of keys, and of clears that the protocol goes on with
@@ -60,4 +67,116 @@ func New(cfg Config) *Remover {
 	rm.sweeps.serial = true
 	cfg.Asks.Handle(endLoadsService, rm.onEndLoads)
 	return rm
+}
+
+// In a cache with a loader, a Delete says that the source has changed. If it fails, the old value would be
+// served until its TTL. So the node goes on with it in the background, and with a Clear or InvalidateTags too.
+//
+// Sending the call again would remove what was set since, and would start KeepDeleted anew. Instead the node
+// reads the key, and removes what it has read if that is outdated: older than the failed call, or stored
+// by a loader, which may have read the source before that call.
+//
+// Only its version tells when a value was stored, and versions may be ahead of the clock. In doubt the
+// node removes the value, because that is only a miss.
+
+// Outdated says which entries a failed call was to remove, and how.
+type Outdated struct {
+	upTo         uint64 // no value from before that call has a higher version
+	Refreshes    bool   // the cache has Options.Fresh
+	KeepsDeleted bool   // it has Options.KeepDeleted
+	KeepsMisses  bool   // it has Options.NegativeTTL
+}
+
+// Start is when a call has begun that removes entries.
+type Start struct {
+	what   Outdated  // without upTo
+	wall   time.Time // zero: the cache has no loader
+	uptime time.Duration
+	seen   uint64 // the newest version that the node knew
+}
+
+// BeginRemoval notes the start of a call in a cache with a loader. what has the cache's options.
+func (rm *Remover) BeginRemoval(what Outdated) Start {
+	return Start{what: what, wall: rm.Clock.Wall(), uptime: rm.Clock.Uptime(), seen: rm.Clock.Now()}
+}
+
+// goesOnAfter reports whether the node goes on with a call that has ended like this.
+func (rm *Remover) goesOnAfter(start Start, err error) bool {
+	if err == nil || start.wall.IsZero() || errors.Is(err, calls.ErrUncounted) {
+		return false
+	}
+	_, partial := rm.Errors.AsPartial(err)
+	return partial || errors.Is(err, failure.ErrUnavailable) || errors.Is(err, failure.ErrOverloaded) || errors.Is(err, context.Canceled)
+}
+
+// outdatedBy describes a failed call, before it returns. The middle of the call leaves most room for clocks
+// that differ. Versions count whole milliseconds, so a call that has failed at once waits for the next one.
+func (rm *Remover) outdatedBy(start Start) Outdated {
+	half := (rm.Clock.Uptime() - start.uptime) / 2
+	if !rm.Authority.FencedOff() { // otherwise the caller cannot write, and must hear that at once
+		time.Sleep(time.Millisecond - half)
+	}
+	what := start.what
+	what.upTo = max(start.seen, rm.Clock.Latest(start.wall.Add(half), rm.leadOfDepartures()))
+	return what
+}
+
+// leadOfDepartures returns how far a departure moves the versions ahead. This node may not have heard of the last one.
+func (rm *Remover) leadOfDepartures() time.Duration {
+	announces := func(r roster.Record) bool { return r.Fence > 1 }
+	if rm.Fence > 1 || slices.ContainsFunc(rm.Members.View().Records(), announces) { // a client has no Fence of its own
+		return authority.Headroom
+	}
+	return 0
+}
+
+// GoOnDeleting queues the keys of a Delete, if that has failed. An error does not say which keys are
+// unconfirmed, so all are queued.
+func (rm *Remover) GoOnDeleting(start Start, of *registry.Namespace, err error, keys ...string) {
+	if !rm.goesOnAfter(start, err) {
+		return
+	}
+	ns, err := rm.Caches.Add([]byte(of.Name))
+	if err != nil {
+		rm.dropRemoval(of, err)
+		return
+	}
+	what := rm.outdatedBy(start)
+	for _, key := range keys {
+		key := strings.Clone(key)
+		rm.removals.add(rm, removalTarget{namespace: ns, key: key}, start.uptime, func(ctx context.Context) error {
+			return rm.removeOutdated(ctx, ns, key, what)
+		})
+	}
+}
+
+// maxRemovalRaces is how often removeOutdated reads a key that keeps changing.
+const maxRemovalRaces = 4
+
+// removeOutdated returns nil once a key has no outdated value, and no load in flight can store one. That
+// is why it deletes a key without a value too.
+func (rm *Remover) removeOutdated(ctx context.Context, ns *registry.Namespace, key string, what Outdated) (err error) {
+	hash := ns.Hasher.Hash(key)
+	for range maxRemovalRaces {
+		var f calls.Found
+		if _, err := rm.Calls.ReadWhole(ctx, ns, hash, key, &f); err != nil && !failure.IsMiss(err) {
+			return err
+		}
+		upgraded := rm.Members.View().Compat.Removals()
+		if what.Refreshes && !upgraded { // an older owner's refresh looks like a later Set
+			what.upTo = math.MaxUint64
+		}
+		isLater := f.Version > what.upTo && !rm.Clock.IsAhead(f.Version)
+		if isLater && !protocol.ByLoader(f.Version) {
+			return nil
+		}
+		f.Basis.Entry = f.Version
+		o := calls.Deleting(ns, hash, key, 0)
+		w := protocol.WriteCall{If: protocol.UnchangedSince(f.Basis), Expires: what.KeepsDeleted && upgraded}
+		_, err = rm.Calls.SendToOwner(ctx, &o, &w, new(protocol.Answer))
+		if !errors.Is(err, failure.ErrChanged) {
+			break
+		}
+	}
+	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -34,10 +35,7 @@ const (
 	maxMarks  = 1024 // of one key
 )
 
-var (
-	errMarked       = errors.New("cluster: the key is being changed")
-	errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or have failed, which is the limit", failure.ErrOverloaded, maxMarks)
-)
+var errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or have failed, which is the limit", failure.ErrOverloaded, maxMarks)
 
 // marks is a handle of the cache of marks.
 type marks struct{ *Cache[[]byte] }
@@ -81,7 +79,7 @@ func encodeMarks(list []heldMark, entryEnd time.Time) []byte {
 	return value
 }
 
-// read returns an error for each key's hash: nil if it has no mark, errMarked, or why that is not known.
+// read returns an error for each key's hash: nil if it has no mark, loading.ErrMarked, or why that is not known.
 // It asks only the owners, because any other read may miss an entry that is there.
 func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 	ns, err := ms.register()
@@ -103,11 +101,11 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 		case failure.IsMiss(errs[i]) && f.Basis.Taken != 0:
 			errs[i] = nil
 		case failure.IsMiss(errs[i]): // not by the owner's word
-			errs[i] = errMarked
+			errs[i] = loading.ErrMarked
 		case errs[i] == nil:
 			left := f.Expires - ms.parts.Clock.Uptime()
 			if len(liveMarks(f.Value, time.Now().Add(left))) > 0 {
-				errs[i] = errMarked
+				errs[i] = loading.ErrMarked
 			}
 		}
 	}
@@ -121,7 +119,7 @@ func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
 		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
 			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
 		}
-		if !errors.Is(err, errMarked) {
+		if !errors.Is(err, loading.ErrMarked) {
 			return err
 		}
 		tasks.Sleep(ctx, wait)

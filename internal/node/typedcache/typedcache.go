@@ -1,7 +1,7 @@
-// Package typedcache has Cache[V], which stands behind cluster.Cache. It applies a cache's options, encodes and decodes its values, and
-// builds Update, Edit and Change from reads and conditional writes. It owns what belongs to one handle of a cache.
+// Package typedcache has Cache[V], which stands behind cluster.Cache. It applies a cache's options, encodes and decodes
+// its values, and builds Update, Edit and Change from reads and conditional writes. It owns the state of each open cache.
 //
-// It may call the layers in Parts. It never sees a slot or a connection, so all that it sends goes through one of these layers.
+// It may call the layers in Parts, and read the view and the local store. It sends nothing itself, and never sees a slot.
 package typedcache
 
 import (
@@ -55,7 +55,7 @@ type Parts struct {
 	Store     *cache.Store
 	Tasks     *tasks.Group
 	Waits     *waiting.Waits
-	WantsKeys func() bool
+	WantsKeys func() bool // whether LocalToken should draw
 
 	Types sync.Map // by name: the reflect.Type of a cache's values
 }

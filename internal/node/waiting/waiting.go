@@ -3,15 +3,21 @@
 package waiting
 
 import (
+	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/peers"
+	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/node/wake"
@@ -57,3 +63,131 @@ func New(cfg Config) *Waits {
 	}
 	return w
 }
+
+// Unread stands for a key that the waiter has not read. It differs from every version.
+const Unread uint64 = math.MaxUint64
+
+// Enter counts a waiter, and reports whether there was room.
+func (w *Waits) Enter(ns *registry.Namespace) bool {
+	if w.Waiters.Add(1) > MaxWaiters {
+		w.Waiters.Add(-1)
+		return false
+	}
+	ns.Counts.Waiters.Add(1)
+	return true
+}
+
+func (w *Waits) Leave(ns *registry.Namespace) {
+	w.Waiters.Add(-1)
+	ns.Counts.Waiters.Add(-1)
+}
+
+type lookKey struct {
+	cache, key string
+	version    uint64
+}
+
+// Look sleeps until a key may no longer have a version, and then reads it once at its owner. All waiters
+// of a node for that version share it. It takes no more of them once its read begins, because the
+// result might be older than what they have seen.
+type Look struct {
+	lookKey
+	callers int
+	cancel  context.CancelFunc
+
+	done  chan struct{} // closed when what follows is set
+	Found calls.Found
+	Err   error
+}
+
+// Look returns the next look at a key, when that is done. With unread it does not sleep. The error is
+// that of ctx, or ErrClosed.
+func (w *Waits) Look(ctx context.Context, ns *registry.Namespace, key string, version uint64) (*Look, error) {
+	l := w.join(ns, lookKey{ns.Name, key, version})
+	if l == nil {
+		return nil, failure.ErrClosed
+	}
+	select {
+	case <-l.done:
+		if w.Gate.Shut.Load() { // its memory may be empty by now
+			return nil, failure.ErrClosed
+		}
+		return l, nil
+	case <-ctx.Done():
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if l.callers--; l.callers == 0 {
+		w.closeLook(l)
+		l.cancel()
+	}
+	return nil, ctx.Err()
+}
+
+// join adds a caller to the open look, or starts one. It returns nil if the node is closed.
+func (w *Waits) join(ns *registry.Namespace, k lookKey) *Look {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	l := w.open[k]
+	if l == nil {
+		ctx, cancel := context.WithCancel(w.Tasks.Context())
+		l = &Look{lookKey: k, cancel: cancel, done: make(chan struct{})}
+		if !w.Tasks.Go(func(context.Context) { w.run(ctx, ns, l) }) { // ends with its last caller
+			cancel()
+			return nil
+		}
+		w.open[k] = l
+	}
+	l.callers++
+	return l
+}
+
+// closeLook makes later callers start another look. The caller holds mu.
+func (w *Waits) closeLook(l *Look) {
+	if w.open[l.lookKey] == l {
+		delete(w.open, l.lookKey)
+	}
+}
+
+// afterFailure is how long a failed read keeps its place in the gate, unless the table changes. That
+// limits the attempts during a failover, however many calls wait.
+const afterFailure = 50 * time.Millisecond
+
+func (w *Waits) run(ctx context.Context, ns *registry.Namespace, l *Look) {
+	defer close(l.done)
+	defer l.cancel()
+	o := calls.Reading(ns, ns.Hasher.Hash(l.key), l.key, codec.Want{Near: protocol.NoLease})
+	begin := w.Clock.Uptime()
+	if l.version != Unread {
+		w.sleep(ctx, o, l.version)
+	}
+	places := w.gateOf(ring.SlotOf(o.Hash))
+	select {
+	case places <- struct{}{}:
+		defer func() { <-places }()
+	case <-ctx.Done():
+	}
+	w.mu.Lock()
+	w.closeLook(l)
+	w.mu.Unlock()
+	if l.Err = ctx.Err(); l.Err != nil {
+		return
+	}
+	v := w.Members.View()
+	if l.Err = w.Calls.ReadOnce(ctx, o, &l.Found); l.Err != nil && !failure.IsMiss(l.Err) && ctx.Err() == nil {
+		ns.Counts.WaitsInDoubt.Add(1)
+		w.Gate.Await(ctx, v, afterFailure)
+	} else if l.Found.Version == l.version { // owner and reader may disagree for a while, as during a Clear
+		w.Gate.Await(ctx, v, begin+gate.FirstRetry-w.Clock.Uptime())
+	}
+}
+
+func (w *Waits) gateOf(slot int) chan struct{} {
+	if holders := w.Members.View().Ring.Holders(slot); len(holders) > 0 {
+		return w.gates[int(holders[0])%len(w.gates)]
+	}
+	return w.gates[0]
+}
+
+// MaxWaiters is how many calls of Wait and Watch a node has at a time.
+const MaxWaiters = 100_000
