@@ -138,7 +138,11 @@ func (g *game) startInTurn(early, late []*machine) (crashed bool) {
 
 // The empty node may also be the first, and then knows nothing of the stop.
 func (g *game) emptyVolume(early, late []*machine) (crashed bool) {
-	g.must(os.RemoveAll(g.shuffled()[0].dir))
+	emptied := g.shuffled()[0]
+	g.must(os.RemoveAll(emptied.dir))
+	if g.fence > 0 && slices.Equal(early, []*machine{emptied}) {
+		time.Sleep(leadPasses)
+	}
 	g.bootLate(early, late)
 	return g.backups == 0
 }

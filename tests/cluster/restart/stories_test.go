@@ -15,6 +15,10 @@ import (
 // trust is the DataTrust of the packages.
 const trust = 15 * time.Minute
 
+// With the fence, a stop moves the versions 4 s ahead. An empty node that begins alone before that time would give its
+// deletions lower versions than the saved entries have, so the files are set aside. After leadPasses they are merged.
+const leadPasses = 5 * time.Second
+
 // A story is a mishap and its right result. It reports through site.Errorf, so that it can also find a deliberate mistake.
 type story struct {
 	nodes  int
