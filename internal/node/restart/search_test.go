@@ -19,6 +19,10 @@ import (
 // Around each machine stands a model of the rest of the node. In it, a record reaches all members at once, a question
 // and its answer are one step, and so is the handoff of all slots. Nothing expires, and no file is brought back.
 //
+// No time passes but DataWait, no status overtakes another, and Now.MayAnswer is never set. So others_test.go tests
+// keepUntil, the end of a lost member's quorum lease, heardFor and Status.Sequence. Decide never gets wrongAge or early
+// here. The simulations in tests/cluster/restart cover those.
+//
 // The cases avoid the remaining risks that docs/internals/protocol.md lists. So no node crashes for good while refused
 // connections make a living one seem dead, and beside a node without a folder only one side uses DataTrust.
 //
