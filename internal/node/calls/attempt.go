@@ -191,7 +191,7 @@ func (e *Engine) finish(ctx context.Context, o *Op, a *protocol.Answer, t *attem
 		return
 	}
 	t.sent = false
-	reply, err := t.request.Finish(ctx)
+	reply, err := t.request.Finish()
 	if err == nil {
 		err = e.takeReply(reply, o, a, t)
 	}

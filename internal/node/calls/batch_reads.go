@@ -77,7 +77,7 @@ func (b *Batch) askUntilThereIsRoom(ctx context.Context, g readGroup, when gate.
 // askTogether makes one attempt for all reads of a group, and delivers the answers that are final.
 func (b *Batch) askTogether(ctx context.Context, g readGroup) (putOff bool) {
 	t := b.beginTogether(ctx, g, 0)
-	return b.finishTogether(ctx, g, &t)
+	return b.finishTogether(g, &t)
 }
 
 // groupAttempt is the attempt of a group.
@@ -106,14 +106,14 @@ func (b *Batch) beginTogether(ctx context.Context, g readGroup, patience time.Du
 }
 
 // finishTogether waits for the answers of a group. It does nothing if the request was not sent, or is finished.
-func (b *Batch) finishTogether(ctx context.Context, g readGroup, t *groupAttempt) (putOff bool) {
+func (b *Batch) finishTogether(g readGroup, t *groupAttempt) (putOff bool) {
 	if !t.sent {
 		return false
 	}
 	t.sent = false
 	e := b.engine
 	defer e.buffers.Give(t.buf)
-	reply, err := t.request.Finish(ctx)
+	reply, err := t.request.Finish()
 	if err != nil {
 		return server.IsPutOff(err)
 	}

@@ -45,7 +45,7 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 	when.Patience = hedgeAfter
 	e.begin(ctx, o, nil, a, t, when)
 	t.request.Flush()
-	if !t.isSlow(ctx) {
+	if !t.isSlow() {
 		e.finish(ctx, o, a, t, when.Deadline)
 		if t.wasPutOff() || t.err == nil && decides(a) {
 			return
@@ -64,6 +64,7 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 		return spare != nil
 	})
 
+	t.request.Ctx = others.ctx
 	e.finish(others.ctx, o, a, t, deadline)
 	answered, grace := t.err == nil && decides(a), time.Duration(0)
 	if t.wasPutOff() {
@@ -83,11 +84,11 @@ func (e *Engine) readHedged(ctx context.Context, o *Op, a *protocol.Answer, t *a
 
 // isSlow waits for an attempt that has begun, until its patience is over. It does not wait for an owner that was slow
 // the last time, nor for this node, which does not serve the slot yet.
-func (t *attempt) isSlow(ctx context.Context) bool {
+func (t *attempt) isSlow() bool {
 	if !t.isRemote() || t.owner.Peer.Slow.Load() {
 		return true
 	}
-	return t.sent && t.request.TurnsSlow(ctx)
+	return t.sent && t.request.TurnsSlow(t.request.Ctx)
 }
 
 // readSpare reads a key at a member that is not its owner. It returns nil unless the answer can stand for the owner's.
@@ -171,8 +172,8 @@ func (b *Batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 		return b.askTogether(ctx, g)
 	}
 	t := b.beginTogether(ctx, g, hedgeAfter)
-	if !t.isSlow(ctx) {
-		putOff = b.finishTogether(ctx, g, &t)
+	if !t.isSlow() {
+		putOff = b.finishTogether(g, &t)
 		if putOff || g.isDone() {
 			return putOff
 		}
@@ -188,7 +189,8 @@ func (b *Batch) askHedged(ctx context.Context, g readGroup) (putOff bool) {
 		return !slices.ContainsFunc(spare, func(r spareRead) bool { return !r.counts })
 	})
 
-	putOff = b.finishTogether(others.ctx, g, &t)
+	t.request.Ctx = others.ctx
+	putOff = b.finishTogether(g, &t)
 	if putOff {
 		others.end(g.owner.Peer, true, b.engine.Gate.Timeout(ctx)/2)
 	} else {

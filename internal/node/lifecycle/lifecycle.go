@@ -14,7 +14,7 @@
 // Nodes that do either at about the same time form a wave (wave.go), which one member leads (wave_lead.go). Beside an
 // older member, each prepares by itself (alone.go).
 //
-// Restarts does all that a data folder adds, as package restart decides. folder.go brings that its events, and carries out the
+// Restarts does all that a data folder adds, as package restart decides. folder.go gives that package its events, and carries out the
 // effects. folder_start.go waits for the nodes that stopped with this one, and restores its entries. folder_leave.go has the stop.
 package lifecycle
 

@@ -94,6 +94,9 @@ func (ls *Loads) Reload(ctx context.Context, r *calls.ManyRead, unusable []int, 
 	asking, cancel := requestctx.WithTimeout(ctx, Patience)
 	defer cancel()
 	ls.askForTurns(asking, batch)
+	for _, x := range batch {
+		x.Found.Awaited = nil // without a turn it asks again, and does not share a failure
+	}
 	ls.runFor(ctx, r, unusable, batch, l)
 }
 

@@ -135,7 +135,7 @@ func (p *Peer) CallForPiece(ctx context.Context, kind wire.Kind, body []byte, ti
 		return nil, err
 	}
 	r.Flush()
-	piece, err := r.Finish(ctx)
+	piece, err := r.Finish()
 	if errors.Is(err, wire.ErrTimeout) {
 		c.AwaitReceipt(ctx)
 	}

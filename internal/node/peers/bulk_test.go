@@ -106,7 +106,7 @@ func TestWriteDoesNotOvertakeAnAbandonedOneOfItsSlot(t *testing.T) {
 				t.Fatal(err)
 			}
 			r.Flush()
-			_, _ = r.Finish(context.Background())
+			_, _ = r.Finish()
 		}
 		write(codec.KindSet, 1, 1<<20)
 		write(codec.KindDelete, 1, 0)

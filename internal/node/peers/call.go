@@ -30,7 +30,7 @@ func (p *Peer) Call(ctx context.Context, kind wire.Kind, body []byte, timeout ti
 		return nil, err
 	}
 	r.Flush()
-	return r.Finish(ctx)
+	return r.Finish()
 }
 
 // CallWithValue is Call for a request that may be large, and that keeps no order with other frames.
@@ -44,7 +44,7 @@ func (p *Peer) CallWithValue(ctx context.Context, kind wire.Kind, body []byte, t
 		return nil, err
 	}
 	r.Flush()
-	return r.Finish(ctx)
+	return r.Finish()
 }
 
 // count counts a request that has ended.

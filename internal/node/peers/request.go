@@ -11,6 +11,9 @@ import (
 // Request is a request in flight. With it, one goroutine can have many.
 type Request struct {
 	wire.Pending
+	// Ctx is what the request waits with: that of Start, or the Observer's. The caller may replace it.
+	Ctx context.Context
+
 	peer *Peer
 	conn *wire.Conn
 	kind wire.Kind
@@ -30,18 +33,18 @@ func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, 
 		return Request{}, ErrNoConnection
 	}
 	p.peers.Requests[kind].Add(1)
-	r := Request{peer: p, conn: c, kind: kind}
+	r := Request{peer: p, conn: c, kind: kind, Ctx: ctx}
 	observe := p.peers.cfg.Observe
 	if observe != nil {
 		var trace string
-		ctx, trace, r.end = observe(ctx, p, kind)
+		r.Ctx, trace, r.end = observe(ctx, p, kind)
 		if trace != "" && len(trace) <= codec.MaxTrace {
 			body = codec.AppendTraced(nil, kind, trace, body)
 			kind = codec.KindTraced
 		}
 	}
 	var err error
-	r.Pending, err = c.Begin(ctx, kind, body, room, timeout, patience)
+	r.Pending, err = c.Begin(r.Ctx, kind, body, room, timeout, patience)
 	if err != nil {
 		r.ended(0, err)
 		return Request{}, err
@@ -52,9 +55,9 @@ func (p *Peer) startOn(ctx context.Context, c *wire.Conn, kind wire.Kind, body, 
 	return r, nil
 }
 
-// Finish waits for the answer, or until ctx ends.
-func (r *Request) Finish(ctx context.Context) ([]byte, error) {
-	b, took, err := r.Wait(ctx)
+// Finish waits for the answer.
+func (r *Request) Finish() ([]byte, error) {
+	b, took, err := r.Wait(r.Ctx)
 	if err != nil && codec.Writes(r.kind) {
 		r.peer.noteAbandoned(r.slot, r.conn)
 	}

@@ -95,7 +95,7 @@ type Start struct {
 	seen   uint64 // the newest version that the node knew
 }
 
-// BeginRemoval notes the start of a call in a cache with a loader. what has the cache's options.
+// BeginRemoval notes the start of a call in a cache with a loader, whose options are in what.
 func (rm *Remover) BeginRemoval(what Outdated) Start {
 	return Start{what: what, wall: rm.Clock.Wall(), uptime: rm.Clock.Uptime(), seen: rm.Clock.Now()}
 }

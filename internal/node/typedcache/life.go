@@ -12,7 +12,7 @@ import (
 
 // With Options.TTLOf a value has an end that nothing may put off. Nodes share no clock, so they send the time that is left.
 // The caller works that out anew for each attempt, and the owner counts it from the arrival of the write.
-// What remains is the travel of the messages, for which the value ends a little early.
+// The messages take time too, so the value ends a little early to make up for that.
 
 const (
 	travelShare = 100 // of a value's life
