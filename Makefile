@@ -6,8 +6,11 @@ RELEASED ?= 2a4b806 edcd6f76 1c2f73c4 7c2e5f11 e118b8c5
 
 # The go command, with the deliberate mistakes of testdata/mistakes built in.
 MISTAKES = $(GO) run ./tests/tools/mistakes/go
+# The node, and those of its packages whose tests run as tests of whole clusters.
+NODE = ./internal/node $(addprefix ./internal/node/,client hotkeys listing loading typedcache waiting)
 # The tests of whole clusters. With fewer slots, their simulations see more.
-CLUSTERS = ./internal/node ./tests/cluster/...
+CLUSTERS = $(NODE) ./tests/cluster/...
+NOT_CLUSTERS = $(GO) list ./... | grep -vxF "$$($(GO) list $(CLUSTERS))"
 FEWSLOTS = -overlay testdata/fewslots.json
 
 # A target whose name has only letters and hyphens is no file.
@@ -36,9 +39,9 @@ SHORT = $(GO) test -vet=off -count=1 -p $(PACKAGES_AT_ONCE)
 LONGEST = ./redisfront ./cmd/internal/daemon ./pubsub ./tests/demo
 
 # What this leaves out, test-long runs: two dear tests, the slow tests of whole clusters, and their simulations after the first of each file.
-test: export LATER_SIMS = $(shell awk -F '[ ()]' '/^func TestSim/ && seen[FILENAME]++ { print $$2 }' internal/node/*_test.go tests/cluster/*/*_test.go | paste -sd'|' -)
+test: export LATER_SIMS = $(shell awk -F '[ ()]' '/^func TestSim/ && seen[FILENAME]++ { print $$2 }' $(NODE:=/*_test.go) tests/cluster/*/*_test.go | paste -sd'|' -)
 test: ## every layer in a short form
-	$(SHORT) -skip '^(TestSimMerge|TestReductionsChangeNothing)$$' $(LONGEST) $$($(GO) list ./... | grep -vE '/(internal/node|tests/cluster/.*)$$')
+	$(SHORT) -skip '^(TestSimMerge|TestReductionsChangeNothing)$$' $(LONGEST) $$($(NOT_CLUSTERS))
 	PEERCACHE_TESTS= $(SHORT) -skip "^($$LATER_SIMS)$$" $(CLUSTERS)
 	$(MISTAKES) test -vet=off -run TestRulesNeeded ./internal/protocol
 
@@ -89,7 +92,7 @@ TEST = $(GO) test -vet=off -timeout 1h
 
 # The parts find their tests by what the files contain, so a new test needs no line here.
 files = $(shell grep -rlE '$(1)' --include='*_test.go' --exclude-dir=bench --exclude-dir=clients --exclude-dir=examples --exclude-dir=frameworks .)
-LONG = $(filter-out $(wildcard ./internal/node/*.go) ./tests/cluster/%,$(call files,slow\.(Is)?Long)) $(wildcard ./tests/namespaces/*_test.go)
+LONG = $(filter-out $(wildcard $(NODE:=/*.go)) ./tests/cluster/%,$(call files,slow\.(Is)?Long)) $(wildcard ./tests/namespaces/*_test.go)
 MUTATING = $(filter-out ./internal/protocol/%,$(call files,^//go:build mistakes))
 tests = '^($(shell sed -n 's/^func \(Test[A-Za-z0-9]*\).*/\1/p' $(1) | paste -sd'|' -))$$'
 
@@ -125,7 +128,7 @@ RACE_SKIP ?= ^TestSim
 race: ## the race detector, on all but the simulations
 	$(TEST) -race -skip '^(TestModel|TestHitRatio)$$' ./cache
 	$(RACE) ./internal/node/datadir
-	$(RACE) $(FEWSLOTS) -skip '$(RACE_SKIP)' $$($(GO) list ./... | grep -vE '/(cache|datadir|internal/node|tests/cluster/.*|pubsub|$(SEQUENTIAL))$$')
+	$(RACE) $(FEWSLOTS) -skip '$(RACE_SKIP)' $$($(NOT_CLUSTERS) | grep -vE '/(cache|datadir|pubsub|$(SEQUENTIAL))$$')
 	$(RACE) $(FEWSLOTS) -skip '^TestSim|^TestCosts|^TestIdleNode' $(CLUSTERS) ./pubsub -for 1s
 
 RACE_SEEDS ?= 1

@@ -117,7 +117,7 @@ func TestSimWritesWaitForAnOverdueOwner(t *testing.T) {
 func writesWaitForAnOverdueOwner(s *harness.Simulation) {
 	h := newHang(s)
 	ctx, keys := context.Background(), h.OwnedBy(h.nodes[0], "counts", 20)
-	callers := []*cluster.Node{h.nodes[1].Node, startClient(s, "client", s.Addrs()).Node}
+	callers := []*cluster.Node{h.nodes[1].Node, s.StartClient("client", s.Addrs()).Node}
 	defer callers[1].Close()
 	caches := harness.OpenEach(s.T, callers, "counts", cluster.Options[int]{WaitForFailover: true})
 	write := func() {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -29,11 +29,7 @@ func newFenced(s *harness.Simulation, fence int) *fenced {
 	if s.Near == 0 {
 		s.Near = []time.Duration{-1, 300 * time.Millisecond, 0}[f.r.IntN(3)]
 	}
-	for i := range 5 {
-		s.JoinWith(s.Host(), fmt.Sprint("n", i+1), func(c *cluster.Config) { c.Fence = fence })
-	}
-	s.Agreed()
-	time.Sleep(cluster.FenceFor / 2)
+	s.FencedCluster(fence)
 	return f
 }
 
@@ -52,7 +48,7 @@ func (f *fenced) client(ctx context.Context, id, at int) {
 			if err == nil {
 				f.served[at].Add(1)
 			}
-			if !errors.Is(err, node.ErrNoFence) {
+			if !errors.Is(err, failure.ErrFenced) {
 				f.History.End("c/"+key, d, err)
 			}
 		})

@@ -38,8 +38,8 @@ func addLosesItsAnswer(s *harness.Simulation) {
 // first caller has its answer. That call must fail, and leave the result of the second.
 func afterLostAnswer(s *harness.Simulation, want int, first, second func(c *cluster.Cache[int], key string) error) {
 	s.Near, s.Change = -1, func(c *cluster.Config) { c.RequestTimeout = time.Minute }
-	nodes, caches, _ := numbers(s)
-	key := keyBackedUpBy(s, nodes[0], nodes[2])
+	nodes, caches, _ := s.Numbers()
+	key := s.KeyBackedUpBy(nodes[0], nodes[2])
 	expect := func(want int) {
 		if got, err := caches[2].Get(context.Background(), key); got != want || err != nil {
 			s.Errorf("Get returns %d, %v, want %d", got, err, want)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/calls"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -67,8 +69,8 @@ func (h *hang) store(c *cluster.Cache[string], key, value string) {
 func (h *hang) expect(caches []*cluster.Cache[string], key, want string) {
 	h.T.Helper()
 	for _, c := range caches {
-		if got, err := c.Get(context.Background(), key); got != want || err != nil && !node.IsMiss(err) {
-			h.Errorf("%s is %q, %v on %s, want %q", key, got, err, nodeOf(c).Name(), want)
+		if got, err := c.Get(context.Background(), key); got != want || err != nil && !failure.IsMiss(err) {
+			h.Errorf("%s is %q, %v on %s, want %q", key, got, err, harness.NodeOf(c).Name(), want)
 		}
 	}
 }
@@ -140,7 +142,7 @@ func TestSimWritesOutlastAPause(t *testing.T) {
 
 // An owner of protocol 5.0 knows no stamp, so only a Set whose owner hangs fails.
 func TestSimOldOwnersAndAPause(t *testing.T) {
-	simulateHang(t, asProtocol50, func(h *hang) {
+	simulateHang(t, harness.AsProtocol(0), func(h *hang) {
 		keys, c := h.OwnedBy(h.nodes[0], "sessions", 2), h.caches[1]
 		h.store(c, keys[0], "old")
 		h.calls.Wait()
@@ -188,7 +190,7 @@ func TestSimSetWhoseAnswerIsLost(t *testing.T) {
 				}
 				h.Crash(true, h.nodes[0])
 				h.calls.Wait()
-				if tt.want == "first" && err != nil || tt.want != "first" && !errors.Is(err, node.ErrUnproved) {
+				if tt.want == "first" && err != nil || tt.want != "first" && !errors.Is(err, calls.ErrUnproved) {
 					h.Errorf("the Set returns %v", err)
 				}
 				h.expect(h.caches[1:], key, tt.want)
@@ -215,7 +217,7 @@ func TestSimRepeatedSetAfterRemoval(t *testing.T) {
 				h.calls.Go(func() { err = c.Set(ctx, key, "late", cluster.Tags("user")) })
 				time.Sleep(50 * time.Millisecond)
 				h.must("the removal", func(context.Context) error { return remove(h.caches[2]) })
-				if h.calls.Wait(); !errors.Is(err, node.ErrUnproved) {
+				if h.calls.Wait(); !errors.Is(err, calls.ErrUnproved) {
 					h.Errorf("the Set returns %v", err)
 				}
 				h.resume()
@@ -262,7 +264,7 @@ func TestSimWriteTimeoutHasLimits(t *testing.T) {
 		fails := func(what string, within time.Duration, call func(ctx context.Context) error) {
 			h.calls.Go(func() {
 				begun := time.Now()
-				if err := call(context.Background()); !errors.Is(err, cluster.ErrUnavailable) || time.Since(begun) > within+slack {
+				if err := call(context.Background()); !errors.Is(err, cluster.ErrUnavailable) || time.Since(begun) > within+harness.Slack {
 					h.Errorf("%s has returned %v after %v", what, err, time.Since(begun))
 				}
 			})
@@ -299,7 +301,7 @@ func TestSimWaitingWritesLeaveRoomForReads(t *testing.T) {
 		}
 		time.Sleep(cluster.DefaultRequestTimeout)
 		h.expect(h.caches[1:2], healthy, "old")
-		if err := c.Set(ctx, key, "new"); !errors.Is(err, node.ErrCrowded) {
+		if err := c.Set(ctx, key, "new"); !errors.Is(err, failure.ErrCrowded) {
 			h.Errorf("one more Set returns %v", err)
 		}
 		cancel()

@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
@@ -38,7 +39,7 @@ func (h *hang) fill() (keys []string) {
 // has reports whether a read finds a key.
 func (h *hang) has(c *cluster.Cache[string], key string) bool {
 	_, err := c.Get(context.Background(), key)
-	if err != nil && !node.IsMiss(err) {
+	if err != nil && !failure.IsMiss(err) {
 		h.Errorf("a read of %s returns %v", key, err)
 	}
 	return err == nil
@@ -123,5 +124,5 @@ func TestSimKeysBesideAnOlderMember(t *testing.T) {
 		if c.Name == "n3" {
 			harness.Env(c).Speaks = wire.Version{Major: 5, Minor: 2}
 		}
-	}, func(h *hang) { wantKeys(t, h.caches[0], h.evictInSteps()[0]) })
+	}, func(h *hang) { harness.WantKeys(t, h.caches[0], h.evictInSteps()[0]) })
 }

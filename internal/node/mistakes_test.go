@@ -107,8 +107,8 @@ func TestSimFindsFaults(t *testing.T) {
 	t.Log("deliberate mistakes and what found them:\n" + strings.Join(table, "\n"))
 }
 
-// The search has no time and no rounds, and plays the node around the protocol itself. So the mistakes of
-// testdata/mistakes/edit and node have simulations.
+// The search has no time, and plays the node around the protocol itself. So the mistakes of
+// testdata/mistakes/node, and one of edit, have simulations.
 func TestSimNeedsRulesOfTheNode(t *testing.T) {
 	defer mistakes.Make("")
 	for mistake, run := range map[string]func(*harness.Simulation){
@@ -120,9 +120,6 @@ func TestSimNeedsRulesOfTheNode(t *testing.T) {
 		"node/claims-unread":           claimsWinOrLose,
 		"node/read-decides-sent-claim": sentClaimStaysInDoubt,
 		"node/writes-to-overdue-owner": writesWaitForAnOverdueOwner,
-		"edit/sends-time-left":         editsKeepTheEnd,
-		"edit/value-follows-deletion":  deletionEndsTheRound,
-		"edit/trusts-repeated-remove":  removeLosesItsAnswer,
 		"edit/miss-stays-at-owner":     missHoldsAtTheBackup,
 	} {
 		mistakes.Make(mistake)

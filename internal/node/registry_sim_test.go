@@ -63,7 +63,7 @@ func TestSimReadsAddNoCacheNames(t *testing.T) {
 				for _, want := range []string{"", "near"} { // of what another node owns the second read is a near copy
 					item, err := c.Read(ctx, fmt.Sprint("k", i))
 					if from := item.Source.String(); err != nil || string(item.Value) != "v" || want != "" && from != "near" && from != "owned" && from != "backup" {
-						t.Errorf("%s: %q from %v, %v", nodeOf(c).Name(), item.Value, from, err)
+						t.Errorf("%s: %q from %v, %v", harness.NodeOf(c).Name(), item.Value, from, err)
 					}
 				}
 			}

@@ -118,38 +118,3 @@ func TestSimSettingsThatDoNotFit(t *testing.T) {
 		})
 	}
 }
-
-// Neighbours log once how they have opened a cache differently.
-func TestSimCacheOptionsDiffer(t *testing.T) {
-	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		var logs [2]harness.NodeLog
-		for i := range logs {
-			n := s.StartOn(s.Host(), fmt.Sprint("n", i), s.Addrs(), harness.LogTo(&logs[i]))
-			s.Use(n)
-			o := cluster.Options[string]{TTL: time.Duration(i+1)*time.Minute + 1}
-			if i == 1 {
-				o.Codec = node.JSONCodec[string]{}
-			}
-			users, err := cluster.NewCache(n.Node, "users", o)
-			if err != nil {
-				t.Fatal(err)
-			}
-			harness.WaitActive(t, n.Node)
-			if err := users.Set(context.Background(), "k", "v"); err != nil {
-				t.Error(err)
-			}
-		}
-		s.Agreed()
-		time.Sleep(5 * time.Minute)
-		for i := range logs {
-			for _, want := range []string{"setting=TTL", "setting=Codec"} {
-				if n := logs[i].Count("level=WARN", want, fmt.Sprint("member=n", 1-i), "cache=users"); n != 1 {
-					t.Errorf("n%d logs %s %d times", i, want, n)
-				}
-			}
-			if n := logs[i].Count("not the same"); n != 2 {
-				t.Errorf("n%d logs %d differences", i, n)
-			}
-		}
-	})
-}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
-	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -282,9 +281,6 @@ func (s *faultSim) checkFenced(a *nodeRun, off bool, d harness.CallRecord, err e
 	}
 }
 
-// slack is how late a call may return, because a node's timers are not exact.
-const slack = 4 * slots.TickEvery
-
 // record adds a call to the log, and checks that it returned in time.
 func (s *faultSim) record(a *nodeRun, key string, d harness.CallRecord, limit time.Duration, err error) {
 	d.Ret = s.log.Now()
@@ -296,7 +292,7 @@ func (s *faultSim) record(a *nodeRun, key string, d harness.CallRecord, limit ti
 	if killed {
 		d.Pending = true // its caller is gone
 	}
-	if took := d.Ret - d.Call; took > limit+slack && !killed && !wasFrozen {
+	if took := d.Ret - d.Call; took > limit+harness.Slack && !killed && !wasFrozen {
 		s.broken("P4", "a %v at %s at %v took %v, want %v at most: %v", d.Kind, a.Name(), d.Call, took, limit, err)
 	}
 	if d.Kind == harness.CallGet && (killed || s.loads.fresh(d.Value, d.Call)) {

@@ -42,7 +42,7 @@ func revived(records []harness.CallRecord, in harness.Span, keepDeleted, lostUnt
 		set := &records[at]
 		over := set.Ret
 		if set.Pending { // then the owner may not begin with it after its deadline
-			over = set.Call + cluster.DefaultRequestTimeout + slack
+			over = set.Call + cluster.DefaultRequestTimeout + harness.Slack
 		}
 		if slices.ContainsFunc(records, func(d harness.CallRecord) bool {
 			keeps := keeps(&d, keepDeleted, set.Tags)

@@ -116,7 +116,7 @@ func (s *faultSim) speakAsPlanned(p *replica, c *cluster.Config) {
 		harness.Env(c).Speaks = wire.Version{Major: codec.Protocol.Major, Minor: s.plan.oldMinor}
 		c.Backups = min(c.Backups, compat.OldMaxBackups)
 	}
-	dialAs(c, s.plan.oldMinor)
+	harness.AsProtocol(s.plan.oldMinor)(c)
 	dialOld := harness.Env(c).Dial
 	harness.Env(c).Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		if p == old || strings.HasPrefix(addr, old.host.Addr()+":") {

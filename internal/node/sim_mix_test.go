@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/tests/tools/harness"
 )
 
@@ -88,7 +89,7 @@ func (s *faultSim) insist(id int, b burst, num int, r *rand.Rand) {
 		limit := writesWithin
 		if d.Kind == harness.CallGet {
 			limit = cluster.DefaultRequestTimeout
-		} else if errors.Is(err, node.ErrUnproved) {
+		} else if errors.Is(err, calls.ErrUnproved) {
 			harness.FaultTotals.Add("writes that were sent again and refused", 1)
 		} else if err == nil && s.log.Now()-d.Call > cluster.DefaultRequestTimeout {
 			harness.FaultTotals.Add("writes that outlasted RequestTimeout", 1)

@@ -6,13 +6,13 @@ import (
 	"fmt"
 
 	"github.com/peercache/peercache/cluster"
-	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/protocol"
 )
 
 // checkNoneIsRefused sets new keys in a cache in which nothing was ever deleted. KeepDeleted may refuse
 // them only if slots were lost, and then only in doubt.
 func (s *faultSim) checkNoneIsRefused(a *nodeRun) {
-	c := openWith(s, a, "logins", cluster.Options[string]{KeepDeleted: node.MaxKeepDeleted})
+	c := openWith(s, a, "logins", cluster.Options[string]{KeepDeleted: protocol.MaxKeep})
 	s.kept.mu.Lock()
 	lost := s.kept.lostUntil > 0
 	s.kept.mu.Unlock()

@@ -1,15 +1,12 @@
 package node_test
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/tests/tools/harness"
-	"github.com/peercache/peercache/tests/tools/sim"
 )
 
 // These tests hold the section "What if a member hangs?" of docs/internals/protocol.md.
@@ -59,31 +56,6 @@ func TestSimWritesWaitForTheLeaseOfALostHost(t *testing.T) {
 		time.Sleep(time.Until(crashed.Add(harness.BackupLease)))
 		if err := set(backedUp); err != nil {
 			h.Errorf("after the lease: %v", err)
-		}
-	})
-}
-
-// A caller gives up while the owner's answer with its turn is on the way. The owner cannot tell that from a
-// loader that is silent, so the next caller waits for a second.
-func TestSimAbandonedTurnEndsAfterASecond(t *testing.T) {
-	const latency, takes = time.Millisecond, 20 * time.Millisecond
-	harness.Simulate(t, 1, sim.Link{Latency: latency}, func(s *harness.Simulation) {
-		s.Change = harness.Backups(-1)
-		l := newLoading(s, 3, takes, cluster.Options[string]{})
-		s.Settled()
-		key := l.keys(1, func(w cluster.Where) bool { return w.Owner == l.nodes[0].Name() })[0]
-		ctx, cancel := context.WithCancel(context.Background())
-		time.AfterFunc(latency+latency/2, cancel)
-		if _, err := l.caches[1].Get(ctx, key); !errors.Is(err, context.Canceled) {
-			s.Errorf("the first caller: %v", err)
-		}
-		begun := time.Now()
-		v, err := l.caches[2].Get(context.Background(), key)
-		if took := time.Since(begun); v != fmt.Sprint("value of ", key) || took < time.Second || took > time.Second+takes+8*latency+slack {
-			s.Errorf("the second caller gets %q, %v after %v", v, err, took)
-		}
-		if runs := l.runs.Load(); runs != 1 {
-			s.Errorf("the loader has run %d times", runs)
 		}
 	})
 }

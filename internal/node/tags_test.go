@@ -31,7 +31,7 @@ func testInvalidateTags(t *harness.Bubble) {
 		for i := range keys {
 			for _, c := range caches {
 				if _, err := c.Get(ctx, fmt.Sprint(i)); errors.Is(err, cluster.ErrNotFound) != gone(i) {
-					t.Errorf("key %d at %s: %v", i, nodeOf(c).Name(), err)
+					t.Errorf("key %d at %s: %v", i, harness.NodeOf(c).Name(), err)
 				}
 			}
 		}
@@ -56,9 +56,9 @@ func testInvalidateTags(t *harness.Bubble) {
 	if err := caches[2].InvalidateTags(ctx, "by 2"); err != nil {
 		t.Fatal(err)
 	}
-	caches = append(caches, harness.OpenBytes(t, harness.StartNode(t, "n4", []*cluster.Node{nodeOf(caches[0])}, nil), "c"))
+	caches = append(caches, harness.OpenBytes(t, harness.StartNode(t, "n4", []*cluster.Node{harness.NodeOf(caches[0])}, nil), "c"))
 	check(func(i int) bool { return i%2 == 0 })
-	if err := nodeOf(caches[0]).Close(); err != nil {
+	if err := harness.NodeOf(caches[0]).Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := caches[0].InvalidateTags(ctx, "by 2"); err != cluster.ErrClosed {

@@ -28,15 +28,15 @@ type HotKey struct {
 }
 
 const (
-	// MaxTallied is how many keys are counted at a time.
-	MaxTallied = 256
+	// maxTallied is how many keys are counted at a time.
+	maxTallied = 256
 	// maxNoted is about how many reads are counted a second. If there are more, only some are counted.
 	maxNoted = 1000
 	// tallyOver is the longest time over which reads are counted. Then the older ones lose half
 	// their weight.
 	tallyOver = 20 * time.Second
-	// TallyFor is how long reads are counted after the last call of HotKeys.
-	TallyFor = time.Minute
+	// tallyFor is how long reads are counted after the last call of HotKeys.
+	tallyFor = time.Minute
 )
 
 // Counts reports whether reads are being counted.
@@ -54,7 +54,7 @@ func (c *Counter) List() []HotKey {
 		t.every.Store(1)
 		c.hot.Store(t)
 	}
-	t.until.Store(int64(now + TallyFor))
+	t.until.Store(int64(now + tallyFor))
 	return t.list(now)
 }
 
@@ -110,7 +110,7 @@ func (t *tally) add(now time.Duration, k HotKey) {
 	count, ok := t.counts[k]
 	switch {
 	case ok:
-	case len(t.counts) < MaxTallied:
+	case len(t.counts) < maxTallied:
 		k = HotKey{Cache: strings.Clone(k.Cache), Key: strings.Clone(k.Key)} // they may be parts of something long
 	default:
 		t.reduce(func(count float64) float64 { return count - float64(weight) })

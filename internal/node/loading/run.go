@@ -86,7 +86,7 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 		if !ls.keepTurns(turns, r.Returned, r.Overdue.C) && slices.ContainsFunc(turns, func(t *Turn) bool { return !t.ending.Load() }) {
 			ls.Log.Warn("cluster: a loader ignores the end of its context, and is abandoned", "cache", ns.Name, "LoadTimeout", l.Timeout)
 			ns.Hung.Add(1)
-			failAll(ErrHung)
+			failAll(errHung)
 		}
 		ls.keepTurns(turns, settled, nil)
 	})
@@ -142,7 +142,7 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 	case failure.IsMiss(r.Err):
 		result.Missing, result.Recall = true, l.Recall
 	case errors.Is(r.Err, ErrCallerLeft):
-		result.Err = ErrHung // makes the readers of every version start over
+		result.Err = errHung // makes the readers of every version start over
 	case r.Err != nil:
 		ns.Counts.LoadFailures.Add(1)
 		result.Err = r.Err
@@ -168,7 +168,7 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 // noteFailure keeps the error of a loader for this node's other readers, before the owner wakes them.
 func (ls *Loads) noteFailure(t *Turn) {
 	err := t.err
-	if err == nil || errors.Is(err, ErrHung) || errors.Is(err, ErrCallerLeft) {
+	if err == nil || errors.Is(err, errHung) || errors.Is(err, ErrCallerLeft) {
 		return
 	}
 	if !failure.IsMiss(err) {

@@ -31,14 +31,14 @@ const (
 	partOfTime = 4
 	// stillLoadingEvery is how often a loader says that it still runs.
 	stillLoadingEvery = 250 * time.Millisecond
-	// MaxHung is for how many runs of hung loaders a reader waits before it gives up.
-	MaxHung = 2
+	// maxHung is for how many runs of hung loaders a reader waits before it gives up.
+	maxHung = 2
 )
 
 // These errors end a turn without a value for the readers that wait. The owner passes on only the
 // text, so the texts are part of the protocol.
 var (
-	ErrHung  = fmt.Errorf("cluster: the loader has not returned within LoadTimeout: %w", context.DeadlineExceeded)
+	errHung  = fmt.Errorf("cluster: the loader has not returned within LoadTimeout: %w", context.DeadlineExceeded)
 	errUnfit = errors.New("cluster: the loader has returned a value that the cache cannot take")
 )
 
@@ -109,8 +109,8 @@ func (t *Turn) result(ctx context.Context, ls *Loads, shared bool) (calls.Found,
 	if closed && errors.Is(t.err, context.Canceled) { // Close cancels the loader
 		return calls.Found{}, ls.Gate.Ended(ctx)
 	}
-	if shared && errors.Is(t.err, ErrHung) || errors.Is(t.err, ErrCallerLeft) {
-		return calls.Found{}, ls.Errors.NewLoad(ErrHung.Error())
+	if shared && errors.Is(t.err, errHung) || errors.Is(t.err, ErrCallerLeft) {
+		return calls.Found{}, ls.Errors.NewLoad(errHung.Error())
 	}
 	return t.found, t.err
 }
@@ -132,14 +132,14 @@ func (t *Turn) over() bool {
 func (ls *Loads) Load(ctx context.Context, o *calls.Op, l *Loader) (calls.Found, error) {
 	begun, hung := ls.Clock.Uptime(), o.Namespace.Hung.Load()
 	givesUp := func() bool {
-		return o.Namespace.Hung.Load() != hung && (ls.Clock.Uptime()-begun)/MaxHung-callback.ReturnWithin >= l.Timeout
+		return o.Namespace.Hung.Load() != hung && (ls.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= l.Timeout
 	}
 	by := &caller{Loader: l, loads: ls}
 	defer by.leave()
 	for {
 		f, err := ls.loadOnce(ctx, o, by, givesUp)
 		returned := f.Source == calls.SourceLoaded // by a loader, which may pass on the error of another cache
-		if returned || !ls.Errors.EndedWith(err, ErrHung) || givesUp() {
+		if returned || !ls.Errors.EndedWith(err, errHung) || givesUp() {
 			return f, err
 		}
 	}
@@ -163,7 +163,7 @@ func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp 
 			}
 			return f.Found, err
 		case givesUp():
-			return calls.Found{}, ls.Errors.NewLoad(ErrHung.Error())
+			return calls.Found{}, ls.Errors.NewLoad(errHung.Error())
 		case o.Want.Over != 0: // the owner answers at once
 			tasks.Sleep(ctx, wait)
 		}
@@ -192,7 +192,7 @@ func (ls *Loads) awaitTurn(o calls.Op, by *caller, awaited *calls.TurnID) (asked
 	o.Want.Wait = true
 	f, err := ls.askTurn(context.WithoutCancel(by.values), o, by)
 	text, failed := ls.Errors.AsLoad(err)
-	if failure.IsMiss(err) || failed && text != ErrHung.Error() && text != errUnfit.Error() {
+	if failure.IsMiss(err) || failed && text != errHung.Error() && text != errUnfit.Error() {
 		ls.failedTurns.add(*awaited, err)
 	}
 	return f, err
@@ -214,7 +214,7 @@ func (ls *Loads) sharedFailure(ns *registry.Namespace, awaited *calls.TurnID) er
 // the value, it loads without a turn.
 func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, error) {
 	f, err := ls.askOwner(ctx, &o, by)
-	if ls.Errors.EndedWith(err, ErrHung) {
+	if ls.Errors.EndedWith(err, errHung) {
 		o.Namespace.Hung.Add(1)
 	}
 	alone := errors.Is(err, failure.ErrUnavailable) || ls.Errors.EndedWith(err, errUnfit)

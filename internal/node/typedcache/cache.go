@@ -206,7 +206,7 @@ func (c *Cache[V]) Namespace() *registry.Namespace { return c.known() }
 
 // Add is documented at cluster.Add.
 func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V, opts ...SetOption) (V, error) {
-	if _, ok := c.codec.(JSONCodec[V]); !ok {
+	if _, ok := c.codec.(jsonCodec[V]); !ok {
 		return 0, c.unsent(errors.New("cluster: Add needs a cache without a Codec"))
 	}
 	if err := noCondition(opts); err != nil {

@@ -15,21 +15,21 @@ type Codec[V any] interface {
 	Decode(b []byte) (V, error)
 }
 
-// JSONCodec is the default codec. Package jsonvalue says how it differs from encoding/json. It names
+// jsonCodec is the default codec. Package jsonvalue says how it differs from encoding/json. It names
 // the type of an error of encoding/json and not its text, which may have a part of the value.
-type JSONCodec[V any] struct {
+type jsonCodec[V any] struct {
 	known *jsonvalue.Type // nil: every call examines V
 	told  *sync.Once      // that a value was written for another version of V
 }
 
-func (c JSONCodec[V]) typ() *jsonvalue.Type {
+func (c jsonCodec[V]) typ() *jsonvalue.Type {
 	if c.known != nil {
 		return c.known
 	}
 	return jsonvalue.For(reflect.TypeFor[V]())
 }
 
-func (c JSONCodec[V]) Append(dst []byte, v V) ([]byte, error) {
+func (c jsonCodec[V]) Append(dst []byte, v V) ([]byte, error) {
 	b, err := c.typ().Marshal(v)
 	if err != nil {
 		return dst, fmt.Errorf("cluster: a value of type %v cannot be written as JSON: %w", reflect.TypeFor[V](), err)
@@ -40,13 +40,13 @@ func (c JSONCodec[V]) Append(dst []byte, v V) ([]byte, error) {
 	return append(dst, b...), nil
 }
 
-func (c JSONCodec[V]) Decode(b []byte) (V, error) {
+func (c jsonCodec[V]) Decode(b []byte) (V, error) {
 	v, _, err := c.read(b)
 	return v, err
 }
 
 // read is Decode, and says how b fits V.
-func (c JSONCodec[V]) read(b []byte) (v V, fit jsonvalue.Fit, err error) {
+func (c jsonCodec[V]) read(b []byte) (v V, fit jsonvalue.Fit, err error) {
 	if fit, err = c.typ().Read(b, &v); err != nil {
 		err = fmt.Errorf("cluster: what is in the cache is no JSON of a %v (%T)", reflect.TypeFor[V](), err)
 	}
@@ -76,5 +76,5 @@ func defaultCodec[V any]() (c Codec[V], raw bool) {
 			return c, true
 		}
 	}
-	return JSONCodec[V]{known: jsonvalue.For(reflect.TypeFor[V]()), told: new(sync.Once)}, false
+	return jsonCodec[V]{known: jsonvalue.For(reflect.TypeFor[V]()), told: new(sync.Once)}, false
 }

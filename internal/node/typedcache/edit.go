@@ -37,9 +37,9 @@ func (c *Cache[V]) Edit(ctx context.Context, key string, f Editor[V]) error {
 // counts only once the value that the function has seen is stored.
 var errUnchanged = errors.New("cluster: nothing to write")
 
-// EditsOf is the scope of a handle's queues for Edit. Update has its own, because its read does not
+// editsOf is the scope of a handle's queues for Edit. Update has its own, because its read does not
 // bring the tags.
-type EditsOf[V any] struct{ C *Cache[V] }
+type editsOf[V any] struct{ c *Cache[V] }
 
 // ReadWhole begins a round of Edit. If the key has no value, the cache's loader gets one.
 func (u *update[V]) readWhole(ctx context.Context, r *round, f *calls.Found) (Item[V], error) {

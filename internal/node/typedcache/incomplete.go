@@ -34,7 +34,7 @@ type incomplete[V any] struct {
 
 // markLoaded notes in an encoded value that a loader has made it, if there is room for that.
 func (c *Cache[V]) markLoaded(t *loading.Turn, value []byte) []byte {
-	j, ok := c.codec.(JSONCodec[V])
+	j, ok := c.codec.(jsonCodec[V])
 	switch {
 	case !ok || c.parts.Gate.CheckValue(len(value)+jsonvalue.MarkSize) != nil:
 		return value

@@ -54,7 +54,7 @@ func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 		}
 	}
 	if own := reflect.TypeFor[V](); own != reflect.TypeFor[[]byte]() {
-		if other, open := p.Types.LoadOrStore(name, own); open && other != own {
+		if other, open := p.types.LoadOrStore(name, own); open && other != own {
 			return nil, fmt.Errorf("cluster: cache %q is open on this node with values of type %v, not %v: give each type a cache of its own", name, other, own)
 		}
 	}

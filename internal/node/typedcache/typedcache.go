@@ -57,5 +57,5 @@ type Parts struct {
 	Waits     *waiting.Waits
 	WantsKeys func() bool // whether LocalToken should draw
 
-	Types sync.Map // by name: the reflect.Type of a cache's values
+	types sync.Map // by name: the reflect.Type of a cache's values
 }

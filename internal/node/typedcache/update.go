@@ -29,9 +29,9 @@ func (c *Cache[V]) Update(ctx context.Context, key string, f func(old V, found b
 }
 
 const (
-	// A round waits for a function for QuickFor, and for as long as its last run took. It does not
+	// A round waits for a function for quickFor, and for as long as its last run took. It does not
 	// wait for one that took more than slowFor.
-	QuickFor = 25 * time.Millisecond
+	quickFor = 25 * time.Millisecond
 	slowFor  = 100 * time.Millisecond
 )
 
@@ -124,7 +124,7 @@ func (u *update[V]) join(ctx context.Context) (r *round, begun bool, err error) 
 	p := u.c.parts
 	var scope any = u.c // other handles may have other Options
 	if u.edit != nil {
-		scope = EditsOf[V]{u.c}
+		scope = editsOf[V]{u.c}
 	}
 	q, ticket := u.namespace.Updates.Join(tasks.QueueKey{Scope: scope, Key: u.key})
 	if q == nil {
@@ -219,7 +219,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 // apply calls f and makes *w the write of its result. holds is false if that took too long. Then
 // the round has ended, as it has if f does not return. So f may even call Update for the same key.
 func (u *update[V]) apply(ctx context.Context, r *round, old V, w *result) (v V, holds bool, err error) {
-	before, begin, limit := r.state, r.parts.Clock.Uptime(), QuickFor+u.took
+	before, begin, limit := r.state, r.parts.Clock.Uptime(), quickFor+u.took
 	if u.took > slowFor {
 		limit = 0
 	}

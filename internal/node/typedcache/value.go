@@ -125,7 +125,7 @@ func (c *Cache[V]) weigh(v V, encoded int) (size int64, measured bool) {
 	if c.o.Weigher != nil {
 		return c.o.Weigher(v), true
 	}
-	if j, ok := c.codec.(JSONCodec[V]); ok && j.known != nil {
+	if j, ok := c.codec.(jsonCodec[V]); ok && j.known != nil {
 		return j.known.Size(&v, encoded)
 	}
 	return jsonvalue.Estimate(reflect.TypeFor[V](), encoded), false
@@ -133,7 +133,7 @@ func (c *Cache[V]) weigh(v V, encoded int) (size int64, measured bool) {
 
 // decode also returns v as a mismatched or an incomplete value, if it is one. It logs the first mismatch.
 func (c *Cache[V]) decode(b []byte) (v V, misfit any, err error) {
-	j, ok := c.codec.(JSONCodec[V])
+	j, ok := c.codec.(jsonCodec[V])
 	if !ok || j.known == nil {
 		v, err = c.codec.Decode(b)
 		return v, nil, err

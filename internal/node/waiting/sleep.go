@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// ShortestPoll is how often a key is read whose owner cannot park a wait.
-	ShortestPoll = 100 * time.Millisecond
+	// shortestPoll is how often a key is read whose owner cannot park a wait.
+	shortestPoll = 100 * time.Millisecond
 	// pollPerLook makes that time longer if many keys are waited for: 2,000 reads a second at most.
 	pollPerLook = 500 * time.Microsecond
 )
@@ -43,7 +43,7 @@ func (w *Waits) sleep(ctx context.Context, o *calls.Op, version uint64) {
 		w.mu.Lock()
 		looks := len(w.open)
 		w.mu.Unlock()
-		tasks.Sleep(ctx, max(ShortestPoll, time.Duration(looks)*pollPerLook))
+		tasks.Sleep(ctx, max(shortestPoll, time.Duration(looks)*pollPerLook))
 	}
 }
 

@@ -42,7 +42,7 @@ type Config struct {
 // Waits are the calls of Wait and Watch on a node.
 type Waits struct {
 	Config
-	Waiters atomic.Int64
+	waiters atomic.Int64
 	ids     atomic.Uint64 // counts the waits that were parked at other members
 	// gates limit the reads in flight, so that a Clear does not start thousands at once. Each owner has
 	// its own, as far as they go round, so that one that hangs does not delay the keys of the others.
@@ -69,8 +69,8 @@ const Unread uint64 = math.MaxUint64
 
 // Enter counts a waiter, and reports whether there was room.
 func (w *Waits) Enter(ns *registry.Namespace) bool {
-	if w.Waiters.Add(1) > MaxWaiters {
-		w.Waiters.Add(-1)
+	if w.waiters.Add(1) > MaxWaiters {
+		w.waiters.Add(-1)
 		return false
 	}
 	ns.Counts.Waiters.Add(1)
@@ -78,7 +78,7 @@ func (w *Waits) Enter(ns *registry.Namespace) bool {
 }
 
 func (w *Waits) Leave(ns *registry.Namespace) {
-	w.Waiters.Add(-1)
+	w.waiters.Add(-1)
 	ns.Counts.Waiters.Add(-1)
 }
 

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -178,5 +179,37 @@ func ExpectValue(t testing.TB, c *cluster.Cache[int], want int) {
 	t.Helper()
 	if v, err := c.Get(context.Background(), "k"); v != want {
 		t.Errorf("the value is %d, %v; want %d", v, err, want)
+	}
+}
+
+// Numbers opens a cache on three nodes, and returns a key that the first one owns.
+func (s *Simulation) Numbers() (nodes []*SimNode, caches []*cluster.Cache[int], key string) {
+	nodes = s.Cluster(3)
+	s.Settled()
+	for _, n := range nodes {
+		caches = append(caches, OpenEach(s.T, []*cluster.Node{n.Node}, "numbers", cluster.Options[int]{})...)
+	}
+	return nodes, caches, s.OwnedBy(nodes[0], "numbers", 1)[0]
+}
+
+// WantKeys compares all keys of a cache with a list, in any order.
+func WantKeys[V any](t testing.TB, c *cluster.Cache[V], want ...string) {
+	t.Helper()
+	var got []string
+	for key, err := range c.Keys(context.Background()) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, key)
+	}
+	SameKeys(t, got, want)
+}
+
+// SameKeys checks that two lists have the same keys, in any order.
+func SameKeys(t testing.TB, got, want []string) {
+	t.Helper()
+	got, want = slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))
+	if !slices.Equal(got, want) {
+		t.Errorf("%d keys are listed, want %d. They begin with %.20q and %.20q", len(got), len(want), got[:min(len(got), 5)], want[:min(len(want), 5)])
 	}
 }

@@ -2,9 +2,12 @@ package harness
 
 import (
 	"context"
+	"reflect"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/ring"
+	"github.com/peercache/peercache/internal/node/slots"
 )
 
 // Env returns the network and the clock that a node will use. A test may wrap or replace them.
@@ -23,3 +26,23 @@ func Joined(n *cluster.Node) <-chan struct{} { return node.Of(n).Joined() }
 func TableReplaced(n *cluster.Node) <-chan struct{} { return probe(n).Replaced() }
 
 func probe(n *cluster.Node) node.Probe { return node.Of(n).Probe() }
+
+// NodeOf returns the node on which a cache was opened. The API has no way back to it.
+func NodeOf[V any](c *cluster.Cache[V]) *cluster.Node {
+	return (*cluster.Node)(reflect.ValueOf(c).Elem().FieldByName("n").UnsafePointer())
+}
+
+// KeyBackedUpBy returns a key of the cache "numbers" with that owner and that backup.
+func (s *Simulation) KeyBackedUpBy(owner, backup *SimNode) string {
+	v := node.Of(owner).Parts().Members.View()
+	for _, key := range s.OwnedBy(owner, "numbers", 50) {
+		if v.Table.Place(ring.SlotOf(ring.NewHasher("numbers").Hash(key)))[1] == node.Of(backup).Typed.ID {
+			return key
+		}
+	}
+	s.T.Fatal("no key has that backup")
+	return ""
+}
+
+// Slack is how late a call may return, because a node's timers are not exact.
+const Slack = 4 * slots.TickEvery

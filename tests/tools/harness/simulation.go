@@ -253,6 +253,46 @@ func (s *Simulation) Cluster(count int) []*SimNode {
 	return s.All()
 }
 
+// TryClient starts a client on a host. It is closed when the simulation ends.
+func (s *Simulation) TryClient(h *sim.Host, name string, join []string, change func(*cluster.Config)) (*SimNode, error) {
+	p := h.Process()
+	cfg, stall := s.Config(name, h, p, join), new(Stall)
+	cfg.Client, Env(&cfg).Stall = true, stall.Wait
+	for _, f := range []func(*cluster.Config){s.Change, change} {
+		if f != nil {
+			f(&cfg)
+		}
+	}
+	node, err := cluster.Start(context.Background(), cfg)
+	if err != nil {
+		return nil, err
+	}
+	s.T.Cleanup(func() { _ = node.Close() })
+	n := s.SimNode(node, h)
+	n.Proc, n.Stall = p, stall
+	return n, nil
+}
+
+// StartClient starts a client on a new host.
+func (s *Simulation) StartClient(name string, join []string) *SimNode {
+	s.T.Helper()
+	n, err := s.TryClient(s.Host(), name, join, nil)
+	if err != nil {
+		s.T.Fatal(err)
+	}
+	return n
+}
+
+// FencedCluster starts five nodes with a fence.
+func (s *Simulation) FencedCluster(fence int) []*SimNode {
+	for i := range 5 {
+		s.JoinWith(s.Host(), fmt.Sprint("n", i+1), func(c *cluster.Config) { c.Fence = fence })
+	}
+	s.Agreed()
+	time.Sleep(cluster.FenceFor / 2)
+	return s.All()
+}
+
 // Kill ends a node's process at once. Its goroutines go on without a network, until it is
 // closed.
 func (s *Simulation) Kill(n *SimNode) {

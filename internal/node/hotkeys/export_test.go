@@ -1,0 +1,6 @@
+package hotkeys
+
+const (
+	MaxTallied = maxTallied
+	TallyFor   = tallyFor
+)

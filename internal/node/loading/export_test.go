@@ -1,0 +1,5 @@
+package loading
+
+const MaxHung = maxHung
+
+var ErrHung = errHung

@@ -1,0 +1,7 @@
+package waiting
+
+import "sync/atomic"
+
+const ShortestPoll = shortestPoll
+
+func (w *Waits) Waiters() *atomic.Int64 { return &w.waiters }
