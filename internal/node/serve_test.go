@@ -42,7 +42,7 @@ func TestCopiesHoldNothingUp(t *testing.T) {
 	sent := &node.Of(nodes[1]).Inside().Peers.Requests[codec.KindCopy]
 	before := sent.Load()
 	for range requests {
-		go from.Call(ctx, codec.KindCopy, codec.AppendCopy(nil, codec.Copy{Slots: []int{0}}), harness.Slowest) // ends with ctx
+		go from.Call(ctx, codec.KindCopy, codec.Append(nil, codec.Copy{Slots: []int{0}}), harness.Slowest) // ends with ctx
 	}
 	harness.Eventually(t, "all requests are on their way", func() bool { return sent.Load() == before+requests })
 	settled()

@@ -338,7 +338,7 @@ func (d *desk) copyTo(v *members.View, next *ring.Ring) {
 func (d *desk) copySlot(slot int, from, to *Node) {
 	d.t.Helper()
 	ask := codec.Copy{Slots: []int{slot}}
-	reply, err := from.contents.OnCopy(nil, to.id, codec.AppendCopy(nil, ask))
+	reply, err := from.contents.OnCopy(nil, to.id, codec.Append(nil, ask))
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -30,13 +30,6 @@ const (
 	maxClients = 512
 )
 
-const (
-	flagSeated = 1 << iota // the member is in its table
-	flagServes             // and has authority
-	flagOutline
-	flagClears
-)
-
 var errTooManyClients = fmt.Errorf("cluster: the member has %d clients, which is the limit", maxClients)
 
 // Clients answers the clients that follow this member, and keeps their connections. Its own mu guards them.
@@ -157,25 +150,15 @@ func outlineMark(v *members.View) uint64 {
 
 // tableFor encodes the answer to a client.
 func (cl *Clients) tableFor(had marks) []byte {
-	v, flags := cl.Members.View(), byte(0)
-	if v.Has(cl.ID) {
-		flags |= flagSeated
-	}
+	v := cl.Members.View()
 	now := marks{outline: outlineMark(v), clears: cl.Caches.ClearsDigest()}
-	if now.outline != had.outline {
-		flags |= flagOutline
-	}
-	if cl.Authority.MayAnswer() {
-		flags |= flagServes
-	}
-	if now.clears != had.clears {
-		flags |= flagClears
-	}
+	hasOutline, hasClears := now.outline != had.outline, now.clears != had.clears
+	flags := codec.Flags(v.Has(cl.ID), cl.Authority.MayAnswer(), hasOutline, hasClears)
 	b := binary.AppendUvarint(now.append(binary.BigEndian.AppendUint64([]byte{flags}, v.Table.Digest)), cl.Clock.Present())
-	if flags&flagOutline != 0 {
+	if hasOutline {
 		b = appendOutline(b, v.Outline)
 	}
-	if flags&flagClears != 0 {
+	if hasClears {
 		b = codec.AppendGenerations(b, cl.Caches.List(), cl.Caches)
 	}
 	return b
@@ -184,7 +167,7 @@ func (cl *Clients) tableFor(had marks) []byte {
 // report is what a member has last told a client.
 type report struct {
 	marks
-	seated, serves bool
+	seated, serves bool // the member is in its table; and it has authority too
 	digest         uint64
 	roster.Outline
 	generations []protocol.ScopeGeneration
@@ -194,14 +177,15 @@ type report struct {
 // decodeReport reads an answer that follows the report last.
 func (f *Follower) decodeReport(b []byte, last report) (r report, clock uint64, err error) {
 	d, r := codec.NewDecoder(b), last
-	flags := d.Byte()
-	r.seated, r.serves = flags&flagSeated != 0, flags&flagSeated != 0 && flags&flagServes != 0
+	var hasAuthority, hasOutline, hasClears bool
+	codec.SetFlags(d.Byte(), &r.seated, &hasAuthority, &hasOutline, &hasClears)
+	r.serves = r.seated && hasAuthority
 	r.digest, r.marks = d.Uint64(), marks{outline: d.Uint64(), clears: d.Uint64()}
 	clock = d.Uvarint()
-	if flags&flagOutline != 0 {
+	if hasOutline {
 		r.Outline = decodeOutline(&d)
 	}
-	if flags&flagClears != 0 {
+	if hasClears {
 		r.generations = codec.DecodeGenerations(&d, f.Caches)
 	}
 	return r, clock, d.Err()

@@ -11,7 +11,7 @@ import (
 // answering node's table.
 func AppendAnswer(b []byte, a *protocol.Answer, digest uint64) []byte {
 	certain := a.DeletionKnown || a.Exists // they share a flag, and the status tells them apart
-	b = append(b, byte(a.Status), flags(a.Lease, a.Loaded, len(a.Tags) > 0, certain, a.HeldBack, a.AtBackup, a.DeletionPossible, a.Extended))
+	b = append(b, byte(a.Status), Flags(a.Lease, a.Loaded, len(a.Tags) > 0, certain, a.HeldBack, a.AtBackup, a.DeletionPossible, a.Extended))
 	if a.Status == protocol.Found {
 		return appendFound(b, a)
 	}

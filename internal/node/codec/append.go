@@ -24,12 +24,19 @@ func AppendMember(b []byte, m protocol.Member) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(m))
 }
 
-// flags packs bits into a byte, the first one lowest.
-func flags(bits ...bool) (b byte) {
+// Flags packs bits into a byte, the first one lowest.
+func Flags(bits ...bool) (b byte) {
 	for i, on := range bits {
 		if on {
 			b |= 1 << i
 		}
 	}
 	return b
+}
+
+// SetFlags is the inverse of Flags.
+func SetFlags(b byte, bits ...*bool) {
+	for i, on := range bits {
+		*on = b&(1<<i) != 0
+	}
 }

@@ -13,9 +13,3 @@ func (x *Clear) fields(c *coder) {
 	c.version(&x.Seen)
 	c.check(len(x.Cache) > 0 && len(x.Cache) <= MaxCacheName)
 }
-
-// AppendClear appends a Clear.
-func AppendClear(b []byte, x Clear) []byte { return write(b, &x, nil) }
-
-// DecodeClear reads a Clear.
-func DecodeClear(b []byte) (Clear, error) { return read[Clear](b, nil) }

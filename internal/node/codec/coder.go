@@ -42,6 +42,12 @@ type fielded[T any] interface {
 	fields(*coder)
 }
 
+// Append appends a message that lists its fields. One that needs the Caches has its own function, such as AppendTags.
+func Append[T any, P fielded[T]](b []byte, x T) []byte { return write(b, P(&x), nil) }
+
+// Decode reads what Append has written. A piece has its own function, which compares it with its request.
+func Decode[T any, P fielded[T]](b []byte) (T, error) { return read[T, P](b, nil) }
+
 // write appends the fields of x. Like read it allocates, so it is not for calls on keys.
 func write[T any, P fielded[T]](b []byte, x P, caches Caches) []byte {
 	c := writer(b, caches)
@@ -117,10 +123,7 @@ func (c *coder) flags(bits ...*bool) {
 		c.b = append(c.b, all)
 		return
 	}
-	all := c.Byte()
-	for i, on := range bits {
-		*on = all&(1<<i) != 0
-	}
+	SetFlags(c.Byte(), bits...)
 }
 
 // list encodes a list's length, limited to most. It returns the elements for the caller to encode.
@@ -175,22 +178,20 @@ func (c *coder) generation(g *protocol.Generation) {
 	fixed(c, &g.Raiser)
 }
 
-func (c *coder) members(l *[]protocol.Member) {
-	all := list(c, l, 8, unlimited)
+// fixedList encodes a list of at most so many random numbers.
+func fixedList[T ~uint64](c *coder, l *[]T, most int) {
+	all := list(c, l, 8, most)
 	for i := range all {
 		fixed(c, &all[i])
 	}
 }
+
+func (c *coder) members(l *[]protocol.Member) { fixedList(c, l, unlimited) }
 
 // MaxTags is how many tags an entry may have.
 const MaxTags = 16
 
-func (c *coder) tags(l *[]uint64) {
-	all := list(c, l, 8, MaxTags)
-	for i := range all {
-		fixed(c, &all[i])
-	}
-}
+func (c *coder) tags(l *[]uint64) { fixedList(c, l, MaxTags) }
 
 // failure encodes the text of an error.
 func (c *coder) failure(err *error) {

@@ -20,12 +20,6 @@ func (x *Copy) fields(c *coder) {
 	}
 }
 
-// AppendCopy appends a Copy.
-func AppendCopy(b []byte, x Copy) []byte { return write(b, &x, nil) }
-
-// DecodeCopy reads a Copy.
-func DecodeCopy(b []byte) (Copy, error) { return read[Copy](b, nil) }
-
 // CopyPiece answers a Copy.
 type CopyPiece struct {
 	Done  int    // the number of slots that are complete
@@ -88,12 +82,6 @@ func (f *Fetch) fields(c *coder) {
 	c.ids(&f.Have)
 	c.term(&f.Term)
 }
-
-// AppendFetch appends a Fetch.
-func AppendFetch(b []byte, f Fetch) []byte { return write(b, &f, nil) }
-
-// DecodeFetch reads a Fetch.
-func DecodeFetch(b []byte) (Fetch, error) { return read[Fetch](b, nil) }
 
 // FetchPiece answers a Fetch.
 type FetchPiece struct {

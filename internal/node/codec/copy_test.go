@@ -17,7 +17,7 @@ func TestCopiesThereAndBack(t *testing.T) {
 	items := []protocol.Item{{Ref: ref, Value: []byte("value"), Version: 5}}
 
 	ask := Copy{From: 7, Slots: []int{1, cache.Slots - 1}}
-	if got, err := DecodeCopy(AppendCopy(nil, ask)); err != nil || !reflect.DeepEqual(got, ask) {
+	if got, err := Decode[Copy](Append(nil, ask)); err != nil || !reflect.DeepEqual(got, ask) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	piece := CopyPiece{Done: 1, Next: 9, Items: items}
@@ -27,7 +27,7 @@ func TestCopiesThereAndBack(t *testing.T) {
 	}
 
 	fetch := Fetch{Slot: 3, From: 7, Term: protocol.Term{Count: 4, Raiser: 5}, Clears: 1 << 63, Have: []EntryID{IDOf(1, 2, false), IDOf(1, 2, true)}}
-	if got, err := DecodeFetch(AppendFetch(nil, fetch)); err != nil || !reflect.DeepEqual(got, fetch) {
+	if got, err := Decode[Fetch](Append(nil, fetch)); err != nil || !reflect.DeepEqual(got, fetch) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	more := FetchPiece{

@@ -35,6 +35,12 @@ func CloseEntry(b []byte, start int) []byte {
 	return b
 }
 
+// AppendEntry appends an entry of that kind with a Ping, a Pong or a Lease. Decode reads what follows the kind.
+func AppendEntry[T any, P fielded[T]](b []byte, kind byte, x T) []byte {
+	b, start := OpenEntry(b, kind)
+	return CloseEntry(write(b, P(&x), nil), start)
+}
+
 // NextEntry splits the first entry off a frame. What it returns has no length before
 // it, and is not empty. After the last entry both results are nil.
 func NextEntry(frame []byte) (entry, rest []byte, err error) {
@@ -83,26 +89,8 @@ func (p *Ping) fields(c *coder) {
 	c.check(p.For <= timing.MaxLease)
 }
 
-// AppendPing appends an entry with a ping.
-func AppendPing(b []byte, p Ping) []byte {
-	b, start := OpenEntry(b, EntryPing)
-	return CloseEntry(write(b, &p, nil), start)
-}
-
-// DecodePing reads what follows EntryPing.
-func DecodePing(b []byte) (Ping, error) { return read[Ping](b, nil) }
-
 // Pong answers a Ping with its Sent and For. UpTo is confirmed, and Drops is not used.
 type Pong = Ping
-
-// AppendPong appends an entry with the answer to a ping.
-func AppendPong(b []byte, p Pong) []byte {
-	b, start := OpenEntry(b, EntryPong)
-	return CloseEntry(write(b, &p, nil), start)
-}
-
-// DecodePong reads what follows EntryPong.
-func DecodePong(b []byte) (Pong, error) { return DecodePing(b) }
 
 // AppendClears appends an entry with generations.
 func AppendClears(b []byte, list []protocol.ScopeGeneration, caches Caches) []byte {

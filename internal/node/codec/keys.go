@@ -100,12 +100,6 @@ func (x *ListKeys) fields(c *coder) {
 	}
 }
 
-// AppendListKeys appends a ListKeys.
-func AppendListKeys(b []byte, x ListKeys) []byte { return write(b, &x, nil) }
-
-// DecodeListKeys reads a ListKeys.
-func DecodeListKeys(b []byte) (ListKeys, error) { return read[ListKeys](b, nil) }
-
 // KeysPiece answers a ListKeys. Its Next is EndPosition if it covers all the slots.
 type KeysPiece struct {
 	KeyPage

@@ -33,9 +33,3 @@ func (x *ListTagged) fields(c *coder) {
 	fixed(c, &x.Digest)
 	x.ListKeys.fields(c)
 }
-
-// AppendListTagged appends a ListTagged.
-func AppendListTagged(b []byte, x ListTagged) []byte { return write(b, &x, nil) }
-
-// DecodeListTagged reads a ListTagged.
-func DecodeListTagged(b []byte) (ListTagged, error) { return read[ListTagged](b, nil) }

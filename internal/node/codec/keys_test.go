@@ -57,7 +57,7 @@ func oneKey() (ListKeys, KeysPiece) {
 func TestListKeysIsChecked(t *testing.T) {
 	want, _ := oneKey()
 	for _, want.Table = range []uint64{0, 7} {
-		if got, err := DecodeListKeys(AppendListKeys(nil, want)); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := Decode[ListKeys](Append(nil, want)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}
 	}
@@ -72,7 +72,7 @@ func TestListKeysIsChecked(t *testing.T) {
 	} {
 		x, _ := oneKey()
 		change(&x)
-		if _, err := DecodeListKeys(AppendListKeys(nil, x)); !errors.Is(err, ErrMalformed) {
+		if _, err := Decode[ListKeys](Append(nil, x)); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -102,11 +102,11 @@ func TestKeysPieceIsChecked(t *testing.T) {
 
 func FuzzDecodeKeys(f *testing.F) {
 	x, p := oneKey()
-	f.Add(AppendListKeys(nil, x))
+	f.Add(Append(nil, x))
 	f.Add(AppendKeysPiece(nil, p))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if got, err := DecodeListKeys(b); err == nil {
-			if again, err := DecodeListKeys(AppendListKeys(nil, got)); err != nil || !reflect.DeepEqual(again, got) {
+		if got, err := Decode[ListKeys](b); err == nil {
+			if again, err := Decode[ListKeys](Append(nil, got)); err != nil || !reflect.DeepEqual(again, got) {
 				t.Errorf("%+v comes back as %+v, %v", got, again, err)
 			}
 		}

@@ -9,7 +9,8 @@ import (
 // MaxRead is how many reads one Lease may report.
 const MaxRead = 1 << 13
 
-// Lease asks a member for a backup lease. Its answer is the same, without Read.
+// Lease asks a member for a backup lease. Its answer is the same, without Read. They are entries of the kinds
+// EntryAskLease and EntryLease.
 type Lease struct {
 	Sent   uint64   // the time at the node that asks
 	Digest uint64   // of its table
@@ -28,10 +29,7 @@ type Lease struct {
 func (l *Lease) fields(c *coder) {
 	number(c, &l.Sent)
 	fixed(c, &l.Digest)
-	read := list(c, &l.Read, 8, MaxRead)
-	for i := range read {
-		fixed(c, &read[i])
-	}
+	fixedList(c, &l.Read, MaxRead)
 	if !c.extended() {
 		l.For = timing.OldLease
 		return
@@ -43,12 +41,3 @@ func (l *Lease) fields(c *coder) {
 	}
 	c.check(l.For <= timing.MaxLease)
 }
-
-// AppendLease appends an entry of the kind EntryAskLease or EntryLease.
-func AppendLease(b []byte, kind byte, l Lease) []byte {
-	b, start := OpenEntry(b, kind)
-	return CloseEntry(write(b, &l, nil), start)
-}
-
-// DecodeLease reads what follows the kind of such an entry.
-func DecodeLease(b []byte) (Lease, error) { return read[Lease](b, nil) }

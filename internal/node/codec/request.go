@@ -34,7 +34,7 @@ func AppendGet(b []byte, cache, key string, w *Want) []byte {
 
 // appendGetHead uses no coder, because that would move b from its caller's stack to the heap.
 func appendGetHead(b []byte, cache string, w *Want) []byte {
-	b = AppendDuration(append(b, flags(w.Load, w.Wait, w.Bare, w.Extend, w.Due)), w.Near)
+	b = AppendDuration(append(b, Flags(w.Load, w.Wait, w.Bare, w.Extend, w.Due)), w.Near)
 	if w.Load {
 		b = binary.AppendUvarint(b, w.Over)
 	}

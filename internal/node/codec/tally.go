@@ -56,18 +56,6 @@ func (c *coder) keyCounts(counts *[]KeyCount) {
 	}
 }
 
-// AppendTally appends a Tally.
-func AppendTally(b []byte, x Tally) []byte { return write(b, &x, nil) }
-
-// DecodeTally reads a Tally.
-func DecodeTally(b []byte) (Tally, error) { return read[Tally](b, nil) }
-
-// AppendTallied appends a Tallied.
-func AppendTallied(b []byte, x Tallied) []byte { return write(b, &x, nil) }
-
-// DecodeTallied reads a Tallied.
-func DecodeTallied(b []byte) (Tallied, error) { return read[Tallied](b, nil) }
-
 // TallyCopies asks a member to count the keys in its copies of some slots, if it has that Table. The answer has
 // the Slots that it has counted, and the Counts.
 type TallyCopies struct {
@@ -85,9 +73,3 @@ func (x *TallyCopies) fields(c *coder) {
 	}
 	c.keyCounts(&x.Counts)
 }
-
-// AppendTallyCopies appends a TallyCopies.
-func AppendTallyCopies(b []byte, x TallyCopies) []byte { return write(b, &x, nil) }
-
-// DecodeTallyCopies reads a TallyCopies.
-func DecodeTallyCopies(b []byte) (TallyCopies, error) { return read[TallyCopies](b, nil) }

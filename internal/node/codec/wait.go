@@ -17,6 +17,7 @@ const (
 )
 
 // Wait is a one-way message about a wait for a change. All steps of a wait use one connection.
+// A decoded Wait shares no bytes with its frame.
 type Wait struct {
 	Step WaitStep
 	ID   uint64 // chosen by the node that waits
@@ -41,9 +42,3 @@ func (w *Wait) fields(c *coder) {
 	number(c, &w.Version)
 	c.duration(&w.For)
 }
-
-// AppendWait appends a Wait.
-func AppendWait(b []byte, w Wait) []byte { return write(b, &w, nil) }
-
-// DecodeWait reads a Wait. It shares no bytes with b.
-func DecodeWait(b []byte) (Wait, error) { return read[Wait](b, nil) }

@@ -8,18 +8,18 @@ import (
 
 func TestWait(t *testing.T) {
 	for _, w := range []Wait{{ID: 1 << 63, Cache: "c", Key: "k", Version: 7, For: time.Second}, {Step: WaitRefused, ID: 3}} {
-		b := AppendWait(nil, w)
-		if got, err := DecodeWait(b); got != w || err != nil {
+		b := Append(nil, w)
+		if got, err := Decode[Wait](b); got != w || err != nil {
 			t.Errorf("%+v comes back as %+v, %v", w, got, err)
 		}
 		for end := range b {
-			if _, err := DecodeWait(b[:end]); err == nil {
+			if _, err := Decode[Wait](b[:end]); err == nil {
 				t.Errorf("the first %d bytes of %+v are accepted", end, w)
 			}
 		}
 	}
 	for _, w := range []Wait{{Step: WaitRefused + 1}, {Step: -1}, {Cache: "c"}, {Key: "k"}, {Cache: "c", Key: strings.Repeat("k", MaxKey+1)}} {
-		if _, err := DecodeWait(AppendWait(nil, w)); err == nil {
+		if _, err := Decode[Wait](Append(nil, w)); err == nil {
 			t.Errorf("step %d with a name of %d bytes and a key of %d is accepted", w.Step, len(w.Cache), len(w.Key))
 		}
 	}

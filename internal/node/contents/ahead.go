@@ -29,7 +29,7 @@ func (c *Contents) Copy(ctx context.Context, from *peers.Peer, slots []int, goOn
 func (c *Contents) copyRow(ctx context.Context, from *peers.Peer, slots []int, goOn func(arrived []int) bool) error {
 	for hash, count := uint64(0), slotsAtATime; len(slots) > 0; {
 		ask := codec.Copy{From: hash, Slots: slots[:min(len(slots), count)]}
-		b, err := from.CallForPiece(ctx, codec.KindCopy, codec.AppendCopy(nil, ask), pieceFor)
+		b, err := from.CallForPiece(ctx, codec.KindCopy, codec.Append(nil, ask), pieceFor)
 		if err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func (c *Contents) stage(items []protocol.Item) {
 
 // OnCopy answers a Copy: it appends one piece to dst.
 func (c *Contents) OnCopy(dst []byte, from protocol.Member, body []byte) (reply []byte, err error) {
-	ask, err := codec.DecodeCopy(body)
+	ask, err := codec.Decode[codec.Copy](body)
 	if err != nil {
 		return nil, err
 	}

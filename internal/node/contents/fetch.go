@@ -93,7 +93,7 @@ func (c *Contents) staged(slot int, refs map[codec.EntryID]cache.Ref, coming arr
 
 func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.Fetch, staged map[codec.EntryID]cache.Ref) (piece protocol.Piece, next uint64, err error) {
 	ask.Clears = c.Caches.Digest()
-	b, err := from.CallForPiece(ctx, codec.KindFetch, codec.AppendFetch(nil, *ask), pieceFor)
+	b, err := from.CallForPiece(ctx, codec.KindFetch, codec.Append(nil, *ask), pieceFor)
 	if err != nil {
 		return piece, 0, err
 	}
@@ -118,7 +118,7 @@ func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.
 
 // OnFetch answers a Fetch with one piece, without the entries that the other node has.
 func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err error) {
-	f, err := codec.DecodeFetch(body)
+	f, err := codec.Decode[codec.Fetch](body)
 	if err != nil {
 		return nil, err
 	}

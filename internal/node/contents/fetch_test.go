@@ -73,7 +73,7 @@ func TestFetchOfADroppedCopy(t *testing.T) {
 		Store: store, Caches: neverCleared{}, Now: now,
 		Slots: slots.New(slots.Config{Protocol: &protocol.Shared{Self: 1, Memory: store}, Now: now}),
 	})
-	reply, err := c.OnFetch(2, codec.AppendFetch(nil, codec.Fetch{Term: protocol.Term{Count: 1, Raiser: 1}}))
+	reply, err := c.OnFetch(2, codec.Append(nil, codec.Fetch{Term: protocol.Term{Count: 1, Raiser: 1}}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -109,7 +109,7 @@ func (h *History) append(b []byte) []byte {
 func decodeHistory(d *codec.Decoder) History {
 	var h History
 	h.From, h.Lineage, h.Era = d.Uvarint(), d.Uvarint(), d.Uvarint()
-	unpack(d.Uvarint(), &h.Crashed)
+	codec.SetFlags(byte(d.Uvarint()), &h.Crashed)
 	if lostAt := d.Uvarint(); lostAt != 0 {
 		h.LostAt = time.UnixMicro(int64(lostAt))
 	}

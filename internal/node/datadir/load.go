@@ -73,7 +73,7 @@ func (im *Image) cache(d *codec.Decoder) uint32 { return im.caches[d.UpTo(len(im
 
 func (im *Image) entry(d *codec.Decoder) {
 	var e cache.Entry
-	unpack(d.Uvarint(), &e.Tombstone, &e.Negative, &e.RaisesFloor, &e.AfterDelete, &e.Pinned)
+	codec.SetFlags(byte(d.Uvarint()), &e.Tombstone, &e.Negative, &e.RaisesFloor, &e.AfterDelete, &e.Pinned)
 	ref, left := cache.Ref{Cache: im.cache(d)}, time.Duration(d.Uvarint())
 	ref.Hash, e.Version, e.Generation = d.Uint64(), d.Uint64(), d.Uint64()
 	im.tags = im.tags[:0]

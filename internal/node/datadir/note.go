@@ -108,22 +108,8 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 	return b
 }
 
-// bits packs flags, the first one lowest.
-func bits(flags ...bool) (all uint64) {
-	for i, on := range flags {
-		if on {
-			all |= 1 << i
-		}
-	}
-	return all
-}
-
-// unpack is the inverse of bits.
-func unpack(all uint64, flags ...*bool) {
-	for i, on := range flags {
-		*on = all&(1<<i) != 0
-	}
-}
+// bits is codec.Flags for appendNumbers.
+func bits(flags ...bool) uint64 { return uint64(codec.Flags(flags...)) }
 
 // append encodes all but the History.
 func (n *Note) append(b []byte) []byte {

@@ -75,7 +75,7 @@ func DecodeStatus(from protocol.Member, b []byte) (Status, error) {
 		s.With = append(s.With, d.Member())
 	}
 	s.Note, s.Age = decodeNote(&d), d.Duration()
-	unpack(flags, &s.Late, &s.Overridden, &s.Renamed, &s.Leaves, &s.KnowsEnds)
+	codec.SetFlags(byte(flags), &s.Late, &s.Overridden, &s.Renamed, &s.Leaves, &s.KnowsEnds)
 	if d.More() {
 		s.History = decodeHistory(&d)
 		s.DropUpTo = d.Uvarint()

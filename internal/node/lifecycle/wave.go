@@ -150,10 +150,8 @@ func (w *Waves) OnOrder(from protocol.Member, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !w.Client && w.Peers.Get(from) != nil && w.obey(from, order) {
-		return []byte{1}, nil
-	}
-	return []byte{0}, nil
+	yes := !w.Client && w.Peers.Get(from) != nil && w.obey(from, order)
+	return []byte{codec.Flags(yes)}, nil
 }
 
 func (w *Waves) obey(from protocol.Member, order waves.Order) (yes bool) {

@@ -75,7 +75,7 @@ func (ls *Lister) countInTable(ctx context.Context, v *members.View, ask codec.T
 	if c.add(ls.ID, ls.tally(ctx, ask)); c.slots() == cache.Slots {
 		return c.sums(), nil
 	}
-	answers, asked, request := make(chan answer, len(v.Holders)), 0, string(codec.AppendTally(nil, ask))
+	answers, asked, request := make(chan answer, len(v.Holders)), 0, string(codec.Append(nil, ask))
 	why := fmt.Errorf("%w: some slots are not served now, so their keys cannot be counted", failure.ErrUnavailable)
 	older := ls.membersThatCannotCount()
 	for _, h := range v.Holders {
@@ -91,7 +91,7 @@ func (ls *Lister) countInTable(ctx context.Context, v *members.View, ask codec.T
 			a := answer{from: h.ID}
 			b, err := ls.Asks.Ask(ctx, h.Name, tallyService, request)
 			if a.err = err; err == nil {
-				a.Tallied, a.err = codec.DecodeTallied(b)
+				a.Tallied, a.err = codec.Decode[codec.Tallied](b)
 			}
 			answers <- a
 		}()
@@ -155,11 +155,11 @@ func (c *census) sums() []KeyCount {
 
 // onTally answers tallyService.
 func (ls *Lister) onTally(ctx context.Context, request string) ([]byte, error) {
-	ask, err := codec.DecodeTally([]byte(request))
+	ask, err := codec.Decode[codec.Tally]([]byte(request))
 	if err != nil {
 		return nil, err
 	}
-	return codec.AppendTallied(nil, ls.tally(ctx, ask)), nil
+	return codec.Append(nil, ls.tally(ctx, ask)), nil
 }
 
 // tally counts the slots that this node serves or takes, or could answer reads of as their backup. It returns no

@@ -37,12 +37,12 @@ func (ls *Lister) tallyAtKeepers(ctx context.Context, v *members.View, ask codec
 		if p == nil {
 			return
 		}
-		request := codec.AppendTallyCopies(nil, codec.TallyCopies{Tally: ask, Table: v.Table.Digest, Slots: byKeeper[keeper]})
+		request := codec.Append(nil, codec.TallyCopies{Tally: ask, Table: v.Table.Digest, Slots: byKeeper[keeper]})
 		reply, err := p.Call(ctx, codec.KindAsk, codec.AppendAsk(nil, tallyCopiesService, string(request)), ls.Gate.Timeout(ctx))
 		if err != nil {
 			return // the caller of the count sees that slots are missing
 		}
-		got, err := codec.DecodeTallyCopies(reply)
+		got, err := codec.Decode[codec.TallyCopies](reply)
 		if err != nil || len(got.Counts) != len(sums) {
 			return
 		}
@@ -62,7 +62,7 @@ func (ls *Lister) tallyAtKeepers(ctx context.Context, v *members.View, ask codec
 
 // onTallyCopies answers tallyCopiesService. It leaves out the copies that are freed by now, for their owner has them.
 func (ls *Lister) onTallyCopies(_ context.Context, request string) ([]byte, error) {
-	ask, err := codec.DecodeTallyCopies([]byte(request))
+	ask, err := codec.Decode[codec.TallyCopies]([]byte(request))
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (ls *Lister) onTallyCopies(_ context.Context, request string) ([]byte, erro
 		return nil, failure.ErrNotServed
 	}
 	answer.Counts = keyCounts(sums)
-	return codec.AppendTallyCopies(nil, answer), nil
+	return codec.Append(nil, answer), nil
 }
 
 // hasKeysOf reports whether this node serves a slot, or still takes it and has its keys.

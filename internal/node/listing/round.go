@@ -187,9 +187,9 @@ func (l *listing) ask(ctx context.Context, v *members.View, s *share, timeout ti
 	default:
 		var b []byte
 		if l.filter != nil {
-			b = codec.AppendListTagged(nil, l.tagged(v, s))
+			b = codec.Append(nil, l.tagged(v, s))
 		} else {
-			b = codec.AppendListKeys(nil, s.ask)
+			b = codec.Append(nil, s.ask)
 		}
 		if b, s.err = s.member.Peer.Call(ctx, l.kind(), b, timeout); s.err == nil {
 			s.piece, s.err = codec.DecodeKeysPiece(b, s.ask)

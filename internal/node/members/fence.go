@@ -89,7 +89,7 @@ func (pg *Pinger) sendPings(only *peers.Peer) {
 		}
 		if drops, ok := pg.m.roster.Seated(id); ok && p.Connected() {
 			ping.Drops = drops
-			p.Queue(func(b []byte) []byte { return codec.AppendPing(b, ping) })
+			p.Queue(func(b []byte) []byte { return codec.AppendEntry(b, codec.EntryPing, ping) })
 		}
 	}
 }
@@ -116,7 +116,7 @@ func (pg *Pinger) WantVersion() {
 
 // OnPing answers a ping if the roster allows it.
 func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
-	p, err := codec.DecodePing(b)
+	p, err := codec.Decode[codec.Ping](b)
 	if err != nil {
 		pg.m.Peers.NoteMalformed(from, err)
 		return
@@ -137,7 +137,7 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	}
 	pg.m.Clock.Expect(p.UpTo)
 	pg.noteLead(p)
-	if err := c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{Sent: p.Sent, UpTo: confirmed, For: p.For})); err != nil {
+	if err := c.Send(codec.KindBatch, codec.AppendEntry(nil, codec.EntryPong, codec.Pong{Sent: p.Sent, UpTo: confirmed, For: p.For})); err != nil {
 		pg.m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
 	}
 	if Query(pg.m, func(r *roster.Roster) bool { return r.NeverAnswered(from) }) { // it may just have got this node's table
@@ -163,7 +163,7 @@ func (pg *Pinger) ConfirmVersion(id protocol.Member, p codec.Ping) (version uint
 
 // OnPong takes the answer to a ping.
 func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
-	p, err := codec.DecodePong(b)
+	p, err := codec.Decode[codec.Pong](b)
 	if err != nil || p.Sent > uint64(pg.m.Clock.Uptime()) || p.UpTo > pg.m.Clock.Announced() {
 		pg.m.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return

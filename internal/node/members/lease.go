@@ -94,7 +94,7 @@ func (bl *BackupLeases) ask(age time.Duration, read map[protocol.Member][]uint64
 	for _, id := range bl.m.Leases.Lacking(now - age) {
 		ask := codec.Lease{Sent: uint64(now), Digest: v.Table.Digest, Read: read[id], Near: bl.m.Leases.Near.Needs(id)}
 		if p := bl.m.Peers.Get(id); p != nil && p.Connected() && (ask.Near || v.BackupsRead()) {
-			p.Queue(func(b []byte) []byte { return codec.AppendLease(b, codec.EntryAskLease, ask) })
+			p.Queue(func(b []byte) []byte { return codec.AppendEntry(b, codec.EntryAskLease, ask) })
 		}
 	}
 }
@@ -102,7 +102,7 @@ func (bl *BackupLeases) ask(age time.Duration, read map[protocol.Member][]uint64
 // OnAskLease gives a member a lease for its near copies. That is also a backup lease if the member has this node's table, and if all
 // slots here are served and backed up. Then the member's copies of them have every confirmed write.
 func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
-	ask, err := codec.DecodeLease(b)
+	ask, err := codec.Decode[codec.Lease](b)
 	if err != nil {
 		bl.m.Peers.NoteMalformed(from, err)
 		return
@@ -117,7 +117,7 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 	if lease.NearOnly && !lease.Near {
 		return
 	}
-	answer := func(b []byte) []byte { return codec.AppendLease(b, codec.EntryLease, lease) }
+	answer := func(b []byte) []byte { return codec.AppendEntry(b, codec.EntryLease, lease) }
 	if first { // a clear may have ended while the member was out of the table
 		p.QueueAfterClears(answer)
 	} else {
@@ -166,7 +166,7 @@ func (bl *BackupLeases) backedUp(v *View) bool {
 
 // OnLease takes a member's answer. With the last one, this node's lease begins or is renewed.
 func (bl *BackupLeases) OnLease(from protocol.Member, b []byte) {
-	l, err := codec.DecodeLease(b)
+	l, err := codec.Decode[codec.Lease](b)
 	if err != nil || l.Sent > uint64(bl.m.Clock.Uptime()) {
 		bl.m.Peers.NoteMalformed(from, codec.ErrMalformed)
 		return

@@ -12,7 +12,7 @@ import (
 var slowUplink = sim.Uplink{Bandwidth: 1 << 20, Queue: 20 * time.Millisecond}
 
 func (s *side) ping() {
-	s.peer().Queue(func(b []byte) []byte { return codec.AppendPing(b, codec.Ping{}) })
+	s.peer().Queue(func(b []byte) []byte { return codec.AppendEntry(b, codec.EntryPing, codec.Ping{}) })
 }
 
 // flood fills the main connection for four seconds of slowUplink.

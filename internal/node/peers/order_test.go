@@ -38,7 +38,7 @@ func TestSyncWithALargeValueFollowsTheClears(t *testing.T) {
 }
 
 func TestLeasesFollowTheClears(t *testing.T) {
-	lease := func(b []byte) []byte { return codec.AppendLease(b, codec.EntryLease, codec.Lease{}) }
+	lease := func(b []byte) []byte { return codec.AppendEntry(b, codec.EntryLease, codec.Lease{}) }
 	wantOrder(t, func(s *side) {
 		s.peer().QueueAfterClears(lease)
 		s.peer().Queue(lease)

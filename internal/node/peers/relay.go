@@ -95,12 +95,7 @@ func (s *Peers) askAbout(ctx context.Context, kind wire.Kind, id protocol.Member
 }
 
 // say returns the answer to a question of askAbout.
-func say(yes bool) []byte {
-	if yes {
-		return []byte{1}
-	}
-	return []byte{0}
-}
+func say(yes bool) []byte { return []byte{codec.Flags(yes)} }
 
 // OnReach answers another member's question whether a third one lives as far as this node can tell: it does not
 // refuse a new connection.

@@ -119,7 +119,7 @@ func (s *side) serve(c *wire.Conn, r wire.Request) {
 		entry, frame, _ = codec.NextEntry(frame)
 		s.entries = append(s.entries, kindsIn(entry)...)
 		if entry[0] == codec.EntryPing {
-			_ = c.Send(codec.KindBatch, codec.AppendPong(nil, codec.Pong{}))
+			_ = c.Send(codec.KindBatch, codec.AppendEntry(nil, codec.EntryPong, codec.Pong{}))
 		}
 	}
 }

@@ -85,7 +85,7 @@ func (rm *Remover) clearEverywhere(ctx context.Context, scope protocol.Scope, wr
 // clearAtMember has a member clear a cache or invalidate a tag. If that member is lost, it asks
 // another. Like a second Delete, a second clear at worst removes newer values.
 func (rm *Remover) clearAtMember(ctx context.Context, ns *registry.Namespace, tag uint64, writeTimeout time.Duration) error {
-	request := codec.AppendClear(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: rm.Clock.Now()})
+	request := codec.Append(nil, codec.Clear{Cache: []byte(ns.Name), Tag: tag, Seen: rm.Clock.Now()})
 	when := rm.Gate.TimingFromNow(ctx, writeTimeout)
 	var result error // of the last attempt
 	gaveUp := rm.Gate.Repeat(ctx, when, new(retry.Past), func(when gate.Timing) gate.Outcome {

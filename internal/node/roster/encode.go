@@ -150,13 +150,7 @@ func decodeFields(d *codec.Decoder) Record {
 
 // Append encodes terms.
 func (t Terms) Append(b []byte) []byte {
-	flags := byte(0)
-	for i, on := range []bool{t.Known, t.Served, t.Behind} {
-		if on {
-			flags |= 1 << i
-		}
-	}
-	return binary.AppendUvarint(append(b, flags), t.Drops)
+	return binary.AppendUvarint(append(b, codec.Flags(t.Known, t.Served, t.Behind)), t.Drops)
 }
 
 // DecodeTerms reads terms.

@@ -10,7 +10,7 @@ import (
 
 // onClientsClear clears a cache or invalidates a tag for a client, as it does for the application here.
 func (s *Server) onClientsClear(c *wire.Conn, r wire.Request) error {
-	x, err := codec.DecodeClear(r.Body)
+	x, err := codec.Decode[codec.Clear](r.Body)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ const maxExamined = 1 << 17
 // onKeys answers a ListKeys of another member.
 func (s *Server) onKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
 	s.serveSlow(from, c, r, func(_ protocol.Member, body []byte) ([]byte, error) {
-		x, err := codec.DecodeListKeys(body)
+		x, err := codec.Decode[codec.ListKeys](body)
 		if err != nil {
 			return nil, err
 		}
@@ -28,7 +28,7 @@ func (s *Server) onKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
 // onTaggedKeys answers a ListTagged of another member.
 func (s *Server) onTaggedKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
 	s.serveSlow(from, c, r, func(_ protocol.Member, body []byte) ([]byte, error) {
-		x, err := codec.DecodeListTagged(body)
+		x, err := codec.Decode[codec.ListTagged](body)
 		if err != nil {
 			return nil, err
 		}

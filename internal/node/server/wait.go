@@ -33,7 +33,7 @@ func (s *Server) ParkedWaits() int { return int(s.parkedWaits.Load()) }
 
 // onWait takes a step of a wait: as the key's owner, or as the node that waits.
 func (s *Server) onWait(from protocol.Member, c *wire.Conn, r wire.Request) error {
-	w, err := codec.DecodeWait(r.Body)
+	w, err := codec.Decode[codec.Wait](r.Body)
 	switch {
 	case r.ID != 0:
 		return codec.ErrMalformed
@@ -42,7 +42,7 @@ func (s *Server) onWait(from protocol.Member, c *wire.Conn, r wire.Request) erro
 	case w.Step != codec.WaitBegins:
 		s.Topics.Wake(WaitTopic(w.ID, w.Step))
 	case !s.park(c, w):
-		if err := c.Send(codec.KindWait, codec.AppendWait(nil, codec.Wait{Step: codec.WaitRefused, ID: w.ID})); err != nil {
+		if err := c.Send(codec.KindWait, codec.Append(nil, codec.Wait{Step: codec.WaitRefused, ID: w.ID})); err != nil {
 			s.Peers.Dropped.Add(1) // the member reads again when its time is over
 		}
 	}
@@ -74,7 +74,7 @@ func (s *Server) park(c *wire.Conn, w codec.Wait) bool {
 
 // tellOver tells a member that its wait is over. While the connection's queue is full it tries again.
 func (s *Server) tellOver(ctx context.Context, c *wire.Conn, id uint64) {
-	body := codec.AppendWait(nil, codec.Wait{Step: codec.WaitOver, ID: id})
+	body := codec.Append(nil, codec.Wait{Step: codec.WaitOver, ID: id})
 	for end := s.Clock.Uptime() + LongestWait; ctx.Err() == nil && s.Clock.Uptime() < end; {
 		if err := c.Send(codec.KindWait, body); !errors.Is(err, wire.ErrOverloaded) {
 			return

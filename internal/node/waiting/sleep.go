@@ -56,7 +56,7 @@ func (w *Waits) park(ctx context.Context, c *wire.Conn, x codec.Wait, v *members
 	defer over.Close()
 	defer refused.Close()
 	w.Peers.Requests[codec.KindWait].Add(1)
-	if c.Send(codec.KindWait, codec.AppendWait(nil, x)) != nil {
+	if c.Send(codec.KindWait, codec.Append(nil, x)) != nil {
 		return false
 	}
 	late := time.NewTimer(x.For + w.RequestTimeout)
@@ -80,6 +80,6 @@ func (w *Waits) park(ctx context.Context, c *wire.Conn, x codec.Wait, v *members
 		}
 	}
 	// If this is lost, the owner keeps the wait until its time is over.
-	_ = c.Send(codec.KindWait, codec.AppendWait(nil, codec.Wait{Step: codec.WaitCancelled, ID: x.ID}))
+	_ = c.Send(codec.KindWait, codec.Append(nil, codec.Wait{Step: codec.WaitCancelled, ID: x.ID}))
 	return true
 }

@@ -74,7 +74,7 @@ func TestSimWaitAtFullOwner(t *testing.T) {
 			key = fmt.Sprint(i)
 		}
 		for id := range uint64(server.MaxParkedWaits + 1) {
-			if err := conn.Send(codec.KindWait, codec.AppendWait(nil, codec.Wait{ID: id, Cache: "c", Key: key, For: time.Hour})); err != nil {
+			if err := conn.Send(codec.KindWait, codec.Append(nil, codec.Wait{ID: id, Cache: "c", Key: key, For: time.Hour})); err != nil {
 				t.Fatal(err)
 			}
 		}
