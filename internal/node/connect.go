@@ -166,8 +166,8 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		HandleTimeout: cfg.HandleTimeout, Name: cfg.Name, Callbacks: n.callbacks, Gate: n.Gate, Log: n.log, Members: n.members,
 	}
 	n.server = server.New(server.Config{
-		ID: n.id, NearTTL: cfg.NearTTL, RequestTimeout: cfg.RequestTimeout,
-		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Leases: &n.leases, Store: n.store, Caches: n.caches,
+		ID: n.id, RequestTimeout: cfg.RequestTimeout,
+		Log: n.log, Tasks: n.tasks, Clock: n.clock, Authority: n.authority, Store: n.store, Caches: n.caches,
 		Slots: n.slots, Peers: n.peers, Contents: n.contents, Members: n.members, Lifecycle: n.lifecycle, Clients: n.clients, Memory: &n.memory, Topics: &n.topics,
 		CheckValue: n.Gate.CheckValue, Ask: n.Asks.OnAsk, Service: n.onService, Observe: observeServe,
 		DeleteAgain: func(ref cache.Ref, only protocol.Condition) { n.calls.DeleteAgain(ref, only) },

@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -64,11 +65,7 @@ func (l *Leases) SetTable(others []protocol.Member, times timing.Cluster, now ti
 	for _, m := range others {
 		l.members[m] = new(lender)
 	}
-	for m, until := range l.given {
-		if until <= now {
-			delete(l.given, m)
-		}
-	}
+	maps.DeleteFunc(l.given, func(_ protocol.Member, until time.Duration) bool { return until <= now })
 }
 
 // Lacking lists the members that have answered no request since that time.

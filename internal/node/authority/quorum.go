@@ -2,6 +2,7 @@ package authority
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -38,10 +39,7 @@ func (a *Authority) LacksQuorum() bool {
 func (a *Authority) count() {
 	until := time.Duration(math.MaxInt64)
 	if needed := a.quorum - 1; needed > 0 {
-		pongs := make([]pong, 0, len(a.others))
-		for _, p := range a.others {
-			pongs = append(pongs, p)
-		}
+		pongs := slices.AppendSeq(make([]pong, 0, len(a.others)), maps.Values(a.others))
 		slices.SortFunc(pongs, func(a, b pong) int { return cmp.Compare(b.upTo, a.upTo) })
 		confirmed := uint64(0)
 		if len(pongs) >= needed {

@@ -117,11 +117,9 @@ func (cl *Clients) OnTable(c *wire.Conn, body []byte, done func([]byte, error)) 
 		return
 	}
 	cl.Tasks.Go(func(ctx context.Context) { // ends after holdFor
-		t := time.NewTimer(holdFor)
-		defer t.Stop()
 		select {
 		case <-v.Replaced:
-		case <-t.C:
+		case <-time.After(holdFor):
 		case <-c.Done():
 			return
 		case <-ctx.Done():

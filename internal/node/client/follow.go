@@ -107,13 +107,11 @@ func (f *Follower) ask(ctx context.Context, p *peers.Peer, s *source) {
 		last = next
 		f.reported(s, next, err)
 		if err != nil {
-			t := time.NewTimer(askAgainAfter)
 			select {
 			case <-s.wake:
-			case <-t.C:
+			case <-time.After(askAgainAfter):
 			case <-ctx.Done():
 			}
-			t.Stop()
 		}
 	}
 }

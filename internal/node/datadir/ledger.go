@@ -199,17 +199,7 @@ func (l *Ledger) Listed(x Listing, era uint64) {
 // Expects reports whether a file may come.
 func (l *Ledger) Expects() bool { return len(l.expected) > 0 }
 
-// LacksFiles reports whether the cluster has begun to serve without a file that may yet come.
-func (l *Ledger) LacksFiles() bool {
-	for _, x := range l.expected {
-		if x.Absence.lacksFile() {
-			return true
-		}
-	}
-	return false
-}
-
-// Lacking returns the sorted names of the nodes whose files those are, as far as they are known.
+// Lacking returns the sorted names of the nodes without whose files the cluster has begun to serve, as far as they are known.
 func (l *Ledger) Lacking() (names []string) {
 	for _, x := range l.expected {
 		if x.Absence.lacksFile() && x.Folder != anyFolder {

@@ -17,7 +17,7 @@ type Fit struct {
 	Renamed string
 }
 
-// fit compares the objects in b with their structs. Unmarshal must have accepted b.
+// fit compares the objects in b with their structs. decode must have accepted b.
 //
 // It does not look into types that write or read themselves.
 func (t *Type) fit(b []byte) Fit {

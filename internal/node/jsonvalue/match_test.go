@@ -115,3 +115,9 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+// Unmarshal is Read without the Fit.
+func (t *Type) Unmarshal(b []byte, p any) error {
+	_, err := t.decode(b, p)
+	return err
+}

@@ -6,14 +6,8 @@ import (
 	"reflect"
 )
 
-// Unmarshal decodes b into p, which points to a zero value of the Type's type. Its error is that of
-// encoding/json, and may have a part of the value in its text.
-func (t *Type) Unmarshal(b []byte, p any) error {
-	_, err := t.decode(b, p)
-	return err
-}
-
-// Read is Unmarshal, and says how b fits the type. Most values need no second pass for that.
+// Read decodes b into p, which points to a zero value of the Type's type, and says how b fits the type. Most values
+// need no second pass for that. Its error is that of encoding/json, and may have a part of the value in its text.
 func (t *Type) Read(b []byte, p any) (Fit, error) {
 	unchecked, err := t.decode(b, p)
 	if err != nil || !unchecked {
@@ -22,7 +16,7 @@ func (t *Type) Read(b []byte, p any) (Fit, error) {
 	return t.fit(b), nil
 }
 
-// decode is Unmarshal. If unchecked is false, no object lacks a field that its struct always writes.
+// decode is Read without the Fit. If unchecked is false, no object lacks a field that its struct always writes.
 func (t *Type) decode(b []byte, p any) (unchecked bool, err error) {
 	v := reflect.ValueOf(p).Elem()
 	exactly := t.root.has&interfaces != 0 && hasExactNumber(b)

@@ -12,7 +12,7 @@ const expansion = 4
 // Estimate returns the memory to charge for a value of which only the type and the encoded size are known.
 func Estimate(t reflect.Type, encoded int) int64 { return int64(t.Size()) + expansion*int64(encoded) }
 
-// Size returns about how many bytes of heap *p takes, with all that it points to. Unmarshal has just made
+// Size returns about how many bytes of heap *p takes, with all that it points to. Read has just made
 // it from that many encoded bytes, and no other goroutine has it yet.
 //
 // Size reads only what the decoder has filled in. An unmarshaler may have pointed to memory that the whole

@@ -11,7 +11,7 @@ import (
 // it writes deeper ones.
 const maxNesting = 10000
 
-// Marshal returns the JSON of v, which has the Type's type. It returns an error if Unmarshal could
+// Marshal returns the JSON of v, which has the Type's type. It returns an error if Read could
 // not read that, or would return another number.
 func (t *Type) Marshal(v any) ([]byte, error) {
 	out := v
@@ -34,12 +34,8 @@ func (t *Type) Marshal(v any) ([]byte, error) {
 		}
 		return nil, refuse("makes encoding/json fail with a %T", err)
 	}
-	return checkNesting(b)
-}
-
-// checkNesting returns b, unless it is nested too deeply to be read.
-func checkNesting(b []byte) ([]byte, error) {
-	if len(b) > 2*maxNesting && bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) > maxNesting && !json.Valid(b) {
+	mayBeTooDeep := len(b) > 2*maxNesting && bytes.Count(b, []byte("["))+bytes.Count(b, []byte("{")) > maxNesting
+	if mayBeTooDeep && !json.Valid(b) {
 		return nil, tooDeep()
 	}
 	return b, nil

@@ -147,8 +147,7 @@ func (l *Leaver) SayGoodbye(ctx context.Context) {
 	if l.Client {
 		return
 	}
-	end, _ := ctx.Deadline()
-	telling, cancel := context.WithTimeout(l.Tasks.Context(), max(leastGoodbye, min(members.GoodbyeFor, time.Until(end)))) // also if ctx was canceled
+	telling, cancel := context.WithTimeout(l.Tasks.Context(), max(leastGoodbye, min(members.GoodbyeFor, timeLeft(ctx)))) // also if ctx was canceled
 	defer cancel()
 	l.awaitQueues(telling) // gossip spreads the new state, and would overtake them
 	if l.Slots.Held() > 0 {

@@ -171,8 +171,8 @@ func (s *Peers) Set(members []roster.Contact) {
 	s.all.Store(&all)
 	for _, m := range members { // only now, so that a peer that runs is told of each offer
 		p := all[m.ID]
-		if !m.MayWait && len(p.needed) == 0 {
-			p.needed <- struct{}{}
+		if !m.MayWait {
+			tasks.Signal(p.needed)
 		}
 		if m.Connect && p.end == nil {
 			p.start()

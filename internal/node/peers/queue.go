@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -76,15 +77,7 @@ func (q *queue) forward() {
 		q.out, q.values = q.out[:0], false
 		return
 	}
-	signal(q.wake)
-}
-
-// signal fills a channel that has room for one.
-func signal(wake chan struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
-	}
+	tasks.Signal(q.wake)
 }
 
 // shut makes all messages wait for the pump.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/timing"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -76,7 +77,7 @@ func (s *Peers) onOffer(c *wire.Conn) {
 	}
 	s.offers.add(c)
 	if p := s.Get(from); p != nil {
-		signal(p.offered)
+		tasks.Signal(p.offered)
 	}
 }
 

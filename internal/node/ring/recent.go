@@ -16,12 +16,8 @@ type Recent struct {
 
 const maxRecent = 12
 
-// Ring returns the ring that New makes. For the same members it is the same pointer,
-// as long as it is kept.
-func (r *Recent) Ring(names []string, backups int) *Ring { return r.InZones(names, nil, backups) }
-
-// InZones is Ring with the members' zones, by their names. The owners are the same. The holders of a slot
-// are in as many zones as they can be.
+// InZones returns the ring of these members, whose order and repetition do not matter. For the same members it is the same
+// pointer, as long as it is kept. zones are by name, and change no owner. The holders of a slot are in as many zones as they can be.
 func (r *Recent) InZones(names []string, zones map[string]string, backups int) *Ring {
 	names = sorted(names)
 	z := zoningOf(names, zones)

@@ -20,22 +20,15 @@ type Ring struct {
 	starts  []uint16 // where each slot begins in holders; nil if none has an extra backup
 }
 
-// New places all slots on members of these names. Order and repetition of the names do not
-// matter. A slot gets as many backups as there are members for, and its owner does
-// not depend on their number.
-func New(names []string, backups int) *Ring {
-	return newRing(sorted(names), nil, backups)
-}
-
+// newRing places all slots on members of these names, which are sorted. A slot gets as many backups as there are
+// members for, and its owner does not depend on their number.
 func newRing(names []string, z *zoning, backups int) *Ring {
 	width := min(max(backups, 0)+1, len(names))
 	return &Ring{names: names, width: width, holders: place(names, z, width)}
 }
 
 func sorted(names []string) []string {
-	names = slices.Clone(names)
-	slices.Sort(names)
-	names = slices.Compact(names)
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	return names[:min(len(names), maxMembers)]
 }
 

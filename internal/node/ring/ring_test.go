@@ -191,15 +191,15 @@ func TestPointsAreThoseOfGroupcache(t *testing.T) {
 
 func TestRecentKeepsTheLastUsed(t *testing.T) {
 	var r Recent
-	first := r.Ring([]string{"b", "a"}, 1)
+	first := r.InZones([]string{"b", "a"}, nil, 1)
 	for i := range maxRecent {
-		if r.Ring([]string{"a", "b", "a"}, 5) != first {
+		if r.InZones([]string{"a", "b", "a"}, nil, 5) != first {
 			t.Fatal("the same members have got another ring")
 		}
-		if r.Ring([]string{"a", "b"}, 0) == first || r.Ring([]string{"a, b"}, 1) == first {
+		if r.InZones([]string{"a", "b"}, nil, 0) == first || r.InZones([]string{"a, b"}, nil, 1) == first {
 			t.Fatal("other members have got the same ring")
 		}
-		r.Ring(namesOf(i+3), 0)
+		r.InZones(namesOf(i+3), nil, 0)
 	}
 	if n := r.rings.Len(); n != maxRecent {
 		t.Errorf("%d rings are kept, want %d", n, maxRecent)
@@ -239,3 +239,6 @@ func BenchmarkNewRing(b *testing.B) {
 		})
 	}
 }
+
+// New makes a ring without zones.
+func New(names []string, backups int) *Ring { return newRing(sorted(names), nil, backups) }

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -59,11 +60,7 @@ func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
 			r.out.Others = append(r.out.Others, Contact{ID: rec.ID, Name: rec.Name, Addr: rec.Peer, Connect: true})
 		}
 	}
-	for id, g := range r.gone {
-		if now >= g.at+lostFor {
-			delete(r.gone, id)
-		}
-	}
+	maps.DeleteFunc(r.gone, func(_ protocol.Member, g *departed) bool { return now >= g.at+lostFor })
 	for id, was := range old {
 		if is := r.others[id]; was.InTable() && (is == nil || !is.InTable()) {
 			left := slices.Contains(o.Goodbyes, id)

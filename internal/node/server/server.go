@@ -41,14 +41,13 @@ import (
 
 // Config is what the server needs of the node. cluster.Config explains the settings.
 type Config struct {
-	ID                      protocol.Member
-	NearTTL, RequestTimeout time.Duration
+	ID             protocol.Member
+	RequestTimeout time.Duration
 
 	Log       *slog.Logger
 	Tasks     *tasks.Group
 	Clock     *hlc.Clock
 	Authority *authority.Authority
-	Leases    *authority.Leases
 	Store     *cache.Store
 	Caches    *registry.Registry
 	Slots     *slots.Slots

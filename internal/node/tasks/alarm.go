@@ -27,10 +27,7 @@ func (a *Alarm) By(t time.Duration) {
 			return
 		}
 		if a.at.CompareAndSwap(old, int64(t)) {
-			select {
-			case a.wake <- struct{}{}:
-			default:
-			}
+			Signal(a.wake)
 			return
 		}
 	}
