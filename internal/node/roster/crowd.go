@@ -32,12 +32,7 @@ func (r *Roster) contactOf(o *other) Contact {
 
 // startsFirst reports whether the others wait for this joiner to begin the cluster. They must notice if its process ends.
 func (r *Roster) startsFirst(o *other) bool {
-	for id, x := range r.others {
-		if id < o.ID || x.InTable() {
-			return false
-		}
-	}
-	return true
+	return !r.anyOther(func(x *other) bool { return x.ID < o.ID || x.InTable() })
 }
 
 // IgnoresGossipOf reports whether a report of a node's death needs no dial, because its silence decides.
@@ -48,12 +43,7 @@ func (r *Roster) IgnoresGossipOf(id protocol.Member) bool {
 
 // DialsLater reports whether the node of that name is such a joiner, which does not dial this one yet either.
 func (r *Roster) DialsLater(name string) bool {
-	for _, o := range r.others {
-		if o.Name == name && r.leavesToMembers(o) {
-			return true
-		}
-	}
-	return false
+	return r.anyOther(func(o *other) bool { return o.Name == name && r.leavesToMembers(o) })
 }
 
 // Strained reports whether a crowd seems to lack processors: this node has been late, or several others have been silent.
@@ -61,11 +51,6 @@ func (r *Roster) Strained() bool {
 	if len(r.others) <= timing.FewNodes {
 		return false
 	}
-	unsteady := 0
-	for _, o := range r.others {
-		if o.unsteadyFor > 0 {
-			unsteady++
-		}
-	}
+	unsteady := r.countOthers(func(o *other) bool { return o.unsteadyFor > 0 })
 	return r.Late() || unsteady > timing.FewNodes/2
 }

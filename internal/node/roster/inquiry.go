@@ -56,12 +56,7 @@ func (r *Roster) wasInTouch(now time.Duration, member *other) bool {
 	if member.answeredAt > 0 && now < member.answeredAt+lease {
 		return true
 	}
-	count := 1
-	for _, o := range r.others {
-		if r.votes(o) && now < o.answeredAt+lease {
-			count++
-		}
-	}
+	count := 1 + r.countOthers(func(o *other) bool { return r.votes(o) && now < o.answeredAt+lease })
 	wasPaused := now >= r.beatAt+lease // the watchdog may not have said so yet
 	return count >= r.quorum() && !wasPaused
 }

@@ -106,3 +106,23 @@ func (r *Roster) Has(rec *Record) bool {
 	g := r.gone[rec.ID]
 	return g != nil && g.Raw == rec.Raw
 }
+
+// countOthers counts the other members for which f is true.
+func (r *Roster) countOthers(f func(*other) bool) (count int) {
+	for _, o := range r.others {
+		if f(o) {
+			count++
+		}
+	}
+	return count
+}
+
+// anyOther reports whether f is true for another member.
+func (r *Roster) anyOther(f func(*other) bool) bool {
+	for _, o := range r.others {
+		if f(o) {
+			return true
+		}
+	}
+	return false
+}

@@ -56,12 +56,8 @@ func (r *Roster) Missing(now time.Duration) []Absence {
 
 // Misses reports whether a member may come back that has not heard of all deletions.
 func (r *Roster) Misses(now time.Duration) bool {
-	for _, o := range r.others {
-		if o.returned && !o.met || o.Seeks {
-			return true
-		}
-	}
-	return r.seeks || len(r.Missing(now)) > 0
+	mayLack := func(o *other) bool { return o.returned && !o.met || o.Seeks }
+	return r.anyOther(mayLack) || r.seeks || len(r.Missing(now)) > 0
 }
 
 func (r *Roster) setKeepDeletions(now time.Duration) {
@@ -100,12 +96,7 @@ func (r *Roster) found(rec *Record) {
 
 // runsAgain reports whether another process of a member's name runs at its address.
 func (r *Roster) runsAgain(rec *Record) bool {
-	for _, o := range r.others {
-		if o.replaces(rec) {
-			return true
-		}
-	}
-	return r.self.replaces(rec)
+	return r.anyOther(func(o *other) bool { return o.replaces(rec) }) || r.self.replaces(rec)
 }
 
 // seekOn notes whether an entry of Join still leads to no member.

@@ -40,14 +40,7 @@ func BackupLimit(members []Record) int {
 // follows the same rules, so that both make the same tables at the same time.
 
 // knowsOlder reports whether a member is older than protocol 5.5.
-func (r *Roster) knowsOlder() bool {
-	for _, o := range r.others {
-		if o.isOlder() {
-			return true
-		}
-	}
-	return r.self.isOlder()
-}
+func (r *Roster) knowsOlder() bool { return r.anyOther((*other).isOlder) || r.self.isOlder() }
 
 func (r *Record) isOlder() bool { return !compat.ForPeer(r.Speaks).HasPatience() }
 

@@ -29,12 +29,7 @@ func (r *Roster) votes(o *other) bool {
 
 // voters counts the members of which a quorum is half, with this node.
 func (r *Roster) voters() int {
-	count := 1
-	for _, o := range r.others {
-		if r.votes(o) {
-			count++
-		}
-	}
+	count := 1 + r.countOthers(r.votes)
 	for id := range r.absent {
 		o := r.others[id]
 		counted := o != nil && r.votes(o)
@@ -55,12 +50,7 @@ func (r *Roster) quorum() int {
 
 // hearsQuorum reports whether this node has heard a quorum within that time.
 func (r *Roster) hearsQuorum(within time.Duration) bool {
-	count := 1
-	for _, o := range r.others {
-		if r.votes(o) && o.silent < within {
-			count++
-		}
-	}
+	count := 1 + r.countOthers(func(o *other) bool { return r.votes(o) && o.silent < within })
 	return count >= r.witnessesNeeded()
 }
 
@@ -127,10 +117,5 @@ func (r *Roster) NeverAnswered(id protocol.Member) bool {
 }
 
 func (r *Roster) votersAnsweredSince(at time.Duration) bool {
-	for _, o := range r.others {
-		if r.votes(o) && o.answeredAt < at {
-			return false
-		}
-	}
-	return true
+	return !r.anyOther(func(o *other) bool { return r.votes(o) && o.answeredAt < at })
 }

@@ -125,12 +125,7 @@ func (r *Roster) witnesses() (count int) {
 	if !r.Late() {
 		count++
 	}
-	for _, o := range r.others {
-		if r.votes(o) && o.watched && o.unsteadyFor == 0 && !o.late {
-			count++
-		}
-	}
-	return count
+	return count + r.countOthers(func(o *other) bool { return r.votes(o) && o.watched && o.unsteadyFor == 0 && !o.late })
 }
 
 func (r *Roster) witnessesNeeded() int {

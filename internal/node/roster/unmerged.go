@@ -72,8 +72,8 @@ func (r *Roster) outOfReach() (away []protocol.Member) {
 	if len(away) == 0 && !r.unheardMayHoldAll() { // a member that this node has met has each write
 		return nil
 	}
-	for id := range r.others {
-		if r.isUnheard(id) && !slices.Contains(away, id) { // it may have joined meanwhile
+	for id, o := range r.others {
+		if o.isUnheard() && !slices.Contains(away, id) { // it may have joined meanwhile
 			away = append(away, id)
 		}
 	}
@@ -86,23 +86,15 @@ func (r *Roster) outOfReach() (away []protocol.Member) {
 }
 
 // isUnheard reports whether a member is active, and this node has never heard it. It is met soon, or gossip gives it up.
-func (r *Roster) isUnheard(id protocol.Member) bool {
-	o := r.others[id]
-	return o != nil && o.InTable() && !o.met && !o.watched
-}
+// o may be nil.
+func (o *other) isUnheard() bool { return o != nil && o.InTable() && !o.met && !o.watched }
 
 // unheardMayHoldAll reports whether all holders of a slot may have joined while this node was away.
 func (r *Roster) unheardMayHoldAll() bool {
-	count := 0
-	for id := range r.others {
-		if r.isUnheard(id) {
-			count++
-		}
-	}
-	return count > r.table.Backups
+	return r.countOthers((*other).isUnheard) > r.table.Backups
 }
 
-func (r *Roster) mayCome(id protocol.Member) bool { return r.IsAwaited(id) || r.isUnheard(id) }
+func (r *Roster) mayCome(id protocol.Member) bool { return r.IsAwaited(id) || r.others[id].isUnheard() }
 
 func (r *Roster) hasMet(id protocol.Member) bool { return r.others[id] != nil && r.others[id].met }
 
