@@ -90,7 +90,7 @@ func (s *Server) replierFor(kind wire.Kind) replier {
 // replyWith sends an answer. If that fails, the connection has ended or its queue is full.
 // The caller notices by its deadline.
 func (s *Server) replyWith(send replier, c *wire.Conn, id uint32, body []byte) (full bool) {
-	s.answered(c, id, nil)
+	s.traces.answered(c, id, nil)
 	err := send(c, id, body)
 	if err != nil {
 		s.Peers.Dropped.Add(1)

@@ -45,7 +45,7 @@ func (s *Server) putOff(c *wire.Conn, id uint32) {
 		s.reply(c, id, &protocol.Answer{Status: protocol.NotExecuted})
 		return
 	}
-	s.answered(c, id, errPutOff)
+	s.traces.answered(c, id, errPutOff)
 	if c.Fail(id, codePutOff, "") != nil {
 		s.Peers.Dropped.Add(1)
 	}

@@ -114,7 +114,7 @@ func (s *Server) collect(x *batch, m *protocol.Message) {
 
 // handle lets the slots handle the messages that were collected, in their order. Neighbours of one part share a lock.
 func (x *batch) handle(s *Server) {
-	s.prefetchFor(x.list)
+	prefetchFor(s.Store, x.list)
 	for rest := x.list; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && slots.Part(&rest[n]) == slots.Part(&rest[0]) {
@@ -131,7 +131,7 @@ func (x *batch) handle(s *Server) {
 }
 
 // prefetchFor loads the entries that these messages replace, so that the waits for memory overlap.
-func (s *Server) prefetchFor(list []protocol.Message) {
+func prefetchFor(store *cache.Store, list []protocol.Message) {
 	if len(list) < 2 {
 		return
 	}
@@ -141,7 +141,7 @@ func (s *Server) prefetchFor(list []protocol.Message) {
 			hashes = append(hashes, m.Ref.Hash)
 		}
 	}
-	s.Store.Prefetch(cache.Owned, hashes, false)
+	store.Prefetch(cache.Owned, hashes, false)
 }
 
 // flush handles what was collected, and sends what was held back.

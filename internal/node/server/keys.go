@@ -56,10 +56,10 @@ func (s *Server) answerGet(from protocol.Member, c slots.Caller, ns *registry.Na
 		a = s.UnheardOf(codec.Text(g.Cache), codec.Text(key))
 	case s.lendsNot(ns, g, key) && g.Over == 0 && s.owned(ns, codec.Text(key), &a):
 		if !s.putOffAsBackup(c, ns, key, &a) {
-			s.deliver(c, &a, nil) // ReadMemory has checked the authority
+			s.deliver(c, &a, nil) // Memory.Find has checked the authority
 		}
 		return
-	case g.Bare && s.missesAsBackup(ns, codec.Text(key)):
+	case g.Bare && s.Memory.ReadCopy(ns.Ref(codec.Text(key)), nil).Status == protocol.Missing: // a backup may be sure of a miss
 		a.Status = protocol.Missing
 	case g.Load && !s.Authority.MayAnswer(): // a load in flight here may have begun before the process was stopped
 		a.Status = protocol.Unavailable
@@ -179,4 +179,20 @@ func (s *Server) received(cacheName, key, value []byte) (cache.Ref, []byte, erro
 		return cache.Ref{}, nil, err
 	}
 	return ns.Ref(string(key)), slices.Clip(bytes.Clone(value)), nil
+}
+
+// owned answers a read of another member without a near copy, if this node has the value as its owner or backup.
+func (s *Server) owned(ns *registry.Namespace, key string, a *protocol.Answer) bool {
+	gen := s.Caches.Of(ns.Number) // before the entry is read, so it is not newer than that
+	var hit cache.Hit
+	if s.Memory.Find(ns, ns.Hasher.Hash(key), key, &hit) == 0 || hit.Kind != cache.Owned {
+		return false
+	}
+	*a = protocol.Answer{
+		Status: protocol.Found, Value: hit.Value, Version: hit.Version, Count: gen.Count, Generation: gen,
+	}
+	if hit.Expires != 0 {
+		a.Left = max(hit.Expires-hit.At, 1)
+	}
+	return true
 }

@@ -6,7 +6,6 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
-	"github.com/peercache/peercache/internal/wire"
 )
 
 // maxExamined is how many entries one request looks at before it stops. A small cache beside a large one
@@ -15,25 +14,21 @@ import (
 const maxExamined = 1 << 17
 
 // onKeys answers a ListKeys of another member.
-func (s *Server) onKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
-	s.serveSlow(from, c, r, func(_ protocol.Member, body []byte) ([]byte, error) {
-		x, err := codec.Decode[codec.ListKeys](body)
-		if err != nil {
-			return nil, err
-		}
-		return codec.AppendKeysPiece(nil, s.ListKeys(x)), nil
-	})
+func (s *Server) onKeys(_ protocol.Member, body []byte) ([]byte, error) {
+	x, err := codec.Decode[codec.ListKeys](body)
+	if err != nil {
+		return nil, err
+	}
+	return codec.AppendKeysPiece(nil, s.ListKeys(x)), nil
 }
 
 // onTaggedKeys answers a ListTagged of another member.
-func (s *Server) onTaggedKeys(from protocol.Member, c *wire.Conn, r wire.Request) {
-	s.serveSlow(from, c, r, func(_ protocol.Member, body []byte) ([]byte, error) {
-		x, err := codec.Decode[codec.ListTagged](body)
-		if err != nil {
-			return nil, err
-		}
-		return codec.AppendKeysPiece(nil, s.ListTagged(x)), nil
-	})
+func (s *Server) onTaggedKeys(_ protocol.Member, body []byte) ([]byte, error) {
+	x, err := codec.Decode[codec.ListTagged](body)
+	if err != nil {
+		return nil, err
+	}
+	return codec.AppendKeysPiece(nil, s.ListTagged(x)), nil
 }
 
 // ListKeys lists keys as the owner of their slots, or in all copies. It stops when the piece is full, at a slot that it
@@ -41,7 +36,7 @@ func (s *Server) onTaggedKeys(from protocol.Member, c *wire.Conn, r wire.Request
 // the memory of their entries.
 func (s *Server) ListKeys(x codec.ListKeys) codec.KeysPiece {
 	return s.list(x, x.Table, func(refs []cache.Ref, slot int) (_ []cache.Ref, examined int, valid bool) {
-		// As in ReadMemory, the keys count only if this node has served the slot all the while, and
+		// As in Memory.Find, the keys count only if this node has served the slot all the while, and
 		// still has its authority afterwards. The cache's name may have come with the slot.
 		before := s.Slots.Serving(slot)
 		if s.AwaitsHolders(slot) {

@@ -28,7 +28,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 	from := peers.SenderOf(c.Peer())
 	var err error
 	if r.Kind == codec.KindTraced {
-		if r, err = s.unwrap(from, c, r); err != nil {
+		if r, err = s.traces.unwrap(from, c, r); err != nil {
 			s.refuse(from, c, r.ID, err)
 			return
 		}
@@ -47,11 +47,11 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 	case codec.KindGetMany:
 		err = s.onGetMany(from, c, r)
 	case codec.KindKeys:
-		s.onKeys(from, c, r)
+		s.serveSlow(from, c, r, s.onKeys)
 	case codec.KindWait:
 		err = s.onWait(from, c, r)
 	case codec.KindTaggedKeys:
-		s.onTaggedKeys(from, c, r)
+		s.serveSlow(from, c, r, s.onTaggedKeys)
 	case codec.KindCopy:
 		s.onCopy(from, c, r)
 	case codec.KindFetch:
@@ -86,7 +86,7 @@ func (s *Server) Serve(c *wire.Conn, r wire.Request) {
 		}
 	case codec.KindAsk:
 		id := r.ID
-		err = s.Ask(s.contextOf(c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindAsk, id, reply, err) })
+		err = s.Ask(s.traces.contextOf(s.Tasks.Context(), c, id), r.Body, func(reply []byte, err error) { s.finish(from, c, codec.KindAsk, id, reply, err) })
 	default:
 		err = s.onWrite(from, c, r)
 	}
@@ -106,7 +106,7 @@ func (s *Server) refuse(from protocol.Member, c *wire.Conn, id uint32, err error
 	if err == nil || id == 0 {
 		return
 	}
-	s.answered(c, id, err)
+	s.traces.answered(c, id, err)
 	code := codeRefused
 	if errors.Is(err, codec.ErrMalformed) {
 		code = codeMalformed

@@ -3,8 +3,7 @@
 //
 //   - serve.go takes all frames. Package codec checks them, and has the table of their kinds.
 //   - traced.go unwraps a request that belongs to a trace.
-//   - keys.go and many.go hand reads and writes to the slots.
-//   - memory.go answers simple reads without the slot's lock, through package memory.
+//   - keys.go and many.go hand reads and writes to the slots. Package memory answers simple reads without the slot's lock.
 //   - list.go lists the keys of slots, for the application here too.
 //   - wait.go keeps waits until their key changes, for the application here too.
 //   - clear.go clears a cache for a client.
@@ -79,15 +78,15 @@ type Server struct {
 	pieces    codec.Buffers // for the answers to a Copy, which are long
 	batches   sync.Pool     // of *batch
 	manyCalls sync.Pool     // of *manyCall
-	traced    sync.Map      // by tracedRequest: the *tracedStep of a request that has no answer yet
-	slowBytes atomic.Int64  // of the slow requests that have a goroutine
+	traces    traces
+	slowBytes atomic.Int64 // of the slow requests that have a goroutine
 
 	parkedWaits atomic.Int64
 }
 
 // New returns a server.
 func New(cfg Config) *Server {
-	s := &Server{Config: cfg}
+	s := &Server{Config: cfg, traces: traces{observe: cfg.Observe}}
 	s.batches.New = func() any { return new(batch) }
 	s.manyCalls.New = func() any { return new(manyCall) }
 	return s

@@ -2,11 +2,18 @@ package server
 
 import (
 	"context"
+	"sync"
 
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/wire"
 )
+
+// traces has the traced requests that have no answer yet. Any goroutine may call its methods.
+type traces struct {
+	observe func(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error)) // Config.Observe
+	open    sync.Map                                                                                // by tracedRequest: its *tracedStep
+}
 
 type tracedRequest struct {
 	conn *wire.Conn
@@ -19,34 +26,34 @@ type tracedStep struct {
 }
 
 // unwrap returns the request that a KindTraced carries, and begins to observe it.
-func (s *Server) unwrap(from protocol.Member, c *wire.Conn, r wire.Request) (wire.Request, error) {
+func (t *traces) unwrap(from protocol.Member, c *wire.Conn, r wire.Request) (wire.Request, error) {
 	kind, trace, body, err := codec.DecodeTraced(r.Body)
 	if err != nil {
 		return r, err
 	}
 	r.Kind, r.Body = kind, body
-	if s.Observe == nil {
+	if t.observe == nil {
 		return r, nil
 	}
-	ctx, end := s.Observe(from, kind, trace)
-	s.traced.Store(tracedRequest{c, r.ID}, &tracedStep{ctx, end})
+	ctx, end := t.observe(from, kind, trace)
+	t.open.Store(tracedRequest{c, r.ID}, &tracedStep{ctx, end})
 	return r, nil
 }
 
 // answered ends the step of a request that is being answered.
-func (s *Server) answered(c *wire.Conn, id uint32, err error) {
-	if s.Observe == nil {
+func (t *traces) answered(c *wire.Conn, id uint32, err error) {
+	if t.observe == nil {
 		return
 	}
-	if step, ok := s.traced.LoadAndDelete(tracedRequest{c, id}); ok {
+	if step, ok := t.open.LoadAndDelete(tracedRequest{c, id}); ok {
 		step.(*tracedStep).end(err)
 	}
 }
 
-// contextOf returns the context of an observed request, or else that of the node.
-func (s *Server) contextOf(c *wire.Conn, id uint32) context.Context {
-	if step, ok := s.traced.Load(tracedRequest{c, id}); ok {
+// contextOf returns the context of an observed request, or else the fallback.
+func (t *traces) contextOf(fallback context.Context, c *wire.Conn, id uint32) context.Context {
+	if step, ok := t.open.Load(tracedRequest{c, id}); ok {
 		return step.(*tracedStep).ctx
 	}
-	return s.Tasks.Context()
+	return fallback
 }
