@@ -42,7 +42,7 @@
 //   - condition.go: A write may depend on what its caller has read, or on how long ago the key was
 //     deleted. The owner checks that just before the write takes its version.
 //   - deleted.go: The owner tells a deletion that it knows from one that it cannot rule out.
-//   - once.go, unseen.go: A Set with a stamp may be sent again, and takes effect once at most.
+//   - once.go: A Set with a stamp may be sent again, and takes effect once at most.
 //   - add.go: The owner adds to a number. Adds that wait for each other become one write.
 //   - load.go: One reader gets the turn to load a key that the owner does not have. Its result is
 //     stored like a write.

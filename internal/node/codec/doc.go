@@ -11,11 +11,10 @@
 //	pack.go     the messages of a handoff, many in one entry
 //	item.go     cache entries on their way to another node
 //	copy.go     copies of whole slots, piece by piece
-//	keys.go     listings of keys, and the positions that order them
-//	keys_tagged.go  listings of the keys with a tag
+//	keys.go     listings of all keys or of those with a tag, and the positions that order them
 //	caches.go   names of caches, keys, and when caches were cleared
 //	deletions.go  to which cache a deletion belongs, and which ones a copy may lack
-//	tags.go     invalidated tags on their way to another node
+//	tags.go     invalidated tags and ended sessions on their way to another node
 //	coder.go    the fields that everything above is made of
 //	append.go   appends a part of a message, decoder.go reads it
 //

@@ -76,3 +76,11 @@ func (c *Contents) work(f func(*worker)) {
 	}()
 	f(w)
 }
+
+// Free frees the workers' lists, which may still point to entries.
+func (c *Contents) Free() {
+	for range cap(c.workers) {
+		<-c.workers
+		c.workers <- new(worker)
+	}
+}

@@ -19,7 +19,8 @@ import (
 // member knows by itself how long a node that it drops may go on reading. Package protocol has the rules
 // (reader.go), and package authority keeps the times. This file asks for the lease and gives it.
 //
-// The same messages carry the lease for near copies (authority.NearLeases), and are the heartbeat that the members watch.
+// The same messages carry the lease for near copies (authority.NearLeases) and their extension (authority.Extensions),
+// and are the heartbeat that the members watch.
 
 // firstAskAgain is how soon a member is asked again under a new table. It gives no lease while it takes or syncs slots.
 const firstAskAgain = 5 * time.Millisecond
@@ -256,4 +257,19 @@ func (r *copyReads) byOwner(v *View) map[protocol.Member][]uint64 {
 		}
 	}
 	return lists
+}
+
+// mayExtend reports whether this node could now lend a member each of its near copies anew. Members.mu is held.
+func (bl *BackupLeases) mayExtend(v *View, to protocol.Member, digest uint64) bool {
+	if !v.Compat.Extensions() {
+		return false
+	}
+	sameTable := digest == v.Table.Digest && slices.Contains(v.Table.Members, to)
+	return sameTable && bl.m.Slots.Served() == v.Owned && bl.m.Authority.MayAnswer()
+}
+
+// extendCopies tells the store how far this node's near copies are extended. Members.mu is held.
+func (bl *BackupLeases) extendCopies() {
+	since, until := bl.m.Leases.Extended()
+	bl.m.Store.ExtendLeases(since+bl.m.NearTTL, until) // every copy is asked for with that lease
 }

@@ -10,13 +10,13 @@
 // # Learning about members
 //
 //   - gossip.go takes the events of gossip, and identity.go checks who wrote a record.
-//   - news.go lets records and goodbyes that arrive together make one table, and goodbyes.go collects more of them.
+//   - news.go lets records and goodbyes that arrive together make one table.
 //   - exchange.go swaps lists of members with a node whose table differs.
 //   - Meetings (meet.go) finds out whether two nodes have served apart. If so, both take their slots anew.
 //   - missing.go keeps what the merge with a missing member needs.
 //   - detector (confirm.go) dials a member that seems dead, before the roster drops it. heartbeat.go does that for a silent one.
 //   - inquiry.go asks the members about a departure that this node has not witnessed.
-//   - age.go ends the minute in which an active node is new, and old members keep extra backups of its slots.
+//   - Tick (update.go) ends the minute in which an active node is new, and old members keep extra backups of its slots.
 //   - Differences (settings.go, opened.go) logs the settings that differ between members.
 //
 // # Keeping the authority

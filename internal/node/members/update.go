@@ -263,3 +263,15 @@ func (m *Members) introduce(to *peers.Peer) {
 		m.tellStateTo(map[protocol.Member]*peers.Peer{to.ID: to})
 	}
 }
+
+// tickAge turns this node old when its time has come. Only Tick calls it.
+func (m *Members) tickAge(now time.Duration) {
+	switch at := time.Duration(m.oldAt.Load()); {
+	case at == 0:
+	case now < at:
+		m.Alarm.By(at)
+	case m.Authority.MayAnswer(): // after a pause it first has to learn what it missed
+		m.oldAt.Store(0)
+		m.Update(func(r *roster.Roster, _ time.Duration) { r.TurnOld() })
+	}
+}

@@ -67,6 +67,12 @@ func (v *View) Holds(slot int) bool {
 	return slices.ContainsFunc(v.Ring.Holders(slot), func(h uint16) bool { return v.Holders[h].Peer == nil })
 }
 
+// BacksExtra reports whether this node is the slot's extra backup.
+func (v *View) BacksExtra(slot int) bool {
+	h, ok := v.Ring.Extra(slot)
+	return ok && v.Holders[h].Peer == nil
+}
+
 // newView lays a table's slots out over its members. peer returns the way to a member.
 func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer func(protocol.Member) *peers.Peer) *View {
 	v := &View{
@@ -102,6 +108,11 @@ func newView(self protocol.Member, t *roster.Table, rings *ring.Recent, peer fun
 
 // NextRings makes the rings of tables that are still to come.
 type NextRings struct{ m *Members }
+
+// agesAfter is roster.Roster.AgesAfter.
+func (nr *NextRings) agesAfter(joiners map[protocol.Member]string, leavers []string, backups int) map[string]ring.Age {
+	return Query(nr.m, func(r *roster.Roster) map[string]ring.Age { return r.AgesAfter(joiners, leavers, backups) })
+}
 
 // RingWith returns the ring that follows v when a joining member turns active.
 func (nr *NextRings) RingWith(v *View, joiner *roster.Record) *ring.Ring {

@@ -8,8 +8,7 @@
 //   - bulk.go uses another for copies and large values, and knows what is still on its way.
 //   - answers.go uses a third for large answers.
 //   - call.go sends requests.
-//   - queue.go has the messages that wait for the connection and go together in frames.
-//   - pack.go collects the messages of a handoff, so that they take few bytes.
+//   - queue.go has the messages that wait for the connection and go together in frames, or in the packs of a handoff.
 //   - dial.go makes a connection, and hello.go refuses nodes of other clusters.
 //   - relay.go finds a third member if the direct way is blocked, and relayed.go uses it.
 package peers

@@ -28,7 +28,7 @@ const (
 // queue has the messages that wait for a peer. Usually none does: its sender puts a message straight
 // into the connection's buffer. Messages wait for the pump if there is no connection, or if one of them
 // needs the clears and tags before it. All later messages then wait too, so they keep their order.
-// The messages of a handoff also wait a moment for each other, see pack.go.
+// The messages of a handoff also wait a moment for each other, see packFor.
 type queue struct {
 	wake    chan struct{} // has room for one; filled when there are new messages
 	packDue *time.Timer   // wakes the pump when the pack has waited long enough
@@ -263,4 +263,32 @@ func (p *Peer) send(c *wire.Conn, frame []byte) bool {
 	}
 	p.peers.cfg.Log.Log(context.Background(), level, "cluster: messages dropped", "member", p.Name, "err", err)
 	return false
+}
+
+// packFor is how long a pack waits for further messages, because the slots make theirs a few at a time. It holds
+// up nothing else: any other entry ends the pack, and both leave in their order.
+const packFor = time.Millisecond
+
+// packs reports whether a message goes into a pack.
+func (p *Peer) packs(m *protocol.Message) bool {
+	return codec.Packable(m) && p.peers.bothKnow(p.Conn()).HasPacks()
+}
+
+// addToPack queues a message in the pack. The caller holds mu.
+func (q *queue) addToPack(m *protocol.Message, caches codec.Caches) {
+	if q.pack.Len() == 0 {
+		q.packDue.Reset(packFor)
+	}
+	q.pack.Add(m, caches)
+	if q.pack.Full() {
+		q.endPack()
+	}
+}
+
+// endPack moves the pack to the end of out. The caller holds mu.
+func (q *queue) endPack() {
+	if q.pack.Len() > 0 {
+		q.packDue.Stop()
+		q.out = q.pack.Finish(q.out)
+	}
 }

@@ -4,7 +4,7 @@
 //   - registry.go finds a cache by its name or its number.
 //   - unlisted.go keeps the counters of caches that nobody has written to yet.
 //   - namespace.go is what the node knows of one cache.
-//   - generations.go notes the clears of each cache, and tags.go the invalidations of tags.
+//   - generations.go notes the clears of each cache, and the invalidations of tags.
 //   - reserves.go keeps parts of the memory for caches.
 //   - counts.go counts the calls of each cache, and waiting.go limits those in flight.
 package registry

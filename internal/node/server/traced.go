@@ -11,8 +11,9 @@ import (
 
 // traces has the traced requests that have no answer yet. Any goroutine may call its methods.
 type traces struct {
-	observe func(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error)) // Config.Observe
-	open    sync.Map                                                                                // by tracedRequest: its *tracedStep
+	// observe is Config.Observe.
+	observe func(from protocol.Member, kind wire.Kind, trace string) (context.Context, func(error))
+	open    sync.Map // by tracedRequest: its *tracedStep
 }
 
 type tracedRequest struct {
