@@ -78,11 +78,10 @@ func New(node *cluster.Node, o Options) (*Storage, error) {
 	if o.User != nil {
 		cfg.UserOf = s.userOf
 	}
-	sessions, err := usersessions.New(c, cfg)
+	s.sessions, err = usersessions.NewSliding(c, cfg, equal, &s.o.AlwaysWait)
 	if err != nil {
 		return nil, err
 	}
-	s.sessions = usersessions.NewSliding(sessions, equal, &s.o.AlwaysWait)
 	s.sessions.Format = recordsOrGob{}
 	return s, nil
 }

@@ -2,8 +2,6 @@ package fiberstore
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,11 +48,6 @@ func (p *prefixes) note(key string) {
 	}
 }
 
-func hashed(id string) string {
-	sum := sha256.Sum256([]byte(id))
-	return base64.RawURLEncoding.EncodeToString(sum[:])
-}
-
 // KeyFormat says under which key Fiber stores a session. The zero value is the default of Fiber v3.
 type KeyFormat struct {
 	StorageKeyPrefix string // as in session.Config
@@ -67,7 +60,7 @@ func (f KeyFormat) keyOf(id string) string {
 		return id
 	}
 	if f.HashStorageKeys {
-		id = hashed(id)
+		id = usersessions.Hashed(id)
 	}
 	return f.StorageKeyPrefix + namespace + id
 }
@@ -83,7 +76,7 @@ func (s *Storage) LocalTokens(format KeyFormat) func() string {
 func keysWith(id string, prefixes ...string) []string {
 	keys := []string{strings.Clone(id)}
 	for _, prefix := range prefixes {
-		keys = append(keys, prefix+namespace+id, prefix+namespace+hashed(id))
+		keys = append(keys, prefix+namespace+id, prefix+namespace+usersessions.Hashed(id))
 	}
 	return slices.DeleteFunc(keys, func(key string) bool { return !usersessions.Possible(key) })
 }

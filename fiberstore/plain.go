@@ -15,6 +15,7 @@ import (
 	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/usersessions"
 )
 
 // PlainOptions configure a Plain. They must be the same on every replica.
@@ -54,7 +55,7 @@ func plainKey(key string) string {
 	if len(key) < cluster.MaxKey {
 		return strings.Clone(key) // Fiber's strings point into a buffer that it uses again
 	}
-	hash := hashed(key)
+	hash := usersessions.Hashed(key)
 	return key[:cluster.MaxKey-len(hash)] + hash
 }
 

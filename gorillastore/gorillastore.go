@@ -69,10 +69,10 @@ type Store struct {
 	LocalTokens bool
 
 	kept   *usersessions.Sliding
-	c      *cluster.Cache[[]byte] // that of kept
-	codecs []securecookie.Codec   // of the cookies
-	unread *unread
-	bases  *bases
+	c      *cluster.Cache[[]byte]    // that of kept
+	codecs []securecookie.Codec      // of the cookies
+	unread *marks[error]             // why New could not read a session, and has returned a new one in its place
+	bases  *marks[usersessions.Base] // what a session was when its request last read or saved it
 }
 
 var _ sessions.Store = (*Store)(nil)
@@ -91,16 +91,15 @@ func New(node *cluster.Node, name string, keyPairs ...[]byte) (*Store, error) {
 		return nil, fmt.Errorf("gorillastore: the keys cannot protect a cookie: %w", err)
 	}
 	o := &sessions.Options{Path: "/", MaxAge: 30 * 24 * 60 * 60, HttpOnly: true, SameSite: http.SameSiteLaxMode}
-	s := &Store{Options: o, codecs: codecs, unread: new(unread), bases: new(bases)}
 	c, err := cluster.NewCache(node, name, cluster.Options[[]byte]{Reserve: 0.5, WaitForFailover: true})
 	if err != nil {
 		return nil, err
 	}
-	kept, err := usersessions.New(c, usersessions.Config[[]byte]{UserOf: s.userOf})
+	s := &Store{Options: o, c: c, codecs: codecs, unread: new(marks[error]), bases: new(marks[usersessions.Base])}
+	s.kept, err = usersessions.NewSliding(c, usersessions.Config[[]byte]{UserOf: s.userOf}, equal, &s.AlwaysWait)
 	if err != nil {
 		return nil, err
 	}
-	s.kept, s.c = usersessions.NewSliding(kept, equal, &s.AlwaysWait), c
 	s.kept.CookieKey = browserKey
 	return s, nil
 }
@@ -122,7 +121,7 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 	}
 	item, found, err := s.kept.Store.Find(r.Context(), id, nil)
 	if err != nil {
-		s.unread.add(session, err)
+		s.unread.set(session, err)
 	}
 	if !found {
 		return session, err

@@ -3,6 +3,7 @@ package gorillastore
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"net/http"
 
 	"github.com/gorilla/securecookie"
@@ -34,8 +35,8 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	case logout:
 		return s.logout(r, w, session)
 	}
-	if err := s.unread.check(session); err != nil {
-		return err
+	if why := s.unread.of(session); why != nil {
+		return fmt.Errorf("gorillastore: Get could not read the session, so Save does not replace it: %w", why)
 	}
 	id := session.ID
 	if id == "" {

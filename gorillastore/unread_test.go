@@ -65,14 +65,14 @@ func TestSaveAfterFailedGet(t *testing.T) {
 }
 
 func TestUnreadSessionsAreForgotten(t *testing.T) {
-	var u unread
-	u.add(sessions.NewSession(nil, "login"), cluster.ErrUnavailable)
+	var u marks[error]
+	u.set(sessions.NewSession(nil, "login"), cluster.ErrUnavailable)
 	for end, kept := time.Now().Add(30*time.Second), true; kept; runtime.GC() {
 		if time.Now().After(end) {
 			t.Fatal("the mark outlives its session")
 		}
 		kept = false
-		for range u.why.Range {
+		for range u.all.Range {
 			kept = true
 		}
 	}

@@ -3,7 +3,6 @@ package gorillastore
 import (
 	"context"
 	"errors"
-	"weak"
 
 	"github.com/gorilla/sessions"
 )
@@ -16,8 +15,8 @@ func (s *Store) WaitEnd(ctx context.Context, session *sessions.Session) error {
 	if session == nil { // Get returns that for a name that no cookie can have
 		return errors.New("gorillastore: WaitEnd needs a session")
 	}
-	if why, unread := s.unread.why.Load(weak.Make(session)); unread {
-		return why.(error)
+	if why := s.unread.of(session); why != nil {
+		return why
 	}
 	if session.ID == "" {
 		return nil

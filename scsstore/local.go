@@ -5,6 +5,8 @@ import (
 	"errors"
 
 	"github.com/alexedwards/scs/v2"
+
+	"github.com/peercache/peercache/internal/usersessions"
 )
 
 // RenewLocalToken is manager.RenewToken, but it gives the session a token that this replica owns. That saves messages
@@ -25,7 +27,7 @@ func (s *Store) RenewLocalToken(ctx context.Context, manager *scs.SessionManager
 		token = manager.Token(ctx)
 		last.key = token
 		if manager.HashTokenInStore {
-			last.key = hashed(token)
+			last.key = usersessions.Hashed(token)
 		}
 		return token, last.key
 	})

@@ -93,32 +93,25 @@ var (
 
 // New returns a store on a node. The caller still has to call the node's Leave.
 func New(node *cluster.Node, o Options) (*Store, error) {
-	if o.Name == "" {
-		o.Name = "scs"
-	}
-	if o.KeepDeleted == 0 {
-		o.KeepDeleted = time.Minute
-	}
 	if o.Codec == nil || o.Codec == (scs.GobCodec{}) {
 		o.Codec = new(gobCodec)
 	}
-	s := &Store{o: o}
-	c, err := cluster.NewCache(node, o.Name, cluster.Options[[]byte]{
-		KeepDeleted: o.KeepDeleted, Reserve: max(cmp.Or(o.Reserve, 0.5), 0),
+	c, err := cluster.NewCache(node, cmp.Or(o.Name, "scs"), cluster.Options[[]byte]{
+		KeepDeleted: cmp.Or(o.KeepDeleted, time.Minute), Reserve: max(cmp.Or(o.Reserve, 0.5), 0),
 		WaitForFailover: o.WriteTimeout >= 0, WriteTimeout: max(o.WriteTimeout, 0),
 	})
 	if err != nil {
 		return nil, err
 	}
+	s := &Store{c: c, o: o}
 	var cfg usersessions.Config[[]byte]
 	if o.User != nil {
 		cfg.UserOf = s.userOf
 	}
-	sessions, err := usersessions.New(c, cfg)
+	s.sessions, err = usersessions.NewSliding(c, cfg, s.equal, &s.o.AlwaysWait)
 	if err != nil {
 		return nil, err
 	}
-	s.sessions, s.c = usersessions.NewSliding(sessions, s.equal, &s.o.AlwaysWait), c
 	return s, nil
 }
 
@@ -176,7 +169,7 @@ func (s *Store) WaitEnd(ctx context.Context, token string) error {
 	if err := s.sessions.WaitEnd(ctx, token); err != nil {
 		return err
 	}
-	return s.sessions.WaitEnd(ctx, hashed(token))
+	return s.sessions.WaitEnd(ctx, usersessions.Hashed(token))
 }
 
 // Find is FindCtx without a context.

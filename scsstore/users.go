@@ -2,8 +2,6 @@ package scsstore
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"time"
@@ -30,7 +28,7 @@ func (s *Store) Sessions(ctx context.Context, user, current string) ([]Session, 
 	var list []Session
 	for _, l := range found {
 		if values, ok := s.decode(l.Value); !ok || s.o.User.UserOf(values) == user {
-			list = append(list, Session{usersessions.ID(l.Token), l.Token == current || l.Token == hashed(current), l.Expires, values})
+			list = append(list, Session{usersessions.ID(l.Token), l.Token == current || l.Token == usersessions.Hashed(current), l.Expires, values})
 		}
 	}
 	return list, wrap("listing", err)
@@ -51,7 +49,7 @@ func (s *Store) EndOtherSessions(ctx context.Context, user, current string) erro
 	if s.o.User == nil {
 		return errNoUsers
 	}
-	return wrap("ending", s.sessions.EndOthers(ctx, user, current, hashed(current)))
+	return wrap("ending", s.sessions.EndOthers(ctx, user, current, usersessions.Hashed(current)))
 }
 
 // EndSession is EndSessions for the session with this Session.ID. It does nothing if the user has no
@@ -70,12 +68,6 @@ func wrap(doing string, err error) error {
 		return nil
 	}
 	return fmt.Errorf("scsstore: %s a user's sessions: %w", doing, err)
-}
-
-// hashed returns the key under which scs stores a session with SessionManager.HashTokenInStore.
-func hashed(token string) string {
-	hash := sha256.Sum256([]byte(token))
-	return base64.RawURLEncoding.EncodeToString(hash[:])
 }
 
 // errUndecodable replaces the error of the codec, which may have a part of a value.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/typedcache"
 )
@@ -31,10 +32,14 @@ type Sliding struct {
 	queue      queue
 }
 
-// NewSliding returns a Sliding. equal reports whether two different encodings have the same session, since
+// NewSliding is New for a Sliding. equal reports whether two different encodings have the same session, since
 // gob writes a map in any order. While *alwaysWait is true, it is a plain Store.
-func NewSliding(s *Store[[]byte], equal func(a, b []byte) bool, alwaysWait *bool) *Sliding {
-	return &Sliding{Store: s, Format: Gob{}, equal: equal, alwaysWait: alwaysWait, queue: queue{cache: s.Cache}}
+func NewSliding(cache node.Facade[typedcache.Cache[[]byte]], cfg Config[[]byte], equal func(a, b []byte) bool, alwaysWait *bool) (*Sliding, error) {
+	s, err := New(cache, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return &Sliding{Store: s, Format: Gob{}, equal: equal, alwaysWait: alwaysWait, queue: queue{cache: s.Cache}}, nil
 }
 
 // Find is Store.Find. It remembers what the request has found.

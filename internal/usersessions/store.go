@@ -12,6 +12,8 @@ package usersessions
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
 	"time"
 
 	"github.com/peercache/peercache/internal/miss"
@@ -61,6 +63,12 @@ func New[V any](cache node.Facade[typedcache.Cache[V]], cfg Config[V]) (*Store[V
 
 // Possible reports whether there can be a session with this token. Clients may send anything.
 func Possible(token string) bool { return token != "" && len(token) <= gate.MaxKey }
+
+// Hashed returns what scs makes of a token with HashTokenInStore, and Fiber with HashStorageKeys.
+func Hashed(token string) string {
+	sum := sha256.Sum256([]byte(token))
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
 
 // NewLocalToken returns a token whose session this node is likely to own. It keeps at least 250 of its 260 random bits.
 func (s *Store[V]) NewLocalToken(keyOf func(token string) string) string {
