@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // endpoint returns an error, or what it answers as JSON. With nil it has answered itself.
@@ -94,7 +95,7 @@ func (d *dashboard) serveStatus(w http.ResponseWriter, r *http.Request) (any, er
 	s := d.state(0)
 	if s.hasReads() {
 		if left := d.collector.untilHotKeys(); left > 0 {
-			wait(r.Context(), left)
+			tasks.Sleep(r.Context(), left)
 			s = d.state(0)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/symptoms"
 )
 
@@ -39,7 +41,7 @@ type staleRead struct {
 func (d *dashboard) sample(ctx context.Context) {
 	for i := range probeKeys {
 		go func() { // ends soon after ctx
-			wait(ctx, probeEvery*time.Duration(i)/probeKeys)
+			tasks.Sleep(ctx, probeEvery*time.Duration(i)/probeKeys)
 			for ctx.Err() == nil {
 				d.watch(ctx, fmt.Sprintf("%s/%d/%x", d.node.Name(), i, rand.Uint64()))
 			}
@@ -57,7 +59,7 @@ func (d *dashboard) watch(ctx context.Context, key string) {
 			all.Go(func() { d.read(ctx, &r, node, key) }) // ends after probeFor
 		}
 		all.Wait()
-		wait(ctx, probeEvery)
+		tasks.Sleep(ctx, probeEvery)
 	}
 }
 
@@ -91,7 +93,7 @@ func (d *dashboard) read(ctx context.Context, r *register, node, key string) {
 // found, or 0.
 func (d *dashboard) probe(ctx context.Context, key string) (int, error) {
 	found, err := d.probes.Get(ctx, key)
-	if errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable) { // a miss below the fence is no answer
+	if miss.Is(err) { // a miss below the fence is no answer
 		return 0, nil
 	}
 	return found, err
@@ -119,12 +121,4 @@ func (d *dashboard) readers() []string {
 	}
 	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	return names[:min(len(names), probeReaders)]
-}
-
-// wait returns after a time, or when ctx ends.
-func wait(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -21,10 +21,7 @@ type objections chan struct{}
 // read takes a line of memberlist's log, which is its only report of an objection.
 func (o objections) read(line string) {
 	if strings.HasPrefix(line, "gossip: Refuting a suspect message") {
-		select {
-		case o <- struct{}{}:
-		default:
-		}
+		signal(o)
 	}
 }
 

@@ -204,9 +204,4 @@ func onLoopback(addr string) bool {
 
 // Search ends the pause before the next search for the nodes in Config.Join, and makes the pauses short again. Call it
 // while such a node is expected. It does not wait.
-func (g *Gossip) Search() {
-	select {
-	case g.missing <- struct{}{}:
-	default:
-	}
-}
+func (g *Gossip) Search() { signal(g.missing) }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -99,7 +100,7 @@ func (c *claim) acquire(ctx context.Context, wait bool) (*Lock, error) {
 			_, failure = c.write(ctx, e)
 			wrote = wrote || failure == nil || errors.Is(failure, cluster.ErrUnavailable)
 			if passing(failure) {
-				sleep(ctx, retryAfter)
+				tasks.Sleep(ctx, retryAfter)
 			} else if failure != nil && !errors.Is(failure, cluster.ErrChanged) {
 				err = failure
 				continue
@@ -140,7 +141,7 @@ func (c *claim) release(ctx context.Context) (found bool, err error) {
 		// The deletion of a free lock comes after a write that is in flight, or makes the owner refuse that.
 		switch err := c.c.DeleteIf(failure.WithRetries(ctx), c.name, e.version); {
 		case passing(err):
-			sleep(ctx, retryAfter)
+			tasks.Sleep(ctx, retryAfter)
 		case !errors.Is(err, cluster.ErrChanged):
 			return found, err
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -49,7 +50,7 @@ func (c *contest) enter(n *harness.SimNode) *Locker {
 					return
 				}
 				c.note(n, k)
-				sleep(k.Context(), 20*time.Millisecond)
+				tasks.Sleep(k.Context(), 20*time.Millisecond)
 				_ = k.Unlock(context.Background()) // it may be lost
 			}
 		})

@@ -131,13 +131,3 @@ func (l *Locker) Stats() Stats {
 		Acquired: l.acquired.Load(), Failed: l.failed.Load(), Lost: l.lost.Load(), RenewalsFailed: l.renewalsFailed.Load(),
 	}
 }
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-ctx.Done():
-	}
-}

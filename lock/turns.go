@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // The replica that owns a lock's entry hears of a release first, and would win every race. So after
@@ -81,7 +83,7 @@ func (t *turns) yield(ctx context.Context, name string) bool {
 	left := time.Until(t.byName[name].yieldUntil)
 	t.mu.Unlock()
 	if left > 0 {
-		sleep(ctx, left)
+		tasks.Sleep(ctx, left)
 	}
 	return left > 0
 }

@@ -130,12 +130,7 @@ var ofNode = []figure[cluster.Stats]{
 	node(gauge, "caches", "Caches that the cluster knows. The limit is 4,096.",
 		func(s *cluster.Stats) float64 { return float64(len(s.Caches)) }),
 	node(gauge, "client", "1 on a client, which holds no entries, and 0 on a member.",
-		func(s *cluster.Stats) float64 {
-			if s.Client {
-				return 1
-			}
-			return 0
-		}),
+		func(s *cluster.Stats) float64 { return number(s.Client) }),
 	node(gauge, "clients_connected", "Clients that are connected to this member. The limit is 512.",
 		func(s *cluster.Stats) float64 { return float64(s.Clients) }),
 	node(gauge, "memory_bytes", "Memory that entries take.",

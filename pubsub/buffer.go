@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/pubsub/internal/fifo"
 )
 
@@ -65,7 +66,7 @@ func (q *buffer) put(it item, limit int, now time.Duration) (overflow bool) {
 func (q *buffer) push(it item) {
 	q.items.Push(it)
 	if q.items.Len() == 1 {
-		signal(q.ready)
+		tasks.Signal(q.ready)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/peercache/peercache/internal/glob"
 	"github.com/peercache/peercache/internal/node"
 	"github.com/peercache/peercache/internal/node/messaging"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/pubsub/internal/rules"
 )
@@ -207,7 +208,7 @@ func (b *Bus) unlockWith(release func(*wire.Conn)) {
 // service has the methods that only the node calls.
 type service struct{ *Bus }
 
-func (s service) Changed() { signal(s.changed) }
+func (s service) Changed() { tasks.Signal(s.changed) }
 
 // Leave lets the publishes finish, and then tells the other buses that no message follows.
 func (s service) Leave(ctx context.Context) {
@@ -231,13 +232,6 @@ func (s service) Leave(ctx context.Context) {
 	goodbye.finish()
 	b.unlock()
 	_ = await(ctx, goodbye.done, patience) // a node that misses it reports a gap
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // await waits for done. It returns nil after the timeout too.

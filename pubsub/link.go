@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/pubsub/internal/rules"
 )
@@ -114,7 +115,7 @@ func (b *Bus) write(c *wire.Conn, f *frame) error {
 func (b *Bus) cut(l *link, why string) {
 	if l.peer.cut == "" {
 		l.peer.cut = why
-		signal(b.changed)
+		tasks.Signal(b.changed)
 	}
 }
 

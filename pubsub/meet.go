@@ -10,6 +10,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/messaging"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/wire"
 	"github.com/peercache/peercache/pubsub/internal/rules"
 )
@@ -63,7 +64,7 @@ func (b *Bus) onGreeting(from messaging.Remote, f *frame, now time.Duration) {
 	if begun && err != nil {
 		b.cut(p.link, "cannot be sent to")
 	}
-	signal(b.changed)
+	tasks.Signal(b.changed)
 }
 
 // link begins a link, and sends all that the peer must know.
@@ -122,7 +123,7 @@ func (b *Bus) onSynced(l *link, f *frame, result string) bool {
 	l.heard = true
 	b.setRoute(l.peer, l)
 	b.acknowledge(l, f.Seq, result)
-	signal(b.changed)
+	tasks.Signal(b.changed)
 	return !d.failed
 }
 
@@ -175,7 +176,7 @@ func (b *Bus) unlink(l *link, why string) {
 		}
 		b.gapForAll(p, doubtError(p, why))
 	}
-	signal(b.changed)
+	tasks.Signal(b.changed)
 }
 
 // expire ends the keeping of messages for a peer without a link, when its time or its bytes are used up.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/messaging"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/pubsub/internal/rules"
 )
 
@@ -20,7 +21,7 @@ func (s service) Receive(from messaging.Remote, body []byte) {
 	case len(body) == 0:
 		if p != nil {
 			p.state = max(p.state, absent)
-			signal(b.changed)
+			tasks.Signal(b.changed)
 		}
 	case ok && (f.Type == rules.Knock || f.Type == rules.Open):
 		b.onGreeting(from, &f, now)

@@ -10,6 +10,7 @@ import (
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/feed"
 	"github.com/peercache/peercache/internal/node"
+	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
@@ -85,7 +86,7 @@ func (b *Bus) admit(ctx context.Context, s *Subscription) error {
 		return fmt.Errorf("%w subscriptions: the limit is %d on a node", ErrTooMany, MaxSubscriptions)
 	}
 	if len(b.subscriptions) == 0 {
-		signal(b.changed) // run begins to watch for pauses
+		tasks.Signal(b.changed) // run begins to watch for pauses
 	}
 	b.subscriptions[s] = struct{}{}
 	s.stop = context.AfterFunc(ctx, s.Close)

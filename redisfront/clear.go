@@ -76,11 +76,7 @@ func (c *conn) invalidate(args [][]byte) resp.Reply {
 	case hasOption(args[2:], ""):
 		return resp.Error("ERR a tag is empty")
 	}
-	var tags []string
-	for _, tag := range args[2:] {
-		tags = append(tags, string(tag))
-	}
-	return c.done(s.Cache.InvalidateTags(c.runner.Context(), tags...))
+	return c.done(s.Cache.InvalidateTags(c.runner.Context(), asStrings(args[2:])...))
 }
 
 func (c *conn) listPatterns([][]byte) resp.Reply {

@@ -2,9 +2,9 @@ package redisfront
 
 import (
 	"context"
-	"time"
 
 	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // purge removes old values before this server's patterns come into force. A place may still have what
@@ -54,10 +54,7 @@ func (a *agreement) followPurge(ctx context.Context, r *layout.Record) {
 		err := a.removeOldValues(ctx, r, own)
 		if err != nil && ctx.Err() == nil {
 			a.log.Warn("redisfront: the old values of changed patterns cannot be removed yet", "err", err)
-			select { // the next attempt follows at once
-			case <-time.After(layout.Renew):
-			case <-ctx.Done():
-			}
+			tasks.Sleep(ctx, layout.Renew) // the next attempt follows at once
 		}
 		result <- err
 	}()

@@ -12,8 +12,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/miss"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 	"github.com/peercache/peercache/redisfront"
 )
@@ -21,7 +21,7 @@ import (
 func (t *tool) get(ctx context.Context) error {
 	value, err := t.cache.Get(ctx, t.args[1])
 	switch {
-	case errors.Is(err, cluster.ErrNotFound) && !errors.Is(err, cluster.ErrUnavailable):
+	case miss.Is(err):
 		return errNoValue
 	case err != nil:
 		return err

@@ -30,7 +30,7 @@ func (c *config) options() []option {
 		{"name", "", "name of the node, the same after a restart (default: host name and a random suffix)", label(&c.Name, typed.Blank)},
 		{"cluster", "", "name of the cluster; nodes with different names never join each other", label(&c.Cluster, unprintable)},
 		{"bind", "127.0.0.1:7946", "host:port for gossip, TCP and UDP; port 0 means any free port", c.setBind},
-		{"peer", "", "host:port for requests of other nodes (default: the host of -bind and the next free port)", c.setPeer},
+		{"peer", "", "host:port for requests of other nodes (default: the host of -bind and the next free port)", unlessEmpty(c.setPeer)},
 		{"advertise", "", "ip, ip:gossipPort or ip:gossipPort,peerPort at which other nodes reach this one (default: the host of -bind, or the address that reaches -join)", noPassword(text(&c.Advertise))},
 		{"http", defaultHTTP, "host:port for HTTP, or a port on loopback; any address but loopback needs a token", httpAddr(&c.http)},
 		{tokenFlag, "", "file with the token that HTTP clients must send, made with: openssl rand -base64 32 (or set " + tokenVariable + " to the token)", fileName(&c.tokenFile)},
@@ -40,7 +40,7 @@ func (c *config) options() []option {
 		{"backups", strconv.Itoa(cluster.DefaultBackups), fmt.Sprintf("copies of each entry on other nodes, which also answer reads; up to %d, the same on all nodes", cluster.MaxBackups), number(&c.Backups, 0, cluster.MaxBackups)},
 		{"zone", "", "what may fail together with this node, such as its availability zone or its machine; backups go to other zones; of a list with commas, the first that is not empty", firstOf(&c.Zone)},
 		{"memory", "256MiB", "memory for keys, values and their overhead; 512MiB, 512Mi and 512m are the same, and MB is 1000 kB", size(&c.Memory)},
-		{"max-value", "", "the longest value, up to 16MiB; the lowest of all nodes counts, and a node with a lower one than all others cannot join (default: 1MiB, and for a client that of the members)", valueSize(&c.MaxValue)},
+		{"max-value", "", "the longest value, up to 16MiB; the lowest of all nodes counts, and a node with a lower one than all others cannot join (default: 1MiB, and for a client that of the members)", unlessEmpty(valueSize(&c.MaxValue))},
 		{"near-ttl", "", "how long the node keeps copies of other nodes' entries; 0 for none (default: until they change, and 5s if they often do)", unlessEmpty(durationOrNone(&c.NearTTL, cluster.MaxNearTTL))},
 		{"failover", "", "how long writes wait while a member hangs, from 1s to 15s; the largest of all nodes counts (default: 2.5s, and 5s with over 16 members)", unlessEmpty(duration(&c.Failover, cluster.MinFailover, cluster.MaxFailover))},
 		{"patience", "", "how long a node that hears less than half of the members waits before it goes on alone; off for no wait (default: 15s)", unlessEmpty(durationOrNone(&c.Patience, cluster.MaxPatience))},
@@ -69,11 +69,7 @@ func (prog Program) printUsage(w io.Writer) {
 		"Each flag is also an environment variable; the flag wins.\n\n")
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, o := range prog.options() {
-		help := o.help
-		if o.defaultValue != "" {
-			help += " (default " + o.defaultValue + ")"
-		}
-		fmt.Fprintf(tw, "  -%s\t%s\t%s\n", o.flag, o.variable(), help)
+		o.printHelp(tw, o.variable())
 	}
 	fmt.Fprint(tw, "  -version\t\tprint the version and end\n")
 	_ = tw.Flush() // nothing to do if the terminal is gone
@@ -92,4 +88,12 @@ These commands ask the node at -http, where a web page shows the cluster.
 After SIGTERM or SIGINT the node leaves the cluster and ends. A further SIGINT (Ctrl-C) ends it at once.
 A further SIGTERM is ignored, and so is SIGHUP.
 `, prog)
+}
+
+func (o option) printHelp(tw *tabwriter.Writer, variable string) {
+	help := o.help
+	if o.defaultValue != "" {
+		help += " (default " + o.defaultValue + ")"
+	}
+	fmt.Fprintf(tw, "  -%s\t%s\t%s\n", o.flag, variable, help)
 }

@@ -80,6 +80,10 @@ func (a *api) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if p.status >= http.StatusInternalServerError && r.Context().Err() == nil {
 		a.log.Warn(a.program.says("a request failed"), "method", r.Method, "status", p.status, "code", p.Code, "err", p.Message)
 	}
+	refuse(w, p)
+}
+
+func refuse(w http.ResponseWriter, p *problem) {
 	if p.status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", "Bearer")
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/tasks"
 )
 
 // Redis clients wait in the system's queue while the node starts, which usually takes a moment. If it
@@ -80,10 +82,7 @@ func (r *refuser) accept() {
 	for r.ctx.Err() == nil {
 		c, err := r.listener.Accept()
 		if err != nil { // such as too many open files
-			select {
-			case <-time.After(100 * time.Millisecond):
-			case <-r.ctx.Done():
-			}
+			tasks.Sleep(r.ctx, 100*time.Millisecond)
 			continue
 		}
 		select {

@@ -3,6 +3,7 @@ package daemon
 import (
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/peercache/peercache/internal/typed"
@@ -56,11 +57,8 @@ func folderName(to *string) func(string) error {
 
 // noteLoneQuote remembers a setting for warnOfSlips, if a quote at one end of its values has no partner.
 func (c *config) noteLoneQuote(setting string, values ...string) {
-	for _, value := range values {
-		if typed.HasLoneQuote(value) {
-			c.loneQuotes = append(c.loneQuotes, setting)
-			return
-		}
+	if slices.ContainsFunc(values, typed.HasLoneQuote) {
+		c.loneQuotes = append(c.loneQuotes, setting)
 	}
 }
 

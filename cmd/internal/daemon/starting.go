@@ -75,13 +75,6 @@ func (h *startingHandler) serveWait(w http.ResponseWriter, r *http.Request, wait
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, r)
 }
 
-func refuse(w http.ResponseWriter, p *problem) {
-	if p.status == http.StatusUnauthorized {
-		w.Header().Set("WWW-Authenticate", "Bearer")
-	}
-	answer(w, p.status, p)
-}
-
 // startingMessage is for probes, which have no token. So it does not name the file.
 func startingMessage(wait *cluster.DataWaiting) string {
 	if wait == nil {

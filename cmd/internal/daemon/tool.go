@@ -250,14 +250,11 @@ func (t *tool) printUsage() {
 	fmt.Fprintf(t.out, "%s %s [flags] %s\n\n%s\n\n", Peercache, t.name, t.form, strings.TrimSpace(t.help))
 	tw := tabwriter.NewWriter(t.out, 0, 0, 2, ' ', 0)
 	for _, o := range t.options() {
-		variable, help := "", o.help
+		variable := ""
 		if slices.Contains(clusterFlags, o.flag) {
 			variable = o.variable()
 		}
-		if o.defaultValue != "" {
-			help += " (default " + o.defaultValue + ")"
-		}
-		fmt.Fprintf(tw, "  -%s\t%s\t%s\n", o.flag, variable, help)
+		o.printHelp(tw, variable)
 	}
 	if t.tag != "" {
 		fmt.Fprintf(tw, "  -tag\t\t%s\n", t.tag)

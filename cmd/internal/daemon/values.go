@@ -123,9 +123,6 @@ func (c *config) setBind(v string) error {
 
 // setPeer follows setBind.
 func (c *config) setPeer(v string) error {
-	if typed.Trim(v) == "" {
-		return nil
-	}
 	host, _, _ := net.SplitHostPort(c.Bind)
 	return addr(&c.Peer, host)(v)
 }
@@ -221,12 +218,8 @@ func size(to *int64) func(string) error {
 	}
 }
 
-// valueSize leaves 0 for an empty value.
 func valueSize(to *int) func(string) error {
 	return func(v string) error {
-		if typed.Trim(v) == "" {
-			return nil
-		}
 		n, err := typed.Size(typed.Trim(v))
 		if err == nil && (n < 1<<10 || n > maxValue) {
 			err = errors.New("want a size from 1KiB to 16MiB")

@@ -85,8 +85,11 @@ func recordOf(e *cluster.Entry[[]byte]) (r keyop.Record, now int64) {
 	return r, now
 }
 
-// timeToLive returns how long a record has to live. A time.Duration holds 292 years.
+// timeToLive returns how long a record has to live, or 0 if it has no end. A time.Duration holds 292 years.
 func timeToLive(r *keyop.Record, now int64) time.Duration {
+	if r.Expires == 0 {
+		return 0
+	}
 	return time.Duration(min(max(r.Expires-now, 1), keyop.MaxTTL)) * time.Millisecond
 }
 
@@ -138,11 +141,7 @@ func (u unit) overwriteIf(ctx context.Context) error {
 
 // create stores a record if its key has no value, with one request.
 func (u unit) create(ctx context.Context, r *keyop.Record, now int64) error {
-	var ttl time.Duration
-	if r.Expires != 0 {
-		ttl = timeToLive(r, now)
-	}
-	return node.Of(u.first.space.Cache).Create(ctx, u.first.key, r.Stored, ttl)
+	return node.Of(u.first.space.Cache).Create(ctx, u.first.key, r.Stored, timeToLive(r, now))
 }
 
 // edit writes what the steps make of the present value.

@@ -37,11 +37,7 @@ func (b *Batch) addSet(s *Step) bool {
 		u.releaseRoom()
 		return false
 	}
-	var ttl time.Duration
-	if r.Expires != 0 {
-		ttl = timeToLive(r, t.now)
-	}
-	t.batch.Add(b.Runner.ctx, s.space.memory, s.key, r.Stored, ttl, &s.Err)
+	t.batch.Add(b.Runner.ctx, s.space.memory, s.key, r.Stored, timeToLive(r, t.now), &s.Err)
 	t.steps = append(t.steps, s)
 	s.record = keyop.Record{}
 	return true
