@@ -300,7 +300,7 @@ var cacheStories = map[string]mergeStory{
 		p.fill(c, "ada", tagOf("ada"))
 		p.cut()
 		time.Sleep(cluster.DefaultPatience)
-		_, err := usersessions.Keys(p.ctx, c, "user:ada")
+		_, err := harness.KeysWithTag(p.ctx, c, "user:ada")
 		p.must(err)
 		p.heal()
 		p.has(c, "ada", perUser)

@@ -145,19 +145,13 @@ func (s *Store[V]) refuseFills(ctx context.Context, user string, spared []string
 	return s.Cache.InvalidateTags(ctx, fillTag(user))
 }
 
-// Cache is the part of a cache that Keys and End need.
+// Cache is the part of a cache that End needs.
 type Cache interface {
-	KeysWithTag(ctx context.Context, tag string) iter.Seq2[string, error]
 	Delete(ctx context.Context, keys ...string) error
 }
 
 // A Lister lists the keys with a tag.
 type Lister func(ctx context.Context, tag string) iter.Seq2[string, error]
-
-// Keys returns the keys with a tag. With an error they are incomplete.
-func Keys(ctx context.Context, c Cache, tag string) ([]string, error) {
-	return collect(c.KeysWithTag(ctx, tag))
-}
 
 func collect(listing iter.Seq2[string, error]) (keys []string, err error) {
 	for key, err := range listing {

@@ -24,7 +24,7 @@ import (
 
 func wantTagged[V any](t testing.TB, c *cluster.Cache[V], tag string, want ...string) {
 	t.Helper()
-	got, err := usersessions.Keys(context.Background(), c, tag)
+	got, err := harness.KeysWithTag(context.Background(), c, tag)
 	if slices.Sort(got); err != nil || !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		t.Errorf("%d keys have the tag %s, want %d: %.200s; error %v", len(got), tag, len(want), fmt.Sprint(got), err)
 	}
@@ -85,7 +85,7 @@ func TestKeysWithTagRefuses(t *testing.T) {
 		if _, err := cluster.NewCache(n, "c", cluster.Options[string]{BackfillTags: true}); err == nil {
 			t.Error("BackfillTags is accepted without Tags")
 		}
-		if _, err := usersessions.Keys(context.Background(), c, ""); err == nil {
+		if _, err := harness.KeysWithTag(context.Background(), c, ""); err == nil {
 			t.Error("an empty tag is accepted")
 		}
 		otherTable := codec.ListTagged{ListKeys: codec.ListKeys{Cache: "c", Count: 1, Slots: []int{0}}, Digest: in.Members.View().Table.Digest + 1}
@@ -97,7 +97,7 @@ func TestKeysWithTagRefuses(t *testing.T) {
 		old.ID, old.Name, old.Gossip, old.Peer = old.ID+1, "old", "127.0.0.1:1", "127.0.0.1:2"
 		old.Speaks = wire.Version{Major: codec.Protocol.Major, Minor: 0}
 		in.Members.Heard(roster.FromGossip, old)
-		_, err := usersessions.Keys(context.Background(), c, "a")
+		_, err := harness.KeysWithTag(context.Background(), c, "a")
 		if !errors.Is(err, errors.ErrUnsupported) || !strings.Contains(err.Error(), "all members must be upgraded to list keys, and old speaks protocol 5.0") {
 			t.Errorf("beside an older member: %v", err)
 		}
@@ -217,7 +217,7 @@ func BenchmarkKeysWithTag(b *testing.B) {
 	list := func(b *testing.B, user int) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		if keys, err := usersessions.Keys(ctx, all[user%len(all)], fmt.Sprint(user)); len(keys) != sessions/users {
+		if keys, err := harness.KeysWithTag(ctx, all[user%len(all)], fmt.Sprint(user)); len(keys) != sessions/users {
 			b.Errorf("%d keys, error %v", len(keys), err)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/timing"
-	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/tests/tools/harness"
 	"github.com/peercache/peercache/tests/tools/sim"
 	"github.com/peercache/peercache/tests/tools/slow"
@@ -110,7 +109,7 @@ func (h hangWithData) run(s *harness.Simulation) {
 	expect("writes", writes, 3*time.Second, forOneSlot, write)
 	if h.zones[0] == "" { // every new owner has a copy
 		expect("listings", 1, 4*time.Second, time.Second, func(int) error {
-			_, err := usersessions.Keys(s.T.Context(), caches[0], "a user")
+			_, err := harness.KeysWithTag(s.T.Context(), caches[0], "a user")
 			return err
 		})
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/miss"
-	"github.com/peercache/peercache/internal/usersessions"
 	"github.com/peercache/peercache/lock"
 	"github.com/peercache/peercache/scsstore"
 	"github.com/peercache/peercache/tests/tools/harness"
@@ -161,14 +160,14 @@ func listingsWait(tr *trial) {
 	tr.loseFirstTwo()
 	_, _, err := n.Keep.KeysPage(ctx, 0, 10)
 	tr.wantUnavailable("KeysPage", err, "silent")
-	_, err = usersessions.Keys(ctx, n.Keep, "tag")
+	_, err = harness.KeysWithTag(ctx, n.Keep, "tag")
 	tr.wantUnavailable("KeysWithTag", err, "silent")
 	_, err = n.CountKeys(ctx, "keep")
 	tr.wantUnavailable("CountKeys", err, "cannot be counted")
 
 	tr.resumeAll()
 	time.Sleep(recovery)
-	if keys, err := usersessions.Keys(ctx, n.Keep, "tag"); len(keys) != 1 || err != nil {
+	if keys, err := harness.KeysWithTag(ctx, n.Keep, "tag"); len(keys) != 1 || err != nil {
 		tr.Errorf("afterwards the keys are %q, %v", keys, err)
 	}
 }

@@ -213,3 +213,14 @@ func SameKeys(t testing.TB, got, want []string) {
 		t.Errorf("%d keys are listed, want %d. They begin with %.20q and %.20q", len(got), len(want), got[:min(len(got), 5)], want[:min(len(want), 5)])
 	}
 }
+
+// KeysWithTag returns the keys with a tag. With an error they are incomplete.
+func KeysWithTag[V any](ctx context.Context, c *cluster.Cache[V], tag string) (keys []string, err error) {
+	for key, err := range c.KeysWithTag(ctx, tag) {
+		if err != nil {
+			return keys, err
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
+}
