@@ -50,12 +50,12 @@
 //
 // # Files
 //
-//   - store.go has the Store and the calls for one entry.
+//   - store.go has the Store and the calls for one entry. It tells of changes to callers that wait for one.
 //   - entry.go has what these calls take and return.
-//   - get.go is a hit without a lock, and touch.go marks one of another member.
+//   - get.go is a hit without a lock, and marks one of another member.
 //   - shard.go has the steps of a Put.
 //   - slot.go has the calls for a whole slot: list, compare, promote and drop.
-//   - keys.go lists the keys that a cache has in a slot, and keys_tagged.go those with a tag, with tag_index.go.
+//   - keys.go lists the keys that a cache has in a slot, or those with a tag, with tag_index.go.
 //   - tally.go counts these keys.
 //   - record.go lays out an entry in memory.
 //   - index.go finds records, and prefetch.go lets the look-ups of several keys overlap.
@@ -70,7 +70,6 @@
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
 //   - spare.go lets slots use only the memory that is left.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
-//   - changes.go tells of changes to callers that wait for one.
 //   - decoded.go keeps a decoded value beside its bytes. full.go says how much room these get, and hot.go
 //     which values get it when it is scarce.
 //   - stats.go has the store's figures.

@@ -117,3 +117,14 @@ func (b *Bus) gather(ctx context.Context, question string, names []string) (map[
 	}
 	return found, nil
 }
+
+// ShardedSubscribers is Subscribers for sharded channels.
+func (b *Bus) ShardedSubscribers(ctx context.Context, channels ...string) ([]int, error) {
+	return b.subscribers(ctx, askShardedSubscribers, channels)
+}
+
+// ShardedChannels is Channels for sharded channels.
+func (b *Bus) ShardedChannels(ctx context.Context, pattern string) ([]string, error) {
+	found, err := b.census(ctx, askShardedChannels, []string{pattern})
+	return slices.Sorted(maps.Keys(found)), err
+}

@@ -212,3 +212,12 @@ func checkNames(ctx context.Context, kind kind, names ...string) error {
 	}
 	return nil
 }
+
+// AddSharded is Add for sharded channels, which are those of Redis's SSUBSCRIBE and SPUBLISH. They get only
+// the messages that PublishMany sends with Sharded set. No pattern matches them.
+func (s *Subscription) AddSharded(ctx context.Context, channels ...string) error {
+	return s.add(ctx, bySharded, channels)
+}
+
+// RemoveSharded is Remove for sharded channels.
+func (s *Subscription) RemoveSharded(channels ...string) { s.remove(bySharded, channels) }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 )
 
 // A Resolver finds the addresses of a name. *net.Resolver is one.
@@ -183,4 +184,10 @@ func resolve(ctx context.Context, r Resolver, join []string) []netip.Addr {
 func IsOwn(a netip.Addr) bool {
 	own, _ := interfaces()
 	return slices.ContainsFunc(own, func(l local) bool { return l.addr == a })
+}
+
+// Split returns the entries of a list, each by itself. It splits at commas and white space, and
+// drops empty entries.
+func Split(list []string) []string {
+	return strings.FieldsFunc(strings.Join(list, ","), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }

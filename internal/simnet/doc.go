@@ -45,7 +45,7 @@
 // # Files
 //
 //   - network.go has the network and its hosts.
-//   - host.go has hosts and processes, and clock.go their wall clocks.
+//   - host.go has hosts, their wall clocks and their processes.
 //   - link.go has the routes between hosts and what can happen to them.
 //   - uplink.go has the bandwidth and the queue that all routes from a host share.
 //   - listen.go makes connections.

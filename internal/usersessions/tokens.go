@@ -1,6 +1,8 @@
 package usersessions
 
 import (
+	"hash/maphash"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -127,4 +129,19 @@ func (t *tokens) filled(token string) {
 			return
 		}
 	}
+}
+
+// shards is into how many parts a store divides what it remembers of tokens. Each has a lock, so that reads
+// of different sessions seldom share one.
+const shards = 256
+
+// tokenSeed never changes.
+var tokenSeed = maphash.MakeSeed()
+
+func hashOf(token string) uint64 { return maphash.String(tokenSeed, token) }
+
+// paddedMutex shares no cache line with the one before it in an array.
+type paddedMutex struct {
+	_ [64]byte
+	sync.Mutex
 }

@@ -15,7 +15,7 @@
 //   - secret.go checks secrets, and credentials.go makes TLS certificates from them.
 //   - relay.go connects two peers through a third one.
 //   - renew.go closes the connections of peers that know only a secret which was removed.
-//   - conn.go is a connection from its start to its end, and unused.go notices that nothing uses it.
+//   - conn.go is a connection from its start to its end, and notices that nothing uses it.
 //   - call.go sends requests, calls.go finds a reply's caller, due.go ends late calls.
 //   - frame.go turns frames into bytes and back.
 //   - write.go collects the frames of all callers, flusher.go sends those of all connections in

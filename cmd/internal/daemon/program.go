@@ -4,18 +4,17 @@
 //
 //   - limits.go bounds connections and memory.
 //   - server.go checks a request (guard.go), finds its handler (path.go), and answers errors (problem.go).
-//   - sessions.go, caches.go, many.go and status.go are the handlers.
+//   - sessions.go, caches.go, many.go and status.go are the handlers. caches.go bounds how many caches clients can create.
 //   - body.go reads a request's body.
-//   - names.go bounds how many caches clients can create.
 //
 // # The process
 //
-//   - run.go starts and ends it, node.go starts the node, and leave.go has the signals and the leave.
+//   - run.go starts and ends it with its node, and leave.go has the signals and the leave.
 //   - options.go lists the flags, config.go reads them, and values.go parses their values.
 //   - typos.go warns of settings that are probably mistyped, and lines.go refuses those that lack a closing quote.
 //   - help.go has the version, and the hints for wrong arguments.
 //   - watch.go and health.go are the commands status and health, and local.go finds their node.
-//   - supervisor.go outlasts a closed terminal, and notifies systemd.
+//   - supervisor.go outlasts a closed terminal, notifies systemd, and ends the process with its parent.
 //   - files.go divides the limit of open files.
 //   - secrets.go reads the cluster's secrets.
 //
@@ -27,7 +26,6 @@
 //     commands_print.go has those that print.
 //   - transfer.go runs import and export, and transfer_options.go has their flags.
 //   - debian.go leads status and health to the node of the Debian package.
-//   - parent.go ends the process with its parent.
 package daemon
 
 import (

@@ -3,6 +3,7 @@ package keyspace
 import (
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -266,4 +267,27 @@ func (b *Batch) Reset() {
 	if cap(b.Steps) > 16*Width {
 		b.Steps, b.last, b.keys = nil, nil, nil
 	}
+}
+
+// KeyHash stands for a key of one cache, within this process. The key itself may be a secret.
+type KeyHash uint64
+
+var keySeed = maphash.MakeSeed()
+
+// KeyHash returns the hash of the step's key.
+func (s *Step) KeyHash() KeyHash { return KeyHash(maphash.Comparable(keySeed, s.place)) }
+
+// CacheName returns the cache of the step's key.
+func (s *Step) CacheName() string { return s.space.Cache.Name() }
+
+// MissedProtected reports whether the step has read a cache with KeepDeleted, and got a null or an empty collection.
+func (s *Step) MissedProtected() bool {
+	if !s.space.KeepDeleted || s.op.Access >= keyop.Overwrites || s.Err != nil {
+		return false
+	}
+	switch s.Reply.Type {
+	case resp.TypeNull, resp.TypeArray, resp.TypeMap, resp.TypeSet:
+		return len(s.Reply.Items) == 0
+	}
+	return false
 }

@@ -1,13 +1,17 @@
 package keyspace
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/growth"
 	"github.com/peercache/peercache/internal/miss"
+	"github.com/peercache/peercache/redisfront/internal/keyop"
+	"github.com/peercache/peercache/redisfront/internal/resp"
 )
 
 const (
@@ -97,4 +101,19 @@ func (u unit) drop(ctx context.Context) error {
 		return fmt.Errorf("the key may still have its old value: %w", err)
 	}
 	return nil
+}
+
+// grown reports a collection that the steps have made larger, if its new size is near the limit.
+func (u unit) grown(r *keyop.Record, size int) {
+	if float64(size) <= growth.WarnAbove*float64(r.MaxValue) || u.batch.Runner.OnGrowth == nil {
+		return
+	}
+	if kind := keyop.TypeOf(r.Stored); kind != "string" {
+		u.batch.Runner.OnGrowth(growth.Collection{Cache: u.first.space.Cache.Name(), Type: kind, Bytes: size, Limit: r.MaxValue})
+	}
+}
+
+// overflows reports whether a command has refused to build a value over maxValue.
+func (s *Step) overflows() bool {
+	return s.Reply.Type == resp.TypeError && s.op.Access == keyop.Edits && bytes.HasPrefix(s.Reply.Bytes, []byte("TOOLARGE "))
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/peercache/peercache/internal/glob"
 )
@@ -67,4 +68,24 @@ func (d Database) appendMatches(ctx context.Context, keys [][]byte, s *Space, pa
 // mayHave reports whether a space can have keys that begin with the prefix.
 func (d Database) mayHave(s *Space, prefix []byte) bool {
 	return s == d.Find(prefix) || len(s.Prefix) > len(prefix) && bytes.HasPrefix([]byte(s.Prefix), prefix)
+}
+
+// Purge deletes the keys of a space for which old returns true.
+func (d Database) Purge(ctx context.Context, s *Space, old func(key []byte) bool) error {
+	for cursor := uint64(0); ; {
+		page, next, err := s.Cache.KeysPage(ctx, cursor, 0)
+		if err != nil {
+			return err
+		}
+		page = slices.DeleteFunc(page, func(inner string) bool {
+			key := s.outer(inner)
+			return d.Find(key) != s || !old(key)
+		})
+		if len(page) > 0 {
+			err = s.Cache.Delete(ctx, page...)
+		}
+		if cursor = next; err != nil || next == 0 {
+			return err
+		}
+	}
 }

@@ -43,3 +43,12 @@ func Bulk(b []byte) Reply { return Reply{Type: TypeBulk, Bytes: b} }
 
 // Array returns a list of replies.
 func Array(items ...Reply) Reply { return Reply{Type: TypeArray, Items: items} }
+
+// Nested returns a reply of TypePairs as RESP3 has it.
+func (r *Reply) Nested() Reply {
+	pairs := make([]Reply, len(r.Items)/2)
+	for i := range pairs {
+		pairs[i] = Array(r.Items[2*i : 2*i+2]...)
+	}
+	return Array(pairs...)
+}

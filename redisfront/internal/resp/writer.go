@@ -124,3 +124,66 @@ func (r *Reply) Size() int {
 	}
 	return size
 }
+
+// byVersion writes the replies of sorted sets and of WATCH, whose shape depends on the version.
+func (w *Writer) byVersion(r *Reply) {
+	switch {
+	case r.Type == TypeDouble && w.RESP3:
+		w.line(',', r.Bytes)
+	case r.Type == TypeDouble:
+		w.bulk(r)
+	case r.Type == TypeNullArray && w.RESP3:
+		w.text("_\r\n")
+	case r.Type == TypeNullArray:
+		w.text("*-1\r\n")
+	case w.RESP3:
+		w.number('*', int64(len(r.Items)/2))
+		for i := 0; i+1 < len(r.Items); i += 2 {
+			w.text("*2\r\n")
+			w.Write(&r.Items[i])
+			w.Write(&r.Items[i+1])
+		}
+	default:
+		w.list(r)
+	}
+}
+
+// BeginPush begins a frame that answers no command. Its items follow, each with Write or WriteString. RESP2
+// has no such type, and gets an array.
+func (w *Writer) BeginPush(items int) {
+	if w.buf == nil {
+		w.buf = buffers.Get().(*[]byte)
+	}
+	if w.RESP3 {
+		w.number('>', int64(items))
+	} else {
+		w.number('*', int64(items))
+	}
+}
+
+// WriteString adds a bulk string to a frame that BeginPush has begun.
+func (w *Writer) WriteString(s string) {
+	w.BeginString(len(s))
+	w.WritePart(s)
+	w.EndString()
+}
+
+// BeginString is WriteString for a string whose bytes follow with WritePart. Flush may come between the parts.
+func (w *Writer) BeginString(length int) { w.number('$', int64(length)) }
+
+// WritePart adds bytes to the string that BeginString has begun.
+func (w *Writer) WritePart(s string) {
+	if w.buf == nil {
+		w.buf = buffers.Get().(*[]byte)
+	}
+	for len(*w.buf)+len(s) >= flushAt {
+		part := s[:min(len(s), flushAt)]
+		w.text(part)
+		w.send()
+		s = s[len(part):]
+	}
+	w.text(s)
+}
+
+// EndString follows the last WritePart at once.
+func (w *Writer) EndString() { w.text("\r\n") }

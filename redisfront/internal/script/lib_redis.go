@@ -198,3 +198,20 @@ func (m *machine) onPairs(name string, args [][]byte) resp.Reply {
 	}
 	return m.onKey([]byte(name[1:]), args[1], args[len(args)-1])
 }
+
+// publishSteps is what a message counts towards the budget. It may wait for other nodes.
+const publishSteps = 1000
+
+func (m *machine) publish(args [][]byte) resp.Reply {
+	switch {
+	case len(args) != 3:
+		return wrongArity()
+	case m.call.readOnly:
+		return resp.Error("ERR Write commands are not allowed from read-only scripts.")
+	case m.call.Publish == nil:
+		m.unserved = true
+		return resp.Error("UNSUPPORTED PUBLISH is served only in a script that has no key, and is outside MULTI")
+	}
+	m.spend(publishSteps)
+	return m.call.Publish(args)
+}
