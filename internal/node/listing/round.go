@@ -97,7 +97,7 @@ func (l *listing) fill(ctx context.Context) error {
 	return l.stalledError(ctx, stalled, gaveUp)
 }
 
-// stalledError returns the error of a listing that a share has held up. gaveUp is the result of Node.repeat.
+// stalledError returns the error of a listing that a share has held up. gaveUp is the result of Gate.Repeat.
 func (l *listing) stalledError(ctx context.Context, s *share, gaveUp error) error {
 	why := cmp.Or(gaveUp, l.lister.Gate.Interrupted(ctx))
 	switch {
