@@ -1,7 +1,8 @@
 // Package calls is the caller's side of a read or a write: it finds the key's owner, makes the attempts, hedges reads and
 // sends batches. It knows keys and bytes, but no types of values and no loaders. It owns the reads in flight that others share.
 //
-// It may call gate, callback and hotkeys, the parts that answer at this node (memory, slots, server), and the peers. In the order of a call:
+// It may call gate, callback, hotkeys, members and client, the parts that answer at this node (memory, slots, server), and
+// the peers. In the order of a call:
 //
 //   - read.go, many.go and write.go begin and conclude it.
 //   - calls.go counts it as waiting, and has the loop of package gate repeat its attempts.

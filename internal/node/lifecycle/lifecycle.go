@@ -1,5 +1,5 @@
 // Package lifecycle takes a node into the cluster and out of it again: joins, leaves, waves and restarts. It owns this
-// node's steps, the entries that are copied ahead of them, and the data folder.
+// node's steps, the entries that are copied ahead of them, and the use of the data folder.
 //
 // It may call members, waves, restart, datadir and the parts in Config. The roster is not its own: it asks with members.Query, and
 // tells with Members.Update. Package members calls back only through the three functions of members.Config that Restarts has.

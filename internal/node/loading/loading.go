@@ -1,6 +1,6 @@
 // Package loading runs loaders under load leases, which it calls turns. It owns the turns of this node, their recent
 // failures, and the pace of refreshes. It gets loaders as functions that return bytes, so it knows no types of values.
-// It may call gate, callback and calls, and tells the owner of a turn itself how that goes.
+// It may call gate, callback and calls, and tells the owner of a turn itself how that goes, through slots, server or peers.
 //
 //   - turn.go loads one key, and batch.go several.
 //   - run.go runs the loader, and gives its result to the owner. caller.go makes its context.

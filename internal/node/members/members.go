@@ -4,7 +4,7 @@
 // Members keeps the roster, its lock and the View. All events but pings go through Members.Update (update.go). It tells
 // the roster, and carries out the effects. Each other job has a type of its own, which is a field of Members.
 //
-// It may call roster, reach and the parts in Config. Packages lifecycle and client build on it, and it reports to higher
+// It may call roster, reach, waves and the parts in Config. Packages lifecycle and client build on it, and it reports to higher
 // packages only through the functions in Config.
 //
 // # Learning about members
