@@ -36,7 +36,7 @@ func read(flag, file, text string) ([]string, error) {
 	case err != nil && wire.CheckSecret(file) == nil: // err has the name
 		return nil, fmt.Errorf("-%s is a secret: want the name of a file that has it", flag)
 	case err != nil:
-		return nil, fmt.Errorf("-%s: %w", flag, err)
+		return nil, fmt.Errorf("-%s: %s", flag, withoutPassword(err.Error()))
 	}
 	if text = typed.Decode(string(b)); !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return nil, fmt.Errorf("-%s %s: the file has binary data: want text, made with: openssl rand -base64 32", flag, file)

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"crypto/tls"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/cmd/internal/transfer"
 	"github.com/peercache/peercache/internal/wire"
 )
 
@@ -117,6 +119,21 @@ func TestNewSecretsWithoutARestart(t *testing.T) {
 		}
 		if err := n.Leave(context.Background()); err != nil {
 			t.Error(err)
+		}
+	}
+}
+
+func TestURLInPlaceOfAFileKeepsItsPassword(t *testing.T) {
+	const url = "https://user:hunter2@vault.invalid/key"
+	redis := transfer.Address{TLS: new(tls.Config)}
+	_, secretErr := read(secretFlag, url, "")
+	for _, err := range []error{
+		secretErr,
+		(&copyConfig{redis: redis, certFile: url, keyFile: url}).completeTLS(),
+		(&copyConfig{redis: redis, caFile: url}).completeTLS(),
+	} {
+		if err == nil || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("got %v, want an error without the password", err)
 		}
 	}
 }

@@ -116,14 +116,14 @@ func (c *copyConfig) completeTLS() error {
 	case c.certFile != "":
 		cert, err := tls.LoadX509KeyPair(c.certFile, c.keyFile)
 		if err != nil {
-			return fmt.Errorf("-tls-cert and -tls-key: %w", err)
+			return fmt.Errorf("-tls-cert and -tls-key: %s", withoutPassword(err.Error()))
 		}
 		c.redis.TLS.Certificates = []tls.Certificate{cert}
 	}
 	if c.caFile != "" {
 		pem, err := os.ReadFile(c.caFile)
 		if err != nil {
-			return fmt.Errorf("-tls-ca: %w", err)
+			return fmt.Errorf("-tls-ca: %s", withoutPassword(err.Error()))
 		}
 		if c.redis.TLS.RootCAs = x509.NewCertPool(); !c.redis.TLS.RootCAs.AppendCertsFromPEM([]byte(typed.Decode(string(pem)))) {
 			return errors.New("-tls-ca: the file has no certificate: want PEM text")
