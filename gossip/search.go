@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/peercache/peercache/internal/address"
+	"github.com/peercache/peercache/internal/backoff"
 )
 
 // The search pauses between two rounds. Each pause is twice as long as the one before, and is
@@ -34,7 +35,7 @@ const maxTries = 16 // names or addresses that are tried at a time
 // each other. It also asks the members that failed, see lostAddrs. It starts over when a member is
 // gone.
 func (g *Gossip) search() {
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	for pause := backoff.New(firstPause, longestPause); ; {
 		g.resolveAll()
 		g.reconsider(netip.Addr{})
 		addrs := g.members.lostAddrs()
@@ -46,12 +47,13 @@ func (g *Gossip) search() {
 		slices.Sort(addrs)
 		g.tryAll(slices.Compact(addrs))
 		g.judge()
+		half := pause.Next() / 2
 		select {
 		case <-g.ctx.Done():
 			return
-		case <-time.After(pause/2 + rand.N(pause/2)):
+		case <-time.After(half + rand.N(half)):
 		case <-g.missing:
-			pause = firstPause / 2
+			pause.Reset()
 		}
 	}
 }

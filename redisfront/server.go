@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/crowd"
 	"github.com/peercache/peercache/internal/quietlog"
 	"github.com/peercache/peercache/pubsub"
@@ -124,19 +125,18 @@ func (s *Server) Serve(l net.Listener) error {
 		defer s.mu.Unlock()
 		delete(s.listeners, &l)
 	}()
-	for pause := time.Duration(0); !s.closing.Load(); {
+	for pause := backoff.New(time.Millisecond, 100*time.Millisecond); !s.closing.Load(); {
 		c, err := l.Accept()
 		var passing interface{ Temporary() bool }
 		switch {
 		case err == nil:
-			pause = 0
+			pause.Reset()
 			s.admit(c, s.o.TLS != nil && l.Addr().Network() != "unix")
 		case s.closing.Load():
 		case errors.As(err, &passing) && passing.Temporary(): // such as too many open files
 			s.count(causeConnections)
 			s.log.Warn("redisfront: a connection cannot be accepted", "err", err)
-			pause = min(2*pause+time.Millisecond, 100*time.Millisecond)
-			time.Sleep(pause)
+			time.Sleep(pause.Next())
 		default:
 			return fmt.Errorf("redisfront: %w", err)
 		}

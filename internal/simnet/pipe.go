@@ -3,6 +3,8 @@ package simnet
 import (
 	"syscall"
 	"time"
+
+	"github.com/peercache/peercache/internal/backoff"
 )
 
 // pipe is one direction of a stream. It has what was written at one side and has not
@@ -56,8 +58,9 @@ func (c *conn) travel(size, segments int) {
 	n, p, w := c.net, &c.out, c.route()
 	p.lastSent = n.now()
 	at := w.travel(p.lastSent, size) + c.proc.host.uplink.pass(p.lastSent, size)
-	for wait := firstResend; w.loses(); wait = min(2*wait, lastResend) {
-		if at += wait; at > p.lastSent+retransmitFor {
+	for pause := backoff.New(firstResend, lastResend); w.loses(); {
+		at += pause.Next()
+		if at > p.lastSent+retransmitFor {
 			p.later(n, p.lastSent+retransmitFor, func() { c.fail(syscall.ETIMEDOUT) })
 			return
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/gossip"
+	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
@@ -68,9 +69,9 @@ func (f *Follower) SetKeys(keys [][]byte) {
 // seek looks for members whenever none serves, until ctx ends.
 func (f *Follower) seek(ctx context.Context) {
 	for {
-		for pause := firstSurvey; ctx.Err() == nil && !f.served(); pause = min(2*pause, lastSurvey) {
+		for pause := backoff.New(firstSurvey, lastSurvey); ctx.Err() == nil && !f.served(); {
 			f.survey(ctx)
-			tasks.Sleep(ctx, pause)
+			tasks.Sleep(ctx, pause.Next())
 		}
 		select {
 		case <-ctx.Done():

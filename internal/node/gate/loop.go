@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/failure"
 	"github.com/peercache/peercache/internal/node/members"
 	"github.com/peercache/peercache/internal/node/retry"
@@ -57,7 +58,7 @@ type Outcome struct {
 // repeat returns nil after a final attempt, even a failed one. Otherwise it returns why it gave up:
 // the error of ctx, ErrClosed or ErrTimeout.
 func (g *Gate) Repeat(ctx context.Context, when Timing, past *retry.Past, attempt func(Timing) Outcome) error {
-	for pause := FirstRetry; ; pause = min(2*pause, LastRetry) {
+	for pause := backoff.New(FirstRetry, LastRetry); ; {
 		last := attempt(when)
 		last.Past = *past
 		again, next := last.Again()
@@ -65,7 +66,7 @@ func (g *Gate) Repeat(ctx context.Context, when Timing, past *retry.Past, attemp
 		if !again {
 			return nil
 		}
-		g.Await(ctx, last.View, min(pause, when.Deadline-g.Clock.Uptime()))
+		g.Await(ctx, last.View, min(pause.Next(), when.Deadline-g.Clock.Uptime()))
 		if err := g.Interrupted(ctx); err != nil {
 			return err
 		}

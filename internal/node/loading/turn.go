@@ -9,6 +9,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
@@ -151,7 +152,7 @@ func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp 
 		return calls.Found{}, ls.Gate.Ended(ctx)
 	}
 	f, err := ls.askTurn(ctx, *o, by)
-	for wait := gate.FirstRetry; ; wait = min(2*wait, gate.LastRetry) {
+	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); ; {
 		switch {
 		case ctx.Err() != nil || ls.Tasks.Context().Err() != nil:
 			return calls.Found{}, ls.Gate.Ended(ctx)
@@ -165,7 +166,7 @@ func (ls *Loads) loadOnce(ctx context.Context, o *calls.Op, by *caller, givesUp 
 		case givesUp():
 			return calls.Found{}, ls.Errors.NewLoad(errHung.Error())
 		case o.Want.Over != 0: // the owner answers at once
-			tasks.Sleep(ctx, wait)
+			tasks.Sleep(ctx, pause.Next())
 		}
 		awaited, waiting := f.Awaited, *o
 		o.Followed = 0 // it shortens only the first wait

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -119,11 +120,11 @@ func (dt *detector) confirmDead(id protocol.Member) {
 // then.
 func (dt *detector) awaitReturn(rec roster.Record) {
 	dt.m.Tasks.Go(func(ctx context.Context) {
-		for wait := firstReturn; ctx.Err() == nil; wait = min(2*wait, lastReturn) {
+		for pause := backoff.New(firstReturn, lastReturn); ctx.Err() == nil; {
 			if Query(dt.m, func(r *roster.Roster) bool { return r.IsAwaited(rec.ID) }) {
-				wait = min(wait, awaitedReturn)
+				pause.Shorten(awaitedReturn)
 			}
-			tasks.Sleep(ctx, wait)
+			tasks.Sleep(ctx, pause.Next())
 			switch err := dt.m.Peers.Reach(ctx, rec.ID, rec.Peer, peers.DialFor); {
 			case err == nil:
 				dt.m.Heard(roster.FromDial, rec)

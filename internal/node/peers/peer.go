@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/latency"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
@@ -153,7 +154,7 @@ func (p *Peer) NoteAlive() { p.alive.Store(true) }
 func (p *Peer) run(ctx context.Context, dialed func()) {
 	defer dialed()
 	cfg := &p.peers.cfg
-	pause, timeout := firstRedial, firstDialFor
+	pause, timeout := backoff.New(firstRedial, lastRedial), firstDialFor
 	lost := cfg.Now()
 	for ctx.Err() == nil {
 		c, relayed, err := p.dial(ctx, timeout)
@@ -163,7 +164,7 @@ func (p *Peer) run(ctx context.Context, dialed func()) {
 			timeout = firstDialFor
 			began := p.use(ctx, c, relayed)
 			if lost = cfg.Now(); lost > began+time.Second {
-				pause = firstRedial
+				pause.Reset()
 			}
 		} else {
 			if cfg.Now() >= lost+unreachableAfter {
@@ -173,8 +174,7 @@ func (p *Peer) run(ctx context.Context, dialed func()) {
 			timeout = min(2*timeout, DialFor)
 			cfg.Log.Debug("cluster: cannot reach member", "member", p.Name, "addr", p.Addr, "err", err)
 		}
-		tasks.Sleep(ctx, pause)
-		pause = min(2*pause, lastRedial)
+		tasks.Sleep(ctx, pause.Next())
 	}
 }
 

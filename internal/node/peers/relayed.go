@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/wire"
 )
@@ -59,8 +60,8 @@ func (p *Peer) useRelayed(ctx context.Context, c *wire.Conn) (direct *wire.Conn)
 
 // dialDirectly tries the direct way until it is open. It returns nil if ctx ends first.
 func (p *Peer) dialDirectly(ctx context.Context) *wire.Conn {
-	for pause := time.Second; ; pause = min(2*pause, directEvery) {
-		tasks.Sleep(ctx, pause)
+	for pause := backoff.New(time.Second, directEvery); ; {
+		tasks.Sleep(ctx, pause.Next())
 		c, err := p.peers.dialMember(ctx, p.ID, p.Addr, DialFor)
 		if err == nil {
 			return c

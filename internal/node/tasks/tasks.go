@@ -13,6 +13,8 @@ import (
 	"iter"
 	"sync"
 	"time"
+
+	"github.com/peercache/peercache/internal/backoff"
 )
 
 // Group is the goroutines of one node. All methods may be called from any goroutine.
@@ -82,8 +84,8 @@ func Each[T any](values iter.Seq[T], f func(T)) {
 
 // Retry calls try until it returns true or ctx ends. The pause between two calls doubles from first to longest.
 func Retry(ctx context.Context, first, longest time.Duration, try func() bool) {
-	for pause := first; ctx.Err() == nil && !try(); pause = min(2*pause, longest) {
-		Sleep(ctx, pause)
+	for pause := backoff.New(first, longest); ctx.Err() == nil && !try(); {
+		Sleep(ctx, pause.Next())
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
@@ -114,7 +115,7 @@ func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
 
 // awaitNone waits until the key with that hash has no mark.
 func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
-	for wait := gate.FirstRetry; ; wait = min(2*wait, gate.LastRetry) {
+	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); ; {
 		err := ms.read(ctx, hash)[0]
 		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
 			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
@@ -122,7 +123,7 @@ func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
 		if !errors.Is(err, loading.ErrMarked) {
 			return err
 		}
-		tasks.Sleep(ctx, wait)
+		tasks.Sleep(ctx, pause.Next())
 		if err := ms.parts.Gate.Check(ctx); err != nil {
 			return err
 		}
