@@ -178,7 +178,7 @@ func (e *Engine) ReadWhole(ctx context.Context, ns *registry.Namespace, hash uin
 	return a.Tags, e.heard(o, h, &a, err, f)
 }
 
-// ReadOnce makes one attempt to read a key at its owner. Unlike Node.SendToOwner it does not count towards the
+// ReadOnce makes one attempt to read a key at its owner. Unlike SendToOwner it does not count towards the
 // limit of calls that wait. *f is zero before.
 func (e *Engine) ReadOnce(ctx context.Context, o *Op, f *Found) error {
 	var (

@@ -1,5 +1,5 @@
 // Package listing has the calls that ask all members: pages of keys, counts of keys, the names of caches, and the audit
-// of copies. It keeps nothing between calls, except in an Auditor. It may call gate, callback and asks, read the local slots and
+// of copies. It keeps nothing between calls, except in an auditor. It may call gate, callback and asks, read the local slots and
 // the store, and send requests to the peers. It writes no key, and uses package calls only to count a failure.
 package listing
 
