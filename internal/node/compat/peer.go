@@ -11,7 +11,7 @@ import (
 )
 
 // Minor is the newest minor version of the protocol.
-const Minor = 6
+const Minor = 7
 
 // Peer says which features a member knows. A node uses a feature only with members that know it.
 type Peer struct{ minor uint8 }
@@ -76,8 +76,10 @@ func (p Peer) HasEnds() bool          { return p.minor >= 5 } // TagFilter.End a
 func (p Peer) HasEarlyListings() bool { return p.minor >= 5 } // ListKeys.Twice, and the service of KindAsk that counts the keys of a giver
 func (p Peer) HasPacks() bool         { return p.minor >= 5 } // EntryPack
 
-// Protocol 5.6.
+// Protocol 5.6, of v0.6.0.
 
 func (p Peer) HasBounds() bool     { return p.minor >= 6 } // protocol.WriteCall.Bounded and KeepsAge; older members ignore Want.Due and Loaded.Ended
 func (p Peer) HasMemberAges() bool { return p.minor >= 6 } // records say when a member has turned old, and old members keep extra backups
 func (p Peer) HasGaveUp() bool     { return p.minor >= 6 } // a goodbye says whether the member has handed its entries over
+
+// Protocol 5.7.
