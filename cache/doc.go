@@ -21,7 +21,7 @@
 // Of two entries of one kind and key, the store keeps the higher version. A Delete leaves a
 // tombstone of 24 bytes. While it lasts, the store refuses everything up to its version.
 //
-// Each slot also has a floor: the highest version that the store may have had and
+// Each slot also has a floor for each cache ([Floors]): the highest version that the store may have had and
 // forgotten. The floor rises when an owned entry is evicted before its end, when an owned
 // entry with [Entry.RaisesFloor] expires, and when there are too many tombstones. Otherwise
 // an entry goes without a trace (but see [Store.KeepDeletions]). The store does not use the
@@ -55,6 +55,7 @@
 //   - get.go is a hit without a lock, and marks one of another member.
 //   - shard.go has the steps of a Put.
 //   - slot.go has the calls for a whole slot: list, compare, promote and drop.
+//   - floors.go has what a slot may have forgotten.
 //   - keys.go lists the keys that a cache has in a slot, or those with a tag, with tag_index.go.
 //   - tally.go counts these keys.
 //   - record.go lays out an entry in memory.

@@ -141,7 +141,7 @@ func (s *Store) CountEviction(cacheNumber uint32) {
 	}
 }
 
-// evict removes a record to make room. If it was owned, the slot's floor rises, unless the
+// evict removes a record to make room. If it was owned, its cache's floor rises, unless the
 // record has ended and no member can have an older version.
 func (s *shard) evict(r *record) {
 	end := s.ended(r)
@@ -153,7 +153,7 @@ func (s *shard) evict(r *record) {
 		s.store.caches.of(r.cache()).evictions.Add(1)
 		s.slot(r.hash).evictions++
 	}
-	s.slot(r.hash).forget(r.kind(), r.version, true)
+	s.forget(s.slot(r.hash), r.kind(), r.mark(), true)
 	if !r.negative() {
 		s.kinds[r.kind()].evicted(r)
 	}

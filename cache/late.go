@@ -11,7 +11,7 @@ func (s *Store) KeepExpired(on bool) { s.keepExpired.Store(on) }
 func (s *shard) putExpired(r *record) error {
 	sl := s.slot(r.hash)
 	sl.expired = max(sl.expired, r.expires)
-	sl.forget(Owned, r.version, false)
+	s.forget(sl, Owned, r.mark(), false)
 	_, err := s.delete(r.hash, r.cache(), &Entry{Tombstone: true, Version: r.version, Expires: s.now() + clearedFor})
 	return err
 }
@@ -40,7 +40,7 @@ func (s *Store) DropUpTo(version uint64) (owned int) {
 func (s *Store) dropInSlot(slot int, version uint64) (owned int) {
 	sh, sl := s.lockSlot(slot)
 	defer sh.unlock()
-	sl.floor = max(sl.floor, version)
+	sh.raiseFloors(sl, Floors{Rest: version})
 	for kind := range AllKinds.each {
 		sh.each(slot, kind, func(r *record) {
 			if r.version > version {

@@ -44,7 +44,7 @@ func (s *shard) removeEnded(r *record, why end) {
 		if r.kind() == Owned && s.store.keepExpired.Load() {
 			s.leaveTombstone(sl, r)
 		} else {
-			sl.forget(r.kind(), r.version, r.raisesFloor())
+			s.forget(sl, r.kind(), r.mark(), r.raisesFloor())
 		}
 		return
 	}

@@ -93,7 +93,7 @@ func (s *shard) emptySpare(slot int) {
 	}
 	s.each(slot, Owned, func(r *record) {
 		sl.evictions++
-		sl.forget(Owned, r.version, true)
+		s.forget(sl, Owned, r.mark(), true)
 		s.remove(r)
 	})
 }

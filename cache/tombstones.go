@@ -60,6 +60,8 @@ func (d tombstone) fullHash(slot int) uint64 { return d.key() | uint64(slot)%Slo
 
 func (d tombstone) raisesFloor() bool { return d.hash&tombstoneRaisesFloor != 0 }
 
+func (d tombstone) mark() Watermark { return Watermark{d.cache, d.version} }
+
 // inherit makes d count as a Delete if it replaces one.
 func (d *tombstone) inherit(older tombstone) {
 	if older.raisesFloor() && !d.raisesFloor() && !older.renewed {
@@ -151,7 +153,7 @@ func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error
 		return Older, nil
 	}
 	if e.Expires != 0 && s.now() >= e.Expires {
-		sl.forget(e.Kind, e.Version, e.RaisesFloor || s.store.keepDeletions.Load())
+		s.forget(sl, e.Kind, d.mark(), e.RaisesFloor || s.store.keepDeletions.Load())
 		return Older, nil
 	}
 	s.addTombstone(sl, e.Kind, d)
@@ -192,7 +194,7 @@ func (s *shard) addTombstone(sl *slot, kind Kind, d tombstone) {
 	}
 	l = slices.Insert(l, at, d)
 	if d, ok := l.surplus(d.cache, s.store.maxTombstones, s.store.allTombstones); ok {
-		sl.forget(kind, d.version, true)
+		s.forget(sl, kind, d.mark(), true)
 		if d.raisesFloor() {
 			sl.forgetDeletions(d.cache, d.version)
 		}
@@ -220,7 +222,7 @@ func (s *shard) expireTombstones(sl *slot, kind Kind) {
 			sl.due = min(sl.due, end)
 			return false
 		}
-		sl.forget(kind, d.version, d.raisesFloor() || s.store.keepDeletions.Load())
+		s.forget(sl, kind, d.mark(), d.raisesFloor() || s.store.keepDeletions.Load())
 		return true
 	}))
 }

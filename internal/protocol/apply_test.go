@@ -56,7 +56,7 @@ func (r *runner) make(w *world, st step) {
 		r.local(w, x, falls, uint32(crowdOut), func(n *node) { n.mem.crowdOut() })
 	case evictOther:
 		w.floors--
-		r.local(w, x, falls, uint32(evictOther), func(n *node) { n.mem.RaiseFloor(0, n.clock.last) })
+		r.local(w, x, falls, uint32(evictOther), func(n *node) { n.mem.RaiseFloors(0, cache.FloorIn(r.sc.evictingCache(), n.clock.last)) })
 	case expireIt:
 		w.expire--
 		for h := range uint8(4) {
@@ -441,7 +441,7 @@ func (r *runner) deliver(w *world, p *packet) {
 		case aCopied:
 			n.slot.Staged(p.items, now)
 		case aFetch:
-			reply := packet{from: x, to: p.from, kind: aFetched, nonce: p.nonce, all: p.all, items: n.slot.Content(now), floor: n.mem.floor, deletion: n.mem.deletions}
+			reply := packet{from: x, to: p.from, kind: aFetched, nonce: p.nonce, all: p.all, items: n.slot.Content(now), floor: n.mem.Floors(0), deletion: n.mem.deletions}
 			reply.replaced = n.slot.Replaced(p.term)
 			for _, have := range p.items {
 				same := func(it Item) bool { return it.Version == have.Version && it.Tombstone == have.Tombstone }
@@ -449,6 +449,7 @@ func (r *runner) deliver(w *world, p *packet) {
 				case p.all:
 				case slices.ContainsFunc(reply.items, same):
 					reply.items = slices.DeleteFunc(reply.items, same)
+					reply.earlier = append(reply.earlier, have)
 				case have.Deletion():
 					reply.drop |= 2
 				default:
@@ -465,7 +466,7 @@ func (r *runner) deliver(w *world, p *packet) {
 				gone = append(gone, cache.Ref{Hash: ref.Hash})
 			}
 			n.slot.Fetched(Fetch{From: from, Nonce: p.nonce, All: p.all}, &Piece{
-				Items: p.items, Gone: gone, Floor: p.floor, Deletions: watermarks(p.deletion), Last: true, Replaced: p.replaced,
+				Items: p.items, Earlier: p.earlier, Gone: gone, Floor: p.floor, Deletions: watermarks(p.deletion), Last: true, Replaced: p.replaced,
 			}, now, &r.out)
 		}
 	})

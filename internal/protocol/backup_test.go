@@ -144,7 +144,7 @@ func TestSyncReplacesTheCopy(t *testing.T) {
 	n.slot.Handle(member(0), &Message{Kind: Sync, Nonce: 7, Digest: digest, Term: Term{3, member(0)}, Have: digestOf(2)}, now, &out)
 	n.slot.Fetched(out.Fetches[0], &Piece{Items: item(2, 2), Last: true}, now, &out)
 	out.Reset()
-	n.slot.Handle(member(0), &Message{Kind: Sync, Nonce: 8, Digest: digest, Term: Term{4, member(0)}, Have: digestOf(2), Floor: 9}, now, &out)
+	n.slot.Handle(member(0), &Message{Kind: Sync, Nonce: 8, Digest: digest, Term: Term{4, member(0)}, Have: digestOf(2), Floor: floorOf(9)}, now, &out)
 	if len(out.Fetches) != 0 || n.slot.Term() != (Term{4, member(0)}) || !n.mem.has[cache.Owned] || n.mem.floor != 9 {
 		t.Errorf("the same content is not kept: term %v, floor %d, fetches %v", n.slot.Term(), n.mem.floor, out.Fetches)
 	}

@@ -109,7 +109,7 @@ var known = map[string]string{
 	"Basis":         "Entry Newest Count Owner Taken",
 	"load":          "turn version generation dirty loader until waiters over newest",
 	"take":          "nonce waiting grants resend after collecting oneHistory origin granted fetching newestEntries",
-	"grant":         "Message from bit shrunk fetched highest",
+	"grant":         "Message from bit shrunk ofOwner fetched highest",
 	"asker":         "member msg",
 	"parked":        "call deadline cost get write",
 	"Clears":        "shared table next open former",

@@ -37,7 +37,7 @@ func (s *Slot) collect(out *Out) {
 		t.noteEntry(own, it.Ref.Hash, it.Entry.Version, it.Entry.Tombstone)
 	}
 	// Read the floor after the contents. The grant may have the higher floor of an equal copy.
-	own.Floor = max(own.Floor, mem.Floor(s.num))
+	own.Floor = own.Floor.Max(mem.Floors(s.num))
 }
 
 // collected continues a take when this node has all entries that count.
@@ -75,24 +75,33 @@ func (s *Slot) has(want cache.Digest) bool {
 	if want == mem.Digest(s.num, cache.OwnedOnly) {
 		return true
 	}
+	staged := s.list(cache.StagedOnly, 0) // first, because an entry may be evicted at any time
 	if want != mem.Digest(s.num, cache.StagedOnly) {
 		return false
 	}
-	s.promote(want)
+	s.promote(want, staged)
 	return true
 }
 
-// promote replaces this node's copy with the staged entries. If they differ from the wanted ones
-// because some did not fit or have expired, the floor rises: any entry may be missing.
-func (s *Slot) promote(want cache.Digest) {
+// promote replaces this node's copy with the staged entries. Some of those that the giver has listed may not have
+// fit, or have ended. Each of them raises its cache's floor. The giver's own floor covers what it has not listed.
+func (s *Slot) promote(want cache.Digest, listed []Item) {
 	mem := s.shared.Memory
 	mem.DropSlot(s.num, cache.OwnedOnly)
 	mem.Promote(s.num)
-	if got := mem.Digest(s.num, cache.OwnedOnly); got != want {
-		mem.RaiseFloor(s.num, s.shared.Clock.Now())
-		if s.take != nil && got.Count < want.Count && s.shared.Lacks != nil {
-			s.shared.Lacks(want.Count - got.Count)
+	got := mem.Digest(s.num, cache.OwnedOnly)
+	if got == want {
+		return
+	}
+	for i := range listed {
+		it := &listed[i]
+		if e, _ := mem.Peek(it.Ref, cache.Owned); e.Version < it.Version {
+			s.raiseFloor(it.Ref.Cache, it.Version)
 		}
+	}
+	s.unseenUpTo = max(s.unseenUpTo, s.shared.Clock.Now())
+	if s.take != nil && got.Count < want.Count && s.shared.Lacks != nil {
+		s.shared.Lacks(want.Count - got.Count)
 	}
 }
 
@@ -159,8 +168,8 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 		return false
 	}
 	s.shared.Memory.RaiseWatermarks(s.num, p.Deletions)
-	risen := p.Floor > m.Floor
-	m.Floor = max(m.Floor, p.Floor)
+	risen := !m.Floor.Covers(p.Floor)
+	m.Floor = m.Floor.Max(p.Floor)
 	if f.All {
 		g := t.giver(f.From)
 		g.shrunk = g.tally(p) || risen || g.shrunk
@@ -179,7 +188,7 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 		return true
 	}
 	if !f.All {
-		s.promote(m.Have)
+		s.promote(m.Have, slices.Concat(p.Earlier, p.Items))
 	}
 	if t == nil {
 		s.adopt(out)
@@ -219,7 +228,7 @@ func (s *Slot) put(ref cache.Ref, e cache.Entry) bool {
 	}
 	if old, ok := mem.Peek(ref, cache.Owned); !ok || old.Version < e.Version {
 		mem.Drop(ref, cache.OwnedOnly)
-		mem.RaiseFloor(s.num, e.Version)
+		s.raiseFloor(ref.Cache, e.Version)
 	}
 	return false
 }

@@ -11,11 +11,13 @@ func copiesThatCount(granted []grant) []grant {
 		if !g.Term.held() || superseded(g, granted) {
 			continue
 		}
+		g.ofOwner = g.from == g.Term.Raiser
 		same := slices.IndexFunc(list, func(h grant) bool { return h.Term == g.Term && h.Have == g.Have })
 		if same < 0 {
 			list = append(list, *g)
 		} else {
-			list[same].Floor = max(list[same].Floor, g.Floor)
+			list[same].Floor = list[same].Floor.Max(g.Floor)
+			list[same].ofOwner = list[same].ofOwner || g.ofOwner
 			list[same].Freed = slices.Concat(list[same].Freed, g.Freed)
 			list[same].Ancestors = slices.Concat(list[same].Ancestors, g.Ancestors)
 		}

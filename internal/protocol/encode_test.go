@@ -72,6 +72,11 @@ func (e *encoder) copies(list []Copy) {
 	}
 }
 
+func (e *encoder) floors(f cache.Floors) {
+	e.num(f.Of(ref.Cache))
+	e.num(f.Highest() - f.Of(ref.Cache))
+}
+
 func (e *encoder) freed(ancestors []Ancestor, floors []FreedFloor) {
 	e.num(uint64(len(ancestors)))
 	for _, a := range ancestors {
@@ -80,7 +85,7 @@ func (e *encoder) freed(ancestors []Ancestor, floors []FreedFloor) {
 	}
 	e.num(uint64(len(floors)))
 	for _, f := range floors {
-		e.num(f.Floor)
+		e.floors(f.Floor)
 		e.term(f.Except.Term)
 		e.num(uint64(f.Except.Holder))
 	}
@@ -322,7 +327,8 @@ func (e *encoder) take(t *take) {
 		e.copies(g.Merged)
 		e.num(g.Writes)
 		e.digest(g.Have)
-		e.num(g.Floor)
+		e.floors(g.Floor)
+		e.bit(g.ofOwner)
 		e.freed(g.Ancestors, g.Freed)
 		e.unseen(g.Unseen)
 		e.origin(g.Origin)
@@ -355,7 +361,7 @@ func (e *encoder) message(m *Message) {
 	e.num(m.Limit)
 	e.num(m.Clears)
 	e.digest(m.Have)
-	e.num(m.Floor)
+	e.floors(m.Floor)
 	e.freed(m.Ancestors, m.Freed)
 	e.unseen(m.Unseen)
 	e.num(uint64(len(m.Deletions)))
@@ -429,7 +435,7 @@ func (e *encoder) memory(m *memory) {
 			e.bit(len(x.Tags) > 0)
 		}
 	}
-	e.num(m.floor)
+	e.floors(m.Floors(0))
 	e.num(m.tag)
 	e.num(m.forgotten)
 	if m.tracks {

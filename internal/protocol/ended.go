@@ -79,6 +79,6 @@ func (t *take) oneSideLacks(hash uint64) bool {
 // the older entries that this copy lacks.
 func (s *Slot) ForgetEnds(upTo uint64) {
 	if s.term.held() || s.take != nil {
-		s.shared.Memory.RaiseFloor(s.num, upTo)
+		s.raiseFloor(cache.AnyCache, upTo)
 	}
 }

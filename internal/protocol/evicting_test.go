@@ -78,8 +78,8 @@ func TestTombstoneIsEvictedDuringAGrant(t *testing.T) {
 	n.shared.Memory = &evicting{memory: &n.mem, beforeDigest: n.mem.evict}
 	var out Out
 	n.slot.Handle(member(0), &Message{Kind: Take, Nonce: 1, Digest: sc.tables[0].Digest}, now, &out)
-	if g := sent(&out, Grant)[0].Message; g.Have.Count == 0 && g.Floor < 10 {
-		t.Errorf("floor %d, digest %v", g.Floor, g.Have)
+	if g := sent(&out, Grant)[0].Message; g.Have.Count == 0 && g.Floor.Highest() < 10 {
+		t.Errorf("floor %v, digest %v", g.Floor, g.Have)
 	}
 }
 

@@ -3,6 +3,8 @@ package protocol
 import (
 	"cmp"
 	"slices"
+
+	"github.com/peercache/peercache/cache"
 )
 
 // A member drops its copy when it is freed, and after a pause. It may start an empty copy of the slot
@@ -35,15 +37,19 @@ type Ancestor struct {
 
 // FreedFloor is the floor of a copy that was dropped.
 type FreedFloor struct {
-	Floor  uint64
+	Floor  cache.Floors
 	Except Ancestor // the floor does not count against copies with this ancestor
+}
+
+func (f FreedFloor) equal(other FreedFloor) bool {
+	return f.Except == other.Except && f.Floor.Covers(other.Floor) && other.Floor.Covers(f.Floor)
 }
 
 // HighestFloor returns the floor of a Grant or a Sync for a member that does not know of Message.Freed.
 func (m *Message) HighestFloor() uint64 {
-	floor := m.Floor
+	floor := m.Floor.Highest()
 	for _, f := range m.Freed {
-		floor = max(floor, f.Floor)
+		floor = max(floor, f.Floor.Highest())
 	}
 	return floor
 }
@@ -53,7 +59,8 @@ func (s *Slot) dropApart(except Ancestor) {
 	held := s.term.held()
 	s.drop()
 	if held {
-		floor := s.shared.Memory.ResetFloor(s.num)
+		floor := s.shared.Memory.Floors(s.num)
+		s.shared.Memory.ResetFloor(s.num)
 		s.addFreed([]FreedFloor{{floor, except}})
 	}
 }
@@ -67,15 +74,15 @@ func (s *Slot) addFreed(more []FreedFloor) {
 	mem := s.shared.Memory
 	all := slices.Concat(s.freed, more)
 	slices.SortFunc(all, func(a, b FreedFloor) int {
-		return cmp.Or(cmp.Compare(b.Floor, a.Floor), newestFirst(a.Except, b.Except))
+		return cmp.Or(cmp.Compare(b.Floor.Highest(), a.Floor.Highest()), newestFirst(a.Except, b.Except))
 	})
 	s.freed = nil
-	for _, f := range slices.Compact(all) {
+	for _, f := range slices.CompactFunc(all, FreedFloor.equal) {
 		merged := slices.ContainsFunc(s.merged, func(c Copy) bool { return c.Term == f.Except.Term })
 		if merged || slices.Contains(s.ancestors, f.Except) || len(s.freed) == MaxFreed {
-			mem.RaiseFloor(s.num, f.Floor)
+			mem.RaiseFloors(s.num, f.Floor)
 		}
-		if f.Floor > mem.Floor(s.num) { // otherwise the slot's floor covers it
+		if !mem.Floors(s.num).Covers(f.Floor) {
 			s.freed = append(s.freed, f)
 		}
 	}
@@ -152,15 +159,15 @@ func newestFirst(a, b Ancestor) int {
 
 // floorAgainst returns the floor of g's copy that counts against x. The floor of a dropped copy does not
 // count if x is in a copy that was made from that one.
-func (t *take) floorAgainst(g *grant, x *newestEntry) uint64 {
-	floor := g.Floor
+func (t *take) floorAgainst(g *grant, cacheNumber uint32, x *newestEntry) uint64 {
+	floor := g.Floor.Of(cacheNumber)
 	for _, f := range g.Freed {
 		spared := slices.ContainsFunc(t.grants, func(h grant) bool {
 			sameTerm := f.Except.Holder != 0 && h.Term == f.Except.Term // so it has the same confirmed writes
 			return x.copies&h.bit != 0 && (slices.Contains(h.Ancestors, f.Except) || sameTerm || supersedesDropped(&h, g, f.Except))
 		})
 		if !spared {
-			floor = max(floor, f.Floor)
+			floor = max(floor, f.Floor.Of(cacheNumber))
 		}
 	}
 	return floor

@@ -10,7 +10,7 @@ import (
 func TestFreedFloorsAreBounded(t *testing.T) {
 	n := newNode(1, new(scenario).limits(), false)
 	for i := range uint64(MaxFreed + 2) {
-		n.slot.addFreed([]FreedFloor{{Floor: i + 1, Except: Ancestor{Term: Term{i + 1, 2}}}})
+		n.slot.addFreed([]FreedFloor{{Floor: floorOf(i + 1), Except: Ancestor{Term: Term{i + 1, 2}}}})
 	}
 	if len(n.slot.freed) != MaxFreed || n.mem.floor != 2 {
 		t.Errorf("%d floors are apart and the slot's is %d, want %d and 2", len(n.slot.freed), n.mem.floor, MaxFreed)
@@ -33,7 +33,7 @@ func TestFreedFloorIsNotSaved(t *testing.T) {
 	c.settle()
 	c.nodes[1].slot.oldLeasesEnd = 0
 	c.do(1, func(s *Slot, out *Out) { s.Write(WriteCall{Ref: key, Value: []byte("v"), Deadline: never}, c.now, out) })
-	c.nodes[1].shared.Memory.RaiseFloor(0, c.nodes[1].clock.Now())
+	c.nodes[1].shared.Memory.RaiseFloors(0, floorOf(c.nodes[1].clock.Now()))
 	c.place(2)
 	c.settle()
 
@@ -46,7 +46,7 @@ func TestFreedFloorIsNotSaved(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		mem.RaiseFloor(0, c.nodes[old].shared.Memory.Floor(0))
+		mem.RaiseFloors(0, c.nodes[old].shared.Memory.Floors(0))
 		next.nodes[m].slot.Restore(saved)
 	}
 	next.see(3, 1, false, 3)
@@ -67,13 +67,13 @@ func TestFloorEndsApartWithTheNextCopy(t *testing.T) {
 	c.place(1, 2)
 	c.settle()
 	backup := c.nodes[2]
-	backup.shared.Memory.RaiseFloor(0, 7)
+	backup.shared.Memory.RaiseFloors(0, floorOf(7))
 	c.do(2, (*Slot).Forget)
 	for m := Member(1); m <= 3; m++ {
 		c.see(m, 1, true, 1, 2, 3)
 	}
 	c.settle()
-	if floor := backup.shared.Memory.Floor(0); floor != 7 || len(backup.slot.freed) > 0 {
+	if floor := backup.shared.Memory.Floors(0).Highest(); floor != 7 || len(backup.slot.freed) > 0 {
 		t.Errorf("the floor is %d and %v are apart, want 7 and none", floor, backup.slot.freed)
 	}
 }

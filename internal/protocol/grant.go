@@ -64,7 +64,7 @@ func (s *Slot) copy() Message {
 	if mem := s.shared.Memory; s.term.held() {
 		m.Have = mem.Digest(s.num, cache.OwnedOnly)
 		// Read after the digest, so that an entry evicted meanwhile is in one of the two.
-		m.Floor, m.Deletions = mem.Floor(s.num), mem.ForgottenDeletions(s.num)
+		m.Floor, m.Deletions = mem.Floors(s.num), mem.ForgottenDeletions(s.num)
 		m.Ancestors, m.Freed = s.ancestors, s.freed
 		m.Unseen = max(1, s.unseenUpTo, mem.Forgotten(s.num))
 	} else if s.backup { // what was copied ahead need not come with a Sync

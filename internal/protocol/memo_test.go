@@ -227,7 +227,8 @@ func (r *runner) packet(p packet) *packet {
 	e.bit(p.all)
 	e.term(p.term)
 	e.bit(p.replaced)
-	e.num(p.floor)
+	e.floors(p.floor)
+	e.items(p.earlier)
 	e.num(p.deletion)
 	e.num(p.tag)
 	p.hash, p.values = e.sum(), e.values

@@ -15,8 +15,8 @@ type Memory interface {
 	Digest(slot int, kinds cache.Kinds) cache.Digest
 	Promote(slot int)
 	DropSlot(slot int, kinds cache.Kinds)
-	Floor(slot int) uint64
-	RaiseFloor(slot int, version uint64)
+	Floors(slot int) cache.Floors
+	RaiseFloors(slot int, to cache.Floors)
 	ResetFloor(slot int) uint64
 	Forgotten(slot int) uint64
 	Evictions(slot int) uint64

@@ -24,10 +24,11 @@ var values = func() (v [8][]byte) {
 // becomes a tombstone, or nothing if all members have cleared and none is missing. Sweeps
 // says that other entries do not stay.
 type memory struct {
-	entries [3]cache.Entry // by kind
-	has     [3]bool
-	floor   uint64
-	tag     uint64 // the version of the tag (tags_test.go)
+	entries    [3]cache.Entry // by kind
+	has        [3]bool
+	floor      uint64 // of the key's cache
+	otherFloor uint64 // of otherCache
+	tag        uint64 // the version of the tag (tags_test.go)
 	// forgotten has the floors that were reset. With tracks it also has the removed entries.
 	forgotten uint64
 	// These matter only if the search has writes that depend on reads, or keeps deletions.
@@ -248,16 +249,33 @@ func (m *memory) crowdOut() {
 	m.deletions, m.deleted[cache.Owned] = max(m.deletions, m.deleted[cache.Owned]), 0
 }
 
-func (m *memory) Forgotten(int) uint64              { return max(m.forgotten, m.floor) }
+func (m *memory) Forgotten(int) uint64              { return max(m.forgotten, m.floor, m.otherFloor) }
 func (m *memory) DropSlot(_ int, kinds cache.Kinds) { m.remove(kinds) }
 func (m *memory) Evictions(int) uint64              { return m.evictions }
-func (m *memory) Floor(int) uint64                  { return m.floor }
 func (m *memory) RaiseFloor(_ int, version uint64)  { m.floor = max(m.floor, version) }
 
+// otherCache has no entry in the search. It only evicts.
+const otherCache = 2
+
+func (m *memory) Floors(int) cache.Floors {
+	floors := cache.Floors{Rest: m.floor}
+	if m.otherFloor > m.floor {
+		floors.Caches = []cache.Watermark{{Cache: otherCache, Version: m.otherFloor}}
+	}
+	return floors
+}
+
+func (m *memory) RaiseFloors(_ int, to cache.Floors) {
+	m.floor = max(m.floor, to.Of(ref.Cache))
+	m.otherFloor = max(m.otherFloor, to.Of(otherCache))
+}
+
+func floorOf(version uint64) cache.Floors { return cache.Floors{Rest: version} }
+
 func (m *memory) ResetFloor(int) uint64 {
-	floor := m.floor
+	floor := max(m.floor, m.otherFloor)
 	m.forgotten = max(m.forgotten, floor)
-	m.floor = 0
+	m.floor, m.otherFloor = 0, 0
 	return floor
 }
 

@@ -12,6 +12,8 @@ import (
 // deleted there, and the tombstone may be forgotten. The copy's floor helps: all that it
 // has forgotten has a version of at most the floor. So an entry stays if every term either
 // has it in the same version or has a lower floor. freed.go says which floors count.
+//
+// Each cache has its own floor. Otherwise the pages that a full node evicts would cost it its sessions.
 
 // newestEntry is the newest entry of a key in any copy, and the copies that have it. Keys
 // are told apart by hash, because a deletion has only that.
@@ -62,7 +64,7 @@ func (s *Slot) dropDoubted(now time.Duration) {
 				continue
 			}
 			overtaken := e.Version < x.version || e.Tombstone != x.tombstone
-			if overtaken || slices.ContainsFunc(t.grants, func(g grant) bool { return t.doubts(&g, &x) }) {
+			if overtaken || slices.ContainsFunc(t.grants, func(g grant) bool { return t.doubts(&g, it.Ref.Cache, &x) }) {
 				mem.Drop(it.Ref, cache.OwnedOnly)
 				s.leaveTombstone(it.Ref, x.version, now)
 			}
@@ -70,7 +72,7 @@ func (s *Slot) dropDoubted(now time.Duration) {
 	}
 	t.newestEntries = nil
 	for i := range t.grants {
-		mem.RaiseFloor(s.num, t.grants[i].Floor)
+		mem.RaiseFloors(s.num, t.grants[i].Floor)
 	}
 }
 
@@ -90,12 +92,20 @@ func (s *Slot) admits(it *Item) bool {
 		return false
 	}
 	return it.Version == x.version && it.Tombstone == x.tombstone &&
-		!slices.ContainsFunc(t.grants, func(g grant) bool { return g.Term == own.Term && t.doubts(&g, &x) })
+		!slices.ContainsFunc(t.grants, func(g grant) bool { return g.Term == own.Term && t.doubts(&g, it.Ref.Cache, &x) })
 }
 
-// doubts reports whether g's copy may have forgotten something newer than x.
-func (t *take) doubts(g *grant, x *newestEntry) bool {
+// doubts reports whether g's copy may have forgotten something newer than x, which is an entry of that cache.
+//
+// Another copy of g's term can vouch for x. If g has lost an entry since its grant, that may have been a write which
+// the backups lack, so only the owner's copy can.
+func (t *take) doubts(g *grant, cacheNumber uint32, x *newestEntry) bool {
 	lacks := x.copies&g.bit == 0
-	has := func(h grant) bool { return h.Term == g.Term && x.copies&h.bit != 0 }
-	return lacks && x.version <= t.floorAgainst(g, x) && (g.shrunk || !slices.ContainsFunc(t.grants, has))
+	vouches := func(h grant) bool { return h.Term == g.Term && x.copies&h.bit != 0 && (!g.shrunk || h.ofOwner) }
+	return lacks && x.version <= t.floorAgainst(g, cacheNumber, x) && !slices.ContainsFunc(t.grants, vouches)
+}
+
+// raiseFloor notes that this node's copy lacks an entry of a cache, or of cache.AnyCache.
+func (s *Slot) raiseFloor(cacheNumber uint32, version uint64) {
+	s.shared.Memory.RaiseFloors(s.num, cache.FloorIn(cacheNumber, version))
 }

@@ -14,7 +14,7 @@ type slotCopy struct {
 }
 
 func (c slotCopy) piece(last bool) *Piece {
-	p := &Piece{Floor: c.floor, Last: last}
+	p := &Piece{Floor: floorOf(c.floor), Last: last}
 	if c.version > 0 {
 		p.Items = item(uint8(c.version), c.version)
 	}
@@ -41,7 +41,7 @@ func retake(n *node, b, c slotCopy, last bool, beforePieces func()) {
 	n.slot.Switch(sc.tables[0], true, now, &out)
 	for _, e := range sent(&out, Take) {
 		x := copies[e.To]
-		m := Message{Kind: Grant, Nonce: e.Message.Nonce, Term: x.term, Floor: x.floor}
+		m := Message{Kind: Grant, Nonce: e.Message.Nonce, Term: x.term, Floor: floorOf(x.floor)}
 		if x.version > 0 {
 			m.Have = digestOf(x.version)
 		}
@@ -119,5 +119,25 @@ func TestGiverIsReplacedWhileMerging(t *testing.T) {
 	n.slot.Fetched(Fetch{From: member(1), Nonce: n.slot.take.nonce, All: true}, &Piece{Replaced: true}, now, &out)
 	if n.mem.has[cache.Owned] || len(sent(&out, Take)) != 2 {
 		t.Errorf("entry kept: %v, messages %v, want no entry and two takes", n.mem.has[cache.Owned], out.Messages)
+	}
+}
+
+// The backup B loses the entry between its grant and the fetch. A has it as the owner of their term.
+func TestBackupWithGapsCastsNoDoubtOnItsOwner(t *testing.T) {
+	term := Term{2, member(0)}
+	n := holding(slotCopy{term, 3, 0})
+	retake(n, slotCopy{term, 1, 0}, slotCopy{}, false, nil)
+	var out Out
+	n.slot.Fetched(Fetch{From: member(1), Nonce: n.slot.take.nonce, All: true}, &Piece{Floor: floorOf(5), Last: true}, now, &out)
+	confirmSyncs(n, &out)
+	wantServed(t, n, 3)
+}
+
+func TestEntryThatDoesNotFitRaisesOnlyItsOwnFloor(t *testing.T) {
+	n := holding(slotCopy{})
+	n.mem.cramped = true
+	retake(n, slotCopy{theirTerm, 3, 0}, slotCopy{}, true, nil)
+	if n.mem.floor != 3 || n.mem.otherFloor != 0 {
+		t.Errorf("its cache has the floor %d and another one %d, want 3 and 0", n.mem.floor, n.mem.otherFloor)
 	}
 }

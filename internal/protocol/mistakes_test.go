@@ -63,6 +63,7 @@ var shows = []struct{ mistake, scenario string }{
 	{"forgets-late-floor", "split A from B and C, del, evict, backup"},
 	{"keeps-overtaken", "split A from B and C, del, evict, backup"},
 	{"merges-doubted", "A suspected and alive, del, evict, merge interrupted"},
+	{"one-floor-for-all", "split of two, another cache evicts"},
 	{"load-leaves-floor", "A suspected and alive, set, evict, load, crash"},
 	{"fetches-replaced", "taker A suspected and alive, late fetch"},
 	{"frees-unseen-copy", "B serves alone between its grant and the sync"},

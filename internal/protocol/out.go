@@ -153,8 +153,9 @@ type Fetch struct {
 // the grant, because entries were evicted.
 type Piece struct {
 	Items     []Item
+	Earlier   []Item // of the last piece: the giver's other entries, which were staged before it; without values
 	Gone      []cache.Ref
-	Floor     uint64
+	Floor     cache.Floors
 	Deletions []cache.Watermark
 	Last      bool
 	Replaced  bool // the giver no longer has the copy of Fetch.Term, so the piece is void

@@ -49,7 +49,7 @@ func (s *Slot) Forget(out *Out) {
 	mem := s.shared.Memory
 	if s.term.held() {
 		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
-			mem.RaiseFloor(s.num, it.Entry.Version)
+			s.raiseFloor(it.Ref.Cache, it.Entry.Version)
 		}
 	}
 	if s.sync != nil && s.sync.nonce == 0 { // writes of this term may have been confirmed without a backup
@@ -81,7 +81,7 @@ const remnantWrites = math.MaxUint32
 // leaveRemnant puts an empty copy in the place of one that was dropped. Only copies take part in a merge, and the floor
 // of the dropped one must keep out what it had overwritten or deleted.
 func (s *Slot) leaveRemnant(dropped Copy) {
-	if len(s.freed) == 0 && s.shared.Memory.Floor(s.num) == 0 {
+	if len(s.freed) == 0 && s.shared.Memory.Floors(s.num).Highest() == 0 {
 		return
 	}
 	for k := range s.keys.all {

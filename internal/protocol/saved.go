@@ -5,7 +5,7 @@ import "github.com/peercache/peercache/cache"
 // When all members stop, each saves its copies, and the next run of each restores them. That is like a pause in which all
 // owners were replaced. The first takes then ask all members, as always.
 
-// A file stores Memory.Floor with each slot. The floors of dropped copies are not saved, because no copy could
+// A file stores Memory.Floors with each slot. The floors of dropped copies are not saved, because no copy could
 // show afterwards that it was made from them.
 
 // Saved describes a copy that outlasts its node. The zero Term means that there is none.

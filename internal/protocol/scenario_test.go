@@ -34,6 +34,7 @@ type scenario struct {
 	evict     uint8 // how many entries or tombstones may be evicted
 	evicts    uint8 // members that may evict; 0: all. With p2, the others must keep the entry
 	floors    uint8 // how many evictions of other keys may raise a floor
+	elsewhere bool  // those keys are of another cache
 	raisers   uint8 // members whose floors these raise, under their first table; 0: all, at any time
 	expire    uint8 // how many entries may expire
 	retry     uint8 // how many writes a client may send again (with a stamp, or if it is careless)
@@ -189,6 +190,14 @@ func (sc *scenario) limits() Shared {
 		sh.SyncBytes = 0
 	}
 	return sh
+}
+
+// evictingCache returns the cache of the other keys that are evicted.
+func (sc *scenario) evictingCache() uint32 {
+	if sc.elsewhere {
+		return otherCache
+	}
+	return ref.Cache
 }
 
 // near returns the length of leases.

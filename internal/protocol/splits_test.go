@@ -22,6 +22,8 @@ func splitCases() []scenario {
 	floors := func(sc *scenario) { sc.floors = 1 }
 	// The floors rise on both sides. An entry that both have must stay.
 	full := func(sc *scenario) { sc.floors, sc.p2 = 2, true }
+	// Another cache evicts on both sides. An entry must stay even if only one side has it.
+	pages := func(sc *scenario) { sc.floors, sc.elsewhere, sc.p2 = 2, true, true }
 	large := func(sc *scenario) { sc.large = true }
 	kept := func(sc *scenario) { sc.p2 = true }
 	// A is cut off from B and C. In some cases the two have a backup of their own.
@@ -73,6 +75,9 @@ func splitCases() []scenario {
 		pair("split of two, other keys evicted on both, backup", "s", abAB, abBA, full),
 		pair("split of two, other keys evicted on both, nothing fits, backup", "s", abAB, abBA, func(sc *scenario) { full(sc); large(sc) }),
 		pair("split of two, set+del, nothing fits, backup", "ssd", abAB, abBA, large),
+		pair("split of two, another cache evicts", "s", abA, abB, pages),
+		pair("split of two, set, another cache evicts, backup", "ss", abAB, abBA, pages),
+		pair("split of two, del, both caches evict, backup", "sd", abAB, abBA, func(sc *scenario) { sc.evict, sc.floors, sc.elsewhere = 1, 1, true }),
 		pair("split of two, two dels, backup", "sdd", abAB, abAB, nil),
 		pair("split of two, two clears, backup", "scc", abAB, abBA, nil),
 		three("split A from B and C, set+del, backup", "ssd", ownAB, bcBC, ownAB, nil),

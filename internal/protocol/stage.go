@@ -87,8 +87,10 @@ func (s *Slot) putStaged(items []Item, now time.Duration) {
 }
 
 // Content lists this node's entries of the slot, for a member that copies them.
-func (s *Slot) Content(now time.Duration) []Item {
-	held := s.shared.Memory.AppendSlot(nil, s.num, cache.OwnedOnly)
+func (s *Slot) Content(now time.Duration) []Item { return s.list(cache.OwnedOnly, now) }
+
+func (s *Slot) list(kinds cache.Kinds, now time.Duration) []Item {
+	held := s.shared.Memory.AppendSlot(nil, s.num, kinds)
 	items := make([]Item, len(held))
 	for i := range held {
 		items[i] = ItemOf(held[i], now)

@@ -146,7 +146,7 @@ func (r *runner) nextOf(w *world, x uint8) {
 		r.add(crowdOut, x, 0, nil)
 	}
 	raises := sc.raisers == 0 || sc.raisers>>x&1 == 1 && n.at == 0
-	if w.floors > 0 && raises && n.slot.Term().held() && n.mem.floor < n.clock.last {
+	if w.floors > 0 && raises && n.slot.Term().held() && n.mem.Floors(0).Of(sc.evictingCache()) < n.clock.last {
 		r.add(evictOther, x, 0, nil)
 	}
 	if w.expire > 0 && (n.served != 0 && r.unlent(w) || n.slot.backup && n.mem.live(cache.Owned) && !n.mem.entries[cache.Owned].Tombstone) {

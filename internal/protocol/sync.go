@@ -68,7 +68,7 @@ func (s *Slot) sendSync(now time.Duration, out *Out) {
 		}
 		if whole.Content == nil {
 			whole.Content = s.small(now)
-			whole.Floor, whole.Deletions = s.shared.Memory.Floor(s.num), s.shared.Memory.ForgottenDeletions(s.num) // read after the contents
+			whole.Floor, whole.Deletions = s.shared.Memory.Floors(s.num), s.shared.Memory.ForgottenDeletions(s.num) // read after the contents
 		}
 		out.send(to, whole)
 	}
@@ -115,7 +115,7 @@ func (s *Slot) onSync(from Member, m *Message, now time.Duration, out *Out) {
 		if len(m.Content) > 0 {
 			s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
 			s.putStaged(m.Content, now)
-			s.promote(m.Have)
+			s.promote(m.Have, m.Content)
 		}
 		if len(m.Content) > 0 || s.has(m.Have) {
 			s.adopt(out)
@@ -133,7 +133,7 @@ func (s *Slot) adopt(out *Out) {
 	m := s.incoming
 	s.incoming = nil
 	s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
-	s.shared.Memory.RaiseFloor(s.num, m.Floor)
+	s.shared.Memory.RaiseFloors(s.num, m.Floor)
 	s.term, s.writes, s.merged = m.Term, 0, m.Merged
 	s.origin, s.window = m.Origin, window{}
 	s.validates = s.allValidate()

@@ -32,6 +32,8 @@ type grant struct {
 	from   Member
 	bit    uint64 // stands for this copy in newestEntry.copies
 	shrunk bool   // the copy may have lost an entry since the grant
+	// ofOwner: it is the copy of the term's owner, or was equal to that.
+	ofOwner bool
 
 	fetched uint64 // entries so far
 	highest uint64 // of their hashes

@@ -44,7 +44,7 @@ func (c *storeCluster) do(m Member, event func(*Slot, *Out)) {
 	for _, f := range out.Fetches {
 		c.fetches = append(c.fetches, func() {
 			giver := c.nodes[f.From]
-			p := &Piece{Items: giver.slot.Content(c.now), Floor: giver.shared.Memory.Floor(0), Last: true}
+			p := &Piece{Items: giver.slot.Content(c.now), Floor: giver.shared.Memory.Floors(0), Last: true}
 			c.do(m, func(s *Slot, out *Out) { s.Fetched(f, p, c.now, out) })
 		})
 	}
@@ -109,7 +109,7 @@ func TestSlotIsLostBeforeTheNextTerm(t *testing.T) {
 	for m := Member(2); m <= 3; m++ {
 		mem := c.nodes[m].shared.Memory
 		mem.Drop(key, cache.OwnedOnly)
-		mem.RaiseFloor(0, c.answers[write].Version)
+		mem.RaiseFloors(0, floorOf(c.answers[write].Version))
 	}
 	for m := Member(1); m <= 4; m++ {
 		c.see(m, 2, true, 1, 2, 3, 4)

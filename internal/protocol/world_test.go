@@ -1,6 +1,10 @@
 package protocol
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/peercache/peercache/cache"
+)
 
 // world is a state of the search: the nodes, the packets between them, and what callers
 // know. Nodes and packets belong to a store and never change. A step makes a new world.
@@ -71,11 +75,12 @@ type packet struct {
 	drop     uint8  // fetched: the giver has no such staged value (1), no such staged tombstone (2)
 	nonce    uint64 // of the fetch
 	all      bool
-	term     Term   // fetch: of the wanted copy
-	replaced bool   // fetched: the giver no longer has that copy
-	floor    uint64 // fetched: the giver's floor
-	deletion uint64 // fetched: the newest deletion that the giver has forgotten early
-	tag      uint64 // the version of the tag that arrives before the message
+	term     Term         // fetch: of the wanted copy
+	replaced bool         // fetched: the giver no longer has that copy
+	floor    cache.Floors // fetched: the giver's
+	earlier  []Item       // fetched: see Piece
+	deletion uint64       // fetched: the newest deletion that the giver has forgotten early
+	tag      uint64       // the version of the tag that arrives before the message
 
 	id     uint32 // in its store
 	hash   uint64

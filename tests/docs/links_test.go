@@ -97,6 +97,9 @@ func TestReleasedLinks(t *testing.T) {
 		"docs/operations.md#quorum",
 		"docs/troubleshooting.md#a-node-is-full",
 		"docs/troubleshooting.md#conditions",
+		// v0.6.0
+		"docs/frameworks.md#fiber",
+		"docs/messages.md",
 	} {
 		links.check(t, "../../a release", link)
 	}

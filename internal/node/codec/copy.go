@@ -88,7 +88,7 @@ type FetchPiece struct {
 	Last        bool
 	Replaced    bool              // the copy of Fetch.Term is gone
 	Next        uint64            // the lowest hash that is left
-	Floor       uint64            // the slot's
+	Floor       cache.Floors      // the slot's
 	Deletions   []cache.Watermark // the slot's
 	Generations []protocol.ScopeGeneration
 	Gone        []EntryID // entries of Fetch.Have that the answering node does not have
@@ -98,14 +98,21 @@ type FetchPiece struct {
 func (p *FetchPiece) fields(c *coder) {
 	c.flags(&p.Last, &p.Replaced)
 	fixed(c, &p.Next)
-	fixed(c, &p.Floor)
-	c.check(hlc.Plausible(p.Floor))
+	floor := p.Floor.Highest()
+	fixed(c, &floor)
+	c.check(hlc.Plausible(floor))
+	if !c.writes {
+		p.Floor.Rest = floor
+	}
 	c.highest(&p.Deletions, 0, true)
 	c.generations(&p.Generations)
 	c.ids(&p.Gone)
 	c.items(&p.Items)
 	if c.extended() {
 		c.watermarks(&p.Deletions)
+	}
+	if c.extended() { // since protocol 5.7
+		c.floors(&p.Floor)
 	}
 }
 

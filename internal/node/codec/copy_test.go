@@ -31,7 +31,7 @@ func TestCopiesThereAndBack(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	more := FetchPiece{
-		Last: true, Next: 1, Floor: 2, Deletions: []cache.Watermark{{Cache: 1, Version: 3}}, Gone: fetch.Have, Items: items,
+		Last: true, Next: 1, Floor: cache.Floors{Rest: 2}, Deletions: []cache.Watermark{{Cache: 1, Version: 3}}, Gone: fetch.Have, Items: items,
 		Generations: []protocol.ScopeGeneration{{Scope: protocol.Scope{Cache: 1}, Generation: protocol.Generation{Count: 3, Raiser: 9}}, {Scope: protocol.Scope{Cache: cache.AnyCache, Tag: 77}, Generation: protocol.Generation{Count: 4}}},
 	}
 	if got, err := DecodeFetchPiece(AppendFetchPiece(nil, &more, caches), caches); err != nil || !reflect.DeepEqual(got, more) {
@@ -53,7 +53,7 @@ func TestCopiesGoOn(t *testing.T) {
 // A floor never falls, and every write needs a version above it.
 func TestFetchPieceWithImplausibleVersion(t *testing.T) {
 	caches := testCaches()
-	for _, p := range []FetchPiece{{Floor: math.MaxUint64}, {Deletions: []cache.Watermark{{Version: math.MaxUint64}}}} {
+	for _, p := range []FetchPiece{{Floor: cache.Floors{Rest: math.MaxUint64}}, {Deletions: []cache.Watermark{{Version: math.MaxUint64}}}} {
 		if _, err := DecodeFetchPiece(AppendFetchPiece(nil, &p, caches), caches); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%+v: %v", p, err)
 		}

@@ -1,6 +1,9 @@
 package codec
 
-import "github.com/peercache/peercache/internal/protocol"
+import (
+	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/protocol"
+)
 
 // AppendMessage appends an entry with a message. Generations are not part of it: see
 // AppendClears.
@@ -43,6 +46,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 			c.version(&m.Unseen)
 		}
 		c.freed(m)
+		c.floorsOfCaches(m)
 	case protocol.Sync:
 		c.copied(m)
 		c.items(&m.Content)
@@ -51,6 +55,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 		if c.extended() { // since protocol 5.5
 			c.flags(&m.Urgent)
 		}
+		c.floorsOfCaches(m)
 	case protocol.Synced:
 		c.term(&m.Term)
 		c.counter(&m.Known)
@@ -110,7 +115,7 @@ func (c *coder) copied(m *protocol.Message) {
 	floor := m.HighestFloor()
 	c.version(&floor)
 	if !c.writes {
-		m.Floor = floor
+		m.Floor.Rest = floor
 	}
 	c.highest(&m.Deletions, m.Origin.LostUntil(), false)
 	c.version(&m.Version)
@@ -128,11 +133,47 @@ func (c *coder) freed(m *protocol.Message) {
 	}
 	floors := list(c, &m.Freed, 11, protocol.MaxFreed)
 	for i := range floors {
-		c.version(&floors[i].Floor)
+		c.highestFloor(&floors[i].Floor)
 		c.ancestor(&floors[i].Except)
 	}
 	if len(floors) > 0 {
-		c.version(&m.Floor)
+		c.highestFloor(&m.Floor)
+	}
+}
+
+// highestFloor encodes floors as members before protocol 5.7 know them: as one for all caches.
+func (c *coder) highestFloor(f *cache.Floors) {
+	floor := f.Highest()
+	c.version(&floor)
+	if !c.writes {
+		f.Rest = floor
+	}
+}
+
+// floorsOfCaches encodes all floors of a message again, with their caches. An older member skips them.
+func (c *coder) floorsOfCaches(m *protocol.Message) {
+	if !c.extended() {
+		return
+	}
+	c.floors(&m.Floor)
+	for i := range m.Freed {
+		c.floors(&m.Freed[i].Floor)
+	}
+}
+
+// floors replaces what highestFloor has read.
+func (c *coder) floors(f *cache.Floors) {
+	if len(list(c, &f.Caches, 2, cache.MaxFloors)) == 0 {
+		return
+	}
+	c.version(&f.Rest)
+	for i := range f.Caches {
+		w := &f.Caches[i]
+		c.cache(&w.Cache)
+		c.version(&w.Version)
+		if !c.writes && w.Cache == cache.AnyCache { // this node has no room for the name
+			f.Rest = max(f.Rest, w.Version)
+		}
 	}
 }
 

@@ -43,8 +43,8 @@ func testMessages() []protocol.Message {
 		{Kind: protocol.Take, Slot: cache.Slots - 1, Nonce: 7, Digest: 1 << 63, Clears: 1 << 62},
 		{
 			Kind: protocol.Grant, Slot: 1, Nonce: 7, Digest: 8, Known: 12, Writes: 13, Merged: merged,
-			Term: protocol.Term{Count: 11, Raiser: 3}, Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Unseen: 100, Version: 1 << 60, Wait: time.Second,
-			Ancestors: ancestors, Freed: []protocol.FreedFloor{{Floor: 101, Except: ancestors[1]}},
+			Term: protocol.Term{Count: 11, Raiser: 3}, Have: cache.Digest{Count: 1, Sum: 1}, Floor: cache.Floors{Rest: 99}, Unseen: 100, Version: 1 << 60, Wait: time.Second,
+			Ancestors: ancestors, Freed: []protocol.FreedFloor{{Floor: cache.Floors{Rest: 101}, Except: ancestors[1]}},
 		},
 		{Kind: protocol.Done, Slot: 5, Digest: 6, Term: protocol.Term{Count: 1, Raiser: 2}},
 		{Kind: protocol.Held, Slot: 5, Digest: 6, Term: protocol.Term{Count: 7, Raiser: 8}},
@@ -62,7 +62,7 @@ func testMessages() []protocol.Message {
 		{Kind: protocol.Cleared, Nonce: 4, Scope: protocol.Scope{Cache: 1, Tag: 7}, Limit: 8, Generation: gen, Prior: 2, Members: []protocol.Member{1, 2}},
 		{
 			Kind: protocol.Sync, Urgent: true, Slot: 1, Nonce: 7, Digest: 8, Term: protocol.Term{Count: 11, Raiser: 3}, Merged: merged,
-			Have: cache.Digest{Count: 1, Sum: 1}, Floor: 99, Deletions: []cache.Watermark{{Cache: 1, Version: 98}, {Cache: cache.AnyCache, Version: 9}},
+			Have: cache.Digest{Count: 1, Sum: 1}, Floor: cache.Floors{Rest: 99}, Deletions: []cache.Watermark{{Cache: 1, Version: 98}, {Cache: cache.AnyCache, Version: 9}},
 			Origin: protocol.Origin{Since: 97, Lost: true}, Version: 1 << 60, Ancestors: ancestors,
 			Content: []protocol.Item{{Ref: ref, Value: []byte("value"), Version: 5, Count: 3, Left: time.Second, Tags: []uint64{7, 8}}},
 		},
@@ -101,9 +101,9 @@ func TestMessagesThereAndBack(t *testing.T) {
 		if !reflect.DeepEqual(got, m) {
 			t.Errorf("%v:\n got %+v\nwant %+v", m.Kind, got, m)
 		}
-		older := 0 // a message may end where it does in protocol 5.0 or 5.3, a Grant where it does in 5.1, and a Sync in 5.4
+		older := 0 // a message may end where it does in protocol 5.0, 5.3 or 5.6, a Grant where it does in 5.1, and a Sync in 5.4
 		if m.NeedsClears() {
-			older -= 2
+			older -= 3
 		}
 		for cut := range len(b) - 4 {
 			if _, _, err := DecodeMessage(b[4:4+cut], r); err == nil && cut > 0 {

@@ -83,3 +83,5 @@ func (p Peer) HasMemberAges() bool { return p.minor >= 6 } // records say when a
 func (p Peer) HasGaveUp() bool     { return p.minor >= 6 } // a goodbye says whether the member has handed its entries over
 
 // Protocol 5.7.
+
+func (p Peer) HasCacheFloors() bool { return p.minor >= 7 } // each cache has its own floor; older members get the highest

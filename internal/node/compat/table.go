@@ -63,6 +63,7 @@ func (t *Table) EarlyListings() bool { return t.all.HasEarlyListings() } // a li
 func (t *Table) Ends() bool          { return t.all.HasEnds() }          // a listing by tag may name the sessions that end
 func (t *Table) Removals() bool      { return t.all.HasRemovals() }      // a retried removal can tell a loader's write from a Set
 func (t *Table) Waves() bool         { return t.all.HasWaves() }         // nodes join and leave together
+func (t *Table) CacheFloors() bool   { return t.all.HasCacheFloors() }   // a full node evicts backups of loaded values first
 
 // BackupsRead reports whether so many backups of a slot answer reads. A member of protocol 5.0 would not wait
 // for their leases when it takes a slot, and one before 5.4 only for that of a single backup.

@@ -45,26 +45,26 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 	if from == nil || !wanted {
 		return nil
 	}
-	ask, staged := codec.Fetch{Slot: f.Slot, Term: f.Term}, map[codec.EntryID]cache.Ref{}
+	ask := codec.Fetch{Slot: f.Slot, Term: f.Term}
 	coming := make(arrivals)
 	if !f.All {
-		ask.Have = c.staged(f.Slot, staged, coming)
+		ask.Have = c.staged(f.Slot, coming)
 	}
 	for {
 		asked := c.Now()
-		piece, next, err := c.fetchPiece(ctx, from, &ask, staged)
+		piece, next, err := c.fetchPiece(ctx, from, &ask, coming)
 		if err != nil {
 			return err
 		}
 		c.Fetched.Add(1)
 		c.adjustWindow(f.From, c.Now()-asked)
-		if takesOver {
+		if !f.All {
 			c.addPiece(coming, &piece)
 		}
 		c.Slots.Visit(f.Slot, func(s *protocol.Slot, out *protocol.Out) {
 			wanted = s.Fetched(f, &piece, c.Now(), out)
 			if wanted && piece.Last && takesOver {
-				c.countUnfit(f.Slot, coming)
+				c.countUnfit(coming)
 			}
 		})
 		if piece.Last || !wanted {
@@ -75,7 +75,7 @@ func (c *Contents) tryFetch(ctx context.Context, f protocol.Fetch) error {
 }
 
 // staged names the entries of a slot that were copied ahead.
-func (c *Contents) staged(slot int, refs map[codec.EntryID]cache.Ref, coming arrivals) (ids []codec.EntryID) {
+func (c *Contents) staged(slot int, coming arrivals) []codec.EntryID {
 	var items []cache.Item
 	c.Slots.Look(slot, func(*protocol.Slot) { items = c.Store.AppendSlot(nil, slot, cache.StagedOnly) })
 	if len(items) > maxHave { // too many to compare: all are fetched again
@@ -84,14 +84,11 @@ func (c *Contents) staged(slot int, refs map[codec.EntryID]cache.Ref, coming arr
 	}
 	for i := range items {
 		coming.add(items[i])
-		id := codec.IDOf(items[i].Ref.Hash, items[i].Entry.Version, items[i].Entry.Tombstone)
-		refs[id] = items[i].Ref
-		ids = append(ids, id)
 	}
-	return ids
+	return slices.Collect(maps.Keys(coming))
 }
 
-func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.Fetch, staged map[codec.EntryID]cache.Ref) (piece protocol.Piece, next uint64, err error) {
+func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.Fetch, coming arrivals) (piece protocol.Piece, next uint64, err error) {
 	ask.Clears = c.Caches.Digest()
 	b, err := from.CallForPiece(ctx, codec.KindFetch, codec.Append(nil, *ask), pieceFor)
 	if err != nil {
@@ -106,8 +103,9 @@ func (c *Contents) fetchPiece(ctx context.Context, from *peers.Peer, ask *codec.
 	}
 	piece = protocol.Piece{Last: got.Last, Replaced: got.Replaced, Floor: got.Floor, Deletions: got.Deletions, Items: got.Items}
 	for _, id := range got.Gone {
-		if ref, ok := staged[id]; ok {
-			piece.Gone = append(piece.Gone, ref)
+		if it, ok := coming[id]; ok {
+			piece.Gone = append(piece.Gone, it.Ref)
+			delete(coming, id)
 		}
 	}
 	for _, g := range got.Generations { // the giver may have cleared a cache since its grant
@@ -137,7 +135,7 @@ func (c *Contents) OnFetch(_ protocol.Member, body []byte) (reply []byte, err er
 		size := 0
 		next, done := w.cut(items, f.From, &size, pieceBytes)
 		// The floor and the generations are read after the entries were listed.
-		piece := codec.FetchPiece{Last: done, Next: next, Floor: c.Store.Floor(f.Slot), Deletions: c.Store.ForgottenDeletions(f.Slot), Items: w.piece}
+		piece := codec.FetchPiece{Last: done, Next: next, Floor: c.Store.Floors(f.Slot), Deletions: c.Store.ForgottenDeletions(f.Slot), Items: w.piece}
 		if c.Caches.Digest() != f.Clears {
 			piece.Generations = c.Caches.List()
 		}

@@ -2,18 +2,22 @@ package contents
 
 import (
 	"github.com/peercache/peercache/cache"
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A new owner evicts nothing for the entries that it fetches. What does not fit is lost when the old copies are freed,
+// A new owner may have no room for the entries that it fetches. What does not fit is lost when the old copies are freed,
 // so it counts as evicted.
 
-// arrivals are the values that a slot should have when its fetch is over, by hash. They have no bytes.
-type arrivals map[uint64]cache.Item
+// arrivals are the entries that a slot should have when its fetch is over, without their values.
+type arrivals map[codec.EntryID]cache.Item
 
+// addPiece adds the items of a piece. The last piece gets all earlier ones.
 func (c *Contents) addPiece(a arrivals, p *protocol.Piece) {
-	for _, ref := range p.Gone {
-		delete(a, ref.Hash)
+	if p.Last {
+		for _, it := range a {
+			p.Earlier = append(p.Earlier, protocol.ItemOf(it, 0))
+		}
 	}
 	for i := range p.Items {
 		it := &p.Items[i]
@@ -26,19 +30,16 @@ func (c *Contents) addPiece(a arrivals, p *protocol.Piece) {
 }
 
 func (a arrivals) add(it cache.Item) {
-	if it.Entry.Tombstone {
-		return
-	}
-	it.Ref.Key, it.Entry.Value = "", nil
-	a[it.Ref.Hash] = it
+	it.Entry.Value = nil
+	a[codec.IDOf(it.Ref.Hash, it.Entry.Version, it.Entry.Tombstone)] = it
 }
 
 // countUnfit counts the values that the slot lacks, unless they have ended. The slot's lock is held.
-func (c *Contents) countUnfit(slot int, a arrivals) {
-	for _, it := range c.Store.AppendSlot(nil, slot, cache.OwnedOnly) {
-		delete(a, it.Ref.Hash)
-	}
+func (c *Contents) countUnfit(a arrivals) {
 	for _, it := range a {
+		if _, has := c.Store.Peek(it.Ref, cache.Owned); has || it.Entry.Tombstone {
+			continue
+		}
 		e, number := &it.Entry, it.Ref.Cache
 		expired := e.Expires != 0 && e.Expires <= c.Now()
 		cleared := e.Generation < c.Caches.Of(number).Count || c.Store.InvalidatedIn(number, e.Tags, e.Version)

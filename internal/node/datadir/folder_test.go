@@ -141,6 +141,11 @@ func (m *Memory) describe() (list []string) {
 		}
 		return m.Caches.Name(number)
 	}
+	for _, ns := range m.Caches.All() {
+		if part := m.Caches.ReserveToSave(ns); part > 0 {
+			list = append(list, fmt.Sprint(ns.Name, part))
+		}
+	}
 	for _, g := range m.Caches.List() {
 		list = append(list, fmt.Sprint(name(g.Cache), g.Generation))
 	}
@@ -156,7 +161,10 @@ func (m *Memory) describe() (list []string) {
 	for num := range cache.Slots {
 		m.Slots.Look(num, func(s *protocol.Slot) {
 			state, items := s.Save(nil)
-			list = append(list, fmt.Sprint(num, state, m.Store.Floor(num)))
+			list = append(list, fmt.Sprint(num, state, m.Store.Floors(num).Rest))
+			for _, w := range m.Store.Floors(num).Caches {
+				list = append(list, fmt.Sprint("floor ", name(w.Cache), w.Version))
+			}
 			for _, it := range items {
 				if it.Entry.Expires != 0 {
 					it.Entry.Expires = (it.Entry.Expires - m.Clock.Uptime()).Round(time.Hour)
@@ -195,16 +203,21 @@ func restores(t *testing.T, f *Folder, want *Memory) {
 }
 
 // Every later version reads what the earlier ones have written. Format 2 has changed only the note, and
-// entries2 only the file of entries.
+// entries2 and entries3 only the file of entries.
 func TestSamplesOfAllFormats(t *testing.T) {
 	lost := []Absentee{{Name: "c", Folder: 'c', Run: 1, For: NeededFor - time.Minute}, {Name: "d", Folder: 'd', Run: 1, For: NeededFor}}
 	for path, history := range map[string]History{
 		"testdata/format1":  {From: 1, Expected: lost},
 		"testdata/format2":  sampleHistory(),
 		"testdata/entries2": sampleHistory(),
+		"testdata/entries3": sampleHistory(),
 	} {
 		m := sample(t)
-		if path == "testdata/entries2" {
+		if path == "testdata/entries3" {
+			must(t, m.Caches.Reserve("sessions", 0.25, true))
+			m.Store.RaiseFloors(1, cache.FloorIn(m.Caches.Get("empty").Number, 22))
+		}
+		if path == "testdata/entries2" || path == "testdata/entries3" {
 			m.Ends.Merge([]ends.Record{{Scope: ends.Scope{Tag: 17, Only: 18}, Version: 20, Spared: []ends.Spared{{Hash: 21, EndedAt: 19}}}})
 		}
 		if _, err := os.Stat(path); *writeSample && err != nil {

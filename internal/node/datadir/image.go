@@ -14,6 +14,7 @@ type Image struct {
 	caches  []uint32     // this node's numbers, by those of the file
 	tags    []uint64     // of the last entry
 	expired []cache.Item // tombstones for the expired entries of the slot that is being read
+	format  uint16
 	savedAt time.Duration
 	// readsAside: the file was set aside, and is added to what the node has.
 	readsAside bool

@@ -3,6 +3,7 @@ package datadir
 import (
 	"bytes"
 	"context"
+	"math"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -17,6 +18,7 @@ const copiedUpTo = 4000
 // read reads the file of that name, which was made age ago.
 func (im *Image) read(ctx context.Context, r *frameReader, file uint64, age time.Duration) *Fault {
 	im.caches, im.savedAt = []uint32{cache.AnyCache}, im.memory.Clock.Uptime()-age
+	im.format = r.format
 	for first := true; ctx.Err() == nil; first = false {
 		b, failed := r.read()
 		if failed != nil || len(b) == 0 && !first {
@@ -56,6 +58,8 @@ func (im *Image) record(d *codec.Decoder) {
 		if !im.readsAside {
 			m.Caches.Merge(protocol.Scope{Cache: ns.Number}, g)
 		}
+	case recordReserve:
+		im.reserve(d)
 	case recordTag:
 		m.Caches.MergeTags([]cache.CacheTag{{Cache: im.cache(d), Tag: cache.Tag{Hash: d.Uvarint(), Version: d.Uvarint()}}})
 	case recordEntry:
@@ -70,6 +74,17 @@ func (im *Image) record(d *codec.Decoder) {
 }
 
 func (im *Image) cache(d *codec.Decoder) uint32 { return im.caches[d.UpTo(len(im.caches)-1)] }
+
+// reserve protects the last cache, because the files are merged before the application opens it.
+func (im *Image) reserve(d *codec.Decoder) {
+	number := im.caches[len(im.caches)-1]
+	part := math.Float64frombits(d.Uvarint())
+	if number == cache.AnyCache || !(part > 0 && part <= 1) {
+		d.Fail()
+		return
+	}
+	im.memory.Caches.RestoreReserve(im.memory.Caches.Name(number), part)
+}
 
 func (im *Image) entry(d *codec.Decoder) {
 	var e cache.Entry
@@ -109,7 +124,7 @@ func (im *Image) entry(d *codec.Decoder) {
 			return
 		}
 	}
-	store.RaiseFloor(int(ref.Hash%cache.Slots), e.Version) // another file may have an older value
+	store.RaiseFloors(int(ref.Hash%cache.Slots), cache.FloorIn(ref.Cache, e.Version)) // another file may have an older value
 }
 
 // buryExpired keeps out the older values that another file may have of the slot's expired entries. The floor does that
@@ -123,7 +138,7 @@ func (im *Image) buryExpired(num int, beganEmpty bool) {
 				continue
 			}
 		}
-		m.Store.RaiseFloor(num, it.Entry.Version)
+		m.Store.RaiseFloors(num, cache.FloorIn(it.Ref.Cache, it.Entry.Version))
 	}
 	im.expired = im.expired[:0]
 }
@@ -135,9 +150,12 @@ func (im *Image) slot(d *codec.Decoder) {
 		Origin: protocol.Origin{Since: d.Uvarint(), Lost: d.Uvarint() != 0},
 	}
 	im.buryExpired(num, saved.Origin.Lost)
-	floor := d.Uvarint()
+	floors := cache.Floors{Rest: d.Uvarint()}
+	if im.format >= 3 {
+		floors.Caches = im.watermarks(d, cache.MaxFloors)
+	}
 	if saved.Term != (protocol.Term{}) { // version 0.3 has also saved the floors of copies that were freed
-		im.memory.Store.RaiseFloor(num, floor)
+		im.memory.Store.RaiseFloors(num, floors)
 	}
 	known := max(im.slots[num].Known, saved.Known)
 	if !im.readsAside {
@@ -147,9 +165,14 @@ func (im *Image) slot(d *codec.Decoder) {
 		im.slots[num] = saved
 	}
 	im.slots[num].Known = known
-	for range d.UpTo(cache.MaxWatermarks + 1) {
-		im.memory.Store.RaiseWatermarks(num, []cache.Watermark{{Cache: im.cache(d), Version: d.Uvarint()}})
+	im.memory.Store.RaiseWatermarks(num, im.watermarks(d, cache.MaxWatermarks+1))
+}
+
+func (im *Image) watermarks(d *codec.Decoder, most int) (list []cache.Watermark) {
+	for range d.UpTo(most) {
+		list = append(list, cache.Watermark{Cache: im.cache(d), Version: d.Uvarint()})
 	}
+	return list
 }
 
 func (im *Image) end(d *codec.Decoder) {

@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"encoding/binary"
+	"math"
 	"time"
 
 	"github.com/peercache/peercache/cache"
@@ -25,12 +26,13 @@ type Memory struct {
 // The frames of the file of entries hold records, in this order. Each begins with one of these numbers, and none
 // spans two frames. A released format never changes.
 const (
-	recordFile  = iota + 1 // the file's name and the clock
-	recordCache            // a cache's name and generation; caches are numbered from 1, and 0 is cache.AnyCache
-	recordTag              // an invalidated tag
-	recordEntry            // a value or a tombstone
-	recordSlot             // the state of a slot, after its entries
-	recordEnd              // ended sessions
+	recordFile    = iota + 1 // the file's name and the clock
+	recordCache              // a cache's name and generation; caches are numbered from 1, and 0 is cache.AnyCache
+	recordTag                // an invalidated tag
+	recordEntry              // a value or a tombstone
+	recordSlot               // the state of a slot, after its entries
+	recordEnd                // ended sessions
+	recordReserve            // the reserve of a cache, right after its recordCache
 )
 
 // frameBytes is how full a frame gets before it is written.
@@ -73,6 +75,9 @@ func (m *Memory) save(w *frameWriter, file uint64, now time.Duration) (values in
 		g := m.Caches.Of(ns.Number)
 		s.begin(recordCache, g.Count, uint64(g.Raiser))
 		s.b = codec.AppendString(s.b, ns.Name)
+		if part := m.Caches.ReserveToSave(ns); part > 0 {
+			s.begin(recordReserve, math.Float64bits(part))
+		}
 	}
 	var tags []cache.CacheTag
 	for shard := range cache.TagShards {
@@ -89,7 +94,7 @@ func (m *Memory) save(w *frameWriter, file uint64, now time.Duration) (values in
 				values++
 			}
 		}
-		s.slot(num, state, m.Store.Floor(num), m.Store.ForgottenDeletions(num))
+		s.slot(num, state, m.Store.Floors(num), m.Store.ForgottenDeletions(num))
 	}
 	for _, r := range m.Ends.Since(0) {
 		s.end(r)
@@ -118,9 +123,15 @@ func (s *saver) entry(it *cache.Item, now time.Duration) {
 	s.b = codec.AppendString(codec.AppendString(s.b, it.Ref.Key), e.Value)
 }
 
-func (s *saver) slot(num int, x protocol.Saved, floor uint64, deletions []cache.Watermark) {
-	s.begin(recordSlot, uint64(num), x.Term.Count, uint64(x.Term.Raiser), x.Known, x.Origin.Since, bits(x.Origin.Lost), floor, uint64(len(deletions)))
-	for _, w := range deletions {
+func (s *saver) slot(num int, x protocol.Saved, floors cache.Floors, deletions []cache.Watermark) {
+	s.begin(recordSlot, uint64(num), x.Term.Count, uint64(x.Term.Raiser), x.Known, x.Origin.Since, bits(x.Origin.Lost), floors.Rest)
+	s.watermarks(floors.Caches)
+	s.watermarks(deletions)
+}
+
+func (s *saver) watermarks(list []cache.Watermark) {
+	s.b = appendNumbers(s.b, uint64(len(list)))
+	for _, w := range list {
 		s.b = appendNumbers(s.b, cacheInFile(w.Cache), w.Version)
 	}
 }

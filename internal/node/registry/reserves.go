@@ -11,13 +11,46 @@ const listenerCache = "peercache-redis"
 
 // reserve is the part of this node's memory that a cache has.
 type reserve struct {
-	part float64
-	own  bool // the application here has asked for it, and not another member
+	part   float64
+	source reserveSource
 }
+
+// reserveSource says who has asked for a reserve. A higher source overrides a lower one.
+type reserveSource uint8
+
+const (
+	fromFile reserveSource = iota
+	fromMember
+	fromApplication
+)
 
 // Reserve gives a cache a part of the store, also if the cache is added later. The part is above
 // 0, and at most 1. A reserve of this node's application overrides that of another member.
 func (r *Registry) Reserve(name string, part float64, own bool) error {
+	if own {
+		return r.setReserve(name, reserve{part, fromApplication})
+	}
+	return r.setReserve(name, reserve{part, fromMember})
+}
+
+// RestoreReserve gives a cache the reserve that ReserveToSave has returned in an earlier run.
+func (r *Registry) RestoreReserve(name string, part float64) {
+	_ = r.setReserve(name, reserve{part, fromFile}) // beyond the limit, the reserves of this run count
+}
+
+// ReserveToSave returns a cache's reserve for the data folder, or 0. A restored one that nobody has asked
+// for again ends when the cache is empty, or was opened without it.
+func (r *Registry) ReserveToSave(s *Namespace) float64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	res := r.reserves[s.Name]
+	if res.source == fromFile && (s.Opened.Load() != nil || r.store.Usage(s.Number).Entries == 0) {
+		return 0
+	}
+	return res.part
+}
+
+func (r *Registry) setReserve(name string, res reserve) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	limit := cache.MaxReserves
@@ -25,12 +58,12 @@ func (r *Registry) Reserve(name string, part float64, own bool) error {
 		limit++
 	}
 	switch before, ok := r.reserves[name]; {
-	case before.own && !own, before == reserve{part, own}:
+	case before.source > res.source, before == res:
 		return nil
 	case !ok && len(r.reserves) == limit:
 		return fmt.Errorf("cluster: %d caches have a reserve, which is the limit", cache.MaxReserves)
 	}
-	r.reserves[name] = reserve{part, own}
+	r.reserves[name] = res
 	if s := r.Get(name); s != nil {
 		r.applyReserve(s)
 	}
@@ -50,7 +83,7 @@ func (r *Registry) OwnReserves() map[string]float64 {
 	defer r.mu.Unlock()
 	parts := make(map[string]float64)
 	for name, res := range r.reserves {
-		if res.own {
+		if res.source == fromApplication {
 			parts[name] = res.part
 		}
 	}

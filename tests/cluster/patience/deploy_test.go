@@ -57,7 +57,7 @@ func (tr *trial) start(node int) {
 		tr.Errorf("node %d does not serve: %v", node, n.Ready())
 	}
 	tr.nodes[node] = n
-	tr.caches[node] = openLedger(tr.T, n)
+	tr.caches[node] = openLedger(tr.Simulation, n)
 	tr.serves[node].Store(true)
 }
 

@@ -29,7 +29,7 @@ const (
 type shape struct {
 	nodes, backups, fence int
 	patience              time.Duration
-	folders               bool
+	folders, full         bool
 	spares                int // nodes that may start later
 }
 
@@ -64,6 +64,7 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 	t.Helper()
 	return harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 		s.Quiet = true
+		s.Full = sh.full
 		all := sh.nodes + sh.spares
 		tr := &trial{Simulation: s, shape: sh, paused: make([]atomic.Bool, all), serves: make([]atomic.Bool, all)}
 		if sh.folders {
@@ -82,7 +83,7 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 		}
 		tr.nodes = s.Cluster(sh.nodes)
 		for node, n := range tr.nodes {
-			tr.caches = append(tr.caches, openLedger(s.T, n))
+			tr.caches = append(tr.caches, openLedger(s, n))
 			tr.serves[node].Store(true)
 		}
 		for range sh.spares {
@@ -98,13 +99,14 @@ func simulate(t *testing.T, seed uint64, sh shape, story func(*trial)) *harness.
 			}
 		}
 		tr.writeAll(0, "first")
+		s.TurnOver()
 		defer tr.resumeAll()
 		story(tr)
 	})
 }
 
-func openLedger(t *testing.T, n *harness.SimNode) *cluster.Cache[string] {
-	return harness.OpenEach(t, []*cluster.Node{n.Node}, "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second})[0]
+func openLedger(s *harness.Simulation, n *harness.SimNode) *cluster.Cache[string] {
+	return harness.OpenEach(s.T, []*cluster.Node{n.Node}, "ledger", cluster.Options[string]{WriteTimeout: 8 * time.Second, Reserve: s.Reserve()})[0]
 }
 
 func (tr *trial) eachAccount(f func(*account)) {

@@ -106,8 +106,9 @@ func (m *machine) begin() *run {
 	go func() {
 		defer close(r.started)
 		if r.node, r.err = cluster.Start(starting, cfg); r.err == nil {
-			r.c, r.err = cluster.NewCache(r.node, "sessions", cluster.Options[string]{KeepDeleted: 10 * time.Minute})
-			r.plain, _ = cluster.NewCache(r.node, "plain", cluster.Options[[]byte]{}) // it fails only if the other does
+			r.c, r.err = cluster.NewCache(r.node, "sessions", cluster.Options[string]{KeepDeleted: 10 * time.Minute, Reserve: m.site.Reserve()})
+			r.plain, _ = cluster.NewCache(r.node, "plain", cluster.Options[[]byte]{Reserve: m.site.Reserve()}) // it fails only if the other does
+			m.site.LoadPages(r.node, func() {})
 		}
 	}()
 	return r

@@ -18,6 +18,7 @@
 //	simulation.go  starts, stops, freezes and kills the nodes of a simulation
 //	waits.go       waits until the nodes agree, or are connected or backed up
 //	clients.go     fills caches, looks for lost entries, makes random calls
+//	full.go        keeps the memory of all nodes full
 //	record.go      keeps what calls returned, and finds stale reads in it
 //	register.go    says which results of calls on a key are right
 //	counter.go     the same for counters

@@ -34,6 +34,10 @@ type Simulation struct {
 
 	SwitchTakes time.Duration // see node.Env
 
+	Full  bool         // see full.go
+	pages atomic.Int64 // loaded so far
+	over  atomic.Bool
+
 	MayFail       bool // a random call may end in ErrUnavailable
 	ExpectsErrors bool // errors are counted, not reported
 	Quiet         bool // says nothing where nothing is wrong
@@ -123,6 +127,7 @@ func (c *totals) String() string {
 
 // CloseAll stops every node that is left, at once and all together.
 func (s *Simulation) CloseAll() {
+	s.over.Store(true)
 	var wg sync.WaitGroup
 	for _, n := range s.All() {
 		wg.Go(func() {
@@ -170,6 +175,9 @@ func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []str
 	cfg := cluster.Config{
 		Name: name, Bind: h.Addr() + SimPort, Join: join, NearTTL: s.Near, Secret: s.Secret, Memory: 64 << 20, Logger: testLogger(name),
 	}
+	if s.Full {
+		cfg.Memory, cfg.MaxValue = fullMemory, 32<<10
+	}
 	*Env(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: p.ForMemberlist, Wall: h.Now, Rings: simRings, SwitchTakes: s.SwitchTakes}
 	return cfg
 }
@@ -192,12 +200,14 @@ func (s *Simulation) StartOn(h *sim.Host, name string, join []string, change fun
 	}
 	n := s.SimNode(node, h)
 	n.Proc, n.Stall = p, stall
+	s.LoadPages(node, stall.Wait)
 	return n
 }
 
 func (s *Simulation) SimNode(n *cluster.Node, h *sim.Host) *SimNode {
 	s.T.Helper()
-	return &SimNode{Node: n, Host: h, C: OpenBytes(s.T, n, "c"), Keep: OpenBytes(s.T, n, "keep")}
+	keep := OpenEach(s.T, []*cluster.Node{n}, "keep", cluster.Options[[]byte]{Reserve: s.Reserve()})[0]
+	return &SimNode{Node: n, Host: h, C: OpenBytes(s.T, n, "c"), Keep: keep}
 }
 
 // Use lets calls be made on a node.
