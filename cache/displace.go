@@ -1,18 +1,17 @@
 package cache
 
 import (
+	"fmt"
 	"math"
 	"sync/atomic"
 )
 
 // Near copies are evicted first, so a full store would have none, and would fetch even its hottest keys at each
-// read. Therefore hot copies get some room that they take from owned values: they displace them.
-//
-// A copy is hot if the same value is fetched again and again. Each such fetch adds to the room of the copies, and
-// each copy that is no longer read takes from it. Which copies are in that room is left to their order of eviction.
+// read. Therefore they get a share of what loaded values take: they displace them. So do written entries that are
+// staged, or in a spare slot.
 //
 // Only a value that can be loaded again is displaced. Any other one may be a counter or a session, and is evicted
-// only when no near copy is left, as in a store without hot copies. When it is next in the order, it waits in the
+// only when no near copy is left. When it is next in the order, it waits in the
 // queue skipped.
 //
 // Values that nobody reads would then stay for ever, and take the room of the loaded ones. So each time the loaded
@@ -20,23 +19,19 @@ import (
 // yield: they have no room for a while. If the store is too small even without them, it evicts the skipped values.
 
 const (
-	// hotShare is the part of the budget, 1/8, that hot copies get at most.
-	hotShare = 8
-	// loadedPerCopy is how many bytes of displaceable values must be left for each byte of hot copies.
+	// nearShare is the part of the budget, 1/8, that near copies get at most.
+	nearShare = 8
+	// loadedPerCopy is how many bytes of displaceable values must be left for each byte of near copies.
 	loadedPerCopy = 3
-	// hotFetches is how often a value must be fetched, before other values have filled the copies' share once.
-	// Two fetches happen by chance, even if no key is hotter than the others.
-	hotFetches = 3
-	// maxPassedOver bounds how many records one displacement looks at.
+	// maxPassedOver bounds how many records a displacement for near copies looks at.
 	maxPassedOver = 64
 	// stalledTicks is how long the copies yield if no other entry needs their room.
 	stalledTicks = 60
 )
 
-// hotCopies is the room that near copies keep in a full store, in bytes. A stale figure makes a worse choice and no other harm.
-type hotCopies struct {
+// nearCopies is the room that near copies keep in a full store, in bytes. A stale figure makes a worse choice and no other harm.
+type nearCopies struct {
 	room      atomic.Int64
-	limit     atomic.Int64 // of room
 	displaced atomic.Int64 // since the store has looked at the skipped values
 
 	// Only the sweeper uses the rest.
@@ -44,101 +39,77 @@ type hotCopies struct {
 	fewest     int // copies and skipped records, since they have begun to yield
 }
 
-// fetches counts how often a shard's near copies were fetched lately. The shard's lock guards it.
-type fetches struct {
-	counts map[uint64]uint8 // by a hash of key and version
-	bytes  int64            // of these copies
-}
-
-// AllowDisplacing says whether hot near copies may displace the values of a cache for which Config.ByLoader
-// holds. They never displace one of a cache with a reserve. It ignores a number that is not below MaxCaches.
+// AllowDisplacing says whether the values of a cache for which Config.ByLoader holds can be loaded again, so that
+// they may go before their turn. Those of a cache with a reserve never do. It ignores a number that is not below MaxCaches.
 func (s *Store) AllowDisplacing(cacheNumber uint32, allowed bool) {
 	if cacheNumber < MaxCaches && s.caches.of(cacheNumber).displaceable.Load() != allowed { // hits read that cache line
 		s.caches.of(cacheNumber).displaceable.Store(allowed)
 	}
 }
 
+// AwaitReserves says whether the caller has yet to learn which caches have a reserve or a loader. Meanwhile all
+// values for which Config.ByLoader holds are evicted before any other owned entry.
+func (s *Store) AwaitReserves(on bool) { s.awaitsReserves.Store(on) }
+
 // isLoaded reports whether a record is an owned value that a loader has stored.
-func (s *Store) isLoaded(r *record) bool {
-	return r.kind() == Owned && s.byLoader != nil && s.byLoader(r.version)
+func (s *Store) isLoaded(r *record) bool { return r.kind() == Owned && s.byLoader(r.version) }
+
+// isReloadable reports whether the loss of a record only costs a load.
+func (s *shard) isReloadable(r *record) bool {
+	allowed := s.store.caches.of(r.cache()).displaceable.Load() || s.store.awaitsReserves.Load()
+	return allowed && s.store.byLoader(r.version) && s.reserveOf(r.cache()) < 0 && !r.pinned()
 }
 
-// mayDisplace reports whether an owned record may go while near copies stay.
-func (s *shard) mayDisplace(r *record) bool {
-	allowed := s.store.caches.of(r.cache()).displaceable.Load() && s.reserveOf(r.cache()) < 0
-	return allowed && s.store.isLoaded(r) || s.ended(r) == expired
-}
-
-// noteFetch notes a near copy that is about to be stored. If it is hot and finds no free memory, the copies get room for it.
-func (s *Store) noteFetch(ref *Ref, e *Entry) {
-	cost, limit := costOf(len(ref.Key), len(e.Value)), s.hot.limit.Load()
-	if limit == 0 || s.free.Load() >= cost {
-		return
-	}
-	sh := s.lock(ref.Hash)
-	defer sh.unlock()
-	f, id := &sh.fetches, ref.Hash^mix(e.Version)
-	count := f.counts[id]
-	if count == 0 {
-		if f.counts == nil || f.bytes >= s.budget/hotShare/int64(len(s.shards)) {
-			*f = fetches{counts: make(map[uint64]uint8)}
-		}
-		f.bytes += cost
-	}
-	count = min(count+1, hotFetches)
-	f.counts[id] = count
-	if count == hotFetches && s.hot.room.Load()+cost <= limit {
-		s.hot.room.Add(cost)
-	}
-}
-
-// hotRoom returns the room that near copies keep now. The entries of spare slots matter more, and displace nothing.
-func (s *Store) hotRoom() int64 {
-	if s.spares.bytes.Load() > 0 {
-		return 0
-	}
-	return s.hot.room.Load()
-}
-
-// hasHotRoom reports whether the room of the hot copies has that many bytes left.
-func (s *Store) hasHotRoom(bytes int64) bool {
-	return s.copyBytes[Near].Load()+bytes <= s.hotRoom()
-}
-
-// makeRoomFor is makeRoom for a new record of that rank. It first tries to leave the hot copies their room.
-func (s *shard) makeRoomFor(r *record, bytes int64, rank Kind, keep *record) error {
-	mayDisplace := rank == Owned || r.kind() == Near
-	if mayDisplace && !s.takeRoom(bytes) {
-		if err := s.freeBesideHotCopies(bytes, rank, keep); err != nil {
-			return err
-		}
-	}
-	return s.makeRoom(bytes, rank, keep)
-}
-
-// freeBesideHotCopies tries to make room for more bytes, and leaves the near copies their room. It may return errBusy.
-func (s *shard) freeBesideHotCopies(bytes int64, forKind Kind, keep *record) error {
-	room := s.store.hotRoom()
-	if room <= 0 {
+// displaceFor tries to make room for more bytes of a new record of that rank, and leaves the near copies their room.
+// It may return errBusy, or ErrFull for a staged value that is worth no more than what is left.
+func (s *shard) displaceFor(r *record, bytes int64, rank Kind, keep *record) error {
+	if s.takeRoom(bytes) || s.store.loadedBytes.Load() == 0 {
 		return nil
 	}
-	if forKind == Near {
+	room, copies := s.store.near.room.Load(), &s.store.copyBytes[Near]
+	if r.kind() == Near {
 		room -= bytes
+	}
+	if room < 0 {
+		return nil
 	}
 	if err := s.dropForms(bytes, s.formsKeptFrom(Near)); err != nil {
 		return err
 	}
-	if err := s.evictKind(bytes, Near, keep, room); err != nil || s.store.copyBytes[Near].Load() > room {
+	if copies.Load() > room {
+		if err := s.evictKind(bytes, Near, keep, room); err != nil {
+			return err
+		}
+	}
+	if err := s.evictLoadedBackups(bytes, keep); err != nil || s.takeRoom(bytes) {
 		return err
 	}
-	return s.displace(bytes, keep)
+	switch {
+	case r.kind() == Staged && s.isReloadable(r):
+		return fmt.Errorf("%w: a staged value that can be loaded again needs %d more bytes", ErrFull, bytes)
+	case r.kind() != Near && rank != Owned:
+		return s.displaceAny(bytes, keep)
+	case r.kind() == Near || copies.Load() > 0:
+		return s.displace(bytes, keep, false)
+	}
+	return nil
 }
 
-// displace is evictKind for the owned records that may be displaced. It evicts none that was read since it last moved.
-func (s *shard) displace(bytes int64, keep *record) error {
+// displaceAny evicts loaded values until there is room for more bytes, or none is left. It may return errBusy.
+func (s *shard) displaceAny(bytes int64, keep *record) error {
+	if err := s.evictLoadedBackups(bytes, keep); err != nil {
+		return err
+	}
+	return s.displace(bytes, keep, true)
+}
+
+// displace is evictKind for the owned records that can be loaded again. Unless it insists, it evicts none that was
+// read since it last moved, and gives up soon.
+func (s *shard) displace(bytes int64, keep *record, insists bool) error {
 	var spent shardSet // have no record to look at
 	from := s
-	for passed := 0; passed < maxPassedOver && !s.takeRoom(bytes); {
+	passed := 0
+	for (insists || passed < maxPassedOver) && s.store.loadedBytes.Load() > 0 && !s.takeRoom(bytes) {
 		from = s.store.nextInTurn(lane(Owned), from, &spent)
 		if from == nil {
 			return nil
@@ -154,57 +125,42 @@ func (s *shard) displace(bytes int64, keep *record) error {
 		}
 		from.tookTurn(lane(Owned), k.inLineWith(r))
 		passed++
-		switch {
-		case r.touched() && from.ended(r) == live:
+		switch end := from.ended(r); {
+		case r.touched() && end == live && passed <= maxPassedOver:
 			k.promote(r)
-		case !from.mayDisplace(r):
+		case !from.isReloadable(r) && end != expired:
 			k.move(skipped, r)
 		default:
-			s.store.noteEviction(Near) // and not Owned, or decoded forms would evict any owned record
-			s.store.hot.displaced.Add(r.cost())
-			from.evict(r)
-			from.ageCopies(keep)
-			s.takeSpare(from)
+			s.store.near.displaced.Add(r.cost())
+			s.evictLoaded(from, r)
 			passed = 0
 		}
 	}
 	return nil
 }
 
-// ageCopies follows each displacement, and lets the near copies go through their queues about as fast as the
-// owned records. A copy that was not read in that time is evicted, and its room is lost.
-func (s *shard) ageCopies(keep *record) {
-	s.displaced++
-	if s.displaced%hotShare != 0 {
-		return
-	}
-	k := &s.kinds[Near]
-	switch r := k.next(keep); {
-	case r == nil:
-	case r.touched() && s.ended(r) == live:
-		k.promote(r)
-	default:
-		s.store.hot.room.Add(-r.cost())
-		s.evict(r)
-	}
+// evictLoaded evicts a loaded value of a shard before its turn.
+func (s *shard) evictLoaded(from *shard, r *record) {
+	s.store.noteEviction(Near) // and not Owned, or decoded forms would evict any owned record
+	from.evict(r)
+	s.takeSpare(from)
 }
 
-// limitHotCopies is called at each tick of the sweeper.
-func (s *Store) limitHotCopies() {
-	h, loaded := &s.hot, s.caches.displaceableBytes()
-	limit := min(s.budget/hotShare, loaded/loadedPerCopy)
+// limitNearCopies is called at each tick of the sweeper.
+func (s *Store) limitNearCopies() {
+	h, loaded := &s.near, s.caches.displaceableBytes()
+	room := min(s.budget/nearShare, loaded/loadedPerCopy)
 	if h.displaced.Load() > loaded {
 		h.displaced.Store(0)
-		if s.unreadSkippedBytes() > limit {
+		if s.unreadSkippedBytes() > room {
 			h.yieldTicks, h.fewest = stalledTicks, math.MaxInt
 		}
 	}
 	if h.yieldTicks > 0 {
-		limit = 0
+		room = 0
 		s.noteYield()
 	}
-	h.limit.Store(limit)
-	h.room.Store(max(min(h.room.Load(), limit, s.copyBytes[Near].Load()), 0))
+	h.room.Store(room)
 }
 
 func (s *Store) unreadSkippedBytes() (bytes int64) {
@@ -229,7 +185,7 @@ func (s *Store) noteYield() {
 		waiting += sh.kinds[Owned].lens[skipped]
 		sh.unlock()
 	}
-	switch h := &s.hot; {
+	switch h := &s.near; {
 	case waiting == 0:
 		h.yieldTicks = 0
 	case copies+waiting < h.fewest:

@@ -31,7 +31,7 @@ type crowded struct {
 func newCrowded(t *testing.T, loaded int) *crowded {
 	s, err := New(Config{
 		Budget: crowdedEntries * crowdedCost, MaxValue: 32 << 10, Clock: func() time.Duration { return 1 },
-		ByLoader: func(version uint64) bool { return version%2 == 1 },
+		ByLoader: func(version uint64) bool { return version%2 == 1 }, BackupsFirst: func() bool { return true },
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +41,7 @@ func newCrowded(t *testing.T, loaded int) *crowded {
 	c := &crowded{Store: s, t: t, random: rand.New(rand.NewPCG(1, 1))}
 	c.add(setCache, crowdedEntries-loaded)
 	c.add(loadedCache, loaded)
-	c.limitHotCopies()
+	c.limitNearCopies()
 	return c
 }
 
@@ -76,7 +76,7 @@ func (c *crowded) readHot(keys int) {
 	for range 6 * keys {
 		c.read(c.random.IntN(keys))
 	}
-	c.limitHotCopies()
+	c.limitNearCopies()
 }
 
 // reload stores the first loaded values again, as far as they were displaced. So all entries still fit.
@@ -113,30 +113,6 @@ func TestHotCopiesLeaveASmallCacheMostOfItsRoom(t *testing.T) {
 	c.expect("loaded values", c.Usage(loadedCache).Entries, loaded*2/3, loaded*5/6)
 }
 
-func TestCopiesThatAreReadByChanceGetLittleRoom(t *testing.T) {
-	c := newCrowded(t, crowdedEntries)
-	for range 20 {
-		for range crowdedEntries {
-			c.read(c.random.IntN(3 * crowdedEntries))
-		}
-		c.add(loadedCache, crowdedEntries/20)
-		c.limitHotCopies()
-	}
-	c.expect("copies", c.copies(), 0, crowdedEntries/100)
-}
-
-func TestCopiesThatHaveCooledLoseTheirRoom(t *testing.T) {
-	const hot = crowdedEntries / 10
-	c := newCrowded(t, crowdedEntries)
-	for range 10 {
-		c.readHot(hot)
-		c.add(loadedCache, crowdedEntries/4)
-	}
-	c.expect("copies while they are read", c.copies(), hot*9/10, hot)
-	c.add(loadedCache, 4*crowdedEntries)
-	c.expect("copies afterwards", c.copies(), 0, 0)
-}
-
 // A tenth of the new entries are set, and nobody reads them. Without hot copies they would have a tenth of the store.
 func TestSkippedValuesDoNotPushOutTheLoadedOnes(t *testing.T) {
 	c := newCrowded(t, crowdedEntries)
@@ -163,7 +139,7 @@ func TestUnreadValuesMakeRoomInTheEnd(t *testing.T) {
 func TestCopiesReturnIfYieldingEvictsNothing(t *testing.T) {
 	const loaded, hot = crowdedEntries / 2, crowdedEntries / 10
 	c := newCrowded(t, loaded)
-	for tick := 0; c.hot.yieldTicks == 0; tick++ {
+	for tick := 0; c.near.yieldTicks == 0; tick++ {
 		if tick == 100 {
 			t.Fatal("the copies never yield")
 		}
@@ -172,34 +148,13 @@ func TestCopiesReturnIfYieldingEvictsNothing(t *testing.T) {
 	}
 	c.expect("copies while they yield", c.copies(), 0, 0)
 	for range stalledTicks + 2 {
-		c.limitHotCopies()
+		c.limitNearCopies()
 	}
 	for range 5 {
 		c.readHot(hot)
 	}
 	c.expect("copies afterwards", c.copies(), hot*9/10, hot)
 	c.expect("values that were set", c.Usage(setCache).Entries, loaded, loaded)
-}
-
-func TestEntriesOfASpareSlotDisplaceNothing(t *testing.T) {
-	const hot = crowdedEntries / 10
-	c := newCrowded(t, crowdedEntries)
-	for range 5 {
-		c.readHot(hot)
-	}
-	for slot := range Slots {
-		c.DropSlot(slot, NearOnly)
-	}
-	c.add(loadedCache, hot) // the copies keep their room until the next tick
-	c.DropSlot(0, OwnedOnly)
-	c.SetSpare(0, true)
-	before := c.Usage(loadedCache).Evictions
-	for key := range hot {
-		ref := c.ref(setCache, key)
-		ref.Hash *= Slots
-		_, _ = c.Put(ref, Entry{Version: 2, Value: make([]byte, 20*crowdedValue)}) // it may not fit
-	}
-	c.expect("evictions", int(c.Usage(loadedCache).Evictions-before), 0, 0)
 }
 
 func TestDisplacingInParallelKeepsWhatFits(t *testing.T) {

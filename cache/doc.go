@@ -37,7 +37,8 @@
 // entries are evicted last, because they cannot be fetched again. A near or staged copy never
 // evicts an owned entry, except for a staged copy within its cache's reserve. A cache with a reserve
 // loses no owned or staged entry while it takes less than that. A pinned entry is never evicted.
-// Hot near copies are the other exception: they may displace values that can be loaded again (displace.go).
+// Values that can be loaded again are the other exception. Their backups go before staged copies (backups.go),
+// and near copies and written entries may displace them (displace.go).
 //
 // Entries that were not read again since they came are evicted before the others. So a scan
 // over many keys evicts little else. A hit takes no lock and only marks its record; the
@@ -67,9 +68,9 @@
 //     for another store.
 //   - budget.go shares the budget between the shards, and locks them.
 //   - evict.go makes room, turns.go chooses the shard for that, and sweep.go frees ended entries.
-//   - displace.go gives hot near copies room in a full store.
+//   - displace.go takes room from loaded values.
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
-//   - spare.go lets slots use only the memory that is left.
+//   - backups.go says which backups give way first.
 //   - order.go decides which record is evicted next, with queues.go and ghosts.go.
 //   - decoded.go keeps a decoded value beside its bytes. full.go says how much room these get, and hot.go
 //     which values get it when it is scarce.

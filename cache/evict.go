@@ -37,7 +37,7 @@ func (s *shard) makeRoom(bytes int64, forKind Kind, keep *record) error {
 func (s *shard) freeUnprotected(bytes int64, forKind Kind, keep *record) error {
 	for _, kind := range kindsToEvict {
 		if kind == Staged && forKind != Near {
-			if err := s.evictSpares(bytes); err != nil {
+			if err := s.evictBackups(bytes, keep); err != nil {
 				return err
 			}
 		}
@@ -52,6 +52,17 @@ func (s *shard) freeUnprotected(bytes int64, forKind Kind, keep *record) error {
 		}
 	}
 	return s.dropForms(bytes, 0)
+}
+
+// evictBackups evicts what goes before staged copies and before the order of the owned entries.
+func (s *shard) evictBackups(bytes int64, keep *record) error {
+	if s.store.spareBytes.Load() == 0 && !s.store.awaitsReserves.Load() {
+		return s.evictLoadedBackups(bytes, keep)
+	}
+	if err := s.displaceAny(bytes, keep); err != nil {
+		return err
+	}
+	return s.evictSpares(bytes)
 }
 
 // mayEvict reports whether there may be records of a kind that can make room for another kind. Only an
@@ -126,7 +137,7 @@ func (s *shard) fits(kind Kind, bytes int64) error {
 	}
 	room := s.room() + forms + s.evictableCopies(Near) + s.evictableCopies(Staged)
 	if kind == Staged {
-		room += s.store.spares.bytes.Load()
+		room += s.store.spareBytes.Load()
 	}
 	if bytes <= room {
 		return nil

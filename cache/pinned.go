@@ -44,9 +44,6 @@ func (s *Store) Admits(ref Ref, valueBytes int) bool {
 		sh.expirePinned()
 		sh.unlock()
 	}
-	if !fits() {
-		s.emptySparesUntil(fits)
-	}
 	return fits()
 }
 

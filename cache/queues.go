@@ -8,9 +8,11 @@ const (
 	frequent              // read since they came
 	queueCount
 	// The queues after these have the records that reserves protect, see shard.nextUnprotected.
-	pinned    = queueCount + allReserves // never evicted
-	skipped   = pinned + 1               // would have been displaced, but may not: see displace.go
-	allQueues = skipped + 1
+	pinned        = queueCount + allReserves // never evicted
+	skipped       = pinned + 1               // would have been displaced, but may not: see displace.go
+	loadedBackups = skipped + 1              // see backups.go
+	spares        = loadedBackups + 1
+	allQueues     = spares + 1
 )
 
 // parked returns the queue of the reserve with that index.
@@ -87,7 +89,7 @@ func (s *queues) move(q queue, r *record) {
 }
 
 // replace puts a record in the place of another with its hash, and moves it to the end of the queue. A
-// parked or skipped record returns to the recent queue.
+// record outside the order returns to the recent queue.
 func (s *queues) replace(old, r *record) {
 	r.element.Store(old.element.Load()) // with the touched bit
 	r.queue = old.queue

@@ -86,7 +86,7 @@ func (s *shard) addReserve(res *reserve) {
 	s.reserves = append(s.reserves, res)
 	for kind := range s.kinds {
 		s.kinds[kind].each(func(r *record) {
-			if r.cache() == res.cache {
+			if r.cache() == res.cache && r.queue != spares {
 				res.used[kind].Add(r.cost())
 			}
 		})

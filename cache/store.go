@@ -60,6 +60,9 @@ type Config struct {
 	// ByLoader, if not nil, reports whether a version is that of a value which a loader has stored. See
 	// [Store.AllowDisplacing]. Its result for a version must not change, and it must not call the store.
 	ByLoader func(version uint64) bool
+	// BackupsFirst, if not nil, reports whether such values are now evicted first if they are backups: see
+	// [Store.SetBackup]. It must return soon, and must not call the store.
+	BackupsFirst func() bool
 }
 
 // Store is the memory of one node. Its methods are safe for concurrent use.
@@ -72,6 +75,7 @@ type Store struct {
 	clock         func() time.Duration
 	onChange      func(topic uint64)
 	byLoader      func(version uint64) bool
+	backupsFirst  func() bool
 	multiplier    uint64 // random and odd, see probe
 	maxTombstones int    // of each slot, kind and cache
 	allTombstones int    // of each slot and kind
@@ -97,9 +101,12 @@ type Store struct {
 	earliest       [laneCount]atomic.Uint64 // when the first shard is due, see turns.go
 	forgotTags     atomic.Int64             // when, see LastEnd
 	ticks          atomic.Uint32            // of the sweeper
+	loadedBytes    atomic.Int64             // of the owned values that a loader has stored
+	loadedBackups  atomic.Int64             // the records in that queue
+	spareBytes     atomic.Int64             // of the records in the queue spares
+	awaitsReserves atomic.Bool              // see AwaitReserves
 	several        several
-	spares         spares
-	hot            hotCopies
+	near           nearCopies
 
 	stop    context.CancelFunc
 	sweeper sync.WaitGroup
@@ -120,6 +127,12 @@ func New(cfg Config) (*Store, error) {
 		start := time.Now()
 		cfg.Clock = func() time.Duration { return time.Since(start) }
 	}
+	if cfg.ByLoader == nil {
+		cfg.ByLoader = func(uint64) bool { return false }
+	}
+	if cfg.BackupsFirst == nil {
+		cfg.BackupsFirst = func() bool { return false }
+	}
 	n := 1
 	for n < maxShards && cfg.Budget/int64(2*n) >= minShare {
 		n *= 2
@@ -127,7 +140,7 @@ func New(cfg Config) (*Store, error) {
 	s := &Store{
 		shards: make([]shard, n), mask: uint64(n - 1), shift: uint(bits.TrailingZeros(uint(n))),
 		budget: cfg.Budget, maxValue: cfg.MaxValue, clock: cfg.Clock, onChange: cfg.Changed, multiplier: rand.Uint64() | 1,
-		byLoader: cfg.ByLoader,
+		byLoader: cfg.ByLoader, backupsFirst: cfg.BackupsFirst,
 	}
 	tombstones := int(cfg.Budget / tombstoneShare / tombstoneBytes / Slots)
 	s.maxTombstones, s.allTombstones = max(minTombstones, tombstones), max(minTombstones, fullCaches*tombstones)
@@ -195,9 +208,6 @@ func (s *Store) Put(ref Ref, e Entry) (Result, error) {
 	}
 	if ref.Cache != AnyCache {
 		raise(&s.caches.of(ref.Cache).ahead, e.Generation)
-	}
-	if e.Kind == Near {
-		s.noteFetch(&ref, &e)
 	}
 	result, err := s.lock(ref.Hash).putAndUnlock(&ref, &e)
 	if errors.Is(err, errBusy) {

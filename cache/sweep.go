@@ -25,7 +25,7 @@ func (s *Store) sweep(ctx context.Context) {
 		}
 		s.noteRoom()
 		s.cool()
-		s.limitHotCopies()
+		s.limitNearCopies()
 		for i := 0; i < Slots/sweepTicks && ctx.Err() == nil; i++ {
 			s.sweepSlot(n)
 			n = (n + 1) % Slots

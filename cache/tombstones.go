@@ -140,10 +140,16 @@ func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error
 		}
 		if e.Kind == Staged { // no other call may take the room that fits has seen
 			s.lockOthers()
+			_ = s.displaceAny(tombstoneBytes, nil) // it has all shards
 		}
 	}
 	sl, d := s.slot(hash), newTombstone(hash, cacheNumber, e, s.now())
-	if err := s.fits(e.Kind, tombstoneBytes); err != nil && !s.deleted(e.Kind, hash, e.Version) {
+	rank := e.Kind
+	if s.reserveOf(cacheNumber) >= 0 && !sl.spare {
+		rank = Owned
+	}
+	if err := s.fits(rank, tombstoneBytes); err != nil && !s.deleted(e.Kind, hash, e.Version) {
+		sl.noteRefusal()
 		if e.RaisesFloor {
 			sl.forgetDeletions(cacheNumber, e.Version)
 		}
@@ -157,7 +163,7 @@ func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error
 		return Older, nil
 	}
 	s.addTombstone(sl, e.Kind, d)
-	_ = s.makeRoom(0, e.Kind, nil) // the tombstone stays in any case
+	_ = s.makeRoom(0, rank, nil) // the tombstone stays in any case
 	return Stored, nil
 }
 

@@ -7,12 +7,13 @@ package cache
 //
 // The times are read without a lock. A stale one makes a worse choice and no other harm.
 
-// lane names what shards take turns to give up: the records of a kind, or decoded forms.
+// lane names what shards take turns to give up: the records of a kind, decoded forms, or backups of loaded values.
 type lane uint8
 
 const (
-	formsLane lane = kindCount
-	laneCount      = kindCount + 1
+	formsLane   lane = kindCount
+	backupsLane      = formsLane + 1
+	laneCount        = kindCount + 2
 )
 
 // Times wrap around, so only their differences count.

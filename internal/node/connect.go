@@ -76,10 +76,14 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 	if cfg.Env.Wall != nil {
 		n.clock.Wall = cfg.Env.Wall
 	}
-	n.store, err = cache.New(cache.Config{Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake, ByLoader: protocol.ByLoader})
+	n.store, err = cache.New(cache.Config{
+		Budget: cfg.Memory, MaxValue: cfg.MaxValue, Clock: n.clock.Uptime, ForgotTags: n.forgotTags, Changed: n.topics.Wake,
+		ByLoader: protocol.ByLoader, BackupsFirst: func() bool { return n.members.View().Compat.CacheFloors() },
+	})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: Memory %d: %w", cfg.Memory, err)
 	}
+	n.store.AwaitReserves(true) // until watchMemory has seen the caches
 	n.caches = registry.New(n.id, n.clock, n.store)
 	n.ends = ends.NewTable(n.clock, n.store, n.caches.Name)
 	n.shared = &protocol.Shared{
@@ -87,7 +91,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases, Extensions: &n.leases.Extensions,
 		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / calls.WriteShare),
 		SyncBytes: syncBytes, Tombstone: tombstone, Resend: resend, Fenced: cfg.Fence > 0, Revoked: n.revoked.Add,
-		Admits: n.store.Admits, MarksLoads: true, Ends: n.ends,
+		Admits: n.store.Admits, MarksLoads: true, Ends: n.ends, Used: n.memory.CountUse,
 	}
 	if cfg.Client {
 		n.shared.Generations = ownersDecide{n.caches}
@@ -115,6 +119,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Serving: func(count int) { n.members.OnServing(count) },
 		Stopped: func(slot int) { n.topics.Wake(uint64(slot)) },
 		Spare:   n.store.SetSpare,
+		Backup:  n.store.SetBackup,
 	})
 	n.peers = peers.New(peers.Config{
 		ID: n.id, Name: cfg.Name, Client: cfg.Client, Label: peers.Label(cfg.Cluster), Credentials: credentials, Speaks: cfg.Env.Speaks,

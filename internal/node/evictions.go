@@ -44,13 +44,14 @@ func (n *Node) watchMemory(ctx context.Context) {
 	}
 }
 
-// allowDisplacing tells the store whose loaded values may make room for hot near copies. The version of a value is
+// allowDisplacing tells the store whose loaded values may go before their turn. The version of a value is
 // not enough, because that of an old release may look like a loader's by chance.
 func (n *Node) allowDisplacing() {
 	for _, ns := range n.caches.All() {
-		hasLoader := ns.Counts.Loads.Load() > 0 || ns.Counts.LoadsServed.Load() > 0
+		hasLoader := ns.Counts.HasLoader.Load() || ns.Counts.Loads.Load() > 0 || ns.Counts.LoadsServed.Load() > 0
 		n.store.AllowDisplacing(ns.Number, hasLoader && !n.caches.Protected(ns))
 	}
+	n.store.AwaitReserves(false)
 }
 
 // logEvictions logs the protected caches that have evicted since their last line. Other caches are meant to evict.

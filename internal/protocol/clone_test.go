@@ -95,7 +95,7 @@ func copyOf[T any](p *T) *T {
 // known lists the fields that cloneSlot, cloneClears and the encoder handle. If you add a
 // field, look at all three.
 var known = map[string]string{
-	"Slot":          "table owner backups num epoch backup active drained readable validates unmerged merging expectsExtra hasGaps take sync frozen term writes origin merged ancestors freed covered known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers oldLeasesEnd activated leases writing look replicasDue nonces asking unseenUpTo repeatedUpTo endedOffers keys parked",
+	"Slot":          "table owner backups num epoch backup active drained readable validates unmerged merging expectsExtra take sync frozen term writes origin merged ancestors freed covered known taken askers shared holders open stagers former incoming window deferredWrites pending granted whole evictions storedOffers gaps oldLeasesEnd activated leases writing look replicasDue nonces asking unseenUpTo repeatedUpTo endedOffers keys parked",
 	"key":           "ref leases write queue loads",
 	"lease":         "holder until",
 	"nearLease":     "lease extendedUntil revokeNonce cancelAt",

@@ -223,9 +223,6 @@ func (s *Slot) put(ref cache.Ref, e cache.Entry) bool {
 		return true
 	}
 	s.whole = s.whole && err == nil
-	if err != nil {
-		s.noteNoRoom()
-	}
 	if old, ok := mem.Peek(ref, cache.Owned); !ok || old.Version < e.Version {
 		mem.Drop(ref, cache.OwnedOnly)
 		s.raiseFloor(ref.Cache, e.Version)

@@ -18,20 +18,17 @@ func (s *Slot) IsExtra() bool {
 	return at != 0 && at == len(s.backups) && s.backups[at-1] == s.shared.Self && !s.hasOldCopy()
 }
 
-// noteNoRoom is called when an entry has not fit.
-func (s *Slot) noteNoRoom() { s.hasGaps = s.hasGaps || s.IsExtra() }
+// IsBackup reports whether the slot's entries here are a copy of what its present owner has.
+func (s *Slot) IsBackup() bool { return s.backup && !s.hasOldCopy() }
 
-// dropGaps is called before a table is switched. When the owner is gone, an extra backup that has lost entries
+// hasGaps reports whether the copy has lost written entries while it was an extra backup.
+func (s *Slot) hasGaps() bool { return s.shared.Memory.Gaps(s.num) != s.gaps }
+
+// dropGaps is called before a table is switched. When the owner is gone, an extra backup that has lost written entries
 // must not count as a whole copy of the slot. Each lost entry would be a plain miss.
 // Its floor would also drop the entries of holders that come back.
 func (s *Slot) dropGaps(next *Table, out *Out) {
-	if !s.term.held() {
-		return
-	}
-	if s.IsExtra() && s.shared.Memory.Evictions(s.num) != s.evictions {
-		s.hasGaps = true
-	}
-	if !s.hasGaps || slices.Contains(next.Members, s.term.Raiser) {
+	if !s.term.held() || slices.Contains(next.Members, s.term.Raiser) || !s.hasGaps() {
 		return
 	}
 	dropped := Copy{s.shared.Self, s.term, s.writes}

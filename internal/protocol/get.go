@@ -45,6 +45,9 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 			s.refresh(g, now, out)
 			return
 		}
+		if s.shared.Used != nil {
+			s.shared.Used(g.Ref)
+		}
 		a := s.found(g.Call, g.Ref, e, now)
 		s.lendFound(g, &a, now, out)
 		out.answer(a)

@@ -20,6 +20,7 @@ type Memory interface {
 	ResetFloor(slot int) uint64
 	Forgotten(slot int) uint64
 	Evictions(slot int) uint64
+	Gaps(slot int) uint64
 	Deletions(ref cache.Ref, tags []uint64, lost uint64) cache.Deletions
 	InvalidatedIn(cacheNumber uint32, tags []uint64, version uint64) bool
 	ForgottenDeletions(slot int) []cache.Watermark
@@ -99,6 +100,8 @@ type Shared struct {
 	Serving func(slot int, active bool)
 	// Withholding is called before a backup stores a write that it holds back. Optional.
 	Withholding func(slot int)
+	// Used is told when a Get has found a value, which Memory.Peek does not count as a use. Optional.
+	Used func(ref cache.Ref)
 	// Revoked is told how long a write has waited until no near copy was left. Optional.
 	Revoked func(took time.Duration)
 	// Emptied is told when this node takes over a slot of which no member has a copy any more. Optional.

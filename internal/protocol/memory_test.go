@@ -251,6 +251,7 @@ func (m *memory) crowdOut() {
 
 func (m *memory) Forgotten(int) uint64              { return max(m.forgotten, m.floor, m.otherFloor) }
 func (m *memory) DropSlot(_ int, kinds cache.Kinds) { m.remove(kinds) }
+func (m *memory) Gaps(int) uint64                   { return 0 }
 func (m *memory) Evictions(int) uint64              { return m.evictions }
 func (m *memory) RaiseFloor(_ int, version uint64)  { m.floor = max(m.floor, version) }
 

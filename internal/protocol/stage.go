@@ -80,9 +80,7 @@ func (s *Slot) DropStaged() {
 
 func (s *Slot) putStaged(items []Item, now time.Duration) {
 	for i := range items {
-		if _, err := s.shared.Memory.Put(items[i].Ref, items[i].entry(cache.Staged, now)); err != nil {
-			s.noteNoRoom() // it is fetched later, or dropped
-		}
+		_, _ = s.shared.Memory.Put(items[i].Ref, items[i].entry(cache.Staged, now)) // what does not fit is fetched later, or dropped
 	}
 }
 

@@ -139,6 +139,7 @@ func (s *Slot) adopt(out *Out) {
 	s.validates = s.allValidate()
 	s.endPending()
 	s.endedOffers = 0
+	gaps := s.shared.Memory.Gaps(s.num) // first, so that a later gap counts
 	s.noteWhole(m.Have)
 	s.unmerged = false
 	s.unseenUpTo = s.shared.Clock.Now()
@@ -146,7 +147,9 @@ func (s *Slot) adopt(out *Out) {
 	s.ancestors = m.Ancestors
 	s.covered = nil
 	s.addFreed(m.Freed)
-	s.hasGaps = s.hasGaps && !s.whole && s.IsExtra()
+	if s.whole || !s.IsExtra() {
+		s.gaps = gaps
+	}
 	out.send(m.Term.Raiser, Message{Kind: Synced, Slot: s.num, Nonce: m.Nonce, Term: m.Term})
 }
 

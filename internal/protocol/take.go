@@ -86,7 +86,7 @@ func (s *Slot) drop() {
 		s.covered = nil
 	}
 	s.whole = false
-	s.hasGaps = false
+	s.gaps = s.shared.Memory.Gaps(s.num)
 	s.unmerged = false
 	s.endPending()
 }
@@ -162,7 +162,7 @@ func (s *Slot) activate(now time.Duration) {
 	s.repeatedUpTo = s.shared.Clock.Now()
 	s.oldLeasesEnd = now + s.table.MaxNear
 	s.active = true
-	s.hasGaps = false
+	s.gaps = s.shared.Memory.Gaps(s.num)
 	s.Thaw()
 	s.readable = false
 	s.endPending()

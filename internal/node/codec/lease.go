@@ -14,7 +14,7 @@ const MaxRead = 1 << 13
 type Lease struct {
 	Sent   uint64   // the time at the node that asks
 	Digest uint64   // of its table
-	Read   []uint64 // hashes of the receiver's keys that the node has read in its own copies
+	Read   []uint64 // hashes of the receiver's entries that were read at the node that asks
 
 	// Protocol 5.4:
 	For      time.Duration // of an answer: how long the lease lasts
@@ -24,6 +24,9 @@ type Lease struct {
 	// Protocol 5.5, of an answer:
 	Extends bool   // it is also an extension of near copies
 	Epoch   uint64 // of that extension
+
+	// Protocol 5.7, of a request:
+	Filling bool // the node may soon evict, so backups must hear of reads too
 }
 
 func (l *Lease) fields(c *coder) {
@@ -35,7 +38,7 @@ func (l *Lease) fields(c *coder) {
 		return
 	}
 	c.duration(&l.For)
-	c.flags(&l.Near, &l.NearOnly, &l.Extends)
+	c.flags(&l.Near, &l.NearOnly, &l.Extends, &l.Filling)
 	if l.Extends {
 		number(c, &l.Epoch)
 	}

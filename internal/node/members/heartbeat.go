@@ -50,7 +50,7 @@ func (dt *detector) heartbeat(ctx context.Context) {
 
 // sendHeartbeats asks each member for a lease. Without the fence, a ping travels in the same packet.
 func (dt *detector) sendHeartbeats() {
-	read := dt.m.BackupLeases.read.byOwner(dt.m.View())
+	read := dt.m.BackupLeases.read.byHolder(dt.m.View())
 	dt.m.mu.Lock() // first, so that no connection is held during a wait for it
 	defer dt.m.mu.Unlock()
 	for _, p := range dt.m.Peers.All() {

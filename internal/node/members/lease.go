@@ -3,13 +3,10 @@ package members
 import (
 	"context"
 	"slices"
-	"sync/atomic"
 	"time"
 
-	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/compat"
-	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
@@ -24,9 +21,6 @@ import (
 
 // firstAskAgain is how soon a member is asked again under a new table. It gives no lease while it takes or syncs slots.
 const firstAskAgain = 5 * time.Millisecond
-
-// touchedAtOnce is how many reported entries are prefetched together.
-const touchedAtOnce = 32
 
 // BackupLeases asks for this node's backup lease, and gives the other members theirs.
 type BackupLeases struct {
@@ -94,6 +88,7 @@ func (bl *BackupLeases) ask(age time.Duration, read map[protocol.Member][]uint64
 	v, now := bl.m.View(), bl.m.Clock.Uptime()
 	for _, id := range bl.m.Leases.Lacking(now - age) {
 		ask := codec.Lease{Sent: uint64(now), Digest: v.Table.Digest, Read: read[id], Near: bl.m.Leases.Near.Needs(id)}
+		ask.Filling = bl.m.Store.Used() > fillingFrom
 		if p := bl.m.Peers.Get(id); p != nil && p.Connected() && (ask.Near || v.BackupsRead()) {
 			p.Queue(func(b []byte) []byte { return codec.AppendEntry(b, codec.EntryAskLease, ask) })
 		}
@@ -109,6 +104,9 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 		return
 	}
 	bl.touch(ask.Read)
+	if ask.Filling {
+		bl.read.forBackups.Store(reportsForBackups)
+	}
 	p := bl.m.Peers.Get(from)
 	if p == nil {
 		return
@@ -123,16 +121,6 @@ func (bl *BackupLeases) OnAskLease(from protocol.Member, b []byte) {
 		p.QueueAfterClears(answer)
 	} else {
 		p.Queue(answer) // so it does not overtake those that still wait for the clears
-	}
-}
-
-// touch counts the reads that a member reports. Nothing here has used those entries, so each look-up would wait for memory.
-func (bl *BackupLeases) touch(read []uint64) {
-	for hashes := range slices.Chunk(read, touchedAtOnce) {
-		bl.m.Store.Prefetch(cache.Owned, hashes, false)
-		for _, hash := range hashes {
-			bl.m.Store.Touch(hash)
-		}
 	}
 }
 
@@ -215,48 +203,6 @@ func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
 	if t.Anew || !v.Compat.BackupsRead(1) {
 		bl.m.Leases.End()
 	}
-}
-
-// copyReads has some of the keys that were read in backup copies or near copies since the last request for a lease. That
-// tells their owners, so that they do not evict these entries as idle. Keys compete for the places. The more
-// often a key is read, the more likely it is reported.
-type copyReads struct {
-	hashes atomic.Pointer[[codec.MaxRead]atomic.Uint64] // nil before the first read
-	any    atomic.Bool
-	salt   atomic.Uint64 // changes with each report, so that no key always loses its place to the same hotter one
-}
-
-// NoteCopyRead notes a hit in a backup copy or a near copy. It takes no lock.
-func (bl *BackupLeases) NoteCopyRead(hash uint64) {
-	r := &bl.read
-	list := r.hashes.Load()
-	if list == nil {
-		r.hashes.CompareAndSwap(nil, new([codec.MaxRead]atomic.Uint64))
-		list = r.hashes.Load()
-	}
-	if place := &list[ring.Mix(hash+r.salt.Load())%codec.MaxRead]; place.Load() == 0 { // others read this memory, so write it seldom
-		place.Store(hash)
-		if !r.any.Load() {
-			r.any.Store(true)
-		}
-	}
-}
-
-// byOwner returns the hashes, and forgets them.
-func (r *copyReads) byOwner(v *View) map[protocol.Member][]uint64 {
-	if !r.any.Swap(false) || v.Owner(0) == nil {
-		return nil
-	}
-	r.salt.Add(1)
-	lists, hashes := make(map[protocol.Member][]uint64), r.hashes.Load()
-	for i := range hashes {
-		if hash := hashes[i].Load(); hash != 0 {
-			hashes[i].Store(0)
-			owner := v.Owner(ring.SlotOf(hash)).ID
-			lists[owner] = append(lists[owner], hash)
-		}
-	}
-	return lists
 }
 
 // mayExtend reports whether this node could now lend a member each of its near copies anew. Members.mu is held.

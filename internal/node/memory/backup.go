@@ -61,6 +61,10 @@ func (r *Reader) ReadCopy(ref cache.Ref, await func(now time.Duration) protocol.
 	if r.nearAnEnd(&a, num, now) || now >= leaseEnd || !r.Authority.MayAnswerAt(now) {
 		return protocol.Answer{Status: protocol.NotMine}
 	}
+	if a.Status == protocol.Found {
+		r.Store.Touch(ref.Hash)
+		r.Members.BackupLeases.NoteCopyRead(ref.Hash)
+	}
 	return a
 }
 

@@ -53,6 +53,7 @@ func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 		if !r.Store.Get(cache.Owned, hash, ns.Number, key, hit) || !r.Slots.Unchanged(slot, access) {
 			return 0
 		}
+		r.Members.BackupLeases.NoteOwnRead(hash)
 	case access&slots.Backing != 0 && r.backupHas(ns, hash, key, access, hit):
 		place = AsBackup
 	case r.NearTTL > 0 && r.Store.Get(cache.Near, hash, ns.Number, key, hit):
@@ -72,6 +73,13 @@ func (r *Reader) Find(ns *registry.Namespace, hash uint64, key string, hit *cach
 		return 0
 	}
 	return place
+}
+
+// CountUse counts a read that a slot has answered as a use of the entry, here and at its backups.
+func (r *Reader) CountUse(ref cache.Ref) {
+	var hit cache.Hit
+	r.Store.Get(cache.Owned, ref.Hash, ref.Cache, ref.Key, &hit) // unlike Touch, it takes no lock
+	r.Members.BackupLeases.NoteOwnRead(ref.Hash)
 }
 
 // PrefetchKeys is the most hashes that Prefetch takes without an allocation.

@@ -30,6 +30,7 @@ type counters struct {
 
 	WritesServed, LoadsServed atomic.Uint64 // for other nodes, as the owner
 	mix                       callMix
+	HasLoader                 atomic.Bool // the application here has opened it with one
 	keepsDeleted              atomic.Bool // see Namespace.NoteKeepDeleted
 }
 

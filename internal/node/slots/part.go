@@ -27,6 +27,7 @@ type part struct {
 	old   atomic.Uint64            // slots whose copy is unmerged
 	safe  atomic.Uint64            // slots that are served here, and complete at all backups
 	extra atomic.Uint64            // slots whose entries are those of an extra backup
+	backs atomic.Uint64            // slots whose entries are those of any backup
 	slots [partSlots]protocol.Slot // last, because every event reads the fields above
 }
 
@@ -91,6 +92,9 @@ func (s *Slots) update(p *part, num int) {
 	set(&p.old, bit, slot.Unmerged())
 	if extra := slot.IsExtra(); set(&p.extra, bit, extra) {
 		s.cfg.Spare(num, extra)
+	}
+	if backs := slot.IsBackup(); set(&p.backs, bit, backs) {
+		s.cfg.Backup(num, backs)
 	}
 	switch changed := set(&p.safe, bit, slot.Safe()); {
 	case changed && slot.Safe():

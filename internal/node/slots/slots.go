@@ -54,6 +54,8 @@ type Config struct {
 	Stopped func(slot int)
 	// Spare is told when protocol.Slot.IsExtra changes. It may call the store.
 	Spare func(slot int, spare bool)
+	// Backup is the same for protocol.Slot.IsBackup.
+	Backup func(slot int, backup bool)
 }
 
 // Outcome is what an event asks the node to do.

@@ -91,6 +91,7 @@ func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 	}
 	if o.Load != nil || o.LoadMany != nil {
 		c.loader = c.newLoader(o.Load, o.LoadMany)
+		c.known().Counts.HasLoader.Store(true)
 	}
 	c.loads.Store(c.loader != nil || o.Fresh > 0 || c.marks != nil)
 	return c, nil

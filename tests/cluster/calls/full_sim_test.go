@@ -116,24 +116,6 @@ func TestSimFullCacheKeepsHotKeysLocal(t *testing.T) {
 	}
 }
 
-func TestSimColdCopiesDisplaceNothing(t *testing.T) {
-	slow.Test(t)
-	harness.Simulate(t, 1, sim.LAN(), coldCopiesDisplaceNothing)
-}
-
-// The items just fit, and the nodes read them all, one after the other.
-func coldCopiesDisplaceNothing(s *harness.Simulation) {
-	c := newCatalogue(s, 3, 0)
-	items := c.room() * 9 / 10
-	c.fill(items)
-	c.read(3*len(c.nodes)*items, func(i int) int { return i / len(c.nodes) % items })
-	for _, items := range c.items {
-		if evicted := items.Stats().Evictions; evicted > 0 {
-			s.Errorf("a node has evicted %d items", evicted)
-		}
-	}
-}
-
 func TestSimHotCopiesDisplaceOnlyLoadedValues(t *testing.T) {
 	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), hotCopiesDisplaceOnlyLoadedValues)

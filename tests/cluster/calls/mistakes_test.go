@@ -49,7 +49,6 @@ func TestSimNeedsRulesOfHotCopies(t *testing.T) {
 	for mistake, run := range map[string]func(*harness.Simulation){
 		"displaces-set-values": hotCopiesDisplaceOnlyLoadedValues,
 		"displaces-protected":  hotCopiesDisplaceOnlyLoadedValues,
-		"cold-copies-displace": coldCopiesDisplaceNothing,
 	} {
 		mistakes.Make("near/" + mistake)
 		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {

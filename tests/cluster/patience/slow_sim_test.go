@@ -75,6 +75,10 @@ func anyNodesAreSlow(t *testing.T, full bool) {
 		}
 		t.Log(sh)
 		simulate(t, seed, sh, func(tr *trial) {
+			if full { // in nearly every slot
+				tr.Fill(2000)
+				defer tr.NoneLost(2000)
+			}
 			for round := range 2 {
 				deploy, fewest := randomDeploy(tr, r, sh.nodes*(1+round))
 				mayCut := fewest > 2 || sh.fence > 0 // equal halves would both serve

@@ -13,17 +13,17 @@ import (
 // have a reserve, so the test must pass as it does with free memory.
 
 const (
-	fullMemory = 2 << 20
-	pageBytes  = 6000
+	fullMemory = 1 << 20
+	pageBytes  = 8000
 	// pagesOfANode fill its memory.
 	pagesOfANode = fullMemory / pageBytes
 	pageEvery    = 25 * time.Millisecond
 )
 
-// Reserve returns the Options.Reserve for a cache whose entries must stay. It holds 3,000 short ones.
+// Reserve returns the Options.Reserve for a cache whose entries must stay. It holds 2,000 short ones.
 func (s *Simulation) Reserve() float64 {
 	if s.Full {
-		return 0.25
+		return 0.375
 	}
 	return 0
 }

@@ -1,0 +1,159 @@
+package cache
+
+import "cmp"
+
+// The entries of a backup are owned too. But two sorts of them wait outside the order of eviction:
+//
+//   - The backup of a loaded value saves a query only after a crash. It is evicted before all other owned entries.
+//   - The written entries of a spare slot outlast all loaded values, and give way to all other written entries. They
+//     count in no reserve.
+
+// SetBackup says whether a slot is the backup of another store's. See Config.BackupsFirst.
+func (s *Store) SetBackup(slot int, backup bool) {
+	sh, sl := s.lockSlot(slot)
+	defer sh.unlock()
+	sl.backup = backup
+	if s.loadedBytes.Load() > 0 {
+		sh.each(slot, Owned, sh.classify)
+	}
+}
+
+// SetSpare says whether a slot is spare, because other stores have enough copies of it. Its values may displace
+// loaded ones, but no other owned entry is evicted for them, so Put may return ErrFull. When other slots need room and
+// no loaded value is left, it loses its values, pinned ones too. That raises its floors, and counts in Evictions and
+// Gaps, but not in the store's figures.
+func (s *Store) SetSpare(slot int, spare bool) {
+	sh, sl := s.lockSlot(slot)
+	defer sh.unlock()
+	sl.spare = spare
+	sh.each(slot, Owned, sh.classify)
+	sh.each(slot, Staged, sh.classify)
+}
+
+// Gaps returns how many entries a slot has lost or refused because it was spare. Values that can be loaded again do not count.
+func (s *Store) Gaps(slot int) uint64 {
+	sh, sl := s.lockSlot(slot)
+	defer sh.mu.Unlock()
+	return sl.gaps
+}
+
+// noteRefusal is called when there is no room for a written entry or a deletion.
+func (sl *slot) noteRefusal() {
+	if sl.spare {
+		sl.gaps++
+	}
+}
+
+// classify moves a record into or out of the queues spares and loadedBackups, as its slot's role demands.
+func (s *shard) classify(r *record) {
+	sl := s.slot(r.hash)
+	switch {
+	case sl.spare && r.kind() != Near && !s.isReloadable(r):
+		s.requeue(r, spares)
+	case (sl.spare || sl.backup) && s.store.isLoaded(r) && !r.pinned():
+		s.requeue(r, loadedBackups)
+	case r.queue == spares && r.pinned():
+		s.requeue(r, pinned)
+	case r.queue == spares || r.queue == loadedBackups:
+		s.requeue(r, recent)
+	}
+}
+
+func (s *shard) requeue(r *record, to queue) {
+	s.countInQueue(r, -1)
+	s.kinds[r.kind()].move(to, r)
+	s.countInQueue(r, 1)
+}
+
+// countInQueue is the part of count that depends on the record's queue.
+func (s *shard) countInQueue(r *record, n int) {
+	cost := int64(n) * r.cost()
+	switch r.queue {
+	case spares:
+		s.store.spareBytes.Add(cost)
+		return
+	case loadedBackups:
+		s.store.loadedBackups.Add(int64(n))
+		s.loadedBackups += n
+		s.laneChanged(backupsLane, n, s.loadedBackups)
+	}
+	if i := s.reserveOf(r.cache()); i >= 0 {
+		s.reserves[i].used[r.kind()].Add(cost)
+	}
+	if r.pinned() {
+		s.countPinned(r, n)
+	}
+}
+
+// evictLoadedBackups evicts backups of loaded values until there is room for more bytes. It may return errBusy.
+// A cache may get its loader or its reserve after its records, so only now is it decided whether one goes first.
+func (s *shard) evictLoadedBackups(bytes int64, keep *record) error {
+	var spent shardSet // have none
+	from := s
+	chances := maxSecondChances
+	for s.store.loadedBackups.Load() > 0 && !s.takeRoom(bytes) {
+		from = s.store.nextInTurn(backupsLane, from, &spent)
+		if from == nil {
+			return nil
+		}
+		if !s.lockOther(from) {
+			return errBusy
+		}
+		r := from.kinds[Owned].firstExcept(keep, loadedBackups)
+		if r == nil {
+			spent.add(from.number)
+			continue
+		}
+		from.tookTurn(backupsLane, from.loadedBackups)
+		isSpare := from.slot(r.hash).spare
+		switch {
+		case isSpare && !from.isReloadable(r):
+			from.requeue(r, spares)
+		case !isSpare && (!from.isReloadable(r) || !s.store.backupsFirst()):
+			from.requeue(r, recent)
+		case chances > 0 && r.touched():
+			chances--
+			r.untouch()
+			from.kinds[Owned].refresh(r)
+		default:
+			s.evictLoaded(from, r)
+		}
+	}
+	return nil
+}
+
+// evictSpares empties spare slots until there is room for more bytes. A copy with gaps is worth little, so
+// it empties one slot after another. It may return errBusy.
+func (s *shard) evictSpares(bytes int64) error {
+	if s.store.spareBytes.Load() == 0 {
+		return nil
+	}
+	if err := s.dropForms(bytes, s.formsKeptFrom(Owned)); err != nil {
+		return err
+	}
+	for i := 0; i < len(s.store.shards) && !s.takeRoom(bytes); {
+		from := &s.store.shards[uint64(s.number+i)&s.store.mask]
+		if !s.lockOther(from) {
+			return errBusy
+		}
+		r := cmp.Or(from.kinds[Staged].first(spares), from.kinds[Owned].first(spares))
+		if r == nil {
+			i++
+			continue
+		}
+		from.emptySpare(int(r.hash%Slots), r.kind())
+		s.takeSpare(from)
+	}
+	return nil
+}
+
+// emptySpare evicts the records of one kind from a slot. Its tombstones stay.
+func (s *shard) emptySpare(slot int, kind Kind) {
+	sl := s.slot(uint64(slot))
+	s.each(slot, kind, func(r *record) {
+		sl.gaps++
+		sl.evictions++
+		s.forget(sl, kind, r.mark(), true)
+		s.remove(r)
+	})
+}
