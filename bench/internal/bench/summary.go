@@ -30,6 +30,7 @@ var summaries = []summary{
 		{"CPU µs a call", cpuFigure}, {"stale reads in a million", "stale_per_million_reads"}, {"failed calls", "calls_failed"}, {"resident MB", "rss_mb"},
 	}),
 	listing("catalogue-full", caseOf, []shown{{"% of hits from another node", "remote_hits_percent"}, {"loads in 1,000 reads", "loads_per_thousand_reads"}}),
+	{"replay", []string{"replay"}, replaySummary},
 	listing("delay", label, []shown{
 		{"read, p50 µs", "read_p50_us"}, {"p99", "read_p99_us"}, {"write, p50 µs", "write_p50_us"}, {"p99", "write_p99_us"},
 	}),
