@@ -9,8 +9,8 @@ package cache
 // share itself may be all that keeps the store evicting. A store that is still too small is soon full again.
 
 const (
-	// decodedShare is the part of the budget, 1/8, that decoded forms keep in a full store.
-	decodedShare = 8
+	// decodedShare is the part of the budget, 1/32, that decoded forms keep in a full store.
+	decodedShare = 32
 	// roomyShare is the part of the budget, 1/16, that entries must leave for a store to be full no longer.
 	roomyShare = 16
 	// fullTicks is for how many ticks of the sweeper a store counts as full, at most.

@@ -281,7 +281,7 @@ const keptInSplit = 0.95
 
 // checkNoneIsLost checks P2.
 func (s *faultSim) checkNoneIsLost(living []*nodeRun) {
-	if s.plan.evicts() {
+	if s.plan.evicts() && !s.Full { // with Full, these entries have a reserve
 		return
 	}
 	if len(living) < s.plan.fence { // every read is a miss
@@ -308,7 +308,7 @@ func (s *faultSim) checkNoneIsLost(living []*nodeRun) {
 		if len(fromSplit) >= 40 && float64(len(lost)) > (1-keptInSplit)*float64(len(fromSplit)) {
 			s.broken("P3", "%s has lost %d of %d entries that only a split can have lost", a.Name(), len(lost), len(fromSplit))
 		}
-		if a == living[0] {
+		if a == living[0] && !s.Full {
 			s.checkCounters(a, limit)
 			harness.FaultTotals.Add("entries from before a split", len(fromSplit))
 			harness.FaultTotals.Add("of these lost", len(lost))

@@ -43,6 +43,10 @@ func (s *faultSim) drawExtras() {
 	p.stories, p.guests = true, r.IntN(3)
 	p.failover = harness.FailoverOf(s.Seed)
 	switch s.Seed % 5 {
+	case 0:
+		if p.lasts <= time.Minute { // loading the pages takes long
+			s.Full, p.memory, p.padded = true, harness.FullMemory, false
+		}
 	case 2:
 		if p.memory > smallMemory { // with right clocks, so that logouts are checked
 			p.memory, p.padded, p.skewed = fullMemory, false, false

@@ -122,7 +122,7 @@ func (s *faultSim) launch(p *replica) *nodeRun {
 		if s.plan.zones > 0 {
 			c.Zone = fmt.Sprint(int(p.name[len(p.name)-1]) % s.plan.zones)
 		}
-		if c.Memory < 64<<20 {
+		if c.Memory < 64<<20 && !s.Full {
 			c.MaxValue = smallValue
 		}
 		if s.plan.secret {

@@ -97,7 +97,7 @@ func TestSimFullCacheKeepsHotKeysLocal(t *testing.T) {
 	run := func(nearTTL time.Duration) (remotePercent float64, loads int) {
 		harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 			c := newCatalogue(s, 6, nearTTL)
-			items := c.room() * 5 / 4
+			items := c.room() * 5 / 2 // more than fits without backups
 			c.fill(items)
 			remotePercent, loads = c.measure(reads, c.skewed(items))
 			for _, n := range c.nodes {
@@ -112,7 +112,7 @@ func TestSimFullCacheKeepsHotKeysLocal(t *testing.T) {
 	remoteWithout, loadsWithout := run(-1)
 	t.Logf("%.1f %% of the hits are remote, with %d loads; without near copies %.1f %%, with %d", remote, loads, remoteWithout, loadsWithout)
 	if remote > 4 || remoteWithout < 60 || loads > 2*loadsWithout {
-		t.Error("want at most 4 % instead of two thirds, for at most twice the loads")
+		t.Error("want at most 4 % instead of five sixths, for at most twice the loads")
 	}
 }
 

@@ -13,9 +13,10 @@ import (
 )
 
 // Six nodes have room for 3,000 sessions. Each request of a bot makes a new one, and each of a user reads theirs on any node.
+// After every twenty reads, the oldest user goes and a new one logs in.
 func TestSimActiveSessionsOutlastBots(t *testing.T) {
 	slow.Test(t)
-	const users, reads, sessionBytes = 500, 10_000, 400
+	const users, reads, sessionBytes = 600, 10_000, 400
 	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
 		s.Change = func(c *cluster.Config) { c.Memory, c.MaxValue = 1000*(sessionBytes+160), 32<<10 }
 		nodes, random := s.Cluster(6), rand.New(rand.NewPCG(1, 1))
@@ -28,10 +29,14 @@ func TestSimActiveSessionsOutlastBots(t *testing.T) {
 			_, err := s.Pick(random).Keep.Get(s.T.Context(), harness.Kept(user))
 			return err == nil
 		}
-		misses := 0
+		misses, oldest := 0, 0
 		for i := -reads; i < reads; i++ { // the first half fills the nodes
 			logIn(fmt.Sprint("bot", i))
-			if user := random.IntN(users); !isLoggedIn(user) {
+			if i%20 == 0 {
+				logIn(harness.Kept(oldest + users))
+				oldest++
+			}
+			if user := oldest + random.IntN(users); !isLoggedIn(user) {
 				logIn(harness.Kept(user))
 				if i >= 0 {
 					misses++
@@ -40,7 +45,7 @@ func TestSimActiveSessionsOutlastBots(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		var active []int
-		for user := range users {
+		for user := oldest; user < oldest+users; user++ {
 			if isLoggedIn(user) {
 				active = append(active, user)
 			}

@@ -31,10 +31,11 @@ func pauseFor(length time.Duration, nodes ...*harness.SimNode) {
 
 func TestSimFullNodesPause(t *testing.T) {
 	onFullNodes(t, func(s *harness.Simulation) {
+		random := rand.New(rand.NewPCG(s.Seed, 72))
 		nodes := s.Cluster(5)
 		s.Fill(releaseEntries)
 		s.TurnOver()
-		pauseFor(6*time.Second, nodes[:2]...)
+		pauseFor(harness.Between(random, 6*time.Second, 12*time.Second), nodes[random.IntN(4):][:2]...)
 		s.Agreed()
 		s.NoneLost(releaseEntries)
 	})

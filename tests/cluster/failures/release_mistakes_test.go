@@ -19,3 +19,8 @@ func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
 	found.By(t, "release/one-digest", TestSimClientsSeeExtraBackups)
 	found.By(t, "release/evicts-for-extras", TestSimNothingIsEvictedForExtraBackups)
 }
+
+func TestSimNeedsRulesOfFullNodes(t *testing.T) {
+	found.By(t, "protocol/one-floor-for-all", TestSimFullNodesPause)
+	found.By(t, "full/extras-go-before-pages", TestSimNewReplicasOfFullNodesCrash)
+}

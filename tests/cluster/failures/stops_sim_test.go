@@ -24,6 +24,7 @@ func TestSimStops(t *testing.T) {
 		harness.Simulate(t, seed, sim.LAN(), func(s *harness.Simulation) {
 			x := &stops{Simulation: s, r: rand.New(rand.NewPCG(seed, 99))}
 			x.backups = cmp.Or(*harness.BackupCount, []int{1, 2, 4}[seed%3])
+			s.Full = seed%5 == 0
 			x.run()
 		})
 	})

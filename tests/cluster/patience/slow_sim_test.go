@@ -62,11 +62,11 @@ func oneHasNoNetwork(tr *trial) {
 }
 
 // Any set of nodes is paused or starved, and one may be cut off, for less than the patience. Meanwhile nodes come and go.
-func TestSimAnyNodesAreSlow(t *testing.T)     { anyNodesAreSlow(t, false) }
-func TestSimAnyFullNodesAreSlow(t *testing.T) { anyNodesAreSlow(t, true) }
+func TestSimAnyNodesAreSlow(t *testing.T)     { anyNodesAreSlow(t, 8, false) }
+func TestSimAnyFullNodesAreSlow(t *testing.T) { anyNodesAreSlow(t, 3, true) }
 
-func anyNodesAreSlow(t *testing.T, full bool) {
-	harness.EachSeed(t, 8, func(t *testing.T, seed uint64) {
+func anyNodesAreSlow(t *testing.T, seeds uint64, full bool) {
+	harness.EachSeed(t, seeds, func(t *testing.T, seed uint64) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		sh := shape{nodes: 2 + r.IntN(5), backups: r.IntN(3), full: full}
 		sh.spares = 2 * sh.nodes

@@ -38,6 +38,7 @@ func TestSimFileCarriesTheReserves(t *testing.T) {
 	simulate(t, 3, func(s *site, all ...*machine) {
 		s.Full = true
 		s.filled(all...)
+		sessions := harness.FillCache(s.T, all[0].run.Load().plain, 2000)
 		pages := harness.OpenBytes(s.T, all[0].node(), "pages")
 		for i := range 3000 {
 			s.must(pages.Set(ctx, key(i), make([]byte, 4000)))
@@ -45,6 +46,6 @@ func TestSimFileCarriesTheReserves(t *testing.T) {
 		s.stop(all...)
 		s.start(all...)
 		s.agreed(all...)
-		s.has(keys, all...)
+		harness.CheckAll(s.T, all[0].run.Load().plain, sessions)
 	})
 }

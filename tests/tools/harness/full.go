@@ -13,10 +13,10 @@ import (
 // have a reserve, so the test must pass as it does with free memory.
 
 const (
-	fullMemory = 1 << 20
+	FullMemory = 1 << 20
 	pageBytes  = 8000
 	// pagesOfANode fill its memory.
-	pagesOfANode = fullMemory / pageBytes
+	pagesOfANode = FullMemory / pageBytes
 	pageEvery    = 25 * time.Millisecond
 )
 

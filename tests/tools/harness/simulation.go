@@ -176,7 +176,7 @@ func (s *Simulation) Config(name string, h *sim.Host, p *sim.Process, join []str
 		Name: name, Bind: h.Addr() + SimPort, Join: join, NearTTL: s.Near, Secret: s.Secret, Memory: 64 << 20, Logger: testLogger(name),
 	}
 	if s.Full {
-		cfg.Memory, cfg.MaxValue = fullMemory, 32<<10
+		cfg.Memory, cfg.MaxValue = FullMemory, 32<<10
 	}
 	*Env(&cfg) = node.Env{Listen: p.Listen, Dial: p.Dial, Transport: p.ForMemberlist, Wall: h.Now, Rings: simRings, SwitchTakes: s.SwitchTakes}
 	return cfg
