@@ -14,6 +14,9 @@ import (
 // busyPause lies between two calls of a worker.
 const busyPause = 5 * time.Millisecond
 
+// maxCallerNotes is how many mistakes are described. All are counted.
+const maxCallerNotes = 10
+
 // callers runs the workers of a workload, and counts their results.
 type callers struct {
 	quit    chan struct{} // closed by stop; nil without workers
@@ -81,7 +84,9 @@ func (w *callers) note(n *fleet.Node, calls int, took time.Duration, err error) 
 	default:
 		w.seen.Failed++
 	}
-	w.seen.Notes = append(w.seen.Notes, fmt.Sprintf("%s %s: %v", time.Now().Format(clockTime), n.Name, err))
+	if len(w.seen.Notes) < maxCallerNotes {
+		w.seen.Notes = append(w.seen.Notes, fmt.Sprintf("%s %s: %v", time.Now().Format(clockTime), n.Name, err))
+	}
 	return false
 }
 

@@ -26,6 +26,7 @@ type trial struct {
 	rate   int // calls a second
 	split  bool
 	saves  bool // the nodes have data folders
+	full   bool // the nodes have fullMemory
 	open   bool // the nodes have no secret
 	alone  bool // it keeps the processors busy, so no other trial runs beside it
 	fenced bool // a slow trial whose nodes need a majority
@@ -39,10 +40,14 @@ type trial struct {
 
 // argsWith returns the arguments of a node with so many backups, or with the default for 0.
 func (t *trial) argsWith(backups int) []string {
-	if backups == 0 {
-		return t.args
+	args := slices.Clone(t.args)
+	if t.full {
+		args = append(args, "-memory", strconv.Itoa(fullMemory))
 	}
-	return slices.Concat(t.args, []string{"-backups", strconv.Itoa(backups)})
+	if backups > 0 {
+		args = append(args, "-backups", strconv.Itoa(backups))
+	}
+	return args
 }
 
 // lab runs a trial: it has the cluster, the load on it, and the result. Only one goroutine

@@ -24,10 +24,14 @@ func newLogins(store call.Store, rng *rand.Rand) *logins {
 	return &logins{store: store, rng: split(rng), texts: make(map[string]entry)}
 }
 
+func (l *logins) login() call.Call {
+	l.changes++
+	return call.Call{Op: call.Set, Store: l.store, Value: call.Value{Text: fmt.Sprint("change ", l.changes)}}
+}
+
 // next makes up a login, or a request of a user who is logged in: a change, a logout or a read.
 func (l *logins) next() call.Call {
-	l.changes++
-	c := call.Call{Op: call.Set, Store: l.store, Value: call.Value{Text: fmt.Sprint("change ", l.changes)}}
+	c := l.login()
 	dice := l.rng.IntN(10)
 	if dice < 2 || len(l.live) == 0 {
 		return c

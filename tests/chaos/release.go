@@ -24,6 +24,7 @@ const (
 	dataFolders = "tests/cluster/restart"
 	sortedSets  = "redisfront/internal/keyop/sorted_sets.go"
 	messages    = "pubsub"
+	spareSlots  = "cache/spare.go"
 	fourBackups = "internal/node/roster/backups_test.go"
 )
 
@@ -85,6 +86,8 @@ func (r *release) lacks(t trial) string {
 		return t.program
 	case t.saves && !r.has(dataFolders):
 		return "data folders"
+	case t.full && !r.has(spareSlots):
+		return "extra backups"
 	}
 	return ""
 }

@@ -13,11 +13,14 @@ import (
 // upgradeTrials returns the trials that go from a release to this version: node by node and back, or over a stop of all.
 func upgradeTrials() []trial {
 	args := []string{"-request-timeout", "5s"} // times are not judged here
+	shop := func(l *lab) workload { return newFullShop(l) }
 	return []trial{
 		{name: "upgrade demo-node, backups 4", program: "cmd/demo-node", args: args, backups: 4, nodes: 4, keys: 5000, rate: 500, play: upgrade(newKeys, inOrder)},
 		{name: "upgrade with tags, clears, logins", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, inOrder)},
 		{name: "upgrade by kill -9", program: "tests/chaos/replica", args: args, nodes: 3, play: upgrade(newLedgers, byKill)},
 		{name: "upgrade with Redis clients", program: "cmd/peercache", args: slices.Concat(args, redisArgs), nodes: 3, play: upgrade(newRedisClients, inOrder)},
+		{name: "upgrade of full nodes", program: "tests/chaos/replica", args: args, nodes: 3, full: true, play: upgrade(shop, inOrder)},
+		{name: "old folders of full nodes", program: "tests/chaos/replica", args: args, nodes: 3, full: true, saves: true, play: upgradeStopped(shop, 0)},
 		{name: "old folders", program: "tests/chaos/replica", args: args, nodes: 3, saves: true, play: upgradeStopped(newLedgers, 0)},
 		{name: "old folders without a secret", program: "tests/chaos/replica", args: args, nodes: 3, saves: true, open: true, play: upgradeStopped(newLedgers, time.Second)},
 		{name: "old folders with Redis clients", program: "cmd/peercache", args: slices.Concat(args, redisArgs), nodes: 2, saves: true, play: upgradeStopped(newRedisClients, 0)},

@@ -27,6 +27,12 @@ const (
 	Rush        Op = "Rush"        // the application is busy from Value.At on, for RushFor
 )
 
+// LoadPage reads a new key through a loader, whose value has PageSize bytes.
+const (
+	LoadPage Op = "LoadPage"
+	PageSize    = 16_000
+)
+
 // RushFor is how long a Rush lasts.
 const RushFor = 20 * time.Second
 

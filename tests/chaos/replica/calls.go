@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -20,6 +21,8 @@ func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.R
 		return nil
 	case c.Op == call.EndSessions:
 		return s.endSessions(ctx, c.Key)
+	case c.Op == call.LoadPage:
+		return loadPage(ctx, node)
 	case c.Store != "":
 		return s.visit(ctx, c, r)
 	}
@@ -60,6 +63,15 @@ func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.R
 		return add(ctx, node, c, r)
 	}
 	return fmt.Errorf("there is no call %q", c.Op)
+}
+
+func loadPage(ctx context.Context, node *cluster.Node) error {
+	pages, err := cluster.NewCache(node, "pages", cluster.Options[[]byte]{})
+	if err != nil {
+		return err
+	}
+	_, err = pages.GetOrLoad(ctx, rand.Text(), func(context.Context) ([]byte, error) { return make([]byte, call.PageSize), nil })
+	return err
 }
 
 // rush lets 200 goroutines compute on two processors.

@@ -54,6 +54,7 @@ func run() error {
 	leaveTimeout := flag.Duration("leave-timeout", 10*time.Second, "how long the leave may take")
 	flag.Func("data-dir", "the data folder", func(dir string) error { return setField(&cfg, "DataDir", dir) })
 	flag.IntVar(&cfg.Backups, "backups", 0, "backups of each entry")
+	flag.Int64Var(&cfg.Memory, "memory", 0, "bytes for entries")
 	flag.IntVar(&cfg.Fence, "fence", 0, "the quorum")
 	users := flag.Bool("users", false, "the text of a session of scs is the name of its user")
 	tokenFile := flag.String("http-token-file", "", "file with the token that HTTP requests need")

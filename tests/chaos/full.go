@@ -1,0 +1,211 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/tests/chaos/call"
+	"github.com/peercache/peercache/tests/tools/fleet"
+)
+
+const (
+	// fullMemory is the Memory of a full node. Its share of fullSessions stays far below their reserve.
+	fullMemory   = 8 << 20
+	fullSessions = 3000
+	// A full node loads a page every pageEvery, unless it is busy with maxOpenVisits pages already.
+	pageEvery = 10 * time.Millisecond
+	// fullBatch is how many calls travel in one request while nodes are filled or audited.
+	fullBatch = 100
+)
+
+// fullTrials returns the trials in which loaded pages fill all memory, and keep coming. No session may be lost.
+func fullTrials() []trial {
+	all := []trial{
+		{name: "full, 2 of 5 pause", nodes: 5, play: onFullNodes(pauseTwoFull)},
+		{name: "full, 2 join 3 and 1 pauses", nodes: 3, play: onFullNodes(pauseNewNode)},
+		{name: "full, 2 join 3 and crash", nodes: 3, play: onFullNodes(crashNewNodes)},
+		{name: "full, reboot of 3", nodes: 3, saves: true, play: onFullNodes(rebootFull)},
+	}
+	for i := range all {
+		all[i].program = "tests/chaos/replica"
+		all[i].full = true
+		all[i].backups = 1
+	}
+	return all
+}
+
+func onFullNodes(script func(context.Context, *lab, *fullShop)) func(context.Context, *lab) {
+	return func(ctx context.Context, l *lab) {
+		w := newFullShop(l)
+		l.measure = w.results
+		w.use(l.nodes)
+		l.c.AwaitBackups(ctx, l.nodes)
+		l.checkStage(ctx, w, "before the trouble")
+		script(ctx, l, w)
+		l.c.AwaitBackups(ctx, l.nodes)
+		w.use(l.nodes)
+		w.audit(ctx)
+	}
+}
+
+func pauseTwoFull(ctx context.Context, l *lab, w *fullShop) {
+	defer w.keepLoading(ctx, l.nodes)()
+	l.nodes = l.pick(len(l.nodes)) // in a random order
+	l.pauseAndAwait(ctx, seconds(5+3*l.rng.Float64()), l.nodes[:2])
+}
+
+func pauseNewNode(ctx context.Context, l *lab, w *fullShop) {
+	joined := joinOldNodes(ctx, l, w)
+	defer w.keepLoading(ctx, l.nodes)()
+	l.pauseAndAwait(ctx, 4*time.Second, joined[:1])
+}
+
+func crashNewNodes(ctx context.Context, l *lab, w *fullShop) {
+	joined := joinOldNodes(ctx, l, w)
+	w.turnPagesOver(ctx)
+	l.nodes = l.nodes[:len(l.nodes)-len(joined)]
+	defer w.keepLoading(ctx, l.nodes)()
+	for _, n := range joined {
+		fleet.Must(n.Process.Kill())
+	}
+	l.c.AwaitBackups(ctx, l.nodes)
+}
+
+func rebootFull(ctx context.Context, l *lab, _ *fullShop) {
+	fleet.Must(l.f.StopAll(ctx, l.nodes, 0))
+	nodes, err := l.f.StartAll(ctx, l.nodes)
+	fleet.Must(err)
+	l.nodes = nodes
+	l.c.AwaitReady(ctx, l.nodes)
+}
+
+// joinOldNodes waits until the nodes are old enough to keep extra backups, and returns two that have joined them.
+func joinOldNodes(ctx context.Context, l *lab, w *fullShop) []*fleet.Node {
+	fleet.Pause(ctx, roster.NewFor)
+	old := len(l.nodes)
+	defer w.keepLoading(ctx, l.nodes)()
+	l.add(ctx, "new1")
+	l.add(ctx, "new2")
+	l.c.AwaitBackups(ctx, l.nodes)
+	w.use(l.nodes)
+	return l.nodes[old:]
+}
+
+// pauseAndAwait pauses some of the nodes, and returns when they are back and all slots have their backups.
+func (l *lab) pauseAndAwait(ctx context.Context, length time.Duration, nodes []*fleet.Node) {
+	l.notef("%v paused at %s for %.1f s", namesOf(nodes), time.Now().Format(clockTime), length.Seconds())
+	for _, n := range nodes {
+		fleet.Must(n.Process.Signal(syscall.SIGSTOP))
+	}
+	fleet.Pause(ctx, length)
+	for _, n := range nodes {
+		fleet.Must(n.Process.Signal(syscall.SIGCONT))
+	}
+	l.c.AwaitBackups(ctx, l.nodes)
+}
+
+// fullShop is the workload for full nodes: sessions that must stay, and pages that nobody reads twice.
+type fullShop struct {
+	callers
+	c        *fleet.Client
+	sessions *logins // belongs to its worker while that runs
+}
+
+func newFullShop(l *lab) *fullShop { return &fullShop{c: l.c, sessions: newLogins(call.SCS, l.rng)} }
+
+func (w *fullShop) start(ctx context.Context) {
+	w.repeat(func() bool {
+		return w.onAny(func(n *fleet.Node) bool { return w.visit(ctx, n, w.sessions.next()) })
+	})
+	w.repeat(func() bool {
+		return w.onAny(func(n *fleet.Node) bool { return w.note(n, 2, 0, w.loadPages(ctx, n, 2)) })
+	})
+}
+
+// check also logs users in until there are fullSessions, and fills the nodes with new pages.
+func (w *fullShop) check(ctx context.Context) {
+	for len(w.sessions.live) < fullSessions {
+		var calls []call.Call
+		for range fullBatch {
+			calls = append(calls, w.sessions.login())
+		}
+		if !w.onAny(func(n *fleet.Node) bool { return w.visit(ctx, n, calls...) }) {
+			return
+		}
+	}
+	w.turnPagesOver(ctx)
+	w.audit(ctx)
+}
+
+// audit reads each session on one of the nodes.
+func (w *fullShop) audit(ctx context.Context) {
+	for calls := range slices.Chunk(w.sessions.audit(), fullBatch) {
+		w.onAny(func(n *fleet.Node) bool { return w.visit(ctx, n, calls...) })
+	}
+}
+
+// visit makes calls with sessions, counts each mistake, and reports whether there was none.
+func (w *fullShop) visit(ctx context.Context, n *fleet.Node, calls ...call.Call) bool {
+	begin := time.Now()
+	results, err := post(ctx, w.c, n, calls...)
+	if err != nil {
+		return w.note(n, len(calls), time.Since(begin), err)
+	}
+	each := time.Since(begin) / time.Duration(len(calls))
+	right := true
+	for i, c := range calls {
+		if !w.note(n, 1, each, w.sessions.record(c, results[i])) {
+			right = false
+		}
+	}
+	return right
+}
+
+// turnPagesOver loads more bytes of pages than all nodes have memory.
+func (w *fullShop) turnPagesOver(ctx context.Context) {
+	for range fullMemory/(fullBatch*call.PageSize) + 1 {
+		for _, n := range w.nodes {
+			fleet.Must(w.loadPages(ctx, n, fullBatch))
+		}
+	}
+}
+
+// keepLoading has each node load pages until stop is called. The nodes are in trouble, so loads may wait or fail.
+func (w *fullShop) keepLoading(ctx context.Context, nodes []*fleet.Node) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var loading sync.WaitGroup
+	for _, n := range nodes {
+		tick := time.Tick(pageEvery)
+		for range maxOpenVisits {
+			loading.Go(func() { // ends with stop
+				for {
+					select {
+					case <-tick:
+						_ = w.loadPages(ctx, n, 1)
+					case <-ctx.Done():
+						return
+					}
+				}
+			})
+		}
+	}
+	return func() {
+		cancel()
+		loading.Wait()
+	}
+}
+
+func (w *fullShop) loadPages(ctx context.Context, n *fleet.Node, count int) error {
+	results, err := post(ctx, w.c, n, slices.Repeat([]call.Call{{Op: call.LoadPage}}, count)...)
+	for _, r := range results {
+		if r.Err != "" {
+			return fmt.Errorf("loading a page on %s: %s", n.Name, r.Err)
+		}
+	}
+	return err
+}
