@@ -71,7 +71,7 @@
 //   - displace.go takes room from loaded values.
 //   - reserve.go keeps a part of the budget for a cache, and pinned.go limits its pinned entries to that.
 //   - backups.go says which backups give way first.
-//   - order.go decides which record is evicted next, with queues.go and ghosts.go.
+//   - order.go decides which record is evicted next, with queues.go and ghosts.go. misses.go asks the ghosts about a miss.
 //   - decoded.go keeps a decoded value beside its bytes. full.go says how much room these get, and hot.go
 //     which values get it when it is scarce.
 //   - stats.go has the store's figures.

@@ -5,6 +5,8 @@ package cluster
 import (
 	"context"
 	"time"
+
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 // MinSecret was the shortest secret in bytes, when any text could be one.
@@ -37,7 +39,10 @@ func (n *Node) Active() <-chan struct{} { return n.node.Joined() }
 // sumReads fills the deprecated hits and misses of s.Store from the counters of the caches.
 func (s *Stats) sumReads() {
 	for _, caches := range []map[string]CacheStats{s.Caches, s.Unwritten} {
-		for _, c := range caches {
+		for name, c := range caches {
+			if name == registry.MarksCache {
+				continue
+			}
 			s.Store.Owned.Hits += c.HitsOwned
 			s.Store.Owned.Misses += c.Misses
 			s.Store.Near.Hits += c.HitsNear

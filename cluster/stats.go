@@ -26,6 +26,11 @@ type CacheStats struct {
 	LoadFailures uint64 `json:"load_failures"` // of these, with an error other than ErrNotFound
 	LoadsShared  uint64 `json:"loads_shared"`  // reads that got the result of another read's loader
 	Clears       uint64 `json:"clears"`        // Clears called here
+	// LoadTime is how long the loaders took, added up over Loads. Each key of a batch counts with the batch's time.
+	LoadTime time.Duration `json:"load_time"`
+	// MissesEvicted counts the misses whose key was evicted lately, so that about twice the Config.Memory would have
+	// made them hits. The key's owner counts them, so add up all nodes before you compare them with Misses.
+	MissesEvicted uint64 `json:"misses_evicted"`
 	// HitsBackup are those of HitsOwned that this node has as their backup.
 	HitsBackup uint64 `json:"hits_backup"`
 	// Hedged are reads for which this node has also asked the key's backup, because the owner was slow.
@@ -108,6 +113,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		OverloadedReads: c.OverloadedReads.Load(),
 		Postponed:       c.Postponed.Load(), PostponesFailed: c.PostponesFailed.Load(),
 		RefreshFailures: c.RefreshFailures.Load(), RemovalsPending: int(c.RemovalsPending.Load()), RemovalsDropped: c.RemovalsDropped.Load(),
+		LoadTime: time.Duration(c.LoadTime.Load()), MissesEvicted: c.MissesEvicted.Load(),
 		TagListings: c.TagListings.Load(), TagsBackfilled: c.TagsBackfilled.Load(),
 		Incomplete: c.Incomplete.Load(), LoadsMarked: c.LoadsMarked.Load(),
 		Mismatched: c.Mismatched.Load(), NotStored: c.NotStored.Load(), TagsForgotten: c.TagsForgotten.Load(), Full: c.Full.Load(),

@@ -116,6 +116,7 @@ func (n *Node) connectParts(credentials *wire.Credentials) {
 		Protocol: n.shared, Now: n.clock.Uptime, WakeBy: n.alarm.By,
 		Act:     func(o *slots.Outcome) { n.server.Act(o) },
 		Queue:   func(list []protocol.Envelope) { n.peers.Send(list) },
+		Missed:  n.caches.NoteMiss,
 		Serving: func(count int) { n.members.OnServing(count) },
 		Stopped: func(slot int) { n.topics.Wake(uint64(slot)) },
 		Spare:   n.store.SetSpare,

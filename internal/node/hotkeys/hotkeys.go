@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/hlc"
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 // Counter counts the reads of one node. All methods may be called from any goroutine.
@@ -68,6 +69,9 @@ func (c *Counter) NoteRead(cacheName, key string) {
 //go:noinline
 func (c *Counter) tallyRead(t *tally, cacheName, key string) {
 	if every := t.every.Load(); every > 1 && rand.Uint32N(every) > 0 {
+		return
+	}
+	if cacheName == registry.MarksCache { // the node reads it, and not the application
 		return
 	}
 	now := c.Clock.Uptime()

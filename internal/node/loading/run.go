@@ -65,11 +65,13 @@ func (ls *Loads) loadTurns(ctx context.Context, by *caller, turns []*Turn, r *ca
 		Loaded
 	}
 	results := make(chan result, len(turns)) // so that a slow owner does not hold up the loader
+	began := ls.Clock.Uptime()
 	done := func(i int, r Loaded) {
 		if by.hasLeft() {
 			r = Loaded{Err: ErrCallerLeft}
 		}
 		if !turns[i].ending.Swap(true) { // the first result counts
+			ns.Counts.LoadTime.Add(int64(ls.Clock.Uptime() - began))
 			results <- result{turns[i], r}
 		}
 	}

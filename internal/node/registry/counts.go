@@ -28,10 +28,20 @@ type counters struct {
 	RemovalsDropped, LoadsMarked                       atomic.Uint64
 	Waiters, RemovalsPending                           atomic.Int64
 
+	LoadTime      atomic.Int64  // nanoseconds
+	MissesEvicted atomic.Uint64 // as the owner
+
 	WritesServed, LoadsServed atomic.Uint64 // for other nodes, as the owner
 	mix                       callMix
 	HasLoader                 atomic.Bool // the application here has opened it with one
 	keepsDeleted              atomic.Bool // see Namespace.NoteKeepDeleted
+}
+
+// NoteMiss counts a miss at the key's owner, if the key was evicted lately.
+func (r *Registry) NoteMiss(ref cache.Ref) {
+	if r.store.EvictedLately(ref.Hash) {
+		r.Numbered(ref.Cache).Counts.MissesEvicted.Add(1)
+	}
 }
 
 // Hits counts the reads of one cache that find a value in this node's memory, without a lock.

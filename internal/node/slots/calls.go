@@ -20,8 +20,21 @@ func (s *Slots) Get(c Caller, g protocol.Get, now time.Duration) protocol.Call {
 	s.visit(num, func(p *part, out *protocol.Out) {
 		g.Call = p.calls.add(c)
 		p.slots[num/partCount].Get(g, now, out)
+		if s.cfg.Missed != nil && mayBeMiss(g.Call, out.Answers) {
+			s.cfg.Missed(g.Ref)
+		}
 	})
 	return g.Call
+}
+
+// mayBeMiss reports whether a read has missed, or waits, as it does for a load. After Loading the reader asks again.
+func mayBeMiss(read protocol.Call, answers []protocol.Answer) bool {
+	for i := range answers {
+		if a := &answers[i]; a.Call == read {
+			return a.Status == protocol.Missing || a.Status == protocol.YourTurn
+		}
+	}
+	return true
 }
 
 // Write sets or deletes a key for a caller.

@@ -50,6 +50,8 @@ type Config struct {
 	WakeBy func(time.Duration)
 	// Serving is told how many slots are served here when one more is. It does not wait.
 	Serving func(slots int)
+	// Missed, if not nil, is told of a Get that finds no value, or has to wait. It may call the store.
+	Missed func(cache.Ref)
 	// Stopped, if not nil, is told of a slot that is no longer served here. It does not wait.
 	Stopped func(slot int)
 	// Spare is told when protocol.Slot.IsExtra changes. It may call the store.
