@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -25,6 +26,12 @@ type cacheState struct {
 	Mismatched    uint64 `json:"mismatched"`
 	NotStored     uint64 `json:"not_stored"`
 	TagsForgotten uint64 `json:"tags_forgotten"`
+	Loads         uint64 `json:"loads"`
+	MissesEvicted uint64 `json:"misses_evicted"` // of Misses
+	// Of the same time, or nil if there is nothing to divide by:
+	HitRatio     *float64 `json:"hit_ratio"`
+	LoadMillis   *float64 `json:"load_ms"`       // the mean
+	EvictedShare *float64 `json:"evicted_share"` // of Misses
 	// Protected says that evictions from the cache are trouble.
 	Protected bool `json:"protected,omitempty"`
 }
@@ -41,13 +48,45 @@ func (r *recent) table() (list []cacheState) {
 	for _, name := range names {
 		c := r.caches[name]
 		n := &c.Counts
+		missesEvicted := min(n[missedEvicted], n[missed]) // owners also count those of clients, which do not report
 		list = append(list, cacheState{
 			Name: name, Entries: c.Entries, Bytes: c.Bytes, Hits: n[found], Misses: n[missed], Evictions: n[evicted],
 			Failed: n[failed] + n[unconfirmed], Refused: n[refused], InDoubt: n[inDoubt], NotDecoded: n[notDecoded],
 			Mismatched: n[mismatched], NotStored: n[notStored], TagsForgotten: n[tagsForgotten], Protected: c.Protected,
+			Loads: n[loaded], MissesEvicted: missesEvicted, HitRatio: quotient(n[found], n[found]+n[missed]),
+			LoadMillis: quotient(n[loadMicros], 1000*n[loaded]), EvictedShare: quotient(missesEvicted, n[missed]),
 		})
 	}
 	return list
+}
+
+func quotient(part, whole uint64) *float64 {
+	if whole == 0 {
+		return nil
+	}
+	q := float64(part) / float64(whole)
+	return &q
+}
+
+// More memory is worth a sentence if it would save a cache so many misses, and this share of its reads.
+const (
+	leastSavedMisses = 100
+	leastSavedShare  = 0.01
+)
+
+// sizingAdvice names the cache that more memory would help most. It returns "" if there is none.
+func sizingAdvice(list []cacheState) string {
+	var most cacheState
+	for _, c := range list {
+		if c.MissesEvicted > most.MissesEvicted && float64(c.MissesEvicted) >= leastSavedShare*float64(c.Hits+c.Misses) {
+			most = c
+		}
+	}
+	if most.MissesEvicted < leastSavedMisses {
+		return ""
+	}
+	return fmt.Sprintf("More Memory (-memory) would help: %.0f %% of the reads of %s missed, and %.0f %% of these misses were for keys that were evicted lately.",
+		100*(1-*most.HitRatio), cmp.Or(most.Name, otherCaches), 100*(*most.EvictedShare))
 }
 
 // cacheRows returns the table of caches for a terminal.
@@ -59,6 +98,19 @@ func cacheRows(list []cacheState) [][]string {
 			cells = append(cells, words.Number(int(n)))
 		}
 		all = append(all, cells)
+	}
+	return all
+}
+
+// benefitRows returns a second table for a terminal, which says how much each cache that was read has helped.
+func benefitRows(list []cacheState) [][]string {
+	all := [][]string{{"cache", "hit ratio", "misses of evicted keys", "loads", "load time"}}
+	for _, c := range list {
+		if c.HitRatio != nil {
+			all = append(all, []string{
+				cmp.Or(c.Name, otherCaches), percent(c.HitRatio), percent(c.EvictedShare), words.Number(int(c.Loads)), milliseconds(c.LoadMillis),
+			})
+		}
 	}
 	return all
 }

@@ -21,6 +21,7 @@ type state struct {
 	Headline  verdict                `json:"headline"` // the worst thing of the present
 	Troubles  []verdict              `json:"troubles"` // the others, and then those of the last 15 minutes
 	Table     []cacheState           `json:"table"`
+	Sizing    string                 `json:"sizing,omitempty"` // says that more memory would help
 	Safety    verdict                `json:"safety"`
 	Zones     verdict                `json:"zones"` // empty if no node has a zone
 	Freshness verdict                `json:"freshness"`
@@ -93,6 +94,7 @@ func (d *dashboard) state(since float64) *state {
 func (s *state) judge(v health.Verdict, now time.Time, members map[string]*member, here []*member) {
 	r := gather(now, members, here)
 	s.Table = r.table()
+	s.Sizing = sizingAdvice(s.Table)
 	s.Safety = s.safety(here)
 	if s.Safety.Level == "good" {
 		s.Safety = s.safetyOfCopies(r, members)

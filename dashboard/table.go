@@ -24,6 +24,9 @@ func (s *state) String() string {
 	for _, v := range slices.Concat([]verdict{s.Headline}, s.Troubles, []verdict{s.Safety, s.Zones, s.Freshness}) {
 		v.print(&b)
 	}
+	if s.Sizing != "" {
+		fmt.Fprintf(&b, "%s  %s\n", levelMarks["off"], s.Sizing)
+	}
 	if s.Starting {
 		return b.String()
 	}
@@ -34,12 +37,7 @@ func (s *state) String() string {
 		if n.Budget > 0 {
 			row = append(row[:2], words.Number(n.Slots.Served), words.Number(n.Slots.BackedUp), words.Number(n.Entries), "-", "-", words.Number(int(n.Calls+0.5)), size(n.ownBytes())+" of "+size(n.Budget))
 		}
-		if n.Hits != nil {
-			row[5] = fmt.Sprintf("%.1f%%", *n.Hits*100)
-		}
-		if n.Latency != nil {
-			row[6] = fmt.Sprintf("%.2f ms", *n.Latency)
-		}
+		row[5], row[6] = percent(n.Hits), milliseconds(n.Latency)
 		rows = append(rows, row)
 	}
 	align(&b, rows, 2)
@@ -52,6 +50,10 @@ func (s *state) String() string {
 		align(&b, cacheRows(s.Table), 1)
 		b.WriteString("A cache's entries count every copy of a key: the owner's, the backups and the near copies.\n")
 	}
+	if s.hasReads() {
+		b.WriteString("\n")
+		align(&b, benefitRows(s.Table), 1)
+	}
 	s.printHotKeys(&b)
 	if len(s.Events) > 0 {
 		b.WriteString("\n")
@@ -60,6 +62,20 @@ func (s *state) String() string {
 		fmt.Fprintf(&b, "%s  %s\n", clock(e.At), words.Printable(e.String()))
 	}
 	return b.String()
+}
+
+func percent(share *float64) string {
+	if share == nil {
+		return "-"
+	}
+	return fmt.Sprintf("%.1f%%", *share*100)
+}
+
+func milliseconds(ms *float64) string {
+	if ms == nil {
+		return "-"
+	}
+	return fmt.Sprintf("%.2f ms", *ms)
 }
 
 // print writes a verdict, unless it is empty.

@@ -8,12 +8,13 @@ import (
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/internal/layout"
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 // counts are the counters of a cache. Nodes know them by number, so new ones go to the end.
 type counts [kinds]uint64
 
-// The kinds of counts. Those from failed on are trouble.
+// The kinds of counts. Those from failed to evictedProtected are trouble.
 const (
 	allCalls = iota
 	found
@@ -30,6 +31,9 @@ const (
 	loadFailed
 	notExtended
 	evictedProtected // the part of evicted while the node knew that the cache is protected
+	loaded
+	loadMicros
+	missedEvicted
 	kinds
 )
 
@@ -40,6 +44,7 @@ func countsOf(s *cluster.CacheStats) counts {
 		refused: s.Refused, failed: s.FailedReads + s.FailedWrites, unconfirmed: s.Unconfirmed, inDoubt: s.RefusedInDoubt,
 		notDecoded: s.Undecodable, mismatched: s.Mismatched, notStored: s.NotStored, tagsForgotten: s.TagsForgotten,
 		loadFailed: s.LoadFailures, notExtended: s.PostponesFailed,
+		loaded: s.Loads, loadMicros: uint64(s.LoadTime.Microseconds()), missedEvicted: s.MissesEvicted,
 	}
 	if s.Protected {
 		c[evictedProtected] = s.Evictions
@@ -48,7 +53,7 @@ func countsOf(s *cluster.CacheStats) counts {
 }
 
 // troubled reports whether any trouble was counted.
-func (c *counts) troubled() bool { return slices.Max(c[failed:]) > 0 }
+func (c *counts) troubled() bool { return slices.Max(c[failed:evictedProtected+1]) > 0 }
 
 // row has the figures of one cache.
 type row struct {
@@ -126,7 +131,9 @@ type period struct {
 }
 
 // isOwnCache reports whether a cache has no values of the application.
-func isOwnCache(name string) bool { return name == probeCache || name == layout.Cache }
+func isOwnCache(name string) bool {
+	return name == probeCache || name == layout.Cache || name == registry.MarksCache
+}
 
 // applicationCaches returns all caches of a node but those of peercache itself.
 func applicationCaches(s *cluster.Stats) map[string]cluster.CacheStats {

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/node/registry"
 )
 
 const (
@@ -51,6 +52,8 @@ func (l *labels) read(node *cluster.Node) (cluster.Stats, map[string]sum) {
 		l.written, l.unwritten, l.waiting = make(map[string]bool), make(map[string]bool), make(map[string]cluster.CacheStats)
 	}
 	all := node.Stats() // under the lock, or an older reading could follow a newer one
+	hideReadsOfMarks(all.Caches)
+	hideReadsOfMarks(all.Unwritten)
 	names := slices.Sorted(maps.Keys(all.Caches))
 	for _, name := range names {
 		if before, waited := l.waiting[name]; waited && l.of(name, l.written, maxCaches) != otherCaches {
@@ -73,6 +76,14 @@ func (l *labels) read(node *cluster.Node) (cluster.Stats, map[string]sum) {
 		}
 	}
 	return all, sums
+}
+
+// hideReadsOfMarks keeps the reads that the node makes for Change out of every hit ratio.
+func hideReadsOfMarks(caches map[string]cluster.CacheStats) {
+	if marks, ok := caches[registry.MarksCache]; ok {
+		marks.HitsOwned, marks.HitsBackup, marks.HitsNear, marks.HitsPeer, marks.Misses = 0, 0, 0, 0, 0
+		caches[registry.MarksCache] = marks
+	}
 }
 
 // of returns the label of a cache. Two caches may have the same one. A new label is noted in known,

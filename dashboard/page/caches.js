@@ -7,6 +7,8 @@ function showHeadline(s) {
   const headline = s.headline ?? olderNode
   showVerdict($('#headline'), headline)
   showAdvice($('#headline > .advice'), headline)
+  prose($('#sizing'), s.sizing ?? '')
+  $('#sizing').hidden = !s.sizing
   document.title = `${headline.title} · peercache`
   list($('#troubles'), (s.troubles ?? []).map((v, i) => ({ ...v, i })), v => v.i, () => {
     const title = make('b'), words = make('span'), advice = make('p', { className: 'advice' })
@@ -25,7 +27,8 @@ function showAdvice(element, v) {
   element.hidden = !v.advice
 }
 
-const plainColumns = ['entries', 'bytes', 'hits', 'misses', 'evictions', 'refused']
+const cacheFormats = { bytes: size, hit_ratio: percent, evicted_share: percent, load_ms: milliseconds }
+const plainColumns = [...Object.keys(cacheFormats), 'entries', 'hits', 'misses', 'loads', 'evictions', 'refused']
 const cacheHeads = [...document.querySelectorAll('#table th[data-of]')]
 const cacheColumns = cacheHeads.map(th => th.dataset.of)
 
@@ -39,8 +42,10 @@ function showTable(s) {
     })
     const name = make('th', { scope: 'row', className: c.name ? '' : 'soft', textContent: c.name || '(others)' })
     return [make('tr', {}, name, ...cells), c => cacheColumns.forEach((column, i) => {
-      text(cells[i], column === 'bytes' ? size(c.bytes) : number(c[column]))
-      cells[i].classList.toggle('zero', c[column] === 0)
+      const format = cacheFormats[column] ?? number
+      const isKnown = typeof c[column] === 'number'
+      text(cells[i], isKnown ? format(c[column]) : '–')
+      cells[i].classList.toggle('zero', !isKnown || c[column] === 0 && column !== 'hit_ratio')
       const isTrouble = column === 'evictions' ? c.protected === true : !plainColumns.includes(column)
       cells[i].classList.toggle('trouble', c[column] > 0 && isTrouble)
     })]

@@ -1,0 +1,128 @@
+package dashboard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+const (
+	pageBytes   = 10_000
+	pagesPerMiB = 100
+	pageReads   = 2000
+)
+
+// readPages reads pages on two nodes of 1 MiB, and returns the dashboard's state. Without a loader, a Set follows each miss.
+func readPages(t *harness.Bubble, withLoader bool, page func(read int) int) *state {
+	var o cluster.Options[[]byte]
+	if withLoader {
+		o.Load = func(context.Context, string) ([]byte, error) {
+			time.Sleep(3 * time.Millisecond)
+			return make([]byte, pageBytes), nil
+		}
+	}
+	var d *dashboard
+	var replicas []*cluster.Cache[[]byte]
+	for _, n := range harness.StartNodes(t, 2, func(c *cluster.Config) { c.Memory, c.MaxValue = 1<<20, 64<<10 }) {
+		d = New(n, Options{}).(*dashboard)
+		replicas = append(replicas, open(t, n, "pages", o))
+	}
+	for read := range pageReads {
+		pages, key := replicas[read%2], fmt.Sprint(page(read))
+		_, err := pages.Get(t.Context(), key)
+		if errors.Is(err, cluster.ErrNotFound) {
+			err = pages.Set(t.Context(), key, make([]byte, pageBytes))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return await(t, d, "all reads, and no trouble", func(s *state) bool {
+		return s.Headline.Level == "good" && s.row("pages").Hits+s.row("pages").Misses == pageReads
+	})
+}
+
+func TestCatalogueIsTooLarge(t *testing.T) {
+	for _, withLoader := range []bool{true, false} {
+		harness.Virtual(t, func(t *harness.Bubble) {
+			random := rand.New(rand.NewPCG(1, 2))
+			s := readPages(t, withLoader, func(int) int { return random.IntN(6 * pagesPerMiB) })
+			t.Log(s)
+			pages := s.row("pages")
+			// All keys are equally popular, so twice the memory would double the hits.
+			if pages.MissesEvicted < pages.Hits/2 || pages.MissesEvicted > pages.Hits*3/2 {
+				t.Errorf("%d misses of evicted keys beside %d hits, want about as many", pages.MissesEvicted, pages.Hits)
+			}
+			if withLoader && (pages.Loads != pages.Misses || milliseconds(pages.LoadMillis) != "3.00 ms") {
+				t.Error("want a load of 3 ms for each miss")
+			}
+			if !strings.Contains(s.String(), "More Memory (-memory) would help") {
+				t.Error("the status does not ask for more memory")
+			}
+		})
+	}
+}
+
+func TestMemoryDoesNotHelpKeysThatAreReadOnce(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		s := readPages(t, true, func(read int) int { return read })
+		if pages := s.row("pages"); pages.Evictions == 0 || pages.MissesEvicted > 0 || s.Sizing != "" {
+			t.Errorf("want evictions, but no miss because of them:\n%s", s)
+		}
+	})
+}
+
+func TestSizingAdviceNamesTheCacheThatGainsMost(t *testing.T) {
+	r := recent{caches: rows{
+		"quiet":   {Counts: counts{missed: 99, missedEvicted: 99}},
+		"good":    {Counts: counts{found: 1_000_000, missed: 9000, missedEvicted: 9000}},
+		"clients": {Counts: counts{missedEvicted: 5000}},
+	}}
+	if got := sizingAdvice(r.table()); got != "" {
+		t.Errorf("it says %q", got)
+	}
+	r.caches["pages"] = row{Counts: counts{found: 280, missed: 720, missedEvicted: 360}}
+	r.caches["prices"] = row{Counts: counts{missed: 200, missedEvicted: 200}}
+	if got := sizingAdvice(r.table()); !strings.Contains(got, "72 % of the reads of pages missed, and 50 % of") {
+		t.Errorf("it says %q", got)
+	}
+}
+
+func TestMarksAreNoReadsOfTheApplication(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		nodes, all := start(t, 1, Options{})
+		prices := open(t, nodes[0], "prices", cluster.Options[int]{
+			ChangeTimeout: time.Second,
+			Load:          func(context.Context, string) (int, error) { return 1, nil },
+		})
+		nodes[0].HotKeys() // starts to count
+		const changes = 20
+		for range changes {
+			err := prices.Change(t.Context(), func(context.Context) error { return nil }, "k")
+			if err == nil {
+				_, err = prices.Get(t.Context(), "k")
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if hot := nodes[0].HotKeys(); len(hot) != 1 || hot[0].Cache != "prices" {
+			t.Errorf("the hot keys are %+v", hot)
+		}
+		//lint:ignore SA1019 released programs compute their hit ratio from it
+		if hits := nodes[0].Stats().Store.Owned.Hits; hits != 0 {
+			t.Errorf("the node counts %d hits", hits)
+		}
+		s := await(t, all[0], "a hit ratio", func(s *state) bool { return s.Nodes[0].Hits != nil })
+		if *s.Nodes[0].Hits != 0 || len(s.Table) != 1 || s.row("prices").Misses != changes {
+			t.Errorf("want only the misses of prices:\n%s", s)
+		}
+	})
+}
