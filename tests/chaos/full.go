@@ -17,23 +17,21 @@ const (
 	// fullMemory is the Memory of a full node. Its share of fullSessions stays far below their reserve.
 	fullMemory   = 8 << 20
 	fullSessions = 3000
-	// A full node loads a page every pageEvery, unless it is busy with maxOpenVisits pages already.
-	pageEvery = 10 * time.Millisecond
 	// fullBatch is how many calls travel in one request while nodes are filled or audited.
 	fullBatch = 100
 )
 
 // fullTrials returns the trials in which loaded pages fill all memory, and keep coming. No session may be lost.
+// Small pages are evicted in more slots. Few large ones leave the extra backups filled until a merge needs their room.
 func fullTrials() []trial {
 	all := []trial{
-		{name: "full, 2 of 5 pause", nodes: 5, play: onFullNodes(pauseTwoFull)},
-		{name: "full, 2 join 3 and 1 pauses", nodes: 3, play: onFullNodes(pauseNewNode)},
-		{name: "full, 2 join 3 and crash", nodes: 3, play: onFullNodes(crashNewNodes)},
-		{name: "full, reboot of 3", nodes: 3, saves: true, play: onFullNodes(rebootFull)},
+		{name: "full, 2 of 5 pause", nodes: 5, pageSize: 16_000, rate: 250, play: onFullNodes(pauseTwoFull)},
+		{name: "full, 2 join 3 and 1 pauses", nodes: 3, pageSize: 64_000, rate: 50, play: onFullNodes(pauseNewNodes)},
+		{name: "full, 2 join 3 and crash", nodes: 3, pageSize: 64_000, rate: 50, play: onFullNodes(crashNewNodes)},
+		{name: "full, reboot of 3", nodes: 3, pageSize: 4000, saves: true, play: onFullNodes(rebootFull)},
 	}
 	for i := range all {
 		all[i].program = "tests/chaos/replica"
-		all[i].full = true
 		all[i].backups = 1
 	}
 	return all
@@ -59,10 +57,11 @@ func pauseTwoFull(ctx context.Context, l *lab, w *fullShop) {
 	l.pauseAndAwait(ctx, seconds(5+3*l.rng.Float64()), l.nodes[:2])
 }
 
-func pauseNewNode(ctx context.Context, l *lab, w *fullShop) {
+func pauseNewNodes(ctx context.Context, l *lab, w *fullShop) {
 	joined := joinOldNodes(ctx, l, w)
 	defer w.keepLoading(ctx, l.nodes)()
 	l.pauseAndAwait(ctx, 4*time.Second, joined[:1])
+	l.pauseAndAwait(ctx, 4*time.Second, joined[1:])
 }
 
 func crashNewNodes(ctx context.Context, l *lab, w *fullShop) {
@@ -113,10 +112,14 @@ func (l *lab) pauseAndAwait(ctx context.Context, length time.Duration, nodes []*
 type fullShop struct {
 	callers
 	c        *fleet.Client
+	pageSize int
+	rate     int     // of keepLoading, in pages a second
 	sessions *logins // belongs to its worker while that runs
 }
 
-func newFullShop(l *lab) *fullShop { return &fullShop{c: l.c, sessions: newLogins(call.SCS, l.rng)} }
+func newFullShop(l *lab) *fullShop {
+	return &fullShop{c: l.c, pageSize: l.trial.pageSize, rate: l.trial.rate, sessions: newLogins(call.SCS, l.rng)}
+}
 
 func (w *fullShop) start(ctx context.Context) {
 	w.repeat(func() bool {
@@ -168,7 +171,7 @@ func (w *fullShop) visit(ctx context.Context, n *fleet.Node, calls ...call.Call)
 
 // turnPagesOver loads more bytes of pages than all nodes have memory.
 func (w *fullShop) turnPagesOver(ctx context.Context) {
-	for range fullMemory/(fullBatch*call.PageSize) + 1 {
+	for range fullMemory/(fullBatch*w.pageSize) + 1 {
 		for _, n := range w.nodes {
 			fleet.Must(w.loadPages(ctx, n, fullBatch))
 		}
@@ -180,7 +183,7 @@ func (w *fullShop) keepLoading(ctx context.Context, nodes []*fleet.Node) (stop f
 	ctx, cancel := context.WithCancel(ctx)
 	var loading sync.WaitGroup
 	for _, n := range nodes {
-		tick := time.Tick(pageEvery)
+		tick := time.Tick(time.Second * time.Duration(len(nodes)) / time.Duration(w.rate))
 		for range maxOpenVisits {
 			loading.Go(func() { // ends with stop
 				for {
@@ -201,7 +204,7 @@ func (w *fullShop) keepLoading(ctx context.Context, nodes []*fleet.Node) (stop f
 }
 
 func (w *fullShop) loadPages(ctx context.Context, n *fleet.Node, count int) error {
-	results, err := post(ctx, w.c, n, slices.Repeat([]call.Call{{Op: call.LoadPage}}, count)...)
+	results, err := post(ctx, w.c, n, slices.Repeat([]call.Call{{Op: call.LoadPage, Size: w.pageSize}}, count)...)
 	for _, r := range results {
 		if r.Err != "" {
 			return fmt.Errorf("loading a page on %s: %s", n.Name, r.Err)

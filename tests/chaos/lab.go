@@ -26,11 +26,13 @@ type trial struct {
 	rate   int // calls a second
 	split  bool
 	saves  bool // the nodes have data folders
-	full   bool // the nodes have fullMemory
 	open   bool // the nodes have no secret
 	alone  bool // it keeps the processors busy, so no other trial runs beside it
 	fenced bool // a slow trial whose nodes need a majority
 	play   func(ctx context.Context, l *lab)
+
+	// pageSize, unless it is 0, gives the nodes only fullMemory, which pages of so many bytes fill.
+	pageSize int
 
 	// backups is the nodes' setting. With 0 an upgrade has the default, and another trial one of backupCounts.
 	backups int
@@ -41,7 +43,7 @@ type trial struct {
 // argsWith returns the arguments of a node with so many backups, or with the default for 0.
 func (t *trial) argsWith(backups int) []string {
 	args := slices.Clone(t.args)
-	if t.full {
+	if t.pageSize > 0 {
 		args = append(args, "-memory", strconv.Itoa(fullMemory))
 	}
 	if backups > 0 {

@@ -21,11 +21,11 @@ type release struct {
 
 // A release has a feature if it has that part of the source.
 const (
-	dataFolders = "tests/cluster/restart"
-	sortedSets  = "redisfront/internal/keyop/sorted_sets.go"
-	messages    = "pubsub"
-	spareSlots  = "cache/spare.go"
-	fourBackups = "internal/node/roster/backups_test.go"
+	dataFolders  = "tests/cluster/restart"
+	sortedSets   = "redisfront/internal/keyop/sorted_sets.go"
+	messages     = "pubsub"
+	extraBackups = "internal/protocol/extra.go"
+	fourBackups  = "internal/node/roster/backups_test.go"
 )
 
 // build is a program that was built from one version.
@@ -86,7 +86,7 @@ func (r *release) lacks(t trial) string {
 		return t.program
 	case t.saves && !r.has(dataFolders):
 		return "data folders"
-	case t.full && !r.has(spareSlots):
+	case t.pageSize > 0 && !r.has(extraBackups):
 		return "extra backups"
 	}
 	return ""

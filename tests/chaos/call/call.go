@@ -27,11 +27,8 @@ const (
 	Rush        Op = "Rush"        // the application is busy from Value.At on, for RushFor
 )
 
-// LoadPage reads a new key through a loader, whose value has PageSize bytes.
-const (
-	LoadPage Op = "LoadPage"
-	PageSize    = 16_000
-)
+// LoadPage reads a new key through a loader, whose value has Size bytes.
+const LoadPage Op = "LoadPage"
 
 // RushFor is how long a Rush lasts.
 const RushFor = 20 * time.Second
@@ -58,6 +55,7 @@ type Call struct {
 	Key   string
 	Value Value    // to store
 	Tags  []string // of the value, or to invalidate
+	Size  int      // of a page
 }
 
 // Value is what the caches hold. It has the kinds of fields that applications often store.

@@ -22,7 +22,7 @@ func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.R
 	case c.Op == call.EndSessions:
 		return s.endSessions(ctx, c.Key)
 	case c.Op == call.LoadPage:
-		return loadPage(ctx, node)
+		return loadPage(ctx, node, c.Size)
 	case c.Store != "":
 		return s.visit(ctx, c, r)
 	}
@@ -65,12 +65,12 @@ func do(ctx context.Context, node *cluster.Node, s *shop, c call.Call, r *call.R
 	return fmt.Errorf("there is no call %q", c.Op)
 }
 
-func loadPage(ctx context.Context, node *cluster.Node) error {
+func loadPage(ctx context.Context, node *cluster.Node, size int) error {
 	pages, err := cluster.NewCache(node, "pages", cluster.Options[[]byte]{})
 	if err != nil {
 		return err
 	}
-	_, err = pages.GetOrLoad(ctx, rand.Text(), func(context.Context) ([]byte, error) { return make([]byte, call.PageSize), nil })
+	_, err = pages.GetOrLoad(ctx, rand.Text(), func(context.Context) ([]byte, error) { return make([]byte, size), nil })
 	return err
 }
 
