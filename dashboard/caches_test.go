@@ -63,6 +63,9 @@ func TestCatalogueIsTooLarge(t *testing.T) {
 			if withLoader && (pages.Loads != pages.Misses || milliseconds(pages.LoadMillis) != "3.00 ms") {
 				t.Error("want a load of 3 ms for each miss")
 			}
+			if onlyLoads := s.Safety.Level == "good" && s.Safety.Title == "A crash would only cost some loads"; onlyLoads != withLoader {
+				t.Errorf("of the missing backups it says %+v", s.Safety)
+			}
 			if !strings.Contains(s.String(), "More Memory (-memory) would help") {
 				t.Error("the status does not ask for more memory")
 			}

@@ -12,8 +12,11 @@ import (
 // ownBytes returns the memory in use without near copies, which give way to other entries.
 func (f *figures) ownBytes() int64 { return f.Bytes - f.NearBytes }
 
-// isFull reports whether a node is so full that new entries are likely to evict others.
-func (f *figures) isFull() bool { return f.Budget > 0 && f.ownBytes() >= f.Budget/10*9 }
+// isFull reports whether a node is so full that new entries are likely to evict others. Near copies may
+// keep an eighth of the budget even then.
+func (f *figures) isFull() bool {
+	return f.Budget > 0 && f.ownBytes()+min(f.NearBytes, f.Budget/8) >= f.Budget/10*9
+}
 
 // largestFirst returns the names of caches by their counts, and the sum of these.
 func largestFirst(counts map[string]int) (names []string, sum int) {
@@ -62,9 +65,14 @@ func (g gap) String() string {
 
 func (r *recent) isProtected(cache string) bool { return r.caches[cache].Protected }
 
+// needsBackups reports whether the loss of a cache's entry costs more than a load.
+func (r *recent) needsBackups(cache string) bool {
+	return r.isProtected(cache) || !r.caches[cache].HasLoader
+}
+
 // safetyOfCopies corrects the verdict that all slots have their backups, if single entries do not.
 func (s *state) safetyOfCopies(r *recent, members map[string]*member) verdict {
-	if g := s.gapOf(members, func(string) bool { return true }); len(g.nodes) > 0 {
+	if g := s.gapOf(members, r.needsBackups); len(g.nodes) > 0 {
 		v := verdict{Level: "off", Title: "Not every entry has its backups", Text: g.String() + " A crash of the nodes that hold them would lose them."}
 		if len(s.gapOf(members, r.isProtected).nodes) > 0 { // the headline gives the number
 			caches, _ := largestFirst(g.caches)
@@ -81,6 +89,11 @@ func (s *state) safetyOfCopies(r *recent, members map[string]*member) verdict {
 		if m := members[n.Name]; n.State == "alive" && m != nil && m.mayLackCopies(allCount) {
 			return verdict{Level: "off", Title: n.Name + " may lack copies", Text: unknownBackups}
 		}
+	}
+	if g := s.gapOf(members, func(string) bool { return true }); len(g.nodes) > 0 {
+		caches, _ := largestFirst(g.caches)
+		text := " Full nodes have evicted backups of " + words.Few(caches) + ", whose values can be loaded again."
+		return verdict{Level: "good", Title: "A crash would only cost some loads", Text: s.Safety.Text + text}
 	}
 	return s.Safety
 }

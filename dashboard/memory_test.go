@@ -157,4 +157,7 @@ func TestNearCopiesMakeNoNodeFull(t *testing.T) {
 	if f := (figures{Bytes: 99, NearBytes: 50, Budget: 100}); f.isFull() {
 		t.Errorf("%+v counts as full", f)
 	}
+	if f := (figures{Bytes: 99, NearBytes: 12, Budget: 100}); !f.isFull() {
+		t.Errorf("%+v does not count as full, though its near copies have only their share", f)
+	}
 }

@@ -63,6 +63,8 @@ type row struct {
 	// Members of v0.3.0 and earlier send neither of these. See cluster.CacheStats.
 	Protected     bool `json:"protected,omitempty"`
 	CopiesMissing int  `json:"copies_missing,omitempty"`
+	// HasLoader says that a loader has run since the node's start. Members of v0.6.0 and earlier do not send it.
+	HasLoader bool `json:"has_loader,omitempty"`
 }
 
 // rows are caches by name. The empty name stands for those that did not fit.
@@ -74,6 +76,7 @@ func (all rows) add(name string, r row) {
 	sum.Bytes += r.Bytes
 	sum.CopiesMissing += r.CopiesMissing
 	sum.Protected = name != "" && (sum.Protected || r.Protected) // the others are a mix
+	sum.HasLoader = name != "" && (sum.HasLoader || r.HasLoader)
 	for kind, n := range r.Counts {
 		sum.Counts[kind] += n
 	}
@@ -187,7 +190,7 @@ func (t *tally) note(now time.Time, s *cluster.Stats) {
 func (t *tally) sum(s *cluster.Stats) (all rows, lost uint64) {
 	all = make(rows)
 	for name, c := range applicationCaches(s) {
-		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing}
+		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, HasLoader: c.Loads > 0}
 	}
 	for _, p := range t.periods {
 		lost += p.lost
