@@ -1,7 +1,7 @@
 GO ?= go
 BIN := $(or $(TMPDIR),/tmp)/peercache-bench
 
-.PHONY: bench bench-all bench-reads bench-redis bench-full bench-hang bench-overload bench-quick one build node micro vet
+.PHONY: bench bench-all bench-reads bench-redis bench-full bench-replay bench-hang bench-overload bench-quick one build node micro vet
 
 bench: build node ## all published tables and charts, in 24 minutes at most; rewrites results/ and both READMEs
 	env -u GOGC -u GOMEMLIMIT PATH="$$PATH:/usr/sbin" $(BIN)/bench -publish -at-most 23m30s -node $(BIN)/peercache $(ARGS)
@@ -17,6 +17,9 @@ bench-redis: build ## the comparisons with Redis, 5 rounds; replaces their table
 
 bench-full: build ## a catalogue that does not fit, 5 rounds; replaces its table in results/ and README.md
 	$(BIN)/bench -bench catalogue-full -update $(ARGS)
+
+bench-replay: build ## the trace files TRACES on full caches, 5 rounds; replaces its tables in results/ and both READMEs
+	env -u GOGC -u GOMEMLIMIT $(BIN)/bench -bench replay -traces "$(or $(TRACES),$(error set TRACES to files, with commas between))" -update $(ARGS)
 
 bench-hang: build ## what a paused replica costs the others, 5 rounds; replaces the table of hang in results/
 	$(BIN)/bench -bench hang -only 'for good' -update $(ARGS)

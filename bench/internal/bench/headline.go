@@ -52,7 +52,11 @@ func (all results) contenders(kase string) (ours, redis, caching report.Row) {
 // Headline returns the project's README with the table of these rows.
 func Headline(readme string, rows []report.Row) (string, error) {
 	benches := slices.Concat(benchesOf(visitedSites), benchesOf(headlineWorkloads), []string{"delay", "redis"})
-	return summary{"speed", benches, headlineTable}.rewrite(readme, rows)
+	readme, err := summary{"speed", benches, headlineTable}.rewrite(readme, rows)
+	if err != nil {
+		return "", err
+	}
+	return summary{"replay", []string{"replay"}, replayHeadline}.rewrite(readme, rows)
 }
 
 func headlineTable(all results) *report.Table {
