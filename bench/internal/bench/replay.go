@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"slices"
 	"strings"
@@ -50,10 +51,11 @@ func replayTraces(ctx context.Context, r *Run) error {
 func (r *Run) replayWorkload(ctx context.Context, w replay.Workload) error {
 	products := slices.DeleteFunc(product.Replayers(), func(p product.Replayer) bool { return !r.wanted(p.Name) })
 	rows := make([]report.Row, len(products))
-	for round := range r.Rounds {
+	for range r.Rounds {
+		seed := rand.Uint64()
 		for i, p := range products {
 			runtime.GC() // of the previous product's heap
-			result, err := p.Run(ctx, w, uint64(round))
+			result, err := p.Run(ctx, w, seed)
 			if err != nil {
 				return fmt.Errorf("%s: %w", p.Name, err)
 			}

@@ -2,7 +2,6 @@ package product
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/bytedance/sonic"
 	groupcache "github.com/groupcache/groupcache-go/v3"
 	"github.com/groupcache/groupcache-go/v3/transport"
 	"github.com/groupcache/groupcache-go/v3/transport/peer"
@@ -93,13 +93,13 @@ func replayRedis(ctx context.Context, w replay.Workload, seed uint64) (replay.Re
 		data, err := server.Client.Get(ctx, key).Bytes()
 		if err == nil {
 			hits++
-			return decode[replay.Page](data)
+			return decodePage(data)
 		}
 		if !errors.Is(err, redis.Nil) {
 			return page, err
 		}
 		page = db.Query(key)
-		data, err = json.Marshal(page)
+		data, err = sonic.Marshal(page)
 		if err != nil {
 			return page, err
 		}
@@ -141,7 +141,7 @@ func (t *countingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func replayGroupcache(ctx context.Context, w replay.Workload, seed uint64) (replay.Result, error) {
 	db := w.NewDatabase()
 	loader := groupcache.GetterFunc(func(_ context.Context, key string, dest transport.Sink) error {
-		data, err := json.Marshal(db.Query(key))
+		data, err := sonic.Marshal(db.Query(key))
 		if err != nil {
 			return err
 		}
@@ -186,7 +186,13 @@ func replayGroupcache(ctx context.Context, w replay.Workload, seed uint64) (repl
 		if network.requests > requests && db.Queries() == queries {
 			remoteHits++
 		}
-		return decode[replay.Page](data)
+		return decodePage(data)
 	}
 	return w.Run(ctx, replay.Cache{Get: get, RemoteHits: func() uint64 { return remoteHits }}, db, seed)
+}
+
+// decodePage gives the rivals a fast decoder, because encoding/json would take most of their time.
+func decodePage(data []byte) (page replay.Page, err error) {
+	err = sonic.Unmarshal(data, &page)
+	return page, err
 }
