@@ -62,6 +62,15 @@ func TestBothPagesShowThePageViewsAtAFixedRate(t *testing.T) {
 	wantIn(t, project, times+" | 1.50 |")
 }
 
+func TestBothPagesShowTheReplay(t *testing.T) {
+	benchmarks, project := pagesWith(t,
+		recorded("replay", product.Peercache, "shop, 8 kB", queriesFigure, 110),
+		recorded("replay", product.RedisLFU, "shop, 8 kB", queriesFigure, 100))
+	const queries = "shop, 8 kB | 110, n=1 | 100, n=1 |"
+	wantIn(t, benchmarks, queries+" | | 1.10 |")
+	wantIn(t, project, queries)
+}
+
 func TestEachPublishedFailureIsInATable(t *testing.T) {
 	for _, step := range Published() {
 		if !slices.ContainsFunc(All(), func(b Bench) bool { return b.Name == step.Name }) {
