@@ -20,10 +20,12 @@ type cacheState struct {
 	everywhere atomic.Uint64
 	// tags is the watermark of the cache's tags: its tagged entries up to this version have ended.
 	tags atomic.Uint64
+	// newestTag is the highest version of its invalidated tags.
+	newestTag atomic.Uint64
 	// These change seldom enough for the line that hits read. See displace.go.
 	loadedBytes  atomic.Int64
 	displaceable atomic.Bool
-	_            [20]byte
+	_            [12]byte
 
 	entries, bytes         atomic.Int64
 	evictions, expirations atomic.Uint64

@@ -251,7 +251,7 @@ func (s *Store) Drop(ref Ref, kinds Kinds) bool {
 // A caller that waits for an entry to change learns of it from Config.Changed. That gets a topic:
 //
 //   - the hash of a key, when an owned entry is stored or removed,
-//   - the hash of a tag, when it is invalidated,
+//   - the hash of a tag and TagsTopic, when the tag is invalidated,
 //   - CacheTopic, when a cache is cleared,
 //   - AllTags, when tags are forgotten.
 //

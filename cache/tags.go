@@ -15,6 +15,7 @@ import (
 type tags struct {
 	shards     atomic.Pointer[[TagShards]tagShard] // nil before the first tag
 	all        atomic.Uint64                       // the watermark of all caches
+	newest     atomic.Uint64                       // the highest version of the tags of AnyCache
 	digest     atomic.Uint64                       // the sum of those of all shards
 	multiplier uint64                              // see tagTable.place
 	room       int                                 // of each cache
@@ -75,6 +76,11 @@ func (s *Store) InvalidateTagIn(cacheNumber uint32, tag, version uint64) bool {
 		t.counts, t.watermarks = make(map[uint32]int), make(map[uint32]uint64)
 		t.shards.Store(new([TagShards]tagShard))
 	}
+	if cacheNumber == AnyCache {
+		raise(&t.newest, version)
+	} else {
+		raise(&s.caches.of(cacheNumber).newestTag, version)
+	}
 	if tag == AllTags {
 		s.forgetTags(cacheNumber, version)
 	} else if t.set(cacheNumber, Tag{tag, version}); t.counts[cacheNumber] > t.room {
@@ -85,6 +91,7 @@ func (s *Store) InvalidateTagIn(cacheNumber uint32, tag, version uint64) bool {
 	}
 	s.clears.Add(1)
 	s.changed(tag)
+	s.changed(TagsTopic(cacheNumber))
 	return true
 }
 
@@ -199,6 +206,14 @@ func (s *Store) TagVersionIn(cacheNumber uint32, tag uint64) uint64 {
 	version := s.tags.version(tag)
 	return max(version, s.tagWatermark(cacheNumber))
 }
+
+// NewestTagVersion returns the highest version of all invalidated tags of a cache. Its number is below MaxCaches.
+func (s *Store) NewestTagVersion(cacheNumber uint32) uint64 {
+	return max(s.tags.newest.Load(), s.caches.of(cacheNumber).newestTag.Load())
+}
+
+// TagsTopic returns the topic that Config.Changed gets when any tag of a cache is invalidated. The cache may be AnyCache.
+func TagsTopic(cacheNumber uint32) uint64 { return ^CacheTopic(cacheNumber) }
 
 // InvalidateTag is InvalidateTagIn for AnyCache.
 func (s *Store) InvalidateTag(tag, version uint64) bool {

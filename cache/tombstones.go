@@ -163,6 +163,9 @@ func (s *shard) delete(hash uint64, cacheNumber uint32, e *Entry) (Result, error
 		return Older, nil
 	}
 	s.addTombstone(sl, e.Kind, d)
+	if e.Kind == Owned {
+		s.store.changed(hash) // also if the key had no value
+	}
 	_ = s.makeRoom(0, rank, nil) // the tombstone stays in any case
 	return Stored, nil
 }

@@ -91,7 +91,7 @@ func newNode(cfg Config, folder *datadir.Folder) (*Node, error) {
 		MaxParked: maxParked, MaxQueued: maxQueued, MaxLeases: maxLeases, Extensions: &n.leases.Extensions,
 		Leases: protocol.NewAllowance(cfg.Memory / leaseShare), Writes: protocol.NewAllowance(cfg.Memory / calls.WriteShare),
 		SyncBytes: syncBytes, Tombstone: tombstone, Resend: resend, Fenced: cfg.Fence > 0, Revoked: n.revoked.Add,
-		Admits: n.store.Admits, MarksLoads: true, Ends: n.ends, Used: n.memory.CountUse,
+		Admits: n.caches.Admits, MarksLoads: true, Ends: n.ends, Used: n.memory.CountUse,
 	}
 	if cfg.Client {
 		n.shared.Generations = ownersDecide{n.caches}

@@ -68,6 +68,8 @@ func (m *memory) InvalidatedIn(_ uint32, tags []uint64, version uint64) bool {
 	return len(tags) > 0 && m.tag >= version
 }
 
+func (m *memory) NewestTagVersion(uint32) uint64 { return m.tag }
+
 // These three do what the registry of a node does.
 
 func (g *generations) latestTag() Generation {

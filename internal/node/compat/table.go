@@ -65,6 +65,9 @@ func (t *Table) Removals() bool      { return t.all.HasRemovals() }      // a re
 func (t *Table) Waves() bool         { return t.all.HasWaves() }         // nodes join and leave together
 func (t *Table) CacheFloors() bool   { return t.all.HasCacheFloors() }   // a full node evicts backups of loaded values first
 
+// CacheMarks reports whether a Change may mark a whole cache in place of its keys.
+func (t *Table) CacheMarks() bool { return t.all.HasCacheMarks() }
+
 // BackupsRead reports whether so many backups of a slot answer reads. A member of protocol 5.0 would not wait
 // for their leases when it takes a slot, and one before 5.4 only for that of a single backup.
 func (t *Table) BackupsRead(backups int) bool {
