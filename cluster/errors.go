@@ -48,7 +48,7 @@ var (
 	// use Update.
 	ErrMaybeDeleted error = failure.ErrMaybeDeleted
 	// ErrCommitNotRun says that Change has not called its function. The error also matches its cause, such as
-	// ErrUnavailable. Of nested calls, the outer one returns the error of the inner one.
+	// ErrUnavailable.
 	ErrCommitNotRun = failure.ErrCommitNotRun
 	// ErrName says that another living node has this node's name.
 	ErrName = lifecycle.ErrName

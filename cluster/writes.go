@@ -69,24 +69,6 @@ func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 	return c.cache.Delete(ctx, keys...)
 }
 
-// Change runs commit, which changes the source of the keys, such as a database. Once the source has the change, no
-// read that begins later returns an older value, on any node, even if this process dies in that moment. The cache
-// needs Options.ChangeTimeout. The commit must take effect within that time, which is also the deadline of its context.
-//
-// Change marks the keys and deletes them, waiting for a failover if it must. If that fails, the error is an
-// ErrCommitNotRun. Otherwise Change calls commit once, deletes the keys again even if ctx has ended, and returns
-// the result of commit. If commit fails or panics, the marks stay for twice the timeout, because the source
-// may still commit.
-//
-// While a key is marked, its reads run the loader, one at a time on each node, and nothing is stored. An Update or
-// Edit that writes waits until the marks are gone, and a SetIf that depends on such a read returns ErrChanged.
-//
-// For keys of two caches, call the second Change within the commit of the first. The promise does not cover a Set
-// of the key, nor a loader that reads a lagging replica of the database. docs/guarantees.md has all exceptions.
-func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
-	return c.cache.Change(ctx, commit, keys...)
-}
-
 // DeleteIf removes a key if nothing has changed since a read, and returns ErrChanged otherwise, as
 // SetIf does. With it, only the holder of a lock can give it back.
 func (c *Cache[V]) DeleteIf(ctx context.Context, key string, read Version) error {
@@ -114,6 +96,9 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 // InvalidateTags removes every value that has one of the tags. Once it has returned nil, no node
 // serves such a value that was set before the call. It takes as long for a million values as for
 // one. A *PartialError names the members that have not confirmed yet.
+//
+// A loader's ErrNotFound counts as having every tag. So the call also ends all misses that the cache remembers
+// for Options.NegativeTTL.
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	return c.cache.InvalidateTags(ctx, tags...)
 }

@@ -57,7 +57,7 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 		s.parkRead(g, out)
 		return
 	}
-	if g.Load && !(ok && e.Negative) {
+	if g.Load && !s.remembersMiss(g.Ref, &e) {
 		s.load(g, now, out)
 		return
 	}

@@ -48,6 +48,26 @@ type Loaded struct {
 	Deadline time.Duration
 }
 
+// outdatesMiss reports whether a loader's miss with that version may be wrong by now. A miss has no tags, so it
+// counts as having all of them.
+func (s *Slot) outdatesMiss(ref cache.Ref, version uint64) bool {
+	return s.shared.Memory.NewestTagVersion(ref.Cache) >= version
+}
+
+// remembersMiss reports whether an entry is a loader's miss that still counts. An outdated one stays as a
+// tombstone, because it may keep an older value out.
+func (s *Slot) remembersMiss(ref cache.Ref, e *cache.Entry) bool {
+	return e.Negative && !s.outdatesMiss(ref, e.Version)
+}
+
+// loading tells a reader that another one loads. It names the turn only if the reader may share that turn's miss.
+func (s *Slot) loading(g *Get, l *load) Answer {
+	if l.version != 0 && s.outdatesMiss(g.Ref, l.version) {
+		return Answer{Call: g.Call, Status: Loading}
+	}
+	return Answer{Call: g.Call, Status: Loading, Turn: l.turn}
+}
+
 // load lets g wait for the key. It joins the load in flight, unless the key was written or
 // its cache cleared since that began.
 func (s *Slot) load(g Get, now time.Duration, out *Out) {
@@ -57,7 +77,7 @@ func (s *Slot) load(g Get, now time.Duration, out *Out) {
 		current := l.over == 0 && !l.dirty && (l.version == 0 || l.generation == s.shared.Generations.Of(g.Ref.Cache).Count)
 		switch {
 		case current && !g.Wait:
-			out.answer(Answer{Call: g.Call, Status: Loading, Turn: l.turn})
+			out.answer(s.loading(&g, l))
 			return
 		case current && len(l.waiters) < s.shared.MaxParked:
 			g.late = l.version != 0
@@ -103,7 +123,7 @@ func (s *Slot) startLoad(w *write, k *key, now time.Duration, out *Out) {
 		return
 	}
 	e, ok := s.shared.Memory.Peek(w.call.Ref, cache.Owned)
-	if ok && (!e.Tombstone || e.Negative) || len(l.waiters) == 0 {
+	if ok && (!e.Tombstone || s.remembersMiss(w.call.Ref, &e)) || len(l.waiters) == 0 {
 		k.dropLoad(l)
 		for _, g := range l.waiters {
 			if e.Negative {
@@ -148,7 +168,7 @@ func (s *Slot) Loaded(r *Loaded, now time.Duration, out *Out) {
 		out.answer(refused)
 	}
 	none, _ := s.shared.Memory.Peek(r.Ref, cache.Owned)
-	invalidated := s.shared.Memory.InvalidatedIn(r.Ref.Cache, r.Tags, l.version)
+	invalidated := s.shared.Memory.InvalidatedIn(r.Ref.Cache, r.Tags, l.version) || r.Missing && s.outdatesMiss(r.Ref, l.version)
 	for _, g := range l.waiters {
 		if invalidated && g.late {
 			s.load(g, now, out)
@@ -204,7 +224,7 @@ func (s *Slot) tickLoads(k *key, now time.Duration, out *Out) {
 				s.lookAt(g.Deadline)
 				return false
 			}
-			a := Answer{Call: g.Call, Status: Loading, Turn: l.turn}
+			a := s.loading(&g, l)
 			if l.loader == 0 { // a lease holder or a backup does not answer
 				a.Status = Unavailable
 			}

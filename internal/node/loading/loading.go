@@ -61,8 +61,9 @@ type Loader struct {
 	Timeout time.Duration
 	Running chan struct{} // limits how many run at the same time
 
-	// Marks says of some keys whether they are being changed (marked.go). It is nil without Options.ChangeTimeout.
-	Marks func(ctx context.Context, hashes ...uint64) []error
+	// Marks says of some keys whether they are being changed (marked.go), and which tags of their cache are.
+	// It is nil without Options.ChangeTimeout.
+	Marks func(ctx context.Context, hashes ...uint64) (errs []error, tags []uint64)
 
 	BatchSize    int                                   // how many values one run may refresh
 	NewContext   func(context.Context) context.Context // Options.LoadContext

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/peercache/peercache/internal/node/calls"
@@ -21,11 +22,14 @@ import (
 //
 // Such a private query is a turn without a lease. A node runs one for a key at a time, and the callers that
 // arrive meanwhile share the next one. So no caller gets the result of a query that began before its call.
+//
+// Only the result tells whether the marks of tags concern a key. So the turn keeps its lease for the query. If the
+// result is marked, it goes only to the turn's own callers, which came before the query, and the lease ends as above.
 
 // ErrMarked is what Loader.Marks says of a key that has a mark.
 var ErrMarked = errors.New("cluster: the key is being changed")
 
-// MarkedBasis is that of the result of a private query. No owner accepts a write that depends on it.
+// MarkedBasis is that of a marked result, and of the result of a private query. No owner accepts a write that depends on it.
 var MarkedBasis = protocol.Basis{Taken: math.MaxUint64 - 1}
 
 // startUnlessMarked is startTurns in a cache with ChangeTimeout.
@@ -67,7 +71,9 @@ func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) 
 	}
 	ctx, cancel := requestctx.WithTimeout(by.values, cmp.Or(by.patience, Patience))
 	defer cancel()
-	for i, err := range by.Marks(ctx, hashes...) {
+	errs, tags := by.Marks(ctx, hashes...)
+	for i, err := range errs {
+		leased[i].markedTags = tags
 		if err == nil {
 			free = append(free, leased[i])
 		} else {
@@ -75,6 +81,12 @@ func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) 
 		}
 	}
 	return free, marked
+}
+
+// hasMarkedTag reports whether a turn's result may have a tag that was marked before its query.
+func (t *Turn) hasMarkedTag(r *Loaded) bool {
+	tagsUnknown := failure.IsMiss(r.Err) || r.Unfit != nil && len(r.Tags) == 0
+	return slices.ContainsFunc(t.markedTags, func(tag uint64) bool { return tagsUnknown || slices.Contains(r.Tags, tag) })
 }
 
 // privateQueries has the latest private query of each key, until that has ended. The zero value is ready for use.

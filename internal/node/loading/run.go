@@ -137,6 +137,14 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 	result := protocol.Loaded{TTL: calls.LeftUntil(r.Expires, ls.Clock.Uptime())}
 	result.Ended = result.TTL == protocol.AtOnce
 	switch {
+	case t.hasMarkedTag(r):
+		ns.Counts.LoadsMarked.Add(1)
+		t.found.Basis = MarkedBasis
+		if !t.Completes { // or a value that the source has lost would stay while any tag is marked
+			ls.expireOlder(ctx, t)
+		}
+		ls.endTurn(ctx, t, protocol.Loaded{Err: errUnfit})
+		return
 	case failure.IsMiss(r.Err) && t.Completes:
 		result.Err = errUnfit // the stored value stays
 	case failure.IsMiss(r.Err):

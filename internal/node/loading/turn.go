@@ -60,6 +60,8 @@ type Turn struct {
 	private *Turn   // the query that has its result instead
 	by      *caller // who has started it; only with private
 	begun   bool    // it is a private query that takes no further callers
+
+	markedTags []uint64 // those of its cache, before its query
 }
 
 // newTurn returns a turn without a number.
@@ -261,7 +263,7 @@ func patienceOf(ctx context.Context) time.Duration {
 // A load without a value leaves nothing at the owner, and only one request of each node waits there. The
 // node's other readers would start the load again. So the owner tells each reader which turn it waits for,
 // and the node remembers how its last turns have failed. The owner names only a turn that has begun after
-// the key's last write, so no reader gets an outdated miss.
+// the key's last write and the cache's last invalidation of a tag, so no reader gets an outdated miss.
 
 // failedTurns has the errors of recent turns, as the readers that have waited get them.
 type failedTurns struct {

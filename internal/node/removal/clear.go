@@ -34,6 +34,9 @@ func (rm *Remover) Clear(ctx context.Context, ns *registry.Namespace, scope prot
 		err = rm.clearEverywhere(ctx, scope, writeTimeout)
 	}
 	end.With(err)
+	if failure.IsRetried(ctx, err) {
+		return err
+	}
 	return rm.Calls.Wrote(ns, err)
 }
 

@@ -110,7 +110,7 @@ func (s *sweep) endLoads(ctx context.Context) error {
 	if s.what.KeepsDeleted {
 		flags |= endsWithoutTombstones
 	}
-	if s.what.KeepsMisses && s.tag == 0 {
+	if s.what.KeepsMisses {
 		flags |= endsMisses
 	}
 	request := string([]byte{flags}) + s.namespace.Name

@@ -1,66 +1,104 @@
 package typedcache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// Change keeps a cache from being behind its source, also if the process dies just after its commit. It marks the
-// keys (change_marks.go), deletes them, commits, and removes the marks. A load gets its lease, reads the key's
-// marks, and only then queries (loading/marked.go). So a load is in one of three cases:
+// Change keeps caches from being behind their source, also if the process dies just after its commit. It marks its
+// targets (change_marks.go), removes their values, commits, and removes the marks. A load gets its lease, reads the
+// marks of its key and of its cache, and only then queries (loading/marked.go). So a load is in one of three cases:
 //
-//   - It has read the marks before the mark was there. Then its lease is older than the Delete, which voids it.
+//   - It has read the marks before the mark was there. Then its lease is older than the removal. A Delete or a Clear
+//     voids that lease, and an invalidation ends a result that has the tag, or that is a miss (protocol/load.go).
 //   - It has seen the mark. Then its result is not stored, and goes only to callers that came before its query.
 //   - It has read the marks after the mark has ended. Then its query follows the commit.
 
-// maxChangeRounds is how often a Change marks and deletes its keys. A failover spoils one or two rounds.
+// maxChangeRounds is how often a Change marks and removes its targets. A failover spoils one or two rounds.
 const maxChangeRounds = 5
 
-var errNoChangeTimeout = errors.New("cluster: Change needs Options.ChangeTimeout")
-
-// Change is documented at cluster.Cache.Change.
-func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
-	if err := c.checkChange(ctx, commit, keys); err != nil {
-		return c.unsent(fmt.Errorf("%w: %w", failure.ErrCommitNotRun, err))
+// Change is documented at cluster.Node.Change.
+func Change(ctx context.Context, p *Parts, commit func(context.Context) error, targets ...Target) error {
+	x := &change{parts: p, timeout: gate.MaxTTL}
+	if err := x.addTargets(ctx, commit, targets); err != nil {
+		return x.notRun(err)
 	}
-	m := c.marks.newMark(c.namespace(), keys)
-	deadline, err := c.prepareChange(failure.WithRetries(ctx), m, keys)
+	deadline, err := x.prepare(failure.WithRetries(ctx))
 	if err != nil {
-		m.remove(ctx)
-		return fmt.Errorf("%w: %w", failure.ErrCommitNotRun, c.CountGivenUp(err))
+		x.release(ctx, false)
+		return x.notRun(err)
 	}
-	if err := c.commitAndDelete(ctx, deadline, commit, keys); err != nil {
-		return err // the source may still commit, so the marks stay
-	}
-	m.remove(ctx)
-	return nil
-}
-
-func (c *Cache[V]) checkChange(ctx context.Context, commit func(context.Context) error, keys []string) error {
-	if c.marks == nil {
-		return errNoChangeTimeout
-	}
-	if commit == nil {
-		return errors.New("cluster: Change needs a function")
-	}
-	if err := c.parts.Gate.Check(ctx, keys...); err != nil {
-		return err
-	}
-	_, err := c.register()
+	mayStillCommit := true // also after a panic
+	defer func() { x.release(ctx, mayStillCommit) }()
+	err = x.commitAndRemove(ctx, deadline, commit)
+	mayStillCommit = err != nil
 	return err
 }
 
-// prepareChange marks and deletes the keys, and returns the deadline of the commit. The marks outlast that.
-func (c *Cache[V]) prepareChange(ctx context.Context, m *mark, keys []string) (deadline time.Time, err error) {
-	timeout := c.o.ChangeTimeout
+// Change is documented at cluster.Cache.Change.
+func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
+	return Change(ctx, c.parts, commit, c.ForKeys(keys...))
+}
+
+// change is one call of Change.
+type change struct {
+	parts   *Parts
+	caches  []*cacheChange
+	timeout time.Duration // the shortest ChangeTimeout of the caches
+}
+
+// addTargets checks the arguments, and joins the targets of each cache.
+func (x *change) addTargets(ctx context.Context, commit func(context.Context) error, targets []Target) error {
+	for _, t := range targets {
+		if t.cache == nil {
+			return errors.New("cluster: a Target must come from ForKeys, ForTags or ForAll")
+		}
+		i := slices.IndexFunc(x.caches, func(other *cacheChange) bool { return other.cache == t.cache })
+		if i < 0 {
+			i = len(x.caches)
+			x.caches = append(x.caches, &cacheChange{Target: Target{cache: t.cache}})
+		}
+		x.caches[i].keys = append(x.caches[i].keys, t.keys...)
+		x.caches[i].tags = append(x.caches[i].tags, t.tags...)
+		x.caches[i].err = cmp.Or(x.caches[i].err, t.err)
+	}
+	if commit == nil || len(targets) == 0 {
+		return errors.New("cluster: Change needs a function and a target")
+	}
+	for _, of := range x.caches {
+		if err := of.cache.joinChange(ctx, x, of); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// notRun counts a Change that has not run its commit, in each of its caches, and returns the caller's error.
+func (x *change) notRun(cause error) error {
+	for _, of := range x.caches {
+		of.cache.CountFailed(cause)
+	}
+	return fmt.Errorf("%w: %w", failure.ErrCommitNotRun, cause)
+}
+
+// prepare marks and removes the targets, and returns the deadline of the commit. The marks outlast that.
+func (x *change) prepare(ctx context.Context) (deadline time.Time, err error) {
+	ctx, cancel := requestctx.WithCancel(ctx)
+	defer cancel()
+	timeout := x.timeout
 	for round := 1; ; round++ {
 		begun := time.Now()
-		err := c.markAndDelete(ctx, m, keys)
+		err := together(ctx, x.caches, x.markAndRemove)
 		now := time.Now()
 		took := now.Sub(begun)
 		switch {
@@ -70,40 +108,78 @@ func (c *Cache[V]) prepareChange(ctx context.Context, m *mark, keys []string) (d
 				return time.Time{}, err
 			}
 		case took < timeout:
-			return now.Add(timeout), c.parts.Gate.Check(ctx) // tx.Commit and the like do not look at the context
+			return now.Add(timeout), x.parts.Gate.Check(ctx) // tx.Commit and the like do not look at the context
 		case round == maxChangeRounds:
-			return time.Time{}, fmt.Errorf("%w: it took %v to mark and delete the keys, and ChangeTimeout is %v", failure.ErrUnavailable, took, timeout)
+			return time.Time{}, fmt.Errorf("%w: it took %v to mark and remove the targets, and ChangeTimeout is %v", failure.ErrUnavailable, took, timeout)
 		}
 	}
 }
 
-// markAndDelete waits for a failover in both steps.
-func (c *Cache[V]) markAndDelete(ctx context.Context, m *mark, keys []string) error {
-	if len(keys) == 0 {
-		return nil
-	}
-	if err := m.add(ctx, 2*c.o.ChangeTimeout); err != nil {
-		if !failure.IsTemporary(err) { // Change counts the others
-			c.CountFailed(err)
-		}
+// markAndRemove waits for a failover in both steps.
+func (x *change) markAndRemove(ctx context.Context, of *cacheChange) error {
+	if err := of.mark.add(ctx, 2*x.timeout); err != nil {
 		return err
 	}
-	return c.parts.Calls.DeleteAll(ctx, c.namespace(), keys, max(c.WriteWait(), c.parts.Gate.WriteTimeout()))
+	return together(ctx, of.removals, func(ctx context.Context, r targetRemoval) error { return r.before(ctx) })
 }
 
-// commitAndDelete runs commit, and then deletes the keys again, also after a panic. That is for what the marks
-// do not cover: a commit that comes too late, lost marks, and replicas without ChangeTimeout.
-func (c *Cache[V]) commitAndDelete(ctx context.Context, deadline time.Time, commit func(context.Context) error, keys []string) error {
-	defer func() {
-		if len(keys) > 0 {
-			_ = c.Delete(context.WithoutCancel(ctx), keys...) // a failure is counted, and retried in the background
-		}
-	}()
+// commitAndRemove runs commit, and then removes the targets again, also after a panic. That is for what the marks
+// do not cover: a commit that comes too late, lost marks, and replicas that are older or lack ChangeTimeout.
+func (x *change) commitAndRemove(ctx context.Context, deadline time.Time, commit func(context.Context) error) error {
+	defer x.removeAgain(ctx)
 	committing, cancel := requestctx.WithDeadline(ctx, deadline)
 	defer cancel()
 	err := commit(committing)
 	if err == nil && time.Now().After(deadline) { // tx.Commit and the like do not look at the context
-		c.parts.Log.Warn("cluster: a commit took longer than ChangeTimeout, so reads may have been behind the source", "cache", c.Name(), "limit", c.o.ChangeTimeout)
+		x.parts.Log.Warn("cluster: a commit took longer than ChangeTimeout, so reads may have been behind the source", "cache", x.caches[0].cache.Name(), "limit", x.timeout)
 	}
 	return err
+}
+
+func (x *change) removeAgain(ctx context.Context) {
+	var all []targetRemoval
+	for _, of := range x.caches {
+		all = append(all, of.removals...)
+	}
+	_ = together(context.WithoutCancel(ctx), all, func(ctx context.Context, r targetRemoval) error {
+		_ = r.after(ctx) // a failure is counted, and retried in the background
+		return nil
+	})
+}
+
+// release removes the marks. If they must stay, it merges them with those of other failed commits. If that is slow
+// it goes on in the background, and if it fails the marks end by themselves.
+func (x *change) release(ctx context.Context, stay bool) {
+	p := x.parts
+	done := make(chan struct{})
+	started := p.Tasks.Go(func(ctx context.Context) { // ends with its edits
+		defer close(done)
+		_ = together(ctx, x.caches, func(ctx context.Context, of *cacheChange) error {
+			_ = of.mark.editAll(ctx, of.mark.entries, markEdit{stays: stay}) // the cache of marks counts it
+			return nil
+		})
+	})
+	if !started {
+		return
+	}
+	timer := p.Gate.Timer(p.RequestTimeout)
+	defer p.Gate.StopTimer(timer)
+	select {
+	case <-done:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
+
+// together calls f for all items at the same time, up to a limit. The first error ends the context of the others.
+func together[T any](ctx context.Context, items []T, f func(context.Context, T) error) error {
+	if len(items) == 1 {
+		return f(ctx, items[0])
+	}
+	g, ctx := errgroup.WithContext(ctx) // its goroutines end with the calls of f, which have a deadline
+	g.SetLimit(gate.KeysAtATime)
+	for _, item := range items {
+		g.Go(func() error { return f(ctx, item) })
+	}
+	return g.Wait()
 }

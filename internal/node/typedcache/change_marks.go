@@ -1,6 +1,8 @@
 package typedcache
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -8,10 +10,10 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/backoff"
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
@@ -19,34 +21,48 @@ import (
 	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
+	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/tasks"
 	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/requestctx"
 )
 
-// A mark says that the source of a key may change until the mark ends. All caches keep their marks in one cache,
-// with one entry for each marked key. Replicas of different versions share it, so this format must not change:
+// A mark says that the source of a key, of a tag or of a whole cache may change until the mark ends. All caches keep
+// their marks in one cache. Replicas of different versions share it, so these formats must not change:
 //
-//   - The entry's key is the hash of the cache's name and the key, in hexadecimal. A collision only costs queries.
-//   - Its value has 16 bytes for each mark: a random ID, and how many nanoseconds before the entry the mark
-//     ends. Both are big-endian. So no two clocks are compared.
+//   - A marked key has an entry whose key is the hash of the cache's name and the key, in hexadecimal. A collision
+//     only costs queries. The value has 16 bytes for each mark: a random ID, and how many nanoseconds before the
+//     entry the mark ends. Both are big-endian. So no two clocks are compared.
+//   - Each cache has an entry whose key is registry.CacheMarksPrefix and the hash of the empty key. Its marks have
+//     8 more bytes: the hash of a tag, or 0 for everything. This entry stays when it has no marks, so that a backup
+//     can answer for it. A backup that evicts is never sure of a miss.
 
 const (
-	markBytes = 16
-	maxMarks  = 1024 // of one key
+	keyMarkBytes   = 16
+	cacheMarkBytes = 24
+	maxMarks       = 1024 // in one entry
+	maxMarkedKeys  = 1024 // of one Change in one cache
+	cacheMarksTTL  = 24 * time.Hour
+
+	everything = 0 // the tag of a mark that concerns all values
+	unowned    = 0 // the ID of marks that nobody will remove
 )
 
 var errTooManyMarks = fmt.Errorf("%w: a key has %d marks of changes that run or have failed, which is the limit", failure.ErrOverloaded, maxMarks)
 
-// marks is a handle of the cache of marks.
-type marks struct{ *Cache[[]byte] }
+// marks is one cache's handle of the cache of marks.
+type marks struct {
+	*Cache[[]byte]
+	cacheEntry string      // the key of the entry for that cache's tags, and for everything
+	creating   atomic.Bool // createCacheEntry runs
+}
 
-func openMarks(p *Parts) (*marks, error) {
+func openMarks(p *Parts, name string) (*marks, error) {
 	c, err := NewCache(p, registry.MarksCache, Options[[]byte]{NeverEvict: true, WaitForFailover: true})
 	if err != nil {
 		return nil, fmt.Errorf("cluster: ChangeTimeout needs the cache %q: %w", registry.MarksCache, err)
 	}
-	return &marks{c}, nil
+	return &marks{Cache: c, cacheEntry: registry.CacheMarksPrefix + marksKey(ring.NewHasher(name).Hash(""))}, nil
 }
 
 // marksKey returns the key of the entry that has the marks of the key with that hash.
@@ -56,14 +72,26 @@ func marksKey(hash uint64) string { return strconv.FormatUint(hash, 16) }
 type heldMark struct {
 	id  uint64
 	end time.Time
+	tag uint64
+}
+
+// markBytes returns the size of a mark in an entry.
+func (ms *marks) markBytes(entry string) int {
+	if entry == ms.cacheEntry {
+		return cacheMarkBytes
+	}
+	return keyMarkBytes
 }
 
 // liveMarks returns the marks of an entry that have not ended.
-func liveMarks(value []byte, entryEnd time.Time) (live []heldMark) {
+func liveMarks(value []byte, markBytes int, entryEnd time.Time) (live []heldMark) {
 	now := time.Now()
 	for ; len(value) >= markBytes; value = value[markBytes:] {
 		before := time.Duration(binary.BigEndian.Uint64(value[8:]))
 		held := heldMark{id: binary.BigEndian.Uint64(value), end: entryEnd.Add(-before)}
+		if markBytes == cacheMarkBytes {
+			held.tag = binary.BigEndian.Uint64(value[keyMarkBytes:])
+		}
 		if held.end.After(now) {
 			live = append(live, held)
 		}
@@ -71,56 +99,93 @@ func liveMarks(value []byte, entryEnd time.Time) (live []heldMark) {
 	return live
 }
 
-func encodeMarks(list []heldMark, entryEnd time.Time) []byte {
+func encodeMarks(list []heldMark, markBytes int, entryEnd time.Time) []byte {
 	value := make([]byte, 0, len(list)*markBytes)
 	for _, held := range list {
 		value = binary.BigEndian.AppendUint64(value, held.id)
 		value = binary.BigEndian.AppendUint64(value, uint64(entryEnd.Sub(held.end)))
+		if markBytes == cacheMarkBytes {
+			value = binary.BigEndian.AppendUint64(value, held.tag)
+		}
 	}
 	return value
 }
 
-// read returns an error for each key's hash: nil if it has no mark, loading.ErrMarked, or why that is not known.
-// It asks only the owners, because any other read may miss an entry that is there.
-func (ms *marks) read(ctx context.Context, hashes ...uint64) []error {
+// decode returns the live marks that a read of an entry has found, or why they are not known.
+func (ms *marks) decode(entry string, f *calls.Found, err error) ([]heldMark, error) {
+	switch {
+	case failure.IsMiss(err) && f.Basis.Taken != 0:
+		return nil, nil
+	case failure.IsMiss(err): // not by the owner's word
+		return nil, loading.ErrMarked
+	case err != nil:
+		return nil, err
+	}
+	left := f.Expires - ms.parts.Clock.Uptime()
+	return liveMarks(f.Value, ms.markBytes(entry), time.Now().Add(left)), nil
+}
+
+// read returns an error for each key's hash: nil if neither the key nor everything is marked, loading.ErrMarked, or
+// why that is not known. It also returns the marked tags. A backup may answer with an entry, but only an owner with a miss.
+func (ms *marks) read(ctx context.Context, hashes ...uint64) (_ []error, tags []uint64) {
 	ns, err := ms.register()
-	if err != nil {
-		return slices.Repeat([]error{err}, len(hashes))
+	if err != nil || len(hashes) == 0 {
+		return slices.Repeat([]error{err}, len(hashes)), nil
 	}
 	ctx, cancel := requestctx.WithTimeout(ctx, ms.parts.RequestTimeout)
 	defer cancel()
-	got, errs := make([]calls.Found, len(hashes)), make([]error, len(hashes))
-	b := ms.parts.Calls.NewBatch(gate.KeysAtATime)
-	for i, hash := range hashes {
-		key := marksKey(hash)
-		b.AddRead(*calls.Reading(ns, ns.Hasher.Hash(key), key, codec.Want{Near: protocol.NoLease}), &got[i], &errs[i])
+	entries := []string{ms.cacheEntry}
+	for _, hash := range hashes {
+		entries = append(entries, marksKey(hash))
 	}
-	b.Run(ctx)
-	for i := range got {
-		f := &got[i]
-		switch {
-		case failure.IsMiss(errs[i]) && f.Basis.Taken != 0:
-			errs[i] = nil
-		case failure.IsMiss(errs[i]): // not by the owner's word
-			errs[i] = loading.ErrMarked
-		case errs[i] == nil:
-			left := f.Expires - ms.parts.Clock.Uptime()
-			if len(liveMarks(f.Value, time.Now().Add(left))) > 0 {
-				errs[i] = loading.ErrMarked
-			}
+	got, errs := make([]calls.Found, len(entries)), make([]error, len(entries))
+	b := ms.parts.Calls.NewBatch(gate.KeysAtATime)
+	for i, entry := range entries {
+		hash := ns.Hasher.Hash(entry)
+		if ms.parts.Memory.Find(ns, hash, entry, &got[i].Hit) == 0 || ms.parts.Gate.Shut.Load() {
+			got[i] = calls.Found{}
+			b.AddRead(*calls.Reading(ns, hash, entry, codec.Want{Near: protocol.NoLease}), &got[i], &errs[i])
 		}
 	}
-	return errs
+	b.Run(ctx)
+	if failure.IsMiss(errs[0]) {
+		ms.createCacheEntry()
+	}
+	for i, entry := range entries {
+		var live []heldMark
+		live, errs[i] = ms.decode(entry, &got[i], errs[i])
+		for _, held := range live {
+			if held.tag == everything {
+				errs[i] = loading.ErrMarked
+			} else {
+				tags = append(tags, held.tag)
+			}
+		}
+		errs[i] = cmp.Or(errs[i], errs[0])
+	}
+	return errs[1:], tags
 }
 
-// awaitNone waits until the key with that hash has no mark.
-func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
+// createCacheEntry stores the cache's entry without marks, in the background. If that fails, the next load tries again.
+func (ms *marks) createCacheEntry() {
+	if !ms.parts.Members.View().Compat.CacheMarks() || ms.creating.Swap(true) {
+		return
+	}
+	ms.parts.Tasks.Go(func(ctx context.Context) { // ends with its write
+		defer ms.creating.Store(false)
+		_ = ms.Set(failure.WithRetries(ctx), ms.cacheEntry, nil, IfAbsent(), TTL(cacheMarksTTL))
+	})
+}
+
+// awaitNone waits until the key with that hash has no mark, and no tag has one for which hasTag is true.
+func (ms *marks) awaitNone(ctx context.Context, hash uint64, hasTag func(uint64) bool) error {
 	for pause := backoff.New(gate.FirstRetry, gate.LastRetry); ; {
-		err := ms.read(ctx, hash)[0]
+		errs, tags := ms.read(ctx, hash)
+		err := errs[0]
 		if errors.Is(err, failure.ErrNotFound) { // a miss in doubt, which the caller would take for one of its own key
 			return fmt.Errorf("%w: too few members answer to tell whether the key is being changed", failure.ErrUnavailable)
 		}
-		if !errors.Is(err, loading.ErrMarked) {
+		if !errors.Is(err, loading.ErrMarked) && !slices.ContainsFunc(tags, hasTag) {
 			return err
 		}
 		tasks.Sleep(ctx, pause.Next())
@@ -130,96 +195,155 @@ func (ms *marks) awaitNone(ctx context.Context, hash uint64) error {
 	}
 }
 
-// mark is the mark of one Change, on all its keys.
+// mark is the mark of one Change in one cache. One goroutine at a time may change it.
 type mark struct {
 	in      *marks
 	id      uint64
-	entries []string // their keys in the cache of marks
+	entries []string // the keys, in the cache of marks, of all entries that may have it
+	tags    []uint64 // what it marks in the cache's entry
+	widened bool     // it marks everything, in place of its keys
 }
 
-func (ms *marks) newMark(ns *registry.Namespace, keys []string) *mark {
+func (ms *marks) newMark(ns *registry.Namespace, keys []string, tags []uint64) (*mark, error) {
 	entries := make([]string, len(keys))
 	for i, key := range keys {
 		entries[i] = marksKey(ns.Hasher.Hash(key))
 	}
 	slices.Sort(entries)
-	return &mark{in: ms, id: rand.Uint64(), entries: slices.Compact(entries)}
+	m := &mark{in: ms, id: rand.Uint64(), entries: slices.Compact(entries), tags: tags}
+	if count := len(m.entries); count > maxMarkedKeys {
+		if m.widen() {
+			m.entries = []string{ms.cacheEntry}
+		} else if limit := max(ms.roomForKeys(), maxMarkedKeys); count > limit {
+			return nil, fmt.Errorf("%w: a Change has %d keys, and until all members are upgraded there is room to mark %d", failure.ErrFull, count, limit)
+		}
+	}
+	if len(tags) > 0 && !m.widened {
+		m.entries = append(m.entries, ms.cacheEntry)
+	}
+	return m, nil
 }
 
-// add marks the keys. Each mark lasts at least for that time from the start of the call. Another call renews them.
+// roomForKeys returns how many keys the members can mark, if they have as much memory as this node.
+func (ms *marks) roomForKeys() int {
+	const entryBytes = cache.Overhead + 16 + keyMarkBytes // with a key of 16 digits
+	v := ms.parts.Members.View()
+	perMember := int(ms.o.Reserve * float64(ms.parts.Calls.Budget) / entryBytes)
+	return max(perMember, perMember*len(v.Holders)/(v.Backups+1))
+}
+
+// widen makes the mark concern everything. It returns false if the loads of an older member would not see that.
+func (m *mark) widen() bool {
+	if m.widened || !m.in.parts.Members.View().Compat.CacheMarks() {
+		return false
+	}
+	m.widened, m.tags = true, []uint64{everything}
+	m.entries = append(m.entries, m.in.cacheEntry)
+	return true
+}
+
+// add sets the mark, which lasts at least for that time from the start of the call. Another call renews it.
 func (m *mark) add(ctx context.Context, lifetime time.Duration) error {
-	ctx, cancel := requestctx.WithCancel(ctx)
-	defer cancel()
-	err := m.editAll(ctx, lifetime)
+	entries := m.entries
+	if m.widened {
+		entries = []string{m.in.cacheEntry}
+	}
+	err := m.editAll(ctx, entries, markEdit{lifetime: lifetime})
+	noRoom := errors.Is(err, failure.ErrFull) || errors.Is(err, errTooManyMarks) || errors.Is(err, failure.ErrTooLarge)
+	if noRoom && m.widen() {
+		return m.add(ctx, lifetime)
+	}
 	if errors.Is(err, failure.ErrFull) {
 		return fmt.Errorf("cluster: the marks of changes have filled the cache %q, which has 1/64 of Memory by default: %w", registry.MarksCache, err)
 	}
 	return err
 }
 
-// remove takes the marks away. If that is slow it goes on in the background, and if it fails the marks end by themselves.
-func (m *mark) remove(ctx context.Context) {
-	p := m.in.parts
-	done := make(chan struct{})
-	started := p.Tasks.Go(func(ctx context.Context) { // ends with its edits
-		defer close(done)
-		_ = m.editAll(ctx, 0) // the cache of marks counts it
+// editAll edits the mark in some entries. It stops at the first error.
+func (m *mark) editAll(ctx context.Context, entries []string, x markEdit) error {
+	x.id, x.tags = m.id, m.tags
+	return together(ctx, entries, func(ctx context.Context, entry string) error {
+		if ctx.Err() != nil {
+			return m.in.parts.Gate.Ended(ctx)
+		}
+		ctx, cancel := context.WithTimeout(ctx, 2*m.in.WriteWait()) // the read and the write may each meet a failover
+		defer cancel()
+		x := x
+		x.markBytes, x.maxBytes = m.in.markBytes(entry), m.in.parts.Gate.MaxValue()
+		return m.in.Edit(ctx, entry, x)
 	})
-	if !started {
-		return
-	}
-	timer := p.Gate.Timer(p.RequestTimeout)
-	defer p.Gate.StopTimer(timer)
-	select {
-	case <-done:
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-}
-
-// editAll gives the mark a lifetime in all its entries, or with 0 removes it. It stops at the first error.
-func (m *mark) editAll(ctx context.Context, lifetime time.Duration) error {
-	g, ctx := errgroup.WithContext(ctx) // its goroutines end with their edits
-	g.SetLimit(gate.KeysAtATime)
-	for _, entry := range m.entries {
-		g.Go(func() error {
-			if ctx.Err() != nil {
-				return m.in.parts.Gate.Ended(ctx)
-			}
-			ctx, cancel := context.WithTimeout(ctx, 2*m.in.WriteWait()) // the read and the write may each meet a failover
-			defer cancel()
-			return m.in.Edit(ctx, entry, markEdit{id: m.id, lifetime: lifetime})
-		})
-	}
-	return g.Wait()
 }
 
 // markEdit is the Editor of an entry of marks. It also drops the marks that have ended.
 type markEdit struct {
 	id       uint64
-	lifetime time.Duration
+	tags     []uint64
+	lifetime time.Duration // 0: the Change is over
+	stays    bool          // its marks stay until their end
+
+	markBytes, maxBytes int // of the entry
 }
 
 func (x markEdit) Edit(e *Entry[[]byte]) (write bool, err error) {
-	list := liveMarks(e.Value, e.Expires)
-	list = slices.DeleteFunc(list, func(held heldMark) bool { return held.id == x.id })
-	if x.lifetime == 0 {
-		write = len(list)*markBytes != len(e.Value)
-		e.Value, e.Found = encodeMarks(list, e.Expires), len(list) > 0
-		return write, nil
+	ofCache := x.markBytes == cacheMarkBytes
+	var list []heldMark
+	for _, held := range liveMarks(e.Value, x.markBytes, e.Expires) {
+		if held.id == unowned || held.id == x.id && x.stays {
+			list = mergeUnowned(list, held)
+		} else if held.id != x.id {
+			list = append(list, held)
+		}
 	}
-	if len(list) >= maxMarks {
-		return false, errTooManyMarks
+	if x.lifetime == 0 {
+		old := e.Value
+		e.Value, e.Found = encodeMarks(list, x.markBytes, e.Expires), len(list) > 0 || ofCache
+		return !bytes.Equal(old, e.Value), nil
 	}
 	end := time.Now().Add(x.lifetime)
 	switch {
+	case ofCache:
+		if end.After(e.Expires) {
+			e.Expires = end.Add(cacheMarksTTL)
+		}
+	case len(list) >= maxMarks:
+		return false, errTooManyMarks
 	case len(list) == 0:
 		e.Expires = end
 	case end.After(e.Expires):
 		// A new end delays the other marks by a round trip. So it leaves room, and the next edits keep it.
 		e.Expires = end.Add(x.lifetime)
 	}
-	list = append(list, heldMark{id: x.id, end: end})
-	e.Value, e.Found = encodeMarks(list, e.Expires), true
+	e.Value, e.Found = encodeMarks(x.appendOwn(list, end), x.markBytes, e.Expires), true
 	return true, nil
+}
+
+// appendOwn adds the marks of the Change. Each load reads the cache's entry, so tags may fill only a quarter of
+// it. Beyond that the Change marks everything, and at last shares one mark with all others that find no room.
+func (x markEdit) appendOwn(list []heldMark, end time.Time) []heldMark {
+	own := heldMark{id: x.id, end: end, tag: everything}
+	switch room := min(maxMarks, x.maxBytes/x.markBytes); {
+	case x.markBytes == keyMarkBytes:
+		return append(list, own)
+	case len(list)+1 >= room:
+		return mergeUnowned(list, own)
+	case len(list)+len(x.tags) > room/4:
+		return append(list, own)
+	}
+	for _, tag := range x.tags {
+		list = append(list, heldMark{id: x.id, end: end, tag: tag})
+	}
+	return list
+}
+
+// mergeUnowned adds a mark that nobody will remove. All such marks of one tag become one, with the latest end.
+func mergeUnowned(list []heldMark, held heldMark) []heldMark {
+	held.id = unowned
+	i := slices.IndexFunc(list, func(other heldMark) bool { return other.id == unowned && other.tag == held.tag })
+	if i < 0 {
+		return append(list, held)
+	}
+	if held.end.After(list[i].end) {
+		list[i] = held
+	}
+	return list
 }

@@ -68,11 +68,13 @@ func (c *Cache[V]) Clear(ctx context.Context) error {
 	return c.clear(ctx, ns, 0)
 }
 
+var errEmptyTag = errors.New("cluster: a tag is empty")
+
 // InvalidateTags is documented at cluster.Cache.InvalidateTags.
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	ns := c.known()
 	if slices.Contains(tags, "") {
-		return c.parts.Calls.Wrote(ns, errors.New("cluster: a tag is empty"))
+		return c.parts.Calls.Wrote(ns, errEmptyTag)
 	}
 	errs := make([]error, len(tags))
 	gate.Each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })

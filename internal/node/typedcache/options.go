@@ -75,7 +75,7 @@ func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 	}
 	if o.ChangeTimeout > 0 {
 		var err error
-		if c.marks, err = openMarks(p); err != nil {
+		if c.marks, err = openMarks(p, name); err != nil {
 			return nil, err
 		}
 	}

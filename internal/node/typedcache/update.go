@@ -49,7 +49,9 @@ type update[V any] struct {
 	attempts  int           // that have failed
 	took      time.Duration // the last run of f
 	until     time.Duration // a read that has timed out is repeated until then; see Options.WriteTimeout
-	marked    bool          // the last read was a private query, see loading/marked.go
+	marked    bool          // the result of the last read was marked, see loading/marked.go
+
+	hasTag func(uint64) bool // says which tags that result may have
 }
 
 // run makes attempts until one ends the call.
@@ -182,7 +184,7 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 	}
 	hasMarks := u.c.marks != nil // the private query may have been that of another handle
 	if u.marked && hasMarks {    // until then each attempt would query the source in vain
-		if err := u.c.marks.awaitNone(ctx, r.hash); err != nil {
+		if err := u.c.marks.awaitNone(ctx, r.hash, u.hasTag); err != nil {
 			return *new(V), err
 		}
 	}
@@ -205,6 +207,9 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		item, err = u.readWhole(ctx, r, &f)
 	}
 	u.marked = f.Basis == loading.MarkedBasis
+	if u.marked {
+		u.noteTags(item.Value, err)
+	}
 	r.value, r.found, r.version, r.until = f.Value, err == nil, item.Version, r.parts.Clock.Uptime()+roundFor
 	if failure.IsMiss(err) {
 		err, r.miss = nil, f.Miss
@@ -214,6 +219,15 @@ func (u *update[V]) read(ctx context.Context, r *round) (V, error) {
 		err = u.awaitHolders(ctx)
 	}
 	return item.Value, err
+}
+
+// noteTags sets hasTag for the result of a read. A miss counts as having all tags.
+func (u *update[V]) noteTags(v V, err error) {
+	var tags []uint64
+	if err == nil {
+		tags, err = u.c.tagsOf(u.namespace, u.key, v, nil)
+	}
+	u.hasTag = func(tag uint64) bool { return err != nil || slices.Contains(tags, tag) }
 }
 
 // apply calls f and makes *w the write of its result. holds is false if that took too long. Then

@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/peercache/peercache/internal/node/typedcache"
+)
+
+// Change runs commit, which changes the source of the targets, such as a database. Once the source has the change, no
+// read that begins later returns an older value, on any node, even if this process dies in that moment. There must be a
+// target, and each target's cache needs Options.ChangeTimeout. The commit must take effect within the shortest of these
+// times, which is also the deadline of its context.
+//
+// Run your statements in a transaction first, and let commit only commit it. A statement can wait for a lock, and the
+// database may carry it out long after its context or its process has ended. Reads would then stay behind.
+//
+// Change marks all targets and removes their values, waiting for a failover if it must. If that fails, the error is an
+// ErrCommitNotRun. Otherwise Change calls commit once, removes the values again even if ctx has ended, and returns
+// the result of commit. If commit fails or panics, the marks stay for twice the timeout, because the source
+// may still commit. If there are too many marks, Change marks the whole cache, and still removes only its targets.
+//
+// While a value is marked, its reads run the loader, and nothing is stored. An Update or Edit that writes waits until
+// the marks are gone, and a SetIf that depends on such a read returns ErrChanged.
+//
+// The promise does not cover a Set, nor a loader that reads a lagging replica of the database. docs/guarantees.md has
+// all exceptions.
+func (n *Node) Change(ctx context.Context, commit func(context.Context) error, targets ...Target) error {
+	list := make([]typedcache.Target, len(targets))
+	for i, t := range targets {
+		list[i] = t.target
+	}
+	return typedcache.Change(ctx, n.node.Typed, commit, list...)
+}
+
+// Change is short for [Node.Change] with the target ForKeys(keys...). Without keys it still runs commit, and
+// protects nothing. To change the whole cache, use ForAll.
+func (c *Cache[V]) Change(ctx context.Context, commit func(context.Context) error, keys ...string) error {
+	return c.cache.Change(ctx, commit, keys...)
+}
+
+// Target names values of one cache that a [Node.Change] makes outdated. It comes from ForKeys, ForTags or ForAll,
+// and may be used again, from any goroutine.
+type Target struct{ target typedcache.Target }
+
+// ForKeys returns a target for some keys, which Change removes as Delete does. Without keys it names nothing.
+func (c *Cache[V]) ForKeys(keys ...string) Target { return Target{c.cache.ForKeys(keys...)} }
+
+// ForTags returns a target for the values that have one of the tags before the commit, see Options.Tags. A loader's
+// ErrNotFound counts as having every tag. Change removes the values as InvalidateTags does, so it waits for every member.
+func (c *Cache[V]) ForTags(tags ...string) Target { return Target{c.cache.ForTags(tags...)} }
+
+// ForAll returns a target for all keys of the cache. Change removes them as Clear does, so it waits for every member.
+func (c *Cache[V]) ForAll() Target { return Target{c.cache.ForAll()} }
