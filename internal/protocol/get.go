@@ -65,7 +65,16 @@ func (s *Slot) Get(g Get, now time.Duration, out *Out) {
 	a := s.missing(&g, &e)
 	a.Loaded = ok && e.Negative
 	a.AtBackup = g.Near == NoLease && s.mayBeAtBackup(g.Ref)
+	if g.Near == NoLease {
+		a.Version = LastRemoval(s.shared.Memory, g.Ref)
+	}
 	out.answer(a)
+}
+
+// LastRemoval returns the version of a key's last Delete or of its cache's last invalidation of a tag, whichever is
+// later. By that and the cache's generation, a watcher tells one miss from the next.
+func LastRemoval(m Memory, ref cache.Ref) uint64 {
+	return max(m.Deletions(ref, nil, 0).Known, m.NewestTagVersion(ref.Cache))
 }
 
 // renews reports whether a write waits for backups that has found the key's value, and leaves one. If the old

@@ -82,7 +82,7 @@ type Answer struct {
 	AtBackup    bool // Missing: the backup may still serve a value that the owner has evicted
 	Value       []byte
 	Tags        []uint64
-	Version     uint64        // of the value, or of what was written
+	Version     uint64        // of the value, or of what was written; of a miss, see LastRemoval
 	Newest      uint64        // Missing: see Basis
 	Taken       uint64        // Missing: see Basis
 	Turn        uint64        // YourTurn: its number

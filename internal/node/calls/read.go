@@ -179,8 +179,8 @@ func (e *Engine) ReadWhole(ctx context.Context, ns *registry.Namespace, hash uin
 }
 
 // ReadOnce makes one attempt to read a key at its owner. Unlike SendToOwner it does not count towards the
-// limit of calls that wait. *f is zero before.
-func (e *Engine) ReadOnce(ctx context.Context, o *Op, f *Found) error {
+// limit of calls that wait. *f is zero before. A miss sets *removals.
+func (e *Engine) ReadOnce(ctx context.Context, o *Op, f *Found, removals *codec.Removals) error {
 	var (
 		a protocol.Answer
 		t attempt
@@ -196,6 +196,9 @@ func (e *Engine) ReadOnce(ctx context.Context, o *Op, f *Found) error {
 		return unanswered(t.owner, failure.ErrNotServed)
 	}
 	err := e.heard(o, t.owner, &a, e.AnswerError(&a), f)
+	if failure.IsMiss(err) {
+		removals.Last, removals.Generation = a.Version, a.Generation.Count
+	}
 	if failure.IsMiss(err) && o.Namespace.Number != registry.Unlisted {
 		e.dropOwnCopies(ctx, o)
 	}

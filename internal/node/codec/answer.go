@@ -80,6 +80,9 @@ func (c *coder) answer(a *protocol.Answer, digest *uint64) {
 		c.version(&a.Newest)
 		number(c, &a.Taken)
 		c.generation(&a.Generation)
+		if a.Version != 0 || !c.writes && c.More() { // protocol.LastRemoval, since protocol 5.7
+			c.version(&a.Version)
+		}
 	case protocol.YourTurn:
 		number(c, &a.Turn)
 	case protocol.Loading:

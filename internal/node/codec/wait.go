@@ -26,6 +26,19 @@ type Wait struct {
 	Cache, Key string
 	Version    uint64        // 0: the key has no value
 	For        time.Duration // after this time the wait is over anyway
+	Removals   Removals      // since protocol 5.7
+}
+
+// Removals are those that a key without a value has seen.
+type Removals struct {
+	Watched    bool   // a further one ends the wait
+	Last       uint64 // see protocol.LastRemoval
+	Generation uint64 // of the cache
+}
+
+// Precede reports whether r is watched, and lacks one of the removals in later.
+func (r Removals) Precede(later Removals) bool {
+	return r.Watched && (later.Last > r.Last || later.Generation > r.Generation)
 }
 
 func (w *Wait) fields(c *coder) {
@@ -41,4 +54,9 @@ func (w *Wait) fields(c *coder) {
 	c.check(len(name) > 0 && len(name) <= MaxCacheName)
 	number(c, &w.Version)
 	c.duration(&w.For)
+	if w.Removals.Watched || !c.writes && c.More() {
+		c.flags(&w.Removals.Watched)
+		number(c, &w.Removals.Last)
+		number(c, &w.Removals.Generation)
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/ring"
 	"github.com/peercache/peercache/internal/node/slots"
 	"github.com/peercache/peercache/internal/node/tasks"
@@ -95,11 +96,12 @@ func (s *Server) AwaitChange(w codec.Wait, cancelled, broken <-chan struct{}) bo
 	} else if e.Version != 0 {
 		s.subscribeToEnd(sleeper, w.Cache, e.Tags)
 	}
+	isRemovedAgain := s.subscribeToRemovals(sleeper, w)
 	timer := time.NewTimer(LongestWait)
 	defer timer.Stop()
 	for {
 		e, now := s.valueOf(w, hash), s.Clock.Uptime()
-		if e.Version != w.Version || s.Slots.Serving(ring.SlotOf(hash))&1 == 0 || now >= end {
+		if e.Version != w.Version || s.Slots.Serving(ring.SlotOf(hash))&1 == 0 || now >= end || isRemovedAgain() {
 			return true
 		}
 		if e.Expires != 0 {
@@ -125,6 +127,21 @@ func (s *Server) subscribeToEnd(sleeper *wake.Sleeper, cacheName string, tags []
 	if len(tags) > 0 {
 		sleeper.Add(tags...)
 		sleeper.Add(cache.AllTags)
+	}
+}
+
+// subscribeToRemovals returns a function that reports whether there was a further removal which the wait watches for.
+func (s *Server) subscribeToRemovals(sleeper *wake.Sleeper, w codec.Wait) func() bool {
+	var ns *registry.Namespace
+	if w.Removals.Watched {
+		ns, _ = s.Caches.Add([]byte(w.Cache)) // without room for the cache, nothing is removed from it either
+	}
+	if ns == nil {
+		return func() bool { return false }
+	}
+	sleeper.Add(cache.CacheTopic(ns.Number), cache.TagsTopic(ns.Number), cache.TagsTopic(cache.AnyCache))
+	return func() bool {
+		return w.Removals.Precede(codec.Removals{Last: protocol.LastRemoval(s.Store, ns.Ref(w.Key)), Generation: s.Caches.Of(ns.Number).Count})
 	}
 }
 

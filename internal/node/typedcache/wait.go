@@ -9,6 +9,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/waiting"
 )
@@ -21,7 +22,15 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 	}
 	defer c.parts.Waits.Leave(ns)
 	key = strings.Clone(key)
-	return c.next(ctx, key, read.on.Entry)
+	seen := seenKey{State: waiting.State{Version: read.on.Entry}}
+	// A Change may also be the reason why the result of a load was not stored.
+	if c.marks != nil && read.on.Taken >= loading.MarkedBasis.Taken {
+		seen.marks = c.marks.look(ctx, ns.Hasher.Hash(key))
+		if len(seen.marks) == 0 {
+			seen.State = unread
+		}
+	}
+	return c.next(ctx, key, &seen)
 }
 
 // Watch is documented at cluster.Cache.Watch.
@@ -34,12 +43,12 @@ func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], err
 			return
 		}
 		defer c.parts.Waits.Leave(ns)
-		for version := waiting.Unread; ; {
-			item, err := c.next(ctx, key, version)
+		seen := seenKey{State: unread}
+		for {
+			item, err := c.next(ctx, key, &seen)
 			if !yield(item, err) || err != nil && !failure.IsMiss(err) {
 				return
 			}
-			version = item.Version.on.Entry
 		}
 	}
 }
@@ -60,34 +69,68 @@ func (c *Cache[V]) enterWait(ctx context.Context, key string) (*registry.Namespa
 
 var errNoLook = errors.New("its owner has not answered yet")
 
-// next returns what a key has once that is not the version of an entry, or of none if it is 0.
+var unread = waiting.State{Version: waiting.Unread}
+
+// seenKey is what a waiter knows of a key.
+type seenKey struct {
+	waiting.State
+	marks []seenMarks // only of a key without a value
+}
+
+// next returns what a key has once it differs from *seen, or once one of the marks has ended. It updates *seen.
+//
+// It reads the marks after the key. So a Change that is not over by then either shows its mark, or removes the key later.
+func (c *Cache[V]) next(ctx context.Context, key string, seen *seenKey) (Item[V], error) {
+	whileMarked, stop := c.marks.untilOneEnds(ctx, seen.marks)
+	l, err := c.nextLook(whileMarked, key, seen.State)
+	stop()
+	if errors.Is(err, context.Canceled) && ctx.Err() == nil {
+		l, err = c.nextLook(ctx, key, unread)
+	}
+	if err != nil {
+		return Item[V]{}, err
+	}
+	if seen.State != unread {
+		c.known().Counts.WaitsWoken.Add(1)
+	}
+	*seen = seenKey{State: waiting.State{Version: l.Found.Version}}
+	item, err := c.looked(key, l)
+	if c.marks != nil && l.Found.Version == 0 {
+		seen.Removals = l.Removals
+		seen.Removals.Watched = true
+		seen.marks = c.marks.look(ctx, c.known().Hasher.Hash(key))
+	}
+	if len(seen.marks) > 0 {
+		item.Version = Version{loading.MarkedBasis}
+	}
+	return item, err
+}
+
+// nextLook returns the first look at a key that differs from a state.
 // The key must be a copy, because other waiters share the look.
-func (c *Cache[V]) next(ctx context.Context, key string, version uint64) (Item[V], error) {
+func (c *Cache[V]) nextLook(ctx context.Context, key string, seen waiting.State) (*waiting.Look, error) {
 	doubt := errNoLook // why the last look has failed
-	for target := waiting.Unread; ctx.Err() == nil; {
+	for target := unread; ctx.Err() == nil; {
 		l, err := c.parts.Waits.Look(ctx, c.known(), key, target)
 		switch {
 		case errors.Is(err, failure.ErrClosed):
-			return Item[V]{}, err
+			return nil, err
 		case err != nil: // ctx has ended
 		case l.Err != nil && !failure.IsMiss(l.Err):
-			doubt, target = l.Err, waiting.Unread
-		case l.Found.Version == version:
-			doubt, target = nil, version
+			doubt, target = l.Err, unread
+		case !l.Differs(seen):
+			doubt, target = nil, seen
 		default:
-			if version != waiting.Unread {
-				c.known().Counts.WaitsWoken.Add(1)
-			}
-			return c.looked(key, l)
+			return l, nil
 		}
 	}
 	if doubt == nil && c.parts.Authority.LacksQuorum() {
 		doubt = c.parts.Gate.QuorumError()
 	}
 	if doubt != nil { // its own errors must not look like that of ctx
-		return Item[V]{}, fmt.Errorf("%w: the key may have changed (%v): %w", failure.ErrUnavailable, doubt, ctx.Err())
+		return nil, fmt.Errorf("%w: the key may have changed (%v): %w", failure.ErrUnavailable, doubt, ctx.Err())
 	}
-	return Item[V]{}, fmt.Errorf("cluster: no change of the key was seen: %w", ctx.Err())
+	return nil, fmt.Errorf("cluster: no change of the key was seen: %w", ctx.Err())
 }
 
 // looked returns the result of a look to one of its callers.

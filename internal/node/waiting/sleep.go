@@ -21,12 +21,12 @@ const (
 	pollPerLook = 500 * time.Microsecond
 )
 
-// sleep returns when a key may no longer have the version, or when ctx has ended. It parks a wait at the
+// sleep returns when a key may no longer have the state, or when ctx has ended. It parks a wait at the
 // key's owner. If that is too old or has no room, it only pauses.
-func (w *Waits) sleep(ctx context.Context, o *calls.Op, version uint64) {
+func (w *Waits) sleep(ctx context.Context, o *calls.Op, seen State) {
 	id := ring.Mix(uint64(w.ID)) + w.ids.Add(1)
 	// Waits that began together are renewed apart.
-	x := codec.Wait{ID: id, Cache: o.Namespace.Name, Key: o.Key, Version: version}
+	x := codec.Wait{ID: id, Cache: o.Namespace.Name, Key: o.Key, Version: seen.Version, Removals: seen.Removals}
 	x.For = server.LongestWait - time.Duration(ring.Mix(id)%uint64(server.LongestWait/2))
 	v := w.Members.View()
 	h := v.Owner(ring.SlotOf(o.Hash))

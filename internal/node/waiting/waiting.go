@@ -82,9 +82,15 @@ func (w *Waits) Leave(ns *registry.Namespace) {
 	ns.Counts.Waiters.Add(-1)
 }
 
+// State is what a waiter has seen of a key.
+type State struct {
+	Version  uint64 // of its value, or 0, or Unread
+	Removals codec.Removals
+}
+
 type lookKey struct {
 	cache, key string
-	version    uint64
+	seen       State
 }
 
 // Look sleeps until a key may no longer have a version, and then reads it once at its owner. All waiters
@@ -98,12 +104,14 @@ type Look struct {
 	done  chan struct{} // closed when what follows is set
 	Found calls.Found
 	Err   error
+
+	Removals codec.Removals // if the key has no value
 }
 
 // Look returns the next look at a key, when that is done. With unread it does not sleep. The error is
 // that of ctx, or ErrClosed.
-func (w *Waits) Look(ctx context.Context, ns *registry.Namespace, key string, version uint64) (*Look, error) {
-	l := w.join(ns, lookKey{ns.Name, key, version})
+func (w *Waits) Look(ctx context.Context, ns *registry.Namespace, key string, seen State) (*Look, error) {
+	l := w.join(ns, lookKey{ns.Name, key, seen})
 	if l == nil {
 		return nil, failure.ErrClosed
 	}
@@ -122,6 +130,11 @@ func (w *Waits) Look(ctx context.Context, ns *registry.Namespace, key string, ve
 		l.cancel()
 	}
 	return nil, ctx.Err()
+}
+
+// Differs reports whether a look that has not failed has found a later state.
+func (l *Look) Differs(seen State) bool {
+	return l.Found.Version != seen.Version || seen.Removals.Precede(l.Removals)
 }
 
 // join adds a caller to the open look, or starts one. It returns nil if the node is closed.
@@ -158,8 +171,8 @@ func (w *Waits) run(ctx context.Context, ns *registry.Namespace, l *Look) {
 	defer l.cancel()
 	o := calls.Reading(ns, ns.Hasher.Hash(l.key), l.key, codec.Want{Near: protocol.NoLease})
 	begin := w.Clock.Uptime()
-	if l.version != Unread {
-		w.sleep(ctx, o, l.version)
+	if l.seen.Version != Unread {
+		w.sleep(ctx, o, l.seen)
 	}
 	places := w.gateOf(ring.SlotOf(o.Hash))
 	select {
@@ -174,10 +187,10 @@ func (w *Waits) run(ctx context.Context, ns *registry.Namespace, l *Look) {
 		return
 	}
 	v := w.Members.View()
-	if l.Err = w.Calls.ReadOnce(ctx, o, &l.Found); l.Err != nil && !failure.IsMiss(l.Err) && ctx.Err() == nil {
+	if l.Err = w.Calls.ReadOnce(ctx, o, &l.Found, &l.Removals); l.Err != nil && !failure.IsMiss(l.Err) && ctx.Err() == nil {
 		ns.Counts.WaitsInDoubt.Add(1)
 		w.Gate.Await(ctx, v, afterFailure)
-	} else if l.Found.Version == l.version { // owner and reader may disagree for a while, as during a Clear
+	} else if !l.Differs(l.seen) { // owner and reader may disagree for a while, as during a Clear
 		w.Gate.Await(ctx, v, begin+gate.FirstRetry-w.Clock.Uptime())
 	}
 }
