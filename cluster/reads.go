@@ -15,6 +15,8 @@ import (
 
 // Get returns the value of a key, or ErrNotFound. What is in this node's memory is found even if ctx
 // has ended, except while a write of the key is on its way between its owner and its backups.
+//
+// If the key is too long for the cache, a loader still answers. Its result is not stored.
 func (c *Cache[V]) Get(ctx context.Context, key string) (V, error) {
 	return c.cache.Get(ctx, key)
 }
@@ -56,6 +58,9 @@ func (c *Cache[V]) Read(ctx context.Context, key string) (Item[V], error) {
 // value's expiry. That holds while nodes crash, pause, join and leave. An eviction counts as a change,
 // and so does a Touch. A value that comes and goes between two misses may go unseen. Wait runs no loader.
 //
+// With the Version of a read during a Change, Wait also returns when the marks of that Change end, even if its
+// process has died. The error is then usually ErrNotFound, and a Get returns what the source has by now.
+//
 // While the key's owner does not answer, or this node is below Config.Fence, Wait keeps waiting. It ends with
 // ctx, and returns that context's error. If the last attempt to ask the owner has failed, that is an
 // ErrUnavailable too. The other errors are ErrClosed, those of a bad key, and ErrOverloaded if
@@ -68,6 +73,10 @@ func (c *Cache[V]) Wait(ctx context.Context, key string, read Version) (Item[V],
 // Watch yields what a key has now, and again after each change, as Wait returns it. A slow loop skips
 // to the newest state, and never sees an older value. ErrNotFound says that the key has no value, and the loop
 // goes on. Any other error is the last one, as when ctx has ended.
+//
+// With Options.ChangeTimeout, Watch yields ErrNotFound again whenever the source of a key without a value may have
+// changed: after a Delete, a Clear or the invalidation of any tag, and when marks end. So a loop that calls Get
+// after each ErrNotFound misses no Change, but may get the same value twice.
 func (c *Cache[V]) Watch(ctx context.Context, key string) iter.Seq2[Item[V], error] {
 	changes := c.cache.Watch(ctx, key)
 	return func(yield func(Item[V], error) bool) {

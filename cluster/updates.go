@@ -71,7 +71,8 @@ type editor[V any] func(*Entry[V]) (bool, error)
 func (f editor[V]) Edit(e *typedcache.Entry[V]) (bool, error) { return f((*Entry[V])(e)) }
 
 // Add adds delta to a number and returns the result. The key's owner does it, so any number of
-// callers may add to one key at the same time. A key without a value counts as 0.
+// callers may add to one key at the same time. A key without a value counts as 0, also in a cache
+// with a loader, which Add never runs. To add to the number that the loader returns, use Cache.Update.
 //
 // The number keeps the time to live and the tags that it got with the first Add. So a counter
 // with a TTL of a minute counts what happens in a minute, for instance to limit a rate.

@@ -112,6 +112,9 @@ func Deleting(ns *registry.Namespace, hash uint64, key string, writeTimeout time
 	return Op{Kind: codec.KindDelete, Namespace: ns, Key: key, Hash: hash, WriteTimeout: writeTimeout}
 }
 
+// HasLongKey reports whether the key is too long for a cache, so that only a loader can answer.
+func (o *Op) HasLongKey() bool { return len(o.Key) > gate.MaxKey }
+
 func (o *Op) Ref() cache.Ref {
 	return cache.Ref{Hash: o.Hash, Cache: o.Namespace.Number, Key: o.Key}
 }

@@ -71,7 +71,8 @@ func (e *Engine) ReadMany(ctx context.Context, ns *registry.Namespace, keys []st
 			continue
 		}
 		r.Got[i] = Found{}
-		if load == nil && e.missesAsBackup(ns, r.Hashes[i], key) {
+		r.Errs[i] = gate.CheckKey(key)
+		if r.Errs[i] == nil && load == nil && e.missesAsBackup(ns, r.Hashes[i], key) {
 			r.Errs[i] = Counted(ns, &r.Got[i], failure.ErrNotFound)
 		} else {
 			missing = append(missing, i)
@@ -107,7 +108,9 @@ func (r *ManyRead) ask(ctx context.Context, keys []int) {
 	defer cancel()
 	b := r.engine.NewBatch(gate.KeysAtATime)
 	for _, i := range keys {
-		b.AddRead(r.Op(i), &r.Got[i], &r.Errs[i])
+		if r.Errs[i] == nil { // otherwise the key is bad
+			b.AddRead(r.Op(i), &r.Got[i], &r.Errs[i])
+		}
 	}
 	b.Run(ctx)
 }

@@ -99,7 +99,7 @@ func (e *Engine) Wrote(ns *registry.Namespace, err error) error {
 
 // DeleteAll deletes every key, even if others fail.
 func (e *Engine) DeleteAll(ctx context.Context, ns *registry.Namespace, keys []string, writeTimeout time.Duration) (err error) {
-	if len(keys) == 1 {
+	if len(keys) == 1 && gate.CheckKey(keys[0]) == nil {
 		return e.Write(ctx, &WriteOp{Op: Deleting(ns, ns.Hasher.Hash(keys[0]), keys[0], writeTimeout)})
 	}
 	ctx, end := e.Callbacks.Observe(ctx, callback.StepCall, codec.KindName(codec.KindDelete), ns.Name)
@@ -115,7 +115,11 @@ func (e *Engine) DeleteAll(ctx context.Context, ns *registry.Namespace, keys []s
 		}
 		b.AddWrite("", &errs[i], func(o *WriteOp) error {
 			o.Op = Deleting(ns, hash, key, writeTimeout)
-			return nil
+			err := gate.CheckKey(key)
+			if err != nil {
+				ns.Counts.Writes.Add(1)
+			}
+			return e.Wrote(ns, err)
 		})
 	}
 	b.Run(ctx)

@@ -44,15 +44,23 @@ func (g *Gate) Check(ctx context.Context, keys ...string) error {
 		return failure.ErrClosed
 	}
 	for _, key := range keys {
-		if key == "" {
-			return errors.New("cluster: the key is empty")
-		}
-		if len(key) > MaxKey {
-			return failure.TooLarge("a key", len(key), MaxKey)
+		if err := CheckKey(key); err != nil {
+			return err
 		}
 	}
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%w: %w", failure.ErrUnavailable, err)
+	}
+	return nil
+}
+
+// CheckKey refuses a key that no cache can have.
+func CheckKey(key string) error {
+	if key == "" {
+		return errors.New("cluster: the key is empty")
+	}
+	if len(key) > MaxKey {
+		return failure.TooLarge("a key", len(key), MaxKey)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package loading
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -36,26 +37,23 @@ func (ls *Loads) askForTurns(ctx context.Context, batch []*Load) {
 // runBatch runs the loader once for all loads that have a turn. It starts that before it waits for other readers, so two
 // calls never wait for each other. It calls done for each load in order, when that has its result.
 func (ls *Loads) runBatch(ctx context.Context, by *caller, batch []*Load, done func(i int, x *Load)) {
-	var turns []*Turn
-	var single []*Load
-	for _, x := range batch {
-		if x.Turn != nil {
-			turns = append(turns, x.Turn)
-		} else if x.singly {
-			single = append(single, x)
-		}
-	}
-	if len(turns) > 0 {
+	awaited := ls.startBatch(ctx, by, batch)
+	if len(awaited) > 0 {
 		by.detach(ctx)
-		ls.startTurns(by, turns...)
+		by.gathers = by.BatchSize > 1 && len(awaited) > 1
 	}
-	gate.Each(len(single), func(i int) {
-		x := single[i]
-		x.Err = ls.sharedFailure(x.Namespace, x.Found.Awaited)
-		if x.Err == nil {
-			x.Found, x.Err = ls.Load(ctx, &x.Op, by.Loader)
-		}
-	})
+	for len(awaited) > 0 {
+		count := min(len(awaited), gate.KeysAtATime)
+		gate.Each(count, func(i int) {
+			x := awaited[i]
+			x.Err = ls.sharedFailure(x.Namespace, x.Found.Awaited)
+			if x.Err == nil {
+				x.Found, x.Err = ls.loadFor(ctx, &x.Op, by)
+			}
+		})
+		ls.askAgain(ctx, awaited[count:])
+		awaited = ls.startBatch(ctx, by, awaited[count:])
+	}
 	for i, x := range batch {
 		if x.Turn != nil {
 			x.Found, x.Err = x.Turn.wait(ctx, ls)
@@ -64,21 +62,57 @@ func (ls *Loads) runBatch(ctx context.Context, by *caller, batch []*Load, done f
 	}
 }
 
+// startBatch starts one run of the loader for the loads that have a turn, and returns those that wait for other readers.
+func (ls *Loads) startBatch(ctx context.Context, by *caller, batch []*Load) (awaited []*Load) {
+	var turns []*Turn
+	for _, x := range batch {
+		if x.Turn != nil {
+			turns = append(turns, x.Turn)
+		} else if x.singly {
+			awaited = append(awaited, x)
+		}
+	}
+	if len(turns) > 0 {
+		by.detach(ctx)
+		ls.startTurns(by, turns...)
+	}
+	return awaited
+}
+
+// askAgain asks for awaited keys without waiting. So those whose loads have stored nothing get their turns together.
+func (ls *Loads) askAgain(ctx context.Context, awaited []*Load) {
+	asking, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
+	defer cancel()
+	gate.Each(len(awaited), func(i int) {
+		x := awaited[i]
+		x.Err = cmp.Or(ls.sharedFailure(x.Namespace, x.Found.Awaited), ls.Gate.Check(ctx))
+		x.Found = calls.Found{}
+		if o := x.Op; x.Err == nil {
+			x.Err = ls.Calls.Read(asking, &o, &x.Found)
+			x.takeAnswer(ctx)
+		}
+		x.singly = x.Found.Loading
+	})
+}
+
+// takeAnswer gives a load the turn that its owner has granted, or one without a lease if no owner answers.
+func (x *Load) takeAnswer(ctx context.Context) {
+	x.Turn = grantedTurn(x.Op, &x.Found)
+	if x.HasLongKey() || ctx.Err() == nil && errors.Is(x.Err, failure.ErrUnavailable) {
+		x.Turn = newTurn(x.Op)
+	}
+}
+
 // LoadMissing loads the keys of a GetMany that have no value. The owners have said which of them this node is to load.
 func (ls *Loads) LoadMissing(ctx context.Context, r *calls.ManyRead, missing []int, l *Loader) {
 	var batch []*Load
 	var indexes []int
 	for _, i := range missing {
-		f := &r.Got[i]
-		ownerSilent := ctx.Err() == nil && errors.Is(r.Errs[i], failure.ErrUnavailable)
-		if !ownerSilent && f.Grant == nil && !f.Loading {
+		if r.Got[i].Version != 0 {
 			continue
 		}
-		x := &Load{Op: r.Op(i), singly: true, Found: *f}
-		x.Turn = grantedTurn(x.Op, f)
-		if ownerSilent {
-			x.Turn = newTurn(x.Op)
-		}
+		x := &Load{Op: r.Op(i), singly: r.Got[i].Loading, Found: r.Got[i], Err: r.Errs[i]}
+		x.takeAnswer(ctx)
 		batch, indexes = append(batch, x), append(indexes, i)
 	}
 	ls.runFor(ctx, r, indexes, batch, l)

@@ -27,9 +27,11 @@ type caller struct {
 	takeBack func()          // see requestctx.Lend
 
 	patience time.Duration // how long a turn waits for the marks of its key; 0: the default
+	gathers  bool          // it waits for several keys, which should share a run of the loader
 
-	mu   sync.Mutex      // guards runs
-	runs []*callback.Run // of the loaders, if they are bound
+	mu       sync.Mutex      // guards what follows
+	gathered []*Turn         // have not been started yet
+	runs     []*callback.Run // of the loaders, if they are bound
 }
 
 // detach makes the context for the loaders, unless there is one.
@@ -72,6 +74,31 @@ func (by *caller) bind(ctx context.Context) {
 	lent, takeBack := requestctx.Lend(ctx)
 	by.takeBack = takeBack
 	by.values, by.cancel = context.WithCancel(lent)
+}
+
+// gatherFor is how long a turn waits for further ones of its call. Awaited loads end together, but each has its own answer.
+const gatherFor = 10 * time.Millisecond
+
+// start runs the loader for a turn.
+func (by *caller) start(t *Turn) {
+	if !by.gathers {
+		by.loads.startTurns(by, t)
+		return
+	}
+	by.mu.Lock()
+	defer by.mu.Unlock()
+	by.gathered = append(by.gathered, t)
+	if len(by.gathered) == 1 {
+		time.AfterFunc(gatherFor, by.startGathered)
+	}
+}
+
+func (by *caller) startGathered() {
+	by.mu.Lock()
+	turns := by.gathered
+	by.gathered = nil
+	by.mu.Unlock()
+	by.loads.startTurns(by, turns...)
 }
 
 // hasLeft reports whether the loaders are bound, and their call is over.

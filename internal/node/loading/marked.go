@@ -56,6 +56,7 @@ func (ls *Loads) startUnlessMarked(by *caller, turns []*Turn) {
 
 // splitByMarks reads the marks of the turns that have a lease. A turn without one counts as marked, because
 // no Delete can void it. A completion is the exception: its result counts only as long as the stored value.
+// So is a key that is too long, whose callers share only queries that have not begun.
 func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) {
 	var leased []*Turn
 	var hashes []uint64
@@ -63,7 +64,7 @@ func (ls *Loads) splitByMarks(by *caller, turns []*Turn) (free, marked []*Turn) 
 		switch {
 		case t.Number != 0:
 			leased, hashes = append(leased, t), append(hashes, t.Hash)
-		case t.Completes:
+		case t.Completes, t.HasLongKey():
 			free = append(free, t)
 		default:
 			marked = append(marked, t)

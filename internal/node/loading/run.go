@@ -1,6 +1,7 @@
 package loading
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -136,6 +137,7 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 	ns := t.Namespace
 	result := protocol.Loaded{TTL: calls.LeftUntil(r.Expires, ls.Clock.Uptime())}
 	result.Ended = result.TTL == protocol.AtOnce
+	r.Unfit = cmp.Or(r.Unfit, gate.CheckKey(t.Key))
 	switch {
 	case t.hasMarkedTag(r):
 		ns.Counts.LoadsMarked.Add(1)

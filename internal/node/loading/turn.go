@@ -133,12 +133,16 @@ func (t *Turn) over() bool {
 // If the loader of another reader hangs, it starts over, but not for ever. It goes by the time,
 // because a reader that waits in Turns for another request does not hear how a run has ended.
 func (ls *Loads) Load(ctx context.Context, o *calls.Op, l *Loader) (calls.Found, error) {
-	begun, hung := ls.Clock.Uptime(), o.Namespace.Hung.Load()
-	givesUp := func() bool {
-		return o.Namespace.Hung.Load() != hung && (ls.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= l.Timeout
-	}
 	by := &caller{Loader: l, loads: ls}
 	defer by.leave()
+	return ls.loadFor(ctx, o, by)
+}
+
+func (ls *Loads) loadFor(ctx context.Context, o *calls.Op, by *caller) (calls.Found, error) {
+	begun, hung := ls.Clock.Uptime(), o.Namespace.Hung.Load()
+	givesUp := func() bool {
+		return o.Namespace.Hung.Load() != hung && (ls.Clock.Uptime()-begun)/maxHung-callback.ReturnWithin >= by.Timeout
+	}
 	for {
 		f, err := ls.loadOnce(ctx, o, by, givesUp)
 		returned := f.Source == calls.SourceLoaded // by a loader, which may pass on the error of another cache
@@ -216,6 +220,9 @@ func (ls *Loads) sharedFailure(ns *registry.Namespace, awaited *calls.TurnID) er
 // askTurn asks the owner for the value or the turn. If the owner is silent, or cannot pass on
 // the value, it loads without a turn.
 func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, error) {
+	if o.HasLongKey() {
+		return ls.loadAlone(ctx, o, by)
+	}
 	f, err := ls.askOwner(ctx, &o, by)
 	if ls.Errors.EndedWith(err, errHung) {
 		o.Namespace.Hung.Add(1)
@@ -224,15 +231,20 @@ func (ls *Loads) askTurn(ctx context.Context, o calls.Op, by *caller) (asked, er
 	if !alone || ctx.Err() != nil || ls.Tasks.Context().Err() != nil {
 		return f, err
 	}
+	return ls.loadAlone(ctx, o, by)
+}
+
+// loadAlone loads without a turn, for those readers of this node that came before the query.
+func (ls *Loads) loadAlone(ctx context.Context, o calls.Op, by *caller) (asked, error) {
 	by.detach(ctx)
-	if by.Marks != nil { // it shares a private query
+	if by.Marks != nil && !o.HasLongKey() { // it shares a private query
 		t := newTurn(o)
-		ls.startTurns(by, t)
+		by.start(t)
 		return asked{turn: t}, nil
 	}
 	return tasks.Share(ctx, &o.Namespace.Alone, o.Key, func() (asked, error) {
 		t := newTurn(o)
-		ls.startTurns(by, t)
+		by.start(t)
 		<-t.done
 		return asked{turn: t}, nil
 	})
@@ -247,7 +259,7 @@ func (ls *Loads) askOwner(ctx context.Context, o *calls.Op, by *caller) (f asked
 	f.turn = grantedTurn(*o, &f.Found)
 	if f.turn != nil {
 		by.detach(ctx)
-		ls.startTurns(by, f.turn)
+		by.start(f.turn)
 	}
 	return f, err
 }

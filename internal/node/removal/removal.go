@@ -143,6 +143,9 @@ func (rm *Remover) GoOnDeleting(start Start, of *registry.Namespace, err error, 
 	}
 	what := rm.outdatedBy(start)
 	for _, key := range keys {
+		if gate.CheckKey(key) != nil {
+			continue
+		}
 		key := strings.Clone(key)
 		rm.removals.add(rm, removalTarget{namespace: ns, key: key}, start.uptime, func(ctx context.Context) error {
 			return rm.removeOutdated(ctx, ns, key, what)

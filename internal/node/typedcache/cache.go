@@ -34,6 +34,7 @@ type Cache[V any] struct {
 	plain   bool      // without Options.Clone and Fresh: a hit is returned as it is
 	told    sync.Once // that a value could not be decoded
 	toldTTL sync.Once // that the TTL of a call seems to lack its unit
+	toldAdd sync.Once // that Add runs no loader
 
 	refreshes *loading.Refreshes // nil without Options.Fresh
 	loads     atomic.Bool        // it has a loader, or was used with GetOrLoad
@@ -215,6 +216,11 @@ func Add[V ~int | ~int64](ctx context.Context, c *Cache[V], key string, delta V,
 	var o calls.WriteOp
 	if err := c.buildWrite(ctx, codec.KindAdd, key, opts, &o); err != nil {
 		return 0, err
+	}
+	if c.loader != nil {
+		c.toldAdd.Do(func() {
+			c.parts.Log.Warn("cluster: Add runs no loader, so a number that is not cached starts at 0: use Update to add to the loaded one", "cache", c.Name())
+		})
 	}
 	c.limitLife(key, delta, opts, &o)
 	if c.o.Tags != nil { // any of them may be a tag that Options.Tags gives the sum

@@ -3,7 +3,6 @@ package typedcache
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/peercache/peercache/internal/node/callback"
 	"github.com/peercache/peercache/internal/node/calls"
@@ -23,7 +22,7 @@ func (c *Cache[V]) Delete(ctx context.Context, keys ...string) error {
 }
 
 func (c *Cache[V]) deleteKeys(ctx context.Context, keys []string) error {
-	if err := c.parts.Gate.Check(ctx, keys...); err != nil {
+	if err := c.parts.Gate.Check(ctx); err != nil {
 		return c.unsent(err)
 	}
 	ns, err := c.register()
@@ -73,11 +72,14 @@ var errEmptyTag = errors.New("cluster: a tag is empty")
 // InvalidateTags is documented at cluster.Cache.InvalidateTags.
 func (c *Cache[V]) InvalidateTags(ctx context.Context, tags ...string) error {
 	ns := c.known()
-	if slices.Contains(tags, "") {
-		return c.parts.Calls.Wrote(ns, errEmptyTag)
-	}
 	errs := make([]error, len(tags))
-	gate.Each(len(tags), func(i int) { errs[i] = c.clear(ctx, ns, ns.Tag(tags[i])) })
+	gate.Each(len(tags), func(i int) {
+		if tags[i] == "" {
+			errs[i] = c.parts.Calls.Wrote(ns, errEmptyTag)
+		} else {
+			errs[i] = c.clear(ctx, ns, ns.Tag(tags[i]))
+		}
+	})
 	return c.parts.Errors.JoinPartial(tags, errs)
 }
 

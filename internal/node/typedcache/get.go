@@ -2,6 +2,7 @@ package typedcache
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/peercache/peercache/internal/node/callback"
@@ -68,7 +69,7 @@ func (c *Cache[V]) get(ctx context.Context, key string, l *loading.Loader, miss 
 func (c *Cache[V]) ask(ctx context.Context, ns *registry.Namespace, hash uint64, key string, l *loading.Loader, miss missKind, f *calls.Found) error {
 	forUpdate := f.ForUpdate
 	*f = calls.Found{}
-	if err := c.parts.Gate.Check(ctx, key); err != nil {
+	if err := c.parts.Gate.Check(ctx, key); err != nil && (l == nil || !errors.Is(err, failure.ErrTooLarge)) {
 		return calls.CountedUnless(forUpdate, ns, f, err)
 	}
 	ctx, end := c.parts.Callbacks.Observe(ctx, callback.StepCall, "get", ns.Name)
@@ -130,7 +131,7 @@ func (c *Cache[V]) finish(ctx context.Context, hash uint64, key string, l *loadi
 // GetMany is documented at cluster.Cache.GetMany.
 func (c *Cache[V]) GetMany(ctx context.Context, keys []string) (map[string]V, error) {
 	ns := c.known()
-	if err := c.parts.Gate.Check(ctx, keys...); err != nil {
+	if err := c.parts.Gate.Check(ctx); err != nil {
 		return nil, calls.Counted(ns, nil, err)
 	}
 	if c.loader != nil {

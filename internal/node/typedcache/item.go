@@ -8,6 +8,7 @@ import (
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/node/failure"
+	"github.com/peercache/peercache/internal/node/gate"
 	"github.com/peercache/peercache/internal/node/loading"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -37,7 +38,7 @@ func (c *Cache[V]) Find(ctx context.Context, key string) (Item[V], error) {
 func (c *Cache[V]) read(ctx context.Context, key string, f *calls.Found) (Item[V], error) {
 	forUpdate := f.ForUpdate
 	v, err := c.get(ctx, key, c.loader, versionedMiss, f)
-	if f.Basis == loading.MarkedBasis { // no write may depend on it
+	if f.Basis == loading.MarkedBasis || gate.CheckKey(key) != nil { // no write may depend on it
 		return c.item(v, f, err)
 	}
 	switch {
