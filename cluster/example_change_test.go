@@ -2,8 +2,10 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -23,17 +25,57 @@ func ExampleCache_Change() {
 	defer end()
 
 	fmt.Println(prices.Get(ctx, "tea"))
-	err := prices.Change(ctx, func(ctx context.Context) error {
-		fmt.Println(prices.Get(ctx, "tea"))
-		database.Store(12) // the commit
-		fmt.Println(prices.Get(ctx, "tea"))
+	err := prices.Change(ctx, func(context.Context) error {
+		// With a database, only tx.Commit stands here. A statement could wait for a lock, and outlast the marks.
+		database.Store(12)
 		return nil
 	}, "tea")
 	if err != nil {
 		log.Panic(err)
 	}
+	fmt.Println(prices.Get(ctx, "tea"))
 	// Output:
 	// 10 <nil>
-	// 10 <nil>
 	// 12 <nil>
+}
+
+// One commit changes a row, the lists of its category, and a menu. The writer need not know the keys of the lists.
+func ExampleNode_Change() {
+	ctx := context.Background()
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+
+	var price atomic.Int64 // the database
+	price.Store(10)
+	o := cluster.Options[string]{
+		ChangeTimeout: 5 * time.Second,
+		Load:          func(context.Context, string) (string, error) { return fmt.Sprint("tea for ", price.Load()), nil },
+	}
+	products, productsErr := cluster.NewCache(node, "products", o)
+	menus, menusErr := cluster.NewCache(node, "menus", o)
+	o.Tags = func(key, _ string) []string {
+		category, _, _ := strings.Cut(key, "?")
+		return []string{category}
+	}
+	lists, listsErr := cluster.NewCache(node, "lists", o)
+	if err := errors.Join(productsErr, menusErr, listsErr); err != nil {
+		log.Panic(err)
+	}
+
+	fmt.Println(lists.Get(ctx, "drinks?page=1"))
+	commit := func(context.Context) error {
+		// With a database, only tx.Commit stands here. A statement could wait for a lock, and outlast the marks.
+		price.Store(12)
+		return nil
+	}
+	if err := node.Change(ctx, commit, products.ForKeys("tea"), lists.ForTags("drinks"), menus.ForAll()); err != nil {
+		log.Panic(err)
+	}
+	fmt.Println(lists.Get(ctx, "drinks?page=1"))
+	// Output:
+	// tea for 10 <nil>
+	// tea for 12 <nil>
 }

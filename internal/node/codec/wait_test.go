@@ -6,6 +6,17 @@ import (
 	"time"
 )
 
+// An older owner reads the same bytes as before, and skips the rest.
+func TestWaitWithRemovals(t *testing.T) {
+	w := Wait{ID: 1, Cache: "c", Key: "k", For: time.Second}
+	older := Append(nil, w)
+	w.Removals = Removals{Watched: true, Last: 7, Generation: 9}
+	b := Append(nil, w)
+	if got, err := Decode[Wait](b); got != w || err != nil || !strings.HasPrefix(string(b), string(older)) {
+		t.Errorf("%+v becomes %x, and comes back as %+v, %v", w, b, got, err)
+	}
+}
+
 func TestWait(t *testing.T) {
 	for _, w := range []Wait{{ID: 1 << 63, Cache: "c", Key: "k", Version: 7, For: time.Second}, {Step: WaitRefused, ID: 3}} {
 		b := Append(nil, w)

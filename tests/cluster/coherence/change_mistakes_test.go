@@ -24,6 +24,8 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 	for _, mistake := range []string{
 		"no-marks", "no-first-delete", "removes-all-marks", "unmarks-after-failure",
 		"ignores-marks", "answers-waiters", "shares-running-query", "stores-marked-result",
+		"no-cache-marks", "no-first-invalidation", "no-first-clear", "ignores-everything",
+		"ignores-marked-tags", "miss-is-unmarked", "miss-outlives-tags",
 	} {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make("change/" + mistake)
@@ -47,6 +49,22 @@ func TestSimNeedsRulesOfChanges(t *testing.T) {
 		"marks-never-end":  markEndsOnABusyKey,
 		"moves-the-end":    markEndsOnABusyKey,
 		"shares-no-query":  markedReadersShareQueries,
+
+		"no-second-invalidation": besideAnOlderMember,
+		"list-goes-to-waiters":   markedListGoesToEarlierCallers,
+		"update-ignores-tags":    updateWaitsForItsTags,
+		"late-waiter-gets-miss":  tagEndsARunningMiss,
+		"names-outdated-turn":    tagEndsARunningMiss,
+		"refresh-keeps-miss":     tagEndsARefreshedMiss,
+		"sweep-spares-misses":    tagEndsARememberedMiss,
+		"widens-beside-older":    besideAnOlderMember,
+		"cache-marks-need-room":  fullReserveWidens,
+		"merge-keeps-first-end":  failedCommitsMerge,
+		"merges-running-marks":   failedCommitsMerge,
+		"no-entry-for-backups":   backupAnswersForTheCache,
+		"watch-ignores-marks":    watcherSeesEachChange,
+		"watch-ignores-removals": watcherSeesEachChange,
+		"gathers-no-turns":       awaitedKeysShareAQuery,
 	} {
 		t.Run(mistake, func(t *testing.T) {
 			mistakes.Make("change/" + mistake)

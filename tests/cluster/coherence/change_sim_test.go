@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -80,6 +81,39 @@ func (db *source) options(timeout time.Duration) cluster.Options[int] {
 	return cluster.Options[int]{LoadMany: db.loadMany, NegativeTTL: time.Hour, ChangeTimeout: timeout}
 }
 
+// listOptions are those of a cache whose writers cannot name the keys. Two keys share each tag.
+func (db *source) listOptions(timeout time.Duration) cluster.Options[int] {
+	o := db.options(timeout)
+	o.Tags = func(key string, _ int) []string { return []string{tagOf(key)} }
+	return o
+}
+
+func tagOf(key string) string { return fmt.Sprint("tag", key[len(key)-1]%3) }
+
+// watcher follows a key as the guide says: with Watch, and a Get after each ErrNotFound.
+type watcher struct {
+	row  atomic.Int64  // the last that it has got
+	busy time.Duration // how long it needs for each
+}
+
+func (w *watcher) follow(ctx context.Context, c *cluster.Cache[int], key string) {
+	for item, err := range c.Watch(ctx, key) {
+		row := item.Value
+		for ; err != nil; time.Sleep(time.Millisecond) {
+			if ctx.Err() != nil || errors.Is(err, cluster.ErrClosed) {
+				return
+			}
+			row, err = orAbsent(c.Get(ctx, key))
+		}
+		w.row.Store(int64(row))
+		time.Sleep(w.busy)
+	}
+}
+
+func (w *watcher) isBehind(db *source, key string) bool {
+	return db.isBehind(key, db.row(key), int(w.row.Load()))
+}
+
 // ways has all ways to read a key through a loader. Update and Edit store what they have got.
 var ways = []struct {
 	name   string
@@ -136,30 +170,39 @@ func orAbsent(row int, err error) (int, error) {
 	return row, err
 }
 
-// changing is a simulation in which all replicas read and change a few rows.
+// changing is a simulation in which all replicas read and change a few rows and lists.
 type changing struct {
 	*harness.Simulation
-	db      source
-	options cluster.Options[int]
-	ctx     context.Context
-	workers sync.WaitGroup
+	db       source
+	lists    source
+	watching context.Context // outlasts ctx
+	watchers sync.WaitGroup
+	options  cluster.Options[int]
+	ctx      context.Context
+	workers  sync.WaitGroup
 
 	reads, commits, notRun, failedCommits atomic.Int64
 }
 
 // replica is a process of the application.
 type replica struct {
-	rows *cluster.Cache[int]
-	dead atomic.Bool
+	node        *cluster.Node
+	rows, lists *cluster.Cache[int]
+	watcher     watcher // of watchedList
+	dead        atomic.Bool
 	// pause stops the application. The harness only stops the node.
 	pause harness.Stall
 	// afterCommit, if set, is called once, just after the replica's next commit.
 	afterCommit atomic.Pointer[func()]
 }
 
-const changingKeys = 6
+const (
+	changingKeys = 6
+	watchedList  = "watched0" // nobody else reads it
+)
 
-// No read is behind the source, while replicas crash just after a commit, pause, and are replaced.
+// No read is behind the source, while replicas crash just after a commit, pause, and are replaced. With half of
+// the seeds, the nodes are full.
 func TestSimChange(t *testing.T) {
 	harness.EachSeed(t, 4, func(t *testing.T, seed uint64) {
 		harness.Simulate(t, seed, sim.LAN(), changeUnderFaults)
@@ -170,8 +213,16 @@ func changeUnderFaults(s *harness.Simulation) {
 	r := rand.New(rand.NewPCG(s.Seed, 0))
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	x := &changing{Simulation: s, ctx: ctx}
+	watching, stopWatching := context.WithCancel(context.Background())
+	x := &changing{Simulation: s, ctx: ctx, watching: watching}
+	defer x.watchers.Wait()
+	defer stopWatching()
 	x.db.delay = func() time.Duration { return rand.N(20 * time.Millisecond) }
+	x.lists.delay = x.db.delay
+	full := s.Seed%4 >= 2
+	if full {
+		s.Change = func(c *cluster.Config) { c.Memory, c.MaxValue = 2<<20, 64<<10 }
+	}
 	x.options = x.db.options(300 * time.Millisecond)
 	if s.Seed%2 == 1 {
 		x.options.NegativeTTL, x.options.Fresh = 0, 100*time.Millisecond
@@ -184,7 +235,10 @@ func changeUnderFaults(s *harness.Simulation) {
 	client := s.StartOn(s.Host(), "client", s.Addrs(), func(c *cluster.Config) { c.Client = true })
 	defer client.Close()
 	harness.WaitActive(s.T, client.Node)
-	x.serve(client.Node, r)
+	replicas[client] = x.serve(client.Node, r)
+	if full {
+		x.keepFull(client.Keep)
+	}
 
 	for i, fault := range r.Perm(4) {
 		s.BackedUp(1)
@@ -219,6 +273,15 @@ func changeUnderFaults(s *harness.Simulation) {
 	time.Sleep(time.Second)
 	stop()
 	x.workers.Wait()
+	time.Sleep(4 * x.options.ChangeTimeout) // the last marks end
+	for n, p := range replicas {
+		if !p.dead.Load() && p.watcher.isBehind(&x.lists, watchedList) {
+			x.Errorf("the source has %d, and the watcher of %s stays at %d", x.lists.row(watchedList), n.Name(), p.watcher.row.Load())
+		}
+	}
+	if full && s.All()[0].Stats().Caches["keep"].Evictions == 0 {
+		s.T.Error("the nodes were not full")
+	}
 
 	reads, commits, queries := x.reads.Load(), x.commits.Load(), x.db.queries.Load()
 	if !s.ExpectsErrors {
@@ -227,6 +290,21 @@ func changeUnderFaults(s *harness.Simulation) {
 	}
 	if reads < 500 || commits < 20 {
 		s.T.Errorf("%d reads and %d commits prove too little", reads, commits)
+	}
+}
+
+// keepFull fills the nodes, and then makes them evict all the time.
+func (x *changing) keepFull(c *cluster.Cache[[]byte]) {
+	value := make([]byte, 32<<10)
+	for writer := range 4 {
+		x.workers.Go(func() {
+			for i := 0; x.ctx.Err() == nil; i++ {
+				_ = c.Set(x.ctx, fmt.Sprint(writer, "/", i), value) // it may meet a fault
+				if i > 40 {
+					time.Sleep(100 * time.Millisecond)
+				}
+			}
+		})
 	}
 }
 
@@ -242,9 +320,13 @@ func (p *replica) stopAfterCommit() (resume func()) {
 	return func() { close(resumed) }
 }
 
-// serve starts the application on a node: one goroutine changes rows, and three read them.
+// serve starts the application on a node: one goroutine makes changes, five read, and one watches.
 func (x *changing) serve(n *cluster.Node, seeds *rand.Rand) *replica {
-	p := &replica{rows: harness.OpenEach(x.T, []*cluster.Node{n}, "rows", x.options)[0]}
+	p := &replica{node: n, rows: harness.OpenEach(x.T, []*cluster.Node{n}, "rows", x.options)[0]}
+	o := x.lists.listOptions(time.Minute)
+	o.NegativeTTL, o.Fresh = x.options.NegativeTTL, x.options.Fresh
+	p.lists = harness.OpenEach(x.T, []*cluster.Node{n}, "lists", o)[0]
+	x.watchers.Go(func() { p.watcher.follow(x.watching, p.lists, watchedList) })
 	repeat := func(pause time.Duration, call func(*replica, *rand.Rand)) {
 		r := rand.New(rand.NewPCG(seeds.Uint64(), 0))
 		x.workers.Go(func() {
@@ -256,7 +338,7 @@ func (x *changing) serve(n *cluster.Node, seeds *rand.Rand) *replica {
 		})
 	}
 	repeat(time.Second, x.change)
-	for range 3 {
+	for range 5 {
 		repeat(80*time.Millisecond, x.read)
 	}
 	return p
@@ -269,14 +351,18 @@ func (x *changing) read(p *replica, r *rand.Rand) {
 	if way.writes && !harness.OneIn(r, 4) { // they wait while the key is marked
 		way = ways[0]
 	}
-	before, begun := x.db.row(key), time.Since(x.Start)
-	got, err := way.read(ctx, p.rows, &x.db, key)
+	c, db := p.rows, &x.db
+	if harness.OneIn(r, 2) {
+		c, db = p.lists, &x.lists
+	}
+	before, begun := db.row(key), time.Since(x.Start)
+	got, err := way.read(ctx, c, db, key)
 	if err != nil || p.dead.Load() {
 		return
 	}
 	x.reads.Add(1)
-	if x.db.isBehind(key, before, got) {
-		x.Errorf("at %v the source had %d for %s, and then %s returned %d", begun, before, key, way.name, got)
+	if db.isBehind(key, before, got) {
+		x.Errorf("at %v the source had %d for %s of the %s, and then %s returned %d", begun, before, key, c.Name(), way.name, got)
 	}
 }
 
@@ -286,6 +372,18 @@ func (x *changing) change(p *replica, r *rand.Rand) {
 	keys := []string{fmt.Sprint("key", r.IntN(changingKeys))}
 	if harness.OneIn(r, 3) {
 		keys = append(keys, fmt.Sprint("key", r.IntN(changingKeys)))
+	}
+	targets := []cluster.Target{p.rows.ForKeys(keys...)}
+	lists := append(numberedKeys(changingKeys), watchedList)
+	switch r.IntN(8) {
+	case 0:
+		targets = append(targets, p.lists.ForAll())
+	case 1, 2, 3:
+		lists = nil
+	default:
+		tag := tagOf(keys[0])
+		targets = append(targets, p.lists.ForTags(tag))
+		lists = slices.DeleteFunc(lists, func(key string) bool { return tagOf(key) != tag })
 	}
 	runs, result := 0, error(nil)
 	commit := func(ctx context.Context) error {
@@ -301,22 +399,24 @@ func (x *changing) change(p *replica, r *rand.Rand) {
 			x.workers.Go(func() {
 				time.Sleep(takes)
 				x.db.change(keys...)
+				x.lists.change(lists...)
 			})
 			return errConnection
 		}
 		time.Sleep(takes)
 		x.db.change(keys...)
+		x.lists.change(lists...)
 		if hold := p.afterCommit.Swap(nil); hold != nil {
 			(*hold)()
 		}
 		time.Sleep(harness.Between(r, time.Millisecond, 100*time.Millisecond))
 		return nil
 	}
-	err := p.rows.Change(context.Background(), func(ctx context.Context) error {
+	err := p.node.Change(context.Background(), func(ctx context.Context) error {
 		runs++
 		result = commit(ctx)
 		return result
-	}, keys...)
+	}, targets...)
 	if runs == 0 && errors.Is(err, cluster.ErrCommitNotRun) {
 		x.notRun.Add(1)
 	} else if runs != 1 || err != result {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -48,7 +47,26 @@ var changeStories = map[string]func(*story){
 	"a handle without the option shares a query":   handleWithoutTheOption,
 	"two caches change together":                   twoCachesChange,
 	"a refusal names its cause":                    refusalsNameTheirCause,
-	"marks are bounded, and not evicted":           marksAreBounded,
+	"marks are not evicted":                        marksAreNotEvicted,
+
+	"no way to read stores a marked list":        noWayStoresAMarkedList,
+	"a marked list goes only to earlier callers": markedListGoesToEarlierCallers,
+	"an Update waits for the marks of its tags":  updateWaitsForItsTags,
+	"any tag ends a remembered miss":             tagEndsARememberedMiss,
+	"any tag ends the miss of a running load":    tagEndsARunningMiss,
+	"any tag ends the miss of a refresh":         tagEndsARefreshedMiss,
+	"too many keys mark everything":              manyKeysWiden,
+	"a full reserve marks everything":            fullReserveWidens,
+	"too many running changes mark everything":   runningChangesWiden,
+	"failed commits share a mark":                failedCommitsMerge,
+	"a backup answers for the marks of a cache":  backupAnswersForTheCache,
+	"a load has no further round trip":           loadHasNoFurtherRoundTrip,
+	"all targets outlast a failover":             targetsOutlastAFailover,
+	"an older member keeps the marks of keys":    besideAnOlderMember,
+	"bad targets are refused":                    badTargetsAreRefused,
+	"a watcher sees each Change":                 watcherSeesEachChange,
+	"a Wait ends with the marks":                 waitEndsWithTheMarks,
+	"awaited keys share a query":                 awaitedKeysShareAQuery,
 }
 
 func TestSimChangeStories(t *testing.T) {
@@ -66,7 +84,7 @@ func newStory(s *harness.Simulation) *story {
 	s.Change = func(c *cluster.Config) { c.Memory = 8 << 20 }
 	x := &story{Simulation: s, ctx: context.Background(), db: new(source), nodes: s.Cluster(4)}
 	s.BackedUp(1)
-	x.rows = x.open("rows", x.db.options(changeTimeout))
+	x.rows = x.open("rows", x.db.listOptions(changeTimeout))
 	return x
 }
 
@@ -392,9 +410,9 @@ func markEndsOnABusyKey(x *story) {
 	if !x.isCached("k") {
 		x.Errorf("the mark of the failed commit has not ended")
 	}
-	for _, n := range x.nodes {
-		if entries := n.Stats().Caches["peercache-changes"].Entries; entries != 0 {
-			x.Errorf("%s has %d entries of marks", n.Name(), entries)
+	for key, err := range harness.OpenBytes(x.T, x.nodes[0].Node, marksCache).Keys(x.ctx) {
+		if key != cacheEntry("rows") {
+			x.Errorf("an entry of marks is left: %q, %v", key, err)
 		}
 	}
 }
@@ -492,32 +510,17 @@ func refusalsNameTheirCause(x *story) {
 	x.expectRefusal(x.ctx, x.rows[0], cluster.ErrUnavailable, "", "k")
 }
 
-func marksAreBounded(x *story) {
-	rows := x.open("rows", x.db.options(time.Minute))
-	fail := func(context.Context) error { return errConnection }
-	var failed atomic.Int64
-	var changers sync.WaitGroup
-	for range 1030 {
-		changers.Go(func() {
-			if rows[0].Change(x.ctx, fail, "k") == errConnection {
-				failed.Add(1)
-			}
-		})
-	}
-	changers.Wait()
-	if failed.Load() != 1024 {
-		x.Errorf("%d commits have run, want 1024", failed.Load())
-	}
-	x.expectRefusal(x.ctx, rows[1], cluster.ErrOverloaded, "1024", "k")
-	x.expectRefusal(x.ctx, rows[1], cluster.ErrFull, "1/64 of Memory", numberedKeys(5000)...)
-	if !x.isCached("key0") {
-		x.Errorf("a refused Change has left its marks")
-	}
-	for _, key := range numberedKeys(600) { // over twice the memory of the cluster
-		_ = x.nodes[0].C.Set(x.ctx, key, make([]byte, 64<<10))
-	}
+func marksAreNotEvicted(x *story) {
+	_ = x.open("rows", x.db.options(time.Minute))[0].Change(x.ctx, failCommit, "k")
+	x.fill()
 	if x.isCached("k") {
 		x.Errorf("the marks were evicted")
+	}
+}
+
+func (x *story) fill() {
+	for _, key := range numberedKeys(600) { // over twice the memory of the cluster
+		_ = x.nodes[0].C.Set(x.ctx, key, make([]byte, 64<<10))
 	}
 }
 
@@ -534,6 +537,22 @@ func TestSimLateCommitIsLogged(t *testing.T) {
 			}, "k")
 			if got := log.Count("longer than ChangeTimeout"); got != want || err != nil {
 				s.Errorf("after a commit of %v there are %d warnings, and the error is %v", takes, got, err)
+			}
+		}
+	})
+}
+
+func TestSimAddWarnsOfALoader(t *testing.T) {
+	harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+		var log harness.NodeLog
+		s.Change = harness.LogTo(&log)
+		nodes := harness.OnlyNodes(s.Cluster(1))
+		for want, o := range []cluster.Options[int]{{}, new(source).options(0)} {
+			counts := harness.OpenEach(s.T, nodes, fmt.Sprint("counts", want), o)[0]
+			_, _ = cluster.Add(context.Background(), counts, "k", 1)
+			sum, err := cluster.Add(context.Background(), counts, "k", 1)
+			if got := log.Count("use Update"); got != want || sum != 2 {
+				s.Errorf("the sum is %d, %v, with %d warnings, want 2 with %d", sum, err, got, want)
 			}
 		}
 	})

@@ -3,11 +3,13 @@ package model
 //lint:file-ignore SA1019 Deprecated methods must work too.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -35,6 +37,9 @@ var calls = map[string]func(*run, cache, step){
 	"DeleteIf":       (*run).callDeleteIf,
 	"Remove":         (*run).callRemove,
 	"Change":         (*run).callChange,
+	"ForKeys":        (*run).callChange,
+	"ForTags":        (*run).callChange,
+	"ForAll":         (*run).callChange,
 	"Clear":          (*run).callClear,
 	"InvalidateTags": (*run).callInvalidateTags,
 	"Update":         (*run).callUpdate,
@@ -46,6 +51,7 @@ var calls = map[string]func(*run, cache, step){
 
 	// These are no methods.
 	"Add":          (*run).callAdd,
+	"a long key":   (*run).callWithLongKey,
 	"during a Get": (*run).callDuringGet,
 }
 
@@ -104,13 +110,50 @@ func (r *run) wantRefusal(err error) {
 	}
 }
 
+// withEmpty sometimes adds an empty key or tag, which must not keep a call from the others.
+func (st step) withEmpty(names []string) []string {
+	if st.variant%11 == 0 {
+		return append([]string{""}, names...)
+	}
+	return names
+}
+
+func (r *run) wantErrorOfEmpty(err error, names []string) {
+	if names[0] == "" {
+		r.wantRefusal(err)
+	} else {
+		r.wantError(err, succeeds)
+	}
+}
+
+// callWithLongKey reads a key that no cache can have. Only a loader can answer.
+func (r *run) callWithLongKey(c cache, st step) {
+	key := strings.Repeat("k", 4440)
+	want := content{err: cluster.ErrTooLarge}
+	if r.reader().loads {
+		want = r.source(key)
+	}
+	r.logf(st, "Get, Read and GetMany of a long key")
+	v, err := c.Get(r.ctx, key)
+	r.wantValue("Get", v, err, want)
+	item, err := c.Read(r.ctx, key)
+	r.wantValue("Read", item.Value, err, want)
+	values, err := c.GetMany(r.ctx, []string{key})
+	r.wantValue("GetMany", values[key], cmp.Or(err, errorOf(len(values) > 0)), want)
+	if r.o.ChangeTimeout > 0 {
+		r.wantError(c.Change(r.ctx, func(context.Context) error { return nil }, key), succeeds)
+	}
+}
+
 func (r *run) callGetMany(c cache, st step) {
-	r.logf(st, "GetMany(%v)", st.keys)
-	values, err := c.GetMany(r.ctx, st.keys)
+	asked := st.withEmpty(st.keys)
+	r.logf(st, "GetMany(%q)", asked)
+	values, err := c.GetMany(r.ctx, asked)
 	failed := new(cluster.KeysError)
 	if !errors.As(err, &failed) {
 		r.wantError(err, succeeds)
 	}
+	r.wantErrorOfEmpty(failed.ByKey()[""], asked)
 	for _, key := range st.keys {
 		v, found := values[key]
 		err := failed.ByKey()[key]
@@ -265,8 +308,9 @@ func (r *run) callTouch(c cache, st step) {
 }
 
 func (r *run) callDelete(c cache, st step) {
-	r.logf(st, "Delete(%v)", st.keys)
-	r.wantError(c.Delete(r.ctx, st.keys...), succeeds)
+	asked := st.withEmpty(st.keys)
+	r.logf(st, "Delete(%q)", asked)
+	r.wantErrorOfEmpty(c.Delete(r.ctx, asked...), asked)
 	for _, key := range st.keys {
 		r.delete(key)
 	}
@@ -289,39 +333,78 @@ func (r *run) callRemove(c cache, st step) {
 	r.delete(st.key)
 }
 
-// callChange reads a key within the commit, and again after one that has failed. Neither read stores its value.
+// callChange reads a key within the commit, and again after one that has failed. A Wait for a marked read ends with the marks.
 func (r *run) callChange(c cache, st step) {
 	var result error
 	if st.variant%4 == 0 {
 		result = errDeclined
 	}
-	r.logf(st, "Change(%v), whose commit returns %v", st.keys, result)
+	r.logf(st, "%s, with %v or the tag %s, whose commit returns %v", st.call, st.keys, st.tag(), result)
+	node := r.nodes[st.node]
+	target, remove := r.targetOf(c, st)
 	st.key, st.node = st.keys[0], (st.node+1)%len(r.caches)
-	getMarked := func() {
-		r.logf(st, "Get(%s)", st.key)
-		want := nothing
-		if r.reader().loads {
-			want = r.source(st.key)
-			r.mustLoad[st.key]++
-		}
-		v, err := r.caches[st.node].Get(r.ctx, st.key)
-		r.wantValue(st.key, v, err, want)
-	}
-	err := c.Change(r.ctx, func(context.Context) error {
-		getMarked()
+	var marked cluster.Version
+	commit := func(context.Context) error {
+		remove()
+		marked = r.readDuringChange(st)
 		return result
-	}, st.keys...)
+	}
+	var err error
+	if st.call == "Change" {
+		err = c.Change(r.ctx, commit, st.keys...)
+	} else {
+		err = node.Change(r.ctx, commit, target)
+	}
 	if r.o.ChangeTimeout == 0 {
 		r.wantError(err, outcomes{cluster.ErrCommitNotRun})
 		return
 	}
-	for _, key := range st.keys {
-		r.delete(key)
-	}
+	remove()
+	waitEnds := cluster.ErrNotFound
 	if !r.wantError(err, outcomes{result}) {
-		r.marked = r.between(0, 2*r.o.ChangeTimeout)
-		getMarked()
+		r.marked, waitEnds = r.between(0, 2*r.o.ChangeTimeout), context.DeadlineExceeded
+		r.readDuringChange(st)
 	}
+	if marked != (cluster.Version{}) {
+		r.logf(st, "Wait(%s)", st.key)
+		ctx, cancel := context.WithTimeout(r.ctx, 2*travel)
+		defer cancel()
+		_, err := r.caches[st.node].Wait(ctx, st.key, marked)
+		r.wantError(err, outcomes{waitEnds})
+	}
+}
+
+// targetOf returns the target of a step's Change, and a function that removes it in the model.
+func (r *run) targetOf(c cache, st step) (_ cluster.Target, remove func()) {
+	switch st.call {
+	case "ForAll":
+		return c.ForAll(), r.clear
+	case "ForTags":
+		return c.ForTags(st.tag()), func() { r.invalidate(st.tag()) }
+	}
+	return c.ForKeys(st.keys...), func() {
+		for _, key := range st.keys {
+			r.delete(key)
+		}
+	}
+}
+
+// readDuringChange reads a key that has no value. If the result is marked, it is not stored, and its Version is returned.
+func (r *run) readDuringChange(st step) (marked cluster.Version) {
+	if r.entry(st.key).found() {
+		return marked
+	}
+	want := r.source(st.key)
+	hasTag := want.found() && slices.Contains(r.contentOf(st.key, want.value, nil, window{}).derived, st.tag())
+	if !r.reader().loads || st.call == "ForTags" && !hasTag && st.source != hasNothing {
+		r.callGet(r.caches[st.node], st)
+		return marked
+	}
+	r.logf(st, "Read(%s)", st.key)
+	r.mustLoad[st.key]++
+	item, err := r.caches[st.node].Read(r.ctx, st.key)
+	r.wantValue(st.key, item.Value, err, want)
+	return item.Version
 }
 
 func (r *run) callClear(c cache, st step) {
@@ -333,8 +416,9 @@ func (r *run) callClear(c cache, st step) {
 func (st step) tag() string { return tagNames[st.variant%len(tagNames)] }
 
 func (r *run) callInvalidateTags(c cache, st step) {
-	r.logf(st, "InvalidateTags(%s)", st.tag())
-	r.wantError(c.InvalidateTags(r.ctx, st.tag()), succeeds)
+	asked := st.withEmpty([]string{st.tag()})
+	r.logf(st, "InvalidateTags(%q)", asked)
+	r.wantErrorOfEmpty(c.InvalidateTags(r.ctx, asked...), asked)
 	r.invalidate(st.tag())
 }
 

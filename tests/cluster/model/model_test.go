@@ -204,7 +204,7 @@ func (m *model) clear() {
 func (m *model) invalidate(tag string) {
 	m.tags[tag] = invalidation{m.event(), m.after(m.o.KeepDeleted)}
 	for _, e := range m.entries {
-		if slices.Contains(e.tags(), tag) {
+		if slices.Contains(e.tags(), tag) || !e.forgotten.isNever() { // a miss has all tags
 			e.lose()
 		}
 	}
@@ -338,7 +338,9 @@ func (m *model) finishLoad(l load) content {
 		m.store(l.key, result)
 	default:
 		e.lose()
-		e.forgotten = m.after(m.o.NegativeTTL)
+		if !m.invalidatedSince(l.at, tagNames) {
+			e.forgotten = m.after(m.o.NegativeTTL)
+		}
 	}
 	return result
 }

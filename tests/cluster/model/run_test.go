@@ -67,6 +67,7 @@ type run struct {
 	*model
 	ctx     context.Context
 	start   time.Time
+	nodes   []*cluster.Node
 	caches  []*cluster.Cache[int64]
 	viewers []*cluster.Cache[int64] // without options, so that a look changes nothing
 	reads   map[string]seen         // the last of each key
@@ -113,6 +114,7 @@ func (r *run) open(t *testing.T, n *cluster.Node) {
 	if err := errors.Join(err, viewerErr); err != nil {
 		t.Fatal(err)
 	}
+	r.nodes = append(r.nodes, n)
 	r.caches, r.viewers = append(r.caches, c), append(r.viewers, viewer)
 }
 

@@ -5,6 +5,7 @@ package database
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -26,8 +27,8 @@ type site struct {
 	reads, changes atomic.Int64 // that have succeeded
 }
 
-// Three processes read and change prices. Twice, one is killed just after its commit. Each read is compared with
-// what the database had when it began.
+// Three processes read and change prices, their lists and their sum. Twice, one is killed just after its commit.
+// Each read is compared with what the database had when it began.
 func TestNoReadIsBehindTheDatabase(t *testing.T) {
 	const kills, products = 2, 6 // the first products change only with a kill, so that nothing else mends them
 	address := postgres.Start(t)
@@ -81,9 +82,12 @@ func TestNoReadIsBehindTheDatabase(t *testing.T) {
 			grow()
 		}
 	}
-	s.await("there were enough calls", func() bool { return s.reads.Load() >= 200 && s.changes.Load() >= 5 })
+	s.await("there were enough calls", func() bool { return s.reads.Load() >= 800 && s.changes.Load() >= 5 })
 	t.Logf("%d reads, %d changes, %d kills", s.reads.Load(), s.changes.Load(), kills)
 }
+
+// Each of the first products has a category of its own, and the others share the last one.
+const lastCategory = 3
 
 func createProducts(t *testing.T, address string, count int) *sql.DB {
 	db, err := sql.Open("postgres", address)
@@ -91,15 +95,46 @@ func createProducts(t *testing.T, address string, count int) *sql.DB {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
-	_, err = db.Exec(fmt.Sprintf("CREATE TABLE products AS SELECT n::text AS id, 1 AS price FROM generate_series(0, %d) n", count-1))
+	_, err = db.Exec(fmt.Sprintf("CREATE TABLE products AS SELECT n::text AS id, least(n, %d)::text AS category, 1 AS price FROM generate_series(0, %d) n", lastCategory, count-1))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return db
 }
 
-// read reads a price on a replica, and fails the test if that is behind the database.
+// read reads all that depends on a product on a replica, and fails the test if something is behind the database.
 func (s *site) read(p *replica, id int) error {
+	category := min(id, lastCategory)
+	return errors.Join(s.readPrice(p, id), s.readList(p, fmt.Sprint(category, ",0")), s.readList(p, fmt.Sprint(category, ",1")), s.readTotal(p))
+}
+
+func (s *site) readList(p *replica, key string) error {
+	before, err := queryList(s.t.Context(), s.db, key)
+	var got []int
+	if err := errors.Join(err, p.call("GET", "/list/"+key, &got)); err != nil {
+		return err
+	}
+	s.reads.Add(1)
+	if !slices.EqualFunc(got, before, func(got, before int) bool { return got >= before }) {
+		s.t.Errorf("the database had %v for the list %s, and then a read returned %v", before, key, got)
+	}
+	return nil
+}
+
+func (s *site) readTotal(p *replica) error {
+	before, err := queryTotal(s.t.Context(), s.db)
+	var got int
+	if err := errors.Join(err, p.call("GET", "/total", &got)); err != nil {
+		return err
+	}
+	s.reads.Add(1)
+	if got < before {
+		s.t.Errorf("the database had the sum %d, and then a read returned %d", before, got)
+	}
+	return nil
+}
+
+func (s *site) readPrice(p *replica, id int) error {
 	before, err := queryPrice(s.t.Context(), s.db, fmt.Sprint(id))
 	if err != nil {
 		return err
@@ -115,7 +150,7 @@ func (s *site) read(p *replica, id int) error {
 	return nil
 }
 
-// isCached reads a price on all replicas, and reports whether the cache has it.
+// isCached reads a price on all replicas, and reports whether the caches have it and its list.
 func (s *site) isCached(id int) bool {
 	live := *s.live.Load()
 	for _, p := range live {

@@ -42,7 +42,30 @@ func TestMain(m *testing.M) {
 // service has the prices of products. A price only rises, so a lower one is an older one.
 type service struct {
 	db     *sql.DB
+	node   *cluster.Node
 	prices *cluster.Cache[int]
+	lists  *cluster.Cache[[]int] // the prices of a category, under keys that a writer does not know
+	totals *cluster.Cache[int]   // the sum of all prices
+}
+
+// queryList returns the prices of a category. The key may go on after a comma.
+func queryList(ctx context.Context, db *sql.DB, key string) (prices []int, err error) {
+	var list []byte
+	err = db.QueryRowContext(ctx, "SELECT json_agg(price ORDER BY id) FROM products WHERE category = $1", categoryOf(key)).Scan(&list)
+	if err == nil {
+		err = json.Unmarshal(list, &prices)
+	}
+	return prices, err
+}
+
+func categoryOf(key string) string {
+	category, _, _ := strings.Cut(key, ",")
+	return category
+}
+
+func queryTotal(ctx context.Context, db *sql.DB) (total int, err error) {
+	err = db.QueryRowContext(ctx, "SELECT sum(price) FROM products").Scan(&total)
+	return total, err
 }
 
 func queryPrice(ctx context.Context, db *sql.DB, id string) (price int, err error) {
@@ -73,7 +96,22 @@ func runReplica(address string, join []string) error {
 	if err != nil {
 		return err
 	}
-	s := &service{db, prices}
+	lists, err := cluster.NewCache(node, "lists", cluster.Options[[]int]{
+		ChangeTimeout: changeTimeout,
+		Load:          func(ctx context.Context, key string) ([]int, error) { return queryList(ctx, db, key) },
+		Tags:          func(key string, _ []int) []string { return []string{categoryOf(key)} },
+	})
+	if err != nil {
+		return err
+	}
+	totals, err := cluster.NewCache(node, "totals", cluster.Options[int]{
+		ChangeTimeout: changeTimeout,
+		Load:          func(ctx context.Context, _ string) (int, error) { return queryTotal(ctx, db) },
+	})
+	if err != nil {
+		return err
+	}
+	s := &service{db, node, prices, lists, totals}
 	mux := http.NewServeMux()
 	handle := func(pattern string, f func(*http.Request) (any, error)) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -86,9 +124,12 @@ func runReplica(address string, join []string) error {
 	}
 	handle("GET /stats", func(*http.Request) (any, error) { return node.Stats(), nil })
 	handle("GET /price/{id}", func(r *http.Request) (any, error) { return prices.Get(r.Context(), r.PathValue("id")) })
+	handle("GET /list/{key}", func(r *http.Request) (any, error) { return lists.Get(r.Context(), r.PathValue("key")) })
+	handle("GET /total", func(r *http.Request) (any, error) { return totals.Get(r.Context(), "all") })
 	handle("GET /cached/{id}", func(r *http.Request) (any, error) {
 		_, err := stored.Get(r.Context(), r.PathValue("id"))
-		return err == nil, nil
+		list, _ := lists.Read(r.Context(), r.PathValue("id")+",0") // only a stored one has a number
+		return err == nil && list.Version.Number() > 0, nil
 	})
 	handle("POST /raise/{id}", func(r *http.Request) (any, error) {
 		return nil, s.raise(r.Context(), r.PathValue("id"), r.URL.Query().Has("die"))
@@ -110,11 +151,15 @@ func (s *service) raise(ctx context.Context, id string, die bool) error {
 		return err
 	}
 	defer tx.Rollback()
-	if _, err := tx.ExecContext(ctx, "UPDATE products SET price = price + 1 WHERE id = $1", id); err != nil {
+	var category string
+	if err := tx.QueryRowContext(ctx, "UPDATE products SET price = price + 1 WHERE id = $1 RETURNING category", id).Scan(&category); err != nil {
 		return err
 	}
-	return s.prices.Change(ctx, func(ctx context.Context) error {
-		if _, err := s.prices.Get(ctx, id); err != nil { // a read at the worst moment
+	return s.node.Change(ctx, func(ctx context.Context) error {
+		_, priceErr := s.prices.Get(ctx, id) // reads at the worst moment
+		_, listErr := s.lists.Get(ctx, category+",0")
+		_, totalErr := s.totals.Get(ctx, "all")
+		if err := errors.Join(priceErr, listErr, totalErr); err != nil {
 			return err
 		}
 		err := tx.Commit()
@@ -123,7 +168,7 @@ func (s *service) raise(ctx context.Context, id string, die bool) error {
 			select {} // the signal is on its way
 		}
 		return err
-	}, id)
+	}, s.prices.ForKeys(id), s.lists.ForTags(category), s.totals.ForAll())
 }
 
 // replica is a process of the service.
