@@ -103,13 +103,13 @@ type Options[V any] struct {
 	// LoadTimeout is the deadline of the context that a loader gets. A loader that has not returned
 	// soon after that is abandoned: its caller gets a timeout, and the next caller loads. Default 10 s.
 	LoadTimeout time.Duration
-	// ChangeTimeout allows Cache.Change, and is the time within which its commit must take effect. After a crash
-	// or a failed commit, the keys are not cached for twice that time. Each load costs one more request, and a Read,
+	// ChangeTimeout allows Node.Change, and is the time within which its commit must take effect. After a crash
+	// or a failed commit, the targets are not cached for twice that time. Each load costs one more round trip, and a Read,
 	// Update or Edit of a key that the source lacks runs the loader twice, unless there is a NegativeTTL.
 	// Set it on all replicas that load. Default 0: off. At most 10 minutes.
 	ChangeTimeout time.Duration
 	// NegativeTTL is how long the cache remembers that a loader has returned ErrNotFound. By
-	// default it does not.
+	// default it does not. The invalidation of any tag ends that time.
 	NegativeTTL time.Duration
 	// Fresh is how old a value may be before it is loaded anew in the background. Until that is
 	// done, and if it fails, the old value is served, until its TTL. One node at a time runs the

@@ -219,10 +219,7 @@ func changeUnderFaults(s *harness.Simulation) {
 	defer stopWatching()
 	x.db.delay = func() time.Duration { return rand.N(20 * time.Millisecond) }
 	x.lists.delay = x.db.delay
-	full := s.Seed%4 >= 2
-	if full {
-		s.Change = func(c *cluster.Config) { c.Memory, c.MaxValue = 2<<20, 64<<10 }
-	}
+	s.Full = s.Seed%4 >= 2
 	x.options = x.db.options(300 * time.Millisecond)
 	if s.Seed%2 == 1 {
 		x.options.NegativeTTL, x.options.Fresh = 0, 100*time.Millisecond
@@ -236,9 +233,6 @@ func changeUnderFaults(s *harness.Simulation) {
 	defer client.Close()
 	harness.WaitActive(s.T, client.Node)
 	replicas[client] = x.serve(client.Node, r)
-	if full {
-		x.keepFull(client.Keep)
-	}
 
 	for i, fault := range r.Perm(4) {
 		s.BackedUp(1)
@@ -279,7 +273,7 @@ func changeUnderFaults(s *harness.Simulation) {
 			x.Errorf("the source has %d, and the watcher of %s stays at %d", x.lists.row(watchedList), n.Name(), p.watcher.row.Load())
 		}
 	}
-	if full && s.All()[0].Stats().Caches["keep"].Evictions == 0 {
+	if s.Full && s.All()[0].Stats().Store.Owned.Evictions == 0 {
 		s.T.Error("the nodes were not full")
 	}
 
@@ -290,21 +284,6 @@ func changeUnderFaults(s *harness.Simulation) {
 	}
 	if reads < 500 || commits < 20 {
 		s.T.Errorf("%d reads and %d commits prove too little", reads, commits)
-	}
-}
-
-// keepFull fills the nodes, and then makes them evict all the time.
-func (x *changing) keepFull(c *cluster.Cache[[]byte]) {
-	value := make([]byte, 32<<10)
-	for writer := range 4 {
-		x.workers.Go(func() {
-			for i := 0; x.ctx.Err() == nil; i++ {
-				_ = c.Set(x.ctx, fmt.Sprint(writer, "/", i), value) // it may meet a fault
-				if i > 40 {
-					time.Sleep(100 * time.Millisecond)
-				}
-			}
-		})
 	}
 }
 
