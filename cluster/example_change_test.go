@@ -46,7 +46,11 @@ func ExampleNode_Change() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Close()
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 
 	var price atomic.Int64 // the database
 	price.Store(10)

@@ -96,7 +96,7 @@ func (s *Server) AwaitChange(w codec.Wait, cancelled, broken <-chan struct{}) bo
 	} else if e.Version != 0 {
 		s.subscribeToEnd(sleeper, w.Cache, e.Tags)
 	}
-	isRemovedAgain := s.subscribeToRemovals(sleeper, w)
+	isRemovedAgain := subscribeToRemovals(sleeper, w, s.Caches, s.Store)
 	timer := time.NewTimer(LongestWait)
 	defer timer.Stop()
 	for {
@@ -131,17 +131,17 @@ func (s *Server) subscribeToEnd(sleeper *wake.Sleeper, cacheName string, tags []
 }
 
 // subscribeToRemovals returns a function that reports whether there was a further removal which the wait watches for.
-func (s *Server) subscribeToRemovals(sleeper *wake.Sleeper, w codec.Wait) func() bool {
+func subscribeToRemovals(sleeper *wake.Sleeper, w codec.Wait, caches *registry.Registry, store *cache.Store) func() bool {
 	var ns *registry.Namespace
 	if w.Removals.Watched {
-		ns, _ = s.Caches.Add([]byte(w.Cache)) // without room for the cache, nothing is removed from it either
+		ns, _ = caches.Add([]byte(w.Cache)) // without room for the cache, nothing is removed from it either
 	}
 	if ns == nil {
 		return func() bool { return false }
 	}
 	sleeper.Add(cache.CacheTopic(ns.Number), cache.TagsTopic(ns.Number), cache.TagsTopic(cache.AnyCache))
 	return func() bool {
-		return w.Removals.Precede(codec.Removals{Last: protocol.LastRemoval(s.Store, ns.Ref(w.Key)), Generation: s.Caches.Of(ns.Number).Count})
+		return w.Removals.Precede(codec.Removals{Last: protocol.LastRemoval(store, ns.Ref(w.Key)), Generation: caches.Of(ns.Number).Count})
 	}
 }
 
