@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/peercache/peercache/internal/node/calls"
 	"github.com/peercache/peercache/internal/node/failure"
@@ -51,7 +52,8 @@ func (ls *Loads) runBatch(ctx context.Context, by *caller, batch []*Load, done f
 				x.Found, x.Err = ls.loadFor(ctx, &x.Op, by)
 			}
 		})
-		ls.askAgain(ctx, awaited[count:])
+		marked := slices.ContainsFunc(awaited[:count], func(x *Load) bool { return x.Found.Basis == MarkedBasis })
+		ls.askAgain(ctx, awaited[count:], marked)
 		awaited = ls.startBatch(ctx, by, awaited[count:])
 	}
 	for i, x := range batch {
@@ -80,7 +82,8 @@ func (ls *Loads) startBatch(ctx context.Context, by *caller, batch []*Load) (awa
 }
 
 // askAgain asks for awaited keys without waiting. So those whose loads have stored nothing get their turns together.
-func (ls *Loads) askAgain(ctx context.Context, awaited []*Load) {
+// If the last results were marked, no key waits for another reader any more, who could not pass its result on.
+func (ls *Loads) askAgain(ctx context.Context, awaited []*Load, marked bool) {
 	asking, cancel := requestctx.WithTimeout(ctx, patienceOf(ctx))
 	defer cancel()
 	gate.Each(len(awaited), func(i int) {
@@ -92,6 +95,9 @@ func (ls *Loads) askAgain(ctx context.Context, awaited []*Load) {
 			x.takeAnswer(ctx)
 		}
 		x.singly = x.Found.Loading
+		if x.singly && marked {
+			x.Turn = newTurn(x.Op)
+		}
 	})
 }
 

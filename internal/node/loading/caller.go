@@ -77,7 +77,7 @@ func (by *caller) bind(ctx context.Context) {
 }
 
 // gatherFor is how long a turn waits for further ones of its call. Awaited loads end together, but each has its own answer.
-const gatherFor = 10 * time.Millisecond
+const gatherFor = 50 * time.Millisecond
 
 // start runs the loader for a turn.
 func (by *caller) start(t *Turn) {
