@@ -1,6 +1,7 @@
 package loading
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -138,7 +139,16 @@ func (ls *Loads) settle(ctx context.Context, t *Turn, l *Loader, r *Loaded) {
 	ns := t.Namespace
 	result := protocol.Loaded{TTL: calls.LeftUntil(r.Expires, ls.Clock.Uptime())}
 	result.Ended = result.TTL == protocol.AtOnce
+	r.Unfit = cmp.Or(r.Unfit, gate.CheckKey(t.Key))
 	switch {
+	case t.hasMarkedTag(r):
+		ns.Counts.LoadsMarked.Add(1)
+		t.found.Basis = MarkedBasis
+		if !t.Completes { // or a value that the source has lost would stay while any tag is marked
+			ls.expireOlder(ctx, t)
+		}
+		ls.endTurn(ctx, t, protocol.Loaded{Err: errUnfit})
+		return
 	case failure.IsMiss(r.Err) && t.Completes:
 		result.Err = errUnfit // the stored value stays
 	case failure.IsMiss(r.Err):
