@@ -1,0 +1,202 @@
+package outbox
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/internal/requestctx"
+)
+
+const (
+	pollEvery     = 100 * time.Millisecond // for the follower at work
+	renewEvery    = time.Second            // the others run a round only this often
+	inspectEvery  = 10 * time.Second
+	warnEvery     = 10 * time.Second
+	takeoverAfter = 3 * time.Second
+	expireAfter   = 15 * time.Second
+	lateAfter     = 30 * time.Second // an older record is logged
+	witnessWait   = 5 * time.Second  // for a witness to answer, before a Clear
+	askTimeout    = time.Second
+	stepTimeout   = 5 * time.Second // for a statement, or the removals in one cache
+	maxWait       = 30 * time.Second
+
+	maxBacklog    = 10_000  // records of one cache; more become a Clear
+	maxCompaction = 100_000 // records in one statement
+	maxRemoval    = 500     // keys or tags in one call
+)
+
+// ErrClosed says that the follower or its node was closed.
+var ErrClosed = errors.New("outbox: the follower is closed")
+
+// Cache is a *cluster.Cache with any type of value.
+type Cache interface {
+	Name() string
+	Delete(ctx context.Context, keys ...string) error
+	InvalidateTags(ctx context.Context, tags ...string) error
+	Clear(ctx context.Context) error
+}
+
+// Follower removes from caches what has changed in the database. Its methods may be called from any goroutine.
+type Follower struct {
+	store  store
+	caches map[string]Cache
+	peers  *peers
+	log    *slog.Logger
+	wake   chan struct{}
+	stop   context.CancelFunc
+	done   chan struct{} // closed when run has returned
+	loop   loopState
+
+	mu        sync.Mutex // guards the fields below
+	next      *outcome   // of the next round; nil if no call waits for it
+	failure   error      // of the last round
+	succeeded time.Time  // when a round last had no failure
+	stats     Stats
+}
+
+// Stats are what a Follower has counted and last seen. Package metrics/outboxmetrics gives them to Prometheus.
+type Stats struct {
+	Working      bool          // this replica polls for its cluster
+	OldestRecord time.Duration // the age of the oldest record of its caches
+	SinceSuccess time.Duration // since a round had no failure; normally about a second at most
+	Outside      int           // followers outside this cluster, for which this one keeps records
+	Unfollowed   int           // records of caches that no replica follows
+	Applied      uint64        // records whose entries it has removed
+	Dropped      uint64        // records with an impossible key or tag
+	Clears       uint64        // of whole caches
+	Failures     uint64        // rounds that failed, and were repeated
+}
+
+// Follow starts a follower for the caches that the rules name. Call it on every replica, before the replica reads
+// these caches. db must lead to the primary server, and the node must not be a client. A missing table or trigger is an error.
+//
+// Follow waits as Wait does, and ctx limits only that. The follower ends with the node, or with Close.
+func Follow(ctx context.Context, node *cluster.Node, db *sql.DB, config Config, caches ...Cache) (*Follower, error) {
+	if node == nil || db == nil || slices.Contains(caches, nil) {
+		return nil, errors.New("outbox: Follow got nil for the node, the database or a cache")
+	}
+	if node.Stats().Client {
+		return nil, errors.New("outbox: the node is a client, which holds no entries: call Follow on the members")
+	}
+	if err := config.check(); err != nil {
+		return nil, err
+	}
+	config.Rules = slices.Clone(config.Rules)
+	byName := make(map[string]Cache)
+	for _, cache := range caches {
+		if !slices.ContainsFunc(config.Rules, func(rule Rule) bool { return rule.Cache == cache.Name() }) {
+			return nil, fmt.Errorf("outbox: no rule names the cache %q", cache.Name())
+		}
+		byName[cache.Name()] = cache
+	}
+	for _, rule := range config.Rules {
+		if byName[rule.Cache] == nil {
+			return nil, fmt.Errorf("outbox: a rule names the cache %q, which Follow was not given", rule.Cache)
+		}
+	}
+	id := rand.Text()
+	database := postgres{db: db, config: config, follower: id, node: node.Name(), caches: slices.Sorted(maps.Keys(byName))}
+	return start(ctx, node, database, id, byName, cmp.Or(config.Logger, slog.Default()))
+}
+
+func start(ctx context.Context, node *cluster.Node, database store, id string, caches map[string]Cache, log *slog.Logger) (*Follower, error) {
+	missing, err := database.checkTriggers(ctx)
+	if err != nil || len(missing) > 0 {
+		return nil, cmp.Or(err, errors.Join(missing...))
+	}
+	if _, err := database.records(ctx); err != nil { // a missing table fails at once
+		return nil, err
+	}
+	if err := database.register(ctx, expireAfter); err != nil {
+		return nil, err
+	}
+	running, stop := context.WithCancel(context.Background())
+	f := &Follower{
+		store: database, caches: caches, log: log,
+		peers: &peers{node: node, follower: id, changedAt: make(map[string]uint64)},
+		wake:  make(chan struct{}, 1), stop: stop, done: make(chan struct{}),
+		loop: loopState{follower: id, restored: node.Stats().Restored > 0}, succeeded: time.Now(),
+	}
+	events, closeEvents := node.Events()
+	node.Handle(servicePrefix+id, func(context.Context, string) ([]byte, error) {
+		return []byte(f.peers.view()), running.Err()
+	})
+	removeHook := node.OnLeave(func(ctx context.Context) { _ = f.Close(ctx) }) // at worst the registration expires
+	// Both goroutines end with Close or with the node.
+	go func() {
+		f.peers.watch(events)
+		stop()
+	}()
+	go func() {
+		f.run(running)
+		closeEvents()
+		removeHook()
+		close(f.done)
+	}()
+	if err := f.Wait(ctx); err != nil {
+		stop()
+		return nil, err
+	}
+	return f, nil
+}
+
+// Wait returns nil once all that was committed before the call has reached this replica's caches. It polls at once,
+// and concurrent calls share a poll. It outlasts failures until ctx ends, for 30 s at most, and then names the last one.
+func (f *Follower) Wait(ctx context.Context) error {
+	ctx, cancel := requestctx.WithTimeout(ctx, maxWait)
+	defer cancel()
+	for {
+		f.mu.Lock()
+		if f.next == nil {
+			f.next = &outcome{done: make(chan struct{})}
+		}
+		round := f.next
+		f.mu.Unlock()
+		select {
+		case f.wake <- struct{}{}:
+		default:
+		}
+		select {
+		case <-round.done:
+			if round.err == nil {
+				return nil
+			}
+		case <-f.done:
+			return ErrClosed
+		case <-ctx.Done():
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			return errors.Join(fmt.Errorf("outbox: the caches may be behind the database: %w", ctx.Err()), f.failure)
+		}
+	}
+}
+
+// Close stops the follower, and waits for that until ctx ends. The node's Leave calls it.
+func (f *Follower) Close(ctx context.Context) error {
+	f.stop()
+	select {
+	case <-f.done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("outbox: closing: %w", ctx.Err())
+	}
+}
+
+// Stats asks neither the database nor another node.
+func (f *Follower) Stats() Stats {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	stats := f.stats
+	stats.SinceSuccess = time.Since(f.succeeded)
+	return stats
+}

@@ -1,0 +1,319 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/tests/tools/harness"
+	"github.com/peercache/peercache/tests/tools/slow"
+)
+
+const (
+	promisedDelay = 250 * time.Millisecond
+	pastExpiry    = expireAfter + 2*time.Second
+)
+
+var stories = map[string]func(*world){
+	"a deploy": func(w *world) {
+		a, b, c := w.three()
+		w.raiseAll()
+		time.Sleep(promisedDelay)
+		w.expect("applied by the standbys", b.follower.Stats().Applied+c.follower.Stats().Applied, 0)
+		for _, old := range []*replica{a, b, c} {
+			next := w.join()
+			w.Leave(old.SimNode)
+			w.expect("Wait after Leave", old.follower.Wait(w.T.Context()), ErrClosed)
+			w.expectCurrent(next)
+			w.raiseAll()
+			time.Sleep(promisedDelay)
+			w.expectCurrent(next)
+			w.expect("records", w.db.backlog(), 0)
+		}
+		w.expect("clears", w.clears(), 0)
+	},
+	"a commit during a round": func(w *world) {
+		a, _, _ := w.three()
+		read := make(chan struct{})
+		a.db.hooks.Store("registrations", func() { close(read) })
+		<-read
+		w.raiseAll()
+		w.expectCurrentAfterWait(a)
+		w.raiseAll()
+		w.expectCurrentAfterWait(w.all[1])
+	},
+	"removals fail": func(w *world) {
+		a, b, _ := w.three()
+		a.refuses.Store(true)
+		w.raiseAll()
+		time.Sleep(takeoverAfter + 2*renewEvery)
+		w.expectCurrent(b)
+	},
+	"the database is down": func(w *world) {
+		a, b, c := w.three()
+		for _, r := range w.all {
+			r.db.down.Store(true)
+		}
+		w.raiseAll()
+		w.expectFailure(a, errDown.Error())
+		for _, r := range []*replica{c, b, a} {
+			r.db.down.Store(false)
+			w.expectCurrentAfterWait(r)
+		}
+		w.expect("clears", w.clears(), 0)
+	},
+	"a trigger is disabled": func(w *world) {
+		a := w.join()
+		w.expectCurrent(a)
+		w.db.locked(func() { w.db.noTrigger = true })
+		w.raiseAll()
+		time.Sleep(inspectEvery + time.Second)
+		w.expectFailure(a, "no trigger")
+		w.db.locked(func() { w.db.noTrigger = false })
+		w.expectCurrentAfterWait(a)
+	},
+	"a long pause": func(w *world) {
+		a, b, _ := w.three()
+		a.Freeze()
+		w.raiseAll()
+		time.Sleep(2 * pastExpiry)
+		w.expectCurrent(b)
+		w.expect("records", w.db.backlog(), 0)
+		a.Thaw()
+		w.expectCurrentAfterWait(a)
+		w.expect("clears", w.clears(), 0)
+	},
+	"a partition": func(w *world) {
+		a, b, c := w.three()
+		w.cutOff(c)
+		w.expectCurrent(a, c)
+		w.raiseAll()
+		time.Sleep(promisedDelay)
+		w.expectCurrent(a, b, c)
+		time.Sleep(time.Second)
+		w.expect("records", w.db.backlog(), 2*rowCount)
+		w.expect("applied", a.follower.Stats().Applied, 2*rowCount)
+		w.expect("outside", a.follower.Stats().Outside, 1)
+		w.Net.Heal()
+		w.Settled()
+		w.expectCurrentAfterWait(a, b, c)
+		w.expect("records", w.db.backlog(), 0)
+		w.expect("applied again after the merge", a.follower.Stats().Applied > 2*rowCount, true)
+		w.expect("clears", w.clears(), 0)
+	},
+	"a partition during a removal": func(w *world) {
+		a, _, c := w.three()
+		for _, r := range w.all[1:] {
+			r.db.down.Store(true)
+		}
+		a.db.hooks.Store("Delete", func() { w.cutOff(c) })
+		w.raiseAll()
+		time.Sleep(2 * pastExpiry)
+		c.db.down.Store(false)
+		w.expectCurrentAfterWait(c)
+	},
+	"a backlog in a partition": func(w *world) {
+		a, b := w.join(), w.follow(w.alone("b"))
+		w.expectCurrent(a, b)
+		w.db.locked(func() {
+			for range maxBacklog + 1 {
+				w.db.add("rows", kindKey, "other")
+			}
+		})
+		w.raiseAll()
+		w.expectCurrentAfterWait(a, b)
+		w.expect("the backlog is short", w.db.backlog() < 3*rowCount, true)
+	},
+	"a namesake alone": func(w *world) {
+		a, b, _ := w.three()
+		twin := w.alone(b.Name())
+		w.expectCurrent(twin)
+		w.raiseAll()
+		w.expectCurrentAfterWait(a)
+		w.expectCurrent(w.follow(twin))
+		w.raiseAll()
+		w.expectCurrentAfterWait(a, twin)
+	},
+	"a lapse just before a read": func(w *world) {
+		a, b := w.join(), w.follow(w.alone("b"))
+		w.expectCurrent(a, b)
+		w.expect("Wait", b.follower.Wait(w.T.Context()), nil)
+		b.db.hooks.Store("records", func() { time.Sleep(pastExpiry) })
+		w.raiseAll()
+		w.expectCurrentAfterWait(b)
+	},
+	"a whole cluster lapses": func(w *world) {
+		a, b, c := w.three()
+		w.follow(w.alone("d"))
+		for _, r := range []*replica{a, b, c} {
+			r.db.down.Store(true)
+		}
+		w.raiseAll()
+		time.Sleep(pastExpiry)
+		b.db.hooks.Store("records", func() { b.db.down.Store(true) }) // it registers, and gets no further
+		b.db.down.Store(false)
+		time.Sleep(time.Second)
+		a.db.down.Store(false)
+		w.expectCurrentAfterWait(a)
+	},
+	"a lapsed replica merges": func(w *world) {
+		a, b := w.join(), w.follow(w.alone("b"))
+		w.expectCurrent(a, b)
+		b.db.down.Store(true)
+		w.raiseAll()
+		time.Sleep(pastExpiry)
+		w.Net.Heal()
+		w.Settled()
+		w.expectCurrentAfterWait(a)
+		before := w.clears()
+		b.db.down.Store(false)
+		w.expectCurrentAfterWait(b, a)
+		w.expect("clears", w.clears()-before, 2)
+	},
+	"a restart with data folders": func(w *world) {
+		replicas := restartWithFolders(w, func() { w.db.raise("0") })
+		w.expectCurrent(replicas[0])
+		w.expect("loads", replicas[0].loads.Load(), 2)
+	},
+	"data folders that have missed records": func(w *world) {
+		w.expectCurrent(restartWithFolders(w, func() {
+			w.raiseAll()
+			w.Leave(w.join().SimNode)
+		})...)
+	},
+}
+
+// restartWithFolders warms three replicas, stops them, and starts them again.
+func restartWithFolders(w *world, meanwhile func()) []*replica {
+	folder := w.T.TempDir()
+	var together sync.WaitGroup
+	startAll := func() (replicas []*replica) {
+		for _, name := range []string{"a", "b", "c"} {
+			n := w.StartOn(w.Host(), name, w.Addrs(), func(c *cluster.Config) { c.DataDir = filepath.Join(folder, name) })
+			w.Use(n)
+			r := w.open(n)
+			replicas = append(replicas, r)
+			together.Go(func() {
+				<-harness.Joined(n.Node)
+				w.follow(r)
+			})
+		}
+		together.Wait()
+		return replicas
+	}
+	replicas := startAll()
+	w.Settled()
+	for _, r := range replicas { // only the last registration stays
+		w.raiseAll()
+		w.expectCurrentAfterWait(r)
+		w.expect("Close", r.follower.Close(w.T.Context()), nil)
+	}
+	for _, r := range replicas {
+		together.Go(func() { w.Leave(r.SimNode) })
+	}
+	together.Wait()
+	meanwhile()
+	return startAll()
+}
+
+func TestSimStories(t *testing.T) {
+	slow.Test(t)
+	for name, story := range stories {
+		t.Run(name, func(t *testing.T) { simulate(t, 1, story) })
+	}
+}
+
+// Rows change during random faults. No read after a Wait is behind what was committed before that Wait.
+func TestSimRandomFaults(t *testing.T) {
+	slow.Test(t)
+	seeds := uint64(1)
+	if slow.IsLong() {
+		seeds = 4
+	}
+	harness.EachSeed(t, seeds, func(t *testing.T, seed uint64) { simulate(t, seed, runRandomFaults) })
+}
+
+func runRandomFaults(w *world) {
+	random := rand.New(rand.NewPCG(w.Seed, 0))
+	isFull := w.Seed%2 == 0
+	if isFull {
+		w.Change = func(c *cluster.Config) { c.Memory, c.MaxValue = 4<<20, 16<<10 }
+	}
+	a, b, c := w.three()
+	live := []*replica{a, b, c}
+	var checked atomic.Int64
+	for range 5 {
+		for i := 0; isFull && i < 800; i++ {
+			_ = live[0].Keep.Set(w.T.Context(), fmt.Sprint(i), make([]byte, 10<<10)) // only ballast
+		}
+		i := random.IntN(len(live))
+		fault, losesDatabase := random.IntN(5), harness.OneIn(random, 2)
+		w.T.Logf("%v: fault %d of %s, loses the database: %v", time.Since(w.Start), fault, live[i].Name(), losesDatabase)
+		switch fault {
+		case 0:
+			live[i].Freeze()
+		case 1, 2:
+			w.Isolate(live[i].SimNode)
+		default:
+			live[i].db.down.Store(true)
+			w.Kill(live[i].SimNode)
+			if fault == 3 {
+				live[i] = w.join()
+			} else {
+				live[i] = w.follow(w.alone(fmt.Sprint("n", len(w.all))))
+			}
+			w.expectCurrent(live[i])
+		}
+		live[i].db.down.Store(losesDatabase)
+		ctx, stop := context.WithCancel(w.T.Context())
+		var users sync.WaitGroup
+		for _, r := range live {
+			own := rand.New(rand.NewPCG(random.Uint64(), 0))
+			users.Go(func() { checked.Add(w.useUntil(ctx, r, own)) })
+		}
+		time.Sleep(harness.Between(random, time.Second, 40*time.Second))
+		live[i].Thaw()
+		w.Net.Heal()
+		time.Sleep(harness.Between(random, time.Second, 20*time.Second))
+		live[i].db.down.Store(false)
+		w.Settled()
+		stop()
+		users.Wait()
+		time.Sleep(witnessWait + 2*renewEvery)
+		w.expectCurrent(live...)
+	}
+	time.Sleep(pastExpiry)
+	w.expect("records", w.db.backlog(), 0)
+	w.expect("enough reads were checked", checked.Load() > 100, true)
+}
+
+// useUntil changes and reads random rows, and returns how many reads it has checked.
+func (w *world) useUntil(ctx context.Context, r *replica, random *rand.Rand) (checked int64) {
+	for ; ctx.Err() == nil; time.Sleep(harness.Between(random, time.Millisecond, 600*time.Millisecond)) {
+		key := fmt.Sprint(random.IntN(rowCount))
+		if harness.OneIn(random, 4) {
+			w.db.raise(key)
+		}
+		want := w.db.row(key)
+		if r.follower.Wait(ctx) != nil {
+			continue
+		}
+		for _, cache := range r.caches {
+			got, err := cache.Get(ctx, key)
+			if err != nil {
+				continue
+			}
+			checked++
+			if got < want {
+				w.Errorf("%v: after Wait, %s has %d for %s/%s, want %d", time.Since(w.Start), r.Name(), got, cache.Name(), key, want)
+			}
+		}
+	}
+	return checked
+}

@@ -1,0 +1,119 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// loopState belongs to the goroutine of run.
+type loopState struct {
+	follower string
+	restored bool  // the entries are from a data folder, and no registration was confirmed since
+	missing  error // names the triggers that were missing at the last inspection
+	stats    Stats
+
+	// applied has the IDs of the records that are still in the table, and were applied while the followers had these views.
+	applied map[int64]bool
+	views   map[int64]string
+
+	epoch                      uint64 // when the last round began
+	renewed, inspected, warned time.Time
+}
+
+// outcome tells the calls of Wait how a round has ended.
+type outcome struct {
+	done chan struct{}
+	err  error // set before done is closed
+}
+
+// run runs rounds until ctx ends.
+func (f *Follower) run(ctx context.Context) {
+	ticker := time.NewTicker(pollEvery)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		wake := f.wake
+		if f.runRoundIfDue(ctx) != nil {
+			wake = nil // waiting calls must not hammer a database that fails
+		}
+		select {
+		case <-ticker.C:
+		case <-wake:
+		case <-ctx.Done():
+		}
+	}
+	// The registration stays as a witness for the data folder, but may be evicted at once.
+	if err := f.store.register(context.WithoutCancel(ctx), 0); err != nil {
+		f.log.Info("outbox: the other followers keep their records until this one's registration expires", "err", err)
+	}
+}
+
+func (f *Follower) runRoundIfDue(ctx context.Context) error {
+	f.mu.Lock()
+	awaited := f.next
+	f.next = nil
+	f.mu.Unlock()
+	epoch := f.peers.currentEpoch()
+	renew := time.Since(f.loop.renewed) >= renewEvery
+	if awaited == nil && !renew && !f.loop.stats.Working && epoch == f.loop.epoch {
+		return nil
+	}
+	f.loop.epoch = epoch
+	err := errors.Join(f.runRound(ctx, renew, awaited != nil), f.inspect(ctx))
+	if ctx.Err() == nil {
+		f.report(err)
+	}
+	if awaited != nil {
+		awaited.err = err
+		close(awaited.done)
+	}
+	return err
+}
+
+// inspect now and then looks for missing triggers, and for records that nobody follows.
+func (f *Follower) inspect(ctx context.Context) error {
+	if time.Since(f.loop.inspected) < inspectEvery {
+		return f.loop.missing
+	}
+	missing, err := f.store.checkTriggers(ctx)
+	if err != nil {
+		return err
+	}
+	if f.loop.missing != nil && len(missing) == 0 { // the changes in between have no records
+		for name := range f.caches {
+			if err := f.clearCache(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	f.loop.missing = errors.Join(missing...)
+	f.loop.inspected = time.Now()
+	counts, err := f.store.unfollowed(ctx)
+	f.loop.stats.Unfollowed = 0
+	for name, count := range counts {
+		f.loop.stats.Unfollowed += count
+		if count > maxBacklog {
+			err = errors.Join(err, f.store.compact(ctx, name))
+		}
+	}
+	return errors.Join(err, f.loop.missing)
+}
+
+// report gives the result of a round to the log and to Stats.
+func (f *Follower) report(err error) {
+	stats := &f.loop.stats
+	if err != nil {
+		stats.Failures++
+	}
+	inTrouble := err != nil || stats.OldestRecord > lateAfter
+	if inTrouble && time.Since(f.loop.warned) >= warnEvery {
+		f.loop.warned = time.Now()
+		f.log.Warn("outbox: the caches may be behind the database", "oldest_record", stats.OldestRecord, "followers_outside", stats.Outside, "err", err)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stats, f.failure = *stats, err
+	if err == nil {
+		f.succeeded = time.Now()
+	}
+}
