@@ -25,6 +25,13 @@ const (
 // Without PostgreSQL's programs, the test is skipped.
 func Start(t testing.TB) string {
 	t.Helper()
+	address, _ := StartRestartable(t)
+	return address
+}
+
+// StartRestartable is Start, and also returns a function that crashes the server and starts it again.
+func StartRestartable(t testing.TB) (address string, restart func()) {
+	t.Helper()
 	programs := findPrograms(t)
 	dir, err := os.MkdirTemp("", "postgres") // the path of t.TempDir may be too long for a socket
 	if err != nil {
@@ -43,31 +50,38 @@ func Start(t testing.TB) string {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
 
-	server := command("sh", "-c", endsWithInput, "sh", filepath.Join(programs, "postgres"), "-D", "data", "-h", "", "-k", dir, "-p", port, "-F")
 	var log bytes.Buffer
-	server.Stderr = &log
-	input, err := server.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
+	stop := func() {}
 	t.Cleanup(func() {
-		_ = input.Close()
-		_ = server.Wait()
+		stop()
 		if t.Failed() {
 			t.Logf("the log of PostgreSQL:\n%s", &log)
 		}
 	})
-
-	address := "host=" + dir + " port=" + port + " user=" + user + " dbname=postgres sslmode=disable"
-	for begun := time.Now(); command(filepath.Join(programs, "pg_isready"), "-d", address).Run() != nil; time.Sleep(50 * time.Millisecond) {
-		if time.Since(begun) > readyWithin {
-			t.Fatalf("PostgreSQL accepts no connections after %v", readyWithin)
+	address = "host=" + dir + " port=" + port + " user=" + user + " dbname=postgres sslmode=disable"
+	restart = func() {
+		stop()
+		server := command("sh", "-c", endsWithInput, "sh", filepath.Join(programs, "postgres"), "-D", "data", "-h", "", "-k", dir, "-p", port, "-F")
+		server.Stderr = &log
+		input, err := server.StdinPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := server.Start(); err != nil {
+			t.Fatal(err)
+		}
+		stop = func() {
+			_ = input.Close()
+			_ = server.Wait()
+		}
+		for begun := time.Now(); command(filepath.Join(programs, "pg_isready"), "-d", address).Run() != nil; time.Sleep(50 * time.Millisecond) {
+			if time.Since(begun) > readyWithin {
+				t.Fatalf("PostgreSQL accepts no connections after %v", readyWithin)
+			}
 		}
 	}
-	return address
+	restart()
+	return address, restart
 }
 
 // findPrograms looks on PATH, and then where Debian puts the programs.
