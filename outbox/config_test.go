@@ -1,0 +1,44 @@
+package outbox
+
+import (
+	"database/sql"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/harness"
+)
+
+func TestBadRules(t *testing.T) {
+	for want, rules := range map[string][]Rule{
+		"Rules is empty":          nil,
+		"exactly one":             {{Table: "t", Cache: "c"}},
+		"one of Key, Tag and All": {{Table: "t", Cache: "c", Key: "a", Tag: "b"}},
+		"All takes no":            {{Table: "t", Cache: "c", All: true, Prefix: "p"}},
+		"Table must be 1 to 63":   {{Table: strings.Repeat("t", 64), Cache: "c", All: true}},
+		"Cache must be 1 to 255":  {{Table: "t", All: true}},
+		"without NUL":             {{Table: "t", Cache: "c", Key: "a\x00"}},
+		"UTF-8":                   {{Table: "t", Cache: "c", Key: "a", Prefix: "\xff"}},
+	} {
+		if _, err := (Config{Rules: rules}).SQL(); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestBadArguments(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		expect := func(want string, n *harness.SimNode, caches ...Cache) {
+			config := Config{Rules: []Rule{{Table: "t", Cache: n.C.Name(), All: true}}}
+			if _, err := Follow(w.T.Context(), n.Node, new(sql.DB), config, caches...); !strings.Contains(fmt.Sprint(err), want) {
+				w.Errorf("got %v, want %q", err, want)
+			}
+		}
+		member := w.Join("member")
+		expect("got nil", member, nil)
+		expect("was not given", member)
+		expect("no rule names", member, member.C, member.Keep)
+		client := w.StartClient("client", w.Addrs())
+		expect("is a client", client, client.C)
+	})
+}

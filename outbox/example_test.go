@@ -1,0 +1,68 @@
+package outbox_test
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"log"
+	"os"
+	"strings"
+
+	"github.com/peercache/peercache/cluster"
+	"github.com/peercache/peercache/outbox"
+)
+
+var config = outbox.Config{Rules: []outbox.Rule{{Table: "products", Key: "id", Cache: "prices"}}}
+
+func ExampleFollow() {
+	ctx := context.Background()
+	db, err := sql.Open("pgx", os.Getenv("DATABASE_URL")) // import a driver, and run config.SQL first
+	if err != nil {
+		log.Fatal(err)
+	}
+	node, err := cluster.Start(ctx, cluster.Config{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Leave(ctx)
+	prices, err := cluster.NewCache(node, "prices", cluster.Options[int]{
+		Load: func(ctx context.Context, id string) (price int, err error) {
+			err = db.QueryRowContext(ctx, "SELECT price FROM products WHERE id = $1", id).Scan(&price)
+			return price, err
+		},
+	})
+	if err != nil {
+		log.Panic(err)
+	}
+	follower, err := outbox.Follow(ctx, node, db, config, prices)
+	if err != nil {
+		log.Panic(err)
+	}
+
+	if _, err := db.ExecContext(ctx, "UPDATE products SET price = 5 WHERE id = 1"); err != nil {
+		log.Panic(err)
+	}
+	if err := follower.Wait(ctx); err != nil { // only to read this write at once
+		log.Panic(err)
+	}
+	fmt.Println(prices.Get(ctx, "1"))
+}
+
+func ExampleConfig_SQL() {
+	migration, err := config.SQL()
+	if err != nil {
+		log.Fatal(err)
+	}
+	firstLine, _, _ := strings.Cut(migration, "\n")
+	fmt.Println(firstLine)
+	// Output: CREATE SCHEMA IF NOT EXISTS "peercache_outbox";
+}
+
+func ExampleConfig_DropSQL() {
+	migration, err := config.DropSQL()
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Print(migration)
+	// Output: DROP FUNCTION IF EXISTS "peercache_outbox".peercache_v1_f82b494cae308043() CASCADE;
+}
