@@ -413,3 +413,15 @@ groups:
         annotations:
           summary: "All nodes of {{ $labels.job }} are down"
           description: Prometheus reaches none of them, so no other alert can fire. Start them again.
+
+      # This one needs the collector of package outboxmetrics.
+
+      - alert: PeercacheOutboxBehind
+        expr: max by (job) (peercache_outbox_oldest_record_seconds > 30 or peercache_outbox_since_success_seconds > 30)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The caches of {{ $labels.job }} may be behind the database"
+          description: >-
+            Look for "outbox:" in the replicas' logs. An error there names the cause, such as an unreachable
+            database or a missing trigger. If followers are outside, the replicas do not form one cluster.

@@ -73,3 +73,16 @@ tests:
       - expr: *firing
         eval_time: 16m
         exp_samples: [{ labels: '{alertname="PeercacheMemberUnseen", job="shop"}', value: 1 }]
+
+  - name: PeercacheOutboxBehind, for old records and for failing polls, but not for one late commit
+    interval: 1m
+    input_series:
+      - { series: 'peercache_outbox_oldest_record_seconds{job="shop", instance="a"}', values: "0 600 0 60 120 0 0 0" }
+      - { series: 'peercache_outbox_since_success_seconds{job="shop", instance="a"}', values: "1 1 1 1 1 1 60 120" }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 1m, exp_samples: [] }
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: &behind [{ labels: '{alertname="PeercacheOutboxBehind", job="shop"}', value: 1 }]
+      - { expr: *firing, eval_time: 5m, exp_samples: [] }
+      - { expr: *firing, eval_time: 7m, exp_samples: *behind }
