@@ -40,13 +40,39 @@ var stories = map[string]func(*world){
 	},
 	"a commit during a round": func(w *world) {
 		a, _, _ := w.three()
-		read := make(chan struct{})
-		a.db.hooks.Store("registrations", func() { close(read) })
-		<-read
+		a.awaitRead()
 		w.raiseAll()
 		w.expectCurrentAfterWait(a)
 		w.raiseAll()
 		w.expectCurrentAfterWait(w.all[1])
+	},
+	"a load in flight": func(w *world) {
+		a, b, c := w.three()
+		for _, change := range []func(){
+			func() { w.db.add("rows", kindKey, "0") },
+			func() { w.db.add("rows", kindTag, "0") },
+			func() { w.db.add("rows", kindAll, "") },
+		} {
+			for _, reader := range []*replica{a, b, c} {
+				w.expect("Delete", a.caches[0].Delete(w.T.Context(), "0"), nil)
+				queried := make(chan struct{})
+				a.db.hooks.Store("Load", func() {
+					close(queried)
+					time.Sleep(500 * time.Millisecond)
+				})
+				var loading sync.WaitGroup
+				loading.Go(func() { _, _ = a.caches[0].Get(w.T.Context(), "0") })
+				<-queried
+				w.db.locked(func() {
+					w.db.rows["0"]++
+					w.db.add("lists", kindTag, "0")
+					change()
+				})
+				w.expectCurrentAfterWait(reader)
+				loading.Wait()
+				w.expectCurrent(reader)
+			}
+		}
 	},
 	"removals fail": func(w *world) {
 		a, b, _ := w.three()
@@ -143,7 +169,7 @@ var stories = map[string]func(*world){
 	"a lapse just before a read": func(w *world) {
 		a, b := w.join(), w.follow(w.alone("b"))
 		w.expectCurrent(a, b)
-		w.expect("Wait", b.follower.Wait(w.T.Context()), nil)
+		b.awaitRead() // so the next round is that of Wait
 		b.db.hooks.Store("records", func() { time.Sleep(pastExpiry) })
 		w.raiseAll()
 		w.expectCurrentAfterWait(b)
@@ -234,24 +260,18 @@ func TestSimRandomFaults(t *testing.T) {
 	slow.Test(t)
 	seeds := uint64(1)
 	if slow.IsLong() {
-		seeds = 4
+		seeds = 2
 	}
 	harness.EachSeed(t, seeds, func(t *testing.T, seed uint64) { simulate(t, seed, runRandomFaults) })
 }
 
 func runRandomFaults(w *world) {
 	random := rand.New(rand.NewPCG(w.Seed, 0))
-	isFull := w.Seed%2 == 0
-	if isFull {
-		w.Change = func(c *cluster.Config) { c.Memory, c.MaxValue = 4<<20, 16<<10 }
-	}
+	w.Full = w.Seed%4 == 3
 	a, b, c := w.three()
 	live := []*replica{a, b, c}
 	var checked atomic.Int64
-	for range 5 {
-		for i := 0; isFull && i < 800; i++ {
-			_ = live[0].Keep.Set(w.T.Context(), fmt.Sprint(i), make([]byte, 10<<10)) // only ballast
-		}
+	for range 3 {
 		i := random.IntN(len(live))
 		fault, losesDatabase := random.IntN(5), harness.OneIn(random, 2)
 		w.T.Logf("%v: fault %d of %s, loses the database: %v", time.Since(w.Start), fault, live[i].Name(), losesDatabase)

@@ -75,6 +75,7 @@ func (w *world) open(n *harness.SimNode) *replica {
 			Load: func(_ context.Context, key string) (int, error) {
 				r.loads.Add(1)
 				defer time.Sleep(2 * time.Millisecond)
+				defer r.db.runHook("Load")
 				return w.db.row(key), nil
 			},
 		})...)
@@ -114,6 +115,13 @@ func (w *world) three() (a, b, c *replica) {
 func (w *world) cutOff(r *replica) {
 	w.Isolate(r.SimNode)
 	time.Sleep(cluster.DefaultPatience + 5*time.Second)
+}
+
+// awaitRead returns when a round has read its records, and has not ended.
+func (r *replica) awaitRead() {
+	read := make(chan struct{})
+	r.db.hooks.Store("registrations", func() { close(read) })
+	<-read
 }
 
 func (w *world) raiseAll() {
