@@ -24,7 +24,11 @@ func ExampleFollow() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	defer node.Leave(ctx)
+	defer func() {
+		if err := node.Leave(context.Background()); err != nil {
+			log.Print(err)
+		}
+	}()
 	prices, err := cluster.NewCache(node, "prices", cluster.Options[int]{
 		Load: func(ctx context.Context, id string) (price int, err error) {
 			err = db.QueryRowContext(ctx, "SELECT price FROM products WHERE id = $1", id).Scan(&price)
