@@ -170,7 +170,10 @@ var stories = map[string]func(*world){
 		a, b := w.join(), w.follow(w.alone("b"))
 		w.expectCurrent(a, b)
 		b.awaitRead() // so the next round is that of Wait
-		b.db.hooks.Store("records", func() { time.Sleep(pastExpiry) })
+		b.db.hooks.Store("records", func() {
+			w.db.locked(func() { w.db.followers[1].expires = time.Now() })
+			time.Sleep(time.Second)
+		})
 		w.raiseAll()
 		w.expectCurrentAfterWait(b)
 	},
