@@ -52,7 +52,8 @@ func (f *Follower) consume(ctx context.Context, records map[string][]record, fol
 
 // apply removes what the records of one cache name, and notes those that are done.
 func (f *Follower) apply(ctx context.Context, name string, records []record) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
+	// Close must not cancel a removal. The node would queue it, and its Leave would report it as unfinished.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout)
 	defer cancel()
 	namesAll := func(r record) bool { return r.Kind != kindKey && r.Kind != kindTag } // also a kind of a later version
 	if slices.ContainsFunc(records, namesAll) {
@@ -107,6 +108,8 @@ func (f *Follower) markApplied(records []record) {
 }
 
 func (f *Follower) clearCache(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stepTimeout) // as in apply
+	defer cancel()
 	if err := f.caches[name].Clear(ctx); err != nil {
 		return fmt.Errorf("outbox: clearing the cache %q: %w", name, err)
 	}

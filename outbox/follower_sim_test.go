@@ -38,6 +38,18 @@ var stories = map[string]func(*world){
 		}
 		w.expect("clears", w.clears(), 0)
 	},
+	"a Leave during a removal": func(w *world) {
+		a, b, _ := w.three()
+		removing := make(chan struct{})
+		a.db.hooks.Store("Delete", func() {
+			close(removing)
+			time.Sleep(2 * time.Second)
+		})
+		w.raiseAll()
+		<-removing
+		w.Leave(a.SimNode)
+		w.expectCurrentAfterWait(b)
+	},
 	"a commit during a round": func(w *world) {
 		a, _, _ := w.three()
 		a.awaitRead()

@@ -46,7 +46,10 @@ func (c hookedCache) Delete(ctx context.Context, keys ...string) error {
 		return cluster.ErrOverloaded
 	}
 	c.replica.db.runHook("Delete")
-	return c.Cache.Delete(context.WithoutCancel(ctx), keys...)
+	if ctx.Err() == context.DeadlineExceeded { // a hook takes none of the call's time
+		ctx = context.WithoutCancel(ctx)
+	}
+	return c.Cache.Delete(ctx, keys...)
 }
 
 func simulate(t *testing.T, seed uint64, f func(*world)) *harness.Simulation {
