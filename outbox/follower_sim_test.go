@@ -138,9 +138,16 @@ var stories = map[string]func(*world){
 		w.expect("records", w.db.backlog(), 2*rowCount)
 		w.expect("applied", a.follower.Stats().Applied, 2*rowCount)
 		w.expect("outside", a.follower.Stats().Outside, 1)
+		for _, r := range w.all { // so the sides merge between two rounds
+			r.db.down.Store(true)
+		}
+		time.Sleep(pollEvery)
 		w.Net.Heal()
 		w.Settled()
-		w.expectCurrentAfterWait(a, b, c)
+		for _, r := range w.all {
+			r.db.down.Store(false)
+			w.expectCurrentAfterWait(r)
+		}
 		w.expect("records", w.db.backlog(), 0)
 		w.expect("applied again after the merge", a.follower.Stats().Applied > 2*rowCount, true)
 		w.expect("clears", w.clears(), 0)
