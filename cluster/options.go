@@ -36,7 +36,8 @@ type Options[V any] struct {
 	// their decoded values.
 	//
 	// With the default, every reader gets what a round trip through JSON gives. Unexported fields
-	// are lost, and invalid UTF-8 becomes U+FFFD. An interface comes back with maps, slices, strings
+	// are lost, and so are those with the tag json:"-", which AllFields keeps.
+	// In strings, invalid UTF-8 becomes U+FFFD. An interface comes back with maps, slices, strings
 	// and float64s. A number in it that no float64 holds comes back as an int64, a uint64 or a
 	// json.Number. If a value would come back as another number, or never, Set stores nothing and
 	// returns an error that names the field.
@@ -45,7 +46,7 @@ type Options[V any] struct {
 	// field was renamed. Such a value has an object with a field that its struct lacks, and without
 	// one that the struct always writes. By default the reader gets it, with that field zero. A call
 	// with a loader always treats it as a miss. CacheStats.Mismatched counts it in either case.
-	// Values with a Codec, and types with their own unmarshaler, are not checked.
+	// With AllFields, any missing field is a mismatch. Other codecs and unmarshalers are not checked.
 	MissOnMismatch bool
 	// KeepDeleted refuses a Set for this time after a Delete of its key: it returns ErrDeleted,
 	// on every node. So a slow request cannot bring back what was deleted while it ran. To store a
@@ -150,7 +151,7 @@ type Options[V any] struct {
 	// with the rest of the program. A node charges that to Config.Memory while it keeps the decoded value
 	// beside its bytes. With a negative result it does not keep it. Weigher is called from many goroutines.
 	//
-	// By default the node measures what encoding/json has made. It never looks into what a Codec or an
+	// By default the node measures what encoding/json or AllFields has made. It never looks into what another Codec or an
 	// unmarshaler has made, and charges four times the encoded size for that. It then keeps only hot values
 	// decoded, even if memory is free. So set Weigher to keep them all, or if your values are much larger, as
 	// with a Codec that compresses. It is not used for []byte and string without a Codec.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"unsafe"
 
+	"github.com/peercache/peercache/internal/node/allfields"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
 )
 
@@ -51,6 +52,73 @@ func (c jsonCodec[V]) read(b []byte) (v V, fit jsonvalue.Fit, err error) {
 		err = fmt.Errorf("cluster: what is in the cache is no JSON of a %v (%T)", reflect.TypeFor[V](), err)
 	}
 	return v, fit, err
+}
+
+// AllFields is documented at cluster.AllFields.
+func AllFields[V any]() Codec[V] { return allFields[V]{allfields.New()} }
+
+type allFields[V any] struct{ coder *allfields.Coder }
+
+func (c allFields[V]) Append(dst []byte, v V) ([]byte, error) {
+	dst, err := c.coder.Append(dst, &v)
+	if err != nil {
+		err = fmt.Errorf("cluster: AllFields cannot keep a value of type %v: %w", reflect.TypeFor[V](), err)
+	}
+	return dst, err
+}
+
+// Decode refuses a value that lacks a field, so that a codec which wraps this one loses none.
+func (c allFields[V]) Decode(b []byte) (V, error) {
+	v, missing, err := c.read(b)
+	if err == nil && missing != "" {
+		err = fmt.Errorf("%w: it lacks the field %s", errMismatch, missing)
+	}
+	return v, err
+}
+
+func (c allFields[V]) read(b []byte) (v V, missing string, err error) {
+	missing, err = c.coder.Decode(b, &v)
+	if err != nil {
+		err = fmt.Errorf("cluster: AllFields cannot read a value of type %v: %w", reflect.TypeFor[V](), err)
+	}
+	return v, missing, err
+}
+
+// adaptToAllFields changes the options of a cache that has this codec.
+func (o *Options[V]) adaptToAllFields() {
+	if _, ok := o.Codec.(allFields[V]); !ok {
+		return
+	}
+	if _, raw := defaultCodec[V](); raw {
+		o.Codec = nil // a replica without the codec would take the encoding for the value
+	}
+	if o.Load != nil || o.LoadMany != nil {
+		o.MissOnMismatch = true // for the calls that run no loader, such as Watch
+	}
+}
+
+// reportLostField names a field that the default codec loses, in the statistics and once in the log.
+func (c *Cache[V]) reportLostField(name string) {
+	j, ok := c.codec.(jsonCodec[V])
+	if !ok {
+		return
+	}
+	field := j.typ().LostField()
+	if field == "" {
+		return
+	}
+	if _, logged := c.parts.lostFields.LoadOrStore(name, field); !logged {
+		c.parts.Log.Warn("cluster: JSON leaves out a field, so it comes back empty, and saving such a value erases it. "+
+			"To keep it, set Options.Codec to cluster.AllFields", "cache", name, "type", reflect.TypeFor[V]().String(), "field", field)
+	}
+}
+
+// LostField is documented at cluster.CacheStats.
+func (p *Parts) LostField(cache string) string {
+	if field, ok := p.lostFields.Load(cache); ok {
+		return field.(string)
+	}
+	return ""
 }
 
 // rawCodec is for values that are bytes already.

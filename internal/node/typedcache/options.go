@@ -48,6 +48,7 @@ func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 		return nil, err
 	}
 	name = strings.Clone(name)
+	o.adaptToAllFields()
 	if o.Codec == nil {
 		if err := jsonvalue.Check(reflect.TypeFor[V]()); err != nil {
 			return nil, fmt.Errorf("cluster: %w: set Options.Codec", err)
@@ -80,6 +81,7 @@ func NewCache[V any](p *Parts, name string, o Options[V]) (*Cache[V], error) {
 		}
 	}
 	c.opened = openedWith(&o, c.raw)
+	c.reportLostField(name)
 	c.found(p.Caches.GetOrUnlisted(name))
 	if o.KeepDeleted > 0 {
 		c.known().NoteKeepDeleted()

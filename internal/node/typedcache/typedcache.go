@@ -58,4 +58,6 @@ type Parts struct {
 	WantsKeys func() bool // whether LocalToken should draw
 
 	types sync.Map // by name: the reflect.Type of a cache's values
+
+	lostFields sync.Map // by the name of a cache, the field that JSON leaves out
 }

@@ -128,11 +128,24 @@ func (c *Cache[V]) weigh(v V, encoded int) (size int64, measured bool) {
 	if j, ok := c.codec.(jsonCodec[V]); ok && j.known != nil {
 		return j.known.Size(&v, encoded)
 	}
-	return jsonvalue.Estimate(reflect.TypeFor[V](), encoded), false
+	if all, ok := c.codec.(allFields[V]); ok {
+		size, measured = all.coder.Size(reflect.ValueOf(&v))
+	}
+	if !measured {
+		size = max(size, jsonvalue.Estimate(reflect.TypeFor[V](), encoded))
+	}
+	return size, measured
 }
 
-// decode also returns v as a mismatched or an incomplete value, if it is one. It logs the first mismatch.
+// decode also returns v as a mismatched or an incomplete value, if it is one. It logs the first mismatch of JSON.
 func (c *Cache[V]) decode(b []byte) (v V, misfit any, err error) {
+	if all, ok := c.codec.(allFields[V]); ok {
+		v, missing, err := all.read(b)
+		if missing != "" {
+			misfit = mismatched[V]{v} // an incomplete value would be served while its load fails
+		}
+		return v, misfit, err
+	}
 	j, ok := c.codec.(jsonCodec[V])
 	if !ok || j.known == nil {
 		v, err = c.codec.Decode(b)

@@ -1,0 +1,132 @@
+package allfields
+
+import (
+	"encoding"
+	"encoding/gob"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// layout says how a struct is stored. An opaque struct, which has only unexported fields as a decimal does, is stored
+// by its marshaler. No other marshaler is used, because it may leave fields out, or be that of an embedded type.
+type layout struct {
+	exported, unexported []reflect.StructField
+
+	marshaler   *marshaler   // nil unless the struct is opaque
+	receiver    reflect.Type // the pointer type that has the marshaler's methods
+	fingerprint int64        // changes with the type, its marshaler, and the exported fields of the types inside it
+}
+
+// marshaler is a pair of methods.
+type marshaler struct {
+	isOn      func(reflect.Type) bool
+	marshal   func(receiver any) ([]byte, error)
+	unmarshal func(receiver any, b []byte) error
+}
+
+func newMarshaler[M, U any](marshal func(M) ([]byte, error), unmarshal func(U, []byte) error) *marshaler {
+	return &marshaler{
+		func(t reflect.Type) bool {
+			return t.Implements(reflect.TypeFor[M]()) && t.Implements(reflect.TypeFor[U]())
+		},
+		func(receiver any) ([]byte, error) { return marshal(receiver.(M)) },
+		func(receiver any, b []byte) error { return unmarshal(receiver.(U), b) },
+	}
+}
+
+// marshalers begins with the most exact one. The indexes are a part of the fingerprints.
+var marshalers = []*marshaler{
+	newMarshaler(encoding.BinaryMarshaler.MarshalBinary, encoding.BinaryUnmarshaler.UnmarshalBinary),
+	newMarshaler(gob.GobEncoder.GobEncode, gob.GobDecoder.GobDecode),
+	newMarshaler(encoding.TextMarshaler.MarshalText, encoding.TextUnmarshaler.UnmarshalText),
+	newMarshaler(json.Marshaler.MarshalJSON, json.Unmarshaler.UnmarshalJSON),
+}
+
+func (c *Coder) layoutOf(t reflect.Type) *layout {
+	if known, ok := c.layouts.Load(t); ok {
+		return known.(*layout)
+	}
+	l := &layout{receiver: reflect.PointerTo(t)}
+	for i := range t.NumField() {
+		field := t.Field(i)
+		promotesFields := field.Anonymous && field.Type.Kind() == reflect.Struct && c.layoutOf(field.Type).exported != nil
+		if field.IsExported() || promotesFields {
+			l.exported = append(l.exported, field)
+		} else {
+			l.unexported = append(l.unexported, field)
+		}
+	}
+	if t.ConvertibleTo(reflect.TypeFor[time.Time]()) {
+		l.receiver = reflect.TypeFor[*time.Time]()
+	}
+	index := slices.IndexFunc(marshalers, func(m *marshaler) bool { return m.isOn(l.receiver) })
+	if l.exported == nil && index >= 0 {
+		l.marshaler = marshalers[index]
+		description := fmt.Sprint(l.receiver, index, exportedNames(t, map[reflect.Type]bool{}))
+		l.fingerprint = int64(int32(xxhash.Sum64String(description)))
+	}
+	c.layouts.Store(t, l)
+	return l
+}
+
+// exportedNames lists the exported fields of all structs in a type.
+func exportedNames(t reflect.Type, seen map[reflect.Type]bool) (names []string) {
+	if seen[t] {
+		return nil
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return exportedNames(t.Elem(), seen)
+	case reflect.Struct:
+		for _, field := range reflect.VisibleFields(t) {
+			if field.IsExported() {
+				names = append(names, field.Name)
+			}
+			names = append(names, exportedNames(field.Type, seen)...)
+		}
+	}
+	return names
+}
+
+func (l *layout) isTime() bool { return l.receiver == reflect.TypeFor[*time.Time]() }
+
+// marshal returns the bytes of an opaque struct, or nil if it is zero. It reads them back, because a marshaler
+// may mask a secret or round a number.
+func (l *layout) marshal(v reflect.Value) (any, error) {
+	if v.IsZero() {
+		return nil, nil
+	}
+	original, back := pointerToCopy(v).Convert(l.receiver), reflect.New(l.receiver.Elem())
+	encoded, err := l.marshaler.marshal(original.Interface())
+	if err != nil || !l.unmarshal(back, encoded) || !areEqual(original, back) {
+		return nil, fmt.Errorf("is a %v, whose marshaler does not bring it back as it is", v.Type())
+	}
+	return append([]byte{}, encoded...), nil
+}
+
+func (l *layout) unmarshal(pointer reflect.Value, encoded []byte) (ok bool) {
+	defer func() { _ = recover() }() // the method may be that of an embedded pointer, which is nil
+	return l.marshaler.unmarshal(pointer.Convert(l.receiver).Interface(), encoded) == nil
+}
+
+// areEqual compares the targets of two pointers. Times and big numbers have several forms of one value, and a method for that.
+func areEqual(a, b reflect.Value) bool {
+	if reflect.DeepEqual(a.Interface(), b.Interface()) {
+		return true
+	}
+	for _, method := range []reflect.Value{a.MethodByName("Equal"), a.MethodByName("Cmp")} {
+		for _, other := range []reflect.Value{b, b.Elem()} {
+			if method.IsValid() && method.Type().NumIn() == 1 && method.Type().NumOut() == 1 && method.Type().In(0) == other.Type() {
+				result := method.Call([]reflect.Value{other})[0].Interface()
+				return result == true || result == 0
+			}
+		}
+	}
+	return false
+}
