@@ -89,6 +89,9 @@ type CacheStats struct {
 	// Protected says that the cache has a Reserve or KeepDeleted, on this node or on another. Evictions from
 	// such a cache are logged, and are trouble on the dashboard.
 	Protected bool `json:"protected"`
+	// LostField names an exported field of the values that the default codec leaves out, as for the tag
+	// json:"-". AllFields keeps it.
+	LostField string `json:"lost_field,omitempty"`
 	// CopiesMissing is about how many entries other nodes hold, and this one should hold too but had no room
 	// for. They have fewer copies than Config.Backups asks for. A full node compares its counts with the others
 	// every few seconds. Until it has, and beside members of v0.3.0 or earlier, each eviction counts.
@@ -124,6 +127,7 @@ func cacheStats(parts *node.Parts, ns *registry.Namespace) CacheStats {
 		s.CopiesMissing = 0
 	}
 	s.Protected = parts.Caches.Protected(ns)
+	s.LostField = parts.Typed.LostField(ns.Name)
 	return s
 }
 

@@ -27,6 +27,8 @@ type cacheState struct {
 	TagsForgotten uint64 `json:"tags_forgotten"`
 	// Protected says that evictions from the cache are trouble.
 	Protected bool `json:"protected,omitempty"`
+	// Warning is shown below the name.
+	Warning string `json:"warning,omitempty"`
 }
 
 // otherCaches is shown for the empty name.
@@ -45,9 +47,17 @@ func (r *recent) table() (list []cacheState) {
 			Name: name, Entries: c.Entries, Bytes: c.Bytes, Hits: n[found], Misses: n[missed], Evictions: n[evicted],
 			Failed: n[failed] + n[unconfirmed], Refused: n[refused], InDoubt: n[inDoubt], NotDecoded: n[notDecoded],
 			Mismatched: n[mismatched], NotStored: n[notStored], TagsForgotten: n[tagsForgotten], Protected: c.Protected,
+			Warning: lostFieldWarning(c.LostField),
 		})
 	}
 	return list
+}
+
+func lostFieldWarning(field string) string {
+	if field == "" {
+		return ""
+	}
+	return "JSON loses the field " + words.Printable(field) + ". To keep it, set Options.Codec to cluster.AllFields."
 }
 
 // cacheRows returns the table of caches for a terminal.

@@ -171,6 +171,7 @@ func (r *recent) add(h *history, here bool) {
 		}
 		if !here {
 			c.Entries, c.Bytes, c.CopiesMissing = 0, 0, 0
+			c.LostField = ""
 		}
 		if c != (row{Protected: c.Protected}) { // a program may open caches that nobody uses
 			r.caches.add(words.Printable(name), c)

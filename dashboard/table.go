@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,6 +51,11 @@ func (s *state) String() string {
 	if len(s.Table) > 0 {
 		b.WriteString("\n")
 		align(&b, cacheRows(s.Table), 1)
+		for _, c := range s.Table {
+			if c.Warning != "" {
+				fmt.Fprintf(&b, "%s: %s\n", cmp.Or(c.Name, otherCaches), c.Warning)
+			}
+		}
 		b.WriteString("A cache's entries count every copy of a key: the owner's, the backups and the near copies.\n")
 	}
 	s.printHotKeys(&b)

@@ -58,6 +58,8 @@ type row struct {
 	// Members of v0.3.0 and earlier send neither of these. See cluster.CacheStats.
 	Protected     bool `json:"protected,omitempty"`
 	CopiesMissing int  `json:"copies_missing,omitempty"`
+	// Members of v0.6.0 and earlier do not send this.
+	LostField string `json:"lost_field,omitempty"`
 }
 
 // rows are caches by name. The empty name stands for those that did not fit.
@@ -69,6 +71,7 @@ func (all rows) add(name string, r row) {
 	sum.Bytes += r.Bytes
 	sum.CopiesMissing += r.CopiesMissing
 	sum.Protected = name != "" && (sum.Protected || r.Protected) // the others are a mix
+	sum.LostField = max(sum.LostField, r.LostField)
 	for kind, n := range r.Counts {
 		sum.Counts[kind] += n
 	}
@@ -180,7 +183,7 @@ func (t *tally) note(now time.Time, s *cluster.Stats) {
 func (t *tally) sum(s *cluster.Stats) (all rows, lost uint64) {
 	all = make(rows)
 	for name, c := range applicationCaches(s) {
-		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing}
+		all[name] = row{Entries: c.Entries, Bytes: c.Bytes, Protected: c.Protected, CopiesMissing: c.CopiesMissing, LostField: c.LostField}
 	}
 	for _, p := range t.periods {
 		lost += p.lost

@@ -38,12 +38,17 @@ function showTable(s) {
       return e
     })
     const name = make('th', { scope: 'row', className: c.name ? '' : 'soft', textContent: c.name || '(others)' })
-    return [make('tr', {}, name, ...cells), c => cacheColumns.forEach((column, i) => {
+    const warning = name.appendChild(make('div', { className: 'soft' }))
+    const showCells = c => cacheColumns.forEach((column, i) => {
       text(cells[i], column === 'bytes' ? size(c.bytes) : number(c[column]))
       cells[i].classList.toggle('zero', c[column] === 0)
       const isTrouble = column === 'evictions' ? c.protected === true : !plainColumns.includes(column)
       cells[i].classList.toggle('trouble', c[column] > 0 && isTrouble)
-    })]
+    })
+    return [make('tr', {}, name, ...cells), c => {
+      text(warning, c.warning ?? '')
+      showCells(c)
+    }]
   })
   $('#table .scroll').hidden = !caches.length
   text($('#table .note'), caches.length

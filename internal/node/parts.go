@@ -13,6 +13,7 @@ import (
 	"github.com/peercache/peercache/internal/node/registry"
 	"github.com/peercache/peercache/internal/node/server"
 	"github.com/peercache/peercache/internal/node/slots"
+	"github.com/peercache/peercache/internal/node/typedcache"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -32,6 +33,7 @@ type Parts struct {
 	Lifecycle *lifecycle.Lifecycle
 	Clients   *client.Clients
 	Server    *server.Server
+	Typed     *typedcache.Parts
 	Revoked   *latency.Histogram
 }
 
@@ -52,6 +54,7 @@ func (n *Node) Parts() *Parts {
 		Lifecycle: n.lifecycle,
 		Clients:   n.clients,
 		Server:    n.server,
+		Typed:     n.Typed,
 		Revoked:   &n.revoked,
 	}
 }
