@@ -18,7 +18,7 @@ var (
 	// ErrNotFound says that the cache has no such entry. It may have forgotten it. A node below
 	// Config.Fence cannot know, and neither can one that waits for all holders of the key (Config.Patience).
 	// The error of a read is an ErrUnavailable too then. If a miss means "nothing to do", as in a logout,
-	// test for ErrUnavailable first.
+	// test it with IsMiss.
 	ErrNotFound = miss.ErrNotFound
 	// ErrClosed says that the node has left or was closed.
 	ErrClosed = failure.ErrClosed
@@ -55,6 +55,10 @@ var (
 	// ErrTooManyCaches says that a node has all the caches that it can.
 	ErrTooManyCaches = registry.ErrTooManyCaches
 )
+
+// IsMiss reports whether an error says for certain that the key has no value. That is an ErrNotFound
+// which is not an ErrUnavailable too.
+func IsMiss(err error) bool { return miss.Is(err) }
 
 // PartialError says that some members have not confirmed a Delete, a Clear or an InvalidateTags
 // yet. Until they have, the old value may still be served, by the key's owner too. So no caller

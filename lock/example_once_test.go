@@ -61,7 +61,7 @@ func runOnce(ctx context.Context, locks *lock.Locker, done *cluster.Cache[bool],
 	}
 	defer held.Unlock(ctx)
 	_, err = done.Get(ctx, name)
-	if !errors.Is(err, cluster.ErrNotFound) || errors.Is(err, cluster.ErrUnavailable) {
+	if !cluster.IsMiss(err) {
 		return err // nil if the job is done; otherwise the cluster cannot tell
 	}
 	if err := job(held.Context()); err != nil {
