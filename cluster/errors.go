@@ -36,7 +36,7 @@ var (
 	// context was cancelled.
 	ErrUnavailable = miss.ErrUnavailable
 	// ErrChanged says that a SetIf found another version of the key than the caller had read, or
-	// that this cannot be ruled out. Nothing was stored.
+	// that this cannot be ruled out. After IfAbsent, it says that the key has a value. Nothing was stored.
 	ErrChanged = failure.ErrChanged
 	// ErrDeleted says that the key was deleted, or one of its tags invalidated, within
 	// Options.KeepDeleted. Nothing was stored. A SetIf with a version that was read since then

@@ -130,7 +130,10 @@ type Options[V any] struct {
 	// LoadContext, if not nil, makes the context of a loader that may outlive its call: that of a refresh, and
 	// that of a miss, whose caller may give up. It runs before the call returns, and ctx has the caller's values.
 	// Copy what the loader needs into context.Background, and leave out what ends with the request, such as
-	// a transaction. Only the values of the result count. If it is nil, the loader runs within the call.
+	// a transaction. Only the values of the result count. If the function returns nil, the loader runs within the call.
+	//
+	// Set it in every cache with a loader. Without it, a loader sees all values of its caller's context, even after
+	// the request has ended. Load names the exceptions.
 	LoadContext func(ctx context.Context) context.Context
 	// DetachGetOrLoad says that the functions given to GetOrLoad use nothing that ends with their request.
 	// They then refresh values in the background, as Load does.

@@ -9,8 +9,9 @@ import (
 )
 
 // Set stores a value for the cache's TTL. Once it has returned nil, no node serves an older
-// value, and every backup has the new one. A value that cannot be encoded is never stored. After
-// any other error but ErrTooLarge, ErrOverloaded, ErrFull and ErrDeleted it may still be stored later.
+// value, and every backup has the new one. Nothing is stored if the value cannot be encoded, if a condition
+// fails (ErrChanged, ErrNotFound), or after ErrTooLarge, ErrOverloaded, ErrFull or ErrDeleted. After any other
+// error, such as ErrUnavailable, the value may still be stored later.
 //
 // One of the options IfAbsent, IfPresent and IfVersion gives it a condition, which the key's owner checks.
 func (c *Cache[V]) Set(ctx context.Context, key string, v V, opts ...SetOption) error {

@@ -20,7 +20,7 @@ var (
 	ErrOverloaded         = errors.New("cluster: overloaded")
 	ErrFull               = errors.New("cluster: the cache is full: it has NeverEvict, and has used up its Reserve on the key's owner")
 	ErrUnavailable        = miss.ErrUnavailable
-	ErrChanged            = errors.New("cluster: the key has changed since it was read")
+	ErrChanged            = errors.New("cluster: the write's condition has failed: the key has changed, or already has a value")
 	ErrDeleted            = errors.New("cluster: the key or one of its tags was deleted a short time ago")
 	ErrMaybeDeleted error = maybeDeleted{}
 	ErrCommitNotRun       = errors.New("cluster: Change has not run its commit")
