@@ -11,7 +11,8 @@ import (
 )
 
 // From the moment of the commit, no read returns the old price. That holds before Change has returned, and
-// also if it never does.
+// also if it never does. With a real database, run the statements in a transaction first, and call only its Commit
+// inside: a statement that waits for a lock may take effect after ChangeTimeout.
 func ExampleCache_Change() {
 	ctx := context.Background()
 	var database atomic.Int64

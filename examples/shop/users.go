@@ -33,10 +33,16 @@ func newUsers(node *cluster.Node, db *sql.DB) (*cluster.Cache[user], error) {
 
 // changeUser changes the database. From that moment no replica shows the old user, even if this one crashes.
 func (s *shop) changeUser(ctx context.Context, login string, u user) error {
-	return s.users.Change(ctx, func(ctx context.Context) error {
-		_, err := s.db.ExecContext(ctx, "UPDATE users SET name = ?, town = ? WHERE login = ?", u.Name, u.Town, login)
+	tx, err := s.db.BeginTx(ctx, nil)
+	if err != nil {
 		return err
-	}, login)
+	}
+	defer tx.Rollback()
+	if _, err := tx.ExecContext(ctx, "UPDATE users SET name = ?, town = ? WHERE login = ?", u.Name, u.Town, login); err != nil {
+		return err
+	}
+	// Only the commit is inside, because a statement that waits for a lock may take effect after ChangeTimeout.
+	return s.users.Change(ctx, func(context.Context) error { return tx.Commit() }, login)
 }
 
 // nobody is the hash of a password that nobody has.
