@@ -72,7 +72,7 @@ test-frameworks: ## services on Gin, Fiber and other frameworks, under the race 
 # Since 1.27, encoding/json runs on encoding/json/v2. The go command fetches that version from the module proxy.
 NEXT_GO ?= go1.27.3
 test-next-go: ## the packages that encode values, with the Go version NEXT_GO
-	GOTOOLCHAIN=$(NEXT_GO) $(GO) test -vet=off -count=1 ./internal/node/jsonvalue ./session ./redisfront/internal/script
+	GOTOOLCHAIN=$(NEXT_GO) $(GO) test -vet=off -count=1 ./internal/node/jsonvalue ./internal/node/allfields ./session ./redisfront/internal/script
 	GOTOOLCHAIN=$(NEXT_GO) $(GO) test -vet=off -count=1 -run $(call tests,$(addprefix tests/cluster/calls/,value_test.go codec_test.go weight_test.go)) ./tests/cluster/calls
 
 test-dist: ## make dist for this machine's platform, and its packages in use; needs Linux, and what test-clients needs
