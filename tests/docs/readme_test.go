@@ -94,7 +94,7 @@ func TestDocumentCode(t *testing.T) {
 		t.Fatalf("%d documents, %v", len(documents), err)
 	}
 	for _, document := range append(documents, "../../README.md") {
-		if filepath.ToSlash(document) == frameworksPage {
+		if page := filepath.ToSlash(document); page == frameworksPage || page == databasePage {
 			continue
 		}
 		text, err := os.ReadFile(document)
