@@ -34,6 +34,8 @@ type cacheState struct {
 	EvictedShare *float64 `json:"evicted_share"` // of Misses
 	// Protected says that evictions from the cache are trouble.
 	Protected bool `json:"protected,omitempty"`
+	// Warning is shown below the name.
+	Warning string `json:"warning,omitempty"`
 }
 
 // otherCaches is shown for the empty name.
@@ -55,6 +57,7 @@ func (r *recent) table() (list []cacheState) {
 			Mismatched: n[mismatched], NotStored: n[notStored], TagsForgotten: n[tagsForgotten], Protected: c.Protected,
 			Loads: n[loaded], MissesEvicted: missesEvicted, HitRatio: quotient(n[found], n[found]+n[missed]),
 			LoadMillis: quotient(n[loadMicros], 1000*n[loaded]), EvictedShare: quotient(missesEvicted, n[missed]),
+			Warning: lostFieldWarning(c.LostField),
 		})
 	}
 	return list
@@ -87,6 +90,13 @@ func sizingAdvice(list []cacheState) string {
 	}
 	return fmt.Sprintf("More Memory (-memory) would help: %.0f %% of the reads of %s missed, and %.0f %% of these misses were for keys that were evicted lately.",
 		100*(1-*most.HitRatio), cmp.Or(most.Name, otherCaches), 100*(*most.EvictedShare))
+}
+
+func lostFieldWarning(field string) string {
+	if field == "" {
+		return ""
+	}
+	return "JSON loses the field " + words.Printable(field) + ". To keep it, set Options.Codec to cluster.AllFields."
 }
 
 // cacheRows returns the table of caches for a terminal.

@@ -41,14 +41,19 @@ function showTable(s) {
       return e
     })
     const name = make('th', { scope: 'row', className: c.name ? '' : 'soft', textContent: c.name || '(others)' })
-    return [make('tr', {}, name, ...cells), c => cacheColumns.forEach((column, i) => {
+    const warning = name.appendChild(make('div', { className: 'soft' }))
+    const showCells = c => cacheColumns.forEach((column, i) => {
       const format = cacheFormats[column] ?? number
       const isKnown = typeof c[column] === 'number'
       text(cells[i], isKnown ? format(c[column]) : '–')
       cells[i].classList.toggle('zero', !isKnown || c[column] === 0 && column !== 'hit_ratio')
       const isTrouble = column === 'evictions' ? c.protected === true : !plainColumns.includes(column)
       cells[i].classList.toggle('trouble', c[column] > 0 && isTrouble)
-    })]
+    })
+    return [make('tr', {}, name, ...cells), c => {
+      text(warning, c.warning ?? '')
+      showCells(c)
+    }]
   })
   $('#table .scroll').hidden = !caches.length
   text($('#table .note'), caches.length
