@@ -142,7 +142,7 @@ func TestNobodySpeaksForAnother(t *testing.T) {
 	own := node.Of(victim).Inside().Members.Self() // memberlist lets everybody say that somebody leaves
 	node.Of(nodes[0]).Inside().Members.OnGossip(gossip.Event{Kind: gossip.Left, Member: gossip.Member{ID: members.GossipID(&own), Addr: own.Gossip, Meta: own.Append(nil, node.Of(victim).Inside().Peers.Credentials())}})
 	harness.Eventually(t, "it is found out that the victim lives", func() bool {
-		return !members.Query(node.Of(nodes[0]).Inside().Members, func(r *roster.Roster) bool { return r.Suspects(node.Of(victim).Inside().ID) })
+		return !members.Query(node.Of(nodes[0]).Inside().Members, func(r *roster.Roster) bool { return r.Detector.Suspects(node.Of(victim).Inside().ID) })
 	})
 	if node.Of(nodes[0]).Inside().Peers.Get(node.Of(victim).Inside().ID) == nil {
 		t.Error("the victim is taken for gone")

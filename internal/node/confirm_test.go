@@ -72,7 +72,7 @@ func testAnswersAfterADrop(t *harness.Bubble) {
 	if upholds(0) || !upholds(1) {
 		t.Error("a member that is back is answered before it knows that it was dropped")
 	}
-	drops := members.Query(node.Of(b).Inside().Members, func(r *roster.Roster) uint64 { drops, _ := r.Seated(node.Of(a).Inside().ID); return drops })
+	drops := members.Query(node.Of(b).Inside().Members, func(r *roster.Roster) uint64 { drops, _ := r.Members.Admitted(node.Of(a).Inside().ID); return drops })
 	if drops != 1 {
 		t.Errorf("it knows of %d times", drops)
 	}

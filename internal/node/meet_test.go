@@ -17,8 +17,8 @@ import (
 // takeForDead drops a member that gossip reports dead.
 func takeForDead(n *cluster.Node, id protocol.Member) {
 	node.Of(n).Inside().Members.Update(func(r *roster.Roster, now time.Duration) {
-		r.Suspected(id)
-		r.Tried(now, id, false)
+		r.Detector.Suspected(id)
+		r.Verified(now, id, false)
 		leaseEnd := now + cluster.DefaultFailover
 		r.Beat(leaseEnd, time.Hour, true, func(m protocol.Member) bool { return m != id })
 	})

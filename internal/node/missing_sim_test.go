@@ -13,7 +13,7 @@ import (
 )
 
 func missesIn(n *harness.SimNode, d time.Duration) bool {
-	return members.Query(node.Of(n).Inside().Members, func(r *roster.Roster) bool { return r.Misses(node.Of(n).Inside().Clock.Uptime() + d) })
+	return members.Query(node.Of(n).Inside().Members, func(r *roster.Roster) bool { return r.Missing.Any(node.Of(n).Inside().Clock.Uptime() + d) })
 }
 
 // All members miss one that was killed, also those that join later. They do so for a day, or

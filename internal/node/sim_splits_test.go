@@ -112,7 +112,7 @@ func (s *faultSim) splitSince(at time.Duration, wasFrozen bool) bool {
 // cutOffFromLost reports whether a node had dropped a living member, and a fault cuts the link to
 // it. Then the node cannot ask that member after a stop, and the split goes on.
 func (s *faultSim) cutOffFromLost(a *nodeRun) bool {
-	lost := members.Query(node.Of(a).Inside().Members, func(r *roster.Roster) []roster.Absence { return r.Missing(node.Of(a).Inside().Clock.Uptime()) })
+	lost := members.Query(node.Of(a).Inside().Members, func(r *roster.Roster) []roster.Absence { return r.Missing.List(node.Of(a).Inside().Clock.Uptime()) })
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
 	return a.up() && slices.ContainsFunc(s.runs, func(b *nodeRun) bool {

@@ -116,7 +116,7 @@ func TestSimHundredClientsComeAndGo(t *testing.T) {
 			t.Error("the table has changed")
 		}
 		for _, n := range nodes {
-			missing := members.Query(node.Of(n).Parts().Members, func(r *roster.Roster) int { return len(r.Missing(node.Of(n).Parts().Clock.Uptime())) })
+			missing := members.Query(node.Of(n).Parts().Members, func(r *roster.Roster) int { return len(r.Missing.List(node.Of(n).Parts().Clock.Uptime())) })
 			if st := n.Stats(); len(n.Members()) != 4 || len(st.Peers) != 3 || len(node.Of(n).Parts().Members.Gossip.Members()) != 3 || missing > 0 || st.Malformed > 0 || n.Ready() != nil {
 				t.Errorf("%s: members %v, %d missing, %d malformed, ready: %v", n.Name(), n.Members(), missing, st.Malformed, n.Ready())
 			}

@@ -96,21 +96,21 @@ func (dt *detector) refusesAgain(ctx context.Context, p *peers.Peer) bool {
 // confirmDead tries a member that gossip reports dead, in a goroutine that ends then. The
 // member is dropped if it does not answer.
 func (dt *detector) confirmDead(id protocol.Member) {
-	dt.m.news.add(func(r *roster.Roster, _ time.Duration) { r.Suspected(id) }) // after the news of its arrival
+	dt.m.news.add(func(r *roster.Roster, _ time.Duration) { r.Detector.Suspected(id) }) // after the news of its arrival
 	dt.m.Update(dt.m.news.tell)
 	p := dt.m.Peers.Get(id)
 	if p == nil {
 		return // it is gone
 	}
 	dt.m.Tasks.Go(func(ctx context.Context) {
-		watched := Query(dt.m, func(r *roster.Roster) bool { return r.IgnoresGossipOf(id) })
+		watched := Query(dt.m, func(r *roster.Roster) bool { return r.Detector.IgnoresGossipOf(id) })
 		alive := watched || dt.m.Peers.Reach(ctx, id, p.Addr, dt.m.View().Times.Dial) == nil
 		if alive {
 			dt.m.Log.Debug("cluster: gossip reports a member dead that answers: it stays", "member", p.Name)
 		}
 		if dt.m.Stall(); ctx.Err() == nil {
 			dt.m.HearGoodbyes()
-			dt.m.Update(func(r *roster.Roster, now time.Duration) { r.Tried(now, id, alive) })
+			dt.m.Update(func(r *roster.Roster, now time.Duration) { r.Verified(now, id, alive) })
 		}
 	})
 }
@@ -121,7 +121,7 @@ func (dt *detector) confirmDead(id protocol.Member) {
 func (dt *detector) awaitReturn(rec roster.Record) {
 	dt.m.Tasks.Go(func(ctx context.Context) {
 		for pause := backoff.New(firstReturn, lastReturn); ctx.Err() == nil; {
-			if Query(dt.m, func(r *roster.Roster) bool { return r.IsAwaited(rec.ID) }) {
+			if Query(dt.m, func(r *roster.Roster) bool { return r.Losses.IsAwaited(rec.ID) }) {
 				pause.Shorten(awaitedReturn)
 			}
 			tasks.Sleep(ctx, pause.Next())
@@ -131,7 +131,7 @@ func (dt *detector) awaitReturn(rec roster.Record) {
 			case errors.Is(err, peers.ErrReplaced):
 				dt.m.ProcessEnded(rec.ID)
 			case peers.Refused(err):
-				dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.StopAwaiting(rec.ID) })
+				dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.Inquiry.FoundEnded(rec.ID) })
 			}
 			if !Query(dt.m, func(r *roster.Roster) bool { return r.MayReturn(rec.ID) }) {
 				return

@@ -29,7 +29,7 @@ const (
 func (m *Members) Knowledge() []byte {
 	m.mu.Lock()
 	now := m.Clock.Uptime()
-	records, missing := m.roster.Told(), m.roster.Missing(now)
+	records, missing := m.roster.Told(), m.roster.Missing.List(now)
 	m.mu.Unlock()
 	b := binary.AppendUvarint(nil, uint64(len(records)))
 	for i := range records {
@@ -77,7 +77,7 @@ func (m *Members) learn(from protocol.Member, body []byte) error {
 	unchecked := slices.DeleteFunc(slices.Clone(missing), func(a roster.Absence) bool { return m.Tasks.Runs(task{"suspect", a.ID}) })
 	m.Update(func(r *roster.Roster, now time.Duration) {
 		r.Disowned(now, unchecked, list)
-		r.OthersMiss(now, missing)
+		r.Missing.Adopt(now, missing)
 		m.awaiting.takeLossReport(lost)
 	})
 	m.exchanged.Store(true)

@@ -84,10 +84,10 @@ func (pg *Pinger) pings(only *peers.Peer) {
 func (pg *Pinger) sendPings(only *peers.Peer) {
 	ping := pg.newPing()
 	for id, p := range pg.m.Peers.All() {
-		if only != nil && p != only || !pg.m.roster.Pings(id) {
+		if only != nil && p != only || !pg.m.roster.Quorum.Pings(id) {
 			continue
 		}
-		if drops, ok := pg.m.roster.Seated(id); ok && p.Connected() {
+		if drops, ok := pg.m.roster.Members.Admitted(id); ok && p.Connected() {
 			ping.Drops = drops
 			p.Queue(func(b []byte) []byte { return codec.AppendEntry(b, codec.EntryPing, ping) })
 		}
@@ -97,7 +97,7 @@ func (pg *Pinger) sendPings(only *peers.Peer) {
 // newPing is called with Members.mu held.
 func (pg *Pinger) newPing() codec.Ping {
 	clock, times := pg.m.Clock, &pg.m.View().Times
-	ping := codec.Ping{Sent: uint64(clock.Uptime()), Late: pg.m.roster.Late(), Patience: pg.m.roster.Patience()}
+	ping := codec.Ping{Sent: uint64(clock.Uptime()), Late: pg.m.roster.Detector.Late(), Patience: pg.m.roster.Members.Patience()}
 	if pg.m.Fence > 0 {
 		ping.For = times.Quorum
 		ping.UpTo = clock.Announce()
@@ -140,7 +140,7 @@ func (pg *Pinger) OnPing(from protocol.Member, c *wire.Conn, b []byte) {
 	if err := c.Send(codec.KindBatch, codec.AppendEntry(nil, codec.EntryPong, codec.Pong{Sent: p.Sent, UpTo: confirmed, For: p.For})); err != nil {
 		pg.m.Log.Debug("cluster: a ping was not answered", "from", uint64(from), "err", err)
 	}
-	if Query(pg.m, func(r *roster.Roster) bool { return r.NeverAnswered(from) }) { // it may just have got this node's table
+	if Query(pg.m, func(r *roster.Roster) bool { return r.Quorum.NeverAnswered(from) }) { // it may just have got this node's table
 		pg.pings(peer)
 	}
 }
@@ -158,7 +158,7 @@ func (pg *Pinger) noteLead(p codec.Ping) {
 func (pg *Pinger) ConfirmVersion(id protocol.Member, p codec.Ping) (version uint64, ok bool) {
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
-	return pg.m.roster.Pinged(pg.m.Clock.Uptime(), id, p)
+	return pg.m.roster.Quorum.Pinged(pg.m.Clock.Uptime(), id, p)
 }
 
 // OnPong takes the answer to a ping.
@@ -170,14 +170,14 @@ func (pg *Pinger) OnPong(from protocol.Member, b []byte) {
 	}
 	pg.m.mu.Lock()
 	defer pg.m.mu.Unlock()
-	pg.m.roster.Answered(from, time.Duration(p.Sent))
+	pg.m.roster.Quorum.Answered(from, time.Duration(p.Sent))
 	pg.uncounted[from] = p
 	for id, pong := range pg.uncounted {
-		votes := pg.m.roster.Votes(id)
+		votes := pg.m.roster.Quorum.Votes(id)
 		if votes {
 			pg.m.Authority.Answered(id, time.Duration(pong.Sent)+pong.For, pong.UpTo)
 		}
-		if _, seated := pg.m.roster.Seated(id); votes || !seated {
+		if _, seated := pg.m.roster.Members.Admitted(id); votes || !seated {
 			delete(pg.uncounted, id)
 		}
 	}

@@ -132,7 +132,7 @@ func (m *Members) OnGossipState(b []byte) {
 	}
 	m.Caches.MergeAll(gens)
 	member := d.String()
-	if !Query(m, func(r *roster.Roster) bool { return r.DialsLater(member) }) {
+	if !Query(m, func(r *roster.Roster) bool { return r.Members.DialsLater(member) }) {
 		m.Reach.NoteExchange(member)
 	}
 	m.Differences.CompareOpened(member, &d)

@@ -36,7 +36,7 @@ func (dt *detector) heartbeat(ctx context.Context) {
 			dt.noteOverdue(silent)
 			someSilent = len(silent) > 0
 			dt.m.Ends.NoteSilence(someSilent)
-			dt.m.Peers.Strained.Store(r.Strained())
+			dt.m.Peers.Strained.Store(r.Detector.Strained())
 			last = now
 		})
 		if last+beat/2 >= asked+dt.m.View().Times.Renew {

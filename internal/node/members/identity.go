@@ -35,7 +35,7 @@ func NewIdentity(secret string, old []string) (protocol.Member, *wire.Credential
 // everything is believed. The roster ignores records of another major version.
 func (m *Members) Believes(rec *roster.Record) bool {
 	return m.Peers.Credentials() == nil || !compat.SameMajor(rec.Speaks, codec.Protocol) ||
-		Query(m, func(r *roster.Roster) bool { return r.Has(rec) }) || rec.Signed()
+		Query(m, func(r *roster.Roster) bool { return r.Members.Has(rec) }) || rec.Signed()
 }
 
 var errNotItself = fmt.Errorf("%w: a record is not from the member that it is about", codec.ErrMalformed)

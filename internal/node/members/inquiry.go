@@ -28,7 +28,7 @@ func (dt *detector) inquireOf(id protocol.Member, round uint64) {
 		if !answered {
 			tasks.Sleep(ctx, dt.m.View().scaled(questionPause))
 		}
-		dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.Asked(id, round, answered) })
+		dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.Inquiry.Asked(id, round, answered) })
 	})
 }
 
@@ -46,6 +46,6 @@ func (dt *detector) lookUpJoin(round uint64) {
 		if !complete {
 			tasks.Sleep(ctx, lookupPause)
 		}
-		dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.LookedUp(round, complete) })
+		dt.m.Update(func(r *roster.Roster, _ time.Duration) { r.Inquiry.LookedUp(round, complete) })
 	})
 }

@@ -199,7 +199,7 @@ func (bl *BackupLeases) switchLeases(t *roster.Table, v *View) {
 	bl.m.Leases.Near.SetTable(&near, bl.m.ID, bl.m.Clock.Uptime())
 	bl.m.Leases.Extensions.SetTable(others, bl.m.ID, t.Anew, bl.m.Clock.Uptime())
 	bl.extendCopies()
-	bl.m.Leases.Shorten(0, bl.m.roster.AnswersNoMore)
+	bl.m.Leases.Shorten(0, bl.m.roster.Members.AnswersNoMore)
 	if t.Anew || !v.Compat.BackupsRead(1) {
 		bl.m.Leases.End()
 	}

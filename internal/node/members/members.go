@@ -141,7 +141,7 @@ func New(cfg Config) *Members {
 	m.awaiting = awaiting{m: m}
 	m.news = news{m: m}
 	m.roster = roster.New(self, cfg.Seeks)
-	m.roster.SetPatience(cfg.Patience)
+	m.roster.Members.SetPatience(cfg.Patience)
 	m.view.Store(newView(cfg.ID, m.roster.Table(), cfg.Rings, nil))
 	return m
 }

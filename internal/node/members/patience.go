@@ -43,7 +43,7 @@ type lossReport struct {
 func (aw *awaiting) appendLossReport(b []byte) []byte {
 	aw.m.mu.Lock()
 	defer aw.m.mu.Unlock()
-	b = roster.AppendLosses(b, aw.m.roster.Losses(), aw.m.Clock.Uptime())
+	b = roster.AppendLosses(b, aw.m.roster.Losses.Report(), aw.m.Clock.Uptime())
 	return binary.AppendUvarint(b, aw.doubt.Since(aw.m.Clock.Uptime()))
 }
 
@@ -64,13 +64,13 @@ func (aw *awaiting) decodeLossReport(d *codec.Decoder) (report lossReport) {
 func (aw *awaiting) takeLossReport(report lossReport) {
 	aw.m.roster.OthersLost(report.losses)
 	aw.m.Clock.Observe(report.awaitsSince)
-	if aw.m.roster.SharesDoubt() {
+	if aw.m.roster.Losses.SharesDoubt() {
 		aw.doubt.Note(aw.m.Clock.Uptime(), report.awaitsSince)
 	}
 }
 
 // PatienceNow returns the patience that applies among the present members, or 0 for none.
-func (m *Members) PatienceNow() time.Duration { return Query(m, (*roster.Roster).Patience) }
+func (m *Members) PatienceNow() time.Duration { return Query(m, func(r *roster.Roster) time.Duration { return r.Members.Patience() }) }
 
 // SilentNames returns the sorted names of the members that this node waits for.
 func (m *Members) SilentNames() (names []string) {

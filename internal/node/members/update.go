@@ -18,8 +18,8 @@ import (
 // roster.Effects.
 func (m *Members) Update(event func(r *roster.Roster, now time.Duration)) {
 	m.mu.Lock()
-	if m.roster.Merging() && m.Slots.Unmerged() == 0 {
-		m.roster.Merged()
+	if m.roster.Pause.Merging() && m.Slots.Unmerged() == 0 {
+		m.roster.Pause.Merged()
 	}
 	wasInTable := m.isInTable()
 	event(m.roster, m.Clock.Uptime())
@@ -131,16 +131,16 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	if e.LookUp {
 		m.detector.lookUpJoin(e.Round)
 	}
-	for _, id := range e.Try {
+	for _, id := range e.Verify {
 		m.detector.confirmDead(id)
 	}
 	for _, rec := range e.Probe {
 		m.detector.probe(rec, true)
 	}
-	for _, rec := range e.Ping {
+	for _, rec := range e.ProbeByGossip {
 		m.detector.probe(rec, false)
 	}
-	for _, rec := range e.Return {
+	for _, rec := range e.Redial {
 		m.detector.awaitReturn(rec)
 	}
 	m.warn(e)
@@ -198,7 +198,7 @@ func (m *Members) tellStateTo(receivers map[protocol.Member]*peers.Peer) {
 	self, served, behind := m.roster.Self(), m.Slots.EverServed(), m.Authority.Behind()
 	state := self.Append(nil, m.Peers.Credentials())
 	for id, p := range receivers {
-		terms := m.roster.Terms(id, served, behind)
+		terms := m.roster.Members.Terms(id, served, behind)
 		p.Queue(func(b []byte) []byte {
 			b, start := codec.OpenEntry(b, codec.EntryState)
 			return codec.CloseEntry(terms.Append(append(b, state...)), start)

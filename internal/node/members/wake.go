@@ -11,6 +11,7 @@ import (
 	"github.com/peercache/peercache/internal/node/peers"
 	"github.com/peercache/peercache/internal/node/roster"
 	"github.com/peercache/peercache/internal/node/tasks"
+	"github.com/peercache/peercache/internal/protocol"
 	"github.com/peercache/peercache/internal/timing"
 )
 
@@ -65,7 +66,7 @@ func (wd *watchdog) watch(ctx context.Context) {
 // in a goroutine that ends then.
 func (wd *watchdog) resume(since, now time.Duration) {
 	stop := wd.m.Authority.Suspend()
-	wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.Stopped(stop, since, now) })
+	wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.Paused(stop, since, now) })
 	wd.m.Tasks.Go(func(ctx context.Context) {
 		wd.m.Gossip.Refresh()
 		wd.tryLost(ctx)
@@ -73,8 +74,8 @@ func (wd *watchdog) resume(since, now time.Duration) {
 		if ctx.Err() != nil || wd.stoppedAgain(stop) {
 			return
 		}
-		wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.CaughtUp(stop) })
-		wd.m.Until(ctx, func() bool { return !Query(wd.m, (*roster.Roster).Behind) || wd.stoppedAgain(stop) })
+		wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.Pause.CaughtUp(stop) })
+		wd.m.Until(ctx, func() bool { return !Query(wd.m, func(r *roster.Roster) bool { return r.Pause.Behind() }) || wd.stoppedAgain(stop) })
 		if ctx.Err() == nil && wd.m.Authority.CaughtUp(stop) {
 			wd.m.Log.Warn("cluster: the process goes on: it knows what it missed")
 			for id := range wd.m.Peers.All() { // members that have dropped this node let it in now
@@ -94,7 +95,7 @@ func (wd *watchdog) stoppedAgain(stop uint64) bool {
 // tryLost tries the members that this node had lost. They may have come back while the process was
 // stopped, and have served its slots.
 func (wd *watchdog) tryLost(ctx context.Context) {
-	lost := Query(wd.m, func(r *roster.Roster) []roster.Absence { return r.Missing(wd.m.Clock.Uptime()) })
+	lost := Query(wd.m, func(r *roster.Roster) []roster.Absence { return r.Missing.List(wd.m.Clock.Uptime()) })
 	tasks.Each(slices.Values(lost), func(a roster.Absence) {
 		if wd.m.Peers.Reach(ctx, a.ID, a.Peer, wd.m.View().Times.Dial) == nil {
 			wd.m.Heard(roster.FromDial, a.Record)
@@ -111,7 +112,7 @@ func (wd *watchdog) catchUp(ctx context.Context, stop uint64) {
 	for begin := wd.m.Clock.Uptime(); ctx.Err() == nil && !wd.stoppedAgain(stop); tasks.Sleep(ctx, catchUpPause) {
 		members := wd.m.View().Table.Members
 		if wd.m.Clock.Uptime() < begin+max(times.Lease, timing.OldLease) {
-			members = slices.Concat(members, Query(wd.m, (*roster.Roster).Unmet))
+			members = slices.Concat(members, Query(wd.m, func(r *roster.Roster) []protocol.Member { return r.Members.Unmet() }))
 		}
 		left := make(map[*peers.Peer]bool)
 		for _, id := range members {

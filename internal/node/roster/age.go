@@ -27,10 +27,10 @@ const maxRank = 1<<21 - 1
 func (r *Record) tellsAge() bool { return compat.ForPeer(r.Speaks).HasMemberAges() }
 
 // activeRecords lists the members that count as active now, this node included.
-func (r *Roster) activeRecords() (list []*Record) {
-	list = append(list, r.beforeWave(&r.self))
-	for _, o := range r.others {
-		list = append(list, r.beforeWave(&o.Record))
+func (w *wave) activeRecords() (list []*Record) {
+	list = append(list, w.before(&w.members.self))
+	for _, o := range w.members.others {
+		list = append(list, w.before(&o.Record))
 	}
 	return slices.DeleteFunc(list, func(rec *Record) bool { return rec.State != Active })
 }
@@ -56,25 +56,25 @@ func ageOfJoiner(active []*Record) (age ring.Age) {
 
 // NoteJoin sets this node's age. Call it just before the node turns active.
 func (r *Roster) NoteJoin() {
-	if r.self.tellsAge() {
-		r.self.Age = ageOfJoiner(r.activeRecords())
+	if r.Members.self.tellsAge() {
+		r.Members.self.Age = ageOfJoiner(r.wave.activeRecords())
 	}
 }
 
 // TurnOld tells the members that this node is old. It does nothing unless the node is active and new.
 func (r *Roster) TurnOld() {
-	if r.self.State != Active || r.self.Age.Old || !r.self.tellsAge() {
+	if r.Members.self.State != Active || r.Members.self.Age.Old || !r.Members.self.tellsAge() {
 		return
 	}
-	rank := r.self.Age.Rank
-	for _, o := range r.others {
+	rank := r.Members.self.Age.Rank
+	for _, o := range r.Members.others {
 		if !o.Age.Old {
 			rank = max(rank, o.Age.Rank)
 		}
 	}
-	r.self.Age = ring.Age{Old: true, Rank: min(rank+1, maxRank)}
+	r.Members.self.Age = ring.Age{Old: true, Rank: min(rank+1, maxRank)}
 	r.out.TellState, r.out.Spread = true, true
-	r.nextTable.wanted = true
+	r.next.wanted = true
 }
 
 // isAheadInAge reports whether a record has a later age than another one of the same member.
@@ -124,12 +124,12 @@ func digestWithAges(members []*Record) uint64 {
 
 // AgesAfter returns what Table.Ages will be when some nodes have joined and others have left. Both are given by their names.
 func (r *Roster) AgesAfter(joiners map[protocol.Member]string, leavers []string, backups int) map[string]ring.Age {
-	members := r.activeRecords()
+	members := r.wave.activeRecords()
 	age := ageOfJoiner(members)
 	members = slices.DeleteFunc(members, func(m *Record) bool { return slices.Contains(leavers, m.Name) })
 	for id, name := range joiners {
-		joiner := Record{Speaks: r.self.Speaks, State: Active, Name: name, Age: age}
-		if o := r.others[id]; o != nil {
+		joiner := Record{Speaks: r.Members.self.Speaks, State: Active, Name: name, Age: age}
+		if o := r.Members.others[id]; o != nil {
 			joiner.Speaks = o.Speaks
 		}
 		members = append(members, &joiner)

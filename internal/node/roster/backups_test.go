@@ -46,7 +46,7 @@ func TestOlderMemberLimitsBackups(t *testing.T) {
 		r := New(Record{Speaks: codec.Protocol, ID: 1, State: Active, Name: "new", Settings: Settings{Backups: c.wanted}}, false)
 		old := Record{Speaks: codec.Protocol, ID: 2, State: c.state, Name: "old", Settings: Settings{Backups: 1}}
 		old.Speaks.Minor = 3
-		r.others[old.ID] = &other{Record: old, met: true}
+		r.Members.others[old.ID] = &other{Record: old, standing: voter}
 		if table := r.newTable(); table.Backups != c.want || table.Compat.BackupsLimitedBy != c.limitedBy {
 			t.Errorf("%+v: %d backups, limited by %q", c, table.Backups, table.Compat.BackupsLimitedBy)
 		}

@@ -19,20 +19,20 @@ type Outline struct {
 
 // Outline returns that of the table that Effects has just returned.
 func (r *Roster) Outline(now time.Duration) (o Outline) {
-	for i, id := range r.table.Reach {
-		rec := r.self
-		if id != r.self.ID {
-			rec = r.others[id].Record
+	for i, id := range r.Members.table.Reach {
+		rec := r.Members.self
+		if id != r.Members.self.ID {
+			rec = r.Members.others[id].Record
 		}
-		rec = *r.beforeWave(&rec)
-		if i >= len(r.table.Members) {
+		rec = *r.wave.before(&rec)
+		if i >= len(r.Members.table.Members) {
 			rec.State = Joining
 		}
 		rec.Raw = "" // it may be older than the fields
 		o.Records = append(o.Records, rec)
 	}
-	for id, g := range r.gone {
-		if g.goodbye && now < g.at+lostFor {
+	for id, g := range r.Members.gone {
+		if g.hasLeft() && now < g.at+lostFor {
 			o.Goodbyes = append(o.Goodbyes, id)
 		}
 	}
@@ -42,12 +42,12 @@ func (r *Roster) Outline(now time.Duration) (o Outline) {
 // Adopt makes a client's roster equal to an outline. The client also connects to the candidates,
 // which may know a better one.
 func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
-	old := r.others
-	r.others = make(map[protocol.Member]*other, len(o.Records))
+	old := r.Members.others
+	r.Members.others = make(map[protocol.Member]*other, len(o.Records))
 	r.out.Others = []Contact{}
 	for _, rec := range o.Records {
-		r.others[rec.ID] = &other{Record: rec}
-		delete(r.gone, rec.ID)
+		r.Members.others[rec.ID] = &other{Record: rec}
+		delete(r.Members.gone, rec.ID)
 		if rec.InTable() {
 			r.out.Others = append(r.out.Others, Contact{ID: rec.ID, Name: rec.Name, Addr: rec.Peer, Connect: true})
 			if was := old[rec.ID]; was == nil || !was.InTable() {
@@ -56,17 +56,21 @@ func (r *Roster) Adopt(now time.Duration, o Outline, candidates []Record) {
 		}
 	}
 	for _, rec := range candidates {
-		if is := r.others[rec.ID]; is == nil || !is.InTable() {
+		if is := r.Members.others[rec.ID]; is == nil || !is.InTable() {
 			r.out.Others = append(r.out.Others, Contact{ID: rec.ID, Name: rec.Name, Addr: rec.Peer, Connect: true})
 		}
 	}
-	maps.DeleteFunc(r.gone, func(_ protocol.Member, g *departed) bool { return now >= g.at+lostFor })
+	maps.DeleteFunc(r.Members.gone, func(_ protocol.Member, g *departed) bool { return now >= g.at+lostFor })
 	for id, was := range old {
-		if is := r.others[id]; was.InTable() && (is == nil || !is.InTable()) {
+		if is := r.Members.others[id]; was.InTable() && (is == nil || !is.InTable()) {
 			left := slices.Contains(o.Goodbyes, id)
-			r.keep(now, &departed{Record: was.Record, goodbye: left})
+			g := &departed{Record: was.Record}
+			if left {
+				g.fate = saidGoodbye
+			}
+			r.Members.keep(now, g)
 			r.out.Departed = append(r.out.Departed, Departure{Name: was.Name, Peer: was.Peer, Left: left, Why: "the members do not list it any more"})
 		}
 	}
-	r.nextTable.wanted = true
+	r.next.wanted = true
 }

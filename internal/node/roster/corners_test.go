@@ -12,39 +12,39 @@ import (
 // has the name of the mistake that it finds.
 var corners = map[string]func(w *world, a *process) bool{
 	"drops-within-quorum-lease": func(w *world, a *process) bool {
-		a.Pinged(w.now, 'b', codec.Ping{For: 15 * beat}) // b still has the times of a longer Failover
+		a.Quorum.Pinged(w.now, 'b', codec.Ping{For: 15 * beat}) // b still has the times of a longer Failover
 		w.enter(".p.")
 		beats := 0
-		for ; a.others['b'] != nil; beats++ {
+		for ; a.Members.others['b'] != nil; beats++ {
 			w.step()
 		}
 		return beats >= 15 && beats < patienceBeats
 	},
 	"resuming-member-is-heir": func(w *world, a *process) bool {
 		resumed := w.now + time.Minute
-		a.Stopped(1, w.now, resumed)
+		a.Paused(1, w.now, resumed)
 		a.Refused(resumed, 'b')
-		a.endInquiry()
-		hadHeir := a.judgeCopies() == keepCopies
+		a.Inquiry.end(&a.out)
+		hadHeir := a.Pause.judgeCopies(a.Inquiry.open) == keepCopies
 		a.Met(resumed, w.nodes[2].Self(), Terms{Known: true, Served: true, Behind: true}, true, true)
-		return hadHeir && a.judgeCopies() == dropCopies
+		return hadHeir && a.Pause.judgeCopies(a.Inquiry.open) == dropCopies
 	},
 	"paused-member-is-heir": func(w *world, a *process) bool {
 		c, resumed := &w.nodes[2], w.now+time.Minute
-		c.Stopped(1, w.now, resumed) // it has caught up before a asks it
-		a.Stopped(1, w.now, resumed)
+		c.Paused(1, w.now, resumed) // it has caught up before a asks it
+		a.Paused(1, w.now, resumed)
 		a.Refused(resumed, 'b')
-		a.OthersLost(c.Losses())
-		a.endInquiry()
-		return a.judgeCopies() == dropCopies
+		a.OthersLost(c.Losses.Report())
+		a.Inquiry.end(&a.out)
+		return a.Pause.judgeCopies(a.Inquiry.open) == dropCopies
 	},
 	"ignores-unheard-member": func(w *world, a *process) bool {
 		resumed := w.now + time.Minute
-		a.Stopped(1, w.now, resumed)
+		a.Paused(1, w.now, resumed)
 		a.Heard(resumed, FromOthers, Record{Speaks: codec.Protocol, ID: 'd', Name: "d", State: Active})
 		a.Refused(resumed, 'b') // b and d may have had the only copies of a write
-		a.endInquiry()
-		return a.judgeCopies() == holdCopies
+		a.Inquiry.end(&a.out)
+		return a.Pause.judgeCopies(a.Inquiry.open) == holdCopies
 	},
 	"leaver-may-have-served": func(w *world, a *process) bool {
 		resumed := w.now + time.Minute
@@ -52,11 +52,11 @@ var corners = map[string]func(w *world, a *process) bool{
 			w.nodes[i].Advance(Leaving)
 			w.tellState(i, 0)
 		}
-		a.Stopped(1, w.now, resumed)
+		a.Paused(1, w.now, resumed)
 		a.Refused(resumed, 'b') // the goodbyes are lost
 		a.Refused(resumed, 'c')
-		a.endInquiry()
-		return a.judgeCopies() == keepCopies
+		a.Inquiry.end(&a.out)
+		return a.Pause.judgeCopies(a.Inquiry.open) == keepCopies
 	},
 	"inquiry-never-ends": func(w *world, a *process) bool {
 		a.loseBothUnseen(w.now + time.Minute)
@@ -75,8 +75,8 @@ var corners = map[string]func(w *world, a *process) bool{
 		now, d := w.now+time.Minute, Record{Speaks: codec.Protocol, ID: 'd', Name: "d", State: Active}
 		a.loseBothUnseen(now)
 		a.Met(now, d, Terms{Served: true, Behind: true}, true, false)
-		a.Asked('d', a.inquiry.round, true)
-		a.LookedUp(a.inquiry.round, true)
+		a.Inquiry.Asked('d', a.Inquiry.round, true)
+		a.Inquiry.LookedUp(a.Inquiry.round, true)
 		waited := a.Effects(false).Table == nil
 		a.Met(now, d, Terms{Served: true}, true, false)
 		return waited && a.Effects(false).Table != nil
@@ -108,7 +108,7 @@ var corners = map[string]func(w *world, a *process) bool{
 	},
 	"wave-outlasts-pause": func(w *world, a *process) bool {
 		w.beginWave()
-		a.Stopped(1, w.now, w.now+time.Minute)
+		a.Paused(1, w.now, w.now+time.Minute)
 		return len(a.Effects(false).Meet) == 1
 	},
 	"serving-member-waits-for-wave": func(w *world, a *process) bool {
@@ -118,11 +118,11 @@ var corners = map[string]func(w *world, a *process) bool{
 		return table != nil && table.Anew
 	},
 	"ignores-earlier-awaited": func(w *world, a *process) bool {
-		a.Stopped(1, w.now, w.now+time.Minute)
+		a.Paused(1, w.now, w.now+time.Minute)
 		for _, i := range []int{3, 4} { // they were lost before the pause, and may have been back since
-			a.OthersLost([]Loss{{ID: idOf(i), At: w.now - beat, Patience: time.Second}})
+			a.OthersLost([]Loss{{ID: idOf(i), At: w.now - beat, WaitLeft: time.Second}})
 		}
-		return a.judgeCopies() == holdCopies
+		return a.Pause.judgeCopies(a.Inquiry.open) == holdCopies
 	},
 }
 

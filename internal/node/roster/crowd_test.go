@@ -38,7 +38,7 @@ func TestJoinerInACrowdDialsOnlyWhomItNeeds(t *testing.T) {
 func TestJoinerThatTurnsActiveIsNotSilent(t *testing.T) {
 	r := New(record("a", Joining), false)
 	r.Heard(0, FromGossip, record("b", Joining))
-	r.others['b'].silent = r.table.Times.Overdue
+	r.Members.others['b'].watch.silent = r.Members.table.Times.Overdue
 	r.Heard(0, FromItself, record("b", Active))
 	if silent := r.Silent(); len(silent) > 0 {
 		t.Errorf("%v is silent", silent)
@@ -53,7 +53,7 @@ func among(names string, state State) *Roster {
 		return r
 	}
 	r := New(rec("z", Joining), false)
-	r.SetPatience(timing.DefaultPatience)
+	r.Members.SetPatience(timing.DefaultPatience)
 	for _, name := range names {
 		r.Heard(0, FromGossip, rec(string(name), state))
 	}
@@ -82,7 +82,7 @@ func TestCrowdDialsASilentMemberOnlyBeforeItsDrop(t *testing.T) {
 
 func TestJoinerInACrowdLeavesOtherJoinersToTheMembers(t *testing.T) {
 	r := among("abcdefghij", Joining)
-	if dialed, dropped := silentUntilDropped(r, "b"); dialed != 0 || dropped != 0 || !r.DialsLater("b") {
+	if dialed, dropped := silentUntilDropped(r, "b"); dialed != 0 || dropped != 0 || !r.Members.DialsLater("b") {
 		t.Errorf("dialed after %v, and dropped after %v", dialed, dropped)
 	}
 }
@@ -99,7 +99,7 @@ func TestWhenACrowdIsStrained(t *testing.T) {
 	} {
 		r := among(c.members, Active)
 		r.Beat(0, 2*beat, c.onTime, func(id protocol.Member) bool { return !strings.ContainsRune(c.silent, rune(id)) })
-		if r.Strained() != c.want {
+		if r.Detector.Strained() != c.want {
 			t.Errorf("%+v is wrong", c)
 		}
 	}
@@ -108,7 +108,7 @@ func TestWhenACrowdIsStrained(t *testing.T) {
 // The member's own goodbye may never come then, because its connection is closed.
 func TestGoodbyeByGossipEndsLeases(t *testing.T) {
 	r := among("ab", Active)
-	goodbye := r.others['b'].Record
+	goodbye := r.Members.others['b'].Record
 	goodbye.State, goodbye.Raw = Left, "signed"
 	r.Heard(0, FromGossip, goodbye)
 	if ended := r.Effects(false).Table.Ended; len(ended) != 1 {

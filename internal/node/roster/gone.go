@@ -1,166 +1,79 @@
 package roster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// departed is a member that is gone.
-type departed struct {
-	Record
-	ended       bool // its process has ended for good
-	goodbye     bool // it said so itself, in Record.Raw
-	refused     bool // nothing listens at its address
-	gossiped    bool // gossip still lists it
-	replaced    bool // another process of its name runs at its address
-	tried       bool // the node tries it until it answers
-	released    bool // its leases have ended
-	unexplained bool // see Departure
-	at          time.Duration
-	drops
-}
-
-// hasEnded reports whether the member's process seems to be gone.
-func (g *departed) hasEnded() bool { return g.ended || g.refused || g.replaced }
-
-// hasHandedOver reports whether a member has said goodbye, and others had all its entries by then.
-func (r *Roster) hasHandedOver(id protocol.Member) bool {
-	g := r.gone[id]
-	return g != nil && g.goodbye && !g.GaveUp
-}
-
-// drops counts how often each of two members has taken the other out of its table
-// without its goodbye. A member that was taken out must take all its slots anew before it
-// comes back, once for each time. So each tells the other its count until the other has
-// acted upon it.
-type drops struct {
-	byUs   uint64 // this node took the other out
-	byThem uint64 // the other took this node out, as far as this node has acted upon it
-}
-
-// Departure says why a member left the table.
-type Departure struct {
-	Name, Peer  string
-	Left        bool   // in order, with a goodbye
-	Why         string // otherwise
-	Folder, Run uint64 // see Record
-	// Unexplained: the member may have left in order all the same. Effects.Explained names it again when that is known.
-	Unexplained bool
-}
-
-// Replaced is Departure.Why for a member whose process was started again.
-const Replaced = "another process runs at its address"
-
-// Silent is Departure.Why for a member that may still run.
-const Silent = "it does not answer"
-
-func (g *departed) departure() Departure {
-	d := Departure{Name: g.Name, Peer: g.Peer, Left: g.goodbye, Why: Silent, Unexplained: g.unexplained}
-	d.Folder, d.Run = g.Folder, g.Run
-	switch {
-	case g.ended:
-		d.Why = Replaced
-	case g.refused:
-		d.Why = "it refuses connections"
-	}
-	return d
-}
-
-// drop removes a member; g gives the reason.
-func (r *Roster) drop(now time.Duration, o *other, g departed) {
-	mayHaveServed := (r.isResuming() || r.inquiry.open) && o.InTable() && o.firsthand
-	wasMember := o.met || r.votes(o) || mayHaveServed
-	inquires := wasMember && r.isPatient() && !r.witnessed(now, o, g.goodbye)
-	g.Record, g.drops, g.replaced = o.Record, o.drops, r.runsAgain(&o.Record)
+// drop removes a member, and returns what is remembered of it. All ways out of the roster lead through here.
+func (r *Roster) drop(now time.Duration, o *other, how fate) *departed {
+	g := &departed{Record: o.Record, drops: drops{byUs: o.byUs, byThem: o.byThem}, fate: how, replaced: r.Members.runsAgain(&o.Record)}
+	mayHaveServed := (r.Pause.isResuming() || r.Inquiry.open) && o.InTable() && o.isFirsthand()
+	wasMember := o.isAdmitted() || r.Quorum.votes(o) || mayHaveServed
+	inquires := wasMember && r.Members.isPatient() && r.Inquiry.isNeeded(now, r.Detector.beatAt, o, g.hasLeft())
 	if inquires {
-		r.inquire(o.answeredAt, g.goodbye)
+		r.Inquiry.begin(o.lease.answeredAt, g.hasLeft())
 	}
-	if wasMember && !g.goodbye || inquires {
-		r.noteLoss(Loss{ID: o.ID, At: now, Patience: r.Patience() - o.waited, closed: inquires && g.hasEnded(), unheard: !o.watched})
+	if wasMember && !g.hasLeft() || inquires {
+		waitLeft := r.Members.Patience() - o.watch.waited
+		r.Losses.note(Loss{ID: o.ID, At: now, WaitLeft: waitLeft, inquired: inquires && g.seemsEnded(), unheard: !o.watch.begun})
 	}
-	delete(r.others, o.ID)
+	delete(r.Members.others, o.ID)
 	if o.InTable() {
-		if !g.ended {
-			g.byUs++
+		g.byUs++
+		if !g.hasLeft() {
+			r.Quorum.noteLoss(now, o)
+			g.unexplained = inquires && g.seemsEnded()
 		}
-		if !g.goodbye {
-			r.lostAt = now
-			r.barred = max(r.barred, o.upheldUntil)
-		}
-		g.unexplained = inquires && g.hasEnded() && !g.goodbye
 		r.out.Departed = append(r.out.Departed, g.departure())
 	}
 	// Also with its goodbye: the members that have its last versions may be away.
-	r.out.Raise = max(r.out.Raise, o.confirmedVersion)
-	r.keep(now, &g)
-	r.setKeepDeletions(now)
+	r.out.Raise = max(r.out.Raise, o.lease.confirmedVersion)
+	r.Members.keep(now, g)
+	r.Missing.update(now)
 	r.changed()
+	return g
 }
 
-// keep remembers that a member is gone. If there are too many, it forgets the oldest, preferring
-// members whose process has ended.
-func (r *Roster) keep(now time.Duration, g *departed) {
-	if len(r.gone) >= maxGone {
-		var oldest *departed
-		for _, x := range r.gone {
-			if oldest == nil || x.ended && !oldest.ended || x.ended == oldest.ended && x.at < oldest.at {
-				oldest = x
-			}
-		}
-		delete(r.gone, oldest.ID)
-	}
-	g.at = now
-	r.gone[g.ID] = g
-}
-
-// Ended drops a member whose process has ended for good. If the member has said so itself,
-// goodbye is its last record as it was signed. That is the only proof that the fence accepts:
-// without it the leases run out.
-func (r *Roster) Ended(now time.Duration, id protocol.Member, goodbye string) {
-	g := r.gone[id]
-	known := r.others[id] != nil || g != nil && !g.released
-	r.end(now, id, goodbye)
-	if known && (goodbye != "" || r.self.Fence == 0) { // once: each time costs a table
-		r.gone[id].released = true
-		r.ended, r.nextTable.wanted = append(r.ended, id), true
+// dropSilent drops a member. Gossip may never notice that it was silent, and so may never report it back. So the node redials it.
+func (r *Roster) dropSilent(now time.Duration, o *other) {
+	g := r.drop(now, o, fellSilent)
+	g.gossiped = o.listing == gossiped
+	r.out.Observe = max(r.out.Observe, o.lease.expectedVersion)
+	if g.gossiped || r.Losses.IsAwaited(o.ID) {
+		g.redial(&o.Record, &r.out)
 	}
 }
 
-// SaidGoodbye is Ended for a member's last record.
-func (r *Roster) SaidGoodbye(now time.Duration, rec *Record) {
-	r.Ended(now, rec.ID, rec.Raw)
-	r.noteGoodbye(rec)
+// Verified takes the result of the dial after Detector.Suspected. It drops the member, unless that answers, gossip has
+// heard of it since, or this node watches it.
+func (r *Roster) Verified(now time.Duration, id protocol.Member, answers bool) {
+	if !r.Detector.Suspects(id) {
+		return
+	}
+	o := r.Members.others[id]
+	if !answers && !r.Detector.watches(o) {
+		r.drop(now, o, fellSilent)
+		return
+	}
+	r.Detector.endSuspicion(o)
+	o.on(gossipErred)
+	o.verifyAt = now + hearsayFor
 }
 
-func (r *Roster) noteGoodbye(rec *Record) {
-	g := r.gone[rec.ID]
-	g.Speaks, g.GaveUp = rec.Speaks, rec.GaveUp
-}
-
-// GiveUp notes that this node leaves with entries that no member has taken. Call it before the node turns Left.
-func (r *Roster) GiveUp() { r.self.GaveUp = true }
-
-// end drops a member as Ended does, but lets its leases expire. Other members may report many
-// old goodbyes, and canceling leases costs a new table each time.
-func (r *Roster) end(now time.Duration, id protocol.Member, goodbye string) {
-	how := departed{ended: true, goodbye: goodbye != ""}
-	o, g := r.others[id], r.gone[id]
-	switch {
-	case o != nil:
-		if how.goodbye {
-			o.Raw = goodbye
+// Disowned drops the members that this node has never heard, if another member misses them and no longer lists them. A node
+// that joins while a member hangs would otherwise keep that one in its table long after the others have dropped it.
+func (r *Roster) Disowned(now time.Duration, missing []Absence, listed []Record) {
+	for _, a := range missing {
+		o := r.Members.others[a.ID]
+		if o == nil || slices.ContainsFunc(listed, func(rec Record) bool { return rec.ID == a.ID }) {
+			continue
 		}
-		r.drop(now, o, how)
-	case g == nil:
-		how.Record = Record{ID: id, State: Left, Raw: goodbye}
-		r.keep(now, &how)
-	default:
-		r.StopAwaiting(id)
-		if how.goodbye && !g.goodbye {
-			g.goodbye, g.Raw = true, goodbye
+		if !o.isFirsthand() || o.known && !o.watch.begun {
+			r.dropSilent(now, o)
 		}
-		g.ended, g.gossiped = true, false
 	}
 }
 
@@ -168,52 +81,100 @@ func (r *Roster) end(now time.Duration, id protocol.Member, goodbye string) {
 // out some seconds later. So as long as gossip lists the member, neither gossip nor a late
 // message of the member's own brings it back. It is back when it answers at its address.
 func (r *Roster) Refused(now time.Duration, id protocol.Member) {
-	o := r.others[id]
+	o := r.Members.others[id]
 	if o == nil {
 		return
 	}
-	r.drop(now, o, departed{refused: true, gossiped: o.gossiped})
-	if r.self.Fence == 0 {
-		r.ended = append(r.ended, id)
+	g := r.drop(now, o, portClosed)
+	if r.Members.self.Fence == 0 {
+		r.next.ended = append(r.next.ended, id)
 	}
-	if g := r.gone[id]; g.gossiped {
-		r.tryToReturn(g, &o.Record, true)
-	}
-}
-
-// tryToReturn asks the node to redial a member that was dropped but is still reported alive.
-func (r *Roster) tryToReturn(g *departed, rec *Record, gossiped bool) {
-	g.gossiped = g.gossiped || gossiped
-	if !g.tried {
-		g.tried = true
-		r.out.Return = append(r.out.Return, *rec)
+	if o.listing == gossiped {
+		g.gossiped = true
+		g.redial(&o.Record, &r.out)
 	}
 }
 
-// MayReturn reports whether the node has to go on trying a member that it has
-// dropped. It stops when the member is neither awaited nor listed by gossip.
+// Ended drops a member whose process has ended for good. If the member has said so itself,
+// goodbye is its last record as it was signed. That is the only proof that the fence accepts:
+// without it the leases run out.
+func (r *Roster) Ended(now time.Duration, id protocol.Member, goodbye string) {
+	g := r.Members.gone[id]
+	known := r.Members.others[id] != nil || g != nil && !g.released
+	r.end(now, id, goodbye)
+	if known && (goodbye != "" || r.Members.self.Fence == 0) { // once: each time costs a table
+		r.Members.gone[id].released = true
+		r.next.ended, r.next.wanted = append(r.next.ended, id), true
+	}
+}
+
+// SaidGoodbye is Ended for a member's last record.
+func (r *Roster) SaidGoodbye(now time.Duration, rec *Record) {
+	r.Ended(now, rec.ID, rec.Raw)
+	r.Members.gone[rec.ID].noteGoodbye(rec)
+}
+
+func (g *departed) noteGoodbye(rec *Record) { g.Speaks, g.GaveUp = rec.Speaks, rec.GaveUp }
+
+// GiveUp notes that this node leaves with entries that no member has taken. Call it before the node turns Left.
+func (r *Roster) GiveUp() { r.Members.self.GaveUp = true }
+
+// end drops a member as Ended does, but lets its leases expire. Other members may report many
+// old goodbyes, and canceling leases costs a new table each time.
+func (r *Roster) end(now time.Duration, id protocol.Member, goodbye string) *departed {
+	how := processEnded
+	if goodbye != "" {
+		how = saidGoodbye
+	}
+	o, g := r.Members.others[id], r.Members.gone[id]
+	hadLeft := g.hasLeft()
+	switch {
+	case o != nil:
+		g = r.drop(now, o, how)
+	case g == nil:
+		g = &departed{Record: Record{ID: id, State: Left}, fate: how}
+		r.Members.keep(now, g)
+	default:
+		r.Inquiry.FoundEnded(id)
+		g.fate, g.gossiped = max(g.fate, how), false
+	}
+	if g.hasLeft() && !hadLeft {
+		g.Raw = goodbye
+	}
+	return g
+}
+
+// OthersLost takes in the Losses.Report of another member.
+func (r *Roster) OthersLost(list []Loss) {
+	for _, loss := range list {
+		isNew := r.Losses.adopt(loss)
+		if isNew && r.Members.isPatient() && r.Pause.isResuming() && loss.At >= r.Pause.since { // another member may have its goodbye
+			r.Inquiry.begin(loss.At, false)
+		}
+	}
+}
+
+// redial asks the node to dial a dropped member at the address in rec, unless it does so already.
+func (g *departed) redial(rec *Record, out *Effects) {
+	if !g.redialing {
+		g.redialing = true
+		out.Redial = append(out.Redial, *rec)
+	}
+}
+
+// MayReturn reports whether the node has to go on redialing a member. It stops when that is neither awaited nor listed by gossip.
 func (r *Roster) MayReturn(id protocol.Member) bool {
-	g := r.gone[id]
-	if g == nil || g.ended {
+	g := r.Members.gone[id]
+	if g == nil || g.neverReturns() {
 		return false
 	}
-	g.tried = g.gossiped || r.IsAwaited(id)
-	return g.tried
+	g.redialing = g.gossiped || r.Losses.IsAwaited(id)
+	return g.redialing
 }
 
 // StillRuns notes that a member that was dropped has sent a ping. So it does not know of that yet.
 func (r *Roster) StillRuns(id protocol.Member) {
-	if g := r.gone[id]; g != nil && !g.ended {
-		r.tryToReturn(g, &g.Record, false)
+	if g := r.Members.gone[id]; g != nil && !g.neverReturns() {
+		g.redial(&g.Record, &r.out)
 	}
 }
-
-// AnswersNoMore reports whether a member that is gone can answer no more reads. The fence accepts only its
-// goodbye as a proof.
-func (r *Roster) AnswersNoMore(id protocol.Member) bool {
-	g := r.gone[id]
-	return g != nil && (g.goodbye || r.self.Fence == 0 && (g.ended || g.refused))
-}
-
-// Gone reports whether a member is known to be gone.
-func (r *Roster) Gone(id protocol.Member) bool { return r.gone[id] != nil }

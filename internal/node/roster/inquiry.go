@@ -6,20 +6,24 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A closed port says that a process is gone, but not how it went. A node that was paused or cut off does not know whether
-// that member has crashed, or has served without it and handed its entries over. And a joiner that loses a member
-// does not know since when the others await it.
+// Inquiry finds out how a member has gone, if this node has not seen that. A closed port says only that the process is gone.
+// A node that was paused or cut off does not know whether it has crashed, or has served without this node and handed its
+// entries over. And a joiner that loses a member does not know since when the others await it.
 //
-// So a node that has not witnessed a member's departure holds an inquiry: it asks each member that has stayed for its
-// members, its goodbyes, its losses and its terms. If too few have stayed, all others may have been replaced, so it also
-// looks Join up. Meanwhile the slots get no new table, and a member whose process is gone is still awaited: it counts
-// towards the quorum, and nobody is told of a crash. An inquiry lasts for the patience at most.
+// So the node asks each member that has stayed for its members, its goodbyes, its losses and its terms. If too few have
+// stayed, all others may have been replaced, so it also looks Join up. Meanwhile the member is still awaited, and nobody is
+// told of a crash. An inquiry lasts for the patience at most.
+//
+// Invariants: the slots get no table while it is open. No loss or departure waits for one that is closed.
+type Inquiry struct {
+	members *Directory
+	losses  *Losses
+	quorum  *Quorum
+	pause   *Pause
 
-// inquiry is the state of that. Each departure that needs an explanation begins another round of questions.
-type inquiry struct {
 	open     bool
-	round    uint64
-	patience time.Duration // what is left of it
+	round    uint64 // each departure that needs an explanation begins another round of questions
+	timeLeft time.Duration
 	awayFrom time.Duration // this node may have missed all that has happened since then
 	join     question      // the lookup
 }
@@ -39,61 +43,6 @@ func (q *question) pose(round uint64) bool {
 	return true
 }
 
-// witnessed reports whether this node knows as much about a member's departure as the others do.
-func (r *Roster) witnessed(now time.Duration, o *other, goodbye bool) bool {
-	if r.isResuming() || r.self.InTable() && !r.wasInTouch(now, o) {
-		return false
-	}
-	return goodbye || o.answeredAt > 0
-}
-
-// wasInTouch reports whether a member or a quorum has answered so lately that the member cannot have gone on without this node.
-func (r *Roster) wasInTouch(now time.Duration, member *other) bool {
-	lease := r.table.Times.Unfenced
-	if r.self.Fence > 0 {
-		lease = r.table.Times.Quorum
-	}
-	if member.answeredAt > 0 && now < member.answeredAt+lease {
-		return true
-	}
-	count := 1 + r.countOthers(func(o *other) bool { return r.votes(o) && now < o.answeredAt+lease })
-	wasPaused := now >= r.beatAt+lease // the watchdog may not have said so yet
-	return count >= r.quorum() && !wasPaused
-}
-
-// inquire opens an inquiry into a departure, or widens the one that is open. A goodbye needs no explanation, so it begins no further round.
-func (r *Roster) inquire(lastKnown time.Duration, goodbye bool) {
-	q := &r.inquiry
-	if !q.open || !goodbye {
-		q.round++
-	}
-	if !q.open {
-		q.open, q.patience, q.awayFrom = true, r.Patience(), lastKnown
-	}
-	q.awayFrom = min(q.awayFrom, lastKnown)
-	if r.isResuming() {
-		q.awayFrom = min(q.awayFrom, r.stop.since)
-	}
-}
-
-// StopAwaiting notes that the process of a lost member has ended. This node has not seen how.
-func (r *Roster) StopAwaiting(id protocol.Member) {
-	if loss := r.absent[id]; r.IsAwaited(id) && !loss.closed && r.others[id] == nil {
-		loss.closed = true
-		r.inquire(loss.At, false)
-	}
-}
-
-// Asked ends a question of Effects.Ask. If the member has answered, the roster must have been told all that it said.
-func (r *Roster) Asked(id protocol.Member, round uint64, answered bool) {
-	if o := r.others[id]; o != nil {
-		o.question.end(round, answered)
-	}
-}
-
-// LookedUp ends a lookup of Effects.LookUp. It is complete unless a node may run that has not answered.
-func (r *Roster) LookedUp(round uint64, complete bool) { r.inquiry.join.end(round, complete) }
-
 func (q *question) end(round uint64, answered bool) {
 	q.underWay = false
 	if answered {
@@ -101,88 +50,121 @@ func (q *question) end(round uint64, answered bool) {
 	}
 }
 
-// pursueInquiry poses the questions that are due, and ends the inquiry when all are answered.
-func (r *Roster) pursueInquiry() {
-	q := &r.inquiry
+// isNeeded reports whether others may know more about a member's departure than this node does.
+func (q *Inquiry) isNeeded(now, lastBeat time.Duration, o *other, goodbye bool) bool {
+	wasAway := q.pause.isResuming() || q.members.self.InTable() && !q.quorum.wasInTouch(now, lastBeat, o)
+	return wasAway || !goodbye && o.lease.answeredAt == 0
+}
+
+// begin opens an inquiry, or widens the one that is open. A goodbye needs no explanation, so it begins no further round.
+func (q *Inquiry) begin(lastKnown time.Duration, goodbye bool) {
+	if !q.open || !goodbye {
+		q.round++
+	}
+	if !q.open {
+		q.open, q.timeLeft, q.awayFrom = true, q.members.Patience(), lastKnown
+	}
+	q.awayFrom = min(q.awayFrom, lastKnown)
+	if q.pause.isResuming() {
+		q.awayFrom = min(q.awayFrom, q.pause.since)
+	}
+}
+
+// FoundEnded notes that the process of a lost member has ended. This node has not seen how.
+func (q *Inquiry) FoundEnded(id protocol.Member) {
+	if loss := q.losses.awaitInquiry(id); loss != nil {
+		q.begin(loss.At, false)
+	}
+}
+
+// Asked ends a question of Effects.Ask. If the member has answered, the roster must have been told all that it said.
+func (q *Inquiry) Asked(id protocol.Member, round uint64, answered bool) {
+	if o := q.members.others[id]; o != nil {
+		o.question.end(round, answered)
+	}
+}
+
+// LookedUp ends a lookup of Effects.LookUp. It is complete unless a node may run that has not answered.
+func (q *Inquiry) LookedUp(round uint64, complete bool) { q.join.end(round, complete) }
+
+func (q *Inquiry) spend(ran time.Duration) { q.timeLeft = max(q.timeLeft-ran, 0) }
+
+// pursue poses the questions that are due, and ends the inquiry when all are answered.
+func (q *Inquiry) pursue(out *Effects) {
 	if !q.open {
 		return
 	}
-	if q.patience <= 0 || r.self.State == Left {
-		r.endInquiry()
+	if q.timeLeft <= 0 || q.members.self.State == Left {
+		q.end(out)
 		return
 	}
-	r.out.Round = q.round
-	if !r.askAll((*other).InTable) {
+	out.Round = q.round
+	if !q.askAll((*other).InTable, out) {
 		return
 	}
-	if r.mayBeReplaced() {
-		r.out.LookUp = q.join.pose(q.round)
-		mayHaveJoined := func(o *other) bool { return !r.leavesToMembers(o) }
-		if !r.askAll(mayHaveJoined) || q.join.answered < q.round {
+	if q.mayBeReplaced() {
+		out.LookUp = q.join.pose(q.round)
+		mayHaveJoined := func(o *other) bool { return !q.members.leavesToMembers(o) }
+		if !q.askAll(mayHaveJoined, out) || q.join.answered < q.round {
 			return
 		}
 	}
-	r.endInquiry()
+	q.end(out)
 }
 
 // askAll asks the chosen nodes, and reports whether all have answered in this round.
-func (r *Roster) askAll(chosen func(*other) bool) (answered bool) {
+func (q *Inquiry) askAll(chosen func(*other) bool, out *Effects) (answered bool) {
 	answered = true
-	for id, o := range r.others {
-		if !o.firsthand || !chosen(o) {
+	for id, o := range q.members.others {
+		if !o.isFirsthand() || !chosen(o) {
 			continue
 		}
-		if o.question.pose(r.inquiry.round) {
-			r.out.Ask = append(r.out.Ask, id)
+		if o.question.pose(q.round) {
+			out.Ask = append(out.Ask, id)
 		}
-		answered = answered && o.question.answered >= r.inquiry.round && !r.awaitsSeat(o)
+		answered = answered && o.question.answered >= q.round && !q.awaitsAdmission(o)
 	}
 	return answered
 }
 
-// awaitsSeat reports whether a member has answered, but comes into the table only when it has caught up after a pause.
+// awaitsAdmission reports whether a member has answered, but comes into the table only when it has caught up after a pause.
 // A node that resumes waits for such a member in judgeCopies, and must not wait here, or both would.
-func (r *Roster) awaitsSeat(o *other) bool {
-	return o.InTable() && !o.met && !o.waitsForWave && r.self.InTable() && !r.isResuming()
+func (q *Inquiry) awaitsAdmission(o *other) bool {
+	return o.InTable() && o.standing < deferred && q.members.self.InTable() && !q.pause.isResuming()
 }
 
 // mayBeReplaced reports whether the members that have ended may have left their entries to nodes that nobody here knows.
 // They cannot have served without a majority, and a member that has kept up knows those that have joined.
-func (r *Roster) mayBeReplaced() bool {
+func (q *Inquiry) mayBeReplaced() bool {
 	stayed := 1
-	for _, o := range r.others {
-		if o.InTable() && o.firsthand && o.absentAt <= r.inquiry.awayFrom {
+	for _, o := range q.members.others {
+		if o.InTable() && o.isFirsthand() && o.absentAt <= q.awayFrom {
 			return false
 		}
-		if r.votes(o) {
+		if q.quorum.votes(o) {
 			stayed++
 		}
 	}
-	for _, loss := range r.absent {
-		if loss.closed {
-			return 2*stayed <= r.voters()
+	for _, loss := range q.losses.lost {
+		if loss.inquired {
+			return 2*stayed <= q.quorum.voters()
 		}
 	}
 	return false
 }
 
-func (r *Roster) endInquiry() {
-	r.inquiry.open = false
-	for _, loss := range r.absent {
-		if loss.closed {
-			loss.closed = false
-			loss.Patience = 0
-		}
-	}
-	for _, g := range r.gone {
-		r.explain(g)
+func (q *Inquiry) end(out *Effects) {
+	q.open = false
+	q.losses.endInquiry()
+	for _, g := range q.members.gone {
+		g.explain(out)
 	}
 }
 
 // explain tells the node how a member has gone, if that was in doubt.
-func (r *Roster) explain(g *departed) {
+func (g *departed) explain(out *Effects) {
 	if g.unexplained {
 		g.unexplained = false
-		r.out.Explained = append(r.out.Explained, g.departure())
+		out.Explained = append(out.Explained, g.departure())
 	}
 }

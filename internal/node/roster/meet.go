@@ -24,16 +24,16 @@ type Terms struct {
 	Known  bool   // the other was in my table when I became active
 	Served bool   // I have served a slot
 	Drops  uint64 // how often I have taken the other out of my table
-	Behind bool   // my process was stopped, and I do not know yet what I missed
+	Behind bool   // my process was paused, and I do not know yet what I missed
 }
 
 // servedApart reports whether two members have served slots without each other's grants.
 func servedApart(a, b Terms) bool { return !a.Known && !b.Known && a.Served && b.Served }
 
 // Terms returns what this node tells a member. served and behind are for the fields of those names.
-func (r *Roster) Terms(id protocol.Member, served, behind bool) Terms {
+func (d *Directory) Terms(id protocol.Member, served, behind bool) Terms {
 	t := Terms{Served: served, Behind: behind}
-	if o := r.others[id]; o != nil {
+	if o := d.others[id]; o != nil {
 		t.Known, t.Drops = o.known, o.byUs
 	}
 	return t
@@ -43,89 +43,66 @@ func (r *Roster) Terms(id protocol.Member, served, behind bool) Terms {
 // terms, as they were at that moment.
 func (r *Roster) Met(now time.Duration, rec Record, theirs Terms, served, behind bool) Terms {
 	r.heard(now, FromItself, &rec)
-	mine := r.Terms(rec.ID, served, behind)
-	o := r.others[rec.ID]
-	if o == nil || !o.InTable() || !r.self.InTable() || !r.self.fencedLike(&o.Settings) {
+	mine := r.Members.Terms(rec.ID, served, behind)
+	self, o := &r.Members.self, r.Members.others[rec.ID]
+	if o == nil || !o.InTable() || !self.InTable() || !self.fencedLike(&o.Settings) {
 		return mine
 	}
-	o.watched = true
+	r.Detector.beginWatch(o)
 	if theirs.Behind {
-		o.absentAt = now
-	}
-	if r.stop.number != 0 && !theirs.Behind {
-		r.stop.witnessed = true
+		r.Losses.noteAbsence(o, now)
 	}
 	if theirs.Drops < o.byThem { // These terms may be old: newer ones may have come before them.
 		r.out.Meet = append(r.out.Meet, o.Record)
 	}
-	byThem := theirs.Drops != o.byThem
-	apart := servedApart(mine, theirs) && !o.takenAnew
+	droppedUs := theirs.Drops != o.byThem
+	apart := servedApart(mine, theirs) && o.merge != mergeDone
 	// A member that is back and has not dropped this node has served nothing in its place.
-	stranger := apart && !o.met && !o.returned
-	r.nextTable.replaced = r.nextTable.replaced || byThem || stranger
-	if byThem || stranger { // it knows who has left meanwhile, and the addresses of those may be silent
+	stranger := apart && !o.isAdmitted() && o.merge != mergeDue
+	r.Pause.noteTerms(theirs, droppedUs || stranger)
+	if droppedUs || stranger { // it knows who has left meanwhile, and the addresses of those may be silent
 		r.out.Exchange = append(r.out.Exchange, o.ID)
 	}
-	if byThem && o.met {
-		r.bypassed(now)
+	if droppedUs && o.isAdmitted() {
+		r.Pause.noteBypass(now)
 	}
-	if !o.met {
+	if !o.isAdmitted() {
 		// If both are catching up and each has dropped the other, neither may go on without the other's writes.
 		// The same goes for strangers that have heard of each other's loss.
-		mutual := behind && (byThem || stranger && r.IsAwaited(o.ID)) && !r.knowsOlder()
+		mutual := behind && (droppedUs || stranger && r.Losses.IsAwaited(o.ID)) && !r.Members.knowsOlder()
 		if theirs.Behind && !mutual {
 			return mine // its copies may be old: it comes into the table when it knows what it missed
 		}
-		o.seatedAt = now
-		if r.seatsWithWave(o, mine, theirs) {
-			o.waitsForWave = true
+		r.Quorum.noteAdmission(o, now)
+		if !r.Pause.isResuming() && r.wave.defers(o, mine, theirs) {
+			o.on(termsDeferred)
 			return mine
 		}
-		r.GiveUpWave()
-		r.seat(o)
+		r.wave.giveUp()
+		r.admit(o)
 		r.changed()
 	}
-	if o.returned || byThem || apart {
-		o.returned, o.byThem, o.takenAnew = false, theirs.Drops, true
-		r.nextTable.wanted, r.nextTable.anew = true, true
+	if o.merge == mergeDue || droppedUs || apart {
+		o.on(retook)
+		o.byThem = theirs.Drops
+		r.next.wanted, r.next.anew = true, true
 	}
 	return mine
 }
 
-// ConfirmVersion promises to advance this node's clock past a version before others take over the
-// member's slots. The member must be in the table. It must also have retaken its slots after each
-// removal: drops is the number of removals that it has handled. A leaving node confirms no higher
-// versions than before. ConfirmVersion returns the version that the member may use. Nobody else serves
-// the member's slots before the time until.
-//
-// The roster's order makes it safe: a table without the member comes later, and Effects
-// says then which version the clock must pass.
-func (r *Roster) ConfirmVersion(id protocol.Member, drops, upTo uint64, until time.Duration) (version uint64, ok bool) {
-	o := r.others[id]
-	if o == nil || !o.met || !r.self.InTable() || o.byUs != drops {
-		return 0, false
+// admit lets a member into the next table.
+func (r *Roster) admit(o *other) {
+	o.on(admitted)
+	if r.Losses.IsAwaited(o.ID) { // it has counted all the while
+		o.on(promoted)
 	}
-	o.upheldUntil = max(o.upheldUntil, until)
-	if r.self.State < Leaving {
-		o.confirmedVersion = max(o.confirmedVersion, upTo)
-	}
-	return min(upTo, o.confirmedVersion), true
-}
-
-// Seated reports whether a member is in this node's table, and how often it has dropped
-// this node, as far as this node has acted upon it.
-func (r *Roster) Seated(id protocol.Member) (drops uint64, ok bool) {
-	o := r.others[id]
-	if o == nil || !o.met {
-		return 0, false
-	}
-	return o.retaken, true
-}
-
-// seat lets a member into the table.
-func (r *Roster) seat(o *other) {
-	o.met = true
-	o.waitsForWave = false
-	o.voter = r.IsAwaited(o.ID)
 	r.out.Joined = append(r.out.Joined, o.Record)
+}
+
+// Admitted reports whether a member is in this node's next table. drops is for the pings to it, see codec.Ping.
+func (d *Directory) Admitted(id protocol.Member) (drops uint64, ok bool) {
+	if o := d.others[id]; o.isAdmitted() {
+		return o.handled, true
+	}
+	return 0, false
 }

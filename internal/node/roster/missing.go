@@ -8,13 +8,21 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
-// A member that was lost may be alive, and come back without having heard what was
-// deleted and cleared since. While such a member is missing, the store keeps more of
-// its deletions (cache.Store.KeepDeletions). A node that joins later does not know the missing
-// member. So members tell each other which ones they miss.
+// Missing has the members that may come back without having heard what was deleted and cleared. Meanwhile the store keeps more
+// of its deletions (cache.Store.KeepDeletions). Members tell each other whom they miss, for the nodes that join later.
 //
 // A member that some Config.Join names, and that was never found, is missing too: others
 // may have started without it. The record of the node with that Join says so.
+//
+// Invariant: deletions are kept while List has a member.
+type Missing struct {
+	members *Directory
+
+	seeks          bool                        // this node's Join names a member that was never found
+	reported       map[protocol.Member]Absence // those that others miss
+	forgetAt       time.Duration               // when deletions need not be kept any more
+	keepsDeletions bool
+}
 
 const (
 	// MissingFor is how long a lost member may be away and still find all deletions known
@@ -38,72 +46,58 @@ type Absence struct {
 
 // missingUntil is when a member stops being missing; 0: it is not.
 func (g *departed) missingUntil() time.Duration {
-	if g.ended || g.replaced || g.State < Active {
+	if g.neverReturns() || g.replaced || g.State < Active {
 		return 0
 	}
 	return g.at + MissingFor
 }
 
-// Missing lists the members that this node or others miss.
-func (r *Roster) Missing(now time.Duration) []Absence {
-	list := slices.Collect(maps.Values(r.missing))
-	for _, g := range r.gone {
+// List returns the members that this node or others miss.
+func (m *Missing) List(now time.Duration) []Absence {
+	list := slices.Collect(maps.Values(m.reported))
+	for _, g := range m.members.gone {
 		list = append(list, Absence{g.Record, g.missingUntil()})
 	}
 	list = slices.DeleteFunc(list, func(a Absence) bool { return now >= a.Until })
 	return list[:min(len(list), MaxMissing)]
 }
 
-// Misses reports whether a member may come back that has not heard of all deletions.
-func (r *Roster) Misses(now time.Duration) bool {
-	mayLack := func(o *other) bool { return o.returned && !o.met || o.Seeks }
-	return r.anyOther(mayLack) || r.seeks || len(r.Missing(now)) > 0
+// Any reports whether a member may come back that has not heard of all deletions.
+func (m *Missing) Any(now time.Duration) bool {
+	mayLack := func(o *other) bool { return o.merge == mergeDue && !o.isAdmitted() || o.Seeks }
+	return m.members.anyOther(mayLack) || m.seeks || len(m.List(now)) > 0
 }
 
-func (r *Roster) setKeepDeletions(now time.Duration) {
-	if r.Misses(now) {
-		r.forgetAt = now + RememberAfter
+func (m *Missing) update(now time.Duration) {
+	if m.Any(now) {
+		m.forgetAt = now + RememberAfter
 	}
-	r.out.KeepDeletions = now < r.forgetAt
+	m.keepsDeletions = now < m.forgetAt
 }
 
-// OthersMiss takes in the members that another node misses, except those that this node
+// Adopt takes in the members that another node misses, except those that this node
 // knows more about.
-func (r *Roster) OthersMiss(now time.Duration, list []Absence) {
-	maps.DeleteFunc(r.missing, func(_ protocol.Member, a Absence) bool { return now >= a.Until })
+func (m *Missing) Adopt(now time.Duration, list []Absence) {
+	maps.DeleteFunc(m.reported, func(_ protocol.Member, a Absence) bool { return now >= a.Until })
 	for _, a := range list {
-		known := a.ID == r.self.ID || r.others[a.ID] != nil || r.gone[a.ID] != nil || r.runsAgain(&a.Record)
-		if known || len(r.missing) >= MaxMissing {
+		known := a.ID == m.members.self.ID || m.members.others[a.ID] != nil || m.members.gone[a.ID] != nil || m.members.runsAgain(&a.Record)
+		if known || len(m.reported) >= MaxMissing {
 			continue
 		}
-		a.Until = max(min(a.Until, now+MissingFor), r.missing[a.ID].Until)
-		r.missing[a.ID] = a
+		a.Until = max(min(a.Until, now+MissingFor), m.reported[a.ID].Until)
+		m.reported[a.ID] = a
 	}
-	r.setKeepDeletions(now)
+	m.update(now)
 }
 
-// found notes that a member is here. An earlier process of its name at its address is
-// gone for good.
-func (r *Roster) found(rec *Record) {
-	for _, g := range r.gone {
-		if rec.replaces(&g.Record) {
-			r.StopAwaiting(g.ID)
-			g.replaced = true
-		}
-	}
-	maps.DeleteFunc(r.missing, func(id protocol.Member, a Absence) bool { return id == rec.ID || rec.replaces(&a.Record) })
+// found notes that a member is here. An earlier process of its name at its address is gone for good.
+func (m *Missing) found(rec *Record) {
+	maps.DeleteFunc(m.reported, func(id protocol.Member, a Absence) bool { return id == rec.ID || rec.replaces(&a.Record) })
 }
 
-// runsAgain reports whether another process of a member's name runs at its address.
-func (r *Roster) runsAgain(rec *Record) bool {
-	return r.anyOther(func(o *other) bool { return o.replaces(rec) }) || r.self.replaces(rec)
-}
-
-// seekOn notes whether an entry of Join still leads to no member.
-func (r *Roster) seekOn(now time.Duration, seeks bool) {
-	r.seeks = r.seeks && seeks && now < MissingFor
-	tell := r.seeks && now >= seekFor && r.self.InTable()
-	if tell != r.self.Seeks {
-		r.self.Seeks, r.out.Spread = tell, true
-	}
+// tick notes whether an entry of Join still leads to no member, and returns Record.Seeks.
+func (m *Missing) tick(now time.Duration, seeks bool) bool {
+	m.seeks = m.seeks && seeks && now < MissingFor
+	m.update(now)
+	return m.seeks && now >= seekFor && m.members.self.InTable()
 }

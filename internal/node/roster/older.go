@@ -40,29 +40,29 @@ func BackupLimit(members []Record) int {
 // follows the same rules, so that both make the same tables at the same time.
 
 // knowsOlder reports whether a member is older than protocol 5.5.
-func (r *Roster) knowsOlder() bool { return r.anyOther((*other).isOlder) || r.self.isOlder() }
+func (d *Directory) knowsOlder() bool { return d.anyOther((*other).isOlder) || d.self.isOlder() }
 
 func (r *Record) isOlder() bool { return !compat.ForPeer(r.Speaks).HasPatience() }
 
 // impatientLimit returns the silence after which a node without patience drops a member.
-func (r *Roster) impatientLimit(times *timing.Cluster, silentMembers int) time.Duration {
+func (d *Detector) impatientLimit(silentMembers int) time.Duration {
 	switch {
-	case r.stop.number != 0 && r.stoppedLong() && !r.stop.witnessed:
-		return max(times.Failover, timing.Default) + timing.Default
-	case r.stop.number != 0 || silentMembers > 1:
-		return times.Lease
+	case d.pause.Behind() && d.pause.wasLong() && !d.pause.informed:
+		return max(d.times.Failover, timing.Default) + timing.Default
+	case d.pause.Behind() || silentMembers > 1:
+		return d.times.Lease
 	}
-	return times.Silence
+	return d.times.Silence
 }
 
-// pausedBesideOlder reports whether an older member may have served during this node's pause.
-func (r *Roster) pausedBesideOlder() bool {
-	return r.knowsOlder() || slices.ContainsFunc(r.stop.members, (*other).isOlder)
+// besideOlder reports whether an older member may have served during this node's pause.
+func (p *Pause) besideOlder() bool {
+	return p.members.knowsOlder() || slices.ContainsFunc(p.before, (*other).isOlder)
 }
 
 // outdatedBesideOlder reports whether members may have served slots without this node. An older one does not keep
 // all that a merge needs, so this node drops its copies then.
-func (r *Roster) outdatedBesideOlder() bool {
-	gone := func(m protocol.Member) bool { return m != r.self.ID && r.others[m] == nil }
-	return r.nextTable.replaced || slices.ContainsFunc(r.table.Active, gone)
+func (p *Pause) outdatedBesideOlder() bool {
+	gone := func(m protocol.Member) bool { return m != p.members.self.ID && p.members.others[m] == nil }
+	return p.replaced || slices.ContainsFunc(p.members.table.Active, gone)
 }

@@ -52,7 +52,7 @@ func checkDecisions(t *testing.T, records ...Record) {
 		}
 		r := New(records[0], false)
 		for _, rec := range records[1:] {
-			r.others[rec.ID] = &other{Record: rec, met: true}
+			r.Members.others[rec.ID] = &other{Record: rec, standing: voter}
 		}
 		if got, want := decisionsOf(r.newTable()), releasedDecisions(records); !reflect.DeepEqual(got, want) {
 			t.Fatalf("among %+v\ngot  %+v\nwant %+v", records, got, want)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -39,7 +40,9 @@ type letter struct {
 func newPair() *pair {
 	p := &pair{}
 	for i, name := range []string{"a", "b"} {
-		p.ends[i] = &end{Roster: New(record(name, Joining), false), other: member([]string{"b", "a"}[i])}
+		self := record(name, Joining)
+		self.Speaks = codec.Protocol
+		p.ends[i] = &end{Roster: New(self, false), other: member([]string{"b", "a"}[i])}
 	}
 	for i, e := range p.ends {
 		e.Advance(Active)
@@ -50,7 +53,7 @@ func newPair() *pair {
 }
 
 func (p *pair) say(i int, what ...any) {
-	p.log = append(p.log, fmt.Sprint(p.now, " ", p.ends[i].self.Name, " ", fmt.Sprint(what...)))
+	p.log = append(p.log, fmt.Sprint(p.now, " ", p.ends[i].Members.self.Name, " ", fmt.Sprint(what...)))
 }
 
 // act does what a roster asks for.
@@ -66,7 +69,7 @@ func (p *pair) act(i int) {
 		p.say(i, "takes all slots anew")
 		e.apart = false
 	}
-	e.tries = e.tries || len(todo.Return) > 0
+	e.tries = e.tries || len(todo.Redial) > 0
 	for range todo.Meet {
 		p.ask(i)
 	}
@@ -74,11 +77,11 @@ func (p *pair) act(i int) {
 
 func (p *pair) ask(i int) {
 	e := p.ends[i]
-	p.mail = append(p.mail, letter{to: 1 - i, from: e.self, terms: e.Terms(e.other, true, false), link: e.link})
+	p.mail = append(p.mail, letter{to: 1 - i, from: e.Members.self, terms: e.Members.Terms(e.other, true, false), link: e.link})
 }
 
 func (p *pair) hear(i int, from Source) {
-	p.ends[i].Heard(p.now, from, p.ends[1-i].self)
+	p.ends[i].Heard(p.now, from, p.ends[1-i].Members.self)
 	p.act(i)
 }
 
@@ -89,7 +92,7 @@ func (p *pair) deliver(k int) {
 	p.mail = append(p.mail[:k], p.mail[k+1:]...)
 	e := p.ends[l.to]
 	if l.answer && l.link != e.link {
-		if e.others[e.other] != nil {
+		if e.Members.others[e.other] != nil {
 			p.ask(l.to)
 		}
 		return
@@ -98,7 +101,7 @@ func (p *pair) deliver(k int) {
 	mine := e.Met(p.now, l.from, l.terms, true, false)
 	p.act(l.to)
 	if !l.answer {
-		p.mail = append(p.mail, letter{to: 1 - l.to, from: e.self, terms: mine, answer: true, link: l.link})
+		p.mail = append(p.mail, letter{to: 1 - l.to, from: e.Members.self, terms: mine, answer: true, link: l.link})
 	}
 }
 
@@ -108,8 +111,8 @@ func (p *pair) disturb(r *rand.Rand) {
 	i := r.IntN(2)
 	switch e := p.ends[i]; r.IntN(6) {
 	case 0:
-		e.Suspected(e.other)
-		e.Tried(p.now, e.other, false)
+		e.Detector.Suspected(e.other)
+		e.Verified(p.now, e.other, false)
 		p.act(i)
 	case 1:
 		e.Refused(p.now, e.other)
@@ -146,11 +149,11 @@ func TestTwoMembersFindEachOther(t *testing.T) {
 			p.deliver(r.IntN(len(p.mail)))
 		}
 		for i, e := range p.ends {
-			drops, seated := e.Seated(e.other)
-			_, answers := p.ends[1-i].ConfirmVersion(e.self.ID, drops, 1, 0)
+			drops, seated := e.Members.Admitted(e.other)
+			_, answers := p.ends[1-i].Quorum.Pinged(p.now, e.Self().ID, codec.Ping{Drops: drops})
 			if e.apart || !seated || !answers {
 				t.Fatalf("seed %d: %s has taken its slots anew: %v, has the other in its table: %v, gets answers: %v\n%s",
-					seed, e.self.Name, !e.apart, seated, answers, strings.Join(p.log, "\n"))
+					seed, e.Members.self.Name, !e.apart, seated, answers, strings.Join(p.log, "\n"))
 			}
 		}
 	}

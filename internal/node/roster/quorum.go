@@ -9,113 +9,175 @@ import (
 	"github.com/peercache/peercache/internal/timing"
 )
 
-// A quorum is half of the members, or the fixed count of Config.Fence. A node serves only while a quorum answers its
-// pings, and it drops a silent member quickly only if a quorum are witnesses (silence.go). So a minority stops serving
-// before the others go on without it.
+// Quorum counts the members that must answer this node's pings, and answers theirs. An answer is a lease: a node serves only
+// while it has those of a quorum. So a minority stops serving before the others go on without it.
 //
-// A minority must not become a half step by step. So a member that was dropped for its silence still counts while it is
-// awaited (absent.go), and a new member begins to count only when all others have answered since it came.
+// A minority must not become a half step by step. So a dropped member still counts while it is awaited, and a new member
+// begins to count only when all others have answered since its admission.
+//
+// Invariants: only an admitted member holds a lease. The announced quorum is the fence, if there is one. Otherwise, in
+// the table of a patient node, it is at least half of the voters and the awaited members.
+type Quorum struct {
+	members *Directory
+	losses  *Losses
+	wave    *wave
+
+	announced int           // the last Effects.Quorum
+	lostAt    time.Duration // when a member was last dropped without its goodbye; below zero: never
+	leaseEnd  time.Duration // when the last lease expires that this node has granted to such a member
+	fencedAt  time.Duration // when Fence was last a majority; below zero: it was logged that it is none
+}
+
+// lease is what the pings between this node and one member have said.
+type lease struct {
+	admittedAt       time.Duration // only answers from then on can promote the member
+	answeredAt       time.Duration // when this node sent the last ping that the member has answered; 0: never
+	grantedUntil     time.Duration // when this node's last answer stops counting
+	confirmedVersion uint64        // with the fence, the highest version that this node has let it use
+	expectedVersion  uint64        // without the fence, the highest version that it has announced
+	lastPing         codec.Ping
+}
 
 // halfOf returns the least number that is half of so many members.
 func halfOf(members int) int { return (members + 1) / 2 }
 
 // votes reports whether a member counts towards a quorum.
-func (r *Roster) votes(o *other) bool {
-	if !r.self.InTable() {
+func (q *Quorum) votes(o *other) bool {
+	if !q.members.self.InTable() {
 		return o.InTable()
 	}
-	return o.met && (o.voter || r.self.Fence > 0)
+	return o.standing == voter || o.standing == nonvoter && q.members.self.Fence > 0
+}
+
+// Votes reports whether a member's answers count towards a quorum.
+func (q *Quorum) Votes(id protocol.Member) bool {
+	return q.members.others[id] != nil && q.votes(q.members.others[id])
+}
+
+// countVotes counts the other members that vote, and for which f is true.
+func (q *Quorum) countVotes(f func(*other) bool) int {
+	return q.members.countOthers(func(o *other) bool { return q.votes(o) && f(o) })
 }
 
 // voters counts the members of which a quorum is half, with this node.
-func (r *Roster) voters() int {
-	count := 1 + r.countOthers(r.votes)
-	for id := range r.absent {
-		o := r.others[id]
-		counted := o != nil && r.votes(o)
-		if !counted && r.IsAwaited(id) {
+func (q *Quorum) voters() int {
+	count := 1 + q.members.countOthers(q.votes)
+	for id := range q.losses.lost {
+		if !q.Votes(id) && q.losses.IsAwaited(id) {
 			count++
 		}
 	}
 	return count
 }
 
-// quorum returns how many members must answer this node's pings, itself included. It is 0 if none must.
-func (r *Roster) quorum() int {
-	if r.self.Fence > 0 || !r.beforeWave(&r.self).InTable() || !r.isPatient() {
-		return r.self.Fence
+// size returns how many members must answer this node's pings, itself included. It is 0 if none must.
+func (q *Quorum) size() int {
+	self := q.wave.before(&q.members.self)
+	if self.Fence > 0 || !self.InTable() || !q.members.isPatient() {
+		return self.Fence
 	}
-	return halfOf(r.voters())
+	return halfOf(q.voters())
 }
 
-// hearsQuorum reports whether this node has heard a quorum within that time.
-func (r *Roster) hearsQuorum(within time.Duration) bool {
-	count := 1 + r.countOthers(func(o *other) bool { return r.votes(o) && o.silent < within })
-	return count >= r.witnessesNeeded()
-}
-
-// isPatient reports whether Config.Patience applies. Otherwise the rules of older.go do.
-func (r *Roster) isPatient() bool { return r.patience > 0 && !r.knowsOlder() }
-
-// SetPatience takes Config.Patience. Without this call, or with 0, the node has none.
-func (r *Roster) SetPatience(patience time.Duration) { r.patience = patience }
-
-// Patience returns how long this node now waits for silent members without a quorum of witnesses, or 0 if it has no patience.
-func (r *Roster) Patience() time.Duration {
-	if !r.isPatient() {
-		return 0
+// announce returns Effects.Quorum. It does not fall while the slots have to keep an old table.
+func (q *Quorum) announce(maySwitch bool) int {
+	size := q.size()
+	if !maySwitch {
+		size = max(size, q.announced)
 	}
-	return max(r.patience, r.times().Failover)
+	q.announced = size
+	return size
 }
 
 // Pings reports whether this node sends pings to a member.
-func (r *Roster) Pings(id protocol.Member) bool {
-	o := r.others[id]
-	if o == nil {
-		return false
-	}
-	return r.self.Fence > 0 || compat.ForBoth(r.self.Speaks, o.Speaks).HasPatience()
+func (q *Quorum) Pings(id protocol.Member) bool {
+	self, o := &q.members.self, q.members.others[id]
+	return o != nil && (self.Fence > 0 || compat.ForBoth(self.Speaks, o.Speaks).HasPatience())
 }
 
-// Pinged takes a ping, and says whether it gets an answer. version is as for ConfirmVersion.
-func (r *Roster) Pinged(now time.Duration, id protocol.Member, p codec.Ping) (version uint64, ok bool) {
-	if !r.Pings(id) {
+// Pinged takes a ping, and says whether it gets an answer. For that, the member must be admitted, and must have taken its
+// slots anew after each time that this node has dropped it.
+//
+// With the fence, the answer also says up to which version the member may write. Effects.Raise moves this node's clock past
+// that version before any table without the member. A leaving node confirms no higher versions than before.
+func (q *Quorum) Pinged(now time.Duration, id protocol.Member, p codec.Ping) (version uint64, ok bool) {
+	if !q.Pings(id) {
 		return 0, false
 	}
-	o := r.others[id]
-	o.late = p.Late
-	o.patience = p.Patience
-	until := now + timing.Outwaited(p.For)
-	if r.self.Fence > 0 {
-		return r.ConfirmVersion(id, p.Drops, p.UpTo, until)
+	self, o := &q.members.self, q.members.others[id]
+	o.lease.lastPing = p
+	if self.Fence == 0 {
+		o.lease.expectedVersion = p.UpTo
 	}
-	o.expectedVersion = p.UpTo
-	return r.ConfirmVersion(id, p.Drops, 0, until)
+	if !o.isAdmitted() || !self.InTable() || o.byUs != p.Drops {
+		return 0, false
+	}
+	o.lease.grantedUntil = max(o.lease.grantedUntil, now+timing.Outwaited(p.For))
+	if self.Fence > 0 && self.State < Leaving {
+		o.lease.confirmedVersion = max(o.lease.confirmedVersion, p.UpTo)
+	}
+	return min(p.UpTo, o.lease.confirmedVersion), true
 }
 
 // Answered takes the answer to the ping of the time sent, and reports whether it counts towards a quorum.
-func (r *Roster) Answered(id protocol.Member, sent time.Duration) bool {
-	o := r.others[id]
+func (q *Quorum) Answered(id protocol.Member, sent time.Duration) bool {
+	o := q.members.others[id]
 	if o == nil {
 		return false
 	}
-	o.answeredAt = max(o.answeredAt, sent)
-	for _, newcomer := range r.others {
-		if newcomer.met && !newcomer.voter && newcomer.answeredAt > 0 {
-			newcomer.voter = r.votersAnsweredSince(newcomer.seatedAt)
+	o.lease.answeredAt = max(o.lease.answeredAt, sent)
+	for _, newcomer := range q.members.others {
+		if newcomer.standing == nonvoter && newcomer.lease.answeredAt > 0 && q.allAnsweredSince(newcomer.lease.admittedAt) {
+			newcomer.on(promoted)
 		}
 	}
-	return r.votes(o)
+	return q.votes(o)
 }
-
-// Votes reports whether a member's answers count towards a quorum.
-func (r *Roster) Votes(id protocol.Member) bool { return r.others[id] != nil && r.votes(r.others[id]) }
 
 // NeverAnswered reports whether a member has answered no ping yet.
-func (r *Roster) NeverAnswered(id protocol.Member) bool {
-	return r.others[id] != nil && r.others[id].answeredAt == 0
+func (q *Quorum) NeverAnswered(id protocol.Member) bool {
+	return q.members.others[id] != nil && q.members.others[id].lease.answeredAt == 0
 }
 
-func (r *Roster) votersAnsweredSince(at time.Duration) bool {
-	return !r.anyOther(func(o *other) bool { return r.votes(o) && o.answeredAt < at })
+func (q *Quorum) allAnsweredSince(at time.Duration) bool {
+	return !q.members.anyOther(func(o *other) bool { return q.votes(o) && o.lease.answeredAt < at })
+}
+
+func (q *Quorum) noteAdmission(o *other, at time.Duration) {
+	o.lease.admittedAt = max(o.lease.admittedAt, at)
+}
+
+func (q *Quorum) noteLoss(now time.Duration, o *other) {
+	q.lostAt = now
+	q.leaseEnd = max(q.leaseEnd, o.lease.grantedUntil)
+}
+
+// wasInTouch reports whether a member or a quorum has answered so lately that the member cannot have gone on without this node.
+func (q *Quorum) wasInTouch(now, lastBeat time.Duration, member *other) bool {
+	lasts := q.members.table.Times.Unfenced
+	if q.members.self.Fence > 0 {
+		lasts = q.members.table.Times.Quorum
+	}
+	counts := func(o *other) bool { return now < o.lease.answeredAt+lasts }
+	if member.lease.answeredAt > 0 && counts(member) {
+		return true
+	}
+	wasPaused := now >= lastBeat+lasts // the watchdog may not have said so yet
+	return 1+q.countVotes(counts) >= q.size() && !wasPaused
+}
+
+// tooManyFor is how long there must be too many members for Fence before that is logged.
+// A member that is gone may be counted for some seconds.
+const tooManyFor = 10 * time.Second
+
+// checkFence sets Effects.FenceTooLow once each time Fence stops being a majority.
+func (q *Quorum) checkFence(now time.Duration, out *Effects) {
+	members := len(q.members.table.Active)
+	switch {
+	case q.members.self.Fence == 0 || 2*q.members.self.Fence > members:
+		q.fencedAt = now
+	case q.fencedAt >= 0 && now >= q.fencedAt+tooManyFor:
+		q.fencedAt = -1
+		out.FenceTooLow = members
+	}
 }

@@ -24,7 +24,7 @@ type Record struct {
 	Speaks wire.Version
 	ID     protocol.Member
 	State  State
-	// Resets is how often the member has found its copies outdated, see stopped.go.
+	// Resets is how often the member has found its copies outdated, see Pause.
 	Resets uint64
 	Name   string
 	Gossip string // host:port
@@ -36,7 +36,7 @@ type Record struct {
 	Zone string // members of one zone may fail together; empty: unknown
 	// Folder is the random number of the member's data folder, or 0. Run counts the runs from that folder, with this one.
 	Folder, Run uint64
-	// Together: the member has turned leaving because all active members were told to leave, see resume.go.
+	// Together: the member has turned leaving because all active members were told to leave, see folder.go.
 	Together bool
 	Age      ring.Age // see age.go; zero while it is joining
 	// GaveUp: the member has left with entries that no other member had taken, see unmerged.go.

@@ -1,25 +1,3 @@
-// Package roster decides who is a member of the cluster.
-//
-// A Roster is a plain state machine. It has no lock, no clock, no goroutine and no
-// connection. The node calls one method for each event: gossip has named a member, a
-// member has refused a connection, this node turns active. Then Effects returns what
-// the node has to do: switch the slots to another table, meet a member, log a loss.
-//
-//   - record.go says what members tell each other about a member. encode.go and sign.go have its bytes.
-//   - heard.go takes such records in.
-//   - silence.go finds silent members, and quorum.go counts those that are needed to go on without them.
-//   - gone.go takes members out and remembers them, and absent.go waits for them.
-//   - inquiry.go asks the members about a departure that this node has not witnessed.
-//   - missing.go says whether a lost member may come back with old entries.
-//   - meet.go finds out whether two members served the same slots without each other.
-//   - table.go makes the list of members that the slots work with.
-//   - age.go tells new members from old ones, which keep extra backups.
-//   - wave.go makes one table for nodes that join or leave together.
-//   - crowd.go spares many nodes the dials that they do not need yet.
-//   - stopped.go keeps the table after a pause of the process, and unmerged.go decides about its copies then.
-//   - settings.go says whether members may serve together, and older.go has the rules beside older members.
-//   - list.go answers questions about the members.
-//   - client.go has the roster of a client, and resume.go what a data folder needs.
 package roster
 
 import (
@@ -30,220 +8,98 @@ import (
 
 // Roster is what a node knows about the members. Use New.
 //
-// It learns of them from gossip, from the members themselves (each tells all others its
-// state), and from exchanges of whole lists between two nodes whose tables differ. It
-// forgets a member that only an exchange has named, unless gossip confirms it.
+// Each part owns its fields, and points only to parts above it in this list. An event or a question that concerns one part
+// goes to that part. The Roster takes those that concern several, and is alone in adding, admitting and dropping members.
 type Roster struct {
-	self   Record
-	others map[protocol.Member]*other
-	gone   map[protocol.Member]*departed
-	absent map[protocol.Member]*Loss
+	Members  Directory
+	Missing  Missing
+	Losses   Losses
+	wave     wave
+	Quorum   Quorum
+	Pause    Pause
+	Detector Detector
+	Inquiry  Inquiry
 
-	patience time.Duration // see SetPatience
-	// lastQuorum is the last Effects.Quorum, and beatAt the time of the last Beat.
-	lastQuorum int
-	beatAt     time.Duration
-	// lateFor is how much longer this node is no witness, because it was paused or starved.
-	lateFor time.Duration
-	// absentAt is when others could last have served without this node, because it was paused or heard no quorum; 0: never.
-	absentAt time.Duration
-
-	// table is the last one that Effects returned.
-	table *Table
-	seats seats
-	// lostAt is when a member was last taken out of the table without its goodbye; below
-	// zero: never.
-	lostAt time.Duration
-	// barred is when the last answer to the pings of such a member stops counting.
-	barred  time.Duration
-	ended   []protocol.Member // see Table.Ended
-	stop    stop
-	inquiry inquiry
-	// silence is the limit that applied at the last Beat.
-	silence time.Duration
-	// awaited are members that have to be in the first table of this node, see resume.go.
-	awaited []protocol.Member
-	// willLeave: this node has told the others that it is about to leave, see resume.go.
-	willLeave bool
-	wave      wave
-
-	// seeks: this node's Join names a member that was never found.
-	seeks     bool
-	missing   map[protocol.Member]Absence // members that others miss
-	forgetAt  time.Duration               // when deletions need not be remembered any more
-	fencedAt  time.Duration               // when Fence was last high enough; below zero: it was logged
-	out       Effects                     // of the events since the last call of Effects
-	relink    bool                        // out.Others is needed
-	nextTable nextTable
+	folders folders
+	next    nextTable
+	out     Effects // of the events since the last call of Effects
+	relink  bool    // out.Others is needed
 }
 
-// other is another member.
-type other struct {
-	Record
-	gossiped  bool          // gossip lists it
-	firsthand bool          // gossip or the member itself has named it, and not only others
-	suspected bool          // gossip reports it dead, and this node is trying it
-	until     time.Duration // when it is forgotten unless gossip names it
-	meeting   bool          // this node is asking for its terms
-	met       bool          // the two have compared their terms: it is in the next table
-	returned  bool          // it was taken out of the table, and is back
-	takenAnew bool          // all slots were taken anew because of it
-	// known: it was in this node's table when this one became active. Of such a pair, neither
-	// serves a slot without the other's grant.
-	known bool
-	// waitsForWave: it has told its terms, and comes into the table with the rest of its wave.
-	waitsForWave bool
-	neededSoon   bool // see crowd.go
-	// confirmedVersion is the highest one that this node has let it use, see ConfirmVersion.
-	confirmedVersion uint64
-	upheldUntil      time.Duration // by then the answers to its pings have stopped counting
-	watched          bool          // it was heard once, see silence.go
-	silent           time.Duration // how long this node has run since it last heard the member
-	waited           time.Duration // how much of that this node has run on time
-	unsteadyFor      time.Duration // how much longer it is no witness, because it was silent itself
-	voter            bool          // it counts towards half of the members, see quorum.go
-	absentAt         time.Duration // see Roster.absentAt; as far as this node has heard
-	seatedAt         time.Duration // when it was met
-	answeredAt       time.Duration // when this node sent the last ping that it has answered
-	retaken          uint64        // byThem, as far as the slots have been taken anew for it
-	question         question      // see inquiry.go
-	drops
+// TickEvery is the time between two calls of Tick.
+const TickEvery = 500 * time.Millisecond
 
-	// These are from its last ping, see codec.Ping.
-	late            bool
-	patience        time.Duration
-	expectedVersion uint64
-}
-
-const (
-	// hearsayFor is how long the roster keeps a member that gossip does not list. After that it has
-	// to answer this node.
-	hearsayFor = 15 * time.Second
-	// rememberedFor is how long a member that left is remembered. One that was lost is
-	// remembered for as long as there is room: it may be alive, and come back.
-	rememberedFor = 10 * time.Minute
-	maxGone       = 4096
-
-	// TickEvery is the time between two calls of Tick.
-	TickEvery = 500 * time.Millisecond
-)
-
-// New returns the roster of a node that knows nobody yet. seeks says that its Join names
-// other members.
+// New returns the roster of a node that knows nobody yet. seeks says that its Join names other members.
 func New(self Record, seeks bool) *Roster {
 	r := &Roster{
-		self: self, seeks: seeks, lostAt: -1,
-		others:  make(map[protocol.Member]*other),
-		gone:    make(map[protocol.Member]*departed),
-		absent:  make(map[protocol.Member]*Loss),
-		missing: make(map[protocol.Member]Absence),
+		Members: Directory{self: self, others: map[protocol.Member]*other{}, gone: map[protocol.Member]*departed{}, table: new(Table)},
+		Missing: Missing{seeks: seeks, reported: map[protocol.Member]Absence{}},
+		Losses:  Losses{lost: map[protocol.Member]*Loss{}},
+		Quorum:  Quorum{lostAt: -1},
 	}
-	r.table = new(Table)
-	r.table = r.newTable()
-	r.setKeepDeletions(0)
+	r.connectParts()
+	r.Members.table = r.newTable()
+	r.Missing.update(0)
 	return r
 }
 
-// Effects are what the node has to do, in the order of the fields. It holds its lock
-// until the table is in place, so that all slots get the tables in the same order.
-type Effects struct {
-	// Raise is a version that the clock must pass before the next table. A member that is
-	// not in that table any more may have used it.
-	Raise uint64
-	// Observe is like Raise, but comes from a member without the fence, whose clock need not be followed however far ahead it is.
-	Observe uint64
-	// Quorum is how many members must answer this node's pings, itself included, or 0.
-	Quorum int
-	// Awaits: a member was dropped for its silence, and the patience lasts.
-	Awaits bool
-	// KeepDeletions is for the store, see missing.go. It is set before the next table: from
-	// then on a Clear does not wait for the lost member.
-	KeepDeletions bool
-	// TellState: tell all members this node's state, before they get its takes.
-	TellState bool
-	// Others are all other members, if links to them have to be opened, closed or
-	// connected; otherwise nil.
-	Others []Contact
-	// Forget: the copies from before a stop are dropped with Table, which is not nil then.
-	Forget bool
-	// Table is the new table for the slots; nil: the last one stays.
-	Table *Table
-
-	Departed  []Departure // members that were in the table and are gone
-	Explained []Departure // see Departure.Unexplained
-	Joined    []Record    // members that came into the table
-
-	// The rest is for after the lock.
-
-	Found       []Record          // members that are new here
-	Meet        []Record          // compare terms with these members, see Met
-	Try         []protocol.Member // try these members: gossip does not list them
-	Probe       []Record          // try these members: their connections are silent
-	Ping        []Record          // the same, but only by gossip
-	Return      []Record          // try these members until they answer, see Refused
-	Exchange    []protocol.Member // swap lists of members with these
-	Ask         []protocol.Member // swap lists and compare terms with these members, see Asked
-	LookUp      bool              // look Join up and try what is found, see LookedUp
-	Round       uint64            // of the inquiry, for Ask and LookUp
-	Full        bool              // a member was ignored: there are too many
-	FenceTooLow int               // the number of active members, if Fence is too low for it
-	Spread      bool              // put this node's record into gossip
+func (r *Roster) connectParts() {
+	members, losses, quorum, pause := &r.Members, &r.Losses, &r.Quorum, &r.Pause
+	r.Missing.members = members
+	r.Losses.members = members
+	r.wave.members = members
+	r.Quorum.members, r.Quorum.losses, r.Quorum.wave = members, losses, &r.wave
+	r.Pause.members, r.Pause.losses = members, losses
+	r.Detector.members, r.Detector.quorum, r.Detector.pause = members, quorum, pause
+	r.Inquiry.members, r.Inquiry.losses, r.Inquiry.quorum, r.Inquiry.pause = members, losses, quorum, pause
 }
 
-// Effects returns what has to be done about the events since the last call. overdue
-// says that the process was stopped and has not asked yet what it missed. Then the table
-// has to wait.
+// Effects returns what has to be done about the events since the last call. overdue says that the process was paused, and
+// Paused is still to come. Then the table has to wait.
 func (r *Roster) Effects(overdue bool) Effects {
 	if r.relink {
-		r.out.Others = make([]Contact, 0, len(r.others))
-		for _, o := range r.others {
-			r.out.Others = append(r.out.Others, r.contactOf(o))
-		}
+		r.out.Others = r.Members.contacts()
 		r.relink = false
 	}
-	r.pursueInquiry()
-	maySwitch := !overdue && r.goOn()
+	r.Inquiry.pursue(&r.out)
+	maySwitch := !overdue && r.finishResume()
 	if maySwitch {
 		r.finishWave()
 	}
-	if maySwitch && r.nextTable.wanted && !r.awaits() {
+	if maySwitch && r.next.wanted && !r.folders.holdTable(&r.Members) {
 		r.out.Table = r.switchTable()
 	}
-	r.out.Quorum = r.quorum()
-	if !maySwitch { // the slots still serve under the old table
-		r.out.Quorum = max(r.out.Quorum, r.lastQuorum)
-	}
-	r.lastQuorum = r.out.Quorum
-	r.out.Awaits = r.AwaitsAny()
-	for _, o := range r.others {
-		if r.self.InTable() && o.InTable() && !o.met && !o.meeting && !o.waitsForWave {
-			o.meeting = true
+	r.out.Quorum = r.Quorum.announce(maySwitch)
+	r.out.Awaits = r.Losses.awaitsAny()
+	r.out.KeepDeletions = r.Missing.keepsDeletions
+	for _, o := range r.Members.others {
+		if r.Members.self.InTable() && o.InTable() && o.standing == unmet {
+			o.on(termsAsked)
 			r.out.Meet = append(r.out.Meet, o.Record)
 		}
 	}
 	out := r.out
-	r.out = Effects{KeepDeletions: out.KeepDeletions}
+	r.out = Effects{}
 	return out
 }
 
 // changed notes that the members have changed.
-func (r *Roster) changed() { r.relink, r.nextTable.wanted = true, true }
+func (r *Roster) changed() { r.relink, r.next.wanted = true, true }
 
-// Advance moves this node on to a state. It returns false if the node is that far
-// already.
+// Advance moves this node on to a state. It returns false if the node is that far already.
 func (r *Roster) Advance(to State) bool {
-	if r.self.State >= to {
+	if r.Members.self.State >= to {
 		return false
 	}
-	r.self.State = to
-	for _, o := range r.others {
+	r.Members.self.State = to
+	for _, o := range r.Members.others {
 		if to == Active && o.InTable() {
-			r.seat(o)
+			r.admit(o)
+			o.on(promoted)
 			o.known = true
-			o.voter = true
 		}
 		if to >= Leaving { // its last grants carry the versions that it has confirmed
-			r.out.Raise = max(r.out.Raise, o.confirmedVersion)
+			r.out.Raise = max(r.out.Raise, o.lease.confirmedVersion)
 		}
 	}
 	r.out.TellState = to != Left // the goodbye follows when this node has stopped to serve
@@ -254,31 +110,65 @@ func (r *Roster) Advance(to State) bool {
 // Tick forgets members that gossip has not confirmed, and those that are long gone.
 // seeks says whether an entry of Join still leads to no member.
 func (r *Roster) Tick(now time.Duration, seeks bool) {
-	for id, o := range r.others {
-		switch {
-		case o.gossiped || now < o.until:
-		case o.firsthand: // it stays if it answers
-			o.until = now + hearsayFor
-			r.out.Try = append(r.out.Try, id)
-		default:
-			r.drop(now, o, departed{})
+	for id, o := range r.Members.others {
+		if now < o.verifyAt {
+			continue
+		}
+		switch o.listing {
+		case direct:
+			o.verifyAt = now + hearsayFor
+			r.out.Verify = append(r.out.Verify, id)
+		case hearsay:
+			r.drop(now, o, fellSilent)
 		}
 	}
-	for id, g := range r.gone {
-		if now >= g.at+rememberedFor && (g.ended || g.State < Active) {
-			delete(r.gone, id)
-		}
+	r.Members.forgetLongGone(now)
+	r.wave.tick(now)
+	if tells := r.Missing.tick(now, seeks); tells != r.Members.self.Seeks {
+		r.Members.self.Seeks, r.out.Spread = tells, true
 	}
-	r.tickWave(now)
-	r.seekOn(now, seeks)
-	r.setKeepDeletions(now)
-	r.checkFence(now)
+	r.Quorum.checkFence(now, &r.out)
 }
 
-// Contact says who and where another member is.
-type Contact struct {
-	ID         protocol.Member
-	Name, Addr string
-	Connect    bool // false: known from others only, and not to be dialled yet
-	MayWait    bool // no call needs the connection yet
+// Beat notes that this node has run for a while, and whether it has run on time. heard says whether a member has given a
+// sign of life since the last call.
+func (r *Roster) Beat(now, ran time.Duration, onTime bool, heard func(protocol.Member) bool) {
+	overdue := r.Detector.countSilence(now, ran, onTime, heard)
+	ranOnTime := ran
+	if !onTime {
+		ranOnTime = 0
+	}
+	r.Inquiry.spend(ranOnTime)
+	r.Losses.spend(now, ranOnTime)
+	if len(overdue) > 0 && !r.Detector.hearsQuorum() {
+		r.Losses.noteOwnAbsence(now)
+	}
+	for _, o := range r.Detector.judge(now, overdue, &r.out) { // all are judged first, because a drop changes the quorum
+		r.dropSilent(now, o)
+	}
+}
+
+// Paused notes that the process did not run between since and now. Each pause has another number, which is not 0.
+func (r *Roster) Paused(number uint64, since, now time.Duration) {
+	r.Pause.begin(number, since, now)
+	r.wave.expireTerms()
+	r.Detector.noteOwnPause()
+	if r.Pause.wasLong() {
+		r.Losses.noteOwnAbsence(now)
+	}
+	if r.Pause.wasLong() && r.Losses.awaitsAny() { // that member may have come back and left
+		r.Inquiry.begin(since, false)
+	}
+}
+
+// finishResume carries out what Pause decides, and reports whether the slots may get the next table.
+func (r *Roster) finishResume() bool {
+	d := r.Pause.decide(r.Inquiry.open)
+	if d.retake { // a member that has never dropped this node has no other reason to take its slots anew
+		r.Members.self.Resets++
+		r.out.TellState, r.out.Spread = true, true
+		r.next.wanted, r.next.anew = true, true
+	}
+	r.out.Forget = d.verdict == dropCopies
+	return d.verdict != holdCopies
 }

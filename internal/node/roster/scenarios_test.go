@@ -212,14 +212,14 @@ func TestOthersMiss(t *testing.T) {
 	s := &script{Roster: New(record("a", Joining), false)}
 	s.run(t, `
 		0    gossip names b active             -> table b`)
-	s.OthersMiss(s.now, []Absence{{record("b", Active), 1e12}, {record("c", Active), 1e12}})
-	if got := s.Missing(s.now); len(got) != 1 || got[0].Name != "c" {
+	s.Missing.Adopt(s.now, []Absence{{record("b", Active), 1e12}, {record("c", Active), 1e12}})
+	if got := s.Missing.List(s.now); len(got) != 1 || got[0].Name != "c" {
 		t.Errorf("missing: %+v", got)
 	}
 	s.run(t, `
 		1    time passes                       -> remember deletions
 		2    c restarts                        -> table b c`)
-	if got := s.Missing(s.now); len(got) != 0 {
+	if got := s.Missing.List(s.now); len(got) != 0 {
 		t.Errorf("missing although it runs again: %+v", got)
 	}
 }
@@ -246,7 +246,7 @@ func TestStrangerWithoutRoom(t *testing.T) {
 	s.Effects(false)
 	s.run(t, `
 		11   gossip names b active             -> meet b`)
-	if b := member("b"); s.Terms(b, true, false).Drops != 1 {
+	if b := member("b"); s.Members.Terms(b, true, false).Drops != 1 {
 		t.Error("b does not hear that it was taken out")
 	}
 	s.Met(s.now, record("b", Active), Terms{Known: true, Served: true}, true, false)
@@ -258,15 +258,19 @@ func TestStrangerWithoutRoom(t *testing.T) {
 func TestGoneAreBounded(t *testing.T) {
 	r := New(record("a", Joining), false)
 	for i := range maxGone * 5 / 4 {
-		r.keep(0, &departed{Record: Record{ID: member("a") + 1 + protocol.Member(i), State: Active}, ended: i%8 == 0})
+		g := &departed{Record: Record{ID: member("a") + 1 + protocol.Member(i), State: Active}}
+		if i%8 == 0 {
+			g.fate = processEnded
+		}
+		r.Members.keep(0, g)
 	}
 	lost := 0
-	for _, g := range r.gone {
-		if !g.ended {
+	for _, g := range r.Members.gone {
+		if !g.neverReturns() {
 			lost++
 		}
 	}
-	if len(r.gone) != maxGone || lost != maxGone {
-		t.Errorf("%d are remembered, %d of them were lost", len(r.gone), lost)
+	if len(r.Members.gone) != maxGone || lost != maxGone {
+		t.Errorf("%d are remembered, %d of them were lost", len(r.Members.gone), lost)
 	}
 }

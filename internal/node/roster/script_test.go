@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/peercache/peercache/internal/node/codec"
 	"github.com/peercache/peercache/internal/protocol"
 )
 
@@ -92,13 +93,13 @@ func (s *script) event(t *testing.T, w []string) string {
 		s.Advance(stateOf(w[2]))
 	case what == "a stops": // for one second until now
 		s.overdue = false
-		s.Stopped(number("no."), s.now-time.Duration(number("seconds=")*1e9), s.now)
+		s.Paused(number("no."), s.now-time.Duration(number("seconds=")*1e9), s.now)
 	case what == "a is" && has("overdue"):
 		s.overdue = true
 	case what == "a caught":
-		s.CaughtUp(number("no."))
+		s.Pause.CaughtUp(number("no."))
 	case w[0] == "gossip" && has("dead"):
-		s.Suspected(member(w[2]))
+		s.Detector.Suspected(member(w[2]))
 	case w[0] == "gossip":
 		s.Heard(s.now, FromGossip, s.record(w[2], stateOf(w[3])))
 	case w[0] == "others":
@@ -112,15 +113,15 @@ func (s *script) event(t *testing.T, w []string) string {
 		rec.ID += 1000
 		s.Heard(s.now, FromGossip, rec)
 	case w[1] == "answers":
-		s.Tried(s.now, member(w[0]), true)
+		s.Verified(s.now, member(w[0]), true)
 	case w[1] == "is" && has("silent"):
-		s.Tried(s.now, member(w[0]), false)
+		s.Verified(s.now, member(w[0]), false)
 	case w[1] == "refuses":
 		s.Refused(s.now, member(w[0]))
 	case w[1] == "meets":
 		s.Met(s.now, from(w[0], Active), Terms{Known: has("known"), Served: has("served"), Behind: has("behind"), Drops: number("drops=")}, s.served, false)
 	case w[1] == "pings":
-		v, ok := s.ConfirmVersion(member(w[0]), number("drops="), number("version="), s.now+2*time.Second)
+		v, ok := s.Quorum.Pinged(s.now, member(w[0]), codec.Ping{Drops: number("drops="), UpTo: number("version="), For: 2 * time.Second})
 		return fmt.Sprintf("%v %d; ", ok, v)
 	default:
 		t.Fatalf("no such event: %v", w)
@@ -173,10 +174,10 @@ func (s *script) effects() string {
 	}
 	add("joined", names(e.Joined))
 	add("meet", names(e.Meet))
-	for _, id := range e.Try {
+	for _, id := range e.Verify {
 		list = append(list, "try "+string(rune(id)))
 	}
-	add("await", names(e.Return))
+	add("await", names(e.Redial))
 	flag(e.Full, "too many members")
 	flag(e.FenceTooLow > 0, fmt.Sprint("fence too low for ", e.FenceTooLow))
 	flag(e.Spread, "spread record")

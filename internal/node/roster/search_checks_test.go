@@ -150,7 +150,7 @@ func (w *world) checkWitnesses(i int) {
 func (w *world) serveTogether(nodes nodeSet) bool {
 	for i := range nodes.all() {
 		n := &w.nodes[i]
-		if n.members != nodes || !w.mayServe(i) || n.isResuming() {
+		if n.members != nodes || !w.mayServe(i) || n.Pause.isResuming() {
 			return false
 		}
 		for k := range w.slots {
@@ -181,7 +181,7 @@ func (w *world) checkProgress(beats int) {
 
 func (w *world) isSettled() bool {
 	for i := range w.living().all() {
-		if w.nodes[i].inquiry.open || w.nodes[i].reconnects {
+		if w.nodes[i].Inquiry.open || w.nodes[i].reconnects {
 			return false
 		}
 	}

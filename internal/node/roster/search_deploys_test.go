@@ -115,7 +115,7 @@ func (w *world) change(i int, c condition) {
 // hearGossip tells a joiner of the members that others list, also if they are silent.
 func (w *world) hearGossip(i int) {
 	for j := range w.living().all() {
-		if w.nodes[i].others[idOf(j)] != nil {
+		if w.nodes[i].Members.others[idOf(j)] != nil {
 			w.nodes[i].Heard(w.now, FromGossip, w.nodes[j].Self())
 		}
 	}
@@ -129,7 +129,7 @@ func (w *world) hearGossip(i int) {
 // readBuffers gives a node that resumes the states that its members have sent before they paused too.
 func (w *world) readBuffers(i int) {
 	for j := range w.those(paused).all() {
-		if w.farewell != "" && w.nodes[j].toTell.has(i) && w.nodes[i].others[idOf(j)] != nil {
+		if w.farewell != "" && w.nodes[j].toTell.has(i) && w.nodes[i].Members.others[idOf(j)] != nil {
 			w.nodes[i].Heard(w.now, FromItself, w.nodes[j].Self())
 		}
 	}
@@ -139,13 +139,13 @@ func (w *world) readBuffers(i int) {
 func (w *world) gossip(i int) {
 	n := &w.nodes[i]
 	for j := range w.nodes {
-		o := n.others[idOf(j)]
-		if o == nil || o.watched {
+		o := n.Members.others[idOf(j)]
+		if o == nil || o.watch.begun {
 			continue
 		}
-		if o.gossiped && w.unheard[i][j] >= gossipBeats || w.nodes[j].condition == left {
-			n.Suspected(o.ID)
-			n.Tried(w.now, o.ID, false)
+		if o.listing == gossiped && w.unheard[i][j] >= gossipBeats || w.nodes[j].condition == left {
+			n.Detector.Suspected(o.ID)
+			n.Verified(w.now, o.ID, false)
 			w.apply(i)
 		}
 	}
@@ -154,7 +154,7 @@ func (w *world) gossip(i int) {
 // finds reports whether a node dials another one that it reaches.
 func (w *world) finds(i, j int) bool {
 	n := &w.nodes[i]
-	knows := n.others[idOf(j)] != nil || n.gone[idOf(j)] != nil
+	knows := n.Members.others[idOf(j)] != nil || n.Members.gone[idOf(j)] != nil
 	return knows || w.farewell == "" || n.linkedFor[j] >= searchBeats
 }
 
@@ -194,7 +194,7 @@ func (w *world) deploy(i int) {
 // members returns the living nodes that have turned active.
 func (w *world) members() (s nodeSet) {
 	for i := range w.living().all() {
-		if w.nodes[i].self.InTable() {
+		if w.nodes[i].Members.self.InTable() {
 			s.add(i)
 		}
 	}
@@ -259,8 +259,8 @@ func (w *world) sayGoodbye(i int) {
 		}
 	}
 	allLeave := !slices.ContainsFunc(slices.Collect(w.living().all()), func(j int) bool { return !w.nodes[j].leaves })
-	unheard := first < 0 && !n.self.GaveUp
-	w.abandoned = w.abandoned || unheard || allLeave && n.self.GaveUp
+	unheard := first < 0 && !n.Members.self.GaveUp
+	w.abandoned = w.abandoned || unheard || allLeave && n.Members.self.GaveUp
 }
 
 // getGoodbyes delivers those that were on their way.
@@ -300,7 +300,7 @@ func (w *world) inquire(i int) {
 		if round != 0 {
 			n.toAsk[j] = 0
 			w.meet(i, j)
-			n.Asked(idOf(j), round, true)
+			n.Inquiry.Asked(idOf(j), round, true)
 			w.apply(i)
 		}
 	}
@@ -314,10 +314,10 @@ func (w *world) inquire(i int) {
 		if w.linked(i).has(j) {
 			n.Heard(w.now, FromGossip, w.nodes[j].Self())
 		}
-		o := n.others[idOf(j)]
+		o := n.Members.others[idOf(j)]
 		complete = complete && (j == i || w.linked(i).has(j) || o != nil && o.InTable())
 	}
-	n.LookedUp(round, complete)
+	n.Inquiry.LookedUp(round, complete)
 	w.apply(i)
 }
 

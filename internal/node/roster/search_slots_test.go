@@ -115,7 +115,7 @@ func (w *world) writeSlots(i int) {
 	var agreeing nodeSet
 	mayTake := w.now > n.anewAt
 	for j := range (reached & n.members).all() {
-		if t := w.nodes[j].table; t.Digest == n.table.Digest {
+		if t := w.nodes[j].Members.table; t.Digest == n.Members.table.Digest {
 			agreeing.add(j)
 			mayTake = mayTake && w.now >= t.Barred
 		}

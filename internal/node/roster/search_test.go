@@ -19,7 +19,8 @@ import (
 //	search_world_test.go   the nodes around the rosters: pings, meetings, the quorum lease
 //	search_deploys_test.go nodes that join and leave
 //	search_slots_test.go   the data
-//	search_checks_test.go  the invariants
+//	search_checks_test.go  the invariants of the cluster
+//	invariants_test.go     those of each part of a roster
 //	mistakes_test.go       the search finds every deliberate mistake
 var searchFull = flag.Bool("search.full", false, "search one phase further, which also finds the stale reads that docs/internals/protocol.md lists")
 

@@ -110,19 +110,20 @@ func (w *world) clone() *world {
 // cloneRoster shares only what never changes: tables, and members that were dropped.
 func cloneRoster(r *Roster) *Roster {
 	c := *r
-	c.others = clonePointers(r.others)
-	c.gone = clonePointers(r.gone)
-	c.absent = clonePointers(r.absent)
-	c.missing = maps.Clone(r.missing)
-	c.ended = slices.Clone(r.ended)
-	for _, s := range []*seats{&c.seats, &c.stop.seats} {
-		s.members = slices.Clone(s.members)
-		for i, o := range s.members {
-			if r.others[o.ID] == o {
-				s.members[i] = c.others[o.ID]
+	c.Members.others = clonePointers(r.Members.others)
+	c.Members.gone = clonePointers(r.Members.gone)
+	c.Losses.lost = clonePointers(r.Losses.lost)
+	c.Missing.reported = maps.Clone(r.Missing.reported)
+	c.next.ended = slices.Clone(r.next.ended)
+	for _, list := range []*[]*other{&c.Pause.inTable, &c.Pause.before} {
+		*list = slices.Clone(*list)
+		for i, o := range *list {
+			if r.Members.others[o.ID] == o {
+				(*list)[i] = c.Members.others[o.ID]
 			}
 		}
 	}
+	c.connectParts()
 	return &c
 }
 
@@ -164,7 +165,7 @@ func (w *world) start(i int) {
 	self.Backups = w.backups
 	n := &w.nodes[i]
 	n.Roster = New(self, false)
-	n.SetPatience(patienceBeats * beat)
+	n.Members.SetPatience(patienceBeats * beat)
 	n.ranAt = w.now
 	for j := range w.linked(i).all() {
 		w.tellMembers(i, j)
@@ -200,6 +201,7 @@ func (w *world) apply(i int) {
 	n := &w.nodes[i]
 	overdue := w.now-n.ranAt > timing.OwnOf(0).Awake && n.resumedAt != w.now
 	e := n.Effects(overdue)
+	w.fail(n.broken(w.now, &e))
 	n.needs = e.Quorum
 	n.awaitsSince = 0
 	if e.Awaits {
@@ -224,7 +226,7 @@ func (w *world) apply(i int) {
 		}
 		w.switchSlots(i, e.Table)
 	}
-	if n.suspended && !n.Behind() {
+	if n.suspended && !n.Pause.Behind() {
 		n.suspended = false
 		n.toMeet = w.living()
 	}
@@ -247,8 +249,8 @@ func (w *world) step() {
 
 func (w *world) wake(i int) {
 	n := &w.nodes[i]
-	if n.Merging() && !w.hasUnmerged(i) {
-		n.Merged()
+	if n.Pause.Merging() && !w.hasUnmerged(i) {
+		n.Pause.Merged()
 	}
 	if w.now-n.ranAt <= timing.OwnOf(0).Awake {
 		return
@@ -257,7 +259,7 @@ func (w *world) wake(i int) {
 	n.suspended = true
 	n.resumedAt = w.now
 	n.asked = 0
-	n.Stopped(n.stops, n.ranAt, w.now)
+	n.Paused(n.stops, n.ranAt, w.now)
 	w.readBuffers(i)
 	w.apply(i)
 }
@@ -266,7 +268,7 @@ func (w *world) wake(i int) {
 func (w *world) dial(i int) {
 	n := &w.nodes[i]
 	for j := range w.linked(i).all() {
-		if o := n.others[idOf(j)]; (o == nil || !o.firsthand) && w.finds(i, j) {
+		if o := n.Members.others[idOf(j)]; (o == nil || !o.isFirsthand()) && w.finds(i, j) {
 			n.Heard(w.now, FromDial, w.nodes[j].Self())
 			w.apply(i)
 		}
@@ -276,11 +278,11 @@ func (w *world) dial(i int) {
 	}
 	w.getGoodbyes(i)
 	for j := range w.closedPorts().all() {
-		if n.others[idOf(j)] != nil {
+		if n.Members.others[idOf(j)] != nil {
 			n.Refused(w.now, idOf(j))
 			w.apply(i)
 		} else if n.MayReturn(idOf(j)) {
-			n.StopAwaiting(idOf(j))
+			n.Inquiry.FoundEnded(idOf(j))
 			w.apply(i)
 		}
 	}
@@ -293,7 +295,7 @@ func (w *world) talk(i int) {
 			n.toTell.remove(j)
 			w.tellState(i, j)
 		}
-		isPeer := w.farewell == "" || n.others[idOf(j)] != nil
+		isPeer := w.farewell == "" || n.Members.others[idOf(j)] != nil
 		if n.toMeet.has(j) && isPeer || w.unasked(i).has(j) {
 			n.toMeet.remove(j)
 			n.asked.add(j)
@@ -302,13 +304,13 @@ func (w *world) talk(i int) {
 			}
 			w.meet(i, j)
 		}
-		if n.members.has(j) && n.table.Digest != w.nodes[j].table.Digest && w.isTaking(i) {
+		if n.members.has(j) && n.Members.table.Digest != w.nodes[j].Members.table.Digest && w.isTaking(i) {
 			w.tellMembers(j, i)
 			w.tellMembers(i, j)
 		}
 	}
 	if n.suspended && w.unasked(i) == 0 {
-		n.CaughtUp(n.stops)
+		n.Pause.CaughtUp(n.stops)
 		w.apply(i)
 	}
 }
@@ -321,10 +323,10 @@ func (w *world) unasked(i int) nodeSet {
 	}
 	left := n.members
 	if w.now < n.resumedAt+timing.OldLease {
-		left |= setOf(n.Unmet())
+		left |= setOf(n.Members.Unmet())
 	}
 	for j := range left.all() {
-		if n.others[idOf(j)] == nil {
+		if n.Members.others[idOf(j)] == nil {
 			left.remove(j)
 		}
 	}
@@ -333,7 +335,7 @@ func (w *world) unasked(i int) nodeSet {
 
 func (w *world) tellState(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
-	if terms := from.Terms(idOf(j), from.served, from.suspended); terms.Known {
+	if terms := from.Members.Terms(idOf(j), from.served, from.suspended); terms.Known {
 		if mine := to.Met(w.now, from.Self(), terms, to.served, to.suspended); mine.Drops > 0 {
 			to.toMeet.add(i)
 		}
@@ -345,7 +347,7 @@ func (w *world) tellState(i, j int) {
 
 func (w *world) meet(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
-	question := from.Terms(idOf(j), from.served, from.suspended)
+	question := from.Members.Terms(idOf(j), from.served, from.suspended)
 	answer := to.Met(w.now, from.Self(), question, to.served, to.suspended)
 	self := to.Self()
 	w.apply(j)
@@ -356,7 +358,7 @@ func (w *world) meet(i, j int) {
 
 func (w *world) tellMembers(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
-	records, missing := from.Told(), from.Missing(w.now)
+	records, missing := from.Told(), from.Missing.List(w.now)
 	for k, rec := range records {
 		if from.Gone(rec.ID) { // its bytes are the goodbye
 			records[k] = *w.nodes[indexOf(rec.ID)].goodbye
@@ -365,14 +367,14 @@ func (w *world) tellMembers(i, j int) {
 	to.Heard(w.now, FromItself, records[0])
 	to.Heard(w.now, FromOthers, records[1:]...)
 	to.Disowned(w.now, missing, records)
-	to.OthersMiss(w.now, missing)
+	to.Missing.Adopt(w.now, missing)
 	w.tellLosses(i, j)
 }
 
 func (w *world) tellLosses(i, j int) {
 	from, to := &w.nodes[i], &w.nodes[j]
-	to.OthersLost(from.Losses())
-	if to.SharesDoubt() {
+	to.OthersLost(from.Losses.Report())
+	if to.Losses.SharesDoubt() {
 		to.doubt.Note(w.now, from.doubt.Since(w.now))
 	}
 	w.apply(j)
@@ -380,19 +382,19 @@ func (w *world) tellLosses(i, j int) {
 
 func (w *world) ping(i int) {
 	n := &w.nodes[i]
-	ping := codec.Ping{Late: n.Late(), Patience: n.Patience(), For: n.table.Times.Unfenced}
+	ping := codec.Ping{Late: n.Detector.Late(), Patience: n.Members.Patience(), For: n.Members.table.Times.Unfenced}
 	if w.fence > 0 {
-		ping.For = n.table.Times.Quorum
+		ping.For = n.Members.table.Times.Quorum
 	}
 	for j := range w.linked(i).all() {
 		w.nodes[j].heardFrom.add(i)
-		drops, seated := n.Seated(idOf(j))
+		drops, seated := n.Members.Admitted(idOf(j))
 		if !seated {
 			continue
 		}
 		ping.Drops = drops
-		_, answers := w.nodes[j].Pinged(w.now, idOf(i), ping)
-		if answers && n.Answered(idOf(j), w.now) && n.members.has(j) {
+		_, answers := w.nodes[j].Quorum.Pinged(w.now, idOf(i), ping)
+		if answers && n.Quorum.Answered(idOf(j), w.now) && n.members.has(j) {
 			n.pongUntil[j] = w.now + ping.For
 		}
 	}
@@ -401,14 +403,14 @@ func (w *world) ping(i int) {
 func (w *world) countSilence(i int) {
 	n := &w.nodes[i]
 	onTime := w.now-n.ranAt == beat && n.condition != starved
-	members := len(n.others)
+	members := len(n.Members.others)
 	n.Beat(w.now, beat, onTime, func(id protocol.Member) bool { return n.heardFrom.has(indexOf(id)) })
-	if len(n.others) < members {
+	if len(n.Members.others) < members {
 		w.checkWitnesses(i)
 	}
 	n.ranAt = w.now
 	n.heardFrom = 0
-	n.tickWave(w.now)
+	n.wave.tick(w.now)
 	w.apply(i)
 }
 

@@ -29,35 +29,19 @@ func (s *Settings) fencedLike(o *Settings) bool { return s.Fence > 0 == (o.Fence
 // members that it has found.
 func (r *Roster) Disagreement() error {
 	lowest := 0 // MaxValue of these; 0: there are none
-	for _, o := range r.others {
+	for _, o := range r.Members.others {
 		if !o.InTable() {
 			continue
 		}
-		if !r.self.fencedLike(&o.Settings) {
-			return fmt.Errorf("cluster: Fence is %d, but %d on %s: either all nodes have a fence or none", r.self.Fence, o.Fence, o.Name)
+		if !r.Members.self.fencedLike(&o.Settings) {
+			return fmt.Errorf("cluster: Fence is %d, but %d on %s: either all nodes have a fence or none", r.Members.self.Fence, o.Fence, o.Name)
 		}
 		if lowest == 0 || o.MaxValue < lowest {
 			lowest = o.MaxValue
 		}
 	}
-	if r.self.MaxValue < lowest {
-		return fmt.Errorf("cluster: MaxValue is %d, but at least %d on all members: this node could not keep their values", r.self.MaxValue, lowest)
+	if r.Members.self.MaxValue < lowest {
+		return fmt.Errorf("cluster: MaxValue is %d, but at least %d on all members: this node could not keep their values", r.Members.self.MaxValue, lowest)
 	}
 	return nil
-}
-
-// tooManyFor is how long there must be too many members for Fence before that is logged.
-// A member that is gone may be counted for some seconds.
-const tooManyFor = 10 * time.Second
-
-// checkFence sets Effects.FenceTooLow once each time Fence stops being a majority.
-func (r *Roster) checkFence(now time.Duration) {
-	members := len(r.table.Active)
-	switch {
-	case r.self.Fence == 0 || 2*r.self.Fence > members:
-		r.fencedAt = now
-	case r.fencedAt >= 0 && now >= r.fencedAt+tooManyFor:
-		r.fencedAt = -1
-		r.out.FenceTooLow = members
-	}
 }

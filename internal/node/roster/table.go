@@ -46,61 +46,49 @@ type Table struct {
 
 // nextTable says what is known of the next table.
 type nextTable struct {
-	wanted   bool
-	anew     bool // see Table.Anew
-	moved    bool // see Move
-	replaced bool // a member may have served this node's slots, see stopped.go
-	resume   protocol.Resume
-}
-
-// seats are the other members of a table. The pointers stay valid when a member is dropped.
-type seats struct{ members []*other }
-
-// noteSeats is called when the slots get a table.
-func (r *Roster) noteSeats(t *Table) {
-	r.seats = seats{}
-	for _, id := range t.Members {
-		o := r.others[id]
-		if o == nil {
-			continue
-		}
-		o.retaken = o.byThem
-		r.seats.members = append(r.seats.members, o)
-		delete(r.absent, id)
-	}
-	for _, loss := range r.absent {
-		loss.settled = loss.settled || !r.isResuming()
-	}
+	wanted bool
+	anew   bool              // see Table.Anew
+	moved  bool              // see Move
+	ended  []protocol.Member // see Table.Ended
 }
 
 // switchTable returns the next table; nil if it is the same as the last one.
 func (r *Roster) switchTable() *Table {
-	t := r.newTable()
-	t.Anew, t.Ended = r.nextTable.anew, r.ended
-	t.Resume = r.nextTable.resume
-	t.HasNewcomers = t.Anew || slices.ContainsFunc(t.Members, func(id protocol.Member) bool { return !slices.Contains(r.table.Members, id) })
-	r.noteSeats(t)
-	moved := r.nextTable.moved
-	r.nextTable, r.ended = nextTable{}, nil
-	if !moved && !t.Anew && t.Ended == nil && t.Digest == r.table.Digest && slices.Equal(t.Reach, r.table.Reach) {
+	t, last := r.newTable(), r.Members.table
+	t.Anew, t.Ended = r.next.anew, r.next.ended
+	t.HasNewcomers = t.Anew || slices.ContainsFunc(t.Members, func(id protocol.Member) bool { return !slices.Contains(last.Members, id) })
+	var others []*other
+	for _, id := range t.Members {
+		if o := r.Members.others[id]; o != nil {
+			o.handled = o.byThem
+			others = append(others, o)
+		}
+	}
+	t.Resume = r.Pause.noteTable(others)
+	r.Losses.noteTable(others, r.Pause.isResuming())
+	moved := r.next.moved
+	r.next = nextTable{}
+	if !moved && !t.Anew && t.Ended == nil && t.Digest == last.Digest && slices.Equal(t.Reach, last.Reach) {
 		return nil
 	}
-	r.table = t
+	r.Members.table = t
 	return t
 }
 
 // newTable makes the table of the members that are active or leaving, and of those that
 // are joining.
 func (r *Roster) newTable() *Table {
-	var members, joiners []*Record
-	if self := r.beforeWave(&r.self); self.InTable() {
+	var members, joiners, outside []*Record
+	if self := r.wave.before(&r.Members.self); self.InTable() {
 		members = append(members, self)
+	} else {
+		outside = append(outside, self)
 	}
-	for _, o := range r.others {
-		switch rec := r.beforeWave(&o.Record); {
+	for _, o := range r.Members.others {
+		switch rec := r.wave.before(&o.Record); {
 		case !rec.InTable():
 			joiners = append(joiners, rec)
-		case o.met || !r.self.InTable():
+		case o.isAdmitted() || !r.Members.self.InTable():
 			members = append(members, rec)
 		}
 	}
@@ -123,7 +111,7 @@ func (r *Roster) newTable() *Table {
 		t.Backups = compat.OldMaxBackups
 	}
 	t.MembersDigest = t.Digest
-	if r.self.tellsAge() {
+	if r.Members.self.tellsAge() {
 		t.Ages = agesThatCount(members, t.Backups)
 	}
 	if t.Ages != nil {
@@ -138,21 +126,13 @@ func (r *Roster) newTable() *Table {
 		t.near = max(t.near, m.Near)
 		t.MaxValue = min(t.MaxValue, m.MaxValue)
 	}
-	t.MaxNear = max(t.near, r.table.near)
-	t.Times = timesOf(slices.Concat(members, joiners, r.selfIfAbsent()))
-	t.Lease = max(t.Times.Lease, r.table.Times.Lease)
-	if r.self.Fence > 0 {
-		t.Lost, t.Barred = r.lostAt, r.barred
+	t.MaxNear = max(t.near, r.Members.table.near)
+	t.Times = timesOf(slices.Concat(members, joiners, outside))
+	t.Lease = max(t.Times.Lease, r.Members.table.Times.Lease)
+	if r.Members.self.Fence > 0 {
+		t.Lost, t.Barred = r.Quorum.lostAt, r.Quorum.leaseEnd
 	}
 	return t
-}
-
-// selfIfAbsent lists this node if it is not in its own table.
-func (r *Roster) selfIfAbsent() []*Record {
-	if r.beforeWave(&r.self).InTable() {
-		return nil
-	}
-	return []*Record{&r.self}
 }
 
 // digest stands for name, incarnation, state and resets of a table's members.

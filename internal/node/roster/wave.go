@@ -16,25 +16,21 @@ func WaveWait(nodes int) time.Duration {
 	return min(2*time.Second+time.Duration(nodes)*time.Second/2, 10*time.Second)
 }
 
-// wave is the change that the table waits for. The zero value waits for none.
+// wave is the change that the table waits for.
+//
+// Invariant: a member is deferred only while the table waits for it to turn active.
 type wave struct {
-	steps map[protocol.Member]State // the state that each node is about to have; the map never changes
+	members *Directory
+
+	steps map[protocol.Member]State // the state that each node is about to have; empty: no wave; the map never changes
 	until time.Duration
 	over  bool
 }
 
 // ExpectWave notes that these nodes are about to turn Active or Leaving.
 func (r *Roster) ExpectWave(now time.Duration, steps map[protocol.Member]State) {
-	if r.AwaitsWave() || r.nextTable.wanted || r.isResuming() {
-		return
-	}
-	r.wave = wave{steps: make(map[protocol.Member]State), until: now + WaveWait(len(steps))}
-	for id, to := range steps {
-		joins := to == Active && !slices.Contains(r.table.Members, id)
-		leaves := to == Leaving && slices.Contains(r.table.Active, id)
-		if joins || leaves {
-			r.wave.steps[id] = to
-		}
+	if !r.AwaitsWave() && !r.next.wanted && !r.Pause.isResuming() {
+		r.wave.begin(now, steps)
 	}
 }
 
@@ -42,17 +38,54 @@ func (r *Roster) ExpectWave(now time.Duration, steps map[protocol.Member]State) 
 func (r *Roster) AwaitsWave() bool { return len(r.wave.steps) > 0 }
 
 // GiveUpWave ends that wait.
-func (r *Roster) GiveUpWave() { r.wave.over = true }
+func (r *Roster) GiveUpWave() { r.wave.giveUp() }
 
-func (r *Roster) tickWave(now time.Duration) {
-	if now >= r.wave.until {
-		r.GiveUpWave()
+// finishWave lets the changes of the wave into the next table, if their wait is over.
+func (r *Roster) finishWave() {
+	if !r.AwaitsWave() || !r.wave.isOver() && !r.changesWithoutWave() {
+		return
+	}
+	isFirstTable := r.wave.steps[r.Members.self.ID] == Active
+	r.wave.end()
+	var answeredAt time.Duration
+	for _, o := range r.Members.others {
+		answeredAt = max(answeredAt, o.lease.answeredAt)
+	}
+	for _, o := range r.Members.others {
+		if o.standing == deferred {
+			r.Quorum.noteAdmission(o, answeredAt+1) // only later answers give it a vote
+			o.known = isFirstTable
+			r.admit(o)
+		}
+	}
+	r.changed()
+}
+
+func (r *Roster) changesWithoutWave() bool {
+	if r.next.anew || r.Members.self.Together {
+		return true
+	}
+	return r.next.wanted && r.newTable().MembersDigest != r.Members.table.MembersDigest
+}
+
+func (w *wave) begin(now time.Duration, steps map[protocol.Member]State) {
+	w.steps, w.until, w.over = make(map[protocol.Member]State), now+WaveWait(len(steps)), false
+	for id, to := range steps {
+		joins := to == Active && !slices.Contains(w.members.table.Members, id)
+		leaves := to == Leaving && slices.Contains(w.members.table.Active, id)
+		if joins || leaves {
+			w.steps[id] = to
+		}
 	}
 }
 
-// beforeWave returns a record as the table counts it.
-func (r *Roster) beforeWave(rec *Record) *Record {
-	to, inWave := r.wave.steps[rec.ID]
+func (w *wave) tick(now time.Duration) { w.over = w.over || now >= w.until }
+func (w *wave) giveUp()                { w.over = true }
+func (w *wave) end()                   { w.steps = nil }
+
+// before returns a record as the table counts it.
+func (w *wave) before(rec *Record) *Record {
+	to, inWave := w.steps[rec.ID]
 	if !inWave || rec.State != to {
 		return rec
 	}
@@ -61,72 +94,38 @@ func (r *Roster) beforeWave(rec *Record) *Record {
 	return &earlier
 }
 
-// seatsWithWave reports whether a member that has just told its terms waits for the rest of its wave. Then neither it nor
+// defers reports whether a member that has just told its terms waits for the rest of its wave. Then neither it nor
 // this node may begin to serve meanwhile, because the terms would no longer be true.
-func (r *Roster) seatsWithWave(o *other, mine, theirs Terms) bool {
-	if r.wave.steps[o.ID] != Active || r.isResuming() {
-		return false
-	}
-	isNew := !theirs.Served && !o.returned && theirs.Drops == 0
-	staysTrue := mine.Served || r.wave.steps[r.self.ID] == Active
-	return isNew && staysTrue
+func (w *wave) defers(o *other, mine, theirs Terms) bool {
+	isNew := !theirs.Served && o.merge != mergeDue && theirs.Drops == 0
+	staysTrue := mine.Served || w.steps[w.members.self.ID] == Active
+	return w.steps[o.ID] == Active && isNew && staysTrue
 }
 
-// meetWaveAgain forgets the terms of the members that wait for their wave. They may have served during a pause of this node.
-func (r *Roster) meetWaveAgain() {
-	r.GiveUpWave()
-	for _, o := range r.others {
-		if o.waitsForWave {
-			o.waitsForWave = false
-			o.meeting = false
-		}
+// expireTerms forgets the terms of the deferred members. They may have served during a pause of this node.
+func (w *wave) expireTerms() {
+	w.giveUp()
+	for _, o := range w.members.others {
+		o.on(termsExpired)
 	}
 }
 
-// finishWave lets the changes of the wave into the next table, if their wait is over.
-func (r *Roster) finishWave() {
-	if !r.AwaitsWave() || !r.wave.over && !r.waveIsComplete() && !r.changesWithoutWave() {
-		return
-	}
-	isFirstTable := r.wave.steps[r.self.ID] == Active
-	r.wave = wave{}
-	var answeredAt time.Duration
-	for _, o := range r.others {
-		answeredAt = max(answeredAt, o.answeredAt)
-	}
-	for _, o := range r.others {
-		if o.waitsForWave {
-			o.seatedAt = max(o.seatedAt, answeredAt+1) // only later answers give it a vote, see quorum.go
-			o.known = isFirstTable
-			r.seat(o)
-		}
-	}
-	r.changed()
-}
-
-func (r *Roster) changesWithoutWave() bool {
-	if r.nextTable.anew || r.self.Together {
-		return true
-	}
-	return r.nextTable.wanted && r.newTable().MembersDigest != r.table.MembersDigest
-}
-
-func (r *Roster) waveIsComplete() bool {
-	for id, to := range r.wave.steps {
-		if !r.hasStepped(id, to) {
-			return false
+func (w *wave) isOver() bool {
+	for id, to := range w.steps {
+		if !w.hasStepped(id, to) {
+			return w.over
 		}
 	}
 	return true
 }
 
-func (r *Roster) hasStepped(id protocol.Member, to State) bool {
-	if id == r.self.ID {
-		return r.self.State >= to
+func (w *wave) hasStepped(id protocol.Member, to State) bool {
+	if id == w.members.self.ID {
+		return w.members.self.State >= to
 	}
-	o := r.others[id]
+	o := w.members.others[id]
 	if o == nil {
-		return r.Gone(id)
+		return w.members.gone[id] != nil
 	}
-	return o.State >= to && (o.met || o.waitsForWave || !r.self.InTable())
+	return o.State >= to && (o.standing >= deferred || !w.members.self.InTable())
 }

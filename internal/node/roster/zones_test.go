@@ -12,7 +12,7 @@ func TestZonesCountWhenAllMembersKnowThem(t *testing.T) {
 		r := New(Record{Speaks: codec.Protocol, ID: 1, State: Active, Name: "new", Zone: "a"}, false)
 		old := Record{Speaks: codec.Protocol, ID: 2, State: state, Name: "old"}
 		old.Speaks.Minor = 0
-		r.others[old.ID] = &other{Record: old, met: true}
+		r.Members.others[old.ID] = &other{Record: old, standing: voter}
 		if table := r.newTable(); table.Compat.Zones() != want || table.Zones["new"] != "a" {
 			t.Errorf("an older member in state %d: %+v", state, table)
 		}

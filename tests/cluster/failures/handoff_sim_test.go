@@ -251,7 +251,7 @@ func TestSimNodeThatHasLeftAnswersNothing(t *testing.T) {
 				if err = errors.Join(err, nodes[1].C.Set(ctx, key, []byte("new"))); err != nil {
 					s.T.Fatal(err)
 				}
-				members.Update(func(r *roster.Roster, now time.Duration) { r.Stopped(1, now, now) })
+				members.Update(func(r *roster.Roster, now time.Duration) { r.Paused(1, now, now) })
 				members.Advance(roster.Left)
 				if value, err := nodes[0].C.Get(ctx, key); !errors.Is(err, cluster.ErrUnavailable) {
 					s.Errorf("Get returns %q, %v", value, err)

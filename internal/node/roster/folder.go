@@ -7,21 +7,27 @@ import (
 	"github.com/peercache/peercache/internal/protocol"
 )
 
+// folders is what nodes with data folders have agreed on.
+type folders struct {
+	startsWith []protocol.Member // see Await
+	willLeave  bool              // see WillLeave
+}
+
 // After a stop of all nodes, each file has only some of the slots. So the nodes that resume from files turn active
 // together: none gives its slots a table before all the others are in it, or gone.
 
 // Await names the members that this node resumes with. Call it before the node turns active.
-func (r *Roster) Await(members []protocol.Member) { r.awaited = members }
+func (r *Roster) Await(members []protocol.Member) { r.folders.startsWith = members }
 
-// awaits reports whether the next table has to wait for such a member.
-func (r *Roster) awaits() bool {
-	if !r.self.InTable() {
+// holdTable reports whether the next table has to wait for such a member.
+func (f *folders) holdTable(d *Directory) bool {
+	if !d.self.InTable() {
 		return false
 	}
-	if !slices.ContainsFunc(r.awaited, func(id protocol.Member) bool { return r.others[id] != nil && !r.others[id].met }) {
-		r.awaited = nil
+	if !slices.ContainsFunc(f.startsWith, func(id protocol.Member) bool { return d.others[id] != nil && !d.others[id].isAdmitted() }) {
+		f.startsWith = nil
 	}
-	return r.awaited != nil
+	return f.startsWith != nil
 }
 
 // If one node turned leaving before another, that one would begin to take its slots, and might have no room for them. So
@@ -29,19 +35,19 @@ func (r *Roster) awaits() bool {
 // hears that. So no node is ever active in a table in which another one leaves, and every copy stays where it is.
 
 // WillLeave lets this node turn leaving as soon as another one calls LeaveTogether.
-func (r *Roster) WillLeave() { r.willLeave = true }
+func (r *Roster) WillLeave() { r.folders.willLeave = true }
 
 // LeaveTogether turns an active node leaving, and with it all that have called WillLeave.
 func (r *Roster) LeaveTogether() {
-	if r.self.State == Active {
-		r.self.Together, r.out.Spread = true, true
+	if r.Members.self.State == Active {
+		r.Members.self.Together, r.out.Spread = true, true
 		r.Advance(Leaving)
 	}
 }
 
 // SetFolder gives this node's folder another number. The node must still be joining.
 func (r *Roster) SetFolder(folder, run uint64) {
-	r.self.Folder, r.self.Run, r.out.Spread = folder, run, true
+	r.Members.self.Folder, r.Members.self.Run, r.out.Spread = folder, run, true
 }
 
 // Former is a member that is gone.
@@ -54,9 +60,9 @@ type Former struct {
 
 // Formers lists the members that have a folder, were in the table, and are gone.
 func (r *Roster) Formers() (list []Former) {
-	for _, g := range r.gone {
+	for _, g := range r.Members.gone {
 		if g.Folder != 0 && g.InTable() {
-			list = append(list, Former{g.Record, g.at, g.goodbye || g.State == Leaving, r.AnswersNoMore(g.ID)})
+			list = append(list, Former{g.Record, g.at, g.hasLeft() || g.State == Leaving, r.Members.AnswersNoMore(g.ID)})
 		}
 	}
 	return list

@@ -56,8 +56,8 @@ func TestSilentMemberIsDropped(t *testing.T) {
 	}{
 		"one member":              {tried: 500 * ms, dropped: 1500 * ms},
 		"two members":             {silent: []string{"c"}, tried: 500 * ms, dropped: 2250 * ms},
-		"after a pause of a":      {before: func(r *Roster) { r.Stopped(1, 0, 0) }, tried: 500 * ms, dropped: 2250 * ms},
-		"after a long pause of a": {before: func(r *Roster) { r.Stopped(1, 0, time.Minute) }, tried: 500 * ms, dropped: 5000 * ms},
+		"after a pause of a":      {before: func(r *Roster) { r.Paused(1, 0, 0) }, tried: 500 * ms, dropped: 2250 * ms},
+		"after a long pause of a": {before: func(r *Roster) { r.Paused(1, 0, time.Minute) }, tried: 500 * ms, dropped: 5000 * ms},
 		"c has a large Failover":  {change: func(c *Record) { c.Failover = 10 * time.Second }, tried: 2000 * ms, dropped: 6000 * ms},
 		"c has a small Failover":  {change: func(c *Record) { c.Failover = time.Second }, tried: 500 * ms, dropped: 1500 * ms},
 		"c is older":              {change: func(c *Record) { c.Speaks = wire.Version{Major: 5, Minor: 3} }},
@@ -90,8 +90,8 @@ func TestGossipDropsOnlyMembersThatAreNotWatched(t *testing.T) {
 	r := watching(nil)
 	r.Beat(0, beat, true, func(id protocol.Member) bool { return id == member("b") })
 	for _, name := range []string{"b", "c"} {
-		r.Suspected(member(name))
-		r.Tried(0, member(name), false)
+		r.Detector.Suspected(member(name))
+		r.Verified(0, member(name), false)
 	}
 	if r.Gone(member("b")) || !r.Gone(member("c")) {
 		t.Errorf("b is gone: %v, c is gone: %v", r.Gone(member("b")), r.Gone(member("c")))
@@ -108,11 +108,11 @@ func TestDefaultGrowsWithTheCluster(t *testing.T) {
 // The others wait for the quorum lease from their last answer, and not from the drop.
 func TestBarredUntilTheLastAnswerEnds(t *testing.T) {
 	r := watching(func(c *Record) { c.Fence = 2 })
-	r.self.Fence = 2
-	r.ConfirmVersion(member("c"), 0, 1, 7*time.Second)
-	r.ConfirmVersion(member("c"), 0, 1, 6*time.Second) // a shorter lease
+	r.Members.self.Fence = 2
+	r.Quorum.Pinged(0, member("c"), codec.Ping{For: 7 * time.Second})
+	r.Quorum.Pinged(0, member("c"), codec.Ping{For: 6 * time.Second}) // a shorter lease
 	r.Refused(5*time.Second, member("c"))
-	if barred := r.Effects(false).Table.Barred; barred != 7*time.Second {
+	if barred := r.Effects(false).Table.Barred; barred != timing.Outwaited(7*time.Second) {
 		t.Errorf("barred until %v", barred)
 	}
 }
@@ -122,10 +122,10 @@ func TestDroppedMemberIsTriedWhileGossipListsIt(t *testing.T) {
 	r, b := watching(nil), member("b")
 	r.Beat(0, beat, true, func(protocol.Member) bool { return true })
 	r.Beat(0, time.Minute, true, func(id protocol.Member) bool { return id != b })
-	if e := r.Effects(false); len(e.Return) != 1 || !r.MayReturn(b) {
-		t.Errorf("%d members are awaited, b too: %v", len(e.Return), r.MayReturn(b))
+	if e := r.Effects(false); len(e.Redial) != 1 || !r.MayReturn(b) {
+		t.Errorf("%d members are awaited, b too: %v", len(e.Redial), r.MayReturn(b))
 	}
-	r.Suspected(b)
+	r.Detector.Suspected(b)
 	if r.MayReturn(b) {
 		t.Error("b is still tried after gossip has reported it dead")
 	}

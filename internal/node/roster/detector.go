@@ -1,0 +1,181 @@
+package roster
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// Detector is the failure detector. It watches each member that it has heard once, and says when a silent one is dropped. Only
+// the time in which this node runs counts as silence. Before the drop, the node probes the member in other ways, so that a
+// broken connection or a firewall drops nobody.
+//
+// The fault may be this node's own, as in Lifeguard (Dadgar et al., 2018). So the drop is quick only if a quorum of the members
+// are witnesses. Gossip decides about a member that was never heard, and about all while one is older than protocol 5.4.
+//
+// Invariants: a member that was never heard has no silence. An overdue member is no witness. Without the fence, a
+// patient node finds no member due that holds its lease.
+type Detector struct {
+	members *Directory
+	quorum  *Quorum
+	pause   *Pause
+
+	beatAt  time.Duration  // the time of the last beat
+	times   timing.Cluster // those that applied then
+	lateFor time.Duration  // how much longer this node is no witness, because it was paused or starved
+}
+
+// watch is what the Detector knows about one member.
+type watch struct {
+	begun       bool          // the member was heard once
+	suspected   bool          // gossip reports it dead, and Roster.Verified is still to come
+	silent      time.Duration // how long this node has run since it last heard the member, or was paused
+	waited      time.Duration // how long this node has run on time since it last heard the member
+	unsteadyFor time.Duration // how much longer the member is no witness, because it was overdue or dropped
+}
+
+// countSilence takes the arguments of Roster.Beat, and returns the members that are overdue.
+func (d *Detector) countSilence(now, ran time.Duration, onTime bool, heard func(protocol.Member) bool) (overdue []*other) {
+	times := d.members.times()
+	shortened := times.Silence < d.times.Silence // until now, members were neither asked nor probed as often
+	d.times, d.beatAt = times, now
+	d.lateFor = max(d.lateFor-ran, 0)
+	if !onTime {
+		d.lateFor = times.Calm()
+	}
+	for id, o := range d.members.others {
+		o.watch.unsteadyFor = max(o.watch.unsteadyFor-ran, 0)
+		isHeard := heard(id)
+		o.watch.begun = o.watch.begun || isHeard
+		if isHeard || !o.watch.begun || d.members.leavesToMembers(o) || times.Silence == 0 || shortened {
+			o.watch.silent, o.watch.waited = 0, 0
+			continue
+		}
+		o.watch.silent += ran
+		if onTime {
+			o.watch.waited += ran
+		}
+		if o.watch.silent >= times.Overdue {
+			o.watch.unsteadyFor = times.Silence
+			overdue = append(overdue, o)
+		}
+	}
+	return overdue
+}
+
+// judge returns the overdue members that are dropped now, and asks for probes of the rest.
+func (d *Detector) judge(now time.Duration, overdue []*other, out *Effects) (due []*other) {
+	for _, o := range overdue {
+		switch {
+		case d.isDue(now, o, len(overdue)):
+			due = append(due, o)
+		case !d.members.isCrowd() || d.mayDropSoon(o):
+			out.Probe = append(out.Probe, o.Record)
+		default: // a lack of CPU time is the likely cause, and new connections would add to it
+			out.ProbeByGossip = append(out.ProbeByGossip, o.Record)
+		}
+	}
+	return due
+}
+
+// isDue reports whether a silent member is dropped now.
+func (d *Detector) isDue(now time.Duration, o *other, silentMembers int) bool {
+	if !d.members.isPatient() {
+		return o.watch.silent >= d.impatientLimit(silentMembers)
+	}
+	fence := d.members.self.Fence
+	mayServe := fence == 0 && now < o.lease.grantedUntil // with the fence, the takes wait for that
+	if o.watch.silent < d.times.Silence || mayServe {
+		return false
+	}
+	if d.witnesses() >= d.witnessesNeeded() {
+		return true
+	}
+	belowFence := 1+len(d.members.others)-silentMembers < fence
+	if belowFence && d.pause.isResuming() { // a drop would cost its copies, and it could not serve anyway
+		return false
+	}
+	return o.watch.waited >= d.members.Patience()
+}
+
+func (d *Detector) mayDropSoon(o *other) bool {
+	if d.members.isPatient() && d.witnesses() < d.witnessesNeeded() {
+		return o.watch.waited+d.times.Silence >= d.members.Patience()
+	}
+	return o.watch.silent >= d.times.Silence/2
+}
+
+// isWitness reports whether a member was heard all the while, and has not just been paused or starved.
+func isWitness(o *other) bool {
+	return o.watch.begun && o.watch.unsteadyFor == 0 && !o.lease.lastPing.Late
+}
+
+// witnesses counts those that vote, with this node.
+func (d *Detector) witnesses() (count int) {
+	if !d.Late() {
+		count++
+	}
+	return count + d.quorum.countVotes(isWitness)
+}
+
+func (d *Detector) witnessesNeeded() int {
+	switch {
+	case d.members.self.Fence > 0:
+		return d.members.self.Fence
+	case d.pause.isResuming(): // the other half may have gone on during the pause
+		return d.quorum.voters()/2 + 1
+	}
+	return halfOf(d.quorum.voters())
+}
+
+// hearsQuorum reports whether a quorum was heard so lately that it cannot have dropped this node.
+func (d *Detector) hearsQuorum() bool {
+	isHeard := func(o *other) bool { return o.watch.silent < d.times.Silence-d.times.Renew }
+	return 1+d.quorum.countVotes(isHeard) >= d.witnessesNeeded()
+}
+
+// Late reports whether this node has lately been paused or starved.
+func (d *Detector) Late() bool { return d.lateFor > 0 }
+
+func (d *Detector) noteOwnPause() {
+	d.lateFor = d.members.table.Times.Calm()
+	for _, o := range d.members.others { // what they have sent meanwhile is not read yet
+		d.excuseSilence(o)
+	}
+}
+
+func (d *Detector) excuseSilence(o *other) { o.watch.silent = 0 }
+func (d *Detector) beginWatch(o *other)    { o.watch.begun = true }
+func (d *Detector) noteReturn(o *other)    { o.watch.unsteadyFor = d.times.Silence }
+func (d *Detector) endSuspicion(o *other)  { o.watch.suspected = false }
+
+// watches reports whether a member's silence decides about it, and not gossip.
+func (d *Detector) watches(o *other) bool { return o.watch.begun && d.members.times().Silence > 0 }
+
+// Suspected notes that gossip reports a member dead. If it is not gone yet, the node dials it and calls Roster.Verified.
+func (d *Detector) Suspected(id protocol.Member) {
+	if g := d.members.gone[id]; g != nil {
+		g.gossiped = false
+	}
+	if o := d.members.others[id]; o != nil {
+		o.watch.suspected = true
+	}
+}
+
+// Suspects reports whether gossip reports a member dead, and Roster.Verified is still to come.
+func (d *Detector) Suspects(id protocol.Member) bool {
+	return d.members.others[id] != nil && d.members.others[id].watch.suspected
+}
+
+// IgnoresGossipOf reports whether such a report needs no dial, because the member's silence decides.
+func (d *Detector) IgnoresGossipOf(id protocol.Member) bool {
+	o := d.members.others[id]
+	return o != nil && (d.watches(o) || d.members.leavesToMembers(o))
+}
+
+// Strained reports whether a crowd seems to lack CPU time: this node has been late, or several others have been silent.
+func (d *Detector) Strained() bool {
+	isUnsteady := func(o *other) bool { return o.watch.unsteadyFor > 0 }
+	return d.members.isCrowd() && (d.Late() || d.members.countOthers(isUnsteady) > timing.FewNodes/2)
+}

@@ -1,0 +1,47 @@
+// Package roster decides who is a member of the cluster.
+//
+// # The simple design
+//
+// A node lists the members that gossip names, and makes a table of those that are active or leaving. The table says who
+// owns each slot. A new owner takes a slot by merging the copies of all members, which must have the same table. A member
+// that leaves hands its entries over, and then sends a last record, its goodbye. One that fails is dropped from the table.
+//
+// A Roster is a state machine without a lock, a clock or a connection. The node calls a method for each event, and then
+// does what Roster.Effects returns. The further rules exist because a member that seems dead may be alive. The times
+// below are the defaults of package timing. The patience is Config.Patience: how long a silent member may take to return.
+//
+// # When is a member dropped?
+//
+//   - At once if it says goodbye, refuses connections, or another process answers at its address (gone.go).
+//   - After 1.5 s of silence, if a quorum are witnesses: members that were heard all the while, and have run on time.
+//     Otherwise the fault may be this node's own, so it waits for the whole patience of 15 s (Detector).
+//   - If this node has never heard it: when gossip reports it dead and a dial fails, or another member has dropped it.
+//
+// # When does a node stop serving?
+//
+//   - When no quorum has answered its pings of the last 1.4 s, so before the others can drop it. A quorum is half of
+//     the members, or the fixed count of Config.Fence, "the fence" (Quorum). Without the fence, a minority serves again
+//     when it has dropped the others after the patience.
+//   - After a pause of over 1 s, until each member has answered or is gone, and its copies are kept or dropped (Pause).
+//
+// Package authority enforces both, from Effects.Quorum and Pause.Behind.
+//
+// # What becomes of a paused node's copies?
+//
+// If nobody has gone on without the node, they stay as they are. Otherwise all members take their slots anew, which means
+// that each owner repeats the take, and the newer writes win that merge. But such writes may exist only on members that
+// are now out of reach. The node then holds its copies back while those may return, and drops them after that (unmerged.go).
+//
+// # Which failure is each further rule for?
+//
+//   - Two members have served apart. So members exchange Terms before they admit each other to their tables (meet.go).
+//   - A minority becomes a half step by step. So a dropped member is awaited for the patience, and still counts (Losses).
+//   - A node that was away takes a graceful leave for a crash. So it asks the others before it goes on (Inquiry).
+//   - A dropped member returns with deleted entries. So it is missing for a day, and deletions are kept (Missing).
+//   - The members of a bad release crash together. So old members keep extra backups for them (age.go).
+//   - Many nodes start at once, and use up the CPU. So they make one table (wave.go), and dial each other late (crowd.go).
+//   - Slots move while all nodes stop or start with data folders. So these change their states together (folder.go).
+//   - Members differ in their settings (settings.go) or versions (older.go), or forge a record (sign.go).
+//
+// member.go has the states of a member. The search asserts each type's invariants after every event (invariants_test.go).
+package roster

@@ -1,0 +1,195 @@
+package roster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+// Pause brings a node back after other members may have served its slots: it was paused, or learns that it was dropped. The
+// node keeps its last table until all members have answered or are gone. Then unmerged.go decides about its copies.
+//
+// Meanwhile nobody may get an old copy from it. Members that have dropped it do not admit it while it is Behind. And when it
+// offers its copies for a merge, it counts that in Record.Resets, so that its table has a new digest.
+//
+// Invariants: the slots get no table while the node is Behind, or its copies are bypassed or withdrawn. Copies are dropped only
+// with a table whose slots are taken anew. A node that is not resuming remembers no absence.
+type Pause struct {
+	members *Directory
+	losses  *Losses
+
+	inTable  []*other        // the other members of the last table; the pointers stay valid when one is dropped
+	replaced bool            // since that table, a member has said that it may have served this node's slots
+	forSlots protocol.Resume // goes with the next table
+	ownAbsence
+}
+
+// ownAbsence lasts until the copies from before it are current, merged or dropped. A further pause extends it.
+type ownAbsence struct {
+	phase  phase
+	copies copyState
+
+	number        uint64 // of the last pause
+	informed      bool   // since then, a member has answered that is not Behind itself
+	since, lasted time.Duration
+
+	// These are from its beginning.
+	before     []*other          // inTable
+	completeAt time.Duration     // when all of those had last answered
+	leaving    []protocol.Member // those of them that owned nothing
+	awaited    []protocol.Member
+}
+
+// The events of an absence. It ends from any state when no copy waits for a merge any more.
+const (
+	woke         event = "the process runs again after a pause"
+	allAnswered  event = "each member has told its terms since, or is gone"
+	foundDropped event = "a member of this node's table has dropped it"
+	offered      event = "the verdict is to keep the copies, and they need a merge"
+	heardOfMore  event = "members that this node has never heard may hold all newer copies of a slot"
+)
+
+// phase says whether a node knows what it has missed.
+type phase uint8
+
+const (
+	caughtUp phase = iota
+	asking         // it serves nothing, and asks the members for their terms
+	judging        // it serves nothing, and waits for a verdict other than holdCopies
+)
+
+var phases = transitions[phase]{
+	{caughtUp, woke, asking},
+	{asking, allAnswered, judging},
+	{judging, woke, asking},
+	{judging, offered, caughtUp},
+}
+
+// copyState says how far the merge of a node's copies has come.
+type copyState uint8
+
+const (
+	untouched copyState = iota // no merge is known to be needed
+	bypassed                   // one is needed, although the node has noticed no pause
+	merging                    // the slots have a table under which takes get the copies
+	withdrawn                  // the node has made that table void
+)
+
+var copyStates = transitions[copyState]{
+	{untouched, foundDropped, bypassed},
+	{untouched, offered, merging},
+	{bypassed, offered, merging},
+	{merging, heardOfMore, withdrawn},
+	{withdrawn, offered, merging},
+}
+
+func (p *Pause) on(e event) {
+	phases.apply(&p.phase, e)
+	copyStates.apply(&p.copies, e)
+}
+
+// Behind reports whether this node may not serve yet after a pause.
+func (p *Pause) Behind() bool { return p.phase != caughtUp }
+
+func (p *Pause) isResuming() bool { return p.Behind() || p.copies != untouched }
+func (p *Pause) hasOffered() bool { return p.copies == merging || p.copies == withdrawn }
+
+// wasLong reports whether the node is resuming from a pause in which others may have dropped it.
+func (p *Pause) wasLong() bool { return p.lasted >= timing.OwnOf(p.members.self.Failover).Dropped }
+
+// begin takes the arguments of Roster.Paused.
+func (p *Pause) begin(number uint64, since, now time.Duration) {
+	if !p.isResuming() {
+		p.beginAbsence(since)
+	}
+	p.on(woke)
+	p.since = min(p.since, since) // a meeting may come before the watchdog runs
+	p.number, p.lasted, p.informed = number, now-p.since, false
+}
+
+func (p *Pause) beginAbsence(since time.Duration) {
+	p.ownAbsence = ownAbsence{since: since, before: p.inTable, completeAt: since, awaited: p.losses.awaited()}
+	for _, o := range p.before {
+		p.completeAt = min(p.completeAt, o.lease.answeredAt)
+		if !slices.Contains(p.members.table.Active, o.ID) {
+			p.leaving = append(p.leaving, o.ID)
+		}
+	}
+}
+
+// noteTerms takes a member's terms. replaced says that the member may have served this node's slots.
+func (p *Pause) noteTerms(theirs Terms, replaced bool) {
+	p.informed = p.informed || p.Behind() && !theirs.Behind
+	p.replaced = p.replaced || replaced
+}
+
+// noteBypass notes that a member has gone on without this node, which had kept it in its table. So this node was paused,
+// starved or in a minority. Its copies wait for their merge in each case, but only a pause can make it drop them.
+func (p *Pause) noteBypass(now time.Duration) {
+	p.forSlots.Bypassed = true
+	if p.members.isPatient() && !p.isResuming() {
+		p.beginAbsence(now)
+		p.on(foundDropped)
+	}
+}
+
+// CaughtUp notes that every member has answered or is gone since the pause of that number, unless another has followed.
+func (p *Pause) CaughtUp(number uint64) {
+	if p.number == number {
+		p.on(allAnswered)
+	}
+}
+
+type decision struct {
+	verdict verdict
+	retake  bool // all members have to take their slots anew
+}
+
+// decide moves the absence on. Unless the verdict is holdCopies, the next table has to follow at once.
+func (p *Pause) decide(inquiring bool) decision {
+	if p.phase == asking {
+		return decision{verdict: holdCopies}
+	}
+	verdict := p.judgeCopies(inquiring)
+	if verdict == holdCopies {
+		// The others would reach the offered table by dropping the members that this node has only heard of since.
+		withdraws := p.copies == merging && p.unheardMayHoldAll()
+		if withdraws {
+			p.on(heardOfMore)
+		}
+		return decision{verdict: verdict, retake: withdraws}
+	}
+	drops := verdict == dropCopies
+	replaced := p.replaced && (p.wasLong() || p.members.isPatient())
+	outdated := p.copies == bypassed || p.Behind() && (replaced || drops)
+	p.forSlots.Unmerged = p.forSlots.Unmerged || outdated
+	if drops {
+		p.forSlots.Drop = true
+		p.forSlots.BesideOlder = p.besideOlder()
+	}
+	if !drops && (outdated || p.hasOffered()) {
+		p.on(offered)
+	} else {
+		p.ownAbsence = ownAbsence{}
+	}
+	return decision{verdict: verdict, retake: outdated || drops}
+}
+
+// noteTable takes the other members of the next table, and returns Table.Resume.
+func (p *Pause) noteTable(members []*other) protocol.Resume {
+	resume := p.forSlots
+	p.inTable, p.replaced, p.forSlots = members, false, protocol.Resume{}
+	return resume
+}
+
+// Merging reports whether this node may have copies from before a pause that wait for their merge.
+func (p *Pause) Merging() bool { return p.hasOffered() && !p.Behind() }
+
+// Merged notes that no such copy is left.
+func (p *Pause) Merged() {
+	if p.Merging() {
+		p.ownAbsence = ownAbsence{}
+	}
+}
