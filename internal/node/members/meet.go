@@ -68,7 +68,10 @@ func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Du
 	if err != nil || d.Failed() || mt.m.Slots.EverServed() != mine.Served {
 		return false
 	}
-	mt.m.Update(func(*roster.Roster, time.Duration) { mt.m.awaiting.takeLossReport(lost) })
+	mt.m.Update(func(r *roster.Roster, _ time.Duration) {
+		r.Pause.Reported(p.ID, lost.losses)
+		mt.m.awaiting.takeLossReport(lost)
+	})
 	mt.met(rec, theirs)
 	return mt.m.Slots.EverServed() == mine.Served
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/roster"
 )
@@ -43,8 +44,13 @@ type lossReport struct {
 func (aw *awaiting) appendLossReport(b []byte) []byte {
 	aw.m.mu.Lock()
 	defer aw.m.mu.Unlock()
-	b = roster.AppendLosses(b, aw.m.roster.Losses.Report(), aw.m.Clock.Uptime())
-	return binary.AppendUvarint(b, aw.doubt.Since(aw.m.Clock.Uptime()))
+	losses, now := aw.m.roster.Losses.Report(), aw.m.Clock.Uptime()
+	b = roster.AppendLosses(b, losses, now)
+	b = binary.AppendUvarint(b, aw.doubt.Since(now))
+	if compat.ForPeer(aw.m.roster.Self().Speaks).HasLastHeard() {
+		b = roster.AppendLastHeard(b, losses, now)
+	}
+	return b
 }
 
 // decodeLossReport returns an empty report for a member before protocol 5.5.
@@ -56,6 +62,9 @@ func (aw *awaiting) decodeLossReport(d *codec.Decoder) (report lossReport) {
 	report.awaitsSince = d.Uvarint()
 	if !hlc.Plausible(report.awaitsSince) {
 		d.Fail()
+	}
+	if d.More() {
+		roster.DecodeLastHeard(d, report.losses, aw.m.Clock.Uptime())
 	}
 	return report
 }
@@ -70,7 +79,9 @@ func (aw *awaiting) takeLossReport(report lossReport) {
 }
 
 // PatienceNow returns the patience that applies among the present members, or 0 for none.
-func (m *Members) PatienceNow() time.Duration { return Query(m, func(r *roster.Roster) time.Duration { return r.Members.Patience() }) }
+func (m *Members) PatienceNow() time.Duration {
+	return Query(m, func(r *roster.Roster) time.Duration { return r.Members.Patience() })
+}
 
 // SilentNames returns the sorted names of the members that this node waits for.
 func (m *Members) SilentNames() (names []string) {

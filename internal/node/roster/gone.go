@@ -17,8 +17,7 @@ func (r *Roster) drop(now time.Duration, o *other, how fate) *departed {
 		r.Inquiry.begin(o.lease.answeredAt, g.hasLeft())
 	}
 	if wasMember && !g.hasLeft() || inquires {
-		waitLeft := r.Members.Patience() - o.watch.waited
-		r.Losses.note(Loss{ID: o.ID, At: now, WaitLeft: waitLeft, inquired: inquires && g.seemsEnded(), unheard: !o.watch.begun})
+		r.Losses.noteDrop(now, o, how, inquires && g.seemsEnded())
 	}
 	delete(r.Members.others, o.ID)
 	if o.InTable() {

@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-
 // Each method here asserts what the comment of its type states, and returns the invariant that is broken, or "".
 
 // broken checks all parts. e is what Effects has just returned.

@@ -30,11 +30,20 @@ const maxLosses = 256
 type Loss struct {
 	ID       protocol.Member
 	At       time.Duration // on this node's clock
+	HeardAt  time.Duration // nothing was heard of the member after that
 	WaitLeft time.Duration // how much longer the member is awaited
 
 	inquired bool // its process has ended, and it is awaited until the Inquiry ends
 	unheard  bool // this node has never heard the member, so others know better how long it has been silent
 	settled  bool // this node has gone on without the member, so it was none in a later pause
+}
+
+func (l *Losses) noteDrop(now time.Duration, o *other, how fate, inquired bool) {
+	loss := Loss{ID: o.ID, At: now, HeardAt: now, WaitLeft: l.members.Patience() - o.watch.waited, inquired: inquired, unheard: !o.watch.begun}
+	if how == fellSilent { // otherwise it may have been heard since the last beat
+		loss.HeardAt -= o.watch.silent
+	}
+	l.note(loss)
 }
 
 // note remembers a loss. If there are too many, it forgets the oldest.
@@ -96,6 +105,9 @@ func (l *Losses) anyMayRun(after time.Duration) bool {
 func (l *Losses) spend(now, ran time.Duration) {
 	for id, loss := range l.lost {
 		o := l.members.others[id]
+		if o != nil {
+			loss.HeardAt = now
+		}
 		switch {
 		case now >= loss.At+MissingFor:
 			delete(l.lost, id)
@@ -132,14 +144,14 @@ func (l *Losses) Report() []Loss {
 		if l.members.gone[id].hasHandedOver() {
 			continue
 		}
-		told := Loss{ID: id, At: loss.At}
+		told := Loss{ID: id, At: loss.At, HeardAt: loss.HeardAt}
 		if l.IsAwaited(id) && !loss.inquired {
 			told.WaitLeft = loss.WaitLeft
 		}
 		list = append(list, told)
 	}
 	if l.absentAt > 0 {
-		list = append(list, Loss{ID: l.members.self.ID, At: l.absentAt})
+		list = append(list, Loss{ID: l.members.self.ID, At: l.absentAt, HeardAt: l.absentAt})
 	}
 	return list
 }
@@ -210,7 +222,22 @@ func DecodeLosses(d *codec.Decoder, now time.Duration) (list []Loss) {
 		id := d.Member()
 		ago := d.Duration()
 		waitLeft := min(d.Duration(), timing.MaxPatience)
-		list = append(list, Loss{ID: id, At: now - ago, WaitLeft: waitLeft})
+		list = append(list, Loss{ID: id, At: now - ago, HeardAt: now - ago, WaitLeft: waitLeft})
 	}
 	return list
+}
+
+// AppendLastHeard encodes the HeardAt of these losses. It follows them since protocol 5.7.
+func AppendLastHeard(b []byte, list []Loss, now time.Duration) []byte {
+	for _, loss := range list {
+		b = codec.AppendDuration(b, now-loss.HeardAt)
+	}
+	return b
+}
+
+// DecodeLastHeard reads what AppendLastHeard has written. Without it, HeardAt is the time of the drop.
+func DecodeLastHeard(d *codec.Decoder, list []Loss, now time.Duration) {
+	for i := range list {
+		list[i].HeardAt = now - d.Duration()
+	}
 }

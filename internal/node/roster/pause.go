@@ -34,6 +34,7 @@ type ownAbsence struct {
 	number        uint64 // of the last pause
 	informed      bool   // since then, a member has answered that is not Behind itself
 	since, lasted time.Duration
+	reports       map[protocol.Member][]Loss // see Reported
 
 	// These are from its beginning.
 	before     []*other          // inTable
@@ -111,6 +112,7 @@ func (p *Pause) begin(number uint64, since, now time.Duration) {
 
 func (p *Pause) beginAbsence(since time.Duration) {
 	p.ownAbsence = ownAbsence{since: since, before: p.inTable, completeAt: since, awaited: p.losses.awaited()}
+	p.reports = make(map[protocol.Member][]Loss)
 	for _, o := range p.before {
 		p.completeAt = min(p.completeAt, o.lease.answeredAt)
 		if !slices.Contains(p.members.table.Active, o.ID) {
@@ -123,6 +125,13 @@ func (p *Pause) beginAbsence(since time.Duration) {
 func (p *Pause) noteTerms(theirs Terms, replaced bool) {
 	p.informed = p.informed || p.Behind() && !theirs.Behind
 	p.replaced = p.replaced || replaced
+}
+
+// Reported takes the Losses.Report with which a member has answered a meeting. One that came unasked may be from before the pause.
+func (p *Pause) Reported(by protocol.Member, list []Loss) {
+	if p.isResuming() {
+		p.reports[by] = list
+	}
 }
 
 // noteBypass notes that a member has gone on without this node, which had kept it in its table. So this node was paused,

@@ -36,6 +36,7 @@ type history struct {
 	halves    bool    // half of the nodes have run apart from the others
 	troubled  nodeSet // those that were not always healthy
 	slowed    nodeSet // those that had another fault than a crash, or reached less than half
+	diedEarly nodeSet // those that crashed so soon after the first fault that nobody was dropped for silence yet
 	beats     int     // since the first fault
 	apart     bool    // some node has run while another was silent
 }
@@ -49,6 +50,9 @@ func (w *world) noteHistory() {
 	}
 	if w.troubled != 0 {
 		w.beats++
+	}
+	if time.Duration(w.beats)*beat < timing.OwnOf(0).Dropped {
+		w.diedEarly = w.those(crashed)
 	}
 	if w.farewell != "" && w.beats >= patienceBeats && w.those(paused, cutOff) != 0 { // in a deploy, nodes inherit each other's patience
 		w.outwaits = true
@@ -119,7 +123,7 @@ func (w *world) checkDrop(i int) {
 	if !w.holdsCopies(i) || w.abandoned || dead > 0 && w.leaves > 0 {
 		return
 	}
-	hasHeirs := dead <= w.backups && 2*w.slowed.size() < w.founders && w.living()&^w.slowed != 0 && !w.halves
+	hasHeirs := dead-w.diedEarly.size() <= w.backups && 2*w.slowed.size() < w.founders && w.living()&^w.slowed != 0 && !w.halves
 	servedNothing := 2*dead < w.founders && !w.apart && w.beats < patienceBeats
 	neverAlone := dead <= w.backups && 4*dead < w.founders && w.beats < patienceBeats // a minority even among a half
 	if dead == 0 && w.fencedOff[i] >= patienceBeats {

@@ -66,6 +66,7 @@ var searches = []bounds{
 	{name: "three and a wave", founders: 3, joiners: 2, wave: true, backups: 1, conditions: ".pc", phases: 2, lengths: []int{3, 10}},
 	{name: "four", founders: 4, backups: 1, conditions: ".pcx", crashes: 1, phases: 2, lengths: []int{4, 10}},
 	{name: "five", founders: 5, backups: 1, conditions: ".pcx", crashes: 2, phases: 2, lengths: []int{9}},
+	{name: "five crash in a pause", founders: 5, backups: 1, conditions: ".px", crashes: 2, phases: 2, lengths: []int{1, 7, 16}},
 }
 
 // nextPhases lists the conditions that the nodes may have after these phases. Of nodes with the same past, it tries only one order.

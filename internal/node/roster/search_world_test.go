@@ -114,6 +114,7 @@ func cloneRoster(r *Roster) *Roster {
 	c.Members.gone = clonePointers(r.Members.gone)
 	c.Losses.lost = clonePointers(r.Losses.lost)
 	c.Missing.reported = maps.Clone(r.Missing.reported)
+	c.Pause.reports = maps.Clone(r.Pause.reports)
 	c.next.ended = slices.Clone(r.next.ended)
 	for _, list := range []*[]*other{&c.Pause.inTable, &c.Pause.before} {
 		*list = slices.Clone(*list)
@@ -351,6 +352,7 @@ func (w *world) meet(i, j int) {
 	answer := to.Met(w.now, from.Self(), question, to.served, to.suspended)
 	self := to.Self()
 	w.apply(j)
+	from.Pause.Reported(idOf(j), to.Losses.Report())
 	w.tellLosses(j, i)
 	from.Met(w.now, self, answer, from.served, from.suspended)
 	w.apply(i)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/peercache/peercache/internal/node/compat"
 	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
 )
 
 // After a pause, the copies of this node may hold values that others have overwritten or deleted. A merge removes those
@@ -120,11 +121,10 @@ func (p *Pause) cannotHaveServedAlone(away []protocol.Member) bool {
 	minority := p.members.self.Fence == 0 && len(away) < halfOf(len(p.before)+1)
 	resumed := p.since + p.lasted
 	for _, id := range away {
-		at := slices.IndexFunc(p.before, func(o *other) bool { return o.ID == id })
-		if at < 0 {
+		o := p.memberBefore(id)
+		if o == nil {
 			return false
 		}
-		o := p.before[at]
 		until := resumed
 		if loss := p.losses.lost[id]; loss != nil && p.members.AnswersNoMore(id) {
 			until = min(until, loss.At)
@@ -139,21 +139,53 @@ func (p *Pause) cannotHaveServedAlone(away []protocol.Member) bool {
 	return true
 }
 
-// writesSurviveElsewhere reports whether the remaining members have all that these members have written. Each write was on the
-// backups too, and a member that leaves hands its entries over. That does not help if they have served alone. They
-// have not if one of the old members has kept up all the while. If all have handed over, their entries
-// have only passed from member to member, until they reached one that remains.
+// writesSurviveElsewhere reports whether the remaining members have all that these members have written without this node.
+// Each write was on the backups too, and a member that leaves hands its entries over. That does not help if they have served
+// alone. They have not if a member has kept up. If all have handed over, their entries have only passed from member to
+// member, until they reached one that remains.
 func (p *Pause) writesSurviveElsewhere(away []protocol.Member) bool {
 	lost, allHandedOver := 0, true
 	for _, id := range away {
-		if !p.members.gone[id].hasHandedOver() {
+		g := p.members.gone[id]
+		if !g.hasHandedOver() && !p.failedBeforeDrop(id) {
 			lost++
 		}
-		allHandedOver = allHandedOver && lost == 0 && compat.ForPeer(p.members.gone[id].Speaks).HasGaveUp()
+		allHandedOver = allHandedOver && g.hasHandedOver() && compat.ForPeer(g.Speaks).HasGaveUp()
 	}
 	if lost > p.members.table.Backups {
 		return false
 	}
-	keptUp := func(o *other) bool { return p.members.others[o.ID] == o && o.absentAt <= p.since }
-	return allHandedOver || slices.ContainsFunc(p.before, keptUp) || p.cannotHaveServedAlone(away)
+	return allHandedOver || slices.ContainsFunc(p.before, p.keptUp) || p.cannotHaveServedAlone(away)
+}
+
+// keptUp reports whether a member from before the pause is still here, and has run and heard a quorum all the while.
+func (p *Pause) keptUp(o *other) bool { return p.members.others[o.ID] == o && o.absentAt <= p.since }
+
+// failedBeforeDrop reports whether a member fell silent for good before it could drop this node. Then it holds no write that
+// has bypassed this node's copies. Only the members that have kept up can tell, and all of them must say so.
+func (p *Pause) failedBeforeDrop(id protocol.Member) (failed bool) {
+	o := p.memberBefore(id)
+	if o == nil || o.lease.answeredAt == 0 {
+		return false
+	}
+	earliestDrop := min(o.lease.answeredAt, p.since) + timing.OwnOf(p.members.self.Failover).Dropped
+	saysSo := func(loss Loss) bool { return loss.ID == id && loss.HeardAt < earliestDrop }
+	for _, reporter := range p.before {
+		if !p.keptUp(reporter) {
+			continue
+		}
+		if !slices.ContainsFunc(p.reports[reporter.ID], saysSo) {
+			return false
+		}
+		failed = true
+	}
+	return failed
+}
+
+// memberBefore returns a member of the table before the pause, or nil.
+func (p *Pause) memberBefore(id protocol.Member) *other {
+	if at := slices.IndexFunc(p.before, func(o *other) bool { return o.ID == id }); at >= 0 {
+		return p.before[at]
+	}
+	return nil
 }
