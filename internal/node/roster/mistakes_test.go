@@ -71,13 +71,20 @@ var shows = []struct{ mistake, cluster, schedule string }{
 }
 
 func TestRulesNeededForRosters(t *testing.T) {
+	rules := allRules()
 	files, err := os.ReadDir("../../../testdata/mistakes/roster")
-	if err != nil || len(files) != len(shows)+len(corners) {
-		t.Errorf("%d mistakes in testdata/mistakes/roster, and tests for %d (%v)", len(files), len(shows)+len(corners), err)
+	if err != nil || len(files) != len(shows)+len(corners)+len(rules) {
+		t.Errorf("%d mistakes in testdata/mistakes/roster, and tests for %d (%v)", len(files), len(shows)+len(corners)+len(rules), err)
 	}
 	for name := range corners {
 		mistakes.Make("roster/" + name)
 		if passesCorner(name) {
+			t.Errorf("found nothing wrong with the mistake %s", name)
+		}
+	}
+	for name, holds := range rules {
+		mistakes.Make("roster/" + name)
+		if holds() {
 			t.Errorf("found nothing wrong with the mistake %s", name)
 		}
 	}

@@ -123,7 +123,7 @@ func (p *Pause) beginAbsence(since time.Duration) {
 
 // noteTerms takes a member's terms. replaced says that the member may have served this node's slots.
 func (p *Pause) noteTerms(theirs Terms, replaced bool) {
-	p.informed = p.informed || p.Behind() && !theirs.Behind
+	p.informed = p.informed || !theirs.Behind
 	p.replaced = p.replaced || replaced
 }
 

@@ -1,0 +1,115 @@
+package roster
+
+import (
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+)
+
+var lossRules = map[string]func(*Losses) bool{
+	"heard-until-dropped": func(l *Losses) bool {
+		l.members.others['b'].watch.silent = time.Second
+		l.lose(fellSilent, 'b')
+		return l.Report()[0].HeardAt == resumedAt-time.Second
+	},
+	"return-is-not-heard": func(l *Losses) bool {
+		l.note(Loss{ID: 'b', At: t0, HeardAt: t0})
+		l.spend(resumedAt, beat)
+		return l.Report()[0].HeardAt == resumedAt
+	},
+	"losses-are-unbounded": func(l *Losses) bool {
+		for i := range maxLosses {
+			l.note(Loss{ID: protocol.Member(1000 + i), At: time.Duration(i)})
+		}
+		return len(l.lost) == maxLosses-1 && l.lost[1000] == nil
+	},
+	"reports-handover-as-loss": func(l *Losses) bool {
+		l.lose(saidGoodbye, 'b')
+		return len(l.Report()) == 0
+	},
+	"others-await-ended-process": func(l *Losses) bool {
+		l.lose(portClosed, 'b')
+		l.lose(fellSilent, 'c')
+		l.awaitInquiry('c')
+		report := l.Report()
+		return report[0].WaitLeft == 0 && report[1].WaitLeft == 0
+	},
+	"joiner-awaits-longer": func(l *Losses) bool {
+		l.members.list('f', Active, voter)
+		l.lose(fellSilent, 'b', 'f')
+		l.adopt(Loss{ID: 'b'})
+		l.adopt(Loss{ID: 'f'})
+		return l.IsAwaited('b') && !l.IsAwaited('f')
+	},
+	"report-beats-goodbye": func(l *Losses) bool {
+		l.members.keep(t0, &departed{Record: Record{ID: 'f', State: Left}, fate: saidGoodbye})
+		l.members.keep(t0, &departed{Record: Record{ID: 'g', State: Leaving, GaveUp: true}, fate: saidGoodbye})
+		return !l.adopt(Loss{ID: 'f'}) && !l.adopt(Loss{ID: 'g'})
+	},
+	"joiner-shares-no-doubt": func(l *Losses) bool {
+		l.members.self.State = Joining
+		return l.SharesDoubt()
+	},
+	"goodbyes-circle-for-ever": func(l *Losses) bool {
+		l.lose(fellSilent, 'b')
+		return l.anyMayRun(t0) && !l.anyMayRun(resumedAt)
+	},
+}
+
+var inquiryRules = map[string]func(*Inquiry) bool{
+	"asks-at-each-event": func(q *Inquiry) bool {
+		q.begin(t0, false)
+		q.pursue(new(Effects))
+		q.Asked('b', q.round, true)
+		var out Effects
+		q.pursue(&out)
+		return q.open && len(out.Ask) == 0
+	},
+	"inquiry-outlasts-leave": func(q *Inquiry) bool {
+		q.begin(t0, false)
+		q.members.self.State = Left
+		q.pursue(new(Effects))
+		return !q.open
+	},
+	"asks-hearsay": func(q *Inquiry) bool {
+		q.members.list('f', Active, meeting).listing = hearsay
+		q.members.list('g', Joining, unmet)
+		q.begin(t0, false)
+		var out Effects
+		q.pursue(&out)
+		return len(out.Ask) == 4
+	},
+	"inquiries-wait-for-each-other": func(q *Inquiry) bool {
+		q.pause.begin(1, t0, resumedAt)
+		return !q.awaitsAdmission(q.members.list('f', Active, meeting))
+	},
+	"absent-member-knows-joiners": func(q *Inquiry) bool {
+		q.pause.begin(1, t0, resumedAt)
+		q.losses.lose(fellSilent, 'c', 'd', 'e')
+		q.FoundEnded('c')
+		knew := !q.mayBeReplaced()
+		q.losses.noteAbsence(q.members.others['b'], resumedAt)
+		return knew && q.mayBeReplaced()
+	},
+}
+
+var missingRules = map[string]func(*Missing) bool{
+	"forgets-before-merge": func(m *Missing) bool {
+		m.members.list('f', Active, meeting).on(cameBack)
+		return m.Any(t0)
+	},
+	"only-seeker-keeps-deletions": func(m *Missing) bool {
+		m.members.others['b'].Seeks = true
+		return m.Any(t0)
+	},
+	"seeks-for-ever": func(m *Missing) bool {
+		m.seeks = true
+		return m.tick(t0, true) && !m.tick(MissingFor, true)
+	},
+	"misses-restarted-member": func(m *Missing) bool {
+		a, b := recordOf('a', Active), recordOf('b', Active)
+		a.ID, b.ID = 'x', 'y'
+		m.Adopt(t0, []Absence{{a, resumedAt}, {b, resumedAt}, {m.members.self, resumedAt}})
+		return !m.Any(t0)
+	},
+}

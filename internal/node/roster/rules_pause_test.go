@@ -1,0 +1,132 @@
+package roster
+
+import (
+	"slices"
+	"time"
+
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+var pauseRules = map[string]func(*Pause) bool{
+	"early-failure-counts": func(p *Pause) bool {
+		p.loseTwo(t0+beat, t0+beat)
+		return p.judgeCopies(false) == keepCopies
+	},
+	"late-failure-is-early": func(p *Pause) bool {
+		p.loseTwo(t0+5*beat, t0+5*beat)
+		return p.judgeCopies(false) == dropCopies
+	},
+	"one-report-is-enough": func(p *Pause) bool {
+		p.loseTwo(t0+beat, resumedAt)
+		return p.judgeCopies(false) == dropCopies
+	},
+	"report-of-another-loss-counts": func(p *Pause) bool {
+		p.loseTwo(t0+beat, t0+beat)
+		p.Reported('c', []Loss{{ID: 'f'}})
+		return p.judgeCopies(false) == dropCopies
+	},
+	"absent-member-reports": func(p *Pause) bool {
+		p.loseTwo(t0+beat, t0+beat)
+		p.losses.noteAbsence(p.members.others['b'], resumedAt)
+		p.losses.noteAbsence(p.members.others['c'], resumedAt)
+		return !p.failedBeforeDrop('d')
+	},
+	"drop-counts-from-pause": func(p *Pause) bool {
+		p.members.others['d'].lease.answeredAt -= time.Second
+		p.loseTwo(t0+beat, t0+beat)
+		return !p.failedBeforeDrop('d')
+	},
+	"drop-counts-from-later-answer": func(p *Pause) bool {
+		p.members.others['d'].lease.answeredAt = resumedAt
+		p.loseTwo(resumedAt, resumedAt)
+		return !p.failedBeforeDrop('d')
+	},
+	"unanswered-member-failed-early": func(p *Pause) bool {
+		p.members.others['d'].lease.answeredAt = 0
+		p.loseTwo(beat, beat)
+		return !p.failedBeforeDrop('d')
+	},
+	"short-pause-drops": func(p *Pause) bool {
+		p.begin(1, t0, t0+time.Second)
+		p.noteTerms(Terms{}, true)
+		p.losses.lose(portClosed, 'd', 'e')
+		return p.judgeCopies(false) == keepCopies
+	},
+	"merges-beside-older": func(p *Pause) bool {
+		p.members.others['b'].Speaks.Minor = 4
+		p.resumeDropped(resumedAt)
+		return p.judgeCopies(false) == dropCopies
+	},
+	"forgets-lost-older-member": func(p *Pause) bool {
+		p.members.others['b'].Speaks.Minor = 4
+		p.begin(1, t0, resumedAt)
+		p.losses.lose(portClosed, 'b')
+		return p.judgeCopies(false) == dropCopies
+	},
+	"merges-after-a-day": func(p *Pause) bool {
+		p.begin(1, t0, t0+MissingFor)
+		keptAlone := p.judgeCopies(false) == keepCopies
+		p.noteTerms(Terms{}, true)
+		return keptAlone && p.judgeCopies(false) == dropCopies
+	},
+	"ignores-loss-in-pause": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		p.losses.adopt(Loss{ID: 'f', At: resumedAt})
+		p.losses.adopt(Loss{ID: 'g', At: t0 - beat})
+		return slices.Equal(p.outOfReach(), []protocol.Member{'f'})
+	},
+	"served-below-fence": func(p *Pause) bool {
+		p.members.self.Fence = 3
+		p.begin(1, t0, resumedAt)
+		p.losses.lose(portClosed, 'd', 'e')
+		return p.judgeCopies(false) == keepCopies
+	},
+	"answer-after-pause-is-ignored": func(p *Pause) bool {
+		p.begin(1, t0, resumedAt)
+		p.members.others['b'].lease.answeredAt = resumedAt
+		return p.cannotHaveServedAlone([]protocol.Member{'b'})
+	},
+	"ended-member-outwaits": func(p *Pause) bool {
+		p.members.others['b'].lease.lastPing.Patience = timing.DefaultPatience
+		p.begin(1, t0, t0+time.Minute)
+		p.losses.lose(portClosed, 'b')
+		return p.cannotHaveServedAlone([]protocol.Member{'b'})
+	},
+	"trusts-older-goodbye": func(p *Pause) bool {
+		p.members.others['b'].Speaks.Minor = 5
+		p.resumeDropped(resumedAt)
+		p.losses.lose(saidGoodbye, 'b', 'c', 'd', 'e')
+		return p.judgeCopies(false) == dropCopies
+	},
+	"merge-ends-second-pause": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		offers := p.decide(false).retake
+		p.begin(2, resumedAt, resumedAt+time.Minute)
+		p.Merged()
+		return offers && p.Behind()
+	},
+	"withdraws-again-and-again": func(p *Pause) bool {
+		p.resumeDropped(resumedAt)
+		p.decide(false)
+		p.members.list('f', Active, meeting)
+		p.members.list('g', Active, meeting)
+		first := p.decide(false)
+		return first.retake && !p.decide(false).retake && p.Merging()
+	},
+}
+
+// resumeDropped ends a pause in which the others have dropped this node.
+func (p *Pause) resumeDropped(now time.Duration) {
+	p.begin(1, t0, now)
+	p.noteTerms(Terms{}, true)
+	p.CaughtUp(1)
+}
+
+// loseTwo ends such a pause, in which d and e have crashed. b and c have last heard them at these times.
+func (p *Pause) loseTwo(byB, byC time.Duration) {
+	p.resumeDropped(resumedAt)
+	p.losses.lose(portClosed, 'd', 'e')
+	p.Reported('b', []Loss{{ID: 'd', HeardAt: byB}, {ID: 'e', HeardAt: byB}})
+	p.Reported('c', []Loss{{ID: 'd', HeardAt: byC}, {ID: 'e', HeardAt: byC}})
+}

@@ -1,0 +1,90 @@
+package roster
+
+import (
+	"strings"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/codec"
+	"github.com/peercache/peercache/internal/protocol"
+	"github.com/peercache/peercache/internal/timing"
+)
+
+var quorumRules = map[string]func(*Quorum) bool{
+	"returned-member-counts-twice": func(q *Quorum) bool {
+		q.losses.note(Loss{ID: 'b', WaitLeft: time.Second})
+		return q.voters() == 5
+	},
+	"quorum-beside-older": func(q *Quorum) bool {
+		q.members.others['b'].Speaks.Minor = 4
+		return q.size() == 0
+	},
+	"joiner-needs-quorum": func(q *Quorum) bool {
+		q.members.self.State = Joining
+		return q.size() == 0
+	},
+	"answers-after-leaving": func(q *Quorum) bool {
+		q.members.self.State = Left
+		_, ok := q.Pinged(t0, 'b', codec.Ping{})
+		return !ok
+	},
+	"mute-newcomer-votes": func(q *Quorum) bool {
+		q.members.list('f', Active, nonvoter)
+		q.Answered('b', t0)
+		return !q.Votes('f')
+	},
+	"newcomers-wait-for-each-other": func(q *Quorum) bool {
+		q.members.list('f', Active, nonvoter)
+		q.noteAdmission(q.members.list('g', Active, nonvoter), t0)
+		return q.Answered('g', t0)
+	},
+	"fence-has-short-lease": func(q *Quorum) bool {
+		q.members.self.Fence = 3
+		return q.wasInTouch(t0+timing.FenceFor-beat, t0, q.members.others['b'])
+	},
+	"fence-trusts-closed-port": func(q *Quorum) bool {
+		q.members.self.Fence = 3
+		q.losses.lose(portClosed, 'b')
+		q.losses.lose(saidGoodbye, 'c')
+		return !q.members.AnswersNoMore('b') && q.members.AnswersNoMore('c')
+	},
+	"silence-ends-leases": func(q *Quorum) bool {
+		q.losses.lose(fellSilent, 'b')
+		return !q.members.AnswersNoMore('b')
+	},
+}
+
+var detectorRules = map[string]func(*Detector) bool{
+	"fenced-drop-waits-for-lease": func(d *Detector) bool {
+		d.members.self.Fence = 3
+		d.quorum.Pinged(t0, 'b', codec.Ping{For: timing.FenceFor})
+		return d.dueAfter("b") == 6*beat
+	},
+	"keeps-members-below-fence": func(d *Detector) bool {
+		d.members.self.Fence = 3
+		return d.dueAfter("bcd") == timing.DefaultPatience
+	},
+	"ignores-gossip-beside-older": func(d *Detector) bool {
+		watched := d.IgnoresGossipOf('b')
+		d.members.others['c'].Speaks.Minor = 3
+		return watched && !d.IgnoresGossipOf('b')
+	},
+	"informed-node-waits-longer": func(d *Detector) bool {
+		d.members.SetPatience(0)
+		d.pause.begin(1, t0, resumedAt)
+		d.pause.noteTerms(Terms{}, false)
+		d.pause.noteTerms(Terms{Behind: true}, false)
+		return d.dueAfter("b") == 9*beat
+	},
+}
+
+// dueAfter lets these members fall silent, and returns how long it takes until one is due, or 0.
+func (d *Detector) dueAfter(silent string) time.Duration {
+	heard := func(id protocol.Member) bool { return !strings.ContainsRune(silent, rune(id)) }
+	for passed := beat; passed < time.Minute; passed += beat {
+		overdue := d.countSilence(t0+passed, beat, true, heard)
+		if len(d.judge(t0+passed, overdue, new(Effects))) > 0 {
+			return passed
+		}
+	}
+	return 0
+}
