@@ -11,6 +11,9 @@ import (
 func TestSimNeedsRulesOfExtraBackups(t *testing.T) {
 	found.By(t, "release/no-extra-backups", TestSimBrokenReleaseLosesNothing)
 	found.By(t, "release/reports-a-loss", TestSimBrokenReleaseLosesNothing)
+	found.By(t, "release/ignores-loss-reports", TestSimReleaseCrashesEarlyInAPause)
+	found.By(t, "release/tells-no-last-heard", TestSimReleaseVanishesEarlyInAPause)
+	found.By(t, "roster/late-failure-is-early", TestSimReleaseCrashesLateInAPause)
 	found.By(t, "release/stays-new", TestSimFirstMinuteEndsUnnoticed)
 	found.By(t, "release/no-limit", TestSimQuickDeploySparesTheLastOldReplica)
 	found.By(t, "release/forgets-earlier-size", TestSimQuickDeploySparesTheLastOldReplica)

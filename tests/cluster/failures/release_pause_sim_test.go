@@ -19,6 +19,7 @@ type crashInPause struct {
 	old    int
 	pause  time.Duration
 	silent bool // the addresses of the new replicas vanish
+	full   bool
 }
 
 func TestSimReleaseCrashesEarlyInAPause(t *testing.T) {
@@ -33,6 +34,7 @@ func TestSimReleaseVanishesEarlyInAPause(t *testing.T) {
 func TestSimReleaseCrashesEarlyInOtherPauses(t *testing.T) {
 	slow.Test(t)
 	for _, story := range []crashInPause{
+		{old: 3, pause: 4 * time.Second, full: true},
 		{old: 2, pause: 4 * time.Second},
 		{old: 3, pause: 2 * timing.DefaultPatience},
 	} {
@@ -41,6 +43,7 @@ func TestSimReleaseCrashesEarlyInOtherPauses(t *testing.T) {
 }
 
 func (c crashInPause) run(s *harness.Simulation) {
+	s.Full = c.full
 	r := oldCluster(s, c.old)
 	broken := r.add(2)
 	s.BackedUp(1)
