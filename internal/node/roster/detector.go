@@ -135,6 +135,14 @@ func (d *Detector) hearsQuorum() bool {
 	return 1+d.quorum.countVotes(isHeard) >= d.witnessesNeeded()
 }
 
+// lastHeard returns Loss.HeardAt. Even a closed port may be confirmed a second later, if a member that is asked about it hangs.
+func (d *Detector) lastHeard(now time.Duration, o *other) time.Duration {
+	if o.watch.silent == 0 {
+		return now
+	}
+	return max(d.beatAt-o.watch.silent, o.lease.answeredAt) // it may have answered since the beat
+}
+
 // Late reports whether this node has lately been paused or starved.
 func (d *Detector) Late() bool { return d.lateFor > 0 }
 

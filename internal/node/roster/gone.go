@@ -17,7 +17,7 @@ func (r *Roster) drop(now time.Duration, o *other, how fate) *departed {
 		r.Inquiry.begin(o.lease.answeredAt, g.hasLeft())
 	}
 	if wasMember && !g.hasLeft() || inquires {
-		r.Losses.noteDrop(now, o, how, inquires && g.seemsEnded())
+		r.Losses.noteDrop(now, r.Detector.lastHeard(now, o), o, inquires && g.seemsEnded())
 	}
 	delete(r.Members.others, o.ID)
 	if o.InTable() {

@@ -38,12 +38,9 @@ type Loss struct {
 	settled  bool // this node has gone on without the member, so it was none in a later pause
 }
 
-func (l *Losses) noteDrop(now time.Duration, o *other, how fate, inquired bool) {
-	loss := Loss{ID: o.ID, At: now, HeardAt: now, WaitLeft: l.members.Patience() - o.watch.waited, inquired: inquired, unheard: !o.watch.begun}
-	if how == fellSilent { // otherwise it may have been heard since the last beat
-		loss.HeardAt -= o.watch.silent
-	}
-	l.note(loss)
+func (l *Losses) noteDrop(now, heardAt time.Duration, o *other, inquired bool) {
+	waitLeft := l.members.Patience() - o.watch.waited
+	l.note(Loss{ID: o.ID, At: now, HeardAt: heardAt, WaitLeft: waitLeft, inquired: inquired, unheard: !o.watch.begun})
 }
 
 // note remembers a loss. If there are too many, it forgets the oldest.

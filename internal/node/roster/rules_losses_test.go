@@ -7,11 +7,6 @@ import (
 )
 
 var lossRules = map[string]func(*Losses) bool{
-	"heard-until-dropped": func(l *Losses) bool {
-		l.members.others['b'].watch.silent = time.Second
-		l.lose(fellSilent, 'b')
-		return l.Report()[0].HeardAt == resumedAt-time.Second
-	},
 	"return-is-not-heard": func(l *Losses) bool {
 		l.note(Loss{ID: 'b', At: t0, HeardAt: t0})
 		l.spend(resumedAt, beat)

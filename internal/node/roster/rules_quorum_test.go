@@ -75,6 +75,15 @@ var detectorRules = map[string]func(*Detector) bool{
 		d.pause.noteTerms(Terms{Behind: true}, false)
 		return d.dueAfter("b") == 9*beat
 	},
+	"heard-until-dropped": func(d *Detector) bool {
+		d.dueAfter("b")
+		return d.lastHeard(resumedAt, d.members.others['b']) == t0 && d.lastHeard(resumedAt, d.members.others['c']) == resumedAt
+	},
+	"answer-is-not-heard": func(d *Detector) bool {
+		d.dueAfter("b")
+		d.quorum.Answered('b', resumedAt)
+		return d.lastHeard(resumedAt, d.members.others['b']) == resumedAt
+	},
 }
 
 // dueAfter lets these members fall silent, and returns how long it takes until one is due, or 0.

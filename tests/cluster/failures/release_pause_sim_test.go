@@ -23,6 +23,7 @@ type crashInPause struct {
 }
 
 func TestSimReleaseCrashesEarlyInAPause(t *testing.T) {
+	slow.Test(t)
 	harness.Simulate(t, 1, sim.LAN(), crashInPause{old: 3, pause: 4 * time.Second}.run)
 }
 
