@@ -30,7 +30,8 @@
 //
 // If nobody has gone on without the node, they stay as they are. Otherwise all members take their slots anew, which means
 // that each owner repeats the take, and the newer writes win that merge. But such writes may exist only on members that
-// are now out of reach. The node then holds its copies back while those may return, and drops them after that (unmerged.go).
+// are now out of reach, if those are more than the backups or may have served alone. The node then holds its copies back
+// while they may return, and drops them after that. Members that failed before they could drop it do not count (unmerged.go).
 //
 // # Which failure is each further rule for?
 //

@@ -15,6 +15,7 @@ import (
 // shows names a cluster and a schedule for each mistake, in which it breaks an invariant. Some are longer than those of TestSearch.
 var shows = []struct{ mistake, cluster, schedule string }{
 	{"absent-member-is-heir", "three", "pp.32 ..p32"},
+	{"absent-members-cannot-report", "five", "xxp..9 xx.p.9"},
 	{"awaited-member-does-not-count", "three", "p..10 .s.10"},
 	{"awaiting-ends-while-late", "three", "p..10 .s.32"},
 	{"awaiting-never-restarts", "four", ".pp.18 p...5"},

@@ -26,11 +26,12 @@ var pauseRules = map[string]func(*Pause) bool{
 		p.Reported('c', []Loss{{ID: 'f'}})
 		return p.judgeCopies(false) == dropCopies
 	},
-	"absent-member-reports": func(p *Pause) bool {
-		p.loseTwo(t0+beat, t0+beat)
-		p.losses.noteAbsence(p.members.others['b'], resumedAt)
+	"absent-members-need-not-report": func(p *Pause) bool {
+		p.loseTwo(t0+beat, resumedAt)
 		p.losses.noteAbsence(p.members.others['c'], resumedAt)
-		return !p.failedBeforeDrop('d')
+		trustedB := p.failedBeforeDrop('d')
+		p.losses.noteAbsence(p.members.others['b'], resumedAt)
+		return trustedB && !p.failedBeforeDrop('d')
 	},
 	"drop-counts-from-pause": func(p *Pause) bool {
 		p.members.others['d'].lease.answeredAt -= time.Second

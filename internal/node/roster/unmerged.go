@@ -162,24 +162,20 @@ func (p *Pause) writesSurviveElsewhere(away []protocol.Member) bool {
 func (p *Pause) keptUp(o *other) bool { return p.members.others[o.ID] == o && o.absentAt <= p.since }
 
 // failedBeforeDrop reports whether a member fell silent for good before it could drop this node. Then it holds no write that
-// has bypassed this node's copies. Only the members that have kept up can tell, and all of them must say so.
-func (p *Pause) failedBeforeDrop(id protocol.Member) (failed bool) {
+// has bypassed this node's copies. Each member that has kept up must say so. If none has, all members must, which shows
+// only that it has not served with any of them.
+func (p *Pause) failedBeforeDrop(id protocol.Member) bool {
 	o := p.memberBefore(id)
 	if o == nil || o.lease.answeredAt == 0 {
 		return false
 	}
 	earliestDrop := min(o.lease.answeredAt, p.since) + timing.OwnOf(p.members.self.Failover).Dropped
 	saysSo := func(loss Loss) bool { return loss.ID == id && loss.HeardAt < earliestDrop }
-	for _, reporter := range p.before {
-		if !p.keptUp(reporter) {
-			continue
-		}
-		if !slices.ContainsFunc(p.reports[reporter.ID], saysSo) {
-			return false
-		}
-		failed = true
+	doubts := func(reporter *other) bool { return !slices.ContainsFunc(p.reports[reporter.ID], saysSo) }
+	if !slices.ContainsFunc(p.before, p.keptUp) {
+		return !p.members.anyOther(func(reporter *other) bool { return reporter.InTable() && doubts(reporter) })
 	}
-	return failed
+	return !slices.ContainsFunc(p.before, func(reporter *other) bool { return p.keptUp(reporter) && doubts(reporter) })
 }
 
 // memberBefore returns a member of the table before the pause, or nil.
