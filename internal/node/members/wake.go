@@ -75,7 +75,9 @@ func (wd *watchdog) resume(since, now time.Duration) {
 			return
 		}
 		wd.m.Update(func(r *roster.Roster, _ time.Duration) { r.Pause.CaughtUp(stop) })
-		wd.m.Until(ctx, func() bool { return !Query(wd.m, func(r *roster.Roster) bool { return r.Pause.Behind() }) || wd.stoppedAgain(stop) })
+		wd.m.Until(ctx, func() bool {
+			return !Query(wd.m, func(r *roster.Roster) bool { return r.Pause.Behind() }) || wd.stoppedAgain(stop)
+		})
 		if ctx.Err() == nil && wd.m.Authority.CaughtUp(stop) {
 			wd.m.Log.Warn("cluster: the process goes on: it knows what it missed")
 			for id := range wd.m.Peers.All() { // members that have dropped this node let it in now
