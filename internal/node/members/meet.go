@@ -21,7 +21,7 @@ type Meetings struct{ m *Members }
 func (mt *Meetings) terms(id protocol.Member) (roster.Record, roster.Terms) {
 	mt.m.mu.Lock()
 	defer mt.m.mu.Unlock()
-	return mt.m.roster.Self(), mt.m.roster.Terms(id, mt.m.Slots.EverServed(), mt.m.Authority.Behind())
+	return mt.m.roster.Self(), mt.m.roster.Members.Terms(id, mt.m.Slots.EverServed(), mt.m.Authority.Behind())
 }
 
 // met lets a member into the table that has told its terms. It returns this node's record
@@ -68,7 +68,10 @@ func (mt *Meetings) meetOnce(ctx context.Context, p *peers.Peer, timeout time.Du
 	if err != nil || d.Failed() || mt.m.Slots.EverServed() != mine.Served {
 		return false
 	}
-	mt.m.Update(func(*roster.Roster, time.Duration) { mt.m.awaiting.takeLossReport(lost) })
+	mt.m.Update(func(r *roster.Roster, _ time.Duration) {
+		r.Pause.Reported(p.ID, lost.losses)
+		mt.m.awaiting.takeLossReport(lost)
+	})
 	mt.met(rec, theirs)
 	return mt.m.Slots.EverServed() == mine.Served
 }

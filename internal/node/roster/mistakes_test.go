@@ -15,6 +15,7 @@ import (
 // shows names a cluster and a schedule for each mistake, in which it breaks an invariant. Some are longer than those of TestSearch.
 var shows = []struct{ mistake, cluster, schedule string }{
 	{"absent-member-is-heir", "three", "pp.32 ..p32"},
+	{"absent-members-cannot-report", "five", "xxp..9 xx.p.9"},
 	{"awaited-member-does-not-count", "three", "p..10 .s.10"},
 	{"awaiting-ends-while-late", "three", "p..10 .s.32"},
 	{"awaiting-never-restarts", "four", ".pp.18 p...5"},
@@ -71,13 +72,20 @@ var shows = []struct{ mistake, cluster, schedule string }{
 }
 
 func TestRulesNeededForRosters(t *testing.T) {
+	rules := allRules()
 	files, err := os.ReadDir("../../../testdata/mistakes/roster")
-	if err != nil || len(files) != len(shows)+len(corners) {
-		t.Errorf("%d mistakes in testdata/mistakes/roster, and tests for %d (%v)", len(files), len(shows)+len(corners), err)
+	if err != nil || len(files) != len(shows)+len(corners)+len(rules) {
+		t.Errorf("%d mistakes in testdata/mistakes/roster, and tests for %d (%v)", len(files), len(shows)+len(corners)+len(rules), err)
 	}
 	for name := range corners {
 		mistakes.Make("roster/" + name)
 		if passesCorner(name) {
+			t.Errorf("found nothing wrong with the mistake %s", name)
+		}
+	}
+	for name, holds := range rules {
+		mistakes.Make("roster/" + name)
+		if holds() {
 			t.Errorf("found nothing wrong with the mistake %s", name)
 		}
 	}
