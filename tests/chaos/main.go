@@ -21,7 +21,7 @@
 //   - trials.go lists the trials, plan.go runs them all, and lab.go runs one.
 //   - slow.go has the trials in which no process dies, deploy.go those with a deploy, and trouble.go runs one of these.
 //     visitors.go makes their calls, and history.go judges the answers.
-//   - crash.go, restart.go and split.go are what happens to the nodes.
+//   - crash.go, restart.go, returns.go and split.go are what happens to the nodes.
 //   - networks.go cuts the network, and table.go prints the results.
 //   - upgrade.go replaces the nodes with another version, which release.go builds.
 //     folders.go starts this version on the data folders of a release.
@@ -92,7 +92,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintln(stderr, "chaos: -only:", err)
 		return 2
 	}
-	all := append(trials(*short), slowTrials(*replicas, p.backups)...)
+	all := slices.Concat(trials(*short), returnTrials(), slowTrials(*replicas, p.backups))
 	if *commits != "" {
 		all = upgradeTrials()
 	}

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/peercache/peercache/internal/node/roster"
+	"github.com/peercache/peercache/tests/tools/fleet"
+)
+
+// returnTrials are those in which a node comes back, from a pause or with its data folder. Its return must neither erase
+// an entry nor bring a deleted one back.
+func returnTrials() []trial {
+	const keys = 3000
+	trust := []string{"-data-trust", "15m", "-data-wait", "1s"}
+	return []trial{
+		{name: "return after 2 crashes in turn", backups: 1, nodes: 5, keys: keys, play: duringPause(crashInTurn)},
+		{name: "return after a crash loop", backups: 1, nodes: 3, keys: keys, play: duringPause(crashLoop)},
+		{name: "return after 2 new ones crash", backups: 1, nodes: 3, keys: keys, play: newOnesCrashInPause},
+		{name: "return beside a node without folder", args: trust, backups: 1, nodes: 2, keys: keys, saves: true, play: returnAfterLostDeletions},
+		{name: "return after an empty start", args: trust, backups: 1, nodes: 2, keys: keys, saves: true, play: returnAfterEmptyStart},
+	}
+}
+
+// duringPause plays while the others serve without a paused node. Keys are deleted before the pause, and during it.
+func duringPause(play func(context.Context, *lab)) func(context.Context, *lab) {
+	return func(ctx context.Context, l *lab) {
+		l.DeleteFirst(ctx, l.rng, l.trial.keys/20)
+		l.c.AwaitBackups(ctx, l.nodes)
+		paused := l.pick(1)[0]
+		fleet.Must(paused.Process.Signal(syscall.SIGSTOP))
+		l.c.AwaitBackups(ctx, l.nodes)
+		l.Use(l.nodes)
+		l.row.mayFail = true // until the leases of the paused node have ended
+		l.DeleteFirst(ctx, l.rng, l.trial.keys/10)
+		play(ctx, l)
+		l.notef("%d entries before the return", l.Check(ctx, l.nodes[0]))
+		l.nodes = append(l.nodes, paused)
+		fleet.Must(paused.Process.Signal(syscall.SIGCONT))
+		l.checkSettled(ctx)
+	}
+}
+
+func crashInTurn(ctx context.Context, l *lab) {
+	for range 2 {
+		l.f.Kill(l.pick(1)[0])
+		l.c.AwaitBackups(ctx, l.nodes)
+	}
+}
+
+func crashLoop(ctx context.Context, l *lab) {
+	healthy := len(l.nodes)
+	for range 2 {
+		l.add(ctx, "broken")
+		l.c.AwaitBackups(ctx, l.nodes)
+		l.f.Kill(l.nodes[healthy])
+		l.nodes = l.nodes[:healthy]
+		l.c.AwaitBackups(ctx, l.nodes)
+	}
+}
+
+// newOnesCrashInPause kills two new nodes before anybody can have dropped the paused old one.
+func newOnesCrashInPause(ctx context.Context, l *lab) {
+	const crashAfter, pause = 300 * time.Millisecond, 4 * time.Second
+	fleet.Pause(ctx, roster.NewFor+time.Second)
+	old := slices.Clone(l.nodes)
+	l.join(ctx, "new1")
+	l.join(ctx, "new2")
+	l.c.AwaitBackups(ctx, l.nodes)
+	l.DeleteFirst(ctx, l.rng, l.trial.keys/10)
+
+	paused := old[l.rng.IntN(len(old))]
+	fleet.Must(paused.Process.Signal(syscall.SIGSTOP))
+	fleet.Pause(ctx, crashAfter)
+	for _, n := range l.nodes[len(old):] {
+		fleet.Must(n.Process.Signal(os.Kill))
+	}
+	l.nodes = old
+	fleet.Pause(ctx, pause-crashAfter)
+	fleet.Must(paused.Process.Signal(syscall.SIGCONT))
+	l.checkSettled(ctx)
+}
+
+// returnAfterLostDeletions lets a node crash with the only record of its deletions. When it returns, every member has
+// to drop the entries from before the stop.
+func returnAfterLostDeletions(ctx context.Context, l *lab) {
+	l.c.AwaitBackups(ctx, l.nodes)
+	fleet.Must(l.f.StopAll(ctx, l.pick(2), 0))
+	l.join(ctx, "n1")
+	l.DeleteFirst(ctx, l.rng, l.trial.keys/10)
+	l.f.Kill(l.pick(1)[0])
+
+	l.join(ctx, "n2")
+	l.f.UseFolders(false)
+	l.join(ctx, "folderless")
+	l.f.UseFolders(true)
+	l.join(ctx, "n1")
+	l.ExpectNone()
+	l.checkAll(ctx)
+	l.Fill(ctx, l.rng)
+	l.checkSettled(ctx)
+}
+
+// returnAfterEmptyStart lets a node hand all its entries over, and later serve alone without them.
+func returnAfterEmptyStart(ctx context.Context, l *lab) {
+	for _, n := range l.nodes {
+		fleet.Must(l.f.Stop(ctx, n))
+	}
+	l.nodes = nil
+	l.join(ctx, "n1")
+	l.DeleteFirst(ctx, l.rng, l.trial.keys/10)
+	fleet.Must(l.f.Stop(ctx, l.pick(1)[0]))
+
+	l.join(ctx, "n2")
+	l.join(ctx, "n1")
+	l.checkSettled(ctx)
+}
+
+// checkSettled reads every key on every node, once all copies are merged.
+func (l *lab) checkSettled(ctx context.Context) {
+	l.c.AwaitBackups(ctx, l.nodes)
+	l.c.AwaitReady(ctx, l.nodes)
+	l.checkAll(ctx)
+}
