@@ -178,6 +178,9 @@ type Stats struct {
 	// SlotsLost counts the slots that this node has taken over while no member had a copy. Their
 	// entries were lost: more nodes failed than there are backups, or the network was partitioned.
 	SlotsLost uint64 `json:"slots_lost"`
+	// DroppedInDoubt counts the entries that this node has dropped after a pause, a partition or a restart, because
+	// they may have been deleted or overwritten elsewhere. Other nodes may still have some of them.
+	DroppedInDoubt uint64 `json:"dropped_in_doubt"`
 	// Client says that this node is one, see Config.Client. Clients counts those that are connected to this member.
 	Client  bool `json:"client"`
 	Clients int  `json:"clients"`
@@ -232,6 +235,7 @@ func (n *Node) Stats() Stats {
 	s.Silent = parts.Members.SilentNames()
 	s.InMinority = parts.Members.InMinority()
 	s.FileAside, s.FilesMissing, s.SlotsLost = restart.Aside, restart.FilesMissing, restart.SlotsLost
+	s.DroppedInDoubt = parts.Slots.DroppedInDoubt()
 	s.Client, s.Clients = parts.Config.Client, parts.Clients.Count()
 	if parts.Clock.Uptime() < parts.Leases.Held() {
 		s.SlotsReadable = parts.Slots.Backed()

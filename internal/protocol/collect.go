@@ -34,7 +34,7 @@ func (s *Slot) collect(out *Out) {
 	items := mem.AppendSlot(nil, s.num, cache.OwnedOnly)
 	own.shrunk = len(items) < int(own.Have.Count)
 	for _, it := range items {
-		t.noteEntry(own, it.Ref.Hash, it.Entry.Version, it.Entry.Tombstone)
+		t.noteEntry(own, it.Ref, it.Entry.Version, it.Entry.Tombstone)
 	}
 	// Read the floor after the contents. The grant may have the higher floor of an equal copy.
 	own.Floor = own.Floor.Max(mem.Floors(s.num))
@@ -48,6 +48,7 @@ func (s *Slot) collected(now time.Duration, out *Out) {
 		s.merged, s.origin = s.take.granted, s.take.origin
 		s.coverGivers()
 		s.inherit(s.take.grants)
+		s.noteLostOwner(s.term)
 		s.unmerged = false
 		early := s.servesDuringSync()
 		if !s.Frozen() && s.copiesAgree() && s.hasWholeCopy() {
@@ -205,7 +206,7 @@ func (s *Slot) Fetched(f Fetch, p *Piece, now time.Duration, out *Out) bool {
 func (s *Slot) merge(g *grant, items []Item, now time.Duration) {
 	for i := range items {
 		it := &items[i]
-		s.take.noteEntry(g, it.Ref.Hash, it.Version, it.Tombstone)
+		s.take.noteEntry(g, it.Ref, it.Version, it.Tombstone)
 		if !it.Deletion() && it.Count < s.shared.Generations.Of(it.Ref.Cache).Count {
 			s.leaveTombstone(it.Ref, it.Version, now)
 		} else if it.Deletion() || s.admits(it) {

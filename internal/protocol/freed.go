@@ -25,6 +25,8 @@ const (
 	MaxFreed = 8
 	// MaxAncestors is how many ancestors a copy lists.
 	MaxAncestors = 16
+	// recentAncestors is how many of the newest never make room for an older one.
+	recentAncestors = 4
 )
 
 // Ancestor names a copy that another one was made from.
@@ -132,39 +134,71 @@ func (s *Slot) noteLostHolders() {
 	}
 }
 
-// noteLostOwners lists the copies of owners that were taken out. The take must be over: until a giver
-// has given up its copy, it may accept more writes of the old owner.
-func (s *Slot) noteLostOwners(merged []grant) {
-	for i := range merged {
-		term := merged[i].Term
-		if !slices.Contains(s.table.Members, term.Raiser) {
-			s.addAncestors(Ancestor{term, term.Raiser})
-		}
+// noteLostOwner lists the copy of a term's owner, if that was taken out. A backup of the term must have given up its
+// copy for this one: until then it may accept more writes of the old owner.
+func (s *Slot) noteLostOwner(term Term) {
+	if term.held() && !slices.Contains(s.table.Members, term.Raiser) {
+		s.addAncestors(Ancestor{term, term.Raiser})
 	}
 }
 
-func (s *Slot) addAncestors(more ...Ancestor) { s.ancestors = newestOf(s.ancestors, more) }
+// endMerge is called at every member when a take is over. All givers have given up their copies by then.
+func (s *Slot) endMerge() {
+	if s.term.held() {
+		for _, c := range s.merged {
+			s.noteLostOwner(c.Term)
+		}
+	}
+	s.merged = nil
+	s.merging = false
+}
+
+// addAncestors makes room by forgetting the oldest ancestors. Those of members that may return stay longer, because the
+// slot may change its holders any number of times during a pause.
+func (s *Slot) addAncestors(more ...Ancestor) {
+	all := sortedUnion(s.ancestors, more)
+	for i := len(all) - 1; i >= recentAncestors && len(all) > MaxAncestors; i-- {
+		if !slices.Contains(s.table.MayReturn, all[i].Holder) {
+			all = slices.Delete(all, i, i+1)
+		}
+	}
+	s.ancestors = all[:min(len(all), MaxAncestors)]
+}
 
 // newestOf returns a new list with the newest MaxAncestors of two others.
 func newestOf(some, more []Ancestor) []Ancestor {
+	all := sortedUnion(some, more)
+	return all[:min(len(all), MaxAncestors)]
+}
+
+func sortedUnion(some, more []Ancestor) []Ancestor {
 	all := slices.Concat(some, more)
 	slices.SortFunc(all, newestFirst)
-	all = slices.Compact(all)
-	return all[:min(len(all), MaxAncestors)]
+	return slices.Compact(all)
+}
+
+// descendsFrom reports whether g's copy was made from another one. An owner's copy stands for those of its backups.
+func (g *grant) descendsFrom(a Ancestor) bool {
+	ofItsOwner := a.Holder != 0 && slices.Contains(g.Ancestors, Ancestor{a.Term, a.Term.Raiser})
+	return ofItsOwner || slices.Contains(g.Ancestors, a)
 }
 
 func newestFirst(a, b Ancestor) int {
 	return cmp.Or(cmp.Compare(b.Term.Count, a.Term.Count), cmp.Compare(a.Term.Raiser, b.Term.Raiser), cmp.Compare(a.Holder, b.Holder))
 }
 
-// floorAgainst returns the floor of g's copy that counts against x. The floor of a dropped copy does not
-// count if x is in a copy that was made from that one.
+// floorAgainst returns the floor of g's copy that counts against x. The floor of a copy, kept or dropped,
+// does not count if x is in a copy that was made from that one.
 func (t *take) floorAgainst(g *grant, cacheNumber uint32, x *newestEntry) uint64 {
 	floor := g.Floor.Of(cacheNumber)
+	isHeir := func(h grant) bool { return x.copies&h.bit != 0 && h.descendsFrom(Ancestor{g.Term, g.from}) }
+	if !g.shrunk && slices.ContainsFunc(t.grants, isHeir) { // for shrunk, see doubts
+		floor = 0
+	}
 	for _, f := range g.Freed {
 		spared := slices.ContainsFunc(t.grants, func(h grant) bool {
 			sameTerm := f.Except.Holder != 0 && h.Term == f.Except.Term // so it has the same confirmed writes
-			return x.copies&h.bit != 0 && (slices.Contains(h.Ancestors, f.Except) || sameTerm || supersedesDropped(&h, g, f.Except))
+			return x.copies&h.bit != 0 && (h.descendsFrom(f.Except) || sameTerm || supersedesDropped(&h, g, f.Except))
 		})
 		if !spared {
 			floor = max(floor, f.Floor.Of(cacheNumber))

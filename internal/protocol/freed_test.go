@@ -16,6 +16,7 @@ func TestFreedFloorsAreBounded(t *testing.T) {
 		t.Errorf("%d floors are apart and the slot's is %d, want %d and 2", len(n.slot.freed), n.mem.floor, MaxFreed)
 	}
 
+	n.slot.table = new(Table)
 	for i := range uint64(MaxAncestors + 2) {
 		n.slot.addAncestors(Ancestor{Term: Term{i + 1, 2}})
 	}

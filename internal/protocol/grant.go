@@ -83,8 +83,8 @@ func (s *Slot) onDone(from Member, m *Message, out *Out) {
 	synced := m.Term == s.term
 	freed := !s.term.held() && m.Term.Count == s.known // a Done of an earlier take has a lower term
 	if synced || freed {
-		s.merging = false
-		s.merged = nil
+		s.endMerge()
+		s.covered = nil
 		s.answerDeferred(out)
 	} else if s.hasOldCopy() {
 		s.sendHeld(s.term, out)

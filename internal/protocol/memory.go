@@ -108,6 +108,8 @@ type Shared struct {
 	Emptied func()
 	// Lacks is told how many entries of a slot that this node takes over have not fit, or have ended meanwhile. Optional.
 	Lacks func(entries uint32)
+	// Doubted is told how many values this node has dropped because they may be out of date. Optional.
+	Doubted func(values int)
 	// MayServe reports whether this node knows that nobody else serves its slots. Optional.
 	MayServe func() bool
 	// AwaitsSince returns the version since which this node awaits members that it has dropped, or 0. Optional.

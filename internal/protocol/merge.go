@@ -20,20 +20,21 @@ import (
 type newestEntry struct {
 	version   uint64
 	tombstone bool
+	cache     uint32
 	copies    uint64 // the bits of their grants
 }
 
 // noteEntry records that a giver's copy has an entry. If a value and a tombstone have the
 // same version, the tombstone counts: it has replaced the value.
-func (t *take) noteEntry(g *grant, hash, version uint64, tombstone bool) {
-	x := t.newestEntries[hash]
+func (t *take) noteEntry(g *grant, ref cache.Ref, version uint64, tombstone bool) {
+	x := t.newestEntries[ref.Hash]
 	switch {
 	case version > x.version || version == x.version && tombstone && !x.tombstone:
-		x = newestEntry{version, tombstone, g.bit}
+		x = newestEntry{version, tombstone, ref.Cache, g.bit}
 	case version == x.version && tombstone == x.tombstone:
 		x.copies |= g.bit
 	}
-	t.newestEntries[hash] = x
+	t.newestEntries[ref.Hash] = x
 }
 
 // tally counts the entries of a piece, and reports whether the whole copy has fewer than its grant.
@@ -68,6 +69,11 @@ func (s *Slot) dropDoubted(now time.Duration) {
 				mem.Drop(it.Ref, cache.OwnedOnly)
 				s.leaveTombstone(it.Ref, x.version, now)
 			}
+		}
+	}
+	for _, x := range t.newestEntries { // these include the values that were not admitted
+		if !x.tombstone && slices.ContainsFunc(t.grants, func(g grant) bool { return t.doubts(&g, x.cache, &x) }) {
+			s.shared.countDoubted()
 		}
 	}
 	t.newestEntries = nil

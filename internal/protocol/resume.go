@@ -50,6 +50,9 @@ func (s *Slot) Forget(out *Out) {
 	if s.term.held() {
 		for _, it := range mem.AppendSlot(nil, s.num, cache.OwnedOnly) {
 			s.raiseFloor(it.Ref.Cache, it.Entry.Version)
+			if !it.Entry.Tombstone {
+				s.shared.countDoubted()
+			}
 		}
 	}
 	if s.sync != nil && s.sync.nonce == 0 { // writes of this term may have been confirmed without a backup
@@ -59,6 +62,13 @@ func (s *Slot) Forget(out *Out) {
 	}
 	mem.DropSlot(s.num, cache.NearOnly)
 	s.abandonWrites(out)
+}
+
+// countDoubted counts a value that this node drops because it may be out of date.
+func (sh *Shared) countDoubted() {
+	if sh.Doubted != nil {
+		sh.Doubted(1)
+	}
 }
 
 // abandonWrites sees to it that no write in flight is confirmed any more. A backup may have granted its copy before it

@@ -91,6 +91,8 @@ type scenario struct {
 	bypassed  bool  // they learn only that others have gone on without them
 	noRemnant bool  // see Resume.BesideOlder
 
+	crashesIf func(*world) bool // what must hold for the second crash; optional
+
 	tables []*Table
 }
 

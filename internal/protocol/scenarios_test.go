@@ -28,6 +28,7 @@ var groups = []struct {
 	{"changes heard of in different orders", changeCases},
 	{"splits, false suspicion", splitCases},
 	{"floors of freed copies", freedCases},
+	{"returns from a pause", returnCases},
 	{"silent members that resume", resumeCases},
 	{"the fence", fenceCases},
 	{"reads at backups", readerCases},

@@ -23,6 +23,7 @@ import (
 //	client_test.go     the callers, and how the node serves them
 //	split_test.go      splits and the fence
 //	resume_search_test.go  silent members, and their copies
+//	return_search_test.go  what the return of a paused member must not remove
 //	tags_test.go       the tag, and its invalidation
 //	adds_test.go       Adds, and what a sum must have
 //	touch_test.go      Touches that keep the age, and refreshes

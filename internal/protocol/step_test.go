@@ -216,6 +216,9 @@ func (r *runner) mayCrash(w *world, x uint8) bool {
 		return true
 	}
 	afterFirst := w.crashed || r.sc.crash == 0
+	if r.sc.crashesIf != nil && !r.sc.crashesIf(w) {
+		return false
+	}
 	return int(r.sc.crash2) == int(x)+1 && !w.crashed2 && (!r.sc.rested || afterFirst && r.backedUp(w))
 }
 

@@ -134,6 +134,8 @@ func (s *Slot) adopt(out *Out) {
 	s.incoming = nil
 	s.shared.Memory.DropSlot(s.num, cache.StagedOnly)
 	s.shared.Memory.RaiseFloors(s.num, m.Floor)
+	s.ancestors = m.Ancestors
+	s.noteLostOwner(s.term)
 	s.term, s.writes, s.merged = m.Term, 0, m.Merged
 	s.origin, s.window = m.Origin, window{}
 	s.validates = s.allValidate()
@@ -144,8 +146,8 @@ func (s *Slot) adopt(out *Out) {
 	s.unmerged = false
 	s.unseenUpTo = s.shared.Clock.Now()
 	s.known = max(s.known, m.Term.Count)
-	s.ancestors = m.Ancestors
 	s.covered = nil
+	s.coverGivers()
 	s.addFreed(m.Freed)
 	if s.whole || !s.IsExtra() {
 		s.gaps = gaps

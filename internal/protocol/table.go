@@ -21,6 +21,8 @@ type Table struct {
 	Reach []Member
 	// Older are the Members that know no Validate. As backups they show a write at once.
 	Older []Member
+	// MayReturn were dropped without a goodbye, and their processes may still run.
+	MayReturn []Member
 	// MaxNear is the longest lease that a member of this table or the last one may have.
 	MaxNear time.Duration
 	// Lease is how long a silent member goes on using its near copies, see Readers.NearUntil.

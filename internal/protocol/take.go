@@ -175,9 +175,8 @@ func (s *Slot) finishTake(now time.Duration, out *Out) {
 	if !s.active {
 		s.activate(now)
 	}
-	s.noteLostOwners(s.take.grants)
-	s.take, s.merged = nil, nil
-	s.merging = false
+	s.take = nil
+	s.endMerge()
 	s.sendDone(s.table.Members, out)
 	s.answerDeferred(out)
 	s.replayParked(now, out)

@@ -18,7 +18,7 @@ func returnTrials() []trial {
 	trust := []string{"-data-trust", "15m", "-data-wait", "1s"}
 	return []trial{
 		{name: "return after 2 crashes in turn", backups: 1, nodes: 5, keys: keys, play: duringPause(crashInTurn)},
-		{name: "return after a crash loop", backups: 1, nodes: 3, keys: keys, play: duringPause(crashLoop)},
+		{name: "return after one crashes twice", backups: 1, nodes: 5, keys: keys, play: duringPause(crashTwice)},
 		{name: "return after 2 new ones crash", backups: 1, nodes: 3, keys: keys, play: newOnesCrashInPause},
 		{name: "return beside a node without folder", args: trust, backups: 1, nodes: 2, keys: keys, saves: true, play: returnAfterLostDeletions},
 		{name: "return after an empty start", args: trust, backups: 1, nodes: 2, keys: keys, saves: true, play: returnAfterEmptyStart},
@@ -51,15 +51,16 @@ func crashInTurn(ctx context.Context, l *lab) {
 	}
 }
 
-func crashLoop(ctx context.Context, l *lab) {
+func crashTwice(ctx context.Context, l *lab) {
+	broken := l.pick(1)[0]
 	healthy := len(l.nodes)
-	for range 2 {
-		l.add(ctx, "broken")
-		l.c.AwaitBackups(ctx, l.nodes)
-		l.f.Kill(l.nodes[healthy])
-		l.nodes = l.nodes[:healthy]
-		l.c.AwaitBackups(ctx, l.nodes)
-	}
+	l.f.Kill(broken)
+	l.c.AwaitBackups(ctx, l.nodes)
+	l.add(ctx, broken.Name)
+	l.c.AwaitBackups(ctx, l.nodes)
+	l.f.Kill(l.nodes[healthy])
+	l.nodes = l.nodes[:healthy]
+	l.c.AwaitBackups(ctx, l.nodes)
 }
 
 // newOnesCrashInPause kills two new nodes before anybody can have dropped the paused old one.

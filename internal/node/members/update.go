@@ -172,6 +172,7 @@ func (m *Members) switchTable(t *roster.Table) (finish func()) {
 	if m.complete() {
 		m.lost = losses{}
 	}
+	t.MayReturn = m.mayReturn()
 	v := newView(m.ID, t, m.Rings, m.Peers.Get)
 	v.Outline = m.roster.Outline(m.Clock.Uptime())
 	if !t.Anew {

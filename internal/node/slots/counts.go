@@ -18,6 +18,12 @@ func (s *Slots) LostAllCopies() uint64 { return s.emptied.Load() }
 // Lacked returns how many entries were missing from the slots that this node has taken over: see protocol.Shared.Lacks.
 func (s *Slots) Lacked() uint64 { return s.lacked.Load() }
 
+// DroppedInDoubt returns how many values this node has dropped because they may have been deleted or overwritten elsewhere.
+func (s *Slots) DroppedInDoubt() uint64 { return s.doubted.Load() }
+
+// NoteDroppedInDoubt adds to that count.
+func (s *Slots) NoteDroppedInDoubt(values int) { s.doubted.Add(uint64(values)) }
+
 // Held returns how many slots there is a copy of here.
 func (s *Slots) Held() int {
 	return s.count(func(p *part) *atomic.Uint64 { return &p.holds })

@@ -37,7 +37,7 @@ import (
 // Config is what the slots need of the node around them. All functions may be called
 // from any goroutine.
 type Config struct {
-	// Protocol is for the state machines. New sets its fields Serving, Withholding, Emptied and Lacks.
+	// Protocol is for the state machines. New sets its fields Serving, Withholding, Emptied, Lacks and Doubted.
 	Protocol *protocol.Shared
 	// Now is the time since the node's start.
 	Now func() time.Duration
@@ -84,6 +84,7 @@ type Slots struct {
 	moved   atomic.Int64  // slots that went to other owners, see HandedOver
 	emptied atomic.Uint64 // see LostAllCopies
 	lacked  atomic.Uint64 // see Lacked
+	doubted atomic.Uint64 // see DroppedInDoubt
 }
 
 // New returns the slots of a node that has no table yet.
@@ -93,6 +94,7 @@ func New(cfg Config) *Slots {
 	cfg.Protocol.Serving = s.onServing
 	cfg.Protocol.Withholding = s.onWithholding
 	cfg.Protocol.Lacks = func(entries uint32) { s.lacked.Add(uint64(entries)) }
+	cfg.Protocol.Doubted = s.NoteDroppedInDoubt
 	cfg.Protocol.Emptied = func() { s.emptied.Add(1) }
 	for i := range s.parts {
 		for j := range s.parts[i].slots {

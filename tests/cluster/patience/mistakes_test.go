@@ -25,6 +25,7 @@ func TestSimNeedsRulesOfPatience(t *testing.T) {
 		"merged-at-once":                {two, writerDiesInMerge},
 		"serves-while-holding":          {five, oldCopiesWait},
 		"ignores-silent-clock":          {five, pausedHaveFastClocks},
+		"forgets-paused-ancestor":       {crashLooping, returnAfterCrashLoop},
 		"leaves-without-heir":           deployStories["the other one is paused"],
 		"hears-no-goodbyes":             deployStories["all others vanish during a pause"],
 		"doubts-witnessed-goodbye":      {fiveFenced, leaveInTurn},

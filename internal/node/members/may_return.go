@@ -1,0 +1,13 @@
+package members
+
+import "github.com/peercache/peercache/internal/protocol"
+
+// mayReturn lists the missing members that this node has not seen to end. It is called with mu held.
+func (m *Members) mayReturn() (list []protocol.Member) {
+	for _, missing := range m.roster.Missing(m.Clock.Uptime()) {
+		if !m.roster.AnswersNoMore(missing.ID) {
+			list = append(list, missing.ID)
+		}
+	}
+	return list
+}
