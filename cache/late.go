@@ -37,6 +37,9 @@ func (s *Store) DropUpTo(version uint64) (owned int) {
 	return owned
 }
 
+// DroppedUpTo returns the highest version that DropUpTo has got, or 0.
+func (s *Store) DroppedUpTo() uint64 { return s.droppedUpTo.Load() }
+
 func (s *Store) dropInSlot(slot int, version uint64) (owned int) {
 	sh, sl := s.lockSlot(slot)
 	defer sh.unlock()

@@ -47,7 +47,7 @@ func TestMessagesOfProtocol50(t *testing.T) {
 }
 
 func FuzzDecodeTags(f *testing.F) {
-	want := Tags{Compare: true, List: []cache.CacheTag{
+	want := Tags{Compare: true, DropUpTo: 5, List: []cache.CacheTag{
 		{Cache: 1, Tag: cache.Tag{Hash: 7, Version: 8}},
 		{Cache: cache.AnyCache, Tag: cache.Tag{Hash: 9, Version: 1}},
 		{Cache: 1, Tag: cache.Tag{Hash: cache.AllTags, Version: 2}},

@@ -11,11 +11,14 @@ type Tags struct {
 	Compare bool
 	List    []cache.CacheTag
 	Ends    []ends.Record
+	// DropUpTo is the version up to which all values may have been deleted, or 0: see cache.Store.DropUpTo.
+	DropUpTo uint64
 }
 
 func (t *Tags) fields(c *coder) {
 	hasEnds := len(t.Ends) > 0
-	c.flags(&t.Compare, &hasEnds)
+	drops := t.DropUpTo > 0
+	c.flags(&t.Compare, &hasEnds, &drops)
 	all := list(c, &t.List, 10, unlimited)
 	for i := range all {
 		c.cache(&all[i].Cache)
@@ -27,6 +30,9 @@ func (t *Tags) fields(c *coder) {
 		for i := range records {
 			c.end(&records[i])
 		}
+	}
+	if drops {
+		c.version(&t.DropUpTo)
 	}
 }
 

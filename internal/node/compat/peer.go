@@ -85,3 +85,4 @@ func (p Peer) HasGaveUp() bool     { return p.minor >= 6 } // a goodbye says whe
 // Protocol 5.7.
 
 func (p Peer) HasCacheFloors() bool { return p.minor >= 7 } // each cache has its own floor; older members get the highest
+func (p Peer) HasDrops() bool       { return p.minor >= 7 } // Tags.DropUpTo

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -78,6 +79,7 @@ func (f *Folder) Load(ctx context.Context, m Memory) (*Image, *Fault) {
 		return nil, unreadable(entriesFile, err)
 	}
 	image := NewImage(m)
+	image.beganEmpty = slices.ContainsFunc(f.found.Expected, func(x Absentee) bool { return x.Absence == Skipped && x.Folder != anyFolder })
 	failed := f.readFile(entriesFile, entriesFile, *f.keys.Load(), func(r *frameReader) *Fault {
 		return image.read(ctx, r, f.found.File, f.Age())
 	})

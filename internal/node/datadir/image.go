@@ -18,6 +18,8 @@ type Image struct {
 	savedAt time.Duration
 	// readsAside: the file was set aside, and is added to what the node has.
 	readsAside bool
+	// beganEmpty: the file's cluster has begun without the files of others, and still expects them.
+	beganEmpty bool
 
 	TooLarge int // values over this node's MaxValue
 }

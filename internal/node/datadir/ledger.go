@@ -105,7 +105,16 @@ func (l *Ledger) Trust(needs []Need, version, era uint64, now time.Duration) {
 	for _, x := range needs {
 		if old, known := l.trusted[x.Folder]; !known || old.Run != x.Run {
 			l.trusted.put(Absentee{Name: x.Name, Folder: x.Folder, Run: x.Run, Version: version, Era: era, For: LostFor}, now)
+			l.keepExpecting(x.Folder, now+LostFor)
 		}
+	}
+}
+
+// keepExpecting keeps the deletions for a node that has parted before the stop. A later run of it may bring a file.
+func (l *Ledger) keepExpecting(folder uint64, until time.Duration) {
+	if x, known := l.expected[folder]; known && x.Absence == Departed {
+		x.until = until
+		l.expected[folder] = x
 	}
 }
 

@@ -111,9 +111,9 @@ func (im *Image) entry(d *codec.Decoder) {
 	}
 	store := im.memory.Store
 	im.memory.Clock.Observe(e.Version)
-	if left != 0 && e.Expires <= im.memory.Clock.Uptime() && !e.RaisesFloor {
+	if left != 0 && e.Expires <= im.memory.Clock.Uptime() && (im.beganEmpty || !e.RaisesFloor) {
 		ref.Key = ""
-		im.expired = append(im.expired, cache.Item{Ref: ref, Entry: cache.Entry{Tombstone: true, Version: e.Version}})
+		im.expired = append(im.expired, cache.Item{Ref: ref, Entry: cache.Entry{Tombstone: true, Version: e.Version, RaisesFloor: e.RaisesFloor}})
 		return
 	}
 	if left == 0 || e.Expires > 0 { // or it has ended before this node started
@@ -149,7 +149,7 @@ func (im *Image) slot(d *codec.Decoder) {
 		Term: protocol.Term{Count: d.Uvarint(), Raiser: protocol.Member(d.Uvarint())}, Known: d.Uvarint(),
 		Origin: protocol.Origin{Since: d.Uvarint(), Lost: d.Uvarint() != 0},
 	}
-	im.buryExpired(num, saved.Origin.Lost)
+	im.buryExpired(num, saved.Origin.Lost || im.beganEmpty)
 	floors := cache.Floors{Rest: d.Uvarint()}
 	if im.format >= 3 {
 		floors.Caches = im.watermarks(d, cache.MaxFloors)

@@ -110,7 +110,8 @@ func (j *judge) absent(need Need) {
 // beside others, the file needs those too.
 func (j *judge) keeper(o *Note) *Fault {
 	why, ok := o.expects(j.file)
-	if !ok || o.serves && !why.lacksFile() { // a cluster that has failed over does not need the file
+	wanted := why.lacksFile() || o.lacksRun(j.file)
+	if !ok || o.serves && !wanted { // a cluster that has failed over does not need the file
 		if i := slices.IndexFunc(j.file.Needs, func(x Need) bool { return x.Folder == o.Folder && x.Run == o.Run }); i >= 0 {
 			return lostBefore(o)
 		}
@@ -156,6 +157,12 @@ func (n *Note) expects(file *Note) (why Absence, ok bool) {
 	// These may be ahead of the time of its stop.
 	newest := max(hlc.At(file.At), file.Clock)
 	return Skipped, slices.ContainsFunc(n.Expected, func(x Absentee) bool { return x.Folder == anyFolder && x.Version >= newest })
+}
+
+// lacksRun reports whether a file is from a run that the memory of a note has trusted not to exist. The file has the only
+// record of that run's deletions, so without it the memory would have to drop all that it has restored.
+func (n *Note) lacksRun(file *Note) bool {
+	return slices.ContainsFunc(n.Trusted, func(x Absentee) bool { return x.Folder == file.Folder && x.Run < file.Run })
 }
 
 func servedSince(o *Note) *Fault {

@@ -22,7 +22,7 @@ import (
 )
 
 // Restarts starts and stops a node with a data folder. Its restart.Machine decides, and it adds the lock, the clock, the
-// requests and the files. The roster's lock guards all but saving.
+// requests and the files. The roster's lock guards all but saving and dropping.
 type Restarts struct {
 	*Config
 	joiner *Joiner
@@ -33,6 +33,7 @@ type Restarts struct {
 	takingOver  bool             // a member has begun to leave
 	unfitBefore uint64           // see logUnfit
 	saving      atomic.Bool      // see Saving
+	dropping    sync.Mutex       // held during dropOnce
 }
 
 // NextRun returns the number of a folder and of the run that begins, for the node's record. Without a folder both are 0.
@@ -87,21 +88,44 @@ func (rs *Restarts) carryOut(e restart.Effects) {
 		count := memory.DropMissed(missed)
 		rs.Leases.Extensions.CancelAll()
 		if count > 0 {
+			rs.Slots.NoteDroppedInDoubt(count)
 			rs.Log.Info("cluster: restored entries are dropped: other nodes have listed their tags meanwhile, as to end a user's sessions", "entries", count)
 		}
 	}
-	if e.DropUpTo > 0 {
-		count := rs.Store.DropUpTo(e.DropUpTo)
-		rs.Leases.Extensions.CancelAll()
-		if count > 0 {
-			const why = "a node has served apart since the stop and has lost its memory, or the folder is a copy"
-			rs.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
-			rs.tell(func(m *restart.Machine) { m.Dropped(why) })
-		}
-	}
+	rs.DropUpTo(e.DropUpTo)
 	for i := range e.Tell {
 		rs.OnJoined(&e.Tell[i])
 	}
+}
+
+// DropUpTo drops the entries up to a version, also on a node without a folder. Package peers passes that on to all members.
+func (rs *Restarts) DropUpTo(version uint64) {
+	if version == 0 {
+		return
+	}
+	count := rs.dropOnce(version)
+	if count == 0 {
+		return
+	}
+	const why = "a node has served apart since the stop and has lost its memory, or the folder is a copy"
+	rs.Log.Warn("cluster: the entries from before the stop are dropped: "+why, "entries", count)
+	rs.Slots.NoteDroppedInDoubt(count)
+	if rs.Folder != nil {
+		rs.tell(func(m *restart.Machine) { m.Dropped(why) })
+	}
+}
+
+// dropOnce returns when the entries are gone. Every member reports the same version, and only the first has an effect.
+func (rs *Restarts) dropOnce(version uint64) (count int) {
+	rs.dropping.Lock()
+	defer rs.dropping.Unlock()
+	if version <= rs.Store.DroppedUpTo() {
+		return 0
+	}
+	rs.Clock.Observe(version) // or the store would refuse this node's next writes
+	count = rs.Store.DropUpTo(version)
+	rs.Leases.Extensions.CancelAll()
+	return count
 }
 
 // memory returns the parts of the node that a folder saves.

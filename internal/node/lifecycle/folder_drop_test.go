@@ -6,6 +6,7 @@ import (
 	"github.com/peercache/peercache/cache"
 	"github.com/peercache/peercache/internal/node/authority"
 	"github.com/peercache/peercache/internal/node/datadir"
+	"github.com/peercache/peercache/internal/node/hlc"
 	"github.com/peercache/peercache/internal/node/restart"
 	"github.com/peercache/peercache/internal/protocol"
 )
@@ -21,7 +22,7 @@ func TestDropOfRestoredEntriesCancelsExtensions(t *testing.T) {
 		"before the stop": {DropUpTo: 1},
 		"missed":          {Missed: []*datadir.Missed{{}}},
 	} {
-		rs := &Restarts{Config: &Config{Store: store, Leases: new(authority.Leases)}}
+		rs := &Restarts{Config: &Config{Store: store, Clock: hlc.New(1), Leases: new(authority.Leases)}}
 		extensions, readers := &rs.Leases.Extensions, []protocol.Member{2, 3}
 		for _, reader := range readers {
 			extensions.Give(reader, 0)

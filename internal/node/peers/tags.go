@@ -23,6 +23,7 @@ import (
 // digests again after each piece. So the node gets most tags only once.
 //
 // The records of ended sessions travel with the tags. They are fewer, so they need no digests.
+// So does the version up to which the cluster has dropped its restored entries.
 
 const (
 	fewTags   = 256  // so many changes are sent without a comparison
@@ -41,6 +42,8 @@ type tagSender struct {
 	sent atomic.Uint64
 	// sentEnds is the same for the records of ended sessions.
 	sentEnds atomic.Uint64
+	// sentDrop is the Store.DroppedUpTo that the peer has.
+	sentDrop atomic.Uint64
 }
 
 // startTags starts a sender. stop ends it, and waits for that.
@@ -61,7 +64,7 @@ func (t *tagSender) run(ctx context.Context) {
 	tick := time.NewTicker(tagsEvery)
 	defer tick.Stop()
 	for result := make(chan bool, 1); ; {
-		ok := t.sendEnds(ctx) && t.send(ctx)
+		ok := t.sendDrop(ctx) && t.sendEnds(ctx) && t.send(ctx)
 		if result <- ok; ok {
 			t.peer.hadTags.Store(true)
 		}
@@ -78,7 +81,8 @@ func (t *tagSender) run(ctx context.Context) {
 // await reports whether the peer has got all tags that this node knew at the call.
 func (t *tagSender) await() bool {
 	hasEnds := t.sentEnds.Load() == t.peer.peers.cfg.Ends.Changes()
-	if hasEnds && t.sent.Load() == t.peer.peers.cfg.Store.TagChanges() {
+	hasDrop := t.sentDrop.Load() == t.peer.peers.cfg.Store.DroppedUpTo()
+	if hasDrop && hasEnds && t.sent.Load() == t.peer.peers.cfg.Store.TagChanges() {
 		return true
 	}
 	result := make(chan bool, 1)
@@ -127,6 +131,18 @@ func (t *tagSender) sendEnds(ctx context.Context) bool {
 		}
 	}
 	t.sentEnds.Store(changes)
+	return true
+}
+
+// sendDrop is send for Store.DroppedUpTo.
+func (t *tagSender) sendDrop(ctx context.Context) bool {
+	upTo := t.peer.peers.cfg.Store.DroppedUpTo()
+	if upTo != t.sentDrop.Load() && compat.ForPeer(t.conn.PeerVersion()).HasDrops() {
+		if _, err := t.call(ctx, codec.Tags{DropUpTo: upTo}); err != nil {
+			return false
+		}
+	}
+	t.sentDrop.Store(upTo)
 	return true
 }
 

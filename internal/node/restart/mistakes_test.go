@@ -30,13 +30,17 @@ var shownBy = map[string]string{
 	"misses-nobody":             "two start",
 	"needs-skipped-run":         "two trust again",
 	"nobody-begins":             "two have crashed",
+	"refuses-later-run":         "two trust again",
 	"resumes-alone":             "two start",
 	"trusts-lost-node":          "two trust cut",
 	"vouches-for-folderless":    "three folderless cut",
 }
 
-// elsewhere are the mistakes in parts that the search only models: the folder, the file, the store, the roster and the slots.
-var elsewhere = []string{"counts-no-run", "saves-no-ends", "ends-tombstones", "forgets-expired", "leaves-by-itself", "supersedes-dropped"}
+// elsewhere are the mistakes in parts that the search only models: time, the folder, the file, the store, the roster and the slots.
+var elsewhere = []string{
+	"counts-no-run", "saves-no-ends", "ends-tombstones", "forgets-expired", "leaves-by-itself", "supersedes-dropped",
+	"expects-trusted-briefly", "drops-only-with-folder", "empty-start-raises-floors",
+}
 
 func TestRulesNeededForRestarts(t *testing.T) {
 	files, err := os.ReadDir("../../../testdata/mistakes/restart")

@@ -131,12 +131,10 @@ func (w *world) timeouts() (list []event) {
 	return list
 }
 
-// waitOut ends a node's wait for the others. If those have begun empty since its stop, it does not expect their files, and
-// drops its own entries when they come.
+// waitOut ends a node's wait for the others.
 func (w *world) waitOut(i int) {
 	n := w.edit(i)
 	n.waitOver, w.waitedOut = true, true
-	w.faulted = w.faulted || n.hasFile && n.note.At.Before(wallAt(w.emptyAt))
 }
 
 // commands lists what an operator can do.

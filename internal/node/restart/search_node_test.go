@@ -238,9 +238,6 @@ func (w *world) decide(i int) {
 	case Inform:
 		n.m.Informed(!w.missesMember(i))
 	case Open:
-		if d.gaveUp != nil && w.trust > 0 {
-			w.emptyAt = w.clock
-		}
 		n.m.Opening(d, false, nil)
 		if n.note.Run == 0 && len(n.m.outcome.Stopped) > 0 { // a new node has come too late for the last members, and says so
 			w.faulted = true

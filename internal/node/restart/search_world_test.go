@@ -39,10 +39,9 @@ type world struct {
 
 // facts are the rest of a state.
 type facts struct {
-	clock   int // see tick
-	spent   budget
-	emptyAt int // the clock when a cluster last began without the files of others
-	cutOff  protocol.Member
+	clock  int // see tick
+	spent  budget
+	cutOff protocol.Member
 
 	written   bool // the old value was overwritten or deleted
 	traceless bool // and no node has a tombstone or a new value for it

@@ -179,6 +179,7 @@ func (s *Server) onTags(_ protocol.Member, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.Lifecycle.Restarts.DropUpTo(tags.DropUpTo)
 	s.Members.Ends.Merge(tags.Ends)
 	if s.Caches.MergeTags(tags.List); !tags.Compare {
 		return nil, nil

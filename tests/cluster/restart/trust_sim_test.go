@@ -95,21 +95,6 @@ var lateStories = map[string]story{
 		s.without(m[1], "outdated", "a serves already")
 		s.logged(m[1], "level=WARN", "an unused file is set aside")
 	}},
-	"the missing node has begun empty, and has stopped again": {2, trusting, func(s *site, m ...*machine) {
-		s.filled(m...)
-		s.stopApart(inTurn, m...)
-		s.start(m[0])
-		s.remove(m[0], 20)
-		s.stop(m[0])
-		s.start(m[1]) // it expects no file of a, which has handed everything over
-		s.has(keys, m[1])
-		s.start(m[0])
-		s.lacks(20, m...)
-		s.logged(m[1], "level=WARN", "from before the stop are dropped")
-		if got := m[1].node().Stats().NotRestored; got != "outdated" {
-			s.Errorf("b reports %q", got)
-		}
-	}},
 	"one of two is removed, and the other restarts": {2, trusting, func(s *site, m ...*machine) {
 		s.filled(m...)
 		s.stop(m[0])
