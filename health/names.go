@@ -45,6 +45,7 @@ const (
 	valuesNotStored        name = "values_not_stored"
 	valuesNotDecoded       name = "values_not_decoded"
 	valuesMismatched       name = "values_mismatched"
+	droppedInDoubt         name = "dropped_in_doubt"
 	tagsForgotten          name = "tags_forgotten"
 	removalsDropped        name = "removals_dropped"
 	sessionsNotExtended    name = "sessions_not_extended"

@@ -102,6 +102,9 @@ func (o *observer) observeCounters(r *reading, x *facts) {
 	if lost := excess(r.SlotsLost, o.last.SlotsLost); lost > 0 {
 		o.note(finding{Name: entriesLost, Count: lost})
 	}
+	if count := excess(r.DroppedInDoubt, o.last.DroppedInDoubt); count > 0 {
+		o.note(finding{Name: droppedInDoubt, Count: count})
+	}
 	if count := excess(r.Malformed, o.last.Malformed); count > 0 {
 		o.note(finding{Name: malformedMessages, Count: count})
 	}

@@ -68,6 +68,7 @@ func TestEveryCounterIsTold(t *testing.T) {
 	for want, stats := range map[string]cluster.Stats{
 		"red About half of the entries were lost": {SlotsLost: cache.Slots / 2},
 		"amber 2 messages not understood":         {Malformed: 2},
+		"amber 2 values dropped in doubt":         {DroppedInDoubt: 2},
 		"red 2 deletes not confirmed":             ofCache(cacheStats{Unconfirmed: 2}),
 		"red 50 writes refused in doubt":          ofCache(cacheStats{RefusedInDoubt: 50}),
 		"amber 49 writes refused in doubt":        ofCache(cacheStats{RefusedInDoubt: 49}),

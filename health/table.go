@@ -275,6 +275,12 @@ var table = []rule{
 		next:  "If the type of the values has changed, give the cache a new name.",
 	},
 	{
+		name: droppedInDoubt, level: Amber, noun: "value", lasts: 15 * time.Minute,
+		title: "{count} dropped in doubt",
+		means: "After a pause, a partition or a restart, a node dropped entries that may have been deleted. Others may still have them.",
+		next:  "Find out why nodes were away or crashed. If they were full, raise -memory (Config.Memory).",
+	},
+	{
 		name: tagsForgotten, level: Amber, noun: "invalidated tag", about: aCache, lasts: 15 * time.Minute,
 		title: "{count} forgotten",
 		means: "Invalidated tags did not fit, so older tagged entries were removed.",

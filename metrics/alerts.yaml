@@ -318,6 +318,14 @@ groups:
           summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: Values were written for another version of their type."
           description: "If the type of the values has changed, give the cache a new name. The status and the log have the details."
 
+      - alert: PeercacheDroppedInDoubt
+        expr: max by (job, cache, member) (peercache_condition{condition="dropped_in_doubt"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} {{ $labels.cache }}{{ $labels.member }}: After a pause, a partition or a restart, a node dropped entries that may have been deleted. Others may still have them."
+          description: "Find out why nodes were away or crashed. If they were full, raise -memory (Config.Memory). The status and the log have the details."
+
       - alert: PeercacheTagsForgotten
         expr: max by (job, cache, member) (peercache_condition{condition="tags_forgotten"})
         for: 1m

@@ -153,6 +153,8 @@ var ofNode = []figure[cluster.Stats]{
 		func(s *cluster.Stats) float64 { return float64(s.SlotsInOneZone) }),
 	node(counter, "slots_lost_total", "Slots that this node has taken over while no node had a copy. Their entries were lost.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsLost) }),
+	node(counter, "dropped_in_doubt_total", "Entries that this node has dropped after a pause, a partition or a restart, because they may have been deleted elsewhere.",
+		func(s *cluster.Stats) float64 { return float64(s.DroppedInDoubt) }),
 	node(gauge, "slots_backing", "Slots of other nodes of which this node is a backup.",
 		func(s *cluster.Stats) float64 { return float64(s.SlotsBacking) }),
 	node(gauge, "slots_extra", "Slots of which this node keeps an extra backup, because their other holders have all joined in the last minute.",
