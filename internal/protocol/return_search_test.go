@@ -9,6 +9,7 @@ package protocol
 func returnCases() (cases []scenario) {
 	const inCD, inBCD, inACD, inAll = inC | inD, inBC | inD, inAC | inD, inABC | inD
 	aloneC, acAC := tab{members: inC, owner: 2}, tab{members: inAC, owner: 0, backups: inC}
+	backedByD, takenFromD := tab{members: inAll, owner: 0, backups: inD}, tab{members: inBCD, owner: 1, backups: inC}
 
 	// B has the tables before the last two, and crashes. The others notice that, and then meet A.
 	add := func(name string, change func(*scenario), tabs ...tab) {
@@ -42,8 +43,7 @@ func returnCases() (cases []scenario) {
 	add("the heir crashes after its sync", afterSync, ownAB, bcBC, aloneC, acAC)
 	add("the heir had no copy, and crashes", anyTime, ownAC, bcBC, aloneC, acAC)
 	add("no new holder had a copy, and the heir crashes", afterDone,
-		tab{members: inAll, owner: 0, backups: inD}, tab{members: inBCD, owner: 1, backups: inC},
-		tab{members: inCD, owner: 2}, tab{members: inACD, owner: 2})
+		backedByD, takenFromD, tab{members: inCD, owner: 2}, tab{members: inACD, owner: 2})
 	add("the owner crashes, and A was one of two backups", anyTime, tab{members: inABC, owner: 1, backups: inAC}, aloneC, acAC)
 	add("A has granted its copy, and the taker crashes", func(sc *scenario) {
 		afterSync(sc)
@@ -53,5 +53,11 @@ func returnCases() (cases []scenario) {
 		afterSync(sc)
 		sc.stopped, sc.evict, sc.evicts = 0, 1, inA
 	}, ownAB, bcBC, aloneC, tab{members: inAC, owner: 2})
-	return cases
+	// Only B lists A's copy, until C hears that the take is over.
+	settled := []need{nothing, isSettled}
+	return append(cases, scenario{
+		name: "return, the heir's backup takes", tabs: []tab{backedByD, takenFromD, {members: inAll, owner: 2}},
+		seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2}, {0, 1, 2}}, need: [4][]need{{wasBack}, settled, settled, settled},
+		kinds: "s", pre: true, none: true, p2: true, strange: inAll, split: inBCD, stopped: inA,
+	})
 }

@@ -90,6 +90,10 @@ func splitCases() []scenario {
 			name: "backup B suspected and alive, B evicts", tabs: []tab{ownAB, acAC, ownAC}, seq: [4][]int{{0, 1, 2}, {0, 2}, {0, 1, 2}}, need: [4][]need{nil, {wasOut}},
 			kinds: "s", pre: true, gets: 1, getWho: inC, strange: inABC, split: inB, evict: 1, evicts: inB, p2: true,
 		},
+		{ // B is never taken out, so its copy becomes no ancestor.
+			name: "backup B is replaced, B evicts, A takes anew", tabs: []tab{ownAB, ownAC, ownAC}, seq: all(0, 1, 2),
+			kinds: "s", pre: true, none: true, strange: inABC, evict: 1, evicts: inB, p2: true,
+		},
 		{ // C gets the last table twice, so it may restart its take between two fetches.
 			name: "A suspected and alive, del, evict, merge interrupted", tabs: []tab{ownAB, bcBC, ownCB}, seq: [4][]int{{0, 2}, {0, 1, 2}, {0, 1, 2, 2}}, need: [4][]need{{wasOut}},
 			kinds: "sd", pre: true, who: inB, none: true, strange: inABC, split: inBC, evict: 2, evicts: inBC,
