@@ -87,3 +87,4 @@ func (p Peer) HasGaveUp() bool     { return p.minor >= 6 } // a goodbye says whe
 func (p Peer) HasCacheFloors() bool { return p.minor >= 7 } // each cache has its own floor; older members get the highest
 func (p Peer) HasCacheMarks() bool  { return p.minor >= 7 } // loads read the marks of their whole cache; older members skip codec.Wait.Removals
 func (p Peer) HasLastHeard() bool   { return p.minor >= 7 } // a report of lost members says when each was last heard
+func (p Peer) HasDrops() bool       { return p.minor >= 7 } // Tags.DropUpTo
