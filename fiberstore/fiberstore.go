@@ -118,7 +118,7 @@ func (s *Storage) baseIn(ctx context.Context, key string) *usersessions.Base {
 
 // SetWithContext stores a session for the time exp, or without an end if that is 0. It ignores an empty key or
 // value, as Fiber asks. If the session was deleted for certain, it stores nothing and returns nil. If the
-// session is gone and may have been deleted, it returns cluster.ErrMaybeDeleted.
+// session is gone and may have been deleted, it returns cluster.ErrMaybeDeleted. It goes on if the client does not wait for it.
 //
 // With the context of a request of Fiber v3, it brings back no value that another request has removed since this
 // one read the session, unless this one has changed that value.

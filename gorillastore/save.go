@@ -18,7 +18,7 @@ import (
 var ErrGone = errors.New("gorillastore: the session is gone, and was not stored again")
 
 // Save stores a session and sets its cookie. If its MaxAge is below 0, or was changed to 0, Save
-// deletes both. A Save after that makes a new session with a new ID.
+// deletes both. A Save after that makes a new session with a new ID. It goes on if the client does not wait for it.
 //
 // If another request has changed the session since this one read it, Save stores only the values that this
 // request has set to something new or removed. So it undoes no logout that has cleared the values. If this request has

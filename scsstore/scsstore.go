@@ -134,6 +134,7 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 // CommitCtx stores a session until expiry. If the session was deleted for certain, it stores nothing
 // and returns nil. If the session is gone and may have been deleted, it returns cluster.ErrMaybeDeleted.
 // If the tag of its user was invalidated within KeepDeleted, a new session gets cluster.ErrDeleted.
+// It goes on if the client does not wait for it.
 func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
 	save := usersessions.Save[[]byte]{Token: token, Value: b, TTL: max(time.Until(expiry), usersessions.Ended)}
 	if s.o.User != nil {

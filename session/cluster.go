@@ -87,8 +87,8 @@ func New(node *cluster.Node, o Options) (*Cluster, error) {
 func orDefault[T time.Duration | float64](d, byDefault T) T { return max(cmp.Or(d, byDefault), 0) }
 
 // Set stores a session, and replaces one with the same token. It returns an error only if s is
-// not valid: see ErrInvalid. If the cache fails or refuses s, or ctx has ended, the older session may
-// stay. So use Delete to take a permission away, or Store to learn of a failure.
+// not valid: see ErrInvalid. If the cache fails or refuses s, or the deadline of ctx passes, the older session may
+// stay. So use Delete to take a permission away, or Store to learn of a failure. Like Delete, it goes on if ctx is canceled.
 func (c *Cluster) Set(ctx context.Context, s CachedSession) error {
 	err := c.Store(ctx, s)
 	if errors.Is(err, ErrInvalid) {
@@ -109,6 +109,8 @@ func (c *Cluster) Store(ctx context.Context, s CachedSession) error {
 	if left := max(s.Expires.Sub(c.now()), usersessions.Ended); !s.Expires.IsZero() && (c.ttl == 0 || left < c.ttl) {
 		save.TTL = left
 	}
+	ctx, cancel := usersessions.Detach(ctx)
+	defer cancel()
 	err := c.kept.Save(ctx, save)
 	if errors.Is(err, ErrInvalid) {
 		return err

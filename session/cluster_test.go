@@ -25,7 +25,7 @@ func TestCanceledCallIsNoWarning(t *testing.T) {
 	if _, err := c.Get(ctx, "t"); !errors.Is(err, ErrNotFound) {
 		t.Errorf("Get: %v", err)
 	}
-	if got := log.String(); strings.Contains(got, "WARN") || strings.Count(got, "DEBUG") != 2 {
+	if got := log.String(); strings.Contains(got, "WARN") || strings.Count(got, "DEBUG") != 1 { // the Set goes on
 		t.Errorf("logged %s", got)
 	}
 }

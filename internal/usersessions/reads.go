@@ -16,6 +16,12 @@ const (
 	overhead = 256
 	// spareRoom is what a shard of reads takes ahead, so that most reads write no memory of the whole store.
 	spareRoom = 8 << 10
+
+	// A request that has ended without a save may be abandoned: its visitor has hung up, and its handler will still save.
+	// Its read stays for abandonedFor, in abandonedBytes of the store, while its session has fewer than manyRequests.
+	abandonedFor   = time.Minute
+	abandonedBytes = maxBytes / 8
+	manyRequests   = 16
 )
 
 // read is a session as a request has found it. The zero read is none.
@@ -29,6 +35,8 @@ type read struct {
 type request struct {
 	done  <-chan struct{}
 	found read // zero once the request has stored a change
+	began time.Time
+	saved bool
 }
 
 func (q request) ended() bool {
@@ -76,8 +84,13 @@ func (r *reads) note(ctx context.Context, token string, found read) {
 	if s.all == nil {
 		s.all = make(map[string][]request)
 	}
-	others := slices.DeleteFunc(s.all[token], func(q request) bool { return q.done == done || q.ended() })
-	s.all[strings.Clone(token)] = append(others, request{done, found})
+	others := slices.DeleteFunc(s.all[token], func(q request) bool { return q.done == done || q.saved && q.ended() })
+	if len(others) >= manyRequests {
+		if oldest := slices.IndexFunc(others, request.ended); oldest >= 0 {
+			others = slices.Delete(others, oldest, oldest+1)
+		}
+	}
+	s.all[strings.Clone(token)] = append(others, request{done: done, found: found, began: time.Now()})
 	s.used += size
 	if s.used > s.room {
 		r.resize(s, s.used+spareRoom)
@@ -94,35 +107,44 @@ func (r *reads) resize(s *readShard, room int) {
 	s.room = room
 }
 
-// sweep makes room for a read. It keeps the reads of requests that still run, as far as they fit into half of the room.
+// sweep makes room for a read. It keeps the reads of requests that may still save, as far as they fit into half of the room.
 func (r *reads) sweep(size int) {
 	r.sweeping.Lock()
 	defer r.sweeping.Unlock()
 	if r.hasRoomFor(size) {
 		return // another read has swept
 	}
-	left := maxBytes / 2
+	left, leftForAbandoned := maxBytes/2, abandonedBytes
 	for i := range r.shards {
 		s := &r.shards[i]
 		s.mu.Lock()
-		s.keepRunning(left)
+		leftForAbandoned -= s.keepRunning(left, leftForAbandoned)
 		left -= s.used
 		r.resize(s, s.used)
 		s.mu.Unlock()
 	}
 }
 
-func (s *readShard) keepRunning(limit int) {
+func (s *readShard) keepRunning(limit, abandonedLimit int) (abandoned int) {
 	old := s.all
 	s.all, s.used = make(map[string][]request), 0
 	for token, requests := range old {
 		for _, q := range requests {
-			if size := q.found.size(token); !q.ended() && s.used+size <= limit {
-				s.all[token] = append(s.all[token], q)
-				s.used += size
+			size := q.found.size(token)
+			if s.used+size > limit {
+				continue
 			}
+			if q.ended() {
+				if q.saved || time.Since(q.began) > abandonedFor || abandoned+size > abandonedLimit {
+					continue
+				}
+				abandoned += size
+			}
+			s.all[token] = append(s.all[token], q)
+			s.used += size
 		}
 	}
+	return abandoned
 }
 
 // lookUp returns the request of a context, or nil. The caller holds mu.
@@ -134,11 +156,13 @@ func (s *readShard) lookUp(ctx context.Context, token string) *request {
 	return nil
 }
 
+// of returns what a request has found, and notes that it saves.
 func (r *reads) of(ctx context.Context, token string) (found read, known bool) {
 	s := r.lock(token)
 	defer s.mu.Unlock()
 	if q := s.lookUp(ctx, token); q != nil {
 		found = q.found
+		q.saved = true
 	}
 	return found, found.value != nil
 }

@@ -49,3 +49,29 @@ func TestReadsOfOtherSessionsShareNoLock(t *testing.T) {
 	}
 	readers.Wait()
 }
+
+func TestReadsKeepFewAbandonedRequests(t *testing.T) {
+	var r reads
+	serve := func(token string, saves bool) context.Context {
+		ctx, end := context.WithCancel(t.Context())
+		defer end()
+		r.note(ctx, token, read{value: make([]byte, 100<<10)})
+		if saves {
+			r.of(ctx, token)
+		}
+		return ctx
+	}
+	abandoned := serve("t", false)
+	for i := range 1000 {
+		serve(strconv.Itoa(i), true)
+	}
+	if _, known := r.of(abandoned, "t"); !known {
+		t.Error("a sweep has dropped the read of a request that had yet to save")
+	}
+	for range 100 {
+		serve("t", false)
+		if kept := len(r.shards[hashOf("t")%shards].all["t"]); kept > manyRequests {
+			t.Fatalf("one session has %d reads", kept)
+		}
+	}
+}

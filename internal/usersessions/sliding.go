@@ -56,9 +56,11 @@ func (s *Sliding) Hold(ctx context.Context, token string) {
 	s.Store.Hold(token)
 }
 
-// Save is Store.Save, but it may return before the session has its later end.
-func (s *Sliding) Save(ctx context.Context, w Save[[]byte]) error {
-	if !*s.alwaysWait && (w.Found || s.tokens.of(w.Token).held) && s.postpone(ctx, &w) {
+// Save is Store.Save, but it may return before the session has its later end. A save may be a logout, so it
+// goes on when its request has ended, within the cache's own timeouts.
+func (s *Sliding) Save(request context.Context, w Save[[]byte]) error {
+	ctx := context.WithoutCancel(request)
+	if !*s.alwaysWait && (w.Found || s.tokens.of(w.Token).held) && s.postpone(request, &w) {
 		s.Cache.CountPostponed()
 		if w.Base != nil && !w.Base.hasVersion() {
 			w.Base.Value, w.Base.later = w.Value, nil
@@ -68,7 +70,7 @@ func (s *Sliding) Save(ctx context.Context, w Save[[]byte]) error {
 	if w.Base != nil {
 		return s.saveFromBase(ctx, w)
 	}
-	if !s.reads.forget(ctx, w.Token) { // any request may have derived this context, and may undo the change later
+	if !s.reads.forget(request, w.Token) { // any request may have derived this context, and may undo the change later
 		s.reads.forgetAll(w.Token)
 	}
 	return s.Store.Save(ctx, w)
@@ -83,17 +85,17 @@ func (s *Sliding) readBefore(ctx context.Context, w *Save[[]byte]) (before read,
 }
 
 // postpone reports whether a save only postpones the end of a session, and is taken care of.
-func (s *Sliding) postpone(ctx context.Context, w *Save[[]byte]) bool {
+func (s *Sliding) postpone(request context.Context, w *Save[[]byte]) bool {
 	end := time.Now().Add(w.TTL)
 	only := func(r read) bool {
 		return time.Until(r.expires) > minLeft && r.expires.Sub(end) < sameEnd && (bytes.Equal(r.value, w.Value) || s.equal(r.value, w.Value))
 	}
-	before, known := s.readBefore(ctx, w)
-	if ctx.Err() != nil || known && !only(before) || s.queue.hasOtherLife(w.Token, w.TTL, end) {
+	before, known := s.readBefore(request, w)
+	if known && !only(before) || s.queue.hasOtherLife(w.Token, w.TTL, end) {
 		return false
 	}
 	// The session may have gone during the request, and the caller must hear that. This read usually sends nothing.
-	now, err := s.Cache.Read(failure.WithRetries(ctx), w.Token)
+	now, err := s.Cache.Read(failure.WithRetries(context.WithoutCancel(request)), w.Token)
 	switch {
 	case err != nil, !known && !only(read{now.Value, now.Expires}):
 		return false

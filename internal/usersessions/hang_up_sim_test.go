@@ -1,0 +1,64 @@
+package usersessions_test
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+// beginAndHangUp begins a request on b, whose visitor leaves while the handler runs.
+func (s *site) beginAndHangUp(token string) *request {
+	s.t.Helper()
+	ctx, hangUp := context.WithCancel(s.ctx)
+	defer hangUp()
+	r, err := s.b.begin(ctx, token)
+	s.must(err)
+	return r
+}
+
+func TestSimSaveOutlastsItsVisitor(t *testing.T) {
+	for name, open := range kinds {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, open, nil, func(s *site) {
+				s.want("ada", "", s.save(s.beginAndHangUp(""), "ada", ""))
+
+				token := s.loginAt("ada")
+				s.save(s.beginAndHangUp(token), "ada", "tea")
+				s.want("ada", "tea", token)
+
+				slow := s.beginAndHangUp(token)
+				s.must(s.a.logout(s.ctx, token))
+				s.saveLate(slow, token)
+
+				// This visitor leaves while the save waits for a failover.
+				token = s.loginAt("ada")
+				ctx, hangUp := context.WithCancel(s.ctx)
+				r, err := s.b.begin(ctx, token)
+				s.must(err)
+				s.nodes[2].Freeze()
+				defer s.nodes[2].Thaw()
+				time.AfterFunc(time.Second, hangUp)
+				s.save(r, "ada", "milk")
+				s.want("ada", "milk", token)
+			})
+		})
+	}
+}
+
+// A browser gives up a slow page when its user clicks on "log out". That page's handler still saves what it has read.
+func TestSimAbandonedViewUndoesNoLogout(t *testing.T) {
+	for _, name := range []string{"scs", "gorilla", "fiber3"} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, kinds[name], nil, func(s *site) {
+				token := s.login(s.a, "ada")
+				slow := s.beginAndHangUp(token)
+				s.save(s.beginAndHangUp(token), "", "")
+				for range 100 {
+					s.save(s.begin(s.b, token), "", "")
+				}
+				s.save(slow, "ada", "")
+				s.want("", "", token)
+			})
+		})
+	}
+}
