@@ -25,13 +25,16 @@ type PlainOptions struct {
 	// Reserve is the part of each node's memory that other caches cannot take from this storage: see
 	// cluster.Options.Reserve. The default is none.
 	Reserve float64
+	// NeverEvict keeps each value until it expires, as the idempotency middleware needs. When the Reserve, by default 1/64,
+	// is used up, a new key gets cluster.ErrFull: see cluster.Options.NeverEvict. Give such a storage its own Name.
+	NeverEvict bool
 	// WriteTimeout is how long a call may take while a replica hangs. By default a call waits for the
 	// failover: see cluster.Options.WaitForFailover. A negative value turns that off.
 	WriteTimeout time.Duration
 }
 
 // Plain is a fiber.Storage for all middleware other than sessions, such as the limiter, the cache and idempotency.
-// It is also a fiber.IncrementStorage. Its entries may be evicted. Its methods may be called from any goroutine.
+// It is also a fiber.IncrementStorage. By default its entries may be evicted. Its methods may be called from any goroutine.
 type Plain struct {
 	c *cluster.Cache[[]byte]
 }
@@ -40,6 +43,7 @@ type Plain struct {
 func NewPlain(node *cluster.Node, o PlainOptions) (*Plain, error) {
 	c, err := cluster.NewCache(node, cmp.Or(o.Name, "fiber-plain"), cluster.Options[[]byte]{
 		Reserve:         o.Reserve,
+		NeverEvict:      o.NeverEvict,
 		WaitForFailover: o.WriteTimeout >= 0,
 		WriteTimeout:    max(o.WriteTimeout, 0),
 	})
@@ -72,7 +76,7 @@ func (p *Plain) GetWithContext(ctx context.Context, key string) ([]byte, error) 
 }
 
 // SetWithContext stores a value for the time exp, or without an end if that is 0. It ignores an empty key or
-// value, as Fiber asks.
+// value, as Fiber asks. A value over cluster.Config.MaxValue is an error. It goes on if ctx is canceled, until its deadline.
 func (p *Plain) SetWithContext(ctx context.Context, key string, value []byte, exp time.Duration) error {
 	switch {
 	case key == "" || len(value) == 0:
@@ -84,6 +88,8 @@ func (p *Plain) SetWithContext(ctx context.Context, key string, value []byte, ex
 	if exp > 0 {
 		opts = append(opts, cluster.TTL(exp))
 	}
+	ctx, cancel := usersessions.Detach(ctx)
+	defer cancel()
 	return p.tryTwice(ctx, func(ctx context.Context) error { return p.c.Set(ctx, plainKey(key), value, opts...) })
 }
 
@@ -97,11 +103,13 @@ func (p *Plain) tryTwice(ctx context.Context, write func(context.Context) error)
 	return node.Of(p.c).CountGivenUp(err)
 }
 
-// DeleteWithContext removes a value from all replicas.
+// DeleteWithContext removes a value from all replicas. It goes on if ctx is canceled, until its deadline.
 func (p *Plain) DeleteWithContext(ctx context.Context, key string) error {
 	if key == "" {
 		return nil
 	}
+	ctx, cancel := usersessions.Detach(ctx)
+	defer cancel()
 	return p.c.Delete(ctx, plainKey(key))
 }
 

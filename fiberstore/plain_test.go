@@ -158,3 +158,39 @@ func TestSimPlainOutlastsAPause(t *testing.T) {
 		}
 	})
 }
+
+func TestPlainWritesOutlastTheirVisitor(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		p := openPlain(t, harness.StartNodes(t, 2, nil)[0])
+		gone, hangUp := context.WithCancel(context.Background())
+		hangUp()
+		must(t, p.SetWithContext(gone, "k", []byte("v"), 0))
+		must(t, p.DeleteWithContext(gone, "k"))
+	})
+}
+
+func TestFullPlainForgetsNoAnswer(t *testing.T) {
+	harness.Virtual(t, func(t *harness.Bubble) {
+		node := harness.StartNodes(t, 2, func(c *cluster.Config) { c.Memory = 16 << 20 })[0]
+		answers, err := NewPlain(node, PlainOptions{Name: "answers", NeverEvict: true})
+		must(t, err)
+		pages, value := openPlain(t, node), make([]byte, 32<<10)
+		var stored []string
+		for i := range 1000 {
+			key := fmt.Sprint(i)
+			must(t, pages.Set(key, value, time.Hour))
+			if err := answers.Set(key, value, time.Hour); !errors.Is(err, cluster.ErrFull) {
+				must(t, err)
+				stored = append(stored, key)
+			}
+		}
+		if len(stored) == 0 {
+			t.Error("no answer was stored")
+		}
+		for _, key := range stored {
+			if got, err := answers.Get(key); got == nil {
+				t.Fatalf("answer %s is forgotten, error %v", key, err)
+			}
+		}
+	})
+}

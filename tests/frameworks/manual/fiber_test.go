@@ -21,7 +21,6 @@ import (
 	fiber2 "github.com/gofiber/fiber/v2"
 	session2 "github.com/gofiber/fiber/v2/middleware/session"
 	"github.com/gofiber/fiber/v3"
-	"github.com/gofiber/fiber/v3/middleware/cache"
 	"github.com/gofiber/fiber/v3/middleware/idempotency"
 	"github.com/gofiber/fiber/v3/middleware/limiter"
 	"github.com/gofiber/fiber/v3/middleware/session"
@@ -45,7 +44,7 @@ func TestPlainStorageInFibersMiddleware(t *testing.T) {
 			return c.SendString("done")
 		}
 		app.Get("/limited", limiter.New(limiter.Config{Storage: storage, Max: 3, Expiration: time.Hour}), run)
-		app.Get("/cached", cache.New(cache.Config{Storage: storage, Expiration: time.Hour}), run)
+		app.Get("/cached", cachePages(storage), run)
 		app.Post("/once", idempotency.New(idempotency.Config{Storage: storage}), run)
 		replicas = append(replicas, app)
 	}
@@ -66,6 +65,52 @@ func TestPlainStorageInFibersMiddleware(t *testing.T) {
 		}
 		if runs != c.runs || answered != c.answered {
 			t.Errorf("%s: %d runs and %d answers, want %d and %d", c.path, runs, answered, c.runs, c.answered)
+		}
+	}
+}
+
+func TestLargeAnswersInFibersMiddleware(t *testing.T) {
+	node := clustertest.Start(t, 2)[0]
+	pages, err := fiberstore.NewPlain(node, fiberstore.PlainOptions{})
+	must(t, err)
+	answers, err := fiberstore.NewPlain(node, fiberstore.PlainOptions{Name: "answers", NeverEvict: true})
+	must(t, err)
+	runs := 0
+	page := func(c fiber.Ctx) string {
+		runs++
+		return strings.Repeat("x", fiber.Params[int](c, "size"))
+	}
+	send := func(c fiber.Ctx) error { return c.SendString(page(c)) }
+	app := fiber.New()
+	app.Get("/page/:size", cachePages(pages), send)
+	app.Get("/stream/:size", cachePages(pages), func(c fiber.Ctx) error {
+		text := page(c)
+		return c.SendStream(strings.NewReader(text), len(text))
+	})
+	app.Post("/once/:size", idempotency.New(idempotency.Config{Storage: answers}), send)
+	const limit = cluster.DefaultMaxValue
+	for _, c := range []struct {
+		method, path       string
+		size, status, runs int
+	}{
+		{"GET", "/page/", limit, 200, 1},
+		{"GET", "/page/", limit + 1, 200, 2},
+		{"GET", "/stream/", limit + 1, 200, 2},
+		{"POST", "/once/", 1000, 200, 1},
+		{"POST", "/once/", limit + 1, 500, 2},
+	} {
+		runs = 0
+		for range 2 {
+			r := httptest.NewRequest(c.method, fmt.Sprint(c.path, c.size), nil)
+			r.Header.Set("X-Idempotency-Key", fmt.Sprintf("%036d", c.size))
+			res, err := app.Test(r, fiber.TestConfig{Timeout: harness.Slowest})
+			must(t, err)
+			if body, _ := io.ReadAll(res.Body); res.StatusCode != c.status || c.status == 200 && len(body) != c.size {
+				t.Errorf("%+v: status %d with %d bytes", c, res.StatusCode, len(body))
+			}
+		}
+		if runs != c.runs {
+			t.Errorf("%+v: %d runs", c, runs)
 		}
 	}
 }
