@@ -9,7 +9,8 @@
 //
 // Inside [testing/synctest.Test] the nodes use a network in memory instead, and run in virtual time. There a test
 // can sleep through a time to live, and [Pause] a node. With -race, add -cpu 1: Go's race detector can crash
-// when two threads fire timers of one bubble (golang/go#78156).
+// when two threads fire timers of one bubble (golang/go#78156). Call scs.New outside the bubble, because it starts a
+// goroutine that never ends.
 package clustertest
 
 import (
@@ -24,6 +25,9 @@ import (
 
 // Start starts a cluster of nodes with the names n1, n2 and so on. It returns when every
 // node serves. The nodes are closed when the test ends.
+//
+// Two settings differ from production's defaults: Memory is 64 MiB, and RequestTimeout is 10 s, so that a busy machine fails
+// no test. That timeout outlasts a failover, so set it as in production to see which calls fail during a [Pause].
 //
 // Start passes the Config of each node to the change functions before the node starts. To add a node
 // or a client later, call Start again, and set Name and Join there. Inside synctest.Test that is the only way,
