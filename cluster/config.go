@@ -86,7 +86,7 @@ type Config struct {
 	Join []string
 	// Discover, if not nil, returns further entries like those of Join, from a database or the API of a cloud, for example. They may
 	// include this node and nodes that are gone. self is where the others reach this node's gossip, so the function
-	// can register it. For a Client it is empty.
+	// can register it. For a Client it is empty. Only the first 1,024 entries are tried, and more count as a failure.
 	//
 	// A member calls it at the start, and then with pauses of up to 15 s for as long as it runs. A client calls it
 	// while no member serves it. Calls never overlap, and ctx ends after 5 s. While it fails or

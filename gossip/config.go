@@ -29,7 +29,8 @@ const (
 	maxID  = 255 // bytes; it travels in packets with the metadata
 	keyLen = 32  // AES-256
 
-	resolveFor = 2 * time.Second
+	// resolveFor lets the resolver get past a silent DNS server. That takes 5 s for each name of its search list.
+	resolveFor = 25 * time.Second
 )
 
 // Config has the options of a node. Only ID is required.

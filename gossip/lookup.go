@@ -21,6 +21,8 @@ const (
 	// DiscoverEntry is the Seed.Entry of the addresses that Config.Discover returns.
 	DiscoverEntry = "Discover"
 	discoverFor   = 5 * time.Second
+	// maxDiscovered dead addresses are tried in half of the time that a node has for its start.
+	maxDiscovered = 1024
 )
 
 // srvResolver is a Resolver that can serve "dnssrv+" entries. *net.Resolver is one.
@@ -100,7 +102,12 @@ func discover(ctx context.Context, cfg *settings, self string) []Seed {
 	if err != nil && asking.Err() != nil {
 		err = fmt.Errorf("no result within %v: %w", discoverFor, err)
 	}
-	list := lookUpEntries(ctx, cfg, DiscoverEntry, address.Split(entries))
+	entries = address.Split(entries)
+	if len(entries) > maxDiscovered {
+		err = cmp.Or(err, fmt.Errorf("it returned %d entries, and those over the limit of %d are not tried", len(entries), maxDiscovered))
+		entries = entries[:maxDiscovered]
+	}
+	list := lookUpEntries(ctx, cfg, DiscoverEntry, entries)
 	if err != nil {
 		return append(list, Seed{Tried: true, MayRun: true, Err: fmt.Errorf("%s: %w", DiscoverEntry, err)})
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -28,15 +27,28 @@ const (
 	longestPause = 15 * time.Second
 )
 
-const maxTries = 16 // names or addresses that are tried at a time
+const (
+	maxTries   = 256             // names or addresses that are tried at a time
+	lookupWait = 2 * time.Second // after that, a round tries the addresses that it has
+)
 
 // search looks for other nodes until this one is closed. It asks the addresses in Config.Join
 // even when this node has members: two clusters that started apart have no other way to find
 // each other. It also asks the members that failed, see lostAddrs. It starts over when a member is
 // gone.
 func (g *Gossip) search() {
+	var lookedUp <-chan struct{} // not nil while no round has used the last lookups
 	for pause := backoff.New(firstPause, longestPause); ; {
-		g.resolveAll()
+		if lookedUp == nil {
+			lookedUp = g.startLookups()
+		}
+		select {
+		case <-g.ctx.Done():
+			return
+		case <-lookedUp:
+			lookedUp = nil
+		case <-time.After(lookupWait):
+		}
 		g.reconsider(netip.Addr{})
 		addrs := g.members.lostAddrs()
 		for _, s := range g.Seeds() {
@@ -52,26 +64,43 @@ func (g *Gossip) search() {
 		case <-g.ctx.Done():
 			return
 		case <-time.After(half + rand.N(half)):
+		case <-lookedUp:
 		case <-g.missing:
 			pause.Reset()
 		}
 	}
 }
 
+// startLookups returns a channel that is closed when all entries are looked up.
+func (g *Gossip) startLookups() <-chan struct{} {
+	done := make(chan struct{})
+	g.spawn(func() { // ends with the lookups' deadlines
+		defer close(done)
+		g.resolveAll()
+	})
+	return done
+}
+
 // tryAll tries addresses. Among many, each gets a head start, because one answer may name all the others.
+// An address that stays silent passes its turn to two others, so their number doubles with each head start.
 func (g *Gossip) tryAll(addrs []string) {
 	const many, headStart = 8, 250 * time.Millisecond
 	if len(addrs) <= many {
 		inParallel(addrs, g.try)
 		return
 	}
-	turn := make(chan struct{}, 1)
+	turns := make(chan struct{}, len(addrs)+1)
+	turns <- struct{}{}
 	inParallel(addrs, func(addr string) {
-		turn <- struct{}{}
-		passOn := sync.OnceFunc(func() { <-turn })
-		defer passOn()
-		defer time.AfterFunc(headStart, passOn).Stop()
+		<-turns
+		silence := time.AfterFunc(headStart, func() {
+			turns <- struct{}{}
+			turns <- struct{}{}
+		})
 		g.try(addr)
+		if silence.Stop() {
+			turns <- struct{}{}
+		}
 	})
 }
 

@@ -19,7 +19,7 @@ const (
 	longestPacket = 2 << 10 // members send less; longer packets are cut and then dropped
 	packetBuffer  = 2 << 20 // bytes that the system keeps until they are read
 	retryPause    = 100 * time.Millisecond
-	maxBinds      = 20 // a port that is free for TCP may be taken for UDP
+	maxBinds      = 2000 // Windows gives out TCP ports in sequence, and Hyper-V closes hundreds in a row to UDP
 )
 
 // sockets is the network: a TCP and a UDP socket on one port. memberlist has its own, but
@@ -38,26 +38,14 @@ type sockets struct {
 // newSockets opens sockets at a host:port. See Config.Advertise for advertise. choose returns
 // the host to advertise if neither names one.
 func newSockets(ctx context.Context, bind string, advertise netip.AddrPort, choose func() (netip.Addr, error), warn func(error)) (*sockets, error) {
-	var tcp net.Listener
-	var udp *net.UDPConn
-	for try := 1; udp == nil; try++ {
-		var err error
-		if tcp, err = net.Listen("tcp", bind); err != nil {
-			return nil, err
-		}
-		udp, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(tcp.Addr().(*net.TCPAddr).AddrPort()))
-		if err != nil {
-			_ = tcp.Close()
-			if try == maxBinds || !strings.HasSuffix(bind, ":0") {
-				return nil, err
-			}
-		}
+	tcp, udp, err := listenOnOnePort(bind, net.ListenUDP)
+	if err != nil {
+		return nil, err
 	}
 	_ = udp.SetReadBuffer(packetBuffer) // the system may allow less
 	bound := tcp.Addr().(*net.TCPAddr).AddrPort()
 	host, port := cmp.Or(advertise.Addr(), bound.Addr()), cmp.Or(advertise.Port(), bound.Port())
 	if host.IsUnspecified() {
-		var err error
 		if host, err = choose(); err != nil {
 			return nil, errors.Join(err, tcp.Close(), udp.Close())
 		}
@@ -69,6 +57,24 @@ func newSockets(ctx context.Context, bind string, advertise netip.AddrPort, choo
 	s.running.Go(func() { passOn(s.streams, tcp.Accept, warn) }) // ended by Shutdown
 	s.running.Go(func() { passOn(s.packets, s.read, warn) })     // ended by Shutdown
 	return s, nil
+}
+
+// listenOnOnePort opens both sockets. For port 0 it looks for a port that is free for UDP too.
+func listenOnOnePort(bind string, listenUDP func(string, *net.UDPAddr) (*net.UDPConn, error)) (net.Listener, *net.UDPConn, error) {
+	for try := 1; ; try++ {
+		tcp, err := net.Listen("tcp", bind)
+		if err != nil {
+			return nil, nil, err
+		}
+		udp, err := listenUDP("udp", net.UDPAddrFromAddrPort(tcp.Addr().(*net.TCPAddr).AddrPort()))
+		if err == nil {
+			return tcp, udp, nil
+		}
+		_ = tcp.Close()
+		if try == maxBinds || !strings.HasSuffix(bind, ":0") {
+			return nil, nil, err
+		}
+	}
 }
 
 // passOn gives the receiver all that arrives at a socket, until that is closed. The receiver

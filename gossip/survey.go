@@ -18,7 +18,8 @@ import (
 const (
 	// surveyFor bounds the question to one address.
 	surveyFor = 2 * time.Second
-	// surveyGap is how long an address may be silent before the next one is asked too.
+	// surveyGap is how long an address may be silent before the next one is asked too. Among many it is
+	// shorter, so that up to maxTries are asked within surveyFor.
 	surveyGap = 50 * time.Millisecond
 )
 
@@ -35,7 +36,7 @@ var errNeedsKeys = &strangerError{why: "it is on another host, and that needs a 
 //
 // The sequence has the outcome for each address. With an answer come the members that are alive as
 // far as that node knows, itself included. The addresses are asked one after another, and a silent one
-// holds up the next for 50 ms. So a loop that ends at the first answer usually asks one node.
+// holds up the next for 50 ms at most. So a loop that ends at the first answer usually asks one node.
 func Survey(ctx context.Context, cfg Config, dial func(ctx context.Context, network, addr string) (net.Conn, error)) (iter.Seq2[Seed, []Member], error) {
 	cfg.ID, cfg.Advertise = "survey", ""
 	cfg.Former = slices.DeleteFunc(slices.Clone(cfg.Former), func(addr string) bool { return slices.Contains(cfg.Join, addr) })
@@ -86,7 +87,7 @@ func (s *survey) run(ctx context.Context, yield func(Seed, []Member) bool) {
 	for open := len(s.seeds); open > 0; {
 		if gap == nil && len(waiting) > 0 {
 			next := waiting[0]
-			waiting, gap = waiting[1:], time.After(surveyGap)
+			waiting, gap = waiting[1:], time.After(min(surveyGap, surveyFor/time.Duration(min(open, maxTries))))
 			running.Go(func() { send(ctx, s.answers, s.ask(ctx, next)) })
 		}
 		select {

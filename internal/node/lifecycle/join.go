@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -97,7 +96,7 @@ func (j *Joiner) AwaitClears(ctx context.Context) bool {
 }
 
 // findMembers waits until a member is known and has told all that it knows, or until
-// this node may start alone. It returns false if a seed refuses this node, and at the end of
+// this node may start alone. It returns false if a seed refuses this node and no other can let it in, and at the end of
 // ctx.
 func (j *Joiner) findMembers(ctx context.Context) bool {
 	start, told := j.Clock.Uptime(), false
@@ -116,7 +115,7 @@ func (j *Joiner) findMembers(ctx context.Context) bool {
 		case waited < j.JoinWait || len(j.unreachable()) > 0:
 		default:
 			refused, absent := j.askedSeeds()
-			if refused {
+			if refused && absent && !j.Members.GossipListsMember() {
 				return false
 			}
 			wait := j.JoinWait
@@ -133,7 +132,7 @@ func (j *Joiner) findMembers(ctx context.Context) bool {
 					continue
 				}
 				if why := j.seedResults(false); len(why) > 0 && len(j.Peers.All()) == 0 && !j.restarts.expectsOthers() {
-					j.Log.Warn("cluster: starting alone: " + strings.Join(why, "; "))
+					j.Log.Warn("cluster: starting alone: " + joinReasons(why))
 				}
 				return true
 			}

@@ -17,13 +17,13 @@ import (
 // A seed is an address that cluster.Config.Join or Discover leads to.
 
 // askedSeeds reports whether a seed refuses this node, and whether none of
-// them runs. A member that accepts connections and does not answer may run, in a cluster
+// the others runs. A member that accepts connections and does not answer may run, in a cluster
 // that has entries. So may one whose name could not be looked up. One that hangs up counts as absent.
 func (j *Joiner) askedSeeds() (refused, absent bool) {
 	absent = true
 	for _, s := range j.Members.Gossip.Seeds() {
 		refused = refused || s.Refused()
-		absent = absent && s.Tried && (!s.MayRun || s.HungUp)
+		absent = absent && s.Tried && (!s.MayRun || s.HungUp || s.Refused())
 	}
 	return refused, absent
 }
@@ -71,19 +71,42 @@ func (j *Joiner) unreachable() []string {
 }
 
 // seedResults says in words how the attempt to reach each seed ended: for all of them, or
-// only for those that failed.
+// only for those that failed. Those that keep a node from starting come first.
 func (j *Joiner) seedResults(all bool) []string {
-	var list []string
+	var first, list []string
 	for _, s := range j.Members.Gossip.Seeds() {
 		switch {
 		case s.Self:
+		case s.MayRun:
+			first = append(first, s.String())
 		case s.Err != nil || !s.Tried:
 			list = append(list, s.String())
 		case all:
 			list = append(list, s.String()+", but has not let this node in yet")
 		}
 	}
-	return list
+	return append(first, list...)
+}
+
+// Isolation says why this node reaches none of the addresses that it is given. It is empty if the node has
+// another member, or looks for none.
+func (j *Joiner) Isolation() string {
+	if j.Client || j.Members.Active() > 1 {
+		return ""
+	}
+	var why []string
+	discoversItself, hasOthers := false, false
+	for _, s := range j.Members.Gossip.Seeds() {
+		discoversItself = discoversItself || s.Self && s.Entry == gossip.DiscoverEntry
+		hasOthers = hasOthers || !s.Self
+		if s.Err != nil {
+			why = append(why, s.String())
+		}
+	}
+	if discoversItself && !hasOthers {
+		return "Discover returns only this node's address, " + j.Members.Gossip.Addr() + ": if other replicas have the same one, set Advertise"
+	}
+	return joinReasons(why)
 }
 
 // Unfound says for each entry of cluster.Config.Join that leads to no node how the attempt ended.
@@ -106,12 +129,19 @@ func (j *Joiner) logNotJoined() bool {
 	if slices.ContainsFunc(j.Members.Gossip.Seeds(), func(s gossip.Seed) bool { return !s.Tried }) {
 		return false
 	}
-	j.Log.Warn("cluster: not joined yet, still trying: " + strings.Join(j.seedResults(true), "; "))
+	j.Log.Warn("cluster: not joined yet, still trying: " + joinReasons(j.seedResults(true)))
 	return true
 }
 
 // mostReasons keeps the error readable among many nodes.
 const mostReasons = 12
+
+func joinReasons(why []string) string {
+	if len(why) > mostReasons {
+		why = append(why[:mostReasons], fmt.Sprintf("and %d more", len(why)-mostReasons))
+	}
+	return strings.Join(why, "; ")
+}
 
 // notJoined says why this node does not serve when its time to start is over.
 func (j *Joiner) notJoined(ctx context.Context) error {
@@ -131,10 +161,7 @@ func (j *Joiner) notJoined(ctx context.Context) error {
 	if err := j.Members.Reach.AddressError(); err != nil {
 		why = []string{strings.TrimPrefix(err.Error(), "cluster: ")}
 	}
-	if len(why) > mostReasons {
-		why = append(why[:mostReasons], fmt.Sprintf("and %d more", len(why)-mostReasons))
-	}
-	text := "cluster: the node cannot join: " + strings.Join(why, "; ")
+	text := "cluster: the node cannot join: " + joinReasons(why)
 	if err := context.Cause(ctx); err != nil {
 		return fmt.Errorf("%s: %w", text, err)
 	}
@@ -156,5 +183,5 @@ func (j *Joiner) Shortage() error {
 		return nil
 	}
 	lack := fmt.Sprintf("cluster: %d of %d members (MinMembers)", members, j.MinMembers)
-	return errors.New(strings.Join(append([]string{lack}, j.seedResults(false)...), "; "))
+	return errors.New(joinReasons(append([]string{lack}, j.seedResults(false)...)))
 }
