@@ -148,6 +148,7 @@ func (m *Monitor) read(event cluster.Event) *facts {
 	}
 	if !r.Client {
 		r.readSeeds(m.parts.Members.Gossip, len(members) == 1)
+		r.isolation = m.parts.Lifecycle.Joiner.Isolation()
 	}
 	m.updateContacts(members, event)
 	maps.DeleteFunc(m.reports, func(_ uint64, r *report) bool { return !m.isRunning(r) && !r.isOfUse(now) })
@@ -165,9 +166,6 @@ func (r *reading) readSeeds(g *gossip.Gossip, isAlone bool) {
 		return
 	}
 	for _, seed := range g.Seeds() {
-		if seed.Err != nil && !seed.Self {
-			r.failedSeeds = append(r.failedSeeds, seed.String())
-		}
 		if seed.Refused() { // this node may be the wrong one, and notReady says why
 			r.refusals = nil
 		}

@@ -28,18 +28,18 @@ const (
 // reading is what a node knows of itself at one moment.
 type reading struct {
 	cluster.Stats
-	event       cluster.Event // that has caused the reading, if any
-	notReady    error
-	failedSeeds []string
-	refusals    []gossip.Seed
-	slots       slotScan // empty unless entries were lost
-	folderErr   error
-	override    string   // Config.DataOverride
-	joined      bool     // a cluster served already when this node opened its folder
-	stopped     []string // see restart.Outcome
-	dead        []string // the members that the status lists as failed
-	symptoms    symptoms.Report
-	growing     []growth.Collection
+	event     cluster.Event // that has caused the reading, if any
+	notReady  error
+	isolation string
+	refusals  []gossip.Seed
+	slots     slotScan // empty unless entries were lost
+	folderErr error
+	override  string   // Config.DataOverride
+	joined    bool     // a cluster served already when this node opened its folder
+	stopped   []string // see restart.Outcome
+	dead      []string // the members that the status lists as failed
+	symptoms  symptoms.Report
+	growing   []growth.Collection
 }
 
 // isInTransit reports whether the node is not ready only because it starts or stops.
@@ -189,8 +189,8 @@ func (o *observer) observeBackups(r *reading, x *facts) {
 		}
 	}
 	isAlone := len(x.states) == 1 && x.now.Sub(o.leftAt) >= settleFor
-	if isAlone && len(r.failedSeeds) > 0 {
-		o.hold(finding{Name: nodeAlone, Detail: strings.Join(r.failedSeeds, "; ") + "."})
+	if isAlone && r.isolation != "" {
+		o.hold(finding{Name: nodeAlone, Detail: r.isolation + "."})
 	}
 	lacking := max(r.SlotsOwned-r.SlotsBackedUp, r.SlotsWithoutBackup)
 	if r.BackupsWanted == 0 {

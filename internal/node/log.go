@@ -10,7 +10,7 @@ import (
 const (
 	lackEvery = time.Second // how often a node looks whether it lacks members
 	// seedsFor is how long a node has served when it logs which entries of Join lead to no
-	// member.
+	// member. So often it also looks whether it reaches no other node.
 	seedsFor = time.Minute
 )
 
@@ -39,7 +39,9 @@ func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
 	defer t.Stop()
 	late := time.NewTimer(seedsFor)
 	defer late.Stop()
-	lacking := false
+	isolation := time.NewTicker(seedsFor)
+	defer isolation.Stop()
+	lacking, isolated := false, false
 	for {
 		select {
 		case <-ctx.Done():
@@ -48,6 +50,12 @@ func (n *Node) logMembers(ctx context.Context, events <-chan Event) {
 			n.logEvent(&e)
 		case <-t.C:
 			lacking = n.logLack(lacking)
+		case <-isolation.C:
+			why := n.lifecycle.Joiner.Isolation()
+			if why != "" && !isolated && !n.quit.Load() {
+				n.log.Warn("cluster: this node reaches no other: " + why)
+			}
+			isolated = why != ""
 		case <-late.C:
 			if why := n.lifecycle.Joiner.Unfound(); len(why) > 0 {
 				n.log.Warn("cluster: entries of Join lead to no member: " + strings.Join(why, "; "))

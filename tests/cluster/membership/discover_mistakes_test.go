@@ -12,12 +12,17 @@ import (
 
 func TestSimNeedsRulesOfDiscover(t *testing.T) {
 	defer mistakes.Make("")
-	mistakes.Make("members/failed-discover-finds-nobody")
-	s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
-		s.ExpectsErrors = true
-		startsWithDiscover(s)
-	})
-	if s.ErrorCount.Load() == 0 {
-		t.Error("found nothing wrong with the mistake")
+	for mistake, story := range map[string]func(*harness.Simulation){
+		"members/failed-discover-finds-nobody": startsWithDiscover,
+		"members/first-refusal-ends-start":     joinsBesideAnotherCluster,
+	} {
+		mistakes.Make(mistake)
+		s := harness.Simulate(t, 1, sim.LAN(), func(s *harness.Simulation) {
+			s.ExpectsErrors = true
+			story(s)
+		})
+		if s.ErrorCount.Load() == 0 {
+			t.Errorf("found nothing wrong with the mistake %s", mistake)
+		}
 	}
 }
