@@ -2,7 +2,6 @@ package manual
 
 import (
 	"database/sql"
-	"net"
 	"os"
 	"regexp"
 	"sync"
@@ -43,12 +42,6 @@ func TestColdStartThroughATable(t *testing.T) {
 	for range 10 { // replicas that have just gone
 		addRow(ports.Addr(ports.Free(t)), "10 seconds")
 	}
-	stranger, err := net.Listen("tcp", "127.0.0.1:0") // it answers nothing, which would keep every node from starting
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer stranger.Close()
-	addRow(stranger.Addr().String(), "6 minutes")
 
 	start := func(client bool) *cluster.Node {
 		n, err := cluster.Start(t.Context(), cluster.Config{Discover: discoverIn(db), Client: client, RequestTimeout: harness.Slowest})
@@ -77,4 +70,29 @@ func TestColdStartThroughATable(t *testing.T) {
 		}
 	}
 	harness.Eventually(t, "there are five members", func() bool { return nodes[0].Stats().Members == 5 })
+}
+
+func TestStartAfterAnOutageOfTheDatabase(t *testing.T) {
+	db := openReplicas(t)
+	running := harness.StartNodes(t, 1, nil)[0]
+	if _, err := db.Exec(`INSERT INTO replicas VALUES ($1, now() - interval '1 day')`, running.GossipAddr()); err != nil {
+		t.Fatal(err)
+	}
+	n, err := cluster.Start(t.Context(), cluster.Config{Discover: discoverIn(db), RequestTimeout: harness.Slowest})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Close()
+	if got := n.Stats().Members; got != 2 {
+		t.Errorf("it serves with %d members", got)
+	}
+
+	discover := discoverIn(db)
+	var rows []string
+	for range 20 {
+		rows, err = discover(t.Context(), n.GossipAddr())
+	}
+	if err != nil || rows[0] != n.GossipAddr() {
+		t.Errorf("the old row is not deleted: %q, %v", rows, err)
+	}
 }
