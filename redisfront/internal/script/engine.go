@@ -68,7 +68,10 @@ func NoScript() resp.Reply { return resp.Error("NOSCRIPT No matching script. Ple
 
 // Load compiles a script and keeps it. If it fails, the reply has the type resp.TypeError.
 func (e *Engine) Load(ctx context.Context, source []byte) (*Script, resp.Reply) {
-	sha := sha1Hex(source)
+	sha, err := sha1Hex(source)
+	if err != nil {
+		return nil, resp.Error("ERR scripts need a build with Go 1.26 or newer: " + err.Error())
+	}
 	if s, ok := e.find(sha); ok {
 		return s, resp.Reply{}
 	}
@@ -149,7 +152,13 @@ func (e *Engine) keepMachine(m *machine) {
 	e.idle = append(e.idle, m)
 }
 
-func sha1Hex(b []byte) string {
-	sum := sha1.Sum(b)
-	return hex.EncodeToString(sum[:])
+// sha1Hex returns the name of a script. Unlike sha1.Sum, it does not panic where SHA-1 is forbidden.
+func sha1Hex(b []byte) (sum string, err error) {
+	allowSHA1(func() {
+		hash := sha1.New()
+		if _, err = hash.Write(b); err == nil {
+			sum = hex.EncodeToString(hash.Sum(nil))
+		}
+	})
+	return sum, err
 }

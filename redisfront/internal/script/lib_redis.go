@@ -34,7 +34,8 @@ func (m *machine) redisLibrary() *lua.LTable {
 				s = text(L, 1)
 			}
 			m.read(4 * len(s))
-			return results(L, lua.LString(sha1Hex([]byte(s))))
+			sum, _ := sha1Hex([]byte(s)) // it has worked for this script
+			return results(L, lua.LString(sum))
 		},
 		"setresp": func(L *lua.LState) int {
 			version := m.integer(L, 1)
