@@ -281,7 +281,7 @@ func TestEveryChangeIsNoticed(t *testing.T) {
 			t.Errorf("byte %d: changed %+v, cut %+v", i, f, cut)
 		}
 	}
-	const frame = 4 + 3 + sealBytes
+	frame := 4 + 3 + w.aead.Overhead()
 	if read(slices.Concat(whole[:head], whole[head+frame:]), entriesFile) == nil || read(whole, noteFile) == nil {
 		t.Error("a missing frame, or another file's name, is not noticed")
 	}

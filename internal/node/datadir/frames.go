@@ -24,6 +24,7 @@ import (
 //	a frame without content, which ends the file
 //
 // Without a secret the key is sealed under one that everybody knows. The seals are then only checksums.
+// fips.go has a variant with random nonces.
 
 const (
 	magic = "peercache\n"
@@ -69,7 +70,7 @@ type sealer struct {
 	nonce [12]byte
 }
 
-func newSealer(key, salt []byte, purpose string) (*sealer, error) {
+func newSealer(key, salt []byte, purpose string, randomNonces bool) (*sealer, error) {
 	derived, err := hkdf.Key(sha256.New, key, salt, "peercache "+purpose, keyBytes)
 	if err != nil {
 		return nil, err
@@ -78,7 +79,7 @@ func newSealer(key, salt []byte, purpose string) (*sealer, error) {
 	if err != nil {
 		return nil, err
 	}
-	aead, err := cipher.NewGCM(block)
+	aead, err := newAEAD(block, randomNonces)
 	return &sealer{aead: aead}, err
 }
 
@@ -95,29 +96,33 @@ type frameWriter struct {
 
 // newFrameWriter writes the head of the file of that name.
 func newFrameWriter(w io.Writer, name string, keys Keys) (*frameWriter, error) {
+	format, randomNonces := formatOf(name), needsRandomNonces()
+	if randomNonces {
+		format |= randomNonceFlag
+	}
 	random := make([]byte, saltBytes+keyBytes)
 	_, _ = rand.Read(random) // never fails
 	salt, key, cluster := random[:saltBytes], random[saltBytes:], sha256.Sum256([]byte(keys.Cluster))
 	head := slices.Concat(cluster[:], salt)
 	for _, secret := range keys.secrets() {
-		s, err := newSealer(secret, salt, "key")
+		s, err := newSealer(secret, salt, "key", randomNonces)
 		if err != nil {
 			return nil, err
 		}
 		head = s.aead.Seal(head, s.next(), key, cluster[:])
 	}
-	b := binary.BigEndian.AppendUint16([]byte(magic), formatOf(name))
+	b := binary.BigEndian.AppendUint16([]byte(magic), format)
 	b = append(binary.BigEndian.AppendUint16(b, uint16(len(head))), head...)
 	if _, err := w.Write(binary.BigEndian.AppendUint32(b, crc32.ChecksumIEEE(b))); err != nil {
 		return nil, err
 	}
-	s, err := newSealer(key, salt, name)
+	s, err := newSealer(key, salt, name, randomNonces)
 	return &frameWriter{w: w, sealer: s}, err
 }
 
 // write writes a frame. One without content ends the file.
 func (w *frameWriter) write(content []byte) error {
-	w.buf = binary.BigEndian.AppendUint32(w.buf[:0], uint32(len(content)+sealBytes))
+	w.buf = binary.BigEndian.AppendUint32(w.buf[:0], uint32(len(content)+w.aead.Overhead()))
 	w.buf = w.aead.Seal(w.buf, w.next(), content, nil)
 	_, err := w.w.Write(w.buf)
 	return err
@@ -129,6 +134,8 @@ type frameReader struct {
 	format uint16
 	*sealer
 	buf []byte
+
+	randomNonces bool
 }
 
 // newFrameReader reads the head of the file of that name.
@@ -143,14 +150,14 @@ func newFrameReader(from io.Reader, name string, keys Keys) (*frameReader, *Faul
 		return nil, fault(Foreign, "the file %q is of a cluster with another name", name)
 	}
 	for _, secret := range keys.secrets() {
-		s, err := newSealer(secret, salt, "key")
+		s, err := newSealer(secret, salt, "key", r.randomNonces)
 		if err != nil {
 			return nil, r.failed(err)
 		}
 		nonce := s.next()
-		for one := range slices.Chunk(sealed, keyBytes+sealBytes) {
+		for one := range slices.Chunk(sealed, keyBytes+s.aead.Overhead()) {
 			if key, err := s.aead.Open(nil, nonce, one, cluster); err == nil {
-				r.sealer, err = newSealer(key, salt, name)
+				r.sealer, err = newSealer(key, salt, name, r.randomNonces)
 				return r, r.failed(err)
 			}
 		}
@@ -164,6 +171,8 @@ func (r *frameReader) head() ([]byte, *Fault) {
 	}
 	prefix := slices.Clone(r.buf)
 	r.format = binary.BigEndian.Uint16(prefix[len(magic):])
+	r.randomNonces = r.format&randomNonceFlag != 0
+	r.format &^= randomNonceFlag
 	switch {
 	case string(prefix[:len(magic)]) != magic || r.format == 0:
 		return nil, r.damaged()

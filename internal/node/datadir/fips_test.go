@@ -1,0 +1,22 @@
+package datadir
+
+import (
+	"os"
+	"testing"
+
+	"github.com/peercache/peercache/tests/tools/system"
+)
+
+// A process with fips140=only reads all earlier folders, and a process without it reads what that one writes.
+func TestFolderWithFIPS(t *testing.T) {
+	if system.IsFIPS() {
+		TestSamplesOfAllFormats(t)
+		TestValuesOfAllSizes(t)
+		TestEveryChangeIsNoticed(t)
+		must(t, run(config(os.Getenv("FOLDER")), sample(t)))
+		return
+	}
+	dir := t.TempDir()
+	system.RerunWithFIPS(t, "FOLDER="+dir)
+	restores(t, open(t, config(dir)), sample(t))
+}
