@@ -48,8 +48,9 @@ func pageFile(name string) string {
 	return string(b)
 }
 
+// hash reads CRLF as LF, as a browser does. A checkout on Windows may have it.
 func hash(text string) string {
-	sum := sha256.Sum256([]byte(text))
+	sum := sha256.Sum256([]byte(strings.ReplaceAll(text, "\r\n", "\n")))
 	return "sha256-" + base64.StdEncoding.EncodeToString(sum[:])
 }
 
