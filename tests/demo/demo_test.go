@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/peercache/peercache/tests/tools/fleet"
 	"github.com/peercache/peercache/tests/tools/slow"
 )
 
@@ -23,6 +24,7 @@ func leftBehind(t *testing.T) func() {
 	t.Helper()
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
+	t.Setenv("TMP", dir) // for Windows
 	return func() {
 		t.Helper()
 		if list, err := filepath.Glob(filepath.Join(dir, "peercache-*")); err != nil || len(list) > 0 {
@@ -92,7 +94,7 @@ func TestUp(t *testing.T) {
 	if status := run(ctx, []string{"-up"}, newScreen(out, false), out); status != 0 {
 		t.Errorf("exit status %d", status)
 	}
-	if n := strings.Count(out.String(), "stops (SIGTERM)"); n != 3 || !strings.Contains(out.String(), "curl -i -X PUT") {
+	if n := strings.Count(out.String(), "stops ("+fleet.StopsBy+")"); n != 3 || !strings.Contains(out.String(), "curl -i -X PUT") {
 		t.Error(out.String())
 	}
 	check()

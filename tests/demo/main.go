@@ -5,7 +5,7 @@
 //	go run ./tests/demo
 //	go run ./tests/demo -up
 //
-// It needs only Go. It builds cmd/demo-node into a temporary directory, uses free ports,
+// It needs only Go. It builds cmd/demo-node (on Windows cmd/peercache) into a temporary directory, uses free ports,
 // and leaves no process and no file behind. The exit status is 0 if every answer was right,
 // 1 if not, and 2 for wrong flags.
 //
@@ -103,7 +103,7 @@ func play(ctx context.Context, s *screen, goTool string, up bool, keys int) (err
 		err = errors.Join(err, f.Close())
 	}()
 	f.Args = []string{"-request-timeout", nodeTimeout.String(), "-sampler", "on"}
-	s.line("", "go build ./cmd/demo-node", "done", time.Since(begin))
+	s.line("", "go build ./cmd/"+fleet.Command, "done", time.Since(begin))
 	if !up {
 		if err := tell(ctx, s, f, goTool, keys); err != nil || !s.watched {
 			return err

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/peercache/peercache/tests/tools/fleet"
 )
 
 // reboot stops all nodes at once, and starts them again. They have had data folders since restartAll.
@@ -20,7 +22,7 @@ func (st *story) reboot(ctx context.Context) {
 	st.s.line(st.nodes[0].Name, "delete one of them", "done", st.remove(ctx, st.nodes[0], gone.path()))
 	begin := time.Now()
 	st.must(st.p.StopAll(ctx, st.nodes, 0))
-	st.s.line("", "all stop at once (SIGTERM)", "the last ones saved the entries", time.Since(begin))
+	st.s.line("", "all stop at once ("+fleet.StopsBy+")", "the last ones saved the entries", time.Since(begin))
 	begin = time.Now()
 	nodes, err := st.p.StartAll(ctx, st.nodes)
 	st.must(err)

@@ -170,9 +170,9 @@ func (st *story) stop(ctx context.Context) {
 	}
 }
 
-// leave stops a node as a deployment does, with SIGTERM, and prints the answer.
+// leave stops a node as a deployment does, and prints the answer.
 func (st *story) leave(ctx context.Context, n *fleet.Node, answer string) {
 	begin := time.Now()
 	st.must(st.p.Stop(ctx, n))
-	st.s.line(n.Name, "stops (SIGTERM)", answer, time.Since(begin))
+	st.s.line(n.Name, "stops ("+fleet.StopsBy+")", answer, time.Since(begin))
 }

@@ -23,7 +23,7 @@ func keepUp(ctx context.Context, s *screen, f *fleet.Fleet) {
 	}
 	s.step("Running until Ctrl-C")
 	s.text("In a terminal:  " + f.Program + " status -watch -http " + st.nodes[0].HTTP)
-	s.text(fmt.Sprintf("Crash a node:   kill -9 %d", st.nodes[2].Process.Pid))
+	s.text(fmt.Sprintf("Crash a node:   %s %d", fleet.KillCommand, st.nodes[2].Process.Pid))
 	s.text("In a browser:   " + s.in(bold, st.nodes[0].URL+"/"))
 	parent := os.Getppid()
 	for ctx.Err() == nil && os.Getppid() == parent && len(st.nodes) > 0 {

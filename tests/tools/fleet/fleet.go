@@ -21,10 +21,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/peercache/peercache/internal/wire"
+	"github.com/peercache/peercache/tests/tools/system"
 )
 
 const (
@@ -61,6 +61,8 @@ type Node struct {
 
 	token string // for HTTP
 	err   error  // with which the process has ended; set before Ended is closed
+
+	askToLeave func() error
 }
 
 // New builds the program of the nodes in a new directory. The caller has to call Close.
@@ -69,10 +71,10 @@ func New(ctx context.Context, goTool string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.Program = filepath.Join(f.dir, "demo-node")
-	out, err := exec.CommandContext(ctx, goTool, "build", "-ldflags=-w", "-o", f.Program, "github.com/peercache/peercache/cmd/demo-node").CombinedOutput()
+	f.Program = filepath.Join(f.dir, system.Executable(Command))
+	out, err := exec.CommandContext(ctx, goTool, "build", "-ldflags=-w", "-o", f.Program, "github.com/peercache/peercache/cmd/"+Command).CombinedOutput()
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("building cmd/demo-node: %w\n%s", err, bytes.TrimSpace(out)), f.Close())
+		return nil, errors.Join(fmt.Errorf("building cmd/%s: %w\n%s", Command, err, bytes.TrimSpace(out)), f.Close())
 	}
 	return f, nil
 }
@@ -148,8 +150,12 @@ func start(ctx context.Context, logFile string, command ...string) (*Node, error
 	}
 	defer log.Close() // the child has its own copy
 	cmd := exec.Command(command[0], command[1:]...)
-	cmd.Stderr, cmd.SysProcAttr = log, ownGroup()
+	cmd.Stderr = log
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PEERCACHE_") })
+	askToLeave, err := prepareLeave(cmd)
+	if err != nil {
+		return nil, err
+	}
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
@@ -160,7 +166,7 @@ func start(ctx context.Context, logFile string, command ...string) (*Node, error
 	defer context.AfterFunc(ctx, func() { _ = out.Close() })() // ends the read
 	line, err := bufio.NewReader(io.LimitReader(out, 4096)).ReadBytes('\n')
 	ended := make(chan struct{})
-	n := &Node{Process: cmd.Process, Ended: ended}
+	n := &Node{Process: cmd.Process, Ended: ended, askToLeave: askToLeave}
 	go func() { // ends with the program, at the latest after kill
 		n.err = cmd.Wait()
 		close(ended)
@@ -182,12 +188,12 @@ func start(ctx context.Context, logFile string, command ...string) (*Node, error
 	return n, nil
 }
 
-// Stop stops a node with SIGTERM, and waits until it has ended. It returns an error unless the node
+// Stop stops a node as StopsBy says, and waits until it has ended. It returns an error unless the node
 // left the cluster in order.
 func (f *Fleet) Stop(ctx context.Context, n *Node) error {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
-	err := n.Process.Signal(syscall.SIGTERM) // fails if it has already ended
+	err := n.askToLeave() // fails if it has already ended
 	if err == nil {
 		select {
 		case <-n.Ended:

@@ -11,12 +11,15 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/peercache/peercache/tests/tools/system"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // Programs that do not behave like a node return errors, and are killed.
 func TestProcessMistakes(t *testing.T) {
+	system.NeedsUnix(t, "signals")
 	sh, err := exec.LookPath("sh")
 	if err != nil {
 		t.Skip(err)
