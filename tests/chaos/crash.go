@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"syscall"
 	"time"
 
 	"github.com/peercache/peercache/internal/node/roster"
@@ -80,14 +79,14 @@ func freeze(asleep time.Duration) func(context.Context, *lab) {
 		hit := l.pick(1)[0]
 		others := l.nodes
 		l.Use(others)
-		fleet.Must(hit.Process.Signal(syscall.SIGSTOP))
+		fleet.Must(hit.SetPaused(true))
 		gone := l.c.AwaitServed(ctx, l.nodes)
 		l.notef("all served without it after %v", gone)
 		fleet.Pause(ctx, asleep-gone)
 		l.nodes = append(others, hit)
 		l.Use(l.nodes) // calls to the stopped node wait until it wakes
 		fleet.Pause(ctx, 500*time.Millisecond)
-		fleet.Must(hit.Process.Signal(syscall.SIGCONT))
+		fleet.Must(hit.SetPaused(false))
 		l.notef("all served with it %v after it woke", l.c.AwaitServed(ctx, l.nodes))
 		fleet.Pause(ctx, time.Second)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/fleet"
@@ -116,11 +115,7 @@ func (t *trouble) addPauses(nodes []*fleet.Node, change int) {
 	defer t.mu.Unlock()
 	for _, n := range nodes {
 		t.pauses[n] += change
-		signal := syscall.SIGCONT
-		if t.pauses[n] > 0 {
-			signal = syscall.SIGSTOP
-		}
-		fleet.Must(n.Process.Signal(signal))
+		fleet.Must(n.SetPaused(t.pauses[n] > 0))
 	}
 }
 
