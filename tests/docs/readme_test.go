@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/system"
 )
 
 // The README's program runs as it stands there. A second run of it joins the first and
@@ -195,7 +196,7 @@ func buildProgram(t *testing.T, document string) string {
 		t.Fatalf("%s has no program", document)
 	}
 	dir := t.TempDir()
-	file, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "program")
+	file, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, system.Executable("program"))
 	if err := os.WriteFile(file, []byte("package main\n"+source), 0o600); err != nil {
 		t.Fatal(err)
 	}

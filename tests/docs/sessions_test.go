@@ -10,10 +10,12 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/system"
 )
 
 // The service of the sessions page logs a user in and out, and leaves in order.
 func TestSessionsProgram(t *testing.T) {
+	system.NeedsUnix(t, "signals")
 	slow.Long(t)
 	slow.Programs(t)
 	addr := ports.Addr(ports.Free(t))

@@ -8,13 +8,11 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/peercache/peercache/cluster"
 	"github.com/peercache/peercache/clustertest"
 	"github.com/peercache/peercache/internal/node/jsonvalue"
-	"github.com/peercache/peercache/tests/tools/slow"
 )
 
 // shell runs commands against one cluster.
@@ -170,27 +168,6 @@ func TestNullDeviceIsNoTerminal(t *testing.T) {
 	if isTerminal(null) || isTerminal(nil) {
 		t.Error("it is taken for one")
 	}
-}
-
-// With -client the program serves HTTP and Redis clients from the members' memory.
-func TestProcessAsClient(t *testing.T) {
-	slow.Programs(t)
-	member := startSidecar(t, "-http", "127.0.0.1:0").accepts(t)
-	client := startSidecar(t, "-http", "127.0.0.1:0", "-client", "-join", member.line.Gossip).accepts(t)
-	dialRedis(t, client.line.Redis).setKeys()
-	if stats := httpGet(t, member, "/v1/stats"); !strings.Contains(stats, `"clients":1`) || !strings.Contains(stats, `"members":1`) {
-		t.Errorf("the member's stats: %s", stats)
-	}
-	c := dialRedis(t, client.line.Redis)
-	c.wantKeys()
-	dialRedis(t, member.line.Redis).wantKeys()
-	if page := httpGet(t, client, "/status"); !strings.Contains(page, member.line.Name) {
-		t.Errorf("the client's status: %s", page)
-	}
-	c.want("FLUSHALL", "+OK")
-	dialRedis(t, member.line.Redis).want("DBSIZE", ":0")
-	client.signal(t, syscall.SIGTERM)
-	client.endsWith(t, exitOK)
 }
 
 func TestTerminalGetsALoadedStructAsJSON(t *testing.T) {

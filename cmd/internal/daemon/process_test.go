@@ -18,6 +18,7 @@ import (
 
 	"github.com/peercache/peercache/tests/tools/ports"
 	"github.com/peercache/peercache/tests/tools/slow"
+	"github.com/peercache/peercache/tests/tools/system"
 )
 
 // program is this test binary as a process of its own, running as one of the programs.
@@ -37,6 +38,7 @@ func startProgram(t *testing.T, args ...string) *program {
 // startAs starts a program. prepare may change the command first.
 func startAs(t *testing.T, prog Program, prepare func(*exec.Cmd), args ...string) *program {
 	t.Helper()
+	system.NeedsUnix(t, "signals, and pipes with deadlines")
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

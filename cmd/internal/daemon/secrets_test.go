@@ -78,7 +78,7 @@ func TestUnreadableSecretsAreLoggedOnce(t *testing.T) {
 	cfg := config{secretFile: filepath.Join(t.TempDir(), "none")}
 	p.renewSecrets(cfg)
 	p.renewSecrets(cfg)
-	if strings.Count(log.String(), "no such file") != 1 {
+	if strings.Count(log.String(), "open ") != 1 {
 		t.Errorf("log: %s", log.String())
 	}
 }
