@@ -54,6 +54,7 @@ test-nightly: test-next-go ## what takes too long for each change; docs/internal
 	$(MAKE) -j2 sim-seeds sim-mistakes sim-race FIXED_SEEDS=100 RACE_SEEDS=4
 	$(MAKE) real-mistakes race RACE_SKIP=
 	$(MAKE) -C bench vet
+	$(MAKE) vet-systems
 	cd tests/frameworks/others && $(TEST) -tags nomsgpack,nightly -count=1 .
 
 test-vendure: test-vendure-package ## the plugin's lint and tests, and a real shop; needs Node and PostgreSQL
@@ -142,6 +143,9 @@ search-short: ## the model checker, for 30,000 states of each case
 vet: ## go vet, also on the example shop
 	$(GO) vet ./...
 	cd examples/shop && $(GO) vet ./...
+
+vet-systems: ## the same for Windows, macOS, arm64 and 386
+	for system in windows/amd64 darwin/arm64 linux/arm64 linux/386; do GOOS=$${system%/*} GOARCH=$${system#*/} $(MAKE) vet || exit; done
 
 shop: vet
 

@@ -56,7 +56,7 @@ case $command in
 "make micro") long; need benchstat ;;
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
 "make one "* | "make -C bench one "*) long; export ARGS="-quick" ;;
-"make "* | *" -bench "* | *./tests/chaos* | *TestSimFindsFaults* | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
+"make "* | *" -bench "* | *./tests/chaos* | *./tests/demo | *TestSimFindsFaults* | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
 
 # Those that need something
 *=NAME) long; command=${command%NAME}clear-does-not-wait ;;

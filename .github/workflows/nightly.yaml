@@ -19,3 +19,19 @@ jobs:
         with: { persist-credentials: false }
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: make test-nightly
+
+  # The README's commands for a machine without make.
+  other-systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with: { persist-credentials: false }
+      - uses: actions/setup-go@v5
+        with: { go-version: stable }
+      - run: go run ./tests/demo
+      - run: go test ./...
