@@ -3,6 +3,7 @@ package protocol
 import (
 	"flag"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -339,7 +340,7 @@ func (res *result) row() string {
 func TestSearch(t *testing.T) {
 	limit := shortLimit
 	if *searchFull {
-		limit = 1 << 40
+		limit = math.MaxInt
 	}
 	if *searchMax > 0 {
 		limit = *searchMax

@@ -113,7 +113,7 @@ func TestTouch(t *testing.T) { harness.Virtual(t, testTouch) }
 
 func testTouch(t *harness.Bubble) {
 	ctx := context.Background()
-	c, err := cluster.NewCache(harness.StartNodes(t, 2, nil)[0], "numbers", cluster.Options[int]{TTL: time.Minute})
+	c, err := cluster.NewCache(harness.StartNodes(t, 2, nil)[0], "numbers", cluster.Options[int64]{TTL: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
