@@ -144,8 +144,9 @@ vet: ## go vet, also on the example shop
 	$(GO) vet ./...
 	cd examples/shop && $(GO) vet ./...
 
-vet-systems: ## the same for Windows, macOS, arm64 and 386
-	for system in windows/amd64 darwin/arm64 linux/arm64 linux/386; do GOOS=$${system%/*} GOARCH=$${system#*/} $(MAKE) vet || exit; done
+vet-systems: ## go vet for Windows, macOS, arm64 and 386
+	for system in windows/amd64 darwin/arm64 linux/arm64 linux/386; do for module in . examples/shop clients/compat tests/frameworks; do \
+		(cd $$module && GOOS=$${system%/*} GOARCH=$${system#*/} $(GO) vet ./...) || exit; done; done
 
 shop: vet
 
