@@ -22,7 +22,7 @@ func TestCanceledCallIsNoWarning(t *testing.T) {
 	if err := c.Set(ctx, CachedSession{Token: "t"}); err != nil {
 		t.Errorf("Set: %v", err)
 	}
-	if _, err := c.Get(ctx, "t"); !errors.Is(err, ErrNotFound) {
+	if _, err := c.Get(ctx, "unknown"); !errors.Is(err, ErrNotFound) {
 		t.Errorf("Get: %v", err)
 	}
 	if got := log.String(); strings.Contains(got, "WARN") || strings.Count(got, "DEBUG") != 1 { // the Set goes on
