@@ -123,7 +123,7 @@ func testTouch(t *harness.Bubble) {
 			t.Errorf("Touch of a missing key: %v", err)
 		}
 		for _, want := range []int{5, 10} {
-			if n, err := cluster.Add(ctx, c, key, 5); n != want {
+			if n, err := cluster.Add(ctx, c, key, 5); n != int64(want) {
 				t.Errorf("Add returns %d, %v, want %d", n, err, want)
 			}
 			time.Sleep(20 * time.Second)
