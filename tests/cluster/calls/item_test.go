@@ -113,7 +113,7 @@ func TestTouch(t *testing.T) { harness.Virtual(t, testTouch) }
 
 func testTouch(t *harness.Bubble) {
 	ctx := context.Background()
-	c, err := cluster.NewCache(harness.StartNodes(t, 2, nil)[0], "numbers", cluster.Options[int]{TTL: time.Minute})
+	c, err := cluster.NewCache(harness.StartNodes(t, 2, nil)[0], "numbers", cluster.Options[int64]{TTL: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func testTouch(t *harness.Bubble) {
 			t.Errorf("Touch of a missing key: %v", err)
 		}
 		for _, want := range []int{5, 10} {
-			if n, err := cluster.Add(ctx, c, key, 5); n != want {
+			if n, err := cluster.Add(ctx, c, key, 5); n != int64(want) {
 				t.Errorf("Add returns %d, %v, want %d", n, err, want)
 			}
 			time.Sleep(20 * time.Second)
