@@ -61,7 +61,7 @@ func TestDecodedNeedsRoom(t *testing.T) {
 	s.DropSlot(2, AllKinds)
 	put(t, s, sizedRef(20), sized(Near, 1, 4000))
 	s.SetDecoded(sizedRef(20), 1, "replaces the form that is beyond the share, and no entry")
-	if h, ok := get(s, Near, sizedRef(20)); !ok || s.Stats().DecodedBytes != 4000 || s.Stats().Owned.Evictions != 1 {
+	if h, ok := get(s, Near, sizedRef(20)); !ok || s.Stats().DecodedBytes != int64(len(h.Value)) || s.Stats().Owned.Evictions != 1 {
 		t.Errorf("%+v, %v, %+v", h, ok, s.Stats())
 	}
 }

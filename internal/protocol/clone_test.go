@@ -123,7 +123,7 @@ var known = map[string]string{
 	"Answer":        "Call Status Lease Loaded Extended DeletionKnown DeletionPossible Exists HeldBack AtBackup Value Tags Version Newest Taken Turn Count Left Generation Unconfirmed Err",
 	"Fill":          "Ref Near epoch since asked",
 	"Get":           "Call From Ref Near Extend Load Wait Bare Over Due Deadline late",
-	"Shared":        "Self Memory Generations Clock Readers Ends Serving Withholding Revoked Emptied Lacks Doubted MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Extensions Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend OnItsWay",
+	"Shared":        "Self Memory Generations Clock Readers Ends Serving Withholding Used Revoked Emptied Lacks Doubted MayServe AwaitsSince Admits MaxParked MaxQueued MaxLeases Extensions Leases Writes SyncBytes Tombstone Fenced MarksLoads Resend OnItsWay",
 	"Out":           "Messages Answers Fetches Urgent Again Differ ended",
 }
 

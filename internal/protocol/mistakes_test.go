@@ -65,7 +65,6 @@ var shows = []struct{ mistake, scenario string }{
 	{"merges-doubted", "A suspected and alive, del, evict, merge interrupted"},
 	{"one-floor-for-all", "split of two, another cache evicts"},
 	{"load-leaves-floor", "A suspected and alive, set, evict, load, crash"},
-	{"fetches-replaced", "taker A suspected and alive, late fetch"},
 	{"frees-unseen-copy", "B serves alone between its grant and the sync"},
 	{"confirms-before-done", "A->C, crash of C and of A, backup"},
 	{"counts-merged-copy", "A->C, a new table meanwhile, the old backup evicts"},

@@ -27,7 +27,7 @@ func TestRoutingAllocatesNothing(t *testing.T) {
 func TestReadsAreReportedToNobodyWithoutOwners(t *testing.T) {
 	var bl BackupLeases
 	bl.NoteCopyRead(1)
-	if lists := bl.read.byOwner(newView(1, new(roster.Table), &ring.Recent{}, nil)); len(lists) > 0 {
+	if lists := bl.read.byHolder(newView(1, new(roster.Table), &ring.Recent{}, nil)); len(lists) > 0 {
 		t.Errorf("the reads go to %d members", len(lists))
 	}
 }
@@ -42,7 +42,7 @@ func TestReadsAreReportedBesideAHotterKey(t *testing.T) {
 	for range 3 {
 		bl.NoteCopyRead(hot)
 		bl.NoteCopyRead(cold)
-		if len(bl.read.byOwner(v)[1]) == 2 {
+		if len(bl.read.byHolder(v)[1]) == 2 {
 			return
 		}
 	}
