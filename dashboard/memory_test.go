@@ -21,7 +21,8 @@ func startWithSmallNode(t *harness.Bubble, log *harness.NodeLog) (nodes []*clust
 	d = New(nodes[0], Options{}).(*dashboard)
 	New(nodes[1], Options{})
 	New(nodes[2], Options{})
-	await(t, d, "backups", func(s *state) bool { return s.Safety.Level == "good" })
+	// The headline comes from the last health reports, which may have been made during the join.
+	await(t, d, "backups", func(s *state) bool { return s.Safety.Level == "good" && s.Headline.Level == "good" })
 	return nodes, d
 }
 
