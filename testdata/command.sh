@@ -54,6 +54,10 @@ case $command in
 	;;
 "make dist"* | "make deb" | "make test-dist") long; need goreleaser ;;
 "make micro") long; need benchstat ;;
+"make bench-replay "*) long; skip "the traces are only examples" ;;
+"go run ./change") long ;;
+*" -traces "*) long; command=${command% -traces *} ;;
+*" -bench . ./outbox") long; cd "$top/tests/frameworks" ;;
 "make bench"*) long; export ARGS="-quick -out results/quick" ;;
 "make one "* | "make -C bench one "*) long; export ARGS="-quick" ;;
 "make "* | *" -bench "* | *./tests/chaos* | *./tests/demo | *TestSimFindsFaults* | *TestSimGrowth* | *"'TestSearch$' ./internal/protocol") long ;;
