@@ -133,13 +133,13 @@ func TestContributingCode(t *testing.T) {
 func withImports(source string) string {
 	imports := ""
 	for _, path := range []string{
-		"context", "database/sql", "errors", "expvar", "fmt", "log/slog", "net/http", "os", "slices", "testing", "strings", "time",
+		"context", "database/sql", "errors", "expvar", "fmt", "log", "log/slog", "net/http", "os", "slices", "testing", "strings", "time",
 		"github.com/peercache/peercache/cluster", "github.com/peercache/peercache/clustertest",
 		"github.com/peercache/peercache/metrics", "github.com/peercache/peercache/tracing", "go.opentelemetry.io/otel",
 		"github.com/prometheus/client_golang/prometheus", "github.com/prometheus/client_golang/prometheus/promhttp",
 		"github.com/peercache/peercache/dashboard", "github.com/peercache/peercache/redisfront", "github.com/peercache/peercache/lock",
 		"github.com/peercache/peercache/scsstore", "github.com/peercache/peercache/gorillastore", "github.com/alexedwards/scs/v2",
-		"github.com/peercache/peercache/pubsub", "google.golang.org/protobuf/proto",
+		"github.com/peercache/peercache/pubsub", "github.com/peercache/peercache/outbox", "google.golang.org/protobuf/proto",
 	} {
 		if regexp.MustCompile(`\b` + filepath.Base(strings.TrimSuffix(path, "/v2")) + `\.`).MatchString(source) {
 			imports += fmt.Sprintf("import %q\n", path)
