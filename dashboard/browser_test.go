@@ -160,7 +160,7 @@ func namesStayText(t *testing.T, b *browser.Browser, n *fleet.Node) {
 	if _, err := c.Want(t.Context(), http.StatusNotFound, n, http.MethodGet, "/v1/caches/"+url.PathEscape(name)+"/k", nil); err != nil {
 		t.Fatal(err)
 	}
-	b.Await(time.Minute, fmt.Sprintf(`[...document.querySelectorAll('#table tbody tr')].some(r => r.cells[0].textContent === %q && r.cells[4].textContent === '1')`, name))
+	b.Await(time.Minute, fmt.Sprintf(`[...document.querySelectorAll('#table tbody tr')].some(r => r.cells[0].textContent === %q && r.querySelector('[data-label=Misses]').textContent === '1')`, name))
 }
 
 // deleteByKeyboard finds a key with the page and deletes it, without a mouse.
