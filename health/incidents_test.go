@@ -395,7 +395,7 @@ func TestLossEndsOnlyIfTheEntriesAreBack(t *testing.T) {
 				if s.Lost(a, entries) == 0 {
 					s.T.Error("the merge has dropped nothing")
 				}
-				s.expect(health.Red, "entries_lost")
+				s.expect(health.Red, "entries_lost", "dropped_in_doubt")
 			})
 		})
 	}

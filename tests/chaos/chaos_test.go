@@ -41,8 +41,8 @@ func TestChaos(t *testing.T) {
 	var out bytes.Buffer
 	status := run(ctx, args, &out, &out)
 	t.Log(out.String())
-	if status != 0 || !strings.Contains(out.String(), "\n5 trials,") {
-		t.Errorf("exit status %d", status)
+	if status != 0 || !strings.Contains(out.String(), "\n6 trials,") {
+		t.Errorf("exit status %d, want 0 after 6 trials", status)
 	}
 }
 
