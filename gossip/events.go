@@ -77,11 +77,7 @@ func (ms *members) happened(kind Kind, m Member) {
 	ms.now[m.ID], ms.any = m, true
 	delete(ms.lost, m.Addr)
 	if kind == Failed {
-		if len(ms.lost) == maxLost {
-			oldest := slices.MinFunc(slices.Collect(maps.Keys(ms.lost)), func(a, b string) int { return ms.lost[a].since.Compare(ms.lost[b].since) })
-			delete(ms.lost, oldest)
-		}
-		ms.lost[m.Addr] = lostMember{id: m.ID, since: time.Now()}
+		ms.noteLost(m)
 	}
 	gone := kind == Left || kind == Failed
 	if gone {
@@ -98,6 +94,27 @@ func (ms *members) happened(kind Kind, m Member) {
 	}
 	ms.news[m.ID] = Event{kind, m}
 	signal(ms.wake)
+}
+
+// noteLost is called with mu held.
+func (ms *members) noteLost(m Member) {
+	if len(ms.lost) == maxLost {
+		oldest := slices.MinFunc(slices.Collect(maps.Keys(ms.lost)), func(a, b string) int { return ms.lost[a].since.Compare(ms.lost[b].since) })
+		delete(ms.lost, oldest)
+	}
+	ms.lost[m.Addr] = lostMember{id: m.ID, since: time.Now()}
+}
+
+// SearchFor searches at a lost node's address, as for a member that has failed. It is for a node that
+// the caller has known in another way, before gossip has named it.
+func (g *Gossip) SearchFor(m Member) {
+	if len(g.members.at(m.Addr)) > 0 {
+		return
+	}
+	g.members.mu.Lock()
+	g.members.noteLost(m)
+	g.members.mu.Unlock()
+	g.Search()
 }
 
 // next returns the next event for OnEvent. ok is false if there is none.

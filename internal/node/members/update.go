@@ -142,6 +142,9 @@ func (m *Members) follow(e *roster.Effects, finish func()) {
 	}
 	for _, rec := range e.Redial {
 		m.detector.awaitReturn(rec)
+		if m.Gossip != nil { // the next process at that address may not know this node
+			m.Gossip.SearchFor(gossip.Member{ID: GossipID(&rec), Addr: rec.Gossip})
+		}
 	}
 	m.warn(e)
 	if e.Spread {

@@ -128,12 +128,12 @@ func TestSimOwnNodesAtLostAddresses(t *testing.T) {
 		"a side of a partition is replaced": func(s *harness.Simulation) {
 			nodes, spare := star(s, "n", 3, nil), s.Host()
 			s.Leave(nodes[0])
-			s.Net.Split([]string{nodes[1].Host.Name()}, []string{nodes[2].Host.Name(), spare.Name()}, sim.BlackHole)
-			s.Apart(nodes[1:2], nodes[2:])
-			startWith(s, spare, "n3", nil, nodes[2].Host)
-			s.Crash(false, nodes[2])
-			startWith(s, nodes[2].Host, "n2", nil, spare)
-			s.Net.Heal()
+			replaceBehindPartition(s, nodes[1], nodes[2], spare)
+		},
+		"a side is replaced that gossip had not named yet": func(s *harness.Simulation) {
+			nodes, spare := star(s, "n", 3, nil), s.Host()
+			s.Crash(false, nodes[0])
+			replaceBehindPartition(s, nodes[1], nodes[2], spare)
 		},
 		"the cluster has a name": func(s *harness.Simulation) {
 			s.Change = named
@@ -149,4 +149,14 @@ func TestSimOwnNodesAtLostAddresses(t *testing.T) {
 			})
 		})
 	}
+}
+
+// replaceBehindPartition leaves no process on the far side that knows the near one, and then ends the partition.
+func replaceBehindPartition(s *harness.Simulation, near, far *harness.SimNode, spare *sim.Host) {
+	s.Net.Split([]string{near.Host.Name()}, []string{far.Host.Name(), spare.Name()}, sim.BlackHole)
+	s.Apart([]*harness.SimNode{near}, []*harness.SimNode{far})
+	startWith(s, spare, "n3", nil, far.Host)
+	s.Crash(false, far)
+	startWith(s, far.Host, far.Name(), nil, spare)
+	s.Net.Heal()
 }

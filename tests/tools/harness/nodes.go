@@ -156,6 +156,12 @@ func Eventually(t testing.TB, what string, f func() bool) {
 // WaitAgreed waits until the nodes have one table, and all slots are served.
 func WaitAgreed(t testing.TB, nodes ...*cluster.Node) {
 	t.Helper()
+	agreed := false
+	defer func() {
+		if !agreed {
+			logTables(t, nodes)
+		}
+	}()
 	Eventually(t, fmt.Sprintf("%d nodes agree", len(nodes)), func() bool {
 		active := 0
 		for _, n := range nodes {
@@ -167,6 +173,14 @@ func WaitAgreed(t testing.TB, nodes ...*cluster.Node) {
 		}
 		return active == cache.Slots
 	})
+	agreed = true
+}
+
+func logTables(t testing.TB, nodes []*cluster.Node) {
+	for _, n := range nodes {
+		digest, _ := probe(n).Table()
+		t.Logf("%s has the table %x, serves %d of its %d slots, and knows %+v", n.Name(), digest, probe(n).Served(), n.Stats().SlotsOwned, n.Members())
+	}
 }
 
 func OpenBytes(t testing.TB, n *cluster.Node, name string) *cluster.Cache[[]byte] {
