@@ -177,11 +177,9 @@ func sortedUnion(some, more []Ancestor) []Ancestor {
 	return slices.Compact(all)
 }
 
-// descendsFrom reports whether g's copy was made from another one. An owner's copy stands for those of its backups.
-func (g *grant) descendsFrom(a Ancestor) bool {
-	ofItsOwner := a.Holder != 0 && slices.Contains(g.Ancestors, Ancestor{a.Term, a.Term.Raiser})
-	return ofItsOwner || slices.Contains(g.Ancestors, a)
-}
+// descendsFrom reports whether g's copy was made from another one. An owner's copy does not stand for those of its
+// backups: it may have confirmed a write with one of them, after it had dropped the member that made g's copy.
+func (g *grant) descendsFrom(a Ancestor) bool { return slices.Contains(g.Ancestors, a) }
 
 func newestFirst(a, b Ancestor) int {
 	return cmp.Or(cmp.Compare(b.Term.Count, a.Term.Count), cmp.Compare(a.Term.Raiser, b.Term.Raiser), cmp.Compare(a.Holder, b.Holder))
