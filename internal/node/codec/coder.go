@@ -22,6 +22,8 @@ type coder struct {
 	caches Caches
 	// borrows lets the keys that are read share the bytes of b, and so the values that a store copies.
 	borrows bool
+	// skipped is the highest version among the entries that were left out, because their cache has no number here.
+	skipped uint64
 
 	// The cache of the last key. The next key omits the name if its cache is the same.
 	named  bool

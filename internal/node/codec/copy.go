@@ -114,6 +114,7 @@ func (p *FetchPiece) fields(c *coder) {
 	if c.extended() { // since protocol 5.7
 		c.floors(&p.Floor)
 	}
+	c.coverSkipped(&p.Floor)
 }
 
 // AppendFetchPiece appends a FetchPiece.

@@ -72,3 +72,16 @@ func TestFloorsOfCaches(t *testing.T) {
 		return got.Floor, err
 	})
 }
+
+func TestSkippedEntriesRaiseTheFloor(t *testing.T) {
+	items := []protocol.Item{{Ref: cache.Ref{Key: "k"}, Version: 7}}
+	piece, err := DecodeFetchPiece(AppendFetchPiece(nil, &FetchPiece{Items: items}, testCaches()), &names{})
+	if err != nil || len(piece.Items) != 0 || piece.Floor.Rest != 7 {
+		t.Errorf("the piece is %+v, %v", piece, err)
+	}
+	b := AppendMessage(nil, &protocol.Message{Kind: protocol.Sync, Content: items}, testCaches())
+	sync, _, err := DecodeMessage(b[lengthBytes:], &names{})
+	if err != nil || len(sync.Content) != 0 || sync.Floor.Rest != 7 {
+		t.Errorf("the sync is %+v, %v", sync, err)
+	}
+}

@@ -29,7 +29,22 @@ func (c *coder) items(l *[]protocol.Item) {
 	}
 	c.cachesOfDeletions(all)
 	if !c.writes {
-		*l = slices.DeleteFunc(all, func(it protocol.Item) bool { return it.Ref.Cache == NoCache })
+		*l = slices.DeleteFunc(all, c.skip)
+	}
+}
+
+func (c *coder) skip(it protocol.Item) bool {
+	if it.Ref.Cache != NoCache {
+		return false
+	}
+	c.skipped = max(c.skipped, it.Version)
+	return true
+}
+
+// coverSkipped raises the floor of a copy above the entries that were left out of it.
+func (c *coder) coverSkipped(f *cache.Floors) {
+	if c.skipped > f.Rest {
+		f.Rest = c.skipped
 	}
 }
 

@@ -56,6 +56,7 @@ func (c *coder) message(m *protocol.Message) (known bool) {
 			c.flags(&m.Urgent)
 		}
 		c.floorsOfCaches(m)
+		c.coverSkipped(&m.Floor)
 	case protocol.Synced:
 		c.term(&m.Term)
 		c.counter(&m.Known)
