@@ -14,8 +14,19 @@ func (s *Slot) IsExtra() bool {
 	if !s.backup {
 		return s.expectsExtra && !s.Holds() && s.owner != s.shared.Self
 	}
+	return s.isPlacedAsExtra() && !s.hasOldCopy()
+}
+
+func (s *Slot) isPlacedAsExtra() bool {
 	at := s.table.ExtraAt
-	return at != 0 && at == len(s.backups) && s.backups[at-1] == s.shared.Self && !s.hasOldCopy()
+	return at != 0 && at == len(s.backups) && s.backups[at-1] == s.shared.Self
+}
+
+// StaysExtra reports whether a copy that was extra under the last table still is, until a sync frees or replaces it.
+// The owner that made it must be a member. Otherwise such copies would push this node's own entries over their reserve.
+func (s *Slot) StaysExtra() bool {
+	isNeeded := s.owner == s.shared.Self || s.backup && !s.isPlacedAsExtra()
+	return s.Holds() && !isNeeded && slices.Contains(s.table.Members, s.term.Raiser)
 }
 
 // IsBackup reports whether the slot's entries here are a copy of what its present owner has.

@@ -34,3 +34,25 @@ func TestWhichCopiesAreExtra(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichCopiesStayExtra(t *testing.T) {
+	const self, raiser, other Member = 1, 2, 3
+	all := []Member{self, raiser, other}
+	for name, c := range map[string]struct {
+		members, holders []Member
+		want             bool
+	}{
+		"the new members have turned old": {all, []Member{raiser, other}, true},
+		"the slot moves":                  {all, []Member{other, raiser, self}, true},
+		"this node is the backup now":     {all, []Member{raiser, self}, false},
+		"this node is the owner now":      {all, []Member{self, raiser}, false},
+		"its owner is gone":               {[]Member{self, other}, []Member{other}, false},
+	} {
+		s := NewSlot(&Shared{Self: self}, 0)
+		s.table, s.owner, s.backups = &Table{ExtraAt: 2, Members: c.members}, c.holders[0], c.holders[1:]
+		s.backup, s.term = slices.Contains(s.backups, self), Term{1, raiser}
+		if s.StaysExtra() != c.want {
+			t.Errorf("%s: StaysExtra is %v", name, !c.want)
+		}
+	}
+}

@@ -90,7 +90,8 @@ func (s *Slots) update(p *part, num int) {
 	set(&p.holds, bit, slot.Holds())
 	set(&p.lost, bit, slot.Lost())
 	set(&p.old, bit, slot.Unmerged())
-	if extra := slot.IsExtra(); set(&p.extra, bit, extra) {
+	wasExtra := p.extra.Load()&bit != 0
+	if extra := slot.IsExtra() || wasExtra && slot.StaysExtra(); set(&p.extra, bit, extra) {
 		s.cfg.Spare(num, extra)
 	}
 	if backs := slot.IsBackup(); set(&p.backs, bit, backs) {
