@@ -102,7 +102,7 @@ func (s *shard) limitFloors(f *Floors) {
 		return
 	}
 	for _, res := range s.reserves {
-		if f.index(res.cache) < 0 {
+		if res.cache != vacant && f.index(res.cache) < 0 {
 			f.Caches = append(f.Caches, Watermark{res.cache, f.Rest})
 		}
 	}

@@ -42,7 +42,7 @@ func (g *ghosts) past(x ghost, lens [queueCount]int) int {
 
 // add remembers an eviction.
 func (g *ghosts) add(hash uint64, q queue, lens [queueCount]int) {
-	if records := lens[recent] + lens[frequent]; 2*records > 3*8*len(g.sets) {
+	if records := lens[recent] + lens[frequent]; 2*records > 3*8*len(g.sets) || len(g.sets) == 0 {
 		g.sets = make([][8]ghost, records*5/(4*8)+1) // forgets the ghosts of the smaller table
 	}
 	g.last[q] = (g.last[q] + 1) & ghostNumbers

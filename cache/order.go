@@ -108,11 +108,14 @@ func (o *order) inLineWith(r *record) int {
 	return count
 }
 
-// evicted makes a ghost of a record, before the record is removed. A parked record leaves none: the
-// size of the queues has not evicted it.
+// evicted makes a ghost of a record, before the record is removed. One that was parked or skipped counts as recent.
+// A backup that went before its turn leaves none.
 func (o *order) evicted(r *record) {
-	if r.queue < queueCount {
+	switch {
+	case r.queue < queueCount:
 		o.ghosts.add(r.hash, r.queue, o.ghostLens())
+	case r.queue <= skipped:
+		o.ghosts.add(r.hash, recent, o.ghostLens())
 	}
 }
 

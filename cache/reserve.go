@@ -14,6 +14,8 @@ const (
 	// MaxReserved is the part of the budget that all reserves have together, at most. The rest has
 	// room for the largest entry.
 	MaxReserved = 0.75
+	// vacant is the cache of a reserve that has ended.
+	vacant = AnyCache + 1
 )
 
 // reserve is a cache's part of the budget. Its index in the store's list names its parked queues.
@@ -50,24 +52,53 @@ func (s *Store) Reserve(cacheNumber uint32, part float64) error {
 	}
 	s.reserving.Lock()
 	defer s.reserving.Unlock()
-	at := slices.IndexFunc(s.reserves, func(res *reserve) bool { return res.cache == cacheNumber })
+	at := s.findReserve(cacheNumber)
 	if at >= 0 {
 		s.reserves[at].part = part
 		s.setLimits()
 		return nil
 	}
-	if len(s.reserves) == allReserves {
+	at = s.findReserve(vacant)
+	if at < 0 {
+		at = len(s.reserves)
+	}
+	if at == allReserves {
 		return fmt.Errorf("cache: %d caches have a reserve, which is the limit", allReserves)
 	}
-	res := &reserve{cache: cacheNumber, part: part}
-	s.reserves = append(s.reserves, res)
+	s.putReserve(at, &reserve{cache: cacheNumber, part: part})
+	return nil
+}
+
+// EndReserve takes a cache's reserve away, if it has one.
+func (s *Store) EndReserve(cacheNumber uint32) {
+	s.reserving.Lock()
+	defer s.reserving.Unlock()
+	if at := s.findReserve(cacheNumber); at >= 0 {
+		s.putReserve(at, &reserve{cache: vacant})
+	}
+}
+
+func (s *Store) findReserve(cacheNumber uint32) int {
+	return slices.IndexFunc(s.reserves, func(res *reserve) bool { return res.cache == cacheNumber })
+}
+
+// putReserve replaces or appends a reserve. The caller holds reserving.
+func (s *Store) putReserve(at int, res *reserve) {
+	s.reserves = withReserve(s.reserves, at, res)
 	s.setLimits()
 	for i := range s.shards {
 		sh := s.lock(uint64(i))
-		sh.addReserve(res)
+		sh.addReserve(at, res)
 		sh.unlock()
 	}
-	return nil
+}
+
+func withReserve(list []*reserve, at int, res *reserve) []*reserve {
+	if at == len(list) {
+		return append(list, res)
+	}
+	list[at] = res
+	return list
 }
 
 // setLimits turns the parts of all reserves into bytes. The caller holds reserving.
@@ -82,10 +113,14 @@ func (s *Store) setLimits() {
 }
 
 // addReserve counts the shard's entries of a new reserve. From then on, count keeps the sums.
-func (s *shard) addReserve(res *reserve) {
-	s.reserves = append(s.reserves, res)
+func (s *shard) addReserve(at int, res *reserve) {
+	s.reserves = withReserve(s.reserves, at, res)
 	for kind := range s.kinds {
-		s.kinds[kind].each(func(r *record) {
+		k := &s.kinds[kind]
+		for k.lens[parked(at)] > 0 { // of the reserve that had this place
+			k.move(recent, k.first(parked(at)))
+		}
+		k.each(func(r *record) {
 			if r.cache() == res.cache && r.queue != spares {
 				res.used[kind].Add(r.cost())
 			}

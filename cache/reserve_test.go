@@ -132,3 +132,43 @@ func TestReserveHasRoomForStagedCopies(t *testing.T) {
 	s.Promote(0)
 	wantEntries(t, s, 30, 10)
 }
+
+func TestEndedReserveMakesRoomForAnother(t *testing.T) {
+	c := newCrowded(t, crowdedEntries*3/4)
+	if err := c.Reserve(setCache, 0.5); err != nil {
+		t.Fatal(err)
+	}
+	c.add(loadedCache, 2*crowdedEntries)
+	c.expect("evictions with the reserve", int(c.Usage(setCache).Evictions), 0, 0)
+	c.EndReserve(setCache)
+	for number := range uint32(allReserves) {
+		if err := c.Reserve(100+number, 0.01); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.add(loadedCache, 2*crowdedEntries)
+	c.expect("entries without it", c.Usage(setCache).Entries, 0, 0)
+}
+
+func TestSessionsOverTheirReserveLeaveGhosts(t *testing.T) {
+	c := newCrowded(t, crowdedEntries*3/4)
+	if err := c.Reserve(setCache, 0.25); err != nil {
+		t.Fatal(err)
+	}
+	var refs []Ref
+	for range crowdedEntries {
+		refs = append(refs, c.ref(setCache, c.next))
+		c.add(setCache, 1)
+		c.add(loadedCache, 9)
+	}
+	gone, known := 0, 0
+	for i := len(refs) - 1; i >= 0 && gone < 20; i-- {
+		if _, ok := c.Peek(refs[i], Owned); !ok {
+			gone++
+			if c.EvictedLately(refs[i].Hash) {
+				known++
+			}
+		}
+	}
+	c.expect("of the 20 newest evicted sessions, evicted lately", known, 15, 20)
+}

@@ -33,9 +33,10 @@ func (r *Registry) Reserve(name string, part float64, own bool) error {
 	return r.setReserve(name, reserve{part, fromMember})
 }
 
-// RestoreReserve gives a cache the reserve that ReserveToSave has returned in an earlier run.
+// RestoreReserve gives a cache the reserve that ReserveToSave has returned in an earlier run. It gives way to
+// those of this run, because the application may have renamed the cache.
 func (r *Registry) RestoreReserve(name string, part float64) {
-	_ = r.setReserve(name, reserve{part, fromFile}) // beyond the limit, the reserves of this run count
+	_ = r.setReserve(name, reserve{part, fromFile})
 }
 
 // ReserveToSave returns a cache's reserve for the data folder, or 0. A restored one that nobody has asked
@@ -60,20 +61,71 @@ func (r *Registry) setReserve(name string, res reserve) error {
 	switch before, ok := r.reserves[name]; {
 	case before.source > res.source, before == res:
 		return nil
-	case !ok && len(r.reserves) == limit:
+	case !ok && len(r.reserves) == limit && !r.endSmallestRestored():
 		return fmt.Errorf("cluster: %d caches have a reserve, which is the limit", cache.MaxReserves)
 	}
-	r.reserves[name] = res
-	if s := r.Get(name); s != nil {
-		r.applyReserve(s)
+	room := max(r.reservedUpTo(fromApplication), cache.MaxReserved)
+	r.putReserve(name, res)
+	if excess := r.reservedUpTo(fromApplication) - room; excess > 0 && res.source != fromFile {
+		r.shrinkRestored(excess)
 	}
 	return nil
 }
 
-// applyReserve tells the store of a cache's reserve, if it has one. The caller holds mu.
+// The callers of the next five methods hold mu.
+
+// reservedUpTo adds up the parts of one source and the lower ones.
+func (r *Registry) reservedUpTo(source reserveSource) (sum float64) {
+	for _, res := range r.reserves {
+		if res.source <= source {
+			sum += res.part
+		}
+	}
+	return sum
+}
+
+// shrinkRestored takes a part of the store from the restored reserves, in proportion.
+func (r *Registry) shrinkRestored(by float64) {
+	restored := r.reservedUpTo(fromFile)
+	for name, res := range r.reserves {
+		if res.source == fromFile {
+			res.part *= 1 - by/restored
+			r.putReserve(name, res)
+		}
+	}
+}
+
+// endSmallestRestored reports whether there was a restored reserve to end.
+func (r *Registry) endSmallestRestored() bool {
+	smallest := ""
+	for name, res := range r.reserves {
+		if res.source == fromFile && name != listenerCache && (smallest == "" || res.part < r.reserves[smallest].part) {
+			smallest = name
+		}
+	}
+	if smallest != "" {
+		r.putReserve(smallest, reserve{})
+	}
+	return smallest != ""
+}
+
+// putReserve changes a reserve, or ends it if no part is left.
+func (r *Registry) putReserve(name string, res reserve) {
+	r.reserves[name] = res
+	if res.part <= 0 {
+		delete(r.reserves, name)
+	}
+	if s := r.Get(name); s != nil {
+		r.applyReserve(s)
+	}
+}
+
+// applyReserve tells the store which reserve a cache has, if any.
 func (r *Registry) applyReserve(s *Namespace) {
 	if res, ok := r.reserves[s.Name]; ok {
 		_ = r.store.Reserve(s.Number, res.part) // Reserve keeps within the store's limits
+	} else {
+		r.store.EndReserve(s.Number)
 	}
 }
 
